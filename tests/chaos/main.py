@@ -3,10 +3,11 @@
 what the clients saw is held against what the documents promise.
 
 Without --runs, --seed or --faults a short set with chosen seeds runs, and the tests of the checker. A seed gives the same faults and
-clients again, not the same moments: a failure may need a few runs to come back.
+clients again, not the same moments: a failure may need a few runs to come back. With --simulated it comes back each time.
 """
 import argparse
 import concurrent.futures
+import functools
 import os
 import shutil
 import subprocess
@@ -16,9 +17,12 @@ import time
 import unittest
 from collections import Counter
 from dataclasses import dataclass, field
+from typing import Callable
 
 import checker
 import history
+import one
+import simulated
 import story
 import test_checker
 from faults import KINDS
@@ -27,6 +31,7 @@ from world import ROOT
 RUN_SECONDS_MAX = 200
 TRIES_MAX = 3
 LATE_KINDS = {"silence", "refused", "unrest", "taken", "will"}     # what a test that stands still may see, or bring about
+ALL_FAULTS = ",".join(KINDS)
 HERE = os.path.dirname(os.path.abspath(__file__))
 
 
@@ -36,9 +41,11 @@ class Scenario:
     faults: str
     seconds: float
     log_level: str = "info"
+    is_simulated: bool = False
 
     def __str__(self) -> str:
-        return f"--seed {self.seed} --faults {self.faults} --seconds {self.seconds:g}"
+        faults = "" if self.faults == ALL_FAULTS else f" --faults {self.faults}"
+        return f"{'--simulated ' if self.is_simulated else ''}--seed {self.seed}{faults} --seconds {self.seconds:g}"
 
 
 # What runs without options: at most a minute on two cores, and clean.
@@ -88,7 +95,24 @@ def try_one(scenario: Scenario, prefix: list[str], program: str, keep: bool) -> 
     except subprocess.TimeoutExpired:
         trouble = f"over its time of {RUN_SECONDS_MAX} s"
     path = os.path.join(folder, "history")
-    events = history.load(path) if os.path.exists(path) else []
+    result = result_of(scenario, history.load(path) if os.path.exists(path) else [], trouble, started)
+    if keep and result.failed:
+        result.lines.append(f"     kept: {folder}")
+    else:
+        shutil.rmtree(folder, ignore_errors=True)
+    return result
+
+
+def simulate_one(scenario: Scenario, program: str, trace: str | None) -> Result:
+    started = time.monotonic()
+    try:
+        events, trouble = one.simulate(program, scenario.seed, scenario.faults.split(","), scenario.seconds, trace), ""
+    except simulated.Broken as error:
+        events, trouble = [], str(error)
+    return result_of(scenario, events, trouble, started)
+
+
+def result_of(scenario: Scenario, events: list[history.Event], trouble: str, started: float) -> Result:
     judgement = checker.judge(events)
     failed = bool(trouble or judgement.breaches)
     kinds = Counter(b.kind for b in judgement.breaches)
@@ -100,10 +124,6 @@ def try_one(scenario: Scenario, prefix: list[str], program: str, keep: bool) -> 
     if failed:
         lines += [f"     {line}" for line in [*trouble.splitlines()[-12:], *story.tell(events, judgement)]]
         lines.append(f"     again: tests/chaos/run {scenario}")
-    if keep and failed:
-        lines.append(f"     kept: {folder}")
-    else:
-        shutil.rmtree(folder, ignore_errors=True)
     late = max((e.seconds for e in events if isinstance(e, history.Late)), default=0.0)
     return Result(scenario, lines, failed, late, bool(set(kinds) - LATE_KINDS), judgement.excused)
 
@@ -122,34 +142,49 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--faults", metavar="A,B", help="what may happen (all)")
     parser.add_argument("--seconds", type=float, default=5, metavar="N", help="how long faults go on in a run (5)")
     parser.add_argument("--jobs", type=int, default=1, metavar="N", help="runs side by side (1)")
+    parser.add_argument("--simulated", action="store_true", help="the nodes are those of the simulator, COVEY_SIM or the one in "
+                        "build/asan: faster, and a seed gives the same run again")
+    parser.add_argument("--trace", metavar="FILE", help="with --simulated: gets all that nodes and clients do")
     parser.add_argument("--log", default="info", metavar="LEVEL", help="what the nodes log (info)")
     parser.add_argument("--keep", action="store_true", help="keep histories, logs and data of runs that fail")
     parser.add_argument("-k", default="", metavar="WORD", help="of the short set, only runs with this word in their faults")
     args = parser.parse_args()
+    if args.trace and (not args.simulated or (args.runs or 1) > 1):
+        parser.error("--trace is for one run with --simulated")
     for name in (args.faults or "").split(","):
         if name and name not in KINDS:
             parser.error(f"there is no fault {name!r}")
     return args
 
 
+def scenarios_of(args: argparse.Namespace) -> list[Scenario]:
+    if not (args.runs or args.seed or args.faults or args.simulated):
+        return [s for s in SHORT_SET if args.k in s.faults]
+    return [Scenario((args.seed or 1) + i, args.faults or ALL_FAULTS, args.seconds, args.log, args.simulated)
+            for i in range(args.runs or 1)]
+
+
+def runner_of(args: argparse.Namespace) -> Callable[[Scenario], Result] | None:
+    """None: it cannot be done here."""
+    if args.simulated:
+        program = os.environ.get("COVEY_SIM") or os.path.join(ROOT, "build", "asan", "tests", "covey-sim-puppet")
+        return functools.partial(simulate_one, program=program, trace=args.trace)
+    program = os.path.abspath(os.environ.get("COVEY_BIN") or os.path.join(ROOT, "build", "release", "covey"))
+    prefix = isolation()
+    return functools.partial(run_one, prefix=prefix, program=program, keep=args.keep) if prefix else None
+
+
 def main() -> int:
     args = arguments()
-    program = os.path.abspath(os.environ.get("COVEY_BIN") or os.path.join(ROOT, "build", "release", "covey"))
-    if args.runs or args.seed or args.faults:
-        first = args.seed or 1
-        faults = args.faults or ",".join(KINDS)
-        scenarios = [Scenario(first + i, faults, args.seconds, args.log) for i in range(args.runs or 1)]
-    else:
-        scenarios = [s for s in SHORT_SET if args.k in s.faults]
+    scenarios, runner = scenarios_of(args), runner_of(args)
     failed = 0 if check_checker() else 1
     passed = 1 - failed
-    prefix = isolation()
-    if prefix is None:
+    if runner is None:
         print(f"no namespaces here\n{passed} passed, {failed} failed, {len(scenarios)} skipped")
         return 1 if failed else 0
     excused: Counter[str] = Counter()
-    with concurrent.futures.ThreadPoolExecutor(args.jobs) as pool:
-        jobs = [pool.submit(run_one, scenario, prefix, program, args.keep) for scenario in scenarios]
+    with concurrent.futures.ProcessPoolExecutor(args.jobs) as pool:
+        jobs = [pool.submit(runner, scenario) for scenario in scenarios]
         for job in concurrent.futures.as_completed(jobs):
             result = job.result()
             failed, passed = failed + result.failed, passed + (not result.failed)

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """One run: a world, its clients, faults from a seed, then peace until nothing moves, and the history of all that.
 
-Started by main.py in a network and a mount namespace of its own; writes the history to FOLDER/history.
+Real nodes need a network and a mount namespace of their own: main.py starts this as a program there, and it writes the history
+to FOLDER/history. Simulated ones need nothing: simulate().
 """
 import argparse
 import asyncio
@@ -13,6 +14,7 @@ from typing import Any, Callable
 
 import faults
 import history
+import simulated
 import wire
 from client import Client, Plan
 from crowd import Crowd
@@ -23,7 +25,6 @@ QUIET_SECONDS = 1.0
 LOOK_SECONDS, LATE_SECONDS_MAX = 0.05, 0.5
 DISK_MB = 160
 PAYLOAD_BYTES, PAYLOAD_BYTES_FULL = 20, 16000   # a full disk is noticed when the store has to grow
-WAITING = ("records.queue", "records.handoff")      # of `covey ctl storage`; notes of moves may stay for a minute
 VERDICT = re.compile(r"cluster (member|link) (up|down) node=covey@n(\d+)(?:.* why=\"(.*)\")?")
 
 
@@ -40,17 +41,17 @@ def verdict_of(node: int, line: str) -> tuple[int, str] | None:
 
 
 class Run:
-    def __init__(self, folder: str, program: str, seed: int, kinds: list[str], seconds: float, log_level: str) -> None:
-        self.folder, self.seed = folder, seed
-        self.steps = faults.plan(seed, kinds, seconds)
-        self.disk_mb = DISK_MB if "full" in kinds else 0
-        self.world = World(folder, program, disk_mb=self.disk_mb, clocks="clock" in kinds, settings={"log.level": log_level})
+    """clock: that of the event loop."""
+
+    def __init__(self, world: World | simulated.World, clock: Callable[[], float], seed: int, steps: list[faults.Step],
+                 payload_bytes: int) -> None:
+        self.world, self.clock, self.seed, self.steps, self.payload_bytes = world, clock, seed, steps, payload_bytes
         self.events: list[history.Event] = []
         self.left: list[str] = []
-        self.started_at = time.monotonic()
+        self.started_at = self.clock()
 
     def now(self) -> float:
-        return round(time.monotonic() - self.started_at, 4)
+        return round(self.clock() - self.started_at, 4)
 
     def note_fault(self, kind: str, nodes: tuple[int, ...], over: bool, text: str) -> None:
         self.events.append(history.Fault(self.now(), kind, nodes, over, text))
@@ -71,20 +72,20 @@ class Run:
     async def watch_itself(self) -> None:
         """A test that does not get to run knows nothing of that time: whether a client was silent, or could not speak."""
         while True:
-            before = time.monotonic()
+            before = self.clock()
             await asyncio.sleep(LOOK_SECONDS)
-            late = time.monotonic() - before - LOOK_SECONDS
+            late = self.clock() - before - LOOK_SECONDS
             if late > LATE_SECONDS_MAX:
                 self.events.append(history.Late(self.now(), round(late, 2)))
 
     async def until(self, condition: Callable[[], Any], seconds: float, what: str | Callable[[], str]) -> bool:
         """condition: a function, or one that is awaited."""
-        end = time.monotonic() + seconds
+        end = self.clock() + seconds
         while True:
             value = condition()
             if await value if asyncio.iscoroutine(value) else value:
                 return True
-            if time.monotonic() > end:
+            if self.clock() > end:
                 self.note_unrest(f"not within {seconds:.0f} s: {what() if callable(what) else what}")
                 return False
             await asyncio.sleep(0.05)
@@ -95,7 +96,7 @@ class Run:
         if not await self.until(self.world.are_linked, START_SECONDS_MAX, "all nodes linked at the start"):
             return
         crowd = Crowd({n.number: n.address for n in self.world.nodes}, self.seed, self.events.append, self.started_at,
-                      PAYLOAD_BYTES_FULL if self.disk_mb else PAYLOAD_BYTES)
+                      self.payload_bytes)
         if not await self.until(crowd.are_there, START_SECONDS_MAX, "all clients there at the start"):
             return
         crowd.publish(True)
@@ -136,13 +137,7 @@ class Run:
 
     async def is_nothing_left(self) -> bool:
         """Everybody has got everything, so no queue has anything."""
-        self.left = []
-        for node in self.world.nodes:
-            status = await node.status()
-            self.left += [f"node {node.number}: {m['ring_bytes']} bytes wait for {m['name']}"
-                          for m in (status["members"] if status else []) if m.get("ring_bytes")]
-            store = dict(re.findall(r"^(\S+) +: (\d+)$", await node.ctl("storage") or "", re.M))
-            self.left += [f"node {node.number}: {name} is {store[name]}" for name in WAITING if int(store.get(name, 0))]
+        self.left = await self.world.left_over()
         return not self.left
 
     async def look_at_retained(self, node: int, address: str) -> None:
@@ -156,6 +151,14 @@ class Run:
         self.events += [history.Retained(self.now(), node, e.topic, e.number) for e in found if isinstance(e, history.Got)]
 
 
+def simulate(program: str, seed: int, kinds: list[str], seconds: float, trace: str | None) -> list[history.Event]:
+    """The same seed gives the same history. trace: a file for all that happens. Raises simulated.Broken."""
+    with simulated.World(program, seed, trace) as world:
+        run = Run(world, world.loop.time, seed, faults.plan(seed, kinds, seconds), PAYLOAD_BYTES)
+        world.run(run.go(), run.events)
+    return run.events
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("folder")
@@ -165,11 +168,15 @@ def main() -> int:
     parser.add_argument("seconds", type=float)
     parser.add_argument("log_level")
     args = parser.parse_args()
-    run = Run(args.folder, args.program, args.seed, args.faults, args.seconds, args.log_level)
+    may_be_full = "full" in args.faults
+    world = World(args.folder, args.program, disk_mb=DISK_MB if may_be_full else 0, clocks="clock" in args.faults,
+                  settings={"log.level": args.log_level})
+    run = Run(world, time.monotonic, args.seed, faults.plan(args.seed, args.faults, args.seconds),
+              PAYLOAD_BYTES_FULL if may_be_full else PAYLOAD_BYTES)
     try:
         asyncio.run(run.go())
     finally:
-        run.world.remove()
+        world.remove()
         history.dump(run.events, os.path.join(args.folder, "history"))
     return 0
 

@@ -9,6 +9,7 @@ import contextlib
 import ctypes
 import json
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -22,6 +23,7 @@ from broker import to_yaml  # noqa: E402
 SUBNET = "10.77.0"
 MQTT_PORT, CLUSTER_PORT = 1883, 7946
 KILL_SECONDS_MAX = 120     # the kernel of a busy machine takes its time
+WAITING = ("records.queue", "records.handoff")      # of `covey ctl storage`; notes of moves may stay for a minute
 FAKETIME = "/usr/lib/{}/faketime/libfaketimeMT.so.1"
 _CLONE_NEWNET, _PR_SET_PDEATHSIG = 0x40000000, 1
 _libc = ctypes.CDLL(None, use_errno=True)
@@ -238,6 +240,17 @@ class World:
             return False
         up = {m["name"] for m in status["members"] if m["state"] == "alive" and m.get("link") == "up" and m.get("routes_complete")}
         return {n.name for n in self.nodes if n is not node} <= up
+
+    async def left_over(self) -> list[str]:
+        """Messages that wait, in memory or on a disk."""
+        left = []
+        for node in self.nodes:
+            status = await node.status()
+            left += [f"node {node.number}: {m['ring_bytes']} bytes wait for {m['name']}"
+                     for m in (status["members"] if status else []) if m.get("ring_bytes")]
+            store = dict(re.findall(r"^(\S+) +: (\d+)$", await node.ctl("storage") or "", re.M))
+            left += [f"node {node.number}: {name} is {store[name]}" for name in WAITING if int(store.get(name, 0))]
+        return left
 
     def remove(self) -> None:
         """All at once: a busy kernel takes seconds to end a process."""

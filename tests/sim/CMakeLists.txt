@@ -88,6 +88,11 @@ covey_scenarios(sim_wills scenario_wills.c
   its_node_dies its_node_starts_again its_node_starts_again_with_it_on_its_way its_node_dies_a_moment_later
   it_comes_back_elsewhere its_node_is_cut_off its_keeper_is_back it_comes_before_what_follows)
 
+# For the clients, the faults and the checker of tests/chaos.
+add_executable(sim_puppet puppet_main.c)
+target_link_libraries(sim_puppet PRIVATE sim_world)
+set_target_properties(sim_puppet PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests OUTPUT_NAME covey-sim-puppet)
+
 # Membership alone, with many nodes.
 add_executable(swim_sim swim_main.c)
 target_link_libraries(swim_sim PRIVATE cluster_core)

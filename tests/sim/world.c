@@ -87,6 +87,8 @@ struct world *world_new(uint64_t seed, uint32_t nodes, uint32_t shards)
     w->now_ms = 1000;
     w->nodes_n = nodes;
     w->delay_ms = 3;
+    w->step_ms = 10;
+    w->commit_ms = 30;
     w->is_whole = nodes == 1;
     w->trace = mem_zalloc(sizeof *w->trace);
     w->trace->hash = 0xcbf29ce484222325ull;
@@ -114,7 +116,7 @@ void world_faults(struct world *w, unsigned commit_percent)
 void world_step(struct world *w)
 {
     uint32_t first = (uint32_t)world_random(w, w->nodes_n);
-    w->now_ms += 1 + world_random(w, 10);
+    w->now_ms += 1 + world_random(w, w->step_ms);
     net_deliver(w);
     for (uint32_t i = 0; i < w->nodes_n; i++)
         world_node_turn(&w->nodes[(first + i) % w->nodes_n]);
@@ -193,6 +195,12 @@ void world_down(struct world *w, uint32_t node)
     store_close(n->store);
     n->store = left;
     net_look_whole(w);
+}
+
+void world_kill(struct world *w, uint32_t node)
+{
+    world_node_commit_some(&w->nodes[node]);
+    world_down(w, node);
 }
 
 void world_up(struct world *w, uint32_t node, enum world_return how)

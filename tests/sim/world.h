@@ -69,6 +69,8 @@ void world_handoffs(const struct world *w, void (*fn)(void *ctx, struct bytes pa
 
 /* The node dies and stays away; back with the disk as it was committed, at another address when moved. */
 void world_down(struct world *w, uint32_t node);
+/* Likewise, but a commit that is under way may have reached the disk. */
+void world_kill(struct world *w, uint32_t node);
 enum world_return { WORLD_SAME_ADDRESS, WORLD_OTHER_ADDRESS };
 void world_up(struct world *w, uint32_t node, enum world_return how);
 bool world_is_up(const struct world *w, uint32_t node);
@@ -79,6 +81,9 @@ void world_heal(struct world *w);
 void world_break(struct world *w, uint32_t a, uint32_t b);
 /* Datagrams are lost and doubled with this chance in per cent; everything takes up to delay_ms. */
 void world_network(struct world *w, unsigned loss_percent, uint32_t delay_ms);
+/* Packets are lost with this chance in per cent: datagrams for good, those of connections until TCP has sent
+ * them again. */
+void world_lose(struct world *w, unsigned percent);
 /* The node does nothing for so long (as under SIGSTOP). */
 void world_stall(struct world *w, uint32_t node, uint32_t ms);
 /* Both ways between two nodes, and no others. */

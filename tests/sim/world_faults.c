@@ -49,6 +49,11 @@ void world_network(struct world *w, unsigned loss_percent, uint32_t delay_ms)
     w->delay_ms = delay_ms;
 }
 
+void world_lose(struct world *w, unsigned percent)
+{
+    w->loss_percent = w->resend_percent = percent;
+}
+
 void world_stall(struct world *w, uint32_t node, uint32_t ms)
 {
     world_trace(w, "node %u STALLS for %u ms", node, ms);

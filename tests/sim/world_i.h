@@ -7,7 +7,7 @@
 #include "node/mesh/mesh.h"
 #include "tests/sim/world.h"
 
-enum { PIPES_MAX = 64, BOOT_WALL_MS = 1700000000, STREAMS_MAX = 64, STOP_MS = 1200 };
+enum { PIPES_MAX = 128, BOOT_WALL_MS = 1700000000, STREAMS_MAX = 64, STOP_MS = 1200 };
 
 struct commit {
     struct store_batch batch;
@@ -72,7 +72,10 @@ struct world {
     uint32_t slow_ms[SIM_NODES_MAX][SIM_NODES_MAX]; /* what goes from one to the other takes so much longer */
     uint64_t unlinked_ms[SIM_NODES_MAX][SIM_NODES_MAX]; /* the last time */
     unsigned loss_percent;
+    unsigned resend_percent; /* of what connections carry: it is lost, and comes with TCP's next attempt */
     uint32_t delay_ms;
+    uint32_t step_ms, commit_ms;            /* take so long at most */
+    void (*mesh_tune)(struct mesh_conf *c); /* NULL: the defaults */
     bool is_whole;
     uint64_t breaches;
     uint64_t timeouts;
@@ -87,6 +90,7 @@ void world_node_fini(struct world_node *n);
 void world_node_start(struct world_node *n, uint32_t shards_before);
 void world_node_drop(struct world_node *n); /* what was not committed goes with it */
 void world_node_turn(struct world_node *n);
+void world_node_commit_some(struct world_node *n); /* of what is under way, and nobody hears of it */
 bool world_node_is_busy(const struct world_node *n);
 static inline uint64_t world_node_clock_ms(const struct world_node *n)
 {

@@ -39,6 +39,8 @@ void net_mesh_start(struct world_node *n)
     mc.seed = world_random(w, UINT64_MAX) | 1;
     mc.log = &n->log;
     mc.ring_bytes_max = 1 << 20;
+    if (w->mesh_tune)
+        w->mesh_tune(&mc);
     n->mesh = mesh_new(&mc, w->now_ms, world_node_own_ms(n));
     for (uint32_t i = 0; i < w->nodes_n; i++)
         seeds[i] = w->nodes[i].addr;
@@ -163,7 +165,14 @@ static void dial(struct world_node *n, const struct net_addr *to)
 /* When what is on its way to an end arrives. */
 static uint64_t due_ms(struct world *w, const struct stream_end *to, const struct stream_end *from)
 {
-    return w->now_ms + world_random(w, w->delay_ms + 1) + w->slow_ms[from->node][to->node];
+    enum { RESEND_MS = 200, RESEND_MAX_MS = 1600 };
+    uint64_t due = w->now_ms + world_random(w, w->delay_ms + 1) + w->slow_ms[from->node][to->node];
+    for (uint32_t ms = RESEND_MS; w->resend_percent && ms <= RESEND_MAX_MS; ms *= 2) {
+        if (!world_chance(w, w->resend_percent))
+            break;
+        due += ms;
+    }
+    return due;
 }
 
 /* Whatever the wire has goes into the pipe to the other end. */

@@ -169,7 +169,16 @@ static void store_step(struct world_node *n, uint32_t i)
     if (shard_seal_state(sh) == SHARD_SEAL_SOON && world_chance(w, 60))
         return;
     c->under_way = shard_seal(sh, &c->batch);
-    c->due_ms = w->now_ms + world_random(w, 30);
+    c->due_ms = w->now_ms + world_random(w, w->commit_ms);
+}
+
+void world_node_commit_some(struct world_node *n)
+{
+    for (uint32_t i = 0; i < n->shards && !n->disk_full; i++) {
+        const struct store_batch *b = &n->commits[i].batch;
+        if (n->commits[i].under_way && world_chance(n->world, 50))
+            CHECK(store_commit(n->store, &b, 1) == OK);
+    }
 }
 
 static void mail_append(struct mailbag **at, struct mailbag *bag)
