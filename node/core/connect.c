@@ -259,12 +259,18 @@ static void connack_drop(void *arg)
 }
 
 /* A stored session was discarded for this CONNECT: the CONNACK that says so leaves when the store has
- * forgotten it, and what else is written meanwhile leaves behind it. */
+ * forgotten it, and what else is written meanwhile leaves behind it. Likewise when the store has the will
+ * [MQTT-3.1.2-7]; but a full disk keeps nobody out for that. */
 static void connack_hold(struct conn *c)
 {
+    struct shard *sh = c->shard;
+    const bool has_discarded = c->out_held;
+    if (!has_discarded && (!c->session->will || sh->persist.has_failed))
+        return;
     struct pending *connack = pending_new(c, PACKET_CONNACK, 0, RC_SUCCESS);
-    persist_await(c->shard, pending_new_call(on_forgotten, connack_drop, connack));
-    persist_hurry(c->shard);
+    c->out_held = 1;
+    persist_await(sh, has_discarded ? pending_new_call(on_forgotten, connack_drop, connack) : connack);
+    persist_hurry(sh);
 }
 
 static struct bytes username_of(const struct conn *c, const struct connect *k)
@@ -380,7 +386,7 @@ static bool connect_accept(struct conn *c, struct connect *k, uint64_t stamp)
     a.session_present = a.session_present && k->version != MQTT_V31;
     connack_send(c, &a); /* [MQTT-3.2.0-1] */
     session_attach(s, c);
-    if (c->out_held)
+    if (c->state == CONN_OPEN)
         connack_hold(c);
     if (c->state == CONN_OPEN)
         TELL(c->shard, connected, .conn = c, .is_resumed = is_resumed);

@@ -143,7 +143,7 @@ static inline void deliver_last(struct shard *sh, struct publication *p, struct 
     }
     if (unlikely(how->qos == 2) && p->uid && sh->node->conf.is_clustered)
         parcel_got(sh, s, p->uid);
-    else if (unlikely(s->may_be_split) && how->qos) /* QoS 0 may have found nobody */
+    else if (unlikely(session_has_copies(s)) && how->qos) /* QoS 0 may have found nobody */
         parcel_got_lately(sh, s, p->uid);
     p->receivers++;
 }

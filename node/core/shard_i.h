@@ -65,6 +65,13 @@ struct mounted_props {
     size_t cap;
 };
 
+/* The last time that the shard did not get to run for long, see retained_stamp(). */
+struct standstill {
+    uint64_t began_ms; /* wall clock: its last turn before */
+    uint64_t ended_ms; /* monotonic */
+    uint32_t stamps;   /* that were given for that time */
+};
+
 struct shard {
     struct node *node;
     const struct settings *settings; /* the node's own, see shard_settings_set() */
@@ -73,6 +80,7 @@ struct shard {
     uint64_t sample_us;     /* see shard_sample() */
     uint64_t acked_from_us; /* see shard_acked_from() */
     uint64_t wall_ms;
+    struct standstill standstill;
     struct points points;
     struct overload overload;
     uint64_t random;

@@ -9,6 +9,7 @@ covey_library(NAME node_kit SOURCES
   ptrtab.c
   recall.c
   sendq.c
+  skew.c
   uidlog.c
   uidmax.c
   uidset.c

@@ -56,10 +56,19 @@ void uidmax_note(struct uidmax *t, struct bytes topic, uint64_t uid)
     at->uid = uid > at->uid ? uid : at->uid;
 }
 
+/* 0: none is noted. */
+static uint64_t newest_of(const struct uidmax *t, struct bytes topic, uint64_t uid)
+{
+    return uid && t->v ? place_of(t->v, t->mask, stream_of(topic, uid))->uid : 0;
+}
+
 bool uidmax_is_older(const struct uidmax *t, struct bytes topic, uint64_t uid)
 {
-    if (!uid || !t->v)
-        return false;
-    const struct uidmax_slot *at = place_of(t->v, t->mask, stream_of(topic, uid));
-    return at->stream && at->uid > uid;
+    return newest_of(t, topic, uid) > uid;
+}
+
+bool uidmax_is_newer(const struct uidmax *t, struct bytes topic, uint64_t uid)
+{
+    const uint64_t newest = newest_of(t, topic, uid);
+    return newest && newest < uid;
 }

@@ -28,5 +28,7 @@ void uidmax_fini(struct uidmax *t);
 void uidmax_note(struct uidmax *t, struct bytes topic, uint64_t uid);
 /* Is a newer one of its stream noted? */
 bool uidmax_is_older(const struct uidmax *t, struct bytes topic, uint64_t uid);
+/* Are some of its stream noted, and all of them older? */
+bool uidmax_is_newer(const struct uidmax *t, struct bytes topic, uint64_t uid);
 
 #endif

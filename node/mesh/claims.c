@@ -35,14 +35,16 @@ struct claim_wait {
         ask_all_ms; /* monotonic: neither the arbiter nor the holder that it named is waited for longer */
     uint64_t since_ms;
     uint64_t until_ms;
-    uint64_t asked;  /* AT_ALL: peers that were told, a bit each */
-    uint64_t none;   /* of them: have no session */
-    uint64_t moving; /* have begun to hand one over */
-    uint64_t ready;  /* have done so: what follows of it need not be waited for */
+    uint64_t asked;    /* AT_ALL: peers that were told, a bit each */
+    uint64_t none;     /* of them: have no session */
+    uint64_t moving;   /* have begun to hand one over */
+    uint64_t promised; /* will do so when they can */
+    uint64_t ready;    /* have done so: what follows of it need not be waited for */
     uint32_t shard;
     uint32_t round; /* of the membership when it was granted */
     bool clean_start;
     bool is_granted;
+    bool is_sure;      /* and the arbiter had heard from every member what it holds */
     bool is_elsewhere; /* the arbiter has named a holder, and nothing has come from it */
     uint8_t state;
     struct node_id holder;
@@ -86,11 +88,12 @@ static void wait_end(struct mesh *m, struct claim_wait *w)
     if (!w->is_granted || w->round != m->members_round)
         w->stamp = 0;
     struct claim_answer *a = mem_alloc(sizeof *a);
-    *a = (struct claim_answer){.token = w->token,
-                               .stamp = w->stamp,
-                               .is_outdated = w->next.token != 0,
-                               .is_elsewhere = w->is_elsewhere,
-                               .may_be_split = m->now_ms >= w->until_ms};
+    *a =
+        (struct claim_answer){.token = w->token,
+                              .stamp = w->stamp,
+                              .is_outdated = w->next.token != 0,
+                              .is_elsewhere = w->is_elsewhere,
+                              .may_be_split = m->now_ms >= w->until_ms || peers_known(m) != peers_reached(m)};
     mesh_call(m, w->shard, claim_on_answer, free, a);
     list_del(&w->link);
     if (w->next.token) {
@@ -169,11 +172,19 @@ static void ask_all(struct mesh *m, struct claim_wait *w)
     all_look(m, w);
 }
 
+/* Who has promised a session may have a newer one than any that has come. */
+static void promise_await(struct claim_wait *w)
+{
+    if (w->promised & ~(w->none | w->ready) && w->until_ms < w->since_ms + PROMISED_MS)
+        w->until_ms = w->since_ms + PROMISED_MS;
+}
+
 /* Nothing is on its way: who has not answered yet is waited for as at first. */
 static void rest_look(struct mesh *m, struct claim_wait *w)
 {
     if (w->until_ms > m->now_ms + m->conf.claim_ms)
         w->until_ms = m->now_ms + m->conf.claim_ms;
+    promise_await(w);
     if (w->state != CLAIM_AT_ALL)
         state_set(w, CLAIM_AT_ALL);
     all_look(m, w);
@@ -203,6 +214,7 @@ static void on_grant(struct mesh *m, struct claim_wait *w, const struct grant *g
     w->stamp = g->stamp > w->stamp ? g->stamp : w->stamp;
     outdate_not(m, w);
     w->is_granted = true;
+    w->is_sure = g->knows >= m->live_n;
     w->round = m->members_round;
     LOG(m->conf.log, LOG_DEBUG, "cluster claim granted token=%llx holder=%d", (unsigned long long)w->token,
         g->has_holder);
@@ -210,7 +222,7 @@ static void on_grant(struct mesh *m, struct claim_wait *w, const struct grant *g
         return;
     if (w->is_elsewhere && !g->has_holder) /* it was asked twice, and by now takes this node for the holder */
         return;
-    if (!g->has_holder && g->knows >= m->live_n) {
+    if (!g->has_holder && w->is_sure) {
         wait_end(m, w);
         return;
     }
@@ -246,18 +258,19 @@ void claim_on_none(struct mesh *m, struct peer *p, uint64_t token, uint64_t stam
         all_look(m, w);
     else if (w->state == CLAIM_MOVES && !w->moving)
         rest_look(m, w);
-    else if (w->state == CLAIM_AT_HOLDER && is_holder && has_left) /* the arbiter has not heard of that */
-        ask_all(m, w);
+    else if (w->state == CLAIM_AT_HOLDER && is_holder && (has_left || !w->is_sure))
+        ask_all(m, w); /* the arbiter has not heard where it has gone */
     else if (w->state == CLAIM_AT_HOLDER && is_holder)
         wait_end(m, w);
 }
 
-void claim_on_promise(struct mesh *m, uint64_t token)
+void claim_on_promise(struct mesh *m, const struct peer *p, uint64_t token)
 {
     struct claim_wait *w = wait_find(m, token);
-    uint64_t until = w ? w->since_ms + PROMISED_MS : 0;
-    if (w && !w->ready && until > w->until_ms)
-        w->until_ms = until;
+    if (!w)
+        return;
+    w->promised |= 1ull << p->number;
+    promise_await(w);
 }
 
 void claim_on_moving(struct mesh *m, const struct peer *p, uint64_t token)

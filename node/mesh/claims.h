@@ -17,8 +17,7 @@ struct grant {
     uint64_t stamp; /* of the claim as it counts */
     bool has_holder;
     struct node_id holder; /* was told to hand over */
-    uint32_t knows;        /* without a holder: nodes that have told the arbiter all that they hold; 0: not
-                              all that live */
+    uint32_t knows;        /* nodes that have told the arbiter all that they hold; 0: not all that live */
     bool is_away;          /* without a holder: there is one, which the arbiter does not reach */
     bool is_late;          /* it was not granted: another node has claimed the id since, with this stamp */
 };
@@ -30,8 +29,8 @@ void claim_on_none(struct mesh *m, struct peer *p, uint64_t token, uint64_t stam
 void claim_on_moving(struct mesh *m, const struct peer *p, uint64_t token);
 /* What p hands over may be one of two sessions of the client: the others are asked as well. */
 void claim_on_split(struct mesh *m, const struct peer *p, uint64_t token);
-/* Who has the session hands it over when he can. */
-void claim_on_promise(struct mesh *m, uint64_t token);
+/* p has the session, and hands it over when it can. */
+void claim_on_promise(struct mesh *m, const struct peer *p, uint64_t token);
 /* Does the claim with the token wait for this client's session? Nodes count their claims from the start on,
  * so what is said late may have the number of another one. */
 bool claim_is_for(struct mesh *m, uint64_t token, struct bytes client_id);

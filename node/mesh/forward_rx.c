@@ -190,7 +190,7 @@ static struct rxframe *rxframe_new(struct mesh *m, struct peer *p, struct bytes 
                            .count = count,
                            .peer = p->number,
                            .life = p->life,
-                           .ahead_ms = p->ahead_ms,
+                           .skew = p->skew,
                            .linked_ms = p->link_ms,
                            .seq = p->link.rx_received,
                            .body_n = body.n};

@@ -198,6 +198,7 @@ void forward_close(struct mesh *m, struct peer *p)
     for (uint64_t open = p->open; open; open &= open - 1)
         order_send(m, p, (uint32_t)__builtin_ctzll(open), debts_away);
     p->closing |= p->open;
+    p->closings++;
     p->open = 0;
 }
 

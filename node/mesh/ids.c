@@ -103,7 +103,7 @@ static struct grant decide(struct mesh *m, const struct node_id *claimant, const
                           .has_holder = moves,
                           .is_away = v.has_holder && !moves,
                           .holder = v.holder,
-                          .knows = v.was_known ? 0 : knows(m)};
+                          .knows = v.was_known && !moves ? 0 : knows(m)};
 }
 
 struct grant ids_decide_here(struct mesh *m, const struct rpc_claim *c)

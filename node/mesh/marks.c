@@ -17,7 +17,8 @@ struct mark_round {
     uint64_t asked;             /* and those that were asked in this conversation */
     uint32_t shards;            /* of this node that have not answered, how many */
     bool is_self;               /* those of this node count: they know the routes */
-    bool is_late;               /* our shards are asked when the peer that waits is reached again */
+    bool is_late;               /* our shards are asked when they send to the peer that waits */
+    uint32_t closings;          /* of that peer, when they were asked */
     bool is_told;               /* the shard knows of those that had answered */
     struct parcel_order *order; /* the holder's: what ends then; NULL: a peer waits */
     struct node_id asked_by;
@@ -41,14 +42,18 @@ static void round_free(struct mark_round *r)
     free(r);
 }
 
-static void reply(struct mesh *m, const struct mark_round *r)
+/* An answer says that all that was for the peer has come. A shard that has taken it for away meanwhile keeps
+ * what it owes, and is asked once more. */
+static void reply(struct mesh *m, struct mark_round *r)
 {
     struct peer *p = peer_find(m, &r->asked_by);
     struct rpc_mark out = {.token = r->their_token};
+    r->is_late = p && p->closings != r->closings;
+    if (r->is_late)
+        return;
     rpc_buf_reset(&m->scratch);
     rpc_mark_put(&m->scratch, &out);
-    if (peer_is_live(p))
-        peer_send(m, p, RPC_MARK_REPLY, rpc_buf_bytes(&m->scratch));
+    peer_send(m, p, RPC_MARK_REPLY, rpc_buf_bytes(&m->scratch));
 }
 
 /* Tells who has turned, as soon as all that are reached have answered. */
@@ -69,7 +74,7 @@ static void round_look(struct mesh *m, struct mark_round *r)
     } else {
         reply(m, r);
     }
-    if (!r->peers)
+    if (!r->peers && !r->is_late)
         round_free(r);
 }
 
@@ -113,16 +118,16 @@ static struct mark_round *round_add(struct mesh *m)
 {
     struct mark_round *r = mem_zalloc(sizeof *r);
     r->token = mesh_stamp(m); /* an answer to a question before a restart is not taken for another one */
-    r->shards = m->shards_n;
     list_push(&m->marks, &r->link);
     return r;
 }
 
 /* asked_by: NULL: the session leaves this node, from the shard `via`. What is owed to others has nothing to
  * do with it: one that cannot store would hold everybody up. */
-static void round_begin(struct mesh *m, const struct mark_round *r, const struct peer *asked_by, uint32_t via)
+static void round_begin(struct mesh *m, struct mark_round *r, const struct peer *asked_by, uint32_t via)
 {
     uint64_t peers = asked_by ? 1ull << asked_by->number : 0;
+    r->shards = m->shards_n;
     for (uint32_t i = 0; i < m->shards_n; i++) {
         struct shard_mark *mark = mem_alloc(sizeof *mark);
         *mark = (struct shard_mark){r->token, peers, via};
@@ -130,15 +135,16 @@ static void round_begin(struct mesh *m, const struct mark_round *r, const struct
     }
 }
 
-static struct mark_round *round_new(struct mesh *m, const struct peer *asked_by, uint32_t via)
+static struct mark_round *answer_later(struct mesh *m, const struct peer *p, uint64_t token)
 {
     struct mark_round *r = round_add(m);
-    round_begin(m, r, asked_by, via);
+    r->is_late = true;
+    r->asked_by = p->id;
+    r->their_token = token;
     return r;
 }
 
-/* An answer says that all that was sent before has come. What is taken out of the ring comes later: so does
- * another answer, behind it. */
+/* What is taken out of the ring comes later: so does another answer, behind it. */
 void marks_take_back(struct mesh *m, struct peer *p, uint64_t from)
 {
     for (uint64_t i = from; i < p->link.tx_next; i++) {
@@ -150,10 +156,7 @@ void marks_take_back(struct mesh *m, struct peer *p, uint64_t from)
         if (!rpc_mark_read(&mark, bytes_of(frame.p + RPC_FRAME_HEADER_N, frame.n - RPC_FRAME_HEADER_N),
                            m->arena))
             continue;
-        struct mark_round *r = round_add(m);
-        r->is_late = true;
-        r->asked_by = p->id;
-        r->their_token = mark.token;
+        answer_later(m, p, mark.token);
         link_blank(&p->link, i, RPC_PUBLISHES);
     }
 }
@@ -167,6 +170,7 @@ static void late_step(struct mesh *m, struct mark_round *r)
         round_free(r);
     } else if (peer_is_reachable(p) && p->open == all) {
         r->is_late = false;
+        r->closings = p->closings;
         round_begin(m, r, p, MAIL_TO_CLUSTER);
     }
 }
@@ -177,7 +181,8 @@ void marks_on_finish(struct mesh *m, struct parcel_order *o, const struct rpc_pa
 {
     const uint32_t home = mesh_home(m, parcel_order_id(o));
     mesh_call(m, home, parcel_taken, free, moves_order_dup(o));
-    struct mark_round *r = round_new(m, NULL, home);
+    struct mark_round *r = round_add(m);
+    round_begin(m, r, NULL, home);
     r->order = o;
     r->is_self = !ref->turned_n;
     r->peers = ref->turned_n ? 0 : peers_reached(m);
@@ -198,9 +203,7 @@ bool marks_on_frame(struct mesh *m, struct peer *p, unsigned op, struct bytes bo
     if (!rpc_mark_read(&mark, body, m->arena))
         return false;
     if (op == RPC_MARK) {
-        struct mark_round *r = round_new(m, p, MAIL_TO_CLUSTER);
-        r->asked_by = p->id;
-        r->their_token = mark.token;
+        late_step(m, answer_later(m, p, mark.token));
         return true;
     }
     struct mark_round *r = round_find(m, mark.token);

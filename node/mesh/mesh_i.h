@@ -16,6 +16,7 @@
 #include "node/core/roam/seen.h"
 #include "node/kit/ptrtab.h"
 #include "node/route/subs.h"
+#include "node/kit/skew.h"
 #include "node/mesh/mesh.h"
 #include "proto/base/check.h"
 #include "proto/base/list.h"
@@ -40,8 +41,8 @@ struct peer {
     struct wire *wire;
     struct link link;
     bool was_linked;
-    uint64_t ahead_ms; /* its own time of ours, modulo 2^64: times in its records are less this here */
-    uint64_t link_ms;  /* wall clock: linked since, or not linked since */
+    struct skew skew;
+    uint64_t link_ms; /* wall clock: linked since, or not linked since */
     char link_why[96];
     char mqtt_address[MESH_ADDRESS_MAX]; /* where clients may be sent; "": not known */
     uint64_t dial_ms;                    /* monotonic: not before */
@@ -70,6 +71,7 @@ struct peer {
     /* forwards that wait for answers, oldest first */
     uint64_t open;     /* shards, a bit each, whose messages are sent to it */
     uint64_t closing;  /* those whose last ones may still be on their way to the cluster thread */
+    uint32_t closings; /* how often they were told that it is away */
     uint64_t leave_ms; /* it has left, and has so long for its answers; 0: it has not */
     struct fchunk *waits;
     struct fchunk **waits_end;

@@ -259,14 +259,18 @@ static bool on_parcel(struct mesh *m, struct peer *p, struct bytes body)
         return true;
     }
     if (!r.number)
-        claim_on_promise(m, r.token);
+        claim_on_promise(m, p, r.token);
     else if (r.kind != RPC_PARCEL_NONE)
         claim_on_moving(m, p, r.token);
     if (r.may_be_split)
         claim_on_split(m, p, r.token);
     struct parcel_in *in = mem_alloc(sizeof *in + body.n);
-    *in = (struct parcel_in){
-        .from = p->id, .stamp = ids_stamp(m, r.token), .ahead_ms = p->ahead_ms, .n = body.n};
+    *in = (struct parcel_in){.from = p->id,
+                             .stamp = ids_stamp(m, r.token),
+                             .skew = p->skew,
+                             .hold_ms =
+                                 m->conf.forward_ms / 5 * 4 /* before the nodes that wait for it give up */,
+                             .n = body.n};
     memcpy(in->body, body.p, body.n);
     mesh_call(m, mesh_home(m, r.client_id), parcel_take, free, in);
     if (r.kind == RPC_PARCEL_NONE) /* it had begun to hand it over, and keeps it */

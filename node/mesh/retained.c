@@ -129,7 +129,7 @@ static bool on_has_room(void *ctx, uint32_t peer)
 static void on_apply(void *ctx, uint32_t peer, const struct rpc_retained_item *item)
 {
     struct mesh *m = ctx;
-    uint64_t ahead_ms = m->peers[peer]->ahead_ms, changed_ms = own_time_changed(m->node, item->stamp);
+    uint64_t ahead_ms = m->peers[peer]->skew.ahead_ms, changed_ms = own_time_changed(m->node, item->stamp);
     if (retained_has_faded(retained_fades_ms(changed_ms, item->record, ahead_ms), m->wall_ms)) {
         MESH_COUNT(m, RETAINED_STALE);
         return;

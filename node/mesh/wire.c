@@ -122,22 +122,16 @@ static void resume_send(struct wire *w)
 {
     struct mesh *m = w->mesh;
     const struct link *l = &w->peer->link;
-    struct rpc_resume r = {
-        .conversation = l->conversation, .received = l->rx_received, .nonce = mesh_random(m)};
+    struct rpc_resume r = {.conversation = l->conversation,
+                           .received = l->rx_received,
+                           .nonce = mesh_random(m),
+                           .time_ms = m->wall_ms};
     w->conversation = r.conversation;
     w->nonce = r.nonce;
     w->rx_number = r.received;
     rpc_buf_reset(&m->scratch);
     rpc_resume_put(&m->scratch, &r);
     early_push(w, RPC_RESUME, rpc_buf_bytes(&m->scratch));
-}
-
-/* Less than a second may be the way here: then both have the same time, and records stay alike. */
-static uint64_t ahead_of(const struct mesh *m, uint64_t time_ms)
-{
-    enum { SAME_MS = 1000 };
-    uint64_t by = time_ms > m->wall_ms ? time_ms - m->wall_ms : m->wall_ms - time_ms;
-    return by < SAME_MS ? 0 : time_ms - m->wall_ms;
 }
 
 /* Who is there. */
@@ -184,7 +178,7 @@ static void on_hello(struct wire *w, struct bytes body)
     snprintf(p->mqtt_address, sizeof p->mqtt_address, "%.*s", (int)h.mqtt_address.n,
              (const char *)h.mqtt_address.p);
     p->addr = h.address;
-    p->ahead_ms = ahead_of(m, h.time_ms ? h.time_ms : own_time_shown(m->node, m->wall_ms));
+    p->skew = skew_of(h.time_ms ? h.time_ms : own_time_shown(m->node, m->wall_ms), m->wall_ms, 0);
     mesh_stamp_see(m, h.stamp);
     w->peer = p;
     w->state = WIRE_RESUME;
@@ -218,6 +212,8 @@ static void on_resume(struct wire *w, struct bytes body)
         refuse(w, "it claims to have what was never sent");
         return;
     }
+    if (r.time_ms) /* read between our HELLO and now; its own HELLO may have waited for long */
+        p->skew = skew_of(r.time_ms, m->wall_ms, m->now_ms - w->opened_ms);
     w->state = WIRE_UP;
     peer_on_link(m, p, w, how);
     if (how == LINK_RESET) {

@@ -57,6 +57,7 @@ void rpc_resume_put(struct rpc_buf *b, const struct rpc_resume *m)
     p.conversation = m->conversation;
     p.received = m->received;
     p.nonce = m->nonce;
+    p.time_ms = m->time_ms;
     rpc_pack(b, &p.base);
 }
 
@@ -65,7 +66,7 @@ bool rpc_resume_read(struct rpc_resume *m, struct bytes body, struct rpc_arena *
     const Covey__Rpc__Resume *p = rpc_unpack(&covey__rpc__resume__descriptor, body, a);
     if (!p)
         return false;
-    *m = (struct rpc_resume){p->conversation, p->received, p->nonce};
+    *m = (struct rpc_resume){p->conversation, p->received, p->nonce, p->time_ms};
     return true;
 }
 

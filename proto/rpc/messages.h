@@ -53,6 +53,7 @@ struct rpc_resume {
     uint64_t conversation;
     uint64_t received;
     uint64_t nonce;
+    uint64_t time_ms;
 };
 void rpc_resume_put(struct rpc_buf *b, const struct rpc_resume *m);
 bool rpc_resume_read(struct rpc_resume *m, struct bytes body, struct rpc_arena *a);

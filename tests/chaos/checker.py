@@ -7,7 +7,7 @@ from collections import Counter, defaultdict
 from dataclasses import dataclass, field
 
 from facts import FOREVER, LOG_SECONDS, NOTICE_SECONDS, Facts, Message, Session, Split
-from history import Connected, Connecting, Ended, Event, Got, Retained, Rested, Unrest, Willing
+from history import Answered, Connected, Connecting, Ended, Event, Got, Retained, Rested, Subscribed, Unrest, Willing
 
 CLUSTER = "docs/FAILURES.md"
 WILL_SECONDS = 1.5          # within which a will comes when nothing is in its way
@@ -16,7 +16,9 @@ FORGOTTEN_SECONDS = 5.0     # by then a connection that its client has forgotten
 EXPECTED_ENDS = {-1, 0x8B, 0x8E, 0x97, 0x9C}    # reasons for a server to end a connection under these faults
 STORE_SECONDS = 1.0         # a full disk is noticed and forgotten so much later
 CLAIM_SECONDS = 0.5         # cluster.claim_timeout
+CONNACK_SECONDS = 3.0       # a client waits no longer
 SILENT_SECONDS = 1.0        # within which a node notices that it does not hear another one
+RESEND_SECONDS = 0.7        # after packets were lost TCP may wait so long before it sends again, and the link stays up
 KEPT_SECONDS = 5.0          # within which a node that is back has got what was kept for it
 ANSWER_SECONDS = 5.0        # cluster.forward_timeout of the runs, and patience for a busy machine
 
@@ -40,8 +42,6 @@ EXCEPTIONS = {
                           "newer messages can overtake those that are still on their way there."),
     "refused-order": (CLUSTER, "The disk of a node is full. A message that the node has refused may arrive after newer ones when its "
                                "publisher sends it again."),
-    "read-late": (CLUSTER, "A node stands still, and a publisher goes on at another one. What it had sent before is read when the node goes "
-                           "on, and a retained message among it takes the place of a newer one."),
     "unreachable": (CLUSTER, "**If the old node cannot be reached** within 500 ms (`cluster.claim_timeout`), the client gets a new "
                              "session."),
 }
@@ -186,10 +186,16 @@ class Judge:
 
     def _was_in_flight(self, session: Session, message: Message) -> bool:
         """It may have been on its way to the client when that got another session elsewhere."""
-        return any((split.left < message.ends + 1 or self._has_only_come(split, message)) and
-                   (message.sent[0][0] < split.noticed or self._is_unheard(split, message))
-                   for split in session.splits) and self._excuse("merged-inflight") or \
-            self._went_to_a_dead_connection(session, message) and self._excuse("merged-inflight")
+        return (any((split.left < message.ends + 1 or self._has_only_come(split, message)) and message.sent[0][0] < split.noticed
+                    for split in session.splits) or self._was_left_behind(session, message) or
+                self._went_to_a_dead_connection(session, message)) and self._excuse("merged-inflight")
+
+    def _was_left_behind(self, session: Session, message: Message) -> bool:
+        """The client left a node just then, for one that could not reach it and had an older session."""
+        ends = [end for end in self.facts.ends.values() if end.client == session.client and
+                message.sent[0][0] - NOTICE_SECONDS < end.time < message.ends + 1]
+        return any(node != end.node and not self.facts.can_reach(node, end.node, came, came)
+                   for end in ends for came, node in [place for place in session.places if place[0] > end.time][:1])
 
     def _has_only_come(self, split: Split, message: Message) -> bool:
         """The old node could not be reached, and got what was kept for it a moment before the client left."""
@@ -197,22 +203,13 @@ class Judge:
                    for _, via in message.sent for node in split.old)
 
     def _went_to_a_dead_connection(self, session: Session, message: Message) -> bool:
-        """A node still had a connection, and could not hear that the client was at another one, with a session of before."""
-        time = message.sent[0][0]
-        for end in self.facts.events:
-            if not isinstance(end, Ended) or end.client != session.client or end.by != "forgotten" or end.time > time + NOTICE_SECONDS:
-                continue
-            came = next((node for at, node in session.places if at > end.time), end.node)
-            if came != end.node and any(self.facts.unlinked[pair].ever(time, time + CLAIM_SECONDS)
-                                        for pair in ((end.node, came), (came, end.node))):
+        """It was seen on a connection that the client had forgotten, for one to a node that this node could not hear."""
+        for unread in self.facts.unread[session.client, message.topic, message.number]:
+            end = self.facts.ends[session.client, unread.connection].time
+            if any(end < came <= max(end, unread.time) + CONNACK_SECONDS and node != unread.node and
+                   not self.facts.can_reach(node, unread.node, end, max(came, unread.time)) for came, node in session.places):
                 return True
         return False
-
-    def _is_unheard(self, split: Split, message: Message) -> bool:
-        """The old node still had a connection, and could not hear that the client was elsewhere."""
-        time = message.sent[0][0]
-        return split.is_forgotten and any(self.facts.unlinked[pair].ever(time, time + CLAIM_SECONDS)
-                                          for node in split.old for pair in ((node, split.node), (split.node, node)))
 
     def _places(self, session: Session, start: float, end: float) -> set[int]:
         return {node for spans in session.spans.values() for span in spans if span.start <= end and span.end >= start
@@ -238,9 +235,10 @@ class Judge:
             self._breach("double1", got.time, client, f"got it at {first.time:.2f} s and again", got.topic, got.number)
 
     def _is_newest_down(self, session: Session, first: Got, got: Got) -> bool:
-        """The node where it had the message was down when it came to another one."""
-        return any(first.time < time <= got.time and node != first.node and
-                   self.facts.restarting[first.node].ever(max(first.time, time - CLAIM_SECONDS), time) for time, node in session.places)
+        """The node where it had the message, or one where it has been since, was down when it came to another one."""
+        later = [(time, node) for time, node in session.places if first.time < time <= got.time]
+        return any(time > since and node != home and self.facts.restarting[home].ever(max(since, time - CLAIM_SECONDS), time)
+                   for since, home in [(first.time, first.node), *later] for time, node in later)
 
     def _is_unknown_to_its_node(self, message: Message) -> bool:
         """It was sent again to another node, which could not reach the first one."""
@@ -264,8 +262,8 @@ class Judge:
             return True
         return any(first.time < came <= got.time and node != first.node and
                    not self.facts.restarting[first.node].ever(first.time, came) and
-                   any(self.facts.unlinked[pair].ever(came - CLAIM_SECONDS, came) for pair in
-                       ((first.node, node), (node, first.node)))
+                   any(i.ever(came - CLAIM_SECONDS, came) for i in
+                       (self.facts.unlinked[first.node, node], self.facts.unlinked[node, first.node], self.facts.lossy))
                    for came, node in session.places)
 
     def _was_kept_twice(self, session: Session, message: Message, got: Got) -> bool:
@@ -385,11 +383,22 @@ class Judge:
     def _absent(self, client: str, session: Session, split: Split, asked: Connecting) -> None:
         if any(lapse == split.time for lapse in session.lapses) and split.time > split.left + session.expiry - 0.3:
             return
-        if any(not self.facts.can_reach(split.node, node, asked.time, split.time) for node in split.old):
+        if self._was_empty(session, split):
+            return
+        if any(not self.facts.can_reach(split.node, node, asked.time, split.time) for node in split.old) or \
+                split.old != {split.node} and self.facts.lossy.ever(asked.time - RESEND_SECONDS, asked.time):
             self._excuse("unreachable")
             return
         old = "+".join(str(n) for n in sorted(split.old))
         self._breach("absent", split.time, client, f"had a session on node {old}, and node {split.node} said that it had none")
+
+    def _was_empty(self, session: Session, split: Split) -> bool:
+        """It was new, and its node died before it had acknowledged anything for it."""
+        came = max(time for time, _ in session.places if time < split.time)
+        is_new = came == session.places[0][0] or any(other.time == came for other in session.splits)
+        return is_new and any(self.facts.restarting[node].ever(came, came + LOG_SECONDS) for node in split.old) and \
+            not any(isinstance(e, (Subscribed, Answered)) and e.client == session.client and came <= e.time < split.time
+                    for e in self.facts.events)
 
     def _silences(self) -> None:
         """CONNECT and PUBLISH have an answer within a time, or the connection ends."""
@@ -416,7 +425,7 @@ class Judge:
         due: dict[tuple[str, int], Ended] = {}
         tried = {(f"w/{e.client}", e.connection) for e in self.facts.events if isinstance(e, Connecting)}
         willing = {(e.client, e.connection): e for e in self.facts.events if isinstance(e, Willing)}
-        ends = {(e.client, e.connection): e for e in self.facts.events if isinstance(e, Ended)}
+        ends = self.facts.ends
         for key, will in willing.items():
             if key in ends and ends[key].by != "client":
                 due[will.topic, will.number] = ends[key]
@@ -480,14 +489,5 @@ class Judge:
             last = max((m.number for m in messages if m.is_accepted), default=0)
             uncertain = {m.number for m in messages if not m.is_accepted}
             values = {node: found[topic].get(node, 0) for node in nodes}
-            if len(set(values.values())) == 1 and self._was_read_late(messages, values[min(values)], last):
-                self._excuse("read-late")
-            elif len(set(values.values())) > 1 or not set(values.values()) <= {last} | uncertain:
+            if len(set(values.values())) > 1 or not set(values.values()) <= {last} | uncertain:
                 self._breach("retained", self.facts.end, "", f"the last one is {last}, the nodes have {values}", topic, last)
-
-    def _was_read_late(self, messages: list[Message], number: int, last: int) -> bool:
-        """A node that the message was sent to stood still, and read it behind the last one."""
-        of = {m.number: m for m in messages}
-        newer = of[last].sent[0][0] if last in of else 0.0
-        return number < last and number in of and any(time < newer and self.facts.stalled[node].ever(newer, newer)
-                                                      for time, node in of[number].sent)

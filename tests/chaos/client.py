@@ -11,7 +11,7 @@ from typing import Callable
 import world  # noqa: F401  (finds wire.py)
 import wire
 from history import (Answered, Connected, Connecting, Ended, Event, GivenUp, Got, Sent, Subscribed, Subscribing,
-                     Willing)
+                     Unread, Willing)
 
 CONNACK_SECONDS_MAX = 3.0
 PING_SECONDS, SILENT_SECONDS_MAX = 1.0, 3.5
@@ -39,6 +39,11 @@ class Plan:
     ack_delay: float = 0.0
     will: str | None = None
     payload_bytes: int = 20
+
+
+def message_of(packet: wire.Packet) -> tuple[str, int]:
+    text = packet.payload.decode(errors="replace").partition(" ")[0]
+    return packet.topic, int(text) if text.isdecimal() else -1
 
 
 class Wire(asyncio.Protocol):
@@ -156,7 +161,6 @@ class Client:
         elif by == "dropped" or by == "silent":
             link.end(by)
         elif link.transport:
-            link.transport.pause_reading()
             self.loop.call_later(CONNACK_SECONDS_MAX + 1, link.transport.abort)
         self.record(Ended(self.now(), self.plan.name, link.node, link.number, by, -1))
 
@@ -220,7 +224,8 @@ class Client:
         elif packet.type == wire.DISCONNECT:
             link.reason = packet.reason or 0
         elif link is not self.connection:
-            pass
+            if packet.type == wire.PUBLISH:
+                self.record(Unread(self.now(), self.plan.name, link.node, link.number, *message_of(packet)))
         elif packet.type == wire.PUBLISH:
             self._take_message(link, packet)
         elif packet.type in (wire.PUBACK, wire.PUBREC):
@@ -235,8 +240,7 @@ class Client:
 
     def _take_message(self, link: Wire, packet: wire.Packet) -> None:
         self.heard_at = self.loop.time()
-        text = packet.payload.decode(errors="replace").partition(" ")[0]
-        message = (packet.topic, int(text) if text.isdecimal() else -1)
+        message = message_of(packet)
         # A repeated QoS 2 message is known by its id; the same id with another message is a new one to the application.
         if packet.qos < 2 or self.incoming.get(packet.pid) != message:
             self.record(Got(self.now(), self.plan.name, link.node, link.number, *message, packet.qos, packet.dup,

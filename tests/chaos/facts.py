@@ -6,7 +6,7 @@ from collections import Counter, defaultdict
 from dataclasses import dataclass, field
 
 from history import (Answered, Connected, Connecting, Ended, Event, Fault, GivenUp, Got, Sent, Subscribed, Subscribing,
-                     Verdict)
+                     Unread, Verdict)
 
 LOG_SECONDS = 0.3       # a line in a log is read so much later at most
 NOTICE_SECONDS = 0.5    # within which a busy node notices that a connection is gone
@@ -57,7 +57,6 @@ class Split:
     old: frozenset[int]
     left: float
     noticed: float      # the old node may have sent to the connection until then
-    is_forgotten: bool  # the client did not end it
 
 
 @dataclass
@@ -107,6 +106,7 @@ class Facts:
         self.unlinked: dict[tuple[int, int], Intervals] = defaultdict(Intervals)
         self.troubled: dict[int, Intervals] = defaultdict(Intervals)    # a fault is at work on the node, or on its links
         self.cut: dict[frozenset[int], Intervals] = defaultdict(Intervals)      # the way between two nodes is not as it should be
+        self.lossy = Intervals()        # packets between all nodes are lost at random
         self.hurt: dict[int, Intervals] = defaultdict(Intervals)        # the node itself is not
         self.nodes = {e.node for e in self.events if isinstance(e, Verdict)}
         self._at_work: Counter[int] = Counter()     # how many are, while the events are read: one may end before the other
@@ -114,12 +114,16 @@ class Facts:
         self.stalled: dict[int, Intervals] = defaultdict(Intervals)
         self.full: dict[int, Intervals] = defaultdict(Intervals)
         self.connected: set[tuple[str, int]] = {(e.client, e.connection) for e in self.events if isinstance(e, Connected)}
+        self.ends = {(e.client, e.connection): e for e in self.events if isinstance(e, Ended)}
+        self.unread: dict[tuple[str, str, int], list[Unread]] = defaultdict(list)   # by client, topic and number
         by_client: dict[str, list[Event]] = defaultdict(list)
         for event in self.events:
             if isinstance(event, (Sent, Answered, GivenUp)):
                 self._message(event)
             elif isinstance(event, Got):
                 self.got[event.client].append(event)
+            elif isinstance(event, Unread):
+                self.unread[event.client, event.topic, event.number].append(event)
             elif isinstance(event, (Verdict, Fault)):
                 self._trouble(event)
             elif isinstance(event, (Connecting, Connected, Ended, Subscribing, Subscribed)):
@@ -139,6 +143,8 @@ class Facts:
 
     def _trouble(self, event: Verdict | Fault) -> None:
         if isinstance(event, Fault):
+            if event.kind == "loss":
+                self.lossy.set(event.time, not event.over)
             for node in event.nodes:
                 self._at_work[node] += -1 if event.over else 1
                 self.troubled[node].set(event.time, self._at_work[node] > 0)
@@ -254,7 +260,7 @@ class Follower:
         elif not self.session.clean:
             self.session.splits.append(Split(
                 event.time, event.node, self.home - here or here, self.left,
-                event.time if self.is_forgotten else self.left + NOTICE_SECONDS, self.is_forgotten))
+                event.time if self.is_forgotten else self.left + NOTICE_SECONDS))
             for name in list(self.open):
                 self._close(name, event.time)
             if self.session.expiry < 60:    # the old one may expire before the two are merged

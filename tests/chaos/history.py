@@ -106,6 +106,16 @@ class Got(Event):
 
 
 @dataclass(frozen=True, slots=True)
+class Unread(Event):
+    """A PUBLISH on a connection that its client has forgotten: it is in flight, and the application never sees it."""
+    client: str
+    node: int
+    connection: int
+    topic: str
+    number: int
+
+
+@dataclass(frozen=True, slots=True)
 class Willing(Event):
     """A CONNECT that was accepted had this will; it is due when the connection ends without DISCONNECT."""
     client: str

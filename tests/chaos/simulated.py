@@ -31,7 +31,7 @@ class Connection(asyncio.Transport):
     def __init__(self, world: "World", number: int, node: "Node", protocol: asyncio.Protocol) -> None:
         super().__init__()
         self.world, self.number, self.node, self.protocol = world, number, node, protocol
-        self.has_begun = self.is_over = self.is_paused = False
+        self.has_begun = self.is_over = False
 
     def write(self, data: bytes | bytearray | memoryview) -> None:
         if self.has_begun:
@@ -42,9 +42,6 @@ class Connection(asyncio.Transport):
 
     def is_closing(self) -> bool:
         return self.is_over
-
-    def pause_reading(self) -> None:
-        self.is_paused = True
 
     def close(self) -> None:
         self.end("close")
@@ -62,7 +59,7 @@ class Connection(asyncio.Transport):
         self.world.loop.call_soon(self.protocol.connection_lost, None)
 
     def receive(self, data: bytes) -> None:
-        if not self.is_over and not self.is_paused:
+        if not self.is_over:
             self.protocol.data_received(data)
 
 
@@ -252,5 +249,5 @@ class World:
         elif connection := self.connections.get(number):
             if what == "data":
                 self.loop.call_soon(connection.receive, bytes.fromhex(text))
-            elif not connection.is_paused:
+            else:
                 self.loop.call_soon(connection.end, None)

@@ -10,7 +10,7 @@ from unittest import mock
 
 from checker import EXCEPTIONS, judge
 from history import (Answered, Connected, Connecting, Ended, Event, Fault, Got, Healed, Rested, Retained, Sent, Subscribed,
-                     Subscribing, Verdict, Willing)
+                     Subscribing, Unread, Verdict, Willing)
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
@@ -118,8 +118,7 @@ class Checker(unittest.TestCase):
         older, newer = self.the(Sent, topic="r/1"), replace(self.the(Sent, topic="r/1"), time=5.4, number=2)
         change = {older: [replace(older, node=2), newer, replace(self.the(Answered, topic="r/1"), time=5.5, number=2)]}
         stall = [Fault(5.1, "stall", (2,), False, ""), Fault(5.6, "stall", (2,), True, "")]
-        self.assertEqual(self.excused(change, stall), set())
-        self.assertEqual(self.excused(change, [replace(fault, time=fault.time - 1) for fault in stall]), {"retained"})
+        self.assertEqual(self.excused(change, stall), {"retained"})
 
     def test_will(self) -> None:
         end, got = self.the(Ended, client="willing"), self.the(Got, topic="w/willing")
@@ -223,8 +222,10 @@ class Checker(unittest.TestCase):
         end = self.the(Ended, client="sub", connection=1)
         change: dict[Event, list[Event]] = {end: [replace(end, by="forgotten")], self.the(Got, topic="c/pub/2", number=3): []}
         cut = [Verdict(2.4, 1, 2, "unlinked"), Verdict(4.4, 1, 2, "linked")]
-        self.assertEqual(self.excused(change, cut), set())
-        self.assertEqual(self.excused(change, [replace(verdict, time=verdict.time - 2) for verdict in cut]), {"lost"})
+        unread = Unread(3.05, "sub", 1, 1, "c/pub/2", 3)
+        self.assertEqual(self.excused(change, [*cut, unread]), set())
+        self.assertEqual(self.excused(change, cut), {"lost"})
+        self.assertEqual(self.excused(change, [*(replace(verdict, time=verdict.time - 2) for verdict in cut), unread]), {"lost"})
 
     def test_no_will_of_who_is_elsewhere(self) -> None:
         change = {self.the(Got, topic="w/willing"): list[Event](came(3.9, "willing", 2, 2, True))}

@@ -23,7 +23,8 @@ struct puppet {
     struct link_end {
         struct pipe_end *pipe; /* NULL: free */
         uint64_t number;
-        bool is_closed; /* by the client: what it has written arrives before the end */
+        struct wbuf connect; /* comes a step later: behind the end of the client's last connection */
+        bool is_closed;      /* by the client: what it has written arrives before the end */
     } links[PIPES_MAX];
 };
 
@@ -80,8 +81,8 @@ static void on_open(const struct words *o)
     hex_add(&connect, o->last);
     CHECK(l && conn_peek(connect.p, connect.n, &n->settings, &id) == CONN_PEEK_ID);
     snprintf(name, sizeof name, "%.*s", (int)id.n, (const char *)id.p);
-    *l = (struct link_end){.pipe = pipe_new(puppet.world, n->number, name), .number = (uint64_t)o->v[0]};
-    l->pipe->up = connect;
+    *l = (struct link_end){
+        .pipe = pipe_new(puppet.world, n->number, name), .number = (uint64_t)o->v[0], .connect = connect};
 }
 
 /* K BYTES */
@@ -96,8 +97,11 @@ static void on_send(const struct words *o)
 static void on_close(const struct words *o)
 {
     struct link_end *l = link_find((uint64_t)o->v[0]);
-    if (l)
-        l->is_closed = true;
+    if (!l)
+        return;
+    wbuf_add(&l->pipe->held, l->pipe->up.p, l->pipe->up.n);
+    l->pipe->up.n = 0;
+    l->is_closed = true;
 }
 
 /* K. What it has written may be lost; a CONNECT that was not read is, as node/io sees to. */
@@ -114,6 +118,9 @@ static void on_drop(const struct words *o)
 static void link_turn(struct link_end *l)
 {
     struct pipe_end *p = l->pipe;
+    if (!p->is_gone)
+        wbuf_add(&p->up, l->connect.p, l->connect.n);
+    wbuf_free(&l->connect);
     if (p->down.n) {
         fprintf(puppet.out, "data %llu ", (unsigned long long)l->number);
         for (size_t i = 0; i < p->down.n; i++) {
@@ -124,7 +131,7 @@ static void link_turn(struct link_end *l)
         p->down.n = 0;
         puppet.has_told = true;
     }
-    if (l->is_closed && !p->up.n)
+    if (l->is_closed && (!p->held.n || p->core.read_paused))
         pipe_drop(p);
     if (p->is_open)
         return;
@@ -322,9 +329,11 @@ int main(int argc, char **argv)
         obey(line);
     for (uint32_t i = 0; i < NODES; i++)
         world_node_drop(&puppet.world->nodes[i]);
-    for (unsigned i = 0; i < PIPES_MAX; i++)
+    for (unsigned i = 0; i < PIPES_MAX; i++) {
         if (puppet.links[i].pipe)
             pipe_free(puppet.links[i].pipe);
+        wbuf_free(&puppet.links[i].connect);
+    }
     world_free(puppet.world);
     fclose(puppet.out);
     return 0;

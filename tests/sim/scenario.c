@@ -1,8 +1,45 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/scenario.h"
 
+#include "node/mesh/mesh_i.h"
+#include "tests/sim/world_i.h"
+
 #include <stdio.h>
 #include <stdlib.h>
+
+struct actor *publisher_at(struct stage *s, uint32_t node)
+{
+    struct actor *pub = actor_new(s, "pub");
+    actor_connect(pub, node, false);
+    return pub;
+}
+
+struct actor *subscriber_at(struct stage *s, uint32_t node, unsigned qos)
+{
+    struct actor *sub = actor_new(s, "sub");
+    actor_connect(sub, node, false);
+    actor_subscribe(sub, "t", qos);
+    return sub;
+}
+
+struct actor *looked_after_by(struct stage *s, uint32_t node)
+{
+    const struct mesh *m = s->world->nodes[node].mesh;
+    char id[16];
+    for (unsigned i = 0;; i++) {
+        snprintf(id, sizeof id, "c%u", i);
+        if (node_id_eq(ids_arbiter(m, bytes_str(id)), &m->conf.id))
+            return actor_new(s, id);
+    }
+}
+
+void start_with_clock(struct stage *s, uint32_t node, int64_t ms)
+{
+    world_down(s->world, node);
+    world_clock_jump(s->world, node, ms);
+    world_up(s->world, node, WORLD_SAME_ADDRESS);
+    stage_whole(s);
+}
 
 void publish_on(struct actor *pub, const char *topic, uint32_t *next, uint32_t until, unsigned qos)
 {
@@ -31,6 +68,19 @@ void publish_while(struct actor *pub, uint32_t *next, unsigned qos, uint64_t ms)
     struct stage *s = pub->stage;
     for (uint64_t end = world_now_ms(s->world) + ms; world_now_ms(s->world) < end; stage_run(s, 100))
         publish_on(pub, "t", next, *next + 1, qos);
+}
+
+void expect_retained(struct stage *s, const char *topic, const char *payload)
+{
+    for (uint32_t i = 0; i < world_nodes(s->world); i++) {
+        struct actor *reader = actor_new(s, "reader");
+        actor_connect(reader, i, true);
+        actor_subscribe(reader, topic, 0);
+        stage_run(s, 500);
+        if (strcmp(reader->last_payload, payload) != 0)
+            stage_fail(s, "node %u has retained \"%s\"", i, reader->last_payload);
+        actor_drop(reader);
+    }
 }
 
 void node_part(struct stage *s, uint32_t node)

@@ -17,6 +17,14 @@ struct scenario {
 /* Without arguments all of them; else NAME [SEED [trace]]. The exit status. */
 int scenarios_main(const struct scenario *v, size_t n, int argc, char **argv);
 
+/* Clients "pub" and "sub" with persistent sessions; the latter has subscribed to "t". */
+struct actor *publisher_at(struct stage *s, uint32_t node);
+struct actor *subscriber_at(struct stage *s, uint32_t node, unsigned qos);
+/* A client whose id is looked after by the node; it has not connected yet. */
+struct actor *looked_after_by(struct stage *s, uint32_t node);
+/* The node begins anew with its clock so far off. */
+void start_with_clock(struct stage *s, uint32_t node, int64_t ms);
+
 /* Publishes the next numbers up to `until` as answers come, so that no limit is met. */
 void publish_on(struct actor *pub, const char *topic, uint32_t *next, uint32_t until, unsigned qos);
 /* All of them, and waits for the answers: each has to be a success. */
@@ -25,6 +33,9 @@ void publish_all(struct actor *pub, const char *topic, uint32_t *next, uint32_t 
 void publish_some(struct actor *pub, uint32_t *next, uint32_t n, unsigned qos);
 /* One each 100 ms, as answers come. */
 void publish_while(struct actor *pub, uint32_t *next, unsigned qos, uint64_t ms);
+
+/* Every node has this retained message. */
+void expect_retained(struct stage *s, const char *topic, const char *payload);
 
 /* Cuts a node off, and waits until both sides think the other one dead. */
 void node_part(struct stage *s, uint32_t node);

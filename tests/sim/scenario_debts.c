@@ -20,13 +20,6 @@ static struct actor *away_at(struct stage *s, uint32_t node, unsigned qos)
     return sub;
 }
 
-static struct actor *publisher_at(struct stage *s, uint32_t node)
-{
-    struct actor *pub = actor_new(s, "pub");
-    actor_connect(pub, node, false);
-    return pub;
-}
-
 static void comes_back(struct actor *sub, uint32_t node, const struct actor *pub, unsigned qos, bool in_order)
 {
     stage_whole(sub->stage);
@@ -181,6 +174,8 @@ static void a_cut_link_doubles_nothing(struct stage *s)
     actor_subscribe(sub, "t", 1);
     for (unsigned i = 0; i < 4; i++) {
         publish_while(pub, &next, 1, 300);
+        publish_on(pub, "t", &next, next + 1, 1);
+        stage_run(s, world_random(s->world, 60));
         world_cut(s->world, 1, 0);
         publish_while(pub, &next, 1, 300);
         if (i % 2)

@@ -11,18 +11,6 @@
 
 enum { HOLDER, ARBITER, CLAIMANT }; /* nodes, by their part when a client goes from the first to the last */
 
-/* A client whose id is looked after by the node. */
-static struct actor *looked_after_by(struct stage *s, uint32_t node)
-{
-    const struct mesh *m = s->world->nodes[node].mesh;
-    char id[16];
-    for (unsigned i = 0;; i++) {
-        snprintf(id, sizeof id, "c%u", i);
-        if (node_id_eq(ids_arbiter(m, bytes_str(id)), &m->conf.id))
-            return actor_new(s, id);
-    }
-}
-
 static void cut(struct stage *s, uint32_t a, uint32_t b)
 {
     world_cut(s->world, a, b);

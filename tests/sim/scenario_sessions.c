@@ -261,15 +261,6 @@ static void clock_is_set_back(struct stage *s)
         stage_fail(s, "a clock was set back, and a session of %u s is still there", (unsigned)SHORT_S);
 }
 
-/* The node begins anew with its clock so far off. */
-static void start_with_clock(struct stage *s, uint32_t node, int64_t ms)
-{
-    world_down(s->world, node);
-    world_clock_jump(s->world, node, ms);
-    world_up(s->world, node, WORLD_SAME_ADDRESS);
-    stage_whole(s);
-}
-
 /* What a node owes to another one is as old as it was, though its machine is started with another clock. */
 static void owed_by_a_clock_set_ahead(struct stage *s)
 {
@@ -313,16 +304,9 @@ static void the_last_one_is_retained(struct stage *s, uint32_t from, uint32_t to
     actor_retain(pub, "r", "newer");
     stage_run(s, 500);
     nodes_heal(s);
-    for (uint32_t i = 0; i < world_nodes(s->world); i++) {
-        struct actor *reader = actor_new(s, "reader");
-        actor_connect(reader, i, true);
-        actor_subscribe(reader, "r", 0);
-        stage_run(s, 500);
-        if (strcmp(reader->last_payload, "newer") != 0)
-            stage_fail(s, "node %u has retained \"%s\"", i, reader->last_payload);
-        actor_drop(reader);
-    }
+    expect_retained(s, "r", "newer");
 }
+
 static void cut_off(struct stage *s, uint32_t node)
 {
     for (uint32_t i = 0; i < world_nodes(s->world); i++)

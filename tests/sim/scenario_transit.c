@@ -6,21 +6,6 @@
 /* Messages that are on their way while their receiver moves to another node, or their publisher: each comes,
  * QoS 2 once, and in order. Where something goes wrong on the way, too. */
 
-static struct actor *publisher_at(struct stage *s, uint32_t node)
-{
-    struct actor *pub = actor_new(s, "pub");
-    actor_connect(pub, node, false);
-    return pub;
-}
-
-static struct actor *subscriber_at(struct stage *s, uint32_t node, unsigned qos)
-{
-    struct actor *sub = actor_new(s, "sub");
-    actor_connect(sub, node, false);
-    actor_subscribe(sub, "t", qos);
-    return sub;
-}
-
 /* ---- links that are cut while a session moves ------------------------------------------------------- */
 
 /* The publisher has lost the node that the session leaves. */

@@ -49,6 +49,18 @@ static void its_node_starts_again(struct stage *s)
     expect_wills(s, &sc, 1, "the node has started again");
 }
 
+/* CONNACK says that the will is kept. */
+static void its_node_dies_behind_the_connack(struct stage *s)
+{
+    struct scene sc = scene_new(s);
+    actor_drop(sc.lamp);
+    stage_run(s, 1000);
+    actor_connect(sc.lamp, HOME, false);
+    world_crash(s->world, HOME, s->world->nodes[HOME].shards);
+    stage_run(s, DEAD_MS);
+    expect_wills(s, &sc, 2, "the node has started again");
+}
+
 static void it_comes_back_elsewhere(struct stage *s)
 {
     struct scene sc = scene_new(s);
@@ -188,6 +200,7 @@ static const struct scenario scenarios[] = {
     {"its_node_starts_again", its_node_starts_again},
     {"its_node_starts_again_with_it_on_its_way", its_node_starts_again_with_it_on_its_way},
     {"its_node_dies_a_moment_later", its_node_dies_a_moment_later},
+    {"its_node_dies_behind_the_connack", its_node_dies_behind_the_connack},
     {"it_comes_back_elsewhere", it_comes_back_elsewhere},
     {"its_node_is_cut_off", its_node_is_cut_off},
     {"its_keeper_is_back", its_keeper_is_back},

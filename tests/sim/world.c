@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { TRACE_LINES = 60, TRACE_LINE = 160 };
+enum { TRACE_LINES = 60, TRACE_LINE = 200 };
 
 struct trace {
     char lines[TRACE_LINES][TRACE_LINE];

@@ -4,6 +4,7 @@
 #include "node/core/note.h"
 #include "node/core/publication.h"
 #include "node/core/session/persist.h"
+#include "node/core/session/session.h"
 #include "node/core/shard_i.h"
 
 /* ---- changes -------------------------------------------------------------------------------------- */
@@ -17,12 +18,26 @@ static void change_given(struct shard *sh, struct publication *p)
     persist_hurry(sh);
 }
 
-static void put(struct shard *sh, struct bytes key, const struct msg *msg)
+/* What a shard reads when it has stood still may have waited all that time, while its publisher has gone on
+ * at another node. So it counts as made when that time began. No two shards give the same stamp. */
+static uint64_t retained_stamp(struct shard *sh, const struct publication *p)
+{
+    enum { OTHERS = 1 << (HLC_SHIFT - 1) /* stamps of the same millisecond */ };
+    struct standstill *t = &sh->standstill;
+    struct hlc *hlc = &sh->node->hlc;
+    if (likely(sh->now_ms > t->ended_ms + WHEEL_TICK_MS) || !p || !p->conn || p->by->since_ms > t->began_ms)
+        return hlc_now(hlc, sh->wall_ms);
+    const uint64_t ms = t->began_ms + WHEEL_TICK_MS + (uint64_t)hlc_lead_ms(hlc);
+    return (ms << HLC_SHIFT) + OTHERS + (uint64_t)t->stamps++ * NODE_SHARDS_MAX + sh->number;
+}
+
+/* p: NULL: an operator wants it. */
+static void put(struct shard *sh, const struct publication *p, struct bytes key, const struct msg *msg)
 {
     uint32_t n = msg ? (uint32_t)msg_record_size(msg) : 0;
     struct store_batch *b = &sh->persist.ops;
     if (sh->node->conf.is_clustered) {
-        struct retained_change *c = retained_change_new(sh, key, n);
+        struct retained_change *c = retained_change_new(sh, key, n, retained_stamp(sh, p));
         if (msg)
             msg_record_put(retained_change_record(c), msg);
         retained_change_put(sh, c);
@@ -63,7 +78,7 @@ bool retained_publish(struct shard *sh, struct publication *p)
     uint8_t buf[RETAINED_KEY_MAX];
     struct bytes key = retained_key(buf, p->m.topic);
     if (p->m.payload.n == 0) { /* [MQTT-3.3.1-6, MQTT-3.3.1-7] */
-        put(sh, key, NULL);
+        put(sh, p, key, NULL);
         change_given(sh, p);
         TELL(sh, retained, .message = p);
         return true;
@@ -80,7 +95,7 @@ bool retained_publish(struct shard *sh, struct publication *p)
     struct msg *msg = msg_new(&m, sh->wall_ms, p->origin);
     if (!msg)
         return refuse(sh, p, RC_IMPLEMENTATION_SPECIFIC);
-    put(sh, key, msg);
+    put(sh, p, key, msg);
     msg_unref(msg);
     COUNT(sh, MESSAGES_RETAINED);
     TELL(sh, retained, .message = p);
@@ -91,6 +106,6 @@ bool retained_publish(struct shard *sh, struct publication *p)
 void retained_delete(struct shard *sh, struct bytes topic)
 {
     uint8_t buf[RETAINED_KEY_MAX];
-    put(sh, retained_key(buf, topic), NULL);
+    put(sh, NULL, retained_key(buf, topic), NULL);
     change_given(sh, NULL);
 }

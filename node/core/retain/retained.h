@@ -52,6 +52,8 @@ struct pending *replay_barrier(struct conn *c);
  */
 bool replay_on_live(struct shard *sh, struct publication *p, struct session *s,
                     const struct publish_how *how);
+/* Those that are held aside go to the session now. */
+void replay_hurry(struct conn *c);
 /* The batch of shard sh is done that has its changes up to n: replays here and elsewhere that waited may
  * start.
  */
@@ -82,8 +84,9 @@ static inline uint8_t *retained_change_record(struct retained_change *c)
 {
     return c->bytes + c->key_n;
 }
-/* A change that is made here and now; the record is to be filled in. */
-struct retained_change *retained_change_new(struct shard *sh, struct bytes key, uint32_t record_n);
+/* A change that is made here; the record is to be filled in. */
+struct retained_change *retained_change_new(struct shard *sh, struct bytes key, uint32_t record_n,
+                                            uint64_t stamp);
 /* Into the shard's batch, for what is not newer there. */
 void retained_change_put(struct shard *sh, struct retained_change *c);
 

@@ -17,10 +17,11 @@ static struct retained_change *change_alloc(struct bytes key, uint32_t record_n)
     return c;
 }
 
-struct retained_change *retained_change_new(struct shard *sh, struct bytes key, uint32_t record_n)
+struct retained_change *retained_change_new(struct shard *sh, struct bytes key, uint32_t record_n,
+                                            uint64_t stamp)
 {
     struct retained_change *c = change_alloc(key, record_n);
-    c->stamp = hlc_now(&sh->node->hlc, sh->wall_ms);
+    c->stamp = stamp;
     c->node = sh->node->tag;
     return c;
 }

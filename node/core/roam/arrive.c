@@ -38,13 +38,13 @@ static enum reason verdict_of(const struct publication *p, const struct arrival 
     return a->route_id != ARRIVAL_PLAIN && !p->receivers ? RC_NO_MATCHING_SUBSCRIBERS : RC_SUCCESS;
 }
 
-/* When it was published, by the time of this node, if it could not come then: its node was not reached, or
- * this one stood still or had no room; else 0. For a shared subscription another member may have been chosen
- * since.
+/* When it was published at the latest, by the time of this node, if it could not come then: its node was not
+ * reached, or this one stood still or had no room; else 0. For a shared subscription another member may have
+ * been chosen since.
  */
 static uint64_t apart_ms(const struct shard *sh, const struct rxframe *rx, const struct publish_entry *e)
 {
-    uint64_t made_ms = e->made_ms - rx->ahead_ms;
+    uint64_t made_ms = skew_latest(rx->skew, e->made_ms);
     bool is_late = made_ms < rx->linked_ms || (e->once && made_ms + LATE_MS < sh->wall_ms);
     return e->made_ms && !e->group.n && is_late ? made_ms : 0;
 }

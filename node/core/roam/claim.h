@@ -37,7 +37,7 @@ struct claim_answer {
     bool is_outdated;  /* its client has connected to another node since */
     bool is_elsewhere; /* another node has the session and cannot be reached: one that is here is an old copy
                         */
-    bool may_be_split; /* a node has not answered in time: it may have a session of the client as well */
+    bool may_be_split; /* a node was away, or too slow: it may have a session of the client as well */
 };
 void claim_on_answer(struct shard *sh, void *answer);
 

@@ -13,6 +13,7 @@
  * store the message has done so. */
 
 #include "cluster/core/link.h"
+#include "node/kit/skew.h"
 #include "proto/base/list.h"
 
 struct mesh;
@@ -83,8 +84,8 @@ struct rxframe {
     uint32_t count;   /* entries */
     struct list link; /* what follows is the cluster thread's */
     uint32_t peer;
-    uint32_t life;      /* of the conversation that it came by */
-    uint64_t ahead_ms;  /* the peer's own time of ours, modulo 2^64 */
+    uint32_t life; /* of the conversation that it came by */
+    struct skew skew;
     uint64_t linked_ms; /* since when it is reached, by our own time */
     uint64_t seq;
     uint64_t told;       /* the frame with its last answers; 0: not sent yet */

@@ -126,6 +126,12 @@ void parcel_free(struct parcel *p)
     }
 }
 
+/* The store says that the session has left. */
+static bool is_noted(const struct parcel *p)
+{
+    return parcel_is_address(p) || p->is_taken;
+}
+
 void parcel_session_ends(struct shard *sh, struct session *s)
 {
     for (struct parcel *p = s->parcel; p; p = p->older) {
@@ -136,7 +142,7 @@ void parcel_session_ends(struct shard *sh, struct session *s)
         }
         parcel_in_ends(sh, p);
         parcel_out_ends(sh, p);
-        if (parcel_is_address(p))
+        if (is_noted(p))
             address_note(sh, s, false);
     }
     imports_end(sh, s);
@@ -178,7 +184,7 @@ void parcel_restart(struct parcel *p, struct parcel *old)
 void parcel_drop(struct parcel *p)
 {
     bool stays = p->state <= PARCEL_ADDRESS && !p->is_stored;
-    if (parcel_is_address(p))
+    if (is_noted(p))
         address_note(p->session->shard, p->session, false);
     struct session *s = p->session;
     CHECK(p->held_n == 0);
@@ -344,6 +350,21 @@ static void move_on(struct shard *sh, struct parcel *p, uint32_t ms)
     list_push(&sh->parcels.moving, &p->link);
 }
 
+void parcel_await_end(struct shard *sh, struct parcel *p)
+{
+    p->last_ms = sh->now_ms + (p->hold_ms ? p->hold_ms : END_MS);
+    parcel_put_off(sh, p);
+}
+
+/* A holder whose disk is full goes on relaying and never comes to END. */
+void parcel_put_off(struct shard *sh, struct parcel *p)
+{
+    const bool is_arriving = p->state == PARCEL_ARRIVING;
+    p->until_ms = sh->now_ms + (is_arriving ? END_MS : LATE_MS);
+    if (is_arriving && p->last_ms && p->until_ms > p->last_ms)
+        p->until_ms = p->last_ms;
+}
+
 /* Members that could not reach this node do so now. What they send waits until the old home has sent on what
  * they had sent there, and has deleted the session. */
 static void open_again(struct shard *sh, struct parcel *p)
@@ -354,6 +375,7 @@ static void open_again(struct shard *sh, struct parcel *p)
     p->is_merging = p->is_open_again = true;
     p->is_stored = false;
     move_on(sh, p, END_MS);
+    parcel_await_end(sh, p);
 }
 
 void parcel_turned(struct shard *sh, void *arg)

@@ -30,6 +30,7 @@
 #include "node/core/deliver.h"
 #include "node/core/roam/got.h"
 #include "node/core/roam/state.h"
+#include "node/kit/skew.h"
 #include "node/kit/uidset.h"
 #include "proto/rpc/messages.h"
 
@@ -88,8 +89,9 @@ void parcels_flush(struct shard *sh);
 /* A PARCEL frame's body, by MAIL_CALL parcel_take(). */
 struct parcel_in {
     struct node_id from;
-    uint64_t stamp;    /* of the claim; 0: not known */
-    uint64_t ahead_ms; /* its own time of ours */
+    uint64_t stamp; /* of the claim; 0: not known */
+    struct skew skew;
+    uint32_t hold_ms; /* behind CUT nothing is held aside for longer */
     uint32_t n;
     uint8_t body[];
 };
@@ -126,7 +128,7 @@ enum parcel_told {
                        was sent to them before */
     PARCEL_WHETHER, /* is the holder's still there? It may have said that it has gone when nobody listened */
     PARCEL_OVER,    /* it has ended here, and may still be at its holder */
-    PARCEL_KEPT,    /* it is here and not stored: the holder keeps it, and the CONNECT may go on as well */
+    PARCEL_KEPT,    /* it is not stored here, or has ended on its way: the CONNECT may go on as well */
 };
 struct parcel_news {
     enum parcel_told what;

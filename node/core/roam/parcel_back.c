@@ -215,9 +215,13 @@ void address_rest(struct shard *sh, struct parcel *p, uint64_t end)
 /* A member is here again: the new home, or who knows it. Nobody waits as long as when nothing had changed. */
 static void ask_again(struct shard *sh)
 {
-    uint64_t absent = peers_get(&sh->node->peers.absent), back = sh->parcels.absent & ~absent;
+    const uint64_t absent = peers_get(&sh->node->peers.absent);
+    const uint32_t breaks =
+        peers_breaks(&sh->node->peers); /* it may have gone and come since the last look */
+    const bool back = sh->parcels.absent & ~absent || sh->parcels.breaks != breaks;
     struct list *const lists[] = {&sh->parcels.moving, &sh->parcels.resting};
     sh->parcels.absent = absent;
+    sh->parcels.breaks = breaks;
     for (unsigned i = 0; back && i < array_len(lists); i++) {
         list_each (l, lists[i]) {
             struct parcel *p = container_of(l, struct parcel, link);
@@ -368,14 +372,24 @@ static void go_behind(struct session *s, uint64_t seq)
     slot->hold = slot->handoff = session_is_persistent(s); /* its record is at the old number until then */
 }
 
+/* It has reached the old place before the newer one had stored it, or had it at all. */
+static bool is_newer(const struct parcel *p, uint64_t seq)
+{
+    const struct slot *slot = seq < p->caught_below ? slot_of(p->session, seq) : NULL;
+    return slot && slot->msg && uidmax_is_newer(&p->newest, msg_topic(slot->msg), slot->msg->uid);
+}
+
 /* Both copies of the session have given the same ids since they parted. The client would take what has waited
- * here for what it had there. It goes behind that, in its order. */
+ * here for what it had there. It goes behind that, in its order; and so does what is newer than that. */
 void address_go_behind(struct parcel *p)
 {
     struct session *s = p->session;
-    for (uint64_t seq = p->clash_at; seq && seq < p->ours_end; seq++)
-        go_behind(s, seq);
-    if (p->clash_at && session_is_persistent(s))
+    const uint64_t next = s->q ? s->q->next : 0;
+    const uint64_t from = p->caught_below && s->q ? sendq_low(s->q) : p->clash_at;
+    for (uint64_t seq = from; seq && seq < p->ours_end; seq++)
+        if ((p->clash_at && seq >= p->clash_at) || is_newer(p, seq))
+            go_behind(s, seq);
+    if (s->q && s->q->next != next && session_is_persistent(s))
         persist_touch_queue(s);
     p->clash_at = 0;
 }

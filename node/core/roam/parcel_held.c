@@ -148,7 +148,7 @@ static bool message_take(struct parcel *p, struct parcel_message *m)
     uidset_add(&s->parcel->recent, m->uid);
     if (m->qos == 2 || is_back)
         parcel_got_there(s->shard, s, m->uid);
-    else if (s->may_be_split)
+    else
         parcel_got_lately(s->shard, s, m->uid);
     p->uid_relayed = m->uid;
     if (m->msg && p->state == PARCEL_ARRIVING)
@@ -190,7 +190,7 @@ bool parcel_messages_take(struct shard *sh, struct parcel *p, const struct rpc_p
         msg_unref(m.msg);
     }
     if (p->until_ms && !(p->is_cut && p->deferred))
-        p->until_ms = sh->now_ms + (p->state == PARCEL_ARRIVING ? END_MS : LATE_MS);
+        parcel_put_off(sh, p);
     import_note(sh, p);
     if (session_is_persistent(s))
         persist_touch_queue(s);

@@ -88,6 +88,8 @@ struct parcel {
     uint64_t ours_end;     /* arriving: what was here when it began has numbers below */
     uint64_t clash_at;     /* the first of these with an id that the client has in use; 0: there is none */
     uint64_t until_ms;
+    uint64_t last_ms;              /* arriving: until_ms is not put off beyond this */
+    uint32_t hold_ms;              /* see struct parcel_in */
     struct parcel_order *deferred; /* it is wanted elsewhere already */
     struct held_message *held;
     uint32_t held_n, held_cap;
@@ -127,6 +129,11 @@ struct parcel *parcel_new(struct session *s, const struct node_id *peer, uint64_
 void parcel_restart(struct parcel *p, struct parcel *old);
 /* p goes on with what old has, whose holder may still have something for the session. */
 void parcel_succeed(struct parcel *p, struct parcel *old);
+/* From now on what comes directly is held aside until END, or until the holder has been silent for too long.
+ */
+void parcel_await_end(struct shard *sh, struct parcel *p);
+/* The holder has sent more. */
+void parcel_put_off(struct shard *sh, struct parcel *p);
 /* The peer sends here, and has sent to the old home before. */
 void parcel_hear(struct shard *sh, const struct session *s, uint32_t peer);
 /* The session does not leave after all, or has left: an address is what is left of it then. */

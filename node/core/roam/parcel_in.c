@@ -2,6 +2,7 @@
 #include "node/core/mount.h"
 #include "node/core/roam/parcel_i.h"
 #include "node/core/publish_out.h"
+#include "node/core/retain/retained.h"
 #include "node/core/session/queue_disk.h"
 #include "node/core/session/session_record.h"
 #include "node/core/subscribe.h"
@@ -239,7 +240,8 @@ static void begin_take(struct shard *sh, const struct parcel_in *in, const struc
         refuse(sh, in, m);
         return;
     }
-    record_session_shift(&r, in->ahead_ms);
+    record_session_shift(&r, in->skew.ahead_ms);
+    r.created_ms -= in->skew.doubt_ms; /* what was published before is not for it: in doubt, it is */
     struct session *s = bytes_eq(r.client_id, m->client_id) ? session_find(sh, m->client_id) : NULL;
     if (s && in->stamp && !m->is_address) /* a CONNECT waits that will end it in any case */
         s = parcel_disconnect(sh, s, m->client_id);
@@ -262,6 +264,8 @@ static void begin_take(struct shard *sh, const struct parcel_in *in, const struc
     } else if (!m->is_address) {
         COUNT(sh, SESSION_MERGED);
     }
+    if (s->conn) /* doubles are looked for among what the session has */
+        replay_hurry(s->conn);
     struct parcel *again = attempt_find(sh, in, m);
     struct parcel *old = s->parcel, *p = parcel_new(s, &in->from, m->number, m->token, PARCEL_ARRIVING);
     const struct import *known = import_find(sh, &in->from, m->number);
@@ -337,9 +341,12 @@ void parcel_in_ends(struct shard *sh, const struct parcel *p)
 {
     if (p->state == PARCEL_ARRIVING || (p->state == PARCEL_ARRIVED && !p->is_stored))
         tell_when_stored(sh, p, PARCEL_STORED);
+    if (p->state == PARCEL_ARRIVING && !p->is_cut) /* a CONNECT may wait for the rest */
+        tell_when_stored(sh, p, PARCEL_KEPT);
 }
 
-static void cut_take(struct shard *sh, struct parcel *p, const struct rpc_parcel *m)
+static void cut_take(struct shard *sh, struct parcel *p, const struct parcel_in *in,
+                     const struct rpc_parcel *m)
 {
     struct session *s = p->session;
     if (p->is_cut)
@@ -352,7 +359,8 @@ static void cut_take(struct shard *sh, struct parcel *p, const struct rpc_parcel
         parcel_got_there(sh, s, m->got[i]);
     }
     p->is_cut = true;
-    p->until_ms = sh->now_ms + END_MS;
+    p->hold_ms = in->hold_ms;
+    parcel_await_end(sh, p);
     parcel_back_until(p, p->back_below);
     address_drop_doubles(p);
     address_go_behind(p);
@@ -419,7 +427,7 @@ static void messages_take(struct shard *sh, struct parcel *p, const struct parce
     uint64_t at = s->q ? s->q->next : 1;
     if (at != p->came_end)
         p->came_at = at;
-    if (!parcel_messages_take(sh, p, m, in->ahead_ms))
+    if (!parcel_messages_take(sh, p, m, in->skew.ahead_ms))
         LOG(sh->node->conf.log, LOG_ERROR, "cluster malformed message of a session taken over");
     p->came_end = s->q ? s->q->next : 1;
 }
@@ -462,7 +470,7 @@ static void piece_take(struct shard *sh, const struct parcel_in *in, const struc
         break;
     case RPC_PARCEL_CUT:
         if (p)
-            cut_take(sh, p, m);
+            cut_take(sh, p, in, m);
         break;
     case RPC_PARCEL_END:
         if (p)

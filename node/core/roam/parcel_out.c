@@ -301,14 +301,20 @@ void parcel_leave(struct shard *sh, struct parcel *p, const struct parcel_order 
 
 /* ---- the end -------------------------------------------------------------------------------------- */
 
-/* The client has gone on at the new home, which has stored the session; where it has claimed that without a
- * CONNECT that waits it had done so before; and an address is what is left of one. When it comes back while
- * nobody can reach the new home, it is told of a new session. */
+/* The client has gone on at the new home, which has stored the session, or was sent all of it and cannot say;
+ * where it has claimed that without a CONNECT that waits it had done so before; and an address is what is
+ * left of one. */
+static bool has_gone_on(const struct parcel *p)
+{
+    const bool is_unknown = p->is_cut && peers_is_absent(&p->session->shard->node->peers, &p->peer);
+    return p->is_taken || is_unknown || !p->token || parcel_is_address(p);
+}
+
+/* When it comes back while nobody can reach the new home, it is told of a new session. */
 bool parcel_is_outdated(struct session *s)
 {
     struct parcel *p = session_is_leaving(s) ? s->parcel : NULL;
-    bool is_outdated =
-        s->is_outdated || s->is_unheard || (p && (parcel_is_address(p) || p->is_taken || !p->token));
+    bool is_outdated = s->is_outdated || s->is_unheard || (p && has_gone_on(p));
     s->is_outdated = s->is_unheard = false;
     if (p && p->is_taken)
         parcel_give_up(s, p->cut_at);
@@ -332,8 +338,14 @@ void parcel_taken(struct shard *sh, void *arg)
 {
     struct parcel_order *o = arg;
     struct parcel *p = parcel_of(sh, o, PARCEL_LEAVING);
-    if (p && !is_of_before(p, o))
-        p->is_taken = p->is_cut;
+    if (p && !is_of_before(p, o) && p->is_cut && !p->is_taken) {
+        p->is_taken = true;
+        if (!p->is_address) { /* should this node end now, it does not come back with an old copy */
+            parcel_give_up(p->session, p->cut_at);
+            address_note(sh, p->session, true);
+            persist_hurry(sh);
+        }
+    }
     free(o);
 }
 

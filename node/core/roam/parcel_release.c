@@ -102,6 +102,15 @@ static bool is_known(const struct session *s, const struct parcel_order *o)
            (!o->token || o->token == p->token);
 }
 
+/* The claimant has stored it, and its client has come there once more. To begin anew would forget which
+ * members send there already: what they send would come by both ways. */
+static bool is_there(const struct session *s, const struct parcel_order *o)
+{
+    const struct parcel *p = s->parcel;
+    return p && !o->clean_start && p->state == PARCEL_LEAVING && p->is_taken &&
+           node_id_eq(&p->peer, &o->peer);
+}
+
 /* One of its copies is only just coming, or it is leaving for somebody else who may have it already:
  * afterwards. NULL: nothing is in the way. */
 static struct parcel *in_the_way(const struct session *s, const struct parcel_order *o)
@@ -224,6 +233,11 @@ void parcel_release(struct shard *sh, void *arg)
         return;
     }
     if (s && (is_known(s, o) || is_outdated(sh, s, o))) {
+        free(o);
+        return;
+    }
+    if (s && is_there(s, o)) {
+        parcel_elsewhere_send(sh, o);
         free(o);
         return;
     }

@@ -90,6 +90,12 @@ static inline bool session_is_leaving(const struct session *s)
     return s->is_leaving;
 }
 
+/* Another node may have a session of its client, or what is left of one: a message may come by both ways. */
+static inline bool session_has_copies(const struct session *s)
+{
+    return s->may_be_split || s->parcel;
+}
+
 /* By client id; NULL when there is none. */
 struct session *session_find(struct shard *sh, struct bytes id);
 /* A new session without a connection; the id is not in use. number 0: take the next. */

@@ -270,6 +270,8 @@ static inline void client_open(struct broker *b, struct client *c, const struct 
         p = put_text(put_text(p, how->will_topic), "bye");
     }
     client_send(c, 0x10, buf, p);
+    if (how->will_topic && c->conn.out_held) /* CONNACK waits for it */
+        broker_commit(b);
 }
 
 /* The connection breaks without DISCONNECT; nothing of it is left. */

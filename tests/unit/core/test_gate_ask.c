@@ -354,6 +354,8 @@ static void wills(void **state)
     expect_nothing(&c);
     expect_question(&s, 0, "publish", "a");
     answer(b, &s, 0, HOOK_SAID_ALLOW);
+    expect_nothing(&c);
+    broker_commit(b); /* of the will */
     expect_connack(&c, SESSION_NEW);
     client_lose(&c);
     expect_publish(&watcher, 0, "a", "bye");

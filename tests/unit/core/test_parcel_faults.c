@@ -234,8 +234,8 @@ static void check_it_goes_back(bool is_met_first)
         broker_commit(p->b[H]);
         assert_int_equal(expect_publish(&a, QOS2 | DUP, "t", "3"), ids[2]);
         assert_int_equal(expect_publish(&a, QOS2 | DUP, "t", "4"), ids[3]);
-        expect_publish(&a, QOS2, "t", "6");
         expect_publish(&a, QOS2, "t", "5");
+        expect_publish(&a, QOS2, "t", "6");
         expect_ack(&a, PUBREL, ids[1], 0);
     } else { /* it cannot know better */
         expect_texts_of(&a, "1", "2", "3", "4", "6");

@@ -16,7 +16,7 @@ static struct pair *pair_gone(uint32_t stop)
 {
     struct pair *p = pair_queued(3);
     struct client a;
-    p->stop = STOP_STORED;
+    p->stop = STOP_FINISH | STOP_STORED;
     pair_open(p, A, &a, &keeper5);
     expect_connack(&a, SESSION_PRESENT);
     expect_texts_of(&a, "1", "2", "3");

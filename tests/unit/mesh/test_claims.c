@@ -42,6 +42,17 @@ void mesh_call(struct mesh *m, uint32_t shard, void (*fn)(struct shard *sh, void
     drop(arg);
 }
 
+uint64_t peers_known(const struct mesh *m)
+{
+    (void)m;
+    return 3;
+}
+
+uint64_t peers_reached(const struct mesh *m)
+{
+    return (uint64_t)peer_is_reachable(m->peers[0]) | (uint64_t)peer_is_reachable(m->peers[1]) << 1;
+}
+
 uint64_t mesh_stamp(struct mesh *m)
 {
     return ++m->random;
@@ -179,31 +190,44 @@ static void it_has_forgotten(void **state)
     assert_int_equal(answer.token, 0);
 }
 
-/* The holder has to wait for something itself. Meanwhile the others are asked; one of them has the session.
- */
+/* The holder has to wait for something itself. Meanwhile the others are asked; one of them has an older
+ * session. */
 static void a_promise_is_no_session(void **state)
 {
     struct mesh *m = *state;
-    claim_on_promise(m, TOKEN);
+    claim_on_promise(m, &peers[1], TOKEN);
     wait_ms(m, ASKED_MS);
     assert_int_equal(asked, 3);
     wait_ms(m, CLAIM_MS);
     assert_int_equal(answer.token, 0);
     claim_on_moving(m, &peers[0], TOKEN);
     ids_on_ready(m, TOKEN, &peers[0].id);
+    wait_ms(m, 2 * CLAIM_MS);
     assert_int_equal(answer.token, 0);
-    wait_ms(m, CLAIM_MS);
+    claim_on_moving(m, &peers[1], TOKEN);
+    ids_on_ready(m, TOKEN, &peers[1].id);
     assert_int_equal(answer.token, TOKEN);
 }
 
 static void a_promise_that_is_not_kept(void **state)
 {
     struct mesh *m = *state;
-    claim_on_promise(m, TOKEN);
+    claim_on_promise(m, &peers[1], TOKEN);
     wait_ms(m, 2400);
-    claim_on_promise(m, TOKEN);
+    claim_on_promise(m, &peers[1], TOKEN);
     assert_int_equal(answer.token, 0);
     wait_ms(m, 200);
+    assert_int_equal(answer.token, TOKEN);
+    assert_true(answer.may_be_split);
+}
+
+/* It may be back by the time that the CONNECT goes on. */
+static void a_member_that_was_away_may_have_a_session(void **state)
+{
+    struct mesh *m = *state;
+    peers[1].wire = NULL;
+    wait_ms(m, ASKED_MS);
+    claim_on_none(m, &peers[0], TOKEN, 0, false);
     assert_int_equal(answer.token, TOKEN);
     assert_true(answer.may_be_split);
 }
@@ -238,6 +262,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(it_has_forgotten, begin, end),
         cmocka_unit_test_setup_teardown(a_promise_is_no_session, begin, end),
         cmocka_unit_test_setup_teardown(a_promise_that_is_not_kept, begin, end),
+        cmocka_unit_test_setup_teardown(a_member_that_was_away_may_have_a_session, begin, end),
         cmocka_unit_test_setup_teardown(a_second_answer_denies_nothing, begin, end),
         cmocka_unit_test_setup_teardown(a_token_is_one_clients, begin, end),
     };
