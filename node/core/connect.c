@@ -367,7 +367,7 @@ static bool connect_accept(struct conn *c, struct connect *k, uint64_t stamp)
     bool is_resumed = a.session_present;
     c->says_new = !is_resumed;
     owner_set(s, &who);
-    s->breaks = peers_breaks(&c->shard->node->peers);
+    s->link_changes = peers_link_changes(&c->shard->node->peers);
     s->may_be_split |= peers_are_absent(&c->shard->node->peers);
     conn_open(c, k, mount);
     if (stamp) {

@@ -71,7 +71,7 @@ struct mesh *mesh_new(const struct mesh_conf *conf, uint64_t mono_ms, uint64_t w
     list_init(&m->marks);
     m->arena = rpc_arena_new();
     m->arbiter = arbiter_new(conf->seed);
-    m->view->breaks = 1;
+    m->view->link_changes = 1;
     m->live[0] = conf->id;
     m->live_n = 1;
     subs_init(&m->subs, node_routes(conf->node), SUBS_NO_SHARD);

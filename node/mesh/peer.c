@@ -302,6 +302,7 @@ void peer_on_link(struct mesh *m, struct peer *p, struct wire *w, enum link_resu
     if (p->is_dead && p->was_linked && is_same_life)
         partition_note(m, p);
     set_absent(m, p, false);
+    __atomic_add_fetch(&m->view->link_changes, 1, __ATOMIC_RELAXED);
     p->wire = w;
     p->epoch = w->peer_epoch;
     p->version = w->version;
@@ -327,7 +328,7 @@ void peer_on_unlink(struct mesh *m, struct peer *p, const char *why)
     p->wire = NULL;
     link_detach(&p->link);
     doubts_begin(m, p);
-    __atomic_add_fetch(&m->view->breaks, 1, __ATOMIC_RELAXED);
+    __atomic_add_fetch(&m->view->link_changes, 1, __ATOMIC_RELAXED);
     p->link_ms = m->wall_ms;
     /* When both sides called at once, the other side ended this connection for one whose greeting is on its
      * way: another call would end that one too, and so on. */

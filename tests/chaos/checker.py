@@ -28,7 +28,7 @@ EXCEPTIONS = {
     "both-sides": (CLUSTER, "A client was on both sides of a partition, or of a link that was cut or lost many packets. Or a node "
                             "dies while it handles QoS 2 messages of a clean session. Then the publisher gets an error, or the "
                             "subscriber may get a message twice."),
-    "newest-down": (CLUSTER, "The node of a client's newest session is down. What the client has received there may come again from a "
+    "newest-down": (CLUSTER, "The node of a client's newest session is down. What the client has received may come again from a "
                              "node that has kept it for an older session."),
     "will-elsewhere": (CLUSTER, "the other node publishes the will after its Will Delay, unless the client has connected elsewhere."),
     "will-unheard": (CLUSTER, "if a client says goodbye to a node that is cut off, the others cannot know, and publish its will."),
@@ -38,8 +38,10 @@ EXCEPTIONS = {
                               "of a message and its PUBREC to the publisher."),
     "publisher-moved": (CLUSTER, "A publisher changes its node while another one is down, cut off, or has a full disk. What is kept for "
                                  "that node may arrive after newer messages."),
-    "old-home": (CLUSTER, "When a client changes its node while a publisher's node cannot reach its old one, or the disk there is full, "
-                          "newer messages can overtake those that are still on their way there."),
+    "old-home": (CLUSTER, "A subscriber changes its node while a publisher's node cannot reach its old one, or the disk there is full. "
+                          "What is still on its way to the old node may arrive after newer messages."),
+    "empty": (CLUSTER, "A new session for which nothing has been acknowledged yet may be gone when its node dies right after the "
+                       "CONNACK."),
     "refused-order": (CLUSTER, "The disk of a node is full. A message that the node has refused may arrive after newer ones when its "
                                "publisher sends it again."),
     "unreachable": (CLUSTER, "**If the old node cannot be reached** within 500 ms (`cluster.claim_timeout`), the client gets a new "
@@ -384,6 +386,7 @@ class Judge:
         if any(lapse == split.time for lapse in session.lapses) and split.time > split.left + session.expiry - 0.3:
             return
         if self._was_empty(session, split):
+            self._excuse("empty")
             return
         if any(not self.facts.can_reach(split.node, node, asked.time, split.time) for node in split.old) or \
                 split.old != {split.node} and self.facts.lossy.ever(asked.time - RESEND_SECONDS, asked.time):

@@ -19,6 +19,7 @@ add_test(NAME sim/seeds COMMAND sim --strict --seeds 300 --steps 800)
 add_test(NAME sim/cluster COMMAND sim --nodes 3 --sticky --seeds 200 --steps 600)
 add_test(NAME sim/roaming COMMAND sim --nodes 3 --seeds 300 --steps 600)
 add_test(NAME sim/moves COMMAND sim --nodes 3 --calm --seeds 200 --steps 600)
+add_test(NAME sim/five COMMAND sim --nodes 5 --steps 5000 --faults links,deaths,stalls,hops --strict=lost --seeds 10)
 # In the end no disk holds anything that was to pass.
 add_test(NAME sim/rest COMMAND sim --nodes 3 --steps 5000 --faults stalls,hops,stops --strict=rest --seeds 50)
 # Nobody waits for a node that cannot be reached.
@@ -87,9 +88,9 @@ covey_scenarios(sim_sessions scenario_sessions.c
 covey_scenarios(sim_races scenario_races.c
   owed_to_a_full_disk_and_cut_off nobody_waits_for_a_full_old_home sent_on_soon_after_a_restart
   kept_for_a_session_that_came_after_a_stall kept_by_a_clock_a_little_behind retained_and_read_late
-  found_when_the_arbiter_knows_of_an_old_home back_before_the_old_home_has_heard power_fails_in_a_move
-  the_promised_session_is_waited_for it_expires_on_its_way merged_while_it_subscribes
-  order_when_it_comes_to_the_new_home_again order_when_it_goes_back_to_what_is_newer)
+  the_newer_one_is_asked_for_when_links_are_back found_when_the_arbiter_knows_of_an_old_home
+  back_before_the_old_home_has_heard power_fails_in_a_move the_promised_session_is_waited_for it_expires_on_its_way
+  merged_while_it_subscribes order_when_it_comes_to_the_new_home_again order_when_it_goes_back_to_what_is_newer)
 covey_scenarios(sim_wills scenario_wills.c
   its_node_dies its_node_starts_again its_node_starts_again_with_it_on_its_way its_node_dies_a_moment_later
   its_node_dies_behind_the_connack it_comes_back_elsewhere its_node_is_cut_off its_keeper_is_back it_comes_before_what_follows)
@@ -98,6 +99,8 @@ covey_scenarios(sim_wills scenario_wills.c
 add_executable(sim_puppet puppet_main.c)
 target_link_libraries(sim_puppet PRIVATE sim_world)
 set_target_properties(sim_puppet PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests OUTPUT_NAME covey-sim-puppet)
+add_test(NAME sim/chaos COMMAND ${CMAKE_SOURCE_DIR}/tests/chaos/run --simulated --runs 25)
+set_tests_properties(sim/chaos PROPERTIES LABELS sim TIMEOUT 600 ENVIRONMENT COVEY_SIM=$<TARGET_FILE:sim_puppet>)
 
 # Membership alone, with many nodes.
 add_executable(swim_sim swim_main.c)
@@ -108,5 +111,5 @@ add_test(NAME sim/swim_3 COMMAND swim_sim --links --nodes 3 --seeds 50 --known-m
 add_test(NAME sim/swim_100 COMMAND swim_sim --nodes 100 --seeds 3 --known-max 13000 --false-max 0)
 add_test(NAME sim/swim_loss COMMAND swim_sim --nodes 10 --seeds 20 --loss 5 --known-max 13000 --false-max 0)
 set_tests_properties(sim/swim_3 sim/swim_100 sim/swim_loss PROPERTIES LABELS sim TIMEOUT 600)
-set_tests_properties(sim/seeds sim/cluster sim/roaming sim/moves sim/rest sim/answers
+set_tests_properties(sim/seeds sim/cluster sim/roaming sim/moves sim/five sim/rest sim/answers
   sim/answers_without_room PROPERTIES LABELS sim TIMEOUT 600)

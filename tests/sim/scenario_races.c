@@ -133,6 +133,28 @@ static void retained_and_read_late(struct stage *s)
 
 /* ---- who has the session -------------------------------------------------------------------------- */
 
+static bool are_linked(void *world)
+{
+    const struct world *w = world;
+    struct mesh *old = w->nodes[OLD].mesh, *new = w->nodes[NEW].mesh;
+    return peer_is_reachable(peer_find(new, &old->conf.id)) &&
+           peer_is_reachable(peer_find(old, &new->conf.id));
+}
+
+/* The client was at both sides of a cut, and comes to the older session when the link is only just back. */
+static void the_newer_one_is_asked_for_when_links_are_back(struct stage *s)
+{
+    struct actor *c = looked_after_by(s, THIRD);
+    node_part(s, OLD);
+    subscribed(c, OLD, 1);
+    subscribed(c, NEW, 1);
+    world_heal(s->world);
+    stage_until(s, are_linked, s->world, 20000, "a link");
+    actor_connect(c, OLD, false);
+    if (world_is_home(s->world, NEW, c->id))
+        stage_fail(s, "CONNACK, and the newest session has not come");
+}
+
 /* The arbiter has not heard from the new home yet, and takes the old one for the holder. */
 static void found_when_the_arbiter_knows_of_an_old_home(struct stage *s)
 {
@@ -231,12 +253,6 @@ static void it_expires_on_its_way(struct stage *s)
 
 /* ---- each once, and in order ---------------------------------------------------------------------- */
 
-static bool are_linked(void *world)
-{
-    const struct world *w = world;
-    return peer_is_reachable(peer_find(w->nodes[NEW].mesh, &w->nodes[OLD].mesh->conf.id));
-}
-
 /* Live messages wait behind the retained ones of a new subscription, when the old session comes with them. */
 static void merged_while_it_subscribes(struct stage *s)
 {
@@ -301,6 +317,7 @@ static const struct scenario scenarios[] = {
     {"kept_for_a_session_that_came_after_a_stall", kept_for_a_session_that_came_after_a_stall},
     {"kept_by_a_clock_a_little_behind", kept_by_a_clock_a_little_behind},
     {"retained_and_read_late", retained_and_read_late},
+    {"the_newer_one_is_asked_for_when_links_are_back", the_newer_one_is_asked_for_when_links_are_back},
     {"found_when_the_arbiter_knows_of_an_old_home", found_when_the_arbiter_knows_of_an_old_home},
     {"back_before_the_old_home_has_heard", back_before_the_old_home_has_heard},
     {"power_fails_in_a_move", power_fails_in_a_move},

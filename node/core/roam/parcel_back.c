@@ -212,17 +212,16 @@ void address_rest(struct shard *sh, struct parcel *p, uint64_t end)
         p->ask_ms = sh->now_ms + p->ask_wait_ms; /* the new home may not have known of who lives here */
 }
 
-/* A member is here again: the new home, or who knows it. Nobody waits as long as when nothing had changed. */
+/* A member may be here again: the new home, or who knows it. Nobody waits as long as when nothing had
+ * changed. */
 static void ask_again(struct shard *sh)
 {
-    const uint64_t absent = peers_get(&sh->node->peers.absent);
-    const uint32_t breaks =
-        peers_breaks(&sh->node->peers); /* it may have gone and come since the last look */
-    const bool back = sh->parcels.absent & ~absent || sh->parcels.breaks != breaks;
+    const uint32_t changes = peers_link_changes(&sh->node->peers);
     struct list *const lists[] = {&sh->parcels.moving, &sh->parcels.resting};
-    sh->parcels.absent = absent;
-    sh->parcels.breaks = breaks;
-    for (unsigned i = 0; back && i < array_len(lists); i++) {
+    if (sh->parcels.link_changes == changes)
+        return;
+    sh->parcels.link_changes = changes;
+    for (unsigned i = 0; i < array_len(lists); i++) {
         list_each (l, lists[i]) {
             struct parcel *p = container_of(l, struct parcel, link);
             if (p->state != PARCEL_ADDRESS || !p->ask_ms)

@@ -22,7 +22,7 @@ struct peers {
     uint64_t full;         /* all of it: QoS 0 is dropped */
     uint64_t routes_acked; /* every reachable peer knows our route changes up to this number */
     uint32_t count;        /* peers that live */
-    uint32_t breaks; /* links that have ended, and our start: clients may have gone elsewhere since unheard */
+    uint32_t link_changes; /* links that have ended or begun: clients may have been elsewhere unheard */
     uint32_t missed; /* peers of which nothing has been heard since our start, and that may be starting too */
     uint64_t absent; /* peers without a link: what a session gets here may wait there for the same client */
     uint32_t is_draining;       /* clients are told to go to another node */
@@ -66,9 +66,9 @@ static inline uint32_t peers_find(const struct peers *p, const struct node_id *i
     }
     return PEERS_MAX;
 }
-static inline uint32_t peers_breaks(const struct peers *p)
+static inline uint32_t peers_link_changes(const struct peers *p)
 {
-    return __atomic_load_n(&p->breaks, __ATOMIC_RELAXED);
+    return __atomic_load_n(&p->link_changes, __ATOMIC_RELAXED);
 }
 static inline bool peers_any(const struct peers *p)
 {

@@ -46,11 +46,10 @@ struct debts {
 };
 
 struct parcels {
-    struct list moving;  /* struct parcel: something is to be done for it */
-    struct list resting; /* the others: they wait for a member that is away */
-    uint64_t rest_ms;    /* when those are looked at again */
-    uint64_t absent;     /* peers without a link then */
-    uint32_t breaks;     /* and struct peers' */
+    struct list moving;    /* struct parcel: something is to be done for it */
+    struct list resting;   /* the others: they wait for a member that is away */
+    uint64_t rest_ms;      /* when those are looked at again */
+    uint32_t link_changes; /* struct peers' then */
     struct import *imports;
     uint32_t imports_n, imports_cap;
     uint64_t imports_ms; /* when their holders are asked again */

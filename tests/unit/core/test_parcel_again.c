@@ -16,7 +16,7 @@ static void conversation_ends(struct pair *p, uint32_t at)
     struct node_id *other = malloc(sizeof *other);
     assert_non_null(other);
     *other = pair_id(1 - at);
-    node_peers(p->b[at]->node)->breaks++;
+    node_peers(p->b[at]->node)->link_changes++;
     parcel_peer_gone(p->b[at]->sh, other);
 }
 
@@ -367,7 +367,7 @@ static void an_id_is_released_first(void **state)
     expect_connack(&a, SESSION_NEW);
     client_lose(&a);
     p->is_apart = false;
-    node_peers(p->b[H]->node)->breaks++;
+    node_peers(p->b[H]->node)->link_changes++;
     pair_open(p, H, &a, &keeper5);
     expect_connack(&a, SESSION_PRESENT);
     expect_ack(&a, PUBREL, id, 0);
@@ -392,7 +392,7 @@ static void comes_here_first_and_there_last(void **state)
     pair_arrive(p, A, 1, 2, "1");
     pair_run(p);
     p->stop = STOP_FINISH;
-    node_peers(p->b[A]->node)->breaks++;
+    node_peers(p->b[A]->node)->link_changes++;
     pair_open(p, A, &a, &keeper5);
     expect_connack(&a, SESSION_PRESENT);
     expect_texts_of(&a, "1");

@@ -141,7 +141,7 @@ static void what_only_one_has_is_not_lost(void **state)
     client_lose(&a);
     p->is_apart = false;
     p->stop = STOP_FINISH;
-    node_peers(p->b[A]->node)->breaks++;
+    node_peers(p->b[A]->node)->link_changes++;
     pair_open(p, A, &a, &keeper5);
     expect_connack(&a, SESSION_PRESENT);
     pair_arrive(p, H, 6, 2, "6");

@@ -168,7 +168,7 @@ static void what_was_in_flight_does_not_come_again(void **state)
     expect_connack(&a, SESSION_NEW);
     client_lose(&a);
     p->is_apart = false;
-    node_peers(p->b[H]->node)->breaks++;
+    node_peers(p->b[H]->node)->link_changes++;
     pair_arrive(p, H, 2, 2, "2");
     client_open(p->b[H], &a, &keeper5);
     pair_run(p);
