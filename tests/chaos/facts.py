@@ -10,6 +10,7 @@ from history import (Answered, Connected, Connecting, Ended, Event, Fault, Given
 
 LOG_SECONDS = 0.3       # a line in a log is read so much later at most
 NOTICE_SECONDS = 0.5    # within which a busy node notices that a connection is gone
+WAITED_SECONDS = 0.45   # cluster.claim_timeout, by the clock of a client
 FOREVER = float("inf")
 STOPS_PROCESS = {"kill", "kill2", "killall", "power"}     # all of its nodes at once
 NETWORK = {"cut", "oneway", "isolate", "loss"}            # between its nodes, or between its only one and the others
@@ -60,6 +61,23 @@ class Split:
 
 
 @dataclass
+class Visit:
+    """A connection with a CONNACK: asked for at `asked`, there from `came` until `left`."""
+    node: int
+    connection: int
+    asked: float
+    came: float
+    present: bool
+    left: float = FOREVER
+    by: str = ""
+
+    @property
+    def noticed(self) -> float:
+        """When its node knew of the end, unless the client has only forgotten the connection."""
+        return self.left if self.by == "server" else self.left + NOTICE_SECONDS
+
+
+@dataclass
 class Session:
     """All that a client was told of its sessions."""
     client: str
@@ -70,7 +88,18 @@ class Session:
     qos: dict[str, int] = field(default_factory=dict)
     lapses: list[float] = field(default_factory=list)           # what waited may be gone with the session
     splits: list[Split] = field(default_factory=list)
-    places: list[tuple[float, int]] = field(default_factory=list)   # each CONNACK
+    visits: list[Visit] = field(default_factory=list)
+    unanswered: list[float] = field(default_factory=list)       # a CONNECT without CONNACK may have made a session too
+
+    @property
+    def places(self) -> list[tuple[float, int]]:
+        """When and where it had each CONNACK."""
+        return [(visit.came, visit.node) for visit in self.visits]
+
+    @property
+    def moves(self) -> list[tuple[Visit, Visit]]:
+        """Each change of its node: the last connection before, and the first one after."""
+        return [(old, new) for old, new in zip(self.visits, self.visits[1:]) if old.node != new.node]
 
 
 class Intervals:
@@ -102,12 +131,13 @@ class Facts:
         self.got: dict[str, list[Got]] = defaultdict(list)
         self.sessions: dict[str, Session] = {}
         self.starts: dict[int, list[float]] = defaultdict(list)     # of each node, as its log has them
+        self.kills: dict[int, list[float]] = defaultdict(list)
         self.dead: dict[tuple[int, int], Intervals] = defaultdict(Intervals)        # by (who says so, of whom)
         self.unlinked: dict[tuple[int, int], Intervals] = defaultdict(Intervals)
         self.troubled: dict[int, Intervals] = defaultdict(Intervals)    # a fault is at work on the node, or on its links
         self.cut: dict[frozenset[int], Intervals] = defaultdict(Intervals)      # the way between two nodes is not as it should be
         self.lossy = Intervals()        # packets between all nodes are lost at random
-        self.hurt: dict[int, Intervals] = defaultdict(Intervals)        # the node itself is not
+        self.hurt: dict[int, Intervals] = defaultdict(Intervals)        # the node itself does not run as it should
         self.nodes = {e.node for e in self.events if isinstance(e, Verdict)}
         self._at_work: Counter[int] = Counter()     # how many are, while the events are read: one may end before the other
         self.restarting: dict[int, Intervals] = defaultdict(Intervals)  # its process is ended by the test
@@ -151,11 +181,12 @@ class Facts:
                 if event.kind in NETWORK:
                     for other in (self.nodes if event.kind == "isolate" else set(event.nodes)) - {node}:
                         self.cut[frozenset((node, other))].set(event.time, not event.over)
-                else:
+                elif event.kind not in ("clock", "full"):
                     self.hurt[node].set(event.time, not event.over)
                 if event.kind in STOPS_PROCESS:
                     self.restarting[node].set(event.time, not event.over)
                     if not event.over:
+                        self.kills[node].append(event.time)
                         self._unlink(node, event.time)
                 elif event.kind in ("stall", "full"):
                     {"stall": self.stalled, "full": self.full}[event.kind][node].set(event.time, not event.over)
@@ -181,7 +212,17 @@ class Facts:
     # ------------------------------------------------------------ questions
 
     def can_reach(self, source: int, target: int, start: float, end: float) -> bool:
-        """Nothing was in the way between two nodes for this time, in deed or in their own eyes."""
+        """Nothing was in the way of messages between two nodes for this time, not even a full disk."""
+        return self._is_open(source, target, start, end) and not any(self.full[node].ever(start, end) for node in (source, target))
+
+    def is_out_of_reach(self, source: int, target: int, asked: float, came: float) -> bool:
+        """For a client's session, from its CONNECT to its CONNACK. A node with a full disk is, only if the client had to wait."""
+        if came >= asked + WAITED_SECONDS:
+            return not self.can_reach(source, target, asked, came)
+        return not self._is_open(source, target, asked, came)
+
+    def _is_open(self, source: int, target: int, start: float, end: float) -> bool:
+        """Both nodes ran and had their link for this time, in deed and in their own eyes."""
         if self.hurt[source].ever(start, end) or self.hurt[target].ever(start, end):
             return False
         return source == target or not (
@@ -208,14 +249,14 @@ class Follower:
         self.open: dict[str, Span] = {}
         self.is_there = False
         self.left = 0.0
-        self.is_forgotten = False
-        self.version = 0
+        self.asked = 0.0
 
     def follow(self, events: list[Event]) -> Session:
         first = next(e for e in events if isinstance(e, Connecting))
         self.session = Session(self.client, first.clean, first.expiry)
         for event in events:
             if isinstance(event, Connecting):
+                self.asked = event.time
                 self._move(event.time, self.home | {event.node})
             elif isinstance(event, Connected):
                 self._connected(event)
@@ -253,22 +294,29 @@ class Follower:
                 self._close(name, self.left)
 
     def _connected(self, event: Connected) -> None:
+        if self.is_there:       # it came again before it had noted that its connection was lost
+            self.session.visits[-1].left, self.session.visits[-1].by = self.asked, "server"
         self._lapse(event.time)
         here = frozenset({event.node})
-        if event.present or not self.session.places:
+        if event.present or not self.session.visits:
             self._move(event.time, here)
         elif not self.session.clean:
-            self.session.splits.append(Split(
-                event.time, event.node, self.home - here or here, self.left,
-                event.time if self.is_forgotten else self.left + NOTICE_SECONDS))
-            for name in list(self.open):
-                self._close(name, event.time)
+            last = self.session.visits[-1]
+            self.session.splits.append(Split(event.time, event.node, self.home - here or here, self.left,
+                                             event.time if last.by == "forgotten" else last.noticed))
             if self.session.expiry < 60:    # the old one may expire before the two are merged
                 self.session.lapses.append(event.time)
+                for name in list(self.open):
+                    self._close(name, event.time)
+            else:                           # the old one stays subscribed, and the client will have the messages of both
+                self._move(event.time, here)
         self.home = here
-        self.session.places.append((event.time, event.node))
+        self.session.visits.append(Visit(event.node, event.connection, self.asked, event.time, event.present))
         self.is_there = True
 
     def _ended(self, event: Ended) -> None:
         if self.is_there:
-            self.left, self.is_there, self.is_forgotten = event.time, False, event.by == "forgotten"
+            self.left, self.is_there = event.time, False
+            self.session.visits[-1].left, self.session.visits[-1].by = event.time, event.by
+        elif event.by != "refused":
+            self.session.unanswered.append(self.asked)

@@ -1,0 +1,112 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What each client was told: whether it had a session, why its connection ended, and whether answers came in time. No I/O."""
+from collections import defaultdict
+
+from facts import FOREVER, LOG_SECONDS, WAITED_SECONDS, Session, Split
+from history import Answered, Connected, Connecting, Ended, Subscribed
+from rules import Rules
+
+EXPIRED_SECONDS = 1.5       # after this and its expiry a session is gone for certain
+FORGOTTEN_SECONDS = 5.0     # by then a connection that its client has forgotten is over
+EXPECTED_ENDS = {-1, 0x8B, 0x8E, 0x97, 0x9C}    # reasons for a server to end a connection under these faults
+RESEND_SECONDS = 0.7        # after packets were lost TCP may wait so long before it sends again, and the link stays up
+ANSWER_SECONDS = 5.0        # cluster.forward_timeout of the runs, and patience for a busy machine
+
+
+class Connections(Rules):
+    def judge(self, client: str, session: Session) -> None:
+        homes: dict[int, tuple[float, float]] = {}      # who may have a session of it -> its connection there ended between
+        connection = 0
+        unanswered: list[Connecting] = []
+        splits = {split.time: split for split in session.splits}
+        asked: Connecting | None = None
+        for event in self.facts.events:
+            if getattr(event, "client", None) != client:
+                continue
+            if isinstance(event, Connecting):
+                asked = event
+                unanswered.append(event)
+            elif isinstance(event, Connected):
+                unanswered.pop()
+                if event.present and (session.clean or not any(asked and self._is_there(session, node, *ended, asked.time)
+                                                               for node, ended in homes.items())):
+                    self._breach("present", event.time, client, f"was told of a session by node {event.node}")
+                if event.time in splits and asked:
+                    self._absent(client, session, splits[event.time], asked)
+                homes[event.node], connection = (FOREVER, FOREVER), event.connection
+            elif isinstance(event, Ended):
+                if event.connection == connection:
+                    homes[event.node] = event.time, event.time + FORGOTTEN_SECONDS * (event.by == "forgotten")
+                elif event.by != "refused" and asked:       # its CONNACK may have been on the way
+                    homes[event.node] = asked.time, event.time
+                if event.by == "server" and event.reason == 0x8E and \
+                        all(self.facts.ran(c.node, c.time, event.time) for c in unanswered):
+                    self._breach("taken", event.time, client, f"lost its connection to node {event.node}")
+                elif event.by == "server" and (event.reason not in EXPECTED_ENDS or self._is_calm(event.time - 3, event.time)):
+                    self._breach("refused", event.time, client,
+                                 f"lost its connection to node {event.node} with reason 0x{max(event.reason, 0):02x}")
+
+    def _is_there(self, session: Session, node: int, first: float, last: float, time: float) -> bool:
+        """May the node still have the session, whose connection ended between first and last? One that was online when its
+        node died counts as offline from the start of the node, also if the client has had another one elsewhere since. If the
+        node dies again before the session has expired, it counts from the next start. A node that stands still hears of the
+        end when it goes on."""
+        last = self.facts.stalled[node].over(last)
+        restarting = self.facts.restarting[node]
+        if restarting.ever(first - LOG_SECONDS, last + LOG_SECONDS):
+            starts = [start for start in self.facts.starts[node] if start > first]
+            last = starts[0] if starts else last
+            for start in starts[1:]:
+                last = start if restarting.ever(last, last + session.expiry) else last
+        return time <= last + session.expiry + EXPIRED_SECONDS
+
+    def _absent(self, client: str, session: Session, split: Split, asked: Connecting) -> None:
+        if any(lapse == split.time for lapse in session.lapses) and split.time > split.left + session.expiry - 0.3:
+            return
+        if self._was_empty(session, split, asked):
+            self._excuse("empty")
+            return
+        if self._is_unreachable(split.old, split, asked):
+            self._excuse("unreachable")
+            return
+        old = "+".join(str(n) for n in sorted(split.old))
+        self._breach("absent", split.time, client, f"had a session on node {old}, and node {split.node} said that it had none")
+
+    def _is_unreachable(self, nodes: frozenset[int], split: Split, asked: Connecting) -> bool:
+        """Something was in the way to one of these nodes; or packets were lost just before, and the client had to wait in vain."""
+        is_held_up = self.facts.lossy.ever(asked.time - RESEND_SECONDS, asked.time) and split.time >= asked.time + WAITED_SECONDS
+        return any(is_held_up or self.facts.is_out_of_reach(split.node, node, asked.time, split.time) for node in nodes - {split.node})
+
+    def _was_empty(self, session: Session, split: Split, asked: Connecting) -> bool:
+        """It was new, and its node was killed before it had acknowledged anything for it. An older session was not to be had."""
+        last = [visit for visit in session.visits if visit.came < split.time][-1]
+        is_new = not last.present or last is session.visits[0]
+        if not is_new or not any(last.asked <= time <= last.came + LOG_SECONDS for time in self.facts.kills[last.node]) or \
+                self._has_answers(session, last.came, split.time):
+            return False
+        older = next((other for other in session.splits if other.time == last.came), None)
+        return older is None or older.time in session.lapses or self._is_unreachable(older.old, split, asked) or \
+            self._was_empty(session, older, asked)
+
+    def _has_answers(self, session: Session, start: float, end: float) -> bool:
+        return any(isinstance(e, (Subscribed, Answered)) and e.client == session.client and start <= e.time < end
+                   for e in self.facts.events)
+
+    def judge_silences(self) -> None:
+        """CONNECT and PUBLISH have an answer within a time, or the connection ends."""
+        ends: dict[str, list[Ended]] = defaultdict(list)
+        for event in self.facts.events:
+            if isinstance(event, Ended):
+                ends[event.client].append(event)
+                if event.by == "silent" and (event.client, event.connection) not in self.facts.connected and \
+                        self.facts.ran(event.node, event.time - 3, event.time):
+                    self._breach("silence", event.time, event.client, f"waited for a CONNACK of node {event.node} in vain")
+        for message in self.facts.messages.values():
+            if message.answered and not message.is_accepted and self._is_calm(message.sent[0][0] - 3, message.ends):
+                self._breach("refused", message.ends, message.publisher,
+                             f"had the answer 0x{message.answered.reason:02x}", message.topic, message.number)
+            for time, node in message.sent:
+                end = min([self.facts.end, message.ends, *(e.time for e in ends[message.publisher] if e.time > time)])
+                if end > time + ANSWER_SECONDS and self.facts.ran(node, time, end):
+                    self._breach("silence", end, message.publisher, f"had no answer of node {node} for {end - time:.1f} s",
+                                 message.topic, message.number)

@@ -1,0 +1,229 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What each subscriber got: nothing is lost, doubled, out of order or alien. No I/O."""
+from facts import FOREVER, LOG_SECONDS, Facts, Message, Session, Split, Visit
+from history import Got, Rested
+from rules import CLAIM_SECONDS, STORE_SECONDS, Judgement, Rules
+
+KEPT_SECONDS = 5.0          # within which a node that is back has got what was kept for it
+
+
+def matches(topic_filter: str, topic: str) -> bool:
+    wanted, levels = topic_filter.split("/"), topic.split("/")
+    if wanted[-1] == "#":
+        return len(levels) >= len(wanted) - 1 and all(w in ("+", level) for w, level in zip(wanted[:-1], levels))
+    return len(wanted) == len(levels) and all(w in ("+", level) for w, level in zip(wanted, levels))
+
+
+class Deliveries(Rules):
+    def __init__(self, facts: Facts, result: Judgement) -> None:
+        super().__init__(facts, result)
+        self.rested = next((e.time for e in facts.events if isinstance(e, Rested)), FOREVER)
+
+    def judge(self, client: str, session: Session) -> None:
+        first: dict[tuple[str, int], Got] = {}
+        newest: dict[str, Got] = {}
+        retained: set[tuple[str, int]] = set()
+        for got in self.facts.got[client]:
+            key = got.topic, got.number
+            message = self.facts.messages.get(key)
+            if not any(matches(f, got.topic) and since <= got.time for f, since in session.asked.items()):
+                self._breach("alien", got.time, client, "which was not subscribed", *key)
+            elif got.topic.startswith("w/"):
+                continue
+            elif not message or message.sent[0][0] > got.time:
+                self._breach("alien", got.time, client, "which was not sent", *key)
+            elif got.retain:
+                retained.add(key)       # a new subscription got it so, in place of the live message
+            elif key in first:
+                self._again(client, session, message, first[key], got)
+            else:
+                first[key] = got
+                before = newest.get(got.topic)
+                if before and before.number > got.number:
+                    self._out_of_order(client, session, message, before, got)
+                else:
+                    newest[got.topic] = got
+        for key, message in self.facts.messages.items():
+            if key not in first and key not in retained and message.is_accepted:
+                self._missing(client, session, message)
+            if message.answered and message.answered.reason == 0x10 and not session.clean and self._is_owed(session, message):
+                self._breach("nobody", message.ends, client, "had subscribed", *key)
+
+    def _is_owed(self, session: Session, message: Message) -> bool:
+        """Was the session subscribed from before the message was sent until it was acknowledged?"""
+        start = message.sent[0][0]
+        return self._is_subscribed(session, message.topic, start, message.ends) and not any(lapse > start for lapse in session.lapses)
+
+    def _is_subscribed(self, session: Session, topic: str, start: float, end: float) -> bool:
+        """All the time, on whichever nodes."""
+        for name, spans in session.spans.items():
+            if not matches(name, topic):
+                continue
+            covered, touched = start, [s for s in spans if s.end >= start and s.start <= end]
+            for span in touched:
+                if span.start > covered:
+                    break
+                covered = span.end
+            if touched and touched[0].start <= start and covered >= end:
+                return True
+        return False
+
+    def _missing(self, client: str, session: Session, message: Message) -> None:
+        if not self._is_owed(session, message):
+            return
+        granted = max(q for f, q in session.qos.items() if matches(f, message.topic))
+        if min(granted, message.qos) == 2 and self._was_in_flight(session, message):
+            return
+        self._breach("lost", message.ends, client, f"did not get what was acknowledged with 0x{message.answered.reason:02x}"
+                     if message.answered else "", message.topic, message.number)
+
+    def _was_in_flight(self, session: Session, message: Message) -> bool:
+        """It may have been on its way to the client when that got another session elsewhere."""
+        return (any((split.left < message.ends + 1 or self._has_only_come(split, message)) and message.sent[0][0] < split.noticed
+                    for split in session.splits) or self._was_left_behind(session, message) or
+                self._went_to_a_dead_connection(session, message)) and self._excuse("merged-inflight")
+
+    def _was_left_behind(self, session: Session, message: Message) -> bool:
+        """The client left a node just then, and went on with an older session at one that could not reach it."""
+        return any(message.sent[0][0] < old.noticed and old.left < message.ends + 1 and
+                   new.present and self._may_have_two(session, old.came) and self._is_out_of_reach(old, new)
+                   for old, new in session.moves)
+
+    def _may_have_two(self, session: Session, time: float) -> bool:
+        """Until then the client got a second session, or may have without hearing of it; or its session left a node that could
+        not store that."""
+        return any(split.time <= time for split in session.splits) or any(asked <= time for asked in session.unanswered) or \
+            any(new.came <= time and self._could_not_store(old.node, new.asked, new.came + STORE_SECONDS) for old, new in session.moves)
+
+    def _could_not_store(self, node: int, start: float, end: float) -> bool:
+        return self.facts.full[node].ever(start - STORE_SECONDS, end) or self.facts.restarting[node].ever(start, end)
+
+    def _is_out_of_reach(self, old: Visit, new: Visit) -> bool:
+        """The new node could not reach the old one while the client waited for its CONNACK."""
+        return self.facts.is_out_of_reach(new.node, old.node, new.asked, new.came)
+
+    def _has_only_come(self, split: Split, message: Message) -> bool:
+        """The old node could not be reached, and got what was kept for it a moment before the client left."""
+        return any(not self.facts.can_reach(via, node, max(message.ends, split.left - 1), split.left)
+                   for _, via in message.sent for node in split.old)
+
+    def _went_to_a_dead_connection(self, session: Session, message: Message) -> bool:
+        """It was seen on a connection that the client had forgotten, for one to a node that could not reach this one."""
+        connections = {unread.connection for unread in self.facts.unread[session.client, message.topic, message.number]}
+        return any(old.connection in connections and self._is_out_of_reach(old, new) for old, new in session.moves)
+
+    def _again(self, client: str, session: Session, message: Message, first: Got, got: Got) -> None:
+        if got.qos == 2:
+            if self._is_unknown_to_its_node(message):
+                self._excuse("no-answer")
+            elif session.clean and self._has_lost_its_answer(message, got.time):
+                self._excuse("store-failed")
+            elif self._was_on_both_sides(session, message, first, got) or self._was_kept_twice(session, message, got):
+                self._excuse("both-sides")
+            elif self._is_newest_down(session, first, got):
+                self._excuse("newest-down")
+            else:
+                self._breach("double", got.time, client, f"got it at {first.time:.2f} s and again", got.topic, got.number)
+        elif self.rested < got.time and first.time < self.rested and not session.clean:
+            self._breach("again", got.time, client, f"got it at {first.time:.2f} s and again", got.topic, got.number)
+        elif got.qos == 1 and got.connection == first.connection and not got.dup and len(message.sent) == 1 and \
+                not self._is_repeated(message.sent[0][0] - 2, got.time) and \
+                not self._was_on_both_sides(session, message, first, got):
+            self._breach("double1", got.time, client, f"got it at {first.time:.2f} s and again", got.topic, got.number)
+
+    def _is_newest_down(self, session: Session, first: Got, got: Got) -> bool:
+        """Since it had the message it came to another node while its last one was down, and it has had two sessions."""
+        return any(first.time < new.came <= got.time and (not new.present or self._may_have_two(session, old.came)) and
+                   self.facts.restarting[old.node].ever(max(old.came, first.time, new.came - CLAIM_SECONDS), new.came)
+                   for old, new in session.moves)
+
+    def _is_unknown_to_its_node(self, message: Message) -> bool:
+        """It was sent again to another node, which could not reach the first one."""
+        return any(b != a and not self.facts.can_reach(b, a, start, end)
+                   for (start, a), (end, b) in zip(message.sent, message.sent[1:]))
+
+    def _has_lost_its_answer(self, message: Message, time: float) -> bool:
+        """Its node could not store it, or ended, and the publisher sent it again."""
+        return any(self._could_not_store(node, sent, time) for sent, node in message.sent)
+
+    def _is_repeated(self, start: float, end: float) -> bool:
+        """QoS 1 is at least once: whoever has had no answer from a node that died or could not store, sends again. A broken
+        link is no reason, nor that a node was taken for dead."""
+        return self.facts.store_failed(start, end)
+
+    def _was_on_both_sides(self, session: Session, message: Message, first: Got, got: Got) -> bool:
+        """Before the message came again the client got a new session while its old one could not be reached. Or since it had the
+        message it was at a node without a link to that one, or changed its node while packets were lost."""
+        if any(self._is_partition(s) for s in session.splits if message.sent[0][0] < s.time <= got.time):
+            return True
+        return any(first.time < new.came <= got.time and new.node != first.node and
+                   not self.facts.restarting[first.node].ever(first.time, new.came) and
+                   any(i.ever(new.came - CLAIM_SECONDS, new.came) for i in
+                       (self.facts.unlinked[first.node, new.node], self.facts.unlinked[new.node, first.node], self.facts.lossy))
+                   for _, new in session.moves)
+
+    def _was_kept_twice(self, session: Session, message: Message, got: Got) -> bool:
+        """It was sent while there was no link between two nodes that the client had a session on."""
+        sent = message.sent[0][0]
+        return any(came <= got.time and node != before and
+                   any(self.facts.unlinked[pair].ever(came - CLAIM_SECONDS, came) and self.facts.unlinked[pair].ever(sent, sent)
+                       for pair in ((before, node), (node, before)))
+                   for (_, before), (came, node) in zip(session.places, session.places[1:]))
+
+    def _is_partition(self, split: Split) -> bool:
+        """Both nodes ran, and one took the other for dead, or had no link to it or a bad one; or the old one had started again,
+        and the network was cut."""
+        return any(self._is_parted(split, node) for node in split.old)
+
+    def _is_parted(self, split: Split, node: int) -> bool:
+        cut, pairs = self.facts.cut[frozenset((node, split.node))], ((node, split.node), (split.node, node))
+        if self.facts.restarting[node].ever(split.left, split.time):
+            start = split.time - CLAIM_SECONDS
+            return cut.ever(start, split.time) and not self.facts.restarting[node].ever(start, split.time)
+        end = self.facts.stalled[node].over(split.time) + LOG_SECONDS       # one that stands still is taken for dead only later
+        return cut.ever(split.left, split.time) or any(self.facts.dead[pair].ever(split.left, end) or
+                                                       self.facts.unlinked[pair].ever(split.left, split.time) for pair in pairs)
+
+    def _out_of_order(self, client: str, session: Session, message: Message, before: Got, got: Got) -> None:
+        if message.given_up is not None or not message.is_accepted:
+            return      # the publisher has gone on without it: nothing is said of its place
+        sent, again = message.sent[0][0], message.sent[-1][0]
+        if any(split.time < got.time and (sent < split.time or self._is_merged_later(split, sent)) for split in session.splits):
+            self._excuse("merged-order")
+            return
+        if not self._is_subscribed(session, message.topic, sent, before.time):
+            return      # it was for an earlier session, and this one got a repetition
+        nodes = {node for _, node in message.sent} | self._places(session, sent, again)     # who may have refused it
+        if again > sent and any(self.facts.full[node].ever(sent - STORE_SECONDS, again) for node in nodes):
+            self._excuse("refused-order")
+            return
+        other = self.facts.messages[before.topic, before.number]
+        if self._has_publisher_moved(session, message, other):
+            self._excuse("publisher-moved")
+            return
+        if self._has_left_old_home(session, message, got.time):
+            self._excuse("old-home")
+            return
+        kind = "order" if message.via == other.via else "order-moved"
+        self._breach(kind, got.time, client, f"got it, by node {message.via}, after {before.number}, by node {other.via} "
+                     f"({before.time:.2f} s)", got.topic, got.number)
+
+    def _was_kept_for(self, message: Message, node: int, end: float) -> bool:
+        """A node that the message was sent to may have kept it for another one until then, or behind what it kept."""
+        return any(not self.facts.can_reach(via, node, message.sent[0][0] - KEPT_SECONDS, end) for _, via in message.sent)
+
+    def _has_publisher_moved(self, session: Session, message: Message, other: Message) -> bool:
+        """The other message was sent after the publisher's change, before which something was in the way of this one."""
+        sent, places = message.sent[0][0], self.facts.sessions[message.publisher].places
+        changes = [time for (_, before), (time, node) in zip(places, places[1:]) if before != node and sent < time <= other.sent[-1][0]]
+        return any(self._was_kept_for(message, node, changes[-1])
+                   for node in (self._places(session, sent - KEPT_SECONDS, changes[-1]) if changes else ()))
+
+    def _has_left_old_home(self, session: Session, message: Message, end: float) -> bool:
+        """The subscriber has left a node since that the message was kept for."""
+        return any(old != new and message.sent[0][0] < time <= end and self._was_kept_for(message, old, time)
+                   for (_, old), (time, new) in zip(session.places, session.places[1:]))
+
+    def _is_merged_later(self, split: Split, time: float) -> bool:
+        """Until then something was in the way between the two sessions."""
+        return any(not self.facts.can_reach(node, split.node, time - CLAIM_SECONDS, time) for node in split.old)
