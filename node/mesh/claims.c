@@ -125,9 +125,7 @@ static void release_send(struct mesh *m, struct peer *p, struct claim_wait *w)
                             .to = m->conf.id,
                             .token = w->token,
                             .clean_start = w->clean_start};
-    rpc_buf_reset(&m->scratch);
-    rpc_release_put(&m->scratch, &r);
-    peer_send(m, p, RPC_RELEASE, rpc_buf_bytes(&m->scratch));
+    release_tell(m, p, &r);
 }
 
 /* A link that broke a moment ago is on its way back, and so is who may be starting as this node is. */

@@ -12,6 +12,14 @@
 
 #include "node/mesh/mesh_i.h"
 
+/* Tells p to hand a session over. */
+static inline void release_tell(struct mesh *m, struct peer *p, const struct rpc_release *r)
+{
+    rpc_buf_reset(&m->scratch);
+    rpc_release_put(&m->scratch, r);
+    peer_send(m, p, RPC_RELEASE, rpc_buf_bytes(&m->scratch));
+}
+
 /* What the arbiter says. */
 struct grant {
     uint64_t stamp; /* of the claim as it counts */

@@ -30,9 +30,7 @@ static void release_send(struct mesh *m, struct bytes client_id, const struct ar
     struct peer *p = peer_find(m, &v->holder);
     if (!p)
         return;
-    rpc_buf_reset(&m->scratch);
-    rpc_release_put(&m->scratch, &r);
-    peer_send(m, p, RPC_RELEASE, rpc_buf_bytes(&m->scratch));
+    release_tell(m, p, &r);
 }
 
 static bool holder_answers(struct mesh *m, const struct arbiter_verdict *v)

@@ -195,9 +195,7 @@ static void over_send(struct mesh *m, const struct parcel_order *o)
         .client_id = parcel_order_id(o), .stamp = o->stamp, .to = m->conf.id, .clean_start = true};
     if (!peer_is_live(p))
         return;
-    rpc_buf_reset(&m->scratch);
-    rpc_release_put(&m->scratch, &r);
-    peer_send(m, p, RPC_RELEASE, rpc_buf_bytes(&m->scratch));
+    release_tell(m, p, &r);
 }
 
 static void claim_go_on(struct mesh *m, const struct parcel_order *o)

@@ -18,8 +18,8 @@ EXCEPTIONS = {
     "both-sides": (CLUSTER, "A client was on both sides of a partition, or of a link that was cut or lost many packets. Or a node "
                             "dies while it handles QoS 2 messages of a clean session. Then the publisher gets an error, or the "
                             "subscriber may get a message twice."),
-    "newest-down": (CLUSTER, "The node of a client's newest session is down. What the client has received may come again from a "
-                             "node that has kept it for an older session."),
+    "newest-down": (CLUSTER, "The node of a client's session is down, and the client goes on with a new session or an older one. "
+                             "What it has received may come again."),
     "will-elsewhere": (CLUSTER, "the other node publishes the will after its Will Delay, unless the client has connected elsewhere."),
     "will-unheard": (CLUSTER, "if a client says goodbye to a node that is cut off, the others cannot know, and publish its will."),
     "no-answer": (CLUSTER, "A publisher changes its node, and its session cannot be reached. Messages that had no answer may arrive "

@@ -251,6 +251,22 @@ static void it_expires_on_its_way(struct stage *s)
     stage_until(s, actor_is_online, c, 2500, "CONNACK");
 }
 
+/* The old home goes on sending to a connection that nobody reads, and the client connects anew elsewhere,
+ * more than once, before it hears of that. */
+static void sent_to_nobody_between_two_claims(struct stage *s)
+{
+    struct actor *before = subscriber_at(s, OLD, 2), *sub = actor_new(s, "sub"), *pub = publisher_at(s, OLD);
+    uint32_t next = 0;
+    before->is_deaf = true;
+    node_part(s, OLD);
+    subscribed(sub, NEW, 2);
+    publish_some(pub, &next, FEW, 2);
+    stage_run(s, 1000);
+    actor_connect(sub, (uint32_t)(NEW + world_random(s->world, 2)), false);
+    nodes_heal(s);
+    actor_expect_acked(sub, pub, 2, true, 15000);
+}
+
 /* ---- each once, and in order ---------------------------------------------------------------------- */
 
 /* Live messages wait behind the retained ones of a new subscription, when the old session comes with them. */
@@ -323,6 +339,7 @@ static const struct scenario scenarios[] = {
     {"power_fails_in_a_move", power_fails_in_a_move},
     {"the_promised_session_is_waited_for", the_promised_session_is_waited_for},
     {"it_expires_on_its_way", it_expires_on_its_way},
+    {"sent_to_nobody_between_two_claims", sent_to_nobody_between_two_claims},
     {"merged_while_it_subscribes", merged_while_it_subscribes},
     {"order_when_it_comes_to_the_new_home_again", order_when_it_comes_to_the_new_home_again},
     {"order_when_it_goes_back_to_what_is_newer", order_when_it_goes_back_to_what_is_newer},

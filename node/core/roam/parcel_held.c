@@ -84,6 +84,11 @@ static void id_give(struct parcel *p, const struct parcel_message *m)
         p->clash_at = seq;
 }
 
+static bool is_unseen(const struct parcel *p, const struct msg *m)
+{
+    return p->unseen_ms && m->created_ms > p->unseen_ms;
+}
+
 /* Behind what is here. What was in flight there, or is released, keeps its packet id when the client goes on
  * with that session: it is in the middle of it. Otherwise it goes out again as new: with QoS 1 that is
  * allowed; with QoS 2 the client may have it, and twice is worse than not at all. */
@@ -96,7 +101,7 @@ static void append_merged(struct parcel *p, struct parcel_message *m)
         if (append_same(s, m))
             return;
     }
-    if (!m->msg || (m->qos == 2 && m->state != SLOT_READY))
+    if (!m->msg || (m->qos == 2 && m->state != SLOT_READY && !is_unseen(p, m->msg)))
         return;
     if (!s->q)
         s->q = sendq_new(1);

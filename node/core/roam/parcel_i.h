@@ -79,6 +79,7 @@ struct parcel {
     uint64_t ask_ms; /* address: the arbiter is asked (again) where the session is; 0: when members change */
     uint32_t ask_wait_ms;  /* then not before so long after */
     uint64_t claimed;      /* arriving: the newest claim whose client has used what is here */
+    uint64_t unseen_ms;    /* merging: its client has not seen what came to the holder since; 0: not known */
     uint64_t shift;        /* arriving: by how much numbers are higher here than at the holder */
     uint64_t at;           /* the next message of the holder, to be sent or expected */
     uint64_t skip_below;   /* arriving: these came with an earlier attempt */

@@ -131,6 +131,23 @@ static void session_renew(struct session *s, const struct record_session *r, con
     parcel_subs_renew(s, m);
 }
 
+/* The session that takes in what comes. s: the one that is here, or NULL. */
+static struct session *session_ready(struct shard *sh, struct session *s, const struct record_session *r,
+                                     const struct rpc_parcel *m)
+{
+    if (!s) {
+        s = session_new(sh, r->client_id, 0);
+        session_fill(s, r);
+    } else if (parcel_is_address(s->parcel)) {
+        session_renew(s, r, m);
+    } else if (!m->is_address) {
+        COUNT(sh, SESSION_MERGED);
+    }
+    if (s->conn) /* doubles are looked for among what the session has */
+        replay_hurry(s->conn);
+    return s;
+}
+
 /* An attempt of the same holder that was given up before its CUT, or is to be. */
 static struct parcel *attempt_find(struct shard *sh, const struct parcel_in *in, const struct rpc_parcel *m)
 {
@@ -218,6 +235,15 @@ static void refuse(struct shard *sh, const struct parcel_in *in, const struct rp
     parcel_break_off(sh, m->client_id, &in->from, m->number);
 }
 
+/* Ours was made when the client had last been at the holder, so it had given up its connection there by then.
+ */
+static uint64_t unseen_ms(const struct session *s, const struct parcel_in *in, const struct rpc_parcel *m)
+{
+    enum { TURN_MS = 100 };
+    const uint64_t there_ms = hlc_own_ms(&s->shard->node->hlc, m->stamp);
+    return m->stamp && there_ms + TURN_MS < s->created_ms ? s->created_ms + in->skew.doubt_ms + TURN_MS : 0;
+}
+
 /* All but the messages. here: the newest claim whose client has used what is here. */
 static void contents_take(struct parcel *p, const struct rpc_parcel *m, const struct record_session *r,
                           const struct state *t, uint64_t here)
@@ -256,16 +282,7 @@ static void begin_take(struct shard *sh, const struct parcel_in *in, const struc
         s->is_unheard = parcel_is_outdated(s);
     bool is_back = s && parcel_is_address(s->parcel), is_merging = s && !is_back;
     bool moot = is_merging && is_moot(s, &r);
-    if (is_back) {
-        session_renew(s, &r, m);
-    } else if (!s) {
-        s = session_new(sh, r.client_id, 0);
-        session_fill(s, &r);
-    } else if (!m->is_address) {
-        COUNT(sh, SESSION_MERGED);
-    }
-    if (s->conn) /* doubles are looked for among what the session has */
-        replay_hurry(s->conn);
+    s = session_ready(sh, s, &r, m);
     struct parcel *again = attempt_find(sh, in, m);
     struct parcel *old = s->parcel, *p = parcel_new(s, &in->from, m->number, m->token, PARCEL_ARRIVING);
     const struct import *known = import_find(sh, &in->from, m->number);
@@ -278,6 +295,7 @@ static void begin_take(struct shard *sh, const struct parcel_in *in, const struc
     s->stamp = in->stamp > s->stamp ? in->stamp : s->stamp;
     p->is_moot = moot;
     p->is_older = is_older;
+    p->unseen_ms = is_merging && !p->is_latest ? unseen_ms(s, in, m) : 0;
     const bool knows = again && again == old && !again->is_open_again; /* what is here */
     if (again)
         parcel_restart(p, again);

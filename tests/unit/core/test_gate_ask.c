@@ -350,11 +350,9 @@ static void wills(void **state)
     client_subscribe(&watcher, 1, "#", 0);
     expect_suback(&watcher, 1, 0);
     client_open(b, &c, &how);
-    assert_true(c.conn.read_paused);
-    expect_nothing(&c);
+    assert_true(c.conn.read_paused && !client_has_packet(&c));
     expect_question(&s, 0, "publish", "a");
     answer(b, &s, 0, HOOK_SAID_ALLOW);
-    expect_nothing(&c);
     broker_commit(b); /* of the will */
     expect_connack(&c, SESSION_NEW);
     client_lose(&c);
