@@ -56,6 +56,7 @@ covey_library(NAME node_core SOURCES
   roam/handoff.c
   roam/parcel.c
   roam/parcel_back.c
+  roam/parcel_begin.c
   roam/parcel_held.c
   roam/parcel_import.c
   roam/parcel_in.c

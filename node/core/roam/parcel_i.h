@@ -163,6 +163,10 @@ void parcel_not_stored(struct shard *sh, const struct parcel_order *o);
 /* Now and then: of those that have been noted for long the holder is asked whether it still has them. */
 void imports_tick(struct shard *sh);
 
+/* ---- parcel_begin.c ------------------------------------------------------------------------------- */
+
+void parcel_begin(struct shard *sh, const struct parcel_in *in, const struct rpc_parcel *m);
+
 /* ---- parcel_in.c ---------------------------------------------------------------------------------- */
 
 /* The session that was taken over ends: its holder may delete it, too. */
