@@ -383,12 +383,13 @@ static bool is_newer(const struct parcel *p, uint64_t seq)
 void address_go_behind(struct parcel *p)
 {
     struct session *s = p->session;
-    const uint64_t next = s->q ? s->q->next : 0;
-    const uint64_t from = p->caught_below && s->q ? sendq_low(s->q) : p->clash_at;
+    if (!s->q)
+        return;
+    const uint64_t next = s->q->next, from = p->caught_below ? sendq_low(s->q) : p->clash_at;
     for (uint64_t seq = from; seq && seq < p->ours_end; seq++)
         if ((p->clash_at && seq >= p->clash_at) || is_newer(p, seq))
             go_behind(s, seq);
-    if (s->q && s->q->next != next && session_is_persistent(s))
+    if (s->q->next != next && session_is_persistent(s))
         persist_touch_queue(s);
     p->clash_at = 0;
 }
