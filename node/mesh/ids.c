@@ -80,10 +80,11 @@ static void early_add(struct mesh *m, const struct peer *p, const struct rpc_cla
 }
 
 /* How many nodes have told this one all that they hold; 0: not all that live, or one cannot be heard now, or
- * not yet. */
-static uint32_t knows(const struct mesh *m)
+ * not yet; or they tell another node of this id, since the claimant last looked who the members are. */
+static uint32_t knows(const struct mesh *m, struct bytes client_id)
 {
-    bool all = is_told(m) && !m->announce_ms && !m->view->missed;
+    bool all = is_told(m) && !m->announce_ms && !m->view->missed &&
+               node_id_eq(ids_arbiter(m, client_id), &m->conf.id);
     for (uint32_t i = 0; all && i < PEERS_MAX; i++)
         all = !peer_is_live(m->peers[i]) || m->peers[i]->wire;
     return all ? m->live_n : 0;
@@ -101,7 +102,7 @@ static struct grant decide(struct mesh *m, const struct node_id *claimant, const
                           .has_holder = moves,
                           .is_away = v.has_holder && !moves,
                           .holder = v.holder,
-                          .knows = v.was_known && !moves ? 0 : knows(m)};
+                          .knows = v.was_known && !moves ? 0 : knows(m, c->client_id)};
 }
 
 struct grant ids_decide_here(struct mesh *m, const struct rpc_claim *c)

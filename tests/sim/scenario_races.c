@@ -3,6 +3,8 @@
 #include "tests/sim/scenario.h"
 #include "tests/sim/world_i.h"
 
+#include <stdio.h>
+
 /* A second fault, or a client, in the short time in which nodes mend what a first one has done. */
 
 enum { OLD, NEW, THIRD }; /* nodes: a client's old home, its new one, and the other one */
@@ -170,6 +172,35 @@ static void found_when_the_arbiter_knows_of_an_old_home(struct stage *s)
         stage_fail(s, "a new session, while the old one is there");
 }
 
+/* All have just started. The node that is asked looks after the id only until the third one has come, and has
+ * not told itself of its own session by then. */
+static void found_when_the_arbiter_changes(struct stage *s)
+{
+    enum { CLIENTS = 10 };
+    struct actor *c[CLIENTS];
+    for (unsigned i = 0; i < CLIENTS; i++) {
+        char id[8];
+        snprintf(id, sizeof id, "c%u", (unsigned)world_random(s->world, 100) * CLIENTS + i);
+        c[i] = actor_new(s, id);
+        actor_connect(c[i], OLD, false);
+        actor_subscribe(c[i], "t", 1);
+    }
+    s->world->step_ms = 2;
+    for (uint32_t i = 0; i < world_nodes(s->world); i++)
+        world_down(s->world, i);
+    world_up(s->world, OLD, WORLD_SAME_ADDRESS);
+    world_up(s->world, NEW, WORLD_SAME_ADDRESS);
+    stage_until(s, are_linked, s->world, 20000, "a link");
+    for (unsigned i = 0; i < CLIENTS; i++)
+        actor_connect_begin(c[i], NEW, false);
+    stage_run(s, world_random(s->world, 20));
+    world_up(s->world, THIRD, WORLD_SAME_ADDRESS);
+    stage_run(s, 3000);
+    for (unsigned i = 0; i < CLIENTS; i++)
+        if (!c[i]->session_present)
+            stage_fail(s, "%s has a new session, while the old one is there", c[i]->id);
+}
+
 /* Messages are in flight to a client that has left its old home. */
 static struct actor *with_unanswered(struct stage *s, struct actor *pub)
 {
@@ -335,6 +366,7 @@ static const struct scenario scenarios[] = {
     {"retained_and_read_late", retained_and_read_late},
     {"the_newer_one_is_asked_for_when_links_are_back", the_newer_one_is_asked_for_when_links_are_back},
     {"found_when_the_arbiter_knows_of_an_old_home", found_when_the_arbiter_knows_of_an_old_home},
+    {"found_when_the_arbiter_changes", found_when_the_arbiter_changes},
     {"back_before_the_old_home_has_heard", back_before_the_old_home_has_heard},
     {"power_fails_in_a_move", power_fails_in_a_move},
     {"the_promised_session_is_waited_for", the_promised_session_is_waited_for},
