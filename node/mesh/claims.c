@@ -103,19 +103,6 @@ static void wait_end(struct mesh *m, struct claim_wait *w)
     free(w);
 }
 
-/* Tells the claimant of r to wait (an empty QUEUE), or that there is nothing (NONE). */
-static void claimant_tell(struct mesh *m, const struct rpc_release *r, struct bytes client_id,
-                          enum rpc_parcel_kind kind)
-{
-    struct rpc_parcel out = {.token = r->token, .kind = kind, .client_id = client_id};
-    struct peer *p = peer_find(m, &r->to);
-    if (!peer_is_live(p))
-        return;
-    rpc_buf_reset(&m->scratch);
-    rpc_parcel_put(&m->scratch, &out);
-    peer_send(m, p, RPC_PARCEL, rpc_buf_bytes(&m->scratch));
-}
-
 /* ---- asking all ----------------------------------------------------------------------------------- */
 
 static void release_send(struct mesh *m, struct peer *p, struct claim_wait *w)
@@ -194,7 +181,7 @@ static void rest_look(struct mesh *m, struct claim_wait *w)
 static void outdate_not(struct mesh *m, struct claim_wait *w)
 {
     if (w->next.token && w->stamp > w->next.stamp) {
-        claimant_tell(m, &w->next, id_of(w), RPC_PARCEL_NONE);
+        moves_answer(m, &w->next, id_of(w), RPC_PARCEL_NONE);
         w->next.token = 0;
     }
 }
@@ -260,6 +247,14 @@ void claim_on_none(struct mesh *m, struct peer *p, uint64_t token, uint64_t stam
         ask_all(m, w); /* the arbiter has not heard where it has gone */
     else if (w->state == CLAIM_AT_HOLDER && is_holder)
         wait_end(m, w);
+}
+
+/* What had begun in an earlier conversation says nothing: p is asked anew. */
+void claim_on_called_off(struct mesh *m, struct peer *p, uint64_t token, uint64_t stamp)
+{
+    const struct claim_wait *w = wait_find(m, token);
+    if (w && (w->moving | w->ready) >> p->number & 1)
+        claim_on_none(m, p, token, stamp, false);
 }
 
 void claim_on_promise(struct mesh *m, const struct peer *p, uint64_t token)
@@ -352,7 +347,7 @@ bool claim_defers(struct mesh *m, const struct rpc_release *r)
             continue;
         if (!w->next.token || r->stamp >= w->next.stamp)
             w->next = *r;
-        claimant_tell(m, r, r->client_id, RPC_PARCEL_QUEUE);
+        moves_answer(m, r, r->client_id, RPC_PARCEL_QUEUE);
         return true;
     }
     return false;

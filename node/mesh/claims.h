@@ -33,6 +33,8 @@ void claim_on_grant(struct mesh *m, struct peer *p, uint64_t token, const struct
 /* p has no session for the claim. stamp not 0: it has one, whose claim is that new. has_left: it had one,
  * which is at another node. */
 void claim_on_none(struct mesh *m, struct peer *p, uint64_t token, uint64_t stamp, bool has_left);
+/* p had begun to hand over, and keeps it. stamp: as above. */
+void claim_on_called_off(struct mesh *m, struct peer *p, uint64_t token, uint64_t stamp);
 /* p has begun to hand over. */
 void claim_on_moving(struct mesh *m, const struct peer *p, uint64_t token);
 /* What p hands over may be one of two sessions of the client: the others are asked as well. */
@@ -55,6 +57,9 @@ void claims_step(struct mesh *m);
 void claims_check(const struct mesh *m);
 void claims_drop(struct mesh *m);
 
+/* moves.c: tells the claimant of r to wait (an empty QUEUE), or that there is nothing (NONE). */
+void moves_answer(struct mesh *m, const struct rpc_release *r, struct bytes client_id,
+                  enum rpc_parcel_kind kind);
 /* ids.c: the node has something for a session that has left it: its holder is to get that. */
 void ids_hold_address(struct mesh *m, const struct node_id *node, struct bytes client_id);
 /* ids.c: as the arbiter, for a claim of this node. */

@@ -61,6 +61,18 @@ void moves_release(struct mesh *m, const struct rpc_release *r)
     order_to_shard(m, o, parcel_release);
 }
 
+void moves_answer(struct mesh *m, const struct rpc_release *r, struct bytes client_id,
+                  enum rpc_parcel_kind kind)
+{
+    struct rpc_parcel out = {.token = r->token, .kind = kind, .client_id = client_id};
+    struct peer *p = peer_find(m, &r->to);
+    if (!peer_is_live(p))
+        return;
+    rpc_buf_reset(&m->scratch);
+    rpc_parcel_put(&m->scratch, &out);
+    peer_send(m, p, RPC_PARCEL, rpc_buf_bytes(&m->scratch));
+}
+
 static void gone_tell(struct mesh *m, const struct node_id *id)
 {
     for (uint32_t i = 0; i < m->shards_n; i++)
@@ -272,7 +284,7 @@ static bool on_parcel(struct mesh *m, struct peer *p, struct bytes body)
     memcpy(in->body, body.p, body.n);
     mesh_call(m, mesh_home(m, r.client_id), parcel_take, free, in);
     if (r.kind == RPC_PARCEL_NONE) /* it had begun to hand it over, and keeps it */
-        claim_on_none(m, p, r.token, r.stamp, false);
+        claim_on_called_off(m, p, r.token, r.stamp);
     return true;
 }
 

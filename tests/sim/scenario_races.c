@@ -86,6 +86,33 @@ static void sent_on_soon_after_a_restart(struct stage *s)
     actor_expect_acked(sub, pub, 1, false, 3000);
 }
 
+/* The session has gone on from the address's last home, and the arbiter has not heard of that. */
+static void sent_on_to_a_home_of_before(struct stage *s)
+{
+    struct actor *sub = subscribed(looked_after_by(s, OLD), OLD, 2), *pub = publisher_at(s, THIRD);
+    struct mesh *arbiter = s->world->nodes[OLD].mesh;
+    uint32_t next = 0;
+    subscribed(actor_new(s, "other"), THIRD, 2); /* all know that route, so no address stays on the way */
+    world_cut_link(s->world, OLD, THIRD);
+    publish_some(pub, &next, FEW, 2);
+    stage_run(s, 2000);
+    actor_connect(sub, NEW, false);
+    stage_run(s, 1000);
+    const uint64_t stamp = arbiter_holder(arbiter->arbiter, bytes_str(sub->id)).winner_stamp;
+    actor_connect(sub, THIRD, false);
+    stage_run(s, 6000);
+    world_heal(s->world);
+    for (uint64_t end = world_now_ms(s->world) + 10000; world_now_ms(s->world) < end; stage_turn(s)) {
+        arbiter_drop_node(arbiter->arbiter, &s->world->nodes[THIRD].mesh->conf.id);
+        arbiter_hold(arbiter->arbiter, bytes_str(sub->id), &s->world->nodes[NEW].mesh->conf.id, stamp);
+    }
+    arbiter_drop_node(arbiter->arbiter, &s->world->nodes[NEW].mesh->conf.id);
+    world_break(s->world, OLD, THIRD);
+    stage_run(s, 1000);
+    actor_connect(sub, THIRD, false);
+    actor_expect_acked(sub, pub, 2, false, 15000);
+}
+
 /* ---- when a message was published ----------------------------------------------------------------- */
 
 /* What is kept for a node is for the sessions that were there when it was published. */
@@ -361,6 +388,7 @@ static const struct scenario scenarios[] = {
     {"owed_to_a_full_disk_and_cut_off", owed_to_a_full_disk_and_cut_off},
     {"nobody_waits_for_a_full_old_home", nobody_waits_for_a_full_old_home},
     {"sent_on_soon_after_a_restart", sent_on_soon_after_a_restart},
+    {"sent_on_to_a_home_of_before", sent_on_to_a_home_of_before},
     {"kept_for_a_session_that_came_after_a_stall", kept_for_a_session_that_came_after_a_stall},
     {"kept_by_a_clock_a_little_behind", kept_by_a_clock_a_little_behind},
     {"retained_and_read_late", retained_and_read_late},

@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/core/access/parked.h"
 #include "node/core/conn_i.h"
 #include "node/core/roam/forward.h"
 #include "node/core/roam/parcel_i.h"
@@ -224,10 +223,9 @@ static void ask_again(struct shard *sh)
     for (unsigned i = 0; i < array_len(lists); i++) {
         list_each (l, lists[i]) {
             struct parcel *p = container_of(l, struct parcel, link);
-            if (p->state != PARCEL_ADDRESS || !p->ask_ms)
-                continue;
-            p->ask_wait_ms = 0;
-            p->ask_ms = sh->now_ms;
+            p->ask_wait_ms = 0; /* also of one that is trying just now */
+            if (p->state == PARCEL_ADDRESS && p->ask_ms)
+                p->ask_ms = sh->now_ms;
         }
     }
 }
@@ -263,17 +261,6 @@ void address_ask_all(struct shard *sh, const struct node_id *home)
         if (p->state == PARCEL_ADDRESS && node_id_eq(&p->peer, home))
             wake(sh, p);
     }
-}
-
-bool address_is_awaited(struct shard *sh, struct bytes client_id)
-{
-    struct bytes id;
-    bool is_awaited = false;
-    list_each (l, &sh->claims.waiting) {
-        const struct parked *p = container_of(l, struct parked, link);
-        is_awaited |= decode_connect_client_id(p->body, p->n, &id) && bytes_eq(id, client_id);
-    }
-    return is_awaited;
 }
 
 void address_step(struct shard *sh, struct parcel *p)

@@ -193,12 +193,7 @@ static bool is_welcome(struct shard *sh, struct session *s, const struct parcel_
         return !s || !session_is_leaving(s) ||
                (parcel_is_address(s->parcel) ? !claim || claim >= s->parcel->claim
                                              : is_coming(s->parcel, in, claim));
-    if (!s && !address_is_awaited(sh, m->client_id)) { /* it has ended: nobody is left to get what has come */
-        struct parcel_news *n = parcel_news_new(PARCEL_STORED, &in->from, m->number, m->client_id);
-        n->order.is_address = true;
-        parcel_tell(sh, n);
-    }
-    return s && !session_is_leaving(s);
+    return s && !session_is_leaving(s); /* without one it may have moved on, and the arbiter not know yet */
 }
 
 /* The newest claim whose client has used what is here. While a session arrives its stamp is that of the claim

@@ -291,9 +291,6 @@ void parcel_give_up(struct session *s, uint64_t end);
  * ours, and sends it under other numbers. */
 void parcel_hand(struct session *s, uint64_t from, uint64_t end);
 
-/* A CONNECT waits for the session, which is on its way here: what an address sends has come before it. */
-bool address_is_awaited(struct shard *sh, struct bytes client_id);
-
 /* ---- parcel_held.c -------------------------------------------------------------------------------- */
 
 /* What was held goes behind what is in the queue. Its publishers are yet to be answered, last of all: one

@@ -80,6 +80,12 @@ void ids_send(struct mesh *m, struct peer *p)
     (void)m, (void)p;
 }
 
+void moves_answer(struct mesh *m, const struct rpc_release *r, struct bytes client_id,
+                  enum rpc_parcel_kind kind)
+{
+    (void)m, (void)r, (void)client_id, (void)kind;
+}
+
 void moves_release(struct mesh *m, const struct rpc_release *r)
 {
     (void)m, (void)r;
