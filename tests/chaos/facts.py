@@ -89,7 +89,8 @@ class Session:
     lapses: list[float] = field(default_factory=list)           # what waited may be gone with the session
     splits: list[Split] = field(default_factory=list)
     visits: list[Visit] = field(default_factory=list)
-    unanswered: list[float] = field(default_factory=list)       # a CONNECT without CONNACK may have made a session too
+    # When and where it had no CONNACK for a CONNECT, which may have made a session there, or moved its own.
+    unanswered: list[tuple[float, int]] = field(default_factory=list)
 
     @property
     def places(self) -> list[tuple[float, int]]:
@@ -229,6 +230,10 @@ class Facts:
             self.cut[frozenset((source, target))].ever(start, end) or
             self.unlinked[source, target].ever(start, end) or self.unlinked[target, source].ever(start, end))
 
+    def stays_apart(self, source: int, target: int, start: float, end: float) -> bool:
+        """Two nodes had no link at start, and none since until end."""
+        return any(self.unlinked[pair].over(start) > max(start, end) for pair in ((source, target), (target, source)))
+
     def ran(self, node: int, start: float, end: float) -> bool:
         """Its process did nothing but its work."""
         return not self.restarting[node].ever(start, end) and not self.stalled[node].ever(start, end)
@@ -319,4 +324,4 @@ class Follower:
             self.left, self.is_there = event.time, False
             self.session.visits[-1].left, self.session.visits[-1].by = event.time, event.by
         elif event.by != "refused":
-            self.session.unanswered.append(self.asked)
+            self.session.unanswered.append((self.asked, event.node))

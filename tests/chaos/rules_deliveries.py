@@ -92,7 +92,7 @@ class Deliveries(Rules):
     def _may_have_two(self, session: Session, time: float) -> bool:
         """Until then the client got a second session, or may have without hearing of it; or its session left a node that could
         not store that."""
-        return any(split.time <= time for split in session.splits) or any(asked <= time for asked in session.unanswered) or \
+        return any(split.time <= time for split in session.splits) or any(asked <= time for asked, _ in session.unanswered) or \
             any(new.came <= time and self._could_not_store(old.node, new.asked, new.came + STORE_SECONDS) for old, new in session.moves)
 
     def _could_not_store(self, node: int, start: float, end: float) -> bool:
@@ -201,7 +201,8 @@ class Deliveries(Rules):
         if self._has_publisher_moved(session, message, other):
             self._excuse("publisher-moved")
             return
-        if self._has_left_old_home(session, message, got.time):
+        if self._has_left_old_home(session, message, got.time) or self._has_left_unheard(session, message) or \
+                self._has_left_without_connack(session, message, got.time):
             self._excuse("old-home")
             return
         kind = "order" if message.via == other.via else "order-moved"
@@ -223,6 +224,22 @@ class Deliveries(Rules):
         """The subscriber has left a node since that the message was kept for."""
         return any(old != new and message.sent[0][0] < time <= end and self._was_kept_for(message, old, time)
                    for (_, old), (time, new) in zip(session.places, session.places[1:]))
+
+    def _has_left_unheard(self, session: Session, message: Message) -> bool:
+        """The subscriber had left before the message was sent, but the publisher's node has had no link to the old node or the new
+        one since: it still sends to the old one."""
+        return any(new.came <= sent and all(self.facts.stays_apart(via, node, new.came, sent) for node in (old.node, new.node))
+                   for old, new in session.moves for sent, via in message.sent)
+
+    def _has_left_without_connack(self, session: Session, message: Message, end: float) -> bool:
+        """A session moves before the CONNACK. So a node that gave none is the old one too, until the client's next connection, unless
+        it stood still all that time."""
+        for asked, node in session.unanswered:
+            new = next((visit for visit in session.visits if visit.came > asked), None)
+            if new and new.node != node and asked < message.ends and message.sent[0][0] < new.came <= end and \
+                    self.facts.stalled[node].over(asked) < new.came and self._was_kept_for(message, node, new.came):
+                return True
+        return False
 
     def _is_merged_later(self, split: Split, time: float) -> bool:
         """Until then something was in the way between the two sessions."""
