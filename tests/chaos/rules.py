@@ -21,7 +21,8 @@ EXCEPTIONS = {
     "newest-down": (CLUSTER, "The node of a client's session is down, and the client goes on with a new session or an older one. "
                              "What it has received may come again."),
     "will-elsewhere": (CLUSTER, "the other node publishes the will after its Will Delay, unless the client has connected elsewhere."),
-    "will-unheard": (CLUSTER, "if a client says goodbye to a node that is cut off, the others cannot know, and publish its will."),
+    "will-at-start": (CLUSTER, "It drops the will of a client that has a new session elsewhere by then"),
+    "will-unheard": (CLUSTER, "If a client says goodbye to a node that is cut off, the others cannot know, and publish its will."),
     "no-answer": (CLUSTER, "A publisher changes its node, and its session cannot be reached. Messages that had no answer may arrive "
                            "twice."),
     "store-failed": (CLUSTER, "The subscriber has a clean session, and the store of the publisher's node fails between the delivery "

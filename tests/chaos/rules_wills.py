@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """A will comes when it is due, and only then. No I/O."""
-from facts import Session
+from facts import LOG_SECONDS, Session
 from history import Connected, Connecting, Ended, Got, Willing
 from rules import CLAIM_SECONDS, STORE_SECONDS, Rules
 
 WILL_SECONDS = 1.5          # within which a will comes when nothing is in its way
+START_SECONDS = 3.0         # for which a node that has started keeps the wills on its disk
 SILENT_SECONDS = 1.0        # within which a node notices that it does not hear another one
 
 
@@ -41,10 +42,14 @@ class Wills(Rules):
                     self._breach("will", end.time, client, f"did not get the will of {end.client}", *key)
 
     def _went_elsewhere(self, end: Ended) -> bool:
-        """The client's next connection was to another node, while its own was down, stood still or was out of reach."""
+        """The client's next connection was to another node, while its own was down, stood still, was out of reach or had just started."""
         came = next((e for e in self.facts.events if isinstance(e, Connected) and e.client == end.client and e.time > end.time), None)
         if came is None or came.node == end.node:
             return False
+        start = next((time for time in self.facts.starts[end.node] if time > end.time - LOG_SECONDS), None)
+        if not came.present and start is not None and start < came.time < start + START_SECONDS and \
+                self.facts.restarting[end.node].ever(end.time - LOG_SECONDS, end.time):
+            return self._excuse("will-at-start")
         is_away = not self.facts.ran(end.node, came.time - CLAIM_SECONDS, came.time) or any(
             self.facts.unlinked[pair].ever(came.time - CLAIM_SECONDS, came.time) for pair in
             ((came.node, end.node), (end.node, came.node)))

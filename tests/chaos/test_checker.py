@@ -221,6 +221,16 @@ class Checker(unittest.TestCase):
         self.assertEqual(self.excused(change, [Fault(3.4, "stall", (3,), False, ""), Fault(3.95, "stall", (3,), True, "")]), set())
         self.assertEqual(self.excused(change, [Fault(3.4, "stall", (1,), False, ""), Fault(3.95, "stall", (1,), True, "")]), {"will"})
 
+    def test_no_will_after_a_start(self) -> None:
+        """Its node is back when the client gets a new session elsewhere."""
+        def found(time: float, present: bool, node: int = 3) -> set[str]:
+            start = [Fault(3.45, "kill", (node,), False, ""), Fault(3.55, "kill", (node,), True, ""), Verdict(3.6, node, node, "up")]
+            return self.excused({self.the(Got, topic="w/willing"): came(time, "willing", 2, 2, present)}, start)
+        self.assertNotIn("will", found(4.2, False))
+        self.assertIn("will", found(4.2, True))
+        self.assertIn("will", found(6.8, False))
+        self.assertIn("will", found(4.2, False, node=1))
+
     def test_a_goodbye_that_nobody_heard(self) -> None:
         end = self.the(Ended, client="willing")
         change = {end: [replace(end, by="client")]}
