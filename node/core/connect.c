@@ -337,6 +337,14 @@ static bool owner_check(struct conn *c, struct bytes id, const struct owner *who
            connect_refuse(c, RC_CLIENT_ID_NOT_VALID, "This Client Identifier is in use by another user");
 }
 
+/* Other nodes may have lost this one, which has not noticed that yet. */
+static bool has_stood_still(const struct shard *sh)
+{
+    enum { NOTICE_MS = 1000 };
+    return sh->standstill.began_ms && sh->now_ms < sh->standstill.ended_ms + NOTICE_MS &&
+           peers_any(&sh->node->peers);
+}
+
 /* stamp: of the claim that was granted; 0: none was asked for. */
 static bool connect_accept(struct conn *c, struct connect *k, uint64_t stamp)
 {
@@ -368,7 +376,7 @@ static bool connect_accept(struct conn *c, struct connect *k, uint64_t stamp)
     c->says_new = !is_resumed;
     owner_set(s, &who);
     s->link_changes = peers_link_changes(&c->shard->node->peers);
-    s->may_be_split |= peers_are_absent(&c->shard->node->peers);
+    s->may_be_split |= peers_are_absent(&c->shard->node->peers) || has_stood_still(c->shard);
     conn_open(c, k, mount);
     if (stamp) {
         s->stamp = stamp;

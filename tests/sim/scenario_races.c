@@ -280,6 +280,30 @@ static void power_fails_in_a_move(struct stage *s)
     actor_expect_acked(c, pub, 2, true, 15000);
 }
 
+/* The power fails when the new home has stored the first piece, and the client takes that back to the old
+ * one. */
+static void power_fails_behind_the_first_piece(struct stage *s)
+{
+    struct actor *sub = subscriber_at(s, OLD, 1), *pub = publisher_at(s, THIRD);
+    uint32_t next = 0;
+    actor_drop(sub);
+    publish_all(pub, "t", &next, 50, 1);
+    s->world->slow_ms[OLD][NEW] = 100;
+    actor_connect_begin(sub, NEW, false);
+    for (unsigned i = 0; i < 1000 && !world_has_session(s->world, NEW, sub->id); i++)
+        stage_turn(s);
+    stage_run(s, 60);
+    s->world->slow_ms[OLD][NEW] = 0;
+    world_down(s->world, NEW);
+    world_crash(s->world, OLD, s->world->nodes[OLD].shards);
+    world_up(s->world, NEW, WORLD_SAME_ADDRESS);
+    stage_until(s, are_linked, s->world, 20000, "a link");
+    actor_connect(sub, OLD, false);
+    nodes_heal(s);
+    publish_all(pub, "t", &next, 55, 1);
+    actor_expect_acked(sub, pub, 1, false, 15000);
+}
+
 /* The old home hands its copy over at once; the new one waits for it still, and promises the session. */
 static void the_promised_session_is_waited_for(struct stage *s)
 {
@@ -347,6 +371,24 @@ static void merged_while_it_subscribes(struct stage *s)
     actor_expect_acked(sub, pub, 2, false, 15000);
 }
 
+/* The client has a session elsewhere, and its CONNECT waits for the node that stands still. That serves it
+ * before it has noticed that it was away. */
+static void back_at_a_node_that_stands_still(struct stage *s)
+{
+    struct actor *sub = subscriber_at(s, OLD, 1), *pub = publisher_at(s, NEW);
+    uint32_t next = 0;
+    actor_drop(sub);
+    stage_run(s, 500);
+    world_stall(s->world, OLD, 3000);
+    subscribed(sub, NEW, 1);
+    actor_drop(sub);
+    stage_run(s, 200);
+    publish_some(pub, &next, FEW, 1);
+    actor_connect(sub, OLD, false);
+    nodes_heal(s);
+    actor_expect_acked(sub, pub, 2, false, 15000);
+}
+
 /* The client connects once more to its new home, where a link has broken, before the old one has let go. */
 static void order_when_it_comes_to_the_new_home_again(struct stage *s)
 {
@@ -397,6 +439,8 @@ static const struct scenario scenarios[] = {
     {"found_when_the_arbiter_changes", found_when_the_arbiter_changes},
     {"back_before_the_old_home_has_heard", back_before_the_old_home_has_heard},
     {"power_fails_in_a_move", power_fails_in_a_move},
+    {"power_fails_behind_the_first_piece", power_fails_behind_the_first_piece},
+    {"back_at_a_node_that_stands_still", back_at_a_node_that_stands_still},
     {"the_promised_session_is_waited_for", the_promised_session_is_waited_for},
     {"it_expires_on_its_way", it_expires_on_its_way},
     {"sent_to_nobody_between_two_claims", sent_to_nobody_between_two_claims},

@@ -237,6 +237,17 @@ static uint64_t unseen_ms(const struct session *s, const struct parcel_in *in, c
     return m->stamp && there_ms + TURN_MS < s->created_ms ? s->created_ms + in->skew.doubt_ms + TURN_MS : 0;
 }
 
+/* Nothing else of it is stored without its record, nor that without the subscriptions: after a crash it would
+ * go back as a session whose client has ended them. */
+static void session_store(struct session *s)
+{
+    if (!session_is_persistent(s))
+        return;
+    persist_session(s);
+    for (uint32_t i = 0; i < s->subs_n; i++)
+        persist_sub(s->subs[i]);
+}
+
 /* All but the messages. here: the newest claim whose client has used what is here. */
 static void contents_take(struct parcel *p, const struct rpc_parcel *m, const struct record_session *r,
                           const struct state *t, uint64_t here)
@@ -305,8 +316,7 @@ void parcel_begin(struct shard *sh, const struct parcel_in *in, const struct rpc
         p->caught_below = s->q->next;
     if (p->is_merging && !knows)
         parcel_doubles_add(p);
-    if (session_is_persistent(s))
-        persist_session(s); /* so that nothing else of it is stored without */
+    session_store(s);
     import_note(sh, p);
     if (!s->conn)
         session_timer_start(s);

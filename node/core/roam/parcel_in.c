@@ -67,8 +67,6 @@ static void cut_take(struct shard *sh, struct parcel *p, const struct parcel_in 
     parcel_back_until(p, p->back_below);
     address_drop_doubles(p);
     address_go_behind(p);
-    for (uint32_t i = 0; i < s->subs_n && session_is_persistent(s); i++)
-        persist_sub(s->subs[i]);
     if (session_is_persistent(s))
         persist_touch(s);
     import_note(sh, p);
