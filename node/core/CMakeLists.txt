@@ -12,6 +12,7 @@ covey_library(NAME node_core SOURCES
   conn.c
   conn_end.c
   conn_feed.c
+  connack.c
   connect.c
   counters.c
   deliver.c

@@ -129,7 +129,6 @@ struct conn {
     uint8_t own_form : 1;     /* what it is sent is encoded for it alone */
     uint8_t out_waits : 1;    /* more is to be written once there is room in out */
     uint8_t out_held : 1;     /* the I/O layer must not write yet; the connection gets dirty when it may */
-    uint8_t says_new : 1;     /* its CONNACK tells of a new session */
     uint8_t is_unkept : 1;  /* a promise to it was broken, and its version has no code for that: it ends with
                                the turn */
     uint8_t is_relayed : 1; /* set by the I/O layer: it comes through a proxy, from anywhere */

@@ -3,16 +3,15 @@
 #include "node/core/access/gate.h"
 #include "node/core/access/gate_ask.h"
 #include "node/core/conn_i.h"
+#include "node/core/connack.h"
 #include "node/core/access/enhanced.h"
 #include "node/core/mount.h"
 #include "node/core/access/owner.h"
 #include "node/core/pace.h"
 #include "node/core/publication.h"
-#include "node/core/refusals.h"
 #include "node/core/roam/claim.h"
 #include "node/core/roam/claim_tell.h"
 #include "node/core/roam/parcel.h"
-#include "node/core/session/pending.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
@@ -26,53 +25,6 @@
 enum { ASSIGNED_MAX = 48 };
 
 static const char will_reserved[] = "The Will Topic is reserved for the server";
-
-/* Writes it to the reserved place at *b, which is yet to be committed. Answers its end: *b where it is too
- * long for the client. */
-static uint8_t *connack_put(struct conn *c, const struct connack *a, uint8_t **b)
-{
-    size_t room = connack_size_max(a->assigned_client_id.n + a->response_info.n + a->auth_method.n +
-                                   a->auth_data.n + (a->text ? strlen(a->text) : 0));
-    *b = outbuf_reserve(&c->out, &c->shard->outpool, (uint32_t)room);
-    return encode_connack(*b, c->version, a, c->packet_size_max);
-}
-
-static bool connack_fits(struct conn *c, const struct connack *a)
-{
-    uint8_t *b;
-    return connack_put(c, a, &b) > b;
-}
-
-/* A CONNACK and, when it refuses, the end [MQTT-3.2.2-7]. */
-static bool connack_send(struct conn *c, const struct connack *a)
-{
-    struct shard *sh = c->shard;
-    uint8_t *b, *end = connack_put(c, a, &b);
-    outbuf_commit(&c->out, end);
-    if (end > b)
-        conn_sent(c, (uint32_t)(end - b));
-    if (a->code == RC_SUCCESS)
-        return true;
-    LOG(sh->node->conf.log, LOG_INFO, "client refused peer=%s:%u code=0x%02x what=\"%s\"", c->peer.address,
-        c->peer.port, (unsigned)a->code, a->text ? a->text : "");
-    refusal_count(&sh->counters, REFUSAL_CONNECT, a->code);
-    TELL(sh, refused, .conn = c, .client_id = c->session ? session_id(c->session) : sh->connecting,
-         .code = a->code, .text = a->text ? a->text : reason_name(a->code));
-    sh->connecting = bytes_of(NULL, 0);
-    conn_close(c, a->code, NULL, CONN_END_REFUSED);
-    return false;
-}
-
-bool connect_refuse(struct conn *c, enum reason code, const char *text)
-{
-    struct connack a = {.code = code, .text = text, .qos_max = 2};
-    return connack_send(c, &a);
-}
-
-bool connect_refuse_banned(struct conn *c)
-{
-    return connect_refuse(c, RC_BANNED, "This client is banned");
-}
 
 /* What a listener's settings and the standard say against this CONNECT; RC_SUCCESS: nothing. */
 static enum reason connect_judge(const struct conn *c, const struct connect *k, const char **text)
@@ -160,12 +112,12 @@ static void will_renew(struct session *s, const struct connect *k)
         will_drop(s);
 }
 
-/* The session that the CONNECT asks for: the old one, taken over if need be, or a new one [MQTT-3.1.2-4, -5,
+/* The session that the CONNECT asks for: s, taken over if need be, or a new one [MQTT-3.1.2-4, -5,
  * -6]. */
-static struct session *session_get(struct conn *c, const struct connect *k, struct bytes id, bool *present)
+static struct session *session_get(struct conn *c, const struct connect *k, struct bytes id,
+                                   struct session *s, bool *present)
 {
     struct shard *sh = c->shard;
-    struct session *s = session_find(sh, id);
     if (s && s->conn) {
         COUNT(sh, SESSION_TAKENOVER);
         TELL(sh, session_taken_over, .session = s);
@@ -232,47 +184,6 @@ static void session_take_settings(struct session *s, struct conn *c, const struc
     }
 }
 
-/* The CONNACK that was held must not be said: the store did not forget the old session. What was written
- * since goes with it, and the client is refused. Of a new session it has never heard: that still has what
- * belongs to an older one, and the client is told of a new one when it comes again [MQTT-3.2.2-3]. */
-static void connack_take_back(struct conn *c)
-{
-    c->session->is_unheard = c->says_new;
-    struct connack a = {
-        .code = RC_SERVER_UNAVAILABLE, .text = "The old session could not be deleted", .qos_max = 2};
-    outbuf_fini(&c->out, &c->shard->outpool);
-    c->state = CONN_NEW; /* as far as the client knows [MQTT-3.14.0-1] */
-    connack_send(c, &a);
-}
-
-static void on_forgotten(struct shard *sh, void *arg, enum reason code)
-{
-    struct pending *connack = arg;
-    if (connack->conn && code >= RC_UNSPECIFIED_ERROR)
-        connack_take_back(connack->conn);
-    pending_release(sh, connack, RC_SUCCESS);
-}
-
-static void connack_drop(void *arg)
-{
-    pending_drop(arg);
-}
-
-/* A stored session was discarded for this CONNECT: the CONNACK that says so leaves when the store has
- * forgotten it, and what else is written meanwhile leaves behind it. Likewise when the store has the will
- * [MQTT-3.1.2-7]; but a full disk keeps nobody out for that. */
-static void connack_hold(struct conn *c)
-{
-    struct shard *sh = c->shard;
-    const bool has_discarded = c->out_held;
-    if (!has_discarded && (!c->session->will || sh->persist.has_failed))
-        return;
-    struct pending *connack = pending_new(c, PACKET_CONNACK, 0, RC_SUCCESS);
-    c->out_held = 1;
-    persist_await(sh, has_discarded ? pending_new_call(on_forgotten, connack_drop, connack) : connack);
-    persist_hurry(sh);
-}
-
 static struct bytes username_of(const struct conn *c, const struct connect *k)
 {
     if (c->username)
@@ -303,32 +214,6 @@ static bool will_take(struct conn *c, struct connect *k, struct bytes id, const 
     return v == TOPIC_OK || connect_refuse(c, RC_TOPIC_NAME_INVALID, topic_verdict_text(v));
 }
 
-/* What the client is told when it is let in. False: no CONNACK that says what it must know is short enough
- * for it [MQTT-3.1.2-24]. */
-static bool connack_fill(struct conn *c, const struct connect *k, struct connack *a)
-{
-    const struct settings *set = c->settings;
-    a->session_expiry_s = expiry_of(set, k);
-    a->has_session_expiry = k->version == MQTT_V5 && a->session_expiry_s != k->session_expiry_s;
-    a->has_server_keep_alive = set->server_keep_alive_s && set->server_keep_alive_s != k->keep_alive_s;
-    a->server_keep_alive_s = set->server_keep_alive_s;
-    a->receive_max = set->receive_max;
-    a->topic_alias_max = set->topic_alias_max;
-    a->packet_size_max = set->packet_size_max;
-    a->qos_max = set->qos_max; /* [MQTT-3.2.2-9] */
-    a->retain_unavailable = !set->retain_available;
-    a->wildcard_unavailable = !set->wildcard_available;
-    a->shared_unavailable = !set->shared_available;
-    if (k->request_response_info && set->response_info[0]) /* [MQTT-3.1.2-28] */
-        a->response_info = bytes_str(set->response_info);
-    enhanced_connack(c, a);
-    if (connack_fits(c, a))
-        return true;
-    a->topic_alias_max = 0; /* it can do without */
-    a->response_info = bytes_of(NULL, 0);
-    return connack_fits(c, a);
-}
-
 /* Nothing of a session of somebody else is touched. False: refused. */
 static bool owner_check(struct conn *c, struct bytes id, const struct owner *who)
 {
@@ -337,20 +222,12 @@ static bool owner_check(struct conn *c, struct bytes id, const struct owner *who
            connect_refuse(c, RC_CLIENT_ID_NOT_VALID, "This Client Identifier is in use by another user");
 }
 
-/* Other nodes may have lost this one, which has not noticed that yet. */
-static bool has_stood_still(const struct shard *sh)
-{
-    enum { NOTICE_MS = 1000 };
-    return sh->standstill.began_ms && sh->now_ms < sh->standstill.ended_ms + NOTICE_MS &&
-           peers_any(&sh->node->peers);
-}
-
 /* stamp: of the claim that was granted; 0: none was asked for. */
 static bool connect_accept(struct conn *c, struct connect *k, uint64_t stamp)
 {
     const struct settings *set = c->settings;
     char assigned[ASSIGNED_MAX];
-    struct connack a = {.code = RC_SUCCESS};
+    struct connack a = {.code = RC_SUCCESS, .session_expiry_s = expiry_of(set, k)};
     struct bytes id = k->client_id;
     if (id.n == 0) {
         id = id_assign(c->shard, assigned);
@@ -371,12 +248,13 @@ static bool connect_accept(struct conn *c, struct connect *k, uint64_t stamp)
         free(mount);
         return false;
     }
-    struct session *s = session_get(c, k, id, &a.session_present);
+    struct session *s = session_find(c->shard, id);
+    const uint64_t last_used = parcel_last_used(s);
+    s = session_get(c, k, id, s, &a.session_present);
     bool is_resumed = a.session_present;
-    c->says_new = !is_resumed;
     owner_set(s, &who);
-    s->link_changes = peers_link_changes(&c->shard->node->peers);
-    s->may_be_split |= peers_are_absent(&c->shard->node->peers) || has_stood_still(c->shard);
+    s->link_changes = shard_link_changes(c->shard);
+    s->may_be_split |= peers_are_absent(&c->shard->node->peers);
     conn_open(c, k, mount);
     if (stamp) {
         s->stamp = stamp;
@@ -395,7 +273,7 @@ static bool connect_accept(struct conn *c, struct connect *k, uint64_t stamp)
     connack_send(c, &a); /* [MQTT-3.2.0-1] */
     session_attach(s, c);
     if (c->state == CONN_OPEN)
-        connack_hold(c);
+        connack_hold(c, !is_resumed, last_used);
     if (c->state == CONN_OPEN)
         TELL(c->shard, connected, .conn = c, .is_resumed = is_resumed);
     return c->state == CONN_OPEN;

@@ -30,7 +30,6 @@ struct collected {
 
 /* From so many subscribers on a message is written once for all of them. */
 enum { MANY_MIN = 4 };
-enum { TURN_MS_MAX = 100 };
 
 /* ---- to one session ------------------------------------------------------------------------------- */
 
@@ -178,9 +177,8 @@ void deliver_kept(struct shard *sh, struct publication *p, struct session *s, co
 }
 
 /* It was published before the session was made, and could not come here then. The client may have had another
- * session elsewhere, which got it, or is to get it and brings it along. What has come within one turn of a
- * shard has one time. Nobody knows it of a session from before the node's start: its machine may have had
- * another clock. */
+ * session elsewhere, which got it, or is to get it and brings it along. Nobody knows it of a session from
+ * before the node's start: its machine may have had another clock. */
 static bool is_before(const struct publication *p, const struct session *s)
 {
     return p->look & DELIVER_APART && p->apart_ms + TURN_MS_MAX < s->created_ms &&

@@ -53,7 +53,8 @@ void shard_settings_set(struct shard *sh, const struct settings *settings)
 void shard_set_time(struct shard *sh, uint64_t mono_ms, uint64_t wall_ms)
 {
     if (unlikely(mono_ms > sh->now_ms + 4 * WHEEL_TICK_MS) && sh->now_ms)
-        sh->standstill = (struct standstill){.began_ms = sh->wall_ms, .ended_ms = mono_ms};
+        sh->standstill = (struct standstill){
+            .began_ms = sh->wall_ms, .ended_ms = mono_ms, .count = sh->standstill.count + 1};
     sh->now_ms = mono_ms;
     sh->wall_ms = wall_ms;
 }

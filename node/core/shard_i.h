@@ -65,11 +65,15 @@ struct mounted_props {
     size_t cap;
 };
 
+/* What has come within one turn of a shard has one time, and may be so much older or newer. */
+enum { TURN_MS_MAX = 100 };
+
 /* The last time that the shard did not get to run for long, see retained_stamp(). */
 struct standstill {
     uint64_t began_ms; /* wall clock: its last turn before */
     uint64_t ended_ms; /* monotonic */
     uint32_t stamps;   /* that were given for that time */
+    uint32_t count;    /* of all such times */
 };
 
 struct shard {
@@ -163,6 +167,13 @@ struct node {
 };
 
 #define COUNT(sh, id) ((sh)->counters.v[C_##id]++)
+
+/* Grows whenever clients may have been at another node unheard: a link has ended or begun, or the shard has
+ * stood still, and the others may have lost this node, which has not noticed that yet. */
+static inline uint32_t shard_link_changes(const struct shard *sh)
+{
+    return peers_link_changes(&sh->node->peers) + sh->standstill.count;
+}
 
 /* xorshift64*: for picking members, never for secrets. */
 static inline uint64_t shard_random(struct shard *sh)

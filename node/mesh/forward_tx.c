@@ -103,28 +103,6 @@ static void waits_trim(struct mesh *m, struct peer *p)
     }
 }
 
-bool forward_on_results(struct mesh *m, struct peer *p, struct bytes body)
-{
-    struct rpc_results r;
-    if (!rpc_results_read(&r, body, m->arena))
-        return false;
-    for (uint32_t i = 0; i < r.n; i++) {
-        const struct rpc_run *run = &r.runs[i];
-        struct fchunk *c = chunk_find(p, run->seq);
-        if (!c || run->first > c->count || run->count > c->count - run->first)
-            continue; /* given up already */
-        for (uint32_t k = run->first; k < run->first + run->count; k++) {
-            if (run->code == RC_NO_MATCHING_SUBSCRIBERS && redispatch(m, c, k))
-                continue;
-            resolve(m, c, k, (enum reason)run->code);
-        }
-    }
-    waits_trim(m, p);
-    return true;
-}
-
-/* ---- trouble -------------------------------------------------------------------------------------- */
-
 /* The entry at the index, read again from the frame. */
 static bool entry_at(const struct fchunk *c, uint32_t index, struct publish_entry *e)
 {
@@ -137,7 +115,7 @@ static bool entry_at(const struct fchunk *c, uint32_t index, struct publish_entr
 
 /* The member of a shared route that was picked is not there: a QoS 1 message goes to another one. QoS 2 stays
  * where it was sent [MQTT-4.8.2-5]. */
-bool redispatch(struct mesh *m, struct fchunk *c, uint32_t index)
+static bool redispatch(struct mesh *m, struct fchunk *c, uint32_t index)
 {
     struct publish_entry e;
     if (index >= c->pendings_n || !c->pendings[index] || !entry_at(c, index, &e) || !e.group.n || e.qos != 1)
@@ -162,6 +140,28 @@ bool redispatch(struct mesh *m, struct fchunk *c, uint32_t index)
     mesh_call(m, c->shard, share_redispatch, redispatch_drop, r);
     return true;
 }
+
+bool forward_on_results(struct mesh *m, struct peer *p, struct bytes body)
+{
+    struct rpc_results r;
+    if (!rpc_results_read(&r, body, m->arena))
+        return false;
+    for (uint32_t i = 0; i < r.n; i++) {
+        const struct rpc_run *run = &r.runs[i];
+        struct fchunk *c = chunk_find(p, run->seq);
+        if (!c || run->first > c->count || run->count > c->count - run->first)
+            continue; /* given up already */
+        for (uint32_t k = run->first; k < run->first + run->count; k++) {
+            if (run->code == RC_NO_MATCHING_SUBSCRIBERS && redispatch(m, c, k))
+                continue;
+            resolve(m, c, k, (enum reason)run->code);
+        }
+    }
+    waits_trim(m, p);
+    return true;
+}
+
+/* ---- trouble -------------------------------------------------------------------------------------- */
 
 static void on_closed(struct mesh *m, void *arg)
 {
@@ -221,19 +221,6 @@ void forward_forget(struct mesh *m, struct peer *p)
         order_send(m, p, i, debts_forget);
 }
 
-/* Its link is down, and for too long: it gets what waits when it is back. What it cannot have seen is taken
- * out of the ring, and is not in doubt. */
-static void give_up_silent(struct mesh *m, struct peer *p)
-{
-    marks_take_back(m, p, p->waits->seq);
-    for (struct fchunk *c = p->waits; c; c = c->next) {
-        m->counters[MC_FORWARD_TIMEOUTS] += c->waits;
-        if (!link_blank(&p->link, c->seq, RPC_PUBLISHES))
-            c->seq = 0;
-    }
-    forward_give_up(m, p);
-}
-
 /* A frame with the entries of c that nobody has answered. */
 static struct fchunk *chunk_again(struct mesh *m, struct fchunk *c)
 {
@@ -243,6 +230,7 @@ static struct fchunk *chunk_again(struct mesh *m, struct fchunk *c)
     n->peer = c->peer;
     n->shard = c->shard;
     n->since_ms = c->since_ms;
+    n->is_owed = c->is_owed;
     n->pendings = mem_zalloc(c->waits * sizeof(struct pending *));
     n->pendings_n = c->waits;
     for (uint32_t i = 0; i < c->pendings_n && c->waits; i++) {
@@ -284,22 +272,35 @@ void forward_repeat(struct mesh *m, struct peer *p)
     }
 }
 
+/* All that waits is owed from now on, so that nothing is kept while something older is not. The connection
+ * ends, too: then the peer expects again what it has not answered (forward_doubt.c). What it cannot have seen
+ * from `late` on is taken out of the ring, and is not in doubt. */
+static void give_up_late(struct mesh *m, struct peer *p, struct fchunk *late)
+{
+    if (p->wire)
+        wire_close(p->wire, "no answer in time");
+    marks_take_back(m, p, late->seq);
+    for (struct fchunk *c = late; c; c = c->next) {
+        m->counters[MC_FORWARD_TIMEOUTS] += c->waits;
+        if (!link_blank(&p->link, c->seq, RPC_PUBLISHES))
+            c->seq = 0;
+    }
+    forward_give_up(m, p);
+}
+
+/* Nobody waits for debts, and a narrow link would never carry one that has to begin anew all the time. */
+static bool may_take_longer(const struct peer *p, const struct fchunk *c)
+{
+    return c->is_owed && p->wire && c->seq >= p->link.tx_acked;
+}
+
 void forward_step(struct mesh *m, struct peer *p)
 {
-    if (!p->wire && p->waits && m->now_ms - p->waits->since_ms >= m->conf.forward_ms) {
-        give_up_silent(m, p);
-        return;
-    }
-    for (struct fchunk *c = p->waits; c && m->now_ms - c->since_ms >= m->conf.forward_ms; c = c->next) {
-        if (!c->waits)
-            continue;
-        m->counters[MC_FORWARD_TIMEOUTS] += c->waits;
-        for (uint32_t i = 0; i < c->count && c->waits; i++) {
-            if (!redispatch(m, c, i)) /* with QoS 1 another member may have it instead */
-                resolve(m, c, i, RC_IMPLEMENTATION_SPECIFIC);
-        }
-    }
-    waits_trim(m, p);
+    struct fchunk *c = p->waits;
+    for (; c && may_take_longer(p, c); c = c->next)
+        c->since_ms = m->now_ms;
+    if (c && m->now_ms - c->since_ms >= m->conf.forward_ms)
+        give_up_late(m, p, c);
 }
 
 void forward_drop(struct peer *p)

@@ -296,7 +296,6 @@ void forward_send(struct mesh *m, struct fchunk *c);
 void settled_send(struct mesh *m, struct settled *s);
 void settled_step(struct mesh *m); /* now and then, for notices that were lost */
 bool forward_on_settled(struct mesh *m, struct peer *p, struct bytes body);
-bool redispatch(struct mesh *m, struct fchunk *c, uint32_t index);
 bool forward_on_results(struct mesh *m, struct peer *p, struct bytes body);
 void forward_repeat(struct mesh *m, struct peer *p); /* after a reset */
 void forward_step(struct mesh *m, struct peer *p);   /* time limit */

@@ -278,8 +278,7 @@ static bool on_parcel(struct mesh *m, struct peer *p, struct bytes body)
     *in = (struct parcel_in){.from = p->id,
                              .stamp = ids_stamp(m, r.token),
                              .skew = p->skew,
-                             .hold_ms =
-                                 m->conf.forward_ms / 5 * 4 /* before the nodes that wait for it give up */,
+                             .hold_ms = m->conf.forward_ms / 5 * 4,
                              .n = body.n};
     memcpy(in->body, body.p, body.n);
     mesh_call(m, mesh_home(m, r.client_id), parcel_take, free, in);

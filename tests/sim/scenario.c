@@ -63,10 +63,10 @@ void publish_some(struct actor *pub, uint32_t *next, uint32_t n, unsigned qos)
         actor_publish(pub, "t", (*next)++, qos);
 }
 
-void publish_while(struct actor *pub, uint32_t *next, unsigned qos, uint64_t ms)
+void publish_every(uint32_t pause_ms, struct actor *pub, uint32_t *next, unsigned qos, uint64_t ms)
 {
     struct stage *s = pub->stage;
-    for (uint64_t end = world_now_ms(s->world) + ms; world_now_ms(s->world) < end; stage_run(s, 100))
+    for (uint64_t end = world_now_ms(s->world) + ms; world_now_ms(s->world) < end; stage_run(s, pause_ms))
         publish_on(pub, "t", next, *next + 1, qos);
 }
 

@@ -31,8 +31,8 @@ void publish_on(struct actor *pub, const char *topic, uint32_t *next, uint32_t u
 void publish_all(struct actor *pub, const char *topic, uint32_t *next, uint32_t until, unsigned qos);
 /* The next n to the topic "t", whatever the answers. */
 void publish_some(struct actor *pub, uint32_t *next, uint32_t n, unsigned qos);
-/* One each 100 ms, as answers come. */
-void publish_while(struct actor *pub, uint32_t *next, unsigned qos, uint64_t ms);
+/* One after each pause, for ms, as answers come. */
+void publish_every(uint32_t pause_ms, struct actor *pub, uint32_t *next, unsigned qos, uint64_t ms);
 
 /* Every node has this retained message. */
 void expect_retained(struct stage *s, const char *topic, const char *payload);

@@ -11,13 +11,6 @@
 
 enum { FIRST, SECOND, THIRD }; /* nodes, in the order in which the client comes to them */
 
-static void publish_for(struct actor *pub, uint32_t *next, unsigned qos, uint64_t ms)
-{
-    struct stage *s = pub->stage;
-    for (uint64_t end = world_now_ms(s->world) + ms; world_now_ms(s->world) < end; stage_run(s, 10))
-        publish_on(pub, "t", next, *next + 1, qos);
-}
-
 /* What the client does with its first connection when it goes on to the second node. */
 enum leaving { ENDS, FORGETS };
 
@@ -33,7 +26,7 @@ static struct actor *with_two_sessions(struct stage *s, const char *id, struct a
         before->is_deaf = true;
         c = actor_new(s, id);
     } else {
-        publish_for(pub, next, qos, 200);
+        publish_every(10, pub, next, qos, 200);
         stage_run(s, 500);
     }
     world_cut_link(s->world, FIRST, SECOND);
@@ -41,7 +34,7 @@ static struct actor *with_two_sessions(struct stage *s, const char *id, struct a
     actor_connect(c, SECOND, false);
     actor_subscribe(c, "t", qos);
     stage_run(s, 300);
-    publish_for(pub, next, qos, 200 + world_random(s->world, 800));
+    publish_every(10, pub, next, qos, 200 + world_random(s->world, 800));
     stage_run(s, 200); /* all of it is acknowledged */
     actor_drop(c);
     return c;
@@ -54,13 +47,13 @@ static void meet_as(struct stage *s, const char *id, uint32_t pub_node, unsigned
     uint32_t next = 0;
     actor_connect(pub, pub_node, false);
     struct actor *c = with_two_sessions(s, id, pub, &next, qos, how);
-    publish_for(pub, &next, qos, world_random(s->world, 300));
+    publish_every(10, pub, &next, qos, world_random(s->world, 300));
     if (world_random(s->world, 2))
         world_heal(s->world);
     actor_connect_begin(c, THIRD, false);
-    publish_for(pub, &next, qos, 1000 + world_random(s->world, 3000));
+    publish_every(10, pub, &next, qos, 1000 + world_random(s->world, 3000));
     world_heal(s->world);
-    publish_for(pub, &next, qos, 1000);
+    publish_every(10, pub, &next, qos, 1000);
     stage_whole(s);
     actor_expect_acked(c, pub, 2, true, 15000); /* also with QoS 1, but nobody had to repeat anything */
 }
@@ -130,9 +123,9 @@ static void back_at_the_older_one(struct stage *s, unsigned qos, bool has_other)
     }
     struct actor *c = with_two_sessions(s, "c", pub, &next, qos, ENDS);
     actor_connect(c, FIRST, false);
-    publish_for(pub, &next, qos, world_random(s->world, 500));
+    publish_every(10, pub, &next, qos, world_random(s->world, 500));
     world_heal(s->world);
-    publish_for(pub, &next, qos, 1000);
+    publish_every(10, pub, &next, qos, 1000);
     stage_whole(s);
     actor_expect_acked(c, pub, 2, true, 15000);
 }
@@ -163,10 +156,10 @@ static void the_older_one_comes_first(struct stage *s)
     if (world_random(s->world, 2))
         world_heal(s->world);
     actor_connect_begin(c, THIRD, false);
-    publish_for(pub, &next, 2, 1000 + world_random(s->world, 1000));
+    publish_every(10, pub, &next, 2, 1000 + world_random(s->world, 1000));
     s->world->slow_ms[SECOND][THIRD] = 0;
     world_heal(s->world);
-    publish_for(pub, &next, 2, 1000);
+    publish_every(10, pub, &next, 2, 1000);
     stage_whole(s);
     actor_expect_acked(c, pub, 2, true, 15000);
 }
@@ -195,7 +188,7 @@ static void back_beside_an_older_one(struct stage *s, unsigned qos)
     world_heal_link(s->world, FIRST, THIRD);
     stage_run(s, world_random(s->world, 1000));
     actor_connect(c, SECOND, false);
-    publish_for(pub, &next, qos, 1000 + world_random(s->world, 1000));
+    publish_every(10, pub, &next, qos, 1000 + world_random(s->world, 1000));
     if (qos == 1)
         stage_run(s, 300); /* all of it is acknowledged */
     actor_drop(c);
@@ -203,7 +196,7 @@ static void back_beside_an_older_one(struct stage *s, unsigned qos)
     actor_connect(c, THIRD, false);
     if (!c->session_present)
         stage_fail(s, "the session is said not to be there");
-    publish_for(pub, &next, qos, 1000);
+    publish_every(10, pub, &next, qos, 1000);
     world_heal(s->world);
     stage_whole(s);
     actor_expect_acked(c, pub, 2, false, 15000); /* also with QoS 1, but nobody had to repeat anything */
@@ -237,7 +230,7 @@ static void kept_for_a_connection_of_nobody(struct stage *s)
     before->is_deaf = true;
     actor_connect(c, SECOND, false);
     actor_subscribe(c, "t", 2);
-    publish_for(pub, &next, 2, world_random(s->world, 4000));
+    publish_every(10, pub, &next, 2, world_random(s->world, 4000));
     world_heal(s->world);
     stage_whole(s);
     actor_expect_acked(c, pub, 2, false, 15000);
@@ -306,7 +299,7 @@ static void there_again_when_links_are_back(struct stage *s)
             stage_turn(s);
         stage_run(s, world_random(s->world, 20));
         actor_connect_begin(c, SECOND, false);
-        publish_for(pub, &next, 2, 300);
+        publish_every(10, pub, &next, 2, 300);
         stage_until(s, actor_is_online, c, 5000, "an answer to CONNECT");
         actor_connect(c, FIRST, false);
     }
@@ -332,7 +325,7 @@ static void owed_to_both_places(struct stage *s)
     stage_run(s, 2000);
     for (unsigned i = 0; i < 3; i++) {
         actor_connect(c, i % 2 ? FIRST : SECOND, false);
-        publish_for(pub, &next, 2, 100);
+        publish_every(10, pub, &next, 2, 100);
         stage_run(s, 500 + world_random(s->world, 1000));
     }
     actor_drop(c);
@@ -360,7 +353,7 @@ static void had_is_noted_once(struct stage *s)
     actor_subscribe(c, "t", 2);
     actor_connect(pub, THIRD, false);
     stage_run(s, 500);
-    publish_for(pub, &next, 2, 200);
+    publish_every(10, pub, &next, 2, 200);
     world_cut_link(s->world, SECOND, THIRD);
     stage_run(s, 2000);
     actor_connect(c, SECOND, false);
@@ -387,7 +380,7 @@ static void had_where_it_was_published(struct stage *s)
     actor_connect(pub, FIRST, false);
     stage_run(s, 500);
     world_cut_link(s->world, FIRST, SECOND);
-    publish_for(pub, &next, 2, 200);
+    publish_every(10, pub, &next, 2, 200);
     stage_run(s, 500);
     if (world_chance(s->world, 50)) {
         world_down(s->world, FIRST);
@@ -414,12 +407,12 @@ static void wanted_elsewhere_while_both_come(struct stage *s)
     uint32_t slow = world_random(s->world, 2) ? FIRST : SECOND;
     s->world->slow_ms[THIRD][slow] = 300;
     actor_connect(c, THIRD, false);
-    publish_for(pub, &next, 1, world_random(s->world, 100));
+    publish_every(10, pub, &next, 1, world_random(s->world, 100));
     actor_connect_begin(c, slow, false);
-    publish_for(pub, &next, 1, 2000);
+    publish_every(10, pub, &next, 1, 2000);
     s->world->slow_ms[THIRD][slow] = 0;
     world_heal(s->world);
-    publish_for(pub, &next, 1, 2000);
+    publish_every(10, pub, &next, 1, 2000);
     stage_whole(s);
     if (!c->is_online)
         actor_connect(c, c->node, false);

@@ -70,13 +70,13 @@ static void a_node_is_restarted(struct stage *s)
 {
     struct actor *sub = away_at(s, 1, 1), *pub = publisher_at(s, 0);
     uint32_t next = 0;
-    publish_while(pub, &next, 1, 500);
+    publish_every(100, pub, &next, 1, 500);
     world_stop(s->world, 1);
     for (unsigned i = 0; i < 50 && s->world->nodes[1].node; i++)
-        publish_while(pub, &next, 1, 100);
-    publish_while(pub, &next, 1, 500);
+        publish_every(100, pub, &next, 1, 100);
+    publish_every(100, pub, &next, 1, 500);
     world_up(s->world, 1, WORLD_SAME_ADDRESS);
-    publish_while(pub, &next, 1, 1000);
+    publish_every(100, pub, &next, 1, 1000);
     comes_back(sub, 1, pub, 1, true);
 }
 
@@ -88,12 +88,12 @@ static void all_are_restarted(struct stage *s)
     for (uint32_t i = 0; i < 3; i++) {
         if (i == pub->node)
             actor_connect(pub, (i + 1) % 3, false);
-        publish_while(pub, &next, 2, 500);
+        publish_every(100, pub, &next, 2, 500);
         world_stop(s->world, i);
         for (unsigned k = 0; k < 50 && s->world->nodes[i].node; k++)
-            publish_while(pub, &next, 2, 100);
+            publish_every(100, pub, &next, 2, 100);
         world_up(s->world, i, WORLD_SAME_ADDRESS);
-        publish_while(pub, &next, 2, world_random(s->world, 1000));
+        publish_every(100, pub, &next, 2, world_random(s->world, 1000));
     }
     comes_back(sub, 1, pub, 2, false);
 }
@@ -103,9 +103,9 @@ static void a_node_is_dead_for_a_while(struct stage *s)
     struct actor *sub = away_at(s, 1, 1), *pub = publisher_at(s, 0);
     uint32_t next = 0;
     world_down(s->world, 1);
-    publish_while(pub, &next, 1, 40000);
+    publish_every(100, pub, &next, 1, 40000);
     world_up(s->world, 1, WORLD_SAME_ADDRESS);
-    publish_while(pub, &next, 1, 1000);
+    publish_every(100, pub, &next, 1, 1000);
     comes_back(sub, 1, pub, 1, true);
 }
 
@@ -118,10 +118,10 @@ static void order_over_a_long_stall(struct stage *s)
     uint32_t next = 0;
     actor_connect(sub, 1, false);
     actor_subscribe(sub, "t", 2);
-    publish_while(pub, &next, 2, 300);
+    publish_every(100, pub, &next, 2, 300);
     world_stall(s->world, 1, 30000);
-    publish_while(pub, &next, 2, 35000);
-    publish_while(pub, &next, 2, 3000);
+    publish_every(100, pub, &next, 2, 35000);
+    publish_every(100, pub, &next, 2, 3000);
     if (!sub->pipe)
         actor_connect(sub, 1, false);
     stage_whole(s);
@@ -137,9 +137,9 @@ static void order_over_a_death(struct stage *s)
     actor_subscribe(sub, "t", 2);
     stage_run(s, 500);
     world_stall(s->world, 1, 30000);
-    publish_while(pub, &next, 2, 300);
+    publish_every(100, pub, &next, 2, 300);
     stage_run(s, 29500);
-    publish_while(pub, &next, 2, 3000);
+    publish_every(100, pub, &next, 2, 3000);
     if (!sub->pipe)
         actor_connect(sub, 1, false);
     stage_whole(s);
@@ -153,13 +153,13 @@ static void order_over_a_cut_link(struct stage *s)
     actor_connect(sub, 1, false);
     actor_subscribe(sub, "t", 2);
     for (unsigned i = 0; i < 4; i++) {
-        publish_while(pub, &next, 2, 300);
+        publish_every(100, pub, &next, 2, 300);
         world_cut(s->world, 0, 1);
         if (i % 2)
             world_cut(s->world, 1, 0);
-        publish_while(pub, &next, 2, 1000 + world_random(s->world, 7000));
+        publish_every(100, pub, &next, 2, 1000 + world_random(s->world, 7000));
         world_heal(s->world);
-        publish_while(pub, &next, 2, 200);
+        publish_every(100, pub, &next, 2, 200);
     }
     stage_whole(s);
     actor_expect_acked(sub, pub, 2, true, 15000);
@@ -173,16 +173,16 @@ static void a_cut_link_doubles_nothing(struct stage *s)
     actor_connect(sub, 1, false);
     actor_subscribe(sub, "t", 1);
     for (unsigned i = 0; i < 4; i++) {
-        publish_while(pub, &next, 1, 300);
+        publish_every(100, pub, &next, 1, 300);
         publish_on(pub, "t", &next, next + 1, 1);
         stage_run(s, world_random(s->world, 60));
         world_cut(s->world, 1, 0);
-        publish_while(pub, &next, 1, 300);
+        publish_every(100, pub, &next, 1, 300);
         if (i % 2)
             world_cut(s->world, 0, 1);
-        publish_while(pub, &next, 1, 5000 + world_random(s->world, 5000));
+        publish_every(100, pub, &next, 1, 5000 + world_random(s->world, 5000));
         world_heal(s->world);
-        publish_while(pub, &next, 1, 200);
+        publish_every(100, pub, &next, 1, 200);
     }
     stage_whole(s);
     actor_expect_acked(sub, pub, 1, true, 15000);
@@ -260,9 +260,9 @@ static void two_sessions_get_the_same(struct stage *s)
     stage_run(s, 2000);
     actor_connect(sub, 0, false);
     actor_subscribe(sub, "t", 1);
-    publish_while(pub, &next, 1, 1000);
+    publish_every(100, pub, &next, 1, 1000);
     world_heal(s->world);
-    publish_while(pub, &next, 1, 1000);
+    publish_every(100, pub, &next, 1, 1000);
     stage_whole(s);
     actor_expect_all(sub, next, 15000);
     stage_run(s, 5000);

@@ -280,9 +280,9 @@ static void all_comes_along_when_links_are_back(struct stage *s)
     for (unsigned i = 0; i < 8; i++) {
         uint32_t to = (home + 1 + (uint32_t)world_random(s->world, 2)) % nodes, third = nodes - home - to;
         world_cut_link(s->world, to, third);
-        publish_while(pub, &next, 2, 1500 + world_random(s->world, 500));
+        publish_every(100, pub, &next, 2, 1500 + world_random(s->world, 500));
         actor_connect(c, to, false);
-        publish_while(pub, &next, 2, 100 + world_random(s->world, 500));
+        publish_every(100, pub, &next, 2, 100 + world_random(s->world, 500));
         world_heal(s->world);
         while (!peer_is_reachable(peer_find(s->world->nodes[to].mesh, &s->world->nodes[third].mesh->conf.id)))
             stage_turn(s);
@@ -357,7 +357,7 @@ static void all_comes_though_the_move_begins_again(struct stage *s)
     publish_some(pub, &next, FEW, 2);
     links_anew(s, CLAIMANT);
     s->world->slow_ms[ARBITER][CLAIMANT] = 0;
-    publish_while(pub, &next, 2, 1000);
+    publish_every(100, pub, &next, 2, 1000);
     stage_whole(s);
     stage_run(s, 5000);
     if (!c->is_online)

@@ -9,13 +9,6 @@
 
 enum { OLD, NEW, THIRD }; /* nodes: a client's old home, its new one, and the other one */
 
-static void publish_each_step(struct actor *pub, uint32_t *next, unsigned qos, uint64_t ms)
-{
-    struct stage *s = pub->stage;
-    for (uint64_t end = world_now_ms(s->world) + ms; world_now_ms(s->world) < end; stage_turn(s))
-        publish_on(pub, "t", next, *next + 1, qos);
-}
-
 static struct actor *subscribed(struct actor *c, uint32_t node, unsigned qos)
 {
     actor_connect(c, node, false);
@@ -33,7 +26,7 @@ static void owed_to_a_full_disk_and_cut_off(struct stage *s)
     uint32_t next = 0;
     stage_run(s, 500);
     world_disk_full(s->world, OLD, true);
-    publish_while(pub, &next, 2, 2000);
+    publish_every(100, pub, &next, 2, 2000);
     actor_connect(sub, NEW, false);
     stage_run(s, 500);
     world_cut_link(s->world, OLD, THIRD);
@@ -53,7 +46,7 @@ static void nobody_waits_for_a_full_old_home(struct stage *s)
     actor_connect(there, OLD, false);
     stage_run(s, 500);
     world_disk_full(s->world, OLD, true);
-    publish_while(pub, &next, 2, 1000);
+    publish_every(100, pub, &next, 2, 1000);
     actor_connect(sub, NEW, false);
     stage_run(s, 300);
     const uint32_t behind = next;
@@ -366,7 +359,7 @@ static void merged_while_it_subscribes(struct stage *s)
     stage_until(s, are_linked, s->world, 20000, "a link");
     s->world->slow_ms[THIRD][NEW] = 200; /* SUBACK waits for that node */
     wire_subscribe(&sub->pipe->up, 5, 1, "t", 2);
-    publish_each_step(pub, &next, 1, 500);
+    publish_every(1, pub, &next, 1, 500);
     s->world->slow_ms[THIRD][NEW] = 0;
     actor_expect_acked(sub, pub, 2, false, 15000);
 }
@@ -399,9 +392,9 @@ static void order_when_it_comes_to_the_new_home_again(struct stage *s)
     stage_run(s, 250);
     world_cut_link(s->world, NEW, THIRD);
     world_break(s->world, NEW, THIRD);
-    publish_while(pub, &next, 2, 100);
+    publish_every(100, pub, &next, 2, 100);
     actor_connect_begin(sub, NEW, false);
-    publish_while(pub, &next, 2, 1000);
+    publish_every(100, pub, &next, 2, 1000);
     s->world->slow_ms[OLD][NEW] = 0;
     stage_until(s, actor_is_online, sub, 5000, "CONNACK");
     nodes_heal(s);
@@ -419,9 +412,9 @@ static void order_when_it_goes_back_to_what_is_newer(struct stage *s)
     actor_connect(sub, NEW, false);
     actor_drop(sub);
     stage_run(s, 500);
-    publish_each_step(pub, &next, 2, 500);
+    publish_every(1, pub, &next, 2, 500);
     actor_connect_begin(sub, OLD, false);
-    publish_each_step(pub, &next, 2, 500);
+    publish_every(1, pub, &next, 2, 500);
     nodes_heal(s);
     actor_expect_acked(sub, pub, 2, true, 15000);
 }

@@ -134,6 +134,31 @@ static void a_refused_client_is_told_of_a_new_session(struct stage *s)
         stage_fail(s, "the client was told of a session that it had never heard of");
 }
 
+/* Likewise, while the node with its session cannot be reached. That is back when the client tries again. */
+static void a_refused_client_finds_its_session(struct stage *s)
+{
+    struct actor *sub = subscriber_at(s, 0, 1), *other = actor_new(s, "other");
+    actor_drop(sub);
+    node_part(s, 0);
+    world_disk_full(s->world, 1, true);
+    for (unsigned i = 0; i < 20; i++, stage_run(s, 100)) { /* a commit of each shard fails */
+        snprintf(other->id, sizeof other->id, "other%u", i);
+        actor_connect_begin(other, 1, false);
+    }
+    stage_run(s, 500);
+    actor_connect_begin(sub, 1, false);
+    stage_until(s, has_answer, sub, 3000, "the client has an answer");
+    if (sub->is_online)
+        stage_fail(s, "the client was not refused");
+    world_disk_full(s->world, 1, false);
+    world_heal(s->world);
+    stage_whole(s);
+    stage_run(s, world_chance(s->world, 50) ? 0 : 3000);
+    actor_connect(sub, (uint32_t)world_random(s->world, 3), false);
+    if (!sub->session_present)
+        stage_fail(s, "a new session, while the old one is there");
+}
+
 /* The disk of the node that a client comes to is full, and its session is on another one. */
 static void a_full_disk_lets_no_client_wait(struct stage *s)
 {
@@ -174,13 +199,13 @@ static void a_full_disk_lets_no_publisher_wait(struct stage *s)
     actor_drop(sub);
     world_disk_full(s->world, 1, true);
     actor_connect_begin(sub, 1, false);
-    publish_while(pub, &next, 1, 300);
+    publish_every(100, pub, &next, 1, 300);
     publish_some(here, &own, 1, 1 + (unsigned)world_random(s->world, 2));
-    publish_while(pub, &next, 1, 3000);
+    publish_every(100, pub, &next, 1, 3000);
     if (!has_been_told(here))
         stage_fail(s, "a publisher has had no answer for 3 s");
     world_disk_full(s->world, 1, false);
-    publish_while(pub, &next, 1, 5000);
+    publish_every(100, pub, &next, 1, 5000);
     if (!sub->pipe)
         actor_connect(sub, 1, false);
     actor_expect_acked(sub, pub, 1, true, 10000);
@@ -195,9 +220,9 @@ static void found_when_a_disk_has_room_again(struct stage *s)
     actor_connect(sub, 1, false);
     actor_subscribe(sub, "t", 2);
     actor_connect(pub, 1, false);
-    publish_while(pub, &next, 2, 500);
+    publish_every(100, pub, &next, 2, 500);
     world_disk_full(s->world, 1, true);
-    publish_while(pub, &next, 2, 1000 + world_random(s->world, 1000));
+    publish_every(100, pub, &next, 2, 1000 + world_random(s->world, 1000));
     world_disk_full(s->world, 1, false);
     publish_some(pub, &next, 1, 2);
     stage_run(s, 10);
@@ -412,6 +437,7 @@ static const struct scenario scenarios[] = {
     {"its_client_comes_before_the_nodes_have_met", its_client_comes_before_the_nodes_have_met},
     {"clients_come_before_a_new_node_has_met_others", clients_come_before_a_new_node_has_met_others},
     {"a_refused_client_is_told_of_a_new_session", a_refused_client_is_told_of_a_new_session},
+    {"a_refused_client_finds_its_session", a_refused_client_finds_its_session},
     {"a_full_disk_lets_no_client_wait", a_full_disk_lets_no_client_wait},
     {"a_full_disk_lets_no_publisher_wait", a_full_disk_lets_no_publisher_wait},
     {"found_when_a_disk_has_room_again", found_when_a_disk_has_room_again},

@@ -49,9 +49,9 @@ static void order_when_the_new_home_is_reached_again(struct stage *s)
     uint32_t next = 0;
     stage_run(s, 500);
     world_cut_link(s->world, 0, 2);
-    publish_while(pub, &next, 2, 2000);
+    publish_every(100, pub, &next, 2, 2000);
     actor_connect(sub, 2, false);
-    publish_while(pub, &next, 2, 500 + world_random(s->world, 1500));
+    publish_every(100, pub, &next, 2, 500 + world_random(s->world, 1500));
     world_heal(s->world);
     for (unsigned i = 0; i < 200; i++, stage_run(s, 10))
         publish_on(pub, "t", &next, next + 1, 2);
@@ -68,15 +68,15 @@ static void order_when_the_new_home_was_dead(struct stage *s)
     actor_subscribe(other, "t", 1);
     stage_run(s, 500);
     actor_drop(sub);
-    publish_while(pub, &next, 1, 500);
+    publish_every(100, pub, &next, 1, 500);
     world_stall(s->world, 2, 30000);
-    publish_while(pub, &next, 1, 29900);
+    publish_every(100, pub, &next, 1, 29900);
     world_cut_link(s->world, 0, 2);
-    publish_while(pub, &next, 1, 450);
+    publish_every(100, pub, &next, 1, 450);
     actor_connect_begin(sub, 2, false);
-    publish_while(pub, &next, 1, 50 + world_random(s->world, 300));
+    publish_every(100, pub, &next, 1, 50 + world_random(s->world, 300));
     world_heal_link(s->world, 0, 2);
-    publish_while(pub, &next, 1, 3000);
+    publish_every(100, pub, &next, 1, 3000);
     stage_until(s, actor_is_online, sub, 5000, "an answer to CONNECT");
     stage_whole(s);
     actor_expect_acked(sub, pub, 1, true, 15000);
@@ -170,9 +170,9 @@ static void an_old_copy_while_the_newest_is_away(struct stage *s)
     stage_run(s, 500);
     actor_connect(sub, 0, false);
     actor_subscribe(sub, "t", 2);
-    publish_while(pub, &next, 2, 1000);
+    publish_every(100, pub, &next, 2, 1000);
     actor_connect(sub, 1, false);
-    publish_while(pub, &next, 2, world_random(s->world, 1000));
+    publish_every(100, pub, &next, 2, world_random(s->world, 1000));
     stage_run(s, 500);
     world_down(s->world, 1);
     world_up(s->world, 2, WORLD_SAME_ADDRESS);
@@ -190,13 +190,13 @@ static void full_disk_in_a_move(struct stage *s, uint32_t full)
 {
     struct actor *sub = subscriber_at(s, 1, 2), *pub = publisher_at(s, 0);
     uint32_t next = 0;
-    publish_while(pub, &next, 2, 1000);
+    publish_every(100, pub, &next, 2, 1000);
     world_disk_full(s->world, full, true);
-    publish_while(pub, &next, 2, world_random(s->world, 1000));
+    publish_every(100, pub, &next, 2, world_random(s->world, 1000));
     actor_connect_begin(sub, 2, false);
-    publish_while(pub, &next, 2, 2000);
+    publish_every(100, pub, &next, 2, 2000);
     world_disk_full(s->world, full, false);
-    publish_while(pub, &next, 2, 1000);
+    publish_every(100, pub, &next, 2, 1000);
     if (!sub->is_online)
         actor_connect(sub, 2, false);
     stage_whole(s);
@@ -224,13 +224,13 @@ static void full_disk_of_another_node(struct stage *s)
     uint32_t next = 0;
     actor_connect(other, 0, false);
     actor_subscribe(other, "t", 2);
-    publish_while(pub, &next, 2, 500);
+    publish_every(100, pub, &next, 2, 500);
     world_disk_full(s->world, 0, true);
-    publish_while(pub, &next, 2, 500);
+    publish_every(100, pub, &next, 2, 500);
     for (uint32_t i = 0; i < 4; i++) {
         actor_connect_begin(sub, i % 2 ? 1 : 2, false);
         stage_until(s, actor_is_online, sub, 1000, "the client has its CONNACK");
-        publish_while(pub, &next, 2, 300);
+        publish_every(100, pub, &next, 2, 300);
     }
     world_disk_full(s->world, 0, false);
     stage_whole(s);
@@ -242,13 +242,13 @@ static void full_disk_of_the_home_before_last(struct stage *s)
 {
     struct actor *sub = subscriber_at(s, 1, 2), *pub = publisher_at(s, 0);
     uint32_t next = 0;
-    publish_while(pub, &next, 2, 500);
+    publish_every(100, pub, &next, 2, 500);
     world_disk_full(s->world, 1, true);
-    publish_while(pub, &next, 2, 500);
+    publish_every(100, pub, &next, 2, 500);
     actor_connect(sub, 2, false);
-    publish_while(pub, &next, 2, world_random(s->world, 500));
+    publish_every(100, pub, &next, 2, world_random(s->world, 500));
     actor_connect(sub, 0, false);
-    publish_while(pub, &next, 2, world_random(s->world, 1000));
+    publish_every(100, pub, &next, 2, world_random(s->world, 1000));
     world_disk_full(s->world, 1, false);
     actor_expect_acked(sub, pub, 2, false, 5000);
 }
@@ -261,7 +261,7 @@ static void there_and_back(struct stage *s)
     struct actor *sub = subscriber_at(s, 1, 2), *pub = publisher_at(s, (uint32_t)world_random(s->world, 3));
     uint32_t next = 0;
     for (unsigned i = 0; i < 12; i++) {
-        publish_while(pub, &next, 2, world_random(s->world, 400));
+        publish_every(100, pub, &next, 2, world_random(s->world, 400));
         publish_some(pub, &next, 1, 2);
         actor_connect(sub, i % 2 ? 1 : 2, false);
         if (!sub->session_present)
@@ -275,17 +275,17 @@ static void there_and_back_after_a_death(struct stage *s)
 {
     struct actor *sub = subscriber_at(s, 1, 2), *pub = publisher_at(s, 1);
     uint32_t next = 0;
-    publish_while(pub, &next, 2, 500);
+    publish_every(100, pub, &next, 2, 500);
     world_down(s->world, 0);
     for (unsigned i = 0; i < 4; i++) {
-        publish_while(pub, &next, 2, world_random(s->world, 500));
+        publish_every(100, pub, &next, 2, world_random(s->world, 500));
         actor_connect(sub, i % 2 ? 1 : 2, false);
         if (!sub->session_present)
             stage_fail(s, "the session did not come along");
     }
-    publish_while(pub, &next, 2, 2000);
+    publish_every(100, pub, &next, 2, 2000);
     world_up(s->world, 0, WORLD_SAME_ADDRESS);
-    publish_while(pub, &next, 2, 1000);
+    publish_every(100, pub, &next, 2, 1000);
     stage_whole(s);
     actor_expect_acked(sub, pub, 2, true, 15000);
 }
@@ -295,7 +295,7 @@ static void a_publisher_moves(struct stage *s)
 {
     struct actor *sub = subscriber_at(s, 2, 2), *pub = publisher_at(s, 0);
     uint32_t next = 0;
-    publish_while(pub, &next, 2, 300);
+    publish_every(100, pub, &next, 2, 300);
     for (unsigned i = 1; i < 8; i++) {
         publish_some(pub, &next, 3, 2);
         stage_run(s, 20 + world_random(s->world, 50));
@@ -303,7 +303,7 @@ static void a_publisher_moves(struct stage *s)
             stage_turn(s);
         actor_connect(pub, i % 2, false);
     }
-    publish_while(pub, &next, 2, 300);
+    publish_every(100, pub, &next, 2, 300);
     actor_expect_acked(sub, pub, 2, true, 15000);
 }
 
@@ -313,16 +313,16 @@ static void a_home_dies_in_the_move(struct stage *s, uint32_t which)
 {
     struct actor *sub = subscriber_at(s, 1, 2), *pub = publisher_at(s, 0);
     uint32_t next = 0;
-    publish_while(pub, &next, 2, 500);
+    publish_every(100, pub, &next, 2, 500);
     stage_run(s, 500); /* nothing is in flight, which nobody could tell from what the client has had */
     actor_drop(sub);
-    publish_while(pub, &next, 2, 500);
+    publish_every(100, pub, &next, 2, 500);
     actor_connect_begin(sub, 2, false);
     stage_run(s, 1 + world_random(s->world, 150));
     world_down(s->world, which);
-    publish_while(pub, &next, 2, 1000 + world_random(s->world, 20000));
+    publish_every(100, pub, &next, 2, 1000 + world_random(s->world, 20000));
     world_up(s->world, which, WORLD_SAME_ADDRESS);
-    publish_while(pub, &next, 2, 500);
+    publish_every(100, pub, &next, 2, 500);
     stage_whole(s);
     stage_run(s, 5000);
     if (!sub->is_online)
@@ -346,14 +346,14 @@ static void back_after_a_rolling_restart(struct stage *s)
     struct actor *sub = subscriber_at(s, 1, 2), *pub = publisher_at(s, 2);
     uint32_t next = 0;
     world_down(s->world, 0);
-    publish_while(pub, &next, 2, 500);
+    publish_every(100, pub, &next, 2, 500);
     actor_connect(sub, 2, false);
-    publish_while(pub, &next, 2, 500);
+    publish_every(100, pub, &next, 2, 500);
     world_down(s->world, 1);
     world_up(s->world, 0, WORLD_SAME_ADDRESS);
-    publish_while(pub, &next, 2, 2000);
+    publish_every(100, pub, &next, 2, 2000);
     world_up(s->world, 1, WORLD_SAME_ADDRESS);
-    publish_while(pub, &next, 2, world_random(s->world, 1000));
+    publish_every(100, pub, &next, 2, world_random(s->world, 1000));
     actor_connect(sub, 1, false);
     stage_whole(s);
     actor_expect_acked(sub, pub, 2, false, 15000);
@@ -376,7 +376,7 @@ static void sent_on_to_a_node_that_dies(struct stage *s)
     uint32_t next = 0;
     stage_run(s, 500);
     world_cut_link(s->world, 0, 2);
-    publish_while(pub, &next, 2, 2000);
+    publish_every(100, pub, &next, 2, 2000);
     actor_connect(sub, 1, false);
     stage_run(s, 6000);
     actor_drop(sub);
@@ -386,7 +386,7 @@ static void sent_on_to_a_node_that_dies(struct stage *s)
     world_down(s->world, 1);
     actor_connect(sub, 2, false);
     actor_subscribe(sub, "t", 2);
-    publish_while(pub, &next, 2, 1000);
+    publish_every(100, pub, &next, 2, 1000);
     world_up(s->world, 1, WORLD_SAME_ADDRESS);
     stage_whole(s);
     actor_expect_acked(sub, pub, 2, false, 15000);
@@ -400,7 +400,7 @@ static void waits_for_a_node_that_is_long_away(struct stage *s)
     uint32_t next = 0;
     stage_run(s, 500);
     world_cut_link(s->world, 0, 2);
-    publish_while(pub, &next, 2, 2000);
+    publish_every(100, pub, &next, 2, 2000);
     actor_connect(sub, 1, false);
     stage_run(s, 1000);
     world_cut_link(s->world, 1, 2);

@@ -91,6 +91,8 @@ void world_cut_link(struct world *w, uint32_t a, uint32_t b);
 void world_heal_link(struct world *w, uint32_t a, uint32_t b);
 /* Commits of the node fail until there is room again. */
 void world_disk_full(struct world *w, uint32_t node, bool is_full);
+/* No commit of the node ends for so long. */
+void world_disk_hang(struct world *w, uint32_t node, uint32_t ms);
 /* An orderly end, as by SIGTERM: the others are told, connections end, the store gets the rest. The node is
  * down by itself some steps later, and takes no new connection before. */
 void world_stop(struct world *w, uint32_t node);

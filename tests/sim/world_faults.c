@@ -74,6 +74,12 @@ void world_disk_full(struct world *w, uint32_t node, bool is_full)
     w->nodes[node].disk_full = is_full;
 }
 
+void world_disk_hang(struct world *w, uint32_t node, uint32_t ms)
+{
+    world_trace(w, "node %u DISK HANGS for %u ms", node, ms);
+    w->nodes[node].disk_hangs_until_ms = w->now_ms + ms;
+}
+
 void world_stop(struct world *w, uint32_t node)
 {
     struct world_node *n = &w->nodes[node];

@@ -32,6 +32,7 @@ struct world_node {
     uint32_t machine_starts;
     uint64_t own_ms; /* the node's own time at moment 0: it does not follow a clock that is set */
     bool disk_full;
+    uint64_t disk_hangs_until_ms;
     uint64_t stop_ms; /* an orderly end: not before; 0: none has begun */
     struct commit commits[SIM_SHARDS_MAX];
     /* First in, first out, by pair; the last of each is the cluster thread. */
@@ -70,6 +71,7 @@ struct world {
     struct stream *streams[STREAMS_MAX];
     bool cut[SIM_NODES_MAX][SIM_NODES_MAX];
     uint32_t slow_ms[SIM_NODES_MAX][SIM_NODES_MAX]; /* what goes from one to the other takes so much longer */
+    uint32_t bytes_per_s[SIM_NODES_MAX][SIM_NODES_MAX]; /* of a connection, at most; 0: no limit */
     uint64_t unlinked_ms[SIM_NODES_MAX][SIM_NODES_MAX]; /* the last time */
     unsigned loss_percent;
     unsigned resend_percent; /* of what connections carry: it is lost, and comes with TCP's next attempt */

@@ -202,10 +202,12 @@ static void end_turn(struct world *w, struct stream *s, unsigned k)
     struct stream_end *e = &s->ends[k];
     if (e->in.n && !is_cut(w, s) && w->now_ms >= e->in_due_ms) {
         size_t n = world_chance(w, 60) ? e->in.n : 1 + (size_t)world_random(w, e->in.n);
+        const uint32_t per_s = w->bytes_per_s[s->ends[!k].node][e->node];
         struct wbuf piece = {0};
+        n = per_s && n > per_s / 5 ? per_s / 5 : n;
         wbuf_add(&piece, e->in.p, n);
         wbuf_drop(&e->in, n);
-        e->in_due_ms = due_ms(w, e, &s->ends[!k]);
+        e->in_due_ms = due_ms(w, e, &s->ends[!k]) + (per_s ? n * 1000 / per_s : 0);
         wire_feed(&e->wire, bytes_of(piece.p, piece.n));
         wbuf_free(&piece);
     }

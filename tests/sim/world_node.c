@@ -153,7 +153,7 @@ static void store_step(struct world_node *n, uint32_t i)
     struct commit *c = &n->commits[i];
     struct shard *sh = node_shard(n->node, i);
     const struct store_batch *b = &c->batch;
-    if (c->under_way && w->now_ms >= c->due_ms) {
+    if (c->under_way && w->now_ms >= c->due_ms && w->now_ms >= n->disk_hangs_until_ms) {
         if (n->disk_full)
             store_mem_fail_next(n->store, ERR_NOSPC, 1);
         else if (world_chance(w, w->fault_percent))

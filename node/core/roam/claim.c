@@ -27,7 +27,7 @@ bool claim_is_needed(const struct shard *sh, struct bytes client_id)
     if (!n->conf.is_clustered || !peers_may_answer(&n->peers))
         return false;
     const struct session *s = session_find((struct shard *)(uintptr_t)sh, client_id);
-    return s == NULL || session_is_leaving(s) || s->link_changes != peers_link_changes(&n->peers);
+    return s == NULL || session_is_leaving(s) || s->link_changes != shard_link_changes(sh);
 }
 
 void claim_begin(struct conn *c, const struct connect *k, const uint8_t *body, uint32_t n)

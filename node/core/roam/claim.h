@@ -9,7 +9,8 @@
  * Without other nodes nothing waits; but a node that has just started waits for those that it remembers,
  * which may be starting as well. A CONNECT for an id whose session is here goes on at once: this node is the
  * holder already, and only tells the arbiter that it is so from now on. Unless the link to another node has
- * ended or begun since the client last came: it may have been there, and the session here be an old copy. */
+ * ended or begun since the client last came, or this node has stood still: the client may have been
+ * elsewhere, and the session here be an old copy. */
 
 #include "proto/base/bytes.h"
 #include "proto/base/list.h"

@@ -300,6 +300,7 @@ void forward_debt(struct shard *sh, struct publication *p, struct fchunk **chunk
         forward_post(sh, chunk);
     if (!*chunk)
         *chunk = chunk_new(sh, peer, size);
+    (*chunk)->is_owed = true;
     chunk_add(*chunk, p, &e, size);
 }
 

@@ -32,6 +32,7 @@ struct fchunk {
     uint32_t count;            /* entries */
     uint32_t waits;            /* of them with a pending */
     uint32_t pendings_n;       /* may be less than count: nobody waits for the entries behind */
+    bool is_owed;              /* its entries are debts */
     struct pending **pendings; /* by entry, NULL where nobody waits */
     struct fchunk *next;       /* of whoever has it */
     uint64_t seq;              /* what follows is the cluster thread's: of its frame; 0: it was never sent */

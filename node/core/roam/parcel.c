@@ -117,6 +117,26 @@ void parcel_client_is_here(struct session *s)
         p->is_used = true;
 }
 
+/* While a session arrives its stamp is that of the claim that it arrives for. */
+uint64_t parcel_last_used(const struct session *s)
+{
+    if (!s)
+        return 0;
+    return s->parcel && s->parcel->state >= PARCEL_ARRIVING ? s->parcel->claimed : s->stamp;
+}
+
+/* The client is told of a new session when it comes again [MQTT-3.2.2-3]. Unless the one that it knows has
+ * come by then: that counts as the newer one, but not after a clean start. */
+void parcel_client_was_refused(struct session *s, uint64_t last_used)
+{
+    s->is_unheard = true;
+    if (s->clean_start)
+        return;
+    s->stamp = last_used ? last_used : 1; /* 0 would say that nobody knows */
+    if (s->parcel)
+        s->parcel->claimed = s->stamp;
+}
+
 void parcel_free(struct parcel *p)
 {
     while (p) {

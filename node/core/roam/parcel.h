@@ -81,6 +81,10 @@ void parcel_stored(struct shard *sh, void *order);
 bool parcel_is_outdated(struct session *s);
 /* Its client goes on with it from here, whatever comes of older ones. */
 void parcel_client_is_here(struct session *s);
+/* The newest claim whose client has used what is here of the session; NULL is fine. */
+uint64_t parcel_last_used(const struct session *s);
+/* It was to be told of a new session, and is refused after all. last_used: as before it came. */
+void parcel_client_was_refused(struct session *s, uint64_t last_used);
 /* What leaving sessions have got in this turn. */
 void parcels_flush(struct shard *sh);
 
@@ -91,7 +95,7 @@ struct parcel_in {
     struct node_id from;
     uint64_t stamp; /* of the claim; 0: not known */
     struct skew skew;
-    uint32_t hold_ms; /* behind CUT nothing is held aside for longer */
+    uint32_t hold_ms; /* behind CUT nothing is held aside for longer: other nodes would give it up */
     uint32_t n;
     uint8_t body[];
 };

@@ -196,15 +196,6 @@ static bool is_welcome(struct shard *sh, struct session *s, const struct parcel_
     return s && !session_is_leaving(s); /* without one it may have moved on, and the arbiter not know yet */
 }
 
-/* The newest claim whose client has used what is here. While a session arrives its stamp is that of the claim
- * that it arrives for. */
-static uint64_t claimed_here(const struct session *s)
-{
-    if (!s)
-        return 0;
-    return s->parcel && s->parcel->state >= PARCEL_ARRIVING ? s->parcel->claimed : s->stamp;
-}
-
 /* The client has gone on elsewhere from here, and what comes is a session that it had before: the newest one
  * cannot be reached. The client gets a new one, as when nothing had come. */
 static bool is_out_of_reach(const struct session *s, const struct rpc_parcel *m)
@@ -232,9 +223,10 @@ static void refuse(struct shard *sh, const struct parcel_in *in, const struct rp
  */
 static uint64_t unseen_ms(const struct session *s, const struct parcel_in *in, const struct rpc_parcel *m)
 {
-    enum { TURN_MS = 100 };
     const uint64_t there_ms = hlc_own_ms(&s->shard->node->hlc, m->stamp);
-    return m->stamp && there_ms + TURN_MS < s->created_ms ? s->created_ms + in->skew.doubt_ms + TURN_MS : 0;
+    return m->stamp && there_ms + TURN_MS_MAX < s->created_ms
+               ? s->created_ms + in->skew.doubt_ms + TURN_MS_MAX
+               : 0;
 }
 
 /* Nothing else of it is stored without its record, nor that without the subscriptions: after a crash it would
@@ -275,7 +267,7 @@ void parcel_begin(struct shard *sh, const struct parcel_in *in, const struct rpc
     struct session *s = bytes_eq(r.client_id, m->client_id) ? session_find(sh, m->client_id) : NULL;
     if (s && in->stamp && !m->is_address) /* a CONNECT waits that will end it in any case */
         s = parcel_disconnect(sh, s, m->client_id);
-    const uint64_t here = claimed_here(s);
+    const uint64_t here = parcel_last_used(s);
     if (!is_welcome(sh, s, in, m, state.claim)) {
         refuse(sh, in, m);
         record_session_fini(&r);

@@ -88,7 +88,7 @@ static void begin_send(struct shard *sh, struct parcel *p, uint64_t stamp)
         subs[i] = sub_bytes(s->subs[i]);
     m.is_address = p->is_address;
     m.stamp = s->stamp;
-    m.may_be_split = s->may_be_split || s->link_changes != peers_link_changes(&sh->node->peers);
+    m.may_be_split = s->may_be_split || s->link_changes != shard_link_changes(sh);
     m.is_unheard = s->is_unheard;
     m.session = session_bytes(s);
     m.state = state_bytes(s, import_of(sh, &p->peer, s->number), stamp);

@@ -42,7 +42,7 @@ struct session {
     uint64_t created_ms;      /* wall clock */
     uint64_t since_ms;        /* wall clock: connected, or offline, since; 0: its CONNECT is being answered */
     uint64_t stamp;           /* of the claim that made it this node's, see claim.h */
-    uint32_t link_changes;    /* struct peers' when its client last came */
+    uint32_t link_changes;    /* shard_link_changes() when its client last came */
     uint32_t subs_n;          /* there is room for the next power of two */
     uint32_t expiry_s;        /* after the connection's end; SECONDS_FOREVER: never */
     uint32_t hash;

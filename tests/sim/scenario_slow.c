@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/sim/scenario.h"
+#include "tests/sim/world_i.h"
+
+/* A node that is there, and does not answer in time. */
+
+enum { SLOW, FAST }; /* nodes: the subscriber's, and the publisher's */
+
+static void expect_none_refused(struct actor *pub, uint32_t sent)
+{
+    if (pub->acked_n != sent)
+        stage_fail(pub->stage, "%u of %u were acknowledged, %u refused", pub->acked_n, sent, pub->refused_n);
+}
+
+/* The subscriber is away, so each message waits for a commit. */
+static void a_disk_that_hangs_refuses_nothing(struct stage *s)
+{
+    struct actor *sub = subscriber_at(s, SLOW, 1), *pub = publisher_at(s, FAST);
+    uint32_t next = 0;
+    actor_drop(sub);
+    world_disk_hang(s->world, SLOW, 20000);
+    publish_every(100, pub, &next, 1, 12000);
+    stage_run(s, 6000);
+    expect_none_refused(pub, next);
+    stage_run(s, 5000);
+    actor_connect(sub, SLOW, false);
+    stage_run(s, 5000);
+    actor_expect_all(sub, next, 5000);
+}
+
+/* The first message is overdue while the link is there, the second one when it is gone. Then the power fails,
+ * and the publisher sends again what was not acknowledged. */
+static void order_when_the_power_fails_behind_a_late_answer(struct stage *s)
+{
+    struct actor *sub = subscriber_at(s, SLOW, 1), *pub = publisher_at(s, FAST);
+    actor_drop(sub);
+    world_disk_hang(s->world, SLOW, 20000);
+    actor_publish(pub, "t", 0, 1);
+    stage_run(s, 4000);
+    actor_publish(pub, "t", 1, 1);
+    stage_run(s, 1200);
+    world_down(s->world, SLOW);
+    stage_run(s, 6000);
+    world_crash(s->world, FAST, s->world->nodes[FAST].shards);
+    actor_connect(pub, FAST, false);
+    for (uint32_t i = 0; i < 2; i++)
+        if (!pub->acked[i])
+            actor_publish(pub, "t", i, 1);
+    world_disk_hang(s->world, SLOW, 0);
+    world_up(s->world, SLOW, WORLD_SAME_ADDRESS);
+    nodes_heal(s);
+    actor_connect(sub, SLOW, false);
+    actor_expect_all(sub, 2, 5000);
+}
+
+/* QoS 0 fills the link so that everything takes twice as long as a publisher waits, and goes on doing so. */
+static void through_a_link_that_is_too_narrow(struct stage *s)
+{
+    enum { MESSAGES = 600, BYTES_PER_S = 8000, NOISE_BYTES = 80 };
+    static const char noise_topic[] = "noise/that-is-about-as-long-as-a-message-with-some-payload";
+    struct actor *sub = subscriber_at(s, SLOW, 1), *pub = publisher_at(s, FAST), *ear = actor_new(s, "ear"),
+                 *noise = actor_new(s, "noise");
+    uint32_t next = 0;
+    actor_connect(ear, SLOW, true);
+    actor_subscribe(ear, "noise/#", 0);
+    actor_connect(noise, FAST, true);
+    ear->is_deaf = true;
+    s->world->bytes_per_s[FAST][SLOW] = BYTES_PER_S;
+    for (uint32_t i = 0; i < 10 * BYTES_PER_S / NOISE_BYTES; i++)
+        actor_publish(noise, noise_topic, i, 0);
+    for (uint32_t turn = 0; turn < 1200 && sub->got_n < MESSAGES; turn++, stage_run(s, 100)) {
+        for (uint32_t i = 0; i < BYTES_PER_S / 10 / NOISE_BYTES; i++)
+            actor_publish(noise, noise_topic, i, 0);
+        publish_on(pub, "t", &next, MESSAGES, 1);
+    }
+    actor_expect_all(sub, MESSAGES, 0);
+    expect_none_refused(pub, next);
+}
+
+static const struct scenario scenarios[] = {
+    {"a_disk_that_hangs_refuses_nothing", a_disk_that_hangs_refuses_nothing},
+    {"order_when_the_power_fails_behind_a_late_answer", order_when_the_power_fails_behind_a_late_answer},
+    {"through_a_link_that_is_too_narrow", through_a_link_that_is_too_narrow},
+};
+
+int main(int argc, char **argv)
+{
+    return scenarios_main(scenarios, sizeof scenarios / sizeof scenarios[0], argc, argv);
+}
