@@ -230,7 +230,7 @@ static struct session *session_at(struct stage *s, uint32_t node, const char *id
 static bool is_arriving(void *stage)
 {
     const struct session *c = session_at(stage, 1, "c");
-    return c && c->parcel && c->parcel->state == PARCEL_ARRIVING && c->parcel->is_cut;
+    return c && c->parcel && c->parcel->state == PARCEL_ARRIVING && c->parcel->in.is_cut;
 }
 
 static bool have_one_shard(struct stage *s, uint32_t node, const char *a, const char *b)

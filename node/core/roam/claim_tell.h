@@ -14,7 +14,7 @@ struct session;
 struct held {
     uint64_t stamp;
     uint32_t shard;
-    bool is_address; /* the session has left: where it is now the rest is to go, see parcel_back.c */
+    bool is_address; /* the session has left: where it is now the rest is to go, see address.h */
     uint16_t client_id_n;
     uint8_t client_id[];
 };

@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/core/roam/address.h"
+#include "node/core/roam/import.h"
 #include "node/core/roam/parcel_i.h"
 
 #include "proto/base/check.h"
@@ -90,21 +92,43 @@ struct parcel *parcel_new(struct session *s, const struct node_id *peer, uint64_
     return p;
 }
 
+void parcel_state_set(struct parcel *p, enum parcel_state state)
+{
+    CHECK((p->state <= PARCEL_ADDRESS) == (state <= PARCEL_ADDRESS)); /* it never changes sides */
+    p->state = (uint8_t)state;
+    p->out.step = LEAVE_COPYING;
+    p->out.is_end_due = false;
+}
+
+void parcel_wake(struct parcel *p)
+{
+    list_del(&p->link);
+    list_push(&p->session->shard->parcels.moving, &p->link);
+    p->out.is_resting = false;
+}
+
+void parcel_rest(struct parcel *p)
+{
+    list_del(&p->link);
+    list_push(&p->session->shard->parcels.resting, &p->link);
+    p->out.is_resting = p->state == PARCEL_ADDRESS;
+}
+
 static void parcel_free_one(struct parcel *p)
 {
     list_del(&p->link);
-    for (uint32_t i = 0; i < p->held_n; i++) {
-        msg_unref(p->held[i].msg);
-        pending_drop(p->held[i].pending);
-        free(p->held[i].ids);
+    for (uint32_t i = 0; i < p->in.held_n; i++) {
+        msg_unref(p->in.held[i].msg);
+        pending_drop(p->in.held[i].pending);
+        free(p->in.held[i].ids);
     }
-    free(p->held);
+    free(p->in.held);
     uidset_fini(&p->recent);
-    uidset_fini(&p->had);
-    uidset_fini(&p->came);
-    uidset_fini(&p->waits);
-    uidset_fini(&p->taken);
-    uidmax_fini(&p->newest);
+    uidset_fini(&p->in.had);
+    uidset_fini(&p->in.came);
+    uidset_fini(&p->in.waits);
+    uidset_fini(&p->in.taken);
+    uidmax_fini(&p->in.newest);
     free(p->deferred);
     free(p);
 }
@@ -112,9 +136,9 @@ static void parcel_free_one(struct parcel *p)
 void parcel_client_is_here(struct session *s)
 {
     if (unlikely(s->parcel))
-        s->parcel->claimed = s->stamp;
+        s->parcel->in.claimed = s->stamp;
     for (struct parcel *p = s->parcel; p; p = p->older)
-        p->is_used = true;
+        p->in.is_used = true;
 }
 
 /* While a session arrives its stamp is that of the claim that it arrives for. */
@@ -122,7 +146,7 @@ uint64_t parcel_last_used(const struct session *s)
 {
     if (!s)
         return 0;
-    return s->parcel && s->parcel->state >= PARCEL_ARRIVING ? s->parcel->claimed : s->stamp;
+    return s->parcel && s->parcel->state >= PARCEL_ARRIVING ? s->parcel->in.claimed : s->stamp;
 }
 
 /* The client is told of a new session when it comes again [MQTT-3.2.2-3]. Unless the one that it knows has
@@ -134,7 +158,7 @@ void parcel_client_was_refused(struct session *s, uint64_t last_used)
         return;
     s->stamp = last_used ? last_used : 1; /* 0 would say that nobody knows */
     if (s->parcel)
-        s->parcel->claimed = s->stamp;
+        s->parcel->in.claimed = s->stamp;
 }
 
 void parcel_free(struct parcel *p)
@@ -149,16 +173,16 @@ void parcel_free(struct parcel *p)
 /* The store says that the session has left. */
 static bool is_noted(const struct parcel *p)
 {
-    return parcel_is_address(p) || p->is_taken;
+    return parcel_is_address(p) || p->out.step >= LEAVE_TAKEN;
 }
 
 void parcel_session_ends(struct shard *sh, struct session *s)
 {
     for (struct parcel *p = s->parcel; p; p = p->older) {
-        for (uint32_t i = 0; i < p->held_n; i++) {
-            parcel_held_done(sh, s, &p->held[i]);
-            pending_release(sh, p->held[i].pending, RC_SUCCESS);
-            p->held[i].pending = NULL;
+        for (uint32_t i = 0; i < p->in.held_n; i++) {
+            parcel_held_done(sh, s, &p->in.held[i]);
+            pending_release(sh, p->in.held[i].pending, RC_SUCCESS);
+            p->in.held[i].pending = NULL;
         }
         parcel_in_ends(sh, p);
         parcel_out_ends(sh, p);
@@ -179,23 +203,23 @@ static void unchain(struct parcel *p)
 void parcel_restart(struct parcel *p, struct parcel *old)
 {
     p->recent = old->recent;
-    p->waits = old->waits;
-    p->taken = old->taken;
-    p->newest = old->newest;
-    p->held = old->held;
-    p->held_n = old->held_n;
-    p->held_cap = old->held_cap;
+    p->in.waits = old->in.waits;
+    p->in.taken = old->in.taken;
+    p->in.newest = old->in.newest;
+    p->in.held = old->in.held;
+    p->in.held_n = old->in.held_n;
+    p->in.held_cap = old->in.held_cap;
     p->deferred = old->deferred;
-    p->caught_below = old->caught_below;
-    p->is_open_again = old->is_open_again && p->is_address;
-    p->is_older = old->is_older;
-    p->unturned = old->unturned;
-    p->came_at = old->came_at;
-    p->came_end = old->came_end;
-    old->recent = old->waits = old->taken = (struct uidset){0};
-    old->newest = (struct uidmax){0};
-    old->held = NULL;
-    old->held_n = 0;
+    p->in.caught_below = old->in.caught_below;
+    p->in.is_open_again = old->in.is_open_again && p->is_address;
+    p->in.is_older = old->in.is_older;
+    p->in.unturned = old->in.unturned;
+    p->in.came_at = old->in.came_at;
+    p->in.came_end = old->in.came_end;
+    old->recent = old->in.waits = old->in.taken = (struct uidset){0};
+    old->in.newest = (struct uidmax){0};
+    old->in.held = NULL;
+    old->in.held_n = 0;
     old->deferred = NULL;
     unchain(old);
     parcel_free_one(old);
@@ -203,16 +227,20 @@ void parcel_restart(struct parcel *p, struct parcel *old)
 
 void parcel_drop(struct parcel *p)
 {
-    bool stays = p->state <= PARCEL_ADDRESS && !p->is_stored;
     if (is_noted(p))
         address_note(p->session->shard, p->session, false);
     struct session *s = p->session;
-    CHECK(p->held_n == 0);
+    CHECK(p->in.held_n == 0);
     unchain(p);
     s->is_leaving = s->parcel && s->parcel->state <= PARCEL_ADDRESS;
     parcel_free_one(p);
-    if (!stays)
-        return;
+}
+
+void parcel_keep(struct parcel *p)
+{
+    struct session *s = p->session;
+    CHECK(p->state <= PARCEL_ADDRESS);
+    parcel_drop(p);
     if (!s->conn)
         session_timer_start(s);
     claim_tell_again(s); /* whoever was to get it has it not, or not all of it */
@@ -232,12 +260,12 @@ void parcel_break_off(struct shard *sh, struct bytes client_id, const struct nod
 {
     struct parcel *p;
     while ((p = parcel_find(sh, client_id, peer, number, PARCEL_ARRIVING))) {
-        p->is_broken = true;
+        p->in.is_broken = true;
         parcel_arrived(sh, p);
     }
     const struct session *s = session_find(sh, client_id);
     for (p = s ? s->parcel : NULL; p; p = p->older)
-        p->is_broken |= p->state == PARCEL_ARRIVED && p->number == number && node_id_eq(&p->peer, peer);
+        p->in.is_broken |= p->state == PARCEL_ARRIVED && p->number == number && node_id_eq(&p->peer, peer);
 }
 
 struct parcel_news *parcel_news_new(enum parcel_told what, const struct node_id *peer, uint64_t number,
@@ -283,30 +311,46 @@ void parcel_succeed(struct parcel *p, struct parcel *old)
 {
     p->recent = old->recent;
     old->recent = (struct uidset){0};
-    old->is_stored = true;
-    if (old->state != PARCEL_ARRIVED)
+    if (old->state == PARCEL_ARRIVED)
+        old->in.is_stored = true;
+    else
         parcel_drop(old);
 }
 
 /* Nobody says that he has stored all of it. Up to CUT he may have, and has gone on with it. */
 void parcel_settle_for(struct shard *sh, struct parcel *p)
 {
-    if (!p->is_taken) {
-        parcel_drop(p);
+    if (p->out.step < LEAVE_TAKEN) {
+        parcel_keep(p);
         return;
     }
-    p->ended_at = p->cut_at;
-    address_rest(sh, p, p->cut_at);
+    p->out.ended_at = p->out.cut_at;
+    address_rest(sh, p, p->out.cut_at);
 }
 
-/* It stays here, and goes where it is wanted else. */
-static void stay(struct shard *sh, struct parcel *p)
+static struct parcel_order *deferred_take(struct parcel *p)
 {
     struct parcel_order *o = p->deferred;
     p->deferred = NULL;
-    bool is_address = p->state == PARCEL_LEAVING && p->is_taken;
-    parcel_settle_for(sh, p);
-    if (is_address && address_is_done(p))
+    return o;
+}
+
+void parcel_release_deferred(struct shard *sh, struct parcel *p)
+{
+    if (p->deferred)
+        parcel_release(sh, deferred_take(p));
+}
+
+/* Nothing more comes of it: the session goes where it is wanted else. */
+static void finish(struct shard *sh, struct parcel *p)
+{
+    struct parcel_order *o = deferred_take(p);
+    const bool has_left = p->out.step >= LEAVE_TAKEN;
+    if (p->state == PARCEL_LEAVING)
+        parcel_settle_for(sh, p);
+    else
+        parcel_drop(p);
+    if (has_left && address_is_done(p))
         address_end(sh, p);
     if (o)
         parcel_release(sh, o);
@@ -317,11 +361,11 @@ static void on_peer_gone(struct shard *sh, struct parcel *p, void *id)
     if (!node_id_eq(&p->peer, id))
         return;
     parcel_call_off(sh, p); /* the beginning may have gone into the new conversation */
-    p->is_broken = p->state >= PARCEL_ARRIVING;
+    p->in.is_broken = p->state >= PARCEL_ARRIVING;
     if (parcel_is_address(p))
         address_rest(sh, p, 0);
     else if (p->state == PARCEL_LEAVING)
-        stay(sh, p);
+        finish(sh, p);
     else if (p->state == PARCEL_ARRIVING)
         parcel_arrived(sh, p);
 }
@@ -331,7 +375,7 @@ void parcel_peer_gone(struct shard *sh, void *arg)
     each(sh, on_peer_gone, arg);
     list_each (l, &sh->parcels.resting) {
         struct parcel *p = container_of(l, struct parcel, link);
-        p->is_broken |= p->state >= PARCEL_ARRIVING && node_id_eq(&p->peer, arg);
+        p->in.is_broken |= p->state >= PARCEL_ARRIVING && node_id_eq(&p->peer, arg);
     }
     address_ask_all(sh, arg);
     imports_tell(sh, arg);
@@ -341,100 +385,22 @@ void parcel_peer_gone(struct shard *sh, void *arg)
 static void on_tick(struct shard *sh, struct parcel *p, void *ctx)
 {
     (void)ctx;
-    if (p->state == PARCEL_ARRIVED && p->deferred && p->is_stored) {
-        struct parcel_order *o = p->deferred;
-        p->deferred = NULL;
-        parcel_release(sh, o);
+    if (p->state == PARCEL_ARRIVED && p->deferred && p->in.is_stored) {
+        parcel_release_deferred(sh, p);
         return;
     }
     if (!p->until_ms || sh->now_ms < p->until_ms)
         return;
     if (p->state == PARCEL_ARRIVING) {
         parcel_arrived(sh, p); /* END does not come */
-    } else if (p->state == PARCEL_ARRIVED &&
-               p->unturned) { /* the holder may still relay, see parcel_turned() */
-        list_del(&p->link);
-        list_push(&sh->parcels.resting, &p->link);
+    } else if (p->state == PARCEL_ARRIVED && p->in.unturned) {
+        parcel_rest(p); /* the holder may still relay, see parcel_turned() */
     } else if (parcel_is_address(p)) {
         address_rest(sh, p, 0); /* and tries again */
     } else {
         parcel_call_off(sh, p);
-        stay(sh, p); /* nobody takes it, or no doubles come any more */
+        finish(sh, p); /* nobody takes it, or no doubles come any more */
     }
-}
-
-static void move_on(struct shard *sh, struct parcel *p, uint32_t ms)
-{
-    p->until_ms = sh->now_ms + ms;
-    list_del(&p->link);
-    list_push(&sh->parcels.moving, &p->link);
-}
-
-void parcel_await_end(struct shard *sh, struct parcel *p)
-{
-    p->last_ms = sh->now_ms + (p->hold_ms ? p->hold_ms : END_MS);
-    parcel_put_off(sh, p);
-}
-
-/* A holder whose disk is full goes on relaying and never comes to END. */
-void parcel_put_off(struct shard *sh, struct parcel *p)
-{
-    const bool is_arriving = p->state == PARCEL_ARRIVING;
-    p->until_ms = sh->now_ms + (is_arriving ? END_MS : LATE_MS);
-    if (is_arriving && p->last_ms && p->until_ms > p->last_ms)
-        p->until_ms = p->last_ms;
-}
-
-/* Members that could not reach this node do so now. What they send waits until the old home has sent on what
- * they had sent there, and has deleted the session. */
-static void open_again(struct shard *sh, struct parcel *p)
-{
-    if (session_is_leaving(p->session) || p->deferred) /* who waits for it waits no longer for that */
-        return;
-    p->state = PARCEL_ARRIVING;
-    p->is_merging = p->is_open_again = true;
-    p->is_stored = false;
-    move_on(sh, p, END_MS);
-    parcel_await_end(sh, p);
-}
-
-void parcel_turned(struct shard *sh, void *arg)
-{
-    const struct parcel_order *o = arg;
-    const struct session *s = session_find(sh, parcel_order_id(o));
-    struct parcel *newest = NULL; /* of those from there */
-    uint64_t before = 0;
-    for (struct parcel *p = s ? s->parcel : NULL; p; p = p->older) {
-        if (p->state <= PARCEL_ADDRESS || !node_id_eq(&p->peer, &o->peer))
-            continue;
-        newest = newest ? newest : p;
-        before |= p->unturned;
-        p->unturned = o->members & ~o->turned;
-        if (!p->unturned && p->state == PARCEL_ARRIVED)
-            move_on(sh, p, LATE_MS);
-    }
-    if (before & o->turned)
-        open_again(sh, newest);
-    free(arg);
-}
-
-/* It is heard before the old home is told that it has turned. */
-void parcel_hear(struct shard *sh, const struct session *s, uint32_t peer)
-{
-    const struct parcel *by = s->parcel;
-    while (by && !(by->unturned >> peer & 1))
-        by = by->older;
-    if (!by)
-        return;
-    struct parcel *newest = NULL;
-    for (struct parcel *p = s->parcel; p; p = p->older) {
-        if (p->state <= PARCEL_ADDRESS || !node_id_eq(&p->peer, &by->peer))
-            continue;
-        newest = newest ? newest : p;
-        p->unturned &= ~(1ull << peer);
-    }
-    if (newest)
-        open_again(sh, newest);
 }
 
 static void check_one(const struct parcel *p)
@@ -448,11 +414,10 @@ static void check_one(const struct parcel *p)
     CHECK(!s->is_leaving || !s->conn); /* a client is never served where its session has left */
     CHECK(p == newest || p->state >= PARCEL_ARRIVING);
     CHECK(p == newest || !s->is_leaving || p->state == PARCEL_ARRIVED); /* all of it leaves */
-    CHECK(p->held_n == 0 || p->state == PARCEL_ARRIVING);
-    CHECK(!p->is_resting || p->state == PARCEL_ADDRESS);
-    CHECK(!p->is_ended || p->is_taken);
-    CHECK(!p->is_taken || p->is_cut);
-    CHECK(!p->is_broken || p->until_ms); /* what does not come is not waited for without end */
+    CHECK(p->in.held_n == 0 || p->state == PARCEL_ARRIVING);
+    CHECK(!p->out.is_resting || p->state == PARCEL_ADDRESS);
+    CHECK(p->out.step == LEAVE_COPYING || p->state == PARCEL_LEAVING);
+    CHECK(!p->in.is_broken || p->until_ms); /* what does not come is not waited for without end */
 }
 
 void parcels_check(const struct shard *sh)

@@ -21,7 +21,7 @@
  * it has. When both have a session of the id, as after a partition, the claimant's takes in the other one.
  *
  * The claimant notes which session it imports, and up to which message, in the batch that stores the messages
- * (table PARCELS, see parcel_import.c), until the holder has deleted it. So of one that is handed over again,
+ * (import.h), until the holder has deleted it. So of one that is handed over again,
  * after a crash, it takes only what it does not have; and when it hands the session back to a holder that
  * still has it, the holder knows which of its messages are done.
  *
@@ -50,7 +50,7 @@ struct parcel_order {
     uint64_t token;
     uint64_t stamp;
     bool clean_start;
-    bool is_address;     /* see parcel_back.c */
+    bool is_address;     /* see address.h */
     bool claims_again;   /* parcel_release(): the claimant can be told that its claim is too old */
     bool is_parted;      /* its connection has ended, and the other nodes have what that set off */
     bool is_settled;     /* what the session has received is stored, or was refused */
@@ -153,18 +153,6 @@ void parcel_free(struct parcel *p); /* with its session; NULL is fine */
 void parcel_session_ends(struct shard *sh, struct session *s);
 MUST_USE enum err parcels_load(struct node *n);
 
-/* One import that is noted. */
-struct import {
-    struct node_id from;
-    uint64_t number;     /* of the session there */
-    uint64_t session;    /* and here */
-    uint64_t next;       /* the holder's messages below came here */
-    uint64_t same_below; /* and those below this have their numbers here too */
-    bool is_old;         /* it was there when the holders were last asked */
-    uint16_t client_id_n;
-    uint8_t *client_id; /* of one that has ended here; NULL: it has not */
-    uint64_t stamp;     /* then: the newest claim that it had */
-};
 void parcels_init(struct parcels *p, uint32_t shard, uint32_t shards);
 void parcels_fini(struct parcels *p);
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/mount.h"
+#include "node/core/roam/import.h"
 #include "node/core/roam/parcel_i.h"
+#include "node/core/roam/parcel_queue.h"
 #include "node/core/publish_out.h"
 #include "node/core/retain/retained.h"
 #include "node/core/session/queue_disk.h"
@@ -29,7 +31,7 @@ static void queue_make(struct parcel *p, uint64_t low, uint64_t come)
         parcel_give_up(s, come);
     else
         s->q = sendq_new(low);
-    p->shift = shift_of(s->q, low);
+    p->in.shift = shift_of(s->q, low);
 }
 
 /* The client was last where it comes from. What is in flight here is of a connection that is over, unless an
@@ -38,16 +40,16 @@ static void queue_make(struct parcel *p, uint64_t low, uint64_t come)
 static void latest_take(struct parcel *p, uint64_t low, bool is_used)
 {
     struct session *s = p->session;
-    bool goes_on = p->skip_below && !is_used;
-    if (p->skip_below && is_used) {
+    bool goes_on = p->in.skip_below && !is_used;
+    if (p->in.skip_below && is_used) {
         parcel_waits_add(p);
         import_begin_anew(s->shard, p);
-        p->skip_below = 0;
-        p->caught_below = s->q ? s->q->next : 0;
+        p->in.skip_below = 0;
+        p->in.caught_below = s->q ? s->q->next : 0;
     }
     if (!goes_on)
-        address_release_ids(s);
-    p->shift = shift_of(s->q, low > p->skip_below ? low : p->skip_below);
+        parcel_ids_release(s);
+    p->in.shift = shift_of(s->q, low > p->in.skip_below ? low : p->in.skip_below);
 }
 
 /* What BEGIN says of the session besides its record, see state_bytes(). */
@@ -81,18 +83,49 @@ static void state_take(struct parcel *p, const struct state *t, bool is_used)
     s->stamp = t->claim > s->stamp ? t->claim : s->stamp;
     if (p->is_address) /* what is here has left it with the session, and does not come back */
         return;
-    if (p->is_merging && p->is_latest && !is_ours)
+    if (p->in.is_merging && p->in.is_latest && !is_ours)
         latest_take(p, t->low, is_used);
-    if (!p->is_merging || p->is_latest) /* else they are of a connection that is over */
+    if (!p->in.is_merging || p->in.is_latest) /* else they are of a connection that is over */
         parcel_ids_take(s, t->ids);
-    if (!p->is_merging) {
+    if (!p->in.is_merging) {
         queue_make(p, t->low, come);
         return;
     }
     parcel_hand(s, t->same_below, come); /* what was relayed comes back with numbers of there */
-    if (p->is_latest && is_ours)
-        p->shift = shift_of(s->q, t->low);
-    p->back_below = is_ours ? t->same_below : 0;
+    if (p->in.is_latest && is_ours)
+        p->in.shift = shift_of(s->q, t->low);
+    p->in.back_below = is_ours ? t->same_below : 0;
+}
+
+/* The subscriptions of a session that comes: with those that are here. */
+static void subs_take(struct session *s, const struct rpc_parcel *in)
+{
+    for (uint32_t i = 0; i < in->subs_n; i++) {
+        struct record_sub r;
+        if (!record_sub_read(&r, in->subs[i]))
+            continue;
+        struct topic_filter f = {.group = r.group, .filter = r.filter};
+        struct subscription *sub = session_sub_of(s, &f);
+        if (sub) {
+            sub->qos = r.qos > sub->qos ? r.qos : sub->qos; /* of two that merge: what either was promised */
+            sub->is_newer = false;
+            subscription_grant(sub, sub->is_granted || r.is_granted);
+        } else {
+            subscription_restore(session_sub_add(s, &f), &r);
+        }
+        record_sub_fini(&r);
+    }
+}
+
+/* It comes back from where its client has used it: what is not among them the client has ended. */
+static void subs_renew(struct session *s, const struct rpc_parcel *in)
+{
+    for (uint32_t i = 0; i < s->subs_n; i++)
+        s->subs[i]->is_newer = true;
+    subs_take(s, in);
+    for (uint32_t i = s->subs_n; i-- > 0;)
+        if (s->subs[i]->is_newer)
+            subscription_end(s, s->subs[i]);
 }
 
 static void session_fill(struct session *s, const struct record_session *r)
@@ -115,7 +148,6 @@ static void made_before(struct session *s, uint64_t created_ms)
  * are still to be sent on from here. */
 static void session_renew(struct session *s, const struct record_session *r, const struct rpc_parcel *m)
 {
-    s->parcel->is_stored = true; /* it is no longer one that stays without the others' consent */
     parcel_drop(s->parcel);
     will_drop(s);
     free(s->username);
@@ -126,7 +158,7 @@ static void session_renew(struct session *s, const struct record_session *r, con
     const uint64_t created_ms = s->created_ms;
     session_fill(s, r);
     made_before(s, created_ms);
-    parcel_subs_renew(s, m);
+    subs_renew(s, m);
 }
 
 /* The session that takes in what comes. s: the one that is here, or NULL. */
@@ -153,7 +185,7 @@ static struct parcel *attempt_find(struct shard *sh, const struct parcel_in *in,
     if (p)
         return p;
     p = parcel_find(sh, m->client_id, &in->from, m->number, PARCEL_ARRIVED);
-    return p && p->is_broken && !p->is_cut ? p : NULL;
+    return p && p->in.is_broken && !p->in.is_cut ? p : NULL;
 }
 
 /* What is known of messages that are here goes on with the new parcel. */
@@ -246,10 +278,10 @@ static void contents_take(struct parcel *p, const struct rpc_parcel *m, const st
 {
     struct session *s = p->session;
     made_before(s, r->created_ms);
-    if (p->is_merging && p->is_latest && t->ours == s->number)
-        parcel_subs_renew(s, m);
+    if (p->in.is_merging && p->in.is_latest && t->ours == s->number)
+        subs_renew(s, m);
     else
-        parcel_subs_take(s, m);
+        subs_take(s, m);
     state_take(p, t, m->stamp > here);
 }
 
@@ -282,31 +314,32 @@ void parcel_begin(struct shard *sh, const struct parcel_in *in, const struct rpc
     struct parcel *again = attempt_find(sh, in, m);
     struct parcel *old = s->parcel, *p = parcel_new(s, &in->from, m->number, m->token, PARCEL_ARRIVING);
     const struct import *known = import_find(sh, &in->from, m->number);
-    p->is_merging = is_merging;
+    p->in.is_merging = is_merging;
     p->is_address = m->is_address;
     p->claim = state.claim;
-    p->claimed = m->stamp > here ? m->stamp : here;
-    p->is_latest = is_latest(s, in, m, here);
-    p->skip_below = known ? known->next : 0;
+    p->in.claimed = m->stamp > here ? m->stamp : here;
+    p->in.is_latest = is_latest(s, in, m, here);
+    p->in.skip_below = known ? known->next : 0;
     s->stamp = in->stamp > s->stamp ? in->stamp : s->stamp;
-    p->is_moot = moot;
-    p->is_older = is_older;
-    p->unseen_ms = is_merging && !p->is_latest ? unseen_ms(s, in, m) : 0;
-    const bool knows = again && again == old && !again->is_open_again; /* what is here */
+    p->in.is_moot = moot;
+    p->in.hold_ms = in->hold_ms;
+    p->in.is_older = is_older;
+    p->in.unseen_ms = is_merging && !p->in.is_latest ? unseen_ms(s, in, m) : 0;
+    const bool knows = again && again == old && !again->in.is_open_again; /* what is here */
     if (again)
         parcel_restart(p, again);
     else
         succeed(p, old);
     s->may_be_split |= m->may_be_split;
-    if (!is_merging || p->is_latest) /* else the newest one may still come */
+    if (!is_merging || p->in.is_latest) /* else the newest one may still come */
         s->is_unheard = m->is_unheard;
-    if (!p->is_moot)
+    if (!p->in.is_moot)
         contents_take(p, m, &r, &state, here);
-    p->ours_end = s->q ? s->q->next : 0;
+    p->in.ours_end = s->q ? s->q->next : 0;
     /* With an earlier attempt some of it may have come from there, and does not come again. */
-    if (s->q && !again && (is_back || (!p->skip_below && is_merging && p->is_latest)))
-        p->caught_below = s->q->next;
-    if (p->is_merging && !knows)
+    if (s->q && !again && (is_back || (!p->in.skip_below && is_merging && p->in.is_latest)))
+        p->in.caught_below = s->q->next;
+    if (p->in.is_merging && !knows)
         parcel_doubles_add(p);
     session_store(s);
     import_note(sh, p);

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/conn_i.h"
 #include "node/core/mount.h"
+#include "node/core/roam/address.h"
+#include "node/core/roam/import.h"
 #include "node/core/roam/parcel_i.h"
+#include "node/core/roam/parcel_queue.h"
 
 #include "node/core/session/queue_disk.h"
 #include "node/core/session/session_record.h"
@@ -150,7 +153,7 @@ static bool messages_send(struct shard *sh, struct parcel *p)
 {
     struct sendq *q = p->session->q;
     struct bytes v[PIECE_MESSAGES];
-    struct rpc_parcel m = piece_of(p, p->is_cut ? RPC_PARCEL_MORE : RPC_PARCEL_QUEUE);
+    struct rpc_parcel m = piece_of(p, p->out.step >= LEAVE_CUT ? RPC_PARCEL_MORE : RPC_PARCEL_QUEUE);
     uint32_t bytes = 0;
     bool is_over = false;
     m.messages = v;
@@ -205,8 +208,8 @@ static void cut_send(struct shard *sh, struct parcel *p)
     m.got = got;
     if (!p->is_address) /* else the new home has been told */
         m.got_n = got_take(p, got);
-    p->is_cut = true;
-    p->cut_at = p->is_address ? 0 : p->at;
+    p->out.step = LEAVE_CUT;
+    p->out.cut_at = p->is_address ? 0 : p->at;
     p->until_ms = sh->now_ms + (p->is_address ? CAUGHT_MS : STORED_MS);
     parcel_send(sh, &p->peer, &m);
 }
@@ -215,22 +218,23 @@ static void cut_send(struct shard *sh, struct parcel *p)
 static void end_send(struct shard *sh, struct parcel *p)
 {
     struct rpc_parcel m = piece_of(p, RPC_PARCEL_END);
-    while (messages_send(sh, p))
+    const bool is_cut = p->out.step >= LEAVE_CUT;
+    while (is_cut && messages_send(sh, p))
         ;
-    p->is_end_due = parcel_is_open(p->session->q, p->at);
-    if (p->is_end_due)
+    p->out.is_end_due = !is_cut || parcel_is_open(p->session->q, p->at);
+    if (p->out.is_end_due)
         return;
-    p->is_ended = p->is_taken = true;
-    p->ended_at = p->at;
+    p->out.step = LEAVE_ENDED;
+    p->out.ended_at = p->at;
     parcel_send(sh, &p->peer, &m);
 }
 
 /* What an address has sent on is the claimant's alone, and so is what he has stored. */
 void parcel_call_off(struct shard *sh, const struct parcel *p)
 {
-    const bool is_his = p->is_address || p->is_taken;
+    const bool is_his = p->is_address || p->out.step >= LEAVE_TAKEN;
     const struct rpc_parcel m = piece_of(p, is_his ? RPC_PARCEL_END : RPC_PARCEL_NONE);
-    if (p->state == PARCEL_LEAVING && !p->is_ended)
+    if (p->state == PARCEL_LEAVING && p->out.step != LEAVE_ENDED)
         parcel_send(sh, &p->peer, &m);
 }
 
@@ -243,29 +247,26 @@ void parcel_refuse(struct shard *sh, const struct node_id *holder, const struct 
 
 void parcel_refused(struct shard *sh, struct parcel *p)
 {
-    struct parcel_order *o = p->deferred;
-    p->deferred = NULL;
-    p->is_refused = true;
+    p->out.is_refused = true;
     p->until_ms = sh->now_ms + REFUSED_MS;
-    if (o)
-        parcel_release(sh, o);
+    parcel_release_deferred(sh, p);
 }
 
 static void leaving_flush(struct shard *sh, struct parcel *p)
 {
     uint32_t peer = peers_find(&sh->node->peers, &p->peer);
-    if (p->is_refused || peer == PEERS_MAX || peers_get(&sh->node->peers.congested) & 1ull << peer)
+    if (p->out.is_refused || peer == PEERS_MAX || peers_get(&sh->node->peers.congested) & 1ull << peer)
         return; /* it goes on when there is room */
     bool more = true;
     for (unsigned i = 0; more && i < FLUSH_PIECES; i++)
         more = messages_send(sh, p);
     if (more)
         return;
-    if (!p->is_cut) {
+    if (p->out.step == LEAVE_COPYING) {
         cut_send(sh, p);
-        p->is_end_due = p->is_address; /* nothing that comes here is older than what the new home has */
+        p->out.is_end_due |= p->is_address; /* nothing that comes here is older than what the new home has */
     }
-    if (p->is_end_due)
+    if (p->out.is_end_due)
         end_send(sh, p);
 }
 
@@ -273,8 +274,8 @@ void parcels_flush(struct shard *sh)
 {
     list_each (l, &sh->parcels.moving) {
         struct parcel *p = container_of(l, struct parcel, link);
-        bool is_new = !p->is_cut || (p->session->q && p->at < p->session->q->next);
-        if (p->state == PARCEL_LEAVING && is_new && !(p->is_address && p->is_ended))
+        bool is_new = p->out.step == LEAVE_COPYING || (p->session->q && p->at < p->session->q->next);
+        if (p->state == PARCEL_LEAVING && is_new && !(p->is_address && p->out.step == LEAVE_ENDED))
             leaving_flush(sh, p);
         else if (p->state == PARCEL_ADDRESS)
             address_step(sh, p);
@@ -286,14 +287,13 @@ void parcels_flush(struct shard *sh)
 void parcel_leave(struct shard *sh, struct parcel *p, const struct parcel_order *o)
 {
     const struct session *s = p->session;
-    list_del(&p->link);
-    list_push(&sh->parcels.moving, &p->link);
-    p->state = PARCEL_LEAVING;
-    p->is_resting = p->is_refused = false;
+    parcel_wake(p);
+    parcel_state_set(p, PARCEL_LEAVING);
+    p->out.is_refused = false;
     p->peer = o->peer;
     p->token = o->token; /* an address left for another claim */
     p->claim = o->stamp;
-    p->left_for = p->is_address ? p->left_for : o->stamp;
+    p->out.left_for = p->is_address ? p->out.left_for : o->stamp;
     p->at = s->q ? sendq_low(s->q) : 1;
     begin_send(sh, p, o->stamp);
     leaving_flush(sh, p);
@@ -306,8 +306,9 @@ void parcel_leave(struct shard *sh, struct parcel *p, const struct parcel_order 
  * left of one. */
 static bool has_gone_on(const struct parcel *p)
 {
-    const bool is_unknown = p->is_cut && peers_is_absent(&p->session->shard->node->peers, &p->peer);
-    return p->is_taken || is_unknown || !p->token || parcel_is_address(p);
+    const bool is_unknown =
+        p->out.step >= LEAVE_CUT && peers_is_absent(&p->session->shard->node->peers, &p->peer);
+    return p->out.step >= LEAVE_TAKEN || is_unknown || !p->token || parcel_is_address(p);
 }
 
 /* When it comes back while nobody can reach the new home, it is told of a new session. */
@@ -316,13 +317,13 @@ bool parcel_is_outdated(struct session *s)
     struct parcel *p = session_is_leaving(s) ? s->parcel : NULL;
     bool is_outdated = s->is_outdated || s->is_unheard || (p && has_gone_on(p));
     s->is_outdated = s->is_unheard = false;
-    if (p && p->is_taken)
-        parcel_give_up(s, p->cut_at);
+    if (p && p->out.step >= LEAVE_TAKEN)
+        parcel_give_up(s, p->out.cut_at);
     if (is_outdated)
-        address_begin_anew(s);
+        parcel_begin_anew(s);
     if (p) {
         parcel_call_off(s->shard, p);
-        parcel_drop(p);
+        parcel_keep(p);
     }
     return is_outdated;
 }
@@ -331,17 +332,17 @@ bool parcel_is_outdated(struct session *s)
  */
 static bool is_of_before(const struct parcel *p, const struct parcel_order *o)
 {
-    return o->stamp && o->stamp < p->left_for;
+    return o->stamp && o->stamp < p->out.left_for;
 }
 
 void parcel_taken(struct shard *sh, void *arg)
 {
     struct parcel_order *o = arg;
     struct parcel *p = parcel_of(sh, o, PARCEL_LEAVING);
-    if (p && !is_of_before(p, o) && p->is_cut && !p->is_taken) {
-        p->is_taken = true;
+    if (p && !is_of_before(p, o) && p->out.step == LEAVE_CUT) {
+        p->out.step = LEAVE_TAKEN;
         if (!p->is_address) { /* should this node end now, it does not come back with an old copy */
-            parcel_give_up(p->session, p->cut_at);
+            parcel_give_up(p->session, p->out.cut_at);
             address_note(sh, p->session, true);
             persist_hurry(sh);
         }
@@ -357,10 +358,10 @@ void parcel_end(struct shard *sh, void *arg)
     bool is_other =
         p && !p->is_address && !node_id_eq(&p->peer, &o->peer); /* it leaves for another one since */
     if (p && p->state <= PARCEL_ADDRESS && !is_other && !is_of_before(p, o)) {
-        p->turned |= o->turned;
-        p->members = o->members;
-        p->is_self_turned |= o->is_self_turned;
-        if (p->state == PARCEL_LEAVING && !p->is_address && !p->is_ended)
+        p->out.turned |= o->turned;
+        p->out.members = o->members;
+        p->out.is_self_turned |= o->is_self_turned;
+        if (p->state == PARCEL_LEAVING && !p->is_address && p->out.step != LEAVE_ENDED)
             end_send(sh, p);
         else if (p->state == PARCEL_ADDRESS && address_is_done(p))
             address_end(sh, p);
@@ -380,7 +381,6 @@ void parcel_leave_for_good(struct shard *sh, struct parcel *p)
         import_forget(sh, &p->peer, from->number);
     if (p->deferred)
         parcel_elsewhere_send(sh, p->deferred);
-    p->is_stored = true;
     parcel_drop(p);
     will_drop(s); /* it went with the session */
     s->is_outdated = true;
@@ -394,8 +394,9 @@ void parcel_stored(struct shard *sh, void *arg)
     const struct session *s = session_find(sh, parcel_order_id(o));
     if (p && is_of_before(p, o))
         p = NULL;
-    if (p && p->is_ended && !address_is_done(p)) { /* without END the session has ended there */
-        address_rest(sh, p, p->is_ended ? p->ended_at : p->at);
+    if (p && p->out.step == LEAVE_ENDED &&
+        !address_is_done(p)) { /* without END the session has ended there */
+        address_rest(sh, p, p->out.ended_at);
         free(o);
         return;
     }

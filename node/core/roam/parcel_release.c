@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/conn_i.h"
 #include "node/core/roam/forward.h"
+#include "node/core/roam/address.h"
 #include "node/core/roam/parcel_i.h"
 #include "node/core/session/persist.h"
 
@@ -107,7 +108,7 @@ static bool is_known(const struct session *s, const struct parcel_order *o)
 static bool is_there(const struct session *s, const struct parcel_order *o)
 {
     const struct parcel *p = s->parcel;
-    return p && !o->clean_start && p->state == PARCEL_LEAVING && p->is_taken &&
+    return p && !o->clean_start && p->state == PARCEL_LEAVING && p->out.step >= LEAVE_TAKEN &&
            node_id_eq(&p->peer, &o->peer);
 }
 
@@ -116,7 +117,7 @@ static bool is_there(const struct session *s, const struct parcel_order *o)
 static struct parcel *in_the_way(const struct session *s, const struct parcel_order *o)
 {
     struct parcel *p = s->parcel;
-    while (p && (p->is_stored || (p->state == PARCEL_LEAVING && node_id_eq(&p->peer, &o->peer))))
+    while (p && (p->in.is_stored || (p->state == PARCEL_LEAVING && node_id_eq(&p->peer, &o->peer))))
         p = p->older;
     return p;
 }
@@ -130,7 +131,7 @@ static struct session *close_early(struct shard *sh, struct session *s, const st
     for (struct parcel *p = s ? s->parcel : NULL; p;) {
         bool is_back = node_id_eq(&p->peer, &o->peer);
         if (p->state != PARCEL_ARRIVING ||
-            !(is_back ? p->is_cut && sh->persist.has_failed : p->is_open_again)) {
+            !(is_back ? p->in.is_cut && sh->persist.has_failed : p->in.is_open_again)) {
             p = p->older;
             continue;
         }
@@ -147,7 +148,7 @@ static bool is_in_vain(const struct shard *sh, const struct session *s, const st
 {
     const struct parcel *p = s->parcel;
     return p && p->state == PARCEL_LEAVING && !p->is_address && !node_id_eq(&p->peer, &o->peer) &&
-           (p->is_refused || (o->token && peers_is_absent(&sh->node->peers, &p->peer)));
+           (p->out.is_refused || (o->token && peers_is_absent(&sh->node->peers, &p->peer)));
 }
 
 /* The newest claim is the one that counts. */
@@ -158,7 +159,7 @@ static void defer(struct shard *sh, struct parcel *p, struct parcel_order *o)
         return;
     }
     wait_send(sh, o);
-    if (p->state == PARCEL_ARRIVING && p->is_cut && !p->deferred && p->until_ms > sh->now_ms + WANTED_MS)
+    if (p->state == PARCEL_ARRIVING && p->in.is_cut && !p->deferred && p->until_ms > sh->now_ms + WANTED_MS)
         p->until_ms = sh->now_ms + WANTED_MS;
     free(p->deferred);
     p->deferred = o;

@@ -16,6 +16,8 @@
 #include "proto/base/mem.h"
 
 enum { H, A };
+
+enum { PAIR_HOLD_MS = 2000 };
 /* Steps of a move that can be held up. */
 enum { STOP_CUT = 1, STOP_FINISH = 2, STOP_END = 4, STOP_STORED = 8, STOP_GONE = 16, STOP_READY = 32 };
 
@@ -142,7 +144,7 @@ static inline void pair_on_piece(struct pair *p, uint32_t from, const struct par
         } else {
             struct parcel_in *in = malloc(sizeof *in + piece->body.n);
             assert_non_null(in);
-            *in = (struct parcel_in){.from = pair_id(from),
+            *in = (struct parcel_in){.from = pair_id(from), .hold_ms = PAIR_HOLD_MS,
                                      .stamp = m.token && m.token == p->token ? p->stamp : 0,
                                      .n = piece->body.n};
             memcpy(in->body, piece->body.b, piece->body.n);

@@ -23,7 +23,7 @@ static void third_carry(struct pair *p, struct pair *third)
                 continue;
             struct parcel_in *in = malloc(sizeof *in + piece->body.n);
             assert_non_null(in);
-            *in = (struct parcel_in){.from = pair_id(THIRD), .n = piece->body.n};
+            *in = (struct parcel_in){.from = pair_id(THIRD), .hold_ms = PAIR_HOLD_MS, .n = piece->body.n};
             memcpy(in->body, piece->body.b, piece->body.n);
             parcel_take(p->b[A]->sh, in);
         }

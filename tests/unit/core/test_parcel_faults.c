@@ -459,7 +459,7 @@ static void nonsense_is_survived(void **state)
             const struct parcel_piece *piece = bag->items[i].arg;
             struct parcel_in *in = malloc(sizeof *in + piece->body.n);
             assert_non_null(in);
-            *in = (struct parcel_in){.from = pair_id(H), .n = piece->body.n};
+            *in = (struct parcel_in){.from = pair_id(H), .hold_ms = PAIR_HOLD_MS, .n = piece->body.n};
             memcpy(in->body, piece->body.b, piece->body.n);
             for (unsigned k = random_below(&r, 4); k > 0; k--)
                 in->body[random_below(&r, in->n)] ^= (uint8_t)(1u << random_below(&r, 8));

@@ -1,21 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/core/roam/parcel_i.h"
-#include "node/core/session/persist.h"
-#include "node/core/session/session_record.h"
-#include "node/core/subscribe.h"
+#include "node/core/roam/import.h"
 
+#include "node/core/roam/address.h"
+#include "node/core/session/persist.h"
 #include "proto/base/mem.h"
-#include "proto/record/record.h"
 #include "storage/walk.h"
 
 #include <stdlib.h>
-
-/* Which sessions of other nodes were imported and may be handed over again, because their holder does not
- * know yet. Table PARCELS: key: node id, number; value: be64 number of the session here, be64 next, be64
- * same_below, see struct import. Of one that has ended here: be64 0, be64 stamp, be64 0, its client id.
- *
- * And which sessions of this node are only addresses (parcel_back.c): key: be64 number of the session;
- * value: a byte. */
 
 enum {
     KEY_N = NODE_ID_N + 8,
@@ -72,7 +63,7 @@ void import_note(struct shard *sh, const struct parcel *p)
     struct import *m = import_get(sh, &p->peer, p->number);
     m->session = p->session->number;
     m->next = p->at > m->next ? p->at : m->next;
-    if (parcel_is_same(p) && !p->shift)
+    if (parcel_is_same(p) && !p->in.shift)
         m->same_below = m->next;
     be64_put(be64_put(be64_put(value, m->session), m->next), m->same_below);
     persist_put(sh, STORE_PARCELS, k, bytes_of(value, sizeof value));
@@ -301,35 +292,4 @@ enum err parcels_load(struct node *n)
     addresses_load(n, &addresses);
     free(addresses.v);
     return OK;
-}
-
-/* ---- subscriptions -------------------------------------------------------------------------------- */
-
-void parcel_subs_take(struct session *s, const struct rpc_parcel *in)
-{
-    for (uint32_t i = 0; i < in->subs_n; i++) {
-        struct record_sub r;
-        if (!record_sub_read(&r, in->subs[i]))
-            continue;
-        struct topic_filter f = {.group = r.group, .filter = r.filter};
-        struct subscription *sub = session_sub_of(s, &f);
-        if (sub) {
-            sub->qos = r.qos > sub->qos ? r.qos : sub->qos; /* of two that merge: what either was promised */
-            sub->is_newer = false;
-            subscription_grant(sub, sub->is_granted || r.is_granted);
-        } else {
-            subscription_restore(session_sub_add(s, &f), &r);
-        }
-        record_sub_fini(&r);
-    }
-}
-
-void parcel_subs_renew(struct session *s, const struct rpc_parcel *in)
-{
-    for (uint32_t i = 0; i < s->subs_n; i++)
-        s->subs[i]->is_newer = true;
-    parcel_subs_take(s, in);
-    for (uint32_t i = s->subs_n; i-- > 0;)
-        if (s->subs[i]->is_newer)
-            subscription_end(s, s->subs[i]);
 }
