@@ -44,8 +44,8 @@ struct claim_wait {
     uint32_t round; /* of the membership when it was granted */
     bool clean_start;
     bool is_granted;
-    bool is_sure;      /* and the arbiter had heard from every member what it holds */
-    bool is_elsewhere; /* the arbiter has named a holder, and nothing has come from it */
+    bool is_sure;       /* and the arbiter had heard from every member what it holds */
+    uint64_t elsewhere; /* stamp of the holder that it has named, while nothing has come from that; else 0 */
     uint8_t state;
     struct node_id holder;
     struct rpc_release next; /* the newest claim elsewhere; without its client id. token 0: there is none */
@@ -92,7 +92,7 @@ static void wait_end(struct mesh *m, struct claim_wait *w)
         (struct claim_answer){.token = w->token,
                               .stamp = w->stamp,
                               .is_outdated = w->next.token != 0,
-                              .is_elsewhere = w->is_elsewhere,
+                              .elsewhere = w->elsewhere,
                               .may_be_split = m->now_ms >= w->until_ms || peers_known(m) != peers_reached(m)};
     mesh_call(m, w->shard, claim_on_answer, free, a);
     list_del(&w->link);
@@ -205,13 +205,14 @@ static void on_grant(struct mesh *m, struct claim_wait *w, const struct grant *g
         g->has_holder);
     if (w->state == CLAIM_MOVES)
         return;
-    if (w->is_elsewhere && !g->has_holder) /* it was asked twice, and by now takes this node for the holder */
+    if (w->elsewhere && !g->has_holder) /* it was asked twice, and by now takes this node for the holder */
         return;
     if (!g->has_holder && w->is_sure) {
         wait_end(m, w);
         return;
     }
-    w->is_elsewhere = (g->has_holder || g->is_away) && !has_answered(m, w, &g->holder);
+    const bool is_elsewhere = (g->has_holder || g->is_away) && !has_answered(m, w, &g->holder);
+    w->elsewhere = !is_elsewhere ? 0 : g->holder_stamp ? g->holder_stamp : UINT64_MAX;
     w->holder = g->holder;
     if (w->state != CLAIM_AT_ARBITER)
         return;
@@ -238,7 +239,7 @@ void claim_on_none(struct mesh *m, struct peer *p, uint64_t token, uint64_t stam
     w->none |= 1ull << p->number;
     w->moving &= ~w->none;
     bool is_holder = w->state != CLAIM_AT_ARBITER && node_id_eq(&w->holder, &p->id);
-    w->is_elsewhere &= !is_holder;
+    w->elsewhere = is_holder ? 0 : w->elsewhere;
     if (w->state == CLAIM_AT_ALL)
         all_look(m, w);
     else if (w->state == CLAIM_MOVES && !w->moving)
@@ -272,7 +273,7 @@ void claim_on_moving(struct mesh *m, const struct peer *p, uint64_t token)
     if (!w || w->ready >> p->number & 1)
         return;
     state_set(w, CLAIM_MOVES);
-    w->is_elsewhere &= !node_id_eq(&w->holder, &p->id);
+    w->elsewhere = node_id_eq(&w->holder, &p->id) ? 0 : w->elsewhere;
     w->holder = p->id;
     w->moving |= 1ull << p->number;
     w->none &= ~w->moving;

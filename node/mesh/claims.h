@@ -25,6 +25,7 @@ struct grant {
     uint64_t stamp; /* of the claim as it counts */
     bool has_holder;
     struct node_id holder; /* was told to hand over */
+    uint64_t holder_stamp; /* of its claim; 0: not known */
     uint32_t knows;        /* nodes that have told the arbiter all that they hold; 0: not all that live */
     bool is_away;          /* without a holder: there is one, which the arbiter does not reach */
     bool is_late;          /* it was not granted: another node has claimed the id since, with this stamp */

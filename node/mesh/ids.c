@@ -93,6 +93,7 @@ static uint32_t knows(const struct mesh *m, struct bytes client_id)
 static struct grant decide(struct mesh *m, const struct node_id *claimant, const struct rpc_claim *c)
 {
     mesh_stamp_see(m, c->stamp);
+    const uint64_t holder_stamp = arbiter_holder(m->arbiter, c->client_id).winner_stamp;
     struct arbiter_verdict v = arbiter_claim(m->arbiter, c->client_id, claimant, c->stamp);
     mesh_stamp_see(m, v.winner_stamp);
     bool moves = holder_answers(m, &v);
@@ -102,6 +103,7 @@ static struct grant decide(struct mesh *m, const struct node_id *claimant, const
                           .has_holder = moves,
                           .is_away = v.has_holder && !moves,
                           .holder = v.holder,
+                          .holder_stamp = holder_stamp,
                           .knows = v.was_known && !moves ? 0 : knows(m, c->client_id)};
 }
 
@@ -130,6 +132,7 @@ static void decide_for(struct mesh *m, struct peer *p, const struct rpc_claim *c
     struct rpc_grant out = {.token = c->token,
                             .has_holder = g.has_holder,
                             .holder = g.holder,
+                            .holder_stamp = g.holder_stamp,
                             .client_id = c->client_id,
                             .stamp = g.stamp,
                             .knows = g.knows,
@@ -204,6 +207,7 @@ static bool on_grant(struct mesh *m, struct peer *p, struct bytes body)
     struct grant grant = {.stamp = g.stamp,
                           .has_holder = g.has_holder,
                           .holder = g.holder,
+                          .holder_stamp = g.holder_stamp,
                           .knows = g.knows,
                           .is_away = g.is_away,
                           .is_late = g.is_late};

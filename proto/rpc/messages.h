@@ -95,6 +95,7 @@ struct rpc_grant {
     bool has_holder;
     struct node_id holder; /* or, when is_away, who would be */
     struct bytes client_id;
+    uint64_t holder_stamp;
     uint32_t knows;
     bool is_away;
     bool is_late;

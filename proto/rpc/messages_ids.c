@@ -35,6 +35,7 @@ void rpc_grant_put(struct rpc_buf *b, const struct rpc_grant *m)
         p.holder = rpc_data(node_id_bytes(&m->holder));
     else if (m->is_away)
         p.away = rpc_data(node_id_bytes(&m->holder));
+    p.holder_stamp = m->holder_stamp;
     p.knows = m->knows;
     p.is_away = m->is_away;
     p.is_late = m->is_late;
@@ -50,6 +51,7 @@ bool rpc_grant_read(struct rpc_grant *m, struct bytes body, struct rpc_arena *a)
                             .stamp = p->stamp,
                             .has_holder = p->holder.len > 0,
                             .client_id = rpc_view(p->client_id),
+                            .holder_stamp = p->holder_stamp,
                             .knows = p->knows,
                             .is_away = p->is_away,
                             .is_late = p->is_late};

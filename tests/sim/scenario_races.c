@@ -192,6 +192,22 @@ static void found_when_the_arbiter_knows_of_an_old_home(struct stage *s)
         stage_fail(s, "a new session, while the old one is there");
 }
 
+/* The client has gone back to a node that is cut off. That meets the arbiter again, which knows of the
+ * session in between only, on a node that is still out of reach. */
+static void found_when_the_arbiter_knows_of_an_older_one(struct stage *s)
+{
+    struct actor *c = subscribed(looked_after_by(s, NEW), OLD, 1);
+    node_part(s, OLD);
+    subscribed(c, THIRD, 1);
+    subscribed(c, OLD, 1);
+    s->world->step_ms = 2;
+    world_heal_link(s->world, OLD, NEW);
+    stage_until(s, are_linked, s->world, 20000, "a link");
+    actor_connect(c, OLD, false);
+    if (!c->session_present)
+        stage_fail(s, "a new session, while the newest one is here");
+}
+
 /* All have just started. The node that is asked looks after the id only until the third one has come, and has
  * not told itself of its own session by then. */
 static void found_when_the_arbiter_changes(struct stage *s)
@@ -342,6 +358,22 @@ static void sent_to_nobody_between_two_claims(struct stage *s)
     actor_expect_acked(sub, pub, 2, true, 15000);
 }
 
+/* Likewise, but the client goes back to a session that it had before. */
+static void sent_to_nobody_beside_an_older_session(struct stage *s)
+{
+    struct actor *sub = subscriber_at(s, NEW, 2), *between = actor_new(s, "sub"), *pub = publisher_at(s, OLD);
+    uint32_t next = 0;
+    actor_drop(sub);
+    node_part(s, OLD);
+    subscribed(between, OLD, 2)->is_deaf = true;
+    actor_connect(sub, NEW, false);
+    stage_run(s, 500);
+    publish_some(pub, &next, FEW, 2);
+    stage_run(s, 1000);
+    nodes_heal(s);
+    actor_expect_acked(sub, pub, 2, true, 15000);
+}
+
 /* ---- each once, and in order ---------------------------------------------------------------------- */
 
 /* Live messages wait behind the retained ones of a new subscription, when the old session comes with them. */
@@ -429,6 +461,7 @@ static const struct scenario scenarios[] = {
     {"retained_and_read_late", retained_and_read_late},
     {"the_newer_one_is_asked_for_when_links_are_back", the_newer_one_is_asked_for_when_links_are_back},
     {"found_when_the_arbiter_knows_of_an_old_home", found_when_the_arbiter_knows_of_an_old_home},
+    {"found_when_the_arbiter_knows_of_an_older_one", found_when_the_arbiter_knows_of_an_older_one},
     {"found_when_the_arbiter_changes", found_when_the_arbiter_changes},
     {"back_before_the_old_home_has_heard", back_before_the_old_home_has_heard},
     {"power_fails_in_a_move", power_fails_in_a_move},
@@ -437,6 +470,7 @@ static const struct scenario scenarios[] = {
     {"the_promised_session_is_waited_for", the_promised_session_is_waited_for},
     {"it_expires_on_its_way", it_expires_on_its_way},
     {"sent_to_nobody_between_two_claims", sent_to_nobody_between_two_claims},
+    {"sent_to_nobody_beside_an_older_session", sent_to_nobody_beside_an_older_session},
     {"merged_while_it_subscribes", merged_while_it_subscribes},
     {"order_when_it_comes_to_the_new_home_again", order_when_it_comes_to_the_new_home_again},
     {"order_when_it_goes_back_to_what_is_newer", order_when_it_goes_back_to_what_is_newer},

@@ -48,7 +48,7 @@ static void resume(struct shard *sh, struct parked *p, struct bytes client_id, c
 {
     struct session *s = session_find(sh, client_id);
     if (s)
-        s->is_outdated = a->is_elsewhere;
+        s->is_outdated = a->elsewhere > parcel_last_used(s); /* the arbiter may not have heard of ours */
     connect_resume(p->conn, p->body, p->n, a->stamp);
     s = session_find(sh, client_id);
     if (s)

@@ -144,7 +144,8 @@ static inline void pair_on_piece(struct pair *p, uint32_t from, const struct par
         } else {
             struct parcel_in *in = malloc(sizeof *in + piece->body.n);
             assert_non_null(in);
-            *in = (struct parcel_in){.from = pair_id(from), .hold_ms = PAIR_HOLD_MS,
+            *in = (struct parcel_in){.from = pair_id(from),
+                                     .hold_ms = PAIR_HOLD_MS,
                                      .stamp = m.token && m.token == p->token ? p->stamp : 0,
                                      .n = piece->body.n};
             memcpy(in->body, piece->body.b, piece->body.n);

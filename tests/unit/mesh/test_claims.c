@@ -152,7 +152,7 @@ static void it_has_left(void **state)
     claim_on_moving(m, &peers[0], TOKEN);
     ids_on_ready(m, TOKEN, &peers[0].id);
     assert_int_equal(answer.token, TOKEN);
-    assert_false(answer.is_elsewhere);
+    assert_int_equal(answer.elsewhere, 0);
 }
 
 /* The client has connected once more meanwhile, and the session comes for its first CONNECT. */

@@ -246,8 +246,8 @@ static void claim_grant_release_round(void **state)
     rpc_buf_reset(&c->buf);
     rpc_grant_put(&c->buf, &grant);
     assert_true(rpc_grant_read(&grant_out, whole(c), c->arena) && !grant_out.has_holder &&
-                grant_out.knows == 3 && grant_out.is_away && grant_out.is_late &&
-                node_id_eq(&grant_out.holder, &id));
+                grant_out.holder_stamp == 77 && grant_out.knows == 3 && grant_out.is_away &&
+                grant_out.is_late && node_id_eq(&grant_out.holder, &id));
     rpc_buf_reset(&c->buf);
     rpc_release_put(&c->buf, &release);
     assert_true(rpc_release_read(&release_out, whole(c), c->arena));
