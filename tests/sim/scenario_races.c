@@ -361,13 +361,13 @@ static void sent_to_nobody_between_two_claims(struct stage *s)
 /* Likewise, but the client goes back to a session that it had before. */
 static void sent_to_nobody_beside_an_older_session(struct stage *s)
 {
-    struct actor *sub = subscriber_at(s, NEW, 2), *between = actor_new(s, "sub"), *pub = publisher_at(s, OLD);
+    struct actor *sub = actor_new(s, "sub"), *between = actor_new(s, "sub"), *pub = publisher_at(s, OLD);
     uint32_t next = 0;
+    actor_connect(sub, NEW, false);
     actor_drop(sub);
     node_part(s, OLD);
     subscribed(between, OLD, 2)->is_deaf = true;
-    actor_connect(sub, NEW, false);
-    stage_run(s, 500);
+    subscribed(sub, NEW, 2);
     publish_some(pub, &next, FEW, 2);
     stage_run(s, 1000);
     nodes_heal(s);

@@ -3,6 +3,7 @@
 
 #include "node/core/roam/address.h"
 #include "node/core/session/persist.h"
+#include "proto/base/hash.h"
 #include "proto/base/mem.h"
 #include "storage/walk.h"
 
@@ -16,38 +17,90 @@ enum {
     WHETHER_MAX = 256, /* so many at a time */
 };
 
+void imports_init(struct parcels *p)
+{
+    ptrtab_init(&p->imports, offsetof(struct import, hash), NULL);
+    ptrtab_init(&p->imports_here, offsetof(struct import, session_hash), NULL);
+}
+
+static void import_free(struct import *m)
+{
+    free(m->client_id);
+    free(m);
+}
+
+void imports_fini(struct parcels *p)
+{
+    struct import *m;
+    uint32_t at = 0;
+    while ((m = ptrtab_next(&p->imports, &at)))
+        import_free(m);
+    ptrtab_fini(&p->imports);
+    ptrtab_fini(&p->imports_here);
+}
+
+static uint32_t hash_of(uint64_t number)
+{
+    return (uint32_t)hash_u64(number, 0);
+}
+
+static struct import *find(const struct shard *sh, const struct node_id *from, uint64_t number)
+{
+    struct ptrslots *slots = ptrtab_slots(&sh->parcels.imports);
+    struct import *m;
+    uint32_t at = 0;
+    while ((m = ptrslots_probe(slots, hash_of(number), &at)) &&
+           !(m->number == number && node_id_eq(&m->from, from)))
+        ;
+    return m;
+}
+
 const struct import *import_find(const struct shard *sh, const struct node_id *from, uint64_t number)
 {
-    for (uint32_t i = 0; i < sh->parcels.imports_n; i++) {
-        const struct import *m = &sh->parcels.imports[i];
-        if (m->number == number && node_id_eq(&m->from, from))
-            return m;
+    return find(sh, from, number);
+}
+
+/* from NULL: from anywhere. A shard numbers its sessions upwards. */
+static struct import *newest_of(const struct shard *sh, const struct node_id *from, uint64_t session)
+{
+    struct ptrslots *slots = ptrtab_slots(&sh->parcels.imports_here);
+    struct import *m, *newest = NULL;
+    uint32_t at = 0;
+    while ((m = ptrslots_probe(slots, hash_of(session), &at))) {
+        if (m->session == session && (!from || node_id_eq(&m->from, from)) &&
+            (!newest || m->number > newest->number))
+            newest = m;
     }
-    return NULL;
+    return newest;
 }
 
 const struct import *import_of(const struct shard *sh, const struct node_id *from, uint64_t session)
 {
-    for (uint32_t i = 0; i < sh->parcels.imports_n; i++) {
-        const struct import *m = &sh->parcels.imports[i];
-        if (m->session == session && node_id_eq(&m->from, from))
-            return m;
-    }
-    return NULL;
+    return newest_of(sh, from, session);
 }
 
 static struct import *import_get(struct shard *sh, const struct node_id *from, uint64_t number)
 {
-    struct parcels *p = &sh->parcels;
-    const struct import *m = import_find(sh, from, number);
+    struct import *m = find(sh, from, number);
     if (m)
-        return &p->imports[m - p->imports];
-    if (p->imports_n == p->imports_cap) {
-        p->imports_cap = p->imports_cap ? p->imports_cap * 2 : 16;
-        p->imports = mem_realloc(p->imports, sizeof *p->imports * p->imports_cap);
-    }
-    p->imports[p->imports_n] = (struct import){.from = *from, .number = number};
-    return &p->imports[p->imports_n++];
+        return m;
+    m = mem_alloc(sizeof *m);
+    *m = (struct import){.from = *from, .number = number, .hash = hash_of(number)};
+    ptrtab_add(&sh->parcels.imports, m);
+    return m;
+}
+
+/* 0: it has none here. */
+static void session_set(struct shard *sh, struct import *m, uint64_t session)
+{
+    if (m->session == session)
+        return;
+    if (m->session)
+        ptrtab_del(&sh->parcels.imports_here, m);
+    m->session = session;
+    m->session_hash = hash_of(session);
+    if (session)
+        ptrtab_add(&sh->parcels.imports_here, m);
 }
 
 static struct bytes import_key(uint8_t buf[KEY_N], const struct node_id *from, uint64_t number)
@@ -61,7 +114,7 @@ void import_note(struct shard *sh, const struct parcel *p)
     uint8_t key[KEY_N], value[VALUE_N];
     struct bytes k = import_key(key, &p->peer, p->number);
     struct import *m = import_get(sh, &p->peer, p->number);
-    m->session = p->session->number;
+    session_set(sh, m, p->session->number);
     m->next = p->at > m->next ? p->at : m->next;
     if (parcel_is_same(p) && !p->in.shift)
         m->same_below = m->next;
@@ -75,7 +128,7 @@ static void over_note(struct shard *sh, struct import *m, const struct session *
     uint8_t key[KEY_N];
     struct bytes k = import_key(key, &m->from, m->number);
     uint8_t *value = store_batch_reserve(&sh->persist.ops, STORE_PARCELS, k, VALUE_N + s->id_n);
-    m->session = 0;
+    session_set(sh, m, 0);
     m->stamp = s->stamp;
     m->client_id_n = s->id_n;
     m->client_id = mem_dup(s->id, s->id_n);
@@ -93,8 +146,9 @@ static void over_tell(struct shard *sh, const struct import *m)
 
 void imports_tell(struct shard *sh, const struct node_id *peer)
 {
-    for (uint32_t i = 0; i < sh->parcels.imports_n; i++) {
-        const struct import *m = &sh->parcels.imports[i];
+    const struct import *m;
+    uint32_t at = 0;
+    while ((m = ptrtab_next(&sh->parcels.imports, &at))) {
         if (m->client_id && node_id_eq(&m->from, peer))
             over_tell(sh, m);
     }
@@ -125,30 +179,29 @@ void import_begin_anew(struct shard *sh, const struct parcel *p)
 
 static void import_del(struct shard *sh, struct import *m)
 {
-    struct parcels *p = &sh->parcels;
     uint8_t key[KEY_N];
     struct bytes k = import_key(key, &m->from, m->number);
     persist_del(sh, STORE_PARCELS, k);
-    free(m->client_id);
-    *m = p->imports[--p->imports_n];
+    session_set(sh, m, 0);
+    ptrtab_del(&sh->parcels.imports, m);
+    import_free(m);
 }
 
 void import_forget(struct shard *sh, const struct node_id *from, uint64_t number)
 {
-    const struct import *m = import_find(sh, from, number);
+    struct import *m = find(sh, from, number);
     if (m)
-        import_del(sh, &sh->parcels.imports[m - sh->parcels.imports]);
+        import_del(sh, m);
 }
 
 /* Whoever has a copy still tells another node when that goes, if the session has moved on. */
 void imports_end(struct shard *sh, const struct session *s)
 {
-    struct parcels *p = &sh->parcels;
-    for (uint32_t i = p->imports_n; i-- > 0;) {
-        struct import *m = &p->imports[i];
-        if (m->session == s->number && s->is_outdated)
+    struct import *m;
+    while ((m = newest_of(sh, NULL, s->number))) {
+        if (s->is_outdated)
             import_del(sh, m);
-        else if (m->session == s->number)
+        else
             over_note(sh, m, s);
     }
 }
@@ -166,11 +219,11 @@ void parcel_gone(struct shard *sh, void *arg)
 void imports_tick(struct shard *sh)
 {
     struct parcels *p = &sh->parcels;
-    if (likely(!p->imports_n) || sh->now_ms < p->imports_ms)
+    if (likely(!p->imports.n) || sh->now_ms < p->imports_ms)
         return;
     p->imports_ms = sh->now_ms + WHETHER_MS;
-    for (uint32_t i = 0, asked = 0; i < p->imports_n && asked < WHETHER_MAX; i++) {
-        struct import *m = &p->imports[i];
+    struct import *m;
+    for (uint32_t at = 0, asked = 0; asked < WHETHER_MAX && (m = ptrtab_next(&p->imports, &at));) {
         if (m->is_old && m->client_id)
             over_tell(sh, m);
         if (m->is_old)
@@ -261,7 +314,7 @@ static void import_load(struct node *n, struct bytes key, struct bytes value)
     /* Any shard may be asked: it may have been another one before the node last started. */
     for (uint32_t i = 0; i < n->conf.shards; i++) {
         struct import *m = import_get(n->shards[i], &from, number);
-        m->session = session;
+        session_set(n->shards[i], m, session);
         m->next = be64_get(value.p + 8);
         m->same_below = be64_get(value.p + 16);
     }
@@ -269,10 +322,7 @@ static void import_load(struct node *n, struct bytes key, struct bytes value)
 
 static void numbers_add(struct numbers *a, uint64_t number)
 {
-    if (a->n == a->cap) {
-        a->cap = a->cap ? a->cap * 2 : 64;
-        a->v = mem_realloc(a->v, a->cap * sizeof *a->v);
-    }
+    a->v = mem_room(a->v, a->n, &a->cap, sizeof *a->v);
     a->v[a->n++] = number;
 }
 

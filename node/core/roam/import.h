@@ -19,15 +19,19 @@ struct import {
     uint64_t session;    /* and here */
     uint64_t next;       /* the holder's messages below came here */
     uint64_t same_below; /* and those below this have their numbers here too */
-    bool is_old;         /* it was there when the holders were last asked */
+    uint32_t hash, session_hash;
+    bool is_old; /* it was there when the holders were last asked */
     uint16_t client_id_n;
     uint8_t *client_id; /* of one that has ended here; NULL: it has not */
     uint64_t stamp;     /* then: the newest claim that it had */
 };
 
+void imports_init(struct parcels *p);
+void imports_fini(struct parcels *p);
+
 /* NULL: none is noted. */
 const struct import *import_find(const struct shard *sh, const struct node_id *from, uint64_t number);
-/* The one that made this session of ours. */
+/* The one that made this session of ours; of several the newest. */
 const struct import *import_of(const struct shard *sh, const struct node_id *from, uint64_t session);
 /* In the next batch: messages below p->at are here. */
 void import_note(struct shard *sh, const struct parcel *p);

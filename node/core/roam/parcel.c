@@ -26,6 +26,7 @@ void parcels_init(struct parcels *p, uint32_t shard, uint32_t shards)
 {
     *p = (struct parcels){0};
     got_init(&p->got, shard, shards);
+    imports_init(p);
     list_init(&p->moving);
     list_init(&p->resting);
 }
@@ -70,9 +71,7 @@ bool parcel_has_got(const struct shard *sh, const struct session *s, uint64_t ui
 
 void parcels_fini(struct parcels *p)
 {
-    for (uint32_t i = 0; i < p->imports_n; i++)
-        free(p->imports[i].client_id);
-    free(p->imports);
+    imports_fini(p);
     got_fini(&p->got);
     rpc_arena_free(p->arena);
 }

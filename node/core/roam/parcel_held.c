@@ -68,10 +68,7 @@ static bool is_full(const struct session *s, const struct parcel *p)
 
 static void held_push(struct parcel *p, const struct held_message *h)
 {
-    if (p->in.held_n == p->in.held_cap) {
-        p->in.held_cap = p->in.held_cap ? p->in.held_cap * 2 : 16;
-        p->in.held = mem_realloc(p->in.held, sizeof *p->in.held * p->in.held_cap);
-    }
+    p->in.held = mem_room(p->in.held, p->in.held_n, &p->in.held_cap, sizeof *p->in.held);
     p->in.held[p->in.held_n++] = *h;
 }
 

@@ -8,12 +8,12 @@
 #include "cluster/core/member.h"
 #include "node/core/roam/got.h"
 #include "node/core/roam/peers.h"
+#include "node/kit/ptrtab.h"
 #include "proto/base/list.h"
 
 struct creditor;
 struct debt_fresh;
 struct handoff;
-struct import;
 struct rpc_arena;
 struct settled;
 
@@ -46,13 +46,13 @@ struct debts {
 };
 
 struct parcels {
-    struct list moving;    /* struct parcel: something is to be done for it */
-    struct list resting;   /* the others: they wait for a member that is away */
-    uint64_t rest_ms;      /* when those are looked at again */
-    uint32_t link_changes; /* struct peers' then */
-    struct import *imports;
-    uint32_t imports_n, imports_cap;
-    uint64_t imports_ms; /* when their holders are asked again */
+    struct list moving;         /* struct parcel: something is to be done for it */
+    struct list resting;        /* the others: they wait for a member that is away */
+    uint64_t rest_ms;           /* when those are looked at again */
+    uint32_t link_changes;      /* struct peers' then */
+    struct ptrtab imports;      /* struct import, by its number at the holder */
+    struct ptrtab imports_here; /* those with a session here, by its number */
+    uint64_t imports_ms;        /* when their holders are asked again */
     struct rpc_arena *arena;
     struct got got;
 };

@@ -86,7 +86,7 @@ void session_end(struct session *s)
     }
     if (s->is_will_recorded)
         persist_will_end(s);
-    if (s->parcel || sh->parcels.imports_n)
+    if (s->parcel || sh->parcels.imports_here.n)
         parcel_session_ends(sh, s);
     persist_forget(s);
     if (!s->is_outdated) /* else who has it has told the arbiter, or will */
