@@ -25,14 +25,20 @@ struct mark_round {
     uint64_t their_token;
 };
 
-static struct mark_round *round_find(struct mesh *m, uint64_t token)
+static struct mark_round *round_among(struct list *rounds, uint64_t token)
 {
-    list_each (l, &m->marks) {
+    list_each (l, rounds) {
         struct mark_round *r = container_of(l, struct mark_round, link);
         if (r->token == token)
             return r;
     }
     return NULL;
+}
+
+static struct mark_round *round_find(struct mesh *m, uint64_t token)
+{
+    struct mark_round *r = round_among(&m->moves.marks, token);
+    return r ? r : round_among(&m->moves.marks_at_rest, token);
 }
 
 static void round_free(struct mark_round *r)
@@ -118,7 +124,7 @@ static struct mark_round *round_add(struct mesh *m)
 {
     struct mark_round *r = mem_zalloc(sizeof *r);
     r->token = mesh_stamp(m); /* an answer to a question before a restart is not taken for another one */
-    list_push(&m->marks, &r->link);
+    list_push(&m->moves.marks, &r->link);
     return r;
 }
 
@@ -219,13 +225,15 @@ bool marks_on_frame(struct mesh *m, struct peer *p, unsigned op, struct bytes bo
 /* It is asked again when it is back: it may have been for us what it had not sent. */
 void marks_lost(struct mesh *m, const struct peer *p)
 {
-    list_each (l, &m->marks)
-        container_of(l, struct mark_round, link)->asked &= ~(1ull << p->number);
+    struct list *const lists[] = {&m->moves.marks, &m->moves.marks_at_rest};
+    for (unsigned i = 0; i < array_len(lists); i++)
+        list_each (l, lists[i])
+            container_of(l, struct mark_round, link)->asked &= ~(1ull << p->number);
 }
 
 void marks_step(struct mesh *m, uint64_t all, uint64_t here)
 {
-    list_each_safe (l, &m->marks) {
+    list_each_safe (l, &m->moves.marks) {
         struct mark_round *r = container_of(l, struct mark_round, link);
         if (r->is_late) {
             late_step(m, r);
@@ -233,6 +241,10 @@ void marks_step(struct mesh *m, uint64_t all, uint64_t here)
         }
         r->peers &= all; /* who is forgotten has nothing for anybody */
         round_ask(m, r, here);
+        if (r->is_told && r->peers && !(r->peers & here)) {
+            list_del(l);
+            list_push(&m->moves.marks_at_rest, l);
+        }
         round_look(m, r);
     }
 }
@@ -240,6 +252,6 @@ void marks_step(struct mesh *m, uint64_t all, uint64_t here)
 void marks_fini(struct mesh *m)
 {
     struct list *l;
-    while ((l = list_pop(&m->marks)))
+    while ((l = list_pop(&m->moves.marks)))
         round_free(container_of(l, struct mark_round, link));
 }

@@ -67,8 +67,7 @@ struct mesh *mesh_new(const struct mesh_conf *conf, uint64_t mono_ms, uint64_t w
     list_init(&m->walks);
     list_init(&m->rxframes);
     doubts_init(m);
-    list_init(&m->parcels);
-    list_init(&m->marks);
+    moves_init(m);
     m->arena = rpc_arena_new();
     m->arbiter = arbiter_new(conf->seed);
     m->view->link_changes = 1;

@@ -106,6 +106,16 @@ struct seed;
 struct retaining;
 struct wills;
 
+/* See moves.c and marks.c. What waits for members that are away rests: there may be one for each session, and
+ * they are looked at only when members come or go. */
+struct moves {
+    struct ptrtab finishings; /* by the number of the session */
+    struct list finishing, finishing_at_rest;
+    struct list marks, marks_at_rest;
+    uint64_t members; /* as of the last look */
+    uint32_t link_changes;
+};
+
 struct mesh {
     struct mesh_conf conf;
     struct node *node;
@@ -160,8 +170,7 @@ struct mesh {
     struct list walks;      /* of them: wait for room on the links */
     uint64_t settle_ms;     /* claims of ids that nobody has announced wait for them until then */
     struct list early;      /* such claims of peers */
-    struct list parcels;
-    struct list marks;
+    struct moves moves;
     uint64_t mark_next;
     struct node_id live[PEERS_MAX + 1]; /* who arbitrates: this node and the peers that live */
     uint32_t live_n;
@@ -411,6 +420,7 @@ void moves_on_parted(struct mesh *m, struct parcel_order *o);
 bool moves_on_frame(struct mesh *m, struct peer *p, unsigned op, struct bytes body);
 void moves_on_dead(struct mesh *m, struct peer *p);
 void moves_step(struct mesh *m);
+void moves_init(struct mesh *m);
 void moves_fini(struct mesh *m);
 struct parcel_order *moves_order_dup(const struct parcel_order *o);
 

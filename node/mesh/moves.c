@@ -2,6 +2,7 @@
 #include "node/core/roam/parcel.h"
 #include "node/mesh/claims.h"
 
+#include "proto/base/hash.h"
 #include "proto/base/mem.h"
 
 #include <stdlib.h>
@@ -22,7 +23,8 @@ struct finishing {
     uint64_t seq;               /* of the last route */
     uint64_t until_ms;          /* for the first FINISH */
     uint64_t told;              /* members that the holder was told of, a bit each */
-    bool is_begun;              /* the first FINISH was sent */
+    uint32_t hash;
+    bool is_begun; /* the first FINISH was sent */
 };
 
 static void trace(const struct mesh *m, const char *what, struct bytes client_id, const struct node_id *peer,
@@ -106,8 +108,14 @@ struct parcel_order *moves_order_dup(const struct parcel_order *o)
 
 /* ---- who knows the routes ------------------------------------------------------------------------- */
 
-static void finishing_free(struct finishing *f)
+static uint32_t hash_of(const struct parcel_order *o)
 {
+    return (uint32_t)hash_u64(o->number, 0);
+}
+
+static void finishing_free(struct mesh *m, struct finishing *f)
+{
+    ptrtab_del(&m->moves.finishings, f);
     list_del(&f->link);
     free(f->order);
     free(f);
@@ -115,8 +123,10 @@ static void finishing_free(struct finishing *f)
 
 static struct finishing *finishing_find(struct mesh *m, const struct parcel_order *o)
 {
-    list_each (l, &m->parcels) {
-        struct finishing *f = container_of(l, struct finishing, link);
+    struct ptrslots *slots = ptrtab_slots(&m->moves.finishings);
+    struct finishing *f;
+    uint32_t at = 0;
+    while ((f = ptrslots_probe(slots, hash_of(o), &at))) {
         if (f->order->number == o->number && node_id_eq(&f->order->peer, &o->peer) &&
             bytes_eq(parcel_order_id(f->order), parcel_order_id(o)))
             return f;
@@ -128,12 +138,14 @@ static void finish_later(struct mesh *m, const struct parcel_order *o)
 {
     struct finishing *old = finishing_find(m, o), *f = mem_zalloc(sizeof *f);
     if (old)
-        finishing_free(old);
+        finishing_free(m, old);
     routes_sync_journal(m);
     f->order = moves_order_dup(o);
     f->seq = routelog_seq(m->routelog);
     f->until_ms = m->now_ms + m->conf.barrier_ms;
-    list_push(&m->parcels, &f->link);
+    f->hash = hash_of(o);
+    ptrtab_add(&m->moves.finishings, f);
+    list_push(&m->moves.finishing, &f->link);
 }
 
 static uint64_t knowing(const struct mesh *m, uint64_t seq)
@@ -174,13 +186,17 @@ static void finishing_step(struct mesh *m, struct finishing *f, uint64_t all, ui
     uint64_t know = knowing(m, f->seq);
     if (!holder) { /* forgotten, and with it what it had */
         turned_tell(m, f, 0);
-        finishing_free(f);
+        finishing_free(m, f);
         return;
     }
-    if (!peer_is_live(holder) || (!f->is_begun && here & ~know && m->now_ms < f->until_ms))
-        return;
     f->told &= all;
-    if (f->is_begun && !(know & ~f->told) && all & ~f->told)
+    const bool has_news = !f->is_begun || know & ~f->told || !(all & ~f->told);
+    if (!peer_is_live(holder) || (!has_news && !(here & ~f->told))) {
+        list_del(&f->link);
+        list_push(&m->moves.finishing_at_rest, &f->link);
+        return;
+    }
+    if (!has_news || (!f->is_begun && here & ~know && m->now_ms < f->until_ms))
         return;
     f->told |= know;
     trace(m, "known", parcel_order_id(f->order), &holder->id, f->told);
@@ -188,7 +204,7 @@ static void finishing_step(struct mesh *m, struct finishing *f, uint64_t all, ui
     finish_send(m, holder, f);
     turned_tell(m, f, all);
     if (!(all & ~f->told))
-        finishing_free(f);
+        finishing_free(m, f);
 }
 
 /* To every member: the session may have been on more than one since, and all have noted where it came from.
@@ -349,18 +365,45 @@ void moves_on_reset(struct mesh *m, struct peer *p)
     moves_on_dead(m, p);
 }
 
+/* What has rested is the older. */
+static void wake(struct list *awake, struct list *at_rest)
+{
+    list_splice(at_rest, awake);
+    list_splice(awake, at_rest);
+}
+
 void moves_step(struct mesh *m)
 {
+    struct moves *v = &m->moves;
     uint64_t all = peers_known(m), here = peers_reached(m);
-    list_each_safe (l, &m->parcels)
+    if (v->members != all || v->link_changes != m->view->link_changes) {
+        v->members = all;
+        v->link_changes = m->view->link_changes;
+        wake(&v->finishing, &v->finishing_at_rest);
+        wake(&v->marks, &v->marks_at_rest);
+    }
+    list_each_safe (l, &v->finishing)
         finishing_step(m, container_of(l, struct finishing, link), all, here);
     marks_step(m, all, here);
 }
 
+void moves_init(struct mesh *m)
+{
+    struct moves *v = &m->moves;
+    ptrtab_init(&v->finishings, offsetof(struct finishing, hash), NULL);
+    list_init(&v->finishing);
+    list_init(&v->finishing_at_rest);
+    list_init(&v->marks);
+    list_init(&v->marks_at_rest);
+}
+
 void moves_fini(struct mesh *m)
 {
-    struct list *l;
-    while ((l = list_pop(&m->parcels)))
-        finishing_free(container_of(l, struct finishing, link));
+    struct moves *v = &m->moves;
+    wake(&v->finishing, &v->finishing_at_rest);
+    wake(&v->marks, &v->marks_at_rest);
+    list_each_safe (l, &v->finishing)
+        finishing_free(m, container_of(l, struct finishing, link));
+    ptrtab_fini(&v->finishings);
     marks_fini(m);
 }

@@ -388,7 +388,7 @@ void net_explain(const struct world *w)
         }
         if (m)
             printf("  node %u: claims=%d parcels=%d announce=%llu\n", a, !list_is_empty(&m->claims),
-                   !list_is_empty(&m->parcels), (unsigned long long)m->announce_ms);
+                   m->moves.finishings.n != 0, (unsigned long long)m->announce_ms);
     }
     printf("  whole=%d\n", w->is_whole);
 }
@@ -404,7 +404,7 @@ bool net_is_busy(const struct world *w)
         }
         if (m && !retained_is_idle(m))
             return true;
-        if (m && (!list_is_empty(&m->claims) || !list_is_empty(&m->parcels) || m->announce_ms))
+        if (m && (!list_is_empty(&m->claims) || m->moves.finishings.n != 0 || m->announce_ms))
             return true;
     }
     return !w->is_whole;
