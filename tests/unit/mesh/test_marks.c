@@ -88,7 +88,7 @@ static void it_is_given_again_behind_what_is_owed(void **state)
     struct mesh m = {.arena = rpc_arena_new(), .shards_n = SHARDS};
     const struct rpc_mark mark = {.token = TOKEN};
     (void)state;
-    list_init(&m.marks);
+    list_init(&m.moves.marks);
     link_init(&peer.link, 1 << 20);
     rpc_mark_put(&m.scratch, &mark);
     push(RPC_MARK_REPLY, rpc_buf_bytes(&m.scratch)); /* nothing before it is taken out */
