@@ -6,6 +6,7 @@ rules.py has the breaches and the exceptions, each rules_*.py one part of the pr
 from facts import Facts
 from history import Event, Unrest
 from rules import BREACHES, EXCEPTIONS, Breach, Judgement
+from rules_clean import CleanSessions
 from rules_connections import Connections
 from rules_deliveries import Deliveries
 from rules_retained import RetainedMessages
@@ -21,6 +22,7 @@ def judge(events: list[Event]) -> Judgement:
         deliveries.judge(client, session)
         connections.judge(client, session)
     connections.judge_silences()
+    CleanSessions(facts, result).judge()
     Wills(facts, result).judge()
     RetainedMessages(facts, result).judge()
     result.breaches += [Breach("unrest", e.time, f"node{e.node}" if e.node else "", e.text) for e in facts.events if isinstance(e, Unrest)]

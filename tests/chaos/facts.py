@@ -11,6 +11,7 @@ from history import (Answered, Connected, Connecting, Ended, Event, Fault, Given
 LOG_SECONDS = 0.3       # a line in a log is read so much later at most
 NOTICE_SECONDS = 0.5    # within which a busy node notices that a connection is gone
 WAITED_SECONDS = 0.45   # cluster.claim_timeout, by the clock of a client
+STEP_SECONDS = 0.05     # in which a history is searched for a time without trouble
 FOREVER = float("inf")
 STOPS_PROCESS = {"kill", "kill2", "killall", "power"}     # all of its nodes at once
 NETWORK = {"cut", "oneway", "isolate", "loss"}            # between its nodes, or between its only one and the others
@@ -61,6 +62,15 @@ class Split:
 
 
 @dataclass
+class Grant:
+    """A subscription with a SUBACK: asked for at `asked`, granted at `came`."""
+    topic_filter: str
+    qos: int
+    asked: float
+    came: float
+
+
+@dataclass
 class Visit:
     """A connection with a CONNACK: asked for at `asked`, there from `came` until `left`."""
     node: int
@@ -70,6 +80,7 @@ class Visit:
     present: bool
     left: float = FOREVER
     by: str = ""
+    grants: list[Grant] = field(default_factory=list)
 
     @property
     def noticed(self) -> float:
@@ -103,6 +114,13 @@ class Session:
         return [(old, new) for old, new in zip(self.visits, self.visits[1:]) if old.node != new.node]
 
 
+def matches(topic_filter: str, topic: str) -> bool:
+    wanted, levels = topic_filter.split("/"), topic.split("/")
+    if wanted[-1] == "#":
+        return len(levels) >= len(wanted) - 1 and all(w in ("+", level) for w, level in zip(wanted[:-1], levels))
+    return len(wanted) == len(levels) and all(w in ("+", level) for w, level in zip(wanted, levels))
+
+
 class Intervals:
     """Times at which something was so, from changes in their order."""
 
@@ -133,6 +151,7 @@ class Facts:
         self.sessions: dict[str, Session] = {}
         self.starts: dict[int, list[float]] = defaultdict(list)     # of each node, as its log has them
         self.kills: dict[int, list[float]] = defaultdict(list)
+        self.stops: dict[int, list[float]] = defaultdict(list)      # by SIGTERM, as its log has them
         self.dead: dict[tuple[int, int], Intervals] = defaultdict(Intervals)        # by (who says so, of whom)
         self.unlinked: dict[tuple[int, int], Intervals] = defaultdict(Intervals)
         self.troubled: dict[int, Intervals] = defaultdict(Intervals)    # a fault is at work on the node, or on its links
@@ -192,6 +211,7 @@ class Facts:
                 elif event.kind in ("stall", "full"):
                     {"stall": self.stalled, "full": self.full}[event.kind][node].set(event.time, not event.over)
         elif event.state == "stopping":
+            self.stops[event.node].append(event.time)
             self.restarting[event.node].set(event.time - LOG_SECONDS, True)
             self._unlink(event.node, event.time)
         elif event.node == event.other:     # it has started and knows nobody
@@ -215,6 +235,14 @@ class Facts:
     def can_reach(self, source: int, target: int, start: float, end: float) -> bool:
         """Nothing was in the way of messages between two nodes for this time, not even a full disk."""
         return self._is_open(source, target, start, end) and not any(self.full[node].ever(start, end) for node in (source, target))
+
+    def had_peace(self, source: int, targets: set[int], start: float, end: float, seconds: float) -> bool:
+        """Somewhere between start and end a node could reach all these nodes for so long without a break."""
+        while start + seconds <= end:
+            if targets and all(self.can_reach(source, target, start, start + seconds) for target in targets):
+                return True
+            start += STEP_SECONDS
+        return False
 
     def is_out_of_reach(self, source: int, target: int, asked: float, came: float) -> bool:
         """For a client's session, from its CONNECT to its CONNACK. A node with a full disk is, only if the client had to wait."""
@@ -255,6 +283,7 @@ class Follower:
         self.is_there = False
         self.left = 0.0
         self.asked = 0.0
+        self.subscribing: dict[str, float] = {}     # filter -> the last SUBSCRIBE
 
     def follow(self, events: list[Event]) -> Session:
         first = next(e for e in events if isinstance(e, Connecting))
@@ -269,7 +298,11 @@ class Follower:
                 self._ended(event)
             elif isinstance(event, Subscribing):
                 self.session.asked.setdefault(event.topic_filter, event.time)
+                self.subscribing[event.topic_filter] = event.time
             elif isinstance(event, Subscribed):
+                if self.is_there:
+                    asked = self.subscribing.get(event.topic_filter, event.time)
+                    self.session.visits[-1].grants.append(Grant(event.topic_filter, event.qos, asked, event.time))
                 self._close(event.topic_filter, event.time)
                 self.open[event.topic_filter] = Span(event.time, FOREVER, self.home)
                 self.session.qos[event.topic_filter] = event.qos

@@ -11,6 +11,7 @@ from facts import Facts, Session
 CLUSTER = "docs/FAILURES.md"
 STORE_SECONDS = 1.0         # a full disk is noticed and forgotten so much later
 CLAIM_SECONDS = 0.5         # cluster.claim_timeout
+KEPT_SECONDS = 5.0          # within which a node that is back has got what was kept for it
 
 EXCEPTIONS = {
     "merged-order": (CLUSTER, "the messages of both, each once as far as their order allows"),

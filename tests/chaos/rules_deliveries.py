@@ -1,17 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What each subscriber got: nothing is lost, doubled, out of order or alien. No I/O."""
-from facts import FOREVER, LOG_SECONDS, Facts, Message, Session, Split, Visit
+"""What each subscriber got: nothing is lost, doubled, out of order or alien. rules_clean.py has the losses of clean sessions.
+No I/O."""
+from facts import FOREVER, LOG_SECONDS, Facts, Message, Session, Split, Visit, matches
 from history import Got, Rested
-from rules import CLAIM_SECONDS, STORE_SECONDS, Judgement, Rules
+from rules import CLAIM_SECONDS, KEPT_SECONDS, STORE_SECONDS, Judgement, Rules
 
-KEPT_SECONDS = 5.0          # within which a node that is back has got what was kept for it
-
-
-def matches(topic_filter: str, topic: str) -> bool:
-    wanted, levels = topic_filter.split("/"), topic.split("/")
-    if wanted[-1] == "#":
-        return len(levels) >= len(wanted) - 1 and all(w in ("+", level) for w, level in zip(wanted[:-1], levels))
-    return len(wanted) == len(levels) and all(w in ("+", level) for w, level in zip(wanted, levels))
+DONE_SECONDS = 0.5          # within which a client and its node finish the exchange for a message that has come
 
 
 class Deliveries(Rules):
@@ -43,10 +37,12 @@ class Deliveries(Rules):
                     self._out_of_order(client, session, message, before, got)
                 else:
                     newest[got.topic] = got
+        if session.clean:
+            return
         for key, message in self.facts.messages.items():
             if key not in first and key not in retained and message.is_accepted:
                 self._missing(client, session, message)
-            if message.answered and message.answered.reason == 0x10 and not session.clean and self._is_owed(session, message):
+            if message.answered and message.answered.reason == 0x10 and self._is_owed(session, message):
                 self._breach("nobody", message.ends, client, "had subscribed", *key)
 
     def _is_owed(self, session: Session, message: Message) -> bool:
@@ -118,7 +114,8 @@ class Deliveries(Rules):
                 self._excuse("no-answer")
             elif session.clean and self._has_lost_its_answer(message, got.time):
                 self._excuse("store-failed")
-            elif self._was_on_both_sides(session, message, first, got) or self._was_kept_twice(session, message, got):
+            elif (self._was_on_both_sides(session, message, first, got) or self._was_kept_twice(session, message, got)) and \
+                    not self._were_together_again(session, max(first.time, message.sent[-1][0]), got.time):
                 self._excuse("both-sides")
             elif self._is_newest_down(session, first, got):
                 self._excuse("newest-down")
@@ -153,7 +150,10 @@ class Deliveries(Rules):
 
     def _was_on_both_sides(self, session: Session, message: Message, first: Got, got: Got) -> bool:
         """Before the message came again the client got a new session while its old one could not be reached. Or since it had the
-        message it was at a node without a link to that one, or changed its node while packets were lost."""
+        message it was at a node without a link to that one, or changed its node while packets were lost. A message that was
+        done with before is on neither side."""
+        if self._was_done_with(session, message, first):
+            return False
         if any(self._is_partition(s) for s in session.splits if message.sent[0][0] < s.time <= got.time):
             return True
         return any(first.time < new.came <= got.time and new.node != first.node and
@@ -162,10 +162,33 @@ class Deliveries(Rules):
                        (self.facts.unlinked[first.node, new.node], self.facts.unlinked[new.node, first.node], self.facts.lossy))
                    for _, new in session.moves)
 
+    def _was_done_with(self, session: Session, message: Message, first: Got) -> bool:
+        """The publisher had its answer, the subscriber stayed to finish the exchange, and its node could store that. Nothing was in
+        the way of a node that may have had the message. So no session has it any more, and no node keeps it for another one."""
+        sent, done = message.sent[0][0], max(message.ends, first.time) + DONE_SECONDS
+        stayed = any(visit.connection == first.connection and visit.left > first.time + DONE_SECONDS for visit in session.visits)
+        if not message.is_accepted or not stayed or self._could_not_store(first.node, first.time, first.time + STORE_SECONDS):
+            return False
+        if self._may_have_two(session, done) and \
+                not all(self.facts.can_reach(node, first.node, sent - KEPT_SECONDS, done) for node in self.facts.nodes):
+            return False    # another session may have it too, until the two are merged
+        vias, homes = {node for _, node in message.sent}, self._places(session, sent, done) | {first.node}
+        return all(self.facts.can_reach(node, home, sent, done) for node in vias | homes for home in homes)
+
+    def _were_together_again(self, session: Session, start: float, end: float) -> bool:
+        """Between these times the sessions were merged and all that was kept had come: the run was at rest, or the client stayed
+        long enough at a node that reached all others."""
+        if start < self.rested < end:
+            return True
+        return any(self.facts.had_peace(visit.node, self.facts.nodes, max(start, visit.came), min(end, visit.left), KEPT_SECONDS)
+                   for visit in session.visits)
+
     def _was_kept_twice(self, session: Session, message: Message, got: Got) -> bool:
-        """It was sent while there was no link between two nodes that the client had a session on."""
+        """It was sent while there was no link between two nodes that the client had a session on. The client changed between them
+        in that partition, or in one so near that the sessions may not have been merged."""
         sent = message.sent[0][0]
         return any(came <= got.time and node != before and
+                   not self.facts.had_peace(before, {node}, min(came, sent), max(came, sent), KEPT_SECONDS) and
                    any(self.facts.unlinked[pair].ever(came - CLAIM_SECONDS, came) and self.facts.unlinked[pair].ever(sent, sent)
                        for pair in ((before, node), (node, before)))
                    for (_, before), (came, node) in zip(session.places, session.places[1:]))

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A will comes when it is due, and only then. No I/O."""
-from facts import LOG_SECONDS, Session
+from facts import FOREVER, LOG_SECONDS, Session
 from history import Connected, Connecting, Ended, Got, Willing
 from rules import CLAIM_SECONDS, STORE_SECONDS, Rules
 
@@ -44,16 +44,36 @@ class Wills(Rules):
     def _went_elsewhere(self, end: Ended) -> bool:
         """The client's next connection was to another node, while its own was down, stood still, was out of reach or had just started."""
         came = next((e for e in self.facts.events if isinstance(e, Connected) and e.client == end.client and e.time > end.time), None)
-        if came is None or came.node == end.node:
+        if came is None or came.node == end.node or self._was_due_from_its_copy(end, came.time):
             return False
-        start = next((time for time in self.facts.starts[end.node] if time > end.time - LOG_SECONDS), None)
-        if not came.present and start is not None and start < came.time < start + START_SECONDS and \
-                self.facts.restarting[end.node].ever(end.time - LOG_SECONDS, end.time):
+        if self._was_dropped_at_start(end, came):
             return self._excuse("will-at-start")
         is_away = not self.facts.ran(end.node, came.time - CLAIM_SECONDS, came.time) or any(
             self.facts.unlinked[pair].ever(came.time - CLAIM_SECONDS, came.time) for pair in
             ((came.node, end.node), (end.node, came.node)))
         return is_away and self._excuse("will-elsewhere")
+
+    def _was_dropped_at_start(self, end: Ended, came: Connected) -> bool:
+        """The process that had the connection ended with it. The client got a new session while the next one kept the will: for
+        3 s at most, and only until it had met the others."""
+        visit = next(v for v in self.facts.sessions[end.client].visits if v.connection == end.connection)
+        down = min((time for time in self.facts.kills[end.node] + self.facts.stops[end.node] if time >= visit.asked), default=FOREVER)
+        start = next((time for time in self.facts.starts[end.node] if time >= down), FOREVER)
+        if came.present or down > end.time + LOG_SECONDS * (down in self.facts.stops[end.node]):
+            return False
+        met = max((self.facts.unlinked[end.node, other].over(start) for other in self.facts.nodes - {end.node}), default=FOREVER)
+        # The client may have waited for its CONNACK while the nodes met.
+        return start < came.time < min(met + CLAIM_SECONDS, start + START_SECONDS)
+
+    def _was_due_from_its_copy(self, end: Ended, time: float) -> bool:
+        """Well before this time all other nodes took the client's node for dead, and they had run together since the connection
+        began. One of them had the copy of the will."""
+        others, due = self.facts.nodes - {end.node}, time - CLAIM_SECONDS - WILL_SECONDS
+        began = next(v.asked for v in self.facts.sessions[end.client].visits if v.connection == end.connection)
+        return bool(others) and due > end.time and all(
+            self.facts.dead[node, end.node].over(due) > due + WILL_SECONDS and
+            self.facts.can_reach(node, end.node, began, began + CLAIM_SECONDS) and
+            all(self.facts.can_reach(node, other, began, time) for other in others) for node in others)
 
     def _is_goodbye_unheard(self, end: Ended, found: Got) -> bool:
         """Somebody had lost sight of the client's node before, and took it for dead."""

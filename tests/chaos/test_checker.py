@@ -11,9 +11,11 @@ from unittest import mock
 from checker import EXCEPTIONS, judge
 from history import (Answered, Connected, Connecting, Ended, Event, Fault, Got, Healed, Rested, Retained, Sent, Subscribed,
                      Subscribing, Unread, Verdict, Willing)
+from test_checker_clean import Clean
 from test_checker_excuses import Excuses, came
+from test_checker_wills import WillAtStart
 
-__all__ = ["Checker", "Excuses", "Runner"]      # main.py loads all trials from this module
+__all__ = ["Checker", "Clean", "Excuses", "Runner", "WillAtStart"]      # main.py loads all trials from this module
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
@@ -161,13 +163,13 @@ class Checker(unittest.TestCase):
         change = {second: [replace(second, time=3.2, present=False)], got: [got, replace(got, time=4.8, connection=3)]}
         kill = [Fault(2.4, "kill", (1,), False, ""), Fault(2.6, "kill", (1,), True, ""), Verdict(2.65, 1, 1, "up")]
         cut = [Fault(2.62, "cut", (1, 2), False, ""), Fault(4.5, "cut", (1, 2), True, "")]
-        self.assertNotIn("double", self.excused(change, kill + cut))
+        self.assertNotIn("double", self.excused(change, [*kill, *cut]))
         self.assertIn("double", self.excused(change, kill))
 
     def test_swapped_where_the_subscriber_moved(self) -> None:
         """What was sent before it left node 1 comes last. Its publisher's node could not reach that one, or only since it has left."""
         got, newer = (self.the(Got, topic="c/pub/1", number=n) for n in (2, 3))
-        change = {got: [], newer: [newer, replace(got, time=3.3, node=2, connection=2)]}
+        change: dict[Event, list[Event]] = {got: [], newer: [newer, replace(got, time=3.3, node=2, connection=2)]}
         cut = [Verdict(1.9, 3, 1, "unlinked"), Verdict(3.2, 3, 1, "linked")]
         self.assertEqual(self.excused(change, cut), set())
         self.assertEqual(self.excused(change, [replace(cut[0], time=3), cut[1]]), {"order"})
@@ -181,13 +183,13 @@ class Checker(unittest.TestCase):
         self.assertEqual(self.found(moved), {"order-moved"})
         for start, node, found in ((5.9, 3, set()), (7, 3, {"order-moved"}), (5.9, 2, {"order-moved"})):
             cut = [Fault(start, "cut", (node, 1), False, ""), Fault(7.2, "cut", (node, 1), True, "")]
-            self.assertEqual(self.found(moved + cut), found)
+            self.assertEqual(self.found([*moved, *cut]), found)
 
     def test_refused_and_sent_again(self) -> None:
         """It comes behind the next one; the disk of its node, or of the subscriber's, was full when it was sent first; or before that,
         or a third one's."""
         sent, got = self.the(Sent, topic="c/pub/1", number=3), self.the(Got, topic="c/pub/1", number=3)
-        change = {sent: [sent, replace(sent, time=4.2, again=True)], got: [replace(got, time=4.3)]}
+        change: dict[Event, list[Event]] = {sent: [sent, replace(sent, time=4.2, again=True)], got: [replace(got, time=4.3)]}
         full = [Fault(2.9, "full", (3,), False, ""), Fault(3.5, "full", (3,), True, "")]
         self.assertEqual(self.excused(change, full), set())
         self.assertEqual(self.excused(change, [replace(f, time=f.time - 2) for f in full]), {"order"})
@@ -198,7 +200,7 @@ class Checker(unittest.TestCase):
         """The disk of the publisher's node is full, and it sends the message again to a clean session; or that of another node
         is; or the session is stored."""
         sent, got = self.the(Sent, topic="c/pub/2", number=2), self.the(Got, topic="c/pub/2", number=2)
-        change = {sent: [sent, replace(sent, time=2.3, again=True)], got: [got, replace(got, time=2.4)]}
+        change: dict[Event, list[Event]] = {sent: [sent, replace(sent, time=2.3, again=True)], got: [got, replace(got, time=2.4)]}
         connecting = self.the(Connecting, client="sub", connection=1)
         clean = {**change, connecting: [replace(connecting, clean=True)]}
         full = [Fault(1.9, "full", (3,), False, ""), Fault(2.2, "full", (3,), True, "")]
@@ -220,16 +222,6 @@ class Checker(unittest.TestCase):
         change = {self.the(Got, topic="w/willing"): list[Event](came(3.9, "willing", 2, 2, True))}
         self.assertEqual(self.excused(change, [Fault(3.4, "stall", (3,), False, ""), Fault(3.95, "stall", (3,), True, "")]), set())
         self.assertEqual(self.excused(change, [Fault(3.4, "stall", (1,), False, ""), Fault(3.95, "stall", (1,), True, "")]), {"will"})
-
-    def test_no_will_after_a_start(self) -> None:
-        """Its node is back when the client gets a new session elsewhere."""
-        def found(time: float, present: bool, node: int = 3) -> set[str]:
-            start = [Fault(3.45, "kill", (node,), False, ""), Fault(3.55, "kill", (node,), True, ""), Verdict(3.6, node, node, "up")]
-            return self.excused({self.the(Got, topic="w/willing"): came(time, "willing", 2, 2, present)}, start)
-        self.assertNotIn("will", found(4.2, False))
-        self.assertIn("will", found(4.2, True))
-        self.assertIn("will", found(6.8, False))
-        self.assertIn("will", found(4.2, False, node=1))
 
     def test_a_goodbye_that_nobody_heard(self) -> None:
         end = self.the(Ended, client="willing")
@@ -258,7 +250,7 @@ class Checker(unittest.TestCase):
         self.assertIn("present", self.found(events))
         for end, found in ((8.5, False), (5.5, True)):      # it stood still, and heard then that the client had gone
             stall = [Fault(0.3, "stall", (2,), False, ""), Fault(end, "stall", (2,), True, "")]
-            self.assertEqual("present" in self.found(events + stall), found)
+            self.assertEqual("present" in self.found([*events, *stall]), found)
         for again, found in ((3.2, False), (5.5, True)):    # it had not expired when the node died again, or it had
             twice = [Fault(1, "kill", (2,), False, ""), Fault(2.5, "kill", (2,), True, ""), Verdict(2.6, 2, 2, "up"),
                      Fault(again, "kill", (2,), False, ""), *death[1:]]

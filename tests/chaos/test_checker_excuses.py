@@ -3,7 +3,7 @@
 import unittest
 
 from checker import judge
-from history import Answered, Connected, Connecting, Ended, Event, Fault, Got, Sent, Subscribed, Subscribing, Unread, Verdict
+from history import Answered, Connected, Connecting, Ended, Event, Fault, Got, Rested, Sent, Subscribed, Subscribing, Unread, Verdict
 
 
 def came(time: float, client: str, node: int, connection: int, present: bool, clean: bool = False) -> list[Event]:
@@ -165,28 +165,56 @@ class Excuses(unittest.TestCase):
             return [Connecting(5.1, "sub", node, 3, 5, False, 3600), Ended(7.2, "sub", node, 3, by, -1)]
         rest, late, cut = one_session(5) + visit(4, 1, 7.3, True), overtaken(7, 4, 1), fault("cut", (2, 3), 4, 8.4)
         self.excused("old-home", rest, late, cut, attempt(2), fault("stall", (2,), 4, 6.9))
-        for other in ([], attempt(2, "refused"), attempt(2) + fault("stall", (2,), 4, 7.9)):
+        for other in (list[Event](), attempt(2, "refused"), attempt(2) + fault("stall", (2,), 4, 7.9)):
             self.found("order", rest, late, cut, other)
         self.found("order", rest, late, attempt(2, "server"), fault("cut", (2, 3), 7.5, 8.4), fault("cut", (1, 2), 4, 7))
         for time in (4.5, 7.5):
             self.found("order", rest, overtaken(time, 4, 1), cut, attempt(2), fault("stall", (2,), 4, 6.9))
 
     def test_a_move_while_packets_are_lost(self) -> None:
-        first, loss = one_session(5) + published(4) + received(2, 1, 4.02), fault("loss", (1, 2, 3), 4.9, 5.5)
+        first, loss = one_session(5) + published(4.8) + received(2, 1, 4.82), fault("loss", (1, 2, 3), 4.9, 5.5)
         self.excused("both-sides", first, loss, visit(3, 2, 5.1, True), received(3, 2, 5.2))
         self.found("double", first, loss, visit(3, 1, 5.1, True), received(3, 1, 5.2))
         self.found("double", first, loss, visit(3, 2, 6.1, True), received(3, 2, 6.2))
-        self.found("double", first, loss, visit(3, 2, 5.1, True), received(2, 1, 4.5))
+        self.found("double", first, loss, visit(3, 2, 5.1, True), received(2, 1, 4.95))
         self.found("double", first, fault("loss", (1, 2, 3), 6, 7), visit(3, 2, 5.1, True, 6.4), visit(4, 2, 6.5, True),
                    received(4, 2, 6.6))
 
     def test_a_later_partition_excuses_nothing(self) -> None:
-        first = one_session(5) + published(4) + received(2, 1, 4.02) + visit(3, 2, 5.1, False, waits=0.5) + subscribed(2, 5.7)
+        first = one_session(5) + published(4.8) + received(2, 1, 4.82) + visit(3, 2, 5.1, False, waits=0.5) + subscribed(2, 5.7)
         self.excused("both-sides", first, fault("cut", (1, 2), 4.9, 8), received(3, 2, 8.5))
-        self.found("double", first, fault("cut", (1, 2), 4.9, 8), received(2, 1, 4.5))
+        self.found("double", first, fault("cut", (1, 2), 4.9, 8), received(2, 1, 4.95))
         dead: list[Event] = [Verdict(8, 2, 1, "dead")]
         self.excused("both-sides", first, fault("stall", (1,), 4.9, 8.2), dead, received(3, 2, 8.5))
         self.found("double", first, fault("stall", (1,), 4.9, 5.7), dead, received(3, 2, 6))
+
+    def test_done_with_before_the_partition(self) -> None:
+        """It had the message at node 1 at 4 s, and gets it again after it was at node 2."""
+        twice = published(4) + received(2, 1, 4.02) + received(3, 2, 8.5)
+        new, cut = visit(3, 2, 5.1, False, waits=0.5) + subscribed(2, 5.7), fault("cut", (1, 2), 4.9, 8)
+        self.found("double", one_session(5), twice, new, cut)
+        self.found("double", one_session(5), twice, visit(3, 2, 5.1, True), fault("loss", (1, 2, 3), 4.9, 5.5))
+        self.excused("both-sides", one_session(4.1), twice, new, cut)
+        self.excused("both-sides", one_session(5), twice, new, cut, fault("cut", (1, 3), 4.03, 4.8))
+        self.excused("both-sides", one_session(5), twice, new, cut, fault("full", (1,), 4.7, 4.8))
+        linked: list[Event] = [Verdict(3.1, 2, 1, "linked")]
+        self.excused("both-sides", two_sessions(5), linked, twice, new, cut)
+
+    def test_again_long_after_the_partition(self) -> None:
+        rest = one_session(5) + published(4.8) + received(2, 1, 4.82) + visit(3, 2, 5.1, False, waits=0.5) + subscribed(2, 5.7)
+        rest += [Verdict(0, node, node % 3 + 1, "up") for node in (1, 2, 3)]
+        self.excused("both-sides", rest, fault("cut", (1, 2), 4.9, 8), received(3, 2, 12))
+        self.found("double", rest, fault("cut", (1, 2), 4.9, 8), received(3, 2, 14))
+        self.found("double", rest, fault("cut", (1, 2), 4.9, 8), [Rested(11)], received(3, 2, 12))
+        self.excused("both-sides", rest, fault("cut", (1, 2), 4.9, 13), received(3, 2, 14))
+
+    def test_kept_in_another_partition(self) -> None:
+        """It came to node 1 without a link to node 2. The link is away again when the message is sent: soon, or long after."""
+        def history(time: float) -> list[Event]:
+            links = [Verdict(t, 1, 2, state) for t, state in ((1.9, "unlinked"), (3, "linked"), (time, "unlinked"), (time + 1, "linked"))]
+            return [*one_session(0), *links, *published(time), *received(2, 1, time + 0.02), *received(2, 1, time + 1.1)]
+        self.excused("both-sides", history(4))
+        self.found("double", history(10))
 
     def test_no_answer_after_packets_were_lost(self) -> None:
         """The loss is over when the client comes, and the link has not caught up."""
