@@ -13,6 +13,15 @@ const struct node_id *ids_arbiter(const struct mesh *m, struct bytes client_id)
     return &m->live[arbiter_pick(m->live, m->live_n, client_id)];
 }
 
+static void release_to(struct mesh *m, const struct node_id *node, const struct rpc_release *r)
+{
+    struct peer *p = peer_find(m, node);
+    if (node_id_eq(node, &m->conf.id))
+        moves_release(m, r);
+    else if (p)
+        release_tell(m, p, r);
+}
+
 /* Tells whoever held the id to hand its session to the winner: now, with the claim's token, or when it is
  * back, with 0. */
 static void release_send(struct mesh *m, struct bytes client_id, const struct arbiter_verdict *v,
@@ -23,14 +32,7 @@ static void release_send(struct mesh *m, struct bytes client_id, const struct ar
                             .to = v->winner,
                             .token = token,
                             .clean_start = clean_start};
-    if (node_id_eq(&v->holder, &m->conf.id)) {
-        moves_release(m, &r);
-        return;
-    }
-    struct peer *p = peer_find(m, &v->holder);
-    if (!p)
-        return;
-    release_tell(m, p, &r);
+    release_to(m, &v->holder, &r);
 }
 
 static bool holder_answers(struct mesh *m, const struct arbiter_verdict *v)
@@ -185,6 +187,9 @@ void ids_hold_address(struct mesh *m, const struct node_id *node, struct bytes c
     v.holder = *node;
     if (v.has_holder)
         release_send(m, client_id, &v, 0, false);
+    else if (!v.was_known && knows(m, client_id) && peers_known(m) == peers_reached(m))
+        release_to(m, node,
+                   &(struct rpc_release){.client_id = client_id, .to = m->conf.id, .is_nowhere = true});
 }
 
 /* ---- changes ---------------------------------------------------------------------------------------- */

@@ -49,6 +49,10 @@ void moves_on_parted(struct mesh *m, struct parcel_order *o)
 
 void moves_release(struct mesh *m, const struct rpc_release *r)
 {
+    if (r->is_nowhere) {
+        order_to_shard(m, parcel_order_new(r->client_id), parcel_is_nowhere);
+        return;
+    }
     if (node_id_eq(&r->to, &m->conf.id) || claim_defers(m, r))
         return;
     struct parcel_order *o = parcel_order_new(r->client_id);

@@ -109,6 +109,7 @@ struct rpc_release {
     uint64_t token;
     struct node_id to;
     bool clean_start;
+    bool is_nowhere;
 };
 void rpc_release_put(struct rpc_buf *b, const struct rpc_release *m);
 bool rpc_release_read(struct rpc_release *m, struct bytes body, struct rpc_arena *a);

@@ -67,6 +67,7 @@ void rpc_release_put(struct rpc_buf *b, const struct rpc_release *m)
     p.token = m->token;
     p.to = rpc_data(node_id_bytes(&m->to));
     p.clean_start = m->clean_start;
+    p.is_nowhere = m->is_nowhere;
     rpc_pack(b, &p.base);
 }
 
@@ -78,7 +79,8 @@ bool rpc_release_read(struct rpc_release *m, struct bytes body, struct rpc_arena
     *m = (struct rpc_release){.client_id = rpc_view(p->client_id),
                               .stamp = p->stamp,
                               .token = p->token,
-                              .clean_start = p->clean_start};
+                              .clean_start = p->clean_start,
+                              .is_nowhere = p->is_nowhere};
     return node_id_read(&m->to, rpc_view(p->to));
 }
 

@@ -9,7 +9,7 @@
 
 #include <stdlib.h>
 
-enum { ASK_MS = 1000, ASK_MAX_MS = 60000 };
+enum { ASK_MS = 1000, ASK_MAX_MS = 60000, NOWHERE_MS = 30000 };
 
 bool parcel_is_from(const struct shard *sh, const struct publication *p, uint64_t members)
 {
@@ -95,6 +95,7 @@ static void ask_again(struct shard *sh)
     for (unsigned i = 0; i < array_len(lists); i++) {
         list_each (l, lists[i]) {
             struct parcel *p = container_of(l, struct parcel, link);
+            p->out.nowhere_ms = 0;
             p->out.ask_wait_ms = 0; /* also of one that is trying just now */
             if (p->state == PARCEL_ADDRESS && p->out.ask_ms)
                 p->out.ask_ms = sh->now_ms;
@@ -152,11 +153,27 @@ void address_end(struct shard *sh, struct parcel *p)
     persist_call(sh, parcel_tell, NULL, n);
 }
 
+/* The session has ended on a node that did not know of this one. The arbiter is believed when it has said so
+ * for longer than any session is on its way between two nodes, where nobody announces it. */
+void parcel_is_nowhere(struct shard *sh, void *arg)
+{
+    const struct session *s = session_find(sh, parcel_order_id(arg));
+    struct parcel *p = s ? s->parcel : NULL;
+    free(arg);
+    if (!p || p->state != PARCEL_ADDRESS || peers_are_absent(&sh->node->peers))
+        return;
+    if (!p->out.nowhere_ms)
+        p->out.nowhere_ms = sh->now_ms;
+    else if (sh->now_ms >= p->out.nowhere_ms + NOWHERE_MS)
+        address_end(sh, p);
+}
+
 /* To no older home: who orders it there does not know the newest one, and is soon asked again. */
 void address_release(struct shard *sh, struct session *s, struct parcel_order *o)
 {
     struct parcel *p = s->parcel;
     const bool is_older = o->stamp && o->stamp < p->out.left_for;
+    p->out.nowhere_ms = 0;
     if (o->clean_start)
         address_end(sh, p);
     if (o->token)

@@ -10,7 +10,8 @@
  * Anything else is stored as for any session, and the arbiter is told that there is something: it knows where
  * the session lives by now, and orders it there. An address serves no client while that home can be reached.
  *
- * It ends when every member has turned. Across a restart the store says that it is one (import.h). */
+ * It ends when every member has turned, or none has the session any more. Across a restart the store says
+ * that it is one (import.h). */
 
 #include "node/core/roam/parcel_i.h"
 

@@ -76,6 +76,8 @@ void parcel_taken(struct shard *sh, void *order);
 void parcel_end(struct shard *sh, void *order);
 /* number: the claimant has it on disk. */
 void parcel_stored(struct shard *sh, void *order);
+/* The arbiter knows that no member has the session. */
+void parcel_is_nowhere(struct shard *sh, void *order);
 /* A client has come to the session, and the cluster has not brought another one in time. True: that of the
  * client is elsewhere all the same, and it is to be told of a new one. */
 bool parcel_is_outdated(struct session *s);

@@ -261,13 +261,15 @@ static uint64_t unseen_ms(const struct session *s, const struct parcel_in *in, c
                : 0;
 }
 
-/* Nothing else of it is stored without its record, nor that without the subscriptions: after a crash it would
- * go back as a session whose client has ended them. */
+/* Nothing else of it is stored without its record, nor that without the subscriptions and the ids of QoS 2:
+ * after a crash it would count as the newer copy, whose client has ended or released them. */
 static void session_store(struct session *s)
 {
     if (!session_is_persistent(s))
         return;
     persist_session(s);
+    if (s->rx2)
+        persist_touch(s);
     for (uint32_t i = 0; i < s->subs_n; i++)
         persist_sub(s->subs[i]);
 }

@@ -66,6 +66,7 @@ struct parcel_leaving {
     /* Of an address. */
     bool is_resting;      /* in the list of those for which there is nothing to do */
     uint64_t ask_ms;      /* the arbiter is asked (again) where the session is; 0: when members change */
+    uint64_t nowhere_ms;  /* since when the arbiter says that nobody has it; 0: it does not */
     uint32_t ask_wait_ms; /* then not before so long after */
 };
 

@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/sim/scenario.h"
+#include "tests/sim/world_i.h"
+
+/* What a move leaves behind: all that is needed, and for no longer. */
+
+enum { OLD, NEW, THIRD }; /* nodes, in the order in which the client comes to them */
+enum { LONG_MS = 100000 };
+
+/* The session has gone on twice, and the third node owes its first home messages. */
+static struct actor *owed_at_its_first_home(struct stage *s)
+{
+    struct actor *pub = publisher_at(s, THIRD),
+                 *sub = looked_after_by(s, (uint32_t)world_random(s->world, 3));
+    uint32_t next = 0;
+    actor_connect(sub, OLD, false);
+    actor_subscribe(sub, "t", 1);
+    stage_run(s, 500);
+    world_cut_link(s->world, OLD, THIRD);
+    publish_some(pub, &next, FEW, 1);
+    stage_run(s, 6000);
+    actor_connect(sub, NEW, false);
+    stage_run(s, 1000);
+    actor_connect(sub, THIRD, false);
+    stage_run(s, 1000);
+    return sub;
+}
+
+/* Its last home has never heard of the first one. */
+static void an_address_ends_with_its_session(struct stage *s)
+{
+    struct actor *sub = owed_at_its_first_home(s);
+    sub->expiry_s = 1;
+    actor_connect(sub, THIRD, world_chance(s->world, 50));
+    actor_drop(sub);
+    stage_run(s, 3000);
+    nodes_heal(s);
+    stage_run(s, LONG_MS);
+    const char *left = world_left_over(s->world);
+    if (left || store_count(s->world->nodes[OLD].store, STORE_SESSIONS))
+        stage_fail(s, "%s", left ? left : "the address is still there");
+}
+
+/* The arbiter knows of no home, because that is down. */
+static void an_address_waits_for_a_home_that_is_down(struct stage *s)
+{
+    struct actor *pub = publisher_at(s, THIRD),
+                 *sub = looked_after_by(s, (uint32_t)world_random(s->world, 3));
+    uint32_t next = 0;
+    actor_connect(sub, OLD, false);
+    actor_subscribe(sub, "t", 1);
+    node_part(s, THIRD);
+    actor_connect(sub, NEW, false);
+    stage_run(s, 1000);
+    world_down(s->world, NEW);
+    publish_some(pub, &next, FEW, 1);
+    world_heal(s->world);
+    stage_run(s, LONG_MS);
+    world_up(s->world, NEW, WORLD_SAME_ADDRESS);
+    nodes_heal(s);
+    actor_connect(sub, NEW, false);
+    actor_expect_acked(sub, pub, 1, true, 15000);
+}
+
+/* A publisher has not read its PUBREC. The power fails when its new home has stored the first piece of its
+ * session, and it sends the message again there. */
+static void ids_of_qos_2_come_with_the_first_piece(struct stage *s)
+{
+    struct actor *sub = subscriber_at(s, THIRD, 2), *pub = publisher_at(s, OLD);
+    uint32_t next = 0;
+    actor_subscribe(pub, "for-pub", 1);
+    pub->is_deaf = true;
+    publish_all(sub, "for-pub", &next, 50, 1); /* so that there is more than one piece */
+    actor_publish(pub, "t", 0, 2);
+    for (uint64_t end = world_now_ms(s->world) + 500; world_now_ms(s->world) < end;)
+        world_step(s->world);
+    s->world->slow_ms[OLD][NEW] = 100;
+    actor_connect_begin(pub, NEW, false);
+    for (unsigned i = 0; i < 1000 && !world_has_session(s->world, NEW, pub->id); i++)
+        stage_turn(s);
+    stage_run(s, 60);
+    s->world->slow_ms[OLD][NEW] = 0;
+    world_crash(s->world, NEW, s->world->nodes[NEW].shards);
+    nodes_heal(s);
+    actor_connect(pub, NEW, false);
+    pub->next_id--;
+    actor_publish(pub, "t", 0, 2);
+    stage_run(s, 1000);
+    actor_expect_acked(sub, pub, 2, true, 5000);
+}
+
+static const struct scenario scenarios[] = {
+    {"an_address_ends_with_its_session", an_address_ends_with_its_session},
+    {"an_address_waits_for_a_home_that_is_down", an_address_waits_for_a_home_that_is_down},
+    {"ids_of_qos_2_come_with_the_first_piece", ids_of_qos_2_come_with_the_first_piece},
+};
+
+int main(int argc, char **argv)
+{
+    return scenarios_main(scenarios, sizeof scenarios / sizeof scenarios[0], argc, argv);
+}
