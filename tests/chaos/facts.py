@@ -258,6 +258,16 @@ class Facts:
             self.cut[frozenset((source, target))].ever(start, end) or
             self.unlinked[source, target].ever(start, end) or self.unlinked[target, source].ever(start, end))
 
+    def are_apart(self, one: int, other: int, start: float, end: float) -> bool:
+        """At some time their link was cut, lost packets, or was away. A log tells of a cut late, and of a short one never."""
+        return one != other and any(i.ever(start, end) for i in (self.cut[frozenset((one, other))], self.unlinked[one, other],
+                                                                 self.unlinked[other, one]))
+
+    def deaths(self, node: int, start: float, end: float) -> list[float]:
+        """When its process was killed or told to stop in this time. A log tells of a stop a little later."""
+        return sorted([time for time in self.kills[node] if start <= time <= end] +
+                      [time for time in self.stops[node] if start <= time <= end + LOG_SECONDS])
+
     def stays_apart(self, source: int, target: int, start: float, end: float) -> bool:
         """Two nodes had no link at start, and none since until end."""
         return any(self.unlinked[pair].over(start) > max(start, end) for pair in ((source, target), (target, source)))

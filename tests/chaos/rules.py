@@ -11,18 +11,28 @@ from facts import Facts, Session
 CLUSTER = "docs/FAILURES.md"
 STORE_SECONDS = 1.0         # a full disk is noticed and forgotten so much later
 CLAIM_SECONDS = 0.5         # cluster.claim_timeout
+TOLD_SECONDS = 1.5          # within which a node learns the subscriptions of another one when nothing is in the way
+EXPIRED_SECONDS = 1.5       # after this and its expiry a session is gone for certain
 KEPT_SECONDS = 5.0          # within which a node that is back has got what was kept for it
 
 EXCEPTIONS = {
     "merged-order": (CLUSTER, "the messages of both, each once as far as their order allows"),
     "merged-inflight": (CLUSTER, "A QoS 2 message that was in flight from the old node is not sent again."),
-    "both-sides": (CLUSTER, "A client was on both sides of a partition, or of a link that was cut or lost many packets. Or a node "
-                            "dies while it handles QoS 2 messages of a clean session. Then the publisher gets an error, or the "
+    "both-sides": (CLUSTER, "A client was on both sides of a partition, or of a link that was cut or lost many packets. A node that the "
+                            "client has left cannot know what it has had elsewhere. So this concerns the messages that such a node "
+                            "still had for the client, and those that reach it later, also from other nodes that had kept them."),
+    "clean-died": (CLUSTER, "A node dies while it handles QoS 2 messages of a clean session. Then the publisher gets an error, or the "
                             "subscriber may get a message twice."),
+    "expired": (CLUSTER, "A session expires while a node that it has left cannot be reached. What that node still has for it may come "
+                         "to the client's next session, unless that begins with a clean start."),
+    "new-home-died": (CLUSTER, "A node dies while a session is moving to it, or while the session's old node still sends messages on to "
+                               "it. These may arrive after newer ones."),
+    "will-published": (CLUSTER, "each side has published the wills of the other side's clients. Covey disconnects these clients (0x83)"),
     "newest-down": (CLUSTER, "The node of a client's session is down, and the client goes on with a new session or an older one. "
                              "What it has received may come again."),
     "will-elsewhere": (CLUSTER, "the other node publishes the will after its Will Delay, unless the client has connected elsewhere."),
-    "will-at-start": (CLUSTER, "It drops the will of a client that has a new session elsewhere by then"),
+    "will-at-start": (CLUSTER, "A node that starts again always keeps the wills on its disk for 3 s, so that it can meet the others "
+                               "first. It drops the will of a client that has a new session elsewhere by then"),
     "will-unheard": (CLUSTER, "If a client says goodbye to a node that is cut off, the others cannot know, and publish its will."),
     "no-answer": (CLUSTER, "A publisher changes its node, and its session cannot be reached. Messages that had no answer may arrive "
                            "twice."),

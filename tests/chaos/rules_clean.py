@@ -10,10 +10,9 @@ not dead yet ("What happens when"). A full disk is no excuse: the publisher then
 """
 from facts import FOREVER, Facts, Grant, Message, Session, Visit, matches
 from history import Got, Healed, Late, Rested
-from rules import KEPT_SECONDS, Judgement, Rules
+from rules import KEPT_SECONDS, TOLD_SECONDS, Judgement, Rules
 
 BARRIER_SECONDS = 0.25      # cluster.subscribe_barrier_timeout
-TOLD_SECONDS = 1.5          # within which a node learns the subscriptions of another one when nothing is in the way
 ARRIVAL_SECONDS = 1.5       # within which an acknowledged message comes when nothing is in the way
 
 

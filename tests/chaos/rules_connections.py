@@ -3,12 +3,12 @@
 from collections import defaultdict
 
 from facts import FOREVER, LOG_SECONDS, WAITED_SECONDS, Session, Split
-from history import Answered, Connected, Connecting, Ended, Subscribed
-from rules import Rules
+from history import Answered, Connected, Connecting, Ended, Subscribed, Willing
+from rules import EXPIRED_SECONDS, KEPT_SECONDS, Rules
 
-EXPIRED_SECONDS = 1.5       # after this and its expiry a session is gone for certain
 FORGOTTEN_SECONDS = 5.0     # by then a connection that its client has forgotten is over
 EXPECTED_ENDS = {-1, 0x8B, 0x8E, 0x97, 0x9C}    # reasons for a server to end a connection under these faults
+WILL_PUBLISHED = 0x83       # the reason for a client whose will the other side of a split has published
 RESEND_SECONDS = 0.7        # after packets were lost TCP may wait so long before it sends again, and the link stays up
 ANSWER_SECONDS = 5.0        # cluster.forward_timeout of the runs, and patience for a busy machine
 
@@ -42,9 +42,21 @@ class Connections(Rules):
                 if event.by == "server" and event.reason == 0x8E and \
                         all(self.facts.ran(c.node, c.time, event.time) for c in unanswered):
                     self._breach("taken", event.time, client, f"lost its connection to node {event.node}")
+                elif event.by == "server" and event.reason == WILL_PUBLISHED and asked and self._was_will_published(asked, event):
+                    self._excuse("will-published")
                 elif event.by == "server" and (event.reason not in EXPECTED_ENDS or self._is_calm(event.time - 3, event.time)):
                     self._breach("refused", event.time, client,
                                  f"lost its connection to node {event.node} with reason 0x{max(event.reason, 0):02x}")
+
+    def _was_will_published(self, asked: Connecting, end: Ended) -> bool:
+        """The client has a will. Another node took its node for dead during this connection and until a short time ago, and a will
+        of the client has come to somebody since that began."""
+        if not any(isinstance(e, Willing) and e.client == end.client and e.time <= end.time for e in self.facts.events):
+            return False
+        came = max((got.time for gots in self.facts.got.values() for got in gots if got.topic == f"w/{end.client}"), default=-FOREVER)
+        start = max(asked.time, end.time - KEPT_SECONDS) - LOG_SECONDS
+        return any(is_dead and since <= min(end.time, came) and dead.over(since) >= start
+                   for (_, node), dead in self.facts.dead.items() if node == end.node for since, is_dead in dead.changes)
 
     def _is_there(self, session: Session, node: int, first: float, last: float, time: float) -> bool:
         """May the node still have the session, whose connection ended between first and last? One that was online when its

@@ -3,7 +3,7 @@
 No I/O."""
 from facts import FOREVER, LOG_SECONDS, Facts, Message, Session, Split, Visit, matches
 from history import Got, Rested
-from rules import CLAIM_SECONDS, KEPT_SECONDS, STORE_SECONDS, Judgement, Rules
+from rules import CLAIM_SECONDS, EXPIRED_SECONDS, KEPT_SECONDS, STORE_SECONDS, TOLD_SECONDS, Judgement, Rules
 
 DONE_SECONDS = 0.5          # within which a client and its node finish the exchange for a message that has come
 
@@ -114,11 +114,15 @@ class Deliveries(Rules):
                 self._excuse("no-answer")
             elif session.clean and self._has_lost_its_answer(message, got.time):
                 self._excuse("store-failed")
-            elif (self._was_on_both_sides(session, message, first, got) or self._was_kept_twice(session, message, got)) and \
+            elif (self._was_on_both_sides(session, message, first, got) or self._was_kept_twice(session, message, first, got)) and \
                     not self._were_together_again(session, max(first.time, message.sent[-1][0]), got.time):
                 self._excuse("both-sides")
             elif self._is_newest_down(session, first, got):
                 self._excuse("newest-down")
+            elif session.clean and self._died_with_it(message, first, got):
+                self._excuse("clean-died")
+            elif not session.clean and self._has_outlived_its_session(session, message, first, got):
+                self._excuse("expired")
             else:
                 self._breach("double", got.time, client, f"got it at {first.time:.2f} s and again", got.topic, got.number)
         elif self.rested < got.time and first.time < self.rested and not session.clean:
@@ -133,6 +137,39 @@ class Deliveries(Rules):
         return any(first.time < new.came <= got.time and (not new.present or self._may_have_two(session, old.came)) and
                    self.facts.restarting[old.node].ever(max(old.came, first.time, new.came - CLAIM_SECONDS), new.came)
                    for old, new in session.moves)
+
+    def _died_with_it(self, message: Message, first: Got, got: Got) -> bool:
+        """The publisher's node or the subscriber's died before the exchange for the message was over."""
+        end = min(got.time, max(message.ends, first.time + DONE_SECONDS))
+        return any(self.facts.deaths(node, message.sent[0][0], end) for node in {first.node, *(via for _, via in message.sent)})
+
+    def _has_outlived_its_session(self, session: Session, message: Message, first: Got, got: Got) -> bool:
+        """The session expired between the two deliveries, while its node could not reach one that it had left with the message."""
+        for last, new in zip(session.visits, session.visits[1:]):
+            expires = last.left + session.expiry
+            if new.present or not first.time < new.came <= got.time or new.came < expires - LOG_SECONDS:
+                continue
+            gone = new.came if last.by == "forgotten" else min(new.came, expires + EXPIRED_SECONDS)
+            if any(node != last.node and not self.facts.can_reach(last.node, node, expires - LOG_SECONDS, gone)
+                   for node in self._left_with(session, message, first, last.came)):
+                return True
+        return False
+
+    def _left_with(self, session: Session, message: Message, first: Got, time: float) -> set[int]:
+        """The nodes that the client has left until this time, and that may still have the message or get it later. Such a node could
+        not hear that the session had arrived, or the publisher's node could not hear that it had left; and it has had no peace
+        since in which to pass the message on."""
+        sent, done, nodes = message.sent[0][0], max(message.ends, first.time) + DONE_SECONDS, set()
+        for old, new in session.moves:
+            if new.came > time or old.left > done:
+                break
+            others = {new.node} | {via for _, via in message.sent if old.connection != first.connection}
+            start, end = max(new.asked, sent - TOLD_SECONDS), max(done, new.came + DONE_SECONDS)
+            if any(not self.facts.can_reach(other, old.node, start, end) and
+                   not self.facts.had_peace(other, {old.node}, new.came, sent, TOLD_SECONDS) for other in others - {old.node}) and \
+                    not self.facts.had_peace(old.node, self.facts.nodes | others, end, time, KEPT_SECONDS):
+                nodes.add(old.node)
+        return nodes
 
     def _is_unknown_to_its_node(self, message: Message) -> bool:
         """It was sent again to another node, which could not reach the first one."""
@@ -151,7 +188,10 @@ class Deliveries(Rules):
     def _was_on_both_sides(self, session: Session, message: Message, first: Got, got: Got) -> bool:
         """Before the message came again the client got a new session while its old one could not be reached. Or since it had the
         message it was at a node without a link to that one, or changed its node while packets were lost. A message that was
-        done with before is on neither side."""
+        done with before is on neither side, unless a node that the client has left may have it."""
+        if any(message.sent[0][0] < new.came <= got.time and self._has_crossed(old, new) and
+               self._left_with(session, message, first, new.came) for old, new in session.moves):
+            return True
         if self._was_done_with(session, message, first):
             return False
         if any(self._is_partition(s) for s in session.splits if message.sent[0][0] < s.time <= got.time):
@@ -161,6 +201,11 @@ class Deliveries(Rules):
                    any(i.ever(new.came - CLAIM_SECONDS, new.came) for i in
                        (self.facts.unlinked[first.node, new.node], self.facts.unlinked[new.node, first.node], self.facts.lossy))
                    for _, new in session.moves)
+
+    def _has_crossed(self, old: Visit, new: Visit) -> bool:
+        """It went to the other side of a link that did not work, from a node that was not down."""
+        return self.facts.are_apart(old.node, new.node, new.asked, new.came) and \
+            not self.facts.restarting[old.node].ever(new.asked, new.came)
 
     def _was_done_with(self, session: Session, message: Message, first: Got) -> bool:
         """The publisher had its answer, the subscriber stayed to finish the exchange, and its node could store that. Nothing was in
@@ -183,14 +228,13 @@ class Deliveries(Rules):
         return any(self.facts.had_peace(visit.node, self.facts.nodes, max(start, visit.came), min(end, visit.left), KEPT_SECONDS)
                    for visit in session.visits)
 
-    def _was_kept_twice(self, session: Session, message: Message, got: Got) -> bool:
+    def _was_kept_twice(self, session: Session, message: Message, first: Got, got: Got) -> bool:
         """It was sent while there was no link between two nodes that the client had a session on. The client changed between them
-        in that partition, or in one so near that the sessions may not have been merged."""
-        sent = message.sent[0][0]
-        return any(came <= got.time and node != before and
+        in that partition, or in one so near that the sessions may not have been merged, and before the message was done with."""
+        sent, end = message.sent[0][0], min(got.time, max(message.ends, first.time) + DONE_SECONDS)
+        return any(came <= end and node != before and
                    not self.facts.had_peace(before, {node}, min(came, sent), max(came, sent), KEPT_SECONDS) and
-                   any(self.facts.unlinked[pair].ever(came - CLAIM_SECONDS, came) and self.facts.unlinked[pair].ever(sent, sent)
-                       for pair in ((before, node), (node, before)))
+                   self.facts.are_apart(before, node, came - CLAIM_SECONDS, came) and self.facts.are_apart(before, node, sent, sent)
                    for (_, before), (came, node) in zip(session.places, session.places[1:]))
 
     def _is_partition(self, split: Split) -> bool:
@@ -228,6 +272,9 @@ class Deliveries(Rules):
                 self._has_left_without_connack(session, message, got.time):
             self._excuse("old-home")
             return
+        if self._has_new_home_died(session, message, got):
+            self._excuse("new-home-died")
+            return
         kind = "order" if message.via == other.via else "order-moved"
         self._breach(kind, got.time, client, f"got it, by node {message.via}, after {before.number}, by node {other.via} "
                      f"({before.time:.2f} s)", got.topic, got.number)
@@ -261,6 +308,24 @@ class Deliveries(Rules):
             new = next((visit for visit in session.visits if visit.came > asked), None)
             if new and new.node != node and asked < message.ends and message.sent[0][0] < new.came <= end and \
                     self.facts.stalled[node].over(asked) < new.came and self._was_kept_for(message, node, new.came):
+                return True
+        return False
+
+    def _has_new_home_died(self, session: Session, message: Message, got: Got) -> bool:
+        """A node that the session went to, with or without a CONNACK, died before the old node and the publisher's had had peace to
+        finish the move. The message was sent before the others could know, or before the client had a session again."""
+        moves = [(old.node, new.node, new.asked, new.came) for old, new in session.moves]
+        for asked, node in session.unanswered:
+            homes = [visit.node for visit in session.visits if visit.came <= asked]
+            moves += [(home, node, asked, asked) for home in homes[-1:] if home != node]
+        sent, via = message.sent[0]
+        for old_node, node, asked, came in moves:
+            death = min(self.facts.deaths(node, asked, got.time), default=None)
+            if death is None or all(self.facts.had_peace(source, {old_node, node}, came, death, TOLD_SECONDS)
+                                    for source in (via, old_node)):
+                continue
+            back = next((visit.came for visit in session.visits if visit.came > death), FOREVER)
+            if sent < max(death + TOLD_SECONDS, back):
                 return True
         return False
 

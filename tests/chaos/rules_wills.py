@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A will comes when it is due, and only then. No I/O."""
-from facts import FOREVER, LOG_SECONDS, Session
+from facts import FOREVER, Session
 from history import Connected, Connecting, Ended, Got, Willing
 from rules import CLAIM_SECONDS, STORE_SECONDS, Rules
 
@@ -37,8 +37,7 @@ class Wills(Rules):
                 elif key not in tried - said_goodbye:
                     self._breach("will", found.time, client, "got a will that is not due", *key)
             for key, end in due.items():
-                if key not in got and end.time + WILL_SECONDS < self.facts.end and self._is_will_owed(session, end) and \
-                        not self._went_elsewhere(end):
+                if key not in got and self._is_due_in_time(end) and self._is_will_owed(session, end) and not self._went_elsewhere(end):
                     self._breach("will", end.time, client, f"did not get the will of {end.client}", *key)
 
     def _went_elsewhere(self, end: Ended) -> bool:
@@ -54,16 +53,28 @@ class Wills(Rules):
         return is_away and self._excuse("will-elsewhere")
 
     def _was_dropped_at_start(self, end: Ended, came: Connected) -> bool:
-        """The process that had the connection ended with it. The client got a new session while the next one kept the will: for
-        3 s at most, and only until it had met the others."""
+        """The client got a new session while its node kept the will. A session is there before its CONNACK."""
+        kept = self._kept_at_start(end)
+        asked = next(v.asked for v in self.facts.sessions[end.client].visits if v.connection == came.connection)
+        return kept is not None and not came.present and kept[0] < came.time and asked < kept[1]
+
+    def _kept_at_start(self, end: Ended) -> tuple[float, float] | None:
+        """From when to when the will waits at its node, if the process that had the connection ended with it. A node that dies
+        again meanwhile keeps it again."""
         visit = next(v for v in self.facts.sessions[end.client].visits if v.connection == end.connection)
-        down = min((time for time in self.facts.kills[end.node] + self.facts.stops[end.node] if time >= visit.asked), default=FOREVER)
-        start = next((time for time in self.facts.starts[end.node] if time >= down), FOREVER)
-        if came.present or down > end.time + LOG_SECONDS * (down in self.facts.stops[end.node]):
-            return False
-        met = max((self.facts.unlinked[end.node, other].over(start) for other in self.facts.nodes - {end.node}), default=FOREVER)
-        # The client may have waited for its CONNACK while the nodes met.
-        return start < came.time < min(met + CLAIM_SECONDS, start + START_SECONDS)
+        down = min(self.facts.deaths(end.node, visit.asked, end.time), default=FOREVER)
+        starts = [time for time in self.facts.starts[end.node] if time >= down]
+        if not starts:
+            return None
+        last = starts[0]
+        for start in starts[1:]:
+            last = start if self.facts.deaths(end.node, last, last + START_SECONDS) else last
+        return starts[0], last + START_SECONDS
+
+    def _is_due_in_time(self, end: Ended) -> bool:
+        """The history goes on for long enough to see the will."""
+        kept = self._kept_at_start(end)
+        return (kept[1] if kept else end.time) + WILL_SECONDS < self.facts.end
 
     def _was_due_from_its_copy(self, end: Ended, time: float) -> bool:
         """Well before this time all other nodes took the client's node for dead, and they had run together since the connection

@@ -13,9 +13,10 @@ from history import (Answered, Connected, Connecting, Ended, Event, Fault, Got, 
                      Subscribing, Unread, Verdict, Willing)
 from test_checker_clean import Clean
 from test_checker_excuses import Excuses, came
+from test_checker_moves import Moves
 from test_checker_wills import WillAtStart
 
-__all__ = ["Checker", "Clean", "Excuses", "Runner", "WillAtStart"]      # main.py loads all trials from this module
+__all__ = ["Checker", "Clean", "Excuses", "Moves", "Runner", "WillAtStart"]      # main.py loads all trials from this module
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 

@@ -52,9 +52,7 @@ def two_sessions(left: float, by: str = "dropped") -> list[Event]:
         subscribed(1, 2.1)
 
 
-class Excuses(unittest.TestCase):
-    """Each breach is excused with the reason that the document names, and found with one that is nearly it."""
-
+class Trials(unittest.TestCase):
     def excused(self, name: str, *parts: list[Event]) -> None:
         judgement = judge([event for part in parts for event in part])
         self.assertEqual(judgement.breaches, [])
@@ -62,6 +60,10 @@ class Excuses(unittest.TestCase):
 
     def found(self, kind: str, *parts: list[Event]) -> None:
         self.assertEqual({breach.kind for breach in judge([event for part in parts for event in part]).breaches}, {kind})
+
+
+class Excuses(Trials):
+    """Each breach is excused with the reason that the document names, and found with one that is nearly it."""
 
     def test_unread_on_a_forgotten_connection(self) -> None:
         """Node 1 goes on sending, because node 2 could not tell it that the client is there."""

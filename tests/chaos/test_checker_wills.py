@@ -41,9 +41,15 @@ class WillAtStart(unittest.TestCase):
         self.assertFalse(self.is_excused(willing(1, 3.01), alone, elsewhere(7.2)))
         self.assertFalse(self.is_excused(willing(1, 3.01), restart(3, 4, (4.1, 9), node=1), elsewhere(6)))
 
-    def test_until_it_has_met_the_others(self) -> None:
-        self.assertTrue(self.is_excused(willing(1, 3.01), restart(3, 4, (4.1, 5.9)), elsewhere(6)))
-        self.assertFalse(self.is_excused(willing(1, 3.01), restart(3, 4, (4.1, 4.2)), elsewhere(6)))
+    def test_also_when_it_has_met_the_others(self) -> None:
+        self.assertTrue(self.is_excused(willing(1, 3.01), restart(3, 4, (4.1, 4.2)), elsewhere(6)))
+        self.assertFalse(self.is_excused(willing(1, 3.01), restart(3, 4, (4.1, 4.2)), elsewhere(7.2)))
+
+    def test_it_dies_again(self) -> None:
+        """While it keeps the will, or when that was due."""
+        first = willing(1, 3.01) + restart(3, 4, (4.1, 4.2))
+        self.assertTrue(self.is_excused(first, restart(6, 9, (9.1, 9.2)), elsewhere(11)))
+        self.assertFalse(self.is_excused(first, restart(8, 9, (9.1, 9.2)), elsewhere(11)))
 
     def test_a_will_that_was_not_on_the_disk_at_the_start(self) -> None:
         """The connection began after the start, or ended before the node did."""
