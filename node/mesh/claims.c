@@ -31,8 +31,7 @@ struct claim_wait {
     struct list link;
     uint64_t token;
     uint64_t stamp;
-    uint64_t
-        ask_all_ms; /* monotonic: neither the arbiter nor the holder that it named is waited for longer */
+    uint64_t ask_all_ms; /* monotonic: the arbiter and the holder that it named have until then */
     uint64_t since_ms;
     uint64_t until_ms;
     uint64_t asked;    /* AT_ALL: peers that were told, a bit each */
@@ -43,6 +42,7 @@ struct claim_wait {
     uint32_t shard;
     uint32_t round; /* of the membership when it was granted */
     bool clean_start;
+    bool is_given_up; /* its connection has ended: it is not made newer than another claim */
     bool is_granted;
     bool is_sure;       /* and the arbiter had heard from every member what it holds */
     uint64_t elsewhere; /* stamp of the holder that it has named, while nothing has come from that; else 0 */
@@ -87,14 +87,13 @@ static void wait_end(struct mesh *m, struct claim_wait *w)
 {
     if (!w->is_granted || w->round != m->members_round)
         w->stamp = 0;
-    struct claim_answer *a = mem_alloc(sizeof *a);
-    *a =
-        (struct claim_answer){.token = w->token,
-                              .stamp = w->stamp,
-                              .is_outdated = w->next.token != 0,
-                              .elsewhere = w->elsewhere,
-                              .may_be_split = m->now_ms >= w->until_ms || peers_known(m) != peers_reached(m)};
-    mesh_call(m, w->shard, claim_on_answer, free, a);
+    const struct claim_answer a = {.token = w->token,
+                                   .stamp = w->stamp,
+                                   .is_outdated = w->next.token != 0,
+                                   .elsewhere = w->elsewhere,
+                                   .may_be_split =
+                                       m->now_ms >= w->until_ms || peers_known(m) != peers_reached(m)};
+    mesh_call(m, w->shard, claim_on_answer, free, mem_dup(&a, sizeof a));
     list_del(&w->link);
     if (w->next.token) {
         w->next.client_id = id_of(w);
@@ -230,7 +229,7 @@ void claim_on_none(struct mesh *m, struct peer *p, uint64_t token, uint64_t stam
     struct claim_wait *w = wait_find(m, token);
     if (!w)
         return;
-    if (stamp && !w->next.token) { /* this CONNECT is the newest that we know of */
+    if (stamp && !w->next.token && !w->is_given_up) { /* this CONNECT is the newest that we know of */
         mesh_stamp_see(m, stamp);
         w->stamp = mesh_stamp(m);
         release_send(m, p, w);
@@ -374,7 +373,9 @@ static void claim_send(struct mesh *m, struct peer *p, const struct claim_wait *
 void claim_on_grant(struct mesh *m, struct peer *p, uint64_t token, const struct grant *g)
 {
     struct claim_wait *w = wait_find(m, token);
-    if (w && g->is_late) {
+    if (w && g->is_late && w->is_given_up) {
+        wait_end(m, w);
+    } else if (w && g->is_late) {
         mesh_stamp_see(m, g->stamp);
         w->stamp = mesh_stamp(m);
         outdate_not(m, w);
@@ -416,7 +417,11 @@ void ids_claim(struct mesh *m, uint32_t shard, uint64_t token, struct bytes clie
 
 void ids_on_order(struct mesh *m, struct claim_order *o)
 {
-    ids_claim(m, o->shard, o->token, bytes_of(o->client_id, o->client_id_n), o->clean_start);
+    struct claim_wait *w = o->is_given_up ? wait_find(m, o->token) : NULL;
+    if (w)
+        w->is_given_up = true;
+    if (!o->is_given_up)
+        ids_claim(m, o->shard, o->token, bytes_of(o->client_id, o->client_id_n), o->clean_start);
     free(o);
 }
 
@@ -424,10 +429,9 @@ void ids_on_order(struct mesh *m, struct claim_order *o)
 
 void claims_on_reset(struct mesh *m, const struct peer *p)
 {
-    list_each (l, &m->claims) /* what it was asked it may not have heard */
-    {
+    list_each (l, &m->claims) {
         struct claim_wait *w = container_of(l, struct claim_wait, link);
-        w->asked &= ~(1ull << p->number);
+        w->asked &= ~(1ull << p->number);  /* it may not have heard that */
         w->moving &= ~(1ull << p->number); /* and what it had sent is lost */
         if (!w->is_granted && node_id_eq(ids_arbiter(m, id_of(w)), &p->id))
             claim_send(m, peer_find(m, &p->id), w);

@@ -62,6 +62,39 @@ static void an_address_waits_for_a_home_that_is_down(struct stage *s)
     actor_expect_acked(sub, pub, 1, true, 15000);
 }
 
+/* The third node reaches the new home again. Its arbiter has not known that one meanwhile. */
+static void an_address_sends_on_when_a_member_turns(struct stage *s)
+{
+    struct actor *pub = publisher_at(s, THIRD), *sub = looked_after_by(s, THIRD);
+    uint32_t next = 0;
+    actor_connect(sub, OLD, false);
+    actor_subscribe(sub, "t", 1);
+    world_cut_link(s->world, NEW, THIRD);
+    stage_run(s, 2000);
+    actor_connect(sub, NEW, false);
+    stage_run(s, 2000);
+    publish_some(pub, &next, FEW, 1);
+    stage_run(s, 500 + world_random(s->world, 3000));
+    world_heal(s->world);
+    stage_whole(s);
+    actor_expect_all(sub, next, 500);
+}
+
+/* The claim of a CONNECT is slow, and its client has gone on to another node when it is heard. */
+static void a_connect_that_was_given_up_ends_no_connection(struct stage *s)
+{
+    struct actor *c = looked_after_by(s, (uint32_t)world_random(s->world, 3));
+    actor_connect(c, THIRD, false);
+    actor_drop(c);
+    s->world->slow_ms[OLD][NEW] = s->world->slow_ms[OLD][THIRD] = 350;
+    actor_connect_begin(c, OLD, false);
+    stage_run(s, 80);
+    actor_connect(c, NEW, false);
+    stage_run(s, 3000);
+    if (!c->is_online)
+        stage_fail(s, "the only connection was ended");
+}
+
 /* A publisher has not read its PUBREC. The power fails when its new home has stored the first piece of its
  * session, and it sends the message again there. */
 static void ids_of_qos_2_come_with_the_first_piece(struct stage *s)
@@ -92,6 +125,8 @@ static void ids_of_qos_2_come_with_the_first_piece(struct stage *s)
 static const struct scenario scenarios[] = {
     {"an_address_ends_with_its_session", an_address_ends_with_its_session},
     {"an_address_waits_for_a_home_that_is_down", an_address_waits_for_a_home_that_is_down},
+    {"an_address_sends_on_when_a_member_turns", an_address_sends_on_when_a_member_turns},
+    {"a_connect_that_was_given_up_ends_no_connection", a_connect_that_was_given_up_ends_no_connection},
     {"ids_of_qos_2_come_with_the_first_piece", ids_of_qos_2_come_with_the_first_piece},
 };
 

@@ -354,6 +354,10 @@ static void sent_to_nobody_between_two_claims(struct stage *s)
     publish_some(pub, &next, FEW, 2);
     stage_run(s, 1000);
     actor_connect(sub, (uint32_t)(NEW + world_random(s->world, 2)), false);
+    world_heal_link(s->world, OLD,
+                    NEW); /* the move to the third one begins before its link, and anew with it */
+    stage_until(s, are_linked, s->world, 20000, "a link");
+    stage_run(s, 1000);
     nodes_heal(s);
     actor_expect_acked(sub, pub, 2, true, 15000);
 }

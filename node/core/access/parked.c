@@ -46,6 +46,8 @@ void parked_forget(struct conn *c)
         return;
     if (p->is_gone)
         __atomic_store_n(p->is_gone, 1, __ATOMIC_RELAXED);
+    if (p->on_gone)
+        p->on_gone(c->shard, p->token);
     p->conn = NULL;
     c->extra->parked = NULL;
 }

@@ -15,6 +15,7 @@ struct parked {
     uint64_t token;
     /* Of whoever is asked, told when the connection ends; NULL: it need not know. Atomic. */
     uint32_t *is_gone;
+    void (*on_gone)(struct shard *sh, uint64_t token); /* likewise */
     uint32_t n;
     uint8_t body[]; /* of the CONNECT */
 };

@@ -153,6 +153,17 @@ void address_end(struct shard *sh, struct parcel *p)
     persist_call(sh, parcel_tell, NULL, n);
 }
 
+/* The new home holds aside what they send, until it has what they had sent here. */
+void address_on_turned(struct shard *sh, struct parcel *p)
+{
+    if (address_is_done(p)) {
+        address_end(sh, p);
+    } else if (has_caught(p)) {
+        p->out.ask_wait_ms = 0;
+        wake(sh, p);
+    }
+}
+
 /* The session has ended on a node that did not know of this one. The arbiter is believed when it has said so
  * for longer than any session is on its way between two nodes, where nobody announces it. */
 void parcel_is_nowhere(struct shard *sh, void *arg)

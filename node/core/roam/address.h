@@ -21,6 +21,8 @@ void address_rest(struct shard *sh, struct parcel *p, uint64_t end);
 void address_load(struct session *s);
 /* Has every member turned to the new home, and does that have all that came here? */
 bool address_is_done(const struct parcel *p);
+/* More members have turned. */
+void address_on_turned(struct shard *sh, struct parcel *p);
 /* Nobody sends here any more. */
 void address_end(struct shard *sh, struct parcel *p);
 

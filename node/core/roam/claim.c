@@ -30,11 +30,17 @@ bool claim_is_needed(const struct shard *sh, struct bytes client_id)
     return s == NULL || session_is_leaving(s) || s->link_changes != shard_link_changes(sh);
 }
 
+static void give_up(struct shard *sh, uint64_t token)
+{
+    const struct claim_order o = {.token = token, .is_given_up = true};
+    mail_push(sh, MAIL_TO_CLUSTER, &(struct mail){.kind = MAIL_CLAIM, .arg = mem_dup(&o, sizeof o)});
+}
+
 void claim_begin(struct conn *c, const struct connect *k, const uint8_t *body, uint32_t n)
 {
     struct shard *sh = c->shard;
     uint64_t token = sh->claims.next++ * NODE_SHARDS_MAX + sh->number;
-    parked_new(&sh->claims.waiting, c, token, body, n);
+    parked_new(&sh->claims.waiting, c, token, body, n)->on_gone = give_up;
     struct claim_order *o = mem_alloc(sizeof *o + k->client_id.n);
     *o = (struct claim_order){.token = token,
                               .shard = sh->number,

@@ -25,6 +25,7 @@ struct shard;
 struct claim_order {
     uint64_t token;
     uint32_t shard;
+    bool is_given_up; /* of an earlier order: its connection has ended */
     bool clean_start;
     uint16_t client_id_n;
     uint8_t client_id[];

@@ -252,13 +252,14 @@ static void refuse(struct shard *sh, const struct parcel_in *in, const struct rp
 }
 
 /* Ours was made when the client had last been at the holder, so it had given up its connection there by then.
- */
-static uint64_t unseen_ms(const struct session *s, const struct parcel_in *in, const struct rpc_parcel *m)
+ * Since an earlier attempt ours counts as made when theirs was. */
+static uint64_t unseen_ms(const struct session *s, const struct parcel_in *in, const struct rpc_parcel *m,
+                          const struct parcel *again)
 {
-    const uint64_t there_ms = hlc_own_ms(&s->shard->node->hlc, m->stamp);
-    return m->stamp && there_ms + TURN_MS_MAX < s->created_ms
-               ? s->created_ms + in->skew.doubt_ms + TURN_MS_MAX
-               : 0;
+    const uint64_t there_ms = hlc_own_ms(&s->shard->node->hlc, m->stamp),
+                   slack_ms = in->skew.doubt_ms + TURN_MS_MAX;
+    const uint64_t since_ms = again && again->in.unseen_ms ? again->in.unseen_ms : s->created_ms + slack_ms;
+    return m->stamp && there_ms + TURN_MS_MAX + slack_ms < since_ms ? since_ms : 0;
 }
 
 /* Nothing else of it is stored without its record, nor that without the subscriptions and the ids of QoS 2:
@@ -326,7 +327,7 @@ void parcel_begin(struct shard *sh, const struct parcel_in *in, const struct rpc
     p->in.is_moot = moot;
     p->in.hold_ms = in->hold_ms;
     p->in.is_older = is_older;
-    p->in.unseen_ms = is_merging && !p->in.is_latest ? unseen_ms(s, in, m) : 0;
+    p->in.unseen_ms = is_merging && !p->in.is_latest ? unseen_ms(s, in, m, again) : 0;
     const bool knows = again && again == old && !again->in.is_open_again; /* what is here */
     if (again)
         parcel_restart(p, again);

@@ -363,8 +363,8 @@ void parcel_end(struct shard *sh, void *arg)
         p->out.is_self_turned |= o->is_self_turned;
         if (p->state == PARCEL_LEAVING && !p->is_address && p->out.step != LEAVE_ENDED)
             end_send(sh, p);
-        else if (p->state == PARCEL_ADDRESS && address_is_done(p))
-            address_end(sh, p);
+        else if (p->state == PARCEL_ADDRESS)
+            address_on_turned(sh, p);
     }
     free(o);
 }

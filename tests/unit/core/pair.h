@@ -227,7 +227,7 @@ static inline bool pair_carry(struct pair *p, uint32_t from)
         return false;
     for (uint32_t i = 0; i < bag->n; i++) {
         const struct mail *m = &bag->items[i];
-        if (m->kind == MAIL_CLAIM)
+        if (m->kind == MAIL_CLAIM && !((const struct claim_order *)m->arg)->is_given_up)
             pair_on_claim(p, from, m->arg);
         else if (m->kind == MAIL_PARCEL)
             pair_on_piece(p, from, m->arg);
