@@ -151,6 +151,8 @@ def arguments() -> argparse.Namespace:
     args = parser.parse_args()
     if args.trace and (not args.simulated or (args.runs or 1) > 1):
         parser.error("--trace is for one run with --simulated")
+    if args.keep and args.simulated:
+        parser.error("--keep is for real nodes; with --simulated a seed gives the same run again, and --trace tells all of it")
     for name in (args.faults or "").split(","):
         if name and name not in KINDS:
             parser.error(f"there is no fault {name!r}")
