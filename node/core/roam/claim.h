@@ -36,10 +36,9 @@ struct claim_order {
 struct claim_answer {
     uint64_t token;
     uint64_t stamp;
-    uint64_t
-        elsewhere; /* a node that cannot be reached has the session by a claim with this stamp; 0: none has */
-    bool is_outdated;  /* its client has connected to another node since */
-    bool may_be_split; /* a node was away, or too slow: it may have a session of the client as well */
+    uint64_t elsewhere; /* stamp with which a node that cannot be reached has the session; 0: none has */
+    bool is_outdated;   /* its client has connected to another node since */
+    bool may_be_split;  /* a node was away, or too slow: it may have a session of the client as well */
 };
 void claim_on_answer(struct shard *sh, void *answer);
 
