@@ -15,6 +15,9 @@ struct skew {
  * may be less than a second apart count as the same, so that records stay alike on both nodes. */
 struct skew skew_of(uint64_t theirs_ms, uint64_t ours_ms, uint64_t within_ms);
 
+/* What was known age_ms ago of a node that has run since, where that is more exact than `now` and fits it. */
+struct skew skew_best(struct skew before, uint64_t age_ms, struct skew now);
+
 /* The latest moment here that a time of the other node may stand for. */
 static inline uint64_t skew_latest(struct skew s, uint64_t theirs_ms)
 {

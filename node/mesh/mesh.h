@@ -14,6 +14,7 @@
  * One thread uses a mesh; that thread is a reader of the route table (RCU) like a worker. */
 
 #include "cluster/core/member.h"
+#include "node/kit/skew.h"
 #include "node/core/node.h"
 #include "proto/base/list.h"
 #include "proto/rpc/net_addr.h"
@@ -100,6 +101,7 @@ struct wire {
     uint64_t rx_ms; /* when bytes last came */
     uint64_t tx_ms;
     uint64_t peer_epoch;
+    struct skew skew;      /* by the peer's HELLO */
     uint64_t rx_number;    /* of the last sequenced frame */
     uint64_t conversation; /* that our RESUME named */
     uint64_t nonce;

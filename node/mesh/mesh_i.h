@@ -42,6 +42,7 @@ struct peer {
     struct link link;
     bool was_linked;
     struct skew skew;
+    uint64_t skew_ms; /* monotonic: as of then; 0: it is not known */
     uint64_t link_ms; /* wall clock: linked since, or not linked since */
     char link_why[96];
     char mqtt_address[MESH_ADDRESS_MAX]; /* where clients may be sent; "": not known */

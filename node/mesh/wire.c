@@ -178,12 +178,24 @@ static void on_hello(struct wire *w, struct bytes body)
     snprintf(p->mqtt_address, sizeof p->mqtt_address, "%.*s", (int)h.mqtt_address.n,
              (const char *)h.mqtt_address.p);
     p->addr = h.address;
-    p->skew = skew_of(h.time_ms ? h.time_ms : own_time_shown(m->node, m->wall_ms), m->wall_ms, 0);
+    w->skew = skew_of(h.time_ms ? h.time_ms : own_time_shown(m->node, m->wall_ms), m->wall_ms, 0);
     mesh_stamp_see(m, h.stamp);
     w->peer = p;
     w->state = WIRE_RESUME;
     members_on_contact(m->members, &peer, m->now_ms);
     resume_send(w);
+}
+
+/* The time in RESUME was read between our HELLO and now; the peer's own HELLO may have waited for long. A
+ * greeting is slow just when links are bad, and then messages that were kept are judged by it. */
+static void skew_take(const struct wire *w, const struct rpc_resume *r)
+{
+    const struct mesh *m = w->mesh;
+    struct peer *p = w->peer;
+    const struct skew now = r->time_ms ? skew_of(r->time_ms, m->wall_ms, m->now_ms - w->opened_ms) : w->skew;
+    const bool is_known = p->skew_ms && p->epoch == w->peer_epoch;
+    p->skew = is_known ? skew_best(p->skew, m->now_ms - p->skew_ms, now) : now;
+    p->skew_ms = m->now_ms;
 }
 
 static void on_resume(struct wire *w, struct bytes body)
@@ -212,8 +224,7 @@ static void on_resume(struct wire *w, struct bytes body)
         refuse(w, "it claims to have what was never sent");
         return;
     }
-    if (r.time_ms) /* read between our HELLO and now; its own HELLO may have waited for long */
-        p->skew = skew_of(r.time_ms, m->wall_ms, m->now_ms - w->opened_ms);
+    skew_take(w, &r);
     w->state = WIRE_UP;
     peer_on_link(m, p, w, how);
     if (how == LINK_RESET) {

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/mesh/mesh_i.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/world_i.h"
 
@@ -77,9 +78,39 @@ static void through_a_link_that_is_too_narrow(struct stage *s)
     expect_none_refused(pub, next);
 }
 
+static bool is_linked(void *world)
+{
+    const struct world *w = world;
+    return peer_is_reachable(peer_find(w->nodes[SLOW].mesh, &w->nodes[FAST].mesh->conf.id));
+}
+
+/* The client has had the messages at the publisher's node, which has kept them for another subscriber of the
+ * node that the client goes to. */
+static void a_slow_greeting_doubles_nothing(struct stage *s)
+{
+    struct actor *sub = subscriber_at(s, FAST, 2), *pub = publisher_at(s, FAST),
+                 *other = actor_new(s, "other");
+    uint32_t next = 0;
+    actor_connect(other, SLOW, false);
+    actor_subscribe(other, "t", 2);
+    world_cut_link(s->world, SLOW, FAST);
+    stage_run(s, 2000);
+    publish_some(pub, &next, FEW, 2);
+    stage_run(s, 500);
+    actor_connect(sub, SLOW, false);
+    actor_subscribe(sub, "t", 2);
+    s->world->slow_ms[FAST][SLOW] = 900;
+    world_heal(s->world);
+    stage_until(s, is_linked, s->world, 30000, "a link");
+    s->world->slow_ms[FAST][SLOW] = 0;
+    nodes_heal(s);
+    actor_expect_acked(sub, pub, 2, true, 5000);
+}
+
 static const struct scenario scenarios[] = {
     {"a_disk_that_hangs_refuses_nothing", a_disk_that_hangs_refuses_nothing},
     {"order_when_the_power_fails_behind_a_late_answer", order_when_the_power_fails_behind_a_late_answer},
+    {"a_slow_greeting_doubles_nothing", a_slow_greeting_doubles_nothing},
     {"through_a_link_that_is_too_narrow", through_a_link_that_is_too_narrow},
 };
 

@@ -36,6 +36,19 @@ static void a_late_answer_is_no_other_clock(void **state)
     expect_skew(skew_of(now_ms - 3000, now_ms, 3001), 0, 3000);
 }
 
+static void the_more_exact_one_counts_if_it_fits(void **state)
+{
+    const struct skew exact = skew_of(now_ms + 60000, now_ms, 2),
+                      slow = skew_of(now_ms + 58000, now_ms, 3000);
+    (void)state;
+    expect_skew(skew_best(exact, 1000, slow), 60000, 0);
+    expect_skew(skew_best(slow, 1000, exact), 60000, 0);
+    expect_skew(skew_best(exact, 3600000, slow), 60000, 720); /* clocks drift */
+    expect_skew(skew_best(exact, 86400000, slow), 58000, 3000);
+    expect_skew(skew_best(exact, 1000, skew_of(now_ms - 60000, now_ms, 3000)), -60000,
+                3000); /* it has slept */
+}
+
 /* However far their clock is off, and whenever they have read it. */
 static void the_true_moment_is_within_the_doubt(void **state)
 {
@@ -58,6 +71,7 @@ int main(void)
         cmocka_unit_test(clocks_that_agree_shift_nothing),
         cmocka_unit_test(clocks_that_differ),
         cmocka_unit_test(a_late_answer_is_no_other_clock),
+        cmocka_unit_test(the_more_exact_one_counts_if_it_fits),
         cmocka_unit_test(the_true_moment_is_within_the_doubt),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
