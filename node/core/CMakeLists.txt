@@ -59,6 +59,7 @@ covey_library(NAME node_core SOURCES
   roam/import.c
   roam/parcel.c
   roam/parcel_begin.c
+  roam/parcel_end.c
   roam/parcel_held.c
   roam/parcel_in.c
   roam/parcel_messages.c

@@ -181,7 +181,7 @@ static inline bool parcel_is_elsewhere(const struct parcel *p, uint64_t uid)
     return p->in.is_older && parcel_has_handed(p->session->shard, p->session, uid);
 }
 
-/* ---- parcel.c: both sides ------------------------------------------------------------------------- */
+/* ---- parcel.c, parcel_end.c: both sides ----------------------------------------------------------- */
 
 struct parcel *parcel_new(struct session *s, const struct node_id *peer, uint64_t number, uint64_t token,
                           enum parcel_state state);
@@ -193,7 +193,9 @@ void parcel_rest(struct parcel *p);
 void parcel_restart(struct parcel *p, struct parcel *old);
 /* p goes on with what old has, whose holder may still have something for the session. */
 void parcel_succeed(struct parcel *p, struct parcel *old);
-/* Takes it off its session. */
+/* Takes it off its session, and frees it. */
+void parcel_remove(struct parcel *p);
+/* Likewise, and neither the session nor the store says any longer that it leaves. */
 void parcel_drop(struct parcel *p);
 /* Likewise, of a session that does not leave after all. */
 void parcel_keep(struct parcel *p);
