@@ -153,6 +153,7 @@ struct arbiter_verdict arbiter_claim(struct arbiter *a, struct bytes client_id, 
     v.was_known = true;
     v.has_holder = h->node != number;
     v.holder = a->nodes[h->node];
+    v.holder_stamp = h->stamp;
     h->stamp = v.winner_stamp = stamp > h->stamp ? stamp : h->stamp + 1;
     h->node = number;
     return v;

@@ -24,6 +24,7 @@ struct arbiter_verdict {
     bool has_holder;       /* another node holds it, and is to hand over to the winner */
     bool was_known;        /* some node was said to hold it, perhaps the claimant itself */
     struct node_id holder; /* the one who is to hand over: the old holder, or the claimant that lost */
+    uint64_t holder_stamp; /* arbiter_claim(): by which that one has held it */
     struct node_id winner;
     uint64_t winner_stamp;
 };

@@ -95,7 +95,6 @@ static uint32_t knows(const struct mesh *m, struct bytes client_id)
 static struct grant decide(struct mesh *m, const struct node_id *claimant, const struct rpc_claim *c)
 {
     mesh_stamp_see(m, c->stamp);
-    const uint64_t holder_stamp = arbiter_holder(m->arbiter, c->client_id).winner_stamp;
     struct arbiter_verdict v = arbiter_claim(m->arbiter, c->client_id, claimant, c->stamp);
     mesh_stamp_see(m, v.winner_stamp);
     bool moves = holder_answers(m, &v);
@@ -105,7 +104,7 @@ static struct grant decide(struct mesh *m, const struct node_id *claimant, const
                           .has_holder = moves,
                           .is_away = v.has_holder && !moves,
                           .holder = v.holder,
-                          .holder_stamp = holder_stamp,
+                          .holder_stamp = v.holder_stamp,
                           .knows = v.was_known && !moves ? 0 : knows(m, c->client_id)};
 }
 
