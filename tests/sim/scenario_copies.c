@@ -272,12 +272,6 @@ static void back_with_ids_in_use(struct stage *s)
     actor_expect_acked(c, apart, 2, false, 15000);
 }
 
-static bool is_reached(struct stage *s, uint32_t from, uint32_t to)
-{
-    const struct world_node *nodes = s->world->nodes;
-    return peer_is_reachable(peer_find(nodes[from].mesh, &nodes[to].mesh->conf.id));
-}
-
 /* A session has been at a node that a third one did not reach. When that is over the node says of that time
  * who knows where the session is, and the client is on its way there once more. */
 static void there_again_when_links_are_back(struct stage *s)
@@ -295,7 +289,7 @@ static void there_again_when_links_are_back(struct stage *s)
         actor_connect(c, FIRST, false);
         stage_run(s, 500);
         world_heal(s->world);
-        while (!is_reached(s, SECOND, THIRD))
+        while (!world_reaches(s->world, SECOND, THIRD))
             stage_turn(s);
         stage_run(s, world_random(s->world, 20));
         actor_connect_begin(c, SECOND, false);
@@ -330,7 +324,7 @@ static void owed_to_both_places(struct stage *s)
     }
     actor_drop(c);
     world_heal(s->world);
-    while (!is_reached(s, THIRD, FIRST) || !is_reached(s, THIRD, SECOND))
+    while (!world_reaches(s->world, THIRD, FIRST) || !world_reaches(s->world, THIRD, SECOND))
         stage_turn(s);
     stage_run(s, world_random(s->world, 200));
     actor_connect(c, FIRST, false);

@@ -134,9 +134,7 @@ static void merged_with_two_older_ones(struct stage *s)
 
 static bool is_linked_again(void *stage)
 {
-    const struct stage *s = stage;
-    const struct mesh *m = s->world->nodes[2].mesh;
-    return peer_is_reachable(peer_find((struct mesh *)(uintptr_t)m, &s->world->nodes[1].mesh->conf.id));
+    return world_reaches(((const struct stage *)stage)->world, 2, 1);
 }
 
 static bool is_at_one_node(void *client)
@@ -284,7 +282,7 @@ static void all_comes_along_when_links_are_back(struct stage *s)
         actor_connect(c, to, false);
         publish_every(100, pub, &next, 2, 100 + world_random(s->world, 500));
         world_heal(s->world);
-        while (!peer_is_reachable(peer_find(s->world->nodes[to].mesh, &s->world->nodes[third].mesh->conf.id)))
+        while (!world_reaches(s->world, to, third))
             stage_turn(s);
         publish_some(pub, &next, FEW, 2);
         stage_run(s, world_random(s->world, 100));

@@ -157,10 +157,7 @@ static void retained_and_read_late(struct stage *s)
 
 static bool are_linked(void *world)
 {
-    const struct world *w = world;
-    struct mesh *old = w->nodes[OLD].mesh, *new = w->nodes[NEW].mesh;
-    return peer_is_reachable(peer_find(new, &old->conf.id)) &&
-           peer_is_reachable(peer_find(old, &new->conf.id));
+    return world_reaches(world, NEW, OLD) && world_reaches(world, OLD, NEW);
 }
 
 /* The client was at both sides of a cut, and comes to the older session when the link is only just back. */
@@ -354,8 +351,8 @@ static void sent_to_nobody_between_two_claims(struct stage *s)
     publish_some(pub, &next, FEW, 2);
     stage_run(s, 1000);
     actor_connect(sub, (uint32_t)(NEW + world_random(s->world, 2)), false);
-    world_heal_link(s->world, OLD,
-                    NEW); /* the move to the third one begins before its link, and anew with it */
+    /* A move to the third one begins before its link is back, and anew with it. */
+    world_heal_link(s->world, OLD, NEW);
     stage_until(s, are_linked, s->world, 20000, "a link");
     stage_run(s, 1000);
     nodes_heal(s);
@@ -400,7 +397,7 @@ static void merged_while_it_subscribes(struct stage *s)
     actor_expect_acked(sub, pub, 2, false, 15000);
 }
 
-/* The client has a session elsewhere, and its CONNECT waits for the node that stands still. That serves it
+/* The client has a session elsewhere, and its CONNECT waits for the node that stands still. That reads it
  * before it has noticed that it was away. */
 static void back_at_a_node_that_stands_still(struct stage *s)
 {

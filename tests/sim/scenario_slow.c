@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/mesh/mesh_i.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/world_i.h"
 
@@ -80,8 +79,7 @@ static void through_a_link_that_is_too_narrow(struct stage *s)
 
 static bool is_linked(void *world)
 {
-    const struct world *w = world;
-    return peer_is_reachable(peer_find(w->nodes[SLOW].mesh, &w->nodes[FAST].mesh->conf.id));
+    return world_reaches(world, SLOW, FAST);
 }
 
 /* The client has had the messages at the publisher's node, which has kept them for another subscriber of the

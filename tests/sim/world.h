@@ -101,6 +101,8 @@ void world_clock_jump(struct world *w, uint32_t node, int64_t ms);
 /* Every node is up, linked with every other and has all of its routes, and that has been so since all of them
  * had confirmed all routes. Always true with one node that is up. */
 bool world_is_whole(const struct world *w);
+/* Has one node a link to the other one, whatever it knows of its routes? Both are up. */
+bool world_reaches(const struct world *w, uint32_t from, uint32_t to);
 /* How often it has ceased to be whole. */
 uint64_t world_breaches(const struct world *w);
 /* NULL: all nodes agree on members, routes and the holders of sessions; otherwise what differs. To be asked

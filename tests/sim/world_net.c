@@ -285,6 +285,11 @@ static struct peer *peer_of(const struct world_node *a, const struct world_node 
     return NULL;
 }
 
+bool world_reaches(const struct world *w, uint32_t from, uint32_t to)
+{
+    return peer_is_reachable(peer_find(w->nodes[from].mesh, &w->nodes[to].mesh->conf.id));
+}
+
 static bool is_linked(const struct world_node *a, const struct world_node *b)
 {
     const struct peer *p = a->mesh && b->mesh ? peer_of(a, b) : NULL;
