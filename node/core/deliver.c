@@ -108,7 +108,7 @@ static inline bool deliver_queued(struct shard *sh, struct publication *p, struc
         slot_ids_set(slot, how->ids, how->ids_n);
     if (persistent && how->qos) {
         slot->hold = p->hold;
-        slot->handoff = p->handoff;
+        slot->handoff = p->handoff | p->keeps_place;
         slot->pending = publication_wait(p);
         persist_touch_queue(s);
         if (slot->pending && (!now || p->hold))

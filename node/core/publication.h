@@ -53,6 +53,7 @@ struct publication {
     uint8_t raw_form;    /* FORM_* of raw */
     uint8_t hold;        /* not to be sent by persistent sessions before it is stored */
     uint8_t handoff;     /* came by one, see handoff.h */
+    uint8_t keeps_place; /* in queues when a commit fails: it comes again, but perhaps behind newer ones */
     uint8_t look;        /* DELIVER_*, what is to be looked at for each session */
     uint8_t ruling;      /* enum ruling, see access/ruling.h */
     uint8_t alone;       /* for one subscription, whatever others get */

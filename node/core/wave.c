@@ -282,6 +282,7 @@ bool wave_takes(struct shard *sh, struct publication *p, const struct match *mat
                                 .uid = p->uid,
                                 .client_hash = p->client_hash,
                                 .apart_ms = p->apart_ms,
+                                .keeps_place = p->keeps_place,
                                 .look = p->look};
     w->hash = match->hash;
     w->number = number_take(sh);

@@ -67,11 +67,6 @@ void doubts_fini(struct mesh *m)
 
 /* ---- a link has broken ------------------------------------------------------------------------------ */
 
-static bool may_come_again(const struct publish_entry *e)
-{
-    return e->wants_answer && e->qos == 1 && e->uid && !e->once && !e->group.n;
-}
-
 static void frame_doubt(struct mesh *m, struct rxframe *rx)
 {
     struct cursor c = cursor_of(bytes_of(rx->body, rx->body_n));
@@ -79,7 +74,7 @@ static void frame_doubt(struct mesh *m, struct rxframe *rx)
     rx->is_doubted = true;
     for (uint32_t i = 0; i < rx->count && publish_entry_take(&c, &e); i++) {
         bool is_open = rx->left[i] > 0, has_failed = rx->codes[i] >= RC_UNSPECIFIED_ERROR;
-        if (!may_come_again(&e) || has_failed || doubt_find(m, e.uid))
+        if (!publish_entry_may_be_owed(&e) || has_failed || doubt_find(m, e.uid))
             continue;
         struct doubt *d = mem_alloc(sizeof *d);
         *d = (struct doubt){.uid = e.uid,

@@ -193,6 +193,7 @@ static struct rxframe *rxframe_new(struct mesh *m, struct peer *p, struct bytes 
                            .skew = p->skew,
                            .linked_ms = p->link_ms,
                            .seq = p->link.rx_received,
+                           .is_owing = p->features & RPC_FEATURE_OWES_REFUSED,
                            .body_n = body.n};
     memcpy(rx->body, body.p, body.n);
     rx->left = rx->body + body.n;

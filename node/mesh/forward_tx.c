@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 /* Publishes on their way to a peer. A chunk with entries that somebody waits for is kept until each has its
- * answer: then it can be sent again to a peer that started anew, and the member of a shared route that is
+ * answer: then it can become a debt, and the member of a shared route that is
  * gone can be replaced by another. */
 
 static void resolve(struct mesh *m, struct fchunk *c, uint32_t index, enum reason code)
@@ -141,6 +141,30 @@ static bool redispatch(struct mesh *m, struct fchunk *c, uint32_t index)
     return true;
 }
 
+/* The peer's store could not write. The peer keeps these in their places meanwhile, and here they become
+ * debts: so their publishers need not know. */
+static void owe_refused(struct mesh *m, struct fchunk *c, const struct rpc_run *run)
+{
+    struct fchunk *owed = mem_alloc(sizeof *owed);
+    struct cursor at = cursor_of(bytes_of(frame_buf_body(c->frame), c->body_n));
+    *owed = (struct fchunk){.frame = frame_buf_new(c->body_n),
+                            .peer = c->peer,
+                            .shard = c->shard,
+                            .pendings = mem_zalloc(c->pendings_n * sizeof(struct pending *))};
+    for (uint32_t i = 0; i < run->first + run->count && i < c->pendings_n; i++) {
+        struct publish_entry e;
+        const uint8_t *from = at.p;
+        CHECK(publish_entry_take(&at, &e));
+        if (i < run->first || !c->pendings[i] || !publish_entry_may_be_owed(&e))
+            continue;
+        owed->pendings[owed->count++] = fchunk_take(c, i);
+        bytes_put(frame_buf_body(owed->frame) + owed->body_n, bytes_of(from, (size_t)(at.p - from)));
+        owed->body_n += (uint32_t)(at.p - from);
+    }
+    owed->waits = owed->pendings_n = owed->count;
+    chunk_return(m, owed);
+}
+
 bool forward_on_results(struct mesh *m, struct peer *p, struct bytes body)
 {
     struct rpc_results r;
@@ -151,6 +175,8 @@ bool forward_on_results(struct mesh *m, struct peer *p, struct bytes body)
         struct fchunk *c = chunk_find(p, run->seq);
         if (!c || run->first > c->count || run->count > c->count - run->first)
             continue; /* given up already */
+        if (run->code == RC_IMPLEMENTATION_SPECIFIC && p->features & RPC_FEATURE_OWES_REFUSED)
+            owe_refused(m, c, run);
         for (uint32_t k = run->first; k < run->first + run->count; k++) {
             if (run->code == RC_NO_MATCHING_SUBSCRIBERS && redispatch(m, c, k))
                 continue;
@@ -221,55 +247,13 @@ void forward_forget(struct mesh *m, struct peer *p)
         order_send(m, p, i, debts_forget);
 }
 
-/* A frame with the entries of c that nobody has answered. */
-static struct fchunk *chunk_again(struct mesh *m, struct fchunk *c)
-{
-    struct fchunk *n = mem_zalloc(sizeof *n);
-    struct cursor at = cursor_of(bytes_of(frame_buf_body(c->frame), c->body_n));
-    n->frame = frame_buf_new(c->body_n);
-    n->peer = c->peer;
-    n->shard = c->shard;
-    n->since_ms = c->since_ms;
-    n->is_owed = c->is_owed;
-    n->pendings = mem_zalloc(c->waits * sizeof(struct pending *));
-    n->pendings_n = c->waits;
-    for (uint32_t i = 0; i < c->pendings_n && c->waits; i++) {
-        struct publish_entry e;
-        const uint8_t *from = at.p;
-        CHECK(publish_entry_take(&at, &e));
-        if (!c->pendings[i])
-            continue;
-        if (e.qos == 2 && !e.once) { /* whether it was delivered nobody knows, and twice it may not be */
-            resolve(m, c, i, RC_IMPLEMENTATION_SPECIFIC);
-            continue;
-        }
-        n->pendings[n->count++] = fchunk_take(c, i);
-        bytes_put(frame_buf_body(n->frame) + n->body_n, bytes_of(from, (size_t)(at.p - from)));
-        n->body_n += (uint32_t)(at.p - from);
-    }
-    n->waits = n->count;
-    frame_buf_seal(n->frame, RPC_PUBLISHES, n->body_n);
-    return n;
-}
-
+/* As debts they go behind older ones that it has refused. */
 void forward_repeat(struct mesh *m, struct peer *p)
 {
-    struct fchunk *old = p->waits;
-    p->waits = NULL;
-    p->waits_end = &p->waits;
-    while (old) {
-        struct fchunk *next = old->next;
-        if (old->waits) {
-            m->counters[MC_FORWARD_REPEATED] += old->waits;
-            struct fchunk *again = chunk_again(m, old);
-            if (again->waits)
-                chunk_push(m, p, again);
-            else
-                fchunk_free(again);
-        }
-        fchunk_free(old);
-        old = next;
-    }
+    for (const struct fchunk *c = p->waits; c; c = c->next)
+        m->counters[MC_FORWARD_REPEATED] += c->waits;
+    if (p->waits)
+        forward_give_up(m, p);
 }
 
 /* All that waits is owed from now on, so that nothing is kept while something older is not. The connection

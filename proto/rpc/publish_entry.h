@@ -34,4 +34,10 @@ bool publish_entry_skip(struct cursor *c);
  * the characters of the topic. */
 bool publish_entry_take(struct cursor *c, struct publish_entry *e);
 
+/* Does it come again, with `once`, when its sender has no answer, or hears that it could not be stored? */
+static inline bool publish_entry_may_be_owed(const struct publish_entry *e)
+{
+    return e->wants_answer && e->qos == 1 && e->uid && !e->once && !e->group.n;
+}
+
 #endif

@@ -26,11 +26,13 @@ enum { RPC_VERSION = COVEY_RPC_VERSION, RPC_VERSION_MIN = COVEY_RPC_VERSION_MIN 
 #define RPC_FEATURE_WILLS            (1ull << 7) /* WILL */
 #define RPC_FEATURE_COMMANDS         (1ull << 8) /* COMMAND */
 #define RPC_FEATURE_WHETHER          (1ull << 9) /* PARCEL_STORED without a client id is a question */
+#define RPC_FEATURE_OWES_REFUSED \
+    (1ull << 10) /* what a store refuses is owed, see publish_entry_may_be_owed() */
 
-#define RPC_FEATURES                                                                                    \
-    (RPC_VERSION >= 2                                                                                   \
-         ? RPC_FEATURE_ADOPT | RPC_FEATURE_RETAINED_DIGESTS | RPC_FEATURE_ADMIN | RPC_FEATURE_BANS |    \
-               RPC_FEATURE_CLAIM_AGAIN | RPC_FEATURE_WILLS | RPC_FEATURE_COMMANDS | RPC_FEATURE_WHETHER \
-         : 0)
+#define RPC_FEATURES                                                                              \
+    (RPC_VERSION >= 2 ? RPC_FEATURE_ADOPT | RPC_FEATURE_RETAINED_DIGESTS | RPC_FEATURE_ADMIN |    \
+                            RPC_FEATURE_BANS | RPC_FEATURE_CLAIM_AGAIN | RPC_FEATURE_WILLS |      \
+                            RPC_FEATURE_COMMANDS | RPC_FEATURE_WHETHER | RPC_FEATURE_OWES_REFUSED \
+                      : 0)
 
 #endif

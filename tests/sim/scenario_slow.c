@@ -2,7 +2,7 @@
 #include "tests/sim/scenario.h"
 #include "tests/sim/world_i.h"
 
-/* A node that is there, and does not answer in time. */
+/* A node that is there, and does not answer in time, or cannot store. */
 
 enum { SLOW, FAST }; /* nodes: the subscriber's, and the publisher's */
 
@@ -77,6 +77,72 @@ static void through_a_link_that_is_too_narrow(struct stage *s)
     expect_none_refused(pub, next);
 }
 
+/* Each message of QoS 1 came, and for the first time in its place. */
+static void expect_first_in_order(struct actor *sub, const struct actor *pub, uint32_t sent)
+{
+    uint32_t next = 0;
+    actor_expect_acked(sub, pub, 1, false, 5000);
+    for (uint32_t i = 0; i < sub->got_n; i++) {
+        if (sub->got[i] > next)
+            stage_fail(sub->stage, "%s got message %u before %u", sub->id, sub->got[i], next);
+        next += sub->got[i] == next;
+    }
+    if (next != sent)
+        stage_fail(sub->stage, "%s got %u of %u messages", sub->id, next, sent);
+}
+
+/* The disk has no room for the first message, but for the second one. No answer comes through. */
+static void order_when_a_refusal_is_lost(struct stage *s)
+{
+    struct actor *sub = subscriber_at(s, SLOW, 1), *pub = publisher_at(s, FAST);
+    actor_drop(sub);
+    stage_run(s, 500);
+    world_disk_full(s->world, SLOW, true);
+    s->world->slow_ms[SLOW][FAST] = 20000;
+    actor_publish(pub, "t", 0, 1);
+    stage_run(s, 200);
+    world_disk_full(s->world, SLOW, false);
+    actor_publish(pub, "t", 1, 1);
+    stage_run(s, 7000);
+    s->world->slow_ms[SLOW][FAST] = 0;
+    nodes_heal(s);
+    actor_connect(sub, SLOW, false);
+    expect_none_refused(pub, 2);
+    expect_first_in_order(sub, pub, 2);
+}
+
+static void a_full_disk_elsewhere_refuses_nothing(struct stage *s)
+{
+    struct actor *sub = subscriber_at(s, SLOW, 1), *pub = publisher_at(s, FAST);
+    uint32_t next = 0;
+    actor_drop(sub);
+    for (uint32_t i = 0; i < 8; i++) {
+        world_disk_full(s->world, SLOW, i % 2 == 0);
+        publish_every(50, pub, &next, 1, 100 + world_random(s->world, 1000));
+    }
+    stage_run(s, 1000);
+    actor_connect(sub, SLOW, false);
+    expect_none_refused(pub, next);
+    expect_first_in_order(sub, pub, next);
+}
+
+/* The first message is refused and owed, the second one has no answer yet. */
+static void order_when_a_full_node_starts_anew(struct stage *s)
+{
+    struct actor *sub = subscriber_at(s, SLOW, 1), *pub = publisher_at(s, FAST);
+    uint32_t next = 0;
+    actor_drop(sub);
+    stage_run(s, 500);
+    world_disk_full(s->world, SLOW, true);
+    publish_every(1 + (uint32_t)world_random(s->world, 10), pub, &next, 1, 20 + world_random(s->world, 100));
+    world_disk_full(s->world, SLOW, false);
+    world_crash(s->world, SLOW, s->world->nodes[SLOW].shards);
+    nodes_heal(s);
+    actor_connect(sub, SLOW, false);
+    expect_none_refused(pub, next);
+    expect_first_in_order(sub, pub, next);
+}
+
 static bool is_linked(void *world)
 {
     return world_reaches(world, SLOW, FAST);
@@ -108,6 +174,9 @@ static void a_slow_greeting_doubles_nothing(struct stage *s)
 static const struct scenario scenarios[] = {
     {"a_disk_that_hangs_refuses_nothing", a_disk_that_hangs_refuses_nothing},
     {"order_when_the_power_fails_behind_a_late_answer", order_when_the_power_fails_behind_a_late_answer},
+    {"order_when_a_refusal_is_lost", order_when_a_refusal_is_lost},
+    {"a_full_disk_elsewhere_refuses_nothing", a_full_disk_elsewhere_refuses_nothing},
+    {"order_when_a_full_node_starts_anew", order_when_a_full_node_starts_anew},
     {"a_slow_greeting_doubles_nothing", a_slow_greeting_doubles_nothing},
     {"through_a_link_that_is_too_narrow", through_a_link_that_is_too_narrow},
 };

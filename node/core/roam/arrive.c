@@ -71,6 +71,7 @@ static void arrive_one(struct shard *sh, struct rxframe *rx, struct arrival *a)
     enum seen_by seen = e.once ? seen_by(sh, e.uid) : SEEN_BY_NONE;
     p.look = e.once ? DELIVER_ONCE | (seen == SEEN_BY_SOME ? DELIVER_UNSEEN : 0) : 0;
     p.hold = p.handoff = e.once;
+    p.keeps_place = rx->is_owing && publish_entry_may_be_owed(&e);
     p.held_by = e.once ? &held : NULL;
     p.look |= p.apart_ms ? DELIVER_APART : 0;
     if (seen == SEEN_HELD) {

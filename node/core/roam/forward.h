@@ -91,6 +91,7 @@ struct rxframe {
     uint64_t seq;
     uint64_t told;       /* the frame with its last answers; 0: not sent yet */
     bool is_doubted;     /* see node/mesh/forward_doubt.c */
+    bool is_owing;       /* the peer owes what is refused */
     uint32_t unanswered; /* entries that want an answer and have none */
     uint8_t *left;       /* by entry: shards that have not answered; behind body */
     uint8_t *codes;      /* by entry: the worst answer so far; behind left */

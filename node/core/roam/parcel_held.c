@@ -135,6 +135,7 @@ bool parcel_hold(struct shard *sh, struct publication *p, struct session *s, con
                                          .hold = p->hold,
                                          .alone = p->alone,
                                          .handoff = p->handoff,
+                                         .keeps_place = p->keeps_place,
                                          .aside = session_is_persistent(s) ? handoff_aside(sh, s, m) : 0});
     if (p->held_by)
         seen_without(p->held_by, session_id(s));
@@ -149,7 +150,8 @@ static void held_append(struct shard *sh, struct session *s, struct held_message
                               .pending = h->pending,
                               .uid = h->msg->uid,
                               .hold = h->hold,
-                              .handoff = h->handoff};
+                              .handoff = h->handoff,
+                              .keeps_place = h->keeps_place};
     deliver_kept(sh, &pub, s,
                  &(struct publish_how){.ids = h->ids, .ids_n = h->ids_n, .qos = h->qos, .retain = h->retain});
     h->failed = pub.refused && !pub.receivers ? RC_QUOTA_EXCEEDED : RC_SUCCESS;

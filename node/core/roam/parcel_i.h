@@ -80,6 +80,7 @@ struct held_message {
     bool retain;
     bool hold; /* as in struct publication */
     bool handoff;
+    bool keeps_place;
     bool alone;
     uint8_t failed; /* appended: enum reason */
     uint64_t aside; /* number of the handoff that keeps it meanwhile; 0: it has none */
