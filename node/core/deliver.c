@@ -76,7 +76,7 @@ static bool can_send_now(const struct session *s, const struct publication *p)
     const struct sendq *q = s->q;
     return s->conn && q->sent == q->next && q->inflight < s->inflight_max &&
            (!p->hold || !session_is_persistent(s)) && q->next - sendq_low(q) < UINT16_MAX &&
-           conn_has_room(s->conn);
+           conn_has_room(s->conn) && !s->conn->out_held;
 }
 
 /* QoS 1 and 2, and QoS 0 that is kept for a session which is offline. */

@@ -122,12 +122,41 @@ static void ids_of_qos_2_come_with_the_first_piece(struct stage *s)
     actor_expect_acked(sub, pub, 2, true, 5000);
 }
 
+/* The client comes back to its old place, which has caught messages, cannot reach the new home, and cannot
+ * store. It is refused, so nothing was in flight to it. */
+static void nothing_is_sent_to_a_refused_client(struct stage *s)
+{
+    struct actor *sub = subscriber_at(s, OLD, 2), *pub = publisher_at(s, THIRD);
+    uint32_t next = 0;
+    stage_run(s, 500);
+    world_cut_link(s->world, NEW, THIRD);
+    stage_run(s, 2000);
+    actor_connect(sub, NEW, false);
+    stage_run(s, 500);
+    actor_drop(sub);
+    world_cut_link(s->world, OLD, NEW);
+    publish_some(pub, &next, FEW, 2);
+    stage_run(s, 500);
+    world_disk_full(s->world, OLD, true);
+    publish_some(pub, &next, 1, 2);
+    stage_run(s, 500);
+    actor_connect_begin(sub, OLD, false);
+    stage_run(s, 3000);
+    if (sub->is_online)
+        stage_fail(s, "the client was not refused");
+    world_disk_full(s->world, OLD, false);
+    actor_connect(sub, NEW, false);
+    nodes_heal(s);
+    actor_expect_acked(sub, pub, 2, false, 15000);
+}
+
 static const struct scenario scenarios[] = {
     {"an_address_ends_with_its_session", an_address_ends_with_its_session},
     {"an_address_waits_for_a_home_that_is_down", an_address_waits_for_a_home_that_is_down},
     {"an_address_sends_on_when_a_member_turns", an_address_sends_on_when_a_member_turns},
     {"a_connect_that_was_given_up_ends_no_connection", a_connect_that_was_given_up_ends_no_connection},
     {"ids_of_qos_2_come_with_the_first_piece", ids_of_qos_2_come_with_the_first_piece},
+    {"nothing_is_sent_to_a_refused_client", nothing_is_sent_to_a_refused_client},
 };
 
 int main(int argc, char **argv)

@@ -169,6 +169,7 @@ static void ack_write(struct conn *c, struct pending *p)
     }
     if (p->type == PACKET_CONNACK) {
         c->out_held = 0;
+        c->out_waits = 1; /* the queue */
         conn_mark_dirty(c);
         return;
     }
