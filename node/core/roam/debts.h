@@ -7,7 +7,7 @@
  *
  * While a member answers, only QoS 2 from persistent sessions goes this way: the received id is stored
  * together with the message, so that neither a crash here nor one there loses or doubles it. While it does
- * not, all that is for it does; and when it is back, what is new goes behind what is owed:
+ * not, or cannot store, all that is for it does; and when it is back, what is new goes behind what is owed:
  *
  *     away     what is for the member is stored
  *     paying   what is stored is sent, the oldest first, a window at a time; what is new is stored
