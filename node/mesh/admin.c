@@ -9,7 +9,7 @@ void mesh_admin_hook(struct mesh *m, void (*fn)(void *ctx, const char *from, con
 {
     m->on_admin = fn;
     m->on_admin_ctx = ctx;
-    for (uint32_t i = 0; i < PEERS_MAX; i++)
+    for (uint32_t i = 0; i < m->peers_end; i++)
         if (peer_is_reachable(m->peers[i]))
             admin_on_link(m, m->peers[i]);
 }
@@ -29,7 +29,7 @@ static void send(struct mesh *m, struct peer *p, const struct rpc_admin *a)
 
 bool mesh_admin_send(struct mesh *m, const char *node, const struct rpc_admin *a)
 {
-    for (uint32_t i = 0; i < PEERS_MAX; i++) {
+    for (uint32_t i = 0; i < m->peers_end; i++) {
         struct peer *p = m->peers[i];
         if (!peer_is_reachable(p) || strcmp(peer_name(p), node) != 0 || !(p->features & RPC_FEATURE_ADMIN))
             continue;

@@ -28,7 +28,7 @@ void bans_on_reset(struct mesh *m, struct peer *p)
 void bans_tell(struct mesh *m, struct ban_mail *mail)
 {
     bool is_for_all = node_id_is_zero(&mail->to);
-    for (uint32_t i = 0; i < PEERS_MAX; i++) {
+    for (uint32_t i = 0; i < m->peers_end; i++) {
         struct peer *p = m->peers[i];
         if (!p || !(p->features & RPC_FEATURE_BANS))
             continue;

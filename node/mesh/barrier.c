@@ -24,7 +24,7 @@ struct barrier {
 uint64_t barrier_acked(const struct mesh *m)
 {
     uint64_t least = UINT64_MAX;
-    for (uint32_t i = 0; i < PEERS_MAX; i++) {
+    for (uint32_t i = 0; i < m->peers_end; i++) {
         const struct peer *p = m->peers[i];
         if (peer_is_reachable(p) && p->feed.acked < least)
             least = p->feed.acked;
@@ -82,7 +82,7 @@ void fence_add(struct mesh *m, struct parcel_order *o)
     f->order = o;
     f->until_ms = m->now_ms + FENCE_MS;
     f->open = 0;
-    for (uint32_t i = 0; i < PEERS_MAX; i++) {
+    for (uint32_t i = 0; i < m->peers_end; i++) {
         const struct peer *p = m->peers[i];
         if (!peer_is_reachable(p))
             continue;

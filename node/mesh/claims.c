@@ -124,7 +124,7 @@ static bool is_awaited(const struct mesh *m, const struct peer *p)
 /* Those that were not told yet. */
 static void all_tell(struct mesh *m, struct claim_wait *w)
 {
-    for (uint32_t i = 0; i < PEERS_MAX; i++) {
+    for (uint32_t i = 0; i < m->peers_end; i++) {
         struct peer *p = m->peers[i];
         uint64_t bit = 1ull << i;
         if (peer_is_reachable(p) && !(w->asked & bit)) {
@@ -139,7 +139,7 @@ static void all_look(struct mesh *m, struct claim_wait *w)
 {
     uint64_t open = m->awaits_contact;
     all_tell(m, w);
-    for (uint32_t i = 0; i < PEERS_MAX; i++) {
+    for (uint32_t i = 0; i < m->peers_end; i++) {
         const struct peer *p = m->peers[i];
         uint64_t bit = 1ull << i;
         if (is_awaited(m, p) && !((w->none | w->ready) & bit))

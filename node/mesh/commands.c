@@ -18,7 +18,7 @@ static struct command_mail *copy(struct bytes body)
 
 void commands_tell(struct mesh *m, struct command_mail *mail)
 {
-    for (uint32_t i = 0; i < PEERS_MAX; i++) {
+    for (uint32_t i = 0; i < m->peers_end; i++) {
         struct peer *p = m->peers[i];
         if (peer_is_live(p) && p->features & RPC_FEATURE_COMMANDS)
             peer_send(m, p, RPC_COMMAND, bytes_of(mail->body, mail->n));

@@ -21,7 +21,7 @@ struct seed {
 
 static bool is_member_at(struct mesh *m, const struct net_addr *a)
 {
-    for (uint32_t i = 0; i < PEERS_MAX; i++) {
+    for (uint32_t i = 0; i < m->peers_end; i++) {
         if (m->peers[i] && m->peers[i]->was_linked && net_addr_eq(&m->peers[i]->addr, a))
             return true;
     }
@@ -82,7 +82,7 @@ bool mesh_wants_seeds(const struct mesh *m)
 {
     if (m->view->count == 0)
         return true;
-    for (uint32_t i = 0; i < PEERS_MAX; i++)
+    for (uint32_t i = 0; i < m->peers_end; i++)
         if (m->peers[i] && m->peers[i]->is_dead)
             return true;
     return false;
@@ -94,7 +94,7 @@ static bool is_called(const struct mesh *m, const struct net_addr *a)
     for (uint32_t i = 0; i < m->seeds_n; i++)
         if (m->seeds[i].is_called && m->now_ms < m->seeds[i].next_ms && net_addr_eq(&m->seeds[i].addr, a))
             return true;
-    for (uint32_t i = 0; i < PEERS_MAX; i++) {
+    for (uint32_t i = 0; i < m->peers_end; i++) {
         const struct peer *p = m->peers[i];
         if (p && p->is_called && m->now_ms < p->dial_ms && net_addr_eq(&p->addr, a))
             return true;
@@ -126,7 +126,7 @@ void dial_is_over(struct mesh *m, const struct net_addr *a)
     for (uint32_t i = 0; i < m->seeds_n; i++)
         if (net_addr_eq(&m->seeds[i].addr, a))
             m->seeds[i].is_called = false;
-    for (uint32_t i = 0; i < PEERS_MAX; i++)
+    for (uint32_t i = 0; i < m->peers_end; i++)
         if (m->peers[i] && net_addr_eq(&m->peers[i]->addr, a))
             m->peers[i]->is_called = false;
 }
@@ -144,7 +144,7 @@ bool mesh_dial_take(struct mesh *m, struct net_addr *to)
 {
     if (m->is_leaving)
         return false;
-    for (uint32_t i = 0; i < PEERS_MAX; i++) {
+    for (uint32_t i = 0; i < m->peers_end; i++) {
         struct peer *p = m->peers[i];
         if (!p || !peer_is_due(m, p))
             continue;
@@ -176,7 +176,7 @@ void mesh_on_dial_failed(struct mesh *m, const struct net_addr *to)
     for (uint32_t i = 0; i < m->seeds_n; i++)
         if (net_addr_eq(&m->seeds[i].addr, to))
             m->seeds[i].next_ms = m->now_ms + wait_take(&m->seeds[i].wait_ms);
-    for (uint32_t i = 0; i < PEERS_MAX; i++) {
+    for (uint32_t i = 0; i < m->peers_end; i++) {
         struct peer *p = m->peers[i];
         if (!p || p->wire || !net_addr_eq(&p->addr, to))
             continue;
@@ -190,7 +190,7 @@ bool mesh_is_ready(const struct mesh *m)
 {
     if (m->is_leaving)
         return false;
-    for (uint32_t i = 0; i < PEERS_MAX; i++) {
+    for (uint32_t i = 0; i < m->peers_end; i++) {
         const struct peer *p = m->peers[i];
         if (peer_is_reachable(p) && !p->take.is_complete)
             return false;

@@ -158,7 +158,7 @@ static void announce_page(struct shard *sh, void *arg)
 static void all_told(struct mesh *m)
 {
     struct rpc_hold nothing = {.members = m->members_sum};
-    for (uint32_t i = 0; i < PEERS_MAX; i++) {
+    for (uint32_t i = 0; i < m->peers_end; i++) {
         struct peer *p = m->peers[i];
         if (!peer_is_live(p))
             continue;
@@ -172,7 +172,7 @@ static void all_told(struct mesh *m)
 /* Wills may be long, and there may be many. */
 static bool has_room(const struct mesh *m)
 {
-    for (uint32_t i = 0; i < PEERS_MAX; i++) {
+    for (uint32_t i = 0; i < m->peers_end; i++) {
         if (peer_is_reachable(m->peers[i]) && m->peers[i]->room != LINK_OPEN)
             return false;
     }

@@ -46,7 +46,7 @@ static bool holder_answers(struct mesh *m, const struct arbiter_verdict *v)
 static bool is_told(const struct mesh *m)
 {
     bool all = !m->own_walks;
-    for (uint32_t i = 0; all && i < PEERS_MAX; i++)
+    for (uint32_t i = 0; all && i < m->peers_end; i++)
         all = !peer_is_live(m->peers[i]) || m->peers[i]->told == m->members_sum;
     return all;
 }
@@ -87,7 +87,7 @@ static uint32_t knows(const struct mesh *m, struct bytes client_id)
 {
     bool all = is_told(m) && !m->announce_ms && !m->view->missed &&
                node_id_eq(ids_arbiter(m, client_id), &m->conf.id);
-    for (uint32_t i = 0; all && i < PEERS_MAX; i++)
+    for (uint32_t i = 0; all && i < m->peers_end; i++)
         all = !peer_is_live(m->peers[i]) || m->peers[i]->wire;
     return all ? m->live_n : 0;
 }

@@ -43,7 +43,7 @@ void mesh_info(struct mesh *m, struct mesh_info *out)
     hist_read(&out->forwards, &m->forwards);
     memcpy(out->last_partition, m->last_partition, sizeof out->last_partition);
     out->peers = mem_zalloc(sizeof *out->peers * PEERS_MAX);
-    for (uint32_t i = 0; i < PEERS_MAX; i++)
+    for (uint32_t i = 0; i < m->peers_end; i++)
         if (m->peers[i])
             peer_info(m, m->peers[i], &out->peers[out->peers_n++]);
 }

@@ -95,7 +95,7 @@ void mesh_free(struct mesh *m)
     barriers_fini(m);
     fences_fini(m);
     dial_fini(m);
-    for (uint32_t i = 0; i < PEERS_MAX; i++)
+    for (uint32_t i = 0; i < m->peers_end; i++)
         if (m->peers[i])
             peer_free(m, m->peers[i]);
     for (uint32_t i = 0; i < NODE_SHARDS_MAX; i++) {
@@ -235,7 +235,7 @@ void mesh_on_mail(struct mesh *m, struct mailbag *bag)
 
 static void push_pull_tick(struct mesh *m)
 {
-    for (uint32_t i = 0; i < PEERS_MAX; i++) {
+    for (uint32_t i = 0; i < m->peers_end; i++) {
         struct peer *p = m->peers[i];
         if (!peer_is_reachable(p) || m->now_ms < p->push_pull_ms)
             continue;
@@ -250,7 +250,7 @@ void mesh_tick(struct mesh *m)
     peers_work_events(m);
     list_each_safe (l, &m->wires)
         wire_tick(container_of(l, struct wire, all_link));
-    for (uint32_t i = 0; i < PEERS_MAX; i++) {
+    for (uint32_t i = 0; i < m->peers_end; i++) {
         if (!m->peers[i])
             continue;
         forward_step(m, m->peers[i]);
@@ -274,7 +274,7 @@ void mesh_flush(struct mesh *m)
     peers_work_events(m);
     routes_sync_journal(m);
     retained_flush(m);
-    for (uint32_t i = 0; i < PEERS_MAX; i++) {
+    for (uint32_t i = 0; i < m->peers_end; i++) {
         struct peer *p = m->peers[i];
         if (!peer_is_live(p))
             continue;

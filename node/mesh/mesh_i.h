@@ -126,7 +126,8 @@ struct mesh {
     uint32_t shards_n;
     struct mailbag *outbox[NODE_SHARDS_MAX];
     struct peer *peers[PEERS_MAX];
-    struct list wires; /* all */
+    uint32_t peers_end; /* no peer has ever had this number, or a higher one */
+    struct list wires;  /* all */
     struct list dirty;
     struct list rxframes;    /* with entries that the shards have not answered */
     struct rpc_arena *arena; /* of the frame that is being read */

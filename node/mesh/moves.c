@@ -155,7 +155,7 @@ static void finish_later(struct mesh *m, const struct parcel_order *o)
 static uint64_t knowing(const struct mesh *m, uint64_t seq)
 {
     uint64_t all = 0;
-    for (uint32_t i = 0; i < PEERS_MAX; i++)
+    for (uint32_t i = 0; i < m->peers_end; i++)
         all |= (uint64_t)(m->peers[i] && m->peers[i]->feed.acked >= seq) << i;
     return all;
 }
@@ -215,7 +215,7 @@ static void finishing_step(struct mesh *m, struct finishing *f, uint64_t all, ui
  */
 static void gone_send(struct mesh *m, const struct parcel_order *o)
 {
-    for (uint32_t i = 0; i < PEERS_MAX; i++)
+    for (uint32_t i = 0; i < m->peers_end; i++)
         ref_send(m, m->peers[i], o, RPC_PARCEL_GONE);
 }
 

@@ -19,7 +19,7 @@ const char *peer_name(const struct peer *p)
 
 struct peer *peer_find(struct mesh *m, const struct node_id *id)
 {
-    for (uint32_t i = 0; i < PEERS_MAX; i++) {
+    for (uint32_t i = 0; i < m->peers_end; i++) {
         if (m->peers[i] && node_id_eq(&m->peers[i]->id, id))
             return m->peers[i];
     }
@@ -38,6 +38,7 @@ static void set_absent(struct mesh *m, const struct peer *p, bool is_absent)
 static struct peer *peer_new(struct mesh *m, uint32_t number, const struct node_id *id)
 {
     struct peer *p = m->peers[number] = mem_zalloc(sizeof *p);
+    m->peers_end = number < m->peers_end ? m->peers_end : number + 1;
     p->number = number;
     p->id = *id;
     m->view->ids[number] = *id;
@@ -72,7 +73,7 @@ struct peer *peer_get(struct mesh *m, const struct node_id *id)
 uint64_t peers_known(const struct mesh *m)
 {
     uint64_t all = 0;
-    for (uint32_t i = 0; i < PEERS_MAX; i++)
+    for (uint32_t i = 0; i < m->peers_end; i++)
         all |= (uint64_t)(m->peers[i] != NULL) << i;
     return all;
 }
@@ -80,7 +81,7 @@ uint64_t peers_known(const struct mesh *m)
 uint64_t peers_reached(const struct mesh *m)
 {
     uint64_t all = 0;
-    for (uint32_t i = 0; i < PEERS_MAX; i++)
+    for (uint32_t i = 0; i < m->peers_end; i++)
         all |= (uint64_t)peer_is_reachable(m->peers[i]) << i;
     return all;
 }
@@ -136,7 +137,7 @@ void peers_meet_step(struct mesh *m)
     if (!m->view->missed || m->now_ms - m->start_ms < MEET_MS)
         return;
     peers_contact(m);
-    for (uint32_t i = 0; i < PEERS_MAX; i++)
+    for (uint32_t i = 0; i < m->peers_end; i++)
         if (m->peers[i])
             peer_met(m, m->peers[i]);
 }
@@ -203,7 +204,7 @@ static void live_update(struct mesh *m)
 {
     uint32_t n = 0;
     m->live[n++] = m->conf.id;
-    for (uint32_t i = 0; i < PEERS_MAX; i++) {
+    for (uint32_t i = 0; i < m->peers_end; i++) {
         if (peer_is_live(m->peers[i]))
             m->live[n++] = m->peers[i]->id;
     }

@@ -73,7 +73,7 @@ static void frame_send(struct mesh *m, const struct rpc_retained_item *items, ui
     struct frame_buf *f = frame_buf_new(m->scratch.n);
     bytes_put(frame_buf_body(f), rpc_buf_bytes(&m->scratch));
     frame_buf_seal(f, RPC_RETAINED, m->scratch.n);
-    for (uint32_t i = 0; i < PEERS_MAX; i++) {
+    for (uint32_t i = 0; i < m->peers_end; i++) {
         struct peer *p = m->peers[i];
         if (!peer_is_live(p))
             continue;
@@ -254,7 +254,7 @@ static void complete(struct mesh *m, const char *how)
 
 static bool has_reachable(const struct mesh *m)
 {
-    for (uint32_t i = 0; i < PEERS_MAX; i++) {
+    for (uint32_t i = 0; i < m->peers_end; i++) {
         if (peer_is_reachable(m->peers[i]))
             return true;
     }
@@ -268,7 +268,7 @@ static void first_look(struct mesh *m)
     struct retaining *r = m->retained;
     if (r->is_complete)
         return;
-    for (uint32_t i = 0; i < PEERS_MAX && r->sync && !r->is_compared; i++) {
+    for (uint32_t i = 0; i < m->peers_end && r->sync && !r->is_compared; i++) {
         if (!peer_is_reachable(m->peers[i]) || !retained_sync_is_compared(r->sync, i))
             continue;
         r->is_compared = true;

@@ -53,7 +53,7 @@ void routes_sync_journal(struct mesh *m)
 static void log_trim(struct mesh *m)
 {
     uint64_t done = routelog_seq(m->routelog);
-    for (uint32_t i = 0; i < PEERS_MAX; i++) {
+    for (uint32_t i = 0; i < m->peers_end; i++) {
         const struct peer *p = m->peers[i];
         if (peer_is_live(p) && routefeed_done(&p->feed) < done)
             done = routefeed_done(&p->feed);
@@ -246,7 +246,7 @@ void routes_sync_off(struct mesh *m, struct peer *p)
  * left nothing is owed to it. */
 static void clean_swept(struct mesh *m, uint32_t slot, uint64_t left)
 {
-    for (uint32_t i = 0; i < PEERS_MAX && !left; i++) {
+    for (uint32_t i = 0; i < m->peers_end && !left; i++) {
         struct peer *p = m->peers[i];
         if (!p || p->slot != slot)
             continue;

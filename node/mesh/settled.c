@@ -59,7 +59,7 @@ static void clear_ask(struct mesh *m)
     m->clear_peers = 0;
     m->clear_since_ms = m->now_ms;
     m->clear_open = m->shards_n;
-    for (uint32_t i = 0; i < PEERS_MAX; i++)
+    for (uint32_t i = 0; i < m->peers_end; i++)
         if (peer_is_reachable(m->peers[i]) && !peers_get(&m->view->owed_n[i]))
             m->clear_peers |= 1ull << i;
     for (uint32_t i = 0; i < m->shards_n; i++) {
@@ -72,7 +72,7 @@ static void clear_ask(struct mesh *m)
 static void seen_forget(struct mesh *m)
 {
     uint64_t clear_ms = m->now_ms;
-    for (uint32_t i = 0; i < PEERS_MAX; i++)
+    for (uint32_t i = 0; i < m->peers_end; i++)
         if (m->peers[i] && m->peers[i]->clear_ms < clear_ms)
             clear_ms = m->peers[i]->clear_ms;
     if (clear_ms < m->start_ms + BEFORE_MS || clear_ms == m->clear_told_ms)
