@@ -136,6 +136,10 @@ class Intervals:
         first = bisect.bisect_right(self.changes, (start, True)) - 1
         return any(value for time, value in self.changes[max(first, 0):] if time <= end)
 
+    def beginnings(self, start: float, end: float) -> list[float]:
+        """When it came to be so, from start to end."""
+        return [time for time, value in self.changes if value and start <= time <= end]
+
     def over(self, time: float) -> float:
         """When it was so no more; the time itself if it was not so then."""
         at = bisect.bisect_right(self.changes, (time, True)) - 1
@@ -244,11 +248,23 @@ class Facts:
             start += STEP_SECONDS
         return False
 
+    def were_together(self, nodes: set[int], start: float, end: float, seconds: float) -> bool:
+        """Somewhere between start and end all these nodes could reach each other for so long without a break."""
+        while start + seconds <= end:
+            if all(self.can_reach(one, other, start, start + seconds) for one in nodes for other in nodes if one <= other):
+                return True
+            start += STEP_SECONDS
+        return False
+
     def is_out_of_reach(self, source: int, target: int, asked: float, came: float) -> bool:
         """For a client's session, from its CONNECT to its CONNACK. A node with a full disk is, only if the client had to wait."""
         if came >= asked + WAITED_SECONDS:
             return not self.can_reach(source, target, asked, came)
         return not self._is_open(source, target, asked, came)
+
+    def has_no_answer(self, source: int, target: int, start: float, end: float) -> bool:
+        """At some time another node may not have answered. One with a full disk does."""
+        return source != target and not self._is_open(source, target, start, end)
 
     def _is_open(self, source: int, target: int, start: float, end: float) -> bool:
         """Both nodes ran and had their link for this time, in deed and in their own eyes."""
@@ -262,6 +278,14 @@ class Facts:
         """At some time their link was cut, lost packets, or was away. A log tells of a cut late, and of a short one never."""
         return one != other and any(i.ever(start, end) for i in (self.cut[frozenset((one, other))], self.unlinked[one, other],
                                                                  self.unlinked[other, one]))
+
+    def link_failures(self, one: int, other: int, start: float, end: float) -> list[float]:
+        """When in this time their link was cut, or broke without the end of a process. One that loses packets and holds has not
+        failed."""
+        cuts = [time for time in self.cut[frozenset((one, other))].beginnings(start, end) if not self.lossy.ever(time, time)]
+        breaks = [time for pair in ((one, other), (other, one)) for time in self.unlinked[pair].beginnings(start - LOG_SECONDS, end)
+                  if not any(self.restarting[node].ever(time, time + LOG_SECONDS) for node in pair)]
+        return sorted(cuts + [max(start, time) for time in breaks])
 
     def deaths(self, node: int, start: float, end: float) -> list[float]:
         """When its process was killed or told to stop in this time. A log tells of a stop a little later."""

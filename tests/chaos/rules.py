@@ -6,7 +6,7 @@ An exception is as narrow as its sentence; test_checker.py looks whether the sen
 from collections import Counter
 from dataclasses import dataclass, field
 
-from facts import Facts, Session
+from facts import Facts, Message, Session
 
 CLUSTER = "docs/FAILURES.md"
 STORE_SECONDS = 1.0         # a full disk is noticed and forgotten so much later
@@ -27,6 +27,8 @@ EXCEPTIONS = {
                          "to the client's next session, unless that begins with a clean start."),
     "new-home-died": (CLUSTER, "A node dies while a session is moving to it, or while the session's old node still sends messages on to "
                                "it. These may arrive after newer ones."),
+    "link-failed": (CLUSTER, "The link between a session's old node and its new one fails while the session is moving, or while the old "
+                             "node still sends messages on. What has reached the old node only may arrive after newer messages."),
     "will-published": (CLUSTER, "each side has published the wills of the other side's clients. Covey disconnects these clients (0x83)"),
     "newest-down": (CLUSTER, "The node of a client's session is down, and the client goes on with a new session or an older one. "
                              "What it has received may come again."),
@@ -63,7 +65,7 @@ BREACHES = {
     "taken": "the only connection of a client was ended as taken over",
     "retained": "nodes have another retained message than the last one",
     "will": "a will did not come, or came although it was not due",
-    "refused": "a message was refused, or a connection ended, although nothing was wrong",
+    "refused": "a message was refused, or a connection ended, without a reason that the documents name",
     "silence": "a node that ran did not answer in time",
     "unrest": "the cluster did not come to rest",
 }
@@ -102,6 +104,10 @@ class Rules:
     def _places(self, session: Session, start: float, end: float) -> set[int]:
         return {node for spans in session.spans.values() for span in spans if span.start <= end and span.end >= start
                 for node in span.nodes}
+
+    def _is_kept_when_full(self, message: Message) -> bool:
+        """The publisher's node keeps it for another one whose disk is full, and gives no error. No run has shared subscriptions."""
+        return message.qos < 2 or not self.facts.sessions[message.publisher].clean
 
     def _is_calm(self, start: float, end: float) -> bool:
         return not any(i.ever(start, end) for i in [*self.facts.troubled.values(), *self.facts.unlinked.values(),

@@ -2,7 +2,8 @@
 """A subscriber with a clean session gets each acknowledged QoS 1 or 2 message while it stays connected. No I/O.
 
 The documents promise it after SUBACK ("New subscriptions"), across a link that breaks, and for a node that stalls or is cut off and is
-not dead yet ("What happens when"). A full disk is no excuse: the publisher then gets an error. They promise nothing
+not dead yet ("What happens when"). A full disk is no excuse: the publisher's node keeps the message, or the publisher gets an
+error. They promise nothing
 
 - when one of the two nodes ends or takes the other for dead: messages wait in memory, or are kept for persistent sessions only
 - when the publisher's node may not know the subscription: it was out of reach at the SUBACK, has started, or is back from a split

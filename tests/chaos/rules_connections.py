@@ -2,9 +2,9 @@
 """What each client was told: whether it had a session, why its connection ended, and whether answers came in time. No I/O."""
 from collections import defaultdict
 
-from facts import FOREVER, LOG_SECONDS, WAITED_SECONDS, Session, Split
+from facts import FOREVER, LOG_SECONDS, WAITED_SECONDS, Message, Session, Split, matches
 from history import Answered, Connected, Connecting, Ended, Subscribed, Willing
-from rules import EXPIRED_SECONDS, KEPT_SECONDS, Rules
+from rules import EXPIRED_SECONDS, KEPT_SECONDS, STORE_SECONDS, TOLD_SECONDS, Rules
 
 FORGOTTEN_SECONDS = 5.0     # by then a connection that its client has forgotten is over
 EXPECTED_ENDS = {-1, 0x8B, 0x8E, 0x97, 0x9C}    # reasons for a server to end a connection under these faults
@@ -44,9 +44,41 @@ class Connections(Rules):
                     self._breach("taken", event.time, client, f"lost its connection to node {event.node}")
                 elif event.by == "server" and event.reason == WILL_PUBLISHED and asked and self._was_will_published(asked, event):
                     self._excuse("will-published")
-                elif event.by == "server" and (event.reason not in EXPECTED_ENDS or self._is_calm(event.time - 3, event.time)):
+                elif event.by == "server" and (event.reason not in EXPECTED_ENDS or self._is_calm(event.time - 3, event.time) or
+                                               self._is_closed_for_another_disk(event)):
                     self._breach("refused", event.time, client,
                                  f"lost its connection to node {event.node} with reason 0x{max(event.reason, 0):02x}")
+
+    def _is_closed_for_another_disk(self, end: Ended) -> bool:
+        """A publisher waited for answers, nothing was wrong but the disk of another node, and its messages are kept for such a one."""
+        facts, start = self.facts, end.time - 3
+        others = (facts.hurt, facts.cut, facts.unlinked, facts.dead)
+        if facts.full[end.node].ever(start, end.time) or not any(i.ever(start, end.time) for i in facts.full.values()) or \
+                any(i.ever(start, end.time) for kind in others for i in kind.values()):
+            return False
+        waiting = [m for m in facts.messages.values() if m.publisher == end.client and m.sent[0][0] <= end.time < m.ends]
+        return bool(waiting) and all(self._is_kept_when_full(message) for message in waiting)
+
+    def _may_be_refused(self, message: Message) -> bool:
+        """The disk of its own node was full. Or it has QoS 2, and another node could not take it: from a clean session when that node
+        died, was taken for dead or had a full disk, or for a clean session there when it did not answer. No run fills
+        `cluster.owed_size`."""
+        (sent, via), end = message.sent[-1], message.ends
+        if self.facts.full[via].ever(sent - STORE_SECONDS, end):
+            return True
+        if message.qos < 2:
+            return False
+        is_dead = any(dead.ever(sent, end) for (by, _), dead in self.facts.dead.items() if by == via)
+        if self.facts.sessions[message.publisher].clean and (is_dead or self.facts.store_failed(sent - STORE_SECONDS, end)):
+            return True
+        return any(self.facts.has_no_answer(via, node, sent - RESEND_SECONDS, end) for node in self._clean_places(message))
+
+    def _clean_places(self, message: Message) -> set[int]:
+        """The nodes at which the publisher's may know of a clean session that wants the message: it may not have heard of its end."""
+        sent, via = message.sent[0]
+        return {visit.node for session in self.facts.sessions.values() if session.clean for visit in session.visits
+                if visit.asked <= message.ends and any(matches(name, message.topic) for name in session.asked) and
+                not self.facts.had_peace(via, {visit.node}, visit.left + FORGOTTEN_SECONDS * (visit.by == "forgotten"), sent, TOLD_SECONDS)}
 
     def _was_will_published(self, asked: Connecting, end: Ended) -> bool:
         """The client has a will. Another node took its node for dead during this connection and until a short time ago, and a will
@@ -105,7 +137,7 @@ class Connections(Rules):
                    for e in self.facts.events)
 
     def judge_silences(self) -> None:
-        """CONNECT and PUBLISH have an answer within a time, or the connection ends."""
+        """CONNECT and PUBLISH have an answer within a time, or the connection ends. An error has a reason."""
         ends: dict[str, list[Ended]] = defaultdict(list)
         for event in self.facts.events:
             if isinstance(event, Ended):
@@ -114,7 +146,7 @@ class Connections(Rules):
                         self.facts.ran(event.node, event.time - 3, event.time):
                     self._breach("silence", event.time, event.client, f"waited for a CONNACK of node {event.node} in vain")
         for message in self.facts.messages.values():
-            if message.answered and not message.is_accepted and self._is_calm(message.sent[0][0] - 3, message.ends):
+            if message.answered and not message.is_accepted and not self._may_be_refused(message):
                 self._breach("refused", message.ends, message.publisher,
                              f"had the answer 0x{message.answered.reason:02x}", message.topic, message.number)
             for time, node in message.sent:

@@ -6,6 +6,7 @@ from history import Got, Rested
 from rules import CLAIM_SECONDS, EXPIRED_SECONDS, KEPT_SECONDS, STORE_SECONDS, TOLD_SECONDS, Judgement, Rules
 
 DONE_SECONDS = 0.5          # within which a client and its node finish the exchange for a message that has come
+DRAIN_SECONDS = 1.5         # within which a client that has connected gets what has waited for it
 
 
 class Deliveries(Rules):
@@ -133,10 +134,19 @@ class Deliveries(Rules):
             self._breach("double1", got.time, client, f"got it at {first.time:.2f} s and again", got.topic, got.number)
 
     def _is_newest_down(self, session: Session, first: Got, got: Got) -> bool:
-        """Since it had the message it came to another node while its last one was down, and it has had two sessions."""
-        return any(first.time < new.came <= got.time and (not new.present or self._may_have_two(session, old.came)) and
-                   self.facts.restarting[old.node].ever(max(old.came, first.time, new.came - CLAIM_SECONDS), new.came)
-                   for old, new in session.moves)
+        """Since it had the message it came to another node while its last one was down, and it has had two sessions. That is over
+        when they are merged and the client has had their messages, or the run was at rest."""
+        return not first.time < self.rested < got.time and any(
+            first.time < new.came <= got.time and (not new.present or self._may_have_two(session, old.came)) and
+            self.facts.restarting[old.node].ever(max(old.came, first.time, new.came - CLAIM_SECONDS), new.came) and
+            not self._has_had_both(session, old, new, got.time) for old, new in session.moves)
+
+    def _has_had_both(self, session: Session, old: Visit, new: Visit, end: float) -> bool:
+        """Until then the old node was back, and all nodes together for long enough to merge the sessions and to send what they had
+        kept. The client was connected for the last part of such a time, so nothing of that waits for it any more."""
+        nodes = self.facts.nodes | {old.node, new.node}
+        return any(self.facts.were_together(nodes | {visit.node}, max(new.came, visit.came + DRAIN_SECONDS - KEPT_SECONDS),
+                                            min(end, visit.left), KEPT_SECONDS) for visit in session.visits)
 
     def _died_with_it(self, message: Message, first: Got, got: Got) -> bool:
         """The publisher's node or the subscriber's died before the exchange for the message was over."""
@@ -181,8 +191,8 @@ class Deliveries(Rules):
         return any(self._could_not_store(node, sent, time) for sent, node in message.sent)
 
     def _is_repeated(self, start: float, end: float) -> bool:
-        """QoS 1 is at least once: whoever has had no answer from a node that died or could not store, sends again. A broken
-        link is no reason, nor that a node was taken for dead."""
+        """QoS 1 is at least once: whoever has had no answer from a node that died or could not store, sends again, and so does a
+        node that keeps messages for one with a full disk. A broken link is no reason, nor that a node was taken for dead."""
         return self.facts.store_failed(start, end)
 
     def _was_on_both_sides(self, session: Session, message: Message, first: Got, got: Got) -> bool:
@@ -254,14 +264,13 @@ class Deliveries(Rules):
     def _out_of_order(self, client: str, session: Session, message: Message, before: Got, got: Got) -> None:
         if message.given_up is not None or not message.is_accepted:
             return      # the publisher has gone on without it: nothing is said of its place
-        sent, again = message.sent[0][0], message.sent[-1][0]
+        sent = message.sent[0][0]
         if any(split.time < got.time and (sent < split.time or self._is_merged_later(split, sent)) for split in session.splits):
             self._excuse("merged-order")
             return
         if not self._is_subscribed(session, message.topic, sent, before.time):
             return      # it was for an earlier session, and this one got a repetition
-        nodes = {node for _, node in message.sent} | self._places(session, sent, again)     # who may have refused it
-        if again > sent and any(self.facts.full[node].ever(sent - STORE_SECONDS, again) for node in nodes):
+        if self._was_refused(session, message):
             self._excuse("refused-order")
             return
         other = self.facts.messages[before.topic, before.number]
@@ -275,9 +284,21 @@ class Deliveries(Rules):
         if self._has_new_home_died(session, message, got):
             self._excuse("new-home-died")
             return
+        if self._has_link_failed(session, message, before):
+            self._excuse("link-failed")
+            return
         kind = "order" if message.via == other.via else "order-moved"
         self._breach(kind, got.time, client, f"got it, by node {message.via}, after {before.number}, by node {other.via} "
                      f"({before.time:.2f} s)", got.topic, got.number)
+
+    def _was_refused(self, session: Session, message: Message) -> bool:
+        """The publisher sent it again after a node with a full disk may have refused it: its own, or the subscriber's if such a
+        message is not kept for that one."""
+        for (sent, via), (again, _) in zip(message.sent, message.sent[1:]):
+            nodes = {via} if self._is_kept_when_full(message) else {via} | self._places(session, sent, again)
+            if any(self.facts.full[node].ever(sent - STORE_SECONDS, again) for node in nodes):
+                return True
+        return False
 
     def _was_kept_for(self, message: Message, node: int, end: float) -> bool:
         """A node that the message was sent to may have kept it for another one until then, or behind what it kept."""
@@ -328,6 +349,31 @@ class Deliveries(Rules):
             if sent < max(death + TOLD_SECONDS, back):
                 return True
         return False
+
+    def _has_link_failed(self, session: Session, message: Message, before: Got) -> bool:
+        """The link of a move failed before the newer message came, and before the old node and the publisher's had had peace to finish
+        the move."""
+        for old, new in session.moves:
+            is_cut = self.facts.cut[frozenset((old.node, new.node))].ever(new.asked, new.asked)
+            if not new.present or is_cut and not self.facts.lossy.ever(new.asked, new.asked):
+                continue    # the session did not move: the client has a new one, or an older one
+            for failure in self.facts.link_failures(old.node, new.node, new.asked, before.time):
+                if self._is_at_old_node_only(message, old, new, failure) and \
+                        not all(self.facts.had_peace(source, {old.node, new.node}, new.came, failure, TOLD_SECONDS)
+                                for source in (message.sent[0][1], old.node)):
+                    return True
+        return False
+
+    def _is_at_old_node_only(self, message: Message, old: Visit, new: Visit, failure: float) -> bool:
+        """It may be: it has not come along with the session, and was sent before the publisher's node knew the way to the new one."""
+        sent, via = message.sent[0]
+        if message.ends < new.asked and new.came < failure:
+            return False    # what waits in a session moves before the CONNACK
+        if via == new.node:
+            return sent < new.came
+        if via == old.node:
+            return sent < failure + TOLD_SECONDS
+        return not self.facts.had_peace(via, {new.node}, new.came, sent, TOLD_SECONDS)
 
     def _is_merged_later(self, split: Split, time: float) -> bool:
         """Until then something was in the way between the two sessions."""

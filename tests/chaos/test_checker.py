@@ -13,10 +13,11 @@ from history import (Answered, Connected, Connecting, Ended, Event, Fault, Got, 
                      Subscribing, Unread, Verdict, Willing)
 from test_checker_clean import Clean
 from test_checker_excuses import Excuses, came
+from test_checker_full import FullDisk
 from test_checker_moves import Moves
 from test_checker_wills import WillAtStart
 
-__all__ = ["Checker", "Clean", "Excuses", "Moves", "Runner", "WillAtStart"]      # main.py loads all trials from this module
+__all__ = ["Checker", "Clean", "Excuses", "FullDisk", "Moves", "Runner", "WillAtStart"]      # main.py loads all trials from this module
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
@@ -182,19 +183,19 @@ class Checker(unittest.TestCase):
         got = [Got(time, "sub", 1, 3, "c/pub/1", number, 1, False, False) for time, number in ((7.05, 7), (7.3, 6))]
         moved = [*clean_history(), *sent, *answers, *got, Ended(6.5, "pub", 3, 1, "client", -1), *came(6.6, "pub", 2, 2, True)]
         self.assertEqual(self.found(moved), {"order-moved"})
-        for start, node, found in ((5.9, 3, set()), (7, 3, {"order-moved"}), (5.9, 2, {"order-moved"})):
+        for start, node, found in ((5.9, 3, set()), (7, 3, {"order-moved"}), (6.2, 2, {"order-moved"})):
             cut = [Fault(start, "cut", (node, 1), False, ""), Fault(7.2, "cut", (node, 1), True, "")]
             self.assertEqual(self.found([*moved, *cut]), found)
 
     def test_refused_and_sent_again(self) -> None:
-        """It comes behind the next one; the disk of its node, or of the subscriber's, was full when it was sent first; or before that,
-        or a third one's."""
+        """It comes behind the next one; the disk of its node was full when it was sent first; or before that; or the subscriber's, for
+        which it is kept; or a third one's."""
         sent, got = self.the(Sent, topic="c/pub/1", number=3), self.the(Got, topic="c/pub/1", number=3)
         change: dict[Event, list[Event]] = {sent: [sent, replace(sent, time=4.2, again=True)], got: [replace(got, time=4.3)]}
         full = [Fault(2.9, "full", (3,), False, ""), Fault(3.5, "full", (3,), True, "")]
         self.assertEqual(self.excused(change, full), set())
         self.assertEqual(self.excused(change, [replace(f, time=f.time - 2) for f in full]), {"order"})
-        self.assertEqual(self.excused(change, [replace(f, nodes=(2,)) for f in full]), set())
+        self.assertEqual(self.excused(change, [replace(f, nodes=(2,)) for f in full]), {"order"})
         self.assertEqual(self.excused(change, [replace(f, nodes=(1,)) for f in full]), {"order"})
 
     def test_refused_and_not_heard(self) -> None:

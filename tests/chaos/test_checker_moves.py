@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a node that a client has left may still have, what a death does to a move, and who is disconnected after a split."""
+"""What a node that a client has left may still have, what a death or a link does to a move, and who is disconnected after a split."""
 from dataclasses import replace
 
-from history import Connecting, Ended, Event, Got, Subscribing, Verdict, Willing
+from history import Connecting, Ended, Event, Got, Rested, Subscribing, Verdict, Willing
 from test_checker_excuses import Trials, came, fault, one_session, overtaken, published, received, subscribed, visit
 
 
@@ -70,6 +70,56 @@ class Moves(Trials):
                     *visit(4, 1, 4.3, True), *overtaken(5, 4, 1)]
         self.excused("new-home-died", history(2))
         self.found("order", history(1))
+
+    def test_the_link_fails_as_the_session_moves(self) -> None:
+        """From node 2 to node 1 at 2 s. Node 3 has sent the message to node 2."""
+        rest = one_session(0) + overtaken(1.98, 2, 1)
+        broken: list[Event] = [Verdict(2.5, 1, 2, "unlinked"), Verdict(8.4, 1, 2, "linked")]
+        for failure in (fault("oneway", (1, 2), 2.005, 8.4), fault("cut", (1, 2), 2.5, 8.4), broken):
+            self.excused("link-failed", rest, failure)
+        for other in (list[Event](), fault("cut", (1, 3), 2.1, 8.4), fault("cut", (2, 3), 2.1, 8.4), fault("cut", (1, 2), 4, 8.4),
+                      fault("cut", (1, 2), 0.5, 1.5), fault("cut", (1, 2), 1.5, 8.4), fault("kill", (2,), 2.5, 8.4) + broken):
+            self.found("order", rest, other)
+        self.found("order", visit(1, 1, 0, False), subscribed(1, 0.1), overtaken(1.98, 1, 1), fault("cut", (1, 2), 2.005, 8.4))
+
+    def test_the_link_loses_packets_as_the_session_moves(self) -> None:
+        rest = one_session(0) + overtaken(2.1, 2, 1) + fault("loss", (1, 2, 3), 2.05, 8.4)
+        self.excused("link-failed", rest, [Verdict(5, 1, 2, "unlinked"), Verdict(8.4, 1, 2, "linked")])
+        self.found("order", rest)
+
+    def test_what_has_reached_the_old_node_only(self) -> None:
+        """Not what has moved with the session, nor what is sent when the publisher's node knows of the move."""
+        def history(sent: float, via: int, failure: float = 2.1) -> list[Event]:
+            events = [replace(e, node=via) if getattr(e, "client", "") == "pub" else e for e in overtaken(sent, 2, 1)]
+            return one_session(0) + events + fault("cut", (1, 2), failure, 8.4)
+        for excused in (history(2.5, 3), history(2.5, 2), history(1.98, 1), history(1, 3, 2.005)):
+            self.excused("link-failed", excused)
+        for other in (history(6, 3), history(6, 2), history(2.5, 1), history(1, 3)):
+            self.found("order", other)
+
+    def test_the_link_fails_while_the_old_node_sends_on(self) -> None:
+        """Node 3 cannot hear of the move, and goes on sending by node 2. Or the link fails only after the newer message."""
+        rest, unheard = one_session(0) + overtaken(6, 2, 1), fault("cut", (1, 3), 1, 7)
+        self.excused("link-failed", rest, unheard, fault("cut", (1, 2), 5.9, 8.4))
+        self.found("order", rest, fault("cut", (1, 2), 5.9, 8.4))
+        self.found("order", rest, unheard, fault("cut", (1, 2), 8.1, 8.4))
+
+    def test_again_after_the_old_node_is_back(self) -> None:
+        """It had the message at node 1, which is down from 5 s on, and has a new session at node 2."""
+        def history(back: float, again: float, left: float = 0, number: int = 3) -> list[Event]:
+            return [*one_session(5), *published(4), *received(2, 1, 4.02), *fault("kill", (1,), 5, back), *visit(3, 2, 5.1, False, left),
+                    *subscribed(2, 5.15), *received(number, 2, again), *(Verdict(0, node, node, "up") for node in (1, 2, 3)),
+                    *(Verdict(back, 1, node, "linked") for node in (2, 3))]
+        self.excused("newest-down", history(8, 12))
+        self.found("double", history(8, 14))
+        self.excused("newest-down", history(13, 14))
+        for apart in (fault("cut", (1, 2), 7, 13), fault("cut", (2, 3), 7, 13), fault("full", (1,), 7, 13)):
+            self.excused("newest-down", history(8, 14), apart)
+        self.excused("newest-down", history(8, 14), [Verdict(5.1, 2, 1, "unlinked"), Verdict(13, 2, 1, "linked")])
+        self.found("double", history(8, 12), [Rested(11)])
+        self.found("double", history(8, 12), [Rested(4.9)])
+        self.excused("newest-down", history(8, 20.1, 6, 4), visit(4, 2, 20, True))      # it has waited for the client
+        self.found("double", history(8, 20.1, 6, 5), visit(4, 3, 15, True, 17), visit(5, 2, 20, True))
 
     def test_disconnected_after_its_will(self) -> None:
         def dead(node: int, start: float, end: float) -> list[Event]:
