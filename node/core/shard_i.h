@@ -163,6 +163,7 @@ struct node {
     uint64_t debts_life;  /* of the uids of this start, see debts.h: greater than those in the store */
     uint64_t debts_older; /* records of older versions of the program that got another key */
     uint64_t debts_bytes; /* atomic */
+    uint64_t no_room_ms;  /* monotonic: until when a shard could last not store; atomic */
     uint32_t debts_full;  /* the limit was reached, and that was told; atomic */
 };
 

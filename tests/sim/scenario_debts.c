@@ -300,14 +300,14 @@ static void notes_end_though_a_node_has_died(struct stage *s)
 
 /* What waits for a node with a full disk is for who had subscribed then, and comes soon when there is room.
  */
-static void a_newcomer_gets_nothing_of_before(struct stage *s)
+static void newcomer_after(struct stage *s, uint32_t full_ms)
 {
     struct actor *sub = away_at(s, 1, 2), *pub = publisher_at(s, 0), *late = actor_new(s, "late");
     uint32_t next = 0;
     world_disk_full(s->world, 1, true);
     unsigned qos = 1 + (unsigned)world_random(s->world, 2);
     publish_some(pub, &next, FEW, qos);
-    stage_run(s, 1500 + world_random(s->world, 5000));
+    stage_run(s, full_ms);
     world_disk_full(s->world, 1, false);
     actor_connect(late, 1, true);
     actor_subscribe(late, "t", qos);
@@ -318,6 +318,16 @@ static void a_newcomer_gets_nothing_of_before(struct stage *s)
         stage_fail(s, "who has just subscribed got %u messages, and %u were published since", late->got_n,
                    FEW);
     comes_back(sub, 1, pub, qos, true);
+}
+
+static void a_newcomer_gets_nothing_of_before(struct stage *s)
+{
+    newcomer_after(s, 1500 + (uint32_t)world_random(s->world, 5000));
+}
+
+static void a_newcomer_gets_nothing_of_just_before(struct stage *s)
+{
+    newcomer_after(s, 350 + (uint32_t)world_random(s->world, 300));
 }
 
 static const struct scenario scenarios[] = {
@@ -333,6 +343,7 @@ static const struct scenario scenarios[] = {
     {"a_late_answer_doubles_nothing", a_late_answer_doubles_nothing},
     {"a_newcomer_gets_nothing_twice", a_newcomer_gets_nothing_twice},
     {"a_newcomer_gets_nothing_of_before", a_newcomer_gets_nothing_of_before},
+    {"a_newcomer_gets_nothing_of_just_before", a_newcomer_gets_nothing_of_just_before},
     {"two_sessions_get_the_same", two_sessions_get_the_same},
     {"notes_end_though_a_node_has_died", notes_end_though_a_node_has_died},
 };

@@ -210,6 +210,9 @@ void parcel_gone(struct shard *sh, void *arg)
 {
     struct parcel_order *o = arg;
     struct parcel *p = parcel_of(sh, o, PARCEL_ARRIVING);
+    struct session *s = session_find(sh, parcel_order_id(o));
+    if (s)
+        s->has_address = false;
     if (p)
         parcel_is_all(sh, p);
     import_forget(sh, &o->peer, o->number);

@@ -111,6 +111,8 @@ void parcel_turned(struct shard *sh, void *order);
 /* A message of QoS 1 or 2 for a session with a parcel: held aside while it is arriving, dropped as a double,
  * or refused because too much is held; false: nothing of it, to be delivered. */
 bool parcel_hold(struct shard *sh, struct publication *p, struct session *s, const struct publish_how *how);
+/* The batch under way has ended: what is held aside and is refused with it goes. */
+void parcels_on_stored(struct shard *sh, bool stored);
 /* The session has had a QoS 2 message, see got.h. */
 void parcel_got(struct shard *sh, const struct session *s, uint64_t uid);
 /* The same, as another node says, which may have said so before: what is noted anew takes the place of what

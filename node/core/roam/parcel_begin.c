@@ -280,7 +280,8 @@ static void contents_take(struct parcel *p, const struct rpc_parcel *m, const st
                           const struct state *t, uint64_t here)
 {
     struct session *s = p->session;
-    made_before(s, r->created_ms);
+    if (!p->is_address) /* what the client has had since is known where its session is, not there */
+        made_before(s, r->created_ms);
     if (p->in.is_merging && p->in.is_latest && t->ours == s->number)
         subs_renew(s, m);
     else
@@ -334,6 +335,7 @@ void parcel_begin(struct shard *sh, const struct parcel_in *in, const struct rpc
     else
         succeed(p, old);
     s->may_be_split |= m->may_be_split;
+    s->has_address = true;
     if (!is_merging || p->in.is_latest) /* else the newest one may still come */
         s->is_unheard = m->is_unheard;
     if (!p->in.is_moot)

@@ -134,20 +134,28 @@ bool parcel_hold(struct shard *sh, struct publication *p, struct session *s, con
                                          .retain = how->retain,
                                          .hold = p->hold,
                                          .alone = p->alone,
+                                         .batch = sh->persist.batch,
                                          .handoff = p->handoff,
                                          .keeps_place = p->keeps_place,
                                          .aside = session_is_persistent(s) ? handoff_aside(sh, s, m) : 0});
+    sh->parcels.holds_unstored |= p->hold && !p->handoff;
     if (p->held_by)
         seen_without(p->held_by, session_id(s));
     p->receivers++;
     return true;
 }
 
+/* QoS 2 whose packet id is stored, and others have it: a commit that fails now refuses it no more. */
+static bool is_promised(const struct held_message *h)
+{
+    return h->hold && h->keeps_place;
+}
+
 static void held_append(struct shard *sh, struct session *s, struct held_message *h)
 {
     struct publication pub = {.m = msg_view(h->msg, sh->wall_ms),
                               .msg = h->msg,
-                              .pending = h->pending,
+                              .pending = is_promised(h) ? NULL : h->pending,
                               .uid = h->msg->uid,
                               .hold = h->hold,
                               .handoff = h->handoff,
@@ -155,7 +163,6 @@ static void held_append(struct shard *sh, struct session *s, struct held_message
     deliver_kept(sh, &pub, s,
                  &(struct publish_how){.ids = h->ids, .ids_n = h->ids_n, .qos = h->qos, .retain = h->retain});
     h->failed = pub.refused && !pub.receivers ? RC_QUOTA_EXCEEDED : RC_SUCCESS;
-    h->pending = pub.pending;
     msg_unref(pub.msg);
 }
 
@@ -225,9 +232,11 @@ struct held_messages parcel_held_append(struct shard *sh, struct parcel *p)
         if (!h->msg || !is_to_drop(p, h))
             continue;
         parcel_held_done(sh, p->session, h);
-        parcel_answer_when_stored(sh, h->pending);
         msg_unref(h->msg);
         h->msg = NULL;
+        if (is_promised(h))
+            continue;
+        parcel_answer_when_stored(sh, h->pending);
         h->pending = NULL;
     }
     for (uint32_t i = 0; i < p->in.held_n; i++) {
@@ -253,18 +262,25 @@ void parcel_held_answer(struct shard *sh, struct held_messages all)
     free(all.v);
 }
 
-static bool is_from_here(const struct pending *p)
+static bool is_from_here(const struct held_message *h)
 {
-    return p && (p->role == PENDING_CLIENT || p->role == PENDING_PROXY);
+    const struct pending *p = h->pending;
+    return p && (p->role == PENDING_CLIENT || p->role == PENDING_PROXY) && !is_promised(h);
 }
 
-void parcel_held_refuse(struct shard *sh, struct parcel *p)
+/* It stands or falls with the batch that has its publisher's packet id. */
+static bool is_unstored(const struct held_message *h)
+{
+    return h->hold && !h->handoff && is_from_here(h);
+}
+
+static void refuse(struct shard *sh, struct parcel *p, bool (*is_meant)(const struct held_message *h))
 {
     uint32_t kept = 0, n = p->in.held_n;
     p->in.held_n = 0;
     for (uint32_t i = 0; i < n; i++) {
         struct held_message h = p->in.held[i];
-        if (!is_from_here(h.pending)) {
+        if (!is_meant(&h)) {
             p->in.held[kept++] = h;
             continue;
         }
@@ -274,4 +290,26 @@ void parcel_held_refuse(struct shard *sh, struct parcel *p)
         free(h.ids);
     }
     p->in.held_n = kept;
+}
+
+void parcel_held_refuse(struct shard *sh, struct parcel *p)
+{
+    refuse(sh, p, is_from_here);
+}
+
+void parcels_on_stored(struct shard *sh, bool stored)
+{
+    if (likely(!sh->parcels.holds_unstored))
+        return;
+    sh->parcels.holds_unstored = false;
+    list_each (l, &sh->parcels.moving) {
+        struct parcel *p = container_of(l, struct parcel, link);
+        if (!stored)
+            refuse(sh, p, is_unstored);
+        for (uint32_t i = 0; i < p->in.held_n; i++) {
+            struct held_message *h = &p->in.held[i];
+            h->keeps_place |= is_unstored(h) && h->batch == sh->persist.batch_sealed;
+            sh->parcels.holds_unstored |= is_unstored(h);
+        }
+    }
 }

@@ -82,6 +82,7 @@ struct held_message {
     bool handoff;
     bool keeps_place;
     bool alone;
+    uint8_t batch;  /* that was open when it came, see struct persist */
     uint8_t failed; /* appended: enum reason */
     uint64_t aside; /* number of the handoff that keeps it meanwhile; 0: it has none */
 };

@@ -50,6 +50,7 @@ struct parcels {
     struct list resting;        /* the others: they wait for a member that is away */
     uint64_t rest_ms;           /* when those are looked at again */
     uint32_t link_changes;      /* struct peers' then */
+    bool holds_unstored;        /* one of them holds something aside that waits for a batch */
     struct ptrtab imports;      /* struct import, by its number at the holder */
     struct ptrtab imports_here; /* those with a session here, by its number */
     uint64_t imports_ms;        /* when their holders are asked again */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/retain/retained.h"
 #include "node/core/roam/handoff.h"
+#include "node/core/roam/parcel.h"
 #include "node/core/session/pending.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/queue_disk.h"
@@ -180,6 +181,7 @@ static void batch_end(struct shard *sh, enum err result)
         pending_release(sh, w, reason_of(result));
     }
     p->sealed_waiting_n = 0;
+    parcels_on_stored(sh, result == OK);
     retained_on_stored(sh, p->retained_sealed, result);
 }
 
@@ -188,6 +190,8 @@ static void batch_end(struct shard *sh, enum err result)
 void shard_on_stored(struct shard *sh, enum err result)
 {
     struct store_batch since;
+    if (result != OK || sh->persist.has_failed)
+        __atomic_store_n(&sh->node->no_room_ms, sh->now_ms, __ATOMIC_RELAXED);
     if (result == OK && sh->persist.has_failed)
         on_recovery(sh);
     if (result != OK)

@@ -64,6 +64,7 @@ struct session {
     uint8_t has_granted : 1;      /* likewise one of its subscriptions, or it had one */
     uint8_t is_unheard : 1;       /* its client was never told of it */
     uint8_t may_be_split : 1;     /* a node was away when its client came: it may have another one there */
+    uint8_t has_address : 1;      /* the node that it came from may still send on what comes here as well */
     uint8_t is_outdated : 1; /* the cluster knows of a newer one: its client is to be told of a new one */
     char id[];
 };
@@ -93,7 +94,7 @@ static inline bool session_is_leaving(const struct session *s)
 /* Another node may have a session of its client, or what is left of one: a message may come by both ways. */
 static inline bool session_has_copies(const struct session *s)
 {
-    return s->may_be_split || s->parcel;
+    return s->may_be_split || s->has_address || s->parcel;
 }
 
 /* By client id; NULL when there is none. */
