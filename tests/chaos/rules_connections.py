@@ -2,7 +2,7 @@
 """What each client was told: whether it had a session, why its connection ended, and whether answers came in time. No I/O."""
 from collections import defaultdict
 
-from facts import FOREVER, LOG_SECONDS, WAITED_SECONDS, Message, Session, Split, matches
+from facts import FOREVER, LOG_SECONDS, WAITED_SECONDS, Message, Session, Split, Visit, matches
 from history import Answered, Connected, Connecting, Ended, Subscribed, Willing
 from rules import EXPIRED_SECONDS, KEPT_SECONDS, STORE_SECONDS, TOLD_SECONDS, Rules
 
@@ -60,25 +60,34 @@ class Connections(Rules):
         return bool(waiting) and all(self._is_kept_when_full(message) for message in waiting)
 
     def _may_be_refused(self, message: Message) -> bool:
-        """The disk of its own node was full. Or it has QoS 2, and another node could not take it: from a clean session when that node
-        died, was taken for dead or had a full disk, or for a clean session there when it did not answer. No run fills
-        `cluster.owed_size`."""
-        (sent, via), end = message.sent[-1], message.ends
-        if self.facts.full[via].ever(sent - STORE_SECONDS, end):
+        """The disk of its own node was full. Or it has QoS 2 and its publisher a clean session, and its own node died, or one to which
+        it was on its way did not answer or had a full disk. No run fills `cluster.owed_size`."""
+        facts, (sent, via), end = self.facts, message.sent[-1], message.ends
+        if facts.full[via].ever(sent - STORE_SECONDS, end):
             return True
-        if message.qos < 2:
+        if message.qos < 2 or not facts.sessions[message.publisher].clean:
             return False
-        is_dead = any(dead.ever(sent, end) for (by, _), dead in self.facts.dead.items() if by == via)
-        if self.facts.sessions[message.publisher].clean and (is_dead or self.facts.store_failed(sent - STORE_SECONDS, end)):
-            return True
-        return any(self.facts.has_no_answer(via, node, sent - RESEND_SECONDS, end) for node in self._clean_places(message))
+        return facts.restarting[via].ever(sent, end) or any(
+            facts.has_no_answer(via, node, sent - RESEND_SECONDS, end) or facts.dead[via, node].ever(sent, end) or
+            facts.full[node].ever(sent - STORE_SECONDS, end) for node in self._destinations(message))
 
-    def _clean_places(self, message: Message) -> set[int]:
-        """The nodes at which the publisher's may know of a clean session that wants the message: it may not have heard of its end."""
+    def _destinations(self, message: Message) -> set[int]:
+        """The nodes at which the publisher's may know of a session, of any kind, that wants the message."""
         sent, via = message.sent[0]
-        return {visit.node for session in self.facts.sessions.values() if session.clean for visit in session.visits
-                if visit.asked <= message.ends and any(matches(name, message.topic) for name in session.asked) and
-                not self.facts.had_peace(via, {visit.node}, visit.left + FORGOTTEN_SECONDS * (visit.by == "forgotten"), sent, TOLD_SECONDS)}
+        return {visit.node for session in self.facts.sessions.values()
+                if any(since <= message.ends and matches(name, message.topic) for name, since in session.asked.items())
+                for visit in session.visits if visit.asked <= message.ends and not self._is_known_gone(session, visit, via, sent)}
+
+    def _is_known_gone(self, session: Session, visit: Visit, via: int, time: float) -> bool:
+        """By this time a node has heard that the session of a visit has ended, has expired, or has moved to another node."""
+        facts, left = self.facts, visit.left + FORGOTTEN_SECONDS * (visit.by == "forgotten")
+        if session.clean:
+            return facts.had_peace(via, {visit.node}, left, time, TOLD_SECONDS)
+        if not self._is_there(session, visit.node, visit.left, left, time - TOLD_SECONDS) and \
+                facts.had_peace(via, {visit.node}, left + session.expiry + EXPIRED_SECONDS, time, TOLD_SECONDS):
+            return True
+        return any(old.came >= visit.came and facts.were_together({via, visit.node, new.node}, new.came, time, TOLD_SECONDS)
+                   for old, new in session.moves)
 
     def _was_will_published(self, asked: Connecting, end: Ended) -> bool:
         """The client has a will. Another node took its node for dead during this connection and until a short time ago, and a will

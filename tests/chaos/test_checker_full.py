@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """A publisher gets an error, or loses its connection, only where the documents say so: mostly when the disk of its own node is full."""
+from dataclasses import replace
+
 from checker import judge
-from history import Answered, Ended, Event, Sent, Verdict
+from history import Answered, Connecting, Ended, Event, Sent, Verdict
 from test_checker_excuses import Trials, came, fault, subscribed
 
 
@@ -46,14 +48,36 @@ class FullDisk(Trials):
         self.allowed(closed(1), fault("full", (1,), 9, 11), fault("kill", (3,), 10.05, 11))
 
     def test_a_node_does_not_answer(self) -> None:
-        """Only of QoS 2 for a clean session there nobody knows whether it has arrived."""
-        cut = fault("cut", (1, 3), 9, 11)
-        self.allowed(subscriber(True), cut, refused(2))
-        self.allowed(subscriber(True), [Ended(9.5, "sub", 1, 1, "client", -1)], cut, refused(2))
-        self.found("refused", subscriber(True), [Ended(5, "sub", 1, 1, "client", -1)], cut, refused(2))
-        self.found("refused", subscriber(True), cut, refused(1))
-        self.found("refused", subscriber(False), cut, refused(2))
-        self.found("refused", subscriber(True), fault("cut", (2, 3), 9, 11), refused(2))
+        """Only QoS 2 from a clean session gets an error. The subscriber's kind of session does not matter."""
+        for is_clean in (True, False):
+            for trouble in (fault("cut", (1, 3), 9, 11), fault("stall", (1,), 9, 11), fault("loss", (1, 2, 3), 9, 11)):
+                rest = subscriber(is_clean) + trouble
+                self.allowed(rest, refused(2, clean=True))
+                for other in (refused(2), refused(1), refused(1, clean=True)):
+                    self.found("refused", rest, other)
+
+    def test_the_message_is_not_on_its_way_to_that_node(self) -> None:
+        for is_clean in (True, False):
+            for trouble in (fault("cut", (2, 3), 9, 11), fault("kill", (2,), 9, 11), fault("full", (2,), 9, 11),
+                            [Verdict(9, 3, 2, "dead")], fault("cut", (1, 3), 2, 4), fault("cut", (1, 3), 11, 12)):
+                self.found("refused", subscriber(is_clean), trouble, refused(2, clean=True))
+            self.found("refused", came(0, "sub", 1, 1, False, is_clean), fault("cut", (1, 3), 9, 11), refused(2, clean=True))
+
+    def test_the_subscriber_has_left(self) -> None:
+        """A clean session ends with its connection, which the publisher's node has to hear. A persistent one stays until it expires."""
+        rest = fault("cut", (1, 3), 9, 11) + refused(2, clean=True)
+        left = [Ended(2, "sub", 1, 1, "client", -1)]
+        self.allowed(subscriber(True), [Ended(9.5, "sub", 1, 1, "client", -1)], rest)
+        self.found("refused", subscriber(True), left, rest)
+        self.allowed(subscriber(False), left, rest)
+        self.found("refused", [replace(e, expiry=1) if isinstance(e, Connecting) else e for e in subscriber(False)], left, rest)
+
+    def test_the_subscriber_has_moved(self) -> None:
+        def moved(time: float) -> list[Event]:
+            return [*subscriber(False), Ended(time, "sub", 1, 1, "client", -1), *came(time + 0.1, "sub", 2, 2, True)]
+        self.allowed(moved(5), fault("cut", (2, 3), 9, 11), refused(2, clean=True))
+        self.allowed(moved(9.5), fault("cut", (1, 3), 9, 11), refused(2, clean=True))
+        self.found("refused", moved(5), fault("cut", (1, 3), 9, 11), refused(2, clean=True))
 
     def test_a_node_dies(self) -> None:
         rest = subscriber(False) + fault("kill", (1,), 10.05, 11)
@@ -61,9 +85,12 @@ class FullDisk(Trials):
         self.found("refused", rest, refused(2))
         self.found("refused", rest, refused(1, clean=True))
 
+    def test_its_own_node_dies(self) -> None:
+        self.allowed(refused(2, clean=True), fault("kill", (3,), 10.05, 11))
+        self.found("refused", refused(2), fault("kill", (3,), 10.05, 11))
+
     def test_a_node_is_taken_for_dead(self) -> None:
-        """Until then QoS 2 from a clean session is kept like any other message."""
-        rest = subscriber(False) + fault("stall", (1,), 8, 12)
+        rest = subscriber(False)
         self.allowed(rest, refused(2, clean=True), [Verdict(10.1, 3, 1, "dead")])
         self.found("refused", rest, refused(2), [Verdict(10.1, 3, 1, "dead")])
         self.found("refused", rest, refused(2, clean=True), [Verdict(11, 3, 1, "dead")])
