@@ -46,6 +46,7 @@ static void mesh_begin(struct mesh *m)
     *m = (struct mesh){.arena = rpc_arena_new()};
     for (uint32_t i = 0; i < sizeof peers / sizeof peers[0]; i++)
         m->peers[2 * i] = &peers[i]; /* with gaps, as where peers were forgotten */
+    m->peers_end = PEERS_MAX;
     sent = (struct sent){0};
 }
 

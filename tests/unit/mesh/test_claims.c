@@ -104,6 +104,7 @@ static int begin(void **state)
     for (uint32_t i = 0; i < 2; i++) {
         peers[i] = (struct peer){.number = i, .id = {{(uint8_t)(i + 1)}}, .wire = some_wire};
         m->peers[i] = &peers[i];
+        m->peers_end = i + 1;
     }
     asked = 0;
     answer = (struct claim_answer){0};

@@ -35,6 +35,7 @@ static int begin(void **state)
     m->members = members_new(&conf, &self, 1, m->now_ms, NULL);
     peer = (struct peer){.id = {{2}}, .addr = addr_of(2), .is_dead = true};
     m->peers[0] = &peer;
+    m->peers_end = 1;
     members_remember(m->members, &peer.id, 1, &peer.addr, "b");
     mesh_seeds_set(m, seeds, 2);
     return 0;
