@@ -242,6 +242,27 @@ static void an_address_makes_a_new_session_no_older(struct stage *s)
     actor_expect_acked(sub, pub, 2, false, 5000);
 }
 
+/* The older session is on its way to the newer one's node, which cannot store it, for longer than its expiry.
+ * Then the client comes back, and brings the newer one. */
+static void an_older_session_brings_no_expiry(struct stage *s)
+{
+    struct actor *sub = looked_after_by(s, THIRD);
+    sub->expiry_s = 6;
+    actor_connect(sub, OLD, false);
+    actor_subscribe(sub, "t", 1);
+    stage_run(s, 500);
+    world_down(s->world, OLD);
+    actor_connect(sub, NEW, false);
+    actor_subscribe(sub, "t", 1);
+    world_disk_full(s->world, NEW, true);
+    world_up(s->world, OLD, WORLD_SAME_ADDRESS);
+    stage_run(s, 6500 + world_random(s->world, 2000));
+    world_disk_full(s->world, NEW, false);
+    actor_connect(sub, OLD, false);
+    if (!sub->session_present)
+        stage_fail(s, "the session has expired while its client was connected");
+}
+
 static const struct scenario scenarios[] = {
     {"an_address_ends_with_its_session", an_address_ends_with_its_session},
     {"an_address_waits_for_a_home_that_is_down", an_address_waits_for_a_home_that_is_down},
@@ -253,6 +274,7 @@ static const struct scenario scenarios[] = {
     {"refused_while_held_aside_comes_once", refused_while_held_aside_comes_once},
     {"stored_while_held_aside_comes_once", stored_while_held_aside_comes_once},
     {"an_address_makes_a_new_session_no_older", an_address_makes_a_new_session_no_older},
+    {"an_older_session_brings_no_expiry", an_older_session_brings_no_expiry},
 };
 
 int main(int argc, char **argv)

@@ -128,11 +128,16 @@ static void subs_renew(struct session *s, const struct rpc_parcel *in)
             subscription_end(s, s->subs[i]);
 }
 
+static void expiry_take(struct session *s, const struct record_session *r)
+{
+    s->expiry_s = r->expiry_s ? r->expiry_s : 1;
+    s->since_ms = r->offline_since_ms ? r->offline_since_ms : s->shard->wall_ms;
+}
+
 static void session_fill(struct session *s, const struct record_session *r)
 {
     session_restore(s, r);
-    s->expiry_s = r->expiry_s ? r->expiry_s : 1;
-    s->since_ms = r->offline_since_ms ? r->offline_since_ms : s->shard->wall_ms;
+    expiry_take(s, r);
     COUNT(s->shard, SESSION_TAKEN_IN);
 }
 
@@ -282,6 +287,8 @@ static void contents_take(struct parcel *p, const struct rpc_parcel *m, const st
     struct session *s = p->session;
     if (!p->is_address) /* what the client has had since is known where its session is, not there */
         made_before(s, r->created_ms);
+    if (p->in.is_merging && p->in.is_latest)
+        expiry_take(s, r);
     if (p->in.is_merging && p->in.is_latest && t->ours == s->number)
         subs_renew(s, m);
     else
