@@ -263,6 +263,30 @@ static void an_older_session_brings_no_expiry(struct stage *s)
         stage_fail(s, "the session has expired while its client was connected");
 }
 
+/* The address sends on what the client has had already, and the new home cannot store that. */
+static void a_full_disk_holds_no_session_back(struct stage *s)
+{
+    struct actor *sub = subscriber_at(s, OLD, 2), *pub = publisher_at(s, THIRD);
+    uint32_t next = 0;
+    stage_run(s, 500);
+    world_cut_link(s->world, OLD, THIRD);
+    stage_run(s, 2000);
+    actor_connect(sub, NEW, false);
+    publish_some(pub, &next, FEW, 2);
+    stage_run(s, 500);
+    world_disk_full(s->world, NEW, true);
+    world_heal(s->world);
+    stage_whole(s);
+    stage_run(s, 1000);
+    actor_connect(sub, world_chance(s->world, 50) ? OLD : THIRD, false);
+    if (!sub->session_present)
+        stage_fail(s, "a new session, while the old one is there");
+    publish_some(pub, &next, FEW, 2);
+    stage_run(s, 3000);
+    world_disk_full(s->world, NEW, false);
+    actor_expect_acked(sub, pub, 2, false, 15000);
+}
+
 static const struct scenario scenarios[] = {
     {"an_address_ends_with_its_session", an_address_ends_with_its_session},
     {"an_address_waits_for_a_home_that_is_down", an_address_waits_for_a_home_that_is_down},
@@ -275,6 +299,7 @@ static const struct scenario scenarios[] = {
     {"stored_while_held_aside_comes_once", stored_while_held_aside_comes_once},
     {"an_address_makes_a_new_session_no_older", an_address_makes_a_new_session_no_older},
     {"an_older_session_brings_no_expiry", an_older_session_brings_no_expiry},
+    {"a_full_disk_holds_no_session_back", a_full_disk_holds_no_session_back},
 };
 
 int main(int argc, char **argv)

@@ -159,7 +159,7 @@ void parcel_peer_gone(struct shard *sh, void *arg)
 static void on_tick(struct shard *sh, struct parcel *p, void *ctx)
 {
     (void)ctx;
-    if (p->state == PARCEL_ARRIVED && p->deferred && p->in.is_stored) {
+    if (p->state == PARCEL_ARRIVED && p->deferred && parcel_may_go_on(p)) {
         parcel_release_deferred(sh, p);
         return;
     }

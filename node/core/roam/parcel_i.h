@@ -263,6 +263,8 @@ void parcel_arrived(struct shard *sh, struct parcel *p);
 void parcel_is_all(struct shard *sh, struct parcel *p);
 /* The session that was taken over ends: its holder may delete it, too. */
 void parcel_in_ends(struct shard *sh, const struct parcel *p);
+/* It has arrived and is stored, or cannot be for now: its holder keeps it until this node says that it is. */
+bool parcel_may_go_on(const struct parcel *p);
 
 /* ---- parcel_held.c: what reaches the claimant directly -------------------------------------------- */
 

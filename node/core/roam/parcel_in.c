@@ -38,6 +38,11 @@ static void tell_when_stored(struct shard *sh, const struct parcel *p, enum parc
     persist_call(sh, ready_when_stored, on_lost, n);
 }
 
+bool parcel_may_go_on(const struct parcel *p)
+{
+    return p->in.is_stored || (p->state == PARCEL_ARRIVED && p->session->shard->persist.has_failed);
+}
+
 void parcel_in_ends(struct shard *sh, const struct parcel *p)
 {
     if (p->state == PARCEL_ARRIVING || (p->state == PARCEL_ARRIVED && !p->in.is_stored))

@@ -117,7 +117,7 @@ static bool is_there(const struct session *s, const struct parcel_order *o)
 static struct parcel *in_the_way(const struct session *s, const struct parcel_order *o)
 {
     struct parcel *p = s->parcel;
-    while (p && (p->in.is_stored || (p->state == PARCEL_LEAVING && node_id_eq(&p->peer, &o->peer))))
+    while (p && (parcel_may_go_on(p) || (p->state == PARCEL_LEAVING && node_id_eq(&p->peer, &o->peer))))
         p = p->older;
     return p;
 }
