@@ -292,9 +292,14 @@ static void refuse(struct shard *sh, struct parcel *p, bool (*is_meant)(const st
     p->in.held_n = kept;
 }
 
+static bool is_refusable(const struct held_message *h)
+{
+    return is_from_here(h) && !is_unstored(h);
+}
+
 void parcel_held_refuse(struct shard *sh, struct parcel *p)
 {
-    refuse(sh, p, is_from_here);
+    refuse(sh, p, is_refusable);
 }
 
 void parcels_on_stored(struct shard *sh, bool stored)
