@@ -89,6 +89,14 @@ class Visit:
 
 
 @dataclass
+class Attempt:
+    """A CONNECT at `asked` that was refused at `ended`, or had no CONNACK until then."""
+    node: int
+    asked: float
+    ended: float
+
+
+@dataclass
 class Session:
     """All that a client was told of its sessions."""
     client: str
@@ -102,6 +110,7 @@ class Session:
     visits: list[Visit] = field(default_factory=list)
     # When and where it had no CONNACK for a CONNECT, which may have made a session there, or moved its own.
     unanswered: list[tuple[float, int]] = field(default_factory=list)
+    attempts: list[Attempt] = field(default_factory=list)       # these, and the refused ones
 
     @property
     def places(self) -> list[tuple[float, int]]:
@@ -112,6 +121,12 @@ class Session:
     def moves(self) -> list[tuple[Visit, Visit]]:
         """Each change of its node: the last connection before, and the first one after."""
         return [(old, new) for old, new in zip(self.visits, self.visits[1:]) if old.node != new.node]
+
+    @property
+    def detours(self) -> list[tuple[Visit, Attempt, Visit]]:
+        """Each attempt at another node than those of the connections before and after it, with these two."""
+        return [(old, attempt, new) for old, new in zip(self.visits, self.visits[1:]) for attempt in self.attempts
+                if old.came <= attempt.asked <= new.asked and attempt.node not in (old.node, new.node)]
 
 
 def matches(topic_filter: str, topic: str) -> bool:
@@ -390,5 +405,7 @@ class Follower:
         if self.is_there:
             self.left, self.is_there = event.time, False
             self.session.visits[-1].left, self.session.visits[-1].by = event.time, event.by
-        elif event.by != "refused":
-            self.session.unanswered.append((self.asked, event.node))
+        else:
+            self.session.attempts.append(Attempt(event.node, self.asked, event.time))
+            if event.by != "refused":
+                self.session.unanswered.append((self.asked, event.node))

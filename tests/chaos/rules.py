@@ -29,6 +29,8 @@ EXCEPTIONS = {
                                "it. These may arrive after newer ones."),
     "link-failed": (CLUSTER, "The link between a session's old node and its new one fails while the session is moving, or while the old "
                              "node still sends messages on. What has reached the old node only may arrive after newer messages."),
+    "link-failed-back": (CLUSTER, "What has reached the old node only may arrive after newer messages. If the session goes back to the "
+                                  "old node, it may also arrive before older ones."),
     "will-published": (CLUSTER, "each side has published the wills of the other side's clients. Covey disconnects these clients (0x83)"),
     "newest-down": (CLUSTER, "The node of a client's session is down, and the client goes on with a new session or an older one. "
                              "What it has received may come again."),

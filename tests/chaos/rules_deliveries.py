@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What each subscriber got: nothing is lost, doubled, out of order or alien. rules_clean.py has the losses of clean sessions.
 No I/O."""
-from facts import FOREVER, LOG_SECONDS, Facts, Message, Session, Split, Visit, matches
+from facts import FOREVER, LOG_SECONDS, Attempt, Facts, Message, Session, Split, Visit, matches
 from history import Got, Rested
 from rules import CLAIM_SECONDS, EXPIRED_SECONDS, KEPT_SECONDS, STORE_SECONDS, TOLD_SECONDS, Judgement, Rules
 
@@ -111,7 +111,7 @@ class Deliveries(Rules):
 
     def _again(self, client: str, session: Session, message: Message, first: Got, got: Got) -> None:
         if got.qos == 2:
-            if self._is_unknown_to_its_node(message):
+            if self._is_unknown_to_its_node(message) or self._has_lost_its_session(message, got.time):
                 self._excuse("no-answer")
             elif session.clean and self._has_lost_its_answer(message, got.time):
                 self._excuse("store-failed")
@@ -185,6 +185,21 @@ class Deliveries(Rules):
         """It was sent again to another node, which could not reach the first one."""
         return any(b != a and not self.facts.can_reach(b, a, start, end)
                    for (start, a), (end, b) in zip(message.sent, message.sent[1:]))
+
+    def _has_lost_its_session(self, message: Message, time: float) -> bool:
+        """The publisher's session may have moved to a node that gave it no connection. Until this time it sent the message again, to a
+        node that could not reach that one."""
+        return any(message.sent[0][0] <= attempt.asked and self._may_have_moved(old, attempt) and
+                   any(new.came <= again <= min(new.left, time) for again, _ in message.sent[1:]) and
+                   self.facts.is_out_of_reach(new.node, attempt.node, new.asked, new.came)
+                   for old, attempt, new in self.facts.sessions[message.publisher].detours)
+
+    def _may_have_moved(self, old: Visit, attempt: Attempt) -> bool:
+        """A session moves before the CONNACK, also one that refuses. Not if a node did not run all that time, or their link was cut."""
+        obstacles = [trouble[node] for trouble in (self.facts.restarting, self.facts.stalled) for node in (old.node, attempt.node)]
+        if not self.facts.lossy.ever(attempt.asked, attempt.asked):
+            obstacles.append(self.facts.cut[frozenset((old.node, attempt.node))])
+        return not any(i.ever(attempt.asked, attempt.asked) and i.over(attempt.asked) >= attempt.ended for i in obstacles)
 
     def _has_lost_its_answer(self, message: Message, time: float) -> bool:
         """Its node could not store it, or ended, and the publisher sent it again."""
@@ -287,6 +302,9 @@ class Deliveries(Rules):
         if self._has_link_failed(session, message, before):
             self._excuse("link-failed")
             return
+        if self._has_gone_back(session, other, before) or self._has_gone_back_from_attempt(session, other, before):
+            self._excuse("link-failed-back")
+            return
         kind = "order" if message.via == other.via else "order-moved"
         self._breach(kind, got.time, client, f"got it, by node {message.via}, after {before.number}, by node {other.via} "
                      f"({before.time:.2f} s)", got.topic, got.number)
@@ -353,16 +371,38 @@ class Deliveries(Rules):
     def _has_link_failed(self, session: Session, message: Message, before: Got) -> bool:
         """The link of a move failed before the newer message came, and before the old node and the publisher's had had peace to finish
         the move."""
-        for old, new in session.moves:
-            is_cut = self.facts.cut[frozenset((old.node, new.node))].ever(new.asked, new.asked)
-            if not new.present or is_cut and not self.facts.lossy.ever(new.asked, new.asked):
-                continue    # the session did not move: the client has a new one, or an older one
-            for failure in self.facts.link_failures(old.node, new.node, new.asked, before.time):
-                if self._is_at_old_node_only(message, old, new, failure) and \
-                        not all(self.facts.had_peace(source, {old.node, new.node}, new.came, failure, TOLD_SECONDS)
-                                for source in (message.sent[0][1], old.node)):
-                    return True
-        return False
+        return any(self._is_stranded(message, old, new, before.time) for old, new in session.moves)
+
+    def _has_gone_back(self, session: Session, newer: Message, before: Got) -> bool:
+        """The newer message may have been at the old node only when the link of a move failed. It came when the session was back there."""
+        return any(back.node == old.node and self._has_waited_for(back, newer, before) and self._is_stranded(newer, old, new, back.came)
+                   for (old, new), (_, back) in zip(session.moves, session.moves[1:]))
+
+    def _has_gone_back_from_attempt(self, session: Session, newer: Message, before: Got) -> bool:
+        """The same, where the new node gave the client no connection. So nothing says that any node has stopped sending to the old one.
+        What waited in the session has moved with it, unless the link failed before the attempt was over."""
+        return any((attempt.asked <= newer.ends or failure <= attempt.ended) and
+                   not self._is_move_over(newer, old.node, attempt.node, attempt.ended, failure)
+                   for old, attempt, back in session.detours
+                   if back.node == old.node and self._has_waited_for(back, newer, before) and self._may_have_moved(old, attempt)
+                   for failure in self.facts.link_failures(old.node, attempt.node, attempt.asked, back.came))
+
+    def _has_waited_for(self, visit: Visit, message: Message, got: Got) -> bool:
+        """It was sent before the session was at this node, and came only then."""
+        return visit.present and message.sent[0][0] < visit.came <= got.time
+
+    def _is_stranded(self, message: Message, old: Visit, new: Visit, end: float) -> bool:
+        """Until then the link failed before the move was over, and the message may have reached the old node only."""
+        is_cut = self.facts.cut[frozenset((old.node, new.node))].ever(new.asked, new.asked)
+        if not new.present or is_cut and not self.facts.lossy.ever(new.asked, new.asked):
+            return False    # the session did not move: the client has a new one, or an older one
+        return any(self._is_at_old_node_only(message, old, new, failure) and
+                   not self._is_move_over(message, old.node, new.node, new.came, failure)
+                   for failure in self.facts.link_failures(old.node, new.node, new.asked, end))
+
+    def _is_move_over(self, message: Message, old: int, new: int, start: float, end: float) -> bool:
+        """Between these times the old node and the publisher's have had peace to finish it."""
+        return all(self.facts.had_peace(source, {old, new}, start, end, TOLD_SECONDS) for source in (message.sent[0][1], old))
 
     def _is_at_old_node_only(self, message: Message, old: Visit, new: Visit, failure: float) -> bool:
         """It may be: it has not come along with the session, and was sent before the publisher's node knew the way to the new one."""

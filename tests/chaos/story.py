@@ -50,7 +50,9 @@ def _text(event: Event) -> str:
     if isinstance(event, Ended):
         return f"{event.client} lost or left node {event.node} ({event.by}{f', 0x{event.reason:02x}' if event.reason > 0 else ''})"
     if isinstance(event, Verdict):
-        return f"node {event.node} started" if event.node == event.other else f"node {event.node} says that {event.other} is {event.state}"
+        if event.node == event.other:
+            return f"node {event.node} {'is stopping' if event.state == 'stopping' else 'started'}"
+        return f"node {event.node} says that {event.other} is {event.state}"
     if isinstance(event, Fault):
         return f"end of {event.kind}({'+'.join(str(n) for n in event.nodes)})" if event.over else event.text
     return ""

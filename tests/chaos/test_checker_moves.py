@@ -2,8 +2,19 @@
 """What a node that a client has left may still have, what a death or a link does to a move, and who is disconnected after a split."""
 from dataclasses import replace
 
-from history import Connecting, Ended, Event, Got, Rested, Subscribing, Verdict, Willing
+from history import Answered, Connecting, Ended, Event, Got, Rested, Sent, Subscribing, Verdict, Willing
 from test_checker_excuses import Trials, came, fault, one_session, overtaken, published, received, subscribed, visit
+
+
+def attempt(client: str, node: int, start: float, end: float, by: str) -> list[Event]:
+    """A CONNECT that gives the client no connection."""
+    return [Connecting(start, client, node, 9, 5, False, 3600), Ended(end, client, node, 9, by, 0x88 if by == "refused" else -1)]
+
+
+def swapped(newer: float, number: int, node: int, time: float) -> list[Event]:
+    """A message at 1.5 s and a newer one. The subscriber gets the newer one at this time, and then the other."""
+    return [*published(1.5), Sent(newer, "pub", 3, "c/pub", 2, 2, False, False), Answered(newer + 0.05, "pub", 3, "c/pub", 2, 0),
+            Got(time, "sub", node, number, "c/pub", 2, 2, False, False), *received(number, node, time + 0.1)]
 
 
 class Moves(Trials):
@@ -103,6 +114,55 @@ class Moves(Trials):
         self.excused("link-failed", rest, unheard, fault("cut", (1, 2), 5.9, 8.4))
         self.found("order", rest, fault("cut", (1, 2), 5.9, 8.4))
         self.found("order", rest, unheard, fault("cut", (1, 2), 8.1, 8.4))
+
+    def test_back_at_the_old_node(self) -> None:
+        """The older message has moved with the session from node 2 to node 1, and the newer one has reached node 2 only."""
+        rest, back, cut = one_session(3), visit(3, 2, 5, True), fault("cut", (1, 2), 2.1, 2.9)
+        late = swapped(2.2, 3, 2, 5.1)
+        self.excused("link-failed-back", rest, back, late, cut)
+        for other in (list[Event](), fault("cut", (2, 3), 2.1, 2.9), fault("cut", (1, 2), 0.5, 1.4), fault("cut", (1, 2), 1.95, 2.9)):
+            self.found("order", rest, back, late, other)
+        for node in (1, 3):
+            self.found("order", rest, visit(3, node, 5, True), swapped(2.2, 3, node, 5.1), cut)
+        self.found("order", rest, back, swapped(2.2, 2, 1, 2.5), cut)       # before it is back
+        self.found("order", one_session(4.9), back, late, fault("cut", (1, 2), 4, 4.5))     # the move was over
+        for newer in (1.6, 4, 5.05):        # it has moved too, or node 3 knew the way
+            self.found("order", rest, back, swapped(newer, 3, 2, 5.1), cut)
+
+    def test_back_from_a_node_that_gave_no_connection(self) -> None:
+        """The session may have been at node 1 between two connections to node 2."""
+        rest, back = visit(1, 2, 0, False, 1.9) + subscribed(2, 0.1), visit(2, 2, 5, True)
+        late, cut, refused = swapped(2.6, 2, 2, 5.1), fault("cut", (1, 2), 2.8, 3.5), attempt("sub", 1, 2, 2.5, "refused")
+        for by in ("refused", "dropped"):
+            self.excused("link-failed-back", rest, attempt("sub", 1, 2, 2.5, by), back, late, cut)
+        for other in (list[Event](), attempt("sub", 2, 2, 2.5, "refused"), attempt("sub", 3, 2, 2.5, "refused"),
+                      attempt("sub", 1, 4, 4.5, "refused"), attempt("sub", 1, 2, 2.5, "silent") + fault("stall", (1,), 1.9, 2.7),
+                      refused + fault("cut", (1, 2), 1.9, 2.7)):
+            self.found("order", rest, other, back, late, cut)
+        for other in (list[Event](), fault("cut", (1, 3), 2.8, 3.5), fault("loss", (1, 2, 3), 2.8, 3.5), fault("cut", (1, 2), 4.5, 4.9)):
+            self.found("order", rest, refused, back, late, other)
+        self.found("order", rest, refused, visit(2, 3, 5, True), swapped(2.6, 2, 3, 5.1), cut)
+        self.found("order", rest, refused, back, swapped(5.05, 2, 2, 5.1), cut)
+        self.found("order", rest, refused, back, swapped(1.6, 1, 2, 1.7), cut)
+        self.found("order", rest, refused, back, swapped(1.6, 2, 2, 5.1), cut)      # both have moved
+        self.excused("link-failed-back", rest, refused, back, swapped(1.6, 2, 2, 5.1), fault("cut", (1, 2), 2.2, 3.5))
+
+    def test_a_publisher_leaves_its_session_without_a_connection(self) -> None:
+        """It has no answer of node 3, tries node 2, and sends the message to node 3 again."""
+        def history(again: float = 5.62) -> list[Event]:
+            return [*one_session(0), *came(0, "pub", 3, 1, False), Sent(4, "pub", 3, "c/pub", 1, 2, False, False),
+                    Ended(4.01, "pub", 3, 1, "dropped", -1), *came(5.5, "pub", 3, 2, True), Sent(5.6, "pub", 3, "c/pub", 1, 2, False, True),
+                    Answered(5.65, "pub", 3, "c/pub", 1, 0), *received(2, 1, 4.02), *received(2, 1, again)]
+        tried, down = attempt("pub", 2, 4.2, 4.8, "dropped"), fault("kill", (2,), 4.8, 8)
+        self.excused("no-answer", history(), tried, down)
+        self.excused("no-answer", history(), tried, fault("cut", (2, 3), 4.5, 8))
+        self.found("double", history(5), tried, down)
+        for other in (list[Event](), attempt("pub", 1, 4.2, 4.8, "dropped"), attempt("pub", 3, 4.2, 4.8, "dropped"),
+                      attempt("pub", 2, 4.9, 5, "dropped")):
+            self.found("double", history(), other, down)
+        for other in (list[Event](), fault("kill", (2,), 4.8, 5.2), fault("kill", (2,), 5.55, 8), fault("cut", (1, 2), 4.5, 8),
+                      fault("cut", (2, 3), 4.1, 8), fault("stall", (2,), 4.1, 8)):
+            self.found("double", history(), tried, other)
 
     def test_again_after_the_old_node_is_back(self) -> None:
         """It had the message at node 1, which is down from 5 s on, and has a new session at node 2."""
