@@ -102,7 +102,7 @@ void session_pump(struct session *s)
 {
     struct sendq *q = s->q;
     struct message_in m = {.qos = 0};
-    if (s->conn && unlikely(s->conn->out_held))
+    if (s->conn && unlikely(s->conn->out_held) && session_is_persistent(s))
         return; /* its client may be refused yet, and then nothing was in flight */
     while (q && s->conn && sendq_is_waiting(q)) {
         uint64_t seq = q->sent;
