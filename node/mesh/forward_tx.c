@@ -8,8 +8,8 @@
 #include <stdlib.h>
 
 /* Publishes on their way to a peer. A chunk with entries that somebody waits for is kept until each has its
- * answer: then it can become a debt, and the member of a shared route that is
- * gone can be replaced by another. */
+ * answer: then it can become a debt, and the member of a shared route that is gone can be replaced by
+ * another. */
 
 static void resolve(struct mesh *m, struct fchunk *c, uint32_t index, enum reason code)
 {
