@@ -57,8 +57,9 @@ class Moving(Case):
         return int(re.search(r"retained.count\s*: (\d+)", node.cli("ctl", "broker", "stats").stdout)[1])
 
     def passes(self, sender, watcher):
+        """With QoS 0 it has come by the subscription of the first step, ahead of the retained messages that fill the queue."""
         sender.publish("live/1", b"?", 1, expect=(0, 0x10))
-        return any(p.type == wire.PUBLISH and p.topic == "live/1" for p in watcher.barrier())
+        return any(p.type == wire.PUBLISH and (p.topic, p.qos) == ("live/1", 1) for p in watcher.barrier())
 
     def test_while_both_run(self):
         self.needs_covey()
