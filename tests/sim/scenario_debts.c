@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/core/shard_i.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/world_i.h"
 
@@ -330,7 +331,45 @@ static void a_newcomer_gets_nothing_of_just_before(struct stage *s)
     newcomer_after(s, 350 + (uint32_t)world_random(s->world, 300));
 }
 
+static uint64_t owed_by(const struct world *w, uint32_t node)
+{
+    const uint64_t *owed = w->nodes[node].node->peers.owed_n;
+    return owed[0] + owed[1];
+}
+
+enum { MANY = 700 };
+
+static bool has_paid_some(void *world)
+{
+    return owed_by(world, 0) < MANY;
+}
+
+/* The payer cannot delete what is paid, and its creditor starts anew before all is paid. A count that is too
+ * low would pass for "nothing is owed" one day. */
+static void paid_with_a_full_disk_is_paid_once(struct stage *s)
+{
+    struct actor *sub = subscriber_at(s, 1, 1), *pub = publisher_at(s, 0);
+    uint32_t next = 0;
+    actor_drop(sub);
+    stage_run(s, 500);
+    world_down(s->world, 1);
+    stage_run(s, 6000);
+    publish_all(pub, "t", &next, MANY, 1);
+    world_disk_full(s->world, 0, true);
+    world_up(s->world, 1, WORLD_SAME_ADDRESS);
+    stage_until(s, has_paid_some, s->world, 15000, "an answer");
+    world_crash(s->world, 1, s->world->nodes[1].shards);
+    stage_run(s, 5000);
+    world_disk_full(s->world, 0, false);
+    nodes_heal(s);
+    if (owed_by(s->world, 0))
+        stage_fail(s, "%lld messages are counted as owed", (long long)owed_by(s->world, 0));
+    actor_connect(sub, 1, false);
+    actor_expect_all(sub, next, 15000);
+}
+
 static const struct scenario scenarios[] = {
+    {"paid_with_a_full_disk_is_paid_once", paid_with_a_full_disk_is_paid_once},
     {"one_starts_while_another_stalls", one_starts_while_another_stalls},
     {"all_start_one_by_one", all_start_one_by_one},
     {"a_node_is_restarted", a_node_is_restarted},

@@ -195,10 +195,8 @@ static void on_noted(struct shard *sh, void *arg, enum reason code)
             .m = msg_view(n->msg, sh->wall_ms), .msg = msg_ref(n->msg), .uid = n->msg->uid};
         debts_take(sh, &p, 1ull << peer);
         publication_fini(sh, &p);
-    } else if (n->msg->qos == 2) {
-        debts_settle(sh, peer, n->msg->uid);
     }
-    handoff_forget(sh, n->number);
+    debts_settle(sh, n->number, code != RC_IMPLEMENTATION_SPECIFIC && n->msg->qos == 2 ? n->msg->uid : 0);
     note_drop_arg(arg);
 }
 
@@ -232,11 +230,39 @@ static void settled_add(struct settled **v, uint32_t *n, uint32_t *cap, const st
     (*v)[(*n)++] = *s;
 }
 
-void debts_settle(struct shard *sh, uint32_t peer, uint64_t uid)
+void debts_settle(struct shard *sh, uint64_t number, uint64_t uid)
 {
     struct debts *d = &sh->debts;
-    settled_add(&d->settled, &d->settled_n, &d->settled_cap,
-                &(struct settled){.to = sh->node->peers.ids[peer], .uid = uid});
+    handoff_forget(sh, number);
+    settled_add(
+        &d->settled, &d->settled_n, &d->settled_cap,
+        &(struct settled){.to = sh->node->peers.ids[debt_peer(number)], .uid = uid, .number = number});
+}
+
+static int number_cmp(const void *a, const void *b)
+{
+    const uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+    return (x > y) - (x < y);
+}
+
+void creditor_note_settled(const struct debts *d, uint32_t peer)
+{
+    struct creditor *c = d->of[peer];
+    const uint32_t n = d->settled_n + d->settled_sealed_n;
+    free(c->settled);
+    c->settled = NULL;
+    c->settled_n = n;
+    if (!n)
+        return;
+    c->settled = mem_alloc(n * sizeof *c->settled);
+    for (uint32_t i = 0; i < n; i++)
+        c->settled[i] = i < d->settled_n ? d->settled[i].number : d->settled_sealed[i - d->settled_n].number;
+    qsort(c->settled, n, sizeof *c->settled, number_cmp);
+}
+
+bool creditor_has_settled(const struct creditor *c, uint64_t number)
+{
+    return c->settled && bsearch(&number, c->settled, c->settled_n, sizeof number, number_cmp);
 }
 
 static uint64_t peers_of(const struct shard *sh, const struct settled *v, uint32_t n)
@@ -244,7 +270,7 @@ static uint64_t peers_of(const struct shard *sh, const struct settled *v, uint32
     uint64_t peers = 0;
     for (uint32_t i = 0; i < n; i++)
         for (uint32_t peer = 0; peer < PEERS_MAX; peer++)
-            peers |= (uint64_t)node_id_eq(&sh->node->peers.ids[peer], &v[i].to) << peer;
+            peers |= (uint64_t)(v[i].uid && node_id_eq(&sh->node->peers.ids[peer], &v[i].to)) << peer;
     return peers;
 }
 
@@ -297,6 +323,21 @@ static void one_on_failed(struct shard *sh, const struct debt_fresh *f)
     msg_unref(f->msg);
 }
 
+static void settled_on_stored(struct shard *sh)
+{
+    struct debts *d = &sh->debts;
+    for (uint32_t i = 0; i < d->settled_sealed_n; i++) {
+        const struct settled *s = &d->settled_sealed[i];
+        if (s->uid)
+            mail_push(sh, MAIL_TO_CLUSTER,
+                      &(struct mail){.kind = MAIL_SETTLED, .arg = mem_dup(s, sizeof *s)});
+    }
+    d->settled_sealed_n = 0;
+    for (uint32_t peer = 0; peer < PEERS_MAX; peer++)
+        if (d->of[peer] && d->of[peer]->settled)
+            creditor_note_settled(d, peer);
+}
+
 void debts_on_stored(struct shard *sh, bool stored)
 {
     struct debts *d = &sh->debts;
@@ -315,13 +356,8 @@ void debts_on_stored(struct shard *sh, bool stored)
             c->seen_from = c->seen_to = 0;
     }
     d->sealed.n = 0;
-    if (!stored) /* what is settled goes with the next one: what it deletes is kept for it */
-        return;
-    for (uint32_t i = 0; i < d->settled_sealed_n; i++) {
-        struct settled *s = mem_dup(&d->settled_sealed[i], sizeof *s);
-        mail_push(sh, MAIL_TO_CLUSTER, &(struct mail){.kind = MAIL_SETTLED, .arg = s});
-    }
-    d->settled_sealed_n = 0;
+    if (stored && d->settled_sealed_n) /* else it goes with the next one: what it deletes is kept for it */
+        settled_on_stored(sh);
 }
 
 /* ---- the end -------------------------------------------------------------------------------------- */
@@ -346,6 +382,7 @@ static void creditor_free(struct creditor *c)
         fchunk_drop(c->kept);
         c->kept = next;
     }
+    free(c->settled);
     free(c);
 }
 

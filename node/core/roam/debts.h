@@ -49,11 +49,12 @@ struct debt_fresh {
     bool is_shared;
 };
 
-/* An answered one of QoS 2, whose end is to be stored and then told (MAIL_SETTLED, freed by the cluster
- * thread). */
+/* One that is over, and whose end is to be stored and then told (MAIL_SETTLED, freed by the cluster thread).
+ */
 struct settled {
     struct node_id to;
-    uint64_t uid;
+    uint64_t uid; /* 0: there is nothing to tell */
+    uint64_t number;
 };
 
 void debts_init(struct debts *d);

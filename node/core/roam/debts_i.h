@@ -39,7 +39,9 @@ struct creditor {
     uint64_t bytes;
     uint32_t fresh_n;     /* of that not committed, without held ones */
     uint32_t shard_first; /* whose debts are paid first: of a time with more shards, the highest of them */
-    struct fchunk *chunk; /* being filled with debts */
+    uint64_t *settled;    /* numbers, in order: over, but the store could not delete them */
+    uint32_t settled_n;
+    struct fchunk *chunk;            /* being filled with debts */
     struct fchunk *kept, **kept_end; /* new messages that wait for the turn */
 };
 
@@ -72,7 +74,11 @@ void debt_send_fresh(struct shard *sh, struct creditor *c, const struct debt_fre
 /* What is in memory of those that are stored. */
 void creditor_drop_list(struct creditor *c);
 void debts_drop_marks(struct debts *d);
-/* A QoS 2 message is answered, and its record deleted in the next batch. */
-void debts_settle(struct shard *sh, uint32_t peer, uint64_t uid);
+/* It is over: its record is deleted in the next batch. uid: the peer has noted that, and hears of it; or 0.
+ */
+void debts_settle(struct shard *sh, uint64_t number, uint64_t uid);
+/* The store is about to be read from the beginning, and may still have some that are over. */
+void creditor_note_settled(const struct debts *d, uint32_t peer);
+bool creditor_has_settled(const struct creditor *c, uint64_t number);
 
 #endif

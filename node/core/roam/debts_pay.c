@@ -49,9 +49,7 @@ static void debt_send(struct shard *sh, struct creditor *c, struct debt *d)
 static void debt_end(struct shard *sh, struct creditor *c, struct debt *d)
 {
     uint32_t peer = debt_peer(d->number);
-    handoff_forget(sh, d->number);
-    if (debt_comes_once(d->msg->qos, bytes_of(d->text, d->group_n)))
-        debts_settle(sh, peer, d->uid);
+    debts_settle(sh, d->number, debt_comes_once(d->msg->qos, bytes_of(d->text, d->group_n)) ? d->uid : 0);
     debt_less(sh, peer, d->bytes);
     sh->debts.due |= 1ull << peer;
     debt_free(c, d);
@@ -114,7 +112,7 @@ static void damaged(struct shard *sh, struct creditor *c, uint64_t number, uint3
         (unsigned long long)number);
     COUNT(sh, DROPPED_DAMAGED);
     c->next = number + 1;
-    handoff_forget(sh, number);
+    debts_settle(sh, number, 0);
     debt_less(sh, debt_peer(number), bytes);
 }
 
@@ -165,8 +163,11 @@ static void load(struct shard *sh, struct creditor *c)
             queue_next(sh, c);
             break;
         }
-        struct debt *d = e == OK ? debt_read(number, value) : NULL;
-        if (d)
+        const bool is_settled = creditor_has_settled(c, number);
+        struct debt *d = e == OK && !is_settled ? debt_read(number, value) : NULL;
+        if (is_settled)
+            c->next = number + 1;
+        else if (d)
             debt_begin(sh, c, d);
         else
             damaged(sh, c, number, value.n);
@@ -413,6 +414,7 @@ static void on_waited(struct shard *sh, void *arg, enum reason code)
     (void)code; /* what a failed commit had is not owed */
     if (c && c->is_waiting) {
         c->is_waiting = false;
+        creditor_note_settled(&sh->debts, o->peer);
         sh->debts.due |= 1ull << o->peer;
     }
     free(o);
