@@ -204,7 +204,8 @@ static void on_grant(struct mesh *m, struct claim_wait *w, const struct grant *g
         g->has_holder);
     if (w->state == CLAIM_MOVES)
         return;
-    if (w->elsewhere && !g->has_holder) /* it was asked twice, and by now takes this node for the holder */
+    /* Asked twice, it takes this node for the holder. And a holder that was asked has ceased to be one. */
+    if (!g->has_holder && (w->elsewhere || (w->is_sure && w->state == CLAIM_AT_ALL)))
         return;
     if (!g->has_holder && w->is_sure) {
         wait_end(m, w);

@@ -133,8 +133,7 @@ static void a_full_disk_holds_no_session_back(struct stage *s)
 static bool begins_to_arrive(void *actor)
 {
     const struct actor *a = actor;
-    struct node *n = a->stage->world->nodes[NEW].node;
-    return session_find(node_shard(n, node_home(n, bytes_str(a->id))), bytes_str(a->id));
+    return world_session(a->stage->world, NEW, a->id);
 }
 
 /* The disk has room again while the session arrives. Its first piece is not stored, the message is. */

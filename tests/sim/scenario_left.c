@@ -164,6 +164,76 @@ static void an_address_makes_a_new_session_no_older(struct stage *s)
     actor_expect_acked(sub, pub, 2, false, 5000);
 }
 
+/* The old home ends before it hears that the session has arrived, and the third node knows the old home only.
+ * That stays away for longer than a session waits. */
+static struct actor *move_from_a_node_that_ends(struct stage *s, struct actor *pub)
+{
+    struct actor *sub = looked_after_by(s, (uint32_t)world_random(s->world, 2));
+    uint32_t next = 0;
+    sub->expiry_s = 5;
+    actor_connect(sub, OLD, false);
+    actor_subscribe(sub, "t", 1);
+    if (world_chance(s->world, 50))
+        actor_drop(sub);
+    stage_run(s, 500);
+    s->world->slow_ms[NEW][OLD] = 200; /* the claim is in time, the word that it is stored is not */
+    s->world->slow_ms[NEW][THIRD] = 1000;
+    actor_connect(sub, NEW, false);
+    if (!sub->session_present)
+        stage_fail(s, "the session has not moved");
+    if (world_chance(s->world, 50))
+        world_stop(s->world, OLD);
+    else
+        world_down(s->world, OLD);
+    publish_some(pub, &next, FEW, 1);
+    stage_run(s, 100);
+    s->world->slow_ms[NEW][OLD] = s->world->slow_ms[NEW][THIRD] = 0;
+    stage_run(s, 20000);
+    return sub;
+}
+
+static void what_is_left_does_not_expire_while_its_node_is_down(struct stage *s)
+{
+    struct actor *pub = publisher_at(s, THIRD), *sub = move_from_a_node_that_ends(s, pub);
+    world_up(s->world, OLD, WORLD_SAME_ADDRESS);
+    nodes_heal(s);
+    actor_expect_all(sub, FEW, 5000);
+}
+
+/* By its own count the copy is younger than the clean start. */
+static void what_is_left_is_nothing_to_a_clean_start(struct stage *s)
+{
+    struct actor *sub = move_from_a_node_that_ends(s, publisher_at(s, THIRD));
+    const uint32_t node = NEW + (uint32_t)world_random(s->world, 2);
+    sub->expiry_s = 0;
+    actor_connect(sub, node, true);
+    actor_drop(sub);
+    stage_run(s, 1000);
+    world_up(s->world, OLD, WORLD_SAME_ADDRESS);
+    nodes_heal(s);
+    actor_connect(sub, node, false);
+    actor_expect_all(sub, 0, 2000);
+}
+
+/* The arbiter is back while the others are asked. The holder has begun to hand the session over, and so does
+ * not name it to the arbiter. */
+static void found_when_the_arbiter_is_back_in_a_move(struct stage *s)
+{
+    struct actor *sub = looked_after_by(s, THIRD);
+    actor_connect(sub, OLD, false);
+    actor_drop(sub);
+    world_down(s->world, THIRD);
+    stage_run(s, 50);
+    s->world->slow_ms[OLD][NEW] = 350;
+    actor_connect_begin(sub, NEW, false);
+    stage_run(s, 40);
+    s->world->slow_ms[OLD][NEW] = 0;
+    world_up(s->world, THIRD, WORLD_SAME_ADDRESS);
+    stage_run(s, 3000);
+    if (!sub->session_present)
+        stage_fail(s, "the session was not found");
+}
+
 static const struct scenario scenarios[] = {
     {"an_address_ends_with_its_session", an_address_ends_with_its_session},
     {"an_address_waits_for_a_home_that_is_down", an_address_waits_for_a_home_that_is_down},
@@ -172,6 +242,10 @@ static const struct scenario scenarios[] = {
     {"ids_of_qos_2_come_with_the_first_piece", ids_of_qos_2_come_with_the_first_piece},
     {"a_long_cut_from_the_old_home_doubles_nothing", a_long_cut_from_the_old_home_doubles_nothing},
     {"an_address_makes_a_new_session_no_older", an_address_makes_a_new_session_no_older},
+    {"what_is_left_does_not_expire_while_its_node_is_down",
+     what_is_left_does_not_expire_while_its_node_is_down},
+    {"what_is_left_is_nothing_to_a_clean_start", what_is_left_is_nothing_to_a_clean_start},
+    {"found_when_the_arbiter_is_back_in_a_move", found_when_the_arbiter_is_back_in_a_move},
 };
 
 int main(int argc, char **argv)

@@ -221,15 +221,9 @@ static void sessions_are_merged_and_it_is_said(struct stage *s)
 
 /* ---- crashes while sessions move ------------------------------------------------------------------- */
 
-static struct session *session_at(struct stage *s, uint32_t node, const char *id)
-{
-    struct node *n = s->world->nodes[node].node;
-    return session_find(node_shard(n, node_home(n, bytes_str(id))), bytes_str(id));
-}
-
 static bool is_arriving(void *stage)
 {
-    const struct session *c = session_at(stage, 1, "c");
+    const struct session *c = world_session(((struct stage *)stage)->world, 1, "c");
     return c && c->parcel && c->parcel->state == PARCEL_ARRIVING && c->parcel->in.is_cut;
 }
 
@@ -304,7 +298,7 @@ static void relayed_and_held_comes_once(struct stage *s)
 
 static bool has_left(void *stage)
 {
-    return session_at(stage, 0, "c") == NULL;
+    return world_session(((struct stage *)stage)->world, 0, "c") == NULL;
 }
 
 /* The commit that is under way, and with it what waits for the next one, takes a second more. */

@@ -361,9 +361,7 @@ static void back_after_a_rolling_restart(struct stage *s)
 
 static bool is_sent_on(void *stage)
 {
-    struct node *n = ((struct stage *)stage)->world->nodes[2].node;
-    const struct bytes id = bytes_str("sub");
-    const struct session *s = session_find(node_shard(n, node_home(n, id)), id);
+    const struct session *s = world_session(((struct stage *)stage)->world, 2, "sub");
     return s && s->parcel && s->parcel->is_address && s->parcel->out.step == LEAVE_ENDED && s->q &&
            sendq_low(s->q) < s->q->next;
 }

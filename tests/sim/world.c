@@ -157,13 +157,16 @@ uint64_t world_counter(const struct world *w, const char *name)
     return sum;
 }
 
+struct session *world_session(const struct world *w, uint32_t node, const char *client_id)
+{
+    struct node *n = w->nodes[node].node;
+    const struct bytes id = bytes_str(client_id);
+    return n ? session_find(node_shard(n, node_home(n, id)), id) : NULL;
+}
+
 static const struct session *session_at(const struct world *w, uint32_t node, const char *client_id)
 {
-    const struct world_node *n = &w->nodes[node];
-    struct bytes id = bytes_str(client_id);
-    if (!n->node)
-        return NULL;
-    const struct session *s = session_find(node_shard(n->node, node_home(n->node, id)), id);
+    const struct session *s = world_session(w, node, client_id);
     return s && !parcel_is_address(s->parcel) ? s : NULL;
 }
 

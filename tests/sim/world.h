@@ -56,6 +56,8 @@ void world_crash(struct world *w, uint32_t node, uint32_t shards);
 bool world_is_busy(const struct world *w);
 /* The sum of a counter over all nodes that are up since their last start. */
 uint64_t world_counter(const struct world *w, const char *name);
+/* What the node has under this client id, also an address. NULL: nothing, or the node is down. */
+struct session *world_session(const struct world *w, uint32_t node, const char *client_id);
 /* Does a session of this client id exist on the node? An address of one that has moved on is none. */
 bool world_has_session(const struct world *w, uint32_t node, const char *client_id);
 /* And it is not on its way to another one. */

@@ -44,11 +44,13 @@ static enum reason verdict_of(const struct publication *p, const struct arrival 
  */
 static uint64_t apart_ms(const struct shard *sh, const struct rxframe *rx, const struct publish_entry *e)
 {
+    if (!e->made_ms || e->group.n)
+        return 0;
     uint64_t made_ms = skew_latest(rx->skew, e->made_ms);
     uint64_t no_room_ms = __atomic_load_n(&sh->node->no_room_ms, __ATOMIC_RELAXED);
     bool had_no_room = no_room_ms && made_ms + sh->now_ms < no_room_ms + sh->wall_ms;
     bool is_late = made_ms < rx->linked_ms || (e->once && (had_no_room || made_ms + LATE_MS < sh->wall_ms));
-    return e->made_ms && !e->group.n && is_late ? made_ms : 0;
+    return is_late ? made_ms : 0;
 }
 
 static void arrive_one(struct shard *sh, struct rxframe *rx, struct arrival *a)

@@ -2,6 +2,7 @@
 #include "node/core/roam/address.h"
 #include "node/core/roam/import.h"
 #include "node/core/roam/parcel_i.h"
+#include "node/core/session/persist.h"
 
 #include "proto/base/check.h"
 
@@ -30,6 +31,7 @@ void parcel_keep(struct parcel *p)
     struct session *s = p->session;
     CHECK(p->state <= PARCEL_ADDRESS);
     parcel_drop(p);
+    persist_session(s); /* its time counts again */
     if (!s->conn)
         session_timer_start(s);
     claim_tell_again(s); /* whoever was to get it has it not, or not all of it */

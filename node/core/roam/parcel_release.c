@@ -48,6 +48,8 @@ static void leave(struct shard *sh, struct session *s, const struct parcel_order
     if (old) { /* it has only just come, or was leaving for another node: doubles may still come too */
         parcel_succeed(p, old);
     }
+    persist_session(s); /* its client may be online elsewhere from now on, see load_times() */
+    persist_hurry(sh);
     COUNT(sh, SESSION_HANDED_OVER);
     TELL(sh, session_moved, .session = s);
     parcel_leave(sh, p, o);

@@ -18,7 +18,7 @@ struct record_session session_record(const struct session *s)
         .expiry_s = s->expiry_s,
         .version = s->version,
         .created_ms = s->created_ms,
-        .offline_since_ms = s->conn ? 0 : s->since_ms,
+        .offline_since_ms = s->conn || session_is_leaving(s) ? 0 : s->since_ms,
         .will = s->will ? s->will->msg : NULL,
         .will_delay_s = s->will ? s->will->delay_s : 0,
         .mountpoint = mount_prefix(s->mount),
