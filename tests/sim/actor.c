@@ -203,13 +203,18 @@ static bool has_suback(void *actor)
     return ((struct actor *)actor)->suback_n > 0;
 }
 
+void actor_subscribe_begin(struct actor *a, const char *filter, unsigned qos)
+{
+    a->suback_n = 0;
+    if (a->pipe)
+        wire_subscribe(&a->pipe->up, VERSION, ++a->next_id, filter, qos);
+}
+
 void actor_subscribe(struct actor *a, const char *filter, unsigned qos)
 {
-    if (!a->pipe)
-        return;
-    a->suback_n = 0;
-    wire_subscribe(&a->pipe->up, VERSION, ++a->next_id, filter, qos);
-    stage_until(a->stage, has_suback, a, WAIT_MS, "SUBACK");
+    actor_subscribe_begin(a, filter, qos);
+    if (a->pipe)
+        stage_until(a->stage, has_suback, a, WAIT_MS, "SUBACK");
 }
 
 void actor_publish(struct actor *a, const char *topic, uint32_t number, unsigned qos)

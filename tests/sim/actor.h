@@ -55,6 +55,7 @@ void actor_connect_begin(struct actor *a, uint32_t node, bool clean);
 void actor_connect(struct actor *a, uint32_t node, bool clean);
 bool actor_is_online(void *actor); /* for stage_until() */
 void actor_drop(struct actor *a);  /* the connection, without DISCONNECT */
+void actor_subscribe_begin(struct actor *a, const char *filter, unsigned qos);
 void actor_subscribe(struct actor *a, const char *filter, unsigned qos); /* waits for the SUBACK */
 /* The number is the payload. Does not wait. */
 void actor_publish(struct actor *a, const char *topic, uint32_t number, unsigned qos);

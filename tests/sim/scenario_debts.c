@@ -368,7 +368,25 @@ static void paid_with_a_full_disk_is_paid_once(struct stage *s)
     actor_expect_all(sub, next, 15000);
 }
 
+/* By its new clock the session is made long after what was kept for it. */
+static void owed_to_a_node_whose_clock_was_set_back(struct stage *s)
+{
+    struct actor *sub = subscriber_at(s, 1, 2), *pub = publisher_at(s, 0);
+    uint32_t next = 0;
+    actor_drop(sub);
+    stage_run(s, 500);
+    world_down(s->world, 1);
+    stage_run(s, 6000);
+    publish_all(pub, "t", &next, FEW, 1 + (unsigned)world_random(s->world, 2));
+    world_clock_jump(s->world, 1, -600000);
+    world_up(s->world, 1, WORLD_SAME_ADDRESS);
+    nodes_heal(s);
+    actor_connect(sub, 1, false);
+    actor_expect_all(sub, next, 5000);
+}
+
 static const struct scenario scenarios[] = {
+    {"owed_to_a_node_whose_clock_was_set_back", owed_to_a_node_whose_clock_was_set_back},
     {"paid_with_a_full_disk_is_paid_once", paid_with_a_full_disk_is_paid_once},
     {"one_starts_while_another_stalls", one_starts_while_another_stalls},
     {"all_start_one_by_one", all_start_one_by_one},

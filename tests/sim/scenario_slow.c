@@ -171,7 +171,36 @@ static void a_slow_greeting_doubles_nothing(struct stage *s)
     actor_expect_acked(sub, pub, 2, true, 5000);
 }
 
+/* The client subscribes once more, so what is published waits for the retained messages. Its session notes
+ * what it has had, because it was made while a node was away. */
+static void refused_behind_retained_messages(struct stage *s)
+{
+    enum { THIRD = 2 };
+    struct actor *pub = publisher_at(s, FAST);
+    uint32_t next = 0;
+    world_down(s->world, THIRD);
+    stage_run(s, 1000);
+    struct actor *sub = subscriber_at(s, SLOW, 1);
+    world_up(s->world, THIRD, WORLD_SAME_ADDRESS);
+    nodes_heal(s);
+    s->world->slow_ms[THIRD][SLOW] = 200;
+    actor_subscribe_begin(sub, "#", 1);
+    stage_run(s, 50);
+    world_disk_full(s->world, SLOW, true);
+    publish_some(pub, &next, FEW, 1);
+    stage_run(s, 50);
+    actor_drop(sub);
+    stage_run(s, 1000);
+    s->world->slow_ms[THIRD][SLOW] = 0;
+    world_disk_full(s->world, SLOW, false);
+    stage_run(s, 2000);
+    actor_connect(sub, SLOW, false);
+    expect_none_refused(pub, next);
+    actor_expect_acked(sub, pub, 1, false, 5000);
+}
+
 static const struct scenario scenarios[] = {
+    {"refused_behind_retained_messages", refused_behind_retained_messages},
     {"a_disk_that_hangs_refuses_nothing", a_disk_that_hangs_refuses_nothing},
     {"order_when_the_power_fails_behind_a_late_answer", order_when_the_power_fails_behind_a_late_answer},
     {"order_when_a_refusal_is_lost", order_when_a_refusal_is_lost},

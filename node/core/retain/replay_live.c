@@ -86,7 +86,8 @@ static void aside_deliver(struct shard *sh, struct session *s, struct replay_asi
                             .pending = a->pending,
                             .origin = a->msg->origin,
                             .uid = a->msg->uid,
-                            .hold = a->hold};
+                            .hold = a->hold,
+                            .keeps_place = a->keeps_place};
     deliver_kept(sh, &p, s,
                  &(struct publish_how){.ids = a->ids, .ids_n = a->ids_n, .qos = a->qos, .retain = a->retain});
     a->failed = p.refused ? RC_QUOTA_EXCEEDED : RC_SUCCESS;
@@ -167,6 +168,7 @@ bool replay_on_live(struct shard *sh, struct publication *p, struct session *s, 
         .ids_n = how->ids_n,
         .qos = how->qos,
         .hold = p->hold,
+        .keeps_place = p->keeps_place,
         .retain = how->retain,
     };
     r->aside_bytes += msg_size(m);
