@@ -166,9 +166,7 @@ void parcel_restart(struct parcel *p, struct parcel *old)
     p->in.waits = old->in.waits;
     p->in.taken = old->in.taken;
     p->in.newest = old->in.newest;
-    p->in.held = old->in.held;
-    p->in.held_n = old->in.held_n;
-    p->in.held_cap = old->in.held_cap;
+    parcel_held_gather(p, old);
     p->deferred = old->deferred;
     p->in.caught_below = old->in.caught_below;
     p->in.is_open_again = old->in.is_open_again && p->is_address;
@@ -178,8 +176,6 @@ void parcel_restart(struct parcel *p, struct parcel *old)
     p->in.came_end = old->in.came_end;
     old->recent = old->in.waits = old->in.taken = (struct uidset){0};
     old->in.newest = (struct uidmax){0};
-    old->in.held = NULL;
-    old->in.held_n = 0;
     old->deferred = NULL;
     parcel_remove(old);
 }

@@ -72,6 +72,19 @@ static void held_push(struct parcel *p, const struct held_message *h)
     p->in.held[p->in.held_n++] = *h;
 }
 
+void parcel_held_gather(struct parcel *p, struct parcel *old)
+{
+    for (struct parcel *from = old; from != p;) {
+        for (uint32_t i = 0; i < from->in.held_n; i++)
+            held_push(p, &from->in.held[i]);
+        from->in.held_n = 0;
+        struct parcel *newer = p;
+        while (newer->older != from)
+            newer = newer->older;
+        from = newer;
+    }
+}
+
 /* The newest one from p on that still arrives; NULL: none does. */
 static struct parcel *arriving(struct parcel *p)
 {
@@ -182,10 +195,11 @@ void parcel_held_done(struct shard *sh, const struct session *s, struct held_mes
  * than the holder's. */
 static bool is_to_drop(const struct parcel *p, const struct held_message *h)
 {
-    return has(p, h->msg->uid) ||
-           uidset_has(&p->session->parcel->recent, h->msg->uid) || /* another one has begun to arrive */
-           (!h->alone && !h->handoff && !p->in.is_merging &&
-            uidmax_is_older(&p->in.newest, msg_topic(h->msg), h->msg->uid));
+    for (const struct parcel *other = p->session->parcel; other; other = other->older)
+        if (uidset_has(&other->recent, h->msg->uid))
+            return true;
+    return has(p, h->msg->uid) || (!h->alone && !h->handoff && !p->in.is_merging &&
+                                   uidmax_is_older(&p->in.newest, msg_topic(h->msg), h->msg->uid));
 }
 
 /* Into the queue; who waits for it is answered when all are. */

@@ -276,6 +276,8 @@ struct held_messages {
 };
 struct held_messages parcel_held_append(struct shard *sh, struct parcel *p);
 void parcel_held_answer(struct shard *sh, struct held_messages all);
+/* p takes the place of old, with what that holds, and what the ones between them have held since. */
+void parcel_held_gather(struct parcel *p, struct parcel *old);
 /* The session is here already: what is in its queue, and what its client has had, is not taken from the
  * holder as well. */
 void parcel_doubles_add(struct parcel *p);
