@@ -200,10 +200,12 @@ static void go_behind(struct session *s, uint64_t seq)
     slot->hold = slot->handoff = session_is_persistent(s); /* its record is at the old number until then */
 }
 
-/* It has reached the old place before the newer one had stored it, or had it at all. */
+/* It has reached the old place before the newer one had stored it, or had it at all; or the holder of another
+ * copy has sent it on meanwhile. */
 static bool is_newer(const struct parcel *p, uint64_t seq)
 {
-    const struct slot *slot = seq < p->in.caught_below ? slot_of(p->session, seq) : NULL;
+    const bool is_meant = seq < p->in.caught_below || (p->in.caught_below && seq >= p->in.ours_end);
+    const struct slot *slot = is_meant ? slot_of(p->session, seq) : NULL;
     return slot && slot->msg && uidmax_is_newer(&p->in.newest, msg_topic(slot->msg), slot->msg->uid);
 }
 
@@ -215,8 +217,8 @@ void parcel_go_behind(struct parcel *p)
     if (!s->q)
         return;
     const uint64_t next = s->q->next, from = p->in.caught_below ? sendq_low(s->q) : p->in.clash_at;
-    for (uint64_t seq = from; seq && seq < p->in.ours_end; seq++)
-        if ((p->in.clash_at && seq >= p->in.clash_at) || is_newer(p, seq))
+    for (uint64_t seq = from; seq && seq < next; seq++)
+        if ((p->in.clash_at && seq >= p->in.clash_at && seq < p->in.ours_end) || is_newer(p, seq))
             go_behind(s, seq);
     if (s->q->next != next && session_is_persistent(s))
         persist_touch_queue(s);
