@@ -311,6 +311,14 @@ class Facts:
         """Two nodes had no link at start, and none since until end."""
         return any(self.unlinked[pair].over(start) > max(start, end) for pair in ((source, target), (target, source)))
 
+    def apart_until(self, one: int, other: int, time: float) -> float:
+        """When two nodes that were apart at this time had a link again, which may be long after the end of a cut. The time itself
+        if they were not apart."""
+        obstacles = (self.cut[frozenset((one, other))], self.unlinked[one, other], self.unlinked[other, one])
+        while (later := max(i.over(time) for i in obstacles)) > time:
+            time = later
+        return time
+
     def ran(self, node: int, start: float, end: float) -> bool:
         """Its process did nothing but its work."""
         return not self.restarting[node].ever(start, end) and not self.stalled[node].ever(start, end)

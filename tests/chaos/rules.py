@@ -6,7 +6,7 @@ An exception is as narrow as its sentence; test_checker.py looks whether the sen
 from collections import Counter
 from dataclasses import dataclass, field
 
-from facts import Facts, Message, Session
+from facts import Attempt, Facts, Message, Session
 
 CLUSTER = "docs/FAILURES.md"
 STORE_SECONDS = 1.0         # a full disk is noticed and forgotten so much later
@@ -38,6 +38,8 @@ EXCEPTIONS = {
     "will-at-start": (CLUSTER, "A node that starts again always keeps the wills on its disk for 3 s, so that it can meet the others "
                                "first. It drops the will of a client that has a new session elsewhere by then"),
     "will-unheard": (CLUSTER, "If a client says goodbye to a node that is cut off, the others cannot know, and publish its will."),
+    "will-unstored": (CLUSTER, "A node that dies before it has stored that a will is over publishes that will at its next start, perhaps "
+                               "a second time. Storing takes a moment. A node whose disk was full tries again within 400 ms."),
     "no-answer": (CLUSTER, "A publisher changes its node, and its session cannot be reached. Messages that had no answer may arrive "
                            "twice."),
     "store-failed": (CLUSTER, "The subscriber has a clean session, and the store of the publisher's node fails between the delivery "
@@ -106,6 +108,13 @@ class Rules:
     def _places(self, session: Session, start: float, end: float) -> set[int]:
         return {node for spans in session.spans.values() for span in spans if span.start <= end and span.end >= start
                 for node in span.nodes}
+
+    def _may_have_moved(self, old: int, attempt: Attempt) -> bool:
+        """A session moves before the CONNACK, also one that refuses. Not if a node did not run all that time, or their link was cut."""
+        obstacles = [trouble[node] for trouble in (self.facts.restarting, self.facts.stalled) for node in (old, attempt.node)]
+        if not self.facts.lossy.ever(attempt.asked, attempt.asked):
+            obstacles.append(self.facts.cut[frozenset((old, attempt.node))])
+        return not any(i.ever(attempt.asked, attempt.asked) and i.over(attempt.asked) >= attempt.ended for i in obstacles)
 
     def _is_kept_when_full(self, message: Message) -> bool:
         """The publisher's node keeps it for another one whose disk is full, and gives no error. No run has shared subscriptions."""

@@ -2,7 +2,7 @@
 """What each client was told: whether it had a session, why its connection ended, and whether answers came in time. No I/O."""
 from collections import defaultdict
 
-from facts import FOREVER, LOG_SECONDS, WAITED_SECONDS, Message, Session, Split, Visit, matches
+from facts import FOREVER, LOG_SECONDS, WAITED_SECONDS, Attempt, Message, Session, Split, Visit, matches
 from history import Answered, Connected, Connecting, Ended, Subscribed, Willing
 from rules import EXPIRED_SECONDS, KEPT_SECONDS, STORE_SECONDS, TOLD_SECONDS, Rules
 
@@ -100,18 +100,29 @@ class Connections(Rules):
                    for (_, node), dead in self.facts.dead.items() if node == end.node for since, is_dead in dead.changes)
 
     def _is_there(self, session: Session, node: int, first: float, last: float, time: float) -> bool:
-        """May the node still have the session, whose connection ended between first and last? One that was online when its
-        node died counts as offline from the start of the node, also if the client has had another one elsewhere since. If the
-        node dies again before the session has expired, it counts from the next start. A node that stands still hears of the
-        end when it goes on."""
+        """May the node still have the session, whose connection ended between first and last? One that was online or was
+        moving away when its node died counts as offline from the start of the node, also if the client has had another one
+        elsewhere since. If the node dies again before the session has expired, it counts from the next start. A node that stands
+        still hears of the end when it goes on."""
         last = self.facts.stalled[node].over(last)
         restarting = self.facts.restarting[node]
-        if restarting.ever(first - LOG_SECONDS, last + LOG_SECONDS):
-            starts = [start for start in self.facts.starts[node] if start > first]
+        was_online = restarting.ever(first - LOG_SECONDS, last + LOG_SECONDS)
+        since = first if was_online else self._death_in_a_move(session, node, first, min(time, last + session.expiry + EXPIRED_SECONDS))
+        if since is not None:
+            starts = [start for start in self.facts.starts[node] if start > since]
             last = starts[0] if starts else last
             for start in starts[1:]:
                 last = start if restarting.ever(last, last + session.expiry) else last
         return time <= last + session.expiry + EXPIRED_SECONDS
+
+    def _death_in_a_move(self, session: Session, node: int, left: float, end: float) -> float | None:
+        """When the node died with the session on its way to another one, if it did so before end. The client had asked there since
+        it left, with or without a CONNACK, and the two nodes had had no peace to finish the move."""
+        visits = [Attempt(visit.node, visit.asked, visit.came) for visit in session.visits if visit.asked >= left][:1]
+        attempts = [attempt for attempt in session.attempts if left <= attempt.asked <= (visits[0].asked if visits else FOREVER)]
+        return min((death for move in attempts + visits if move.node != node and self._may_have_moved(node, move)
+                    for death in self.facts.deaths(node, move.asked, end)[:1]
+                    if not self.facts.had_peace(node, {move.node}, move.ended, death, STORE_SECONDS)), default=None)
 
     def _absent(self, client: str, session: Session, split: Split, asked: Connecting) -> None:
         if any(lapse == split.time for lapse in session.lapses) and split.time > split.left + session.expiry - 0.3:

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What each subscriber got: nothing is lost, doubled, out of order or alien. rules_clean.py has the losses of clean sessions.
 No I/O."""
-from facts import FOREVER, LOG_SECONDS, Attempt, Facts, Message, Session, Split, Visit, matches
+from facts import FOREVER, LOG_SECONDS, Facts, Message, Session, Split, Visit, matches
 from history import Got, Rested
 from rules import CLAIM_SECONDS, EXPIRED_SECONDS, KEPT_SECONDS, STORE_SECONDS, TOLD_SECONDS, Judgement, Rules
 
@@ -115,7 +115,8 @@ class Deliveries(Rules):
                 self._excuse("no-answer")
             elif session.clean and self._has_lost_its_answer(message, got.time):
                 self._excuse("store-failed")
-            elif (self._was_on_both_sides(session, message, first, got) or self._was_kept_twice(session, message, first, got)) and \
+            elif (self._was_on_both_sides(session, message, first, got) or self._was_kept_twice(session, message, first, got) or
+                  self._has_reached_a_left_node(session, message, first, got)) and \
                     not self._were_together_again(session, max(first.time, message.sent[-1][0]), got.time):
                 self._excuse("both-sides")
             elif self._is_newest_down(session, first, got):
@@ -189,17 +190,10 @@ class Deliveries(Rules):
     def _has_lost_its_session(self, message: Message, time: float) -> bool:
         """The publisher's session may have moved to a node that gave it no connection. Until this time it sent the message again, to a
         node that could not reach that one."""
-        return any(message.sent[0][0] <= attempt.asked and self._may_have_moved(old, attempt) and
+        return any(message.sent[0][0] <= attempt.asked and self._may_have_moved(old.node, attempt) and
                    any(new.came <= again <= min(new.left, time) for again, _ in message.sent[1:]) and
                    self.facts.is_out_of_reach(new.node, attempt.node, new.asked, new.came)
                    for old, attempt, new in self.facts.sessions[message.publisher].detours)
-
-    def _may_have_moved(self, old: Visit, attempt: Attempt) -> bool:
-        """A session moves before the CONNACK, also one that refuses. Not if a node did not run all that time, or their link was cut."""
-        obstacles = [trouble[node] for trouble in (self.facts.restarting, self.facts.stalled) for node in (old.node, attempt.node)]
-        if not self.facts.lossy.ever(attempt.asked, attempt.asked):
-            obstacles.append(self.facts.cut[frozenset((old.node, attempt.node))])
-        return not any(i.ever(attempt.asked, attempt.asked) and i.over(attempt.asked) >= attempt.ended for i in obstacles)
 
     def _has_lost_its_answer(self, message: Message, time: float) -> bool:
         """Its node could not store it, or ended, and the publisher sent it again."""
@@ -261,6 +255,14 @@ class Deliveries(Rules):
                    not self.facts.had_peace(before, {node}, min(came, sent), max(came, sent), KEPT_SECONDS) and
                    self.facts.are_apart(before, node, came - CLAIM_SECONDS, came) and self.facts.are_apart(before, node, sent, sent)
                    for (_, before), (came, node) in zip(session.places, session.places[1:]))
+
+    def _has_reached_a_left_node(self, session: Session, message: Message, first: Got, got: Got) -> bool:
+        """The publisher's node kept it for a node on the other side, where the client has not had it. In that same partition the client
+        left a session at that node and crossed over, and the message came again only when the partition was over."""
+        return not session.clean and any(
+            old.node not in (first.node, via) and self._has_crossed(old, new) and
+            sent < new.asked < self.facts.apart_until(via, old.node, sent) <= got.time + LOG_SECONDS
+            for old, new in session.moves if new.came <= got.time for sent, via in message.sent)
 
     def _is_partition(self, split: Split) -> bool:
         """Both nodes ran, and one took the other for dead, or had no link to it or a bad one; or the old one had started again,
@@ -384,7 +386,7 @@ class Deliveries(Rules):
         return any((attempt.asked <= newer.ends or failure <= attempt.ended) and
                    not self._is_move_over(newer, old.node, attempt.node, attempt.ended, failure)
                    for old, attempt, back in session.detours
-                   if back.node == old.node and self._has_waited_for(back, newer, before) and self._may_have_moved(old, attempt)
+                   if back.node == old.node and self._has_waited_for(back, newer, before) and self._may_have_moved(old.node, attempt)
                    for failure in self.facts.link_failures(old.node, attempt.node, attempt.asked, back.came))
 
     def _has_waited_for(self, visit: Visit, message: Message, got: Got) -> bool:

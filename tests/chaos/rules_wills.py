@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """A will comes when it is due, and only then. No I/O."""
-from facts import FOREVER, Session
+from facts import FOREVER, LOG_SECONDS, Session
 from history import Connected, Connecting, Ended, Got, Willing
-from rules import CLAIM_SECONDS, STORE_SECONDS, Rules
+from rules import CLAIM_SECONDS, KEPT_SECONDS, STORE_SECONDS, Rules
 
 WILL_SECONDS = 1.5          # within which a will comes when nothing is in its way
 START_SECONDS = 3.0         # for which a node that has started keeps the wills on its disk
 SILENT_SECONDS = 1.0        # within which a node notices that it does not hear another one
+MOMENT_SECONDS = 0.2        # within which a node stores that a will is over
+RETRY_SECONDS = 0.4         # within which it tries again when its disk was full
 
 
 def client_of(will: tuple[str, int]) -> tuple[str, int]:
@@ -34,6 +36,8 @@ class Wills(Rules):
             for key, found in got.items():
                 if key in said_goodbye and self._is_goodbye_unheard(ends[client_of(key)], found):
                     self._excuse("will-unheard")
+                elif key in said_goodbye and self._is_goodbye_unstored(session, ends[client_of(key)], key):
+                    self._excuse("will-unstored")
                 elif key not in tried - said_goodbye:
                     self._breach("will", found.time, client, "got a will that is not due", *key)
             for key, end in due.items():
@@ -90,6 +94,24 @@ class Wills(Rules):
         """Somebody had lost sight of the client's node before, and took it for dead."""
         return any(self.facts.unlinked[by, node].ever(end.time, end.time + SILENT_SECONDS) and dead.ever(end.time, found.time)
                    for (by, node), dead in list(self.facts.dead.items()) if node == end.node)
+
+    def _is_goodbye_unstored(self, session: Session, end: Ended, will: tuple[str, int]) -> bool:
+        """The client's node died before it could store the goodbye. The will came after its next start, and not later than the
+        subscriber had to have it."""
+        came = min(got.time for got in self.facts.got[session.client] if (got.topic, got.number) == will)
+        death = min(self.facts.deaths(end.node, end.time, self._stored_by(end)), default=FOREVER)
+        start = min((time for time in self.facts.starts[end.node] if time >= death), default=FOREVER)
+        return start - LOG_SECONDS <= came and death < came and not any(
+            self.facts.had_peace(visit.node, self.facts.nodes, max(start + START_SECONDS, visit.came), min(came, visit.left), KEPT_SECONDS)
+            for visit in session.visits)
+
+    def _stored_by(self, end: Ended) -> float:
+        """When a node that goes on running has stored the end of a connection. Its disk may be full again before the next try."""
+        full, stored = self.facts.full[end.node], end.time + MOMENT_SECONDS
+        for since in full.beginnings(0, FOREVER):
+            if since <= stored:
+                stored = max(stored, full.over(since) + RETRY_SECONDS + MOMENT_SECONDS)
+        return stored
 
     def _is_will_owed(self, session: Session, end: Ended) -> bool:
         """When nothing is in the way it comes soon. With a session it is stored, and comes late if its node was away; only

@@ -15,9 +15,10 @@ from test_checker_clean import Clean
 from test_checker_excuses import Excuses, came
 from test_checker_full import FullDisk
 from test_checker_moves import Moves
-from test_checker_wills import WillAtStart
+from test_checker_wills import WillAtStart, WillNotStored
 
-__all__ = ["Checker", "Clean", "Excuses", "FullDisk", "Moves", "Runner", "WillAtStart"]      # main.py loads all trials from this module
+# main.py loads all trials from this module
+__all__ = ["Checker", "Clean", "Excuses", "FullDisk", "Moves", "Runner", "WillAtStart", "WillNotStored"]
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 

@@ -2,6 +2,7 @@
 """What a node that a client has left may still have, what a death or a link does to a move, and who is disconnected after a split."""
 from dataclasses import replace
 
+from checker import judge
 from history import Answered, Connecting, Ended, Event, Got, Rested, Sent, Subscribing, Verdict, Willing
 from test_checker_excuses import Trials, came, fault, one_session, overtaken, published, received, subscribed, visit
 
@@ -26,6 +27,41 @@ class Moves(Trials):
         for start, end in ((1, 2.2), (3.8, 5.4)):       # node 3 has heard of the move
             self.found("double", twice, back, cut, fault("cut", (2, 3), start, end))
         self.found("double", twice, visit(3, 2, 6.1, True), fault("cut", (2, 3), 1, 5.4))
+
+    def test_kept_until_the_sides_meet(self) -> None:
+        """It has the message at node 3, gets a new session at node 2, which is cut off, and goes on to node 1. Node 3 keeps the message
+        for node 2. The cut ends at 7 s, and the nodes meet at 14 s."""
+        def apart(start: float, met: float = 14) -> list[Event]:
+            links = [Verdict(time, node, 2, state) for node in (1, 3) for time, state in ((start + 0.7, "unlinked"), (met, "linked"))]
+            return [*fault("isolate", (2,), start, 7), *links, *(Verdict(0, node, node, "up") for node in (1, 2, 3))]
+
+        def there(left: float) -> list[Event]:
+            return visit(2, 2, 6, False, left) + subscribed(2, 6.1)
+        rest = visit(1, 3, 0, False, 5.9) + subscribed(3, 0.1) + published(4) + received(1, 3, 4.02)
+        crossed, again = there(8) + visit(3, 1, 8.1, True), received(3, 1, 14.1)
+        self.excused("both-sides", rest, apart(3.9), crossed, again)
+        self.excused("both-sides", rest, apart(3.9), there(8), visit(3, 1, 8.1, True, 12), visit(4, 2, 12.1, True), received(4, 2, 14.1))
+        self.found("double", rest, apart(5), crossed, again)                    # node 2 had it before the cut
+        self.found("double", rest, apart(5), fault("cut", (2, 3), 3.9, 4.5), crossed, again)
+        self.found("double", rest, apart(3.9, 7.1), crossed, received(3, 1, 9))     # it left node 2 after they had met
+        for time in (10, 20):       # before it can have reached node 2, or long after
+            self.found("double", rest, apart(3.9), crossed, received(3, 1, time))
+        self.found("double", rest, apart(3.9), there(0), received(2, 2, 14.1))      # it has never left node 2
+        self.found("double", rest, apart(3.9), visit(2, 1, 6, True), received(2, 1, 14.1))      # it stayed on its side
+
+    def test_the_old_node_dies_as_the_session_moves(self) -> None:
+        """The session is left at node 2 at 1 s, and expires after 3 s. The client asks at node 1, and is told of it at node 2 later."""
+        def history(death: float, move: list[Event], back: float = 12, node: int = 2) -> list[Event]:
+            events = visit(1, 2, 0, False, 1) + move + fault("kill", (node,), death, 10) + visit(3, 2, back, True)
+            return [Verdict(10, node, node, "up"), *(replace(e, expiry=3) if isinstance(e, Connecting) else e for e in events)]
+        move = visit(2, 1, 2, True, 2.5)
+        for allowed in (history(2.1, move), history(2.1, attempt("sub", 1, 2, 2.5, "dropped")),
+                        history(3.8, move) + fault("cut", (1, 2), 2.005, 5)):
+            self.assertEqual(judge(allowed).breaches, [])
+        for other in (history(2.1, []), history(3.8, move), history(2.1, move, back=15), history(2.1, move, node=3),
+                      history(1.8, attempt("sub", 1, 2, 2.5, "dropped")), history(6.1, attempt("sub", 1, 6, 6.5, "refused")),
+                      history(2.1, attempt("sub", 1, 2, 2.5, "dropped")) + fault("cut", (1, 2), 1.5, 5)):
+            self.found("present", other)
 
     def test_passed_on_long_before_the_partition(self) -> None:
         twice = one_session(12) + published(4) + received(2, 1, 4.02) + received(3, 2, 12.7) + fault("cut", (1, 2), 11.5, 14)

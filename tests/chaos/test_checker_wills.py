@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A node that starts again may drop a will only as the document says."""
+"""A node that starts again may drop a will, or publish one that was over, only as the document says."""
 import unittest
 
 from checker import judge
-from history import Ended, Event, Subscribed, Subscribing, Verdict, Willing
-from test_checker_excuses import came, fault
+from history import Ended, Event, Got, Subscribed, Subscribing, Verdict, Willing
+from test_checker_excuses import Trials, came, fault
 
 
 def willing(start: float, end: float, by: str = "server") -> list[Event]:
@@ -65,3 +65,35 @@ class WillAtStart(unittest.TestCase):
         self.assertFalse(self.is_excused(rest, dead(5, 1, 2)))
         self.assertTrue(self.is_excused(rest, dead(9.8, 1, 2)))
         self.assertTrue(self.is_excused(rest, dead(5, 1)))
+
+
+def after_goodbye(*times: float) -> list[Event]:
+    """The client says goodbye to node 3 at 3 s, and a subscriber at node 1 gets its will at these times."""
+    return [*came(0, "sub", 1, 1, False), Subscribing(0.1, "sub", 1, "w/#", 1), Subscribed(0.2, "sub", 1, "w/#", 1),
+            *willing(1, 3, "client"), *(Verdict(0, node, node, "up") for node in (1, 2, 3)),
+            *(Got(time, "sub", 1, 1, "w/willing", 1, 1, False, False) for time in times)]
+
+
+class WillNotStored(Trials):
+    def test_it_dies_with_a_full_disk_or_just_after(self) -> None:
+        rest, death = after_goodbye(10), restart(6, 7, (7.1, 7.1))
+        for room in (5.6, 6.5):
+            self.excused("will-unstored", rest, death, fault("full", (3,), 2, room))
+        self.found("will", rest, death)
+        for other in (fault("full", (3,), 2, 5.2), fault("full", (3,), 3.5, 6.5), fault("full", (2,), 2, 6.5)):
+            self.found("will", rest, death, other)
+        for other in (list[Event](), restart(6, 7, (7.1, 7.1), node=2), fault("stall", (3,), 6, 7)):
+            self.found("will", rest, other, fault("full", (3,), 2, 5.8))
+
+    def test_the_disk_is_full_again(self) -> None:
+        """Before the next try, or after it."""
+        rest = after_goodbye(10) + restart(6, 7, (7.1, 7.1)) + fault("full", (3,), 2, 4)
+        self.excused("will-unstored", rest, fault("full", (3,), 4.3, 5.8))
+        self.found("will", rest, fault("full", (3,), 5, 5.8))
+
+    def test_it_comes_with_the_next_start(self) -> None:
+        """Not before, and much later only if something was in its way."""
+        rest = restart(6, 7, (7.1, 7.1)) + fault("full", (3,), 2, 5.8)
+        for times in ((4,), (6.5,), (4, 10), (16,)):
+            self.found("will", rest, after_goodbye(*times))
+        self.excused("will-unstored", rest, after_goodbye(16), fault("cut", (1, 3), 8, 15))
