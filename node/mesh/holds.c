@@ -29,6 +29,7 @@ struct hold_batch {
     uint32_t n;
     uint32_t text_n;
     uint32_t text_cap;
+    uint64_t unheld; /* the newest stamp of a session that has ended */
     uint8_t *text;
     struct hold_item v[HOLD_ITEMS_MAX];
 };
@@ -60,15 +61,20 @@ void ids_send(struct mesh *m, struct peer *p)
     if (rpc_buf_bytes(&m->scratch).n)
         peer_send(m, p, RPC_UNHOLD, rpc_buf_bytes(&m->scratch));
     b->n = b->text_n = 0;
+    b->unheld = 0;
 }
 
+/* The ends are sent last. One must not come behind a later session of the same claim, as after a clean start.
+ */
 static void batch_add(struct mesh *m, struct peer *p, struct bytes client_id, struct told t)
 {
     if (!p->holds)
         p->holds = mem_zalloc(sizeof *p->holds);
     struct hold_batch *b = p->holds;
-    if (b->n == HOLD_ITEMS_MAX)
+    if (b->n == HOLD_ITEMS_MAX || (t.is_held && t.stamp <= b->unheld))
         ids_send(m, p);
+    if (!t.is_held && t.stamp > b->unheld)
+        b->unheld = t.stamp;
     if (b->text_n + client_id.n > b->text_cap) {
         b->text_cap = (b->text_n + client_id.n) * 2;
         b->text = mem_realloc(b->text, b->text_cap);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/core/roam/claim_tell.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/world_i.h"
 
@@ -234,7 +235,24 @@ static void found_when_the_arbiter_is_back_in_a_move(struct stage *s)
         stage_fail(s, "the session was not found");
 }
 
+/* A clean start ends a session that has just come for the same claim. The node says both in one turn. */
+static void found_when_a_session_ends_and_begins_at_once(struct stage *s)
+{
+    struct actor *sub = looked_after_by(s, THIRD);
+    stage_run(s, 5000);
+    actor_connect(sub, OLD, false);
+    actor_drop(sub);
+    stage_run(s, 500);
+    claim_tell_unheld(world_session(s->world, OLD, sub->id));
+    claim_tell_again(world_session(s->world, OLD, sub->id));
+    stage_run(s, 500);
+    actor_connect(sub, NEW, false);
+    if (!sub->session_present)
+        stage_fail(s, "the session was not found");
+}
+
 static const struct scenario scenarios[] = {
+    {"found_when_a_session_ends_and_begins_at_once", found_when_a_session_ends_and_begins_at_once},
     {"an_address_ends_with_its_session", an_address_ends_with_its_session},
     {"an_address_waits_for_a_home_that_is_down", an_address_waits_for_a_home_that_is_down},
     {"an_address_sends_on_when_a_member_turns", an_address_sends_on_when_a_member_turns},

@@ -329,6 +329,7 @@ void parcel_begin(struct shard *sh, const struct parcel_in *in, const struct rpc
     p->is_address = m->is_address;
     p->claim = state.claim;
     p->in.claimed = m->stamp > here ? m->stamp : here;
+    p->in.claimed_before = here;
     p->in.is_latest = is_latest(s, in, m, here);
     p->in.skip_below = known ? known->next : 0;
     s->stamp = in->stamp > s->stamp ? in->stamp : s->stamp;

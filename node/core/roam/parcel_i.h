@@ -99,15 +99,17 @@ struct parcel_arriving {
     uint64_t unturned;  /* members that may still send to the holder alone */
 
     /* What it is to a session that was here; BEGIN decides that. */
-    bool is_merging;    /* there was one */
-    bool is_latest;     /* its client was last where it comes from, and is not here */
-    bool is_moot;       /* older than a clean start here: nothing of it is taken */
-    bool is_older;      /* than one that has left here, and cannot be reached */
-    uint64_t claimed;   /* the newest claim whose client has used what is here */
-    uint64_t unseen_ms; /* its client has not seen what came to the holder since; 0: not known */
+    bool is_merging;         /* there was one */
+    bool is_latest;          /* its client was last where it comes from, and is not here */
+    bool is_moot;            /* older than a clean start here: nothing of it is taken */
+    bool is_older;           /* than one that has left here, and cannot be reached */
+    uint64_t claimed;        /* the newest claim whose client has used what is here */
+    uint64_t claimed_before; /* that was so when it began */
+    uint64_t unseen_ms;      /* its client has not seen what came to the holder since; 0: not known */
 
     /* Numbers of the holder's queue. */
     uint64_t shift;      /* by how much they are higher here */
+    uint64_t same_below; /* below this nothing else has a number here; 0: none has come so */
     uint64_t skip_below; /* these came with an earlier attempt */
     uint64_t back_below; /* it was ours, and those below have our numbers; 0: it was not */
     uint64_t back_at;    /* those below are settled */

@@ -23,7 +23,9 @@ static void ready_when_stored(struct shard *sh, void *arg)
     parcel_tell(sh, n);
     if (!p)
         return;
-    p->in.is_stored = true;
+    for (struct parcel *at = p; at; at = at->older) /* the holder may have begun once more meanwhile */
+        at->in.is_stored |=
+            at->state == PARCEL_ARRIVED && at->number == p->number && node_id_eq(&at->peer, &p->peer);
     parcel_release_deferred(sh, p);
 }
 

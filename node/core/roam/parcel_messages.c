@@ -78,6 +78,22 @@ static void id_give(struct parcel *p, const struct parcel_message *m)
         p->in.clash_at = seq;
 }
 
+/* A message that does not come, or is left out, leaves its number free for one that reaches the session here.
+ * The holder must not take that for its own when the session goes back. */
+static bool same_take(struct parcel *p, struct parcel_message *m)
+{
+    const struct sendq *q = p->session->q;
+    const uint64_t end = p->in.same_below ? p->in.same_below : p->in.ours_end;
+    const bool is_in_step = !p->in.shift && (!q || q->next == end);
+    id_give(p, m);
+    m->seq += p->in.shift;
+    if (!append_same(p->session, m))
+        return false;
+    if (is_in_step)
+        p->in.same_below = m->seq + 1;
+    return true;
+}
+
 static bool is_unseen(const struct parcel *p, const struct msg *m)
 {
     return p->in.unseen_ms && m->created_ms > p->in.unseen_ms;
@@ -166,12 +182,9 @@ static bool message_take(struct parcel *p, struct parcel_message *m)
     if (parcel_is_same(p) && s->q && m->seq + p->in.shift < s->q->next)
         p->in.is_merging =
             true; /* another copy of the session came meanwhile, and its messages have the numbers */
-    if (parcel_is_same(p)) {
-        id_give(p, m);
-        m->seq += p->in.shift;
-        return append_same(s, m);
-    }
-    parcel_back_until(p, p->in.back_below);
+    if (parcel_is_same(p))
+        return same_take(p, m);
+    parcel_back_until(p, m->seq + 1); /* of ours that follow nobody knows yet */
     append_merged(p, m);
     return true;
 }

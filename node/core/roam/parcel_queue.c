@@ -110,6 +110,8 @@ void parcel_called_off(struct shard *sh, struct parcel *p)
     }
     parcel_hand(p->session, p->in.came_at, p->in.came_end);
     import_forget(sh, &p->peer, p->number);
+    if (p == p->session->parcel) /* what is left must not pass for the copy that the client had last */
+        p->session->stamp = p->in.claimed = p->in.claimed_before ? p->in.claimed_before : 1;
     p->until_ms = sh->now_ms + ANEW_MS;
 }
 

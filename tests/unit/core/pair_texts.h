@@ -23,6 +23,16 @@ static inline struct pair *pair_queued(unsigned n)
     return p;
 }
 
+static inline unsigned times_queued(const struct session *s, uint64_t uid)
+{
+    unsigned n = 0;
+    for (uint64_t seq = s->q ? sendq_low(s->q) : 0; s->q && seq < s->q->next; seq++) {
+        const struct slot *slot = ring_at(&s->q->win, seq);
+        n += slot->msg && slot->msg->uid == uid;
+    }
+    return n;
+}
+
 /* Exactly these come, as new or again, and are finished. */
 static inline void expect_texts(struct client *a, const char *const *texts)
 {

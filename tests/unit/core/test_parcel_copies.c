@@ -12,23 +12,30 @@
 
 enum { THIRD = 2, FOURTH = 3 };
 
-/* What the holder of another pair sends comes to A, as from a third node. */
-static void third_carry(struct pair *p, struct pair *third)
+static void third_take(struct pair *p, const struct parcel_piece *piece)
+{
+    struct parcel_in *in = malloc(sizeof *in + piece->body.n);
+    assert_non_null(in);
+    *in = (struct parcel_in){.from = pair_id(THIRD), .hold_ms = PAIR_HOLD_MS, .n = piece->body.n};
+    memcpy(in->body, piece->body.b, piece->body.n);
+    parcel_take(p->b[A]->sh, in);
+}
+
+/* What the holder of another pair sends comes to A, as from a third node. Nothing is stored. */
+static void third_carry_alone(struct pair *p, struct pair *third)
 {
     struct mailbag *bag;
     while ((bag = shard_outbox_take(third->b[H]->sh, MAIL_TO_CLUSTER))) {
-        for (uint32_t i = 0; i < bag->n; i++) {
-            const struct parcel_piece *piece = bag->items[i].arg;
-            if (bag->items[i].kind != MAIL_PARCEL)
-                continue;
-            struct parcel_in *in = malloc(sizeof *in + piece->body.n);
-            assert_non_null(in);
-            *in = (struct parcel_in){.from = pair_id(THIRD), .hold_ms = PAIR_HOLD_MS, .n = piece->body.n};
-            memcpy(in->body, piece->body.b, piece->body.n);
-            parcel_take(p->b[A]->sh, in);
-        }
+        for (uint32_t i = 0; i < bag->n; i++)
+            if (bag->items[i].kind == MAIL_PARCEL)
+                third_take(p, bag->items[i].arg);
         mailbag_free(bag);
     }
+}
+
+static void third_carry(struct pair *p, struct pair *third)
+{
+    third_carry_alone(p, third);
     pair_run(p);
 }
 
@@ -71,14 +78,79 @@ static void what_comes_meanwhile_stays_in_order(void **state)
     pair_free(third);
 }
 
-static unsigned times_queued(const struct session *s, uint64_t uid)
+/* The first holder begins anew, and the other one is through before it. */
+static void it_stays_in_order_when_one_begins_anew(void **state)
 {
-    unsigned n = 0;
-    for (uint64_t seq = s->q ? sendq_low(s->q) : 0; s->q && seq < s->q->next; seq++) {
-        const struct slot *slot = ring_at(&s->q->win, seq);
-        n += slot->msg && slot->msg->uid == uid;
-    }
-    return n;
+    (void)state;
+    struct client a;
+    struct pair *third = pair_queued(0), *p = pair_of_copies(third, &a);
+    pair_arrive(p, A, 2, 2, "2");
+    struct parcel_order *again = order_of(p, A);
+    again->token = 99;
+    parcel_release(p->b[H]->sh, again);
+    pair_run(p);
+    parcel_end(third->b[H]->sh, order_of(third, A));
+    third_carry(p, third);
+    parcel_end(p->b[H]->sh, order_of(p, A));
+    pair_run(p);
+    expect_texts_of(&a, "1", "2");
+    client_lose(&a);
+    pair_free(p);
+    pair_free(third);
+}
+
+/* The older copy has come first. Its holder sends a message on while the newer copy, which has one from
+ * before those, is on its way. */
+static void what_an_older_copy_sends_on_stays_in_order(void **state)
+{
+    (void)state;
+    struct client a;
+    struct pair *third = pair_queued(1), *p = pair_queued(0);
+    pair_session(third, H, "keeper")->stamp++;
+    pair_arrive(p, H, 2, 2, "2");
+    p->stop = STOP_FINISH;
+    parcel_release(p->b[H]->sh, pair_order(bytes_str("keeper"), A, 0));
+    pair_run(p);
+    parcel_release(third->b[H]->sh, pair_order(bytes_str("keeper"), A, 0));
+    struct mailbag *bag = shard_outbox_take(third->b[H]->sh, MAIL_TO_CLUSTER);
+    assert_int_equal(bag->n, 3); /* BEGIN, QUEUE, CUT */
+    third_take(p, bag->items[0].arg);
+    pair_arrive(p, H, 3, 2, "3");
+    pair_run(p);
+    third_take(p, bag->items[1].arg);
+    third_take(p, bag->items[2].arg);
+    mailbag_free(bag);
+    p->no_release = true;
+    pair_open(p, A, &a, &keeper5);
+    expect_connack(&a, SESSION_PRESENT);
+    expect_texts_of(&a, "1", "2", "3");
+    client_lose(&a);
+    pair_free(p);
+    pair_free(third);
+}
+
+/* The third node begins anew before its first END is stored here, and another copy has come between the two.
+ */
+static void it_may_go_on_when_all_is_stored(void **state)
+{
+    (void)state;
+    struct pair *third = pair_queued(1), *p = pair_queued(0);
+    parcel_release(third->b[H]->sh, pair_order(bytes_str("keeper"), A, 0));
+    third_carry(p, third);
+    p->stop = STOP_STORED;
+    parcel_release(p->b[H]->sh, pair_order(bytes_str("keeper"), A, 0));
+    pair_run(p);
+    parcel_end(third->b[H]->sh, order_of(third, A));
+    third_carry_alone(p, third);
+    pair_free(third);
+    third = pair_queued(1); /* as after a crash */
+    parcel_release(third->b[H]->sh, pair_order(bytes_str("keeper"), A, 0));
+    parcel_end(third->b[H]->sh, order_of(third, A));
+    third_carry(p, third);
+    parcel_release(p->b[A]->sh, pair_order(bytes_str("keeper"), FOURTH, 0));
+    assert_true(session_is_leaving(pair_session(p, A, "keeper")));
+    pair_free(p);
+    pair_free(third);
 }
 
 /* The session leaves for a fourth node while one copy of it still arrives. */
@@ -158,6 +230,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_comes_meanwhile_stays_in_order),
+        cmocka_unit_test(it_stays_in_order_when_one_begins_anew),
+        cmocka_unit_test(what_an_older_copy_sends_on_stays_in_order),
+        cmocka_unit_test(it_may_go_on_when_all_is_stored),
         cmocka_unit_test(what_comes_both_ways_goes_on_once),
         cmocka_unit_test(what_comes_late_both_ways_goes_on_once),
         cmocka_unit_test(what_only_one_has_is_not_lost),

@@ -239,6 +239,54 @@ static void what_has_ended_does_not_come_back(void **state)
     pair_free(p);
 }
 
+/* The last message is there twice, so the new home leaves it out, and gives its number to another one. */
+static void it_comes_back_with_a_double_left_out(void **state)
+{
+    (void)state;
+    struct pair *p = pair_queued(3);
+    pair_arrive(p, H, 1, 1, "1");
+    p->stop = STOP_FINISH;
+    leave(p, H, 0);
+    pair_run(p);
+    pair_wait(p, 2100); /* END does not come */
+    pair_arrive(p, A, 9, 2, "9");
+    pair_run(p);
+    p->stop = 0;
+    struct client a;
+    pair_open(p, H, &a, &keeper5);
+    expect_connack(&a, SESSION_PRESENT);
+    static const uint64_t uids[] = {1, 2, 3, 9};
+    for (size_t i = 0; i < array_len(uids); i++)
+        assert_int_equal(times_queued(pair_session(p, H, "keeper"), uids[i]), 1);
+    client_lose(&a);
+    pair_free(p);
+}
+
+/* No client has used what the move has left at the other node: what was in flight here is still to come. */
+static void what_a_move_that_is_off_leaves_is_no_newer(void **state)
+{
+    (void)state;
+    struct pair *p = pair_queued(1);
+    struct client a;
+    pair_open(p, H, &a, &keeper5);
+    expect_connack(&a, SESSION_PRESENT);
+    client_lose(&a);
+    pair_wait(p, 200);
+    p->stop = STOP_CUT;
+    client_open(p->b[A], &a, &keeper5);
+    pair_run(p);
+    client_lose(&a);
+    parcel_is_outdated(pair_session(p, H, "keeper"));
+    p->stop = 0;
+    p->token = 0;
+    pair_wait(p, 600); /* for what might come anew */
+    leave(p, A, 0);
+    pair_wait(p, 1100);
+    expect_settled(p, H, "keeper");
+    assert_int_equal(times_queued(pair_session(p, H, "keeper"), 1), 1);
+    pair_free(p);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -250,6 +298,8 @@ int main(void)
         cmocka_unit_test(what_was_in_flight_does_not_come_again),
         cmocka_unit_test(what_was_sent_on_is_not_lost),
         cmocka_unit_test(what_has_ended_does_not_come_back),
+        cmocka_unit_test(it_comes_back_with_a_double_left_out),
+        cmocka_unit_test(what_a_move_that_is_off_leaves_is_no_newer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
