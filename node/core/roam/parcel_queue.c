@@ -102,17 +102,22 @@ void parcel_back_one(struct parcel *p, const struct parcel_message *m)
 void parcel_called_off(struct shard *sh, struct parcel *p)
 {
     enum { ANEW_MS = 500 };
+    struct session *s = p->session;
     if (p->state != PARCEL_ARRIVING)
         return;
     if (p->in.is_used) {
         parcel_arrived(sh, p);
         return;
     }
-    parcel_hand(p->session, p->in.came_at, p->in.came_end);
+    parcel_hand(s, p->in.came_at, p->in.came_end);
     import_forget(sh, &p->peer, p->number);
-    if (p == p->session->parcel) /* what is left must not pass for the copy that the client had last */
-        p->session->stamp = p->in.claimed = p->in.claimed_before ? p->in.claimed_before : 1;
     p->until_ms = sh->now_ms + ANEW_MS;
+    if (p != s->parcel)
+        return;
+    /* What is left must not pass for the copy that the client had last. */
+    s->stamp = p->in.claimed = p->in.claimed_before ? p->in.claimed_before : 1;
+    if (s->is_recorded)
+        persist_session(s);
 }
 
 /* ---- two copies meet -------------------------------------------------------------------------------- */

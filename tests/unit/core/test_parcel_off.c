@@ -280,6 +280,7 @@ static void what_a_move_that_is_off_leaves_is_no_newer(void **state)
     p->stop = 0;
     p->token = 0;
     pair_wait(p, 600); /* for what might come anew */
+    pair_power_cycle(p, A);
     leave(p, A, 0);
     pair_wait(p, 1100);
     expect_settled(p, H, "keeper");
