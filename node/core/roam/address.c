@@ -179,13 +179,14 @@ void parcel_is_nowhere(struct shard *sh, void *arg)
         address_end(sh, p);
 }
 
-/* To no older home: who orders it there does not know the newest one, and is soon asked again. */
+/* To no older home: who orders it there does not know the newest one, and is soon asked again. Nor does it
+ * end with a session that the client had before this one. */
 void address_release(struct shard *sh, struct session *s, struct parcel_order *o)
 {
     struct parcel *p = s->parcel;
     const bool is_older = o->stamp && o->stamp < p->out.left_for;
     p->out.nowhere_ms = 0;
-    if (o->clean_start)
+    if (o->clean_start && (o->token || !o->stamp || o->stamp >= s->stamp))
         address_end(sh, p);
     if (o->token)
         parcel_elsewhere_send(sh, o);

@@ -116,8 +116,8 @@ void import_note(struct shard *sh, const struct parcel *p)
     struct import *m = import_get(sh, &p->peer, p->number);
     session_set(sh, m, p->session->number);
     m->next = p->at > m->next ? p->at : m->next;
-    if (p->in.same_below)
-        m->same_below = p->in.same_below;
+    if (p->in.same_below) /* what the holder has not stored it may not have when the session goes back */
+        m->same_below = p->in.same_below < p->in.committed ? p->in.same_below : p->in.committed;
     be64_put(be64_put(be64_put(value, m->session), m->next), m->same_below);
     persist_put(sh, STORE_PARCELS, k, bytes_of(value, sizeof value));
 }

@@ -110,6 +110,7 @@ static void parcel_free_one(struct parcel *p)
     uidset_fini(&p->in.waits);
     uidset_fini(&p->in.taken);
     uidmax_fini(&p->in.newest);
+    uidmax_fini(&p->in.queued);
     free(p->deferred);
     free(p);
 }
@@ -166,6 +167,7 @@ void parcel_restart(struct parcel *p, struct parcel *old)
     p->in.waits = old->in.waits;
     p->in.taken = old->in.taken;
     p->in.newest = old->in.newest;
+    p->in.queued = old->in.queued;
     parcel_held_gather(p, old);
     p->deferred = old->deferred;
     p->in.caught_below = old->in.caught_below;
@@ -175,7 +177,7 @@ void parcel_restart(struct parcel *p, struct parcel *old)
     p->in.came_at = old->in.came_at;
     p->in.came_end = old->in.came_end;
     old->recent = old->in.waits = old->in.taken = (struct uidset){0};
-    old->in.newest = (struct uidmax){0};
+    old->in.newest = old->in.queued = (struct uidmax){0};
     old->deferred = NULL;
     parcel_remove(old);
 }

@@ -59,6 +59,7 @@ struct state {
     uint64_t ours;             /* it came from here, where it has this number; 0: it did not */
     uint64_t same_below, come; /* then: up to which message, see struct import */
     uint64_t claim;            /* that it comes for */
+    uint64_t committed;        /* messages below are in the holder's store */
 };
 
 static bool state_read(struct state *t, struct bytes b)
@@ -71,6 +72,8 @@ static bool state_read(struct state *t, struct bytes b)
         return false;
     if (!cursor_u64(&c, &t->come)) /* older nodes do not say it */
         t->come = 0;
+    if (!cursor_u64(&c, &t->committed))
+        t->committed = t->next;
     return true;
 }
 
@@ -91,7 +94,8 @@ static void state_take(struct parcel *p, const struct state *t, bool is_used)
         queue_make(p, t->low, come);
         return;
     }
-    parcel_hand(s, t->same_below, come); /* what was relayed comes back with numbers of there */
+    /* What was relayed comes back with numbers of there. */
+    parcel_hand(s, t->same_below, come, !p->in.is_latest);
     if (p->in.is_latest && is_ours)
         p->in.shift = shift_of(s->q, t->low);
     p->in.back_below = is_ours ? t->same_below : 0;
@@ -328,6 +332,8 @@ void parcel_begin(struct shard *sh, const struct parcel_in *in, const struct rpc
     p->in.is_merging = is_merging;
     p->is_address = m->is_address;
     p->claim = state.claim;
+    p->in.committed = state.committed;
+    p->in.next = state.next;
     p->in.claimed = m->stamp > here ? m->stamp : here;
     p->in.claimed_before = here;
     p->in.is_latest = is_latest(s, in, m, here);
@@ -335,7 +341,7 @@ void parcel_begin(struct shard *sh, const struct parcel_in *in, const struct rpc
     s->stamp = in->stamp > s->stamp ? in->stamp : s->stamp;
     p->in.is_moot = moot;
     p->in.hold_ms = in->hold_ms;
-    p->in.is_older = is_older;
+    p->in.is_older = is_older && state.ours != s->number; /* else what we have handed over may be with it */
     p->in.unseen_ms = is_merging && !p->in.is_latest ? unseen_ms(s, in, m, again) : 0;
     const bool knows = again && again == old && !again->in.is_open_again; /* what is here */
     if (again)

@@ -109,6 +109,8 @@ struct parcel_arriving {
 
     /* Numbers of the holder's queue. */
     uint64_t shift;      /* by how much they are higher here */
+    uint64_t next;       /* when it began */
+    uint64_t committed;  /* those below are in its store */
     uint64_t same_below; /* below this nothing else has a number here; 0: none has come so */
     uint64_t skip_below; /* these came with an earlier attempt */
     uint64_t back_below; /* it was ours, and those below have our numbers; 0: it was not */
@@ -126,7 +128,8 @@ struct parcel_arriving {
     struct uidset waits;  /* the client was there last: what was in the queue here when it began */
     struct uidset taken;  /* and what of it has come from there, and counts */
     struct uidmax newest; /* that the holder relayed */
-    uint64_t uid_relayed; /* the last one */
+    struct uidmax queued; /* and that has gone into the queue, before CUT */
+    uint64_t uid_relayed; /* the last one relayed */
 
     /* What has come directly. */
     struct held_message *held;

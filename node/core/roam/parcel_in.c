@@ -106,6 +106,7 @@ static void arrive(struct shard *sh, struct parcel *p, bool has_end)
     if (!p->in.is_cut) { /* what has come counts */
         parcel_doubles_drop(p);
         parcel_go_behind(p);
+        parcel_ids_skip(p);
     }
     parcel_state_set(p, PARCEL_ARRIVED);
     p->in.is_stored = true;

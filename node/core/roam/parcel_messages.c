@@ -177,6 +177,8 @@ static bool message_take(struct parcel *p, struct parcel_message *m)
     }
     if (!is_back && (is_double || m->seq < p->in.skip_below)) /* came directly, or with an earlier attempt */
         return true;
+    if (m->msg && !p->in.is_cut)
+        uidmax_note(&p->in.queued, msg_topic(m->msg), m->uid);
     if (p->in.caught_below)
         uidset_add(&p->in.taken, m->uid);
     if (parcel_is_same(p) && s->q && m->seq + p->in.shift < s->q->next)

@@ -53,11 +53,12 @@ static struct bytes sub_bytes(const struct subscription *sub)
 
 /* Numbers of the queue, the ids of QoS 2 messages that wait for PUBREL, of a session that came from this peer
  * its number there and below which messages have their numbers of there, the stamp of the claim, and, again
- * of one that came from there, which messages of there have come. */
+ * of one that came from there, which messages of there have come. Last, below which messages are stored here.
+ */
 static struct bytes state_bytes(const struct session *s, const struct import *from, uint64_t stamp)
 {
     uint32_t ids = s->rx2 ? s->rx2->n : 0;
-    uint8_t *b = mem_alloc(8 + 8 + 4 + 2 * ids + 4 * 8), *p = b;
+    uint8_t *b = mem_alloc(8 + 8 + 4 + 2 * ids + 5 * 8), *p = b;
     p = be64_put(p, s->q ? sendq_low(s->q) : 1);
     p = be64_put(p, s->q ? s->q->next : 1);
     p = be32_put(p, ids);
@@ -69,6 +70,7 @@ static struct bytes state_bytes(const struct session *s, const struct import *fr
     p = be64_put(p, from ? from->same_below : 0);
     p = be64_put(p, stamp);
     p = be64_put(p, from ? from->next : 0);
+    p = be64_put(p, s->q ? s->q->committed : 0);
     return bytes_of(b, (size_t)(p - b));
 }
 
@@ -361,7 +363,7 @@ void parcel_end(struct shard *sh, void *arg)
         p->out.turned |= o->turned;
         p->out.members = o->members;
         p->out.is_self_turned |= o->is_self_turned;
-        if (p->state == PARCEL_LEAVING && !p->is_address && p->out.step != LEAVE_ENDED)
+        if (p->state == PARCEL_LEAVING && !p->is_address && p->out.step == LEAVE_TAKEN)
             end_send(sh, p);
         else if (p->state == PARCEL_ADDRESS)
             address_on_turned(sh, p);

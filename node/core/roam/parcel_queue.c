@@ -38,12 +38,12 @@ static void slot_hand(struct session *s, struct slot *slot)
     slot_start(s, slot);
 }
 
-void parcel_hand(struct session *s, uint64_t from, uint64_t end)
+void parcel_hand(struct session *s, uint64_t from, uint64_t end, bool keeps_begun)
 {
     uint64_t low = s->q ? sendq_low(s->q) : end;
     for (uint64_t seq = from > low ? from : low; seq < end && seq < s->q->next; seq++) {
         struct slot *slot = slot_of(s, seq);
-        if (!slot)
+        if (!slot || (keeps_begun && slot->state != SLOT_READY))
             continue;
         slot_hand(s, slot);
         sendq_done(s->q, seq);
@@ -109,7 +109,7 @@ void parcel_called_off(struct shard *sh, struct parcel *p)
         parcel_arrived(sh, p);
         return;
     }
-    parcel_hand(s, p->in.came_at, p->in.came_end);
+    parcel_hand(s, p->in.came_at, p->in.came_end, false);
     import_forget(sh, &p->peer, p->number);
     p->until_ms = sh->now_ms + ANEW_MS;
     if (p != s->parcel)
@@ -192,6 +192,18 @@ void parcel_ids_take(struct session *s, struct bytes ids)
         pidset_add(s->rx2, be16_get(ids.p + i), (uint32_t)(s->shard->now_ms / 1000));
 }
 
+void parcel_ids_skip(struct parcel *p)
+{
+    enum { IN_FLIGHT_MAX = 4096 };
+    struct sendq *q = p->session->q;
+    if (!q || !parcel_is_same(p))
+        return;
+    for (uint32_t i = 0; i < IN_FLIGHT_MAX && q->next < p->in.next + p->in.shift; i++) {
+        sendq_push(q, UINT32_MAX);
+        sendq_done(q, q->next - 1);
+    }
+}
+
 static void go_behind(struct session *s, uint64_t seq)
 {
     struct slot *slot = slot_of(s, seq);
@@ -207,13 +219,25 @@ static void go_behind(struct session *s, uint64_t seq)
     slot->hold = slot->handoff = session_is_persistent(s); /* its record is at the old number until then */
 }
 
-/* It has reached the old place before the newer one had stored it, or had it at all; or the holder of another
- * copy has sent it on meanwhile. */
-static bool is_newer(const struct parcel *p, uint64_t seq)
+/* All that has come of its stream is older: it is of a time when only this copy, or a third one, got it. What
+ * waits behind such a one may be of the same publisher, and follows unless something newer has come. */
+static bool is_newer(const struct parcel *p, uint64_t seq, bool follows)
 {
-    const bool is_meant = seq < p->in.caught_below || (p->in.caught_below && seq >= p->in.ours_end);
-    const struct slot *slot = is_meant ? slot_of(p->session, seq) : NULL;
-    return slot && slot->msg && uidmax_is_newer(&p->in.newest, msg_topic(slot->msg), slot->msg->uid);
+    const struct slot *slot = slot_of(p->session, seq);
+    if (!slot || !slot->msg)
+        return false;
+    if (follows)
+        return !uidmax_is_older(&p->in.queued, msg_topic(slot->msg), slot->msg->uid);
+    return uidmax_is_newer(&p->in.queued, msg_topic(slot->msg), slot->msg->uid);
+}
+
+/* Until its CUT that one finds doubles by their place in the queue. */
+static bool is_another_begun(const struct parcel *p)
+{
+    const struct parcel *other = p->session->parcel;
+    while (other && (other == p || other->state != PARCEL_ARRIVING || other->in.is_cut))
+        other = other->older;
+    return other != NULL;
 }
 
 /* Both copies of the session have given the same ids since they parted. The client would take what has waited
@@ -223,10 +247,14 @@ void parcel_go_behind(struct parcel *p)
     struct session *s = p->session;
     if (!s->q)
         return;
-    const uint64_t next = s->q->next, from = p->in.caught_below ? sendq_low(s->q) : p->in.clash_at;
-    for (uint64_t seq = from; seq && seq < next; seq++)
-        if ((p->in.clash_at && seq >= p->in.clash_at && seq < p->in.ours_end) || is_newer(p, seq))
+    const bool is_mixed = p->in.caught_below || (p->in.is_merging && !p->is_address && !is_another_begun(p));
+    const uint64_t next = s->q->next, from = is_mixed ? sendq_low(s->q) : p->in.clash_at;
+    for (uint64_t seq = from; seq && seq < next; seq++) {
+        const bool is_ours = seq < p->in.ours_end;
+        const bool clashes = is_ours && p->in.clash_at && seq >= p->in.clash_at;
+        if (clashes || (is_mixed && is_newer(p, seq, is_ours && s->q->next != next)))
             go_behind(s, seq);
+    }
     if (s->q->next != next && session_is_persistent(s))
         persist_touch_queue(s);
     p->in.clash_at = 0;

@@ -10,8 +10,8 @@
 /* Another node has what is below `end`: it is over here. The session has no connection. */
 void parcel_give_up(struct session *s, uint64_t end);
 /* Another node has what is here from `from` on below `end`, but for what is in flight on a connection of
- * ours, and sends it under other numbers. */
-void parcel_hand(struct session *s, uint64_t from, uint64_t end);
+ * ours, and sends it under other numbers. keeps_begun: the client goes on with the packet ids of here. */
+void parcel_hand(struct session *s, uint64_t from, uint64_t end, bool keeps_begun);
 /* The holder keeps the session. What has come of it is to come once more, if it comes at all, unless the
  * client has gone on with it here. */
 void parcel_called_off(struct shard *sh, struct parcel *p);
@@ -32,6 +32,8 @@ void parcel_ids_release(struct session *s);
 void parcel_ids_take(struct session *s, struct bytes ids);
 /* All that the client has had elsewhere is known: of what is here below p->in.caught_below that is done. */
 void parcel_doubles_drop(struct parcel *p);
+/* The rest of the session does not come. Its client may have ids of that in use: nothing else gets them. */
+void parcel_ids_skip(struct parcel *p);
 /* What waits here gets no packet id that the client has in use for what has come. */
 void parcel_go_behind(struct parcel *p);
 

@@ -98,6 +98,13 @@ static inline struct parcel_order *pair_order(struct bytes client_id, uint32_t p
     return o;
 }
 
+/* FINISH comes to the holder, and the marks of all members with it. */
+static inline void pair_finish(struct shard *holder, struct parcel_order *o)
+{
+    parcel_taken(holder, mem_dup(o, sizeof *o + o->client_id_n));
+    parcel_end(holder, o);
+}
+
 static inline void pair_release(struct pair *p, uint32_t holder, struct bytes id, bool clean)
 {
     struct parcel_order *o = pair_order(id, 1 - holder, 0);
@@ -164,7 +171,7 @@ static inline void pair_on_told(struct pair *p, uint32_t from, const struct parc
         if (n->order.token && n->order.token == p->token && !(p->stop & STOP_READY))
             pair_answer(p);
         if (!pair_stops(p, STOP_FINISH)) {
-            parcel_end(other, o);
+            pair_finish(other, o);
             return;
         }
         break;

@@ -209,7 +209,7 @@ static void check_meanwhile(uint8_t qos, uint8_t flags)
     pair_arrive(p, H, 6, qos, "6");
     pair_run(p);
     p->stop = 0;
-    parcel_end(p->b[H]->sh, pair_order(bytes_str("keeper"), A, p->number));
+    pair_finish(p->b[H]->sh, pair_order(bytes_str("keeper"), A, p->number));
     pair_run(p);
     pair_arrive(p, A, 7, qos, "7");
     pair_arrive(p, A, 6, qos, "6"); /* late */
@@ -277,7 +277,7 @@ static void publishers_are_told_the_truth(void **state)
     expect_ack(&at_h, PUBACK, 1, 0);
     broker_commit(p->b[A]);
     expect_nothing(&at_a); /* held aside, so not stored */
-    parcel_end(p->b[H]->sh, pair_order(bytes_str("keeper"), A, p->number));
+    pair_finish(p->b[H]->sh, pair_order(bytes_str("keeper"), A, p->number));
     pair_carry_all(p);
     broker_commit(p->b[A]);
     expect_ack(&at_a, PUBACK, 2, 0);
@@ -328,7 +328,7 @@ static void a_delayed_will_moves_and_stays_unsaid(void **state)
     expect_disconnect(&a, 0x8e);
     expect_connack(&a2, SESSION_PRESENT);
     pair_wait(p, 1900);
-    parcel_end(p->b[H]->sh, pair_order(bytes_str("mortal"), A, p->number));
+    pair_finish(p->b[H]->sh, pair_order(bytes_str("mortal"), A, p->number));
     pair_run(p);
     pair_wait(p, 5000);
     expect_nothing(&w);
@@ -421,7 +421,7 @@ static void it_is_claimed_back(void **state)
     pair_run(p);
     expect_nothing(&a2); /* the session is to be here whole first */
     p->stop = 0;
-    parcel_end(p->b[H]->sh, pair_order(bytes_str("keeper"), A, number));
+    pair_finish(p->b[H]->sh, pair_order(bytes_str("keeper"), A, number));
     pair_run(p);
     expect_connack(&a2, SESSION_PRESENT);
     expect_publish(&a2, QOS2, "t", "1");

@@ -194,7 +194,7 @@ static void an_address_ends_nothing(void **state)
     client_lose(&a);
     struct parcel_order *o = pair_order(bytes_str("keeper"), H, pair_session(p, A, "keeper")->number);
     o->members = 2; /* one of them is away, and may still send there */
-    parcel_end(p->b[A]->sh, o);
+    pair_finish(p->b[A]->sh, o);
     pair_run(p);
     assert_true(session_is_leaving(pair_session(p, A, "keeper")));
     p->stop = 0;
@@ -215,7 +215,7 @@ static void what_was_sent_on_and_answered_is_over(void **state)
     expect_connack(&a, SESSION_PRESENT);
     struct parcel_order *o = pair_order(bytes_str("keeper"), A, p->number);
     o->members = 1 << 3; /* one of them is away, and may still send there */
-    parcel_end(p->b[H]->sh, o);
+    pair_finish(p->b[H]->sh, o);
     pair_run(p);
     p->stop = STOP_STORED;
     pair_arrive(p, H, 4, 1, "4");
@@ -246,7 +246,7 @@ static void gone_on(struct pair *p, uint32_t at)
     peers->ids[1] = pair_id(2);
     peers->live |= 2;
     parcel_release(p->b[at]->sh, orders[0]);
-    parcel_end(p->b[at]->sh, orders[1]);
+    pair_finish(p->b[at]->sh, orders[1]);
     parcel_stored(p->b[at]->sh, orders[2]);
     peers->live &= ~2ull;
     mailbag_free(shard_outbox_take(p->b[at]->sh, MAIL_TO_CLUSTER));
@@ -271,7 +271,7 @@ static void an_address_takes_nothing(void **state)
     client_lose(&a);
     struct parcel_order *o = pair_order(bytes_str("keeper"), A, p->number);
     o->members = 1 << 3;
-    parcel_end(p->b[H]->sh, o);
+    pair_finish(p->b[H]->sh, o);
     pair_run(p);
     assert_false(has_caught(p, H));
     p->stop = 0;

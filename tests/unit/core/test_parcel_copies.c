@@ -65,12 +65,12 @@ static void what_comes_meanwhile_stays_in_order(void **state)
     struct client a;
     struct pair *third = pair_queued(0), *p = pair_of_copies(third, &a);
     pair_arrive(p, A, 2, 2, "2");
-    parcel_end(third->b[H]->sh, order_of(third, A));
+    pair_finish(third->b[H]->sh, order_of(third, A));
     third_carry(p, third);
     pair_arrive(p, A, 3, 2, "3");
     pair_run(p);
     expect_nothing(&a);
-    parcel_end(p->b[H]->sh, order_of(p, A));
+    pair_finish(p->b[H]->sh, order_of(p, A));
     pair_run(p);
     expect_texts_of(&a, "1", "2", "3");
     client_lose(&a);
@@ -89,9 +89,9 @@ static void it_stays_in_order_when_one_begins_anew(void **state)
     again->token = 99;
     parcel_release(p->b[H]->sh, again);
     pair_run(p);
-    parcel_end(third->b[H]->sh, order_of(third, A));
+    pair_finish(third->b[H]->sh, order_of(third, A));
     third_carry(p, third);
-    parcel_end(p->b[H]->sh, order_of(p, A));
+    pair_finish(p->b[H]->sh, order_of(p, A));
     pair_run(p);
     expect_texts_of(&a, "1", "2");
     client_lose(&a);
@@ -140,15 +140,33 @@ static void it_may_go_on_when_all_is_stored(void **state)
     p->stop = STOP_STORED;
     parcel_release(p->b[H]->sh, pair_order(bytes_str("keeper"), A, 0));
     pair_run(p);
-    parcel_end(third->b[H]->sh, order_of(third, A));
+    pair_finish(third->b[H]->sh, order_of(third, A));
     third_carry_alone(p, third);
     pair_free(third);
     third = pair_queued(1); /* as after a crash */
     parcel_release(third->b[H]->sh, pair_order(bytes_str("keeper"), A, 0));
-    parcel_end(third->b[H]->sh, order_of(third, A));
+    pair_finish(third->b[H]->sh, order_of(third, A));
     third_carry(p, third);
     parcel_release(p->b[A]->sh, pair_order(bytes_str("keeper"), FOURTH, 0));
     assert_true(session_is_leaving(pair_session(p, A, "keeper")));
+    pair_free(p);
+    pair_free(third);
+}
+
+/* Only the first piece has come. The client may still have the packet ids of the rest in use. */
+static void ids_of_what_does_not_come_are_left_out(void **state)
+{
+    (void)state;
+    struct pair *third = pair_queued(3), *p = pair_new();
+    const struct node_id id = pair_id(THIRD);
+    parcel_release(third->b[H]->sh, pair_order(bytes_str("keeper"), A, 0));
+    struct mailbag *bag = shard_outbox_take(third->b[H]->sh, MAIL_TO_CLUSTER);
+    third_take(p, bag->items[0].arg);
+    mailbag_free(bag);
+    pair_arrive(p, A, 9, 2, "9");
+    parcel_peer_gone(p->b[A]->sh, mem_dup(&id, sizeof id));
+    const struct slot *slot = sendq_find(pair_session(p, A, "keeper")->q, 4);
+    assert_true(slot && slot->msg && slot->msg->uid == 9);
     pair_free(p);
     pair_free(third);
 }
@@ -161,7 +179,7 @@ static void what_comes_both_ways_goes_on_once(void **state)
     struct pair *third = pair_queued(0), *p = pair_of_copies(third, &a);
     struct peers *peers = node_peers(p->b[A]->node);
     client_lose(&a);
-    parcel_end(third->b[H]->sh, order_of(third, A));
+    pair_finish(third->b[H]->sh, order_of(third, A));
     third_carry(p, third);
     peers->ids[1] = pair_id(FOURTH);
     peers->live |= 2;
@@ -169,7 +187,7 @@ static void what_comes_both_ways_goes_on_once(void **state)
     pair_run(p);
     pair_arrive(p, A, 5, 2, "5");
     pair_arrive(p, H, 5, 2, "5");
-    parcel_end(p->b[H]->sh, order_of(p, A));
+    pair_finish(p->b[H]->sh, order_of(p, A));
     pair_wait(p, 200);
     assert_true(session_is_leaving(pair_session(p, A, "keeper")));
     assert_int_equal(times_queued(pair_session(p, A, "keeper"), 5), 1);
@@ -219,7 +237,7 @@ static void what_only_one_has_is_not_lost(void **state)
     pair_arrive(p, H, 6, 2, "6");
     pair_run(p);
     pair_arrive(p, A, 5, 2, "5");
-    parcel_end(p->b[H]->sh, order_of(p, A));
+    pair_finish(p->b[H]->sh, order_of(p, A));
     pair_run(p);
     expect_texts_of(&a, "6", "5");
     client_lose(&a);
@@ -233,6 +251,7 @@ int main(void)
         cmocka_unit_test(it_stays_in_order_when_one_begins_anew),
         cmocka_unit_test(what_an_older_copy_sends_on_stays_in_order),
         cmocka_unit_test(it_may_go_on_when_all_is_stored),
+        cmocka_unit_test(ids_of_what_does_not_come_are_left_out),
         cmocka_unit_test(what_comes_both_ways_goes_on_once),
         cmocka_unit_test(what_comes_late_both_ways_goes_on_once),
         cmocka_unit_test(what_only_one_has_is_not_lost),

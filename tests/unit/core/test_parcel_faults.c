@@ -40,7 +40,7 @@ static void check_holder_fails(uint32_t stop, bool commits)
     pair_power_cycle(p, H);
     pair_run(p);
     expect_texts_of(&a, "1", "2", "3", "4");
-    if (stop != STOP_GONE) {
+    if (stop == STOP_FINISH) { /* else its store says that the session has left */
         assert_non_null(pair_session(p, H, "keeper"));
         pair_arrive(p, H, 5, 2, "5"); /* it takes messages until it is told */
         pair_run(p);
@@ -114,7 +114,7 @@ static void the_end_does_not_come(void **state)
     p->stop = 0;
     pair_arrive(p, H, 3, 2, "3");
     pair_arrive(p, H, 2, 2, "2");
-    parcel_end(p->b[H]->sh, pair_order(bytes_str("keeper"), A, p->number)); /* late */
+    pair_finish(p->b[H]->sh, pair_order(bytes_str("keeper"), A, p->number)); /* late */
     pair_run(p);
     expect_texts_of(&a, "3");
     expect_settled(p, A, "keeper");

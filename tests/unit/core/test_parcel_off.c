@@ -194,7 +194,7 @@ static void what_was_sent_on_is_not_lost(void **state)
     client_lose(&a);
     struct parcel_order *o = pair_order(bytes_str("keeper"), A, p->number);
     o->members = 1 << 3; /* one of them is away, and may still send here */
-    parcel_end(p->b[H]->sh, o);
+    pair_finish(p->b[H]->sh, o);
     pair_run(p);
     p->is_apart = true;
     for (unsigned i = 1; i <= MANY; i++)
@@ -288,6 +288,107 @@ static void what_a_move_that_is_off_leaves_is_no_newer(void **state)
     pair_free(p);
 }
 
+/* The holder has sent a message on, and dies before it has stored it. */
+static void it_comes_back_with_what_was_not_stored(void **state)
+{
+    (void)state;
+    struct pair *p = pair_queued(1);
+    struct client a;
+    p->stop = STOP_FINISH;
+    leave(p, H, 0);
+    pair_run(p);
+    pair_arrive(p, H, 2, 2, "2");
+    parcels_flush(p->b[H]->sh);
+    pair_carry_all(p);
+    pair_power_cycle(p, H);
+    p->stop = 0;
+    node_peers(p->b[H]->node)->link_changes++;
+    pair_open(p, H, &a, &keeper5);
+    expect_connack(&a, SESSION_PRESENT);
+    expect_texts_of(&a, "1", "2");
+    client_lose(&a);
+    pair_free(p);
+}
+
+/* The marks that an earlier attempt has asked for come when the next one has begun, of which nothing arrives.
+ */
+static void marks_of_before_end_no_move(void **state)
+{
+    (void)state;
+    struct pair *p = pair_queued(2);
+    p->is_apart = true;
+    leave(p, H, 0);
+    parcel_end(p->b[H]->sh, pair_order(bytes_str("keeper"), A, pair_session(p, H, "keeper")->number));
+    pair_run(p);
+    pair_power_cycle(p, A);
+    assert_non_null(pair_session(p, H, "keeper"));
+    assert_int_equal(waiting(p, H), 2);
+    pair_free(p);
+}
+
+/* The session that leaves H is stored at `to`, and one member has not heard of it. */
+static void address_stays(struct pair *p, uint32_t to)
+{
+    const uint64_t number = pair_session(p, H, "keeper")->number;
+    struct parcel_order *o = pair_order(bytes_str("keeper"), to, number);
+    o->members = 1 << 3;
+    pair_finish(p->b[H]->sh, o);
+    pair_run(p);
+    parcel_stored(p->b[H]->sh, pair_order(bytes_str("keeper"), to, number));
+    pair_run(p);
+    assert_true(session_is_leaving(pair_session(p, H, "keeper")));
+}
+
+/* The other node says once more that a session has ended there, which the client had long before. */
+static void an_address_does_not_end_with_an_earlier_session(void **state)
+{
+    (void)state;
+    struct pair *p = pair_queued(0);
+    p->stop = STOP_FINISH | STOP_STORED;
+    leave(p, H, 0);
+    pair_run(p);
+    address_stays(p, A);
+    for (unsigned is_its_own = 0; is_its_own < 2; is_its_own++) {
+        assert_non_null(pair_session(p, H, "keeper"));
+        struct parcel_order *o = pair_order(bytes_str("keeper"), A, 0);
+        o->stamp = pair_session(p, H, "keeper")->stamp - 1 + is_its_own;
+        o->clean_start = true;
+        parcel_release(p->b[H]->sh, o);
+    }
+    assert_null(pair_session(p, H, "keeper"));
+    pair_free(p);
+}
+
+/* The client comes back to H while A cannot be reached, and goes on to a third node. Then that one cannot be
+ * reached, and A can: what H has handed to A is not with the third one. */
+static void what_went_to_an_older_home_comes_from_there(void **state)
+{
+    (void)state;
+    enum { THIRD = 2 };
+    struct pair *p = pair_queued(1);
+    struct client a;
+    p->stop = STOP_FINISH | STOP_STORED;
+    leave(p, H, pair_session(p, H, "keeper")->stamp + 1);
+    pair_run(p);
+    address_stays(p, A);
+    p->is_apart = true;
+    pair_wait(p, 2100);
+    pair_open(p, H, &a, &keeper5);
+    expect_connack(&a, SESSION_NEW);
+    client_lose(&a);
+    node_peers(p->b[H]->node)->ids[1] = pair_id(THIRD);
+    node_peers(p->b[H]->node)->live |= 2;
+    parcel_release(p->b[H]->sh, pair_order(bytes_str("keeper"), THIRD, 0));
+    address_stays(p, THIRD);
+    p->is_apart = false;
+    p->stop = 0;
+    pair_wait(p, 200);
+    pair_open(p, H, &a, &keeper5);
+    assert_int_equal(times_queued(pair_session(p, H, "keeper"), 1), 1);
+    client_lose(&a);
+    pair_free(p);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -300,6 +401,10 @@ int main(void)
         cmocka_unit_test(what_was_sent_on_is_not_lost),
         cmocka_unit_test(what_has_ended_does_not_come_back),
         cmocka_unit_test(it_comes_back_with_a_double_left_out),
+        cmocka_unit_test(it_comes_back_with_what_was_not_stored),
+        cmocka_unit_test(marks_of_before_end_no_move),
+        cmocka_unit_test(an_address_does_not_end_with_an_earlier_session),
+        cmocka_unit_test(what_went_to_an_older_home_comes_from_there),
         cmocka_unit_test(what_a_move_that_is_off_leaves_is_no_newer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
