@@ -64,8 +64,7 @@ void ids_send(struct mesh *m, struct peer *p)
     b->unheld = 0;
 }
 
-/* The ends are sent last. One must not come behind a later session of the same claim, as after a clean start.
- */
+/* Ends are sent last. None may come behind a later session of the same claim, as after a clean start. */
 static void batch_add(struct mesh *m, struct peer *p, struct bytes client_id, struct told t)
 {
     if (!p->holds)

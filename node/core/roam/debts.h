@@ -49,8 +49,7 @@ struct debt_fresh {
     bool is_shared;
 };
 
-/* One that is over, and whose end is to be stored and then told (MAIL_SETTLED, freed by the cluster thread).
- */
+/* One that is over: its end is stored, and then told (MAIL_SETTLED, freed by the cluster thread). */
 struct settled {
     struct node_id to;
     uint64_t uid; /* 0: there is nothing to tell */

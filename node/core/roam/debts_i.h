@@ -74,8 +74,7 @@ void debt_send_fresh(struct shard *sh, struct creditor *c, const struct debt_fre
 /* What is in memory of those that are stored. */
 void creditor_drop_list(struct creditor *c);
 void debts_drop_marks(struct debts *d);
-/* It is over: its record is deleted in the next batch. uid: the peer has noted that, and hears of it; or 0.
- */
+/* It is over: its record is deleted in the next batch. uid: what the peer has noted of it, or 0. */
 void debts_settle(struct shard *sh, uint64_t number, uint64_t uid);
 /* The store is about to be read from the beginning, and may still have some that are over. */
 void creditor_note_settled(const struct debts *d, uint32_t peer);

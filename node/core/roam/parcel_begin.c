@@ -284,6 +284,16 @@ static void session_store(struct session *s)
         persist_sub(s->subs[i]);
 }
 
+/* Another copy has come since ours left: the session has subscriptions that this one never had. */
+static bool is_second_copy(const struct parcel *p)
+{
+    const struct parcel *other = p->older;
+    while (other && !other->in.is_older &&
+           (other->state != PARCEL_ARRIVING || other->is_address || other->in.is_open_again))
+        other = other->older;
+    return other != NULL;
+}
+
 /* All but the messages. here: the newest claim whose client has used what is here. */
 static void contents_take(struct parcel *p, const struct rpc_parcel *m, const struct record_session *r,
                           const struct state *t, uint64_t here)
@@ -293,7 +303,7 @@ static void contents_take(struct parcel *p, const struct rpc_parcel *m, const st
         made_before(s, r->created_ms);
     if (p->in.is_merging && p->in.is_latest)
         expiry_take(s, r);
-    if (p->in.is_merging && p->in.is_latest && t->ours == s->number)
+    if (p->in.is_merging && p->in.is_latest && t->ours == s->number && !is_second_copy(p))
         subs_renew(s, m);
     else
         subs_take(s, m);

@@ -164,6 +164,18 @@ static bool is_promised(const struct held_message *h)
     return h->hold && h->keeps_place;
 }
 
+static bool is_from_here(const struct held_message *h)
+{
+    const struct pending *p = h->pending;
+    return p && (p->role == PENDING_CLIENT || p->role == PENDING_PROXY) && !is_promised(h);
+}
+
+/* It stands or falls with the batch that has its publisher's packet id. */
+static bool is_unstored(const struct held_message *h)
+{
+    return h->hold && !h->handoff && is_from_here(h);
+}
+
 static void held_append(struct shard *sh, struct session *s, struct held_message *h)
 {
     struct publication pub = {.m = msg_view(h->msg, sh->wall_ms),
@@ -205,9 +217,15 @@ static bool is_to_drop(const struct parcel *p, const struct held_message *h)
 /* Into the queue; who waits for it is answered when all are. */
 static void held_take(struct shard *sh, struct parcel *p, struct held_message *h)
 {
-    uidset_add(&p->session->parcel->recent, h->msg->uid);
-    parcel_held_done(sh, p->session, h);
-    held_append(sh, p->session, h);
+    struct session *s = p->session;
+    const uint64_t seq = s->q ? s->q->next : 1;
+    uidset_add(&s->parcel->recent, h->msg->uid);
+    parcel_held_done(sh, s, h);
+    held_append(sh, s, h);
+    if (s->q && is_unstored(h) && h->batch != sh->persist.batch) {
+        p->in.open_at = p->in.open_end ? p->in.open_at : seq;
+        p->in.open_end = s->q->next;
+    }
     h->msg = NULL;
 }
 
@@ -276,18 +294,6 @@ void parcel_held_answer(struct shard *sh, struct held_messages all)
     free(all.v);
 }
 
-static bool is_from_here(const struct held_message *h)
-{
-    const struct pending *p = h->pending;
-    return p && (p->role == PENDING_CLIENT || p->role == PENDING_PROXY) && !is_promised(h);
-}
-
-/* It stands or falls with the batch that has its publisher's packet id. */
-static bool is_unstored(const struct held_message *h)
-{
-    return h->hold && !h->handoff && is_from_here(h);
-}
-
 static void refuse(struct shard *sh, struct parcel *p, bool (*is_meant)(const struct held_message *h))
 {
     uint32_t kept = 0, n = p->in.held_n;
@@ -316,6 +322,25 @@ void parcel_held_refuse(struct shard *sh, struct parcel *p)
     refuse(sh, p, is_refusable);
 }
 
+/* They went into the queue while their batch was under way. That one decides, and not the next. */
+static void open_settle(struct parcel *p, bool stored)
+{
+    for (uint64_t seq = p->in.open_at; seq < p->in.open_end; seq++) {
+        struct slot *slot = sendq_find(p->session->q, seq);
+        if (!slot || !parcel_is_open(p->session->q, seq))
+            continue;
+        struct pending *w = slot->pending;
+        slot->pending = NULL;
+        slot->handoff = 1;
+        if (!stored) {
+            sendq_count_out(p->session->q, slot);
+            sendq_done(p->session->q, seq);
+        }
+        pending_release(p->session->shard, w, stored ? RC_SUCCESS : RC_IMPLEMENTATION_SPECIFIC);
+    }
+    p->in.open_at = p->in.open_end = 0;
+}
+
 void parcels_on_stored(struct shard *sh, bool stored)
 {
     if (likely(!sh->parcels.holds_unstored))
@@ -323,6 +348,7 @@ void parcels_on_stored(struct shard *sh, bool stored)
     sh->parcels.holds_unstored = false;
     list_each (l, &sh->parcels.moving) {
         struct parcel *p = container_of(l, struct parcel, link);
+        open_settle(p, stored);
         if (!stored)
             refuse(sh, p, is_unstored);
         for (uint32_t i = 0; i < p->in.held_n; i++) {

@@ -134,8 +134,9 @@ struct parcel_arriving {
     /* What has come directly. */
     struct held_message *held;
     uint32_t held_n, held_cap;
-    uint32_t hold_ms; /* see struct parcel_in */
-    uint64_t last_ms; /* until_ms is not put off beyond this */
+    uint64_t open_at, open_end; /* of those in the queue: their batch is under way */
+    uint32_t hold_ms;           /* see struct parcel_in */
+    uint64_t last_ms;           /* until_ms is not put off beyond this */
 };
 
 struct parcel {

@@ -53,8 +53,7 @@ static struct bytes sub_bytes(const struct subscription *sub)
 
 /* Numbers of the queue, the ids of QoS 2 messages that wait for PUBREL, of a session that came from this peer
  * its number there and below which messages have their numbers of there, the stamp of the claim, and, again
- * of one that came from there, which messages of there have come. Last, below which messages are stored here.
- */
+ * of one that came from there, which messages of there have come. Last, which are stored here. */
 static struct bytes state_bytes(const struct session *s, const struct import *from, uint64_t stamp)
 {
     uint32_t ids = s->rx2 ? s->rx2->n : 0;
@@ -220,10 +219,9 @@ static void cut_send(struct shard *sh, struct parcel *p)
 static void end_send(struct shard *sh, struct parcel *p)
 {
     struct rpc_parcel m = piece_of(p, RPC_PARCEL_END);
-    const bool is_cut = p->out.step >= LEAVE_CUT;
-    while (is_cut && messages_send(sh, p))
+    while (messages_send(sh, p))
         ;
-    p->out.is_end_due = !is_cut || parcel_is_open(p->session->q, p->at);
+    p->out.is_end_due = parcel_is_open(p->session->q, p->at);
     if (p->out.is_end_due)
         return;
     p->out.step = LEAVE_ENDED;

@@ -171,6 +171,37 @@ static void ids_of_what_does_not_come_are_left_out(void **state)
     pair_free(third);
 }
 
+/* The session has left A for H. The copy of the third node comes to A first, then it comes back. */
+static void it_has_the_subscriptions_of_both(void **state)
+{
+    (void)state;
+    struct client a;
+    struct pair *third = pair_new(), *p = pair_new();
+    pair_subscribed(third, H, &a, &keeper5);
+    client_subscribe(&a, 2, "other", 1);
+    pair_run(third);
+    client_lose(&a);
+    pair_wait(p, 100);
+    pair_subscribed(p, A, &a, &keeper5);
+    client_lose(&a);
+    p->stop = STOP_FINISH;
+    pair_open(p, H, &a, &keeper5);
+    client_lose(&a);
+    const struct node_id id = pair_id(H);
+    parcel_peer_gone(p->b[A]->sh, mem_dup(&id, sizeof id));
+    p->is_apart = true;
+    pair_wait(p, 2100); /* END does not come */
+    parcel_release(third->b[H]->sh, pair_order(bytes_str("keeper"), A, 0));
+    third_carry(p, third);
+    p->is_apart = false;
+    parcel_release(p->b[H]->sh, pair_order(bytes_str("keeper"), A, 0));
+    pair_run(p);
+    assert_true(session_is_leaving(pair_session(p, H, "keeper")));
+    assert_int_equal(pair_session(p, A, "keeper")->subs_n, 2);
+    pair_free(p);
+    pair_free(third);
+}
+
 /* The session leaves for a fourth node while one copy of it still arrives. */
 static void what_comes_both_ways_goes_on_once(void **state)
 {
@@ -252,6 +283,7 @@ int main(void)
         cmocka_unit_test(what_an_older_copy_sends_on_stays_in_order),
         cmocka_unit_test(it_may_go_on_when_all_is_stored),
         cmocka_unit_test(ids_of_what_does_not_come_are_left_out),
+        cmocka_unit_test(it_has_the_subscriptions_of_both),
         cmocka_unit_test(what_comes_both_ways_goes_on_once),
         cmocka_unit_test(what_comes_late_both_ways_goes_on_once),
         cmocka_unit_test(what_only_one_has_is_not_lost),
