@@ -17,6 +17,7 @@
 
 #include "node/kit/outbuf.h"
 #include "node/core/settings.h"
+#include "node/kit/traffic.h"
 #include "node/kit/uidset.h"
 #include "node/kit/wheel.h"
 
@@ -117,6 +118,7 @@ struct conn {
     struct replay *replay; /* retained messages still to be sent */
     char *username;        /* NULL: none */
     uint64_t recv_packets, recv_bytes, send_packets, send_bytes;
+    struct traffic traffic;   /* of PUBLISH packets */
     uint32_t keep_alive_ms;   /* 0: none; already multiplied */
     uint32_t packet_size_max; /* the client's; 0: none */
     uint32_t traced;          /* numbers of traces of it, a bit each, see trace.h */

@@ -99,6 +99,7 @@ size_t conn_feed(struct conn *c, uint8_t *buf, size_t n)
     struct frame f;
     uint32_t packets = 0;
     c->rx_ms = sh->now_ms;
+    traffic_advance(&c->traffic, sh->now_ms);
     while (at < n && c->state != CONN_CLOSING && !c->read_paused) {
         if (next_frame(c, buf + at, n - at, &f) != FRAME_OK || n - at < (size_t)f.header_n + f.body_n)
             break;

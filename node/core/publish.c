@@ -321,8 +321,10 @@ static bool topic_rewrite(struct conn *c, struct publish *p)
 }
 
 /* It waits for a verdict, and is counted when it comes again. */
-static bool publish_hold(struct shard *sh, const struct publish *p, bool is_rewritten)
+static bool publish_hold(struct conn *c, const struct publish *p, bool is_rewritten)
 {
+    struct shard *sh = c->shard;
+    c->traffic.current[TRAFFIC_IN]--;
     sh->counters.v[C_PUBLISH_RECEIVED]--;
     sh->counters.v[C_MESSAGES_RECEIVED]--;
     sh->counters.v[C_MESSAGES_QOS0_RECEIVED + p->m.qos]--;
@@ -346,6 +348,7 @@ bool on_publish(struct conn *c, uint8_t *packet, const struct frame *f)
     uint32_t packet_n = f->header_n + f->body_n;
     if (!decode_publish(f->first, packet + f->header_n, f->body_n, c->version, TOPIC_LATER, &p, &fault))
         return conn_fault(c, &fault);
+    c->traffic.current[TRAFFIC_IN]++;
     COUNT(sh, PUBLISH_RECEIVED);
     COUNT(sh, MESSAGES_RECEIVED);
     sh->counters.v[C_MESSAGES_QOS0_RECEIVED + p.m.qos]++;
@@ -360,10 +363,10 @@ bool on_publish(struct conn *c, uint8_t *packet, const struct frame *f)
     if (!publish_judge(c, &p, match, verdict))
         return false;
     if (unlikely(sh->gate.asks.ops != NULL) && !late_is_past_server(c) && gate_ask_publish(c, &p, &match))
-        return publish_hold(sh, &p, is_rewritten);
+        return publish_hold(c, &p, is_rewritten);
     enum ruling ruling = POINT_IS_ON(sh, permit) ? ruling_publish(c, &p, &match) : RULING_NONE;
     if (unlikely(ruling >= RULING_LATER))
-        return ruling == RULING_LATER && publish_hold(sh, &p, is_rewritten);
+        return ruling == RULING_LATER && publish_hold(c, &p, is_rewritten);
     TELL(sh, publish_taken, .conn = c, .publish = &p);
     struct publication pub;
     publication_of(&pub, c, &p, packet, packet_n);

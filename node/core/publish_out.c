@@ -135,8 +135,11 @@ static inline void count_out(struct shard *sh, struct conn *c, const struct publ
     COUNT(sh, PUBLISH_SENT);
     COUNT(sh, MESSAGES_SENT);
     sh->counters.v[C_MESSAGES_QOS0_SENT + qos]++;
-    if (list_is_empty(&c->dirty_link))
+    if (list_is_empty(&c->dirty_link)) {
         list_push(&sh->dirty, &c->dirty_link);
+        traffic_advance(&c->traffic, sh->now_ms);
+    }
+    c->traffic.current[TRAFFIC_OUT]++;
 }
 
 static void __attribute__((cold, noinline))

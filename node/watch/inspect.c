@@ -64,6 +64,10 @@ static void put_conn(struct inspect_session *r, const struct conn *c)
     r->send_packets = c->send_packets;
     r->recv_bytes = c->recv_bytes;
     r->send_bytes = c->send_bytes;
+    const struct shard *sh = c->shard;
+    const uint64_t age_ms = sh->wall_ms - c->session->since_ms;
+    r->recv_rate_tenths = traffic_rate_tenths(c->traffic, TRAFFIC_IN, sh->now_ms, age_ms);
+    r->send_rate_tenths = traffic_rate_tenths(c->traffic, TRAFFIC_OUT, sh->now_ms, age_ms);
 }
 
 /* As it is told; p NULL: there is none. */

@@ -40,6 +40,7 @@ struct inspect_session {
     uint64_t since_ms;   /* connected, or offline, since */
     uint64_t queued_bytes;
     uint64_t recv_packets, send_packets, recv_bytes, send_bytes; /* of this connection */
+    uint32_t recv_rate_tenths, send_rate_tenths;                 /* messages a second */
     uint32_t subs_n;
     uint32_t inflight;
     uint32_t awaiting_rel;
