@@ -142,6 +142,7 @@ covey_library(NAME node_admin SOURCES
   walk.c
   watch.c
   watched.c
+  websocket/ws_proxy.c
   why/why_answer.c
   why/why_findings.c
   why/why_judge.c

@@ -5,6 +5,7 @@
 #include "node/admin/front.h"
 #include "node/admin/kit/http_reply.h"
 #include "node/admin/kit/http_static.h"
+#include "node/admin/websocket/ws_proxy.h"
 #include "node/io/own_name.h"
 #include "node/io/tls/certs.h"
 #include "proto/base/check.h"
@@ -35,6 +36,7 @@ enum {
 struct http {
     struct admin_env *env;
     struct api *api;
+    struct ws_proxy *ws_proxy;
     struct http_listener {
         struct http *http;
         struct evhttp *server; /* NULL: there is none */
@@ -94,13 +96,12 @@ static bool is_host_known(const struct http_listener *l, struct evhttp_request *
     return false;
 }
 
-/* The client has done its part: how long the rest takes is up to this node. */
-static void answer_await(struct http *h, struct evhttp_request *req)
+static void deadline_set(struct http *h, struct evhttp_request *req, uint64_t until_ms)
 {
     const struct bufferevent *bev = evhttp_connection_get_bufferevent(evhttp_request_get_connection(req));
     for (struct http_conn *c = h->conns; c < h->conns + CONNS_MAX; c++)
         if (c->bev == bev)
-            c->until_ms = mono_ms() + ANSWER_MS;
+            c->until_ms = until_ms;
 }
 
 static void on_request(struct evhttp_request *req, void *arg)
@@ -114,7 +115,12 @@ static void on_request(struct evhttp_request *req, void *arg)
     enum evhttp_cmd_type method = evhttp_request_get_command(req);
     bool is_read = method == EVHTTP_REQ_GET || method == EVHTTP_REQ_HEAD;
     struct http_answer a = {.status = 200};
-    answer_await(h, req);
+    deadline_set(h, req, mono_ms() + ANSWER_MS); /* how long the rest takes is up to this node */
+    if (method == EVHTTP_REQ_GET && path && strcmp(path, "/mqtt") == 0) {
+        if (ws_proxy_take(h->ws_proxy, req))
+            deadline_set(h, req, UINT64_MAX);
+        return;
+    }
     if (!route && path && (api_take(h->api, req, path) || (is_read && http_static_answer(req, path))))
         return;
     if (!route) {
@@ -310,6 +316,7 @@ enum err http_new(struct http **out, struct admin_env *env)
         }
     }
     h->api = api_new(env);
+    h->ws_proxy = ws_proxy_new(h->api);
     env->https_certs = h->listeners[ADMIN_HTTPS].certs;
     *out = h;
     return OK;
@@ -327,6 +334,7 @@ void http_free(struct http *h)
     if (!h)
         return;
     h->env->https_certs = NULL;
+    ws_proxy_free(h->ws_proxy);
     api_free(h->api);
     for (int i = ADMIN_HTTP; i <= ADMIN_HTTPS; i++)
         listener_close(&h->listeners[i]);

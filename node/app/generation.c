@@ -24,6 +24,19 @@ static const struct config_listener *listener_find(const struct config *conf, co
     return NULL;
 }
 
+/* The listener without an address for the dashboard's WebSocket tool. The admin thread has checked the login.
+ */
+static void dashboard_listener_add(struct generation *g)
+{
+    struct settings *s = &g->listener_settings[g->listeners_n];
+    *s = g->settings;
+    s->listener = "dashboard:local";
+    s->is_internal = s->anonymous_allowed = true;
+    s->limits[LIMIT_ADDRESS].is_on = false;
+    g->listeners[g->listeners_n++] =
+        (struct io_listener_conf){.kind = IO_WS, .name = s->listener, .ws.path = "/mqtt", .settings = s};
+}
+
 /* The listener without an address by which bridges reach their own node. The other broker's limits apply to
  * a bridge, and not those for this node's clients. */
 static void bridge_listener_add(struct generation *g)
@@ -31,7 +44,7 @@ static void bridge_listener_add(struct generation *g)
     struct settings *s = &g->listener_settings[g->listeners_n];
     *s = g->settings;
     s->listener = "bridge:local";
-    s->is_for_bridges = s->anonymous_allowed = s->wildcard_available = true;
+    s->is_internal = s->is_for_bridges = s->anonymous_allowed = s->wildcard_available = true;
     s->client_id_bytes_max = s->inflight_max = s->receive_max = UINT16_MAX;
     s->topic_levels_max = s->server_keep_alive_s = 0;
     s->subscriptions_max = s->flapping_count_max = 0;
@@ -43,7 +56,7 @@ static void bridge_listener_add(struct generation *g)
 struct generation *generation_new(const struct config *boot, const struct config *conf, struct config *owned)
 {
     struct generation *g = mem_zalloc(sizeof *g);
-    size_t n = conf->listeners_n + 1;
+    size_t n = conf->listeners_n + 2;
     *g = (struct generation){.conf = conf, .owned = owned, .settings = settings_of(conf)};
     g->listeners = mem_zalloc(n * sizeof *g->listeners);
     g->listener_settings = mem_zalloc(n * sizeof *g->listener_settings);
@@ -59,6 +72,7 @@ struct generation *generation_new(const struct config *boot, const struct config
         g->listeners[at].name = known->id;
         g->listeners_n++;
     }
+    dashboard_listener_add(g);
     bridge_listener_add(g);
     return g;
 }

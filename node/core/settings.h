@@ -72,7 +72,8 @@ struct settings {
     uint16_t port;          /* that it is bound to; 0: none */
     bool anonymous_allowed; /* of a client that no method knows */
     bool anonymous_is_near; /* only when it is on this machine */
-    bool is_for_bridges;    /* the listener of this node's own bridges, which need no login */
+    bool is_internal;       /* the listener has no address, and its clients are superusers without a login */
+    bool is_for_bridges;    /* the internal listener of this node's own bridges */
     struct vet_chain vet;
     const char *mountpoint;   /* of its clients, see mount.h; NULL or "": none */
     uint32_t packet_size_max; /* bytes after which a packet is refused, fixed header included */

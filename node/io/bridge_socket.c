@@ -6,10 +6,12 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* The connection between a bridge and its own node: a socket pair, of which a worker takes one end. */
+/* The connection between a bridge or the dashboard and its own node: a socket pair, of which a worker takes
+ * one end. */
 
 struct adoption {
     struct worker_call call;
+    uint32_t listener;
     int fd;
 };
 
@@ -20,18 +22,28 @@ static void on_adoption(struct worker *w, struct worker_call *call)
     if (w->is_stopping)
         close(a->fd);
     else
-        acceptor_adopt(w->acceptors[w->io->listeners_n - 1], a->fd);
+        acceptor_adopt(w->acceptors[a->listener], a->fd);
     free(a);
 }
 
-int io_connect_bridge(struct io *io)
+static int connect_to(struct io *io, uint32_t listener)
 {
     int fds[2];
 
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, fds) != 0)
         return -1;
     struct adoption *a = mem_alloc(sizeof *a);
-    *a = (struct adoption){.call.fn = on_adoption, .fd = fds[1]};
+    *a = (struct adoption){.call.fn = on_adoption, .listener = listener, .fd = fds[1]};
     worker_post_call(&io->workers[0], &a->call);
     return fds[0];
+}
+
+int io_connect_bridge(struct io *io)
+{
+    return connect_to(io, io->listeners_n - 1);
+}
+
+int io_connect_dashboard(struct io *io)
+{
+    return connect_to(io, io->listeners_n - 2);
 }

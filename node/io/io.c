@@ -332,7 +332,7 @@ static enum err listener_do(struct io *io, const char *name,
     struct listener *l = io_listener_find(io, name);
     enum err e;
 
-    if (!l || listener_conf(l)->c.settings->is_for_bridges)
+    if (!l || listener_conf(l)->c.settings->is_internal)
         return ERR_NOTFOUND;
     pthread_mutex_lock(&io->listener_lock);
     e = io->is_running ? what(io, l) : ERR_CLOSED;

@@ -118,6 +118,8 @@ bool io_settings_used(struct io *io, const struct settings *settings);
 /* Connects a bridge to this node by the listener with settings.is_for_bridges, which must be the last one.
  * Returns the caller's end of a non-blocking socket pair, or -1 with errno. Any thread, while the io runs. */
 int io_connect_bridge(struct io *io);
+/* Likewise for the dashboard, by the internal WebSocket listener that stands before the bridges' one. */
+int io_connect_dashboard(struct io *io);
 /* Looks at certificate files now instead of within a second or two. */
 void io_certs_check(struct io *io);
 /* A listener whose files could not be used at the last look; NULL: none. Lives as long as io. */

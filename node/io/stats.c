@@ -12,7 +12,9 @@ static uint64_t get(const _Atomic uint64_t *v)
 uint32_t io_listeners(const struct io *io)
 {
     uint32_t n = io->listeners_n;
-    return n - (n && listener_conf(&io->listeners[n - 1])->c.settings->is_for_bridges);
+    while (n && listener_conf(&io->listeners[n - 1])->c.settings->is_internal)
+        n--;
+    return n;
 }
 
 void io_listener_info(struct io *io, uint32_t i, struct io_listener_info *out)

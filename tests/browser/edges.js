@@ -403,6 +403,7 @@ export function edges({ browser, url, state, serve }) {
       const hidden = await page.locator(".side").evaluate((side) => side.scrollHeight - side.clientHeight);
       same(hidden, 0, "what one has to scroll for");
       await page.goto(`${url}#/tools/websocket`);
+      await page.getByTestId("as-device").click();
       const top = (id) => page.locator(id).evaluate((e) => e.getBoundingClientRect().top);
       same(await top("#path"), await top("#host"), "host, port and path stand in one line");
       clean(page);
@@ -434,6 +435,7 @@ export function edges({ browser, url, state, serve }) {
     ["edge_socket_cannot_connect", async () => {
       const page = await asAdmin(url, ["WebSocket connection to"]);
       await page.goto(`${url}#/tools/websocket`);
+      await page.getByTestId("as-device").click();
       await page.locator("#port").fill("9");
       await page.getByTestId("connect").click();
       await page.getByText("No connection to ws://127.0.0.1:9/mqtt").waitFor();

@@ -133,6 +133,7 @@ export function flow({ browser, url }) {
     }],
     ["flow_websocket_tool", async () => {
       await go("socket");
+      await page.getByTestId("as-device").click();
       check(/^mqttjs_/.test(await page.locator("#client-id").inputValue()), "a client id of its own");
       same(await page.locator("#path").inputValue(), "/mqtt");
       await page.locator("#port").fill(env.BROKER_WS_PORT);
@@ -211,6 +212,7 @@ export function flow({ browser, url }) {
       const other = await open(browser, url, {}, ["WebSocket connection to"]);
       await logIn(other, USER, PASSWORD);
       await other.getByTestId("nav-socket").click();
+      await other.getByTestId("as-device").click();
       const problem = other.locator(".connect").getByRole("alert");
       await other.locator("#port").fill(env.BROKER_PORT); // of MQTT without WebSocket
       await other.getByTestId("connect").click();
@@ -409,7 +411,10 @@ export function flow({ browser, url }) {
       await logIn(other, USER, PASSWORD);
       await other.locator(".chart canvas").first().waitFor();
       await other.goto(`${env.BROKER_TLS_URL}#/tools/websocket`);
-      await other.locator("#port").waitFor();
+      await other.getByTestId("connect").click();
+      await other.getByTestId("socket-state").getByText("connected", { exact: true }).waitFor();
+      await other.getByTestId("connect").click();
+      await other.getByTestId("as-device").click();
       same(await other.locator("#port").inputValue(), "8084", "over TLS too");
       same(other.problems.join("\n"), "", "the browser complains");
       await other.context().close();
@@ -425,6 +430,7 @@ export function flow({ browser, url }) {
         await page.getByRole("heading", { name: "Overview", exact: true }).waitFor();
         await go("socket");
         await page.getByTestId("socket-state").getByText("not connected").waitFor();
+        await page.getByTestId("as-device").click();
         same(await page.locator("#mqtt-password").inputValue(), "", "no password is kept");
         await page.getByText("Messages that arrive appear here").waitFor();
         await page.getByTestId("user").click();

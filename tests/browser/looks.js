@@ -29,7 +29,7 @@ export function looks({ browser, url, state }) {
       await page.goto(`${url}#/${PAGES[name]}`);
       await settled(page); // before it, what is seen may be the page before
       await page.locator("main > *").first().waitFor();
-      if (name === "websocket") await page.locator("#port").waitFor();
+      if (name === "websocket") await page.locator("#client-id").waitFor();
       const wide = await page.evaluate(() => document.documentElement.scrollWidth - document.documentElement.clientWidth);
       same(wide, 0, `${name} is wider than the screen by`);
       const cut = await page.locator("#page-head").evaluate((head) => [...head.querySelectorAll("button")]

@@ -34,5 +34,5 @@ export default defineConfig({
     cssCodeSplit: false,
     rollupOptions: { output: { manualChunks: (id) => (SHARED.test(id) ? "shared" : undefined) } },
   },
-  server: { proxy: { "/api": process.env.COVEY_API ?? "http://127.0.0.1:18083" } },
+  server: { proxy: { "^/(api|mqtt$)": { target: process.env.COVEY_API ?? "http://127.0.0.1:18083", ws: true } } },
 });

@@ -115,7 +115,7 @@ bool vet_take(struct conn *c, struct connect *k, uint8_t *body, uint32_t n, stru
         conn_extra_get(c)->until_ms = own_time_of(c->shard->node, a->until_ms);
         c->extra->acl = a->acl;
     }
-    c->is_superuser = (a->verdict == VET_ACCEPT && a->is_superuser) || c->settings->is_for_bridges;
+    c->is_superuser = (a->verdict == VET_ACCEPT && a->is_superuser) || c->settings->is_internal;
     if (c->username && ban_stops(c, k))
         return connect_refuse_banned(c);
     return connect_vetted(c, k, body, n);

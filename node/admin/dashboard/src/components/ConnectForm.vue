@@ -4,6 +4,7 @@
 import { ref } from "vue";
 import { useI18n } from "vue-i18n";
 import type { Help, Settings, State } from "../lib/socket";
+import { mayAct } from "../lib/session";
 import { ports } from "../lib/socketTool";
 
 const props = defineProps<{ settings: Settings; state: State; problem: string; help: Help }>();
@@ -26,6 +27,7 @@ const submit = () => (props.state === "off" ? emit("connect") : emit("disconnect
     <div v-if="problem" class="problem" role="alert">
       <p>{{ problem }}</p>
       <p v-if="help === 'user'">{{ t("socket.helpUser") }}</p>
+      <p v-if="help === 'proxy'">{{ t("socket.helpProxy") }}</p>
       <template v-if="help === 'reach'">
         <p v-if="s.address.tls">{{ t("socket.helpTrust") }} <a :href="page()" target="_blank" rel="noopener">{{ page() }}</a></p>
         <p v-if="ports.ws.length">{{ t("socket.helpPorts", { ports: ports.ws.join(", ") }) }}</p>
@@ -35,7 +37,12 @@ const submit = () => (props.state === "off" ? emit("connect") : emit("disconnect
     <el-form label-position="top" @submit.prevent="submit">
       <fieldset :disabled="state !== 'off'">
         <legend class="hidden">{{ t("socket.connection") }}</legend>
-        <div class="row">
+        <el-radio-group v-if="mayAct()" v-model="s.isByLogin" size="small" :aria-label="t('socket.as')" :disabled="state !== 'off'">
+          <el-radio-button :value="true">{{ t("socket.byLogin") }}</el-radio-button>
+          <el-radio-button :value="false" data-test="as-device">{{ t("socket.asDevice") }}</el-radio-button>
+        </el-radio-group>
+        <p class="form-note mode">{{ t(s.isByLogin ? "socket.byLoginAbout" : "socket.asDeviceAbout") }}</p>
+        <div v-if="!s.isByLogin" class="row">
           <el-form-item :label="t('socket.host')" class="grow host" for="host"><el-input id="host" v-model="s.address.host" class="code" :disabled="state !== 'off'" spellcheck="false" autocapitalize="none" /></el-form-item>
           <el-form-item :label="t('socket.port')" for="port"><el-input id="port" v-model.number="s.address.port" class="code" inputmode="numeric" :disabled="state !== 'off'" style="width: 72px" /></el-form-item>
           <el-form-item :label="t('socket.path')" for="path"><el-input id="path" v-model="s.address.path" class="code" :disabled="state !== 'off'" style="width: 84px" /></el-form-item>
@@ -48,7 +55,7 @@ const submit = () => (props.state === "off" ? emit("connect") : emit("disconnect
             </el-select>
           </el-form-item>
         </div>
-        <div class="row">
+        <div v-if="!s.isByLogin" class="row">
           <el-form-item :label="t('client.username')" class="grow" for="mqtt-user"><el-input id="mqtt-user" v-model="s.username" autocomplete="off" :disabled="state !== 'off'" /></el-form-item>
           <el-form-item :label="t('login.password')" class="grow" for="mqtt-password"><el-input id="mqtt-password" v-model="s.password" type="password" autocomplete="off" :disabled="state !== 'off'" /></el-form-item>
         </div>
@@ -65,7 +72,7 @@ const submit = () => (props.state === "off" ? emit("connect") : emit("disconnect
         </template>
         <div class="row options">
           <el-checkbox v-model="s.clean" :disabled="state !== 'off'">{{ t(s.version === 5 ? "client.cleanStart" : "socket.cleanSession") }}</el-checkbox>
-          <el-checkbox v-model="s.address.tls" :disabled="state !== 'off'" @change="portFollow">TLS</el-checkbox>
+          <el-checkbox v-if="!s.isByLogin" v-model="s.address.tls" :disabled="state !== 'off'" @change="portFollow">TLS</el-checkbox>
         </div>
       </fieldset>
       <div class="form-end">

@@ -12,6 +12,9 @@ const code = (c: string) => `\\u{${c.codePointAt(0)!.toString(16)}}`;
 // Of a text with names in it.
 export const plain = (text: string): string => text.replace(UNSEEN, code);
 
+// For payloads: line breaks and tabs stay.
+export const plainLines = (text: string): string => text.replace(UNSEEN, (c) => ("\n\r\t".includes(c) ? c : code(c)));
+
 // Of a long name its beginning, its end and its length.
 export function name(text: string | null | undefined, most = NAME_MAX): string {
   const all = plain((text ?? "").replace(LOST_BLANKS, (blanks) => blanks.replace(/ /g, code)));

@@ -6,6 +6,7 @@ import { t } from "../i18n";
 import type { SubscribeOptions } from "../api/types";
 import { shownPayload, type Shown } from "./payload";
 import { answerOf, refusal } from "./reasons";
+import { session } from "./session";
 
 export const ROWS_MAX = 500; // of each table; the oldest go first
 
@@ -16,6 +17,7 @@ export interface Address {
   tls: boolean;
 }
 export interface Settings {
+  isByLogin: boolean; // through the dashboard's port, as who has logged in; address, username and password are then unused
   address: Address;
   clientId: string;
   username: string;
@@ -47,15 +49,19 @@ export interface Line {
   failed?: string;
 }
 export type State = "off" | "connecting" | "on";
-export type Help = "" | "reach" | "user"; // beside the problem: how to get there, or who is wanted
+export type Help = "" | "reach" | "proxy" | "user"; // beside the problem: how to get there, or who is wanted
 
-const url = (a: Address) => `${a.tls ? "wss" : "ws"}://${a.host.includes(":") ? `[${a.host}]` : a.host}:${a.port}${a.path}`;
+function url({ isByLogin, address: a }: Settings): string {
+  if (isByLogin) return new URL("mqtt", document.baseURI).href.replace(/^http/, "ws");
+  return `${a.tls ? "wss" : "ws"}://${a.host.includes(":") ? `[${a.host}]` : a.host}:${a.port}${a.path}`;
+}
 
 function optionsOf(s: Settings): IClientOptions {
   return {
     clientId: s.clientId,
-    username: s.username || undefined,
-    password: s.password || undefined,
+    ...(s.isByLogin
+      ? { createWebsocket: () => new WebSocket(url(s), ["mqtt", `bearer.${session.token}`]) }
+      : { username: s.username || undefined, password: s.password || undefined }),
     keepalive: s.keepAlive,
     clean: s.clean,
     protocolVersion: s.version,
@@ -74,6 +80,7 @@ const propsOf = (all: Record<string, string | string[]> | undefined) => Object.e
 // hear: is given every message as it comes.
 export function makeSocket(hear?: (topic: string, payload: Uint8Array, packet: { qos: number; retain: boolean }) => void) {
   const state = reactive({ state: "off" as State, problem: "", help: "" as Help, session: false, n: 0 });
+  const totals = reactive({ sent: 0, received: 0 }); // with those that the tables have dropped
   const subscriptions = shallowReactive<SubscribeOptions[]>([]);
   const sent = shallowReactive<Line[]>([]);
   const received = shallowReactive<Line[]>([]);
@@ -81,7 +88,12 @@ export function makeSocket(hear?: (topic: string, payload: Uint8Array, packet: {
 
   function add(list: Line[], line: Omit<Line, "n" | "at">) {
     list.unshift({ ...line, n: ++state.n, at: new Date() });
+    totals[list === sent ? "sent" : "received"]++;
     if (list.length > ROWS_MAX) list.length = ROWS_MAX;
+  }
+
+  function clear(table: "sent" | "received") {
+    ({ sent, received })[table].length = totals[table] = 0;
   }
 
   function closed(problem: string) {
@@ -93,7 +105,7 @@ export function makeSocket(hear?: (topic: string, payload: Uint8Array, packet: {
   function connect(s: Settings) {
     disconnect();
     Object.assign(state, { state: "connecting", problem: "", help: "" });
-    const mine = (client = mqtt.connect(url(s.address), optionsOf(s)));
+    const mine = (client = mqtt.connect(url(s), optionsOf(s)));
     const isMine = () => client === mine;
     let said = "";
     mine.on("packetreceive", (packet) => {
@@ -109,10 +121,10 @@ export function makeSocket(hear?: (topic: string, payload: Uint8Array, packet: {
     mine.on("error", (e) => {
       if (!isMine() || state.problem) return;
       const code = "code" in e && typeof e.code === "number" ? e.code : 0;
-      if (!s.username && [4, 5, 0x86, 0x87].includes(code)) state.help = "user";
+      if (!s.isByLogin && !s.username && [4, 5, 0x86, 0x87].includes(code)) state.help = "user";
       state.problem = code
         ? t("socket.connectRefused", { why: refusal(code, said) })
-        : e.message || t("socket.unreachable", { url: url(s.address) });
+        : e.message || t("socket.unreachable", { url: url(s) });
     });
     mine.on("disconnect", (packet) => {
       const answer = answerOf(packet);
@@ -122,8 +134,8 @@ export function makeSocket(hear?: (topic: string, payload: Uint8Array, packet: {
       if (!isMine()) return;
       const was = state.state;
       client = undefined;
-      if (was !== "on" && !state.problem) state.help = "reach";
-      closed(was === "on" ? t(s.version === 5 ? "socket.lost" : "socket.lostBefore5") : t("socket.unreachable", { url: url(s.address) }));
+      if (was !== "on" && !state.problem) state.help = s.isByLogin ? "proxy" : "reach";
+      closed(was === "on" ? t(s.version === 5 ? "socket.lost" : "socket.lostBefore5") : t("socket.unreachable", { url: url(s) }));
     });
   }
 
@@ -181,5 +193,5 @@ export function makeSocket(hear?: (topic: string, payload: Uint8Array, packet: {
     });
   }
 
-  return { state, subscriptions, sent, received, connect, disconnect, subscribe, unsubscribe, publish };
+  return { state, subscriptions, sent, received, totals, clear, connect, disconnect, subscribe, unsubscribe, publish };
 }

@@ -2,13 +2,14 @@
 // What the WebSocket tool has, for as long as somebody is logged in: other pages are shown meanwhile, and its client stays connected.
 import { reactive, ref, watch } from "vue";
 import { api } from "../api/broker";
-import { session } from "./session";
+import { mayAct, session } from "./session";
 import { makeSocket, type Sending, type Settings } from "./socket";
 
 const tls = location.protocol === "https:";
 export const PORTS = { ws: 8083, wss: 8084 };
 
 const settingsFirst = (): Settings => ({
+  isByLogin: mayAct(),
   address: { host: location.hostname.replace(/^\[|\]$/g, ""), port: tls ? PORTS.wss : PORTS.ws, path: "/mqtt", tls },
   clientId: `mqttjs_${Math.random().toString(16).slice(2, 10)}`,
   username: "",
@@ -39,10 +40,11 @@ export const settings = reactive(settingsFirst());
 export const sending = reactive(sendingFirst());
 
 watch(() => session.token === "", (isOut) => {
+  settings.isByLogin = mayAct();
   if (!isOut) return;
   socket.disconnect();
-  socket.sent.length = 0;
-  socket.received.length = 0;
+  socket.clear("sent");
+  socket.clear("received");
   Object.assign(settings, settingsFirst());
   Object.assign(sending, sendingFirst());
 });

@@ -7,7 +7,7 @@ import type { Retained } from "../api/types";
 import { act, isSure } from "../lib/act";
 import { bytes, time } from "../lib/format";
 import { useList } from "../lib/list";
-import { name } from "../lib/names";
+import { name, plainLines } from "../lib/names";
 import { fromBase64, shownPayload, type Shown } from "../lib/payload";
 import { mayAct } from "../lib/session";
 import DataTable from "../components/DataTable.vue";
@@ -59,7 +59,7 @@ async function remove(topic: string) {
   <el-dialog v-if="open" model-value :title="t('retained.payload')" width="min(680px, 94vw)" @close="open = null">
     <p class="code strong">{{ name(open.message.topic) }}</p>
     <p class="hint">QoS {{ open.message.qos ?? 0 }}, {{ bytes(open.shown.bytes) }}, {{ t(`payload.${open.shown.form}`) }}, {{ time(open.message.publish_at) }}</p>
-    <pre class="payload" tabindex="0">{{ open.shown.text || t("payload.empty") }}</pre>
+    <pre class="payload" tabindex="0">{{ plainLines(open.shown.text) || t("payload.empty") }}</pre>
     <template v-if="mayAct()" #footer>
       <el-button type="danger" plain @click="remove(open.message.topic)">{{ t("retained.delete") }}</el-button>
     </template>
