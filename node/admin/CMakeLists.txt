@@ -100,6 +100,10 @@ covey_library(NAME node_admin SOURCES
   kit/tokens.c
   kit/when.c
   limits_sync.c
+  list/columns.c
+  list/order.c
+  list/search.c
+  list/row_window.c
   logins.c
   metrics/expiries.c
   metrics/exposition.c

@@ -2,6 +2,7 @@
 #include "node/admin/fan.h"
 
 #include "node/admin/api_parts.h"
+#include "node/admin/list/row_window.h"
 #include "node/admin/serve.h"
 #include "node/mesh/mesh.h"
 #include "proto/base/check.h"
@@ -17,7 +18,8 @@ struct fan {
     json_t *missing;
     uint32_t waiting;
     /* API_PAGE. Which rows of a node are wanted depends on those of the nodes before it, so they are asked
-     * one after the other; but all at once for the first page, of which nothing is skipped. */
+     * one after the other; but all at once for the first page and for a sorted list, of which they skip
+     * nothing. */
     size_t at;       /* the node whose turn it is */
     json_t *at_once; /* answers in the order of nodes; NULL: one after the other */
     json_t *rows;
@@ -204,6 +206,26 @@ static int64_t page_limit(const struct api_call *head)
     return json_int(head->query, "limit", 100);
 }
 
+static size_t page_first(const struct api_call *head)
+{
+    return (size_t)((page_number(head) - 1) * page_limit(head));
+}
+
+static const char *sort_field(const struct fan *f)
+{
+    return json_str(f->head->query, "sort");
+}
+
+static void meta_missing_put(json_t *meta, const json_t *missing_why)
+{
+    json_t *names = json_array(), *why;
+    const char *name;
+    json_object_foreach ((json_t *)(uintptr_t)missing_why, name, why)
+        name_put(names, name);
+    json_put(meta, "missing", names);
+    json_put(meta, "missing_why", json_copy((json_t *)(uintptr_t)missing_why));
+}
+
 /* Rows from `from` on, as many as a page has; meta gets what is said of every page. */
 static json_t *page_new(const struct api_call *head, const json_t *rows, size_t from, json_t *meta)
 {
@@ -214,6 +236,8 @@ static json_t *page_new(const struct api_call *head, const json_t *rows, size_t 
     json_put(meta, "page", json_integer(page_number(head)));
     json_put(meta, "limit", json_integer((json_int_t)limit));
     json_put(meta, "hasnext", json_boolean(n > from && n - from > limit));
+    if (json_object_size(head->missing_why))
+        meta_missing_put(meta, head->missing_why);
     json_put(page, "data", data);
     json_put(page, "meta", meta);
     return page;
@@ -222,8 +246,9 @@ static json_t *page_new(const struct api_call *head, const json_t *rows, size_t 
 void fan_page(struct api_call *head, json_t *rows)
 {
     json_t *meta = json_object();
+    row_window_arrange(head, rows);
     json_put(meta, "count", json_of_u64(json_array_size(rows)));
-    api_reply(head, 200, page_new(head, rows, (size_t)((page_number(head) - 1) * page_limit(head)), meta));
+    api_reply(head, 200, page_new(head, rows, page_first(head), meta));
     json_decref(rows);
 }
 
@@ -232,11 +257,9 @@ static void page_answer(struct fan *f)
     json_t *meta = json_object();
     if (f->is_counted)
         json_put(meta, "count", json_of_u64(f->count));
-    if (json_array_size(f->missing))
-        json_put(meta, "missing", json_incref(f->missing));
-    if (json_array_size(f->missing))
-        json_put(meta, "missing_why", json_incref(f->head->missing_why));
-    api_reply(f->head, 200, page_new(f->head, f->rows, 0, meta));
+    if (sort_field(f))
+        order_rows(f->rows, sort_field(f), order_direction_of(f->head->query));
+    api_reply(f->head, 200, page_new(f->head, f->rows, sort_field(f) ? page_first(f->head) : 0, meta));
 }
 
 /* What a part of a listing answers: {"rows", "skipped", "count" (of all that match; null: not counted)}. */
@@ -250,8 +273,9 @@ static void page_take(struct fan *f, const json_t *answer)
         if (i < f->window.take)
             json_push(f->rows, json_incref(row));
     f->window.skip -= skipped < f->window.skip ? skipped : f->window.skip;
-    f->window.take -=
-        json_array_size(rows) < f->window.take ? (uint32_t)json_array_size(rows) : f->window.take;
+    if (!sort_field(f)) /* else any node may have all rows of the page */
+        f->window.take -=
+            json_array_size(rows) < f->window.take ? (uint32_t)json_array_size(rows) : f->window.take;
     if (json_is_integer(count))
         f->count += (uint64_t)json_integer_value(count);
     else
@@ -325,7 +349,10 @@ static void on_peer(void *arg, enum err e, struct bytes answer)
     int status = 0;
     json_t *value = e == OK ? serve_answer_read(answer, &status) : NULL;
     const char *state = status ? NULL : fan_node_state(p->fan->head, part_node(p));
-    if (!status)
+    if (status == 501 && p->fan->head->route->answer == API_PAGE) {
+        missing_note(p, "older_version");
+        status = 0;
+    } else if (!status)
         missing_note(p, e == OK && !answer.n                     ? "no_http"
                         : state && strcmp(state, "running") == 0 ? "no_answer"
                                                                  : "down");
@@ -404,7 +431,15 @@ static void page_begin(struct fan *f)
     f->rows = json_array();
     f->is_counted = true;
     f->window = (struct api_window){.skip = (page - 1) * limit, .take = (uint32_t)limit + 1};
-    if (page > 1) {
+    if (sort_field(f) && page * limit > ORDER_DEPTH_MAX) {
+        api_fail(f->head, 400, "BAD_REQUEST",
+                 "page: a sorted list ends at row %d; filter it, or leave out sort", ORDER_DEPTH_MAX);
+        fan_end(f);
+        return;
+    }
+    if (sort_field(f)) {
+        f->window = (struct api_window){.take = (uint32_t)(page * limit) + 1};
+    } else if (page > 1) {
         page_next(f);
         return;
     }

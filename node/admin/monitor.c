@@ -106,8 +106,7 @@ void monitor_free(struct monitor *m)
 /* A tenth counts where there is little. */
 static json_t *rate_of(uint64_t n, uint64_t ms)
 {
-    uint64_t tenths = ms ? (n * 10000 + ms / 2) / ms : 0;
-    return tenths % 10 == 0 || tenths >= 1000 ? json_of_u64(tenths / 10) : json_real((double)tenths / 10);
+    return json_of_tenths(ms ? (n * 10000 + ms / 2) / ms : 0);
 }
 
 json_t *monitor_current(struct monitor *m)

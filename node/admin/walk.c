@@ -13,32 +13,19 @@ static void walk_free(void *state)
 {
     struct walk *w = state;
     inspect_buf_fini(&w->buf);
-    json_decref(w->rows);
+    row_window_fini(&w->window);
+    if (w->filter_free)
+        w->filter_free(w->filter);
     free(w);
 }
 
-void walk_page(struct api_call *c, json_t *rows, uint64_t skipped, json_t *count)
-{
-    json_t *o = json_object();
-    json_put(o, "rows", rows);
-    json_put(o, "skipped", json_of_u64(skipped));
-    json_put(o, "count", count);
-    api_reply(c, 200, o);
-}
-
-static void records_take(struct api_call *c, struct walk *w)
+static void records_take(struct walk *w)
 {
     size_t at = 0;
     const void *r;
-    while (json_array_size(w->rows) < c->window.take && (r = inspect_next(&w->buf, &at))) {
-        if (!w->kind->matches(c, r))
-            continue;
-        w->matched++;
-        if (w->skipped < c->window.skip)
-            w->skipped++;
-        else
-            json_push(w->rows, w->kind->row(c, r));
-    }
+    while (!row_window_is_full(&w->window) && (r = inspect_next(&w->buf, &at)))
+        if (!w->has_filter || w->kind->matches(w, r))
+            row_window_offer(&w->window, r);
 }
 
 /* One piece; false: the listing is at its end. */
@@ -47,7 +34,7 @@ static bool piece(struct api_call *c, struct walk *w)
     struct io *io = c->env->conf.io;
     w->buf.n = 0;
     shard_ask(io, w->shard, w->kind->piece, w);
-    records_take(c, w);
+    records_take(w);
     if (w->result == INSPECT_MORE)
         return true;
     w->shard++;
@@ -61,15 +48,11 @@ static bool step(struct api_call *c)
     struct walk *w = c->state;
     uint64_t until_ms = mono_ms() + TURN_MS;
     bool has_more = true;
-    while (has_more && json_array_size(w->rows) < c->window.take && mono_ms() < until_ms)
+    while (has_more && !row_window_is_full(&w->window) && mono_ms() < until_ms)
         has_more = piece(c, w);
-    if (has_more && json_array_size(w->rows) < c->window.take)
+    if (has_more && !row_window_is_full(&w->window))
         return true;
-    /* All were seen, so they are counted by the way; but not when the last row was the last that was wanted.
-     */
-    bool is_seen = !has_more && json_array_size(w->rows) < c->window.take;
-    json_t *count = w->is_counted ? json_of_u64(w->count) : is_seen ? json_of_u64(w->matched) : json_null();
-    walk_page(c, json_incref(w->rows), w->skipped, count);
+    row_window_answer(&w->window, w->is_counted ? json_of_u64(w->count) : NULL);
     return false;
 }
 
@@ -77,8 +60,10 @@ void walk_begin(struct api_call *c, const struct walk_kind *kind, enum walk_filt
 {
     struct walk *w = mem_zalloc(sizeof *w);
     w->kind = kind;
-    w->rows = json_array();
-    w->is_counted = filter == WALK_ALL;
+    row_window_init(&w->window, c, &kind->rows);
+    w->has_filter = filter == WALK_SOME;
+    w->search = json_bytes(c->query, "search");
+    w->is_counted = filter == WALK_ALL && !w->window.is_sorted;
     w->count = w->is_counted ? kind->count(c) : 0;
     c->state = w;
     c->state_free = walk_free;
@@ -86,16 +71,19 @@ void walk_begin(struct api_call *c, const struct walk_kind *kind, enum walk_filt
     if (w->is_counted && c->window.skip >= w->count)
         c->window.take = 0; /* the page is behind the last row */
     if (w->is_counted && !c->window.take)
-        w->skipped = w->count;
+        w->window.skipped = w->count;
 }
 
 void walk_answer(struct api_call *c, json_t *rows)
 {
-    json_t *window = json_array();
+    struct row_window w = {.call = c, .rows = json_array()};
+    row_window_arrange(c, rows);
     size_t i, n = json_array_size(rows);
     for (i = c->window.skip; i < n && i - c->window.skip < c->window.take; i++)
-        json_push(window, json_incref(json_array_get(rows, i)));
-    walk_page(c, window, c->window.skip < n ? c->window.skip : n, json_of_u64(n));
+        json_push(w.rows, json_incref(json_array_get(rows, i)));
+    w.skipped = c->window.skip < n ? c->window.skip : n;
+    row_window_answer(&w, json_of_u64(n));
+    row_window_fini(&w);
     json_decref(rows);
 }
 

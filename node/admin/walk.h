@@ -6,7 +6,8 @@
  * rows of the call's window are there. The loop goes round between the pieces. The answer is
  * {"rows": [...], "skipped": n, "count": n or null} for fan.c. */
 
-#include "node/admin/api_call.h"
+#include "node/admin/list/search.h"
+#include "node/admin/list/row_window.h"
 #include "node/watch/inspect.h"
 
 struct walk;
@@ -16,8 +17,8 @@ struct walk_kind {
     void (*piece)(struct shard *sh, void *arg);
     bool is_of_node; /* the listing is the node's: one worker has all of it */
     /* Is the record wanted? */
-    bool (*matches)(const struct api_call *c, const void *record);
-    json_t *(*row)(const struct api_call *c, const void *record);
+    bool (*matches)(const struct walk *w, const void *record);
+    struct window_kind rows;
     /* How many there are when every record is wanted. */
     uint64_t (*count)(struct api_call *c);
 };
@@ -33,19 +34,18 @@ struct walk {
     struct inspect_want want; /* of sessions: what the shard itself can tell */
     bool is_counted;          /* by kind->count() */
     uint64_t count;
-    uint64_t matched; /* rows and those that were skipped */
-    uint64_t skipped;
-    json_t *rows;
+    bool has_filter;     /* false: matches() is not called */
+    struct bytes search; /* of the query */
+    void *filter;        /* what the kind has prepared for matches(); NULL: nothing */
+    void (*filter_free)(void *filter);
+    struct row_window window;
 };
 
 /* Lets the call walk; is_all: nothing is filtered out. */
 enum walk_filter { WALK_ALL, WALK_SOME };
 void walk_begin(struct api_call *c, const struct walk_kind *kind, enum walk_filter filter);
 
-/* Rows of the call's window, behind those that were skipped; count NULL in JSON: not known. Takes rows and
- * count. */
-void walk_page(struct api_call *c, json_t *rows, uint64_t skipped, json_t *count);
-/* A listing of rows that are already there; takes rows. */
+/* A listing of rows that are already there, searched and sorted as the query asks; takes rows. */
 void walk_answer(struct api_call *c, json_t *rows);
 
 /* Does text match a filter of the query? NULL: no such filter is given. */

@@ -72,10 +72,10 @@ export function edges({ browser, url, state, serve }) {
       await page.getByText("1 to 50 of 137").waitFor();
       await page.getByTestId("page-next").click();
       await page.getByText("51 to 100 of 137").waitFor();
-      await page.getByPlaceholder("Client id contains").fill("sensor-000");
+      await page.getByPlaceholder("Client id, user name or address contains").fill("sensor-000");
       await page.keyboard.press("Enter");
       await page.getByText("1 to 9 of 9").waitFor();
-      await page.getByPlaceholder("Client id contains").fill("nobody");
+      await page.getByPlaceholder("Client id, user name or address contains").fill("nobody");
       await page.keyboard.press("Enter");
       await page.getByText("Nothing matches.").waitFor();
       clean(page);

@@ -7,6 +7,7 @@ import { devices } from "./devices.js";
 import { edges } from "./edges.js";
 import { flow } from "./flow.js";
 import { looks } from "./looks.js";
+import { operate } from "./operate.js";
 import { ruleEditor } from "./rule_editor.js";
 import { rules } from "./rules.js";
 import { tabs } from "./tabs.js";
@@ -51,7 +52,7 @@ if (isBuilt) {
   const browser = await launch();
   try {
     const context = { browser, serve };
-    for (const part of isMock ? [flow, edges, tabs, rules, ruleEditor, devices, looks] : [flow, rules, ruleEditor, devices]) {
+    for (const part of isMock ? [flow, edges, tabs, rules, ruleEditor, devices, looks] : [flow, rules, ruleEditor, devices, operate]) {
       const mock = isMock ? await serve({ wsPort: Number(env.BROKER_WS_PORT) }) : undefined;
       context.url = mock?.url ?? env.BROKER_URL;
       context.state = mock?.state;

@@ -50,6 +50,7 @@ API_SHAPE(alarm_shape, "alarm", API_HAS("node", STRING, "The node that raises it
           API_HAS("duration", INT, "Milliseconds"));
 static const struct api_field alarms_query[] = {
     WALK_PAGE_FIELDS,
+    ORDER_FIELDS("name|message|node|severity|activate_at|deactivate_at|duration", "the name or message"),
     API_MAY("node", STRING, "Only those of this node"),
     API_MAY("activated", BOOL, "Those that are active (true, by default), or of the past"),
     {0},

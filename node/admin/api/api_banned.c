@@ -159,6 +159,7 @@ API_SHAPE(ban_body, "ban_new", {"as", API_STRING, API_REQUIRED, 0, 0, AS, NULL, 
           API_MAY("until", STRING_OR_INT, "infinity by default, a time, or seconds since 1970"));
 static const struct api_field list_query[] = {
     WALK_PAGE_FIELDS,
+    ORDER_FIELDS("as|who|by|reason|at|until", "who, by or the reason"),
     {"as", API_STRING, 0, 0, 0, AS, NULL, "Only those of this kind"},
     API_MAY("who", STRING, "Exactly this one"),
     API_MAY("like_who", STRING, "Those with this in them"),

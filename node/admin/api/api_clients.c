@@ -4,8 +4,10 @@
 #include "node/admin/kit/ask.h"
 #include "node/admin/kit/numbers.h"
 #include "node/admin/kit/when.h"
+#include "node/admin/list/columns.h"
 #include "node/admin/routes.h"
 #include "node/admin/walk.h"
+#include "proto/base/mem.h"
 
 #include <stdlib.h>
 
@@ -41,10 +43,8 @@ static bool state_is(const char *wanted, bool is_connected)
     return !wanted || (strcmp(wanted, "connected") == 0) == is_connected;
 }
 
-static bool matches(const struct api_call *c, const void *record)
+static bool fields_match(const json_t *q, const struct inspect_session *s)
 {
-    const struct inspect_session *s = record;
-    const json_t *q = c->query;
     const char *username = json_str(q, "username");
     bool has_range = json_str(q, "gte_connected_at") || json_str(q, "lte_connected_at");
     return (!username || s->has_username) && walk_is(json_str(q, "clientid"), inspect_session_id(s)) &&
@@ -59,6 +59,23 @@ static bool matches(const struct api_call *c, const void *record)
             (s->is_connected && is_within(q, "gte_connected_at", "lte_connected_at", s->since_ms)));
 }
 
+static bool is_found(struct bytes search, const struct inspect_session *s)
+{
+    return search_finds(search, inspect_session_id(s)) || search_finds(search, inspect_session_username(s)) ||
+           search_finds(search, bytes_str(s->address));
+}
+
+/* The conditions of a query that the shards do not check. */
+struct session_filter {
+    const json_t *fields; /* the query; NULL: it has none for fields_match() */
+};
+
+static bool matches(const struct walk *w, const void *record)
+{
+    const struct session_filter *f = w->filter;
+    return is_found(w->search, record) && (!f->fields || fields_match(f->fields, record));
+}
+
 static bool is_among(const char *name, const char *const names[])
 {
     for (; *names; names++)
@@ -70,7 +87,7 @@ static bool is_among(const char *name, const char *const names[])
 /* Is anything asked for beside these? */
 static bool has_filter(const json_t *query, const char *const others[])
 {
-    static const char *const plain[] = {"page", "limit", "node", "fields", NULL};
+    static const char *const plain[] = {"page", "limit", "node", "fields", "sort", "order", NULL};
     const char *name;
     json_t *v;
     json_object_foreach ((json_t *)(uintptr_t)query, name, v)
@@ -117,11 +134,11 @@ static bool is_wanted(const char *fields, const char *name)
 static json_t *row(const struct api_call *c, const void *record)
 {
     json_t *o = subject_client(c, record), *v;
-    const char *fields = json_str(c->query, "fields"), *name;
+    const char *fields = json_str(c->query, "fields"), *sort = json_str(c->query, "sort"), *name;
     void *next;
     if (fields && strcmp(fields, "all") != 0)
         json_object_foreach_safe (o, next, name, v)
-            if (!is_wanted(fields, name))
+            if (!is_wanted(fields, name) && !(sort && strcmp(sort, name) == 0))
                 json_object_del(o, name);
     return o;
 }
@@ -131,8 +148,8 @@ static void sessions_piece(struct shard *sh, void *arg)
     struct walk *w = arg;
     uint64_t skip = w->want.skip;
     w->result = inspect_sessions(sh, &w->place, &w->want, &w->buf);
-    w->skipped += skip - w->want.skip;
-    w->matched += skip - w->want.skip;
+    w->window.skipped += skip - w->want.skip;
+    w->window.matched += skip - w->want.skip;
 }
 
 static uint64_t sessions_count(struct api_call *c)
@@ -142,7 +159,7 @@ static uint64_t sessions_count(struct api_call *c)
 }
 
 static const struct walk_kind sessions = {
-    .piece = sessions_piece, .matches = matches, .row = row, .count = sessions_count};
+    .piece = sessions_piece, .matches = matches, .rows = {session_columns, row}, .count = sessions_count};
 
 struct one_call {
     struct bytes client_id;
@@ -168,8 +185,12 @@ static void walk_all(struct api_call *c)
 {
     static const char *const none[] = {NULL};
     static const char *const of_shard[] = {"like_clientid", "like_username", "conn_state", NULL};
+    static const char *const no_fields[] = {"like_clientid", "like_username", "conn_state", "search", NULL};
     walk_begin(c, &sessions, has_filter(c->query, none) ? WALK_SOME : WALK_ALL);
     struct walk *w = c->state;
+    struct session_filter *f = w->filter = mem_zalloc(sizeof *f);
+    w->filter_free = free;
+    f->fields = has_filter(c->query, no_fields) ? c->query : NULL;
     const char *id = json_str(c->query, "like_clientid"), *username = json_str(c->query, "like_username"),
                *state = json_str(c->query, "conn_state");
     w->want = (struct inspect_want){.like_id = bytes_str(id ? id : ""),
@@ -193,7 +214,7 @@ static void list(struct api_call *c)
     }
     json_t *rows = json_array();
     const struct inspect_session *s = one_ask(c, &x);
-    if (s && matches(c, s))
+    if (s && fields_match(c->query, s))
         json_push(rows, row(c, s));
     inspect_buf_fini(&x.buf);
     walk_answer(c, rows);
@@ -246,6 +267,7 @@ static void kick_bulk(struct api_call *c)
 
 static const struct api_field clients_query[] = {
     WALK_PAGE_FIELDS,
+    ORDER_FIELDS(SESSION_COLUMNS, "the client id, user name or address"),
     API_MAY("node", STRING, "Only those of this node"),
     API_MAY("clientid", STRING, "This client id"),
     API_MAY("username", STRING, "This user name"),
@@ -259,7 +281,7 @@ static const struct api_field clients_query[] = {
     API_MAY("lte_created_at", STRING, "Sessions that began then or earlier"),
     API_MAY("gte_connected_at", STRING, "Connections that began then or later"),
     API_MAY("lte_connected_at", STRING, "Connections that began then or earlier"),
-    API_MAY("fields", STRING, "Only these fields, with commas between them; or all"),
+    API_MAY("fields", STRING, "Only these fields, with commas between them, and that of sort; or all"),
     {0},
 };
 

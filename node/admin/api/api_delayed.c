@@ -24,69 +24,104 @@ static void settings(struct api_call *c)
 
 struct delayed_listing {
     struct retained_walk walk;
-    struct api_call *call;
     const char *topic; /* of the query; NULL: any */
-    uint64_t matched, skipped;
-    json_t *rows;
+    struct bytes search;
+    struct inspect_buf buf; /* for one record */
+    struct row_window window;
+};
+
+/* A delayed message without its payload. */
+struct delayed_record {
+    uint64_t size;
+    uint64_t when_ms;
+    uint32_t payload_n, topic_n;
+    uint8_t qos;
+    bool retain;
+    char id[DELAYED_ID_N];
+    uint8_t topic[];
 };
 
 static void listing_free(void *state)
 {
     struct delayed_listing *l = state;
     retained_walk_end(&l->walk);
-    json_decref(l->rows);
+    inspect_buf_fini(&l->buf);
+    row_window_fini(&l->window);
     free(l);
 }
 
-static json_t *row(const struct api_call *c, const struct delayed_item *item)
+static const struct delayed_record *record_of(const struct api_call *c, const struct delayed_item *item,
+                                              struct inspect_buf *buf)
 {
-    uint64_t now_ms = wall_ms(), when_ms = own_time_shown(c->env->conf.node, item->when_ms);
+    buf->n = 0;
+    struct delayed_record *r = inspect_record(buf, sizeof *r, item->m.topic.n);
+    r->when_ms = own_time_shown(c->env->conf.node, item->when_ms);
+    r->payload_n = item->m.payload.n;
+    r->topic_n = item->m.topic.n;
+    r->qos = item->m.qos;
+    r->retain = item->m.retain;
+    memcpy(r->id, item->id, sizeof r->id);
+    bytes_put(r->topic, item->m.topic);
+    return r;
+}
+
+static json_t *row(const struct api_call *c, const void *record)
+{
+    const struct delayed_record *r = record;
+    uint64_t now_ms = wall_ms();
     json_t *o = json_object();
-    json_put(o, "msgid", json_of_str(item->id));
+    json_put(o, "msgid", json_of_str(r->id));
     json_put(o, "node", json_of_str(api_node_name(c)));
-    json_put(o, "topic", json_of_bytes(item->m.topic));
-    json_put(o, "qos", json_of_u64(item->m.qos));
-    json_put(o, "retain", json_boolean(item->m.retain));
-    json_put(o, "payload_size", json_of_u64(item->m.payload.n));
-    json_put(o, "expected_at", json_of_time(when_ms));
-    json_put(o, "delayed_remaining", json_of_u64(when_ms > now_ms ? (when_ms - now_ms) / 1000 : 0));
+    json_put(o, "topic", json_of_bytes(bytes_of(r->topic, r->topic_n)));
+    json_put(o, "qos", json_of_u64(r->qos));
+    json_put(o, "retain", json_boolean(r->retain));
+    json_put(o, "payload_size", json_of_u64(r->payload_n));
+    json_put(o, "expected_at", json_of_time(r->when_ms));
+    json_put(o, "delayed_remaining", json_of_u64(r->when_ms > now_ms ? (r->when_ms - now_ms) / 1000 : 0));
     return o;
 }
+
+WINDOW_KEY(by_time, struct delayed_record, true, sort_number(r->when_ms))
+WINDOW_KEY(by_id, struct delayed_record, true, sort_text(bytes_str(r->id)))
+WINDOW_KEY(by_topic, struct delayed_record, true, sort_text(bytes_of(r->topic, r->topic_n)))
+WINDOW_KEY(by_qos, struct delayed_record, true, sort_number(r->qos))
+WINDOW_KEY(by_retain, struct delayed_record, true, sort_number(r->retain))
+WINDOW_KEY(by_size, struct delayed_record, true, sort_number(r->payload_n))
+static const struct window_column columns[] = {{"expected_at", by_time},
+                                               {"msgid", by_id},
+                                               {"topic", by_topic},
+                                               {"qos", by_qos},
+                                               {"retain", by_retain},
+                                               {"payload_size", by_size},
+                                               {0}};
+static const struct window_kind kind = {columns, row};
 
 static bool row_take(void *arg, const struct delayed_item *item)
 {
     struct delayed_listing *l = arg;
-    if (!walk_is(l->topic, item->m.topic))
-        return true;
-    l->matched++;
-    if (l->skipped < l->call->window.skip)
-        l->skipped++;
-    else
-        json_push(l->rows, row(l->call, item));
-    return json_array_size(l->rows) < l->call->window.take;
+    if (walk_is(l->topic, item->m.topic) && search_finds(l->search, item->m.topic))
+        row_window_offer(&l->window, record_of(l->window.call, item, &l->buf));
+    return !row_window_is_full(&l->window);
 }
 
 static bool list_step(struct api_call *c)
 {
     struct delayed_listing *l = c->state;
-    bool is_full = json_array_size(l->rows) >= c->window.take;
-    bool more = !is_full && delayed_walk_piece(&l->walk, row_take, l);
-    is_full = json_array_size(l->rows) >= c->window.take;
-    if (more && !is_full)
+    if (!row_window_is_full(&l->window) && delayed_walk_piece(&l->walk, row_take, l) &&
+        !row_window_is_full(&l->window))
         return true;
-    json_t *count = !l->topic ? json_of_u64(store_count(c->env->conf.store, STORE_DELAYED))
-                    : is_full ? json_null()
-                              : json_of_u64(l->matched);
-    walk_page(c, json_incref(l->rows), l->skipped, count);
+    const bool is_all = !l->topic && !l->search.n;
+    row_window_answer(&l->window,
+                      is_all ? json_of_u64(store_count(c->env->conf.store, STORE_DELAYED)) : NULL);
     return false;
 }
 
 static void list(struct api_call *c)
 {
     struct delayed_listing *l = mem_zalloc(sizeof *l);
-    l->call = c;
     l->topic = json_str(c->query, "topic");
-    l->rows = json_array();
+    l->search = json_bytes(c->query, "search");
+    row_window_init(&l->window, c, &kind);
     c->state = l;
     c->state_free = listing_free;
     if (retained_walk_begin(&l->walk, c->env->conf.store) == OK)
@@ -100,7 +135,9 @@ static void list(struct api_call *c)
 static void one_take(void *arg, const struct delayed_item *item)
 {
     struct api_call *c = arg;
-    json_t *o = row(c, item);
+    struct inspect_buf buf = {0};
+    json_t *o = row(c, record_of(c, item, &buf));
+    inspect_buf_fini(&buf);
     json_put(o, "payload", subject_base64(item->m.payload));
     api_reply(c, 200, o);
 }
@@ -140,6 +177,7 @@ API_SHAPE(delayed_shape, "delayed_message", API_HAS("msgid", STRING, "Its id"),
           API_MAY("payload", STRING, "Base64; not in a list"));
 static const struct api_field list_query[] = {
     WALK_PAGE_FIELDS,
+    ORDER_FIELDS("topic|node|qos|retain|payload_size|expected_at", "the topic"),
     API_MAY("node", STRING, "Only those of this node"),
     API_MAY("topic", STRING, "Those of this topic"),
     {0},

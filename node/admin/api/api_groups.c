@@ -164,6 +164,7 @@ API_SHAPE(group_shape, "shared_group", API_HAS("topic", STRING, "As it is subscr
           API_HAS_OF("nodes", ARRAY, node_shape, "Where they are"));
 static const struct api_field groups_query[] = {
     WALK_PAGE_FIELDS,
+    ORDER_FIELDS("topic|group|filter|strategy|members|connected", "the share name or filter"),
     API_MAY("node", STRING, "Only members of this node"),
     API_MAY("group", STRING, "This share name"),
     API_MAY("like_topic", STRING, "Filters with this in them"),

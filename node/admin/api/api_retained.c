@@ -18,17 +18,49 @@
 struct retained_listing {
     struct retained_walk walk;
     const char *filter; /* of the query; NULL: all */
-    uint64_t matched;
-    uint64_t skipped;
-    struct api_call *call;
-    json_t *rows;
+    struct bytes search;
+    struct inspect_buf buf; /* for one record */
+    struct row_window window;
 };
+
+/* A retained message without its payload. */
+struct retained_record {
+    uint64_t size;
+    uint64_t created_ms; /* 0: not known */
+    uint32_t payload_n, topic_n, expiry_s;
+    uint8_t qos;
+    uint8_t topic[];
+};
+
+static json_t *row(const struct api_call *c, const void *record)
+{
+    const struct retained_record *r = record;
+    json_t *o = json_object();
+    (void)c;
+    json_put(o, "topic", json_of_bytes(bytes_of(r->topic, r->topic_n)));
+    json_put(o, "qos", json_of_u64(r->qos));
+    json_put(o, "payload_size", json_of_u64(r->payload_n));
+    if (r->created_ms)
+        json_put(o, "publish_at", json_of_time(r->created_ms));
+    if (r->expiry_s)
+        json_put(o, "message_expiry_interval", json_of_u64(r->expiry_s));
+    return o;
+}
+
+WINDOW_KEY(by_topic, struct retained_record, true, sort_text(bytes_of(r->topic, r->topic_n)))
+WINDOW_KEY(by_qos, struct retained_record, true, sort_number(r->qos))
+WINDOW_KEY(by_size, struct retained_record, true, sort_number(r->payload_n))
+WINDOW_KEY(by_time, struct retained_record, r->created_ms, sort_number(r->created_ms))
+static const struct window_column columns[] = {
+    {"topic", by_topic}, {"qos", by_qos}, {"payload_size", by_size}, {"publish_at", by_time}, {0}};
+static const struct window_kind kind = {columns, row};
 
 static void listing_free(void *state)
 {
     struct retained_listing *l = state;
     retained_walk_end(&l->walk);
-    json_decref(l->rows);
+    inspect_buf_fini(&l->buf);
+    row_window_fini(&l->window);
     free(l);
 }
 
@@ -37,9 +69,9 @@ static struct retained_listing *listing_new(struct api_call *c, bool (*step)(str
 {
     struct retained_listing *l = mem_zalloc(sizeof *l);
     struct topic_filter f;
-    l->call = c;
     l->filter = json_str(c->query, "topic");
-    l->rows = json_array();
+    l->search = json_bytes(c->query, "search");
+    row_window_init(&l->window, c, &kind);
     c->state = l;
     c->state_free = listing_free;
     if (l->filter && (topic_filter_parse(bytes_str(l->filter), 0, &f) != TOPIC_OK || f.group.n))
@@ -58,56 +90,46 @@ static struct bytes filter_of(const struct retained_listing *l)
 
 /* ---- listing -------------------------------------------------------------------------------------- */
 
-/* NULL: it has expired, or is damaged. */
-static json_t *row(const struct api_call *c, struct bytes record, struct bytes *payload)
+/* Makes the record in `buf`. NULL: the message has expired, or is damaged. */
+static const struct retained_record *record_of(const struct api_call *c, struct bytes stored,
+                                               struct inspect_buf *buf, struct bytes *payload)
 {
     struct message_in m;
     uint64_t origin, created_ms;
     const struct node *node = c->env->conf.node;
-    if (!msg_record_view(record, own_time_of(node, wall_ms()), &m, &origin) || (m.has_expiry && !m.expiry_s))
+    if (!msg_record_view(stored, own_time_of(node, wall_ms()), &m, &origin) || (m.has_expiry && !m.expiry_s))
         return NULL;
-    json_t *o = json_object();
-    json_put(o, "topic", json_of_bytes(m.topic));
-    json_put(o, "qos", json_of_u64(m.qos));
-    json_put(o, "payload_size", json_of_u64(m.payload.n));
-    if (msg_record_created(record, &created_ms))
-        json_put(o, "publish_at", json_of_time(own_time_shown(node, created_ms)));
-    if (m.has_expiry)
-        json_put(o, "message_expiry_interval", json_of_u64(m.expiry_s));
+    buf->n = 0;
+    struct retained_record *r = inspect_record(buf, sizeof *r, m.topic.n);
+    r->created_ms = msg_record_created(stored, &created_ms) ? own_time_shown(node, created_ms) : 0;
+    r->payload_n = m.payload.n;
+    r->topic_n = m.topic.n;
+    r->expiry_s = m.has_expiry ? m.expiry_s : 0;
+    r->qos = m.qos;
+    bytes_put(r->topic, m.topic);
     *payload = m.payload;
-    return o;
+    return r;
 }
 
-static bool row_take(void *arg, struct bytes topic, struct bytes record)
+static bool row_take(void *arg, struct bytes topic, struct bytes stored)
 {
     struct retained_listing *l = arg;
     struct bytes payload;
-    json_t *o = row(l->call, record, &payload);
-    (void)topic;
-    if (!o)
-        return true;
-    l->matched++;
-    if (l->skipped < l->call->window.skip) {
-        l->skipped++;
-        json_decref(o);
-        return true;
-    }
-    json_push(l->rows, o);
-    return json_array_size(l->rows) < l->call->window.take;
+    const struct retained_record *r =
+        search_finds(l->search, topic) ? record_of(l->window.call, stored, &l->buf, &payload) : NULL;
+    if (r)
+        row_window_offer(&l->window, r);
+    return !row_window_is_full(&l->window);
 }
 
 static bool list_step(struct api_call *c)
 {
     struct retained_listing *l = c->state;
-    bool more = retained_walk_piece(&l->walk, filter_of(l), row_take, l);
-    if (more && json_array_size(l->rows) < c->window.take)
+    if (retained_walk_piece(&l->walk, filter_of(l), row_take, l) && !row_window_is_full(&l->window))
         return true;
-    json_t *count = more ? json_null() : json_of_u64(l->matched);
-    if (!l->filter) {
-        json_decref(count);
-        count = json_of_u64(store_count(c->env->conf.store, STORE_RETAINED));
-    }
-    walk_page(c, json_incref(l->rows), l->skipped, count);
+    const bool is_all = !l->filter && !l->search.n && !l->window.is_sorted;
+    row_window_answer(&l->window,
+                      is_all ? json_of_u64(store_count(c->env->conf.store, STORE_RETAINED)) : NULL);
     return false;
 }
 
@@ -128,11 +150,14 @@ static json_t *one(struct api_call *c)
     uint8_t buf[RETAINED_KEY_MAX];
     struct store_reader *r;
     struct bytes record, payload;
-    json_t *o = NULL;
+    struct inspect_buf made = {0};
+    const struct retained_record *found = NULL;
     if (store_look_begin(&r, c->env->conf.store) != OK)
         return NULL;
     if (store_get(r, STORE_RETAINED, retained_key(buf, api_param_bytes(c, 0)), &record) == OK)
-        o = row(c, record, &payload);
+        found = record_of(c, record, &made, &payload);
+    json_t *o = found ? row(c, found) : NULL;
+    inspect_buf_fini(&made);
     if (o)
         json_put(o, "payload", subject_base64(payload));
     store_look_end(r);
@@ -205,6 +230,7 @@ API_SHAPE(retained_shape, "retained", API_HAS("topic", STRING, "Its topic"), API
           API_MAY("payload", STRING, "The payload in base64; of one message only"));
 static const struct api_field list_query[] = {
     WALK_PAGE_FIELDS,
+    ORDER_FIELDS("topic|qos|payload_size|publish_at", "the topic"),
     API_MAY("topic", STRING, "Only those that match this topic or filter"),
     {0},
 };

@@ -2,6 +2,7 @@
 #include "node/admin/api/subject.h"
 #include "node/admin/kit/act.h"
 #include "node/admin/kit/ask.h"
+#include "node/admin/list/columns.h"
 #include "node/admin/routes.h"
 #include "node/admin/walk.h"
 #include "proto/base/mem.h"
@@ -32,10 +33,39 @@ static bool topic_is(const json_t *q, const struct inspect_sub *s)
     return is_it;
 }
 
-static bool sub_matches(const struct api_call *c, const void *record)
+static bool is_found(struct bytes search, const struct inspect_sub *s)
+{
+    struct text scratch = {0};
+    bool is = search_finds(search, inspect_sub_client_id(s)) ||
+              search_finds(search, subject_topic_text(s, &scratch));
+    text_fini(&scratch);
+    return is;
+}
+
+static bool has_any(const json_t *query, const char *const names[])
+{
+    while (*names && !json_object_get(query, *names))
+        names++;
+    return *names != NULL;
+}
+
+/* Begins a walk whose `filter` is the query if that has more conditions than `search`. */
+static void subs_walk_begin(struct api_call *c, const struct walk_kind *kind)
+{
+    static const char *const conditions[] = {"clientid", "qos",         "durable", "share_group",
+                                             "topic",    "match_topic", NULL};
+    walk_begin(c, kind, WALK_SOME);
+    ((struct walk *)c->state)->filter = has_any(c->query, conditions) ? c->query : NULL;
+}
+
+static bool sub_matches(const struct walk *w, const void *record)
 {
     const struct inspect_sub *s = record;
-    const json_t *q = c->query;
+    const json_t *q = w->filter;
+    if (!is_found(w->search, s))
+        return false;
+    if (!q)
+        return true;
     return walk_is(json_str(q, "clientid"), inspect_sub_client_id(s)) &&
            json_int(q, "qos", s->qos) == s->qos && json_bool(q, "durable", s->is_durable) == s->is_durable &&
            group_is(json_str(q, "share_group"), s) && topic_is(q, s);
@@ -52,20 +82,21 @@ static void subs_piece(struct shard *sh, void *arg)
     w->result = inspect_subs(sh, &w->sub_place, &w->buf);
 }
 
-static const struct walk_kind all_subs = {.piece = subs_piece, .matches = sub_matches, .row = sub_row};
+static const struct walk_kind all_subs = {
+    .piece = subs_piece, .matches = sub_matches, .rows = {subscription_columns, sub_row}};
 
 static void list(struct api_call *c)
 {
-    walk_begin(c, &all_subs, WALK_SOME);
+    subs_walk_begin(c, &all_subs);
 }
 
 /* ---- filters -------------------------------------------------------------------------------------- */
 
 /* Each node tells of those that it has subscribers for. */
-static bool topic_matches(const struct api_call *c, const void *record)
+static bool topic_matches(const struct walk *w, const void *record)
 {
     const struct inspect_sub *s = record;
-    return s->peer == INSPECT_HERE && topic_is(c->query, s);
+    return s->peer == INSPECT_HERE && is_found(w->search, s) && (!w->filter || topic_is(w->filter, s));
 }
 
 static json_t *topic_row(const struct api_call *c, const void *record)
@@ -82,12 +113,14 @@ static void topics_piece(struct shard *sh, void *arg)
     w->result = inspect_topics(sh, &w->place, &w->buf);
 }
 
-static const struct walk_kind topics = {
-    .piece = topics_piece, .is_of_node = true, .matches = topic_matches, .row = topic_row};
+static const struct walk_kind topics = {.piece = topics_piece,
+                                        .is_of_node = true,
+                                        .matches = topic_matches,
+                                        .rows = {subscription_columns, topic_row}};
 
 static void list_topics(struct api_call *c)
 {
-    walk_begin(c, &topics, WALK_SOME);
+    subs_walk_begin(c, &topics);
 }
 
 /* ---- of one client -------------------------------------------------------------------------------- */
@@ -244,6 +277,7 @@ API_SHAPE(topic_shape, "topic", API_HAS("topic", STRING, "Topic filter"),
 
 static const struct api_field subs_query[] = {
     WALK_PAGE_FIELDS,
+    ORDER_FIELDS(SUBSCRIPTION_COLUMNS, "the filter or client id"),
     API_MAY("node", STRING, "Only those of this node"),
     API_MAY("clientid", STRING, "Only those of this client"),
     {"qos", API_INT, 0, 0, 2, NULL, NULL, "Only those of this QoS"},
@@ -255,6 +289,7 @@ static const struct api_field subs_query[] = {
 };
 static const struct api_field topics_query[] = {
     WALK_PAGE_FIELDS,
+    ORDER_FIELDS("topic|node", "the filter"),
     API_MAY("node", STRING, "Only those of this node"),
     API_MAY("topic", STRING, "This topic filter"),
     API_MAY("match_topic", STRING, "Filters that a message of this topic goes to"),

@@ -5,9 +5,6 @@
 #include "node/admin/walk.h"
 #include "node/admin/watched.h"
 #include "node/core/own_time.h"
-#include "proto/base/mem.h"
-
-#include <stdlib.h>
 
 /* Topics that are looked at, and slow subscribers, of all nodes. */
 
@@ -194,27 +191,12 @@ static void slow_list(struct api_call *c)
     api_reply(c, 200, all);
 }
 
-static int slower(const void *a, const void *b)
-{
-    int64_t x = json_int(*(json_t *const *)a, "timespan", 0),
-            y = json_int(*(json_t *const *)b, "timespan", 0);
-    return x > y ? -1 : x < y;
-}
-
 /* The slowest of all nodes first. */
 static void slow_merge(struct api_call *c)
 {
-    json_t *rows = fan_rows(c), *sorted = json_array();
-    size_t n = json_array_size(rows);
-    json_t **v = mem_alloc((n + 1) * sizeof(json_t *));
-    for (size_t i = 0; i < n; i++)
-        v[i] = json_array_get(rows, i);
-    qsort(v, n, sizeof v[0], slower);
-    for (size_t i = 0; i < n; i++)
-        json_push(sorted, json_incref(v[i]));
-    free(v);
-    json_decref(rows);
-    fan_page(c, sorted);
+    json_t *rows = fan_rows(c);
+    order_rows(rows, "timespan", ORDER_DESCENDING);
+    fan_page(c, rows);
 }
 
 static void slow_clear(struct api_call *c)
@@ -253,6 +235,7 @@ API_SHAPE(slow_settings_shape, "slow_subscriptions_settings",
           API_HAS("top_k_num", INT, "How many each node lists"));
 static const struct api_field page_query[] = {
     WALK_PAGE_FIELDS,
+    ORDER_FIELDS("timespan|clientid|topic|node|last_update_time", "the client id or topic"),
     API_MAY("node", STRING, "Only those of this node"),
     {0},
 };

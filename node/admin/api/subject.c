@@ -34,6 +34,8 @@ static void connection_put(json_t *o, const struct inspect_session *s)
     json_put(o, "recv_oct", json_of_u64(s->recv_bytes));
     json_put(o, "send_pkt", json_of_u64(s->send_packets));
     json_put(o, "send_oct", json_of_u64(s->send_bytes));
+    json_put(o, "recv_msg_rate", json_of_tenths(s->recv_rate_tenths));
+    json_put(o, "send_msg_rate", json_of_tenths(s->send_rate_tenths));
 }
 
 static void limits_put(json_t *o, const struct settings *set)
@@ -73,18 +75,23 @@ json_t *subject_client(const struct api_call *c, const struct inspect_session *s
     return o;
 }
 
+struct bytes subject_topic_text(const struct inspect_sub *s, struct text *scratch)
+{
+    struct bytes group = inspect_sub_group(s), filter = inspect_sub_filter(s);
+    if (!s->group_n)
+        return filter;
+    text_add(scratch, topic_group_is_exclusive(group) ? "$exclusive" : "$share/");
+    if (!topic_group_is_exclusive(group))
+        text_append(scratch, group);
+    text_add(scratch, "/");
+    text_append(scratch, filter);
+    return bytes_of(scratch->p, scratch->n);
+}
+
 json_t *subject_topic(const struct inspect_sub *s)
 {
     struct text t = {0};
-    struct bytes group = inspect_sub_group(s), filter = inspect_sub_filter(s);
-    if (!s->group_n)
-        return json_of_bytes(filter);
-    if (topic_group_is_exclusive(group))
-        text_add(&t, "$exclusive");
-    else
-        text_printf(&t, "$share/%.*s", (int)group.n, (const char *)group.p);
-    text_printf(&t, "/%.*s", (int)filter.n, (const char *)filter.p);
-    json_t *v = json_of_bytes(bytes_of(t.p, t.n));
+    json_t *v = json_of_bytes(subject_topic_text(s, &t));
     text_fini(&t);
     return v;
 }
@@ -138,6 +145,8 @@ const struct api_shape subject_client_shape = {
         API_MAY("recv_oct", INT, "Bytes from it in this connection"),
         API_MAY("send_pkt", INT, "Packets to it in this connection"),
         API_MAY("send_oct", INT, "Bytes to it in this connection"),
+        API_MAY("recv_msg_rate", NUMBER, "Messages a second from it, over the last 4 to 8 seconds"),
+        API_MAY("send_msg_rate", NUMBER, "Messages a second to it"),
         {0},
     },
     API_CLOSED,

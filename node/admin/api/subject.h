@@ -8,6 +8,8 @@
 #include "node/watch/inspect.h"
 
 json_t *subject_client(const struct api_call *c, const struct inspect_session *s);
+/* The text of subject_topic(). It points into s, or into `scratch`, which is empty. */
+struct bytes subject_topic_text(const struct inspect_sub *s, struct text *scratch);
 json_t *subject_subscription(const struct api_call *c, const struct inspect_sub *s);
 /* "$share/g/t", "$exclusive/t", or "t" */
 json_t *subject_topic(const struct inspect_sub *s);

@@ -8,7 +8,8 @@ import { ElementPlusResolver } from "unplugin-vue-components/resolvers";
 
 const SHARED = new RegExp([
   "node_modules/(@?vue|@intlify|@?element-plus|lodash|dayjs|async-validator|@floating|@popper|@ctrl|memoize)", "src/(api|i18n)/", "plugin-vue:export-helper",
-  "src/lib/(act|clients|format|list|nodes|poll|session|theme)", "src/components/(DataTable|Facts|Icon|LookSwitch|Mark|PageHead|Pager|PasswordFields|Problem|StateTag)",
+  "src/lib/(act|clients|csv|format|list|names|nodes|order|poll|save|session|theme)",
+  "src/components/(CopyButton|DataTable|Facts|Icon|ListTools|LookSwitch|Mark|PageHead|Pager|PasswordFields|Problem|StateTag)",
 ].join("|"));
 
 // base "./": the dashboard runs under whatever path it is served at. assets/ has content hashes in its names, so

@@ -204,9 +204,15 @@ API_SHAPE(all_shape, "device_rules_of_all", RULES);
 API_SHAPE(put_body, "device_rules_change", API_MAY("username", STRING, "Ignored: the path names the user"),
           API_MAY("clientid", STRING, "Ignored: the path names the client"), RULES);
 static const struct api_field users_query[] = {
-    WALK_PAGE_FIELDS, API_MAY("like_username", STRING, "Those with this in their names"), {0}};
+    WALK_PAGE_FIELDS,
+    ORDER_FIELDS("username", "the name"),
+    API_MAY("like_username", STRING, "Those with this in their names"),
+    {0}};
 static const struct api_field clients_query[] = {
-    WALK_PAGE_FIELDS, API_MAY("like_clientid", STRING, "Those with this in their ids"), {0}};
+    WALK_PAGE_FIELDS,
+    ORDER_FIELDS("clientid", "the id"),
+    API_MAY("like_clientid", STRING, "Those with this in their ids"),
+    {0}};
 
 #define ROUTE(method_, path_, role_, run_)                                                                   \
     .method = API_##method_, .path = "/authorization/sources" path_, .scope = API_HERE, .role = API_##role_, \

@@ -257,6 +257,7 @@ API_SHAPE(import_body, "device_user_import", API_HAS("user_id", STRING, "User na
 API_SHAPE(imported_shape, "device_user_imported", API_HAS("success", INT, "Users that are new or changed"));
 static const struct api_field list_query[] = {
     WALK_PAGE_FIELDS,
+    ORDER_FIELDS("user_id|is_superuser", "the name"),
     API_MAY("like_user_id", STRING, "Those with this in their names"),
     API_MAY("is_superuser", BOOL, "Only those who are, or are not"),
     {0},

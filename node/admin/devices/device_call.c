@@ -60,20 +60,42 @@ void device_store(struct api_call *c, struct registry_record *v, uint32_t n, int
     devices_put(c->api->devices, v, n, on_stored, s);
 }
 
+struct listed {
+    uint64_t size;
+    const struct registry_record *m;
+    json_t *(*row)(const struct registry_record *m);
+};
+
+static json_t *listed_row(const struct api_call *c, const void *record)
+{
+    const struct listed *l = record;
+    (void)c;
+    return l->row(l->m);
+}
+
+WINDOW_KEY(by_name, struct listed, true, sort_text(r->m->name))
+WINDOW_KEY(by_superuser, struct listed, true, sort_number(r->m->is_superuser))
+
 void device_page(struct api_call *c, enum registry_kind kind, const char *like,
                  bool (*is_wanted)(const struct api_call *c, const struct registry_record *m),
                  json_t *(*row)(const struct registry_record *m))
 {
+    static const struct window_column columns[] = {{"user_id", by_name},
+                                                   {"is_superuser", by_superuser},
+                                                   {"username", by_name},
+                                                   {"clientid", by_name},
+                                                   {0}};
+    static const struct window_kind rows = {columns, listed_row};
     const struct registry *r = devices_registry(c->api->devices);
-    json_t *rows = json_array();
-    uint64_t n = 0;
+    const struct bytes search = json_bytes(c->query, "search");
+    struct row_window w;
+    row_window_init(&w, c, &rows);
     for (uint32_t at = 0; at < registry_places(r, kind); at++) {
         const struct registry_record *m = registry_at(r, kind, at);
-        if (m->is_gone || !walk_contains(like, m->name) || (is_wanted && !is_wanted(c, m)))
-            continue;
-        if (n >= c->window.skip && n - c->window.skip < c->window.take)
-            json_push(rows, row(m));
-        n++;
+        if (!m->is_gone && walk_contains(like, m->name) && search_finds(search, m->name) &&
+            (!is_wanted || is_wanted(c, m)))
+            row_window_offer(&w, &(struct listed){sizeof(struct listed), m, row});
     }
-    walk_page(c, rows, c->window.skip < n ? c->window.skip : n, json_of_u64(n));
+    row_window_answer(&w, json_of_u64(w.matched));
+    row_window_fini(&w);
 }

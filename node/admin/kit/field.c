@@ -52,8 +52,9 @@ static bool string_check(const struct api_field *f, const json_t *v, const struc
         return refuse(why, p, text);
     }
     if (f->choices && !is_choice(f->choices, json_string_value(v))) {
-        snprintf(text, sizeof text, "must be one of %s", f->choices);
-        return refuse(why, p, text);
+        refuse(why, p, "must be one of ");
+        text_add(why, f->choices);
+        return false;
     }
     return true;
 }

@@ -33,6 +33,11 @@ json_t *json_of_u64(uint64_t v)
     return json_integer(v > INT64_MAX ? INT64_MAX : (json_int_t)v);
 }
 
+json_t *json_of_tenths(uint64_t tenths)
+{
+    return tenths % 10 == 0 || tenths >= 1000 ? json_of_u64(tenths / 10) : json_real((double)tenths / 10);
+}
+
 json_t *json_of_time(uint64_t wall_ms)
 {
     char text[SYS_TEXT_MAX];

@@ -14,6 +14,8 @@
 json_t *json_of_bytes(struct bytes b);
 json_t *json_of_str(const char *s);
 json_t *json_of_u64(uint64_t v);
+/* A rate, given in tenths. A whole number, and any from 100 on, is an integer. */
+json_t *json_of_tenths(uint64_t tenths);
 /* "2026-11-23T10:00:00.123Z" */
 json_t *json_of_time(uint64_t wall_ms);
 

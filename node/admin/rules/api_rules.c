@@ -354,6 +354,7 @@ API_SHAPE(heard_shape, "rule_heard", API_HAS("timestamp", INT, "Unix time in ms"
           API_MAY("peerhost", STRING, "Of the publisher"));
 static const struct api_field list_query[] = {
     WALK_PAGE_FIELDS,
+    ORDER_FIELDS("id|enable|description", "the id, SQL or description"),
     API_MAY("enable", BOOL, "Only those that are on, or off"),
     API_MAY("like_id", STRING, "Those with this in their ids"),
     API_MAY("like_description", STRING, "Those with this in their descriptions"),

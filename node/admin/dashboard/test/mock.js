@@ -62,7 +62,9 @@ export function serve({ port = 0, wsPort = 8083, under = "/" } = {}) {
       if (state.fails) return json(response, state.fails, { code: "INTERNAL_ERROR", message: "the disk is full" });
       if (state.pending && request.method !== "GET") response.setHeader("Covey-Pending", state.pending);
       if (state.retryS) response.setHeader("Retry-After", state.retryS);
-      json(response, ...call(state, request, path.slice("/api/v5".length), url, text ? JSON.parse(text) : undefined));
+      const answer = call(state, request, path.slice("/api/v5".length), url, text ? JSON.parse(text) : undefined);
+      if (answer[1]?.meta?.missing?.length) response.setHeader("Covey-Missing", answer[1].meta.missing.join(", "));
+      json(response, ...answer);
     });
   });
   return new Promise((done) => server.listen(port, "127.0.0.1", () => done({

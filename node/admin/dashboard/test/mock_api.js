@@ -120,7 +120,8 @@ function history(state, seconds, every, share = 1) {
 }
 
 // missing: nodes that have not answered.
-function page(rows, query, missing) {
+function page(all, query, missing) {
+  const rows = all.filter((row) => !query.search || Object.values(row).some((v) => typeof v === "string" && v.toLowerCase().includes(query.search.toLowerCase())));
   const at = Number(query.page ?? 1), limit = Number(query.limit ?? 100);
   return [200, { data: rows.slice((at - 1) * limit, at * limit), meta: { page: at, limit, count: rows.length, hasnext: at * limit < rows.length, missing } }];
 }

@@ -1,17 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Names that differ look different, whatever is in them.
 import assert from "node:assert/strict";
-import { dirname, join } from "node:path";
 import test from "node:test";
-import { fileURLToPath } from "node:url";
-import { build } from "vite";
+import { load } from "./load.js";
 
-const root = join(dirname(fileURLToPath(import.meta.url)), "..");
-const built = await build({
-  root, configFile: false, logLevel: "error",
-  build: { write: false, minify: false, lib: { entry: join(root, "src", "lib", "names.ts"), formats: ["es"] } },
-});
-const { name, plain } = await import(`data:text/javascript,${encodeURIComponent(built[0].output[0].code)}`);
+const { name, plain, plainLines } = await load("names.ts");
+const { csvOf } = await load("csv.ts");
 
 test("what is not seen has a code", () => {
   assert.equal(name("admin"), "admin");
@@ -26,4 +20,18 @@ test("long names are cut, and say how long they are", () => {
   const long = name("x".repeat(1500) + "end");
   assert.ok(long.length < 140);
   assert.match(long, /^x+\u2026x+end \(1503\)$/);
+});
+
+test("a payload keeps its lines, and cannot turn them around", () => {
+  assert.equal(plainLines("a\n\tb\u202e"), "a\n\tb\\u{202e}");
+});
+
+test("no name becomes a formula in CSV", () => {
+  const cell = (value) => csvOf([{ a: value }]).slice('\ufeff"a"\r\n'.length, -2);
+  for (const formula of ["=1+1", "+1", "-1", "@SUM(A1)", " =1", "\uff1d1"]) assert.equal(cell(formula), `"'${formula}"`);
+  assert.equal(cell("x;=1\t=2\n=3"), `"x;'=1\t'=2\n'=3"`);
+  assert.equal(cell('say "a,b"'), '"say ""a,b"""');
+  assert.equal(cell("sensor-1"), '"sensor-1"');
+  assert.equal(cell(-1), "-1");
+  assert.equal(csvOf([{ a: 1, b: null }, { c: true }]), '\ufeff"a","b","c"\r\n1,,\r\n,,true\r\n');
 });

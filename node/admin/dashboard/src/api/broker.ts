@@ -115,13 +115,13 @@ export const api = {
   deviceUserDelete: (name: string) => http.delete<void>(`${DEVICE_USERS}/${part(name)}`),
 
   deviceRuleSources: () => listOf<{ enable: boolean }>("authorization/sources"),
-  deviceRules: async (of: DeviceRulesOf, { like, ...query }: Query): Promise<Page<DeviceRules>> => {
+  deviceRules: async (of: DeviceRulesOf, query: Query): Promise<Page<DeviceRules>> => {
     if (of === "all") {
       const { rules } = await http.get<{ rules: DeviceRule[] }>(`${DEVICE_RULES}/all`);
       return { data: rules.length ? [{ name: "", rules }] : [], meta: { page: 1, limit: 1, count: rules.length ? 1 : 0, hasnext: false } };
     }
     const name = of === "users" ? "username" : "clientid";
-    const page = await pageOf<Record<string, string> & { rules: DeviceRule[] }>(`${DEVICE_RULES}/${of}`, { ...query, [`like_${name}`]: like });
+    const page = await pageOf<Record<string, string> & { rules: DeviceRule[] }>(`${DEVICE_RULES}/${of}`, { ...query, of: undefined, sort: query.sort && name });
     return { ...page, data: page.data.map((row) => ({ name: row[name] ?? "", rules: row.rules })) };
   },
   deviceRulesSet: (of: DeviceRulesOf, name: string, rules: DeviceRule[]) => http.put<void>(rulesPath(of, name), { rules }),

@@ -19,6 +19,9 @@ export class ApiError extends Error {
 // Whether the node answers, for the line on top of every page; whether it wants a new password before anything else.
 export const reach = reactive({ isAway: false, isPasswordDue: false });
 
+// By path, the nodes whose part was missing from its last answer. The frame names them above the page.
+export const missingByPath = reactive(new Map<string, string[]>());
+
 let onEnd: () => void = () => undefined;
 // Called when the API no longer takes the token.
 export function onSessionEnd(run: () => void) {
@@ -89,6 +92,7 @@ async function request<T>(method: string, path: string, query: Query, body?: unk
   const answer = await answerOf(response);
   const pending = response.headers.get("Covey-Pending");
   if (pending) onPending(pending);
+  if (method === "GET" && response.ok) missingByPath.set(path, response.headers.get("Covey-Missing")?.split(", ") ?? []);
   if (response.ok) return answer as T;
   throw refused(response, answer, path, token);
 }

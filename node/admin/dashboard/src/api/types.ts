@@ -114,6 +114,8 @@ export interface Client {
   inflight_max?: number | string;
   awaiting_rel_cnt?: number;
   awaiting_rel_max?: number | string;
+  recv_msg_rate?: number;
+  send_msg_rate?: number;
   mqueue_len?: number;
   mqueue_max?: number | string;
   mqueue_bytes?: number;

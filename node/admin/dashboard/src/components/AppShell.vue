@@ -1,11 +1,11 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
 <!-- The frame of every page after the login: navigation, the line on top, and what the page is. -->
 <script setup lang="ts">
-import { nextTick, ref, watch } from "vue";
+import { computed, nextTick, ref, watch } from "vue";
 import { useI18n } from "vue-i18n";
 import { useRoute, useRouter } from "vue-router";
 import { api } from "../api/broker";
-import { onSessionEnd, reach } from "../api/http";
+import { missingByPath, onSessionEnd, reach } from "../api/http";
 import { session, sessionEnd } from "../lib/session";
 import Icon from "./Icon.vue";
 import LookSwitch from "./LookSwitch.vue";
@@ -30,10 +30,13 @@ const isOpen = ref(false); // the navigation, where the screen is narrow
 const isPasswordOpen = ref(false);
 const main = ref<HTMLElement>();
 
+// The overview and the pages of nodes show each node's state themselves.
+const missing = computed(() => (/^\/($|nodes)/.test(route.path) ? [] : [...new Set([...missingByPath.values()].flat())].sort()));
 const isHere = (path: string) => (path === "/" ? route.path === "/" : route.path === path || route.path.startsWith(`${path}/`));
 
 watch(() => route.path, async () => {
   isOpen.value = false;
+  missingByPath.clear();
   await nextTick();
   main.value?.focus({ preventScroll: true });
   window.scrollTo(0, 0);
@@ -95,7 +98,10 @@ function onCommand(command: string) {
         </el-dropdown>
       </header>
       <p v-if="reach.isAway" class="banner" role="alert">{{ t("error.awayBanner") }}</p>
-      <main id="main" ref="main" tabindex="-1"><router-view :key="/^\/(settings|devices)/.exec(route.path)?.[0] ?? route.path" /></main>
+      <main id="main" ref="main" tabindex="-1">
+        <p v-if="missing.length" class="problem" role="status" data-test="missing">{{ t("list.missing", { nodes: missing.join(", ") }) }}</p>
+        <router-view :key="/^\/(settings|devices)/.exec(route.path)?.[0] ?? route.path" />
+      </main>
     </div>
     <password-dialog v-if="isPasswordOpen || reach.isPasswordDue" :is-due="reach.isPasswordDue" @close="isPasswordOpen = false" />
   </div>

@@ -18,7 +18,7 @@ const { t } = useI18n();
 const form = reactive({ as: props.as ?? "clientid", who: props.who ?? "", reason: "", minutes: 60, until: "" });
 
 const lasts = (minutes: number) =>
-  minutes === 0 ? t("unit.never")
+  minutes === 0 ? t("ban.untilLifted")
     : minutes < 60 ? t("ban.forMinutes", { n: minutes })
       : minutes < 24 * 60 ? t("ban.forHours", { n: minutes / 60 }) : t("ban.forDays", { n: minutes / 24 / 60 });
 const end = computed(() => {

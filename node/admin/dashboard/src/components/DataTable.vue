@@ -1,10 +1,15 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
-<!-- A plain table, dense; on a narrow screen every row is a card. Slots named like columns draw their cells. -->
+<!-- A plain table, dense; on a narrow screen every row is a card. Slots named like columns draw their cells.
+     A click on a heading sorts: with `list` the node sorts all its pages, and without it the table sorts its rows. -->
 <script setup lang="ts" generic="T extends object">
+import { computed, reactive } from "vue";
 import { useI18n } from "vue-i18n";
 import type { ApiError } from "../api/http";
 import { NONE } from "../lib/format";
+import type { List } from "../lib/list";
 import { NAME_MAX, TEXT_MAX, name } from "../lib/names";
+import { sorted, type Order } from "../lib/order";
+import ListTools from "./ListTools.vue";
 import Problem from "./Problem.vue";
 
 export interface Column {
@@ -13,8 +18,10 @@ export interface Column {
   isNumber?: boolean;
   isCode?: boolean;
   isWhole?: boolean; // however long
+  sort?: string | false; // the field to sort by, if it is not the key; false: the column does not sort
 }
-defineProps<{
+const props = defineProps<{
+  list?: List<T>;
   columns: Column[];
   rows: T[];
   rowKey: (row: T) => string;
@@ -26,6 +33,18 @@ defineProps<{
 }>();
 const { t } = useI18n();
 
+const order = props.list?.order ?? reactive<Order>({ sort: "", order: "asc" });
+const shown = computed(() => (props.list ? props.rows : sorted(props.rows, order)));
+const fieldOf = (c: Column) => c.sort ?? c.key;
+const sorts = (c: Column) => c.sort !== false && (props.list || props.rows.some((row) => String(fieldOf(c)) in row));
+const direction = (c: Column) => (order.sort !== fieldOf(c) ? undefined : order.order === "asc" ? "ascending" : "descending");
+// Numbers begin with the largest. The third click ends the sorting.
+function sortBy(c: Column) {
+  const [first, second] = c.isNumber ? ["desc", "asc"] : ["asc", "desc"];
+  Object.assign(order, !direction(c) ? { sort: fieldOf(c), order: first } : order.order === first ? { order: second } : { sort: "", order: "asc" });
+  props.list?.go(1);
+}
+
 const text = (row: T, column: Column) => {
   const value = (row as Record<string, unknown>)[column.key];
   if (value === undefined || value === null || value === "") return NONE;
@@ -35,17 +54,21 @@ const text = (row: T, column: Column) => {
 
 <template>
   <problem v-if="error" :error="error" />
+  <list-tools v-if="list && rows.length" :list="list"><slot name="tools" /></list-tools>
   <div class="table-frame" :class="{ 'is-old': error && rows.length }" :aria-busy="isLoading">
     <table v-if="rows.length" class="table">
       <caption class="hidden">{{ caption }}</caption>
       <thead>
         <tr>
-          <th v-for="c in columns" :key="c.key" scope="col" :class="{ number: c.isNumber }">{{ c.label }}</th>
+          <th v-for="c in columns" :key="c.key" scope="col" :class="{ number: c.isNumber, sorts: sorts(c) }" :aria-sort="direction(c)">
+            <button v-if="sorts(c)" type="button" :data-test="`sort-${c.key}`" @click="sortBy(c)">{{ c.label }}</button>
+            <template v-else>{{ c.label }}</template>
+          </th>
           <th v-if="$slots.actions" scope="col"><span class="hidden">{{ t("act.actions") }}</span></th>
         </tr>
       </thead>
       <tbody>
-        <tr v-for="row in rows" :key="rowKey(row)" :data-row="rowKey(row)">
+        <tr v-for="row in shown" :key="rowKey(row)" :data-row="rowKey(row)">
           <td v-for="c in columns" :key="c.key" :data-label="c.label" :class="{ number: c.isNumber, code: c.isCode }">
             <slot :name="c.key" :row="row">{{ text(row, c) }}</slot>
           </td>

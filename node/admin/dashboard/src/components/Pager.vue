@@ -2,14 +2,13 @@
 <script setup lang="ts" generic="T">
 import { computed } from "vue";
 import { useI18n } from "vue-i18n";
-import type { List } from "../lib/list";
+import { LIMITS, type List } from "../lib/list";
 import { count } from "../lib/format";
 
 const props = defineProps<{ list: List<T> }>();
 const { t } = useI18n();
 const from = computed(() => (props.list.page.value - 1) * props.list.limit.value + 1);
 const to = computed(() => from.value + props.list.rows.value.length - 1);
-const LIMITS = [20, 50, 100, 500];
 
 function limitSet(n: number) {
   props.list.limit.value = n;
@@ -18,11 +17,11 @@ function limitSet(n: number) {
 </script>
 
 <template>
-  <p v-if="list.missing.value.length" class="problem" role="status" data-test="missing">{{ t("list.missing", { nodes: list.missing.value.join(", ") }) }}</p>
   <nav v-if="list.rows.value.length" class="pager" :aria-label="t('list.pages')">
     <span role="status">{{ list.total.value === null
       ? t("list.range", { from: count(from), to: count(to) })
       : t("list.rangeOf", { from: count(from), to: count(to), total: count(list.total.value) }) }}</span>
+    <span v-if="list.isCut.value">{{ t("list.cut") }}</span>
     <span class="grow"></span>
     <el-select :model-value="list.limit.value" size="small" :aria-label="t('list.perPage')" style="width: 110px"
       @update:model-value="limitSet">

@@ -1,8 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-// One page of a long list: which one, how it is filtered, and what came.
-import { ref, shallowRef, type Ref } from "vue";
+// One page of a long list. Its filter, order and page are in the address, so that a link or Back shows the same rows.
+import { computed, reactive, ref, shallowRef, watch, type Ref } from "vue";
+import { useRoute, useRouter } from "vue-router";
 import type { Page, Query } from "../api/types";
+import { sorted, type Order } from "./order";
 import { usePoll, type Poll } from "./poll";
+
+export const LIMITS = [20, 50, 100, 500];
+const SORTED_ROWS_MAX = 10000; // that the API serves
+const EXPORT_PAGE_ROWS = 5000;
 
 export interface List<T> extends Poll {
   rows: Ref<T[]>;
@@ -10,35 +16,81 @@ export interface List<T> extends Poll {
   limit: Ref<number>;
   total: Ref<number | null>; // null: the API does not tell
   hasNext: Ref<boolean>;
-  missing: Ref<string[]>; // nodes whose rows are not among these
+  isCut: Ref<boolean>; // there are more rows, but a sorted list ends here
+  isFiltered: Ref<boolean>;
+  order: Order;
   go: (page: number) => void;
+  clear: () => void;
+  all: () => Promise<{ rows: T[]; missing: string[] }>; // every row that the filter lets pass, in the list's order
 }
 
-export function useList<T>(fetch: (query: Query) => Promise<Page<T>>, filter: () => Query, interval = 10000): List<T> {
+// filter: reactive, with the values that an address without parameters stands for.
+export function useList<T>(fetch: (query: Query) => Promise<Page<T>>, filter: Record<string, string> = {}, interval = 10000, firstLimit = 50): List<T> {
+  const route = useRoute();
+  const router = useRouter();
+  const path = route.path;
   const rows = shallowRef<T[]>([]);
   const page = ref(1);
-  const limit = ref(50);
+  const limit = ref(firstLimit);
   const total = ref<number | null>(null);
-  const hasNext = ref(false);
-  const missing = shallowRef<string[]>([]);
+  const hasMore = ref(false);
+  const order = reactive<Order>({ sort: "", order: "asc" });
+  const unfiltered = { ...filter };
+  const defaults: Record<string, string> = { ...unfiltered, sort: "", order: "asc", page: "1", limit: String(firstLimit) };
   // What is typed counts when somebody asks for it, not when the list refreshes itself.
-  let applied = filter();
+  const applied = shallowRef(unfiltered);
+  const isCut = computed(() => hasMore.value && order.sort !== "" && (page.value + 1) * limit.value > SORTED_ROWS_MAX);
+
+  const state = (): Record<string, string> => ({ ...applied.value, ...order, page: String(page.value), limit: String(limit.value) });
+  const inAddress = (key: string) => (typeof route.query[key] === "string" ? route.query[key] : defaults[key]);
+  function addressRead() {
+    for (const key of Object.keys(unfiltered)) filter[key] = inAddress(key);
+    applied.value = { ...filter };
+    Object.assign(order, { sort: inAddress("sort"), order: inAddress("order") === "desc" ? "desc" : "asc" });
+    page.value = Math.max(1, parseInt(inAddress("page")) || 1);
+    limit.value = LIMITS.find((n) => String(n) === inAddress("limit")) ?? firstLimit;
+  }
+  addressRead();
+
+  let turn = 0;
   const poll = usePoll(async () => {
-    const asked = page.value;
-    const answer = await fetch({ ...applied, page: asked, limit: limit.value });
-    if (asked !== page.value) return;
+    const mine = ++turn, asked = page.value;
+    const answer = await fetch({ ...applied.value, ...(order.sort ? order : {}), page: asked, limit: limit.value });
+    if (mine !== turn) return;
     rows.value = answer.data;
-    missing.value = answer.meta.missing ?? [];
     const n = answer.meta.count;
     total.value = typeof n === "number" && n >= 0 ? n : null;
-    hasNext.value = answer.meta.hasnext ?? (total.value !== null && asked * limit.value < total.value);
+    hasMore.value = answer.meta.hasnext ?? (total.value !== null && asked * limit.value < total.value);
     // What was on the last page may be gone.
     if (!answer.data.length && asked > 1) go(1);
   }, interval);
+
   function go(to: number) {
     page.value = to;
-    applied = filter();
+    applied.value = Object.fromEntries(Object.keys(unfiltered).map((key) => [key, filter[key] ?? ""]));
+    if (route.path === path) void router.replace({ query: Object.fromEntries(Object.entries(state()).filter(([key, value]) => value !== defaults[key])) });
     void poll.now();
   }
-  return { ...poll, rows, page, limit, total, hasNext, missing, go };
+  // A link to this list while it is open.
+  watch(() => route.query, () => {
+    if (route.path !== path || Object.entries(state()).every(([key, value]) => value === inAddress(key))) return;
+    addressRead();
+    void poll.now();
+  });
+
+  function clear() {
+    Object.assign(filter, unfiltered);
+    go(1);
+  }
+  async function all() {
+    const query = applied.value, pages: Page<T>[] = [];
+    do pages.push(await fetch({ ...query, page: pages.length + 1, limit: EXPORT_PAGE_ROWS }));
+    while (pages[pages.length - 1].meta.hasnext);
+    return { rows: sorted(pages.flatMap((p) => p.data), order), missing: [...new Set(pages.flatMap((p) => p.meta.missing ?? []))] };
+  }
+  return {
+    ...poll, rows, page, limit, total, isCut, order, go, clear, all,
+    hasNext: computed(() => hasMore.value && !isCut.value),
+    isFiltered: computed(() => Object.entries(applied.value).some(([key, value]) => value !== unfiltered[key])),
+  };
 }

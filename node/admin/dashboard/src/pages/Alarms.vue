@@ -1,6 +1,6 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
 <script setup lang="ts">
-import { computed, ref } from "vue";
+import { computed, reactive } from "vue";
 import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
 import type { Alarm } from "../api/types";
@@ -13,8 +13,9 @@ import PageHead from "../components/PageHead.vue";
 import Pager from "../components/Pager.vue";
 
 const { t } = useI18n();
-const part = ref("active");
-const list = useList(api.alarms, () => ({ activated: part.value === "active" }), 5000);
+const filter = reactive({ activated: "true" });
+const list = useList(api.alarms, filter, 5000);
+const part = computed(() => (filter.activated === "true" ? "active" : "past"));
 const columns = computed(() => [
   { key: "name", label: t("alarm.name"), isCode: true },
   { key: "message", label: t("alarm.message") },
@@ -38,15 +39,15 @@ async function clear() {
 <template>
   <page-head :title="t('nav.alarms')" />
   <div class="filters">
-    <el-radio-group v-model="part" :aria-label="t('nav.alarms')" @change="list.go(1)">
-      <el-radio-button value="active">{{ t("alarm.active") }}</el-radio-button>
-      <el-radio-button value="past">{{ t("alarm.past") }}</el-radio-button>
+    <el-radio-group v-model="filter.activated" :aria-label="t('nav.alarms')" @change="list.go(1)">
+      <el-radio-button value="true">{{ t("alarm.active") }}</el-radio-button>
+      <el-radio-button value="false">{{ t("alarm.past") }}</el-radio-button>
     </el-radio-group>
     <span class="grow"></span>
     <el-button v-if="mayAct() && part === 'past' && list.rows.value.length" @click="clear">{{ t("alarm.clear") }}</el-button>
   </div>
   <section class="card flush">
-    <data-table :columns="columns" :rows="list.rows.value" :row-key="(a) => `${a.node} ${a.name} ${a.activate_at}`" :caption="t('nav.alarms')"
+    <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="(a) => `${a.node} ${a.name} ${a.activate_at}`" :caption="t('nav.alarms')"
       :is-loading="list.isLoading.value" :error="list.error.value" :empty="t(part === 'active' ? 'alarm.none' : 'alarm.nonePast')">
       <template #activate_at="{ row }">{{ time(row.activate_at) }}</template>
       <template #deactivate_at="{ row }">{{ time(row.deactivate_at) }}</template>

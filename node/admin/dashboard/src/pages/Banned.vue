@@ -15,9 +15,9 @@ import Pager from "../components/Pager.vue";
 
 const KINDS = ["clientid", "username", "peerhost", "peerhost_net", "clientid_re", "username_re"];
 const { t, te } = useI18n();
-const filter = reactive({ as: "", like_who: "" });
-const list = useList(api.bans, () => ({ ...filter }));
-const isFiltered = computed(() => Object.values(filter).some(Boolean));
+const filter = reactive({ as: "", search: "" });
+const list = useList(api.bans, filter);
+const isFiltered = list.isFiltered;
 const isAdding = ref(false);
 const columns = computed(() => [
   { key: "as", label: t("ban.as") },
@@ -28,7 +28,7 @@ const columns = computed(() => [
   { key: "until", label: t("ban.until") },
 ]);
 const kind = (b: Ban) => (te(`ban.kinds.${b.as}`) ? t(`ban.kinds.${b.as}`) : b.as);
-const until = (b: Ban) => (!b.until || b.until === "infinity" ? t("unit.never") : time(b.until));
+const until = (b: Ban) => (!b.until || b.until === "infinity" ? t("ban.untilLifted") : time(b.until));
 
 async function added() {
   isAdding.value = false;
@@ -47,14 +47,14 @@ async function lift(b: Ban) {
   </page-head>
   <p class="hint lead">{{ t("ban.about") }}</p>
   <form class="filters" role="search" @submit.prevent="list.go(1)">
-    <el-input v-model="filter.like_who" :placeholder="t('ban.whoHas')" :aria-label="t('ban.whoHas')" clearable @clear="list.go(1)" />
+    <el-input v-model="filter.search" :placeholder="t('ban.whoHas')" :aria-label="t('ban.whoHas')" clearable @clear="list.go(1)" />
     <el-select v-model="filter.as" :placeholder="t('ban.anyKind')" :aria-label="t('ban.as')" clearable @change="list.go(1)">
       <el-option v-for="k in KINDS" :key="k" :value="k" :label="t(`ban.kinds.${k}`)" />
     </el-select>
     <el-button native-type="submit" type="primary">{{ t("list.search") }}</el-button>
   </form>
   <section class="card flush">
-    <data-table :columns="columns" :rows="list.rows.value" :row-key="(b) => `${b.as} ${b.who}`" :caption="t('nav.banned')" :is-loading="list.isLoading.value"
+    <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="(b) => `${b.as} ${b.who}`" :caption="t('nav.banned')" :is-loading="list.isLoading.value"
       :error="list.error.value" :empty="isFiltered ? t('list.noMatch') : t('ban.none')">
       <template #as="{ row }">{{ kind(row) }}</template>
       <template #at="{ row }">{{ time(row.at) }}</template>

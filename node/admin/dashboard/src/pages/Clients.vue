@@ -3,10 +3,9 @@
 import { computed, reactive, shallowRef } from "vue";
 import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
-import { protocol } from "../lib/clients";
 import type { Client } from "../api/types";
 import { act, isSure } from "../lib/act";
-import { NONE, count, duration, time } from "../lib/format";
+import { NONE, count, short, time } from "../lib/format";
 import { useList } from "../lib/list";
 import { name } from "../lib/names";
 import { mayAct } from "../lib/session";
@@ -16,28 +15,25 @@ import Pager from "../components/Pager.vue";
 import StateTag from "../components/StateTag.vue";
 
 const { t } = useI18n();
-const filter = reactive({ like_clientid: "", like_username: "", ip_address: "", conn_state: "", proto_ver: "", node: "" });
+const filter = reactive({ search: "", conn_state: "", proto_ver: "", node: "" });
 const nodes = shallowRef<string[]>([]);
 void api.nodes().then((all) => (nodes.value = all.map((n) => n.node))).catch(() => undefined);
 
-const list = useList(api.clients, () => ({ ...filter }));
-const isFiltered = computed(() => Object.values(filter).some(Boolean));
+const list = useList(api.clients, filter, 5000);
+const isFiltered = list.isFiltered;
 const columns = computed(() => [
   { key: "clientid", label: t("client.id"), isCode: true },
   { key: "username", label: t("client.username") },
   { key: "connected", label: t("client.state") },
   { key: "ip_address", label: t("client.address"), isCode: true },
-  { key: "proto", label: t("client.protocol") },
-  { key: "keepalive", label: t("client.keepAlive"), isNumber: true },
-  { key: "subscriptions_cnt", label: t("overview.subscriptions"), isNumber: true },
+  ...(nodes.value.length > 1 ? [{ key: "node", label: t("client.node"), isCode: true }] : []),
+  { key: "recv_msg_rate", label: t("client.rateIn"), isNumber: true },
+  { key: "send_msg_rate", label: t("client.rateOut"), isNumber: true },
   { key: "mqueue_len", label: t("client.queue"), isNumber: true },
+  { key: "mqueue_dropped", label: t("client.droppedShort"), isNumber: true },
+  { key: "subscriptions_cnt", label: t("overview.subscriptions"), isNumber: true },
   { key: "connected_at", label: t("client.connectedAt") },
 ]);
-
-function clear() {
-  Object.assign(filter, { like_clientid: "", like_username: "", ip_address: "", conn_state: "", proto_ver: "", node: "" });
-  list.go(1);
-}
 
 async function kick(row: Client) {
   const title = row.connected === false ? t("client.discard") : t("client.kick");
@@ -51,9 +47,7 @@ async function kick(row: Client) {
 <template>
   <page-head :title="t('nav.clients')" />
   <form class="filters" role="search" @submit.prevent="list.go(1)">
-    <el-input v-model="filter.like_clientid" :placeholder="t('client.idHas')" :aria-label="t('client.idHas')" clearable data-test="search" @clear="list.go(1)" />
-    <el-input v-model="filter.like_username" :placeholder="t('client.usernameHas')" :aria-label="t('client.usernameHas')" clearable @clear="list.go(1)" />
-    <el-input v-model="filter.ip_address" :placeholder="t('client.ip')" :aria-label="t('client.ip')" clearable @clear="list.go(1)" />
+    <el-input v-model="filter.search" class="wide" :placeholder="t('client.has')" :aria-label="t('client.has')" clearable data-test="search" @clear="list.go(1)" />
     <el-select v-model="filter.conn_state" :placeholder="t('client.anyState')" :aria-label="t('client.state')" clearable @change="list.go(1)">
       <el-option value="connected" :label="t('client.online')" />
       <el-option value="disconnected" :label="t('client.offline')" />
@@ -65,10 +59,10 @@ async function kick(row: Client) {
       <el-option v-for="n in nodes" :key="n" :value="n" :label="n" />
     </el-select>
     <el-button native-type="submit" type="primary">{{ t("list.search") }}</el-button>
-    <el-button v-if="isFiltered" @click="clear">{{ t("list.clear") }}</el-button>
+    <el-button v-if="isFiltered" @click="list.clear">{{ t("list.clear") }}</el-button>
   </form>
   <section class="card flush">
-    <data-table :columns="columns" :rows="list.rows.value" :row-key="(c) => c.clientid" :caption="t('nav.clients')" :is-loading="list.isLoading.value"
+    <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="(c) => c.clientid" :caption="t('nav.clients')" :is-loading="list.isLoading.value"
       :error="list.error.value" :empty="isFiltered ? t('list.noMatch') : t('client.none')" :empty-hint="isFiltered ? '' : t('client.noneHint')">
       <template #username="{ row }">{{ name(row.username) || NONE }}</template>
       <template #clientid="{ row }"><router-link :to="`/clients/${encodeURIComponent(row.clientid)}`">{{ name(row.clientid) }}</router-link></template>
@@ -76,11 +70,13 @@ async function kick(row: Client) {
         <state-tag :kind="row.connected === false ? 'none' : 'good'">{{ t(row.connected === false ? "client.offline" : "client.online") }}</state-tag>
       </template>
       <template #ip_address="{ row }"><span class="one-line">{{ row.ip_address ? `${row.ip_address}:${row.port ?? ""}` : NONE }}</span></template>
-      <template #proto="{ row }">{{ protocol(row) }}</template>
-      <template #keepalive="{ row }">{{ row.keepalive ? duration(row.keepalive * 1000) : "–" }}</template>
+      <template #node="{ row }"><span class="one-line">{{ row.node }}</span></template>
+      <template #recv_msg_rate="{ row }">{{ short(row.recv_msg_rate) }}</template>
+      <template #send_msg_rate="{ row }">{{ short(row.send_msg_rate) }}</template>
+      <template #mqueue_dropped="{ row }">{{ count(row.mqueue_dropped) }}</template>
       <template #subscriptions_cnt="{ row }">{{ count(row.subscriptions_cnt) }}</template>
       <template #mqueue_len="{ row }">{{ count(row.mqueue_len) }}</template>
-      <template #connected_at="{ row }">{{ time(row.connected_at) }}</template>
+      <template #connected_at="{ row }"><span class="one-line">{{ time(row.connected_at) }}</span></template>
       <template v-if="mayAct()" #actions="{ row }">
         <el-button size="small" data-test="kick" @click="kick(row)">{{ t(row.connected === false ? "client.discard" : "client.kick") }}</el-button>
       </template>

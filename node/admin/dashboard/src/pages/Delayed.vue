@@ -15,12 +15,12 @@ import PageHead from "../components/PageHead.vue";
 import Pager from "../components/Pager.vue";
 
 const { t } = useI18n();
-const filter = reactive({ topic: "" });
-const list = useList(api.delayed, () => ({ ...filter }), 5000);
+const filter = reactive({ search: "" });
+const list = useList(api.delayed, filter, 5000);
 const open = shallowRef<{ message: Delayed; shown: Shown } | null>(null);
 const columns = computed(() => [
   { key: "topic", label: t("delayed.topic"), isCode: true },
-  { key: "delayed_remaining", label: t("delayed.in"), isNumber: true },
+  { key: "delayed_remaining", label: t("delayed.in"), isNumber: true, sort: "expected_at" },
   { key: "expected_at", label: t("delayed.at") },
   { key: "qos", label: "QoS", isNumber: true },
   { key: "retain", label: t("delayed.retain") },
@@ -45,12 +45,12 @@ async function remove(m: Delayed) {
   <page-head :title="t('nav.delayed')" />
   <p class="hint lead">{{ t("delayed.about") }}</p>
   <form class="filters" role="search" @submit.prevent="list.go(1)">
-    <el-input v-model="filter.topic" :placeholder="t('delayed.exact')" :aria-label="t('delayed.exact')" clearable @clear="list.go(1)" />
+    <el-input v-model="filter.search" class="wide" :placeholder="t('retained.has')" :aria-label="t('retained.has')" clearable data-test="search" @clear="list.go(1)" />
     <el-button native-type="submit" type="primary">{{ t("list.search") }}</el-button>
   </form>
   <section class="card flush">
-    <data-table :columns="columns" :rows="list.rows.value" :row-key="(m) => `${m.node} ${m.msgid}`" :caption="t('nav.delayed')" :is-loading="list.isLoading.value"
-      :error="list.error.value" :empty="filter.topic ? t('list.noMatch') : t('delayed.none')" :empty-hint="filter.topic ? '' : t('delayed.noneHint')">
+    <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="(m) => `${m.node} ${m.msgid}`" :caption="t('nav.delayed')" :is-loading="list.isLoading.value"
+      :error="list.error.value" :empty="list.isFiltered.value ? t('list.noMatch') : t('delayed.none')" :empty-hint="list.isFiltered.value ? '' : t('delayed.noneHint')">
       <template #delayed_remaining="{ row }">{{ duration((row.delayed_remaining ?? 0) * 1000) }}</template>
       <template #expected_at="{ row }">{{ time(row.expected_at) }}</template>
       <template #retain="{ row }">{{ t(row.retain ? "yes" : "no") }}</template>

@@ -1,6 +1,6 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
 <script setup lang="ts">
-import { computed, reactive, ref, watch } from "vue";
+import { computed, reactive, ref } from "vue";
 import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
 import type { DeviceRule, DeviceRules, DeviceRulesOf } from "../api/types";
@@ -14,17 +14,16 @@ import Pager from "../components/Pager.vue";
 
 const KINDS: DeviceRulesOf[] = ["users", "clients", "all"];
 const { t } = useI18n();
-const of = ref<DeviceRulesOf>("users");
-const filter = reactive({ like: "" });
-const list = useList((query) => api.deviceRules(of.value, query), () => ({ ...filter }));
+const filter = reactive({ of: "users", search: "" });
+const of = computed(() => KINDS.find((k) => k === filter.of) ?? "users");
+const list = useList((query) => api.deviceRules(of.value, query), filter);
 const isOff = ref(false);
 usePoll(async () => {
   isOff.value = !(await api.deviceRuleSources()).some((s) => s.enable);
 }, 0);
-watch(of, () => list.go(1));
 const columns = computed(() => [
   { key: "name", label: t(`device.of.${of.value}`), isCode: true },
-  { key: "rules", label: t("device.rules") },
+  { key: "rules", label: t("device.rules"), sort: false as const },
 ]);
 const text = (r: DeviceRule) => `${t(`device.permission.${r.permission}`)} ${t(`device.action.${r.action}`)} ${r.topic}`;
 const name = (r: DeviceRules) => (of.value === "all" ? t("device.of.all") : r.name);
@@ -57,14 +56,14 @@ async function remove(row: DeviceRules) {
   <p class="hint lead">{{ t("device.rulesAbout") }}</p>
   <off-note v-if="isOff" about="device.off" yaml="authorization: {built_in_database: true}" />
   <form class="filters" role="search" @submit.prevent="list.go(1)">
-    <el-select v-model="of" :aria-label="t('device.whose')" data-test="rules-of"><el-option v-for="k in KINDS" :key="k" :value="k" :label="t(`device.of.${k}`)" /></el-select>
-    <el-input v-if="of !== 'all'" v-model="filter.like" :placeholder="t('ban.whoHas')" :aria-label="t('ban.whoHas')" clearable @clear="list.go(1)" />
+    <el-select v-model="filter.of" :aria-label="t('device.whose')" data-test="rules-of" @change="list.go(1)"><el-option v-for="k in KINDS" :key="k" :value="k" :label="t(`device.of.${k}`)" /></el-select>
+    <el-input v-if="of !== 'all'" v-model="filter.search" :placeholder="t('ban.whoHas')" :aria-label="t('ban.whoHas')" clearable @clear="list.go(1)" />
     <el-button native-type="submit" type="primary">{{ t("list.search") }}</el-button>
     <el-button v-if="mayAct() && (of !== 'all' || !list.rows.value.length)" data-test="rules-add" @click="open()">{{ t("device.rulesAdd") }}</el-button>
   </form>
   <section class="card flush">
-    <data-table :columns="columns" :rows="list.rows.value" :row-key="(r) => r.name" :caption="t('device.rules')" :is-loading="list.isLoading.value"
-      :error="list.error.value" :empty="filter.like ? t('list.noMatch') : t('device.noRules')">
+    <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="(r) => r.name" :caption="t('device.rules')" :is-loading="list.isLoading.value"
+      :error="list.error.value" :empty="filter.search ? t('list.noMatch') : t('device.noRules')">
       <template #name="{ row }">{{ name(row) }}</template>
       <template #rules="{ row }"><div v-for="(r, i) in row.rules" :key="i" class="code">{{ text(r) }}</div></template>
       <template v-if="mayAct()" #actions="{ row }">

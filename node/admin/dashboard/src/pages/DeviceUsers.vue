@@ -13,8 +13,8 @@ import OffNote from "../components/OffNote.vue";
 import Pager from "../components/Pager.vue";
 
 const { t } = useI18n();
-const filter = reactive({ like_user_id: "" });
-const list = useList(api.deviceUsers, () => ({ ...filter }));
+const filter = reactive({ search: "" });
+const list = useList(api.deviceUsers, filter);
 const isOff = ref(false);
 usePoll(async () => {
   isOff.value = !(await api.deviceDatabases()).some((d) => d.enable);
@@ -51,13 +51,13 @@ async function remove(user: DeviceUser) {
   <p class="hint lead">{{ t("device.about") }}</p>
   <off-note v-if="isOff" about="device.off" yaml="authentication: {built_in_database: true}" :after="t('device.offThen')" />
   <form class="filters" role="search" @submit.prevent="list.go(1)">
-    <el-input v-model="filter.like_user_id" :placeholder="t('ban.whoHas')" :aria-label="t('ban.whoHas')" clearable @clear="list.go(1)" />
+    <el-input v-model="filter.search" :placeholder="t('ban.whoHas')" :aria-label="t('ban.whoHas')" clearable @clear="list.go(1)" />
     <el-button native-type="submit" type="primary">{{ t("list.search") }}</el-button>
     <el-button v-if="mayAct()" data-test="device-add" @click="open()">{{ t("user.add") }}</el-button>
   </form>
   <section class="card flush">
-    <data-table :columns="columns" :rows="list.rows.value" :row-key="(u) => u.user_id" :caption="t('device.users')" :is-loading="list.isLoading.value"
-      :error="list.error.value" :empty="filter.like_user_id ? t('list.noMatch') : t('user.none')">
+    <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="(u) => u.user_id" :caption="t('device.users')" :is-loading="list.isLoading.value"
+      :error="list.error.value" :empty="filter.search ? t('list.noMatch') : t('user.none')">
       <template #is_superuser="{ row }">{{ t(row.is_superuser ? "device.everything" : "device.byRules") }}</template>
       <template v-if="mayAct()" #actions="{ row }">
         <el-button size="small" data-test="device-change" @click="open(row)">{{ t("act.change") }}</el-button>

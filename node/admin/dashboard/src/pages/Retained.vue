@@ -15,8 +15,8 @@ import PageHead from "../components/PageHead.vue";
 import Pager from "../components/Pager.vue";
 
 const { t } = useI18n();
-const filter = reactive({ topic: "" });
-const list = useList(api.retained, () => ({ ...filter }));
+const filter = reactive({ search: "", topic: "" });
+const list = useList(api.retained, filter);
 const open = shallowRef<{ message: Retained; shown: Shown } | null>(null);
 const columns = computed(() => [
   { key: "topic", label: t("retained.topic"), isCode: true },
@@ -41,12 +41,13 @@ async function remove(topic: string) {
 <template>
   <page-head :title="t('nav.retained')" />
   <form class="filters" role="search" @submit.prevent="list.go(1)">
+    <el-input v-model="filter.search" class="wide" :placeholder="t('retained.has')" :aria-label="t('retained.has')" clearable data-test="search" @clear="list.go(1)" />
     <el-input v-model="filter.topic" :placeholder="t('retained.filter')" :aria-label="t('retained.filter')" clearable @clear="list.go(1)" />
     <el-button native-type="submit" type="primary">{{ t("list.search") }}</el-button>
   </form>
   <section class="card flush">
-    <data-table :columns="columns" :rows="list.rows.value" :row-key="(r) => r.topic" :caption="t('nav.retained')" :is-loading="list.isLoading.value"
-      :error="list.error.value" :empty="filter.topic ? t('list.noMatch') : t('retained.none')" :empty-hint="filter.topic ? '' : t('retained.noneHint')">
+    <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="(r) => r.topic" :caption="t('nav.retained')" :is-loading="list.isLoading.value"
+      :error="list.error.value" :empty="list.isFiltered.value ? t('list.noMatch') : t('retained.none')" :empty-hint="list.isFiltered.value ? '' : t('retained.noneHint')">
       <template #payload_size="{ row }">{{ bytes(row.payload_size) }}</template>
       <template #publish_at="{ row }">{{ time(row.publish_at) }}</template>
       <template #actions="{ row }">

@@ -1,11 +1,13 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
 <script setup lang="ts">
-import { computed, shallowReactive } from "vue";
+import { computed, reactive, shallowReactive } from "vue";
 import { useI18n } from "vue-i18n";
+import type { Page, Query } from "../api/types";
 import { act, isSure } from "../lib/act";
 import { count, short, time } from "../lib/format";
 import { useList } from "../lib/list";
 import { plain } from "../lib/names";
+import { sorted, type Order } from "../lib/order";
 import { mayAct } from "../lib/session";
 import { ruleRemove } from "../rules/actions";
 import { rulesApi } from "../rules/api";
@@ -17,17 +19,30 @@ import Pager from "../components/Pager.vue";
 
 const { t } = useI18n();
 const figures = shallowReactive(new Map<string, RuleHealth>());
+const METRICS: Record<string, string> = {
+  matched: "matched", rate: "matched.rate", filtered: "failed.no_result", failed: "failed.exception", done: "actions.success", undone: "actions.failed", waiting: "actions.queuing",
+};
+const RULES_MAX = 10000; // of a page
+const figuresFetch = (rules: Rule[]) => Promise.allSettled(rules.map(async (r) => figures.set(r.id, await rulesApi.ruleMetrics(r.id))));
+// The node sorts by what a rule is. Its counts are sums of all nodes, so the page sorts by those.
+async function byMetric({ sort, order, page, limit, search }: Query): Promise<Page<Rule>> {
+  const { data, meta } = await rulesApi.rules({ search, limit: RULES_MAX });
+  await figuresFetch(data);
+  const end = Number(page) * Number(limit);
+  const all = sorted(data, { sort, order } as Order, (r) => figure(r, METRICS[String(sort)]));
+  return { data: all.slice(end - Number(limit), end), meta: { ...meta, hasnext: end < all.length } };
+}
+const filter = reactive({ search: "" });
 const list = useList(async (query) => {
+  if (String(query.sort) in METRICS) return byMetric(query);
   const page = await rulesApi.rules(query);
-  // The figures follow: a list with many rules is there at once.
-  void Promise.allSettled(page.data.map(async (r) => figures.set(r.id, await rulesApi.ruleMetrics(r.id))));
+  void figuresFetch(page.data); // the figures follow: a list with many rules is there at once
   return page;
-}, () => ({}), 5000);
-list.limit.value = 20;
+}, filter, 5000, 20);
 const columns = computed(() => [
   { key: "enable", label: t("rule.on") },
   { key: "id", label: t("rule.rule"), isCode: true },
-  { key: "from", label: t("rule.when"), isCode: true },
+  { key: "from", label: t("rule.when"), isCode: true, sort: false as const },
   { key: "matched", label: t("rule.columns.matched"), isNumber: true },
   { key: "rate", label: t("rule.columns.rate"), isNumber: true },
   { key: "filtered", label: t("rule.columns.filtered"), isNumber: true },
@@ -59,9 +74,13 @@ async function remove(r: Rule) {
     <el-button v-if="mayAct()" size="small" type="primary" data-test="rule-add" @click="$router.push('/rules/+')">{{ t("rule.add") }}</el-button>
   </page-head>
   <p class="hint lead">{{ t("rule.lead") }}</p>
+  <form v-if="list.rows.value.length || list.isFiltered.value" class="filters" role="search" @submit.prevent="list.go(1)">
+    <el-input v-model="filter.search" class="wide" :placeholder="t('rule.has')" :aria-label="t('rule.has')" clearable data-test="search" @clear="list.go(1)" />
+    <el-button native-type="submit">{{ t("list.search") }}</el-button>
+  </form>
   <section class="card flush">
-    <data-table :columns="columns" :rows="list.rows.value" :row-key="(r) => r.id" :caption="t('nav.rules')" :is-loading="list.isLoading.value"
-      :error="list.error.value" :empty="t('rule.none')" :empty-hint="t('rule.noneHint')">
+    <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="(r) => r.id" :caption="t('nav.rules')" :is-loading="list.isLoading.value"
+      :error="list.error.value" :empty="t(list.isFiltered.value ? 'list.noMatch' : 'rule.none')" :empty-hint="list.isFiltered.value ? '' : t('rule.noneHint')">
       <template #enable="{ row }">
         <el-switch :model-value="row.enable" size="small" :disabled="!mayAct() || row.origin === 'config'" :aria-label="t('rule.onOf', { name: row.id })" data-test="rule-switch" @change="turn(row, Boolean($event))" />
       </template>

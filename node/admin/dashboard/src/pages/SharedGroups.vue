@@ -14,9 +14,9 @@ import Pager from "../components/Pager.vue";
 
 const MEMBERS_MAX = 200;
 const { t, te } = useI18n();
-const filter = reactive({ group: "", like_topic: "" });
-const list = useList(api.groups, () => ({ ...filter }), 5000);
-const isFiltered = computed(() => Object.values(filter).some(Boolean));
+const filter = reactive({ search: "" });
+const list = useList(api.groups, filter, 5000);
+const isFiltered = list.isFiltered;
 const open = shallowRef<{ group: SharedGroup; members: Subscription[] } | null>(null);
 const columns = computed(() => [
   { key: "group", label: t("group.name"), isCode: true },
@@ -24,7 +24,7 @@ const columns = computed(() => [
   { key: "strategy", label: t("group.strategy") },
   { key: "members", label: t("group.members"), isNumber: true },
   { key: "connected", label: t("group.connected"), isNumber: true },
-  { key: "nodes", label: t("group.nodes"), isCode: true },
+  { key: "nodes", label: t("group.nodes"), isCode: true, sort: false as const },
 ]);
 const memberColumns = computed(() => [
   { key: "clientid", label: t("client.id"), isCode: true },
@@ -45,12 +45,11 @@ async function show(group: SharedGroup) {
   <page-head :title="t('nav.groups')" />
   <p class="hint lead">{{ t("group.about") }}</p>
   <form class="filters" role="search" @submit.prevent="list.go(1)">
-    <el-input v-model="filter.group" :placeholder="t('group.name')" :aria-label="t('group.name')" clearable @clear="list.go(1)" />
-    <el-input v-model="filter.like_topic" :placeholder="t('group.filterHas')" :aria-label="t('group.filterHas')" clearable @clear="list.go(1)" />
+    <el-input v-model="filter.search" class="wide" :placeholder="t('group.has')" :aria-label="t('group.has')" clearable data-test="search" @clear="list.go(1)" />
     <el-button native-type="submit" type="primary">{{ t("list.search") }}</el-button>
   </form>
   <section class="card flush">
-    <data-table :columns="columns" :rows="list.rows.value" :row-key="(g) => g.topic" :caption="t('nav.groups')" :is-loading="list.isLoading.value"
+    <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="(g) => g.topic" :caption="t('nav.groups')" :is-loading="list.isLoading.value"
       :error="list.error.value" :empty="isFiltered ? t('list.noMatch') : t('group.none')" :empty-hint="isFiltered ? '' : t('group.noneHint')">
       <template #strategy="{ row }">{{ strategy(row) }}</template>
       <template #members="{ row }">{{ count(row.members) }}</template>

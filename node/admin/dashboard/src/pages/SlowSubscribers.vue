@@ -17,7 +17,7 @@ import Pager from "../components/Pager.vue";
 const { t } = useI18n();
 const settings = shallowRef<SlowSettings | null>(null);
 void api.slowSettings().then((s) => (settings.value = s)).catch(() => undefined);
-const list = useList(api.slow, () => ({}), 5000);
+const list = useList(api.slow, {}, 5000);
 const columns = computed(() => [
   { key: "timespan", label: t("slow.timespan"), isNumber: true },
   { key: "clientid", label: t("client.id"), isCode: true },
@@ -43,7 +43,7 @@ async function clear() {
     <el-button data-test="slow-clear" @click="clear">{{ t("slow.clear") }}</el-button>
   </div>
   <section v-if="!settings || settings.enable || list.rows.value.length" class="card flush">
-    <data-table :columns="columns" :rows="list.rows.value" :row-key="(s) => `${s.node} ${s.clientid} ${s.topic}`" :caption="t('nav.slow')"
+    <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="(s) => `${s.node} ${s.clientid} ${s.topic}`" :caption="t('nav.slow')"
       :is-loading="list.isLoading.value" :error="list.error.value" :empty="t('slow.none')">
       <template #timespan="{ row }">{{ took(row.timespan) }}</template>
       <template #clientid="{ row }"><router-link :to="`/clients/${encodeURIComponent(row.clientid)}`">{{ name(row.clientid) }}</router-link></template>

@@ -10,9 +10,9 @@ import PageHead from "../components/PageHead.vue";
 import Pager from "../components/Pager.vue";
 
 const { t } = useI18n();
-const filter = reactive({ clientid: "", topic: "", match_topic: "", share_group: "", qos: "" });
-const list = useList(api.subscriptions, () => ({ ...filter }));
-const isFiltered = computed(() => Object.values(filter).some(Boolean));
+const filter = reactive({ search: "", match_topic: "", share_group: "", qos: "" });
+const list = useList(api.subscriptions, filter);
+const isFiltered = list.isFiltered;
 const columns = computed(() => [
   { key: "topic", label: t("subscription.filter"), isCode: true },
   { key: "clientid", label: t("client.id"), isCode: true },
@@ -22,27 +22,22 @@ const columns = computed(() => [
   { key: "rh", label: t("subscription.retainHandling") },
   { key: "node", label: t("node.name"), isCode: true },
 ]);
-function clear() {
-  Object.assign(filter, { clientid: "", topic: "", match_topic: "", share_group: "", qos: "" });
-  list.go(1);
-}
 </script>
 
 <template>
   <page-head :title="t('nav.subscriptions')" />
   <form class="filters" role="search" @submit.prevent="list.go(1)">
-    <el-input v-model="filter.clientid" :placeholder="t('client.id')" :aria-label="t('client.id')" clearable @clear="list.go(1)" />
-    <el-input v-model="filter.topic" :placeholder="t('subscription.filter')" :aria-label="t('subscription.filter')" clearable @clear="list.go(1)" />
+    <el-input v-model="filter.search" class="wide" :placeholder="t('subscription.has')" :aria-label="t('subscription.has')" clearable data-test="search" @clear="list.go(1)" />
     <el-input v-model="filter.match_topic" :placeholder="t('subscription.matches')" :aria-label="t('subscription.matches')" clearable @clear="list.go(1)" />
     <el-input v-model="filter.share_group" :placeholder="t('subscription.group')" :aria-label="t('subscription.group')" clearable @clear="list.go(1)" />
     <el-select v-model="filter.qos" :placeholder="t('subscription.anyQos')" aria-label="QoS" clearable @change="list.go(1)">
       <el-option v-for="q in ['0', '1', '2']" :key="q" :value="q" :label="`QoS ${q}`" />
     </el-select>
     <el-button native-type="submit" type="primary">{{ t("list.search") }}</el-button>
-    <el-button v-if="isFiltered" @click="clear">{{ t("list.clear") }}</el-button>
+    <el-button v-if="isFiltered" @click="list.clear">{{ t("list.clear") }}</el-button>
   </form>
   <section class="card flush">
-    <data-table :columns="columns" :rows="list.rows.value" :row-key="(s) => `${s.clientid} ${s.topic}`" :caption="t('nav.subscriptions')"
+    <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="(s) => `${s.clientid} ${s.topic}`" :caption="t('nav.subscriptions')"
       :is-loading="list.isLoading.value" :error="list.error.value" :empty="isFiltered ? t('list.noMatch') : t('subscription.none')">
       <template #clientid="{ row }"><router-link :to="`/clients/${encodeURIComponent(row.clientid)}`">{{ name(row.clientid) }}</router-link></template>
       <template #nl="{ row }">{{ t(row.nl ? "yes" : "no") }}</template>

@@ -9,8 +9,8 @@ import PageHead from "../components/PageHead.vue";
 import Pager from "../components/Pager.vue";
 
 const { t } = useI18n();
-const filter = reactive({ topic: "" });
-const list = useList(api.topics, () => ({ ...filter }));
+const filter = reactive({ search: "" });
+const list = useList(api.topics, filter);
 const columns = computed(() => [
   { key: "topic", label: t("subscription.filter"), isCode: true },
   { key: "node", label: t("topic.nodes"), isCode: true },
@@ -22,12 +22,12 @@ const nodes = (node: string | string[] | undefined) => (Array.isArray(node) ? no
   <page-head :title="t('nav.topics')" />
   <p class="hint lead">{{ t("topic.about") }}</p>
   <form class="filters" role="search" @submit.prevent="list.go(1)">
-    <el-input v-model="filter.topic" :placeholder="t('subscription.filter')" :aria-label="t('subscription.filter')" clearable @clear="list.go(1)" />
+    <el-input v-model="filter.search" class="wide" :placeholder="t('group.filterHas')" :aria-label="t('group.filterHas')" clearable data-test="search" @clear="list.go(1)" />
     <el-button native-type="submit" type="primary">{{ t("list.search") }}</el-button>
   </form>
   <section class="card flush">
-    <data-table :columns="columns" :rows="list.rows.value" :row-key="(r) => `${r.topic} ${nodes(r.node)}`" :caption="t('nav.topics')"
-      :is-loading="list.isLoading.value" :error="list.error.value" :empty="filter.topic ? t('list.noMatch') : t('topic.none')">
+    <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="(r) => `${r.topic} ${nodes(r.node)}`" :caption="t('nav.topics')"
+      :is-loading="list.isLoading.value" :error="list.error.value" :empty="list.isFiltered.value ? t('list.noMatch') : t('topic.none')">
       <template #node="{ row }">{{ nodes(row.node) }}</template>
     </data-table>
     <pager :list="list" />

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/list/search.h"
+
+#include "proto/base/utf8.h"
+
+#include <locale.h>
+#include <pthread.h>
+#include <wctype.h>
+
+static locale_t unicode; /* lives as long as the process */
+
+static void unicode_open(void)
+{
+    unicode = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
+}
+
+/* Returns the character at *at in lower case, and moves *at behind it. */
+static uint32_t folded_take(struct bytes text, uint32_t *at)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    uint32_t c = text.p[*at];
+    if (c < 0x80) {
+        ++*at;
+        return c >= 'A' && c <= 'Z' ? c + ('a' - 'A') : c;
+    }
+    const uint32_t n = utf8_char(text.p + *at, text.n - *at, &c);
+    *at += n ? n : 1;
+    pthread_once(&once, unicode_open);
+    return n && unicode ? towlower_l(towupper_l(c, unicode), unicode) : c;
+}
+
+bool search_finds(struct bytes part, struct bytes text)
+{
+    uint32_t second = 0;
+    if (!part.n)
+        return true;
+    const uint32_t first = folded_take(part, &second);
+    for (uint32_t at = 0; at < text.n;) {
+        bool is_same = folded_take(text, &at) == first;
+        uint32_t i = second, j = at;
+        while (is_same && i < part.n && j < text.n)
+            is_same = folded_take(part, &i) == folded_take(text, &j);
+        if (is_same && i == part.n)
+            return true;
+    }
+    return false;
+}

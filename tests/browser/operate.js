@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+// An operator's tasks against a real node. Each counts its steps: a step is a click or a filled field.
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import { check, env, openAsAdmin, picture, same, until } from "./browser.js";
+import { passwordSet } from "./rules.js";
+
+const mqtt = createRequire(join(env.DASHBOARD, "package.json"))("mqtt");
+const STEPS_MAX = 3;
+
+// Runs a task with the page of an administrator, and ends its clients afterwards.
+function task(browser, url, run, allowed = []) {
+  return async () => {
+    await passwordSet(url);
+    const page = await openAsAdmin(browser, url, allowed);
+    const clients = [];
+    let steps = 0;
+    const tools = {
+      page,
+      click: (locator) => (steps++, locator.click()),
+      search: async (text) => {
+        steps++;
+        await page.getByRole("search").getByRole("textbox").first().fill(text);
+        await page.keyboard.press("Enter");
+      },
+      done: (most = STEPS_MAX) => check(steps <= most, `${steps} steps`),
+      connect: async (clientId, options = {}) => {
+        const client = await mqtt.connectAsync(`mqtt://127.0.0.1:${env.BROKER_PORT}`, { clientId, protocolVersion: 5, reconnectPeriod: 0, ...options }, false);
+        clients.push(client);
+        return client;
+      },
+      ids: (of = page) => of.locator("tbody tr").evaluateAll((rows) => rows.map((row) => row.dataset.row).join(" ")),
+      // In both languages.
+      pictures: async (name) => {
+        for (const language of ["en", "zh"]) {
+          await picture(page, `operate-${name}-${language}`);
+          await page.getByTestId("language").dispatchEvent("click");
+        }
+      },
+    };
+    try {
+      await run(tools);
+      same(page.problems.join("\n"), "", "the browser complains");
+    } finally {
+      for (const client of clients) client.end(true);
+      await page.context().close();
+    }
+  };
+}
+
+export function operate({ browser, url }) {
+  return [
+    ["operate_who_floods", task(browser, url, async ({ page, click, done, connect, ids, pictures }) => {
+      for (let i = 0; i < 5; i++) await connect(`quiet-${i}`);
+      const loud = await connect("loud");
+      const flood = setInterval(() => loud.publish("flood", "x"), 10);
+      try {
+        await click(page.getByTestId("nav-clients"));
+        await click(page.getByTestId("sort-recv_msg_rate"));
+        await until(async () => page.url().includes("order=desc") && (await ids()).startsWith("loud "), "the loud client is on top");
+        done();
+        await pictures("clients");
+      } finally {
+        clearInterval(flood);
+      }
+    })],
+    ["operate_send_and_export_a_filtered_list", task(browser, url, async ({ page, click, search, done, connect, ids }) => {
+      for (const id of ["pump-10", "Pump-2", "=1+pump", "valve-1"]) await connect(id);
+      await page.context().grantPermissions(["clipboard-read", "clipboard-write"]);
+      await click(page.getByTestId("nav-clients"));
+      await page.getByTestId("sort-clientid").waitFor();
+      await search("PUMP");
+      await page.getByText("Rows: 3").waitFor();
+      await click(page.getByTestId("list-link"));
+      done();
+      await page.getByText("Copied.").waitFor();
+      check((await page.evaluate(() => navigator.clipboard.readText())).endsWith("#/clients?search=PUMP"), "the link has the filter");
+
+      await page.getByTestId("sort-clientid").click();
+      await until(async () => page.url().includes("sort=clientid") && (await ids()) === "=1+pump Pump-2 pump-10", "it is sorted");
+      const colleague = await page.context().newPage();
+      await colleague.goto(page.url());
+      await until(async () => (await ids(colleague)) === "=1+pump Pump-2 pump-10", "the link shows the same rows");
+      await colleague.close();
+      await page.getByRole("link", { name: "Pump-2" }).click();
+      await page.getByText("In flight").waitFor();
+      await page.goBack();
+      await until(async () => (await ids()) === "=1+pump Pump-2 pump-10", "Back keeps the filter");
+
+      const [download] = await Promise.all([page.waitForEvent("download"), page.getByTestId("list-export").click()]);
+      const lines = readFileSync(await download.path(), "utf8").trimEnd().split("\r\n");
+      same(lines.map((line) => line.split(",")[0]).join(" "), `\ufeff"clientid" "'=1+pump" "Pump-2" "pump-10"`);
+    })],
+    ["operate_websocket_tool_with_the_login", task(browser, url, async ({ page, click, done, connect, pictures }) => {
+      await click(page.getByTestId("nav-socket"));
+      await click(page.getByTestId("connect"));
+      await page.getByTestId("socket-state").getByText("connected", { exact: true }).waitFor();
+      done();
+      await page.locator("#subscribe-topic").fill("private/#"); // which the ACL denies to devices
+      await page.getByTestId("subscribe").click();
+      await page.getByTestId("subscribed").waitFor();
+      const device = await connect("talker");
+      for (let i = 0; i < 510; i++) device.publish("private/a", `\u202e${i}`);
+      await page.getByTestId("received").locator("h2").getByText("510").waitFor();
+      await page.getByTestId("received").getByText("\\u{202e}509").waitFor();
+      await pictures("websocket");
+    })],
+  ];
+}
