@@ -6,6 +6,7 @@
 
 #include "proto/base/mem.h"
 #include "tests/unit/core/random.h"
+#include "tests/unit/series.h"
 
 enum { NODES = 3, DAY_MS = 24 * 3600 * 1000 };
 
@@ -181,7 +182,7 @@ static void run_converge(uint64_t seed)
 static void all_orders_end_alike(void **state)
 {
     (void)state;
-    for (uint64_t seed = 1; seed <= 30; seed++)
+    for (uint64_t seed = 1; seed <= series_size(6, 30); seed++)
         run_converge(seed);
 }
 

@@ -13,8 +13,9 @@
 #include "node/core/shard_i.h"
 #include "node/core/wave.h"
 #include "tests/unit/core/broker.h"
+#include "tests/unit/series.h"
 
-enum { MANY = 4500, VERY_MANY = 100000, ENDS_EARLY = 3, ENDS_LATE = 4400, PIECES_MAX = 100, TURN_MAX = 1000 };
+enum { MANY = 4500, ENDS_EARLY = 3, ENDS_LATE = 4400, PIECES_MAX = 100, TURN_MAX = 1000 };
 
 static void member_open(struct broker *b, struct client *c, unsigned i, bool is_clean)
 {
@@ -97,12 +98,13 @@ static void publish_exactly_once(struct broker *b, struct client *s, const char 
 static void no_turn_is_long(void **state)
 {
     (void)state;
-    struct broker *b = broker_of(VERY_MANY, "all", "+", 2);
+    const unsigned sessions = series_size(10000, 100000);
+    struct broker *b = broker_of(sessions, "all", "+", 2);
     struct client s;
     served_count(b);
     publish_exactly_once(b, &s, "1");
-    serve_all(b, VERY_MANY);
-    print_message("sessions=%u served in a turn=%u\n", VERY_MANY, served.most);
+    serve_all(b, sessions);
+    print_message("sessions=%u served in a turn=%u\n", sessions, served.most);
     assert_in_range(served.most, 1, TURN_MAX);
     client_lose(&s);
     broker_free(b);

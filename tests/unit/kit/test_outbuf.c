@@ -10,6 +10,7 @@
 
 #include "node/kit/outbuf.h"
 #include "tests/unit/core/random.h"
+#include "tests/unit/series.h"
 
 enum { STREAM_MAX = 4 << 20, PAYLOADS = 6, IOV_MAX_USED = 16 };
 
@@ -177,7 +178,7 @@ static void carries_bytes_in_order(void **state)
     for (uint64_t seed = 1; seed <= 6; seed++) {
         struct model *m = model_new(seed);
         uint32_t drains = seed & 1 ? 3 : 6;
-        for (unsigned i = 0; i < 6000; i++) {
+        for (unsigned i = 0; i < series_size(1500, 6000); i++) {
             uint32_t k = random_below(&m->random, 9);
             if (i % 100 == 0)
                 outpool_tick(&m->pool);

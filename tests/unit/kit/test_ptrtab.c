@@ -10,6 +10,7 @@
 
 #include "node/kit/ptrtab.h"
 #include "tests/unit/core/random.h"
+#include "tests/unit/series.h"
 
 enum { ELEMENTS = 3000 };
 
@@ -60,6 +61,7 @@ static void check_all(const struct ptrtab *t, struct element *v)
 static void run(uint64_t seed, uint32_t hash_mask)
 {
     struct random r = {seed};
+    const unsigned check_every = series_size(5000, 1000);
     struct ptrtab t;
     struct element *v = calloc(ELEMENTS, sizeof *v);
     assert_non_null(v);
@@ -77,7 +79,7 @@ static void run(uint64_t seed, uint32_t hash_mask)
             ptrtab_del(&t, e);
         e->is_in = add;
         assert_ptr_equal(find(ptrtab_slots(&t), e->key, e->hash), add ? e : NULL);
-        if (step % 1000 == 0)
+        if (step % check_every == 0)
             check_all(&t, v);
     }
     check_all(&t, v);

@@ -3,6 +3,7 @@
 /* Two stores of retained messages become the same. */
 
 #include "tests/unit/mesh/sync_pair.h"
+#include "tests/unit/series.h"
 
 static void set(struct side *s, const char *topic, uint64_t ms_ago, const char *payload)
 {
@@ -168,14 +169,14 @@ static void run_random(uint64_t seed, uint32_t step_items, uint32_t page_bytes)
 static void random_stores_become_equal(void **state)
 {
     (void)state;
-    for (uint64_t seed = 1; seed <= 10; seed++)
+    for (uint64_t seed = 1; seed <= series_size(2, 10); seed++)
         run_random(seed, 2000, 65536);
 }
 
 static void in_small_pieces_too(void **state)
 {
     (void)state;
-    for (uint64_t seed = 1; seed <= 5; seed++) {
+    for (uint64_t seed = 1; seed <= series_size(1, 5); seed++) {
         run_random(seed, 1, 64);
         run_random(seed, 7, 300);
         run_random(seed, 50, 1);
@@ -186,7 +187,7 @@ static void in_small_pieces_too(void **state)
 static void long_lists_are_paged(void **state)
 {
     (void)state;
-    for (uint64_t seed = 1; seed <= 5; seed++) {
+    for (uint64_t seed = 1; seed <= series_size(1, 5); seed++) {
         struct pair *p = pair_new(seed, (uint32_t)(1 + pair_random(&(struct pair){.random = seed}, 40)), 200);
         unsigned found = 0;
         for (unsigned i = 0; found < 600; i++) {
@@ -262,7 +263,7 @@ static void much_comes_in_few_rounds(void **state)
 static void interrupted_and_repeated(void **state)
 {
     (void)state;
-    for (uint64_t seed = 1; seed <= 10; seed++) {
+    for (uint64_t seed = 1; seed <= series_size(2, 10); seed++) {
         struct pair *p = pair_new(seed, 60, 500);
         random_fill(p, 2000, 700);
         for (int round = 0; round < 20; round++) {
@@ -285,7 +286,7 @@ static void interrupted_and_repeated(void **state)
 static void narrow_links_and_slow_disks(void **state)
 {
     (void)state;
-    for (uint64_t seed = 1; seed <= 5; seed++) {
+    for (uint64_t seed = 1; seed <= series_size(1, 5); seed++) {
         struct pair *p = pair_new(seed, 100, 1000);
         p->no_room_percent = 80;
         p->busy_percent = 80;
@@ -301,7 +302,7 @@ static void narrow_links_and_slow_disks(void **state)
 static void amid_changes(void **state)
 {
     (void)state;
-    for (uint64_t seed = 1; seed <= 10; seed++) {
+    for (uint64_t seed = 1; seed <= series_size(2, 10); seed++) {
         struct pair *p = pair_new(seed, 40, 400);
         random_fill(p, 1500, 500);
         pair_reset(p);

@@ -10,6 +10,7 @@
 #include "node/route/routes.h"
 #include "proto/topic/topic.h"
 #include "tests/unit/core/topics.h"
+#include "tests/unit/series.h"
 
 enum { FILTERS = 150, GROUPS = 3, SHARDS = 5, WATCHED = 24, FREED_MAX = 200000 };
 
@@ -209,7 +210,7 @@ static void step(struct model *m)
 static void matches_as_a_list_does(void **state)
 {
     (void)state;
-    for (uint64_t seed = 1; seed <= 4; seed++) {
+    for (uint64_t seed = 1; seed <= series_size(1, 4); seed++) {
         struct model *m = model_new(seed);
         for (uint32_t i = 0; i < 2500; i++) {
             struct text topic;

@@ -10,6 +10,7 @@
 
 #include "node/route/subs.h"
 #include "tests/unit/core/topics.h"
+#include "tests/unit/series.h"
 
 enum { SHARDS = 3, SUBS_MAX = 600, FILTERS = 60, TOPICS = 200 };
 
@@ -189,7 +190,7 @@ static void check_topic(struct model *m, uint32_t shard, const struct text *topi
 static void matches_as_a_list_does(void **state)
 {
     (void)state;
-    for (uint64_t seed = 21; seed < 24; seed++) {
+    for (uint64_t seed = 21; seed < 21 + series_size(1, 3); seed++) {
         struct model *m = model_new(seed);
         for (uint32_t i = 0; i < 3000; i++) {
             /* Now few subscriptions, now many: lists shrink and grow. */

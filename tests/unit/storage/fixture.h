@@ -158,8 +158,10 @@ static inline struct random random_of(uint64_t seed)
 
 static inline void random_fill(struct random *r, uint8_t *p, uint32_t n)
 {
-    for (uint32_t i = 0; i < n; i++)
-        p[i] = (uint8_t)random_u64(r);
+    for (uint32_t i = 0; i < n; i += sizeof(uint64_t)) {
+        const uint64_t word = random_u64(r);
+        memcpy(p + i, &word, n - i < sizeof word ? n - i : sizeof word);
+    }
 }
 
 #endif

@@ -4,6 +4,7 @@
  */
 
 #include "tests/unit/storage/image.h"
+#include "tests/unit/series.h"
 
 #include <signal.h>
 
@@ -307,12 +308,13 @@ static void test_random_damage_is_never_served(void **state)
     struct place *p = *state;
     struct image f, damaged;
     struct random r = random_of(11);
+    const unsigned rounds = series_size(48, 150);
     unsigned opened = 0;
     fill(p);
     image_load(&f, p);
     damaged = f;
     damaged.p = mem_alloc(f.n);
-    for (int round = 0; round < 150; round++) {
+    for (unsigned round = 0; round < rounds; round++) {
         memcpy(damaged.p, f.p, f.n);
         uint8_t *page = damaged.p + (2 + random_below(&r, (uint32_t)(f.n / 4096) - 2)) * (size_t)4096;
         switch (round % 4) {
@@ -334,12 +336,12 @@ static void test_random_damage_is_never_served(void **state)
         image_save(&damaged, damaged.n);
         int found = child_reads(p);
         if (found != 0 && found != 10)
-            print_error("round %d found %d\n", round, found);
+            print_error("round %u found %d\n", round, found);
         assert_true(found == 0 || found == 10);
         opened += found == 0;
     }
-    print_message("opened %u of 150\n", opened);
-    assert_true(opened > 50);
+    print_message("opened %u of %u\n", opened, rounds);
+    assert_true(opened > rounds / 3);
     free(damaged.p);
     free(f.p);
 }

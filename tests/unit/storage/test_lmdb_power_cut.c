@@ -11,12 +11,13 @@
 
 #include "storage/lmdb_checkpoint.h"
 #include "storage/lmdb_store.h"
+#include "tests/unit/series.h"
 
 #include <dlfcn.h>
 #include <errno.h>
 #include <sys/uio.h>
 
-enum { SECTOR = 512, DISK_BYTES = 2 << 20, CUTS = 400 };
+enum { SECTOR = 512, DISK_BYTES = 2 << 20 };
 
 /* A write that is in the page cache and perhaps on the disk. */
 struct pending {
@@ -352,7 +353,7 @@ static void run(uint64_t seed, enum store_sync sync, unsigned sync_fault, unsign
     test.place.conf.map_bytes_max = test.after.conf.map_bytes_max = DISK_BYTES;
     struct store *s = place_open(&test.place);
     recording_begin(s);
-    while (test.cuts < CUTS)
+    while (test.cuts < series_size(150, 400))
         (sync == STORE_SYNC_ALWAYS ? commit_step : interval_step)(s, &b);
     disk.is_on = false;
     assert_true(is_model(&test.known, s));

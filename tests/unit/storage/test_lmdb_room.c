@@ -5,6 +5,7 @@
 #include "tests/unit/storage/fixture.h"
 
 #include "storage/lmdb_store.h"
+#include "tests/unit/series.h"
 
 #include <errno.h>
 #include <sched.h>
@@ -168,7 +169,7 @@ static void test_put_and_deleted_in_one_batch(void **state)
     struct store_batch b;
     store_batch_init(&b);
     assert_int_equal(put(s, 1, 1000), OK);
-    for (int i = 0; i < 10; i++) {
+    for (int i = 0; i < (int)series_size(3, 10); i++) {
         char key[16];
         memset(store_batch_reserve(&b, STORE_QUEUE, key_of(key, 2), 30 << 20), i, 30 << 20);
         store_batch_del(&b, STORE_QUEUE, key_of(key, 2));

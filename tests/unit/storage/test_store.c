@@ -3,6 +3,7 @@
 /* The store's contract, the same tests for each kind of store. */
 
 #include "tests/unit/storage/model.h"
+#include "tests/unit/series.h"
 
 #include <lmdb.h>
 
@@ -179,7 +180,7 @@ static void run_model(struct kind *k, uint64_t seed)
     pinned_begin(&pinned, s, &m);
     for (int i = 0; i < 3; i++)
         store_batch_init(&batches[i]);
-    for (int step = 0; step < 300; step++) {
+    for (unsigned step = 0; step < series_size(100, 300); step++) {
         const struct store_batch *list[3];
         unsigned n = 1 + random_below(&r, 3);
         for (unsigned i = 0; i < n; i++) {

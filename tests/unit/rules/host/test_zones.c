@@ -4,6 +4,7 @@
 #include "node/rules/host/host.h"
 #include "node/rules/host/zone_files.h"
 #include "node/rules/sql/case.h"
+#include "tests/unit/series.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -33,7 +34,8 @@ static void expect_as_libc(const char *name, int64_t unix_s)
         fail_msg("%s differs at %lld", name, (long long)unix_s);
 }
 
-/* From 1900 to 2060, which is past the tables of the files, with both sides of each change that is found. */
+/* From 1900 to 2060, which is past the tables of the files, with both sides of each change that is found.
+ * Only the long series has every zone; the usual run has every fifth. */
 static void test_every_zone_agrees_with_the_c_library(void **state)
 {
     enum { STEP_S = 170 * 86400 };
@@ -45,7 +47,8 @@ static void test_every_zone_agrees_with_the_c_library(void **state)
     while (fgets(line, sizeof line, list)) {
         if (line[0] == '#' || sscanf(line, "%*s %*s %99s", name) != 1)
             continue;
-        zones++;
+        if (zones++ % series_size(5, 1))
+            continue;
         local_zone_set(name);
         for (int64_t t = -2208988800; t < 2840140800; t += STEP_S) {
             int64_t before = t, after = t + STEP_S;
