@@ -15,6 +15,9 @@ covey_prefer_compile_time() # the simulators spend their time in the folders abo
 add_subdirectory(import)
 add_subdirectory(plugins)
 add_subdirectory(rules)
+if(COVEY_SANITIZE AND NOT COVEY_FUZZ)
+  add_compile_options(-O0) # no test computes much in the folders below
+endif()
 add_subdirectory(io)
 add_subdirectory(bridge)
 add_subdirectory(admin)
