@@ -58,12 +58,13 @@ MORE_SCRIPTS = {
     "kills": ("release", ["test_crash", "--kills", "200"], "kill -9 under load, 200 times"),
     "image": ("release", ["--optimized", "-k", "test_image"], "the image with its program optimised, as it is shipped"),
     "edges": ("release", ["--edge", "all"], "all conformance tests through an edge, over TCP, TLS and WebSocket"),
+    "sizes": ("release", ["--long"], "the end-to-end tests that have a full size, with that size"),
     "models": ("release", ["--long"], "the models with all their variants"),
 }
 SUITES = {"quick": "unit tests, tidy and a smoke test: one build, no root",
           "long": "the long series, of which a run without PART has only the first seeds or rounds"}
 # Directory of a part's `run` where it is not the part's name.
-SCRIPT_PATH = {"races": "conformance/run", "mutants": "sim/mutants/run", "smoke": "e2e/run", "kills": "e2e/run",
+SCRIPT_PATH = {"races": "conformance/run", "mutants": "sim/mutants/run", "smoke": "e2e/run", "kills": "e2e/run", "sizes": "e2e/run",
                "image": "deploy/run", "models": "model/run", "edge": "conformance/run", "edges": "conformance/run"}
 # Rows of parts that wait more than they compute: all others run beside them.
 WAITING = (("e2e", "chaos"), ("deploy", "browser", "edge"))
@@ -316,7 +317,7 @@ class Runner:
                 [lambda: self.script("smoke"), lambda: self.script("tidy", "quick")]]
 
     def long_rows(self):
-        return [[lambda: self.ctest("long", "asan", "^long/", LONG), *self.steps(["kills", "image", "models", "edges"])]]
+        return [[lambda: self.ctest("long", "asan", "^long/", LONG), *self.steps(["kills", "sizes", "image", "models", "edges"])]]
 
     def run(self):
         suites = {(): self.whole_rows, ("quick",): self.quick_rows, ("long",): self.long_rows}

@@ -39,7 +39,7 @@ class ActionCase(ApiCase):
     def shows(self, node: Any, action: str, pattern: str) -> None:
         """Waits until the action's line in `ctl rules actions` matches."""
         def lines() -> str:
-            return str(node.cli("ctl", "rules", "actions").stdout)
+            return str(node.ask("rules", "actions"))
         until(lambda: re.search(f"^{self.kind}:{action} .*{pattern}", lines(), re.M), self.patience_s, lambda: f"{pattern}\n{lines()}{node.log()}")
 
     patience_s = 60

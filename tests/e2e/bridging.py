@@ -22,7 +22,7 @@ class BridgeCase(Case):
         return node
 
     def status(self, node: Node) -> str:
-        return str(node.cli("ctl", "bridges", "list").stdout)
+        return str(node.ask("bridges", "list"))
 
     def await_state(self, node: Node, text: str = "up connected") -> None:
         until(lambda: text in self.status(node), WAIT, lambda: f"{text!r} is not in {self.status(node)!r}")

@@ -66,12 +66,14 @@ class Cluster:
 
     def metric(self, i, name):
         """A number of `covey ctl cluster metrics`."""
-        lines = self.nodes[i].cli("ctl", "cluster", "metrics").stdout.splitlines()
+        lines = self.nodes[i].ask("cluster", "metrics").splitlines()
         return next(int(line.split(":")[1]) for line in lines if line.split(":")[0].strip() == name)
 
     def status(self, i):
-        done = self.nodes[i].cli("ctl", "cluster", "status", "--json")
-        return json.loads(done.stdout) if done.returncode == 0 else None
+        try:
+            return json.loads(self.nodes[i].ask("cluster", "status", "--json"))
+        except ValueError:      # no answer, or a refusal
+            return None
 
     def links(self, i):
         """name -> what node i believes of the others; of two with one name, the one that has not gone."""
@@ -91,7 +93,7 @@ class Cluster:
 
     def sessions(self, i, client_id):
         """How many sessions of the client node i has: 0 or 1."""
-        return self.nodes[i].cli("ctl", "clients", "show", client_id).stdout.count(f"Client({client_id},")
+        return self.nodes[i].ask("clients", "show", client_id).count(f"Client({client_id},")
 
     def told(self, among=None):
         return "\n".join(self.nodes[i].cli("ctl", "cluster", "status").stdout for i in among or range(len(self)))

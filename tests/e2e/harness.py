@@ -11,6 +11,7 @@ COVEY_BIN=mosquitto takes Debian's Mosquitto where a test allows for it: that sh
 import atexit
 import contextlib
 import ctypes
+import fcntl
 import functools
 import glob
 import os
@@ -24,6 +25,7 @@ import tempfile
 import threading
 import time
 import unittest
+from collections.abc import Callable
 
 os.environ.setdefault("COVEY_TEST_PORTS", "19500-19999")
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -37,6 +39,8 @@ import wire  # noqa: E402
 from broker import Port, is_mosquitto, to_yaml  # noqa: E402,F401
 
 START_SECONDS_MAX = 20      # generous: a sanitizer build on a busy machine
+RUN_FOLDER = os.environ.get("COVEY_RUN_FOLDER")     # of all modules that ./run starts
+FULL_HASH_COST = {"LD_PRELOAD": ""}                 # the environment of a broker without cheap_hashes.c
 
 
 def program():
@@ -69,9 +73,42 @@ def scratch(prefix="covey-e2e-"):
     return path
 
 
+def series_size(usual: int, full: int) -> int:
+    """A number of rounds, or a size: `usual` in `tests/run`, `full` in `tests/run long`."""
+    return full if os.environ.get("COVEY_TEST_LONG") else usual
+
+
+@functools.lru_cache(None)
+def _own_folder() -> str:
+    return str(scratch())
+
+
+def made_once(name: str, make: Callable[[str], object]) -> str:
+    """The path of a file or folder that make(path) creates once for all modules of a run. Nobody may change it."""
+    path = os.path.join(RUN_FOLDER or _own_folder(), name)
+    with open(f"{path}.lock", "a+", encoding="ascii") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not os.fstat(lock.fileno()).st_size:
+            make(path)
+            lock.write("made\n")
+    return path
+
+
+@functools.lru_cache(None)
+def preloadable(source: str) -> str:
+    """Compiles a C file of the tree to a library for LD_PRELOAD; its path."""
+    def make(path: str) -> None:
+        subprocess.run(["gcc", "-O1", "-shared", "-fPIC", "-D_GNU_SOURCE", f"-I{ROOT}", "-o", path, os.path.join(ROOT, source), "-ldl"], check=True)
+        os.chmod(path, 0o755)       # some brokers run as another user
+    return made_once(os.path.basename(source)[:-2] + ".so", make)
+
+
 def environment(more=None):
     """The environment of a broker: names that steer the tests would be taken for misspelt configuration keys."""
     plain = {k: v for k, v in os.environ.items() if not k.startswith("COVEY_")}
+    if RUN_FOLDER:
+        plain["LD_PRELOAD"] = preloadable("tests/e2e/cheap_hashes.c")
+        plain["ASAN_OPTIONS"] = plain.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
     return {**plain, **(more or {})}
 
 
@@ -91,7 +128,8 @@ def certs():
     global _certs
     if _certs is None:
         _certs = scratch("covey-certs-")
-        subprocess.run([os.path.join(ROOT, "deploy", "make-certs"), "--client", "alice", _certs], check=True)
+        made = made_once("certs", lambda path: subprocess.run([os.path.join(ROOT, "deploy", "make-certs"), "--client", "alice", path], check=True))
+        shutil.copytree(made, _certs, dirs_exist_ok=True)
     return _certs
 
 
@@ -295,6 +333,20 @@ class Node:
     def cli(self, *words, timeout=30, env=None):
         """`covey --config FILE WORDS`"""
         return covey("--config", self.conf, *words, timeout=timeout, env={**self.env, **(env or {})})
+
+    def ask(self, *words: str) -> str:
+        """What `covey ctl WORDS` prints, read from the control socket; "" when the node does not answer. For conditions
+        that are polled: starting the program takes far more processor time than the answer."""
+        try:
+            with socket.socket(socket.AF_UNIX) as sock:
+                sock.settimeout(30)
+                sock.connect(self.ctl_socket())
+                sock.sendall("".join(f"{word}\0" for word in (*words, "")).encode())
+                with sock.makefile("rb") as file:
+                    answer = file.read()
+        except OSError:
+            return ""
+        return answer.partition(b"\n")[2].partition(b"\0")[0].decode(errors="replace")     # a status stands on both sides
 
     def client(self, version=wire.V5, **options):
         """A raw connection: tls=True, ws=True, or both."""

@@ -119,5 +119,5 @@ class AskedCase(Asked, Case):
         return self.node(self.keys(rules, settings, **keys))
 
     def counter(self, node, name):
-        return next(int(line.split(":")[1]) for line in node.cli("ctl", "broker", "metrics").stdout.splitlines()
+        return next(int(line.split(":")[1]) for line in node.ask("broker", "metrics").splitlines()
                     if line.split(":")[0].strip() == name)

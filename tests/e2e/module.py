@@ -2,6 +2,7 @@
 """Runs the tests of one module, optionally only those with a word in their id; the last line says
 `RESULT passed failed skipped`. Started by ./run."""
 import faulthandler
+import os
 import signal
 import sys
 import time
@@ -50,6 +51,7 @@ def main():
         return 0
     result = unittest.TextTestRunner(stream=sys.stdout, resultclass=Result, verbosity=2).run(suite)
     bad = {test.id().split(" ")[0] for test, _ in result.failures + result.errors}
+    print(f"{sum(os.times()[:4]):.1f} s of processors")
     print(f"RESULT {result.passed} {len(bad)} {len(result.skipped)}")
     return 1 if bad else 0
 

@@ -18,7 +18,9 @@ import urllib.parse
 import urllib.request
 
 import mqttlib
-from harness import Port, accepts, die_with_parent, scratch, until
+from harness import Port, accepts, die_with_parent, made_once, until
+
+SMALL_LOG = "--innodb-log-file-size=4M"     # MariaDB's default, 96 MB, would be copied for each test
 
 
 def found(case, *patterns):
@@ -29,18 +31,14 @@ def found(case, *patterns):
     case.skipTest(f"there is no {os.path.basename(patterns[0])}")
 
 
-_new_databases = {}
-
-
 def new_database(kind, folder, make):
     """The folder gets the files of a new database: from make() the first time, which takes seconds, then as a copy."""
-    if kind in _new_databases:
-        subprocess.run(["cp", "-a", _new_databases[kind], folder], check=True)
-        return
-    make()
-    kept = os.path.join(scratch(), kind)
-    subprocess.run(["cp", "-a", folder, kept], check=True)
-    _new_databases[kind] = kept
+    def keep(path):
+        make()
+        subprocess.run(["cp", "-a", folder, path], check=True)
+    kept = made_once(kind, keep)
+    if not os.path.exists(folder):
+        subprocess.run(["cp", "-a", kept, folder], check=True)
 
 
 class Process:
@@ -91,7 +89,8 @@ class MariaDb(Process):
 
     def install(self):
         done = subprocess.run(["mariadb-install-db", "--no-defaults", f"--datadir={self.folder}/db", f"--user={self.user()}",
-                               "--auth-root-authentication-method=normal", "--skip-test-db"], capture_output=True, text=True, check=False)
+                               "--auth-root-authentication-method=normal", "--skip-test-db", SMALL_LOG],
+                              capture_output=True, text=True, check=False)
         if done.returncode:
             raise AssertionError(done.stdout + done.stderr)
 
@@ -101,7 +100,7 @@ class MariaDb(Process):
 
     def words(self):
         return [self.program, "--no-defaults", f"--datadir={self.folder}/db", f"--socket={self.folder}/socket", f"--port={self.port}",
-                "--bind-address=127.0.0.1", f"--user={self.user()}", "--innodb-buffer-pool-size=16M", *self.options]
+                "--bind-address=127.0.0.1", f"--user={self.user()}", "--innodb-buffer-pool-size=16M", SMALL_LOG, *self.options]
 
     def client(self, sql):
         return subprocess.run(["mariadb", "--no-defaults", f"--socket={self.folder}/socket", "-uroot", "-NBe", sql],
@@ -140,7 +139,7 @@ class Database:
         if has_small_disk:
             self.small_disk_make(case)
         new_database("postgres", self.folder + "/db",
-                     lambda: self.run("initdb", "-D", self.folder + "/db", "-A", "trust", "-U", "postgres", "--no-sync"))
+                     lambda: self.run("initdb", "-D", self.folder + "/db", "-A", "trust", "-U", "postgres", "--no-sync", "--wal-segsize=1"))
         self.start()
 
     def small_disk_make(self, case):

@@ -295,7 +295,7 @@ class Files(Acl):
         node = self.guarded("allow all all t\n")
 
         def alarms():
-            return node.cli("ctl", "alarms", "list").stdout
+            return node.ask("alarms", "list")
         self.rules(node, "allow nobody\n")
         self.assertNotEqual(node.cli("ctl", "acl", "reload").returncode, 0)
         until(lambda: "authorization_file" in alarms() and "line 1: nobody" in alarms(), 10, alarms)

@@ -190,7 +190,7 @@ class Everywhere(ClusterCase, ApiCase):
         name = self.nodes.name(1)
         self.nodes[2].configure({**self.nodes[2].settings, "node.name": name})
         self.nodes[2].start()
-        until(lambda: f"node_name/{name}" in self.nodes[0].cli("ctl", "alarms").stdout, WAIT, self.nodes.told)
+        until(lambda: f"node_name/{name}" in self.nodes[0].ask("alarms"), WAIT, self.nodes.told)
         self.logged(self.nodes[0], f'alarm activated name="node_name/{name}"')
 
     def test_nodes_without_http(self):

@@ -7,11 +7,12 @@ import time
 import unittest
 
 from api import PASSWORD, Api, ApiCase, first_password
+from harness import FULL_HASH_COST
 
 
 class First(ApiCase):
     def test_the_first_password(self):
-        node = self.api_node(change=False)
+        node = self.api_node(change=False, env=FULL_HASH_COST)
         path = os.path.join(node.data, "admin_password")
         self.assertEqual(stat.S_IMODE(os.stat(path).st_mode), 0o600)
         password = first_password(node)
@@ -37,6 +38,9 @@ class First(ApiCase):
         self.refused(api.get("/nodes"), 401, "BAD_TOKEN")
         self.refused(node.open.login("admin", password), 401, "BAD_USERNAME_OR_PWD")
         self.assertEqual(node.open.logged_in("admin", PASSWORD).get("/nodes").status, 200)
+        node.stop()
+        with open(os.path.join(node.data, "store"), "rb") as file:
+            self.assertTrue(b"$argon2id$v=19$m=65536,t=2," in file.read(1 << 20), "the stored hash has the full cost")
 
     def test_it_is_stored(self):
         node = self.api_node()
@@ -176,11 +180,12 @@ class Login(ApiCase):
 
     def test_hashing_holds_nobody_up(self):
         """Passwords are looked at one after the other; what needs none is answered meanwhile."""
-        node = self.api_node()
+        node = self.api_node(env=FULL_HASH_COST)
+        self.assertEqual(node.api.post("/users", {"username": "ann", "password": PASSWORD, "role": "viewer"}).status, 200)
         done = []
 
         def login(i):
-            self.assertEqual(node.open.login("admin", PASSWORD).status, 200)
+            self.assertEqual(node.open.login("ann", PASSWORD).status, 200)
             done.append(i)
         threads = [threading.Thread(target=login, args=(i,)) for i in range(8)]
         for t in threads:
@@ -195,7 +200,7 @@ class Login(ApiCase):
 class Stopping(ApiCase):
     def test_with_calls_under_way(self):
         """A node that stops answers, or ends, what it is asked, and leaves nothing behind."""
-        node = self.api_node()
+        node = self.api_node(env=FULL_HASH_COST)
 
         def guess():
             try:

@@ -110,7 +110,7 @@ class Bridge(Case):
         while missing:      # QoS 1: up/0 may come again
             missing.discard(here.recv_publish(timeout=WAIT).topic)
         edge.process.kill()
-        until(lambda: "connected=false" in node.cli("ctl", "clients", "show", "edge").stdout, WAIT, "the edge away")
+        until(lambda: "connected=false" in node.ask("clients", "show", "edge"), WAIT, "the edge away")
         for i in range(5):
             here.publish(f"down/{i}", b"x", qos=1)
         node.stop()
@@ -124,7 +124,7 @@ class Bridge(Case):
         """Remapped topics; RETAIN survives the way, as try_private asks for."""
         node = self.node()
         edge = self.edge(node, "mqttv311", "topic # both 1 local/ plant/7/")
-        until(lambda: "connected=true" in node.cli("ctl", "clients", "show", "edge").stdout, WAIT, edge.log)
+        until(lambda: "connected=true" in node.ask("clients", "show", "edge"), WAIT, edge.log)
         there, here = self.client_of(edge.port, "there"), self.connected(node)
         here.subscribe("plant/#", qos=1)
         there.publish("local/speed", b"3", qos=1, retain=True)

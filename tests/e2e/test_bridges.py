@@ -86,7 +86,7 @@ class Messages(BridgeCase):
         line.restore()
         self.assertEqual([int(self.take(listener).payload) for _ in range(20)], list(range(20)))
         self.reload(site, {"authorization.file": acl})
-        until(lambda: "$bridge/up" not in site.cli("ctl", "clients", "list").stdout, WAIT, "the session of a removed bridge")
+        until(lambda: "$bridge/up" not in site.ask("clients", "list"), WAIT, "the session of a removed bridge")
 
     def test_old_topics_are_unsubscribed(self) -> None:
         hub = self.node()

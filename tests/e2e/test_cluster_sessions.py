@@ -286,7 +286,7 @@ class Faults(ClusterCase):
             client = self.connected(nodes[0], client_id, LONG, clean=False)
         finally:
             nodes[2].thaw()
-        until(lambda: "before_connect=1" in nodes[2].cli("ctl", "listeners").stdout, WAIT,
+        until(lambda: "before_connect=1" in nodes[2].ask("listeners"), WAIT,
               lambda: nodes[2].cli("ctl", "listeners").stdout)
         nodes.await_linked()
         client.barrier()

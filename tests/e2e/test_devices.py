@@ -129,14 +129,14 @@ class Users(DevicesCase):
 
     def test_many(self):
         """Ten thousand times the usual: listed by pages and found quickly."""
-        count = 100000
+        count = harness.series_size(20000, 100000)
         for at in range(0, count, 10000):
             body = [{"user_id": f"press-{i:06}", "password_hash": BCRYPT_HASH} for i in range(at, at + 10000)]
             self.assertEqual(self.api.post(USERS + "/import_users", body).data, {"success": 10000})
-        page = self.api.get(USERS + "/users", page=500, limit=200).data
-        self.assertEqual((page["meta"]["count"], page["data"][0]["user_id"], len(page["data"])), (count, "press-099800", 200))
-        self.assertEqual(self.api.get(USERS + "/users", like_user_id="s-04242").data["meta"]["count"], 10)
-        self.comes_in(self.broker, "press-077777", "secret")
+        page = self.api.get(USERS + "/users", page=count // 200, limit=200).data
+        self.assertEqual((page["meta"]["count"], page["data"][0]["user_id"], len(page["data"])), (count, f"press-{count - 200:06}", 200))
+        self.assertEqual(self.api.get(USERS + "/users", like_user_id="s-01242").data["meta"]["count"], 10)
+        self.comes_in(self.broker, "press-017777", "secret")
 
 
 class Rules(DevicesCase):

@@ -24,7 +24,7 @@ class ExhookCase(Case):
         return self.node({"plugins.exhook": {"mine": {"url": server.url, **more}}, **(settings or {})})
 
     def shown(self, node: Node, name: str = "mine") -> dict[str, str]:
-        lines = node.cli("ctl", "plugins", "show", name).stdout.splitlines()[1:]
+        lines = node.ask("plugins", "show", name).splitlines()[1:]
         return {k.strip(): v.strip() for k, _, v in (line.partition(":") for line in lines)}
 
 

@@ -180,7 +180,7 @@ class Topics(Case):
             client.connect()
             client.subscribe("r/#")
             self.assertEqual(sorted(client.recv_publish().payload for _ in range(2)), [b"x", b"y"])
-        until(lambda: "retained.count                : 0\n" in node.cli("ctl", "broker", "stats").stdout,
+        until(lambda: "retained.count                : 0\n" in node.ask("broker", "stats"),
               WAIT, "expired")
         pub.publish("r/3", b"x", 1, retain=True)
 
@@ -294,12 +294,12 @@ class Events(ClusterCase):
         watcher.subscribe("$SYS/brokers/+/clients/#")
         for name in ("a/+", "#"):
             self.connected(node, name).reset()
-        until(lambda: node.cli("ctl", "clients", "list").stdout.count("Client(") == 1, WAIT, "the others gone")
+        until(lambda: node.ask("clients", "list").count("Client(") == 1, WAIT, "the others gone")
         watcher.unsubscribe("$SYS/brokers/+/clients/#")     # of which nothing is told unless configured
         self.assertEqual([p for p in watcher.barrier() if p.type == PUBLISH], [])
         watcher.subscribe("$SYS/brokers/+/clients/#")
         watcher.disconnect()
-        until(lambda: "(w," not in node.cli("ctl", "clients", "list").stdout, WAIT, "gone")
+        until(lambda: "(w," not in node.ask("clients", "list"), WAIT, "gone")
         self.assertTrue(node.is_alive())
 
 

@@ -7,7 +7,7 @@ import re
 import threading
 import time
 
-from harness import Stopwatch, until
+from harness import Stopwatch, series_size, until
 from hostile import HostileCase, cpu_seconds, descriptors_wanted, memory_kb, reset
 from mqttlib import unique
 from wire import *  # noqa: F403
@@ -120,10 +120,10 @@ class Topics(HostileCase):
             self.assertLess(stopwatch.seconds(), 5)
 
     def test_row_09_a_million_subscriptions(self):
-        """That differ in the last level, by one client: 250 bytes each are allowed."""
-        count, batch, topic = 1_000_000, 20_000, unique()
+        """That differ in the last level, by one client: 250 bytes each are allowed. Only the long series has a million."""
+        count, batch, topic = series_size(200_000, 1_000_000), 20_000, unique()
         broker = self.node()
-        with self.attack(broker, 250) as watch:
+        with self.attack(broker, count // 4000) as watch:
             client = self.connected(broker)
             client.timeout = 60
             for start in range(0, count, batch):
@@ -206,13 +206,14 @@ class Readers(HostileCase):
 
     def test_row_19_ten_thousand_slow_readers(self):
         """10,000 subscribers with small windows that read a byte a second; 60 KB for each. 40 KB of each may stay in the
-        broker. Everybody else is served."""
-        descriptors_wanted(CROWD + 500)
+        broker. Everybody else is served. Only the long series has so many."""
+        readers = series_size(2000, CROWD)
+        descriptors_wanted(readers + 500)
         broker = self.node({"mqtt.max_outbuf": 32768})
         topic = unique()
-        with self.attack(broker, 400) as watch:
+        with self.attack(broker, readers // 25) as watch:
             hello = b"".join((b"\x10\x0c\0\4MQTT\4\2\0\0\0\0", subscribe(1, [(topic, 0)], version=V311)))
-            crowd = self.crowd(broker, CROWD, hello, receive_buffer=2304, answer=CONNACK_OF_311 + b"\x90\x03\0\1\0")
+            crowd = self.crowd(broker, readers, hello, receive_buffer=2304, answer=CONNACK_OF_311 + b"\x90\x03\0\1\0")
             idle_kb = memory_kb(broker, "VmRSS")
             for n in range(60):
                 watch.publisher.publish(topic, b"x" * 1000, qos=1)
@@ -229,7 +230,7 @@ class Readers(HostileCase):
             before = cpu_seconds(broker)
             time.sleep(1)
             self.assertLess(cpu_seconds(broker) - before, 0.5, "busy though nobody reads")
-            print(f"    {(idle_kb - 0) / 1024:.0f} MB with {CROWD} idle subscribers")
+            print(f"    {(idle_kb - 0) / 1024:.0f} MB with {readers} idle subscribers")
             for sock in crowd:
                 reset(sock)
             watch.check(3)

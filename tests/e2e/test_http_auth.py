@@ -153,7 +153,7 @@ class HttpAuth(Case):
             self.assertEqual(sock.recv(4, socket.MSG_WAITALL)[3], 0x88)
 
     def counter(self, node, name):
-        return next(int(line.split(":")[1]) for line in node.cli("ctl", "broker", "metrics").stdout.splitlines()
+        return next(int(line.split(":")[1]) for line in node.ask("broker", "metrics").splitlines()
                     if line.split(":")[0].strip() == "authentication.http." + name)
 
     def test_a_server_that_hangs_holds_up_no_password(self):
@@ -237,7 +237,7 @@ class HttpAuth(Case):
         self.server.stop()
         for _ in range(5):
             self.connects(node, 0x88)
-        until(lambda: "authentication_server" in node.cli("ctl", "alarms", "list").stdout, 20, "the alarm")
+        until(lambda: "authentication_server" in node.ask("alarms", "list"), 20, "the alarm")
         self.logged(node, "left alone for a while")
         self.connects(node, 0x88)
 

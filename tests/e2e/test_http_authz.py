@@ -215,7 +215,7 @@ class HttpAuthz(AskedCase):
         self.server.stop()
         for i in range(7):
             client.publish(f"yes/{i}", qos=1, expect=(NO,))
-        until(lambda: "authorization_server" in node.cli("ctl", "alarms", "list").stdout, 20, "the alarm")
+        until(lambda: "authorization_server" in node.ask("alarms", "list"), 20, "the alarm")
         self.logged(node, "acl http server does not answer, it is left alone")
         self.assertEqual((self.counter(node, "authorization.http.failed"), self.counter(node, "authorization.http.left_alone")), (5, 2))
 

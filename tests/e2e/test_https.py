@@ -81,7 +81,7 @@ class Https(ApiCase):
         self.assertNotEqual(fresh, before)
         with open(f"{folder}/server.pem", "w", encoding="utf-8") as file:
             file.write("no certificate\n")
-        until(lambda: "certificates" in node.cli("ctl", "alarms", "list").stdout, WAIT, "an alarm")
+        until(lambda: "certificates" in node.ask("alarms", "list"), WAIT, "an alarm")
         self.logged(node, f"listener=https what=certificate file={folder}/server.pem")
         self.assertEqual(self.serial(f"{folder}/ca.pem"), fresh, "the old one stays")
 

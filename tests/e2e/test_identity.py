@@ -142,11 +142,11 @@ class Revoked(IdentityCase):
         with open(f"{certs}/crl.pem", "w", encoding="utf-8") as file:
             file.write("-----BEGIN X509 CRL-----\nnot one\n-----END X509 CRL-----\n")
         node.cli("ctl", "pem_cache", "clean")
-        until(lambda: "certificates" in node.cli("ctl", "alarms", "list").stdout, 20, "the alarm")
+        until(lambda: "certificates" in node.ask("alarms", "list"), 20, "the alarm")
         self.works(node, *self.cert("alice", certs))
         make_certs(certs)
         node.cli("ctl", "pem_cache", "clean")
-        until(lambda: "certificates" not in node.cli("ctl", "alarms", "list").stdout, 20, "the end of the alarm")
+        until(lambda: "certificates" not in node.ask("alarms", "list"), 20, "the end of the alarm")
 
     def test_a_missing_list_stops_the_start(self):
         node = self.tls_node({"crlfile": "/nowhere/crl.pem"}, start=False)

@@ -20,7 +20,7 @@ from typing import Any, Iterator, Optional
 
 import wire
 from broker import Port
-from harness import Case, Raw, accepts, certs, covey, die_with_parent, environment, program, scratch, tls_context, until
+from harness import Case, Raw, accepts, certs, covey, die_with_parent, environment, program, scratch, series_size, tls_context, until
 
 DYNSEC = next(path for arch in sorted(os.listdir("/usr/lib"))
               if os.path.exists(path := f"/usr/lib/{arch}/mosquitto_dynamic_security.so"))
@@ -273,7 +273,7 @@ class Property(Case):
         return allowed | {("logs in", who) for who in was_in}, allows | {("logs in", who) for who in is_in & was_in}
 
     def test_covey_allows_no_more_than_mosquitto(self) -> None:
-        first, n = int(os.environ.get("COVEY_SEED", "0")), int(os.environ.get("COVEY_SEEDS", "30"))
+        first, n = int(os.environ.get("COVEY_SEED", "0")), int(os.environ.get("COVEY_SEEDS", series_size(20, 100)))
         counts = {kind: [0, 0] for kind in ("logs in", "subscribes", "publishes", "receives")}
         for seed in range(first, first + n):
             with self.subTest(seed=seed):

@@ -113,12 +113,12 @@ class JwksUrl(JwtCase):
             node.start()
             self.await_log(node, f'jwks not fetched keys_in_force=1 error="{error}"')
             self.comes_in(node, self.signed("first")).barrier()
-        until(lambda: "jwks_server" in node.cli("ctl", "alarms").stdout, WAIT, "the alarm")
+        until(lambda: "jwks_server" in node.ask("alarms"), WAIT, "the alarm")
         node.configure({**node.settings, "authentication.jwt.jwks_url": issuer.url + "/other"})
         self.assertEqual(node.cli("ctl", "reload").returncode, 0)
         self.is_refused(node, self.signed("first"), reason=TRY_AGAIN)
         issuer.publish(key)
-        until(lambda: "answers again" in node.log() and "jwks_server" not in node.cli("ctl", "alarms").stdout, 2 * WAIT, "no alarm")
+        until(lambda: "answers again" in node.log() and "jwks_server" not in node.ask("alarms"), 2 * WAIT, "no alarm")
         self.comes_in(node, self.signed("first")).barrier()
 
     def test_a_silent_server_holds_up_only_tokens_with_unknown_keys(self) -> None:

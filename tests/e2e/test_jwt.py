@@ -255,7 +255,7 @@ class Files(JwtCase):
         self.is_refused(node, self.token({}))
         self.write("secret", b"short")
         node.cli("ctl", "auth", "reload")
-        harness.until(lambda: "password_file" in node.cli("ctl", "alarms", "list").stdout, 20, "the alarm")
+        harness.until(lambda: "password_file" in node.ask("alarms", "list"), 20, "the alarm")
         self.comes_in(node, self.token({}, key=b"another secret, as long"))
 
     def test_no_token_is_told(self):

@@ -154,7 +154,7 @@ class Numbers(Case):
             client.expect_closed(timeout=WAIT)
         self.assertIn("connections_max=", node.cli("ctl", "listeners").stdout)
         first.disconnect()
-        until(lambda: "current_conn    : 1" in node.cli("ctl", "listeners").stdout, WAIT, "one connection")
+        until(lambda: "current_conn    : 1" in node.ask("listeners"), WAIT, "one connection")
         self.connected(node)
 
 

@@ -121,14 +121,14 @@ class NamedFiles(AuthCase):
         def metrics():
             with urllib.request.urlopen(f"http://127.0.0.1:{port.number}/metrics", timeout=10) as answer:
                 return dict(re.findall(r'covey_certificate_days{listener="ssl:default",part="(\w+)"} (-?\d+)', answer.read().decode()))
-        said = until(lambda: "certificate_expires/ssl:default" in node.cli("ctl", "alarms").stdout and node.cli("ctl", "alarms").stdout, 20, "the alarm")
+        said = until(lambda: "certificate_expires/ssl:default" in node.ask("alarms") and node.ask("alarms"), 20, "the alarm")
         self.assertIn("renew it", said)
         self.assertIn(metrics()["certificate"], ("4", "5"))
         self.assertGreater(int(metrics()["authority"]), 300)
         shutil.copy(certificate(node.dir, "later.pem", -1, 89), server)
         self.assertEqual(node.cli("ctl", "reload").returncode, 0)
         self.assertIn(metrics()["certificate"], ("88", "89"))
-        until(lambda: "certificate_expires" not in node.cli("ctl", "alarms").stdout, 20, "the end of the alarm")
+        until(lambda: "certificate_expires" not in node.ask("alarms"), 20, "the end of the alarm")
 
     def test_certificates_that_are_out_of_date(self):
         """At the start there is no other, and the clock may be wrong: a warning and an alarm. It replaces none that is good."""
@@ -144,7 +144,7 @@ class NamedFiles(AuthCase):
                 self.assertEqual(done.returncode, 0, done)
                 self.assertIn(f"server.pem: the certificate {said}", done.stderr)
                 node.start()
-                until(lambda: "certificate_out_of_date" in node.cli("ctl", "alarms").stdout, 20, "the alarm")
+                until(lambda: "certificate_out_of_date" in node.ask("alarms"), 20, "the alarm")
                 shutil.copy(good, in_use)
                 self.assertEqual(node.cli("ctl", "reload").returncode, 0)
                 self.connected(node, tls=True)

@@ -66,7 +66,7 @@ class Overload(Case):
                     break
                 pub.publish("fill", b"x" * 500000)
                 pub.barrier()
-            until(lambda: stat(node, "overload_protection.level") == level, WAIT, lambda: node.cli("ctl", "olp", "status").stdout)
+            until(lambda: stat(node, "overload_protection.level") == level, WAIT, lambda: node.ask("olp", "status"))
         fill(1, 60)
         until(lambda: self.refused(node), WAIT, "nobody is refused")
         pub.publish("t", b"still")

@@ -49,7 +49,7 @@ class AuthCase(Case):
         client.expect_closed()
 
     def metric(self, node, name):
-        lines = node.cli("ctl", "broker", "metrics").stdout.splitlines()
+        lines = node.ask("broker", "metrics").splitlines()
         return next(int(line.split(":")[1]) for line in lines if line.split(":")[0].strip() == name)
 
 

@@ -39,7 +39,7 @@ class PluginCase(Case):
         return self.node({"plugins.mosquitto": plugins, **{k.replace("__", "."): v for k, v in settings.items()}})
 
     def shown(self, node: Node, name: str = "probe") -> dict[str, str]:
-        lines = node.cli("ctl", "plugins", "show", name).stdout.splitlines()[1:]
+        lines = node.ask("plugins", "show", name).splitlines()[1:]
         return {k.strip(): v.strip() for k, _, v in (line.partition(":") for line in lines)}
 
     def state(self, node: Node, name: str = "probe") -> str:
@@ -321,7 +321,7 @@ class TestFailures(PluginCase):
         """What a plugin prints just before it ends, much and without an end of line."""
         node = self.with_plugins({"probe": probe(on_failure="ignore")})
         self.connected(node).publish("exit/x", (b"m" * 3000 + b"\n") * 3 + b"last words", qos=1)
-        until(lambda: "last words" in node.cli("ctl", "plugins", "show", "probe").stdout, 10, node.log)
+        until(lambda: "last words" in node.ask("plugins", "show", "probe"), 10, node.log)
 
     def test_plugin_that_cannot_be_loaded(self) -> None:
         node = self.with_plugins({"none": {"file": "/nowhere/none.so", "on_failure": "ignore"},
@@ -329,7 +329,7 @@ class TestFailures(PluginCase):
         self.connected(node).publish("x", b"1", qos=1)
         self.assertIn("/nowhere/none.so", self.shown(node, "none")["error"])
         self.assertIn("mosquitto_plugin_init answered 13", self.shown(node, "bad")["error"])
-        until(lambda: "plugin/none" in node.cli("ctl", "alarms", "list").stdout, 20, node.log)
+        until(lambda: "plugin/none" in node.ask("alarms", "list"), 20, node.log)
 
     def test_no_process_outlives_the_node(self) -> None:
         node = self.with_plugins({"probe": probe()})

@@ -105,10 +105,10 @@ class PluginsOfACluster(ApiClusterCase):
         nodes[2].stop()
         self.ctrl(nodes[0], "createClient", "late", "-p", "right")
         nodes[2].start()
-        until(lambda: "plugin_commands" in nodes[2].cli("ctl", "alarms", "list").stdout, 20, nodes[2].log)
+        until(lambda: "plugin_commands" in nodes[2].ask("alarms", "list"), 20, nodes[2].log)
         self.assertNotIn("plugin_commands", nodes[1].cli("ctl", "alarms", "list").stdout)
         nodes[2].cli("ctl", "plugins", "restart", "dynsec")
-        until(lambda: "plugin_commands" not in nodes[2].cli("ctl", "alarms", "list").stdout, 20, nodes[2].log)
+        until(lambda: "plugin_commands" not in nodes[2].ask("alarms", "list"), 20, nodes[2].log)
 
         self.assertEqual(api.put("/plugins/dynsec/stop").status, 204)
         until(lambda: states() == ["stopped"] * 3, 20, lambda: str(states()))

@@ -56,7 +56,7 @@ class Quickstart(Case):
     @classmethod
     def run_it(cls, *options, machine=()):
         # Its compiler may know the files from the release that the tests have built (tests/runner.py).
-        env = harness.environment({"CCACHE_BASEDIR": cls.clone, "CCACHE_NOHASHDIR": "1"})
+        env = harness.environment({"CCACHE_BASEDIR": cls.clone, "CCACHE_NOHASHDIR": "1", **harness.FULL_HASH_COST})
         return subprocess.run([*machine, os.path.join(cls.clone, "deploy", "quickstart"), *options], capture_output=True, text=True,
                               stdin=subprocess.DEVNULL, env=env, timeout=500, check=False)
 

@@ -22,7 +22,7 @@ class Reload(Case):
         return self.reload(node)
 
     def alarms(self, node):
-        return node.cli("ctl", "alarms", "list").stdout
+        return node.ask("alarms", "list")
 
     def max_packet(self, node):
         client = node.client()

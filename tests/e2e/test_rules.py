@@ -246,7 +246,7 @@ class ToServers(ApiCase):
         other.leave()
         self.publish(self.connected(node, "a"), range(40))
         self.received(receiver, {n for n in range(40) if n % 10 != 3})
-        until(lambda: "failed=4" in node.cli("ctl", "rules", "actions").stdout, 20, node.log)
+        until(lambda: "failed=4" in node.ask("rules", "actions"), 20, node.log)
         self.received(third, {3, 23, 33})
         node.kill()
         node.start()

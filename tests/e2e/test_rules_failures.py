@@ -15,7 +15,7 @@ def republish(topic: str, **more: Any) -> dict[str, Any]:
 
 
 def ctl(node: Any, *words: str) -> str:
-    return str(node.cli("ctl", *words).stdout)
+    return str(node.ask(*words))
 
 
 class Failures(ApiCase):

@@ -40,7 +40,7 @@ class Keys(ApiCase):
         self.assertIn(f"warning: {SRV}.request_timeout: 30 has no unit and counts as 30ms: write that, or 30s", checked.stderr)
         self.logged(node, "connector value doubtful id=http:srv key=request_timeout")
         self.connected(node, "a").publish("t", b"1", qos=1, expect=(0,))
-        until(lambda: "Timeout" in node.cli("ctl", "rules", "actions").stdout, 25, node.log)      # sooner than 30 s
+        until(lambda: "Timeout" in node.ask("rules", "actions"), 25, node.log)      # sooner than 30 s
 
     def test_a_size_with_a_fraction_limits_the_queue(self) -> None:
         node = self.api_node(self.settings({}, {"parameters": {"body": "${payload}"}, "resource_opts": {"max_buffer_bytes": "1.5KB"}}))

@@ -25,7 +25,7 @@ def rules(port: int, topic: str = "in/#", **connector: Any) -> dict[str, Any]:
 
 class Client(BridgeCase):
     def await_source(self, node: Any, text: str = "mqtt:in connected") -> None:
-        until(lambda: text in node.cli("ctl", "rules", "sources").stdout, WAIT, node.log)
+        until(lambda: text in node.ask("rules", "sources"), WAIT, node.log)
 
     def test_a_server_that_refuses_keep_alive_0(self) -> None:
         hub = Mosquitto(self, "max_keepalive 60")
@@ -131,7 +131,7 @@ class Messages(BridgeCase):
         settings["rule_engine.actions"]["http"] = {"full": {"connector": "down", "resource_opts": {"max_buffer_messages": 3}}}
         settings["rule_engine.rules"]["in"]["actions"].append("http:full")
         node = self.node(settings)
-        until(lambda: "mqtt:in connected" in node.cli("ctl", "rules", "sources").stdout, WAIT, node.log)
+        until(lambda: "mqtt:in connected" in node.ask("rules", "sources"), WAIT, node.log)
         listener, sender = self.peer(node, "in/#"), self.peer(hub)
         for n in range(6):
             sender.publish("in/1", b"%d" % n, qos=1)

@@ -105,7 +105,7 @@ class Http(ActionCase):
         node.configure({})
         node.start()
         self.shows(node, "out", "deleted queuing=3")
-        until(lambda: "action_deleted/http:out" in node.cli("ctl", "alarms").stdout, 30, node.log)
+        until(lambda: "action_deleted/http:out" in node.ask("alarms"), 30, node.log)
         self.assertEqual(node.cli("ctl", "rules", "discard", "http:out").stdout, "discarded=3\n")
         self.assertEqual(node.cli("ctl", "rules", "actions").stdout, "")
         node.kill()

@@ -21,7 +21,7 @@ class ToServer(ApiCase):
             client.publish("t", json.dumps({"n": n, **more}).encode(), qos=1, expect=(0,))
 
     def counts(self, node, text):
-        until(lambda: text in node.cli("ctl", "rules", "actions").stdout, 60, lambda: node.cli("ctl", "rules", "actions").stdout + node.log())
+        until(lambda: text in node.ask("rules", "actions"), 60, lambda: node.ask("rules", "actions") + node.log())
 
     def away(self, node, server, sender, numbers):
         """The server is killed, messages come, the node is killed, and both come back."""

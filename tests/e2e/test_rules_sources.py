@@ -21,7 +21,7 @@ class Sources(ApiCase):
                 "rule_engine.rules": {"forward": FORWARD}}
 
     def until_subscribed(self, head):
-        until(lambda: "cmd/#" in head.cli("ctl", "subscriptions", "list").stdout, 20, head.log)
+        until(lambda: "cmd/#" in head.ask("subscriptions", "list"), 20, head.log)
 
     def test_messages_come_from_another_broker(self):
         """This node is away for a while, is killed, and the other one, too."""
@@ -132,7 +132,7 @@ class SourcesOfACluster(ApiClusterCase):
         api.post("/connectors", {"type": "mqtt", "name": "head", "server": f"127.0.0.1:{head.port}"})
         api.post("/sources", {"type": "mqtt", "name": "in", "connector": "head", "parameters": {"topic": "cmd/#"}})
         api.post("/rules", {"id": "forward", **FORWARD})
-        until(lambda: "cmd/#" in head.cli("ctl", "subscriptions", "list").stdout, 20, head.log)
+        until(lambda: "cmd/#" in head.ask("subscriptions", "list"), 20, head.log)
         listener, sender = self.connected(nodes[2], "listener"), self.connected(head, "s")
         listener.subscribe("from/#", qos=1)
         for n in range(50):

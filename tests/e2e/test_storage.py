@@ -8,22 +8,11 @@ import unittest
 
 import harness
 import wire
-from harness import ROOT, Case, until
+from harness import Case, until
 
 SESSION = [(wire.SESSION_EXPIRY, 3600)]
 UNLIMITED = {"mqtt.max_mqueue_len": 0, "mqtt.max_mqueue_bytes": 0}
 PAYLOAD = b"x" * 10000
-_preload = None
-
-
-def preload():
-    """The library that makes a disk fail (tests/io/failing_disk.c), built once."""
-    global _preload
-    if _preload is None:
-        _preload = os.path.join(harness.scratch(), "failing_disk.so")
-        subprocess.run(["gcc", "-O1", "-shared", "-fPIC", "-D_GNU_SOURCE", f"-I{ROOT}", "-o", _preload,
-                        os.path.join(ROOT, "tests", "io", "failing_disk.c"), "-ldl"], check=True)
-    return _preload
 
 
 class Storage(Case):
@@ -191,7 +180,7 @@ class DiskFails(Storage):
         folder = harness.scratch()
         data = os.path.join(folder, "data")
         self.fault = os.path.join(folder, "fault")
-        return self.node(UNLIMITED, data=data, env={"LD_PRELOAD": preload(), "COVEY_TEST_DISK_DIR": data,
+        return self.node(UNLIMITED, data=data, env={"LD_PRELOAD": harness.preloadable("tests/io/failing_disk.c"), "COVEY_TEST_DISK_DIR": data,
                                                     "COVEY_TEST_DISK_FAULT": self.fault})
 
     def set_fault(self, text):

@@ -128,12 +128,12 @@ class Trace(Case):
 
     def test_how_they_end(self):
         node = self.traced("client", "c1", "--to", "t", "--duration", "1s", settings={"trace.max_file_size": "4KB"})
-        until(lambda: "status=stopped" in node.cli("ctl", "trace", "list").stdout, WAIT, "the end of its time")
+        until(lambda: "status=stopped" in node.ask("trace", "list"), WAIT, "the end of its time")
         self.start(node, "client", "c1", "--to", "full")
         client = self.connected(node, client_id="c1")
         for _ in range(200):
             client.publish("x", b"", qos=1)
-        until(lambda: "the file is full" in node.cli("ctl", "trace", "list").stdout, WAIT, "the end of its file")
+        until(lambda: "the file is full" in node.ask("trace", "list"), WAIT, "the end of its file")
         self.assertLessEqual(len(self.text(node, "full")), 4096)
         for name in ("t", "full"):
             self.assertEqual(node.cli("ctl", "trace", "delete", name).stdout, "ok\n")
