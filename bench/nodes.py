@@ -42,8 +42,8 @@ class Node:
     """One node of this build; more: lines of its configuration that come last; env: keys of it as variables."""
 
     def __init__(self, folder: str, number: int, ports: list[int], seeds: list[str], pin: tuple[str, ...] = (), http: bool = False,
-                 more: str = "", env: dict[str, str] | None = None):
-        self.number, self.pin = number, pin
+                 more: str = "", env: dict[str, str] | None = None, program: str = COVEY):
+        self.number, self.pin, self.program = number, pin, program
         self.dir = os.path.join(folder, f"n{number}")
         os.makedirs(self.dir)
         self.port, self.http = ports
@@ -69,7 +69,7 @@ mqtt: {{max_mqueue_len: 100000, max_subscriptions: 0, max_topic_levels: 128}}
 
     def start(self) -> "Node":
         with open(os.path.join(self.dir, "log"), "ab") as log:
-            self.process = subprocess.Popen([*self.pin, COVEY, "foreground", "--config", self.conf], stdout=log, stderr=log,
+            self.process = subprocess.Popen([*self.pin, self.program, "foreground", "--config", self.conf], stdout=log, stderr=log,
                                             stdin=subprocess.DEVNULL, env=self.env)
         return self
 
@@ -79,7 +79,7 @@ mqtt: {{max_mqueue_len: 100000, max_subscriptions: 0, max_topic_levels: 128}}
         return self.process.pid
 
     def ctl(self, *words: str) -> str:
-        command = [COVEY, "--config", self.conf, "ctl", *words]
+        command = [self.program, "--config", self.conf, "ctl", *words]
         return subprocess.run(command, capture_output=True, text=True, check=False, env=self.env).stdout
 
     def links(self) -> dict[str, dict[str, Any]]:
