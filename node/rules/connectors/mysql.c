@@ -4,7 +4,7 @@
 #include "node/rules/connectors/statement.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
-#include "proto/base/utf8.h"
+#include "node/rules/sql/utf8.h"
 
 #include <mariadb/errmsg.h>
 #include <mariadb/mysql.h>
@@ -259,14 +259,6 @@ static bool prepare(struct mysql *m, const char *sql)
     return !failed;
 }
 
-static bool is_utf8(const char *text, unsigned long size)
-{
-    uint32_t c, n = 1;
-    for (unsigned long at = 0; text && n && at < size; at += n)
-        n = utf8_char((const uint8_t *)text + at, (uint32_t)(size - at), &c);
-    return n > 0;
-}
-
 static bool execute(struct mysql *m, struct statement *s)
 {
     MYSQL_BIND values[STATEMENT_VALUES_MAX];
@@ -274,7 +266,8 @@ static bool execute(struct mysql *m, struct statement *s)
     int failed = 1;
     memset(values, 0, sizeof values);
     for (uint32_t i = 0; i < s->n; i++) {
-        values[i].buffer_type = is_utf8(s->values[i], s->sizes[i]) ? MYSQL_TYPE_STRING : MYSQL_TYPE_BLOB;
+        const bool is_text = !s->values[i] || utf8_is_well_formed(bytes_of(s->values[i], s->sizes[i]));
+        values[i].buffer_type = is_text ? MYSQL_TYPE_STRING : MYSQL_TYPE_BLOB;
         values[i].buffer = s->values[i];
         values[i].buffer_length = s->sizes[i];
         values[i].length = &s->sizes[i];

@@ -24,8 +24,8 @@ struct pattern {
     struct bytes expression, text;
     bool is_utf8;           /* PCRE2 need not validate the text */
     uint32_t rescan_shift;  /* a search may read the rest of the text, at 1 unit for 2^shift bytes */
-    size_t position;        /* in the text, before the last item */
-    uint64_t work_per_byte; /* of the last item */
+    size_t position;        /* the offset in the text before the last item */
+    uint64_t work_per_byte; /* the rate of the last item */
 };
 
 /* Returns how many bytes an item may read and then fail, which no later position reveals: the count of a
@@ -69,14 +69,6 @@ static void pattern_end(struct pattern *p)
     pcre2_code_free(p->code);
 }
 
-static bool is_utf8(struct bytes b)
-{
-    for (uint32_t at = 0, n, c; at < b.n; at += n)
-        if (!(n = utf8_char(b.p + at, b.n - at, &c)))
-            return false;
-    return true;
-}
-
 /* Before each search PCRE2 may look through the whole text for both cases of a letter that the match must
  * contain. */
 static bool may_seek_both_cases(const struct pattern *p)
@@ -98,7 +90,7 @@ static bool pattern_begin(struct eval *e, struct pattern *p, const struct value 
     if (!eval_spend(e, (uint64_t)p->expression.n * WORK_COMPILED_BYTE))
         return false;
     /* With PCRE2_MATCH_INVALID_UTF each search validates the rest of the text again. */
-    p->is_utf8 = is_utf8(p->text) &&
+    p->is_utf8 = utf8_is_well_formed(p->text) &&
                  !memmem(p->expression.p, p->expression.n, "\\C", 2); /* which can split a character */
     p->code = pcre2_compile(p->expression.p, p->expression.n,
                             PCRE2_UTF | PCRE2_AUTO_CALLOUT | (p->is_utf8 ? 0 : PCRE2_MATCH_INVALID_UTF),

@@ -27,6 +27,15 @@ static inline uint32_t utf8_count(struct bytes b)
     return n;
 }
 
+/* Unlike a string of MQTT, such a text may contain NUL. */
+static inline bool utf8_is_well_formed(struct bytes b)
+{
+    for (uint32_t at = 0, n, c; at < b.n; at += n)
+        if (!(n = utf8_char(b.p + at, b.n - at, &c)))
+            return false;
+    return true;
+}
+
 /* A plain byte is an ASCII character that needs no escape in a JSON string. */
 static inline bool utf8_is_plain(uint8_t c)
 {
@@ -35,7 +44,7 @@ static inline bool utf8_is_plain(uint8_t c)
 
 /* Counts the leading plain bytes among the UTF8_STEP bytes at p. */
 #ifdef __SSE2__
-enum { UTF8_STEP = 16 };
+enum { UTF8_STEP = 16, UTF8_BLOCK = 64 };
 static inline uint32_t utf8_plain_bytes(const uint8_t *p)
 {
     const __m128i x = _mm_loadu_si128((const __m128i *)(const void *)p);
@@ -44,6 +53,21 @@ static inline uint32_t utf8_plain_bytes(const uint8_t *p)
     const __m128i other = _mm_cmplt_epi8(x, _mm_set1_epi8(0x20)); /* signed: also 0x80 and above */
     return (uint32_t)__builtin_ctz(
         (unsigned)_mm_movemask_epi8(_mm_or_si128(_mm_or_si128(quote, slash), other)) | 1u << 16);
+}
+/* Marks the plain bytes among the UTF8_STEP bytes at p. Flipping bit 1 moves the quote next to the control
+ * characters, and the signed comparison also excludes 0x80 and above. */
+static inline __m128i utf8_plain_mask(const uint8_t *p)
+{
+    const __m128i x = _mm_loadu_si128((const __m128i *)(const void *)p);
+    return _mm_andnot_si128(_mm_cmpeq_epi8(x, _mm_set1_epi8('\\')),
+                            _mm_cmpgt_epi8(_mm_xor_si128(x, _mm_set1_epi8(2)), _mm_set1_epi8('"' ^ 2)));
+}
+/* Returns true if the UTF8_BLOCK bytes at p are all plain. */
+static inline bool utf8_is_plain_block(const uint8_t *p)
+{
+    const __m128i first = _mm_and_si128(utf8_plain_mask(p), utf8_plain_mask(p + 16)),
+                  second = _mm_and_si128(utf8_plain_mask(p + 32), utf8_plain_mask(p + 48));
+    return _mm_movemask_epi8(_mm_and_si128(first, second)) == 0xffff;
 }
 /* Returns a mask with a bit for each of the UTF8_STEP bytes at p that is not a digit. At least two bits
  * after those are set as sentinels. */
@@ -61,7 +85,7 @@ static inline uint32_t utf8_same_bytes(const uint8_t *a, const uint8_t *b)
     return (uint32_t)__builtin_ctz(~(unsigned)_mm_movemask_epi8(_mm_cmpeq_epi8(x, y)));
 }
 #else
-enum { UTF8_STEP = 8 };
+enum { UTF8_STEP = 8, UTF8_BLOCK = 8 };
 static inline uint32_t utf8_plain_bytes(const uint8_t *p)
 {
     const uint64_t ones = 0x0101010101010101, high = 0x8080808080808080;
@@ -75,6 +99,10 @@ static inline uint32_t utf8_plain_bytes(const uint8_t *p)
     const uint64_t special =
         (((quote - ones) & ~quote) | ((slash - ones) & ~slash) | ((x - ones * 0x20) & ~x) | x) & high;
     return special ? (uint32_t)__builtin_ctzll(special) / 8 : 8;
+}
+static inline bool utf8_is_plain_block(const uint8_t *p)
+{
+    return utf8_plain_bytes(p) == UTF8_BLOCK;
 }
 static inline uint32_t utf8_no_digits(const uint8_t *p)
 {
@@ -100,6 +128,9 @@ static inline uint32_t utf8_plain_begin(const uint8_t *p, uint32_t left)
         n += step = utf8_plain_bytes(p + n);
         if (step < UTF8_STEP)
             return n;
+        if (n == UTF8_BLOCK) /* a run of this length is likely to go on */
+            while (left - n >= UTF8_BLOCK && utf8_is_plain_block(p + n))
+                n += UTF8_BLOCK;
     }
     while (n < left && utf8_is_plain(p[n]))
         n++;

@@ -176,6 +176,26 @@ static void mutated_json_matches_the_parser(void **state)
     arena_fini(&a);
 }
 
+/* Long strings are scanned in blocks. */
+static void each_byte_of_a_long_string_is_checked(void **state)
+{
+    uint8_t text[300];
+    (void)state;
+    for (uint32_t at = 6; at < sizeof text - 2; at++) {
+        for (uint32_t c = 0; c < 256; c++) {
+            struct arena a = {0};
+            struct json_outline outline = {0};
+            memset(text, 'x', sizeof text);
+            bytes_put(text, bytes_str("{\"s\":\""));
+            bytes_put(text + sizeof text - 2, bytes_str("\"}"));
+            text[at] = (uint8_t)c;
+            assert_int_equal(json_outline(&a, bytes_of(text, sizeof text), &outline),
+                             c >= ' ' && c < 0x80 && c != '"' && c != '\\');
+            arena_fini(&a);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -183,6 +203,7 @@ int main(void)
         cmocka_unit_test(paths_do_not_mix),
         cmocka_unit_test(plain_json_needs_no_fallback),
         cmocka_unit_test(many_members_are_found),
+        cmocka_unit_test(each_byte_of_a_long_string_is_checked),
         cmocka_unit_test(mutated_json_matches_the_parser),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
