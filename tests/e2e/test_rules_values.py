@@ -103,6 +103,16 @@ class Republish(ActionCase):
         self.assertEqual((message.topic, json.loads(message.payload)), ("o/d7", {"n": 'a "b"', "m": None, "t": 21, "l": 5}))
         self.assertEqual(dict(message.props)[wire.CORRELATION], b"c\xff")
 
+    def test_long_paths_runs_and_placeholders_of_released_versions(self) -> None:
+        path, name = ".".join("a" * 200), "n" * 2000
+        runs = " + ".join(["nth(2, [1..10000])"] * 12)
+        sql = f"SELECT 7 AS {path}, {path} AS x, map_get('{path}', map_put('{path}', 8, map_new())) AS y, {runs} AS {name} FROM t"
+        action = {"function": "republish", "args": {"topic": "out", "payload": "${x} ${y} ${%s}" % name}}
+        client = self.connected(self.node({"rule_engine.rules": {"r": {"sql": sql, "actions": [action]}}}), "a")
+        client.subscribe("out")
+        client.publish("t", b"")
+        self.assertEqual(client.recv_publish(timeout=20).payload, b"7 8 24")
+
     def test_a_long_integer_keeps_its_digits(self) -> None:
         """Also in the answer of a dry run, where it is a string."""
         payload = '{"iccid":89860012345678901234}'

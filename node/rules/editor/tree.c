@@ -6,7 +6,7 @@
 
 const char *const tree_kinds[] = {"value",    "path",   "list", "call",  "case",    "case_of", "and",
                                   "or",       "not",    "in",   "match", "compare", "add",     "subtract",
-                                  "multiply", "divide", "div",  "mod",   "negate",  NULL};
+                                  "multiply", "divide", "div",  "mod",   "negate",  "range",   NULL};
 const char *const tree_ops[] = {"=", "<>", "<", "<=", ">", ">=", NULL};
 
 static struct value word(const char *text)
@@ -57,6 +57,10 @@ static struct value expr_json(struct arena *a, const struct expr *e)
         response_put(a, &o, "value", e->value);
     if (e->kind == EXPR_PATH)
         response_put(a, &o, "path", steps_json(a, e->steps));
+    if (e->kind == EXPR_RANGE) {
+        response_put(a, &o, "first", value_int(e->steps->from));
+        response_put(a, &o, "last", value_int(e->steps->to));
+    }
     if (e->kind == EXPR_CALL)
         response_put(a, &o, "name", word(e->function->name));
     if (e->kind == EXPR_COMPARE)

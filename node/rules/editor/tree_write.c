@@ -241,6 +241,12 @@ static void expr(struct text *t, const struct value *e, enum level least)
         path(t, part(t, e, "path", VALUE_LIST));
     } else if (kind == EXPR_LIST) {
         list(t, args, 0, "[", "]");
+    } else if (kind == EXPR_RANGE) {
+        put(t, "[");
+        write_value(&t->w, part(t, e, "first", VALUE_INT));
+        put(t, "..");
+        write_value(&t->w, part(t, e, "last", VALUE_INT));
+        put(t, "]");
     } else if (kind == EXPR_CALL) {
         struct bytes function = value_bytes(part(t, e, "name", VALUE_TEXT));
         t->is_invalid = t->is_invalid || !is_word(function);

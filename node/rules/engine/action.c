@@ -91,7 +91,8 @@ void action_unref(struct action *o)
 static uint8_t value_index_get(struct action *o, const struct template_part *placeholder)
 {
     uint32_t i = 0;
-    if (placeholder->kind != PART_PATH && placeholder->kind != PART_RESULT)
+    if ((placeholder->kind != PART_PATH && placeholder->kind != PART_RESULT) ||
+        placeholder->text.n > UINT16_MAX) /* a stored name has a length of 16 bits */
         return ACTION_VALUES_MAX;
     while (i < o->values_n && !bytes_eq(o->values[i].placeholder->text, placeholder->text))
         i++;

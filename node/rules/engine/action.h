@@ -120,7 +120,7 @@ struct request {
     /* Parts named "fallback:ID" come last; each holds the complete request for that fallback action. */
     struct request_part parts[ACTION_PARTS_MAX + ACTION_FALLBACKS_MAX];
     uint32_t parts_n;
-    uint64_t revision;   /* of the action that rendered the parts; 0 in a request of an earlier version */
+    uint64_t revision;   /* the revision of the action that rendered the parts; 0 from earlier versions */
     struct bytes values; /* see request_values.h */
 };
 /* Renders one part from values[i] for each placeholder part->text.parts[i]. On failure returns false and sets

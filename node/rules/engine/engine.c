@@ -73,7 +73,7 @@ struct dispatch {
     const struct engine_message *message; /* set until the message's fields are built; otherwise NULL */
     struct event_fields *fields;          /* storage for the message's fields */
     unsigned wants;
-    struct plan_input input; /* for plans; arena is NULL unless this is a publish */
+    struct plan_input input; /* the input of plans; arena is NULL unless this is a publish */
     uint64_t random;
     struct eval eval;
     struct rule_event event;

@@ -9,7 +9,7 @@ enum {
     STORED_IN_PART = 4, /* the data is one byte: the index of the part that has the real data */
     STORED_FIELD = 8,   /* the name is a key of the result instead of a placeholder */
     VALUE_HEAD_N = 7,
-    FIELDS_BYTES_MAX = 512, /* for the fields of the result that no placeholder names */
+    FIELDS_BYTES_MAX = 512, /* room for the fields of the result that no placeholder names */
 };
 
 /* ---- encoding --------------------------------------------------------------------------------------- */

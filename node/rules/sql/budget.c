@@ -21,8 +21,8 @@ bool eval_budget_fail(struct eval *e)
 }
 
 struct walk {
-    uint64_t work;  /* for the values, without their bytes */
-    uint64_t bytes; /* of strings and keys */
+    uint64_t work;  /* the work for the values, without their bytes */
+    uint64_t bytes; /* the bytes of strings and keys */
     uint64_t work_max;
 };
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/rules/sql/aliases.h"
+#include "node/rules/sql/eval.h"
 #include "node/rules/sql/functions.h"
 #include "node/rules/sql/host.h"
 #include "node/rules/sql/parse.h"
@@ -9,6 +10,9 @@
 #include <stdlib.h>
 
 /* Builds the syntax tree for the grammar's actions, and makes the checks that need no event. */
+
+/* Further lists [from..to] of a statement are built at each evaluation, within its budget. */
+enum { RUN_NUMBERS_STORED_MAX = 100000 };
 
 static void *zalloc(struct parse *p, size_t n)
 {
@@ -77,15 +81,13 @@ struct expr *expr_range(struct parse *p, struct span span, int64_t from, int64_t
         return NULL;
     }
     const uint32_t n = (uint32_t)(to - from) + 1;
-    p->run_numbers += n;
-    if (p->run_numbers > SQL_RUN_NUMBERS_MAX) {
-        parse_fail(p, span, "the runs of a statement have at most %d numbers in all", SQL_RUN_NUMBERS_MAX);
-        return NULL;
+    if (p->run_numbers + n > RUN_NUMBERS_STORED_MAX) {
+        struct expr *e = expr_new(p, EXPR_RANGE, span, NULL);
+        e->steps = step_new(p, STEP_RANGE, (struct bytes){0}, from, to);
+        return e;
     }
-    struct value *v = zalloc(p, sizeof *v * n);
-    for (uint32_t i = 0; i < n; i++)
-        v[i] = value_int(from + i);
-    return expr_value(p, span, value_list(v, n));
+    p->run_numbers += n;
+    return expr_value(p, span, list_of_range(&p->sql->arena, from, to));
 }
 
 /* A program that a message could supply would let devices run code, and would be compiled each time. */
@@ -153,19 +155,20 @@ struct step *step_named(struct parse *p, const struct step *path)
     return step;
 }
 
-struct step *steps_join(struct parse *p, struct span span, struct step *a, struct step *b)
+struct step *steps_prepend(struct step *first, struct step *rest)
 {
-    struct step **end = &a;
-    uint32_t n = 0;
-    for (; *end; end = &(*end)->next)
-        n++;
-    *end = b;
-    for (; b; b = b->next)
-        n++;
-    if (n <= PATH_STEPS_MAX)
-        return a;
-    parse_fail(p, span, "a path has at most %d steps", PATH_STEPS_MAX);
-    return NULL;
+    first->next = rest;
+    return first;
+}
+
+struct step *steps_reverse(struct step *steps)
+{
+    struct step *reversed = NULL;
+    for (struct step *next; steps; steps = next) {
+        next = steps->next;
+        reversed = steps_prepend(steps, reversed);
+    }
+    return reversed;
 }
 
 struct item *item_new(struct parse *p, struct span span, struct expr *e, struct step *as)

@@ -241,6 +241,20 @@ static struct value *args_eval(struct eval *e, const struct expr *x)
     return v;
 }
 
+static bool memory_check(struct eval *e)
+{
+    return e->arena->used <= 4 * (size_t)RULE_BYTES_MAX || eval_fail(e, "the rule needs too much memory");
+}
+
+struct value list_of_range(struct arena *a, int64_t from, int64_t to)
+{
+    const uint32_t n = (uint32_t)(to - from) + 1;
+    struct value *v = arena_alloc(a, sizeof *v * n);
+    for (uint32_t i = 0; i < n; i++)
+        v[i] = value_int(from + i);
+    return value_list(v, n);
+}
+
 static bool call_eval(struct eval *e, const struct expr *x, struct value *out)
 {
     const struct value *args = args_eval(e, x);
@@ -253,7 +267,7 @@ static bool call_eval(struct eval *e, const struct expr *x, struct value *out)
     *out = value_undefined();
     if (!function_call(e, x, args, out))
         return false;
-    return e->arena->used <= 4 * (size_t)RULE_BYTES_MAX || eval_fail(e, "the rule needs too much memory");
+    return memory_check(e);
 }
 
 /* Evaluates a path or call of DO or INCASE for the first element that needs it, and keeps the value. */
@@ -279,6 +293,9 @@ bool eval_expr(struct eval *e, const struct expr *x, struct value *out)
     case EXPR_LIST:
     case EXPR_CALL:
         return x->invariant ? invariant_eval(e, x, out) : call_eval(e, x, out);
+    case EXPR_RANGE:
+        *out = list_of_range(e->arena, x->steps->from, x->steps->to);
+        return memory_check(e);
     case EXPR_CASE:
     case EXPR_CASE_OF:
         return case_eval(e, x, out);

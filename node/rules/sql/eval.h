@@ -60,7 +60,7 @@ struct eval {
      * WHERE. */
     const struct step *cached_path;
     struct value cached_value;
-    struct invariant *invariants; /* of the FOREACH that is running, by expr.invariant - 1 */
+    struct invariant *invariants; /* the running FOREACH's cached values, by expr.invariant - 1 */
     uint64_t work_granted;        /* see budget.h */
     char error[160];              /* set when evaluation fails */
 };
@@ -105,9 +105,10 @@ bool path_get(struct eval *e, const struct value *parent, struct value base, con
               struct value *out);
 /* Evaluates a path whose first step names an alias or a field of the event. */
 bool path_eval(struct eval *e, const struct step *steps, struct value *out);
-/* Returns a copy of `base` with `v` stored at the path, which has at most PATH_STEPS_MAX steps. Missing
- * objects along the path are created. */
+/* Returns a copy of `base` with `v` stored at the path. Missing objects along the path are created. */
 struct value path_put(struct arena *a, struct value base, const struct step *steps, const struct value *v);
+/* Returns the list of the integers from `from` to `to`, which are at most RULE_ELEMENTS_MAX. */
+struct value list_of_range(struct arena *a, int64_t from, int64_t to);
 /* Whether two paths consist of keys only, and are equal. */
 bool path_is_same(const struct step *a, const struct step *b);
 /* Splits a string such as "a.b" into key steps. */

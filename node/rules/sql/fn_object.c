@@ -26,14 +26,8 @@ static bool mget(struct eval *e, const struct value *args, uint32_t n, struct va
 
 static bool map_put(struct eval *e, const struct value *args, uint32_t n, struct value *out)
 {
-    const struct step *path = path_of_text(e->arena, value_bytes(&args[0]));
-    uint32_t steps = 0;
     (void)n;
-    for (const struct step *s = path; s; s = s->next)
-        steps++;
-    if (steps > PATH_STEPS_MAX)
-        return eval_fail(e, "map_put(): a path has at most %d steps", PATH_STEPS_MAX);
-    *out = path_put(e->arena, args[2], path, &args[1]);
+    *out = path_put(e->arena, args[2], path_of_text(e->arena, value_bytes(&args[0])), &args[1]);
     return true;
 }
 

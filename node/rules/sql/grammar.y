@@ -85,8 +85,8 @@ item:
   | expr { $$ = item_new(p, @$, $1, NULL); }
   | expr as { $$ = item_new(p, @$, $1, $2); $$->as_span = @2; }
   | expr AS as { $$ = item_new(p, @$, $1, $3); $$->as_span = @3; };
-as: name as_steps { OR_STOP($$ = steps_join(p, @$, step_new(p, STEP_KEY, $1, 0, 0), $2)); };
-as_steps: %empty { $$ = NULL; } | as_steps as_step { OR_STOP($$ = steps_join(p, @$, $1, $2)); };
+as: name as_steps { $$ = steps_prepend(step_new(p, STEP_KEY, $1, 0, 0), steps_reverse($2)); };
+as_steps: %empty { $$ = NULL; } | as_steps as_step { $$ = steps_prepend($2, $1); };
 as_step:
     '.' name { $$ = step_new(p, STEP_KEY, $2, 0, 0); }
   | '.' TEXT { $$ = step_new(p, STEP_KEY, $2, 0, 0); }
@@ -136,17 +136,17 @@ args: %empty { $$ = NULL; } | args_some;
 args_some: expr | args_some ',' expr { $$ = args_join($1, $3); };
 function: NAME | DIV { $$ = bytes_str("div"); } | MOD { $$ = bytes_str("mod"); };
 
-path: name steps { OR_STOP($$ = steps_join(p, @$, step_new(p, STEP_KEY, $1, 0, 0), $2)); };
-steps: %empty { $$ = NULL; } | steps step { OR_STOP($$ = steps_join(p, @$, $1, $2)); };
+path: name steps { $$ = steps_prepend(step_new(p, STEP_KEY, $1, 0, 0), steps_reverse($2)); };
+steps: %empty { $$ = NULL; } | steps step { $$ = steps_prepend($2, $1); };
 step:
     '.' name { $$ = step_new(p, STEP_KEY, $2, 0, 0); }
   | '.' TEXT { $$ = step_new(p, STEP_KEY, $2, 0, 0); }
   | '[' index ']' { $$ = step_new(p, STEP_INDEX, (struct bytes){0}, $2, 0); }
-  | '[' index_path ']' { $$ = step_named(p, $2); }
+  | '[' index_path ']' { $$ = step_named(p, steps_reverse($2)); }
   | '[' index TO index ']' { $$ = step_new(p, STEP_RANGE, (struct bytes){0}, $2, $4); };
 index_path:
     NAME { $$ = step_new(p, STEP_KEY, $1, 0, 0); }
-  | index_path '.' NAME { OR_STOP($$ = steps_join(p, @$, $1, step_new(p, STEP_KEY, $3, 0, 0))); };
+  | index_path '.' NAME { $$ = steps_prepend(step_new(p, STEP_KEY, $3, 0, 0), $1); };
 index: INTEGER { $$ = $1.i; } | '-' INTEGER { $$ = -$2.i; };
 name: NAME | QUOTED;
 %%

@@ -7,7 +7,7 @@
 
 #include "node/rules/sql/sql.h"
 
-enum { SQL_JQ_CALLS_MAX = 8 }; /* in one statement; each takes milliseconds to compile */
+enum { SQL_JQ_CALLS_MAX = 8 }; /* calls in one statement; each takes milliseconds to compile */
 
 enum jq_outcome {
     JQ_DONE,        /* `output` is the JSON list of the program's results */
@@ -19,8 +19,8 @@ struct jq_job {
     struct bytes program;
     struct bytes input;  /* JSON text */
     uint64_t cpu_ns_max; /* 0 only compiles the program */
-    struct bytes output; /* in the arena */
-    uint64_t cpu_ns;     /* that the run took, without compiling */
+    struct bytes output; /* the results, in the arena */
+    uint64_t cpu_ns;     /* the time of the run, without compiling */
 };
 
 struct rule_host {

@@ -18,7 +18,7 @@ struct parse {
     uint32_t chars;
     uint32_t line_chars;  /* characters before the current line */
     bool is_key;          /* after a dot, a keyword is an ordinary name */
-    uint32_t run_numbers; /* numbers in all lists [from..to] so far */
+    uint32_t run_numbers; /* numbers in the lists [from..to] that the tree stores */
 };
 
 __attribute__((format(printf, 3, 4))) void parse_fail(struct parse *p, struct span span, const char *fmt,
@@ -37,8 +37,9 @@ struct expr *args_join(struct expr *a, struct expr *b); /* appends b to a */
 struct step *step_new(struct parse *p, enum step_kind kind, struct bytes key, int64_t from, int64_t to);
 /* Builds the step [path], whose index is the value at a path of keys. */
 struct step *step_named(struct parse *p, const struct step *path);
-/* Appends b to a. Reports an error and returns NULL if the path gets too long. */
-struct step *steps_join(struct parse *p, struct span span, struct step *a, struct step *b);
+/* The grammar collects steps last one first, so that a long path takes linear time. */
+struct step *steps_prepend(struct step *first, struct step *rest);
+struct step *steps_reverse(struct step *steps);
 
 struct item *item_new(struct parse *p, struct span span, struct expr *e, struct step *as);
 struct item *items_join(struct item *a, struct item *b);

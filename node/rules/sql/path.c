@@ -161,8 +161,8 @@ bool path_eval(struct eval *e, const struct step *steps, struct value *out)
 
 /* ---- writing -------------------------------------------------------------------------------------- */
 
-static struct value object_put(struct arena *a, const struct value *base, const struct step *s,
-                               const struct value *v)
+/* Replaces *base by a copy that has the step's key, and returns the value of that key in the copy. */
+static struct value *field_make(struct arena *a, struct value *base, const struct step *s)
 {
     uint32_t n = base->kind == VALUE_OBJECT ? base->n : 0, at = 0;
     struct field *fields = arena_alloc(a, sizeof *fields * ((size_t)n + 1));
@@ -170,34 +170,41 @@ static struct value object_put(struct arena *a, const struct value *base, const 
         memcpy(fields, base->fields, sizeof *fields * n);
     while (at < n && !bytes_eq(fields[at].name, s->key))
         at++;
-    struct value old = at < n ? fields[at].value : value_undefined();
-    fields[at] = (struct field){s->key, path_put(a, old, s->next, v)};
-    return value_object(fields, n + (at == n));
+    if (at == n)
+        fields[at] = (struct field){s->key, value_undefined()};
+    *base = value_object(fields, n + (at == n));
+    return &fields[at].value;
 }
 
-static struct value list_put(struct arena *a, const struct value *base, const struct step *s,
-                             const struct value *v)
+/* Like field_make(), for an index. Returns NULL if the index is outside the list. */
+static struct value *element_make(struct arena *a, struct value *base, const struct step *s)
 {
     uint32_t n = base->kind == VALUE_LIST ? base->n : 0;
     int64_t at = from_start(s->from, n);
     bool is_new = s->kind == STEP_APPEND || s->from == 0 || base->kind != VALUE_LIST;
     if (!is_new && (at < 1 || at > n))
-        return *base;
+        return NULL;
     struct value *list = arena_alloc(a, sizeof *list * ((size_t)n + 1));
     uint32_t shift = is_new && s->kind != STEP_APPEND;
     if (n)
         memcpy(list + shift, base->list, sizeof *list * n);
     at = !is_new ? at - 1 : shift ? 0 : n;
-    list[at] = path_put(a, is_new ? value_undefined() : list[at], s->next, v);
-    return value_list(list, n + is_new);
+    if (is_new)
+        list[at] = value_undefined();
+    *base = value_list(list, n + is_new);
+    return &list[at];
 }
 
 struct value path_put(struct arena *a, struct value base, const struct step *steps, const struct value *v)
 {
-    if (!steps)
-        return *v;
-    base = decoded(a, base);
-    return steps->kind == STEP_KEY ? object_put(a, &base, steps, v) : list_put(a, &base, steps, v);
+    struct value *at = &base;
+    for (const struct step *s = steps; s && at; s = s->next) {
+        *at = decoded(a, *at);
+        at = s->kind == STEP_KEY ? field_make(a, at, s) : element_make(a, at, s);
+    }
+    if (at)
+        *at = *v;
+    return base;
 }
 
 struct step *path_of_text(struct arena *a, struct bytes text)

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/rules/sql/placeholder.h"
 
-enum { PLACEHOLDER_BYTES_MAX = 1024 }; /* keeps the parsing of a template linear */
+/* Quoted keys end within so many bytes of their placeholder. Other keys end at the next "$", so the parsing
+ * of a template is linear. */
+enum { QUOTED_BYTES_MAX = 1024 };
 
 struct scanner {
     struct arena *arena;
-    const uint8_t *at, *end;
+    const uint8_t *at, *end, *quoted_end;
 };
 
 static bool take(struct scanner *s, char c)
@@ -36,7 +38,7 @@ static bool is_key_byte(uint8_t c)
 static bool quoted_read(struct scanner *s, char quote, struct bytes *key)
 {
     struct writer w = {.arena = s->arena};
-    while (s->at < s->end) {
+    while (s->at < s->quoted_end) {
         if (!take(s, quote)) {
             write_bytes(&w, bytes_of(s->at++, 1));
         } else if (quote == '\'' && take(s, quote)) {
@@ -120,8 +122,8 @@ static bool path_read(struct scanner *s, struct step **first)
 
 bool placeholder_read(struct arena *a, struct bytes text, struct template_part *out)
 {
-    struct scanner s = {a, text.p,
-                        text.p + (text.n < PLACEHOLDER_BYTES_MAX ? text.n : PLACEHOLDER_BYTES_MAX)};
+    struct scanner s = {a, text.p, text.p + text.n,
+                        text.p + (text.n < QUOTED_BYTES_MAX ? text.n : QUOTED_BYTES_MAX)};
     struct step *steps = NULL;
     enum part_kind kind = PART_PATH;
     if (!take(&s, '$') || !take(&s, '{'))
@@ -145,8 +147,10 @@ size_t placeholder_length(const char *text)
 {
     struct arena a = {0};
     struct template_part part;
-    const bool is_valid =
-        *text == '$' && placeholder_read(&a, bytes_of(text, strnlen(text, PLACEHOLDER_BYTES_MAX)), &part);
+    if (*text != '$')
+        return 0;
+    const size_t n = strnlen(text, QUOTED_BYTES_MAX);
+    const bool is_valid = placeholder_read(&a, bytes_of(text, n + strcspn(text + n, "$")), &part);
     arena_fini(&a);
     return is_valid ? part.text.n : 0;
 }

@@ -6,7 +6,7 @@
 
 #include "node/rules/sql/tree.h"
 
-enum { SQL_BYTES_MAX = 64 * 1024, SQL_DEPTH_MAX = 64, SQL_RUN_NUMBERS_MAX = 100000 };
+enum { SQL_BYTES_MAX = 64 * 1024, SQL_DEPTH_MAX = 64 };
 
 struct sql_error {
     struct span span;

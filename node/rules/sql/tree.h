@@ -10,8 +10,6 @@
 struct function_group;
 struct rule_function;
 
-enum { PATH_STEPS_MAX = 128 };
-
 /* A range of the SQL text. All numbers count characters, not bytes. */
 struct span {
     uint32_t line, column; /* from 1 */
@@ -54,26 +52,27 @@ enum expr_kind {
     EXPR_DIV,
     EXPR_MOD,
     EXPR_NEGATE,
+    EXPR_RANGE, /* a list [from..to] that is built at each evaluation; steps: one STEP_RANGE */
 };
 struct expr {
     struct expr *next;
-    struct expr *last; /* for the parser: the end of the list that starts here */
+    struct expr *last; /* the end of the list that starts here, for the parser */
     struct expr *args;
     struct step *steps;
     const struct rule_function *function;
-    const struct function_group *group; /* of the function */
+    const struct function_group *group; /* the group of `function` */
     struct value value;
     struct span span; /* includes enclosing parentheses */
     enum expr_kind kind;
     enum value_op op;
     uint32_t args_n;
     uint32_t depth;     /* height of this subtree; 1 for a leaf */
-    uint32_t invariant; /* from 1 if FOREACH evaluates this path or call only once; otherwise 0 */
+    uint32_t invariant; /* a number from 1 if FOREACH evaluates this path or call only once, or 0 */
 };
 
 struct item {
     struct item *next;
-    struct item *last; /* in the first item: the end of the list */
+    struct item *last; /* the end of the list, in the first item */
     struct expr *expr; /* NULL for * */
     struct step *as;
     struct span span;
@@ -83,7 +82,7 @@ struct item {
 
 struct sql_source {
     struct sql_source *next;
-    struct sql_source *last; /* in the first source: the end of the list */
+    struct sql_source *last; /* the end of the list, in the first source */
     struct bytes name;
     struct span span;
 };

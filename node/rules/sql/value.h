@@ -24,7 +24,7 @@ enum value_kind {
 struct field;
 struct value {
     uint8_t kind;
-    bool is_negative; /* of a VALUE_BIGINT, whose `text` has neither a sign nor leading zeros */
+    bool is_negative; /* the sign of a VALUE_BIGINT, whose `text` has no sign and no leading zeros */
     uint32_t n;       /* bytes, elements or fields */
     union {
         bool b;

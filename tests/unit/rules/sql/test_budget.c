@@ -153,7 +153,11 @@ static void test_large_arguments(void **state)
     expect("SELECT tokens(payload, replace(payload, 'a', 'b') + 'a') AS x FROM t", same, "{\"x\":[]}");
     expect("SELECT pad('', 4611686018427387904, 'leading', 'abc') AS x FROM t", "", "pad(): too long");
     expect("SELECT map_put(payload, 1, map_new()) AS x FROM t", repeated("", "a.", 400000, "a"),
-           "map_put(): a path has at most 128 steps");
+           "the rule needs too much memory");
+    expect("SELECT map_put(payload, 1, map_new()) AS x FROM t", repeated("", "a.", 40000, "a"),
+           "a value is nested deeper than 1000 levels");
+    expect("SELECT map_get(payload, map_put(payload, 1, map_new())) AS x FROM t",
+           repeated("", "a.", 40000, "a"), "{\"x\":1}");
     expect("SELECT payload.a = payload.b AS x FROM t",
            repeated(repeated("{\"a\":{\"z\":0", ",\"k#\":#", 20000, "},\"b\":{"), "\"k#\":#,", 20000,
                     "\"z\":0}}"),
@@ -178,9 +182,10 @@ static void test_long_statements(void **state)
     expect(repeated("SELECT 2 IN (1", ",1", 30000, ",2) AS x FROM t"), "", "{\"x\":true}");
     expect(repeated("SELECT 1 AS x FROM u", ",u", 30000, ",t"), "", "{\"x\":1}");
     expect(repeated("SELECT 1", ",1", 30000, " FROM t"), "", too_much);
-    expect(repeated("SELECT a", ".a", 30000, " FROM t"), "", "a path has at most 128 steps");
-    expect(repeated("SELECT 1", ",[1..9999]", 6000, " FROM t"), "",
-           "the runs of a statement have at most 100000 numbers in all");
+    expect(repeated("SELECT is_null(a", ".a", 30000, ") AS x FROM t"), "", "{\"x\":true}");
+    expect(repeated("SELECT a", ".a", 30000, " FROM t"), "", "a value is nested deeper than 1000 levels");
+    expect(repeated("SELECT 0", "+nth(2,[1..9999])", 30, " AS x FROM t"), "", "{\"x\":60}");
+    expect(repeated("SELECT 1", ",[1..9999]", 6000, " FROM t"), "", "the rule needs too much memory");
     expect("SELECT [-9223372036854775807..9223372036854775807] AS x FROM t", "",
            "a run has 1 to 10000 numbers, the smaller one first");
 }
