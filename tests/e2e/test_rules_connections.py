@@ -82,3 +82,4 @@ class Connections(ActionCase):
         node = self.node_to({"bootstrap_hosts": server.hosts, "authentication": {"mechanism": "scram_sha_512", "username": "a", "password": "b"}},
                             out={"topic": "heat"})
         until(lambda: "SCRAM to Kafka 4 needs librdkafka 2.6.1" in node.log(), self.patience_s, node.log)
+        self.assertIn("install a newer one, or use mechanism plain with TLS", node.log())

@@ -163,12 +163,15 @@ static bool has_old_scram(const struct kafka *k)
 static void on_error(rd_kafka_t *producer, int code, const char *reason, void *arg)
 {
     struct kafka *k = arg;
+    const char *after_broker = strstr(reason, ": "); /* a reason begins with the broker's name */
     (void)producer;
     if (code == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN || code == RD_KAFKA_RESP_ERR__FATAL)
         k->has_failed = true;
     else if (code == RD_KAFKA_RESP_ERR__AUTHENTICATION && has_old_scram(k))
-        option_fail(k->error, "SCRAM to Kafka 4 needs librdkafka 2.6.1, and this node has %s. %s",
-                    lib.rd_kafka_version_str(), reason);
+        option_fail(k->error,
+                    "SCRAM to Kafka 4 needs librdkafka 2.6.1, and this node has %s: install a newer one, "
+                    "or use mechanism plain with TLS. %s",
+                    lib.rd_kafka_version_str(), after_broker ? after_broker + 2 : reason);
     else
         snprintf(k->error, sizeof k->error, "%s", reason);
 }
