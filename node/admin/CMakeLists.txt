@@ -5,6 +5,7 @@ covey_library(NAME node_admin SOURCES
   api.c
   api/api_alarms.c
   api/api_banned.c
+  api/api_bridges.c
   api/api_clients.c
   api/api_configs.c
   api/api_delayed.c

@@ -3,8 +3,12 @@
 
 #include "node/admin/kit/alarms.h"
 #include "node/admin/metrics/exposition.h"
+#include "node/io/io.h"
+#include "node/watch/inspect.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+
+#include <semaphore.h>
 
 enum { GRACE_MS = 30000 }; /* a broker that merely restarts is back within this time */
 
@@ -47,4 +51,33 @@ void bridges_metrics_put(struct text *out, const struct bridge_manager *m)
         memcpy(exposition_row_add(&t, name), v, sizeof v);
     }
     exposition_table_put(out, &t);
+}
+
+struct queue_question {
+    const char *client_id;
+    uint32_t length;
+    sem_t is_answered;
+};
+
+static void queue_measure(struct shard *sh, void *arg)
+{
+    struct queue_question *q = arg;
+    struct inspect_buf buf = {0};
+    size_t at = 0;
+    (void)inspect_session(sh, bytes_str(q->client_id), &buf);
+    const struct inspect_session *s = inspect_next(&buf, &at);
+    q->length = s ? s->queued + s->inflight : 0;
+    inspect_buf_fini(&buf);
+    sem_post(&q->is_answered);
+}
+
+uint32_t bridges_queue_length(struct io *io, uint32_t worker, const char *client_id)
+{
+    struct queue_question q = {.client_id = client_id};
+    sem_init(&q.is_answered, 0, 0);
+    io_call(io, worker, queue_measure, &q);
+    while (sem_wait(&q.is_answered) != 0)
+        ;
+    sem_destroy(&q.is_answered);
+    return q.length;
 }

@@ -2,14 +2,17 @@
 #ifndef COVEY_ADMIN_BRIDGES_H
 #define COVEY_ADMIN_BRIDGES_H
 
-/* Shows the state of bridges to operators, in alarms and metrics. */
+/* Shows the state of bridges to operators, in alarms and metrics, and a lazy bridge its queue. */
 
 #include "node/bridge/bridge_manager.h"
 
 struct alarms;
+struct io;
 struct text;
 
 void bridges_alarms_check(struct alarms *a, const struct bridge_manager *m, uint64_t wall_ms);
 void bridges_metrics_put(struct text *out, const struct bridge_manager *m);
+/* Returns how many messages a session has, after waiting for the worker that is its home. */
+uint32_t bridges_queue_length(struct io *io, uint32_t worker, const char *client_id);
 
 #endif

@@ -10,6 +10,7 @@
 #include "node/app/machine/core_dumps.h"
 #include "node/app/machine/descriptors.h"
 #include "node/app/notify.h"
+#include "node/admin/bridges.h"
 #include "node/app/plugins.h"
 #include "node/app/reload.h"
 #include "node/bridge/bridge_manager.h"
@@ -272,9 +273,15 @@ static struct admin_http http_of(const struct config_http *conf)
     return h;
 }
 
-static int bridge_connect(void *io)
+static int bridge_connect(void *parts)
 {
-    return io_connect_bridge(io);
+    return io_connect_bridge(((struct parts *)parts)->io);
+}
+
+static uint32_t bridge_queue_length(void *parts, const char *client_id)
+{
+    const struct parts *p = parts;
+    return bridges_queue_length(p->io, node_home(p->node, bytes_str(client_id)), client_id);
 }
 
 static enum err bridges_start(struct parts *p)
@@ -284,7 +291,8 @@ static enum err bridges_start(struct parts *p)
                                    .log = p->log,
                                    .allows_link_local = p->conf->rules_link_local,
                                    .connect_local = bridge_connect,
-                                   .ctx = p->io};
+                                   .queue_length = bridge_queue_length,
+                                   .ctx = p};
     p->bridges = bridge_manager_new(&env, p->cluster ? p->conf->cluster.name : NULL);
     bridge_manager_update(p->bridges, p->conf->bridges);
     return OK;

@@ -7,5 +7,6 @@ covey_library(NAME node_bridge SOURCES
   relay_flight.c
   relay_sync.c
   retained_log.c
+  server_list.c
   DEPS node_rules_connectors node_schema node_core node_kit storage proto_mqtt proto_topic proto_base
   LIBS PkgConfig::CURL PkgConfig::JANSSON PkgConfig::SODIUM Threads::Threads)

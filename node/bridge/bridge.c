@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/bridge/bridge.h"
 
+#include "node/bridge/server_list.h"
 #include "node/core/settings.h"
 #include "node/rules/connectors/condvar.h"
 #include "proto/base/check.h"
@@ -14,7 +15,7 @@
 #include <stdlib.h>
 
 enum {
-    RECONNECT_MS_MIN = 250,
+    LAZY_POLL_MS = 250,
     STABLE_MS = 5000, /* a connection that lasts so long resets the backoff */
     LOG_INTERVAL_MS = 10000,
     /* The session of a bridge that was removed while its node was stopped ends after this time. A bridge
@@ -28,7 +29,9 @@ struct bridge {
     struct bridge_env env;
     struct bridge_conf conf;
     struct bridge *predecessor;
-    json_t *servers; /* an array with a copy of the keys for each server */
+    struct server_list servers;
+    struct retained_log
+        *retained; /* one for each server, since they need not share their retained messages */
     char name[BRIDGE_NAME_MAX + 1];
     char local_id[sizeof BRIDGE_ID_PREFIX + BRIDGE_NAME_MAX];
     char default_id[OPTION_HOST_MAX + BRIDGE_NAME_MAX];
@@ -36,7 +39,7 @@ struct bridge {
     pthread_t thread;
     int is_stopping, is_removed, is_owner, has_session, has_ended; /* atomic */
     int never;                                                     /* 0, for waits that no stop ends */
-    bool is_local_session_new; /* since the last connection to the other broker */
+    bool is_local_session_new; /* the local session began after the last remote connection */
     bool has_refused_subscription;
     uint32_t failures;
     uint64_t renew_ms, drop_log_ms;
@@ -59,7 +62,7 @@ static void flag_set(struct bridge *b, int *flag, bool value)
 
 const char *bridge_state_name(enum bridge_state state)
 {
-    static const char *const names[] = {"off",     "standby",   "connecting",
+    static const char *const names[] = {"off",     "standby",   "idle",        "connecting",
                                         "syncing", "connected", "disconnected"};
     return names[state];
 }
@@ -160,10 +163,17 @@ static bool local_open(struct bridge *b, struct mqtt_login login)
     return true;
 }
 
+static struct mqtt_login local_login(const struct bridge *b, uint16_t receive_max)
+{
+    const bool is_clean = option_bool(b->conf.keys, "local_clean_start", false);
+    return (struct mqtt_login){.clean_start = is_clean,
+                               .receive_max = receive_max,
+                               .session_expiry_s = is_clean ? 0 : LOCAL_EXPIRY_S};
+}
+
 static void local_session_renew(struct bridge *b)
 {
-    if (local_open(b, (struct mqtt_login){.receive_max = 1, .session_expiry_s = LOCAL_EXPIRY_S}) &&
-        relay_subscribe_local(&b->relay)) {
+    if (local_open(b, local_login(b, 1)) && relay_subscribe_local(&b->relay)) {
         b->renew_ms = mono_ms() + LOCAL_RENEW_MS;
         flag_set(b, &b->has_session, true);
     }
@@ -177,79 +187,54 @@ static void local_session_delete(struct bridge *b)
     side_close(b, SIDE_LOCAL);
 }
 
-/* Only an explicit refusal of the version leads to an older one. A broken line must not cost the properties.
+/* A side may still hold packet identifiers of a session that the other side has lost, or of another server.
  */
-static bool server_open(struct bridge *b, const json_t *keys)
+static void stale_ids_update(struct bridge *b, size_t previous_server)
 {
-    struct mqtt_client *client = &b->relay.clients[SIDE_REMOTE];
-    struct mqtt_login login = mqtt_login_of(keys, b->relay.client_id);
-    login.clean_start = option_bool(keys, "clean_start", false);
-    login.session_expiry_s =
-        login.clean_start ? 0 : (uint32_t)(option_int(keys, "session_expiry_interval") / 1000);
-    login.receive_max = RELAY_RECEIVE_MAX;
-    login.will_topic = option_bool(keys, "state_is_local", false) ? "" : option_text(keys, "state_topic", "");
-    login.will_payload = "0";
-    client->conf.connector = keys;
-    while (!mqtt_client_open(client, &login)) {
-        if (client->connack.code != RC_UNSUPPORTED_PROTOCOL_VERSION ||
-            (login.version != MQTT_V5 && !login.is_bridge))
-            return false;
-        if (login.version == MQTT_V5)
-            login.version = MQTT_V311;
-        else
-            login.is_bridge = false;
-    }
-    b->relay.is_bridge_mode = login.is_bridge;
-    pthread_mutex_lock(&b->lock);
-    snprintf(b->status.server, sizeof b->status.server, "%s", option_text(keys, "server", ""));
-    pthread_mutex_unlock(&b->lock);
-    return true;
-}
-
-/* If no server can be reached, `error` has the reason of the first. */
-static bool remote_open(struct bridge *b, char error[CONNECTOR_ERROR_MAX])
-{
-    for (size_t i = 0; i < json_array_size(b->servers) && !flag_get(&b->is_stopping); i++) {
-        if (server_open(b, json_array_get(b->servers, i)))
-            return true;
-        if (i == 0)
-            option_fail(error, "%s", b->relay.clients[SIDE_REMOTE].error);
-    }
-    return false;
-}
-
-static void stale_ids_update(struct bridge *b)
-{
+    const bool has_moved = previous_server != SIZE_MAX && previous_server != b->servers.current;
     const bool is_new[SIDES] = {b->is_local_session_new,
                                 !b->relay.clients[SIDE_REMOTE].connack.session_present};
     for (enum side s = 0; s < SIDES; s++)
-        if (is_new[s] || is_new[side_other(s)])
+        if (is_new[s] || is_new[side_other(s)] || has_moved)
             memset(b->relay.stale_ids[s], is_new[s] ? 0 : 0xff, sizeof b->relay.stale_ids[s]);
     b->is_local_session_new = false;
 }
 
-static void connection_run(struct bridge *b, char error[CONNECTOR_ERROR_MAX])
+static void status_set_connected(struct bridge *b)
 {
-    const struct mqtt_login local = {.receive_max = RELAY_RECEIVE_MAX, .session_expiry_s = LOCAL_EXPIRY_S};
-    if (!remote_open(b, error))
-        return;
-    if (local_open(b, local)) {
+    const struct mqtt_client *remote = &b->relay.clients[SIDE_REMOTE];
+    pthread_mutex_lock(&b->lock);
+    snprintf(b->status.server, sizeof b->status.server, "%s",
+             option_text(remote->conf.connector, "server", ""));
+    pthread_mutex_unlock(&b->lock);
+    LOG(b->env.log, LOG_NOTICE, "bridge connected bridge=%s server=%s mqtt=%s", b->name, b->status.server,
+        remote->version == MQTT_V5     ? "5.0"
+        : remote->version == MQTT_V311 ? "3.1.1"
+                                       : "3.1");
+    b->has_refused_subscription = false;
+    status_set(b, BRIDGE_SYNCING, "");
+}
+
+/* Connects, and relays until the connection ends. Returns true if the primary server is to take over. */
+static bool connection_run(struct bridge *b, char error[CONNECTOR_ERROR_MAX])
+{
+    const size_t previous_server = b->servers.current;
+    if (!server_list_open(&b->servers, &b->relay.clients[SIDE_REMOTE], error))
+        return false;
+    if (local_open(b, local_login(b, BRIDGE_RECEIVE_MAX))) {
         const uint64_t began_ms = mono_ms();
-        const enum mqtt_version version = b->relay.clients[SIDE_REMOTE].version;
-        LOG(b->env.log, LOG_NOTICE, "bridge connected bridge=%s server=%s mqtt=%s", b->name, b->status.server,
-            version == MQTT_V5     ? "5.0"
-            : version == MQTT_V311 ? "3.1.1"
-                                   : "3.1");
-        stale_ids_update(b);
-        b->has_refused_subscription = false;
-        status_set(b, BRIDGE_SYNCING, "");
+        stale_ids_update(b, previous_server);
+        status_set_connected(b);
+        b->relay.retained = &b->retained[b->servers.current];
+        server_list_failback_begin(&b->servers);
         relay_run(&b->relay, error);
-        b->failures = mono_ms() - began_ms >= STABLE_MS ? 0 : b->failures;
+        b->failures = mono_ms() - began_ms >= STABLE_MS || !*error ? 0 : b->failures;
     } else {
         option_fail(error, "this node: %.180s", b->relay.clients[SIDE_LOCAL].error);
     }
     side_close(b, SIDE_REMOTE);
     side_close(b, SIDE_LOCAL);
+    return server_list_failback_end(&b->servers);
 }
 
 /* ---- the thread ------------------------------------------------------------------------------------- */
@@ -268,39 +253,68 @@ static void pause_for(struct bridge *b, uint64_t ms, bool is_owner)
 /* Exponential backoff with jitter, so that many sites do not reconnect at the same moment. */
 static uint64_t backoff_ms(struct bridge *b)
 {
+    const uint64_t min = (uint64_t)option_int(b->conf.keys, "min_reconnect_interval");
     const uint64_t max = (uint64_t)option_int(b->conf.keys, "max_reconnect_interval");
-    uint64_t ms = (uint64_t)RECONNECT_MS_MIN << b->failures;
-    b->failures += ms < max;
-    ms = ms < max ? ms : max;
-    return ms / 2 + randombytes_uniform((uint32_t)(ms / 2));
+    uint64_t longest = min << (b->failures + 1);
+    b->failures += longest < max;
+    longest = longest < max ? longest : max;
+    const uint64_t shortest = longest / 2 > min ? longest / 2 : min;
+    return shortest + randombytes_uniform((uint32_t)(longest - shortest + 1));
 }
 
 /* Another node relays meanwhile, so what this one knows of the brokers gets out of date. */
 static void stand_by(struct bridge *b)
 {
-    const uint64_t seed = b->relay.retained.seed;
     status_set(b, BRIDGE_STANDBY, "");
-    retained_log_fini(&b->relay.retained);
-    retained_log_init(&b->relay.retained, seed);
+    for (struct retained_log *log = b->retained; log < b->retained + json_array_size(b->servers.servers);
+         log++) {
+        const uint64_t seed = log->seed;
+        retained_log_fini(log);
+        retained_log_init(log, seed);
+    }
     b->renew_ms = b->failures = 0;
     pause_for(b, LOCAL_RENEW_MS, false);
 }
 
+/* Returns false while start_type keeps the bridge from connecting, after a pause. */
+static bool start_await(struct bridge *b)
+{
+    if (b->conf.start == START_ONCE && b->status.state == BRIDGE_DISCONNECTED) {
+        pause_for(b, LOCAL_RENEW_MS, true);
+        return false;
+    }
+    if (b->conf.start == START_LAZY &&
+        b->env.queue_length(b->env.ctx, b->local_id) < option_int(b->conf.keys, "threshold")) {
+        if (b->status.state == BRIDGE_CONNECTED)
+            LOG(b->env.log, LOG_NOTICE, "bridge idle bridge=%s", b->name);
+        status_set(b, BRIDGE_IDLE, "");
+        pause_for(b, LAZY_POLL_MS, true);
+        return false;
+    }
+    if (b->status.state == BRIDGE_STANDBY || b->status.state == BRIDGE_IDLE)
+        status_set(b, BRIDGE_CONNECTING, "");
+    return true;
+}
+
 static void step(struct bridge *b)
 {
-    char error[CONNECTOR_ERROR_MAX] = "";
+    char error[CONNECTOR_ERROR_MAX] = "", problem[CONNECTOR_ERROR_MAX];
     if (!flag_get(&b->is_owner)) {
         stand_by(b);
         return;
     }
-    if (b->status.state == BRIDGE_STANDBY)
-        status_set(b, BRIDGE_CONNECTING, "");
     if (mono_ms() >= b->renew_ms)
         local_session_renew(b);
-    connection_run(b, error);
+    if (!start_await(b))
+        return;
+    while (connection_run(b, error) && flag_get(&b->is_owner) && !flag_get(&b->is_stopping))
+        ;
+    server_list_failback_drop(&b->servers);
     if (!*error || flag_get(&b->is_stopping))
         return;
-    status_set(b, BRIDGE_DISCONNECTED, error);
+    option_fail(problem, "%s%s",
+                b->conf.start == START_ONCE ? "not tried again, as start_type is once: " : "", error);
+    status_set(b, BRIDGE_DISCONNECTED, problem);
     pause_for(b, backoff_ms(b), true);
 }
 
@@ -308,9 +322,11 @@ static void bridge_destroy(struct bridge *b)
 {
     for (enum side s = 0; s < SIDES; s++)
         mqtt_filters_fini(&b->relay.filters[s]);
-    retained_log_fini(&b->relay.retained);
+    for (size_t i = 0; i < json_array_size(b->servers.servers); i++)
+        retained_log_fini(&b->retained[i]);
+    free(b->retained);
+    server_list_fini(&b->servers);
     bridge_conf_fini(&b->conf);
-    json_decref(b->servers);
     condvar_free(b->condvar);
     pthread_mutex_destroy(&b->lock);
     free(b);
@@ -333,18 +349,6 @@ static void *run(void *arg)
 }
 
 /* ---- lifecycle -------------------------------------------------------------------------------------- */
-
-static json_t *servers_of(json_t *keys)
-{
-    const json_t *fallbacks = json_object_get(keys, "fallback_servers");
-    json_t *servers = json_pack("[O]", keys);
-    for (size_t i = 0; i < json_array_size(fallbacks); i++) {
-        json_t *copy = json_copy(keys);
-        json_object_set(copy, "server", json_array_get(fallbacks, i));
-        json_array_append_new(servers, copy);
-    }
-    return servers;
-}
 
 static void state_topic_fill(json_t *keys, const char *client_id)
 {
@@ -377,7 +381,8 @@ struct bridge *bridge_new(const struct bridge_env *env, const char *name, const 
     c->client_id = option_text(b->conf.keys, "clientid", "");
     c->client_id = *c->client_id ? c->client_id : b->default_id;
     state_topic_fill(b->conf.keys, c->client_id);
-    b->servers = servers_of(b->conf.keys);
+    server_list_init(&b->servers, b->conf.keys, c->client_id, env->allows_link_local);
+    c->is_leaving = &b->servers.is_primary_back;
     c->store = env->store;
     c->is_stopping = &b->is_stopping;
     c->is_owner = &b->is_owner;
@@ -387,7 +392,9 @@ struct bridge *bridge_new(const struct bridge_env *env, const char *name, const 
                                                      .is_stopping = &b->is_stopping,
                                                      .allows_link_local = env->allows_link_local};
     randombytes_buf(&seed, sizeof seed);
-    retained_log_init(&c->retained, seed);
+    b->retained = mem_alloc(json_array_size(b->servers.servers) * sizeof *b->retained);
+    for (size_t i = 0; i < json_array_size(b->servers.servers); i++)
+        retained_log_init(&b->retained[i], seed);
     if (pthread_create(&b->thread, NULL, run, b) == 0)
         return b;
     LOG(env->log, LOG_ERROR, "bridge not started bridge=%s", name);

@@ -12,7 +12,7 @@
 
 struct log_sink;
 
-/* What all bridges of a node share. The pointers outlive the bridges. */
+/* The parts of a node that all its bridges use. The pointers outlive the bridges. */
 struct bridge_env {
     struct store *store;
     struct writer *writer;
@@ -20,12 +20,15 @@ struct bridge_env {
     const char *site; /* begins the default client id */
     bool allows_link_local;
     int (*connect_local)(void *ctx); /* returns a socket to this node, or -1; thread-safe */
+    /* Returns how many messages the session of a client id has on this node. Blocks; thread-safe. */
+    uint32_t (*queue_length)(void *ctx, const char *client_id);
     void *ctx;
 };
 
 enum bridge_state {
     BRIDGE_OFF,     /* enable is false */
     BRIDGE_STANDBY, /* another node of the cluster is the owner */
+    BRIDGE_IDLE,    /* a lazy bridge waits for messages */
     BRIDGE_CONNECTING,
     BRIDGE_SYNCING, /* messages cross, and retained messages are being compared */
     BRIDGE_CONNECTED,
@@ -35,8 +38,8 @@ const char *bridge_state_name(enum bridge_state state);
 
 struct bridge_status {
     enum bridge_state state;
-    uint64_t since_ms;                 /* monotonic; of the state, or of the problem if that is later */
-    char problem[CONNECTOR_ERROR_MAX]; /* why it is disconnected, or what a broker refuses; or "" */
+    uint64_t since_ms;                 /* monotonic time of the last change of state or problem */
+    char problem[CONNECTOR_ERROR_MAX]; /* why the bridge is disconnected, or what a broker refuses; or "" */
     char last_drop[CONNECTOR_ERROR_MAX];
     char server[OPTION_HOST_MAX + 8];
     struct relay_counts counts;

@@ -8,6 +8,7 @@
 #include "proto/base/mem.h"
 #include "proto/topic/topic.h"
 
+#include <arpa/inet.h>
 #include <stdlib.h>
 
 /* clang-format off */
@@ -15,6 +16,7 @@
 #define KEY    SCHEMA_KEY
 #define TOPICS .allowed = "a list of topic filters, or of maps with topic, qos, local_prefix and remote_prefix"
 #define DAY_MS 86400000ll
+#define TCP_SECONDS .flags = SCHEMA_SECONDS, .min = 1000, .max = 32767000
 
 static const struct schema_key bridge_keys[] = {
     KEY("enable", SWITCH, "whether the bridge runs; if not, its queue is deleted", .def = "true"),
@@ -22,6 +24,15 @@ static const struct schema_key bridge_keys[] = {
         .flags = SCHEMA_REQUIRED),
     KEY("fallback_servers", CUSTOM, "servers that are tried in order when `server` cannot be reached",
         .allowed = "a list of HOST or HOST:PORT"),
+    KEY("round_robin", SWITCH, "whether all servers are equal: after a failure the bridge goes to the next one, and stays",
+        .def = "false"),
+    KEY("failback_interval", DURATION, "how often `server` is tried while a fallback server is in use", .def = "5s",
+        .flags = SCHEMA_SECONDS, .min = 100, .max = DAY_MS),
+    KEY("start_type", CHOICE, "when the bridge connects: always, while enough messages wait, or only at its start",
+        .def = "automatic", .choices = (const char *const[]){"automatic", "lazy", "once", NULL}),
+    KEY("threshold", INT, "how many queued messages make a lazy bridge connect", .def = "10", .min = 1, .max = INT32_MAX),
+    KEY("idle_timeout", DURATION, "how long a lazy bridge stays connected without a message", .def = "60s",
+        .flags = SCHEMA_SECONDS, .min = 100, .max = 365 * DAY_MS),
     KEY("username", TEXT, "user name at the other broker"),
     KEY("password", TEXT, "password of the user"),
     KEY("clientid", TEXT, "client id at the other broker; HOSTNAME.NAME if absent, and in a cluster CLUSTER.NAME"),
@@ -38,7 +49,12 @@ static const struct schema_key bridge_keys[] = {
     MQTT_KEEPALIVE_KEY,
     KEY("clean_start", SWITCH, "whether the other broker forgets the session at each disconnect", .def = "false"),
     KEY("session_expiry_interval", DURATION, "how long the other broker keeps the session, with MQTT 5",
-        .def = "7d", .flags = SCHEMA_SECONDS, .min = 1000, .max = UINT32_MAX * 1000ll),
+        .def = "7d", .flags = SCHEMA_SECONDS, .min = 0, .max = UINT32_MAX * 1000ll),
+    KEY("local_clean_start", SWITCH, "whether this broker queues nothing while the bridge is disconnected", .def = "false"),
+    KEY("unsubscribe", SWITCH, "whether the bridge unsubscribes at the other broker from topics that it no longer has",
+        .def = "true"),
+    KEY("min_reconnect_interval", DURATION, "shortest pause between two attempts to connect", .def = "100ms",
+        .flags = SCHEMA_SECONDS, .min = 100, .max = DAY_MS),
     KEY("max_reconnect_interval", DURATION, "longest pause between two attempts to connect", .def = "30s",
         .flags = SCHEMA_SECONDS, .min = 100, .max = DAY_MS),
     KEY("connect_timeout", DURATION, "how long connecting may take", .def = "15s",
@@ -47,6 +63,10 @@ static const struct schema_key bridge_keys[] = {
         .flags = SCHEMA_SECONDS, .min = 100, .max = DAY_MS),
     KEY("max_inflight", INT, "most unacknowledged messages at the other broker; its Receive Maximum if absent, with MQTT 3 20",
         .min = 1, .max = UINT16_MAX),
+    KEY("receive_maximum", INT, "most unacknowledged messages from the other broker, with MQTT 5", .def = "1024",
+        .min = 1, .max = BRIDGE_RECEIVE_MAX),
+    KEY("max_topic_alias", INT, "how many topic aliases the other broker may use, with MQTT 5", .def = "0",
+        .min = 0, .max = UINT16_MAX),
     KEY("max_packet_size", SIZE, "larger messages are not sent; with MQTT 5 the other broker tells its limit",
         .min = 64, .max = 256 << 20),
     KEY("retain", SWITCH, "whether messages to the other broker keep their retain flag", .def = "true"),
@@ -55,7 +75,26 @@ static const struct schema_key bridge_keys[] = {
     KEY("state_topic", TEXT, "topic on both brokers that retains 1 while the bridge is connected, and otherwise 0; "
         "${clientid} stands for the client id"),
     KEY("state_is_local", SWITCH, "whether only this broker gets the state", .def = "false"),
+    KEY("bind_address", STRING, "IP address of this machine from which the bridge connects"),
+    KEY("tcp_keepalive", SECTION, "TCP keep-alive, which finds a dead line with fewer bytes than MQTT's; off if absent",
+        .flags = SCHEMA_OPTIONAL),
+    KEY("tcp_keepalive.idle", DURATION, "silence before the first probe", .def = "60s", TCP_SECONDS),
+    KEY("tcp_keepalive.interval", DURATION, "time between two probes", .def = "10s", TCP_SECONDS),
+    KEY("tcp_keepalive.count", INT, "unanswered probes that end the connection", .def = "3", .min = 1, .max = 127),
+    KEY("tcp_user_timeout", DURATION, "how long sent bytes may stay unacknowledged by TCP; the system's limit if absent",
+        .flags = SCHEMA_SECONDS, .min = 100, .max = DAY_MS),
     SSL_KEYS("whether TLS is used"),
+    KEY("ssl.capath", STRING, "directory with the CAs of the server's certificate, prepared by openssl rehash"),
+    KEY("ssl.system_cas", SWITCH, "whether the system's CAs are trusted in addition to cacertfile and capath",
+        .def = "false"),
+    KEY("ssl.verify_hostname", SWITCH, "whether the server's certificate must name its host", .def = "true"),
+    KEY("ssl.require_ocsp", SWITCH, "whether the server must staple a good OCSP response", .def = "false"),
+    KEY("ssl.psk_identity", TEXT, "identity for TLS with a pre-shared key"),
+    KEY("ssl.psk", STRING, "the pre-shared key, as hexadecimal digits in quotes"),
+    KEY("ssl.min_version", CHOICE, "oldest version of TLS that is accepted", .def = "tlsv1.2",
+        .choices = (const char *const[]){"tlsv1.2", "tlsv1.3", NULL}),
+    KEY("ssl.ciphers", STRING, "ciphers for TLS 1.2, in OpenSSL's format"),
+    KEY("ssl.ciphers_tls13", STRING, "cipher suites for TLS 1.3, with colons between them"),
     MQTT_ALPN_KEY,
     {0},
 };
@@ -134,11 +173,18 @@ struct bytes bridge_topic_map(const struct bridge_topic *t, enum side from, stru
     return bytes_of(buffer, prefix.n + rest.n);
 }
 
+static enum bridge_start start_of(const json_t *keys)
+{
+    const char *type = option_text(keys, "start_type", "");
+    return strcmp(type, "lazy") == 0 ? START_LAZY : strcmp(type, "once") == 0 ? START_ONCE : START_AUTOMATIC;
+}
+
 void bridge_conf_init(struct bridge_conf *c, const json_t *record)
 {
     const struct schema schema = bridge_schema();
     uint32_t cap = 0;
     *c = (struct bridge_conf){.keys = schema_resolve(&schema, record)};
+    c->start = start_of(c->keys);
     for (const struct direction *d = directions; d < directions + array_len(directions); d++) {
         const json_t *entries = json_object_get(c->keys, d->key);
         for (size_t i = 0; i < json_array_size(entries); i++) {
@@ -217,6 +263,25 @@ static bool fallbacks_are_valid(const json_t *servers)
     return is_ok;
 }
 
+static void connecting_validate(const json_t *keys, struct schema_report *report)
+{
+    const char *address = option_text(keys, "bind_address", "");
+    struct in6_addr parsed;
+    if (*address && inet_pton(strchr(address, ':') ? AF_INET6 : AF_INET, address, &parsed) != 1)
+        schema_report_add(report, SCHEMA_FATAL, "bind_address", "must be an IPv4 or IPv6 address");
+    if (!fallbacks_are_valid(json_object_get(keys, "fallback_servers")))
+        schema_report_add(report, SCHEMA_FATAL, "fallback_servers", "must be a list of HOST or HOST:PORT");
+    if (option_int(keys, "min_reconnect_interval") > option_int(keys, "max_reconnect_interval"))
+        schema_report_add(report, SCHEMA_FATAL, "min_reconnect_interval",
+                          "must not exceed max_reconnect_interval");
+    if (start_of(keys) != START_LAZY)
+        return;
+    if (option_bool(keys, "local_clean_start", false) ||
+        !(json_array_size(json_object_get(keys, "out")) + json_array_size(json_object_get(keys, "both"))))
+        schema_report_add(report, SCHEMA_FATAL, "start_type",
+                          "a lazy bridge needs a queue: topics in out or both, and no local_clean_start");
+}
+
 static void bridge_validate(const char *name, const json_t *record, struct schema_report *report)
 {
     static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-";
@@ -232,8 +297,7 @@ static void bridge_validate(const char *name, const json_t *record, struct schem
     const char *state = option_text(keys, "state_topic", "");
     if (!mqtt_connector_validate(keys, error))
         schema_report_fatal(report, error);
-    if (!fallbacks_are_valid(json_object_get(keys, "fallback_servers")))
-        schema_report_add(report, SCHEMA_FATAL, "fallback_servers", "must be a list of HOST or HOST:PORT");
+    connecting_validate(keys, report);
     if (*state && (topic_name_check(bytes_str(state), 0) != TOPIC_OK ||
                    topic_special_of(bytes_str(state)) == TOPIC_RESERVED))
         schema_report_add(

@@ -8,6 +8,8 @@
 #include "proto/base/bytes.h"
 
 enum { BRIDGES_MAX = 256, BRIDGE_NAME_MAX = 64, BRIDGE_TOPICS_MAX = 1000 };
+/* The Receive Maximum of the connection to this node, and the highest one of that to the other broker. */
+enum { BRIDGE_RECEIVE_MAX = 1024 };
 
 /* The two brokers of a bridge. */
 enum side { SIDE_LOCAL, SIDE_REMOTE, SIDES };
@@ -18,14 +20,17 @@ static inline enum side side_other(enum side s)
 
 /* One entry of `in`, `out` or `both`. */
 struct bridge_topic {
-    char *filter[SIDES]; /* with the side's prefix */
+    char *filter[SIDES]; /* the filter with the side's prefix */
     uint32_t prefix_n[SIDES];
     bool is_read[SIDES]; /* the bridge subscribes on that side */
     uint8_t qos;
 };
 
+enum bridge_start { START_AUTOMATIC, START_LAZY, START_ONCE };
+
 struct bridge_conf {
     json_t *keys; /* resolved */
+    enum bridge_start start;
     struct bridge_topic *topics;
     uint32_t topics_n;
 };

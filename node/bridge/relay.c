@@ -9,7 +9,7 @@
 
 #include <stdlib.h>
 
-enum { HELD_BYTES_MAX = 1 << 20, INFLIGHT_V3 = 20 };
+enum { HELD_BYTES_MAX = 1 << 20, INFLIGHT_V3 = 20, LEAVE_MS_MAX = 5000 };
 
 #define LOOP_PROPERTY "covey-bridge"
 
@@ -104,7 +104,21 @@ static bool can_relay(const struct relay *r, enum side from, const struct mqtt_p
     enum { RETAIN = 1, QOS2 = 4 };
     const enum side to = side_other(from);
     const bool may_overtake = (packet->first & (RETAIN | QOS2)) == RETAIN && r->sides[to].retained_unreleased;
-    return !may_overtake && flight_has_room(r, to, publish_id(packet));
+    return !may_overtake && !r->leave_ms && flight_has_room(r, to, publish_id(packet));
+}
+
+/* Records the topic of an alias, or fills it in. Returns false if the alias is not allowed or not known. */
+static bool alias_resolve(struct relay_side *s, struct publish *p)
+{
+    if (p->alias > s->aliases_n)
+        return false;
+    struct bytes *topic = &s->aliases[p->alias - 1];
+    if (p->m.topic.n) {
+        free((void *)(uintptr_t)topic->p);
+        *topic = bytes_of(mem_dup(p->m.topic.p, p->m.topic.n), p->m.topic.n);
+    }
+    p->m.topic = *topic;
+    return topic->n > 0;
 }
 
 static bool publish_relay(struct relay *r, enum side from, const struct mqtt_packet *packet)
@@ -113,7 +127,7 @@ static bool publish_relay(struct relay *r, enum side from, const struct mqtt_pac
     struct publish p;
     struct fault f;
     if (!decode_publish(packet->first, packet->body, packet->n, s->client->version, TOPIC_NOW, &p, &f) ||
-        p.alias)
+        (p.alias && !alias_resolve(s, &p)))
         return mqtt_client_fail_packet(s->client, packet);
     if (!flight_is_repeated(r, side_other(from), p.packet_id))
         message_relay(r, from, &p);
@@ -126,6 +140,7 @@ static bool on_publish(struct relay *r, enum side from, const struct mqtt_packet
 {
     struct relay_side *s = &r->sides[from];
     const uint16_t id = publish_id(packet);
+    r->active_ms = r->now_ms;
     s->unacked += id != 0;
     s->probe_unacked += id != 0;
     s->window_seen = s->unacked > s->window_seen ? s->unacked : s->window_seen;
@@ -243,6 +258,8 @@ static void side_init(struct relay *r, enum side s)
     uint32_t size = (uint32_t)option_int(keys, "max_packet_size");
     side->client = &r->c->clients[s];
     side->flights = mem_zalloc((UINT16_MAX + 1) * sizeof(struct flight *));
+    side->aliases_n = (uint16_t)option_int(keys, "max_topic_alias");
+    side->aliases = mem_zalloc((side->aliases_n + 1u) * sizeof *side->aliases);
     list_init(&side->refused);
     if (!inflight)
         inflight = side->client->version == MQTT_V5 ? UINT16_MAX : INFLIGHT_V3;
@@ -257,11 +274,11 @@ static struct relay *relay_new(struct relay_context *c)
 {
     struct relay *r = mem_zalloc(sizeof *r);
     r->c = c;
-    r->now_ms = r->began_ms = mono_ms();
-    r->has_echoes = c->clients[SIDE_REMOTE].version != MQTT_V5 && !c->is_bridge_mode;
+    r->now_ms = r->began_ms = r->active_ms = mono_ms();
+    r->has_echoes = c->clients[SIDE_REMOTE].version != MQTT_V5 && !c->clients[SIDE_REMOTE].is_bridge_mode;
     r->detects_loops = option_bool(c->conf->keys, "loop_detection", false);
     r->state_topic = bytes_str(option_text(c->conf->keys, "state_topic", ""));
-    echo_filter_init(&r->echoes, c->retained.seed);
+    echo_filter_init(&r->echoes, c->retained->seed);
     for (enum side s = 0; s < SIDES; s++)
         side_init(r, s);
     if (store_reader_new(&r->reader, c->store) != OK)
@@ -274,6 +291,9 @@ static void relay_free(struct relay *r)
     for (enum side s = 0; s < SIDES; s++) {
         flights_free(&r->sides[s]);
         free(r->sides[s].held.p);
+        for (uint32_t i = 0; i < r->sides[s].aliases_n; i++)
+            free((void *)(uintptr_t)r->sides[s].aliases[i].p);
+        free(r->sides[s].aliases);
     }
     store_reader_free(r->reader);
     echo_filter_fini(&r->echoes);
@@ -292,6 +312,32 @@ static void state_publish(struct relay *r)
         flight_send_own(r, SIDE_REMOTE, &m);
 }
 
+static bool is_idle(const struct relay *r)
+{
+    return r->c->conf->start == START_LAZY && r->phase == SYNC_DONE && !r->sides[SIDE_LOCAL].unacked &&
+           !r->sides[SIDE_REMOTE].unacked &&
+           r->now_ms >= r->active_ms + (uint64_t)option_int(r->c->conf->keys, "idle_timeout");
+}
+
+/* Another server cannot finish the acknowledgements of a message: one with QoS 2 could be lost, and one with
+ * QoS 1 would reach both servers. So a relay that is leaving holds new messages back, and waits for the
+ * others. */
+static bool has_left(const struct relay *r)
+{
+    return r->leave_ms &&
+           (r->now_ms >= r->leave_ms || (!r->sides[SIDE_LOCAL].inflight && !r->sides[SIDE_REMOTE].inflight));
+}
+
+/* Returns false if the relay is to end. */
+static bool tick(struct relay *r)
+{
+    if (!r->leave_ms && __atomic_load_n(r->c->is_leaving, __ATOMIC_RELAXED))
+        r->leave_ms = r->now_ms + LEAVE_MS_MAX;
+    if (!r->leave_ms)
+        sync_tick(r);
+    return !is_idle(r);
+}
+
 void relay_run(struct relay_context *c, char error[CONNECTOR_ERROR_MAX])
 {
     struct relay *r = relay_new(c);
@@ -304,13 +350,16 @@ void relay_run(struct relay_context *c, char error[CONNECTOR_ERROR_MAX])
         failed = turn(r);
         if (failed == SIDES && r->now_ms >= tick_ms) {
             tick_ms = r->now_ms + MQTT_CLIENT_TICK_MS;
-            sync_tick(r);
+            if (!tick(r))
+                break;
         }
+        if (failed == SIDES && has_left(r))
+            break;
         if (failed == SIDES)
             failed = exchange(r);
     }
     option_fail(error, "%s%s", failed == SIDE_LOCAL ? "this node: " : "",
                 failed == SIDES ? "" : c->clients[failed].error);
-    retained_log_disconnect(&c->retained, r->now_ms);
+    retained_log_disconnect(c->retained, r->now_ms);
     relay_free(r);
 }

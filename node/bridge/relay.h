@@ -10,9 +10,6 @@
 #include "node/bridge/retained_log.h"
 #include "node/rules/connectors/mqtt_filters.h"
 
-/* The Receive Maximum of both connections. */
-enum { RELAY_RECEIVE_MAX = 1024 };
-
 /* Counts messages by the side that they came from. The numbers change atomically. */
 struct relay_counts {
     uint64_t passed[SIDES], dropped[SIDES], retried[SIDES];
@@ -32,17 +29,18 @@ struct relay_context {
     const char *client_id; /* at the other broker */
     struct mqtt_client clients[SIDES];
     struct mqtt_filters filters[SIDES];
-    struct retained_log retained;
-    bool is_bridge_mode; /* the other broker has accepted it for MQTT 3 */
+    struct retained_log *retained; /* the log of the server that is connected */
     /* A bit for each QoS 2 packet identifier that a side may still hold of a lost session of the other. */
     uint8_t stale_ids[SIDES][(UINT16_MAX + 1) / 8];
     struct store *store;
     struct relay_counts counts;
     const int *is_stopping, *is_owner; /* atomic */
+    const int *is_leaving; /* atomic; the relay is to finish the messages that are under way, and end */
     void (*on_event)(struct relay_context *c, enum relay_event event, const char *text);
 };
 
-/* Returns when a connection has failed, with the reason in `error`, or when the bridge is to end, with "". */
+/* Returns when a connection has failed, with the reason in `error`, or with "" when the bridge is to end, is
+ * leaving the server, or is lazy and idle. */
 void relay_run(struct relay_context *c, char error[CONNECTOR_ERROR_MAX]);
 /* Subscribes the local session without relaying, so that messages are queued while the other broker is away.
  * Blocks. Returns false if the local connection fails. */

@@ -1,20 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/bridge/relay_i.h"
 
+#include "node/rules/connectors/suspicion.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
 #include <stdlib.h>
 
-/* A flight is a message with QoS 1 or 2 between its arrival and its last acknowledgement. As in the rule
- * engine's connectors, a refused message is given up only when it alone is at fault: the destination has to
- * refuse it again after accepting another one. */
+/* A flight is a message with QoS 1 or 2 between its arrival and its last acknowledgement. A refused message
+ * is retried until suspicion.h gives the verdict. Its positions count the messages that the destination has
+ * accepted. */
 
 enum {
     OUT_BYTES_MAX = 256 << 10,
     RETRY_MS_MIN = 500,
     RETRY_DOUBLINGS_MAX = 6,
-    SERVER_ERROR_STRIKES = 5, /* a failing server may accept some messages, so one strike proves nothing */
 };
 
 enum flight_state {
@@ -26,15 +26,14 @@ enum flight_state {
 };
 
 struct flight {
-    struct list link; /* in `refused` */
+    struct list link; /* the link in `refused` */
     struct msg *msg;  /* a copy for retries; NULL if the destination cannot refuse */
-    uint64_t accepted_before, retry_ms;
+    struct suspicion suspicion;
+    uint64_t retry_ms;
     enum flight_state state;
     uint16_t id;
     uint8_t source_qos; /* 0: a message of the bridge itself */
-    uint8_t refusals, strikes;
     bool is_retained_qos2;
-    bool waits_for_server; /* the last refusal was a server error */
 };
 
 static bool is_inflight(enum flight_state state)
@@ -220,29 +219,26 @@ bool flight_send_own(struct relay *r, enum side to, const struct message_in *m)
 
 /* ---- refusals --------------------------------------------------------------------------------------- */
 
-static bool is_server_error(enum reason code)
+/* A bridge needs no rights at this node, whose limits apply as to any publisher. So no setup is in doubt. */
+static bool is_final(enum side to, enum reason code)
 {
-    return code == RC_UNSPECIFIED_ERROR || code == RC_IMPLEMENTATION_SPECIFIC || code == RC_PACKET_ID_IN_USE;
+    return to == SIDE_LOCAL && (code == RC_QUOTA_EXCEEDED || !mqtt_reason_is_server_error(code));
 }
 
 static void on_refusal(struct relay *r, enum side to, struct flight *f, enum reason code)
 {
     struct relay_side *s = &r->sides[to];
     const struct bytes topic = f->msg ? msg_topic(f->msg) : bytes_str("");
-    /* This node has no rights to correct, and its limits apply as to any publisher. */
-    const bool may_be_setup = to == SIDE_REMOTE && (code == RC_NOT_AUTHORIZED || code == RC_QUOTA_EXCEEDED);
-    f->waits_for_server = is_server_error(code);
-    f->strikes += f->refusals && s->accepted > f->accepted_before;
-    if (!f->msg || (!may_be_setup && !f->waits_for_server) ||
-        f->strikes >= (f->waits_for_server ? SERVER_ERROR_STRIKES : 1)) {
+    const enum failure_kind kind = mqtt_reason_is_server_error(code) ? FAILURE_SERVER_ERROR : FAILURE_REFUSAL;
+    if (!f->msg || is_final(to, code) || suspicion_add(&f->suspicion, kind, s->accepted, s->accepted)) {
         report(r, to, RELAY_DROPPED, topic, reason_name(code));
         flight_finish(r, to, f);
         return;
     }
     report(r, to, RELAY_REFUSED, topic, reason_name(code));
-    f->accepted_before = s->accepted;
-    f->retry_ms = r->now_ms + ((uint64_t)RETRY_MS_MIN << f->refusals);
-    f->refusals += f->refusals < RETRY_DOUBLINGS_MAX;
+    const uint32_t doublings = f->suspicion.count - 1;
+    f->retry_ms = r->now_ms + ((uint64_t)RETRY_MS_MIN
+                               << (doublings < RETRY_DOUBLINGS_MAX ? doublings : RETRY_DOUBLINGS_MAX));
     flight_move(r, to, f, FLIGHT_REFUSED);
     list_push(&s->refused, &f->link);
 }
@@ -252,8 +248,8 @@ void flights_retry(struct relay *r, enum side to)
     struct relay_side *s = &r->sides[to];
     list_each_safe (link, &s->refused) {
         struct flight *f = container_of(link, struct flight, link);
-        const bool has_evidence = s->accepted > f->accepted_before && !f->waits_for_server;
-        if ((r->now_ms < f->retry_ms && !has_evidence) || s->inflight >= s->inflight_max ||
+        const bool awaits_verdict = suspicion_awaits_verdict(&f->suspicion, s->accepted);
+        if ((r->now_ms < f->retry_ms && !awaits_verdict) || s->inflight >= s->inflight_max ||
             !flight_has_room(r, to, 0))
             return;
         list_del(link);
@@ -318,7 +314,7 @@ bool flight_on_ack(struct relay *r, enum side from, const struct mqtt_packet *pa
         if (f && f->state == FLIGHT_RELEASED)
             flight_end(r, from, f);
     } else if (f && f->state == FLIGHT_SENT) {
-        const bool was_refused = f->refusals > 0;
+        const bool was_refused = f->suspicion.count > 0;
         if (a.code < RC_UNSPECIFIED_ERROR)
             on_acceptance(r, from, f, packet->type);
         else

@@ -18,6 +18,8 @@ struct relay_side {
     struct mqtt_buffer held;   /* whole PUBLISH packets that wait for room at the destination */
     uint32_t unacked;          /* messages that the broker has sent and waits for */
     uint32_t releases_awaited; /* QoS 2 messages that wait for the broker's PUBREL */
+    struct bytes *aliases;     /* the topics of the aliases 1 to aliases_n; owned */
+    uint16_t aliases_n;
     /* As a destination. */
     struct flight **flights; /* by packet identifier */
     struct list refused;     /* flights that wait for a retry, oldest first */
@@ -45,7 +47,9 @@ enum sync_phase { SYNC_QUEUES, SYNC_REMOTE, SYNC_LOCAL, SYNC_DONE };
 struct relay {
     struct relay_context *c;
     struct relay_side sides[SIDES];
-    uint64_t now_ms, began_ms; /* monotonic */
+    uint64_t now_ms, began_ms; /* monotonic, as are the next two */
+    uint64_t active_ms;        /* the time of the last message from either side */
+    uint64_t leave_ms;         /* when the relay leaves the server at the latest; 0: it is not leaving */
     enum sync_phase phase;
     struct store_reader *reader; /* NULL if the store cannot be read */
     struct echo_filter echoes;

@@ -30,8 +30,10 @@ static uint32_t subscribe(struct relay_context *c, enum side s, uint16_t first_i
 {
     struct mqtt_client *client = &c->clients[s];
     json_t *wanted = filters_of(c->conf, s);
-    uint32_t n =
-        mqtt_filters_unsubscribe(&c->filters[s], wanted, client, (uint16_t)(first_id + c->conf->topics_n));
+    uint32_t n = 0;
+    if (s == SIDE_LOCAL || option_bool(c->conf->keys, "unsubscribe", true))
+        n = mqtt_filters_unsubscribe(&c->filters[s], wanted, client,
+                                     (uint16_t)(first_id + c->conf->topics_n));
     for (uint32_t i = 0; i < c->conf->topics_n; i++) {
         const struct bridge_topic *t = &c->conf->topics[i];
         if (!t->is_read[s])
@@ -113,7 +115,7 @@ void sync_on_pingresp(struct relay *r, enum side from)
     const bool is_clear =
         (!s->probe_unacked || s->probe_unacked < s->window_seen) && !mqtt_buffer_size(&s->held);
     if (is_clear && s->clear_ms)
-        r->c->retained.settled_ms[from] = s->clear_ms;
+        r->c->retained->settled_ms[from] = s->clear_ms;
     s->clear_ms = is_clear ? s->probe_ms : 0;
     s->window_seen = s->probe_unacked > s->window_seen ? s->probe_unacked : s->window_seen;
     s->probe_ping = 0;
@@ -122,7 +124,7 @@ void sync_on_pingresp(struct relay *r, enum side from)
 static void probe(struct relay *r, enum side side)
 {
     struct relay_side *s = &r->sides[side];
-    const struct retained_log *log = &r->c->retained;
+    const struct retained_log *log = r->c->retained;
     if (s->probe_ping || r->now_ms < s->probe_ms + PROBE_MS ||
         (r->phase == SYNC_DONE && log->written_ms[side] < log->settled_ms[side]))
         return;
@@ -145,7 +147,7 @@ static uint64_t local_value(struct relay *r, struct bytes topic)
         return 0;
     if (store_get(r->reader, STORE_RETAINED, retained_key(key, topic), &record) == OK &&
         msg_record_view(record, own_now_ms(), &m, &origin) && (!m.has_expiry || m.expiry_s))
-        value = retained_log_value(&r->c->retained, m.payload);
+        value = retained_log_value(r->c->retained, m.payload);
     store_read_end(r->reader);
     return value;
 }
@@ -160,7 +162,7 @@ static bool is_old_remote(struct relay *r, struct retained_entry *e, struct byte
         return true;
     }
     return (here || e->written_ms[SIDE_REMOTE] >= since_ms) &&
-           retained_log_is_known(&r->c->retained, e, SIDE_REMOTE, value, since_ms);
+           retained_log_is_known(r->c->retained, e, SIDE_REMOTE, value, since_ms);
 }
 
 /* The other broker may have lost its retained messages. Its replay shows that for a topic that goes both
@@ -168,7 +170,7 @@ static bool is_old_remote(struct relay *r, struct retained_entry *e, struct byte
 static bool is_old_local(const struct relay *r, const struct retained_entry *e, uint64_t value,
                          bool is_two_way)
 {
-    const struct retained_log *log = &r->c->retained;
+    const struct retained_log *log = r->c->retained;
     const bool is_there = e->written_ms[SIDE_REMOTE] >= r->began_ms ||
                           (is_two_way ? e->replayed[SIDE_REMOTE] == log->connection
                                       : r->sides[SIDE_REMOTE].client->connack.session_present);
@@ -180,7 +182,7 @@ static bool is_old_local(const struct relay *r, const struct retained_entry *e, 
 bool sync_on_retained(struct relay *r, enum side from, const struct publish *p, struct bytes mapped)
 {
     const struct message_in *m = &p->m;
-    struct retained_log *log = &r->c->retained;
+    struct retained_log *log = r->c->retained;
     struct relay_side *s = &r->sides[from];
     const struct bytes local_topic = from == SIDE_LOCAL ? m->topic : mapped;
     struct retained_entry *e = retained_log_entry(log, local_topic);
@@ -212,8 +214,8 @@ bool sync_is_newest(struct relay *r, enum side to, const struct message_in *m)
             break;
         }
     }
-    const uint64_t newest = retained_log_entry(&r->c->retained, local_topic)->value[to];
-    return !newest || newest == retained_log_value(&r->c->retained, m->payload);
+    const uint64_t newest = retained_log_entry(r->c->retained, local_topic)->value[to];
+    return !newest || newest == retained_log_value(r->c->retained, m->payload);
 }
 
 static bool write_back(void *relay, enum side to, const struct message_in *m)
@@ -228,14 +230,15 @@ static void replay_begin(struct relay *r, enum side side)
     struct relay_side *s = &r->sides[side];
     r->phase = side == SIDE_REMOTE ? SYNC_REMOTE : SYNC_LOCAL;
     s->replay_began_ms = s->replay_active_ms = r->now_ms;
-    s->replay_since_ms = r->c->retained.settled_ms[side];
+    s->replay_since_ms = r->c->retained->settled_ms[side];
     side_subscribe(r, side, REPLAY_ALWAYS);
 }
 
 /* Returns true if a side has delivered all that it had at `ms`. */
 static bool is_drained(const struct relay *r, enum side s, uint64_t ms)
 {
-    return !r->sides[s].acks_awaited && (r->c->retained.settled_ms[s] >= ms || r->now_ms > ms + PHASE_MS_MAX);
+    return !r->sides[s].acks_awaited &&
+           (r->c->retained->settled_ms[s] >= ms || r->now_ms > ms + PHASE_MS_MAX);
 }
 
 void sync_begin(struct relay *r)
@@ -264,7 +267,7 @@ void sync_tick(struct relay *r)
         r->phase = SYNC_DONE;
         r->c->on_event(r->c, RELAY_SYNCED, "");
     }
-    retained_log_write_back(&r->c->retained, r->now_ms, write_back, r);
+    retained_log_write_back(r->c->retained, r->now_ms, write_back, r);
     for (enum side s = 0; s < SIDES; s++)
         probe(r, s);
 }

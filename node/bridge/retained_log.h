@@ -24,9 +24,9 @@ struct retained_entry {
     uint32_t replayed[SIDES]; /* the connection in which the side has last replayed the topic */
     bool is_unsure[SIDES];    /* the connection ended before the last write to the side had settled */
     uint64_t key;
-    uint64_t value[SIDES];      /* what the side is believed to retain; 0: unknown */
+    uint64_t value[SIDES];      /* the value that the side is believed to retain; 0: unknown */
     uint64_t before[SIDES];     /* the side's value before the unsettled writes */
-    uint64_t written_ms[SIDES]; /* of the last write to the side */
+    uint64_t written_ms[SIDES]; /* the time of the last write to the side */
     struct write_back *write_back;
 };
 
@@ -36,7 +36,7 @@ struct retained_log {
     uint64_t seed;
     uint32_t connection;        /* counts from 1 */
     uint64_t settled_ms[SIDES]; /* earlier writes to the side are settled; the caller advances it */
-    uint64_t written_ms[SIDES]; /* of the last write to the side, on any topic */
+    uint64_t written_ms[SIDES]; /* the time of the last write to the side, on any topic */
 };
 
 void retained_log_init(struct retained_log *log, uint64_t seed);

@@ -84,7 +84,8 @@ struct import {
     /* A value of another broker as Covey writes it for its own key. NULL: *why says what is wrong with the
      * value, or is NULL if Covey has no such key. */
     const char *(*fit)(void *ctx, const char *key, const char *value, bool is_list, const char **why);
-    /* The absolute name of a file that only the node will read; NULL: there is no such file. */
+    /* The absolute name of a file that only the node will read; NULL: there is no such file. A name
+     * that ends in a slash asks for a directory. */
     const char *(*whole)(void *ctx, const char *beside, const char *name);
     /* Validates the records of a section of EMQX, such as "actions", which are given as JSON in Covey's form,
      * as are the connectors. False: *problem is the first one; its path begins with the section. */

@@ -44,19 +44,25 @@ static const struct option options[] = {
     {"listener_allow_anonymous proxy_protocol_v2_require_tls require_certificate use_identity_as_username "
      "use_subject_as_username use_username_as_clientid",
      LISTENER, SWITCH, NULL},
-    {"addresses bridge_cafile bridge_certfile bridge_keyfile remote_clientid remote_password remote_username "
-     "topic",
+    {"addresses bridge_cafile bridge_capath bridge_certfile bridge_ciphers bridge_ciphers_tls1.3 "
+     "bridge_keyfile "
+     "remote_clientid remote_password remote_username topic",
      BRIDGE, TEXT, NULL},
-    {"bridge_protocol_version", BRIDGE, WORD, NULL},
-    {"bridge_outgoing_retain bridge_tls_use_os_certs cleansession notifications notifications_local_only "
-     "try_private",
+    {"bridge_bind_address bridge_protocol_version", BRIDGE, WORD, NULL},
+    {"bridge_attempt_unsubscribe bridge_insecure bridge_outgoing_retain bridge_require_ocsp "
+     "bridge_tls_use_os_certs "
+     "cleansession local_cleansession notifications notifications_local_only round_robin try_private",
      BRIDGE, SWITCH, NULL},
 
-    {"bridge_capath bridge_identity bridge_insecure bridge_psk", BRIDGE, TEXT,
-     "a bridge checks the server's certificate, by ssl.cacertfile or the CAs of the system"},
-    {"bridge_* idle_timeout keepalive_interval local_* notification_topic restart_timeout round_robin "
-     "start_type threshold",
-     BRIDGE, TEXT, OF_BRIDGES},
+    {"bridge_identity bridge_psk", BRIDGE, TEXT,
+     "a pre-shared key needs an identity, hexadecimal digits and no certificates; set ssl.psk and "
+     "ssl.psk_identity"},
+    {"local_clientid local_password local_username", BRIDGE, TEXT,
+     "a bridge needs no login at its own broker; nothing to do"},
+    {"bridge_reload_type", BRIDGE, TEXT, "a changed bridge reconnects at the reload; nothing to do"},
+    {"bridge_tls_version start_type", BRIDGE, WORD, OF_BRIDGES},
+    {"bridge_* idle_timeout keepalive_interval local_* notification_topic restart_timeout threshold", BRIDGE,
+     TEXT, OF_BRIDGES},
     {"plugin_opt_*", PLUGIN, TEXT, "it is an option of a plugin that does not run here"},
     {"log_dest log_facility log_timestamp log_timestamp_format log_type websockets_log_level", BROKER, TEXT,
      OWN_LOG},

@@ -206,6 +206,11 @@ class Connections(BridgeCase):
                            ({"into": [{"topic": "a", "qos": 3}]}, "bridges.up.in[1].qos"),
                            ({"out": ["a"], "pasword": "x"}, "did you mean password?"),
                            ({"out": ["a"], "ssl": {"cacertfile": "/ca.pem"}}, "bridges.up.ssl: needs enable: true"),
+                           ({"out": ["a"], "ssl": {"enable": True, "psk": "c0ffe", "psk_identity": "a"}}, "bridges.up.ssl.psk: must be"),
+                           ({"out": ["a"], "ssl": {"enable": True, "psk": "c0ffee"}}, "bridges.up.ssl.psk_identity: must have"),
+                           ({"out": ["a"], "ssl": {"enable": True, "ciphers": "NONE"}}, "bridges.up.ssl.ciphers: names no cipher"),
+                           ({"into": ["a"], "start_type": "lazy"}, "bridges.up.start_type: a lazy bridge needs a queue"),
+                           ({"out": ["a"], "bind_address": "eth0"}, "bridges.up.bind_address: must be"),
                            ({"out": ["a"], "fallback_servers": ["a:b"]}, "bridges.up.fallback_servers: must be")):
             with self.subTest(said):
                 node.configure(self.settings(node.port, **keys))

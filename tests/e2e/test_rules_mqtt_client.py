@@ -7,7 +7,7 @@ from typing import Any
 
 import wire
 from bridging import WAIT, BridgeCase
-from harness import Port, until
+from harness import Port, scratch, until
 from line import Line
 from servers import Mosquitto
 
@@ -30,7 +30,7 @@ class Client(BridgeCase):
     def test_a_server_that_refuses_keep_alive_0(self) -> None:
         hub = Mosquitto(self, "max_keepalive 60")
         line = Line(self, hub.port)
-        self.await_source(self.node(rules(line.port)))
+        self.await_source(self.node(rules(line.port, proto_ver="v4")))
         self.assertEqual({connect[10:12] for connect in line.connects}, {b"\x00\x3c"})
 
     def test_the_keep_alive_of_the_server_binds(self) -> None:
@@ -49,7 +49,7 @@ class Client(BridgeCase):
     def test_client_ids_are_the_same_after_a_restart(self) -> None:
         hub = Mosquitto(self)
         line = Line(self, hub.port)
-        node = self.node(rules(line.port))
+        node = self.node(rules(line.port, proto_ver="v4"))
 
         def ids() -> set[bytes]:
             return {connect[14:] for connect in line.connects if b"-probe-" not in connect}
@@ -73,7 +73,7 @@ class Client(BridgeCase):
         self.assertGreater(got.prop(wire.MESSAGE_EXPIRY), 800)
 
     def test_a_source_fetches_retained_messages_once_and_leaves_old_topics(self) -> None:
-        for connector in ({"proto_ver": "v5"}, {"bridge_mode": True}):
+        for connector in ({"proto_ver": "v5"}, {"proto_ver": "v4", "bridge_mode": True}):
             with self.subTest(connector):
                 hub = self.node()
                 sender = self.peer(hub)
@@ -93,8 +93,35 @@ class Client(BridgeCase):
                 self.await_source(node, "mqtt:in connected received=0")
                 self.assertNotIn("in/#", hub.cli("ctl", "subscriptions", "list").stdout)
 
+    def test_servers_without_mqtt_5(self) -> None:
+        """One refuses the version, and the other ends the connection as if the CONNECT were malformed."""
+        hub = Mosquitto(self)
+        listener = self.peer(hub, "out/#")
+        for reply in (bytes([0x20, 2, 0, 1]), bytes([0xe0, 0])):
+            with self.subTest(reply):
+                line = Line(self, hub.port, lambda connect: reply if b"MQTT\x05" in connect else b"")
+                node = self.node(rules(line.port))
+                self.peer(node).publish("out/1", b"x", qos=1)
+                self.assertEqual(self.take(listener).payload, b"x")
+                node.stop()
+
 
 class Messages(BridgeCase):
+    def test_a_default_connector_learns_of_denials_and_limits(self) -> None:
+        """Mosquitto acknowledges a denied message of MQTT 3.1.1, and ends the connection at a retained one."""
+        acl = scratch() + "/acl"
+        with open(acl, "w", encoding="ascii") as file:
+            file.write("topic read #\n")
+        hub = Mosquitto(self, f"acl_file {acl}", "retain_available false")
+        listener, node = self.peer(hub, "out/#"), self.node(rules(hub.port))
+        self.peer(node).publish("out/1", b"x", qos=1, retain=True, props=[(wire.CONTENT_TYPE, "a/b")])
+        self.logged(node, 'action waits action=mqtt:out why="Not authorized"')
+        with open(acl, "w", encoding="ascii") as file:
+            file.write("topic readwrite #\n")
+        hub.configure(f"acl_file {acl}", "retain_available false")
+        got = self.take(listener)
+        self.assertEqual((got.payload, got.props), (b"x", []))
+
     def test_a_device_cannot_add_fields_to_a_json_payload(self) -> None:
         hub = self.node()
         listener, settings = self.peer(hub, "out/#"), rules(hub.port)

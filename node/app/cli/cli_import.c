@@ -117,8 +117,10 @@ static const char *on_whole(void *ctx, const char *beside, const char *name)
     struct job *j = ctx;
     struct stat st;
     char *whole = realpath(place_find(j, beside, name), NULL);
-    bool is_file = whole && stat(whole, &st) == 0 && S_ISREG(st.st_mode);
-    const char *kept = is_file ? import_keep(&j->import, whole, strlen(whole)) : NULL;
+    const bool is_directory = *name && name[strlen(name) - 1] == '/';
+    bool is_there =
+        whole && stat(whole, &st) == 0 && (is_directory ? S_ISDIR(st.st_mode) : S_ISREG(st.st_mode));
+    const char *kept = is_there ? import_keep(&j->import, whole, strlen(whole)) : NULL;
     free(whole);
     return kept;
 }

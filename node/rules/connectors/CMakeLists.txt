@@ -4,6 +4,7 @@ covey_library(NAME node_rules_connectors SOURCES
   await.c
   batch.c
   client.c
+  client_tls.c
   condvar.c
   health_checker.c
   keys.c

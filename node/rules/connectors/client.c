@@ -2,9 +2,9 @@
 #include "node/rules/connectors/client.h"
 
 #include "node/rules/connectors/address.h"
+#include "node/rules/connectors/client_tls.h"
 #include "proto/base/clock.h"
 
-#include <openssl/ssl.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -31,20 +31,6 @@ static int on_progress(void *arg, curl_off_t dltotal, curl_off_t dlnow, curl_off
 {
     (void)dltotal, (void)dlnow, (void)ultotal, (void)ulnow;
     return is_stopping(arg);
-}
-
-static void tls_prepare(CURL *e, const json_t *ssl)
-{
-    static const struct {
-        const char *name;
-        CURLoption option;
-    } files[] = {{"cacertfile", CURLOPT_CAINFO}, {"certfile", CURLOPT_SSLCERT}, {"keyfile", CURLOPT_SSLKEY}};
-    bool verifies_peer = option_verifies_peer(ssl);
-    curl_easy_setopt(e, CURLOPT_SSL_VERIFYPEER, (long)verifies_peer);
-    curl_easy_setopt(e, CURLOPT_SSL_VERIFYHOST, verifies_peer ? 2L : 0L);
-    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++)
-        if (*option_text(ssl, files[i].name, ""))
-            curl_easy_setopt(e, files[i].option, option_text(ssl, files[i].name, ""));
 }
 
 bool client_proxy_validate(const json_t *connector, char error[CONNECTOR_ERROR_MAX])
@@ -116,7 +102,7 @@ void client_prepare(CURL *e, const struct connector_conf *conf)
     curl_easy_setopt(e, CURLOPT_XFERINFODATA, conf);
     curl_easy_setopt(e, CURLOPT_OPENSOCKETFUNCTION, on_socket);
     curl_easy_setopt(e, CURLOPT_OPENSOCKETDATA, conf);
-    tls_prepare(e, json_object_get(c, "ssl"));
+    client_tls_prepare(e, c);
 }
 
 static size_t on_response(char *p, size_t size, size_t n, void *arg)
@@ -138,27 +124,15 @@ void client_response_capture(CURL *e, struct client_response *a, size_t max)
 
 /* ---- raw connections -------------------------------------------------------------------------------- */
 
-static struct bytes alpn_of(const json_t *connector)
+static void source_address_set(CURL *e, const char *address)
 {
-    return bytes_str(option_text(json_object_get(connector, "ssl"), "alpn", ""));
-}
-
-bool client_alpn_validate(const json_t *connector, char error[CONNECTOR_ERROR_MAX])
-{
-    return alpn_of(connector).n <= UINT8_MAX || option_fail(error, "ssl.alpn: longer than 255 bytes");
-}
-
-/* libcurl can offer only HTTP by ALPN, so the protocol is set in OpenSSL's context. A caller's buffer may
- * move between two attempts to write. */
-static CURLcode on_tls_context(CURL *e, void *ctx, void *arg)
-{
-    const struct connector_conf *conf = arg;
-    const struct bytes alpn = alpn_of(conf->connector);
-    uint8_t list[UINT8_MAX + 1] = {(uint8_t)alpn.n};
-    (void)e;
-    SSL_CTX_set_mode(ctx, SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER | SSL_MODE_ENABLE_PARTIAL_WRITE);
-    bytes_put(list + 1, bytes_of(alpn.p, list[0]));
-    return !alpn.n || SSL_CTX_set_alpn_protos(ctx, list, list[0] + 1u) == 0 ? CURLE_OK : CURLE_OUT_OF_MEMORY;
+    char interface[ADDRESS_MAX];
+    if (!*address)
+        return;
+    snprintf(interface, sizeof interface, "host!%s", address);
+    curl_easy_setopt(e, CURLOPT_INTERFACE, interface);
+    curl_easy_setopt(e, CURLOPT_IPRESOLVE,
+                     strchr(address, ':') ? (long)CURL_IPRESOLVE_V6 : (long)CURL_IPRESOLVE_V4);
 }
 
 CURL *client_connect_server(const struct connector_conf *conf, uint16_t port, uint16_t tls_port,
@@ -178,9 +152,8 @@ CURL *client_connect(const struct connector_conf *conf, const char *url, char er
     client_prepare(e, conf);
     curl_easy_setopt(e, CURLOPT_URL, url);
     curl_easy_setopt(e, CURLOPT_CONNECT_ONLY, 1L);
-    curl_easy_setopt(e, CURLOPT_SSL_ENABLE_ALPN, 0L);
-    curl_easy_setopt(e, CURLOPT_SSL_CTX_FUNCTION, on_tls_context);
-    curl_easy_setopt(e, CURLOPT_SSL_CTX_DATA, conf);
+    client_tls_prepare_raw(e, conf->connector);
+    source_address_set(e, option_text(conf->connector, "bind_address", ""));
     curl_easy_setopt(e, CURLOPT_TIMEOUT_MS, 0L);
     CURLcode code = curl_easy_perform(e);
     if (code == CURLE_OK)

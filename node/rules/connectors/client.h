@@ -31,8 +31,6 @@ struct client_response {
 /* Makes the next transfer keep at most `max` bytes of the response body in `a`, NUL-terminated. */
 void client_response_capture(CURL *e, struct client_response *a, size_t max);
 
-/* Checks the connector's "ssl.alpn", which may be absent. */
-bool client_alpn_validate(const json_t *connector, char error[CONNECTOR_ERROR_MAX]);
 /* Opens a raw connection: TCP for an http:// URL, TLS for https://. Returns NULL and fills `error` on
  * failure. */
 CURL *client_connect(const struct connector_conf *conf, const char *url, char error[CONNECTOR_ERROR_MAX]);

@@ -66,7 +66,7 @@ static inline void send_job_finish(struct send_job *job, enum send_result result
 /* The records are resolved (keys.h): each key has its parsed value or its default. */
 struct connector_conf {
     const json_t *connector;
-    const json_t *parameters; /* of the action, with its "action_id"; NULL if the instance only probes */
+    const json_t *parameters; /* the action's, with "action_id"; NULL if the instance only probes */
     const int *is_stopping;   /* atomic; once set, abort whatever is under way */
     bool allows_link_local;   /* permits addresses such as 169.254.0.0/16; see address.h */
     const char *from;         /* the id of this node; NULL if the instance sends no requests */

@@ -6,7 +6,7 @@
 
 #include "node/rules/connectors/connector.h"
 
-/* These three are functions of struct connector_type. */
+/* The HTTP connector's functions for struct connector_type. */
 bool http_validate(const json_t *connector, char error[CONNECTOR_ERROR_MAX]);
 void http_parameters_inherit(json_t *parameters, const json_t *connector);
 bool http_action_parse(struct action *o, const json_t *parameters, char error[CONNECTOR_ERROR_MAX]);

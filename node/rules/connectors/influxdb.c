@@ -114,7 +114,7 @@ static long write_request(struct influx *f, struct bytes lines, char error[CONNE
     return code == CURLE_OK ? status : 0;
 }
 
-/* These statuses are not the points' fault: no response, a wrong password, a missing database, overload. */
+/* The points are not at fault for no response, a wrong password, a missing database or overload. */
 static bool is_transient(long status)
 {
     return status == 0 || status == 401 || status == 403 || status == 404 || status == 408 || status == 429 ||

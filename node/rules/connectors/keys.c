@@ -159,7 +159,8 @@ static const struct schema_key kafka_action[] = {
 
 static const struct schema_key mqtt_connector[] = {
     SERVER_KEY("1883, with TLS 8883"),
-    KEY("proto_ver", CHOICE, "MQTT version: v4 is 3.1.1, and v5 is 5.0", .def = "v4", WORDS("v4", "v5")),
+    KEY("proto_ver", CHOICE, "MQTT version: v4 is 3.1.1, v5 is 5.0, and auto tries 5.0 and then 3.1.1",
+        .def = "auto", WORDS("auto", "v4", "v5")),
     KEY("username", TEXT, "user name"),
     PASSWORD_KEY,
     KEY("clientid_prefix", TEXT, "how the client ids of actions and sources begin", .def = "covey"),

@@ -32,6 +32,12 @@ static const struct property_part {
 
 /* ---- options ---------------------------------------------------------------------------------------- */
 
+/* With "auto", a message is the same whichever version the server speaks. */
+static bool has_properties(const json_t *keys)
+{
+    return strcmp(option_text(keys, "proto_ver", ""), "v5") == 0;
+}
+
 static void parameters_inherit(json_t *parameters, const json_t *connector)
 {
     json_object_set_new(parameters, "proto_ver", json_string(option_text(connector, "proto_ver", "")));
@@ -53,8 +59,7 @@ static bool action_parse(struct action *o, const json_t *p, char error[CONNECTOR
                                                      : "false"),
                     TEMPLATE_TEXT, true);
     action_part_add(o, "hops", bytes_str("${metadata.hops}"), TEMPLATE_TEXT, true);
-    for (size_t i = 0; i < array_len(property_parts) && strcmp(option_text(p, "proto_ver", ""), "v5") == 0;
-         i++)
+    for (size_t i = 0; i < array_len(property_parts) && has_properties(p); i++)
         action_part_add(o, property_parts[i].name, bytes_str(property_parts[i].placeholder), TEMPLATE_TEXT,
                         true);
     return true;
@@ -199,7 +204,7 @@ static void publish(struct mqtt_client *m, struct send_job *job, uint16_t id)
                             .retain = m->connack.is_retain_available &&
                                       bytes_eq(job_text(job, "retain"), bytes_str("true"))};
     const struct bytes hops = job_text(job, "hops");
-    const char *refusal = m->version == MQTT_V5 && !properties_set(m, job, &props, &o)
+    const char *refusal = has_properties(m->conf.connector) && !properties_set(m, job, &props, &o)
                               ? "properties that MQTT does not allow"
                               : refusal_of(m, &o);
     if (hops.n > 1 || (hops.n && hops.p[0] > '8')) {
@@ -218,10 +223,7 @@ static enum send_result reason_classify(uint8_t code)
 {
     if (code < 0x80)
         return SEND_OK;
-    return code == RC_QUOTA_EXCEEDED || code == RC_UNSPECIFIED_ERROR || code == RC_IMPLEMENTATION_SPECIFIC ||
-                   code == RC_PACKET_ID_IN_USE
-               ? SEND_RETRY
-               : SEND_SUSPECT;
+    return mqtt_reason_is_server_error((enum reason)code) ? SEND_RETRY : SEND_SUSPECT;
 }
 
 /* The progress of one call of mqtt_send(). */

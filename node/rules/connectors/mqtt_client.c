@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/rules/connectors/mqtt_client.h"
 
+#include "node/rules/connectors/client_tls.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 
@@ -16,7 +17,7 @@ static const char not_a_broker[] = "the server does not answer as an MQTT broker
 
 bool mqtt_connector_validate(const json_t *c, char error[CONNECTOR_ERROR_MAX])
 {
-    if (!option_server_validate(c, error) || !client_alpn_validate(c, error))
+    if (!option_server_validate(c, error) || !client_tls_validate(c, error))
         return false;
     if (strlen(option_text(c, "username", "")) > UINT16_MAX ||
         strlen(option_text(c, "password", "")) > UINT16_MAX)
@@ -48,9 +49,11 @@ char *mqtt_client_id_new(const json_t *connector, const char *id, const char *no
 struct mqtt_login mqtt_login_of(const json_t *c, const char *client_id)
 {
     const char *version = option_text(c, "proto_ver", "");
-    return (struct mqtt_login){.version = strcmp(version, "v5") == 0   ? MQTT_V5
+    return (struct mqtt_login){.version = strcmp(version, "v4") == 0   ? MQTT_V311
                                           : strcmp(version, "v3") == 0 ? MQTT_V31
-                                                                       : MQTT_V311,
+                                                                       : MQTT_V5,
+                               .fallback = strcmp(version, "auto") == 0 ? MQTT_FALLBACK_ON_FAILURE
+                                                                        : MQTT_FALLBACK_NEVER,
                                .is_bridge = option_bool(c, "bridge_mode", false),
                                .client_id = client_id,
                                .username = option_text(c, "username", ""),
@@ -60,7 +63,7 @@ struct mqtt_login mqtt_login_of(const json_t *c, const char *client_id)
 
 /* ---- bytes ------------------------------------------------------------------------------------------ */
 
-/* These two return the number of bytes moved, 0 if the socket is not ready, and -1 at its end. */
+/* Sending and receiving return the number of bytes moved, 0 if the socket is not ready, and -1 at its end. */
 static ssize_t stream_send(struct mqtt_client *m, const uint8_t *p, size_t n)
 {
     if (m->has_tls) {
@@ -253,6 +256,7 @@ bool mqtt_client_adopt(struct mqtt_client *m, int fd, const struct mqtt_login *l
     m->is_open = true;
     m->fd = fd;
     m->version = login->version;
+    m->is_bridge_mode = login->is_bridge && login->version != MQTT_V5;
     m->connack = (struct mqtt_connack){.code = RC_SUCCESS};
     m->pings = m->pongs = 0;
     m->heard_ms = m->sent_ms = mono_ms();
@@ -263,15 +267,37 @@ bool mqtt_client_adopt(struct mqtt_client *m, int fd, const struct mqtt_login *l
     return false;
 }
 
+/* Some servers of MQTT 3.1.1 close the connection at a CONNECT of MQTT 5. A refused user or password is not
+ * tried twice, since servers count failed logins. */
+static bool may_fall_back(const struct mqtt_client *m, const struct mqtt_login *login)
+{
+    if (m->connack.code == RC_UNSUPPORTED_PROTOCOL_VERSION)
+        return login->fallback != MQTT_FALLBACK_NEVER && (login->version == MQTT_V5 || login->is_bridge);
+    return login->fallback == MQTT_FALLBACK_ON_FAILURE && login->version == MQTT_V5 && !m->has_spoken_v5 &&
+           m->connack.code < RC_BAD_USER_NAME_OR_PASSWORD;
+}
+
 bool mqtt_client_open(struct mqtt_client *m, const struct mqtt_login *login)
 {
-    curl_socket_t fd = CURL_SOCKET_BAD;
+    struct mqtt_login attempt = *login;
     mqtt_client_close(m);
-    m->connack.code = RC_SUCCESS;
-    m->easy = client_connect_server(&m->conf, 1883, 8883, m->error);
-    if (!m->easy)
-        return false;
-    curl_easy_getinfo(m->easy, CURLINFO_ACTIVESOCKET, &fd);
-    m->has_tls = option_bool(json_object_get(m->conf.connector, "ssl"), "enable", false);
-    return mqtt_client_adopt(m, fd, login);
+    for (;;) {
+        curl_socket_t fd = CURL_SOCKET_BAD;
+        m->connack.code = RC_SUCCESS;
+        m->easy = client_connect_server(&m->conf, 1883, 8883, m->error);
+        if (!m->easy)
+            return false;
+        curl_easy_getinfo(m->easy, CURLINFO_ACTIVESOCKET, &fd);
+        m->has_tls = option_bool(json_object_get(m->conf.connector, "ssl"), "enable", false);
+        if (mqtt_client_adopt(m, fd, &attempt))
+            break;
+        if (!may_fall_back(m, &attempt))
+            return false;
+        if (attempt.version == MQTT_V5)
+            attempt.version = MQTT_V311;
+        else
+            attempt.is_bridge = false;
+    }
+    m->has_spoken_v5 |= m->version == MQTT_V5;
+    return true;
 }

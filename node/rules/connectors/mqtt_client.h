@@ -26,6 +26,8 @@ struct mqtt_client {
     bool is_write_blocked, is_write_lost;
     bool is_lost; /* the connection has ended behind the packets that are still in `in` */
     enum mqtt_version version;
+    bool is_bridge_mode; /* the server has accepted login.is_bridge with MQTT 3 */
+    bool has_spoken_v5;  /* this or an earlier connection had MQTT 5 */
     struct mqtt_connack connack;
     struct mqtt_buffer in, out;
     uint64_t heard_ms, sent_ms, pinged_ms; /* monotonic */
@@ -41,8 +43,8 @@ char *mqtt_client_id_new(const json_t *connector, const char *id, const char *no
 /* Returns the login with the version, user, password and keep-alive of a resolved connector or bridge. */
 struct mqtt_login mqtt_login_of(const json_t *connector, const char *client_id);
 
-/* Connects to the connector's "server" and logs in. Blocks. After a failure the client is closed, and
- * connack.code tells a refusal. */
+/* Connects to the connector's "server" and logs in, with login.fallback. Blocks. After a failure the client
+ * is closed, and connack.code tells a refusal. */
 bool mqtt_client_open(struct mqtt_client *m, const struct mqtt_login *login);
 /* Like mqtt_client_open(), but takes a connected, non-blocking socket. */
 bool mqtt_client_adopt(struct mqtt_client *m, int fd, const struct mqtt_login *login);

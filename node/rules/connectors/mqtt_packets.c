@@ -81,6 +81,10 @@ static uint8_t *connect_props_put(uint8_t *length, const struct mqtt_login *l)
         *p = PROP_RECEIVE_MAX;
         p = be16_put(p + 1, l->receive_max);
     }
+    if (l->topic_alias_max) {
+        *p = PROP_TOPIC_ALIAS_MAX;
+        p = be16_put(p + 1, l->topic_alias_max);
+    }
     *length = (uint8_t)(p - length - 1);
     return p;
 }

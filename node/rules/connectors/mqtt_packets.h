@@ -24,21 +24,31 @@ static inline size_t mqtt_buffer_size(const struct mqtt_buffer *b)
 struct mqtt_packet {
     enum packet_type type;
     uint8_t first;
-    uint8_t *body; /* in the buffer; decode_publish() may change it */
+    uint8_t *body; /* a view of the buffer; decode_publish() may change it */
     uint32_t n;
-    uint32_t size; /* with the fixed header */
+    uint32_t size; /* the packet's size with the fixed header */
 };
 /* Finds the first packet of a buffer. FRAME_OK means that it is whole. */
 enum frame_status mqtt_packet_find(const struct mqtt_buffer *b, struct mqtt_packet *p);
 
+/* When a client that has failed to log in tries again with MQTT 3.1.1, and then without the bridge mode. */
+enum mqtt_fallback {
+    MQTT_FALLBACK_NEVER,
+    MQTT_FALLBACK_ON_REFUSAL, /* the CONNACK refuses the version */
+    /* The CONNACK refuses the version, or a server that has never spoken MQTT 5 fails at the CONNECT. */
+    MQTT_FALLBACK_ON_FAILURE,
+};
+
 /* The contents of a CONNECT. Texts have at most 65535 bytes, and an empty or NULL text is left out. */
 struct mqtt_login {
     enum mqtt_version version;
+    enum mqtt_fallback fallback;
     bool is_bridge; /* before 5.0: asks for No Local and Retain As Published by Mosquitto's extension */
     bool clean_start;
     const char *client_id, *username, *password;
     uint16_t keep_alive_s;
     uint16_t receive_max; /* 0: the protocol's default */
+    uint16_t topic_alias_max;
     uint32_t session_expiry_s;
     const char *will_topic, *will_payload; /* a retained will with QoS 1 */
 };
@@ -53,6 +63,13 @@ void mqtt_put_ack(struct mqtt_buffer *out, enum packet_type type, uint16_t id);
 /* PINGREQ or DISCONNECT. */
 void mqtt_put_empty(struct mqtt_buffer *out, enum packet_type type);
 
+/* Returns true if the reason code of an acknowledgement blames the server and not the message. */
+static inline bool mqtt_reason_is_server_error(enum reason code)
+{
+    return code == RC_QUOTA_EXCEEDED || code == RC_UNSPECIFIED_ERROR || code == RC_IMPLEMENTATION_SPECIFIC ||
+           code == RC_PACKET_ID_IN_USE;
+}
+
 /* A CONNACK, with the protocol's defaults for what the server leaves out. */
 struct mqtt_connack {
     enum reason code; /* return codes of MQTT 3 are translated */
@@ -63,9 +80,9 @@ struct mqtt_connack {
     uint16_t keep_alive_s;    /* the server's [MQTT-3.2.2-21], or else that of the CONNECT */
     uint32_t packet_size_max; /* 0: no limit */
 };
-/* These return false if the body is malformed. */
+/* Parses a CONNACK. Returns false if the body is malformed. */
 bool mqtt_take_connack(struct bytes body, const struct mqtt_login *login, struct mqtt_connack *out);
-/* A SUBACK or UNSUBACK for one filter. */
+/* Parses a SUBACK or UNSUBACK for one filter. Returns false if the body is malformed. */
 bool mqtt_take_suback(enum packet_type type, struct bytes body, enum mqtt_version v, struct ack *out);
 
 #endif

@@ -22,7 +22,7 @@ enum { BYTEA_OID = 17 };
 
 struct pgsql {
     struct connector_conf conf;
-    PGconn *conn;                    /* in non-blocking mode; NULL if not connected */
+    PGconn *conn;                    /* a non-blocking connection, or NULL */
     char *sql;                       /* the action's current statement */
     uint64_t until_ms;               /* monotonic deadline of the current operation */
     char *described;                 /* the statement whose parameters `types` describes, or NULL */

@@ -15,12 +15,12 @@ void poison_round_begin(struct poison_detector *b, struct send_job *const *jobs,
 
 static bool is_refused(const struct window_item *i)
 {
-    return i->suspect_count && !i->was_server_error;
+    return suspicion_is_refused(&i->suspicion);
 }
 
 static bool has_failed_now(const struct poison_detector *b, const struct window_item *i)
 {
-    return i->suspect_count && i->suspect_at / ROUND_POSITIONS == b->round;
+    return i->suspicion.count && i->suspicion.at / ROUND_POSITIONS == b->round;
 }
 
 bool poison_is_refused_now(const struct poison_detector *b, const struct window_item *i)
@@ -28,31 +28,19 @@ bool poison_is_refused_now(const struct poison_detector *b, const struct window_
     return is_refused(i) && has_failed_now(b, i);
 }
 
-/* Returns true if a request has failed often enough to be poison, should it fail again after the server has
- * accepted a later request. */
-static bool is_on_last_chance(const struct window_item *i)
-{
-    return i->suspect_count && i->suspect_count >= (i->was_server_error ? POISON_SERVER_ERRORS : 1);
-}
-
 bool poison_awaits_verdict(const struct poison_detector *b, const struct window_item *i)
 {
-    return is_on_last_chance(i) && b->accepted_at > i->suspect_at;
+    return suspicion_awaits_verdict(&i->suspicion, b->accepted_at);
 }
 
 static enum send_result classify(const struct poison_detector *b, struct window_item *i)
 {
-    const bool is_server_error = i->job.result == SEND_SERVER_ERROR;
-    /* A refusal counts only after a refusal, and a server error after server errors. */
-    if (is_server_error != i->was_server_error)
-        i->suspect_count = 0;
-    const bool is_poison = poison_awaits_verdict(b, i);
-    i->was_server_error = is_server_error;
-    i->suspect_at = b->is_sequential && i->sent_at / ROUND_POSITIONS == b->round
-                        ? i->sent_at
-                        : (b->round + 1) * ROUND_POSITIONS - 1;
-    i->suspect_count++;
-    return is_poison ? SEND_REJECTED : SEND_RETRY;
+    const enum failure_kind kind =
+        i->job.result == SEND_SERVER_ERROR ? FAILURE_SERVER_ERROR : FAILURE_REFUSAL;
+    const uint64_t at = b->is_sequential && i->sent_at / ROUND_POSITIONS == b->round
+                            ? i->sent_at
+                            : (b->round + 1) * ROUND_POSITIONS - 1;
+    return suspicion_add(&i->suspicion, kind, at, b->accepted_at) ? SEND_REJECTED : SEND_RETRY;
 }
 
 /* Notes the accepted requests. Returns true if the server had refused one of them before. */
@@ -65,7 +53,7 @@ static bool accepted_note(struct poison_detector *b, struct window *w)
             continue;
         b->accepted_at = i->sent_at > b->accepted_at ? i->sent_at : b->accepted_at;
         was_refused |= is_refused(i);
-        i->suspect_count = 0;
+        i->suspicion.count = 0;
     }
     return was_refused;
 }
@@ -76,11 +64,11 @@ void poison_classify(struct poison_detector *b, struct window *w)
     for (uint32_t k = 0; k < w->items_n; k++) {
         struct window_item *i = w->items[k];
         if (has_setup_changed && is_refused(i)) {
-            i->suspect_count = 0;
+            i->suspicion.count = 0;
             i->retry_at_ms = 0;
         }
         if (i->job.result == SEND_RETRY && is_refused(i)) /* the server is down: the refusal is stale */
-            i->suspect_count = 0;
+            i->suspicion.count = 0;
         else if (i->job.result == SEND_SUSPECT || i->job.result == SEND_SERVER_ERROR)
             i->job.result = classify(b, i);
         else if (i->job.result == SEND_PENDING && poison_awaits_verdict(b, i))
@@ -92,7 +80,7 @@ void poison_classify(struct poison_detector *b, struct window *w)
  * batch, and a later request with fewer of them would overtake good ones. */
 static uint32_t canary_rank(const struct window_item *i)
 {
-    return i->suspect_count ? i->tries + 1 : 0;
+    return i->suspicion.count ? i->tries + 1 : 0;
 }
 
 struct window_item *poison_pick_canary(const struct poison_detector *b, const struct window *w)
@@ -111,8 +99,8 @@ struct window_item *poison_pick_canary(const struct poison_detector *b, const st
             continue;
         }
         const struct window_item *head = w->items[*before - 1];
-        bool is_suspect =
-            has_failed_now(b, head) && is_on_last_chance(head) && !poison_awaits_verdict(b, head);
+        bool is_suspect = has_failed_now(b, head) && suspicion_is_on_last_chance(&head->suspicion) &&
+                          !poison_awaits_verdict(b, head);
         if (is_suspect && i->job.result == SEND_PENDING && (!found || canary_rank(i) < canary_rank(found)))
             found = i;
     }

@@ -12,12 +12,10 @@
  * or else the least tried, is sent out of order, as a canary. The suspect is always retried just before, so
  * that a corrected setup gets the requests in order.
  *
- * A position orders the attempts: the number of the round, then the index of the job in it. */
+ * suspicion.h gives the verdict. A position orders the attempts: the number of the round, then the index of
+ * the job in it. */
 
 #include "node/rules/connectors/window.h"
-
-/* Failures of a request, about a minute of backoff, before SEND_SERVER_ERROR can make it poison. */
-enum { POISON_SERVER_ERRORS = 8 };
 
 struct poison_detector {
     bool is_sequential;   /* see struct connector_type */

@@ -31,7 +31,7 @@ struct sender {
     struct window window;
     struct poison_detector poison_detector;
     const struct window_item *canary; /* may overtake the requests of its client; or NULL */
-    bool has_suspects;                /* after the last round, a request of the window had a suspect_count */
+    bool has_suspects;                /* after the last round, a request of the window was a suspect */
     pthread_t thread;
     int is_stopping;           /* atomic */
     uint32_t stalled_rounds;   /* consecutive rounds in which the server failed and finished nothing */
@@ -97,7 +97,7 @@ static uint64_t backoff_ms(uint32_t tries)
 /* The summary of the rounds between two commits. */
 struct round_result {
     struct store_batch batch; /* deletes finished requests and adds fallback requests */
-    uint64_t bytes;           /* of the finished requests */
+    uint64_t bytes;           /* the size of the finished requests */
     uint32_t finished;
     bool has_in_flight;
     bool has_outage;                       /* a request has failed other than by a refusal */
@@ -287,7 +287,7 @@ static bool is_all_refused(const struct sender *r)
 {
     const struct window *w = &r->window;
     for (uint32_t k = 0; k < w->items_n; k++)
-        if (w->items[k]->job.result != SEND_PENDING || !w->items[k]->suspect_count ||
+        if (w->items[k]->job.result != SEND_PENDING || !w->items[k]->suspicion.count ||
             !w->items[k]->retry_at_ms)
             return false;
     return w->items_n && poison_is_refused_now(&r->poison_detector, w->items[0]);
@@ -312,7 +312,7 @@ static bool round_send(struct sender *r, struct send_job *const *jobs, uint32_t 
     const bool has_refusal = failures_process(r, s);
     r->has_suspects = false;
     for (uint32_t k = 0; k < r->window.items_n; k++)
-        r->has_suspects |= r->window.items[k]->suspect_count > 0;
+        r->has_suspects |= r->window.items[k]->suspicion.count > 0;
     r->canary = canary_pick(r);
     return (has_refusal || had_canary) && !s->has_outage && !is_stopping(r);
 }

@@ -21,7 +21,7 @@ struct sender;
 struct sender_conf {
     const struct connector_type *type;
     const json_t *connector;  /* resolved (keys.h); copied */
-    const json_t *parameters; /* of the action; resolved; copied */
+    const json_t *parameters; /* the action's resolved parameters; copied */
     struct action *action;    /* the sender takes a reference */
     struct node *node;        /* issues the stamps of fallback requests */
     struct store *store;

@@ -7,6 +7,7 @@
  * client is. Only the sender's thread uses it. */
 
 #include "node/rules/connectors/connector.h"
+#include "node/rules/connectors/suspicion.h"
 #include "storage/store.h"
 
 enum {
@@ -23,13 +24,11 @@ struct window_item {
     uint8_t *record;
     uint32_t n;
     uint32_t tries;
-    uint64_t retry_at_ms;   /* monotonic end of the backoff */
-    uint64_t sent_at;       /* the position (poison.h) at which the request was last started */
-    uint64_t suspect_at;    /* the position of its last refusal or server error */
-    uint32_t suspect_count; /* the number of these failures */
-    bool was_server_error;  /* the last of these was SEND_SERVER_ERROR */
-    bool is_outdated;       /* see retarget.h */
-    struct arena arena;     /* holds the parts of a request that was rendered again */
+    uint64_t retry_at_ms; /* monotonic end of the backoff */
+    uint64_t sent_at;     /* the position (poison.h) at which the request was last started */
+    struct suspicion suspicion;
+    bool is_outdated;   /* see retarget.h */
+    struct arena arena; /* holds the parts of a request that was rendered again */
     uint32_t fallbacks_n;
     struct request_part fallbacks[ACTION_FALLBACKS_MAX]; /* the requests for fallback actions */
     struct send_job job;
@@ -37,9 +36,9 @@ struct window_item {
 
 struct window {
     struct store_reader *reader;
-    uint64_t action_key;                       /* the key prefix of the action's requests */
-    const struct action *action;               /* for request_retarget(); NULL leaves requests as stored */
-    uint64_t next[WINDOW_SHARDS_MAX];          /* per shard: the first stamp that was never read */
+    uint64_t action_key;              /* the key prefix of the action's requests */
+    const struct action *action;      /* request_retarget() uses the action; NULL changes no request */
+    uint64_t next[WINDOW_SHARDS_MAX]; /* per shard: the first stamp that was never read */
     struct window_item *items[WINDOW_MAX + 1]; /* one more for `newest` */
     struct window_item *newest;                /* the item of window_newest_load(), or NULL */
     uint32_t items_n;

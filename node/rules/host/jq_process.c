@@ -80,7 +80,7 @@ static void cpu_limit_set(uint64_t ns)
 /* ---- programs -------------------------------------------------------------------------------------- */
 
 struct program {
-    char *text; /* with the prelude */
+    char *text; /* the program with the prelude */
     jq_state *jq;
 };
 static struct program programs[PROGRAMS_KEPT]; /* a ring */

@@ -43,7 +43,7 @@ export const KINDS: Record<string, Kind> = {
   },
   mqtt: {
     title: "MQTT",
-    server: [server("192.0.2.7:1883"), ...login, { path: "clientid_prefix", hint: "covey" }, { path: "proto_ver", options: ["v4", "v5"] }, ...tls],
+    server: [server("192.0.2.7:1883"), ...login, { path: "clientid_prefix", hint: "covey" }, { path: "proto_ver", options: ["auto", "v4", "v5"] }, ...tls],
     action: [{ path: "topic", hint: "plant/${topic}", needed: true }, { path: "payload", as: "area", hint: "${.}", fallback: "${.}" }, { path: "qos", options: ["1", "0", "2"] }],
   },
   kafka: {
