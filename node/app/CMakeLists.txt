@@ -81,7 +81,7 @@ endforeach()
 get_property(left_out GLOBAL PROPERTY COVEY_CONNECTOR_TYPES)
 list(TRANSFORM left_out APPEND =NULL)
 add_executable(covey-minimal EXCLUDE_FROM_ALL cli/main.c ../plugins/exhook/exhook_none.c
-  ../rules/connectors/mqtt_source_none.c ../rules/connectors/types.c)
+  ../rules/connectors/mqtt/mqtt_source_none.c ../rules/connectors/types.c)
 target_compile_definitions(covey-minimal PRIVATE ${left_out})
 target_link_options(covey-minimal PRIVATE -Wl,--as-needed)
 target_link_libraries(covey-minimal PRIVATE node_app)

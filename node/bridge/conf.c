@@ -3,7 +3,7 @@
 
 #include "node/route/subs.h"
 #include "node/rules/connectors/keys.h"
-#include "node/rules/connectors/mqtt_client.h"
+#include "node/rules/connectors/mqtt/mqtt_client.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 #include "proto/topic/topic.h"

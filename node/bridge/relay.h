@@ -8,7 +8,7 @@
  * once from broker to broker. */
 
 #include "node/bridge/retained_log.h"
-#include "node/rules/connectors/mqtt_filters.h"
+#include "node/rules/connectors/mqtt/mqtt_filters.h"
 
 /* Counts messages by the side that they came from. The numbers change atomically. */
 struct relay_counts {

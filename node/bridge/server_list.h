@@ -8,7 +8,7 @@
  * The next server_list_open() takes that connection. So a primary that accepts connections but no login does
  * not disturb the bridge. */
 
-#include "node/rules/connectors/mqtt_client.h"
+#include "node/rules/connectors/mqtt/mqtt_client.h"
 
 #include <pthread.h>
 

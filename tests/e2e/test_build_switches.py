@@ -93,9 +93,9 @@ class Configure(unittest.TestCase):
         status, output = self.configure(*(f"-DCOVEY_{name.upper()}=OFF" for name in (*TYPES, "EXHOOK")))
         self.assertEqual(status, 0, output)
         self.assertEqual(len(re.findall(r"^-- Leaving out .*: COVEY_\w+ is OFF$", output, re.M)), len(TYPES) + 1, output)
-        of_bridges = {f"node/rules/connectors/mqtt_{name}.c" for name in ("client", "filters", "packets")}
+        of_bridges = {f"node/rules/connectors/mqtt/mqtt_{name}.c" for name in ("client", "filters", "packets")}
         self.assertEqual({s for s in self.sources() if re.search(r"connectors/(test_)?(http|influx|kafka|mqtt|mysql|pgsql|redis)", s)},
-                         {"node/rules/connectors/mqtt_source_none.c", *of_bridges})
+                         {"node/rules/connectors/mqtt/mqtt_source_none.c", *of_bridges})
         with open(os.path.join(self.folder, "CPackConfig.cmake"), encoding="utf-8") as file:
             package = file.read()
         self.assertIn("This package was built without\nthe HTTP connector,", package)

@@ -3,7 +3,7 @@
  * must lie inside the buffer, the limits of a CONNACK must be usable, and a PUBLISH that is written again
  * must be the same message. */
 
-#include "node/rules/connectors/mqtt_packets.h"
+#include "node/rules/connectors/mqtt/mqtt_packets.h"
 #include "proto/base/check.h"
 
 #include <stdlib.h>

@@ -9,9 +9,9 @@ covey_library(NAME node_rules_connectors SOURCES
   health_checker.c
   keys.c
   library.c
-  mqtt_client.c
-  mqtt_filters.c
-  mqtt_packets.c
+  mqtt/mqtt_client.c
+  mqtt/mqtt_filters.c
+  mqtt/mqtt_packets.c
   option.c
   outcomes.c
   poison.c
@@ -41,13 +41,13 @@ endfunction()
 connector_type(http http.c http_action.c)
 connector_type(influxdb influxdb.c influx_line.c)
 connector_type(kafka kafka.c)
-connector_type(mqtt mqtt.c mqtt_source.c)
+connector_type(mqtt mqtt/mqtt.c mqtt/mqtt_source.c)
 connector_type(mysql mysql.c)
 connector_type(pgsql pgsql.c)
 connector_type(redis redis.c)
 
 if(NOT COVEY_HAS_MQTT)
-  target_sources(node_rules_connectors PRIVATE mqtt_source_none.c)
+  target_sources(node_rules_connectors PRIVATE mqtt/mqtt_source_none.c)
 endif()
 if(COVEY_HAS_PGSQL)
   target_link_libraries(node_rules_connectors PRIVATE PkgConfig::PQ)

@@ -8,7 +8,7 @@
  * Not thread-safe: only the thread of the rule registry (node/admin/rules/rule_registry.h) calls it. */
 
 #include "node/rules/connectors/keys.h"
-#include "node/rules/connectors/mqtt_source.h"
+#include "node/rules/connectors/mqtt/mqtt_source.h"
 
 struct source_manager;
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/rules/connectors/mqtt_packets.h"
+#include "node/rules/connectors/mqtt/mqtt_packets.h"
 
 #include "proto/base/check.h"
 #include "proto/base/mem.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/rules/connectors/mqtt_source.h"
+#include "node/rules/connectors/mqtt/mqtt_source.h"
 
 #include "node/rules/engine/source_message.h"
-#include "node/rules/connectors/mqtt_filters.h"
+#include "node/rules/connectors/mqtt/mqtt_filters.h"
 #include "proto/base/clock.h"
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/rules/connectors/mqtt_filters.h"
+#include "node/rules/connectors/mqtt/mqtt_filters.h"
 
 #include "proto/base/mem.h"
 #include "storage/walk.h"

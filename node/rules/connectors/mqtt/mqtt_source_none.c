@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/rules/connectors/mqtt_source.h"
+#include "node/rules/connectors/mqtt/mqtt_source.h"
 
 #include "proto/base/check.h"
 

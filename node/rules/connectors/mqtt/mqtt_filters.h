@@ -5,7 +5,7 @@
 /* A persistent session keeps its subscriptions, and MQTT cannot list them. So a bridge or source records its
  * topic filters in the store, and unsubscribes from those that a later configuration no longer has. */
 
-#include "node/rules/connectors/mqtt_client.h"
+#include "node/rules/connectors/mqtt/mqtt_client.h"
 
 struct store;
 struct writer;

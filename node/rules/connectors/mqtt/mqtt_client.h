@@ -10,7 +10,7 @@
  * has filled `error`, and the caller must then close the client. */
 
 #include "node/rules/connectors/client.h"
-#include "node/rules/connectors/mqtt_packets.h"
+#include "node/rules/connectors/mqtt/mqtt_packets.h"
 
 #include <poll.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/rules/connectors/mqtt_client.h"
+#include "node/rules/connectors/mqtt/mqtt_client.h"
 
 #include "node/rules/connectors/client_tls.h"
 #include "proto/base/clock.h"
