@@ -13,7 +13,9 @@ struct msg *publication_msg(struct shard *sh, struct publication *p)
             p->failed = RC_IMPLEMENTATION_SPECIFIC;
             return NULL;
         }
-        if (!p->uid && sh->node->conf.is_clustered)
+        if (p->uid)
+            p->msg->id_age = p->id_age;
+        else if (sh->node->conf.is_clustered)
             p->uid = shard_uid(sh, p->hold);
         p->msg->uid = p->uid;
         p->msg->is_paced = (p->look & DELIVER_PACED) != 0;

@@ -43,6 +43,7 @@ struct publication {
     uint64_t uid;            /* of the message in the cluster; 0: none was needed yet */
     struct rxframe *rx;      /* came from a peer by this frame, and an answer is wanted */
     uint32_t rx_index;
+    uint32_t id_age; /* plugins know the message by the uid that is so much older; msg has it, once made */
     /* Gets the client ids that hold it aside, each behind its be16 length; NULL: not wanted. */
     struct rpc_buf *held_by;
     uint64_t client_hash; /* of the publisher's client id, for shared subscriptions */

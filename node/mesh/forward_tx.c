@@ -125,6 +125,7 @@ static bool redispatch(struct mesh *m, struct fchunk *c, uint32_t index)
     if (!msg)
         return false;
     msg->uid = e.uid;
+    msg->id_age = e.id_age;
     struct redispatch *r = mem_alloc(sizeof *r + e.group.n + e.filter.n);
     *r = (struct redispatch){.msg = msg, .pending = fchunk_take(c, index), .not_peer = c->peer};
     r->filter_n = e.filter.n;

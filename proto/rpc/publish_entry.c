@@ -16,6 +16,7 @@ enum {
     TAG_FILTER = PB_TAG(8, PB_BYTES),
     TAG_HOPS = PB_TAG(9, PB_VARINT),
     TAG_MADE = PB_TAG(10, PB_64),
+    TAG_ID_AGE = PB_TAG(11, PB_32),
 };
 
 /* ---- writing -------------------------------------------------------------------------------------- */
@@ -24,7 +25,7 @@ static uint32_t body_size(const struct publish_entry *e)
 {
     return pb_bytes_size(e->topic) + pb_bytes_size(e->payload) + 2 + (e->uid ? 9 : 0) +
            pb_bytes_size(e->props) + (e->has_expiry ? 5 : 0) + pb_bytes_size(e->group) +
-           pb_bytes_size(e->filter) + (e->hops ? 2 : 0) + (e->made_ms ? 9 : 0);
+           pb_bytes_size(e->filter) + (e->hops ? 2 : 0) + (e->made_ms ? 9 : 0) + (e->id_age ? 5 : 0);
 }
 
 uint32_t publish_entry_size(const struct publish_entry *e)
@@ -60,6 +61,10 @@ uint8_t *publish_entry_put(uint8_t *p, const struct publish_entry *e)
     if (e->made_ms) {
         *p++ = TAG_MADE;
         p = pb_fixed_put(p, e->made_ms, 8);
+    }
+    if (e->id_age) {
+        *p++ = TAG_ID_AGE;
+        p = pb_fixed_put(p, e->id_age, 4);
     }
     return p;
 }
@@ -111,6 +116,11 @@ static bool field_take(struct cursor *c, struct publish_entry *e)
         return true;
     case TAG_MADE:
         return pb_fixed_take(c, 8, &e->made_ms);
+    case TAG_ID_AGE:
+        if (!pb_fixed_take(c, 4, &v))
+            return false;
+        e->id_age = (uint32_t)v;
+        return true;
     default:
         return tag >> 3 > 8 && pb_skip(c, tag);
     }

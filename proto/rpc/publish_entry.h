@@ -18,6 +18,7 @@ struct publish_entry {
     uint64_t uid;        /* 0: none */
     uint64_t made_ms;    /* when it was published, by the sender's own time; 0: not said */
     uint32_t expiry_s;   /* what is left; valid when has_expiry */
+    uint32_t id_age;     /* plugins know the message by the uid that is so much older */
     uint8_t qos;
     uint8_t hops; /* rules that it has gone through, below 128 */
     bool retain;

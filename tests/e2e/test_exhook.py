@@ -7,6 +7,7 @@ from typing import Any
 
 import hook_server
 import wire
+from cluster import ClusterCase
 from exhook_server import Answer, Server
 from harness import Case, Node, Port, certs, until
 
@@ -28,7 +29,7 @@ class ExhookCase(Case):
         return {k.strip(): v.strip() for k, _, v in (line.partition(":") for line in lines)}
 
 
-class TestMessages(ExhookCase):
+class TestMessages(ExhookCase, ClusterCase):
     def test_server_changes_and_refuses_messages(self) -> None:
         def on_publish(request: Any) -> Any:
             m = request.message
@@ -79,6 +80,23 @@ class TestMessages(ExhookCase):
             self.assertEqual([r.message.id for r in server.wait("OnMessageDropped", 1, 30)], [unheard])
             for method in ("OnMessageDelivered", "OnMessageAcked"):
                 self.assertCountEqual([r.message.id for r in server.wait(method, 12, 30)], [first, *rest] * 4)
+
+    def test_a_message_has_the_same_id_on_another_node(self) -> None:
+        server = self.server({f"message.{hook}": lambda r: None for hook in ("publish", "delivered", "acked")})
+        nodes = self.cluster(2, {"plugins.exhook": {"mine": {"url": server.url}}})
+        subs = [self.connected(nodes[1], f"sub{i}") for i in range(3)]
+        for sub, topic in zip(subs, ("t", "#", "$share/g/t")):
+            sub.subscribe(topic, qos=1)
+        until(lambda: nodes.links(0)[nodes.name(1)]["routes"] == 3, 30, nodes.told)
+        pub = self.connected(nodes[0])
+        for qos in (0, 1, 2):
+            pub.publish("t", b"same", qos=qos)
+            for sub in subs:
+                sub.recv_publish("t")
+        ids = [r.message.id for r in server.wait("OnMessagePublish", 3, 30)]
+        self.assertEqual(len(set(ids)), 3)
+        self.assertCountEqual([r.message.id for r in server.wait("OnMessageDelivered", 9, 30)], ids * 3)
+        self.assertCountEqual([r.message.id for r in server.wait("OnMessageAcked", 6, 30)], ids[1:] * 3)
 
     def test_server_sees_topics_that_it_wants(self) -> None:
         server = self.server({"message.publish": lambda r: server.says(server.pb.Message(topic="seen", payload=b"1"))},

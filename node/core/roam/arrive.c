@@ -61,6 +61,7 @@ static void arrive_one(struct shard *sh, struct rxframe *rx, struct arrival *a)
     CHECK(publish_entry_take(&at, &e)); /* the cluster thread has read it before */
     struct publication p = {.m = publish_entry_message(&e),
                             .uid = e.uid,
+                            .id_age = e.id_age,
                             .origin = publication_origin(e.hops),
                             .apart_ms = apart_ms(sh, rx, &e),
                             .rx = a->wants ? rx : NULL,

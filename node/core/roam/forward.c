@@ -179,6 +179,7 @@ static void entry_of(struct shard *sh, struct publication *p, struct publish_ent
                                 .payload = p->m.payload,
                                 .props = p->m.props,
                                 .uid = p->uid,
+                                .id_age = p->msg ? p->msg->id_age : p->id_age,
                                 .hops = (uint8_t)publication_hops(p->origin),
                                 .expiry_s = p->m.expiry_s,
                                 .has_expiry = p->m.has_expiry,
@@ -344,6 +345,7 @@ static void returned_one(struct shard *sh, const struct fchunk *c, const struct 
                                   .has_expiry = e->has_expiry,
                                   .expiry_s = e->expiry_s},
                             .pending = waits,
+                            .id_age = e->id_age,
                             .uid = e->uid};
     if (e->group.n)
         share_deliver_again(sh, &p, e->filter, e->group, c->peer);

@@ -42,8 +42,10 @@ static void send_slot(struct session *s, struct slot *slot, uint64_t seq, enum a
         session_acked(s, seq);
         return;
     }
-    struct publication p = {
-        .m = msg_view(slot->msg, sh->wall_ms), .origin = slot->msg->origin, .uid = slot->msg->uid};
+    struct publication p = {.m = msg_view(slot->msg, sh->wall_ms),
+                            .origin = slot->msg->origin,
+                            .uid = slot->msg->uid,
+                            .id_age = slot->msg->id_age};
     if (unlikely(said == ANSWER_CHANGED))
         p.m = *as;
     else

@@ -127,11 +127,6 @@ static struct plugin_message message_of(const struct message_in *m, unsigned qos
         .topic = m->topic, .payload = m->payload, .qos = (uint8_t)qos, .retain = m->retain};
 }
 
-static uint64_t id_of(const struct shard *sh, const struct publication *p)
-{
-    return message_id_of(sh, p->msg ? p->msg->uid : p->uid, p->origin, &p->m);
-}
-
 static bool is_sys(const struct message_in *m)
 {
     return bytes_starts(m->topic, bytes_str("$SYS/"));
@@ -146,7 +141,7 @@ static void on_delivered(struct shard *sh, const struct told_delivered *t)
                      .client = plugin_client_of(t->conn),
                      .from = p->by ? client_of(p->by) : nobody,
                      .m = message_of(&p->m, t->qos),
-                     .message_id = id_of(sh, p),
+                     .message_id = message_id_of(sh, p),
                  });
 }
 
@@ -160,7 +155,9 @@ static void on_acknowledged(struct shard *sh, const struct told_acknowledged *t)
                      .hook = PLUGIN_ON_ACKED,
                      .client = client_of(t->session),
                      .m = message_of(&m, t->slot->qos),
-                     .message_id = message_id_of(sh, t->slot->msg->uid, t->slot->msg->origin, &m)});
+                     .message_id = message_id_of(sh, &(struct publication){.m = m,
+                                                                           .msg = t->slot->msg,
+                                                                           .origin = t->slot->msg->origin})});
 }
 
 /* As in EMQX, message.dropped is emitted only for messages that reach no session. */
@@ -171,8 +168,8 @@ static void on_dropped(struct shard *sh, const struct told_dropped *t)
         emit(sh, &(struct plugin_hook_event){.hook = PLUGIN_ON_DROPPED,
                                              .from = by ? client_of(by) : nobody,
                                              .m = message_of(t->m, t->m->qos),
-                                             .message_id =
-                                                 t->message ? id_of(sh, t->message) : message_id_new(sh),
+                                             .message_id = t->message ? message_id_of(sh, t->message)
+                                                                      : message_id_new(sh),
                                              .text = bytes_str(journal_drop_word(t->why))});
 }
 

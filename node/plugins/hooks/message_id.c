@@ -9,7 +9,8 @@
  * other shards and nodes, and into stored queues.
  *
  * OnMessagePublish needs the id before the message is routed, but in a cluster uids must grow in the order of
- * routing. There the message gets a later uid, and its shard keeps an alias from that uid to the id. */
+ * routing. There the message gets a later uid, and carries the distance between the two, its id_age. Stored
+ * messages have no such field, so the publisher's shard also keeps an alias from the uid to the id. */
 
 enum { ALIASES = 1 << 16 }; /* of a shard: the lower half of a uid, then the lower half of its id */
 
@@ -24,30 +25,34 @@ void message_id_resume(struct shard *sh, const void *publisher, uint64_t id)
     plugins_state(sh)->resumed.id = id;
 }
 
-/* The uid that has an alias is younger than its id, by less than 2^32. */
-static uint64_t id_of_uid(const struct shard *sh, uint64_t uid)
+/* The id_age by the aliases of this node; 0: there is none. */
+static uint32_t age_find(const struct shard *sh, uint64_t uid)
 {
-    const uint64_t count_mask = (1ull << UID_COUNT_BITS) - 1;
     const uint32_t shard = (uint32_t)(uid >> UID_SHARD_SHIFT) % (1u << (UID_LIFE_SHIFT - UID_SHARD_SHIFT));
     const struct node *n = sh->node;
     if (!n->conf.is_clustered || (uid ^ n->tag << UID_LIFE_SHIFT) >> UID_LIFE_SHIFT ||
         shard >= n->conf.shards)
-        return uid;
+        return 0;
     const struct plugins_state *home = plugins_state(n->shards[shard]);
     const uint64_t *aliases = home ? __atomic_load_n(&home->id_aliases, __ATOMIC_ACQUIRE) : NULL;
     const uint64_t alias = aliases ? __atomic_load_n(&aliases[uid % ALIASES], __ATOMIC_RELAXED) : 0;
-    if (!alias || alias >> 32 != (uint32_t)uid)
-        return uid;
-    const uint32_t age = (uint32_t)uid - (uint32_t)alias;
-    return uid >> UID_SHARD_SHIFT << UID_SHARD_SHIFT | ((uid - age) & count_mask);
+    return alias && alias >> 32 == (uint32_t)uid ? (uint32_t)uid - (uint32_t)alias : 0;
 }
 
-uint64_t message_id_of(const struct shard *sh, uint64_t uid, uint64_t origin, const struct message_in *m)
+static uint64_t id_of_uid(const struct shard *sh, uint64_t uid, uint32_t age)
 {
-    if (uid)
-        return id_of_uid(sh, uid);
+    const uint64_t count_mask = (1ull << UID_COUNT_BITS) - 1;
+    age = age ? age : age_find(sh, uid);
+    return age ? uid >> UID_SHARD_SHIFT << UID_SHARD_SHIFT | ((uid - age) & count_mask) : uid;
+}
+
+uint64_t message_id_of(const struct shard *sh, const struct publication *p)
+{
+    const struct message_in *m = &p->m;
+    if (p->msg ? p->msg->uid : p->uid)
+        return p->msg ? id_of_uid(sh, p->msg->uid, p->msg->id_age) : id_of_uid(sh, p->uid, p->id_age);
     /* The stored form of a retained message has no uid. */
-    return hash_bytes(m->payload.p, m->payload.n, hash_bytes(m->topic.p, m->topic.n, origin));
+    return hash_bytes(m->payload.p, m->payload.n, hash_bytes(m->topic.p, m->topic.n, p->origin));
 }
 
 /* Gives the message a uid. id: under which the server knows it already; 0: none. */
@@ -55,7 +60,8 @@ static void uid_assign(struct shard *sh, struct publication *p, uint64_t id)
 {
     struct plugins_state *state = plugins_state(sh);
     p->uid = id && !sh->node->conf.is_clustered ? id : shard_uid(sh, p->hold);
-    if (!id || id == p->uid)
+    p->id_age = id ? (uint32_t)p->uid - (uint32_t)id : 0;
+    if (!p->id_age)
         return;
     if (!state->id_aliases)
         __atomic_store_n(&state->id_aliases, mem_zalloc(ALIASES * sizeof(uint64_t)), __ATOMIC_RELEASE);
@@ -78,7 +84,7 @@ static enum answer on_publish(struct shard *sh, struct told_publish *t)
 /* Rules may have published other messages, which are routed before this one. */
 static void on_watched(struct shard *sh, const struct told_watched *t)
 {
-    const uint64_t id = id_of_uid(sh, t->message->uid);
+    const uint64_t id = id_of_uid(sh, t->message->uid, t->message->id_age);
     if (t->message->uid && !t->message->msg)
         uid_assign(sh, t->message, id != t->message->uid ? id : 0);
 }

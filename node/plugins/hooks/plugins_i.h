@@ -101,7 +101,7 @@ enum answer plugins_on_filter(struct shard *sh, struct told_permit_filter *t);
 uint64_t message_id_new(struct shard *sh);
 /* Gives that id to the next message that is routed for the publisher. */
 void message_id_resume(struct shard *sh, const void *publisher, uint64_t id);
-uint64_t message_id_of(const struct shard *sh, uint64_t uid, uint64_t origin, const struct message_in *m);
+uint64_t message_id_of(const struct shard *sh, const struct publication *p);
 /* is_on: a server wants events about messages. */
 void message_id_listen(struct shard *sh, bool is_on);
 
