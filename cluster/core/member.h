@@ -89,6 +89,9 @@ void members_on_contact(struct members *m, const struct member_self *peer, uint6
 /* Is there a live link to id? Set by the mesh; a probe that fails by UDP asks it before suspecting. One whose
  * link is lost is probed at once. */
 void members_set_reachable(struct members *m, const struct node_id *id, bool is_reachable);
+/* Whether this node, or a member that it is linked with, has the name and the address under another id. */
+bool member_is_replaced(const struct members *m, const struct node_id *id, const struct net_addr *addr,
+                        struct bytes name);
 /* Our own attributes changed (address, draining): tells the others. */
 void members_self_set(struct members *m, const struct net_addr *addr, bool is_draining, uint64_t now_ms);
 /* We leave: gossips it; the caller goes on for a few gossip intervals. */

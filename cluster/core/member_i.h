@@ -92,9 +92,6 @@ struct members {
 
 /* ---- member.c ------------------------------------------------------------------------------------- */
 struct entry *entry_find(struct members *m, const struct node_id *id);
-/* Whether this node, or a member that it is linked with, has the name and the address under another id. */
-bool member_is_replaced(const struct members *m, const struct node_id *id, const struct net_addr *addr,
-                        struct bytes name);
 /* NULL: there are MEMBERS_MAX. */
 struct entry *entry_add(struct members *m, const struct node_id *id);
 void entry_remove(struct members *m, struct entry *e);

@@ -12,6 +12,8 @@ static void peer_info(const struct mesh *m, const struct peer *p, struct mesh_pe
     if (mb)
         out->member = *mb;
     out->is_linked = p->wire != NULL;
+    out->is_replaced =
+        mb && !p->wire && member_is_replaced(m->members, &mb->id, &mb->addr, bytes_str(mb->name));
     out->linked_since_ms = own_time_shown(m->node, p->link_ms);
     memcpy(out->link_why, p->link_why, sizeof out->link_why);
     out->version = p->version;

@@ -141,6 +141,7 @@ void mesh_join(struct mesh *m, const struct net_addr *seed);
 struct mesh_peer_info {
     struct member member;
     bool is_linked;           /* a connection is up */
+    bool is_replaced;         /* see member_is_replaced(); it is about to be forgotten */
     uint64_t linked_since_ms; /* wall clock: or not linked since */
     char link_why[96];        /* how the last connection ended, "" : never */
     uint32_t version;

@@ -15,15 +15,6 @@ static enum replica_peer peer_state(const struct admin_env *env, const struct me
     return env->api ? replica_peer_state(env->api->replica, p->member.name) : REPLICA_PEER_CONFIRMED;
 }
 
-/* A node that has come back without its data is listed twice; only the living one counts. */
-static bool is_replaced(const struct mesh_info *info, const struct mesh_peer_info *p)
-{
-    bool found = strcmp(info->self.name, p->member.name) == 0;
-    for (uint32_t i = 0; i < info->peers_n; i++)
-        found |= info->peers[i].is_linked && strcmp(info->peers[i].member.name, p->member.name) == 0;
-    return found && !p->is_linked;
-}
-
 void pending_each(const struct admin_env *env,
                   void (*fn)(void *arg, const char *node, enum replica_peer state), void *arg)
 {
@@ -31,7 +22,7 @@ void pending_each(const struct admin_env *env,
     cluster_view_info(env->conf.cluster, &info);
     for (uint32_t i = 0; i < info.peers_n; i++) {
         enum replica_peer state = peer_state(env, &info.peers[i]);
-        if (state != REPLICA_PEER_CONFIRMED && !is_replaced(&info, &info.peers[i]))
+        if (state != REPLICA_PEER_CONFIRMED && !info.peers[i].is_replaced)
             fn(arg, info.peers[i].member.name, state);
     }
     free(info.peers);
