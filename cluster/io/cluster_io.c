@@ -200,6 +200,7 @@ void cluster_io_stats(struct cluster_io *c, struct cluster_io_stats *out)
     struct cluster_counters *n = &c->counters;
 
     *out = (struct cluster_io_stats){
+        .seeds = (uint32_t)atomic_load_explicit(&n->seeds, memory_order_relaxed),
         .turns = atomic_load_explicit(&n->turns, memory_order_relaxed),
         .wakes = atomic_load_explicit(&c->mailbox.wakes, memory_order_relaxed),
         .datagrams_sent = atomic_load_explicit(&n->datagrams_sent, memory_order_relaxed),

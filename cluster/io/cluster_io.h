@@ -121,6 +121,7 @@ struct cluster_io_stats {
     uint64_t lag_ms_max;  /* the longest turn since the last call */
     uint32_t connections; /* now, handshake done */
     uint32_t half_open;   /* now, accepted ones */
+    uint32_t seeds;       /* now, other nodes that the seeds name; a name without an address counts as one */
     uint64_t faults[CLUSTER_FAULTS_N];
 };
 /* Any thread. */

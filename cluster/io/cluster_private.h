@@ -52,7 +52,7 @@ struct cluster_counters {
     _Atomic uint64_t dials, dials_failed, accepted, established;
     _Atomic uint64_t resolves, resolves_failed, secret_reloads;
     _Atomic uint64_t lag_ms_max;
-    _Atomic uint64_t connections, half_open;
+    _Atomic uint64_t connections, half_open, seeds;
     _Atomic uint64_t faults[CLUSTER_FAULTS_N];
 };
 /* One writer: a plain load and store will do. */

@@ -295,17 +295,34 @@ static void on_services(void *arg, int status, int timeouts, unsigned char *answ
     query_done(q, status);
 }
 
+/* The other nodes that a source names. A node may have an address in each family. */
+static uint32_t others_count(const struct source *s, const struct net_addr *own)
+{
+    uint32_t all[2] = {0}, others[2] = {0};
+
+    for (uint32_t k = 0; k < s->found_n; k++) {
+        const bool is_foreign = net_addr_is_v4(&s->found[k]) != net_addr_is_v4(own);
+        all[is_foreign]++;
+        others[is_foreign] += !net_addr_eq(&s->found[k], own);
+    }
+    return s->found_n ? others[!all[0]] : 1;
+}
+
 /* A name that stands for all nodes stands for this one too. */
 static void seeds_tell(struct resolver *r)
 {
     const struct net_addr *own = &r->c->conf.mesh.advertise;
     struct net_addr all[MEMBERS_MAX];
-    uint32_t n = 0;
+    uint32_t n = 0, nodes = 0;
 
-    for (uint32_t i = 0; i < r->sources_n; i++)
-        for (uint32_t k = 0; k < r->sources[i].found_n && n < MEMBERS_MAX; k++)
-            if (!net_addr_eq(&r->sources[i].found[k], own))
-                all[n++] = r->sources[i].found[k];
+    for (uint32_t i = 0; i < r->sources_n; i++) {
+        const struct source *s = &r->sources[i];
+        for (uint32_t k = 0; k < s->found_n && n < MEMBERS_MAX; k++)
+            if (!net_addr_eq(&s->found[k], own))
+                all[n++] = s->found[k];
+        nodes += others_count(s, own);
+    }
+    atomic_store_explicit(&r->c->counters.seeds, nodes, memory_order_relaxed);
     mesh_seeds_set(r->c->mesh, all, n);
 }
 

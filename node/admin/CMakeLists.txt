@@ -123,6 +123,7 @@ covey_library(NAME node_admin SOURCES
   replica/home.c
   replica/items.c
   replica/left_out.c
+  replica/newcomer.c
   replica/others.c
   replica/pending.c
   replica/replica.c

@@ -57,6 +57,7 @@ struct admin_conf {
     struct store *store;
     const struct cluster_view_ops *cluster; /* NULL: the node is alone; else it outlives the admin */
     const char *cluster_name;
+    bool had_members;        /* the store knew other nodes at the start */
     const char *secret_file; /* of the cluster; NULL or "": none */
     uint32_t drain_rate;     /* clients a second where the command names none */
     const char *ctl_socket;

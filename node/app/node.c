@@ -15,6 +15,7 @@
 #include "node/app/reload.h"
 #include "node/bridge/bridge_manager.h"
 #include "node/core/own_time.h"
+#include "node/core/roam/roster.h"
 #include "node/features/features.h"
 #include "node/import/emqx_users.h"
 #include "node/io/access/acl_file.h"
@@ -115,6 +116,14 @@ static enum err replication_make(struct parts *p, struct partition_conf *partiti
     cc.log = p->log;
     cc.shards = (uint32_t)p->conf->node.workers;
     return replication_new(&p->replication, partitions, &cc, p->conf->node.data_dir);
+}
+
+static bool has_members(const struct node *n)
+{
+    for (uint32_t i = 0; i < PEERS_MAX; i++)
+        if (!node_id_is_zero(&node_roster(n, i)->id))
+            return true;
+    return false;
 }
 
 static enum err core_start(struct parts *p)
@@ -313,6 +322,7 @@ static enum err admin_start(struct parts *p)
         .store = p->store,
         .cluster = p->cluster ? &p->cluster_view : NULL,
         .cluster_name = p->conf->cluster.name,
+        .had_members = has_members(p->node),
         .secret_file = p->conf->cluster.secret_file,
         .drain_rate = (uint32_t)p->conf->cluster.drain_rate,
         .ctl_socket = p->conf->node.ctl_socket,

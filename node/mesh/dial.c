@@ -78,6 +78,14 @@ bool dial_has_others(const struct mesh *m)
     return false;
 }
 
+uint32_t dial_seeds_own(const struct mesh *m)
+{
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < m->seeds_n; i++)
+        n += m->seeds[i].is_self;
+    return n;
+}
+
 bool mesh_wants_seeds(const struct mesh *m)
 {
     if (m->view->count == 0)

@@ -168,6 +168,7 @@ struct mesh_info {
         forwards; /* from a frame of messages being sent to all of it being answered, in milliseconds */
     uint64_t partitions, merges; /* peers that came back from the dead; sessions merged by it */
     char last_partition[192];    /* "" : none yet */
+    uint32_t seeds_own;          /* seeds that have turned out to be this node */
     uint32_t peers_n;
     struct mesh_peer_info *peers; /* the caller's to free */
 };

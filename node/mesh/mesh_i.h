@@ -278,6 +278,7 @@ void dial_on_self(struct mesh *m, const struct net_addr *a);
 void dial_is_over(struct mesh *m, const struct net_addr *a);
 void dial_fini(struct mesh *m);
 bool dial_has_others(const struct mesh *m);
+uint32_t dial_seeds_own(const struct mesh *m);
 
 /* ---- routes_sync.c -------------------------------------------------------------------------------- */
 void routes_sync_init(struct mesh *m);

@@ -4,12 +4,17 @@ import pathlib
 import time
 
 import wire
+from cluster import Cluster
 from harness import Node, until
 from test_devices import DENIED, ON, REFUSED, DevicesCase
 from test_jwt import SECRET, JwtCase
 from test_passwords import BCRYPT_HASH, passwd
 
 UNAVAILABLE = 0x88
+
+
+def seeds_set(node: Node, seeds: list[str]) -> None:
+    node.configure({**node.settings, "cluster.static.seeds": ",".join(seeds)})
 
 
 class TestJoining(JwtCase, DevicesCase):
@@ -24,6 +29,8 @@ class TestJoining(JwtCase, DevicesCase):
         each = {i: {"dashboard.listeners.http.enable": True, "dashboard.listeners.http.bind": f"127.0.0.1:{self.http_port()}"}
                 for i in range(3)}
         nodes = self.cluster(3, {**ON, "authorization.no_match": "allow"}, each=each, start=False)
+        for first in (nodes[0], nodes[1]):
+            seeds_set(first, nodes.addresses[:2])
         nodes.start([0, 1])
         file = pathlib.Path(nodes[0].dir, "users")
         passwd("--config", nodes[0].conf, "create", "--file", str(file), "u", given="right\n")
@@ -66,13 +73,48 @@ class TestJoining(JwtCase, DevicesCase):
         nodes.start([0])
         self.ctl(nodes[0], "acl", "add", "deny", "all", "publish", "secret")
         nodes[0].freeze()
-        started = time.monotonic()
         nodes[1].start()
         for name, password in reversed(logins):
-            with nodes[1].client() as client:
-                code = client.connect(username=name, password=password, expect=None).reason
-            # A node that hears of no peer for ten seconds serves alone, and a busy machine may take so long.
-            self.assertTrue(code == UNAVAILABLE or time.monotonic() - started >= 10, (name, code))
+            self.assertEqual(self.login(nodes[1], name, password), UNAVAILABLE)
         nodes[0].thaw()
         until(lambda: "secret" in self.ctl(nodes[1], "acl", "list"), 30, nodes.log)
         until(lambda: [self.login(nodes[1], *login) for login in logins] == [0] * 3, 30, nodes.log)
+
+    def closed_cluster(self, count: int) -> Cluster:
+        each = {i: {"dashboard.listeners.http.bind": f"127.0.0.1:{self.http_port()}"} for i in range(count)}
+        nodes: Cluster = self.cluster(count, {"dashboard.listeners.http.enable": True, "authorization.built_in_database": True,
+                                              "authorization.no_match": "allow"}, each=each, start=False)
+        return nodes
+
+    def test_new_nodes_stay_closed_while_their_cluster_is_away(self) -> None:
+        nodes = self.closed_cluster(3)
+        seeds_set(nodes[0], [])
+        nodes.start([0])
+        self.ctl(nodes[0], "acl", "add", "deny", "all", "publish", "secret")
+        until(lambda: self.login(nodes[0], None, None) == 0, 30, nodes.log)     # a first node has no seeds
+        nodes[0].stop()
+        nodes.start([1, 2])
+        nodes[2].stop()
+        nodes.start([2])        # it remembers a member now, and is as new as before
+        others = self.closed_cluster(2)
+        seeds_set(others[0], ["no-address.invalid:7946"])
+        others[0].configure({**others[0].settings, "cluster.dns.servers": f"127.0.0.1:{self.http_port()}"})
+        others[1].configure({**others[1].settings, "authorization.built_in_database": False})
+        seeds_set(others[1], [f"127.0.0.1:{self.http_port()}"])
+        for node in others:
+            node.start()
+        for node in (nodes[1], nodes[2], others[0]):
+            until(lambda: "cluster records missing" in node.log(), 60, node.log)
+            self.assertEqual(self.login(node, None, None), UNAVAILABLE)
+        self.connected(others[1]).publish("secret", qos=1)      # a node of an open cluster serves alone
+        nodes.start([0])        # the younger process keeps its records
+        until(lambda: [self.login(node, None, None) for node in nodes] == [0] * 3, 30, nodes.log)
+
+    def test_a_new_cluster_serves_once_all_seeds_have_answered(self) -> None:
+        nodes = self.closed_cluster(3)
+        nodes.start([0])
+        self.ctl(nodes[0], "acl", "add", "deny", "all", "publish", "secret")
+        nodes.start([1])
+        self.assertEqual([self.login(nodes[i], None, None) for i in (0, 1)], [UNAVAILABLE] * 2)
+        nodes.start([2])
+        until(lambda: [self.login(node, None, None) for node in nodes] == [0] * 3, 30, nodes.log)

@@ -26,14 +26,6 @@ static json_t *digest_of_all(const struct registry *r)
     return text_take(&t);
 }
 
-static uint32_t records(const struct registry *r)
-{
-    uint32_t n = 0;
-    for (int k = 0; k < REGISTRY_KINDS; k++)
-        n += registry_places(r, (enum registry_kind)k);
-    return n;
-}
-
 /* What is in these buckets, tombstones too. */
 static json_t *items_of(const struct registry *r, const json_t *buckets)
 {
@@ -80,7 +72,7 @@ json_t *device_sync_ask(struct device_sync *s, const struct devices *d)
 static void buckets_take(struct device_sync *s, const struct registry *r, const json_t *answer)
 {
     struct bytes theirs = json_bytes(answer, "buckets");
-    int64_t n = json_int(answer, "records", 0), ours = records(r);
+    int64_t n = json_int(answer, "records", 0), ours = registry_places_all(r);
     uint64_t most = (uint64_t)(n > ours ? n : ours) / REGISTRY_BUCKETS + 1; /* about as many in each */
     *s = (struct device_sync){.piece = most < PIECE_RECORDS ? (uint32_t)(PIECE_RECORDS / most) : 1};
     if (theirs.n != REGISTRY_BUCKETS * DIGEST_N)
@@ -127,7 +119,7 @@ json_t *device_sync_serve(const struct devices *d, const json_t *ask)
         for (uint32_t i = 0; i < REGISTRY_BUCKETS; i++)
             digest_put(&t, registry_bucket_digest(r, i));
         json_put(o, "buckets", text_take(&t));
-        json_put(o, "records", json_integer(records(r)));
+        json_put(o, "records", json_integer(registry_places_all(r)));
     }
     if (want)
         json_put(o, "items", items_of(r, want));

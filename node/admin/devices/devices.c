@@ -285,10 +285,7 @@ void devices_catch_up_end(struct devices *d)
 
 void devices_forget(struct devices *d)
 {
-    uint32_t n = 0;
-    for (int k = 0; k < REGISTRY_KINDS; k++)
-        n += registry_places(d->conf.registry, (enum registry_kind)k);
-    if (!n)
+    if (!registry_places_all(d->conf.registry))
         return;
     LOG(d->conf.log, LOG_NOTICE, "devices left out users=%u why=\"made before the node joined\"",
         registry_count(d->conf.registry, REGISTRY_USER));

@@ -8,16 +8,17 @@
 
 #include <stdlib.h>
 
-static bool is_empty(const struct registry *r)
+void catch_up_on_answer(struct other *o, struct devices *d, const json_t *answer, enum home_rank rank)
 {
-    uint32_t n = 0;
-    for (int k = 0; k < REGISTRY_KINDS; k++)
-        n += registry_places(r, (enum registry_kind)k);
-    return n == 0;
-}
-
-void catch_up_on_answer(struct other *o, struct devices *d, const json_t *devices, enum home_rank rank)
-{
+    const json_t *devices = json_object_get(answer, "devices");
+    const bool is_newcomer = json_bool(answer, "newcomer", false);
+    if (devices && o->is_newcomer && !is_newcomer) { /* the peer may have got records since the last fetch */
+        o->is_fetched = false;
+        o->fetch_until_ms = 0;
+    }
+    o->is_newcomer = is_newcomer || (o->is_newcomer && !devices);
+    if (o->is_newcomer)
+        o->compare_ms = mono_ms() + OTHER_QUIET_MS;
     if (o->is_fetched || (!devices && o->fetch_until_ms))
         return;
     bool is_piece = json_object_get(devices, "items") != NULL;
@@ -26,7 +27,7 @@ void catch_up_on_answer(struct other *o, struct devices *d, const json_t *device
     o->is_fetched = !is_ahead;
     if (is_ahead && (is_piece || !o->fetch_until_ms))
         o->fetch_until_ms = mono_ms() + REPLICA_HEAR_MS;
-    if (is_ahead && is_empty(devices_registry(d)) && mono_ms() < o->fetch_until_ms)
+    if (is_ahead && !registry_places_all(devices_registry(d)) && mono_ms() < o->fetch_until_ms)
         devices_fill_begin(d);
 }
 
@@ -61,10 +62,12 @@ static bool is_filled(const struct list *others)
     return has_fetched;
 }
 
-void catch_up_poll(const struct list *others, struct admin_env *env, struct devices *d)
+void catch_up_poll(struct newcomer *n, const struct list *others, struct admin_env *env, struct devices *d)
 {
     if (registry_state(env->conf.registry) == REGISTRY_CURRENT)
         return;
+    if (registry_state(env->conf.registry) == REGISTRY_FILLING && !n->is_new)
+        newcomer_begin(n, env, d);
     list_each (l, others) {
         const struct other *o = container_of(l, struct other, link);
         if (o->is_linked && !o->is_fetched && mono_ms() < o->fetch_until_ms)
@@ -72,6 +75,6 @@ void catch_up_poll(const struct list *others, struct admin_env *env, struct devi
     }
     if (registry_state(env->conf.registry) == REGISTRY_FILLING && !is_filled(others))
         return;
-    if (!is_any_unheard(others, env))
+    if (!is_any_unheard(others, env) && !newcomer_waits(n, env, others))
         devices_catch_up_end(d);
 }

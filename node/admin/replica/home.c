@@ -19,6 +19,7 @@ struct home {
     char first[ID_N];                    /* of the first user that was seen last */
     char id[ID_N];                       /* in the store; "": nobody has chosen users yet */
     uint32_t nodes;                      /* the most that had it */
+    bool is_newcomer;                    /* see home_nodes_set() */
     uint64_t started_ms;                 /* the node, by the wall clock; 0: not looked at yet */
     char joined[ID_N];                   /* the last one that counted more, and for which our bans went */
     char saved_for[ID_N];                /* the last one for which our records were saved */
@@ -107,6 +108,7 @@ void home_look(struct home *h)
 
 void home_nodes_set(struct home *h, uint32_t nodes)
 {
+    h->is_newcomer = nodes == 0;
     if (nodes <= h->nodes)
         return;
     h->nodes = nodes;
@@ -130,7 +132,7 @@ json_t *home_item(struct home *h)
     json_t *o = json_object();
     json_put(o, "id", json_of_str(h->id[0] ? h->id : h->first));
     json_put(o, "first", json_boolean(!h->id[0]));
-    json_put(o, "nodes", json_integer(h->nodes));
+    json_put(o, "nodes", json_integer(h->is_newcomer ? 0 : h->nodes));
     json_put(o, "started_at", json_of_u64(started_ms(h)));
     return o;
 }

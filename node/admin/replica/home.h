@@ -26,7 +26,7 @@ struct home *home_new(struct admin_env *env, struct accounts *accounts);
 void home_free(struct home *h); /* NULL is fine */
 /* Of the first user, while there is one: to be called now and then, so that it is known when he has gone. */
 void home_look(struct home *h);
-/* So many nodes, with this one, have it now. */
+/* So many nodes, with this one, have it now. 0: this node is an empty newcomer, and ranks below any other. */
 void home_nodes_set(struct home *h, uint32_t nodes);
 json_t *home_item(struct home *h);
 

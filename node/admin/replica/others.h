@@ -38,6 +38,7 @@ struct other {
     uint64_t compare_ms;
     struct device_sync devices;
     bool is_fetched;         /* its records of devices have been fetched over this link (catch_up.h) */
+    bool is_newcomer;        /* the peer waited for the cluster's records itself then (newcomer.h) */
     uint64_t fetch_until_ms; /* monotonic; the end of the wait for more of them; 0: none are expected */
 };
 

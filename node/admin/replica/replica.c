@@ -31,6 +31,7 @@ struct replica {
     struct peers *peers;
     struct items_places places;
     struct home *home;
+    struct newcomer newcomer;
     struct list others;
     struct list waiters;
     struct event *tick;
@@ -107,6 +108,8 @@ json_t *replica_serve(struct replica *r, const json_t *request)
         compare_soon(r);
     json_put(o, "digest", ours);
     json_put(o, "home", home_item(home));
+    if (r->newcomer.is_new)
+        json_put(o, "newcomer", json_true());
     ask_again(r);
     return o;
 }
@@ -182,6 +185,8 @@ static void bans_judge(struct replica *r)
     io_call(r->env->conf.io, 0, bans_let_go, NULL);
 }
 
+/* A newcomer without records counts as no node, so that a cluster that comes back keeps its records. An empty
+ * node keeps that count while a peer of another home may be comparing it. */
 static void nodes_count(struct replica *r)
 {
     uint32_t n = 1;
@@ -189,7 +194,17 @@ static void nodes_count(struct replica *r)
         const struct other *o = container_of(l, struct other, link);
         n += o->is_linked && o->is_of_home;
     }
-    home_nodes_set(r->home, n);
+    const bool is_empty = !registry_places_all(r->env->conf.registry);
+    if (r->newcomer.is_new && is_empty)
+        home_nodes_set(r->home, 0);
+    else if (n > 1 || !is_empty || list_is_empty(&r->others))
+        home_nodes_set(r->home, n);
+}
+
+static void catch_up(struct replica *r)
+{
+    catch_up_poll(&r->newcomer, &r->others, r->env, r->places.devices);
+    nodes_count(r);
 }
 
 static void told_take(struct other *o, const json_t *told)
@@ -206,8 +221,7 @@ static void told_take(struct other *o, const json_t *told)
     if (!o->is_of_home) /* it soon is, and then there are devices to be compared */
         o->compare_ms = mono_ms() + OTHER_QUIET_MS;
     device_sync_take(&o->devices, r->places.devices, json_object_get(told, "devices"), o->is_of_home);
-    catch_up_on_answer(o, r->places.devices, json_object_get(told, "devices"), home_rank(r->home, told));
-    nodes_count(r);
+    catch_up_on_answer(o, r->places.devices, told, home_rank(r->home, told));
 }
 
 static void on_answer(void *arg, enum err e, struct bytes answer)
@@ -230,7 +244,7 @@ static void on_answer(void *arg, enum err e, struct bytes answer)
     json_decref(whole);
     if (r->is_stopped)
         return;
-    catch_up_poll(&r->others, r->env, r->places.devices);
+    catch_up(r);
     wake(r, 0);
     if (e == OK)
         requests_send(r);
@@ -396,7 +410,7 @@ void replica_look(struct replica *r)
     home_look(r->home);
     links_look(r);
     requests_send(r);
-    catch_up_poll(&r->others, r->env, r->places.devices);
+    catch_up(r);
     waiters_work(r);
 }
 
@@ -421,7 +435,8 @@ struct replica *replica_new(struct admin_env *env, struct peers *peers, const st
     CHECK(r->tick && r->wake && event_add(r->tick, &every) == 0);
     accounts_teller_set(places->accounts, replica_tell_all, r);
     devices_teller_set(places->devices, replica_tell_all, r);
-    catch_up_poll(&r->others, env, places->devices);
+    newcomer_init(&r->newcomer, env, places->devices);
+    catch_up(r);
     return r;
 }
 

@@ -12,6 +12,7 @@
  *
  * Both may have "devices": users and rules of devices, a part at a time (devices/device_sync.h).
  * Both have "home" besides: what a node has made before it was in this cluster is not taken (home.h).
+ * The answer of a node that still waits for the cluster's records has "newcomer": true (newcomer.h).
  *
  * A node of an older version, or without the API, answers otherwise; it is left alone for longer and longer.
  */

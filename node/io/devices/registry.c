@@ -340,6 +340,14 @@ uint32_t registry_count(const struct registry *r, enum registry_kind kind)
     return r->tables[kind].n - r->tables[kind].gone;
 }
 
+uint32_t registry_places_all(const struct registry *r)
+{
+    uint32_t n = 0;
+    for (int k = 0; r && k < REGISTRY_KINDS; k++)
+        n += registry_places(r, (enum registry_kind)k);
+    return n;
+}
+
 uint32_t registry_places(const struct registry *r, enum registry_kind kind)
 {
     return r->tables[kind].n;

@@ -178,6 +178,12 @@ void devices_catch_up_end(struct devices *d)
     (void)d;
 }
 
+bool devices_are_let_in(const struct devices *d)
+{
+    (void)d;
+    return false;
+}
+
 struct registry *devices_registry(const struct devices *d)
 {
     (void)d;
