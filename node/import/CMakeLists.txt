@@ -9,6 +9,8 @@ covey_library(NAME node_import
     emqx_exhook.c
     emqx_http.c
     emqx_listeners.c
+    emqx_mounts.c
+    emqx_releases.c
     emqx_rules.c
     emqx_settings.c
     emqx_users.c
@@ -16,7 +18,7 @@ covey_library(NAME node_import
     hocon_items.c
     import.c
     json_list.c
-  listeners.c
+    listeners.c
     mosquitto.c
     mosquitto_access.c
     mosquitto_bridges.c

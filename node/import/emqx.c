@@ -8,14 +8,6 @@
 
 /* The importer for EMQX: what each file is, and in which order the files count. */
 
-const char *emqx_file_of(const struct hocon_item *item)
-{
-    static const char folder[] = "${EMQX_ETC_DIR}/";
-    if (strncmp(item->value, folder, sizeof folder - 1) == 0)
-        return item->value + sizeof folder - 1;
-    return import_is_among(item->value, "etc/*") ? item->value + strlen("etc/") : item->value;
-}
-
 bool emqx_is_on(const struct hocon_item *item)
 {
     return item && import_is_among(item->value, "true on");
@@ -89,9 +81,9 @@ static enum layer layer_of(const struct emqx_file *f)
 {
     if (f->kind != EMQX_SETTINGS)
         return f->kind == EMQX_VARIABLES || f->kind == EMQX_COMPOSE ? VARIABLES : LAYERS;
-    return has_ending(f->name, "base.hocon")       ? BASE
-           : has_ending(f->name, "cluster.hocon")  ? DASHBOARD
-           : has_ending(f->name, "-override.conf") ? OVERRIDES
+    return has_ending(f->role, "base.hocon")       ? BASE
+           : has_ending(f->role, "cluster.hocon")  ? DASHBOARD
+           : has_ending(f->role, "-override.conf") ? OVERRIDES
                                                    : FILES;
 }
 
@@ -101,10 +93,10 @@ static void layer_read(struct emqx *e, enum layer layer)
     for (const struct emqx_file *f = e->files; f < e->files + e->files_n && !e->i->failure; f++) {
         if (layer_of(f) != layer)
             continue;
-        if (!e->main || has_ending(f->name, "emqx.conf"))
+        if (!e->main || has_ending(f->role, "emqx.conf"))
             e->main = f->name;
         e->has_settings_file |= f->kind == EMQX_SETTINGS;
-        e->has_cluster_hocon |= layer == DASHBOARD || has_ending(f->name, "cluster-override.conf");
+        e->has_cluster_hocon |= layer == DASHBOARD || has_ending(f->role, "cluster-override.conf");
         if (f->kind == EMQX_SETTINGS)
             hocon_read(&e->conf, f->name, f->text);
         else if (f->kind == EMQX_VARIABLES)
@@ -130,6 +122,31 @@ static void all_take(struct emqx *e)
     emqx_rest(e);
 }
 
+/* Adds the files of settings that the container has, unless the command line has one for the same layer. */
+static void mounted_add(struct emqx *e, struct emqx_file *files)
+{
+    static const char *const roles[] = {"etc/base.hocon", "data/configs/cluster.hocon", "etc/emqx.conf"};
+    for (size_t k = 0; k < array_len(roles) && !e->i->failure; k++) {
+        struct emqx_file f = {.kind = EMQX_SETTINGS, .role = roles[k]};
+        bool is_given = false;
+        uint32_t n;
+        for (size_t at = 0; at < e->files_n; at++)
+            is_given |= layer_of(&files[at]) == layer_of(&f);
+        if (is_given)
+            continue;
+        f.name = emqx_mounted(e, f.role);
+        const char *text = f.name ? import_read(e->i, (struct import_place){f.name, 0}, f.name, &n) : NULL;
+        if (text) { /* import_read() takes no more than IMPORT_FILES_MAX */
+            f.text = bytes_of(text, n);
+            files[e->files_n++] = f;
+        } else if (layer_of(&f) != BASE && (e->is_built || emqx_is_mounted(e, f.role))) {
+            e->has_unseen = true;
+            import_widen(e->i, e->service,
+                         "the container's %s is not read; if it has one, give that file too", f.role);
+        }
+    }
+}
+
 bool import_emqx(struct import *i, const char *const *names, size_t names_n)
 {
     struct emqx_file files[IMPORT_FILES_MAX];
@@ -144,8 +161,11 @@ bool import_emqx(struct import *i, const char *const *names, size_t names_n)
         if (i->failure)
             return false;
         struct bytes all = bytes_of(text, text_n);
-        files[n] = (struct emqx_file){names[n], all, kind_of(i, names[n], all)};
+        files[n] = (struct emqx_file){names[n], all, kind_of(i, names[n], all), names[n]};
+        if (files[n].kind == EMQX_COMPOSE)
+            emqx_compose_mounts(&e, names[n], all);
     }
+    mounted_add(&e, files);
     hocon_init(&e.conf, i);
     all_take(&e);
     hocon_fini(&e.conf);

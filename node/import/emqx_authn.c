@@ -36,7 +36,7 @@ static void other_name(struct authn *a, const struct chain *c)
 /* Covey asks one server. NULL, or why this one is left out. */
 static const char *http_take(struct authn *a, struct chain *c, const char *under)
 {
-    const char *why = a->has_http ? "Covey asks one server" : emqx_http_take(a->e, under);
+    const char *why = a->has_http ? "Covey asks one server" : emqx_http_take(a->e, EMQX_HTTP_AUTHN, under);
     if (why)
         return why;
     other_name(a, c);
@@ -138,11 +138,11 @@ static void users_take(struct authn *a)
     struct emqx *e = a->e;
     uint32_t n;
     const struct hocon_item *file = a->bootstrap;
-    const char *text = file && e->i->whole(e->i->ctx, file->at.file, emqx_file_of(file))
-                           ? import_read(e->i, file->at, emqx_file_of(file), &n)
+    const char *text = file && e->i->whole(e->i->ctx, file->at.file, emqx_file_of(e, file))
+                           ? import_read(e->i, file->at, emqx_file_of(e, file), &n)
                            : NULL;
     if (text)
-        emqx_users(e, emqx_file_of(file), bytes_of(text, n), &a->hash);
+        emqx_users(e, emqx_file_of(e, file), bytes_of(text, n), &a->hash);
     else if (file)
         import_leave_out(e->i, file->at, file->name, "there is no such file; give it as another FILE");
     for (const struct emqx_file *f = e->files; f < e->files + e->files_n && !e->i->failure; f++) {
@@ -175,6 +175,8 @@ static const char *why_unsure(const struct authn *a, const struct chain *c)
         return "there are users with passwords";
     if (!e->is_4 && !c->is_given && !e->has_cluster_hocon)
         return "the dashboard of EMQX saves authentication in data/configs/cluster.hocon; give that file too";
+    if (e->has_unseen)
+        return "a file in the container may have authentication";
     return NULL;
 }
 

@@ -6,17 +6,19 @@
 
 struct authz {
     struct emqx *e;
-    bool has_file; /* an acl.conf has been read */
+    bool has_file;   /* an acl.conf has been read */
+    bool has_server; /* authorization.http is set: Covey asks no later source */
 };
 
-static void source_close(struct authz *z, struct import_place at, const char *source)
+/* why: NULL, or a reason besides the type of the source. */
+static void source_close(struct authz *z, struct import_place at, const char *source, const char *why)
 {
     import_acl_close(z->e->i, NULL, source);
     import_note_add(
         z->e->i, at,
-        "the ACL in %s is left out; nobody can tell here what it denied, so a line of acl.conf denies "
+        "the ACL in %s is left out; %s%snobody can tell here what it denied, so a line of acl.conf denies "
         "everything in its place; write its entries there, or ask a server (authorization.http)",
-        source);
+        source, why ? why : "", why ? "; " : "");
 }
 
 /* ---- before the sources --------------------------------------------------------------------------- */
@@ -122,7 +124,8 @@ static void file_take(struct authz *z, const struct hocon_item *path)
 {
     struct emqx *e = z->e;
     const struct import_place at = path ? path->at : (struct import_place){e->main, 0};
-    const char *name = path ? emqx_file_of(path) : "acl.conf", *text;
+    const char *mounted = path ? NULL : emqx_mounted(e, "etc/acl.conf");
+    const char *name = path ? emqx_file_of(e, path) : mounted ? mounted : "acl.conf", *text;
     uint32_t n;
     if (given_find(e) && path)
         import_leave_out(e->i, at, path->name, "the ACL file of the command line replaces it; nothing to do");
@@ -136,6 +139,29 @@ static void file_take(struct authz *z, const struct hocon_item *path)
 
 /* ---- sources -------------------------------------------------------------------------------------- */
 
+/* Covey keeps the server's answers for as long as EMQX did. */
+static void cache_take(struct emqx *e)
+{
+    const struct hocon_item *enable = hocon_find(&e->conf, "authorization.cache", "enable"),
+                            *excludes = hocon_find(&e->conf, "authorization.cache", "excludes"),
+                            *ttl = hocon_find(&e->conf, "authorization.cache", "ttl");
+    const char *why;
+    if ((enable && !emqx_is_on(enable)) || (excludes && *excludes->value))
+        import_set(e->i, "authorization.http.cache_ttl", "0s");
+    else if (ttl)
+        emqx_value_set(e, ttl, "authorization.http.cache_ttl", &why); /* a longer time gets the default */
+}
+
+/* Covey asks the ACL before the server, so a later source would overrule it. */
+static void later_close(struct authz *z, const char *under)
+{
+    z->has_file = z->e->i->has_acl = true;
+    import_set(z->e->i, "authorization.no_match", "deny");
+    hocon_leave_out(&z->e->conf, under, "a source behind the authorization server",
+                    "Covey asks the server last, and denies what it ignores; entries in acl.conf count "
+                    "before the server");
+}
+
 static void source_take(struct authz *z, const char *under)
 {
     struct emqx *e = z->e;
@@ -144,7 +170,17 @@ static void source_take(struct authz *z, const char *under)
         hocon_leave_out(&e->conf, under, "a source of authorization", "it is off; nothing to do");
         return;
     }
+    if (z->has_server) {
+        later_close(z, under);
+        return;
+    }
     const struct hocon_item *type = hocon_take(&e->conf, under, "type");
+    const char *why = NULL;
+    if (type && strcmp(type->value, "http") == 0 && !(why = emqx_http_take(e, EMQX_HTTP_AUTHZ, under))) {
+        z->has_server = true;
+        cache_take(e);
+        return;
+    }
     if (type && strcmp(type->value, "file") == 0 && hocon_find(&e->conf, under, "path")) {
         file_take(z, hocon_take(&e->conf, under, "path"));
         return;
@@ -153,7 +189,7 @@ static void source_take(struct authz *z, const char *under)
                                                             "postgresql redis file")
                            ? type->value
                            : "an unknown source";
-    source_close(z, type ? type->at : at, name);
+    source_close(z, type ? type->at : at, name, why);
     hocon_leave_out(&e->conf, under, name, "these lines belong to an ACL that is left out");
 }
 
@@ -163,12 +199,15 @@ static void sources_take(struct authz *z)
     const struct hocon_item *list = hocon_take(&e->conf, "authorization", "sources");
     const char *const *sources = hocon_members(&e->conf, "authorization.sources");
     if (list && (!list->is_list || *list->value))
-        source_close(z, list->at, "an unknown source");
+        source_close(z, list->at, "an unknown source", NULL);
     if (!list && !*sources)
         file_take(z, e->is_4 ? hocon_take(&e->conf, "", "acl_file") : NULL);
     for (; *sources && !e->i->failure; sources++)
         source_take(z, *sources);
-    if (!z->has_file && given_find(e)) {
+    if (!z->has_file && given_find(e) && z->has_server) {
+        import_note_add(e->i, (struct import_place){given_find(e)->name, 0},
+                        "this file is left out; no source of authorization names a file");
+    } else if (!z->has_file && given_find(e)) {
         given_take(z);
         import_widen(e->i, (struct import_place){given_find(e)->name, 0},
                      "no source of authorization names a file; EMQX did not use this one");
@@ -199,7 +238,7 @@ void emqx_authz(struct emqx *e)
     if (e->main)
         no_match_take(e);
     if (e->other_acl.file)
-        source_close(&z, e->other_acl, "a plugin");
+        source_close(&z, e->other_acl, "a plugin", NULL);
     if (e->main) {
         sources_take(&z);
         unseen_name(e);

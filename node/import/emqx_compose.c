@@ -4,7 +4,7 @@
 #include <ctype.h>
 #include <yaml.h>
 
-/* A file of Docker Compose: the variables of the first service that runs EMQX. */
+/* A file of Docker Compose: the variables and volumes of the first service that runs EMQX. */
 
 enum { MERGES_MAX = 64 }; /* maps that "<<" brings in; aliases could repeat them without an end */
 
@@ -142,7 +142,7 @@ static void env_files_take(struct compose *c, yaml_node_t *files)
                    *text;
         uint32_t n;
         if (!i->whole(i->ctx, c->file, name))
-            import_doubt(i, place_of(c, one), import_text(i, "the env_file %s, which is not there,", name));
+            import_doubt(i, place_of(c, one), import_text(i, "the missing env_file %s", name));
         else if ((text = import_read(i, place_of(c, one), name, &n)))
             emqx_env_read(c->e, c->to, name, bytes_of(text, n));
     }
@@ -165,6 +165,23 @@ static void lines_leave_out(struct compose *c, const yaml_node_t *key, const yam
     while (at.line++ < last);
 }
 
+/* "SOURCE:TARGET[:MODE]", "TARGET", or a map. */
+static void mounts_take(struct compose *c, yaml_node_t *service)
+{
+    yaml_node_t *volumes = member_find(c, service, "volumes"), *one;
+    c->e->service = place_of(c, service);
+    c->e->is_built |= member_find(c, service, "build") || member_find(c, service, "configs");
+    for (size_t n = 0; !c->e->i->failure && (one = element_at(c, volumes, n)); n++) {
+        const char *text = text_of(c, one), *colon = strstr(text, ":/"), *target = colon ? colon + 1 : text;
+        if (one->type == YAML_MAPPING_NODE)
+            emqx_mount_add(c->e, c->file, text_of(c, member_find(c, one, "source")),
+                           text_of(c, member_find(c, one, "target")));
+        else
+            emqx_mount_add(c->e, c->file, import_keep(c->e->i, text, colon ? (size_t)(colon - text) : 0),
+                           import_keep(c->e->i, target, strcspn(target, ":")));
+    }
+}
+
 static void on_service_member(struct compose *c, yaml_node_t *key, yaml_node_t *value, void *ctx)
 {
     const char *name = text_of(c, key);
@@ -173,10 +190,6 @@ static void on_service_member(struct compose *c, yaml_node_t *key, yaml_node_t *
         return;
     if (import_is_among(name, "extends command entrypoint"))
         import_doubt(c->e->i, place_of(c, key), name);
-    if (import_is_among(name, "volumes configs build"))
-        import_widen(
-            c->e->i, place_of(c, key),
-            "the container's files are not read; give its emqx.conf, cluster.hocon and acl.conf too");
     lines_leave_out(c, key, value, "it is about containers; see deploy/ for those of Covey");
 }
 
@@ -244,21 +257,48 @@ static void on_section(struct compose *c, yaml_node_t *key, yaml_node_t *value, 
         lines_leave_out(c, key, value, "it is about containers; see deploy/ for those of Covey");
 }
 
+/* False: the import has failed. Otherwise the caller deletes c->document. */
+static bool document_load(struct compose *c, struct bytes text)
+{
+    yaml_parser_t parser;
+    if (!yaml_parser_initialize(&parser))
+        return import_fail(c->e->i, (struct import_place){c->file, 0}, "there is no memory to read it");
+    yaml_parser_set_input_string(&parser, text.p, text.n);
+    const bool is_loaded = yaml_parser_load(&parser, &c->document);
+    if (!is_loaded)
+        import_fail(c->e->i, (struct import_place){c->file, (uint32_t)parser.problem_mark.line + 1},
+                    "it is no YAML: %s", parser.problem ? parser.problem : "?");
+    yaml_parser_delete(&parser);
+    return is_loaded;
+}
+
+static void on_candidate(struct compose *c, yaml_node_t *key, yaml_node_t *value, void *ctx)
+{
+    yaml_node_t **service = ctx;
+    (void)key;
+    if (!*service && runs_emqx(c, value))
+        *service = value;
+    c->merges_n = 0;
+}
+
+void emqx_compose_mounts(struct emqx *e, const char *file, struct bytes text)
+{
+    struct compose c = {.e = e, .file = file};
+    if (!document_load(&c, text))
+        return;
+    yaml_node_t *root = yaml_document_get_root_node(&c.document);
+    yaml_node_t *service = member_find(&c, root, "environment") ? root : NULL;
+    members_each(&c, member_find(&c, root, "services"), on_candidate, (void *)&service);
+    if (service)
+        mounts_take(&c, service);
+    yaml_document_delete(&c.document);
+}
+
 void emqx_compose_read(struct emqx *e, struct emqx_variables *to, const char *file, struct bytes text)
 {
     struct compose c = {.e = e, .to = to, .file = file};
-    yaml_parser_t parser;
-    if (!yaml_parser_initialize(&parser)) {
-        import_fail(e->i, (struct import_place){file, 0}, "there is no memory to read it");
+    if (!document_load(&c, text))
         return;
-    }
-    yaml_parser_set_input_string(&parser, text.p, text.n);
-    if (!yaml_parser_load(&parser, &c.document)) {
-        import_fail(e->i, (struct import_place){file, (uint32_t)parser.problem_mark.line + 1},
-                    "it is no YAML: %s", parser.problem ? parser.problem : "?");
-        yaml_parser_delete(&parser);
-        return;
-    }
     yaml_node_t *root = yaml_document_get_root_node(&c.document);
     bool is_found = member_find(&c, root, "environment") != NULL; /* a part of one service */
     if (is_found)
@@ -270,5 +310,4 @@ void emqx_compose_read(struct emqx *e, struct emqx_variables *to, const char *fi
                     "is YAML, but no Compose file with a service of EMQX; give emqx.conf, or the EMQX_ "
                     "variables as lines NAME=VALUE");
     yaml_document_delete(&c.document);
-    yaml_parser_delete(&parser);
 }

@@ -19,7 +19,7 @@ static json_t *ssl_take(struct emqx *e, const char *under)
     json_t *ssl = json_object();
     for (size_t k = 0; k < array_len(names); k++) {
         const struct hocon_item *item = hocon_take(&e->conf, under, names[k]);
-        const char *file = item ? e->i->whole(e->i->ctx, item->at.file, emqx_file_of(item)) : NULL;
+        const char *file = item ? e->i->whole(e->i->ctx, item->at.file, emqx_file_of(e, item)) : NULL;
         text_put(ssl, names[k], file);
         if (item && !file)
             import_leave_out(e->i, item->at, item->name, "there is no such file; name it in plugins.exhook");

@@ -6,19 +6,34 @@
 #include <stdlib.h>
 #include <strings.h>
 
-/* The HTTP authenticator of EMQX 5 as authentication.http. It is carried over only if the server gets the
- * same question as before. */
+/* The HTTP authenticator of EMQX 5 as authentication.http, and its HTTP source as authorization.http. Each is
+ * carried over only if the server gets the same question as before. */
 
 /* What tunes the connections, and changes neither question nor answer. */
 static const char tunings[] =
     "connect_timeout enable_pipelining max_inactive max_retries pool_type retry_interval "
     "request.* ssl.* precondition";
 
+static const struct use {
+    const char *section, *kind_keys, *placeholders, *tuning;
+} uses[] = {
+    [EMQX_HTTP_AUTHN] = {"authentication.http", "mechanism backend", "${password}*",
+                         "the tuning of the HTTP authenticator"},
+    [EMQX_HTTP_AUTHZ] = {"authorization.http", "type", "${topic}* ${action}* ${qos}* ${retain}*",
+                         "the tuning of the authorization server"},
+};
+
+static const char *key_of(struct emqx *e, const struct use *use, const char *name)
+{
+    return import_text(e->i, "%s.%s", use->section, name);
+}
+
 /* Can Covey fill all placeholders of a text as EMQX did? */
-static bool are_placeholders_known(const struct emqx *e, const char *text)
+static bool are_placeholders_known(const struct emqx *e, const struct use *use, const char *text)
 {
     for (const char *p = text; (p = strstr(p, "${")); p++)
-        if (!import_is_among(p, "${username}* ${password}* ${peerhost}* ${cert_common_name}*") &&
+        if (!import_is_among(p, "${username}* ${peerhost}* ${cert_common_name}*") &&
+            !import_is_among(p, use->placeholders) &&
             !(import_is_among(p, "${clientid}*") && e->ids == IDS_OF_CLIENTS))
             return false;
     return true;
@@ -31,9 +46,10 @@ static bool is_of_connection(const char *header)
 }
 
 /* NULL, or why Covey cannot ask the same question. */
-static const char *item_check(struct emqx *e, const struct hocon_item *item, const char *name)
+static const char *item_check(struct emqx *e, const struct use *use, const struct hocon_item *item,
+                              const char *name)
 {
-    if (item->is_unsure || !are_placeholders_known(e, item->value))
+    if (item->is_unsure || !are_placeholders_known(e, use, item->value))
         return import_text(e->i, "Covey cannot fill a placeholder of %s", name);
     if (import_is_among(name, "headers.*") && !is_of_connection(name + strlen("headers.")) &&
         (strpbrk(item->value, ",[]") || strstr(item->value, "${") ||
@@ -42,24 +58,25 @@ static const char *item_check(struct emqx *e, const struct hocon_item *item, con
     if (import_is_among(name, "ssl.certfile ssl.keyfile") && *item->value)
         return "Covey shows the server no certificate";
     if (strcmp(name, "ssl.cacertfile") == 0 && *item->value &&
-        !e->i->whole(e->i->ctx, item->at.file, emqx_file_of(item)))
+        !e->i->whole(e->i->ctx, item->at.file, emqx_file_of(e, item)))
         return "its ssl.cacertfile is not there";
     if (strcmp(name, "method") == 0 && !import_is_among(item->value, "get post"))
         return "its method is neither get nor post";
-    if (!import_is_among(name, "mechanism backend enable enabled url method body body.* headers.* pool_size "
+    if (!import_is_among(name, use->kind_keys) &&
+        !import_is_among(name, "enable enabled url method body body.* headers.* pool_size "
                                "request_timeout") &&
         !import_is_among(name, tunings))
         return import_text(e->i, "the importer does not understand %s", name);
     return NULL;
 }
 
-static const char *all_check(struct emqx *e, const char *under)
+static const char *all_check(struct emqx *e, const struct use *use, const char *under)
 {
     const struct hocon_item *url = hocon_find(&e->conf, under, "url");
     const char *why = url && import_is_among(url->value, "http://* https://*") ? NULL : "it has no URL";
     for (const struct hocon_item *item = e->conf.v; !why && item < e->conf.v + e->conf.n; item++)
         if (hocon_is_within(item->path, under) && item->path[strlen(under)])
-            why = item_check(e, item, item->path + strlen(under) + 1);
+            why = item_check(e, use, item, item->path + strlen(under) + 1);
     return why;
 }
 
@@ -112,16 +129,16 @@ static bool is_form(struct emqx *e, const char *const *headers)
     return false;
 }
 
-static void keys_take(struct emqx *e, const char *under, const char *const *headers)
+static void keys_take(struct emqx *e, const struct use *use, const char *under, const char *const *headers)
 {
     static const char *const names[] = {"method", "request_timeout", "pool_size"};
     const struct hocon_item *ca = hocon_find(&e->conf, under, "ssl.cacertfile");
     const struct hocon_item *url = hocon_take(&e->conf, under, "url");
-    import_set(e->i, "authentication.http.url", "%s", url->value);
+    import_set(e->i, key_of(e, use, "url"), "%s", url->value);
     for (size_t k = 0; k < array_len(names); k++) {
         const struct hocon_item *item = hocon_take(&e->conf, under, names[k]);
         const char *why = NULL;
-        if (item && !emqx_value_set(e, item, import_text(e->i, "authentication.http.%s", names[k]), &why))
+        if (item && !emqx_value_set(e, item, key_of(e, use, names[k]), &why))
             import_note_add(e->i, item->at, "%s is left out; %s", item->name,
                             why ? why : "there is no such key");
     }
@@ -129,34 +146,33 @@ static void keys_take(struct emqx *e, const char *under, const char *const *head
         const char *name = strrchr(*headers, '.') + 1;
         const char *value = is_of_connection(name) ? NULL : hocon_take_value(&e->conf, "", *headers, NULL);
         if (value)
-            import_add(e->i, "authentication.http.headers", import_text(e->i, "%s: %s", name, value));
+            import_add(e->i, key_of(e, use, "headers"), import_text(e->i, "%s: %s", name, value));
     }
     if (ca && *ca->value)
-        import_set(
-            e->i, "authentication.http.ssl.cacertfile", "%s",
-            e->i->whole(e->i->ctx, ca->at.file, emqx_file_of(hocon_take(&e->conf, under, "ssl.cacertfile"))));
+        import_set(e->i, key_of(e, use, "ssl.cacertfile"), "%s",
+                   e->i->whole(e->i->ctx, ca->at.file,
+                               emqx_file_of(e, hocon_take(&e->conf, under, "ssl.cacertfile"))));
     if (import_is_among(url->value, "https:*"))
-        import_note_add(
-            e->i, url->at,
-            "Covey always checks this server's certificate; see authentication.http.ssl.cacertfile");
+        import_note_add(e->i, url->at, "Covey always checks this server's certificate; see %s.ssl.cacertfile",
+                        use->section);
 }
 
-const char *emqx_http_take(struct emqx *e, const char *under)
+const char *emqx_http_take(struct emqx *e, enum emqx_http which, const char *under)
 {
+    const struct use *use = &uses[which];
     const char *const *headers = hocon_members(&e->conf, import_text(e->i, "%s.headers", under));
     const struct hocon_item *method = hocon_find(&e->conf, under, "method");
-    const char *why = all_check(e, under);
+    const char *why = all_check(e, use, under);
     if (why)
         return why;
     const char *body = body_make(e, under, method && strcmp(method->value, "get") == 0, is_form(e, headers));
     if (!body)
         return "its body is no map of texts";
-    keys_take(e, under, headers);
-    import_set(e->i, "authentication.http.body", "%s", body);
+    keys_take(e, use, under, headers);
+    import_set(e->i, key_of(e, use, "body"), "%s", body);
     hocon_take_all(&e->conf, import_text(e->i, "%s.body", under));
     hocon_take(&e->conf, under, "mechanism");
     hocon_take(&e->conf, under, "backend");
-    hocon_leave_out(&e->conf, under, "the tuning of the HTTP authenticator",
-                    "Covey needs none; nothing to do");
+    hocon_leave_out(&e->conf, under, use->tuning, "Covey needs none; nothing to do");
     return NULL;
 }

@@ -19,11 +19,21 @@ enum emqx_ids { IDS_OF_CLIENTS, IDS_ARE_USERNAMES, IDS_ASSIGNED };
 
 enum emqx_kind { EMQX_SETTINGS, EMQX_VARIABLES, EMQX_COMPOSE, EMQX_ACL, EMQX_USERS };
 
-/* A file of the command line. */
+/* A file of the command line, or one that a Compose file mounts. */
 struct emqx_file {
     const char *name;
     struct bytes text;
     enum emqx_kind kind;
+    const char *role; /* the name by which EMQX knows the file */
+};
+
+enum { EMQX_MOUNTS_MAX = 64 };
+
+/* A volume of EMQX's container. */
+struct emqx_mount {
+    const char *compose; /* the file that names it */
+    const char *source;  /* NULL: it is no path on this machine */
+    const char *target;
 };
 
 struct emqx {
@@ -31,9 +41,14 @@ struct emqx {
     struct hocon conf;
     const struct emqx_file *files;
     size_t files_n;
-    const char *main;       /* the main file with settings or variables; NULL: none was given */
-    bool has_settings_file; /* not only variables */
-    bool has_cluster_hocon; /* the settings that the dashboard of version 5 has saved */
+    struct emqx_mount mounts[EMQX_MOUNTS_MAX];
+    size_t mounts_n;
+    struct import_place service; /* of EMQX in a Compose file */
+    bool has_unseen;             /* the container may have settings that were not read */
+    bool is_built;               /* the container's image is built from the user's files */
+    const char *main;            /* the main file with settings or variables; NULL: none was given */
+    bool has_settings_file;      /* not only variables */
+    bool has_cluster_hocon;      /* the settings that the dashboard of version 5 has saved */
     bool is_4;
     bool is_5; /* surely: neither is set if the files fit both */
     enum emqx_ids ids;
@@ -66,8 +81,16 @@ void emqx_env_apply(struct emqx *e, struct emqx_variables *all);
 /* Adds the variables of the service that runs EMQX. */
 void emqx_compose_read(struct emqx *e, struct emqx_variables *to, const char *file, struct bytes text);
 
-/* The name of a file as it counts from emqx.conf. */
-const char *emqx_file_of(const struct hocon_item *item);
+/* Adds the volumes of that service. Call before any settings are read. */
+void emqx_compose_mounts(struct emqx *e, const char *file, struct bytes text);
+
+void emqx_mount_add(struct emqx *e, const char *compose, const char *source, const char *target);
+/* The file on this machine behind a name such as "etc/acl.conf" in the container; NULL: there is none. */
+const char *emqx_mounted(struct emqx *e, const char *name);
+/* Whether such a name is in any volume, readable or not. */
+bool emqx_is_mounted(struct emqx *e, const char *name);
+/* The file that a setting names: in a mount, or else as it counts from emqx.conf. */
+const char *emqx_file_of(struct emqx *e, const struct hocon_item *item);
 /* Is enable, or enabled, false below a path? Then the caller names the line; else it is taken. */
 bool emqx_is_off(struct emqx *e, const char *under);
 /* "true" or "on"; item may be NULL. */
@@ -93,8 +116,14 @@ const struct hocon_item *emqx_zone_take(struct emqx *e, const struct import_list
  * value. */
 bool emqx_value_set(struct emqx *e, const struct hocon_item *item, const char *key, const char **why);
 
-/* Carries an HTTP authenticator over. NULL, or why it is left to the caller to name. */
-const char *emqx_http_take(struct emqx *e, const char *under);
+/* Carries an HTTP authenticator or source of authorization over. NULL, or why it is left to the caller to
+ * name. */
+enum emqx_http { EMQX_HTTP_AUTHN, EMQX_HTTP_AUTHZ };
+const char *emqx_http_take(struct emqx *e, enum emqx_http use, const char *under);
+/* Gives bridges, connectors, actions and rules the form and the names that Covey has. */
+void emqx_records_update(struct emqx *e);
+/* The id of an action, such as "webhook:a", after emqx_records_update(). */
+const char *emqx_action_id(struct import *i, const char *id);
 /* Adds exported users, CSV or JSON, and what else an export of version 4 has. */
 void emqx_users(struct emqx *e, const char *file, struct bytes text, const struct emqx_hash *hash);
 /* Adds the entries of acl.conf. */

@@ -156,7 +156,7 @@ static bool file_take(struct emqx *e, struct import_listener *l, const char *nam
 {
     const char *key = import_text(e->i, "ssl_options.%s", name);
     const struct hocon_item *item = hocon_take(&e->conf, l->under, key);
-    const char *whole = item ? e->i->whole(e->i->ctx, item->at.file, emqx_file_of(item)) : NULL;
+    const char *whole = item ? e->i->whole(e->i->ctx, item->at.file, emqx_file_of(e, item)) : NULL;
     if (whole)
         set(e, l, key, whole);
     else if (item)

@@ -31,29 +31,6 @@ static const char *json_text(struct import *i, const json_t *json, size_t flags)
     return kept;
 }
 
-/* ---- other names ---------------------------------------------------------------------------------- */
-
-/* text with another start; NULL: it does not begin with from. */
-static const char *start_replace(struct import *i, const char *text, const char *from, const char *to)
-{
-    return strncmp(text, from, strlen(from)) == 0 ? import_text(i, "%s%s", to, text + strlen(from)) : NULL;
-}
-
-static void paths_update(struct emqx *e)
-{
-    static const char *const names[][2] = {{"connectors.kafka_producer.", "connectors.kafka."},
-                                           {"actions.kafka_producer.", "actions.kafka."}};
-    for (struct hocon_item *item = e->conf.v; item < e->conf.v + e->conf.n; item++) {
-        const char *path = item->path, *inner = strstr(path, ".parameters.");
-        if (inner && import_is_among(path, "connectors.redis.*"))
-            item->path =
-                import_text(e->i, "%.*s%s", (int)(inner - path), path, inner + strlen(".parameters"));
-        for (size_t k = 0; k < array_len(names); k++)
-            if ((inner = start_replace(e->i, path, names[k][0], names[k][1])))
-                item->path = inner;
-    }
-}
-
 /* ---- what a record needs before the check --------------------------------------------------------- */
 
 /* NULL, or why the connector cannot be used. */
@@ -62,13 +39,16 @@ static const char *ssl_settle(struct emqx *e, const char *under)
     static const char *const names[] = {"cacertfile", "certfile", "keyfile"};
     const char *ssl = import_text(e->i, "%s.ssl", under);
     const struct hocon_item *url = hocon_find(&e->conf, under, "url");
-    if (!emqx_is_on(hocon_find(&e->conf, ssl, "enable")) && !(url && import_is_among(url->value, "https:*")))
+    const struct hocon_item *enable = hocon_find(&e->conf, ssl, "enable");
+    if (enable && enable->is_unsure)
+        return "its ssl.enable refers to a variable or another setting";
+    if (!emqx_is_on(enable) && !(url && import_is_among(url->value, "https:*")))
         hocon_leave_out(&e->conf, ssl, "the ssl of a connector", "TLS is off there; nothing to do");
     for (size_t k = 0; k < array_len(names); k++) {
         struct hocon_item *item = hocon_find(&e->conf, ssl, names[k]);
         if (!item || item->is_done || !*item->value)
             continue;
-        const char *whole = e->i->whole(e->i->ctx, item->at.file, emqx_file_of(item));
+        const char *whole = e->i->whole(e->i->ctx, item->at.file, emqx_file_of(e, item));
         if (!whole || !utf8_is_valid(bytes_str(whole)))
             return import_text(e->i, "its %s is not there", names[k]);
         item->value = whole;
@@ -96,12 +76,10 @@ static void actions_settle(struct rules *r, json_t *rule, const char *under)
     struct import *i = r->e->i;
     json_t *actions = json_object_get(rule, "actions");
     for (size_t n = json_array_size(actions); n-- > 0;) {
-        const char *id = json_string_value(json_array_get(actions, n)), *ours;
+        const char *id = json_string_value(json_array_get(actions, n));
         if (!id)
             continue;
-        if ((ours = start_replace(i, id, "kafka_producer:", "kafka:")) ||
-            (ours = start_replace(i, id, "webhook:", "http:")))
-            id = ours;
+        id = emqx_action_id(i, id);
         const char *type = import_keep(i, id, strcspn(id, ":")),
                    *name = id + strlen(type) + (id[strlen(type)] != 0);
         if (json_object_get(json_object_get(r->actions.made, type), name)) {
@@ -215,7 +193,7 @@ void emqx_rules(struct emqx *e)
                       .sources = {"sources", "rule_engine.sources", "source", NULL},
                       .rules = {"rule_engine.rules", "rule_engine.rules", "rule", NULL},
                       .connectors_text = ""};
-    paths_update(e);
+    emqx_records_update(e);
     section_take(&r, &r.connectors);
     r.connectors_text = json_text(e->i, r.connectors.made, 0);
     section_take(&r, &r.actions);

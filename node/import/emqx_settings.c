@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/import/emqx_i.h"
+#include "node/kit/node_name.h"
 #include "proto/base/check.h"
 
 #include <stdio.h>
@@ -122,6 +123,10 @@ static bool same_name_take(struct emqx *e, const struct hocon_item *item)
         import_leave_out(e->i, item->at, item->name, IMPORT_REPLACED);
         return true;
     }
+    if (strcmp(key, "node.name") == 0 && !node_name_is_valid(item->value)) {
+        import_leave_out(e->i, item->at, item->name, "Covey needs NAME@HOST; set node.name for a cluster");
+        return true;
+    }
     size_t n = strlen(key);
     if (n > strlen(".enabled") && strcmp(key + n - strlen(".enabled"), ".enabled") == 0)
         key = import_keep(e->i, key, n - 1);
@@ -179,9 +184,10 @@ static const struct {
      NOT_NEEDED},
     {"mqtt.mqueue_priorities mqtt.mqueue_default_priority mqtt.message_expiry_interval "
      "mqtt.keepalive_backoff "
-     "mqtt.enable_flapping_detect mqtt.rate_limit.* mqtt.quota.* mqtt.limiter.* mqtt.publish_limit "
-     "mqtt.client_attrs_init*",
+     "mqtt.enable_flapping_detect mqtt.rate_limit.* mqtt.quota.* mqtt.limiter.* mqtt.publish_limit",
      "Covey has other keys for it; see \"covey config keys\""},
+    {"mqtt.client_attrs_init*", "Covey has no client attributes"},
+    {"rule_engine.*", "Covey has no such setting; see docs/guide/rules.md"},
     {"mqtt.use_username_as_clientid mqtt.peer_cert_as_* mqtt.clientid_override mqtt.allow_anonymous "
      "mqtt.acl_nomatch mqtt.enable_acl mqtt.bypass_auth_plugins mqtt.mountpoint allow_anonymous acl_nomatch "
      "acl_file",
@@ -224,7 +230,8 @@ static void rest_name(struct emqx *e, const struct hocon_item *item)
     }
     if (in_zone && strchr(key, '.') && (e->i->fit(e->i->ctx, key, item->value, item->is_list, &why) || why))
         zone_name(e, item, key);
-    else if (item->is_list && !*item->value)
+    else if ((item->is_list && !*item->value) ||
+             (strcmp(key, "authorization.include_mountpoint") == 0 && strcmp(item->value, "false") == 0))
         import_leave_out(e->i, item->at, item->name, UNUSED);
     else
         import_doubt(e->i, item->at, item->name);

@@ -136,6 +136,7 @@ void hocon_leave_out(struct hocon *h, const char *path, const char *name, const 
         if (h->v[n].is_done || !hocon_is_within(h->v[n].path, path))
             continue;
         h->v[n].is_done = true;
+        h->v[n].is_unsure = false; /* nobody reads its value */
         import_leave_out(h->i, h->v[n].at, name, why);
     }
 }

@@ -39,8 +39,8 @@ static int fail(const char *what, const char *why)
 
 /* ---- reading -------------------------------------------------------------------------------------- */
 
-/* A name as it stands; else beside the file that names it. People copy these folders to other machines, where
- * the place that is named does not exist. */
+/* A name as it stands; else its longest ending that exists beside the file that names it. People copy these
+ * folders out of containers and to other machines, where the place that is named does not exist. */
 static const char *place_find(struct job *j, const char *beside, const char *name)
 {
     if (strcmp(j->from, "mosquitto") == 0) /* names in included files count from the same folder */
@@ -49,13 +49,15 @@ static const char *place_find(struct job *j, const char *beside, const char *nam
     while (name_n > 1 && name[name_n - 1] == '/') /* "conf.d/" */
         name_n--;
     name = import_keep(&j->import, name, name_n);
-    const char *slash = strrchr(beside, '/'), *last = strrchr(name, '/');
+    const char *slash = strrchr(beside, '/'), *there = NULL;
     int folder_n = slash ? (int)(slash - beside) : 1;
     if (name[0] == '/' && access(name, F_OK) == 0)
         return name;
-    const char *there =
-        import_text(&j->import, "%.*s/%s", folder_n, slash ? beside : ".", name[0] == '/' ? last + 1 : name);
-    if (access(there, F_OK) != 0)
+    for (const char *end = name; end && !there; end = name[0] == '/' ? strchr(end + 1, '/') : NULL) {
+        there = import_text(&j->import, "%.*s/%s", folder_n, slash ? beside : ".", end + (*end == '/'));
+        there = access(there, F_OK) == 0 ? there : NULL;
+    }
+    if (!there)
         return name;
     if (name[0] == '/')
         import_note_add(&j->import, (struct import_place){beside, 0},
@@ -70,7 +72,9 @@ static const char *on_read(void *ctx, const char *beside, const char *name, uint
     enum err e =
         filetext_read(&t, strcmp(beside, name) == 0 ? name : place_find(j, beside, name), FILE_BYTES_MAX);
     if (e != OK) {
-        *why = filetext_why(e);
+        *why = e == ERR_NOTFOUND && name[0] == '/' && strcmp(beside, name) != 0
+                   ? "not found; put it there, or beside the configuration"
+                   : filetext_why(e);
         return NULL;
     }
     const char *text = import_keep(&j->import, t.p, t.n);

@@ -10,6 +10,7 @@
 #include "node/io/unix_socket.h"
 #include "node/io/ws_origin.h"
 #include "node/kit/ip_net.h"
+#include "node/kit/node_name.h"
 #include "node/watch/topic_metrics.h"
 #include "proto/base/check.h"
 
@@ -284,9 +285,7 @@ static void listener_check(struct config_build *b, size_t at)
 static void node_check(struct config_build *b)
 {
     const struct config_node *node = &b->conf->node;
-    const char *at = strchr(node->name, '@');
-    /* The name is a level of topics under $SYS, and is printed in single quotes. */
-    if (!at || at == node->name || at[1] == 0 || strchr(at + 1, '@') || strpbrk(node->name, "/+#' \"\\"))
+    if (!node_name_is_valid(node->name))
         config_build_note(b, CONFIG_ERROR, config_build_item(b, "node.name"),
                           "must be name@host without blanks, quotes, /, + or #");
     path_check(b, config_build_item(b, "node.ctl_socket"));

@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/import/emqx_i.h"
+
+/* Where the files that EMQX names are on this machine: in a bind mount of its container, or beside its
+ * configuration. */
+
+#define HOME "/opt/emqx/"
+
+void emqx_mount_add(struct emqx *e, const char *compose, const char *source, const char *target)
+{
+    size_t n = strlen(target);
+    while (n > 1 && target[n - 1] == '/')
+        n--;
+    if (import_is_among(source, "$PWD/* ${PWD}/*"))
+        source = import_text(e->i, ".%s", strchr(source, '/'));
+    const bool is_bind = import_is_among(source, ". .. ./* ../* /*") && !strchr(source, '$');
+    if (e->mounts_n == EMQX_MOUNTS_MAX)
+        import_fail(e->i, (struct import_place){compose, 0}, "the service has too many volumes");
+    else if (target[0] == '/')
+        e->mounts[e->mounts_n++] =
+            (struct emqx_mount){compose, is_bind ? source : NULL, import_keep(e->i, target, n)};
+}
+
+/* The innermost mount that holds a path of the container; NULL: there is none. */
+static const struct emqx_mount *mount_find(const struct emqx *e, const char *path)
+{
+    const struct emqx_mount *found = NULL;
+    for (const struct emqx_mount *m = e->mounts; m < e->mounts + e->mounts_n; m++) {
+        const size_t n = strlen(m->target);
+        if (strncmp(path, m->target, n) == 0 && (!path[n] || path[n] == '/') &&
+            (!found || n >= strlen(found->target)))
+            found = m;
+    }
+    return found;
+}
+
+const char *emqx_mounted(struct emqx *e, const char *name)
+{
+    const char *path = name[0] == '/' ? name : import_text(e->i, HOME "%s", name);
+    const struct emqx_mount *m = mount_find(e, path);
+    if (!m || !m->source)
+        return NULL;
+    return e->i->whole(e->i->ctx, m->compose, import_text(e->i, "%s%s", m->source, path + strlen(m->target)));
+}
+
+bool emqx_is_mounted(struct emqx *e, const char *name)
+{
+    return mount_find(e, import_text(e->i, HOME "%s", name)) != NULL;
+}
+
+const char *emqx_file_of(struct emqx *e, const struct hocon_item *item)
+{
+    static const char folder[] = "${EMQX_ETC_DIR}/";
+    const char *name = item->value;
+    if (strncmp(name, folder, sizeof folder - 1) == 0)
+        name = import_text(e->i, "etc/%s", name + sizeof folder - 1);
+    const char *mounted = emqx_mounted(e, name);
+    return mounted ? mounted : import_is_among(name, "etc/*") ? name + strlen("etc/") : name;
+}
