@@ -29,7 +29,8 @@ void pace_restart(struct conn *c)
 {
     struct pace *p = c->pace;
     if (!p) {
-        p = c->pace = mem_alloc(sizeof *p);
+        struct shard *sh = c->shard;
+        p = c->pace = sh->pace_spares_n ? sh->pace_spares[--sh->pace_spares_n] : mem_alloc(sizeof *p);
         *p = (struct pace){.conn = c};
         list_init(&p->link);
     }
@@ -56,8 +57,17 @@ void pace_end(struct conn *c)
         points_ask_sent(c->shard, &t);
     }
     list_del(&c->pace->link);
-    free(c->pace);
+    if (c->shard->pace_spares_n < PACE_SPARES_MAX)
+        c->shard->pace_spares[c->shard->pace_spares_n++] = c->pace;
+    else
+        free(c->pace);
     c->pace = NULL;
+}
+
+void pace_spares_free(struct shard *sh)
+{
+    while (sh->pace_spares_n)
+        free(sh->pace_spares[--sh->pace_spares_n]);
 }
 
 /* Moves the turn on by n of `rate` a second. How far it is ahead of what may come at once. */

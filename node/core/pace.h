@@ -38,6 +38,7 @@ void pace_init(struct conn *c);
 void pace_restart(struct conn *c);
 /* The connection ends; c->pace is there, and is NULL afterwards. */
 void pace_end(struct conn *c);
+void pace_spares_free(struct shard *sh);
 /* Counts what was sent since the last time against the rates. Reading may be paused afterwards. */
 void pace_settle(struct conn *c);
 /* The connection has sent a packet of so many bytes, with so many messages (0 or 1). */

@@ -77,6 +77,8 @@ struct standstill {
     uint32_t count;    /* of all such times */
 };
 
+enum { PACE_SPARES_MAX = 64 };
+
 struct shard {
     struct node *node;
     const struct settings *settings; /* the node's own, see shard_settings_set() */
@@ -142,6 +144,8 @@ struct shard {
     struct delayed delayed;
     struct list congested; /* connections that wait: for a peer's link, or a shard (waves_pace()) */
     struct list paced;     /* struct pace of connections that send too fast */
+    struct pace *pace_spares[PACE_SPARES_MAX]; /* freed ones, for the next connections */
+    uint32_t pace_spares_n;
 };
 
 struct node {

@@ -89,6 +89,7 @@ void shard_free(struct shard *sh)
     if (sh->partitions)
         partitions_fini(sh);
     points_end(sh);
+    pace_spares_free(sh);
     waves_fini(sh);
     sessions_free(sh);
     subs_fini(&sh->subs);

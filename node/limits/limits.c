@@ -52,58 +52,26 @@ const char *limits_reached_by(struct session *s, enum limit_scope scope, enum li
 
 /* ---- users and addresses -------------------------------------------------------------------------- */
 
-/* Makes u the shard's recent usage of its scope. Returns u. */
-static struct usage *recent_set(struct limits_shard *ls, struct usage *u)
-{
-    usage_unref(ls->recent.of[u->scope]);
-    return ls->recent.of[u->scope] = usage_ref(u);
-}
-
-static void recent_clear(struct limits_shard *ls)
-{
-    payers_unref(&ls->recent);
-    ls->recent = (struct payers){0};
-}
-
-static struct usage *__attribute__((noinline)) user_look_up(struct shard *sh, struct bytes name)
+struct usage *limits_user_open(struct shard *sh, struct bytes name)
 {
     const struct limit_settings *set = &sh->settings->limits[LIMIT_USER];
-    struct limits_shard *ls = limits_shard_of(sh);
     if (!set->is_on || !name.n)
         return NULL;
     for (uint32_t i = 0; i < set->except_n; i++)
         if (bytes_eq(name, bytes_str(set->except.users[i])))
             return NULL;
-    struct usage *u = usage_open(&limits_of(sh)->usage, LIMIT_USER, usage_key_of_name(name));
-    if (name.n > sizeof ls->recent_name)
-        return u;
-    ls->recent_name_n = name.n;
-    bytes_put(ls->recent_name, name);
-    return recent_set(ls, u);
+    return usage_open(&limits_of(sh)->usage, LIMIT_USER, usage_key_of_name(name));
 }
 
-struct usage *limits_user_open(struct shard *sh, struct bytes name)
-{
-    const struct limits_shard *ls = limits_shard_of(sh);
-    struct usage *recent = ls->recent.of[LIMIT_USER];
-    return recent && bytes_eq(name, bytes_of(ls->recent_name, ls->recent_name_n)) ? usage_ref(recent)
-                                                                                  : user_look_up(sh, name);
-}
-
-static inline struct usage *ip_open(struct shard *sh, const uint8_t ip[16])
+static inline __attribute__((always_inline)) struct usage *ip_open(struct shard *sh, const uint8_t ip[16])
 {
     const struct limit_settings *set = &sh->settings->limits[LIMIT_ADDRESS];
-    struct limits_shard *ls = limits_shard_of(sh);
-    struct usage *recent = ls->recent.of[LIMIT_ADDRESS];
-    const uint64_t key = usage_key_of_ip(ip);
     if (!set->is_on)
         return NULL;
     for (uint32_t i = 0; i < set->except_n; i++)
         if (ip_net_has(&set->except.nets[i], ip))
             return NULL;
-    return recent && recent->key == key
-               ? usage_ref(recent)
-               : recent_set(ls, usage_open(&limits_of(sh)->usage, LIMIT_ADDRESS, key));
+    return usage_open(&limits_of(sh)->usage, LIMIT_ADDRESS, usage_key_of_ip(ip));
 }
 
 struct usage *limits_address_open(struct shard *sh, const char *address)
@@ -207,7 +175,6 @@ static void on_settings(struct shard *sh, const struct told_settings *t)
 {
     struct limits_shard *ls = limits_shard_of(sh);
     ls->generation++;
-    recent_clear(ls);
     ls->was_on |= sh->settings->limits[LIMIT_USER].is_on || sh->settings->limits[LIMIT_ADDRESS].is_on;
     limits_sessions_listen(sh);
     owners_listen(sh);
@@ -220,7 +187,6 @@ static void on_end(struct shard *sh, const struct told_end *t)
     (void)t;
     limits_sessions_fini(sh);
     payers_unref(&limits_shard_of(sh)->due_payers);
-    recent_clear(limits_shard_of(sh));
     free(limits_shard_of(sh));
 }
 

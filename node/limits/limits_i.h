@@ -23,7 +23,7 @@ struct payers {
     struct usage *of[LIMIT_SCOPES];
 };
 
-enum { LIMITS_RECENT_NAME_MAX = 64, LIMITS_SPARES_MAX = 64 };
+enum { LIMITS_SPARES_MAX = 64 };
 
 /* What a session has added to the gauges of its payers, to which it holds references. */
 struct session_usage {
@@ -41,10 +41,6 @@ struct limits_shard {
     uint32_t sessions_at, usage_at, owners_at; /* where the sweeps go on */
     struct conn *admitted;                     /* the last CONNECT that was let in: its session comes next */
     struct payers admitted_payers;
-    /* The user and the address that were looked up last, since many clients share one; references. */
-    struct payers recent;
-    uint32_t recent_name_n;
-    uint8_t recent_name[LIMITS_RECENT_NAME_MAX];
     uint32_t spares_n;
     struct session_usage *spares[LIMITS_SPARES_MAX]; /* freed ones, for the next sessions */
     struct payers due_payers; /* of the delayed message that was due last; references */

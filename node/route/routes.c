@@ -165,6 +165,11 @@ static void *route_base(struct route *r)
     return route_is_shared(r) ? (void *)((struct share **)(void *)r - 1) : r;
 }
 
+static bool is_sys(const struct route *r)
+{
+    return bytes_starts(route_filter(r), bytes_str("$SYS"));
+}
+
 static struct route *route_new(struct routes *t, struct bytes filter, struct bytes group, uint32_t hash)
 {
     size_t before = (t->is_alone ? 0 : sizeof(struct route_far)) + (group.n ? sizeof(struct share *) : 0);
@@ -184,6 +189,8 @@ static struct route *route_new(struct routes *t, struct bytes filter, struct byt
     }
     t->by_id[r->id] = r;
     __atomic_add_fetch(&t->count, 1, __ATOMIC_RELAXED);
+    if (is_sys(r))
+        __atomic_add_fetch(&t->sys_count, 1, __ATOMIC_RELAXED);
     return r;
 }
 
@@ -268,6 +275,8 @@ static void route_retire(struct routes *t, struct route *r)
     t->by_id[r->id] = NULL;
     id_put(t, r->id);
     __atomic_sub_fetch(&t->count, 1, __ATOMIC_RELAXED);
+    if (is_sys(r))
+        __atomic_sub_fetch(&t->sys_count, 1, __ATOMIC_RELAXED);
     if (route_is_shared(r)) {
         if (route_share(r)->peers_online)
             t->defer(free, route_share(r)->peers_online);
@@ -415,6 +424,11 @@ void routes_free(struct routes *t)
 uint64_t routes_count(const struct routes *t)
 {
     return __atomic_load_n(&t->count, __ATOMIC_RELAXED);
+}
+
+bool routes_have_sys(const struct routes *t)
+{
+    return __atomic_load_n(&t->sys_count, __ATOMIC_RELAXED) > 0;
 }
 
 uint32_t routes_id_max(const struct routes *t)

@@ -184,6 +184,8 @@ void route_list_fini(struct route_list *l);
 void routes_match(const struct routes *t, struct bytes topic, uint64_t topic_hash, struct route_list *out);
 
 uint64_t routes_count(const struct routes *t);
+/* False: no topic below $SYS has a route, since wildcards do not match that level. */
+bool routes_have_sys(const struct routes *t);
 uint32_t routes_id_max(const struct routes *t);
 
 /* A spin lock for the rare writers; readers never take it. */

@@ -122,7 +122,7 @@ static void publish(struct shard *sh, struct bytes topic, struct json *j)
 
 static bool is_on(const struct shard *sh, enum event e)
 {
-    return unlikely(sh->settings->events & e);
+    return unlikely(sh->settings->events & e) && routes_have_sys(sh->node->routes);
 }
 
 static void put_conn(struct json *j, const struct conn *c)

@@ -15,7 +15,13 @@ void *mem_alloc(size_t n)
 
 void *mem_zalloc(size_t n)
 {
-    void *p = calloc(1, n ? n : 1);
+    enum { CACHED_MAX = 1024 }; /* glibc's calloc() passes by the thread's cache of such blocks */
+    if (n <= CACHED_MAX) {
+        void *small = mem_alloc(n);
+        __asm__("" : "+r"(small)); /* else the compiler makes a calloc() of the two calls */
+        return memset(small, 0, n);
+    }
+    void *p = calloc(1, n);
     CHECK(p != NULL);
     return p;
 }
