@@ -142,7 +142,7 @@ static bool is_pattern(struct bytes text)
     return is_valid;
 }
 
-/* who: "user", "client" or "address". value: a text, or {re, TEXT}. */
+/* Takes a name of the kind `who`: "user", "client" or "address". value: a text, or {re, TEXT}. */
 static void name_take(const struct entry *r, const char *who, const struct term *value)
 {
     bool is_re = value->kind == TERM_TUPLE && term_is(term_member(value, 0), "re") && who[0] != 'a';

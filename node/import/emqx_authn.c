@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/import/emqx_i.h"
 
-/* Who may log in at which listener. Version 5 has a chain of authenticators, and a listener may have its own;
- * an empty chain admits everybody. Version 4 has allow_anonymous. */
+/* Converts the authentication of each listener. Version 5 has a chain of authenticators, and a listener may
+ * have its own; an empty chain admits everybody. Version 4 has allow_anonymous. */
 
 struct chain {
     bool is_given;  /* the files have the key, if only as [] */
     bool has_some;  /* an authenticator is enabled */
-    bool has_users; /* of the built-in database */
+    bool has_users; /* the chain has the built-in database */
     bool has_http;  /* the server that authentication.http names */
     bool is_http_first;
     struct import_place at;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/import/emqx_i.h"
 
-/* Who may do what: superusers, then the sources of EMQX in their order. A source that is left out may have
- * denied anything, so a denial of everything takes its place. */
+/* Converts authorization: superusers, then the sources of EMQX in their order. A source that is left out may
+ * have denied anything, so a denial of everything takes its place. */
 
 struct authz {
     struct emqx *e;

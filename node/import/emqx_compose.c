@@ -251,7 +251,7 @@ static void on_section(struct compose *c, yaml_node_t *key, yaml_node_t *value, 
     const char *name = text_of(c, key);
     if (strcmp(name, "services") == 0)
         members_each(c, value, on_service, ctx);
-    else if (import_is_among(name, "x-*")) /* its lines count where a service refers to them */
+    else if (import_is_among(name, "x-*")) /* an extension counts where a service refers to it */
         import_leave_out(c->e->i, place_of(c, key), name, "it counts only where the service refers to it");
     else
         lines_leave_out(c, key, value, "it is about containers; see deploy/ for those of Covey");

@@ -9,7 +9,7 @@
 /* The HTTP authenticator of EMQX 5 as authentication.http, and its HTTP source as authorization.http. Each is
  * carried over only if the server gets the same question as before. */
 
-/* What tunes the connections, and changes neither question nor answer. */
+/* Keys that tune the connections, and change neither question nor answer. */
 static const char tunings[] =
     "connect_timeout enable_pipelining max_inactive max_retries pool_type retry_interval "
     "request.* ssl.* precondition";

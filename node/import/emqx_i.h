@@ -9,12 +9,12 @@
 /* How the built-in database keeps passwords. */
 struct emqx_hash {
     const char *name;     /* "sha256" */
-    const char *position; /* of the salt: prefix, suffix, disable */
-    const char *mac;      /* of PBKDF2 */
+    const char *position; /* the salt's place: prefix, suffix, disable */
+    const char *mac;      /* the hash function of PBKDF2 */
     const char *iterations;
 };
 
-/* Who chooses a client's id. In Covey the client always does. */
+/* The origin of client ids in EMQX. In Covey the client always chooses. */
 enum emqx_ids { IDS_OF_CLIENTS, IDS_ARE_USERNAMES, IDS_ASSIGNED };
 
 enum emqx_kind { EMQX_SETTINGS, EMQX_VARIABLES, EMQX_COMPOSE, EMQX_ACL, EMQX_USERS };
@@ -43,7 +43,7 @@ struct emqx {
     size_t files_n;
     struct emqx_mount mounts[EMQX_MOUNTS_MAX];
     size_t mounts_n;
-    struct import_place service; /* of EMQX in a Compose file */
+    struct import_place service; /* the EMQX service of a Compose file */
     bool has_unseen;             /* the container may have settings that were not read */
     bool is_built;               /* the container's image is built from the user's files */
     const char *main;            /* the main file with settings or variables; NULL: none was given */
@@ -54,8 +54,8 @@ struct emqx {
     enum emqx_ids ids;
     bool has_exhook; /* a server of hooks is enabled */
     struct import_place
-        other_logins; /* of version 4: a plugin that is left out checked clients; file NULL: no */
-    struct import_place other_acl; /* the same for rights */
+        other_logins;              /* version 4: a plugin that is left out checked clients; file NULL: no */
+    struct import_place other_acl; /* such a plugin checked topics */
 };
 
 /* ---- reading -------------------------------------------------------------------------------------- */

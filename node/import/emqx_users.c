@@ -295,8 +295,7 @@ static const char *member(struct import *i, const json_t *o, const char *name)
     return json_is_string(v) ? import_text(i, "%s", json_string_value(v)) : NULL;
 }
 
-/* Of EMQX 4: base64 of four bytes of salt and the digest in hexadecimal, which is that of salt and password.
- */
+/* Reads a hash of EMQX 4: base64 of four bytes of salt and the hexadecimal digest of salt and password. */
 static bool digest_of_4(struct pwdigest *d, const char *text)
 {
     static const char *const names[] = {"md5", "sha1", "sha256", "sha512"};

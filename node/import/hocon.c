@@ -9,7 +9,7 @@
 
 /* The parsers of HOCON and of the lines of EMQX 4. */
 
-enum { DEPTH_MAX = 32 }; /* of brackets and included files together */
+enum { DEPTH_MAX = 32 }; /* brackets and included files count together */
 
 struct parser {
     struct import *i;

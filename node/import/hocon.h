@@ -15,7 +15,7 @@
 struct hocon_item {
     const char *path;
     const char *name;  /* the path as the file has it */
-    const char *value; /* of a list: an element a line */
+    const char *value; /* a list has one element a line */
     struct import_place at;
     bool is_list;
     bool is_quoted;

@@ -216,7 +216,7 @@ const char *import_read(struct import *i, struct import_place place, const char 
     else if (*n && memchr(text, 0, *n))
         import_fail(i, (struct import_place){name, 0}, "is no text file: it has NUL bytes");
     else if (*n && memchr(text, '\r', *n) &&
-             !memchr(text, '\n', *n)) /* it would be one line, or one remark */
+             !memchr(text, '\n', *n)) /* the file would be one line, or one comment */
         import_fail(i, place, "%s: its lines end with a carriage return alone: save it with other line ends",
                     name);
     return i->failure ? NULL : text;

@@ -26,19 +26,19 @@ struct import_place {
 /* A note about one line, or about a group of lines that are left out for the same reason. */
 struct import_note {
     struct import_place place;
-    const char *text; /* of a group: the reason */
+    const char *text; /* a group has its reason here */
     bool widens;      /* more may come in than before */
     const char *names[IMPORT_NAMES_MAX];
     unsigned names_n; /* 0: no group */
     bool has_more_names;
-    uint32_t *lines; /* of a group, besides place.line */
+    uint32_t *lines; /* the further lines of a group */
     size_t lines_n;
 };
 
 /* One key of covey.yaml, and its value as text or as a list of texts. */
 struct import_setting {
     const char *key;
-    const char *value; /* of a list: an element a line */
+    const char *value; /* a list has one element a line */
     bool is_list;
     bool is_map; /* JSON, which is YAML as well; it may have several lines */
 };
@@ -183,7 +183,7 @@ void import_listener_close(struct import *i, struct import_listener *l, struct i
                            const char *why);
 
 struct import_user *import_user_add(struct import *i, struct import_place place, struct bytes name);
-/* Of several users with one name in one file the last counts; the others are named. */
+/* Keeps the last of several users with one name in one file, and names the others. */
 void import_users_settle(struct import *i);
 
 /* An entry of acl.conf: "allow user NAME all FILTER". */

@@ -168,7 +168,7 @@ struct reader {
     const char *on;
     struct entry *v;
     uint32_t n;
-    struct bytes user; /* of the topic lines; n 0: clients without a name */
+    struct bytes user; /* the user of the next topic lines; n 0: clients without a name */
 };
 
 static void entry_add(struct reader *r, struct import_acl_entry entry, bool is_pattern)

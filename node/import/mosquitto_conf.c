@@ -10,7 +10,7 @@
 
 enum { LINES_MAX = 10000 };
 
-enum scope { BROKER, LISTENER, ACCESS /* of a listener with per_listener_settings */, BRIDGE, PLUGIN };
+enum scope { BROKER, LISTENER, ACCESS /* a listener's own, with per_listener_settings */, BRIDGE, PLUGIN };
 /* Mosquitto ignores what stands behind a word or a switch, such as a comment. */
 enum type { TEXT, WORD, SWITCH };
 

@@ -130,7 +130,7 @@ static struct ranks roles_of(const struct dynsec *d, const json_t *client)
     return roles;
 }
 
-/* Of two literal entries for one filter the denial counts here, whatever their priorities are. */
+/* A denial wins over an allowance of the same literal filter, whatever their priorities are. */
 static void entries_add(struct ranks *r, const json_t *role, const char *type)
 {
     const json_t *acls = json_object_get(role, "acls");
@@ -234,7 +234,7 @@ static enum overlap intersect(struct import *i, struct bytes a, struct bytes b, 
 
 struct subject {
     const struct dynsec *d;
-    struct import_acl_entry who; /* who, user and on */
+    struct import_acl_entry who; /* only who, user and on are set */
     struct ranks receives;
     bool refuses_wildcards; /* an earlier role has allowwildcardsubs false */
 };

@@ -12,8 +12,8 @@ enum { OWNER_BROKER, OWNER_DEFAULT_LISTENER, OWNER_NONE, OWNER_FIRST };
 
 /* A line of mosquitto.conf. */
 struct line {
-    const char *name;  /* of two names for one option, the newer */
-    const char *value; /* of a switch: "true" or "false" */
+    const char *name;  /* the newer name, if the option has two */
+    const char *value; /* a switch has "true" or "false" */
     struct import_place at;
     const struct option *option;
     unsigned owner;
@@ -71,7 +71,7 @@ void mosquitto_listeners(struct mosquitto *m);
 void mosquitto_users(struct import *i, const struct line *file);
 /* Adds the entries of the ACL file of an access. on: the listener, NULL: all. */
 void mosquitto_acl(struct import *i, const struct access *a, const char *on);
-/* The same two for the file of the plugin dynamic-security. */
+/* The users and the ACL in the file of the plugin dynamic-security. */
 void mosquitto_dynsec_users(struct import *i, const struct line *file);
 void mosquitto_dynsec_acl(struct import *i, const struct access *a, const char *on);
 

@@ -7,7 +7,7 @@
 
 /* Listeners of Mosquitto as those of Covey. A listener that would admit others than before is disabled. */
 
-/* What a listener line, or port and bind_address, say. */
+/* The address of a listener line, or of port and bind_address. */
 struct address {
     struct import_place at;
     unsigned port;    /* 0: host is the path of a Unix socket */

@@ -10,8 +10,8 @@ enum term_kind { TERM_ATOM, TERM_STRING, TERM_TUPLE, TERM_LIST };
 
 struct term {
     enum term_kind kind;
-    struct bytes text;  /* of atoms, numbers and strings */
-    struct term *first; /* of tuples and lists */
+    struct bytes text;  /* set for atoms, numbers and strings */
+    struct term *first; /* set for tuples and lists */
     struct term *next;  /* beside it */
     struct import_place at;
 };

@@ -85,7 +85,7 @@ char *import_yaml(const struct import *i, const char *title)
         size_t section_n = strcspn(key, ".") + 1, b = 0;
         while (strncmp(i->settings[b].key, key, section_n) != 0)
             b++;
-        if (b < a) /* it stands with the first of them */
+        if (b < a) /* the section is written with its first key */
             continue;
         put(&t, key, section_n - 1);
         if (!key[section_n - 1]) { /* a key of one word */

@@ -13,7 +13,7 @@ enum { LIMITS_STRIPES_A_TICK = USAGE_STRIPES * WHEEL_TICK_MS / 1000 + 1 };
 
 struct limits {
     struct usage_table usage;
-    struct usage_stripe owners[USAGE_STRIPES];         /* of stored messages, see owners.h */
+    struct usage_stripe owners[USAGE_STRIPES];         /* owners of stored messages, see owners.h */
     struct usage *(*address_of)(const struct conn *c); /* see limits_address_source_set() */
     uint64_t owners_n;                                 /* atomic */
 };
@@ -25,13 +25,13 @@ struct payers {
 
 enum { LIMITS_SPARES_MAX = 64 };
 
-/* What a session has added to the gauges of its payers, to which it holds references. */
+/* The amounts that a session has added to the gauges of its payers, to which it holds references. */
 struct session_usage {
     struct payers payers;
     uint64_t subscriptions;
     uint64_t queued_bytes;
-    uint32_t generation;          /* of the settings by which the payers were chosen */
-    bool is_online[LIMIT_SCOPES]; /* its connection is counted here */
+    uint32_t generation;          /* the generation of the settings that chose the payers */
+    bool is_online[LIMIT_SCOPES]; /* the session's connection is counted here */
 };
 
 /* The feature's part of a shard. */
@@ -43,7 +43,7 @@ struct limits_shard {
     struct payers admitted_payers;
     uint32_t spares_n;
     struct session_usage *spares[LIMITS_SPARES_MAX]; /* freed ones, for the next sessions */
-    struct payers due_payers; /* of the delayed message that was due last; references */
+    struct payers due_payers; /* references to the payers of the last due delayed message */
 };
 
 static inline struct limits *limits_of(const struct shard *sh)

@@ -29,7 +29,7 @@ enum {
 enum { AS_RETAINED = 1u << LIMIT_RETAINED_BYTES, AS_QUEUED = 1u << LIMIT_QUEUED_BYTES };
 
 struct owner_record {
-    uint64_t topic; /* its digest; of a delayed message, the digest of its key */
+    uint64_t topic; /* the topic's digest; a delayed message has that of its key */
     uint32_t hash;
     uint32_t refs; /* the table's, and the sweep's while it looks; atomic */
     struct payers payers;

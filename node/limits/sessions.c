@@ -79,7 +79,7 @@ static void usage_set(struct session *s, struct conn *c, struct payers payers)
     if (!c)
         return;
     su->is_online[LIMIT_USER] = true;
-    su->is_online[LIMIT_ADDRESS] = !c->is_address_counted; /* it came before the limit was set */
+    su->is_online[LIMIT_ADDRESS] = !c->is_address_counted; /* the connection is older than the limit */
     if (su->is_online[LIMIT_ADDRESS])
         usage_add(payers.of[LIMIT_ADDRESS], LIMIT_CONNECTIONS, 1);
     if (c->pace || has_rates(s->shard, &payers))

@@ -19,7 +19,7 @@ struct usage {
     uint32_t hash;
     uint32_t refs;
     enum limit_scope scope;
-    uint64_t local[LIMITS];        /* of a gauge: this node's part; of a rate: its total since it was idle */
+    uint64_t local[LIMITS];        /* this node's part of a gauge; a rate's total since it was idle */
     uint64_t remote[LIMIT_GAUGES]; /* the sum of the other nodes */
     uint64_t due_ns[LIMIT_RATES];  /* GCRA: the monotonic time at which all that was spent is paid for */
     uint64_t spent_ms;             /* when this node last added to a rate */

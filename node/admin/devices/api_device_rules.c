@@ -10,8 +10,8 @@
 
 #include <stdlib.h>
 
-/* What devices may do, as EMQX has it in its built-in database: rules of a user name, of a client id, of all.
- */
+/* The API for the ACL entries of the built-in database, as in EMQX: entries of a user name, of a client id,
+ * and of all. */
 
 static json_t *rules_of(const struct registry_record *m)
 {

@@ -2,7 +2,7 @@
 #ifndef COVEY_ADMIN_DEVICE_CALL_H
 #define COVEY_ADMIN_DEVICE_CALL_H
 
-/* What the calls about users of devices and those about their rules share. */
+/* Helpers that the calls for users of devices and for their ACL entries share. */
 
 #include "node/admin/api_call.h"
 #include "node/admin/devices/devices.h"

@@ -2,7 +2,7 @@
 #ifndef COVEY_ADMIN_DEVICE_COMMAND_H
 #define COVEY_ADMIN_DEVICE_COMMAND_H
 
-/* What commands about users of devices and about their rules share. */
+/* Helpers that the commands for users of devices and for their ACL entries share. */
 
 #include "node/admin/command.h"
 #include "node/admin/devices/devices.h"

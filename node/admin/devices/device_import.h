@@ -12,7 +12,7 @@
 
 struct api;
 
-/* Its texts are copied. */
+/* The import copies these texts. */
 struct device_import_conf {
     const char *file;
     struct bytes text;       /* p NULL: the file is read from disk */

@@ -26,7 +26,7 @@ static json_t *digest_of_all(const struct registry *r)
     return text_take(&t);
 }
 
-/* What is in these buckets, tombstones too. */
+/* The records in the given buckets, with tombstones. */
 static json_t *items_of(const struct registry *r, const json_t *buckets)
 {
     bool is_wanted[REGISTRY_BUCKETS] = {false};
@@ -68,7 +68,7 @@ json_t *device_sync_ask(struct device_sync *s, const struct devices *d)
     return o;
 }
 
-/* Which of them differ from ours. */
+/* Notes the buckets in which the peer differs from this node. */
 static void buckets_take(struct device_sync *s, const struct registry *r, const json_t *answer)
 {
     struct bytes theirs = json_bytes(answer, "buckets");

@@ -11,10 +11,10 @@
 
 #include "node/admin/devices/devices.h"
 
-/* What is known of another node; zeros: nothing. */
+/* The state of the comparison with one peer; starts as zeros. */
 struct device_sync {
     uint16_t todo[REGISTRY_BUCKETS]; /* buckets that differ */
-    uint32_t n, at;                  /* of todo: how many, and how many have been asked for */
+    uint32_t n, at;                  /* buckets in todo, and those already asked for */
     uint32_t piece;                  /* buckets to be asked for at a time */
 };
 

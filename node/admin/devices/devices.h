@@ -16,7 +16,7 @@ struct node;
 struct writer;
 struct io;
 
-/* What it works with, all of which outlives it. */
+/* The parts that the table works with; all outlive it. */
 struct devices_conf {
     struct registry *registry;
     struct node *node;
@@ -35,7 +35,7 @@ struct devices *devices_new(const struct devices_conf *conf);
 /* Nobody waits for rules any longer. */
 void devices_stop(struct devices *d);
 void devices_free(struct devices *d); /* NULL is fine; after the offload */
-/* Who tells the other nodes of changes. */
+/* Sets the function that tells the other nodes of changes. */
 void devices_teller_set(struct devices *d, change_teller_fn *tell, void *ctx);
 struct registry *devices_registry(const struct devices *d);
 /* Does a listener let these users in? */

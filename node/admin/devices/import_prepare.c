@@ -14,7 +14,7 @@ struct pass {
     struct import_prepare *of;
     struct user_sort *sort;
     bool hashes;     /* passwords and digests are hashed */
-    bool lacks_hash; /* of a user: another pass is needed */
+    bool lacks_hash; /* a user needs another pass */
     int error;       /* an errno */
     struct spooled_user last;
     uint32_t users, new_users;

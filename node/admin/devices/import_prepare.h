@@ -15,7 +15,7 @@ struct import_prepare {
     struct bytes text;
     bool keeps_superusers;
     struct password_cost cost;
-    uint32_t places;             /* that the registry's users take now */
+    uint32_t places;             /* slots that the registry's users take now */
     const int *is_node_stopping; /* atomic */
     int is_abandoned;            /* atomic */
     uint32_t read;               /* users so far; atomic */

@@ -18,7 +18,7 @@ enum { WINDOW_BYTES = 2 * USER_EXPORT_ROW_MAX };
 struct reading {
     const struct user_list *list;
     int fd;             /* -1: the text is in memory */
-    struct bytes left;  /* of that text */
+    struct bytes left;  /* the unread part of that text */
     bool is_at_end;     /* the window has the last byte of the file */
     const char *broken; /* why the file was not read to its end; NULL: it was, so far */
     uint32_t users;

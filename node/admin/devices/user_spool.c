@@ -83,7 +83,7 @@ struct user_sort {
     const char *dir;
     struct run *runs;
     uint32_t runs_n, runs_cap;
-    uint32_t users_n, bytes_n; /* of the run that is being gathered */
+    uint32_t users_n, bytes_n; /* the size of the run that is being gathered */
     const uint8_t *users[RUN_USERS];
     uint8_t bytes[RUN_BYTES];
 };

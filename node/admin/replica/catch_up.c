@@ -56,7 +56,7 @@ static bool is_filled(const struct list *others)
     list_each (l, others) {
         const struct other *o = container_of(l, struct other, link);
         if (o->is_linked && !o->is_fetched && !o->failures && !o->fetch_until_ms)
-            return false; /* its first answer is still to come */
+            return false; /* the peer's first answer is still to come */
         has_fetched |= o->is_fetched;
     }
     return has_fetched;

@@ -15,9 +15,9 @@
  * loop, when they have them or are not waited for any longer; false: it is not called. */
 typedef bool change_teller_fn(void *ctx, json_t *items, void (*done)(void *arg), void *arg);
 
-/* What the changes of one table share; outlives them. */
+/* State that the changes of one table share; it outlives them. */
 struct changes {
-    const char *name; /* of the table, for the log */
+    const char *name; /* the table's name, for the log */
     struct log_sink *log;
     struct writer *writer;
     struct offload *offload;
@@ -25,7 +25,7 @@ struct changes {
     void *tell_ctx;
     /* An item could not be stored; before: JSON's null where there was nothing. */
     void (*revert)(void *ctx, const json_t *now, const json_t *before);
-    /* It is stored. NULL: nobody has to know. */
+    /* Called when an item is stored; may be NULL. */
     void (*stored)(void *ctx, const json_t *now, const json_t *before);
     void *ctx;
 };

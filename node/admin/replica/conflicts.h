@@ -13,7 +13,7 @@ enum { CONFLICTS_ALARM_MS = 3600 * 1000 };
 
 struct conflicts {
     uint64_t n;        /* since the alarm began */
-    uint64_t until_ms; /* of the alarm, monotonic */
+    uint64_t until_ms; /* the end of the alarm, monotonic */
     uint64_t bans_n;   /* conflicts of bans that are counted already */
     char last[96];
     uint64_t left_out_until_ms;

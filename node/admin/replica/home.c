@@ -16,14 +16,14 @@ enum { ID_N = 48 };
 struct home {
     struct admin_env *env;
     struct accounts *accounts;
-    char first[ID_N];                    /* of the first user that was seen last */
+    char first[ID_N];                    /* the id of the first user that was seen last */
     char id[ID_N];                       /* in the store; "": nobody has chosen users yet */
     uint32_t nodes;                      /* the most that had it */
     bool is_newcomer;                    /* see home_nodes_set() */
     uint64_t started_ms;                 /* the node, by the wall clock; 0: not looked at yet */
     char joined[ID_N];                   /* the last one that counted more, and for which our bans went */
     char saved_for[ID_N];                /* the last one for which our records were saved */
-    char saved_digest[ACCOUNT_DIGEST_N]; /* of the accounts at that time */
+    char saved_digest[ACCOUNT_DIGEST_N]; /* the accounts' digest at that time */
 };
 
 static const char key[] = "http/home";
@@ -49,7 +49,7 @@ static void load(struct home *h)
 static void on_stored(void *ctx, struct store_batch *batch, enum err result)
 {
     (void)ctx;
-    (void)result; /* it is stored again with the next change */
+    (void)result; /* the next change stores the record again */
     store_batch_fini(batch);
     free(batch);
 }
@@ -71,7 +71,7 @@ static void save(const struct home *h)
 
 /* ---- which it is ---------------------------------------------------------------------------------- */
 
-/* Of a table that is older than homes: the oldest record is the same on all nodes of a cluster. */
+/* The id for a table from before homes: the oldest record is the same on all nodes of a cluster. */
 static void id_of_oldest(const struct home *h, char id[ID_N])
 {
     int64_t oldest = INT64_MAX;
@@ -190,7 +190,7 @@ static bool were_together(const struct home *h, const json_t *said)
 bool home_is_guest(struct home *h, const json_t *said)
 {
     home_look(h);
-    /* Who shares the first user has his name, whatever has become of him. */
+    /* Nodes that share the first user have the same id, also after that user has changed. */
     bool can_tell = !h->id[0] || json_object_get(said, "items");
     return can_tell && home_rank(h, said) == HOME_THEIRS && !were_together(h, said);
 }
@@ -221,7 +221,7 @@ static void adopt(struct home *h, const json_t *theirs)
     save(h);
 }
 
-/* Ours are those of strangers. Once for each: what is here afterwards is the cluster's. */
+/* Drops the bans from before the join, once for each cluster: later bans are the cluster's. */
 static void bans_give_up(struct home *h, const json_t *theirs)
 {
     const char *id = json_str(theirs, "id");

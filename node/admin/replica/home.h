@@ -2,7 +2,7 @@
 #ifndef COVEY_ADMIN_API_HOME_H
 #define COVEY_ADMIN_API_HOME_H
 
-/* Which cluster the users, keys and bans of this node are of. Nodes that were together merge what they have
+/* The cluster to which this node's users, keys and bans belong. Nodes that were together merge what they have
  * (account_table.h). A node that joins a cluster in which it has never been brings nothing: it takes what is
  * there.
  *
@@ -18,15 +18,16 @@ struct home;
 
 enum home_rank {
     HOME_SAME,   /* or a node of an older version, which names none */
-    HOME_OURS,   /* ours counts */
-    HOME_THEIRS, /* theirs does */
+    HOME_OURS,   /* this node's cluster wins */
+    HOME_THEIRS, /* the peer's cluster wins */
 };
 
 struct home *home_new(struct admin_env *env, struct accounts *accounts);
 void home_free(struct home *h); /* NULL is fine */
-/* Of the first user, while there is one: to be called now and then, so that it is known when he has gone. */
+/* Notes the id of the first user. Call regularly, so that the id is known once that user has gone. */
 void home_look(struct home *h);
-/* So many nodes, with this one, have it now. 0: this node is an empty newcomer, and ranks below any other. */
+/* Sets the number of nodes in this cluster, this one included. 0: this node is an empty newcomer, and ranks
+ * below any other. */
 void home_nodes_set(struct home *h, uint32_t nodes);
 json_t *home_item(struct home *h);
 

@@ -2,8 +2,7 @@
 #ifndef COVEY_ADMIN_REPLICA_ITEMS_H
 #define COVEY_ADMIN_REPLICA_ITEMS_H
 
-/* What nodes tell each other (replica.h), as items of JSON: {"kind": "user", "name": .., "record": ..} and
- * the like. */
+/* The JSON items that nodes exchange (replica.h), such as {"kind": "user", "name": .., "record": ..}. */
 
 #include "node/admin/accounts.h"
 #include "node/admin/devices/devices.h"
@@ -23,8 +22,7 @@ struct items_places {
 /* All that this node has, but for devices, of which there are too many for one answer
  * (devices/device_sync.h). */
 json_t *items_all(const struct items_places *a);
-/* The same for the same users, keys and rules. Logins are not in it: they come and go with time, and are told
- * of when they change. */
+/* A digest of users, keys and rules. Logins are left out: they expire, and each change of one is sent. */
 json_t *items_digest(const struct items_places *a);
 /* Takes items of another node. is_of_home: of the same cluster, so that devices are taken too. */
 void items_take(const struct items_places *a, const json_t *items, bool is_of_home);

@@ -74,7 +74,7 @@ static bool other_see(struct other *o, const struct mesh_peer_info *p)
         o->failures = 0;
         o->quiet_ms = o->compare_ms = o->fetch_until_ms = 0;
         o->is_fetched = false;
-        o->is_met = false; /* it may have joined another cluster since */
+        o->is_met = false; /* the peer may have joined another cluster since */
     }
     o->is_seen = true;
     o->linked_ms = p->linked_since_ms;

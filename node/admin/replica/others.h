@@ -19,17 +19,17 @@ struct other {
     struct list link;
     struct replica *replica;
     char name[MEMBER_NAME_MAX];
-    uint64_t linked_ms; /* which link it is */
+    uint64_t linked_ms; /* identifies the current link */
     bool is_seen;       /* in the look that is under way */
     bool is_linked;
-    bool is_met;        /* it has said of which cluster it is */
-    bool is_of_home;    /* of ours, at the last answer */
+    bool is_met;        /* the peer has named its cluster */
+    bool is_of_home;    /* the last answer named this node's cluster */
     bool is_asked;      /* an answer is to come */
     bool wants_all;     /* whatever the digests say: logins are not in them */
     json_t *outbox;     /* items that it is to be told */
-    size_t outbox_at;   /* of these, as many are on their way */
+    size_t outbox_at;   /* items of the outbox that are already sent */
     uint64_t queued;    /* items that have been put there so far */
-    uint64_t known;     /* of these, as many need not be waited for */
+    uint64_t known;     /* queued items that need no more waiting */
     uint32_t under_way; /* items of the request */
     uint32_t failures;  /* in a row: it has no such table, or not yet, or is in trouble */
     bool is_silent;     /* the last one: there was no answer */
@@ -37,15 +37,15 @@ struct other {
     uint64_t quiet_ms;  /* monotonic: until then it is asked for nothing */
     uint64_t compare_ms;
     struct device_sync devices;
-    bool is_fetched;         /* its records of devices have been fetched over this link (catch_up.h) */
+    bool is_fetched;         /* the peer's records of devices were fetched over this link (catch_up.h) */
     bool is_newcomer;        /* the peer waited for the cluster's records itself then (newcomer.h) */
     uint64_t fetch_until_ms; /* monotonic; the end of the wait for more of them; 0: none are expected */
 };
 
 struct other *other_find(const struct list *all, const char *name);
-/* What waits for it is not sent: the next comparison finds it. */
+/* Drops the items that wait for the peer; the next comparison finds them. */
 void other_drop_outbox(struct other *o);
-/* It has not answered as it should: it is left alone for a while, each time for longer. */
+/* Backs off from a peer that has not answered properly, each time for longer. */
 void other_fail(struct other *o);
 bool other_is_quiet(const struct other *o);
 void other_free(struct other *o);

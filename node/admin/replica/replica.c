@@ -19,7 +19,7 @@ struct waiter {
     uint64_t until_ms;
     void (*done)(void *arg);
     void *arg;
-    uint32_t n; /* of those that are waited for */
+    uint32_t n; /* the number of peers that are waited for */
     struct {
         char name[MEMBER_NAME_MAX];
         uint64_t queued;
@@ -37,7 +37,7 @@ struct replica {
     struct event *tick;
     struct event *wake;
     bool are_bans_judged;
-    bool has_heard; /* what the others had at the start */
+    bool has_heard; /* a peer has answered since the start, or none is awaited */
     bool is_stopped;
 };
 
@@ -218,7 +218,7 @@ static void told_take(struct other *o, const json_t *told)
     bans_judge(r);
     home_look(r->home);
     o->is_of_home = home_rank(r->home, told) == HOME_SAME;
-    if (!o->is_of_home) /* it soon is, and then there are devices to be compared */
+    if (!o->is_of_home) /* the peer soon joins, and then there are devices to compare */
         o->compare_ms = mono_ms() + OTHER_QUIET_MS;
     device_sync_take(&o->devices, r->places.devices, json_object_get(told, "devices"), o->is_of_home);
     catch_up_on_answer(o, r->places.devices, told, home_rank(r->home, told));
@@ -271,7 +271,7 @@ static void request_send(struct other *o, json_t *items, bool is_comparison)
     json_decref(whole);
 }
 
-/* As many as a frame should have. */
+/* Takes as many items as fit into one frame. */
 static json_t *outbox_take(struct other *o)
 {
     json_t *items = json_array();

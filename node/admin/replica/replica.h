@@ -23,11 +23,11 @@
 struct replica;
 
 enum {
-    REPLICA_WAIT_MS = 4000,     /* who has changed something waits so long for the others: see peers.h */
+    REPLICA_WAIT_MS = 4000,     /* a change waits so long for the other nodes: see peers.h */
     REPLICA_COMPARE_MS = 30000, /* between two comparisons with a node */
     REPLICA_HEAR_MS = 10000,    /* after its start a node waits so long for the others */
     REPLICA_BYTES_MAX = 64 * 1024,
-    REPLICA_ITEMS_MAX = 1000, /* that are told one by one */
+    REPLICA_ITEMS_MAX = 1000, /* the most items that are sent one by one */
 };
 
 /* All of them outlive it. */
@@ -43,8 +43,8 @@ void replica_look(struct replica *r);
  * can be reached have it, or after REPLICA_WAIT_MS. False: there is nobody to wait for. done may be NULL. r
  * may be NULL. */
 bool replica_tell(struct replica *r, json_t *item, void (*done)(void *arg), void *arg);
-/* The same of an array, which it takes; ctx is the replica. Of more than REPLICA_ITEMS_MAX the others are
- * only told that there is something new, and nobody waits until they have it. */
+/* replica_tell() for an array, which it takes; ctx is the replica. With more than REPLICA_ITEMS_MAX items the
+ * other nodes only learn that there is something to fetch, and nobody waits for them. */
 bool replica_tell_all(void *ctx, json_t *items, void (*done)(void *arg), void *arg);
 
 /* Compares digests with all nodes now: a table has changed without replica_tell(). r may be NULL. */
@@ -55,9 +55,9 @@ void replica_compare(struct replica *r);
 bool replica_probe(struct replica *r, void (*done)(void *arg), void *arg);
 enum replica_peer {
     REPLICA_PEER_CONFIRMED, /* the node has answered for all that it was told */
-    REPLICA_PEER_ASKED,     /* its answer is still to come */
+    REPLICA_PEER_ASKED,     /* the node's answer is still to come */
     REPLICA_PEER_SILENT,
-    REPLICA_PEER_NO_TABLES, /* it answers, but has no API or is too old */
+    REPLICA_PEER_NO_TABLES, /* the node answers, but has no API or is too old */
 };
 enum replica_peer replica_peer_state(const struct replica *r, const char *name);
 

@@ -15,7 +15,7 @@
 
 struct acl_file {
     struct log_sink *log;
-    /* Of what follows; held over a whole reload, so that the shards get them in order. */
+    /* Guards the fields below; held over a whole reload, so that the shards get the ACLs in order. */
     pthread_mutex_t lock;
     char *path;
     enum acl_effect no_match;
@@ -114,11 +114,11 @@ struct acl *acl_file_acl(struct acl_file *f)
     return a;
 }
 
-/* What all shards are to do, and who waits until they have. */
+/* A call on all shards, and the caller that waits for them. */
 struct order {
     void (*fn)(struct shard *sh, struct acl *acl);
     struct acl *acl;
-    struct latch latch; /* of the shards */
+    struct latch latch; /* counts the shards */
 };
 
 static void on_order(struct shard *sh, void *arg)

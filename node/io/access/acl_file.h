@@ -39,8 +39,8 @@ struct acl *acl_file_judge(const char *path, struct acl_fault *fault);
 /* Reads the file again. After an error, which is logged and told in *fault, what was read before stays in
  * force. ERR_NOTFOUND: no file is configured. */
 MUST_USE enum err acl_reload(struct acl_file *f, struct acl_fault *fault);
-/* The same in two steps, so that other files can be looked at in between, and another file may be meant; ""
- * is none, and *out NULL. acl_set() takes acl. */
+/* A reload in two steps, so that other files can be checked in between, and the file may change; "" is no
+ * file, and *out NULL. acl_set() takes acl. */
 MUST_USE enum err acl_read(struct acl_file *f, const struct acl_source *source, struct acl **out,
                            struct acl_fault *fault);
 void acl_set(struct acl_file *f, const struct acl_source *source, struct acl *acl);

@@ -2,8 +2,8 @@
 #ifndef COVEY_IO_AUTHN_FILES_H
 #define COVEY_IO_AUTHN_FILES_H
 
-/* What authn.c has read from files, and how it looks at tokens. Immutable; counted, since a reload replaces
- * it while threads use it. */
+/* The files that authn.c has read, and its settings for tokens. Immutable; counted, since a reload replaces
+ * them while threads use them. */
 
 #include "node/auth/jwt.h"
 #include "node/auth/users.h"

@@ -15,7 +15,7 @@ struct authn {
     struct vet_ops ops;
     uint8_t scram_seed[SCRAM_KEY_N]; /* where the password file has none */
     struct remember *remember;
-    struct hook_pools http; /* of struct authn_http; they mostly wait */
+    struct hook_pools http; /* pools of struct authn_http; their threads mostly wait */
     struct jwks *jwks;
     struct hasher *hasher;
     struct pool *passwords; /* each waits for the hasher */

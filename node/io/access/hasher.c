@@ -38,7 +38,7 @@ struct seat {
     sem_t done; /* may be posted once too often: the state counts */
     pthread_t thread;
     atomic_int tid;   /* 0: it has not begun yet */
-    clockid_t clock;  /* of the thread */
+    clockid_t clock;  /* the thread's CPU clock */
     uint64_t used_ns; /* by that clock, at the last look */
     bool fits;        /* the answer */
     const char *text; /* in data */
@@ -50,7 +50,7 @@ struct seat {
 struct hasher {
     struct hasher_conf conf;
     atomic_bool is_stopping;
-    uint32_t threads_n; /* of the owner */
+    uint32_t threads_n; /* only the owner uses it */
     struct seat seats[];
 };
 
@@ -138,7 +138,7 @@ static bool is_starved(const struct hasher *h, struct seat *s)
     return got_ns < (uint64_t)h->conf.step_ms * 1000000 / 100 * STARVED_PERCENT;
 }
 
-/* Who runs the node may not be allowed to do so (LimitNICE). */
+/* The node's user may lack the right to raise a priority (LimitNICE). */
 static bool lift(const struct seat *s)
 {
     pid_t tid = atomic_load(&s->tid);

@@ -32,7 +32,7 @@ struct jwks {
     bool is_stopping; /* atomic */
     pthread_rwlock_t keys_lock;
     struct jwt_keys *keys; /* under keys_lock; replaced under both locks */
-    pthread_mutex_t lock;  /* of all that follows */
+    pthread_mutex_t lock;  /* guards the fields below */
     pthread_cond_t wake;
     struct source source;
     uint64_t generation; /* counts the changes of the URL */

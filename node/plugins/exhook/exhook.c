@@ -25,7 +25,7 @@ enum { START_MS = 9000, RECONNECT_MS = 200, WARN_INTERVAL_MS = 1000, END_MS = 20
 static struct grpc *server;
 static struct stream_conf to;
 static uint32_t timeout_ms = 5000;
-static unsigned version = 2; /* of the gRPC service: emqx.exhook.v2 or v3 */
+static unsigned version = 2; /* the version of the gRPC service: emqx.exhook.v2 or v3 */
 static bool is_loaded, is_ended;
 
 /* ---- the server ------------------------------------------------------------------------------------ */

@@ -17,7 +17,7 @@ enum {
     REPLY_BYTES_MAX = 256 << 20, /* larger than the largest MQTT packet */
     WINDOW_BYTES = 16 << 20,
     OUT_BYTES = 256 << 10,
-    FRAME_BYTES_MAX = 64 << 10, /* of an outgoing HTTP/2 frame, with its header */
+    FRAME_BYTES_MAX = 64 << 10, /* an outgoing HTTP/2 frame, with its header */
     TRIES_MAX = 3,
 };
 

@@ -105,7 +105,7 @@ struct plugin_request {
     struct plugin_client client;
     struct bytes password; /* p NULL: none */
     struct plugin_message m;
-    uint64_t message_id; /* the same in all requests and events about one message; 0: none */
+    uint64_t message_id; /* one value in all requests and events about a message; 0: none */
     /* In a DISCONNECT event, Mosquitto's reason. In a request, 1 if the access is allowed unless a plugin
      * denies it. */
     uint32_t reason;

@@ -12,7 +12,7 @@
  * routing. There the message gets a later uid, and carries the distance between the two, its id_age. Stored
  * messages have no such field, so the publisher's shard also keeps an alias from the uid to the id. */
 
-enum { ALIASES = 1 << 16 }; /* of a shard: the lower half of a uid, then the lower half of its id */
+enum { ALIASES = 1 << 16 }; /* for each shard; an alias has the lower halves of a uid and of its id */
 
 uint64_t message_id_new(struct shard *sh)
 {

@@ -62,7 +62,7 @@ struct plugin_v4 {
     int (*psk_key_get)(void *, struct mosquitto *, const char *, const char *, char *, int);
 };
 struct loaded_plugin {
-    int version; /* of the plugin API: 5 or 4; 0: not loaded yet */
+    int version; /* the version of the plugin API: 5 or 4; 0: not loaded yet */
     void *userdata;
     struct mosquitto_opt *options;
     int options_n;
