@@ -101,7 +101,7 @@ def system_calls(setting: brokers.Setting, kind: brokers.Kind, case: Case, core:
     return table("system calls a message", each(case, count), "{:.3f}")
 
 
-def instructions(setting: brokers.Setting, kind: brokers.Kind, case: Case, core: int, folder: str) -> str:
+def instructions_each(setting: brokers.Setting, kind: brokers.Kind, case: Case, core: int, folder: str) -> Counts:
     output = os.path.join(folder, "callgrind.out")
     slow = replace(setting, pin=(*setting.pin, "valgrind", "-q", "--tool=callgrind", f"--callgrind-out-file={output}"))
 
@@ -114,7 +114,11 @@ def instructions(setting: brokers.Setting, kind: brokers.Kind, case: Case, core:
         for match in re.finditer(r"^\s*([\d,]+) \([\s\d.]+%\)\s+\S*?:(\S+)", out, re.M):
             found[match[2]] = found.get(match[2], 0) + float(match[1].replace(",", ""))
         return found, total
-    return table("instructions a message", each(case, count), "{:,.1f}")
+    return each(case, count)
+
+
+def instructions(setting: brokers.Setting, kind: brokers.Kind, case: Case, core: int, folder: str) -> str:
+    return table("instructions a message", instructions_each(setting, kind, case, core, folder), "{:,.1f}")
 
 
 def show(setting: brokers.Setting, chosen: list[Scenario], core: int) -> None:
