@@ -181,12 +181,12 @@ static const char *why_unsure(const struct authn *a, const struct chain *c)
 }
 
 /* The methods of a listener with this chain; NULL: all that are configured, which Covey asks in the same
- * order. */
+ * order. A server alone is named: the empty password file before it would cost each login a hash. */
 static const char *methods_of(const struct authn *a, const struct chain *c)
 {
     static const char users[] = ", password_file, built_in_database";
     bool knows_users = c->has_users || !c->has_some, has_users = a->e->i->users_n > 0;
-    if (c->has_http == a->has_http && (knows_users ? !c->is_http_first : !has_users))
+    if (c->has_http == a->has_http && (knows_users ? !c->is_http_first : !has_users && !c->has_http))
         return NULL;
     const char *list =
         import_text(a->e->i, "%s%s%s%s", c->is_http_first ? ", http" : "", knows_users ? users : "",

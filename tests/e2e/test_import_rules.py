@@ -161,6 +161,7 @@ class HttpAuthenticator(WithServer):
         for more in ("method = post", "method = get", 'method = post, headers.content-type = "application/x-www-form-urlencoded"'):
             with self.subTest(more):
                 self.of(f"authentication = [{self.http(more)}]\n")
+                self.assertEqual(self.setting("listeners.tcp.default.authentication"), "[http]")
                 process = self.start_covey()
                 self.assertTrue(self.comes_in(BOB))
                 method, path, key, body = self.requests.get(timeout=20)
