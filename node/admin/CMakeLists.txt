@@ -34,6 +34,7 @@ covey_library(NAME node_admin SOURCES
   command/command_acl.c
   command/command_admins.c
   command/command_alarms.c
+  command/command_api.c
   command/command_auth.c
   command/command_bans.c
   command/command_bridges.c

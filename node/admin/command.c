@@ -6,6 +6,7 @@
 #include "node/admin/everywhere.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
+#include "proto/base/spelling.h"
 #include "proto/base/units.h"
 
 #include <stdlib.h>
@@ -18,7 +19,7 @@ static const struct command *const tables[] = {
     commands_cluster,  commands_alarms,  commands_bans,   commands_overload, commands_auth,
     commands_watch,    commands_delayed, commands_acl,    commands_reload,   commands_trace,
     commands_transfer, commands_why,     commands_admins, commands_rules,    commands_plugins,
-    commands_devices,  commands_bridges};
+    commands_devices,  commands_bridges, commands_api};
 
 const struct command *command_at(size_t i)
 {
@@ -62,15 +63,23 @@ static bool usage_put(struct call *c, const char *group)
     return found;
 }
 
-/* Whether the word begins as the group does, or is another name of what it is about. */
+/* Whether the word begins as the name does, or is the name with a slip of the fingers. */
+static bool is_near(const char *name, const char *word)
+{
+    const size_t n = strlen(name), word_n = strlen(word);
+    const unsigned slips = n > 5 ? 2 : 1;
+    return word_n > 0 && (strncmp(name, word, n < word_n ? n : word_n) == 0 ||
+                          spelling_distance(bytes_str(name), bytes_str(word), slips) <= slips);
+}
+
+/* Whether the word is near the group's name, or is another name of what the group is about. */
 static bool is_meant(const char *group, const char *word)
 {
     static const char *const others[][2] = {
         {"user", "devices"},    {"user", "admins"},        {"password", "devices"},
         {"password", "admins"}, {"connection", "clients"}, {"retained", "retainer"},
         {"authz", "acl"},       {"metrics", "broker"},     {"stats", "broker"}};
-    size_t n = strlen(group), word_n = strlen(word);
-    bool is = word_n > 0 && strncmp(group, word, n < word_n ? n : word_n) == 0;
+    bool is = is_near(group, word);
     for (size_t i = 0; i < array_len(others) && !is; i++)
         is = strcmp(others[i][1], group) == 0 && strncmp(word, others[i][0], strlen(others[i][0])) == 0;
     return is;
@@ -105,6 +114,41 @@ static void usage_fail(struct call *c, const char *group)
         usage_put(c, NULL);
     else if (!usage_put(c, group))
         unknown_put(c, group);
+}
+
+/* Names the word that is wrong in a call of a known group. m: the command that the words name, or NULL. */
+static void wrong_word_put(struct call *c, const struct command *m)
+{
+    const uint32_t at = m ? (m->verb ? 2u : 1u) + m->args_max : 1;
+    const struct command *other, *meant = NULL;
+    if (at >= c->words_n) {
+        text_add(&c->out, "A word is missing.\n");
+        return;
+    }
+    for (size_t i = 0; at == 1 && !meant && (other = command_at(i)); i++)
+        if (other->verb && strcmp(other->group, c->words[0]) == 0 && is_near(other->verb, c->words[1]))
+            meant = other;
+    text_add(&c->out, "The word \"");
+    text_escaped(&c->out, bytes_str(c->words[at]), "");
+    text_add(&c->out, "\" is not known here");
+    if (meant)
+        text_printf(&c->out, "; did you mean \"%s %s\"?\n", meant->group, meant->verb);
+    else
+        text_add(&c->out, ".\n");
+}
+
+void call_missing_put(struct call *c, const json_t *nodes)
+{
+    size_t i;
+    json_t *name;
+    json_array_foreach ((json_t *)(uintptr_t)nodes, i, name)
+        json_line_put(&c->out, json_pack("{s:O, s:s}", "node", name, "error", "no answer"));
+}
+
+void call_row_put(struct call *c, json_t *row)
+{
+    json_put(row, "node", json_of_str(node_conf(c->env->conf.node)->name));
+    json_line_put(&c->out, row);
 }
 
 bool call_has(const struct call *c, const char *option)
@@ -147,6 +191,24 @@ const struct command *command_find(const char *const *words, uint32_t n)
 static bool is_help(const char *word)
 {
     return strcmp(word, "help") == 0 || strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0;
+}
+
+static bool asks_for_help(const char *const *words, uint32_t n)
+{
+    return n == 0 || is_help(words[0]) || (n == 2 && is_help(words[1]));
+}
+
+bool command_is_misused(const char *const *words, uint32_t n)
+{
+    if (asks_for_help(words, n))
+        return false;
+    const struct command *m = command_find(words, n);
+    if (!m)
+        return true;
+    const uint32_t args_n = n - (m->verb ? 2 : 1);
+    const bool is_json = m->flags & COMMAND_JSON && args_n == 2 && strcmp(words[n - 2], "--json") == 0 &&
+                         strcmp(words[n - 1], "--all-nodes") == 0;
+    return !is_json && (args_n < m->args_min || args_n > m->args_max);
 }
 
 /* Who reads the log is to see what was done by hand. */
@@ -251,11 +313,15 @@ static void call_run(struct call *c)
         return;
     }
     const struct command *m = command_find(c->words, c->words_n);
-    uint32_t own = m && m->verb ? 2 : 1;
-    if (!m || c->words_n - own < m->args_min || c->words_n - own > m->args_max) {
-        usage_fail(c, c->words[0]);
+    if (!m || command_is_misused(c->words, c->words_n)) {
+        c->status = 1;
+        if (usage_put(c, c->words[0]))
+            wrong_word_put(c, m);
+        else
+            unknown_put(c, c->words[0]);
         return;
     }
+    uint32_t own = m->verb ? 2 : 1;
     c->args = c->words + own;
     c->args_n = c->words_n - own;
     if (c->is_remote && !(m->flags & (COMMAND_LISTS | COMMAND_FINDS | COMMAND_NODES))) {
@@ -289,6 +355,7 @@ void call_fini(struct call *c)
     transfer_free(c->transfer);
     device_import_free(c->users);
     why_ask_free(c->why);
+    api_request_end(c->api);
     everywhere_free(c->everywhere);
     change_leave(c->change);
     text_fini(&c->out);

@@ -10,6 +10,7 @@
 #include "node/admin/kit/retained_walk.h"
 #include "node/admin/kit/text.h"
 
+struct api_request;
 struct call_change;
 struct command;
 struct device_import;
@@ -52,6 +53,7 @@ struct call {
     struct transfer *transfer;     /* an export or import that is under way */
     struct device_import *users;   /* an import of users that is under way */
     struct why_ask *why;           /* a question to all nodes */
+    struct api_request *api;       /* a call of the HTTP API */
     struct everywhere *everywhere; /* what the other nodes say */
     struct call_change *change;    /* of what all nodes have, under way */
     void (*then)(struct call *c);  /* what there is to say behind "ok"; NULL: nothing */
@@ -73,6 +75,10 @@ bool duration_read(const char *text, uint64_t *out_ms);
 bool call_has(const struct call *c, const char *option);
 /* For commands: status 1 and a line. */
 void call_fail(struct call *c, const char *line);
+/* For commands with --json: a line for each name in the array of nodes that have not answered. */
+void call_missing_put(struct call *c, const json_t *nodes);
+/* For commands with --json: writes the row, which it takes, with this node's name. */
+void call_row_put(struct call *c, json_t *row);
 /* For commands: what was asked for is not on this node. */
 void call_not_found(struct call *c);
 
@@ -100,6 +106,7 @@ enum command_flags {
     COMMAND_FINDS = 8,       /* asks every node until one has found it */
     COMMAND_NODES = 16,      /* with --all-nodes it runs on every node, one after the other */
     COMMAND_REPLICATES = 32, /* changes a table that all nodes have */
+    COMMAND_JSON = 64,       /* also takes the two words "--json --all-nodes", and then writes a row a line */
 };
 
 struct command {
@@ -112,12 +119,15 @@ struct command {
     unsigned flags;
     void (*run)(struct call *c);
 };
-void transfer_free(struct transfer *t); /* NULL is fine */
-void why_ask_free(struct why_ask *a);   /* NULL is fine */
+void transfer_free(struct transfer *t);      /* NULL is fine */
+void why_ask_free(struct why_ask *a);        /* NULL is fine */
+void api_request_end(struct api_request *r); /* NULL is fine */
 /* The i-th of all commands, those of one group together; NULL: there are no more. */
 const struct command *command_at(size_t i);
 /* The command that the words name; NULL: none. */
 const struct command *command_find(const char *const *words, uint32_t n);
+/* Do the words ask for no help, and either name no command or have too few or too many arguments? */
+bool command_is_misused(const char *const *words, uint32_t n);
 /* Its line in the help. */
 void command_usage_put(struct text *out, const struct command *m);
 /* Ended by one without a group. */
@@ -143,5 +153,6 @@ extern const struct command commands_rules[];
 extern const struct command commands_bridges[];
 extern const struct command commands_plugins[];
 extern const struct command commands_devices[];
+extern const struct command commands_api[];
 
 #endif

@@ -104,8 +104,7 @@ static void put_missing(struct call *c, const struct everywhere *e)
     size_t i;
     json_t *name;
     if (call_has(c, "--json")) {
-        json_array_foreach (e->missing, i, name)
-            json_line_put(&c->out, json_pack("{s:O, s:s}", "node", name, "error", "no answer"));
+        call_missing_put(c, e->missing);
         return;
     }
     json_array_foreach (e->missing, i, name) {
@@ -147,7 +146,8 @@ void everywhere_follow(struct call *c)
     bool is_list = c->command->flags & COMMAND_LISTS ||
                    (c->command->flags & COMMAND_NODES && call_has(c, "--all-nodes"));
     bool has_way = c->env->api && c->env->api->peers;
-    if (c->is_remote || (!is_list && !(is_one && c->is_not_found)))
+    if (c->is_remote || (c->status && c->command->flags & COMMAND_LISTS) ||
+        (!is_list && !(is_one && c->is_not_found)))
         return;
     json_t *names = fan_others(c->env), *none = json_array();
     if (json_array_size(names) == 0) {

@@ -8,6 +8,7 @@ covey_library(NAME node_app
     cli/cli_confirm.c
     cli/cli_ctl.c
     cli/cli_import.c
+    cli/cli_listing.c
     cli/cli_man.c
     cli/cli_passwd.c
     cli/cli_rules.c
@@ -35,6 +36,8 @@ covey_library(NAME node_app
     config/config_yaml.c
     cli/console.c
     cli/ctl.c
+    cli/ctl_rows.c
+    cli/listings.c
     daemon.c
     config/folder.c
     generation.c
@@ -51,6 +54,7 @@ covey_library(NAME node_app
     pidfile.c
     plugins.c
     cli/prompt.c
+    cli/table.c
     boot.c
     reload.c
     config/settings.c

@@ -92,6 +92,34 @@ export function operate({ browser, url }) {
       const lines = readFileSync(await download.path(), "utf8").trimEnd().split("\r\n");
       same(lines.map((line) => line.split(",")[0]).join(" "), `\ufeff"clientid" "'=1+pump" "Pump-2" "pump-10"`);
     })],
+    ["operate_bans_and_deletions_say_how_many", task(browser, url, async ({ page, search, connect, ids, pictures }) => {
+      const dots = await connect("..");
+      await connect("bystander");
+      for (const topic of ["old/1", "old/2", "new/1"]) await dots.publishAsync(topic, "x", { qos: 1, retain: true });
+      await page.getByTestId("nav-retained").click();
+      await page.getByTestId("sort-payload_size").waitFor();
+      await search("OLD/");
+      await page.getByText("Rows: 2").waitFor();
+      await page.getByTestId("clean").click();
+      await page.getByText("Messages that this hits: 2 (old/1, old/2).").waitFor();
+      await pictures("clean");
+      await page.getByRole("dialog").getByRole("button", { name: "Delete" }).click();
+      await page.getByText("Nothing matches.").waitFor();
+      await search("new/");
+      await until(async () => (await ids()) === "new/1", "the other message stays");
+
+      await page.getByTestId("nav-clients").click();
+      await page.getByRole("link", { name: "..", exact: true }).click();
+      await page.getByText("In flight").waitFor();
+      await page.getByTestId("ban").click();
+      await page.getByRole("dialog").locator(".el-select").first().click();
+      await page.getByRole("option", { name: "Network" }).click();
+      await page.locator("#ban-who").fill("127.0.0.0/8");
+      await page.getByTestId("ban-save").click();
+      await page.getByText("Connected clients that this hits: 2 (.., bystander).").waitFor();
+      await page.getByRole("button", { name: "Cancel" }).click();
+      check(dots.connected, "nobody is banned");
+    })],
     ["operate_websocket_tool_with_the_login", task(browser, url, async ({ page, click, done, connect, pictures }) => {
       await click(page.getByTestId("nav-socket"));
       await click(page.getByTestId("connect"));

@@ -147,12 +147,11 @@ static void remove_one(struct api_call *c)
 
 /* ---- the table ------------------------------------------------------------------------------------ */
 
-#define AS "clientid|username|peerhost|peerhost_net|clientid_re|username_re"
-API_SHAPE(ban_shape, "ban", API_HAS("as", STRING, "What who is: " AS),
+API_SHAPE(ban_shape, "ban", API_HAS("as", STRING, "What who is: " BAN_AS_NAMES),
           API_HAS("who", STRING, "Who may not come in"), API_HAS("by", STRING, "Who decided"),
           API_HAS("reason", STRING, "Why"), API_HAS("at", TIME, "When"),
           API_HAS("until", STRING, "Until when; infinity: until it is lifted"));
-API_SHAPE(ban_body, "ban_new", {"as", API_STRING, API_REQUIRED, 0, 0, AS, NULL, "What who is"},
+API_SHAPE(ban_body, "ban_new", {"as", API_STRING, API_REQUIRED, 0, 0, BAN_AS_NAMES, NULL, "What who is"},
           {"who", API_STRING, API_REQUIRED, 1, 65535, NULL, NULL, "Who may not come in"},
           {"by", API_STRING, 0, 0, 512, NULL, NULL, "Who decided; the user or key by default"},
           {"reason", API_STRING, 0, 0, 512, NULL, NULL, "Why"}, API_MAY("at", STRING, "Ignored: it is now"),
@@ -160,7 +159,7 @@ API_SHAPE(ban_body, "ban_new", {"as", API_STRING, API_REQUIRED, 0, 0, AS, NULL, 
 static const struct api_field list_query[] = {
     WALK_PAGE_FIELDS,
     ORDER_FIELDS("as|who|by|reason|at|until", "who, by or the reason"),
-    {"as", API_STRING, 0, 0, 0, AS, NULL, "Only those of this kind"},
+    {"as", API_STRING, 0, 0, 0, BAN_AS_NAMES, NULL, "Only those of this kind"},
     API_MAY("who", STRING, "Exactly this one"),
     API_MAY("like_who", STRING, "Those with this in them"),
     {0},

@@ -46,6 +46,9 @@ static bool state_is(const char *wanted, bool is_connected)
 static bool fields_match(const json_t *q, const struct inspect_session *s)
 {
     const char *username = json_str(q, "username");
+    if (json_str(q, "lte_disconnected_at") &&
+        (s->is_connected || !is_within(q, "", "lte_disconnected_at", s->since_ms)))
+        return false;
     bool has_range = json_str(q, "gte_connected_at") || json_str(q, "lte_connected_at");
     return (!username || s->has_username) && walk_is(json_str(q, "clientid"), inspect_session_id(s)) &&
            walk_is(username, inspect_session_username(s)) &&
@@ -68,12 +71,42 @@ static bool is_found(struct bytes search, const struct inspect_session *s)
 /* The conditions of a query that the shards do not check. */
 struct session_filter {
     const json_t *fields; /* the query; NULL: it has none for fields_match() */
+    struct bans ban;      /* has the ban of ban_as and ban_who, or is empty */
 };
+
+static void filter_free(void *filter)
+{
+    struct session_filter *f = filter;
+    bans_fini(&f->ban);
+    free(f);
+}
+
+/* False: the call is answered. */
+static bool ban_read(struct api_call *c, struct bans *table)
+{
+    const char *as = json_str(c->query, "ban_as");
+    struct rpc_ban b = {.who = json_bytes(c->query, "ban_who"), .stamp = 1};
+    char address[IP_TEXT_N], why[160];
+    if (!as && !b.who.n)
+        return true;
+    if (!as || !ban_as_parse(&b.as, as))
+        api_fail(c, 400, "BAD_REQUEST", "ban_who: needs ban_as");
+    else if (!ban_validate(&b, address, why, sizeof why))
+        api_fail(c, 400, "BAD_REQUEST", "ban_who: %s", why);
+    return !c->status && bans_put(table, &b, 0);
+}
+
+static bool ban_hits(const struct bans *table, const struct inspect_session *s)
+{
+    return bans_find(
+        table, &(struct ban_subject){inspect_session_id(s), inspect_session_username(s), s->address}, 0);
+}
 
 static bool matches(const struct walk *w, const void *record)
 {
     const struct session_filter *f = w->filter;
-    return is_found(w->search, record) && (!f->fields || fields_match(f->fields, record));
+    return is_found(w->search, record) && (!f->fields || fields_match(f->fields, record)) &&
+           (!f->ban.all.n || ban_hits(&f->ban, record));
 }
 
 static bool is_among(const char *name, const char *const names[])
@@ -99,7 +132,7 @@ static bool has_filter(const json_t *query, const char *const others[])
 static bool times_are_good(struct api_call *c)
 {
     static const char *const names[] = {"gte_created_at", "lte_created_at", "gte_connected_at",
-                                        "lte_connected_at"};
+                                        "lte_connected_at", "lte_disconnected_at"};
     uint64_t ms;
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         const char *text = json_str(c->query, names[i]);
@@ -189,7 +222,10 @@ static void walk_all(struct api_call *c)
     walk_begin(c, &sessions, has_filter(c->query, none) ? WALK_SOME : WALK_ALL);
     struct walk *w = c->state;
     struct session_filter *f = w->filter = mem_zalloc(sizeof *f);
-    w->filter_free = free;
+    w->filter_free = filter_free;
+    bans_init(&f->ban, 0);
+    if (!ban_read(c, &f->ban))
+        c->step = NULL;
     f->fields = has_filter(c->query, no_fields) ? c->query : NULL;
     const char *id = json_str(c->query, "like_clientid"), *username = json_str(c->query, "like_username"),
                *state = json_str(c->query, "conn_state");
@@ -208,7 +244,7 @@ static void list(struct api_call *c)
     struct one_call x = {.client_id = bytes_str(id ? id : "")};
     if (!times_are_good(c))
         return;
-    if (!id) {
+    if (!id || json_str(c->query, "ban_as") || json_str(c->query, "ban_who")) {
         walk_all(c);
         return;
     }
@@ -281,6 +317,10 @@ static const struct api_field clients_query[] = {
     API_MAY("lte_created_at", STRING, "Sessions that began then or earlier"),
     API_MAY("gte_connected_at", STRING, "Connections that began then or later"),
     API_MAY("lte_connected_at", STRING, "Connections that began then or earlier"),
+    API_MAY("lte_disconnected_at", STRING, "Sessions whose client has been away since then or earlier"),
+    {"ban_as", API_STRING, 0, 0, 0, BAN_AS_NAMES, NULL,
+     "With ban_who: only the clients that such a ban would hit"},
+    API_MAY("ban_who", STRING, "As who of a ban"),
     API_MAY("fields", STRING, "Only these fields, with commas between them, and that of sort; or all"),
     {0},
 };

@@ -202,7 +202,7 @@ static bool victim_add(void *arg, struct bytes topic, struct bytes record)
 {
     struct retained_listing *l = arg;
     (void)record;
-    return retained_walk_doom(&l->walk, topic);
+    return !search_finds(l->search, topic) || retained_walk_doom(&l->walk, topic);
 }
 
 static bool clean_step(struct api_call *c)
@@ -235,6 +235,7 @@ static const struct api_field list_query[] = {
     {0},
 };
 static const struct api_field clean_query[] = {
+    API_MAY("search", STRING, "Only those with this text, in any case, in the topic"),
     API_MAY("topic", STRING, "Only those that match this topic or filter"),
     {0},
 };

@@ -32,11 +32,30 @@ static const char *effect_name(const struct acl *a, uint32_t verdict)
     return acl_allows(a, verdict) ? "allow" : "deny";
 }
 
+/* The last row is the verdict where no entry matches. */
+static void rows_put(struct call *c, const struct acl *a)
+{
+    for (uint32_t i = 0; i <= acl_rules(a); i++) {
+        const struct acl_rule *r = i < acl_rules(a) ? acl_rule(a, i) : NULL;
+        json_t *o = json_object();
+        json_put(o, "from", json_of_str(!r ? "no_match" : r->is_made ? "dashboard" : "file"));
+        json_put(o, "line", r ? json_of_u64(r->line) : json_null());
+        json_put(o, "refused", json_of_u64(acl_refused(a, i)));
+        json_put(o, "entry", r ? json_of_bytes(r->text) : json_of_str(effect_name(a, i)));
+        call_row_put(c, o);
+    }
+}
+
 static void list(struct call *c)
 {
     struct acl *a = acl_get(c);
     if (!a)
         return;
+    if (call_has(c, "--json")) {
+        rows_put(c, a);
+        acl_unref(a);
+        return;
+    }
     text_printf(&c->out, "%6s %12s  %s\n", "line", "refused", "rule");
     for (uint32_t i = 0; i < acl_rules(a); i++) {
         const struct acl_rule *r = acl_rule(a, i);
@@ -155,7 +174,8 @@ static void cache_clean(struct call *c)
 }
 
 const struct command commands_acl[] = {
-    {"acl", "list", "", "List the ACL entries, and how often each has refused", 0, 0, COMMAND_LOOKS, list},
+    {"acl", "list", "", "List the ACL entries, and how often each has refused", 0, 0,
+     COMMAND_NODES | COMMAND_JSON, list},
     {"acl", "check",
      "[--client ID] [--username U] [--cert N] [--address A] [--listener L] publish|subscribe <topic>",
      "Say whether the ACL allows it, and which entry decides", 2, 12, COMMAND_LOOKS, check},

@@ -158,6 +158,11 @@ static void exclusives_call(struct shard *sh, void *arg)
 
 static void put_exclusive(struct call *c, const struct inspect_sub *s)
 {
+    if (call_has(c, "--json")) {
+        call_row_put(c, json_pack("{so so}", "topic", json_of_bytes(inspect_sub_filter(s)), "clientid",
+                                  json_of_bytes(inspect_sub_client_id(s))));
+        return;
+    }
     text_escaped(&c->out, inspect_sub_filter(s), ">");
     text_add(&c->out, " -> ");
     text_escaped(&c->out, inspect_sub_client_id(s), ">");
@@ -243,7 +248,7 @@ const struct command commands_topics[] = {
     {"routes", "list", "", "Same as topics list", 0, 0, COMMAND_LOOKS, topics_list},
     {"routes", "show", "<topic>", "Same as topics show", 1, 1, COMMAND_LOOKS, topics_show},
     {"exclusive", "list", "", "List the exclusive subscriptions of this node and who has them", 0, 0,
-     COMMAND_LOOKS, exclusive_list},
+     COMMAND_NODES | COMMAND_JSON, exclusive_list},
     {"subscriptions", "list", "", "List all subscriptions", 0, 0, COMMAND_LISTS, subs_list_all},
     {"subscriptions", "show", "<clientid>", "Show the subscriptions of a client", 1, 1, COMMAND_FINDS,
      subs_show},

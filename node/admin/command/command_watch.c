@@ -30,8 +30,11 @@ static void metrics_list(struct call *c)
     watched_topics_fini(&t);
 }
 
+/* The node that was asked answers for all. */
 static void changed(struct call *c, bool is_done, const char *why)
 {
+    if (c->is_remote)
+        return;
     if (is_done)
         text_add(&c->out, "ok\n");
     else
@@ -82,8 +85,8 @@ static void slow_clear(struct call *c)
 const struct command commands_watch[] = {
     {"topic_metrics", "list", "", "Show how many messages the counted topics had", 0, 0, COMMAND_LOOKS,
      metrics_list},
-    {"topic_metrics", "register", "<topic>", "Count the messages of a topic, until the node stops", 1, 1,
-     COMMAND_CHANGES, metrics_register},
+    {"topic_metrics", "register", "<topic>", "Count the messages of a topic on all nodes, until they stop", 1,
+     1, COMMAND_CHANGES | COMMAND_LISTS, metrics_register},
     {"topic_metrics", "unregister", "<topic>", "Stop counting the messages of a topic", 1, 1, COMMAND_CHANGES,
      metrics_unregister},
     {"slow_subs", "list", "", "List the clients that took longest to acknowledge a message", 0, 0,

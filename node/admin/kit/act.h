@@ -27,6 +27,8 @@ void act_subscribe(struct shard *sh, void *arg);
 /* ACT_NOT_FOUND: no session, or no such subscription. */
 void act_unsubscribe(struct shard *sh, void *arg);
 
+#define BAN_AS_NAMES "clientid|username|peerhost|peerhost_net|clientid_re|username_re"
+
 /* A ban that is set or lifted, on shard 0; arg is a struct act_ban. */
 struct act_ban {
     struct rpc_ban ban;

@@ -55,6 +55,12 @@ void api_params_fini(struct api_params *p)
 static bool param_take(struct api_params *params, const char *p, size_t n)
 {
     size_t out_n;
+    /* Browsers resolve the names "." and ".." as parts of a path, also when they are escaped. The byte FF
+     * before them is no UTF-8, and so is no other name. */
+    if ((n == 4 || n == 5) && memcmp(p, "%FF..", n) == 0) {
+        p += 3;
+        n -= 3;
+    }
     char *v =
         n && n <= 3 * API_PARAM_BYTES_MAX && params->count < API_PARAMS_MAX ? api_decode(p, n, &out_n) : NULL;
     if (!v)

@@ -19,7 +19,16 @@ static void line_put(struct call *c, const struct rule_entry *r)
     static const enum rule_counter counters[] = {RULE_COUNT_MATCHED, RULE_COUNT_PASSED, RULE_COUNT_EXCEPTION,
                                                  RULE_COUNT_SUCCESS, RULE_COUNT_FAILED};
     const char *sql = json_str(r->record, "sql");
-    text_printf(&c->out, "%s %s", r->id, !r->rule ? "broken" : r->rule->is_enabled ? "on" : "off");
+    const char *state = !r->rule ? "broken" : r->rule->is_enabled ? "on" : "off";
+    if (call_has(c, "--json")) {
+        json_t *row = json_pack("{ss ss ss?}", "id", r->id, "state", state, "sql", sql);
+        for (size_t i = 0; i < sizeof counters / sizeof counters[0]; i++)
+            json_put(row, rule_counter_name(counters[i]),
+                     json_of_u64(rule_registry_counter(registry_of(c), r, counters[i])));
+        call_row_put(c, row);
+        return;
+    }
+    text_printf(&c->out, "%s %s", r->id, state);
     for (size_t i = 0; i < sizeof counters / sizeof counters[0]; i++)
         text_printf(&c->out, " %s=%llu", rule_counter_name(counters[i]),
                     (unsigned long long)rule_registry_counter(registry_of(c), r, counters[i]));
@@ -45,9 +54,18 @@ static void actions(struct call *c)
             continue;
         const char *error = info.is_running ? info.run.error : info.error;
         uint64_t dropped = info.counts[ACTION_QUEUE_FULL] + info.counts[ACTION_STORE_FAILED];
+        const char *state = info.is_running && info.run.state != CONNECTOR_DISCONNECTED ? "on" : "waits";
+        if (call_has(c, "--json")) {
+            call_row_put(c, json_pack("{ss ss sI sI sI sI sI so}", "id", id, "state", state, "queuing",
+                                      (json_int_t)info.messages, "success",
+                                      (json_int_t)info.counts[ACTION_SUCCESS], "failed",
+                                      (json_int_t)info.counts[ACTION_FAILED], "retried",
+                                      (json_int_t)info.counts[ACTION_RETRIED], "dropped", (json_int_t)dropped,
+                                      "why", json_of_str(error)));
+            continue;
+        }
         text_printf(&c->out, "%s %s queuing=%llu success=%llu failed=%llu retried=%llu dropped=%llu", id,
-                    info.is_running && info.run.state != CONNECTOR_DISCONNECTED ? "on" : "waits",
-                    (unsigned long long)info.messages, (unsigned long long)info.counts[ACTION_SUCCESS],
+                    state, (unsigned long long)info.messages, (unsigned long long)info.counts[ACTION_SUCCESS],
                     (unsigned long long)info.counts[ACTION_FAILED],
                     (unsigned long long)info.counts[ACTION_RETRIED], (unsigned long long)dropped);
         if (*error)
@@ -57,7 +75,11 @@ static void actions(struct call *c)
     }
     uint64_t messages;
     for (size_t i = 0; (id = action_manager_orphan_at(action_manager, i, &messages)); i++)
-        text_printf(&c->out, "%s deleted queuing=%llu\n", id, (unsigned long long)messages);
+        if (call_has(c, "--json"))
+            call_row_put(
+                c, json_pack("{ss ss sI}", "id", id, "state", "deleted", "queuing", (json_int_t)messages));
+        else
+            text_printf(&c->out, "%s deleted queuing=%llu\n", id, (unsigned long long)messages);
 }
 
 static void discard(struct call *c)
@@ -82,6 +104,11 @@ static void sources(struct call *c)
     json_t *record;
     json_object_foreach ((json_t *)(uintptr_t)rule_registry_sources(registry_of(c)), id, record) {
         source_manager_status_get(rule_registry_source_manager(registry_of(c)), id, &s);
+        if (call_has(c, "--json")) {
+            call_row_put(c, json_pack("{ss ss sI so}", "id", id, "state", states[s.state], "received",
+                                      (json_int_t)s.received, "why", json_of_str(s.error)));
+            continue;
+        }
         text_printf(&c->out, "%s %s received=%llu%s", id, states[s.state], (unsigned long long)s.received,
                     *s.error ? " why=" : "");
         text_shown(&c->out, bytes_str(s.error));
@@ -201,14 +228,14 @@ static void disable(struct call *c)
 }
 
 const struct command commands_rules[] = {
-    {"rules", "list", "", "List the rules, with what this node has counted of each", 0, 0, COMMAND_LOOKS,
-     list},
+    {"rules", "list", "", "List the rules, with what this node has counted of each", 0, 0,
+     COMMAND_NODES | COMMAND_JSON, list},
     {"rules", "actions", "", "List the actions that send to servers, with what waits for them on this node",
-     0, 0, COMMAND_LOOKS, actions},
+     0, 0, COMMAND_NODES | COMMAND_JSON, actions},
     {"rules", "discard", "<action>", "Discard the messages of a deleted action that wait on this node", 1, 1,
      COMMAND_CHANGES, discard},
     {"rules", "sources", "", "List the sources that read from other brokers, with their state on this node",
-     0, 0, COMMAND_LOOKS, sources},
+     0, 0, COMMAND_NODES | COMMAND_JSON, sources},
     {"rules", "show", "<id>", "Show a rule, with its counters and last failures on this node", 1, 1,
      COMMAND_LOOKS, show},
     {"rules", "create", "<id> <sql> [<actions>]",

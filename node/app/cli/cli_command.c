@@ -95,10 +95,19 @@ const struct cli_command cli_commands[] = {
      0, CLI_WORDS, cli_passwd},
     {"ctl", NULL, "COMMAND [ARGUMENT...]", "ask the running node, or change something in it",
      "\"covey ctl help\" lists the commands. Only root and the node's user may use them: covey ctl talks to "
-     "the node over node.ctl_socket.\n\nExamples:\n"
+     "the node over node.ctl_socket. At a terminal, listings are tables of all nodes, and bans and "
+     "deletions ask first.\n\n"
+     "--json         a listing of all nodes, with one JSON object a line\n"
+     "--all-nodes    a listing of all nodes as a table, also into a pipe\n"
+     "--node NAME    only the rows of this node\n"
+     "--search TEXT  only the rows with this text, in any letter case\n"
+     "--sort FIELD   sort by a field; with --desc, the largest first\n"
+     "--limit N      only the first N rows\n"
+     "--yes          as the last word of a ban or a deletion: do not ask\n"
+     "\nExamples:\n"
      "  covey ctl help\n"
      "  covey ctl status\n"
-     "  covey ctl clients list\n"
+     "  covey ctl clients list --sort recv_msg_rate --desc --limit 10\n"
      "  covey ctl clients kick sensor-17",
      0, CLI_WORDS, cli_ctl},
     {"rules", NULL, "eval | functions | call NAME", "try the SQL of rules, without a node",

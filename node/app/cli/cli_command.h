@@ -6,6 +6,7 @@
  * --config, and returns the exit status. */
 
 #include "node/app/cli/cli.h"
+#include "proto/base/err.h"
 
 struct cli {
     const char *const *env;
@@ -58,6 +59,7 @@ int cli_check_config(const struct cli *cli);
 int cli_config(const struct cli *cli);
 /* cli_ctl.c */
 int cli_ctl(const struct cli *cli);
+void cli_ctl_fail(const struct config *conf, enum err e); /* says why ctl_call() has failed */
 /* cli_passwd.c */
 int cli_passwd(const struct cli *cli);
 /* cli_import.c */

@@ -7,9 +7,12 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* Asks at the terminal whether it is meant so. True: it is, or it need not be asked, or there is nobody who
- * could answer: scripts run as they are. */
-bool cli_confirm(const char *const *words, size_t n);
+struct config;
+
+/* At a terminal, says how many clients or messages the command hits, and asks. True: it is meant so, or it
+ * need not be asked, or there is nobody who could answer: scripts run as they are. A last word --yes of such
+ * a command is the answer, and is taken off *n. */
+bool cli_confirm(const struct config *conf, const char *const *words, size_t *n);
 /* The question itself: says `what` and asks. True also if there is no terminal. */
 bool cli_ask(const char *what);
 

@@ -4,7 +4,9 @@
 #include "node/admin/command.h"
 #include "node/app/cli/cli_admins.h"
 #include "node/app/cli/cli_confirm.h"
+#include "node/app/cli/cli_listing.h"
 #include "node/app/cli/ctl.h"
+#include "node/app/cli/ctl_rows.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -12,9 +14,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-
-/* Long enough for a node that has a million clients to list. */
-enum { SILENCE_MAX_MS = 60000 };
 
 static int help_offline(const struct config *conf)
 {
@@ -29,7 +28,7 @@ static int help_offline(const struct config *conf)
     return 0;
 }
 
-static int fail(const struct config *conf, enum err e)
+void cli_ctl_fail(const struct config *conf, enum err e)
 {
     switch (e) {
     case ERR_DENIED:
@@ -46,7 +45,6 @@ static int fail(const struct config *conf, enum err e)
         fprintf(stderr, "Nobody answers at %s. Another node: covey --config FILE ctl ...\n",
                 conf->node.ctl_socket);
     }
-    return 1;
 }
 
 enum { FILES_MAX = 2 }; /* of export and import: the backup and its passphrase */
@@ -98,7 +96,7 @@ static bool aside_print(const struct config *conf, const char *const *words, siz
     FILE *answer = open_memstream(&text, &size);
     if (!answer)
         return false;
-    enum err e = ctl_call(conf->node.ctl_socket, words, n, SILENCE_MAX_MS, answer, &status);
+    enum err e = ctl_call(conf->node.ctl_socket, words, n, CTL_SILENCE_MAX_MS, answer, &status);
     bool has_text = fclose(answer) == 0 && e == OK && status == 0 && size;
     if (has_text)
         fprintf(stderr, "%s%s", heading, text);
@@ -122,6 +120,40 @@ static void pending_print(const struct config *conf, const char *const *words, s
         aside_print(conf, pending, array_len(pending), "Warning: the change has not reached all nodes.\n");
 }
 
+/* The node's answer to words that are no command goes to stderr. The node has the last word on that: it may
+ * be of another version. */
+static enum err misuse_send(const struct config *conf, const char *const *words, size_t n, int *status)
+{
+    char *text = NULL;
+    size_t size = 0;
+    FILE *answer = open_memstream(&text, &size);
+    CHECK(answer);
+    enum err e = ctl_call(conf->node.ctl_socket, words, n, CTL_SILENCE_MAX_MS, answer, status);
+    CHECK(fclose(answer) == 0);
+    fwrite(text, 1, size, *status ? stderr : stdout);
+    free(text);
+    return e;
+}
+
+static int words_run(const struct config *conf, const char *const *words, size_t n)
+{
+    int status = 1;
+    if (cli_listing_run(conf, words, n, &status))
+        return status;
+    if (!cli_confirm(conf, words, &n) || !join_confirm(conf, words, n))
+        return 1;
+    enum err e = command_is_misused(words, (uint32_t)n)
+                     ? misuse_send(conf, words, n, &status)
+                     : ctl_call(conf->node.ctl_socket, words, n, CTL_SILENCE_MAX_MS, stdout, &status);
+    if (e == ERR_CLOSED && strcmp(words[0], "help") == 0)
+        return help_offline(conf);
+    if (e)
+        cli_ctl_fail(conf, e);
+    else if (status == 0)
+        pending_print(conf, words, n);
+    return e ? 1 : status;
+}
+
 int cli_ctl(const struct cli *cli)
 {
     static const char *const help[] = {"help"};
@@ -131,17 +163,7 @@ int cli_ctl(const struct cli *cli)
     size_t n = cli->args_n ? cli->args_n : 1;
     struct config *conf = cli_config_load(cli, CONFIG_ERRORS_IGNORED);
     const char *const *words = conf && own ? words_sent(conf, own, &n, &admins, files) : help;
-    if (words && (!cli_confirm(words, n) || (conf && !join_confirm(conf, words, n))))
-        words = NULL;
-    int status = 1;
-    enum err e =
-        conf && words ? ctl_call(conf->node.ctl_socket, words, n, SILENCE_MAX_MS, stdout, &status) : OK;
-    if (conf && words && e == ERR_CLOSED && strcmp(words[0], "help") == 0)
-        status = help_offline(conf);
-    else if (conf && e)
-        status = fail(conf, e);
-    else if (conf && words && status == 0)
-        pending_print(conf, words, n);
+    const int status = conf && words ? words_run(conf, words, n) : 1;
     config_free(conf);
     free(own);
     return status;

@@ -238,8 +238,7 @@ void bans_arrive(struct shard *sh, struct ban_mail *mail)
 
 /* ---- by hand -------------------------------------------------------------------------------------- */
 
-/* Writes an address in the one way in which it is compared; looks whether the rest can be what it says. */
-static bool judge(struct rpc_ban *b, char text[IP_TEXT_N], char *why, size_t n)
+bool ban_validate(struct rpc_ban *b, char text[IP_TEXT_N], char *why, size_t n)
 {
     struct ip_net net;
     uint8_t ip[16];
@@ -284,7 +283,7 @@ bool ban_add(struct shard *sh, const struct rpc_ban *ban, char *why, size_t n)
     char text[IP_TEXT_N];
     struct rpc_ban b = *ban;
     CHECK(sh->number == 0);
-    if (!judge(&b, text, why, n))
+    if (!ban_validate(&b, text, why, n))
         return false;
     times_take(sh, &b);
     if (b.until_ms && b.until_ms <= sh->wall_ms) {
@@ -309,7 +308,7 @@ bool ban_del(struct shard *sh, enum rpc_ban_as as, struct bytes who)
     struct rpc_ban b = {.as = as, .who = who, .at_ms = sh->wall_ms, .is_gone = true};
     CHECK(sh->number == 0);
     if (as == BAN_ADDRESS || as == BAN_NET)
-        judge(&b, text, why, sizeof why);
+        ban_validate(&b, text, why, sizeof why);
     const struct ban *old = bans_get(&sh->bans, b.as, b.who);
     if (!old || !ban_is_on(&old->b, sh->wall_ms))
         return false;

@@ -22,6 +22,9 @@ struct shard;
  * the client another user name. */
 bool ban_stops(struct conn *c, const struct connect *k);
 
+/* Validates b->who, and rewrites an address into `text` in the form in which it is compared. False: why (of n
+ * bytes) says what is wrong. Any thread. */
+bool ban_validate(struct rpc_ban *b, char text[IP_TEXT_N], char *why, size_t n);
 /* Sets a ban or changes it; as, who, by, reason and until_ms are the caller's. On shard 0. False: not a valid
  * one, or too many; why (of n bytes) says it. The table has it at once, the other shards within a turn; who
  * waits for the next commit (persist.h) knows that it is stored, and after a failure that is tried again. */

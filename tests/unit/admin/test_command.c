@@ -62,6 +62,10 @@ static void check_usage(int status, const char *group, const char *a, const char
     assert_int_equal(run(&r, a, b, c, NULL), status);
     assert_true(strlen(r.text) > 0);
     for (const char *line = r.text; *line; line = strchr(line, '\n') + 1) {
+        if (status && !strchr(line, '\n')[1]) { /* the last line says what is wrong */
+            assert_true(strstr(line, "is not known here") || strcmp(line, "A word is missing.\n") == 0);
+            break;
+        }
         assert_int_equal(strncmp(line, group, strlen(group)), 0);
         assert_int_equal(line[strlen(group)], ' ');
         assert_non_null(strstr(line, " # "));

@@ -6,7 +6,8 @@ import type {
   SlowSettings, SlowSubscription, SubscribeOptions, Subscription, Topic, TopicMetric, Trace, TracePiece, User, Why, Plugin,
 } from "./types";
 
-const part = encodeURIComponent;
+// A browser would resolve "." and ".." as parts of the path: the API takes them behind %FF.
+const part = (name: string) => (/^\.\.?$/.test(name) ? `%FF${name}` : encodeURIComponent(name));
 
 export async function pageOf<T>(path: string, query: Query): Promise<Page<T>> {
   const answer = await http.get<Page<T> | T[]>(path, query);
@@ -50,6 +51,7 @@ export const api = {
   topics: (query: Query) => pageOf<Topic>("topics", query),
   retained: (query: Query) => pageOf<Retained>("mqtt/retainer/messages", query),
   retainedGet: (topic: string) => http.get<Retained>(`mqtt/retainer/message/${part(topic)}`),
+  retainedClean: (query: Query) => http.delete<void>("mqtt/retainer/messages", query),
   retainedDelete: (topic: string) => http.delete<void>(`mqtt/retainer/message/${part(topic)}`),
 
   groups: (query: Query) => pageOf<SharedGroup>("shared_groups", query),

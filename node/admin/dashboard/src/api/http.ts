@@ -113,5 +113,5 @@ export const http = {
   get: <T>(path: string, query: Query = {}) => request<T>("GET", path, query),
   post: <T>(path: string, body?: unknown) => request<T>("POST", path, {}, body),
   put: <T>(path: string, body?: unknown) => request<T>("PUT", path, {}, body),
-  delete: <T>(path: string) => request<T>("DELETE", path, {}),
+  delete: <T>(path: string, query: Query = {}) => request<T>("DELETE", path, query),
 };

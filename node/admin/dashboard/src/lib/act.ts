@@ -29,6 +29,7 @@ export async function isSure(title: string, text: string, button: string): Promi
 export async function act(done: string, run: () => Promise<unknown>): Promise<boolean> {
   try {
     await run();
+    ElMessage.closeAll("error");
     ElMessage.closeAll("success"); // the newest counts: beyond the most that are shown, a new one would not be
     if (done) ElMessage({ message: plain(done), type: "success" });
     return true;
@@ -38,4 +39,10 @@ export async function act(done: string, run: () => Promise<unknown>): Promise<bo
     ElMessage({ message: plain(errorText(e)), type: "error", duration: 6000, showClose: true });
     return false;
   }
+}
+
+// Asks with the sentence of hits() before the text. If they cannot be counted, that is said, and nothing is changed.
+export async function isSureOf(title: string, hits: () => Promise<string>, text: string): Promise<boolean> {
+  let counted = "";
+  return (await act("", async () => (counted = await hits()))) && isSure(title, `${counted} ${text}`, title);
 }

@@ -17,6 +17,7 @@ export interface List<T> extends Poll {
   total: Ref<number | null>; // null: the API does not tell
   hasNext: Ref<boolean>;
   isCut: Ref<boolean>; // there are more rows, but a sorted list ends here
+  applied: Ref<Query>; // the filter of the rows that are shown
   isFiltered: Ref<boolean>;
   order: Order;
   go: (page: number) => void;
@@ -89,7 +90,7 @@ export function useList<T>(fetch: (query: Query) => Promise<Page<T>>, filter: Re
     return { rows: sorted(pages.flatMap((p) => p.data), order), missing: [...new Set(pages.flatMap((p) => p.meta.missing ?? []))] };
   }
   return {
-    ...poll, rows, page, limit, total, isCut, order, go, clear, all,
+    ...poll, rows, page, limit, total, isCut, applied, order, go, clear, all,
     hasNext: computed(() => hasMore.value && !isCut.value),
     isFiltered: computed(() => Object.entries(applied.value).some(([key, value]) => value !== unfiltered[key])),
   };

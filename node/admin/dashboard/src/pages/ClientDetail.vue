@@ -6,7 +6,7 @@ import { useRoute, useRouter } from "vue-router";
 import { api } from "../api/broker";
 import type { Client, SubscribeOptions, Subscription } from "../api/types";
 import { act, isSure } from "../lib/act";
-import { protocol } from "../lib/clients";
+import { kickQuestion, protocol } from "../lib/clients";
 import { NONE, bytes, count, duration, expiry, time } from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { mayAct } from "../lib/session";
@@ -83,9 +83,9 @@ const columns = computed(() => [
 ]);
 
 async function kick() {
-  const isOffline = client.value?.connected === false;
-  const title = isOffline ? t("client.discard") : t("client.kick");
-  if (!(await isSure(title, t(isOffline ? "client.discardSure" : "client.kickSure", { id }), title))) return;
+  if (!client.value) return;
+  const [title, text] = kickQuestion(client.value);
+  if (!(await isSure(title, text, title))) return;
   if (await act(t("client.kicked", { id }), () => api.clientKick(id))) void router.push("/clients");
 }
 async function banned() {

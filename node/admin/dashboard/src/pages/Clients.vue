@@ -5,6 +5,7 @@ import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
 import type { Client } from "../api/types";
 import { act, isSure } from "../lib/act";
+import { kickQuestion } from "../lib/clients";
 import { NONE, count, short, time } from "../lib/format";
 import { useList } from "../lib/list";
 import { name } from "../lib/names";
@@ -36,8 +37,7 @@ const columns = computed(() => [
 ]);
 
 async function kick(row: Client) {
-  const title = row.connected === false ? t("client.discard") : t("client.kick");
-  const text = row.connected === false ? t("client.discardSure", { id: row.clientid }) : t("client.kickSure", { id: row.clientid });
+  const [title, text] = kickQuestion(row);
   if (!(await isSure(title, text, title))) return;
   await act(t("client.kicked", { id: row.clientid }), () => api.clientKick(row.clientid));
   await list.now();

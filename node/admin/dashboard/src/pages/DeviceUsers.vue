@@ -4,7 +4,8 @@ import { computed, reactive, ref } from "vue";
 import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
 import type { DeviceUser } from "../api/types";
-import { act, isSure } from "../lib/act";
+import { act, isSureOf } from "../lib/act";
+import { clientsHit } from "../lib/hits";
 import { useList } from "../lib/list";
 import { usePoll } from "../lib/poll";
 import { mayAct } from "../lib/session";
@@ -41,7 +42,7 @@ async function save() {
   await list.now();
 }
 async function remove(user: DeviceUser) {
-  if (!(await isSure(t("user.delete"), t("device.deleteSure", { name: user.user_id }), t("user.delete")))) return;
+  if (!(await isSureOf(t("user.delete"), () => clientsHit({ username: user.user_id }), t("device.deleteSure", { name: user.user_id })))) return;
   await act(t("user.deleted", { name: user.user_id }), () => api.deviceUserDelete(user.user_id));
   await list.now();
 }

@@ -4,8 +4,9 @@ import { computed, reactive, shallowRef } from "vue";
 import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
 import type { Retained } from "../api/types";
-import { act, isSure } from "../lib/act";
+import { act, isSure, isSureOf } from "../lib/act";
 import { bytes, time } from "../lib/format";
+import { retainedHit } from "../lib/hits";
 import { useList } from "../lib/list";
 import { name, plainLines } from "../lib/names";
 import { fromBase64, shownPayload, type Shown } from "../lib/payload";
@@ -36,6 +37,12 @@ async function remove(topic: string) {
   if (await act(t("retained.deleted", { topic }), () => api.retainedDelete(topic))) open.value = null;
   await list.now();
 }
+async function clean() {
+  const query = list.applied.value;
+  if (!(await isSureOf(t("retained.delete"), () => retainedHit(query), t("retained.cleanSure")))) return;
+  await act(t("retained.cleaned"), () => api.retainedClean(query));
+  await list.now();
+}
 </script>
 
 <template>
@@ -48,6 +55,9 @@ async function remove(topic: string) {
   <section class="card flush">
     <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="(r) => r.topic" :caption="t('nav.retained')" :is-loading="list.isLoading.value"
       :error="list.error.value" :empty="list.isFiltered.value ? t('list.noMatch') : t('retained.none')" :empty-hint="list.isFiltered.value ? '' : t('retained.noneHint')">
+      <template v-if="mayAct()" #tools>
+        <el-button size="small" type="danger" plain data-test="clean" @click="clean">{{ t(list.isFiltered.value ? "retained.cleanThese" : "retained.cleanAll") }}</el-button>
+      </template>
       <template #payload_size="{ row }">{{ bytes(row.payload_size) }}</template>
       <template #publish_at="{ row }">{{ time(row.publish_at) }}</template>
       <template #actions="{ row }">

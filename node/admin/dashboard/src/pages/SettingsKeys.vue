@@ -7,6 +7,7 @@ import type { ApiKey } from "../api/types";
 import { act, isSure } from "../lib/act";
 import { time } from "../lib/format";
 import { usePoll } from "../lib/poll";
+import CopyButton from "../components/CopyButton.vue";
 import DataTable from "../components/DataTable.vue";
 import StateTag from "../components/StateTag.vue";
 
@@ -92,6 +93,7 @@ async function remove(k: ApiKey) {
       <dt>{{ t("key.key") }}</dt><dd class="code">{{ made.api_key }}</dd>
       <dt>{{ t("key.secret") }}</dt><dd class="code">{{ made.api_secret }}</dd>
     </dl>
+    <p class="form-end"><copy-button :text="() => `${made?.api_key}:${made?.api_secret}`" :label="t('key.copy')" /></p>
     <template #footer><el-button type="primary" @click="made = null">{{ t("key.kept") }}</el-button></template>
   </el-dialog>
 </template>

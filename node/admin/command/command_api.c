@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/api_parts.h"
+#include "node/admin/command.h"
+#include "node/admin/fan.h"
+#include "proto/base/check.h"
+#include "proto/base/mem.h"
+#include "proto/topic/utf8.h"
+
+#include <stdlib.h>
+
+/* `covey ctl api`: a GET call of the HTTP API, for whoever may use the control socket. The answer is one line
+ * of JSON, followed by a line for each node that has not answered. */
+
+enum { POLL_MS = 2 };
+
+struct api_request {
+    struct call *call; /* NULL: it has ended */
+    struct api_call *head;
+    struct api *bare; /* stands in for the API of a node without HTTP; NULL: the node has one */
+    bool is_done;
+};
+
+static void request_free(struct api_request *r)
+{
+    api_call_free(r->head);
+    free(r->bare);
+    free(r);
+}
+
+void api_request_end(struct api_request *r)
+{
+    if (!r)
+        return;
+    while (r->bare && !list_is_empty(&r->bare->calls))
+        api_call_cut(container_of(r->bare->calls.next, struct api_call, link));
+    r->call = NULL;
+    if (r->is_done)
+        request_free(r);
+}
+
+static void on_answer(void *arg, const json_t *missing)
+{
+    struct api_request *r = arg;
+    r->is_done = true;
+    if (!r->call) {
+        request_free(r);
+        return;
+    }
+    r->call->status = r->head->status >= 300;
+    if (r->head->answer)
+        json_line_put(&r->call->out, json_incref(r->head->answer));
+    call_missing_put(r->call, missing);
+}
+
+static bool produce(struct call *c)
+{
+    c->wait_ms = c->api->is_done ? 0 : POLL_MS;
+    return !c->api->is_done;
+}
+
+/* These lists need only the node, and none of the API's own parts. */
+static bool works_without_http(const struct api_route *route)
+{
+    static const char *const paths[] = {"/alarms",
+                                        "/banned",
+                                        "/clients",
+                                        "/events",
+                                        "/listeners",
+                                        "/metrics",
+                                        "/mqtt/delayed/messages",
+                                        "/mqtt/retainer/messages",
+                                        "/mqtt/topic_metrics",
+                                        "/refused_clients",
+                                        "/shared_groups",
+                                        "/slow_subscriptions",
+                                        "/stats",
+                                        "/subscriptions",
+                                        "/topics",
+                                        "/trace"};
+    for (size_t i = 0; i < array_len(paths); i++)
+        if (strcmp(route->path, paths[i]) == 0)
+            return true;
+    return false;
+}
+
+static bool query_read(struct call *c, struct api_call *head, const char *const *pairs, uint32_t n)
+{
+    struct text why = {0};
+    for (uint32_t i = 0; i < n && !why.n; i++) {
+        const size_t name_n = strcspn(pairs[i], "=");
+        char *name = mem_dup(pairs[i], name_n);
+        if (!pairs[i][name_n] || !utf8_is_valid(bytes_str(pairs[i])))
+            text_add(&why, "A parameter is NAME=VALUE, in UTF-8.");
+        else
+            (void)api_query_add(head->route->query, head->query, name, pairs[i] + name_n + 1, &why);
+        free(name);
+    }
+    if (why.n) {
+        c->status = 1;
+        text_printf(&c->out, "%.*s\n", (int)why.n, why.p);
+    }
+    text_fini(&why);
+    return !c->status;
+}
+
+static void get(struct call *c, const char *path, const char *const *pairs, uint32_t n)
+{
+    struct api_params params;
+    unsigned allowed;
+    const struct api_route *route = api_route_find(API_GET, path, &params, &allowed);
+    if (!route || route->role == API_SELF || (!c->env->api && !works_without_http(route))) {
+        call_fail(c, route && !c->env->api ? "This needs the HTTP API, which is off on this node."
+                                           : "The API has no GET call with this path, such as /clients.");
+        api_params_fini(&params);
+        return;
+    }
+    struct api_request *r = mem_zalloc(sizeof *r);
+    if (!c->env->api) {
+        r->bare = mem_zalloc(sizeof *r->bare);
+        r->bare->env = c->env;
+        list_init(&r->bare->calls);
+    }
+    r->call = c;
+    r->head = api_call_new(r->bare ? r->bare : c->env->api, route);
+    r->head->params = params;
+    r->head->who = (struct api_who){.name = "ctl", .role = API_ADMIN};
+    if (!query_read(c, r->head, pairs, n)) {
+        request_free(r);
+        return;
+    }
+    c->api = r;
+    c->produce = produce;
+    fan_run(r->head, on_answer, r);
+}
+
+static void api(struct call *c)
+{
+    get(c, c->args[0], c->args + 1, c->args_n - 1);
+}
+
+const struct command commands_api[] = {
+    {"api", NULL, "<path> [NAME=VALUE...]", "Print the JSON of a GET call of the HTTP API, such as /nodes", 1,
+     24, COMMAND_LOOKS, api},
+    {0},
+};

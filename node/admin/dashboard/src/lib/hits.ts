@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+// How many clients or messages a change will hit, as a sentence for the question before it.
+import { api } from "../api/broker";
+import type { Page, Query } from "../api/types";
+import { t } from "../i18n";
+import { count } from "./format";
+import { name } from "./names";
+
+const EXAMPLES = 3;
+
+function sentence(key: "act.hitsClients" | "act.hitsMessages", { meta }: Page<unknown>, names: string[]): string {
+  const n = meta.count ?? 0;
+  const examples = n ? ` (${names.map((one) => name(one, 40)).join(", ")}${n > names.length ? ", …" : ""})` : "";
+  return `${t(key, { n: count(n), examples })}${meta.missing?.length ? ` ${t("list.missing", { nodes: meta.missing.join(", ") })}` : ""}`;
+}
+
+// A sorted list is always counted.
+export async function clientsHit(query: Query): Promise<string> {
+  const page = await api.clients({ ...query, conn_state: "connected", sort: "clientid", limit: EXAMPLES });
+  return sentence("act.hitsClients", page, page.data.map((c) => c.clientid));
+}
+
+export async function retainedHit(query: Query): Promise<string> {
+  const page = await api.retained({ ...query, sort: "topic", limit: EXAMPLES });
+  return sentence("act.hitsMessages", page, page.data.map((m) => m.topic));
+}

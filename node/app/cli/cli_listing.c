@@ -1,0 +1,309 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/app/cli/cli_listing.h"
+
+#include "node/admin/kit/text.h"
+#include "node/admin/list/order.h"
+#include "node/admin/list/search.h"
+#include "node/app/cli/cli_command.h"
+#include "node/app/cli/ctl_rows.h"
+#include "node/app/cli/listings.h"
+#include "node/app/cli/table.h"
+#include "proto/base/check.h"
+#include "proto/base/spelling.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+enum { PAGE_ROWS = 5000 };
+
+enum option { JSON, ALL_NODES, DESC, NODE, SORT, SEARCH, LIMIT, OPTIONS, FIRST_WITH_VALUE = NODE };
+static const char *const option_names[OPTIONS] = {"--json", "--all-nodes", "--desc", "--node",
+                                                  "--sort", "--search",    "--limit"};
+
+struct run {
+    const struct config *conf;
+    const struct ctl_listing *listing;
+    const char *options[OPTIONS]; /* the value, or the option itself; NULL: not given */
+    bool has_options;
+    const char *argument;
+    uint64_t limit, printed;
+    struct table table;
+    json_t *missing; /* an object, with the names of nodes as keys */
+};
+
+/* ---- options -------------------------------------------------------------------------------------- */
+
+enum parsed { PARSED, PARSED_WRONG /* and said */, PARSED_OTHER /* the node says what is wrong */ };
+
+static enum parsed option_unknown(const char *word)
+{
+    struct text t = {0};
+    const char *meant = NULL;
+    for (int i = 0; i < OPTIONS && !meant; i++)
+        meant =
+            spelling_distance(bytes_str(option_names[i]), bytes_str(word), 1) <= 1 ? option_names[i] : NULL;
+    text_escaped(&t, bytes_str(word), "");
+    fprintf(stderr, "There is no option \"%.*s\"", (int)t.n, t.p);
+    if (meant)
+        fprintf(stderr, "; did you mean \"%s\"?\n", meant);
+    else
+        fprintf(stderr, ". \"covey help ctl\" lists all.\n");
+    text_fini(&t);
+    return PARSED_WRONG;
+}
+
+static enum parsed options_check(struct run *r)
+{
+    const char *limit = r->options[LIMIT], *fault = NULL;
+    char *end = NULL;
+    r->limit = limit ? strtoull(limit, &end, 10) : UINT64_MAX;
+    if (limit && (*limit < '1' || *limit > '9' || *end))
+        fault = "--limit takes a number from 1 on.";
+    else if (r->options[DESC] && !r->options[SORT])
+        fault = "--desc needs --sort FIELD.";
+    if (fault)
+        fprintf(stderr, "%s\n", fault);
+    return fault ? PARSED_WRONG : PARSED;
+}
+
+static enum parsed options_read(struct run *r, const char *const *words, size_t n)
+{
+    size_t at = r->listing->verb ? 2 : 1;
+    if (r->listing->flags & LISTING_OF_ONE) {
+        if (at == n)
+            return PARSED_OTHER;
+        r->argument = words[at++];
+    }
+    for (; at < n; at++) {
+        int i = 0;
+        while (i < OPTIONS && strcmp(option_names[i], words[at]) != 0)
+            i++;
+        if (i == OPTIONS && r->listing->argument && !r->argument) {
+            r->argument = words[at];
+            continue;
+        }
+        if (i == OPTIONS)
+            return words[at][0] == '-' && (at > 1 || words[at][1] == '-') && strcmp(words[at], "--help") != 0
+                       ? option_unknown(words[at])
+                       : PARSED_OTHER;
+        if (i >= FIRST_WITH_VALUE && ++at == n) {
+            fprintf(stderr, "%s needs a value.\n", option_names[i]);
+            return PARSED_WRONG;
+        }
+        r->options[i] = words[at];
+        r->has_options = true;
+    }
+    return options_check(r);
+}
+
+/* ---- printing ------------------------------------------------------------------------------------- */
+
+static void rows_print(struct run *r, json_t *rows)
+{
+    while (json_array_size(rows) > r->limit - r->printed)
+        json_array_remove(rows, json_array_size(rows) - 1);
+    r->printed += json_array_size(rows);
+    if (!r->options[JSON]) {
+        table_print(&r->table, rows, stdout);
+        return;
+    }
+    for (size_t i = 0, n; i < json_array_size(rows); i++) {
+        char *line = json_text(json_array_get(rows, i), &n);
+        puts(line);
+        free(line);
+    }
+}
+
+/* The table's own columns, and the sort field if it is none of them. */
+static json_t *columns_of(const struct run *r)
+{
+    json_t *columns = json_array();
+    const char *sort = r->options[SORT];
+    for (const char *p = r->listing->columns; p && *p; p += *p == ' ') {
+        const struct bytes name = bytes_of(p, strcspn(p, " "));
+        json_push(columns, json_of_bytes(name));
+        sort = bytes_eq(name, bytes_str(sort)) ? NULL : sort;
+        p += name.n;
+    }
+    if (sort && r->listing->columns)
+        json_push(columns, json_of_str(sort));
+    return columns;
+}
+
+/* Turns one object for each node into one row for each figure, with a field for each node. Takes `nodes`. */
+static json_t *figures_transpose(struct run *r, json_t *nodes)
+{
+    json_t *by_name = json_object(), *rows = json_array(), *figures, *value;
+    const char *name;
+    size_t i;
+    json_push(r->table.columns, json_of_str("name"));
+    json_array_foreach (nodes, i, figures) {
+        const char *node = json_str(figures, "node");
+        if (!node)
+            continue;
+        json_push(r->table.columns, json_of_str(node));
+        json_object_foreach (figures, name, value) {
+            if (strcmp(name, "node") == 0)
+                continue;
+            if (!json_object_get(by_name, name)) {
+                json_push(rows, json_pack("{ss}", "name", name));
+                json_object_set(by_name, name, json_array_get(rows, json_array_size(rows) - 1));
+            }
+            json_object_set(json_object_get(by_name, name), node, value);
+        }
+    }
+    order_rows(rows, "name", ORDER_ASCENDING);
+    json_decref(by_name);
+    json_decref(nodes);
+    return rows;
+}
+
+/* ---- asking --------------------------------------------------------------------------------------- */
+
+static void notes_print(const struct ctl_rows *answer)
+{
+    const char *message = answer->status ? json_str(json_array_get(answer->values, 0), "message") : NULL;
+    if (message)
+        fprintf(stderr, "%s\n", message);
+    for (size_t i = 0; i < json_array_size(answer->notes); i++)
+        fprintf(stderr, "%s\n", json_string_value(json_array_get(answer->notes, i)));
+}
+
+enum asked { ASKED, ASKED_FAILED /* and said */, ASKED_IN_VAIN /* nothing is printed yet */ };
+
+/* Takes `words`. *values: the lines of JSON, which the caller frees; NULL after a failure. */
+static enum asked ask(struct run *r, json_t *words, json_t **values)
+{
+    struct ctl_rows answer;
+    const bool is_good = ctl_rows_ask(&answer, r->conf, words);
+    const bool has_printed = r->printed || r->table.has_heading;
+    const bool may_fall_back = !r->has_options && !(r->listing->flags & LISTING_ALWAYS);
+    const enum asked result = is_good ? ASKED : !has_printed && may_fall_back ? ASKED_IN_VAIN : ASKED_FAILED;
+    if (result != ASKED_IN_VAIN && answer.error)
+        cli_ctl_fail(r->conf, answer.error);
+    else if (result != ASKED_IN_VAIN)
+        notes_print(&answer);
+    for (size_t i = 0; i < json_array_size(answer.missing); i++)
+        json_put(r->missing, json_string_value(json_array_get(answer.missing, i)), json_true());
+    *values = is_good ? json_incref(answer.values) : NULL;
+    ctl_rows_fini(&answer);
+    return result;
+}
+
+static json_t *page_words(const struct run *r, uint64_t page, uint64_t rows)
+{
+    json_t *words = json_pack("[ss]", "api", r->listing->path);
+    json_push(words, json_sprintf("page=%llu", (unsigned long long)page));
+    json_push(words, json_sprintf("limit=%llu", (unsigned long long)rows));
+    if (r->listing->fixed)
+        json_push(words, json_of_str(r->listing->fixed));
+    ctl_parameter_add(words, r->listing->argument, r->argument);
+    ctl_parameter_add(words, "node", r->options[NODE]);
+    ctl_parameter_add(words, "search", r->options[SEARCH]);
+    ctl_parameter_add(words, "sort", r->options[SORT]);
+    ctl_parameter_add(words, "order", r->options[DESC] ? "desc" : NULL);
+    return words;
+}
+
+static enum asked pages_print(struct run *r)
+{
+    const uint64_t most = r->options[SORT] ? ORDER_DEPTH_MAX : PAGE_ROWS;
+    bool has_next = true;
+    for (uint64_t page = 1; has_next && r->printed < r->limit; page++) {
+        json_t *values;
+        if (page > 1 && r->options[SORT]) {
+            fprintf(stderr, "A sorted list ends at row %d. Leave out --sort for all rows.\n",
+                    ORDER_DEPTH_MAX);
+            return ASKED_FAILED;
+        }
+        const enum asked result = ask(r, page_words(r, page, r->limit < most ? r->limit : most), &values);
+        if (result != ASKED)
+            return result;
+        const json_t *answer = json_array_get(values, 0);
+        rows_print(r, json_object_get(answer, "data"));
+        has_next = json_bool(json_object_get(answer, "meta"), "hasnext", false);
+        json_decref(values);
+    }
+    if (r->printed || !(r->listing->flags & LISTING_OF_ONE))
+        return ASKED;
+    fprintf(stderr, "Not Found.\n");
+    return ASKED_FAILED;
+}
+
+static bool row_has(json_t *row, const char *part)
+{
+    const char *name;
+    json_t *v;
+    json_object_foreach (row, name, v)
+        if (json_is_string(v) && strcmp(name, "node") != 0 &&
+            search_finds(bytes_str(part), json_bytes(row, name)))
+            return true;
+    return false;
+}
+
+static bool all_have(const json_t *rows, const char *field)
+{
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        if (!json_object_get(json_array_get(rows, i), field))
+            return false;
+    return true;
+}
+
+/* For rows that come at once, and which nobody has filtered or sorted. */
+static enum asked whole_print(struct run *r)
+{
+    const struct ctl_listing *l = r->listing;
+    const char *const *o = r->options;
+    json_t *values;
+    const enum asked result = ask(r,
+                                  l->path ? json_pack("[ss]", "api", l->path)
+                                          : json_pack("[ssss]", l->group, l->verb, "--json", "--all-nodes"),
+                                  &values);
+    if (result != ASKED)
+        return result;
+    json_t *rows = json_incref(l->path ? json_array_get(values, 0) : values);
+    json_decref(values);
+    const char *unknown = o[NODE] && !all_have(rows, "node") ? "--node" : NULL;
+    for (size_t i = json_array_size(rows); o[NODE] && i-- > 0;)
+        if (!bytes_eq(json_bytes(json_array_get(rows, i), "node"), bytes_str(o[NODE])))
+            json_array_remove(rows, i);
+    if (l->source == LISTING_FIGURES && !o[JSON])
+        rows = figures_transpose(r, rows);
+    for (size_t i = json_array_size(rows); o[SEARCH] && i-- > 0;)
+        if (!row_has(json_array_get(rows, i), o[SEARCH]))
+            json_array_remove(rows, i);
+    unknown = o[SORT] && !all_have(rows, o[SORT]) ? "--sort" : unknown;
+    if (o[SORT])
+        order_rows(rows, o[SORT], o[DESC] ? ORDER_DESCENDING : ORDER_ASCENDING);
+    if (unknown)
+        fprintf(stderr, "%s: the rows of this list have no such field.\n", unknown);
+    else
+        rows_print(r, rows);
+    json_decref(rows);
+    return unknown ? ASKED_FAILED : ASKED;
+}
+
+bool cli_listing_run(const struct config *conf, const char *const *words, size_t n, int *status)
+{
+    struct run r = {.conf = conf, .listing = ctl_listing_find(words, n)};
+    const enum parsed parsed = r.listing ? options_read(&r, words, n) : PARSED_OTHER;
+    *status = 1;
+    if (parsed != PARSED)
+        return parsed == PARSED_WRONG;
+    const bool is_default = r.listing->flags & LISTING_ALWAYS ||
+                            (isatty(STDOUT_FILENO) && !(r.listing->flags & LISTING_ON_REQUEST));
+    if (!r.has_options && !is_default)
+        return false;
+    r.table.columns = columns_of(&r);
+    r.missing = json_object();
+    const enum asked result = r.listing->source == LISTING_PAGES ? pages_print(&r) : whole_print(&r);
+    const char *node;
+    json_t *unused;
+    fflush(stdout);
+    json_object_foreach (result == ASKED_IN_VAIN ? NULL : r.missing, node, unused)
+        fprintf(stderr, "Not complete: %s did not answer.\n", node);
+    *status = result != ASKED || json_object_size(r.missing);
+    json_decref(r.table.columns);
+    json_decref(r.missing);
+    return result != ASKED_IN_VAIN;
+}

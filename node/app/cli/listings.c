@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/app/cli/listings.h"
+
+#include "node/admin/command.h"
+#include "proto/base/check.h"
+
+#define CLIENT "clientid username connected ip_address node recv_msg_rate send_msg_rate mqueue_len"
+#define SESSION \
+    "clientid connected node subscriptions_cnt mqueue_len mqueue_bytes mqueue_dropped expiry_interval"
+#define ALARM    "name node activate_at message"
+#define LISTENER "id bind status/running status/current_connections status/max_connections"
+#define ONE      (LISTING_ON_REQUEST | LISTING_OF_ONE)
+#define PAGES(group_, verb_, path_, columns_) \
+    .group = group_, .verb = verb_, .source = LISTING_PAGES, .path = path_, .columns = columns_
+#define ARRAY(group_, verb_, path_, columns_) \
+    .group = group_, .verb = verb_, .source = LISTING_ARRAY, .path = path_, .columns = columns_
+#define COMMAND(group_, verb_, columns_) \
+    .group = group_, .verb = verb_, .source = LISTING_COMMAND, .columns = columns_
+
+static const struct ctl_listing listings[] = {
+    {PAGES("clients", "list", "/clients", CLIENT)},
+    {PAGES("clients", "show", "/clients", CLIENT), .argument = "clientid", .flags = ONE},
+    {PAGES("sessions", "list", "/clients", SESSION)},
+    {PAGES("sessions", "show", "/clients", SESSION), .argument = "clientid", .flags = ONE},
+    {PAGES("subscriptions", "list", "/subscriptions", "clientid topic qos nl rh rap node")},
+    {PAGES("topics", "list", "/topics", "topic node")},
+    {PAGES("routes", "list", "/topics", "topic node")},
+    {PAGES("retainer", "topics", "/mqtt/retainer/messages", "topic qos payload_size publish_at"),
+     .argument = "topic"},
+    {PAGES("delayed", "list", "/mqtt/delayed/messages", "msgid node topic qos payload_size expected_at")},
+    {PAGES("alarms", NULL, "/alarms", ALARM)},
+    {PAGES("alarms", "list", "/alarms", ALARM)},
+    {PAGES("alarms", "history", "/alarms", "name node activate_at deactivate_at message"),
+     .fixed = "activated=false"},
+    {PAGES("ban", "list", "/banned", "as who by at until reason")},
+    {PAGES("slow_subs", "list", "/slow_subscriptions", "timespan clientid topic node last_update_time")},
+    {PAGES("devices", "list", "/authentication/password_based:built_in_database/users",
+           "user_id is_superuser"),
+     .argument = "like_user_id", .flags = LISTING_ON_REQUEST},
+    {ARRAY("admins", "list", "/users", "username role description")},
+    {ARRAY("listeners", NULL, "/listeners", LISTENER), .flags = LISTING_ON_REQUEST},
+    {ARRAY("listeners", "list", "/listeners", LISTENER), .flags = LISTING_ON_REQUEST},
+    {ARRAY("topic_metrics", "list", "/mqtt/topic_metrics",
+           "topic metrics/messages.in.count metrics/messages.out.count metrics/messages.dropped.count "
+           "create_time")},
+    {ARRAY("trace", "list", "/trace", "name type status start_at end_at"), .flags = LISTING_ON_REQUEST},
+    {COMMAND("rules", "list",
+             "id node state matched passed failed.exception actions.success actions.failed sql")},
+    {COMMAND("rules", "actions", "id node state queuing success failed retried dropped why")},
+    {COMMAND("rules", "sources", "id node state received why")},
+    {COMMAND("bridges", "list", "name node state server out in dropped why")},
+    {COMMAND("exclusive", "list", "topic clientid node")},
+    {COMMAND("acl", "list", "node from line refused entry"), .flags = LISTING_ON_REQUEST},
+    {.group = "broker",
+     .verb = "stats",
+     .source = LISTING_FIGURES,
+     .path = "/stats",
+     .flags = LISTING_ON_REQUEST},
+    {.group = "broker",
+     .verb = "metrics",
+     .source = LISTING_FIGURES,
+     .path = "/metrics",
+     .flags = LISTING_ON_REQUEST},
+};
+
+const struct ctl_listing *ctl_listing_find(const char *const *words, size_t n)
+{
+    const struct command *m = command_find(words, (uint32_t)n);
+    for (size_t i = 0; m && i < array_len(listings); i++)
+        if (strcmp(listings[i].group, m->group) == 0 &&
+            bytes_eq(bytes_str(listings[i].verb), bytes_str(m->verb)))
+            return &listings[i];
+    return NULL;
+}

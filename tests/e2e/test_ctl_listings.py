@@ -1,0 +1,118 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`covey ctl` for the cluster: tables at a terminal, JSON for programs, and questions before large changes."""
+import contextlib
+import json
+import os
+import subprocess
+import unittest
+from typing import Any
+
+import harness
+from api import ApiClusterCase
+from harness import until
+from wire import SESSION_EXPIRY
+
+WAIT = 20
+LISTINGS = ("clients list", "sessions list", "subscriptions list", "topics list", "routes list", "retainer topics", "delayed list",
+            "alarms", "alarms list", "alarms history", "ban list", "slow_subs list", "devices list", "admins list", "listeners",
+            "topic_metrics list", "trace list", "rules list", "rules actions", "rules sources", "bridges list", "exclusive list",
+            "broker stats", "broker metrics")
+
+
+def at_terminal(node: Any, words: str, answer: str = "") -> tuple[int, str]:
+    """The exit status, and all that a person sees."""
+    keyboard, terminal = os.openpty()
+    with subprocess.Popen([harness.program(), "--config", node.conf, "ctl", *words.split()], stdin=terminal, stdout=terminal,
+                          stderr=terminal, env=harness.environment()) as process:
+        os.close(terminal)
+        os.write(keyboard, answer.encode())
+        seen = b""
+        with contextlib.suppress(OSError):      # the terminal has no writer any more
+            while more := os.read(keyboard, 65536):
+                seen += more
+        os.close(keyboard)
+        return process.wait(30), seen.decode().replace("\r\n", "\n")
+
+
+class Listings(ApiClusterCase):
+    def rows(self, node: Any, words: str) -> list[dict[str, Any]]:
+        done = node.cli("ctl", *words.split(), "--json")
+        self.assertEqual((done.returncode, done.stderr), (0, ""), words)
+        return [json.loads(line) for line in done.stdout.splitlines()]
+
+    def test_a_cluster(self) -> None:
+        nodes, api = self.api_cluster()
+        first, names = nodes[0], [nodes.name(i) for i in range(3)]
+        for i, client_id in enumerate(["pump-10", "Pump-2", "valve\x1b[2J"]):
+            self.connected(nodes[i], client_id).subscribe([f"t/{k}" for k in range(i + 1)])
+        self.assertEqual(first.cli("ctl", "rules", "create", "r", 'SELECT * FROM "t/#"').returncode, 0)
+        for words in LISTINGS:
+            with self.subTest(words):
+                self.rows(first, words)
+
+        def ids(options: str) -> list[str]:
+            return [row["clientid"] for row in self.rows(first, f"clients list {options}")]
+
+        self.assertEqual(ids("--search PUMP --sort clientid"), ["Pump-2", "pump-10"])
+        self.assertEqual(ids("--sort subscriptions_cnt --desc --limit 2"), ["valve\x1b[2J", "Pump-2"])
+        self.assertEqual(ids(f"--node {names[1]}"), ["Pump-2"])
+        self.assertEqual(self.rows(first, "clients show Pump-2")[0]["node"], names[1])
+        self.assertEqual([(r["id"], r["node"]) for r in self.rows(first, "rules list --sort node")], [("r", name) for name in names])
+        self.assertEqual(first.cli("ctl", "broker", "stats", "--all-nodes").stdout.splitlines()[0].split(), ["name", *names])
+
+        status, seen = at_terminal(first, "clients list")
+        self.assertEqual((status, [line.split()[0] for line in seen.splitlines()]), (0, ["clientid", "pump-10", "Pump-2", r"valve\x1b[2J"]))
+        self.assertEqual(at_terminal(first, "ban list")[1].split(), ["as", "who", "by", "at", "until", "reason"])
+        self.assertRegex(first.cli("ctl", "clients", "list").stdout, r"^(Client\(.*\)\n){3}$")
+
+        self.assertEqual(first.cli("ctl", "topic_metrics", "register", "m").stdout, "ok\n")
+        self.connected(nodes[2], "publisher").publish("m", b"", 1)
+        self.assertEqual(api.get("/mqtt/topic_metrics/m").data["metrics"]["messages.in.count"], 1)
+
+        status, seen = at_terminal(first, "ban add clientid_re (?i)^pump", "\n")
+        self.assertEqual(status, 1)
+        self.assertIn("Connected clients that fit: 2 (Pump-2, pump-10).", seen)
+        self.assertIn("fit: 4 (publisher, Pump-2, pump-10, ...).", at_terminal(first, "ban add peerhost_net 127.0.0.0/8", "n\n")[1])
+        self.assertEqual(self.rows(first, "ban list"), [])
+        self.assertEqual(at_terminal(first, "ban add clientid pump-10 --yes"), (0, "ok\n"))
+
+        nodes[2].kill()
+        done = first.cli("ctl", "clients", "list", "--search", "p-2", "--json")
+        self.assertEqual((done.returncode, done.stderr), (1, f"Not complete: {names[2]} did not answer.\n"))
+        self.assertEqual(json.loads(done.stdout)["clientid"], "Pump-2")
+
+    def test_a_node_without_http(self) -> None:
+        node = self.node()
+        client = self.connected(node, "away", [(SESSION_EXPIRY, 600)])
+        client.subscribe([f"many/{i}" for i in range(5100)])       # more than a page
+        for topic in ("a/1", "a/2", "b"):
+            client.publish(topic, b"x", 1, retain=True)
+        client.disconnect()
+        self.assertEqual(len({row["topic"] for row in self.rows(node, "subscriptions list")}), 5100)
+        for words in set(LISTINGS) - {"devices list", "admins list", "subscriptions list", "topics list", "routes list"}:
+            with self.subTest(words):
+                self.rows(node, words)
+
+        self.assertIn("Messages that match: 2 (a/1, a/2).", at_terminal(node, "retainer clean a/+", "\n")[1])
+        self.assertIn("away for so long: 0.", at_terminal(node, "sessions discard --away 1d", "\n")[1])
+        until(lambda: "away for so long: 1 (away)." in at_terminal(node, "sessions discard --away 1s", "\n")[1], WAIT, "it is counted")
+        self.assertEqual(node.cli("ctl", "retainer", "clean", "a/+").stdout, "Cleaned 2 retained messages\n")
+
+        for words, said in (("clints list", 'There is no command "clints"; did you mean "clients"?'),
+                            ("clients lsit", 'The word "lsit" is not known here; did you mean "clients list"?'),
+                            ("clients list all", 'The word "all" is not known here.'),
+                            ("clients kick", "A word is missing."),
+                            ("clients list --jsno", 'There is no option "--jsno"; did you mean "--json"?'),
+                            ("clients list --sort", "--sort needs a value."),
+                            ("clients list --limit 0", "--limit takes a number from 1 on."),
+                            ("clients list --sort colour", "sort: must be one of clientid|"),
+                            ("listeners --sort colour", "--sort: the rows of this list have no such field."),
+                            ("clients show nobody --json", "Not Found."),
+                            ("admins list --json", "This needs the HTTP API")):
+            done = node.cli("ctl", *words.split())
+            self.assertEqual((done.returncode, done.stdout), (1, ""), words)
+            self.assertTrue(done.stderr.splitlines()[-1].startswith(said), done.stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()
