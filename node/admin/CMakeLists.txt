@@ -145,6 +145,9 @@ covey_library(NAME node_admin SOURCES
   rules_env.c
   secret.c
   serve.c
+  switches/api_switches.c
+  switches/shut_out.c
+  switches/switch_file.c
   tracing.c
   walk.c
   watch.c

@@ -13,6 +13,7 @@
 #include "node/admin/replica/pending.h"
 #include "node/admin/rules/rule_registry.h"
 #include "node/admin/serve.h"
+#include "node/admin/switches/switches.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -300,18 +301,20 @@ static void serve(void *ctx, struct bytes request, void (*done)(void *arg, struc
 
 static void on_linked(void *ctx)
 {
-    const struct api *a = ctx;
+    struct api *a = ctx;
     replica_look(a->replica);
+    switches_pull(a);
 }
 
 /* ---- life ----------------------------------------------------------------------------------------- */
 
 static void on_rates(evutil_socket_t fd, short what, void *arg)
 {
-    const struct api *a = arg;
+    struct api *a = arg;
     (void)fd;
     (void)what;
     rule_registry_sample_rates(a->env->conf.rule_registry);
+    switches_pull(a);
 }
 
 static void on_accounts(void *ctx, const struct account_table *t)

@@ -32,5 +32,6 @@ extern const struct api_route api_routes_why[];
 extern const struct api_route api_routes_plugins[];
 extern const struct api_route api_routes_devices[];
 extern const struct api_route api_routes_device_rules[];
+extern const struct api_route api_routes_switches[];
 
 #endif

@@ -29,8 +29,11 @@ void io_listener_info(struct io *io, uint32_t i, struct io_listener_info *out)
         .connections_max = listener_conf(l)->c.connections_max,
     };
     const struct vet_chain *chain = &listener_conf(l)->c.settings->vet;
-    for (uint32_t k = 0; k < chain->n; k++)
+    for (uint32_t k = 0; k < chain->n; k++) {
         out->has_database |= chain->step[k] == VET_DATABASE;
+        out->has_method |= chain->step[k] != VET_PLUGINS;
+    }
+    out->is_anonymous_auto = listener_conf(l)->c.settings->anonymous_is_near;
     pthread_mutex_lock(&io->listener_lock);
     out->is_running = l->is_running;
     out->port = l->port;

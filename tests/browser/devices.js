@@ -47,9 +47,7 @@ export function devices({ browser, url, state }) {
     await logIn(page, "admin", PASSWORD);
     for (const [path, section] of [["devices/users", "authentication"], ["devices/rules", "authorization"]]) {
       await page.goto(`${url}#/${path}`);
-      const note = page.getByTestId("off-note");
-      await note.getByText(`${section}: {built_in_database: true}`).waitFor();
-      await note.getByText("into /etc/covey/covey.yaml").waitFor();
+      await page.getByTestId("device-switch").getByText(/^Off: these (users|entries)/).waitFor();
       await picture(page, `off-${section}`);
     }
     await page.goto(`${url}#/plugins`);

@@ -6,6 +6,7 @@
 #include "node/admin/kit/when.h"
 #include "node/admin/list/columns.h"
 #include "node/admin/routes.h"
+#include "node/admin/switches/switches.h"
 #include "node/admin/walk.h"
 #include "proto/base/mem.h"
 
@@ -70,14 +71,16 @@ static bool is_found(struct bytes search, const struct inspect_session *s)
 
 /* The conditions of a query that the shards do not check. */
 struct session_filter {
-    const json_t *fields; /* the query; NULL: it has none for fields_match() */
-    struct bans ban;      /* has the ban of ban_as and ban_who, or is empty */
+    const json_t *fields;      /* the query; NULL: it has none for fields_match() */
+    struct bans ban;           /* has the ban of ban_as and ban_who, or is empty */
+    struct shut_out *shut_out; /* NULL: not asked for */
 };
 
 static void filter_free(void *filter)
 {
     struct session_filter *f = filter;
     bans_fini(&f->ban);
+    free(f->shut_out);
     free(f);
 }
 
@@ -106,7 +109,8 @@ static bool matches(const struct walk *w, const void *record)
 {
     const struct session_filter *f = w->filter;
     return is_found(w->search, record) && (!f->fields || fields_match(f->fields, record)) &&
-           (!f->ban.all.n || ban_hits(&f->ban, record));
+           (!f->ban.all.n || ban_hits(&f->ban, record)) &&
+           (!f->shut_out || shut_out_has(f->shut_out, record));
 }
 
 static bool is_among(const char *name, const char *const names[])
@@ -223,6 +227,8 @@ static void walk_all(struct api_call *c)
     struct walk *w = c->state;
     struct session_filter *f = w->filter = mem_zalloc(sizeof *f);
     w->filter_free = filter_free;
+    const enum device_switch by = switch_find(json_str(c->query, "shut_out_by"));
+    f->shut_out = by < SWITCHES ? shut_out_new(c->env, by) : NULL;
     bans_init(&f->ban, 0);
     if (!ban_read(c, &f->ban))
         c->step = NULL;
@@ -244,7 +250,8 @@ static void list(struct api_call *c)
     struct one_call x = {.client_id = bytes_str(id ? id : "")};
     if (!times_are_good(c))
         return;
-    if (!id || json_str(c->query, "ban_as") || json_str(c->query, "ban_who")) {
+    if (!id || json_str(c->query, "ban_as") || json_str(c->query, "ban_who") ||
+        json_str(c->query, "shut_out_by")) {
         walk_all(c);
         return;
     }
@@ -321,6 +328,8 @@ static const struct api_field clients_query[] = {
     {"ban_as", API_STRING, 0, 0, 0, BAN_AS_NAMES, NULL,
      "With ban_who: only the clients that such a ban would hit"},
     API_MAY("ban_who", STRING, "As who of a ban"),
+    {"shut_out_by", API_STRING, 0, 0, 0, SWITCH_NAMES, NULL,
+     "Only the connected clients that this device switch would shut out"},
     API_MAY("fields", STRING, "Only these fields, with commas between them, and that of sort; or all"),
     {0},
 };

@@ -2,13 +2,14 @@
 #include "node/admin/api_parts.h"
 #include "node/admin/command.h"
 #include "node/admin/fan.h"
+#include "node/admin/switches/switch_file.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 #include "proto/topic/utf8.h"
 
 #include <stdlib.h>
 
-/* `covey ctl api`: a GET call of the HTTP API, for whoever may use the control socket. The answer is one line
+/* Commands that are calls of the HTTP API, for whoever may use the control socket. The answer is one line
  * of JSON, followed by a line for each node that has not answered. */
 
 enum { POLL_MS = 2 };
@@ -38,6 +39,16 @@ void api_request_end(struct api_request *r)
         request_free(r);
 }
 
+static void change_put(struct call *c, const struct api_call *head, const json_t *missing)
+{
+    size_t i;
+    json_t *name;
+    text_append(&c->out, c->status ? json_bytes(head->answer, "message") : bytes_str("ok"));
+    text_add(&c->out, "\n");
+    json_array_foreach ((json_t *)(uintptr_t)missing, i, name)
+        text_printf(&c->out, "No answer from %s.\n", json_string_value(name));
+}
+
 static void on_answer(void *arg, const json_t *missing)
 {
     struct api_request *r = arg;
@@ -47,6 +58,10 @@ static void on_answer(void *arg, const json_t *missing)
         return;
     }
     r->call->status = r->head->status >= 300;
+    if (r->head->route->method != API_GET) {
+        change_put(r->call, r->head, missing);
+        return;
+    }
     if (r->head->answer)
         json_line_put(&r->call->out, json_incref(r->head->answer));
     call_missing_put(r->call, missing);
@@ -103,11 +118,12 @@ static bool query_read(struct call *c, struct api_call *head, const char *const 
     return !c->status;
 }
 
-static void get(struct call *c, const char *path, const char *const *pairs, uint32_t n)
+/* With a body, which stays the caller's, the method is PUT; else GET. */
+static void request(struct call *c, const char *path, json_t *body, const char *const *pairs, uint32_t n)
 {
     struct api_params params;
     unsigned allowed;
-    const struct api_route *route = api_route_find(API_GET, path, &params, &allowed);
+    const struct api_route *route = api_route_find(body ? API_PUT : API_GET, path, &params, &allowed);
     if (!route || route->role == API_SELF || (!c->env->api && !works_without_http(route))) {
         call_fail(c, route && !c->env->api ? "This needs the HTTP API, which is off on this node."
                                            : "The API has no GET call with this path, such as /clients.");
@@ -123,6 +139,7 @@ static void get(struct call *c, const char *path, const char *const *pairs, uint
     r->call = c;
     r->head = api_call_new(r->bare ? r->bare : c->env->api, route);
     r->head->params = params;
+    r->head->body = json_incref(body);
     r->head->who = (struct api_who){.name = "ctl", .role = API_ADMIN};
     if (!query_read(c, r->head, pairs, n)) {
         request_free(r);
@@ -135,7 +152,21 @@ static void get(struct call *c, const char *path, const char *const *pairs, uint
 
 static void api(struct call *c)
 {
-    get(c, c->args[0], c->args + 1, c->args_n - 1);
+    request(c, c->args[0], NULL, c->args + 1, c->args_n - 1);
+}
+
+void command_device_switch(struct call *c)
+{
+    const bool is_on = strcmp(c->args[1], "on") == 0;
+    char path[64];
+    if (switch_find(c->args[0]) == SWITCHES || (!is_on && strcmp(c->args[1], "off") != 0)) {
+        call_fail(c, "Usage: devices switch " SWITCH_NAMES " on|off");
+        return;
+    }
+    json_t *body = json_pack("{sb}", "enable", is_on);
+    snprintf(path, sizeof path, "/device_switches/%s", c->args[0]);
+    request(c, path, body, NULL, 0);
+    json_decref(body);
 }
 
 const struct command commands_api[] = {

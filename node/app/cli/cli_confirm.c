@@ -49,7 +49,16 @@ static void user_filter(json_t *query, const char *const *words, size_t n)
     ctl_parameter_add(query, "username", words[2]);
 }
 
+static void switch_filter(json_t *query, const char *const *words, size_t n)
+{
+    (void)n;
+    ctl_parameter_add(query, "shut_out_by", words[2]);
+}
+
 static const struct question questions[] = {
+    {"devices", "switch", 4, "/clients", "clientid", switch_filter,
+     "This changes which clients all nodes admit, or what clients may do.",
+     "Connected clients that are shut out while it is on"},
     {"retainer", "clean", 2, "/mqtt/retainer/messages", "topic", retained_filter,
      "This deletes retained messages, on all nodes.", "Messages that match"},
     {"ban", "add", 4, "/clients", "clientid", ban_filter,

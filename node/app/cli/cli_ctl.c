@@ -130,7 +130,7 @@ static enum err misuse_send(const struct config *conf, const char *const *words,
     CHECK(answer);
     enum err e = ctl_call(conf->node.ctl_socket, words, n, CTL_SILENCE_MAX_MS, answer, status);
     CHECK(fclose(answer) == 0);
-    fwrite(text, 1, size, *status ? stderr : stdout);
+    fwrite(text, 1, size, *status == 1 ? stderr : stdout);
     free(text);
     return e;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/config/config_build.h"
 
+#include "node/admin/switches/switch_file.h"
 #include "node/app/machine/cpus.h"
 #include "node/app/machine/memory_limit.h"
 #include "proto/base/check.h"
@@ -208,9 +209,20 @@ static void own_files_resolve(struct config_build *b)
     conf->auth.own_files = (struct config_list){v, n};
 }
 
+static void switches_resolve(struct config_build *b)
+{
+    const enum config_auto given[SWITCHES] = {b->conf->auth.database, b->conf->authorization.database};
+    struct switch_state states[SWITCHES];
+    switch_file_read(b->conf->node.data_dir, states);
+    for (enum device_switch s = 0; s < SWITCHES; s++)
+        if (states[s].is_on && given[s] == CONFIG_AUTO)
+            config_build_set(b, CONFIG_FROM_ENV, SWITCH_ORIGIN, switch_key(s), "true");
+}
+
 void config_resolve(struct config_build *b)
 {
     node_resolve(b);
+    switches_resolve(b);
     config_cluster_resolve(b);
     overload_resolve(b);
     b->conf->http.bind_text = config_addr_text(&b->conf->http.bind, b->conf->arena);

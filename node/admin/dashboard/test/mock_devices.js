@@ -16,8 +16,7 @@ export const devicesNew = () => ({
 const nameOf = { users: "username", clients: "clientid" };
 
 export const deviceRoutes = ({ at, one, found, page }) => [
-  ["GET", at("/authentication"), (s) => [200, [{ id: "password_based:built_in_database", enable: s.devices.isAsked }]]],
-  ["GET", at("/authorization/sources"), (s) => [200, [{ type: "built_in_database", enable: s.devices.isAsked }]]],
+  ["GET", at("/device_switches"), (s) => [200, ["authentication", "authorization"].map((name) => ({ name, node: "covey@10.0.0.1", enable: s.devices.isAsked, in_force: s.devices.isAsked }))]],
   ["GET", at(USERS), (s, _p, q) => page([...s.devices.users.values()].filter((u) => !q.like_user_id || u.user_id.includes(q.like_user_id)), q)],
   ["POST", at(USERS), (s, _p, _q, { user_id, is_superuser }) => {
     if (s.devices.users.has(user_id)) return [409, { code: "ALREADY_EXISTS", message: "user_id: there is a user of this name" }];

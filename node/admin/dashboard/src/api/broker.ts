@@ -2,7 +2,7 @@
 // The calls, by name. Lists come as pages; an answer that is a bare array is one too.
 import { http } from "./http";
 import type {
-  Alarm, ApiKey, Ban, Client, Cluster, Delayed, DeviceRule, DeviceRules, DeviceRulesOf, DeviceUser, Listener, Login, Monitor, Node, Page, Query, Retained, Sample, Setting, SharedGroup,
+  Alarm, ApiKey, Ban, Client, Cluster, Delayed, DeviceRule, DeviceRules, DeviceRulesOf, DeviceSwitch, DeviceUser, Listener, Login, Monitor, Node, Page, Query, Retained, Sample, Setting, SharedGroup,
   SlowSettings, SlowSubscription, SubscribeOptions, Subscription, Topic, TopicMetric, Trace, TracePiece, User, Why, Plugin,
 } from "./types";
 
@@ -110,13 +110,13 @@ export const api = {
   userChange: (name: string, user: { description: string; role: string }) => http.put<User>(`users/${part(name)}`, user),
   userDelete: (name: string) => http.delete<void>(`users/${part(name)}`),
 
-  deviceDatabases: () => listOf<{ enable: boolean }>("authentication"),
+  deviceSwitches: () => listOf<DeviceSwitch>("device_switches"),
+  deviceSwitchSet: (name: string, enable: boolean) => http.put<void>(`device_switches/${name}`, { enable }),
   deviceUsers: (query: Query) => pageOf<DeviceUser>(DEVICE_USERS, query),
   deviceUserAdd: (user: DeviceUser & { password: string }) => http.post<DeviceUser>(DEVICE_USERS, user),
   deviceUserChange: (name: string, user: { is_superuser: boolean; password?: string }) => http.put<DeviceUser>(`${DEVICE_USERS}/${part(name)}`, user),
   deviceUserDelete: (name: string) => http.delete<void>(`${DEVICE_USERS}/${part(name)}`),
 
-  deviceRuleSources: () => listOf<{ enable: boolean }>("authorization/sources"),
   deviceRules: async (of: DeviceRulesOf, query: Query): Promise<Page<DeviceRules>> => {
     if (of === "all") {
       const { rules } = await http.get<{ rules: DeviceRule[] }>(`${DEVICE_RULES}/all`);
@@ -127,6 +127,10 @@ export const api = {
     return { ...page, data: page.data.map((row) => ({ name: row[name] ?? "", rules: row.rules })) };
   },
   deviceRulesSet: (of: DeviceRulesOf, name: string, rules: DeviceRule[]) => http.put<void>(rulesPath(of, name), { rules }),
+  deviceRuleAdd: async (user: string, rule: DeviceRule): Promise<void> => {
+    const { data } = await api.deviceRules("users", { like_username: user, sort: "name", limit: 10000 });
+    await api.deviceRulesSet("users", user, [...(data.find((row) => row.name === user)?.rules ?? []), rule]);
+  },
   deviceRulesDelete: (of: DeviceRulesOf, name: string) => http.delete<void>(rulesPath(of, name)),
 
   keys: () => listOf<ApiKey>("api_key"),

@@ -373,3 +373,11 @@ export interface Why {
   complete_since?: string;
   missing: string[];
 }
+
+export interface DeviceSwitch {
+  name: "authentication" | "authorization";
+  node: string;
+  enable: boolean;
+  in_force: boolean;
+  fixed_by?: string;
+}

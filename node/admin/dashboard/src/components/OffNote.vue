@@ -4,7 +4,7 @@
 import { useI18n } from "vue-i18n";
 import { confFile, confFileFind } from "../lib/confFile";
 
-defineProps<{ about: "device.off" | "slow.off"; yaml: string; after?: string }>();
+defineProps<{ about: "slow.off"; yaml: string }>();
 const { t } = useI18n();
 void confFileFind();
 </script>
@@ -13,6 +13,5 @@ void confFileFind();
   <div class="problem warn" role="status" data-test="off-note">
     <p>{{ t(about, { file: confFile, command: "covey ctl reload" }) }}</p>
     <pre class="payload example">{{ yaml }}</pre>
-    <p v-if="after">{{ after }}</p>
   </div>
 </template>

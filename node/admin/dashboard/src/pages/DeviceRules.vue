@@ -6,10 +6,9 @@ import { api } from "../api/broker";
 import type { DeviceRule, DeviceRules, DeviceRulesOf } from "../api/types";
 import { act, isSure } from "../lib/act";
 import { useList } from "../lib/list";
-import { usePoll } from "../lib/poll";
 import { mayAct } from "../lib/session";
 import DataTable from "../components/DataTable.vue";
-import OffNote from "../components/OffNote.vue";
+import DeviceSwitch from "../components/DeviceSwitch.vue";
 import Pager from "../components/Pager.vue";
 
 const KINDS: DeviceRulesOf[] = ["users", "clients", "all"];
@@ -17,10 +16,6 @@ const { t } = useI18n();
 const filter = reactive({ of: "users", search: "" });
 const of = computed(() => KINDS.find((k) => k === filter.of) ?? "users");
 const list = useList((query) => api.deviceRules(of.value, query), filter);
-const isOff = ref(false);
-usePoll(async () => {
-  isOff.value = !(await api.deviceRuleSources()).some((s) => s.enable);
-}, 0);
 const columns = computed(() => [
   { key: "name", label: t(`device.of.${of.value}`), isCode: true },
   { key: "rules", label: t("device.rules"), sort: false as const },
@@ -54,7 +49,7 @@ async function remove(row: DeviceRules) {
 
 <template>
   <p class="hint lead">{{ t("device.rulesAbout") }}</p>
-  <off-note v-if="isOff" about="device.off" yaml="authorization: {built_in_database: true}" />
+  <device-switch name="authorization" />
   <form class="filters" role="search" @submit.prevent="list.go(1)">
     <el-select v-model="filter.of" :aria-label="t('device.whose')" data-test="rules-of" @change="list.go(1)"><el-option v-for="k in KINDS" :key="k" :value="k" :label="t(`device.of.${k}`)" /></el-select>
     <el-input v-if="of !== 'all'" v-model="filter.search" :placeholder="t('ban.whoHas')" :aria-label="t('ban.whoHas')" clearable @clear="list.go(1)" />

@@ -7,37 +7,35 @@ import type { DeviceUser } from "../api/types";
 import { act, isSureOf } from "../lib/act";
 import { clientsHit } from "../lib/hits";
 import { useList } from "../lib/list";
-import { usePoll } from "../lib/poll";
 import { mayAct } from "../lib/session";
 import DataTable from "../components/DataTable.vue";
-import OffNote from "../components/OffNote.vue";
+import DeviceSwitch from "../components/DeviceSwitch.vue";
 import Pager from "../components/Pager.vue";
 
 const { t } = useI18n();
 const filter = reactive({ search: "" });
 const list = useList(api.deviceUsers, filter);
-const isOff = ref(false);
-usePoll(async () => {
-  isOff.value = !(await api.deviceDatabases()).some((d) => d.enable);
-}, 0);
 const columns = computed(() => [
   { key: "user_id", label: t("device.name"), isCode: true },
   { key: "is_superuser", label: t("device.may") },
 ]);
 const edited = ref<"new" | "old" | null>(null);
-const form = reactive({ user_id: "", password: "", is_superuser: false });
+const form = reactive({ user_id: "", password: "", is_superuser: false, topic: "" });
 const isReady = computed(() => form.user_id !== "" && (edited.value === "old" || form.password !== ""));
 
 function open(user?: DeviceUser) {
   edited.value = user ? "old" : "new";
-  Object.assign(form, { user_id: user?.user_id ?? "", password: "", is_superuser: user?.is_superuser ?? false });
+  Object.assign(form, { user_id: user?.user_id ?? "", password: "", topic: "", is_superuser: user?.is_superuser ?? false });
 }
 async function save() {
   if (!isReady.value) return;
-  const { user_id, password, is_superuser } = form;
-  const done = await act(t("user.saved", { name: user_id }), () =>
-    edited.value === "new" ? api.deviceUserAdd({ user_id, password, is_superuser })
-      : api.deviceUserChange(user_id, { is_superuser, ...(password ? { password } : {}) }));
+  const { user_id, password, is_superuser, topic } = form;
+  const done = await act(t("user.saved", { name: user_id }), async () => {
+    if (edited.value === "new") await api.deviceUserAdd({ user_id, password, is_superuser });
+    else await api.deviceUserChange(user_id, { is_superuser, ...(password ? { password } : {}) });
+    edited.value = "old"; // a topic that is refused can be corrected
+    if (topic && !is_superuser) await api.deviceRuleAdd(user_id, { permission: "allow", action: "all", topic });
+  });
   if (done) edited.value = null;
   await list.now();
 }
@@ -50,7 +48,7 @@ async function remove(user: DeviceUser) {
 
 <template>
   <p class="hint lead">{{ t("device.about") }}</p>
-  <off-note v-if="isOff" about="device.off" yaml="authentication: {built_in_database: true}" :after="t('device.offThen')" />
+  <device-switch name="authentication" />
   <form class="filters" role="search" @submit.prevent="list.go(1)">
     <el-input v-model="filter.search" :placeholder="t('ban.whoHas')" :aria-label="t('ban.whoHas')" clearable @clear="list.go(1)" />
     <el-button native-type="submit" type="primary">{{ t("list.search") }}</el-button>
@@ -74,6 +72,9 @@ async function remove(user: DeviceUser) {
       </el-form-item>
       <el-form-item :label="t(edited === 'new' ? 'device.password' : 'device.newPassword')" for="device-password">
         <el-input id="device-password" v-model="form.password" type="password" show-password autocomplete="new-password" />
+      </el-form-item>
+      <el-form-item v-if="!form.is_superuser" :label="t('device.topicAllowed')" for="device-topic">
+        <el-input id="device-topic" v-model="form.topic" class="code" placeholder="press/1/#" spellcheck="false" autocapitalize="none" />
       </el-form-item>
       <el-form-item><el-checkbox v-model="form.is_superuser">{{ t("device.superuser") }}</el-checkbox></el-form-item>
       <div class="form-end"><el-button type="primary" native-type="submit" :disabled="!isReady" data-test="device-save">{{ t("act.save") }}</el-button></div>
