@@ -9,6 +9,8 @@ covey_library(NAME node_admin SOURCES
   api/api_clients.c
   api/api_configs.c
   api/api_delayed.c
+  api/api_queue.c
+  api/api_refused.c
   api/api_rule_editor.c
   api/api_groups.c
   api/api_keys.c
@@ -148,6 +150,11 @@ covey_library(NAME node_admin SOURCES
   switches/api_switches.c
   switches/shut_out.c
   switches/switch_file.c
+  timeline/api_timeline.c
+  timeline/timeline.c
+  timeline/timeline_events.c
+  topics/api_topic_tree.c
+  topics/topic_tree.c
   tracing.c
   walk.c
   watch.c

@@ -6,6 +6,8 @@
 #include "node/admin/reload.h"
 #include "node/admin/rules/rule_registry.h"
 #include "node/admin/ctl_server.h"
+#include "node/admin/timeline/timeline.h"
+#include "node/admin/topics/topic_tree.h"
 #include "node/admin/watch.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -90,6 +92,8 @@ static enum err admin_open(struct admin *a)
         e = server_new(&a->server, &a->env);
     if (e != OK)
         return e;
+    const struct node_conf *node = node_conf(a->env.conf.node);
+    a->env.timeline = timeline_new(a->env.conf.data_dir, node->name, node->version, a->env.conf.log);
     a->env.herald = herald_new(&a->env);
     a->watch = watch_new(&a->env);
     a->has_thread = pthread_create(&a->thread, NULL, admin_main, a) == 0;
@@ -129,6 +133,8 @@ void admin_free(struct admin *a)
     herald_free(a->env.herald);
     http_free(a->http);
     server_free(a->server);
+    topic_tree_stop(&a->env);
+    timeline_free(a->env.timeline);
     if (a->stop_event)
         event_free(a->stop_event);
     if (a->reload_event)

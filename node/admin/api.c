@@ -14,6 +14,7 @@
 #include "node/admin/rules/rule_registry.h"
 #include "node/admin/serve.h"
 #include "node/admin/switches/switches.h"
+#include "node/admin/timeline/timeline.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -89,8 +90,10 @@ static void request_end(struct request *r)
 static void request_answer(struct request *r, const json_t *missing)
 {
     struct api_call *c = r->call;
-    if (c->route->method != API_GET && !c->route->is_unaudited)
+    if (c->route->method != API_GET && !c->route->is_unaudited) {
         audit_log(c->env->conf.log, &c->who, c->route->method, r->path, c->status);
+        timeline_add_call(c);
+    }
     if (r->req) {
         struct evhttp_request *req = r->req;
         if (c->retry_s)

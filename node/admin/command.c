@@ -4,6 +4,7 @@
 #include "node/admin/accounts.h"
 #include "node/admin/devices/device_import.h"
 #include "node/admin/everywhere.h"
+#include "node/admin/timeline/timeline.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 #include "proto/base/spelling.h"
@@ -228,6 +229,26 @@ static void call_log(const struct call *c, const struct command *m)
     text_fini(&args);
 }
 
+/* Only a change that has succeeded is recorded. Of passwords and of rules, whose actions may hold secrets,
+ * the timeline gets only the name. */
+static void call_record(const struct call *c)
+{
+    const struct command *m = c->command;
+    struct text words = {0};
+    if (!c->env->timeline || !m || !(m->flags & (COMMAND_CHANGES | COMMAND_SECRET)) || c->is_remote ||
+        c->status)
+        return;
+    const bool has_secrets = m->flags & COMMAND_SECRET || strcmp(m->group, "rules") == 0;
+    const uint32_t n = has_secrets && c->args_n ? c->words_n - c->args_n + 1 : c->words_n;
+    for (uint32_t i = 0; i < n; i++)
+        text_printf(&words, "%s%c", c->words[i], i + 1 < n ? ' ' : 0);
+    timeline_add(c->env->timeline, &(struct timeline_event){
+                                       .kind = strcmp(m->group, "ban") == 0 ? TIMELINE_BAN : TIMELINE_CHANGE,
+                                       .event = "ctl",
+                                       .subject = words.p});
+    text_fini(&words);
+}
+
 /* ---- for commands ---------------------------------------------------------------------------------- */
 
 bool call_shards_go_on(struct call *c, enum inspect result)
@@ -350,6 +371,7 @@ void call_init_remote(struct call *c, struct admin_env *env, const char *const *
 
 void call_fini(struct call *c)
 {
+    call_record(c);
     inspect_buf_fini(&c->listing.buf);
     retained_walk_end(&c->listing.retained);
     transfer_free(c->transfer);

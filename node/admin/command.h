@@ -124,6 +124,7 @@ void why_ask_free(struct why_ask *a);        /* NULL is fine */
 void api_request_end(struct api_request *r); /* NULL is fine */
 /* Commands of command_api.c that belong to the groups of other files. */
 void command_device_switch(struct call *c);
+void command_refused_clients(struct call *c);
 /* The i-th of all commands, those of one group together; NULL: there are no more. */
 const struct command *command_at(size_t i);
 /* The command that the words name; NULL: none. */

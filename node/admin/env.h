@@ -25,6 +25,8 @@ struct herald;
 struct registry;
 struct rule_registry;
 struct store;
+struct timeline;
+struct topic_tree;
 struct traces;
 struct supervisor;
 
@@ -92,10 +94,12 @@ struct admin_env {
     struct figures figures;
     struct alarms alarms;
     struct conflicts conflicts;
-    uint64_t started_ms;               /* monotonic, of the node's start */
-    struct certs *https_certs;         /* NULL: there is no HTTPS */
-    struct accounts *accounts;         /* of the API; NULL: there is none */
-    struct api *api;                   /* NULL: HTTP is off */
+    uint64_t started_ms;       /* monotonic, of the node's start */
+    struct certs *https_certs; /* NULL: there is no HTTPS */
+    struct accounts *accounts; /* of the API; NULL: there is none */
+    struct api *api;           /* NULL: HTTP is off */
+    struct timeline *timeline;
+    struct topic_tree *topic_tree;     /* NULL: nobody looks at it */
     struct herald *herald;             /* NULL: $SYS is not published */
     const struct admin_reload *reload; /* the last one; NULL: there was none */
 };

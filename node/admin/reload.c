@@ -3,6 +3,7 @@
 
 #include "node/admin/herald.h"
 #include "node/admin/rules/rule_registry.h"
+#include "node/admin/timeline/timeline.h"
 
 const struct admin_reload *admin_reload(struct admin_env *env)
 {
@@ -12,6 +13,7 @@ const struct admin_reload *admin_reload(struct admin_env *env)
         conf->sys_interval_ms != r->sys_interval_ms || conf->sys_heartbeat_ms != r->sys_heartbeat_ms;
     const struct settings *set = node_settings(conf->node);
     env->reload = r;
+    timeline_add_reload(env->timeline, r);
     conf->settings = r->settings;
     conf->settings_n = r->settings_n;
     conf->sys_interval_ms = r->sys_interval_ms;

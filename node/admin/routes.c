@@ -8,5 +8,6 @@ const struct api_route *const api_tables[] = {
     api_routes_configs,      api_routes_delayed,     api_routes_topic_rules, api_routes_watch,
     api_routes_trace,        api_routes_groups,      api_routes_why,         api_routes_rules,
     api_routes_resources,    api_routes_rule_editor, api_routes_plugins,     api_routes_devices,
-    api_routes_device_rules, api_routes_bridges,     api_routes_switches,    NULL,
+    api_routes_device_rules, api_routes_bridges,     api_routes_switches,    api_routes_timeline,
+    api_routes_refused,      api_routes_queue,       api_routes_topic_tree,  NULL,
 };

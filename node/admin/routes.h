@@ -33,5 +33,9 @@ extern const struct api_route api_routes_plugins[];
 extern const struct api_route api_routes_devices[];
 extern const struct api_route api_routes_device_rules[];
 extern const struct api_route api_routes_switches[];
+extern const struct api_route api_routes_timeline[];
+extern const struct api_route api_routes_refused[];
+extern const struct api_route api_routes_queue[];
+extern const struct api_route api_routes_topic_tree[];
 
 #endif

@@ -8,6 +8,7 @@
 #include "node/admin/rules/action_alarms.h"
 #include "node/admin/reload.h"
 #include "node/admin/rules/rule_health.h"
+#include "node/admin/timeline/timeline.h"
 #include "node/admin/tracing.h"
 #include "node/core/access/bans_change.h"
 #include "node/io/access/acl_file.h"
@@ -227,14 +228,21 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     rule_health_log(env->conf.rule_registry, env->conf.log, mono_ms());
 }
 
+static void on_alarm(void *ctx, const struct alarm *m)
+{
+    const struct admin_env *env = ctx;
+    rule_registry_on_alarm(env->conf.rule_registry, m);
+    timeline_add_alarm(env->timeline, m);
+}
+
 struct watch *watch_new(struct admin_env *env)
 {
     static const struct timeval every = {1, 0};
     struct watch *w = mem_zalloc(sizeof *w);
     w->env = env;
     env->alarms.log = env->conf.log;
-    env->alarms.tell = rule_registry_on_alarm;
-    env->alarms.tell_ctx = env->conf.rule_registry;
+    env->alarms.tell = on_alarm;
+    env->alarms.tell_ctx = env;
     w->tick = event_new(env->base, -1, EV_PERSIST, on_tick, w);
     CHECK(w->tick && event_add(w->tick, &every) == 0);
     return w;

@@ -218,6 +218,38 @@ enum inspect inspect_session(struct shard *sh, struct bytes client_id, struct in
     return INSPECT_END;
 }
 
+static void put_queued(struct inspect_buf *out, const struct session *s, const struct slot *slot)
+{
+    const struct msg *m = slot->msg;
+    const struct bytes payload =
+        bytes_of(msg_payload(m).p, m->payload_n < INSPECT_PAYLOAD_MAX ? m->payload_n : INSPECT_PAYLOAD_MAX);
+    struct inspect_queued *r = inspect_record(out, sizeof *r, m->topic_n + payload.n);
+    r->created_ms = own_time_shown(s->shard->node, m->created_ms);
+    r->payload_size = m->payload_n;
+    r->topic_n = m->topic_n;
+    r->payload_n = (uint16_t)payload.n;
+    r->qos = slot->qos;
+    r->is_inflight = slot->state != SLOT_READY;
+    bytes_put(bytes_put(r->text, msg_topic(m)), payload);
+}
+
+enum inspect inspect_queue(struct shard *sh, struct bytes client_id, struct inspect_buf *out)
+{
+    const struct session *s = session_find_any(sh, client_id);
+    if (!s)
+        return INSPECT_NONE;
+    const struct slot *slot;
+    for (uint32_t i = 0, items = 0; s->q && i < INSPECT_STEPS_MAX && items < INSPECT_QUEUED_MAX &&
+                                    !is_full(out, items) && (slot = sendq_find(s->q, sendq_low(s->q) + i));
+         i++) {
+        if (!slot->msg || slot->state == SLOT_DONE)
+            continue;
+        put_queued(out, s, slot);
+        items++;
+    }
+    return INSPECT_END;
+}
+
 /* ---- subscriptions and topics --------------------------------------------------------------------- */
 
 static struct inspect_sub *put_route(struct inspect_buf *out, const struct route *r, struct bytes client_id)

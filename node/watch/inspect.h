@@ -119,6 +119,21 @@ enum inspect inspect_sessions(struct shard *sh, uint32_t *place, struct inspect_
 /* One; INSPECT_NONE or INSPECT_END. */
 enum inspect inspect_session(struct shard *sh, struct bytes client_id, struct inspect_buf *out);
 
+/* A message in a session's queue. */
+enum { INSPECT_QUEUED_MAX = 100, INSPECT_PAYLOAD_MAX = 256 };
+struct inspect_queued {
+    uint64_t size;
+    uint64_t created_ms; /* wall clock */
+    uint32_t payload_size;
+    uint16_t topic_n, payload_n; /* at most INSPECT_PAYLOAD_MAX bytes of the payload are copied */
+    uint8_t qos;
+    bool is_inflight;
+    uint8_t text[]; /* topic, payload */
+};
+/* The first INSPECT_QUEUED_MAX messages of the queue, as far as they are in memory; INSPECT_NONE or
+ * INSPECT_END. */
+enum inspect inspect_queue(struct shard *sh, struct bytes client_id, struct inspect_buf *out);
+
 /* Exclusive subscriptions of this shard from *place on (start with 0). */
 enum inspect inspect_exclusives(struct shard *sh, uint32_t *place, struct inspect_buf *out);
 

@@ -349,6 +349,8 @@ static bool is_of_publisher(enum journal_what what)
 
 bool journal_fits(const struct journal_want *want, const struct journal_record *r)
 {
+    if (want->is_logins)
+        return r->what == JOURNAL_CONNECTED || r->what == JOURNAL_REFUSED;
     if (is_of_link((enum journal_what)r->what))
         return true;
     bool is_client = want->client.n && client_is(want->client, journal_client(r));

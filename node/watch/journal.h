@@ -67,6 +67,7 @@ void journal_attach(struct shard *sh);
 struct journal_want {
     struct bytes client;
     struct bytes topic; /* a name, no filter */
+    bool is_logins;     /* instead: every CONNECT that was accepted or refused */
 };
 bool journal_fits(const struct journal_want *want, const struct journal_record *r);
 

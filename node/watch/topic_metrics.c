@@ -15,6 +15,7 @@
 struct topic_metrics {
     struct ptrtab all;
     struct topic_metric *first;
+    struct topic_tally *tally;
 };
 
 static struct topic_metrics *metrics_of(const struct shard *sh)
@@ -193,6 +194,11 @@ static void on_end(struct shard *sh, const struct told_end *end)
     }
     ptrtab_fini(&t->all);
     free(t);
+}
+
+struct topic_tally **topic_metrics_tally(const struct shard *sh)
+{
+    return &metrics_of(sh)->tally;
 }
 
 void topic_metrics_attach(struct shard *sh)

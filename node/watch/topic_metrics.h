@@ -9,6 +9,7 @@
 #include "proto/base/bytes.h"
 
 struct shard;
+struct topic_tally;
 
 enum { TOPIC_METRICS_MAX = 512 };
 
@@ -33,6 +34,8 @@ bool topic_metrics_register(struct shard *sh, struct bytes topic, const char **w
 bool topic_metrics_unregister(struct shard *sh, struct bytes topic); /* false: it is not there */
 /* The first; then by next. On the shard's thread. */
 const struct topic_metric *topic_metrics_first(const struct shard *sh);
+/* Where the shard keeps the tally of all topics (topic_tally.h), which is part of this feature. */
+struct topic_tally **topic_metrics_tally(const struct shard *sh);
 /* False: text is not a list of topics; why (of n bytes) says what is wrong. */
 bool topic_metrics_check(const char *topics, char *why, size_t n);
 

@@ -156,7 +156,7 @@ export function edges({ browser, url, state, serve }) {
       check(await page.getByTestId("ban-save").isDisabled(), "a time in the past is none");
       await page.locator("#ban-until").fill("2999-01-01T08:00");
       await page.getByTestId("ban-save").click();
-      await page.getByText("There is no such client any more").waitFor();
+      await page.getByText("No client of this id is connected").waitFor();
       same(state.bans.find((b) => b.who === "sensor-0100").until, "2999-01-01T00:00:00.000Z");
       clean(page);
       await page.context().close();
@@ -242,8 +242,8 @@ export function edges({ browser, url, state, serve }) {
       // The next question shows its own events only.
       await page.goto(`${url}#/why?clientid=sensor-0099`);
       await says("On ");
-      await page.locator("tr[data-row*=connected]").getByText("sensor-0099").waitFor();
-      same(await page.locator("tr[data-row]").filter({ hasText: "covey@10.0.0.1" }).count(), 6, "events and the subscription");
+      await page.locator("tr[data-row]").getByText("sensor-0099").waitFor(); // its subscription
+      same(await page.locator("tr[data-row]").filter({ hasText: "covey@10.0.0.1" }).count(), 5, "its events, without links, and the subscription");
       await page.goto(`${url}#/why?clientid=nobody`);
       await says("nobody is not connected and has no session");
       await page.getByText("The journal has nothing about it.").waitFor();

@@ -4,7 +4,7 @@ import { PASSWORD, open, logIn, picture, same, settled } from "./browser.js";
 
 const PAGES = {
   overview: "", nodes: "nodes", node: "nodes/covey%4010.0.0.1", clients: "clients", client: "clients/sensor-0005", subscriptions: "subscriptions",
-  topics: "topics", retained: "retained", groups: "groups", delayed: "delayed", topicmetrics: "topic-metrics", slow: "slow",
+  refused: "refused", timeline: "timeline", tree: "topic-tree", topics: "topics", retained: "retained", groups: "groups", delayed: "delayed", topicmetrics: "topic-metrics", slow: "slow",
   why: "why?clientid=kickme&topic=plant/1/temperature",
   rules: "rules", rule: "rules/hot_units", newrule: "rules/+", connectors: "connectors",
   traces: "traces", trace: "traces/late-orders", banned: "banned", devices: "devices", devicerules: "devices/rules", listeners: "listeners", plugins: "plugins", alarms: "alarms", users: "settings/users", keys: "settings/keys",

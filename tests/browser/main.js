@@ -18,7 +18,7 @@ let passed = 0;
 let failed = 0;
 
 async function test(name, run, isNeeded = false) {
-  if (!isNeeded && !name.includes(wanted)) return true;
+  if (!isNeeded && !wanted.split(",").some((part) => name.includes(part))) return true;
   const started = Date.now();
   let problem = "";
   try {

@@ -25,8 +25,8 @@ function task(browser, url, run, allowed = []) {
         await page.keyboard.press("Enter");
       },
       done: (most = STEPS_MAX) => check(steps <= most, `${steps} steps`),
-      connect: async (clientId, options = {}) => {
-        const client = await mqtt.connectAsync(`mqtt://127.0.0.1:${env.BROKER_PORT}`, { clientId, protocolVersion: 5, reconnectPeriod: 0, ...options }, false);
+      connect: async (clientId, { port = env.BROKER_PORT, ...options } = {}) => {
+        const client = await mqtt.connectAsync(`mqtt://127.0.0.1:${port}`, { clientId, protocolVersion: 5, reconnectPeriod: 0, ...options }, false);
         clients.push(client);
         return client;
       },
@@ -120,6 +120,64 @@ export function operate({ browser, url }) {
       await page.getByRole("button", { name: "Cancel" }).click();
       check(dots.connected, "nobody is banned");
     })],
+    ["operate_why_is_a_device_offline", task(browser, url, async ({ page, click, done, connect, pictures }) => {
+      await connect("press-4", { username: "anna", password: "wrong" }).catch(() => undefined);
+      await click(page.getByTestId("nav-clients"));
+      await click(page.getByTestId("tab-refused"));
+      await page.locator("tr", { hasText: "press-4" }).getByText("Bad user name or password").waitFor();
+      await pictures("refused");
+      await click(page.getByRole("link", { name: "press-4" }));
+      await page.getByTestId("story").getByText("its last attempt to connect was refused").waitFor();
+      done();
+      await page.getByTestId("language").click();
+      await page.getByTestId("story").getByText("用户名或密码错误").waitFor();
+      await page.getByTestId("language").click();
+
+      const lasting = { clean: false, properties: { sessionExpiryInterval: 60 } };
+      let twin;
+      for (let i = 0; i < 5; i++) twin = await connect("twin", lasting);
+      await twin.subscribeAsync("orders/#", { qos: 1 });
+      await twin.endAsync();
+      await (await connect("office")).publishAsync("orders/7", "two crates", { qos: 1 });
+      await page.goto(`${url}#/clients/twin`);
+      await page.getByTestId("story").getByText(/two clients seem to use it/i).waitFor();
+      await page.getByTestId("queue").getByText("two crates").waitFor();
+      await page.getByTestId("why-events").getByText("It said goodbye").waitFor();
+      same(await page.title(), "twin - Clients - Covey");
+      await pictures("client");
+    }, ["status of 404"])],
+    ["operate_last_values_under_a_topic", task(browser, url, async ({ page, click, search, done, connect, ids, pictures }) => {
+      const device = await connect("gauge");
+      await device.publishAsync("hall/1/mode", "auto", { qos: 1, retain: true });
+      await click(page.getByTestId("nav-topics"));
+      await click(page.getByRole("button", { name: "hall", exact: true }));
+      await click(page.getByRole("button", { name: "1", exact: true }));
+      await page.locator("tr[data-row='hall/1/mode']").getByText("auto").waitFor();
+      done();
+      for (const value of ['{"t": 20}', '{"t": 21.5}']) await device.publishAsync("hall/1/air", value, { qos: 1 });
+      await page.locator("tr[data-row='hall/1/air']").getByText("21.5").waitFor();
+      await pictures("tree");
+      await search("/AIR");
+      await until(async () => (await ids()) === "hall/1/air", "a search finds the topic");
+    })],
+    ["operate_what_changed_since_yesterday", task(browser, url, async ({ page, click, done, pictures }) => {
+      const token = await page.evaluate(() => JSON.parse(sessionStorage.getItem("covey.session")).token);
+      same((await fetch(`${url}api/v5/configs/reload`, { method: "POST", headers: { Authorization: `Bearer ${token}` } })).status, 200);
+      await click(page.getByTestId("nav-timeline"));
+      await click(page.getByTestId("latest"));
+      await click(page.getByRole("option", { name: "last 24 h" }));
+      await page.getByText("Configuration reloaded").first().waitFor();
+      done();
+      await pictures("timeline");
+      await page.getByTestId("nav-overview").click();
+      await until(async () => Number(await page.locator(".chart").first().getAttribute("data-marks")) > 0, "the reload is marked");
+      await pictures("overview");
+      await page.getByTestId("nav-http").click();
+      await page.getByRole("search").getByRole("textbox").fill("/banned");
+      await page.locator("[data-call='POST /banned'] summary").click();
+      await page.getByRole("cell", { name: "Who may not come in" }).first().waitFor();
+      await pictures("api");
+    })],
     ["operate_websocket_tool_with_the_login", task(browser, url, async ({ page, click, done, connect, pictures }) => {
       await click(page.getByTestId("nav-socket"));
       await click(page.getByTestId("connect"));
@@ -133,6 +191,32 @@ export function operate({ browser, url }) {
       await page.getByTestId("received").locator("h2").getByText("510").waitFor();
       await page.getByTestId("received").getByText("\\u{202e}509").waitFor();
       await pictures("websocket");
+    })],
+    ["operate_passwords_and_one_topic_by_mouse", task(browser, env.PLAIN_URL, async ({ page, connect, pictures }) => {
+      const port = Number(env.PLAIN_PORT), login = { port, username: "press", password: "secret" };
+      const turnOn = async (hits) => {
+        await page.getByTestId("device-switch").locator(".el-switch").click();
+        await page.getByText(hits).waitFor();
+        await page.getByRole("dialog").getByRole("button", { name: "Turn on" }).click();
+        await page.getByTestId("device-switch").getByText(/^On: /).waitFor();
+      };
+      await connect("anonymous", { port });
+      await page.getByTestId("nav-devices").click();
+      await page.getByTestId("device-add").click();
+      for (const [field, text] of [["name", "press"], ["password", "secret"], ["topic", "press/#"]]) await page.locator(`#device-${field}`).fill(text);
+      await page.getByTestId("device-save").click();
+      await page.getByRole("cell", { name: "press", exact: true }).waitFor();
+      await pictures("devices");
+      const press = await connect("press-1", login);
+      await turnOn("Connected clients that this hits: 1 (anonymous).");
+      await page.getByTestId("devices-rules").click();
+      await page.getByText("allow publish and subscribe press/#").waitFor();
+      await turnOn("Connected clients that this hits: 1 (anonymous).");
+      const refusal = (promise) => promise.then(() => 0, (e) => e.code);
+      same(await refusal(connect("again", { port })), 0x87, "without a user name");
+      same(await refusal(connect("again", { ...login, password: "wrong" })), 0x86, "with a wrong password");
+      same(await refusal(press.publishAsync("press/1", "x", { qos: 1 })), 0, "its own topic");
+      same(await refusal(press.publishAsync("other", "x", { qos: 1 })), 0x87, "another topic");
     })],
   ];
 }

@@ -16,7 +16,7 @@ WAIT = 20
 LISTINGS = ("clients list", "sessions list", "subscriptions list", "topics list", "routes list", "retainer topics", "delayed list",
             "alarms", "alarms list", "alarms history", "ban list", "slow_subs list", "devices list", "admins list", "listeners",
             "topic_metrics list", "trace list", "rules list", "rules actions", "rules sources", "bridges list", "exclusive list",
-            "broker stats", "broker metrics")
+            "broker stats", "broker metrics", "events list", "clients refused")
 
 
 def at_terminal(node: Any, words: str, answer: str = "") -> tuple[int, str]:

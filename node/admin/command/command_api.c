@@ -155,6 +155,17 @@ static void api(struct call *c)
     request(c, c->args[0], NULL, c->args + 1, c->args_n - 1);
 }
 
+static void events(struct call *c)
+{
+    static const char *const newest_first[] = {"sort=at", "order=desc"};
+    request(c, "/events", NULL, newest_first, array_len(newest_first));
+}
+
+void command_refused_clients(struct call *c)
+{
+    request(c, "/refused_clients", NULL, NULL, 0);
+}
+
 void command_device_switch(struct call *c)
 {
     const bool is_on = strcmp(c->args[1], "on") == 0;
@@ -170,6 +181,9 @@ void command_device_switch(struct call *c)
 }
 
 const struct command commands_api[] = {
+    {"events", "list", "",
+     "List the logins, changes, bans, reloads, starts and alarms of all nodes, the latest first", 0, 0,
+     COMMAND_LOOKS, events},
     {"api", NULL, "<path> [NAME=VALUE...]", "Print the JSON of a GET call of the HTTP API, such as /nodes", 1,
      24, COMMAND_LOOKS, api},
     {0},

@@ -245,6 +245,8 @@ const struct command commands_clients[] = {
      COMMAND_LISTS, clients_list},
     {"clients", "show", "<clientid>", "Show one client: address, user name, times, queue", 1, 1,
      COMMAND_FINDS, clients_show},
+    {"clients", "refused", "", "List who was refused in the last five minutes, and why", 0, 0, COMMAND_LOOKS,
+     command_refused_clients},
     {"clients", "kick", "<clientid>", "Disconnect a client; it may come back at once", 1, 1,
      COMMAND_CHANGES | COMMAND_FINDS, clients_kick},
     {"sessions", "list", "", "List all sessions, with the messages that wait in each", 0, 0, COMMAND_LISTS,

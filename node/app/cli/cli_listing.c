@@ -294,6 +294,10 @@ bool cli_listing_run(const struct config *conf, const char *const *words, size_t
                             (isatty(STDOUT_FILENO) && !(r.listing->flags & LISTING_ON_REQUEST));
     if (!r.has_options && !is_default)
         return false;
+    if (!r.options[SORT] && r.listing->newest_by) {
+        r.options[SORT] = r.listing->newest_by;
+        r.options[DESC] = option_names[DESC];
+    }
     r.table.columns = columns_of(&r);
     r.missing = json_object();
     const enum asked result = r.listing->source == LISTING_PAGES ? pages_print(&r) : whole_print(&r);

@@ -20,6 +20,10 @@
 static const struct ctl_listing listings[] = {
     {PAGES("clients", "list", "/clients", CLIENT)},
     {PAGES("clients", "show", "/clients", CLIENT), .argument = "clientid", .flags = ONE},
+    {PAGES("clients", "refused", "/refused_clients", "at clientid count node reason"), .newest_by = "at",
+     .flags = LISTING_ALWAYS},
+    {PAGES("events", "list", "/events", "at node event by subject text"), .newest_by = "at",
+     .flags = LISTING_ALWAYS},
     {PAGES("sessions", "list", "/clients", SESSION)},
     {PAGES("sessions", "show", "/clients", SESSION), .argument = "clientid", .flags = ONE},
     {PAGES("subscriptions", "list", "/subscriptions", "clientid topic qos nl rh rap node")},

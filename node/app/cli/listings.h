@@ -26,6 +26,8 @@ struct ctl_listing {
     const char *columns;  /* of the table, with blanks between them */
     const char *argument; /* the query parameter that the command's argument gives; NULL: it has none */
     const char *fixed;    /* NAME=VALUE; NULL: none */
+    const char
+        *newest_by; /* without --sort, this field sorts, and the latest row is first; NULL: none does */
     unsigned flags;
 };
 

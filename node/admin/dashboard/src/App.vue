@@ -5,13 +5,15 @@ import { useI18n } from "vue-i18n";
 import { useRoute } from "vue-router";
 import en from "element-plus/es/locale/lang/en.mjs";
 import zh from "element-plus/es/locale/lang/zh-cn.mjs";
+import { name } from "./lib/names";
 const AppShell = defineAsyncComponent(() => import("./components/AppShell.vue"));
 
 const { t, locale } = useI18n();
 const route = useRoute();
 const elementLocale = computed(() => (locale.value === "zh" ? zh : en));
 watchEffect(() => {
-  document.title = route.meta.title ? `${t(route.meta.title)} - Covey` : "Covey";
+  const of = route.params.id ?? route.params.node ?? route.params.name;
+  document.title = [typeof of === "string" && of !== "+" && name(of, 60), route.meta.title && t(route.meta.title), "Covey"].filter(Boolean).join(" - ");
 });
 </script>
 

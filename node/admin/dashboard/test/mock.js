@@ -55,6 +55,7 @@ export function serve({ port = 0, wsPort = 8083, under = "/" } = {}) {
     const url = new URL(request.url, "http://mock");
     if (!url.pathname.startsWith(under)) return file("/nothing", response);
     const path = `/${url.pathname.slice(under.length)}`;
+    if (path === "/api-docs") return json(response, 200, { paths: {}, components: { schemas: {} } });
     if (!path.startsWith("/api/v5/")) return file(path, response);
     let text = "";
     request.on("data", (part) => (text += part));

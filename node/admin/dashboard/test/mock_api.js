@@ -341,6 +341,13 @@ export const routes = [
   ["POST", at("/mqtt/topic_metrics"), topicMetricAdd],
   ["PUT", at("/mqtt/topic_metrics"), topicMetricReset],
   ["DELETE", at(`/mqtt/topic_metrics/${one}`), (s, [topic]) => (s.topicMetrics.delete(topic) ? [204] : topicMissing)],
+  ["GET", at("/events"), (_s, _p, q) => page([{ at: ago(120), node: NODES[0], kind: "node", event: "started", subject: "0.1.0" }], q)],
+  ["GET", at("/refused_clients"), (_s, _p, q) => page([{ at: ago(9), node: NODES[1], clientid: "press-4", count: 12, reason: "Bad user name or password" }], q)],
+  ["GET", at("/clients/([^/]+)/queue"), () => [200, []]],
+  ["GET", at("/topic_tree"), (s) => [200, {
+    data: [...s.retained.values()].slice(0, 5).map((m) => ({ topic: m.topic, topics_below: 0, messages: 0, rate: 0, last: { ...m, at: m.publish_at, retain: true } })),
+    hasnext: false, incomplete: false, nodes: NODES.length,
+  }]],
   ["GET", at("/slow_subscriptions"), (s, _p, q) => page(s.slow, q)],
   ["DELETE", at("/slow_subscriptions"), (s) => [204, void (s.slow = [])]],
   ["GET", at("/slow_subscriptions/settings"), () => [200, { enable: true, threshold: 500, expire_interval: 300, top_k_num: 10 }]],

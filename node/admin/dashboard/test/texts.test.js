@@ -45,3 +45,14 @@ test("texts that are there are asked for", () => {
   const isUsed = (key) => code.includes(`"${key}"`) || code.includes(`'${key}'`) || [...computed].some((c) => key.startsWith(c));
   assert.deepEqual([...en.keys()].filter((k) => !isUsed(k)), []);
 });
+
+test("the node still says the sentences that have a translation", () => {
+  const node = join(src, "..", "..", "..");
+  const read = (folder) => readdirSync(folder, { withFileTypes: true }).flatMap((e) =>
+    e.name === "dashboard" ? [] : e.isDirectory() ? read(join(folder, e.name)) : /\.[ch]$/.test(e.name) ? [readFileSync(join(folder, e.name), "utf8")] : []);
+  const literals = read(node).join("\n").replace(/"\s*\\?\n\s*"/g, "");
+  const said = Object.entries(JSON.parse(readFileSync(join(src, "i18n", "zh-said.json"), "utf8")));
+  const pieces = (text) => text.split(/%(?:s|d|u|ll[du])/);
+  assert.deepEqual(said.filter(([english]) => !pieces(english).every((piece) => literals.includes(piece))).map(([english]) => english), []);
+  assert.deepEqual(said.filter(([english, chinese]) => pieces(english).length !== pieces(chinese).length), []);
+});

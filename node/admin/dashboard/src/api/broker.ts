@@ -4,6 +4,7 @@ import { http } from "./http";
 import type {
   Alarm, ApiKey, Ban, Client, Cluster, Delayed, DeviceRule, DeviceRules, DeviceRulesOf, DeviceSwitch, DeviceUser, Listener, Login, Monitor, Node, Page, Query, Retained, Sample, Setting, SharedGroup,
   SlowSettings, SlowSubscription, SubscribeOptions, Subscription, Topic, TopicMetric, Trace, TracePiece, User, Why, Plugin,
+  QueuedMessage, RefusedClient, TimelineEvent, TopicBranch,
 } from "./types";
 
 // A browser would resolve "." and ".." as parts of the path: the API takes them behind %FF.
@@ -45,10 +46,13 @@ export const api = {
   clientSubscriptions: (id: string) => listOf<Subscription>(`clients/${part(id)}/subscriptions`),
   clientSubscribe: (id: string, options: SubscribeOptions) => http.post<unknown>(`clients/${part(id)}/subscribe`, options),
   clientUnsubscribe: (id: string, topic: string) => http.post<void>(`clients/${part(id)}/unsubscribe`, { topic }),
+  clientQueue: (id: string) => listOf<QueuedMessage>(`clients/${part(id)}/queue`),
+  clientsRefused: (query: Query) => pageOf<RefusedClient>("refused_clients", query),
   clientKick: (id: string) => http.delete<void>(`clients/${part(id)}`),
 
   subscriptions: (query: Query) => pageOf<Subscription>("subscriptions", query),
   topics: (query: Query) => pageOf<Topic>("topics", query),
+  topicTree: (query: Query) => http.get<TopicBranch>("topic_tree", query),
   retained: (query: Query) => pageOf<Retained>("mqtt/retainer/messages", query),
   retainedGet: (topic: string) => http.get<Retained>(`mqtt/retainer/message/${part(topic)}`),
   retainedClean: (query: Query) => http.delete<void>("mqtt/retainer/messages", query),
@@ -102,6 +106,7 @@ export const api = {
   plugins: () => listOf<Plugin>("plugins"),
   pluginAct: (name: string, verb: "start" | "stop" | "restart") => http.put<unknown>(`plugins/${part(name)}/${verb}`),
 
+  events: (query: Query) => pageOf<TimelineEvent>("events", query),
   alarms: (query: Query) => pageOf<Alarm>("alarms", query),
   alarmsClear: () => http.delete<void>("alarms"),
 

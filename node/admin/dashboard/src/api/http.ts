@@ -3,6 +3,7 @@
 import { reactive } from "vue";
 import { session, sessionEnd } from "../lib/session";
 import { t } from "../i18n";
+import { said as inLanguage } from "../i18n/said";
 import type { Query } from "./types";
 
 const TIMEOUT_MS = 15000;
@@ -40,8 +41,8 @@ export function errorText(e: ApiError): string {
   if (e.status === 403) return t("error.forbidden");
   if (e.status === 404 && !e.code) return t("error.missing");
   if (e.status === 429) return e.retryS ? t("error.busyFor", { n: e.retryS }) : t("error.busy");
-  if (e.status >= 500) return e.message ? t("error.serverSaid", { said: e.message }) : t("error.server", { status: e.status });
-  return e.message || t("error.status", { status: e.status });
+  if (e.status >= 500) return e.message ? t("error.serverSaid", { said: inLanguage(e.message) }) : t("error.server", { status: e.status });
+  return inLanguage(e.message) || t("error.status", { status: e.status });
 }
 
 function address(path: string, query: Query): URL {

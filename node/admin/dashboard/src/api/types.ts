@@ -381,3 +381,47 @@ export interface DeviceSwitch {
   in_force: boolean;
   fixed_by?: string;
 }
+
+export interface TimelineEvent {
+  at: string;
+  node: string;
+  kind: string;
+  event: string;
+  by?: string;
+  address?: string;
+  subject?: string;
+  text?: string;
+}
+
+export interface RefusedClient {
+  clientid: string;
+  node: string;
+  at: string;
+  count: number;
+  reason: string;
+}
+
+// payload: its beginning, in base64.
+export interface QueuedMessage {
+  topic: string;
+  qos: number;
+  inflight: boolean;
+  publish_at: string;
+  payload_size: number;
+  payload: string;
+}
+
+export interface TopicLevel {
+  topic: string;
+  topics_below: number;
+  messages: number;
+  rate: number;
+  last?: { at: string; qos: number; retain: boolean; payload_size: number; payload: string };
+}
+
+export interface TopicBranch {
+  data: TopicLevel[];
+  hasnext: boolean;
+  incomplete: boolean;
+  nodes: number;
+}

@@ -6,14 +6,15 @@ import { useI18n } from "vue-i18n";
 import { useRoute, useRouter } from "vue-router";
 import { api } from "../api/broker";
 import { missingByPath, onSessionEnd, reach } from "../api/http";
-import { session, sessionEnd } from "../lib/session";
+import { usePoll } from "../lib/poll";
+import { mayAct, session, sessionEnd } from "../lib/session";
 import Icon from "./Icon.vue";
 import LookSwitch from "./LookSwitch.vue";
 import MarkSign from "./Mark.vue";
 import PasswordDialog from "./PasswordDialog.vue";
 
 const GROUPS = [
-  { key: "watch", items: [["overview", "/"], ["nodes", "/nodes"], ["alarms", "/alarms"], ["why", "/why"], ["slow", "/slow"], ["traces", "/traces"]] },
+  { key: "watch", items: [["overview", "/"], ["nodes", "/nodes"], ["alarms", "/alarms"], ["timeline", "/timeline"], ["why", "/why"], ["slow", "/slow"], ["traces", "/traces"]] },
   { key: "messaging", items: [
     ["clients", "/clients"], ["subscriptions", "/subscriptions"], ["groups", "/groups"], ["topics", "/topics"], ["topicMetrics", "/topic-metrics"],
     ["retained", "/retained"], ["delayed", "/delayed"],
@@ -31,8 +32,19 @@ const isPasswordOpen = ref(false);
 const main = ref<HTMLElement>();
 
 // The overview and the pages of nodes show each node's state themselves.
-const missing = computed(() => (/^\/($|nodes)/.test(route.path) ? [] : [...new Set([...missingByPath.values()].flat())].sort()));
-const isHere = (path: string) => (path === "/" ? route.path === "/" : route.path === path || route.path.startsWith(`${path}/`));
+const missing = computed(() => (/^\/($|nodes)/.test(route.path) ? [] : [...new Set([...missingByPath].filter(([path]) => path !== "alarms" || route.name === "alarms").flatMap(([, nodes]) => nodes))].sort()));
+const TAB_OF: Record<string, string> = { "/refused": "/clients", "/topic-tree": "/topics" };
+const isHere = (path: string) => (TAB_OF[route.path] ?? route.path) === path || (path !== "/" && route.path.startsWith(`${path}/`));
+// Viewers see neither the timeline nor the tree of topics.
+const shown = (group: (typeof GROUPS)[number]) => group.items.filter(([key]) => key !== "timeline" || mayAct());
+const target = (path: string) => (path === "/topics" && mayAct() ? "/topic-tree" : path);
+
+const alarms = ref(0);
+usePoll(async () => {
+  if (reach.isPasswordDue) return;
+  const { data } = await api.alarms({ activated: true, limit: 500 });
+  alarms.value = new Set(data.filter((a) => a.severity !== "notice").map((a) => a.name)).size;
+}, 15000);
 
 watch(() => route.path, async () => {
   isOpen.value = false;
@@ -66,9 +78,10 @@ function onCommand(command: string) {
       <router-link to="/" class="brand"><mark-sign /><span>Covey</span></router-link>
       <div v-for="group in GROUPS" :key="group.key" class="group">
         <h2>{{ t(`nav.group.${group.key}`) }}</h2>
-        <router-link v-for="[key, path] in group.items" :key="key" :to="path" :class="{ 'is-here': isHere(path) }"
+        <router-link v-for="[key, path] in shown(group)" :key="key" :to="target(path)" :class="{ 'is-here': isHere(path) }"
           :aria-current="isHere(path) ? 'page' : undefined" :data-test="`nav-${key}`">
           <icon :name="key" /><span>{{ t(`nav.${key}`) }}</span>
+          <span v-if="key === 'alarms' && alarms" class="badge" data-test="alarm-count">{{ alarms }}</span>
         </router-link>
       </div>
       <p class="version">

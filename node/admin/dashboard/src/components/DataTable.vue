@@ -8,7 +8,7 @@ import type { ApiError } from "../api/http";
 import { NONE } from "../lib/format";
 import type { List } from "../lib/list";
 import { NAME_MAX, TEXT_MAX, name } from "../lib/names";
-import { sorted, type Order } from "../lib/order";
+import { UNSORTED, sorted } from "../lib/order";
 import ListTools from "./ListTools.vue";
 import Problem from "./Problem.vue";
 
@@ -33,7 +33,7 @@ const props = defineProps<{
 }>();
 const { t } = useI18n();
 
-const order = props.list?.order ?? reactive<Order>({ sort: "", order: "asc" });
+const order = props.list?.order ?? reactive({ ...UNSORTED });
 const shown = computed(() => (props.list ? props.rows : sorted(props.rows, order)));
 const fieldOf = (c: Column) => c.sort ?? c.key;
 const sorts = (c: Column) => c.sort !== false && (props.list || props.rows.some((row) => String(fieldOf(c)) in row));
@@ -41,7 +41,10 @@ const direction = (c: Column) => (order.sort !== fieldOf(c) ? undefined : order.
 // Numbers begin with the largest. The third click ends the sorting.
 function sortBy(c: Column) {
   const [first, second] = c.isNumber ? ["desc", "asc"] : ["asc", "desc"];
-  Object.assign(order, !direction(c) ? { sort: fieldOf(c), order: first } : order.order === first ? { order: second } : { sort: "", order: "asc" });
+  const usual = props.list?.firstOrder ?? UNSORTED;
+  if (!direction(c)) Object.assign(order, { sort: fieldOf(c), order: first });
+  else if (order.order === first) Object.assign(order, { order: second });
+  else Object.assign(order, usual.sort === order.sort ? { order: first } : usual);
   props.list?.go(1);
 }
 

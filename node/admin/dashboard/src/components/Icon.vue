@@ -5,6 +5,7 @@ const SHAPES = {
   overview: "M3 16V9M8 16V4M13 16v-5M18 16V7",
   nodes: "M10 3.5a2 2 0 1 1 0 4 2 2 0 0 1 0-4zM4.5 12.5a2 2 0 1 1 0 4 2 2 0 0 1 0-4zM15.5 12.5a2 2 0 1 1 0 4 2 2 0 0 1 0-4zM9 7.2l-3.3 5.5M11 7.2l3.3 5.5M6.5 14.5h7",
   alarms: "M10 3a5 5 0 0 1 5 5c0 4 1.5 5 1.5 6h-13c0-1 1.5-2 1.5-6a5 5 0 0 1 5-5zM8.5 17h3",
+  timeline: "M5 3v14M5 6h11M5 10h7M5 14h9",
   clients: "M3 4.5h14v9H3zM7 17h6M10 13.5V17",
   subscriptions: "M3 5h9M3 10h9M3 15h6M15 8v8M12.5 13.5L15 16l2.5-2.5",
   topics: "M4 3v14M4 6h5M4 14h5M9 4h7v4H9zM9 12h7v4H9z",

@@ -13,6 +13,7 @@ const props = defineProps<{
   unit: string; // empty: whole things are counted
   lines: { label: string; color: string }[]; // color: a custom property of the style sheet
   windowS: number;
+  marks?: { at: number; label: string; isTrouble: boolean }[]; // at: seconds since 1970
 }>();
 const { t, locale } = useI18n();
 const frame = ref<HTMLElement>();
@@ -45,7 +46,7 @@ function options(width: number): uPlot.Options {
     legend: { show: false },
     padding: [10, 16, 0, 0],
     cursor: { y: false, drag: { x: false, y: false }, points: { size: 5 } },
-    hooks: { setCursor: [onCursor] },
+    hooks: { setCursor: [onCursor], draw: [marksDraw] },
     scales: {
       x: { time: true, range: (_u, _min, max) => [max - props.windowS, max] },
       y: { range: (_u, _min, max) => [0, Math.max(max * 1.15, props.unit ? 1 : 2)] }, // less would give steps that read alike
@@ -67,8 +68,28 @@ function options(width: number): uPlot.Options {
   };
 }
 
+function marksDraw({ ctx, bbox }: uPlot) {
+  ctx.save();
+  ctx.lineWidth = devicePixelRatio;
+  ctx.setLineDash([3 * devicePixelRatio, 3 * devicePixelRatio]);
+  for (const mark of props.marks ?? []) {
+    const x = plot?.valToPos(mark.at, "x", true) ?? NaN;
+    if (!(x >= bbox.left && x <= bbox.left + bbox.width)) continue;
+    ctx.strokeStyle = color(mark.isTrouble ? "--bad" : "--ink-3");
+    ctx.beginPath();
+    ctx.moveTo(x, bbox.top);
+    ctx.lineTo(x, bbox.top + bbox.height);
+    ctx.stroke();
+  }
+  ctx.restore();
+}
+
+const MARK_NEAR_PX = 5;
+const pointedMarks = ref("");
 const pointed = ref<{ at: string; values: string[] } | null>(null);
 function onCursor(u: uPlot) {
+  const left = u.cursor.left ?? -1;
+  pointedMarks.value = left < 0 ? "" : (props.marks ?? []).filter((m) => Math.abs(u.valToPos(m.at, "x") - left) <= MARK_NEAR_PX).map((m) => m.label).join("; ");
   const i = u.cursor.idx;
   const at = i === null || i === undefined ? undefined : data[0][i];
   pointed.value = at === undefined || at === null || (u.cursor.left ?? -1) < 0 ? null : {
@@ -124,7 +145,7 @@ onBeforeUnmount(() => {
 </script>
 
 <template>
-  <section class="card chart">
+  <section class="card chart" :data-marks="marks?.length">
     <header>
       <h2>{{ title }}</h2>
       <ul class="legend">
@@ -135,6 +156,6 @@ onBeforeUnmount(() => {
       </ul>
     </header>
     <div ref="frame" class="plot" role="img" :aria-label="spoken"></div>
-    <p class="at" aria-hidden="true">{{ pointed ? pointed.at : t("chart.last", { span: spanOf(windowS) }) }}</p>
+    <p class="at" aria-hidden="true">{{ pointedMarks || (pointed ? pointed.at : t("chart.last", { span: spanOf(windowS) })) }}</p>
   </section>
 </template>

@@ -3,7 +3,7 @@
 import { computed, reactive, ref, shallowRef, watch, type Ref } from "vue";
 import { useRoute, useRouter } from "vue-router";
 import type { Page, Query } from "../api/types";
-import { sorted, type Order } from "./order";
+import { UNSORTED, sorted, type Order } from "./order";
 import { usePoll, type Poll } from "./poll";
 
 export const LIMITS = [20, 50, 100, 500];
@@ -20,13 +20,15 @@ export interface List<T> extends Poll {
   applied: Ref<Query>; // the filter of the rows that are shown
   isFiltered: Ref<boolean>;
   order: Order;
+  firstOrder: Order; // of an address without parameters
   go: (page: number) => void;
   clear: () => void;
   all: () => Promise<{ rows: T[]; missing: string[] }>; // every row that the filter lets pass, in the list's order
 }
 
 // filter: reactive, with the values that an address without parameters stands for.
-export function useList<T>(fetch: (query: Query) => Promise<Page<T>>, filter: Record<string, string> = {}, interval = 10000, firstLimit = 50): List<T> {
+export function useList<T>(fetch: (query: Query) => Promise<Page<T>>, filter: Record<string, string> = {}, interval = 10000,
+  { firstLimit = 50, firstOrder = UNSORTED } = {}): List<T> {
   const route = useRoute();
   const router = useRouter();
   const path = route.path;
@@ -35,9 +37,9 @@ export function useList<T>(fetch: (query: Query) => Promise<Page<T>>, filter: Re
   const limit = ref(firstLimit);
   const total = ref<number | null>(null);
   const hasMore = ref(false);
-  const order = reactive<Order>({ sort: "", order: "asc" });
+  const order = reactive({ ...firstOrder });
   const unfiltered = { ...filter };
-  const defaults: Record<string, string> = { ...unfiltered, sort: "", order: "asc", page: "1", limit: String(firstLimit) };
+  const defaults: Record<string, string> = { ...unfiltered, ...firstOrder, page: "1", limit: String(firstLimit) };
   // What is typed counts when somebody asks for it, not when the list refreshes itself.
   const applied = shallowRef(unfiltered);
   const isCut = computed(() => hasMore.value && order.sort !== "" && (page.value + 1) * limit.value > SORTED_ROWS_MAX);
@@ -90,7 +92,7 @@ export function useList<T>(fetch: (query: Query) => Promise<Page<T>>, filter: Re
     return { rows: sorted(pages.flatMap((p) => p.data), order), missing: [...new Set(pages.flatMap((p) => p.meta.missing ?? []))] };
   }
   return {
-    ...poll, rows, page, limit, total, isCut, applied, order, go, clear, all,
+    ...poll, rows, page, limit, total, isCut, applied, order, firstOrder, go, clear, all,
     hasNext: computed(() => hasMore.value && !isCut.value),
     isFiltered: computed(() => Object.entries(applied.value).some(([key, value]) => value !== unfiltered[key])),
   };

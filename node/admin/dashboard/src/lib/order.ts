@@ -5,6 +5,9 @@ export interface Order {
   order: "asc" | "desc";
 }
 
+export const UNSORTED: Order = { sort: "", order: "asc" };
+export const NEWEST_FIRST: Order = { sort: "at", order: "desc" };
+
 const natural = new Intl.Collator("en", { numeric: true });
 const isEmpty = (v: unknown) => v === undefined || v === null;
 

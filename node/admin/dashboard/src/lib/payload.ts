@@ -36,3 +36,10 @@ export function shownPayload(payload: Uint8Array): Shown {
   }
   return { form: "text", text, bytes: payload.length };
 }
+
+// One line for a payload of `size` bytes, of which the API has sent the beginning. That may end within a character.
+export function previewOf({ payload, payload_size: size }: { payload: string; payload_size: number }): string {
+  const head = fromBase64(payload), isCut = head.length < size;
+  const text = (isCut ? [0, 1, 2, 3] : [0]).map((n) => toText(head.subarray(0, head.length - n))).find((t) => t !== null);
+  return `${(text ?? toHex(head)).replace(/\s*\n\s*/g, " ")}${isCut ? "…" : ""}`;
+}

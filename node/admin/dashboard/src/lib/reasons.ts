@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What a broker answered when it refused: the reason code of MQTT 5 in words, and its reason string.
 import { i18n, t } from "../i18n";
+import { said as inLanguage } from "../i18n/said";
 
 export interface Answer {
   code: number;
@@ -17,5 +18,5 @@ export function answerOf(packet: unknown): Answer {
 export function refusal(code: number, said: string): string {
   const hex = `0x${(BEFORE_5[code] ?? code).toString(16).padStart(2, "0")}`;
   const word = i18n.global.te(`reason.${hex}`) ? t(`reason.${hex}`) : t("reason.other");
-  return said ? t("reason.said", { word, code: hex, said }) : t("reason.plain", { word, code: hex });
+  return said ? t("reason.said", { word, code: hex, said: inLanguage(said) }) : t("reason.plain", { word, code: hex });
 }

@@ -26,7 +26,7 @@ export function losses(all: number | null | undefined, unwanted: number | null |
 
 export function inOrder(samples: Sample[]): Point[] {
   const at = (s: Sample) => (dateOf(s.time_stamp)?.getTime() ?? 0) / 1000;
-  return [...samples].sort((a, b) => at(a) - at(b)).map((s, i, all) => {
+  const points = [...samples].sort((a, b) => at(a) - at(b)).map((s, i, all) => {
     const seconds = i > 0 ? at(s) - at(all[i - 1]) : 0;
     return {
       at: at(s),
@@ -37,4 +37,6 @@ export function inOrder(samples: Sample[]): Point[] {
       subscriptions: s.subscriptions ?? null,
     };
   });
+  // The first sample of counts has none before it, and so no rates.
+  return points.map((p) => (p.dropped === null ? { ...p, unwanted: null } : p));
 }

@@ -7,6 +7,8 @@ import type { Alarm } from "../api/types";
 import { act, isSure } from "../lib/act";
 import { dateOf, duration, time } from "../lib/format";
 import { useList } from "../lib/list";
+import { plain } from "../lib/names";
+import { said } from "../i18n/said";
 import { mayAct } from "../lib/session";
 import DataTable from "../components/DataTable.vue";
 import PageHead from "../components/PageHead.vue";
@@ -49,6 +51,7 @@ async function clear() {
   <section class="card flush">
     <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="(a) => `${a.node} ${a.name} ${a.activate_at}`" :caption="t('nav.alarms')"
       :is-loading="list.isLoading.value" :error="list.error.value" :empty="t(part === 'active' ? 'alarm.none' : 'alarm.nonePast')">
+      <template #message="{ row }">{{ plain(said(row.message)) }}</template>
       <template #activate_at="{ row }">{{ time(row.activate_at) }}</template>
       <template #deactivate_at="{ row }">{{ time(row.deactivate_at) }}</template>
       <template #duration="{ row }">{{ lasts(row) }}</template>

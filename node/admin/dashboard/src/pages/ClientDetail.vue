@@ -4,19 +4,22 @@ import { computed, ref, shallowRef } from "vue";
 import { useI18n } from "vue-i18n";
 import { useRoute, useRouter } from "vue-router";
 import { api } from "../api/broker";
-import type { Client, SubscribeOptions, Subscription } from "../api/types";
+import type { Client, SubscribeOptions, Subscription, Why } from "../api/types";
 import { act, isSure } from "../lib/act";
 import { kickQuestion, protocol } from "../lib/clients";
-import { NONE, bytes, count, duration, expiry, time } from "../lib/format";
+import { NONE, bytes, count, duration, expiry, short, time } from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { mayAct } from "../lib/session";
 import BanDialog from "../components/BanDialog.vue";
+import ClientQueue from "../components/ClientQueue.vue";
 import DataTable from "../components/DataTable.vue";
 import Facts from "../components/Facts.vue";
 import PageHead from "../components/PageHead.vue";
 import Problem from "../components/Problem.vue";
 import StateTag from "../components/StateTag.vue";
 import SubscribeForm from "../components/SubscribeForm.vue";
+import WhyEvents from "../components/WhyEvents.vue";
+import WhyVerdict from "../components/WhyVerdict.vue";
 
 const { t } = useI18n();
 const router = useRouter();
@@ -29,6 +32,11 @@ const isBanning = ref(false);
 const poll = usePoll(async () => {
   [client.value, subscriptions.value] = await Promise.all([api.client(id), api.clientSubscriptions(id)]);
 }, 5000);
+const why = shallowRef<Why | null>(null);
+usePoll(async () => {
+  why.value = await api.why({ clientid: id, limit: 30 });
+}, 5000);
+const waiting = computed(() => (client.value?.mqueue_len ?? 0) + (client.value?.inflight_cnt ?? 0));
 
 const most = (n: number | undefined, max: number | string | undefined) =>
   typeof max === "number" && max > 0 ? `${count(n)} / ${count(max)}` : max === "infinity" ? `${count(n)} / ∞` : count(n);
@@ -68,6 +76,8 @@ const traffic = computed(() => {
   const c = client.value;
   if (!c) return [];
   return [
+    { label: t("client.rateFrom"), value: short(c.recv_msg_rate) },
+    { label: t("client.rateTo"), value: short(c.send_msg_rate) },
     { label: t("client.recvPkt"), value: count(c.recv_pkt) },
     { label: t("client.recvOct"), value: bytes(c.recv_oct) },
     { label: t("client.sendPkt"), value: count(c.send_pkt) },
@@ -118,6 +128,7 @@ async function remove(s: Subscription) {
       <el-button type="danger" plain data-test="ban" @click="isBanning = true">{{ t("client.ban") }}</el-button>
     </template>
   </div>
+  <section v-if="why" class="card" data-test="story"><why-verdict :why="why" /></section>
   <div v-if="client" class="three">
     <facts :title="t('client.connection')" :facts="connection" />
     <facts :title="t('client.session')" :facts="sessionFacts" />
@@ -137,6 +148,8 @@ async function remove(s: Subscription) {
       </template>
     </data-table>
   </section>
+  <client-queue v-if="waiting && mayAct() && !poll.error.value" :id="id" :length="waiting" />
+  <why-events v-if="why" :events="why.events" of-client />
   <el-dialog v-if="isAdding" model-value :title="t('subscription.add')" width="min(440px, 92vw)" @close="isAdding = false">
     <subscribe-form is5 @subscribe="add" />
   </el-dialog>

@@ -10,8 +10,10 @@ import { NONE, count, short, time } from "../lib/format";
 import { useList } from "../lib/list";
 import { name } from "../lib/names";
 import { mayAct } from "../lib/session";
+import { clientTabs } from "../lib/tabs";
 import DataTable from "../components/DataTable.vue";
 import PageHead from "../components/PageHead.vue";
+import PageTabs from "../components/PageTabs.vue";
 import Pager from "../components/Pager.vue";
 import StateTag from "../components/StateTag.vue";
 
@@ -22,6 +24,7 @@ void api.nodes().then((all) => (nodes.value = all.map((n) => n.node))).catch(() 
 
 const list = useList(api.clients, filter, 5000);
 const isFiltered = list.isFiltered;
+const searched = computed(() => String(list.applied.value.search));
 const columns = computed(() => [
   { key: "clientid", label: t("client.id"), isCode: true },
   { key: "username", label: t("client.username") },
@@ -46,6 +49,7 @@ async function kick(row: Client) {
 
 <template>
   <page-head :title="t('nav.clients')" />
+  <page-tabs :label="t('nav.clients')" :tabs="clientTabs()" />
   <form class="filters" role="search" @submit.prevent="list.go(1)">
     <el-input v-model="filter.search" class="wide" :placeholder="t('client.has')" :aria-label="t('client.has')" clearable data-test="search" @clear="list.go(1)" />
     <el-select v-model="filter.conn_state" :placeholder="t('client.anyState')" :aria-label="t('client.state')" clearable @change="list.go(1)">
@@ -80,7 +84,10 @@ async function kick(row: Client) {
       <template v-if="mayAct()" #actions="{ row }">
         <el-button size="small" data-test="kick" @click="kick(row)">{{ t(row.connected === false ? "client.discard" : "client.kick") }}</el-button>
       </template>
-      <template #empty><router-link v-if="!isFiltered" to="/tools/websocket">{{ t("client.tryTool") }}</router-link></template>
+      <template #empty>
+        <router-link v-if="!isFiltered" to="/tools/websocket">{{ t("client.tryTool") }}</router-link>
+        <router-link v-else-if="searched" :to="`/clients/${encodeURIComponent(searched)}`" data-test="why-absent">{{ t("client.whyAbsent", { id: name(searched) }) }}</router-link>
+      </template>
     </data-table>
     <pager :list="list" />
   </section>

@@ -7,7 +7,12 @@ import type { Alarm, Cluster, Monitor, Node } from "../api/types";
 import { steps } from "../lib/firstSteps";
 import { duration, short, size, spanOf, time } from "../lib/format";
 import { nodeKind, nodeState } from "../lib/nodes";
+import { plain } from "../lib/names";
+import { NEWEST_FIRST } from "../lib/order";
 import { usePoll } from "../lib/poll";
+import { mayAct } from "../lib/session";
+import { eventName, isTrouble } from "../lib/timeline";
+import { said } from "../i18n/said";
 import { inOrder, losses, type Point } from "../lib/samples";
 import ClusterMap from "../components/ClusterMap.vue";
 import DataTable from "../components/DataTable.vue";
@@ -62,10 +67,19 @@ const rates = usePoll(async () => {
   counts.value?.append(now, [m.live_connections ?? m.connections, m.subscriptions]);
 }, RATES_MS);
 
+const MARKS_MAX = 200;
+const marks = shallowRef<{ at: number; label: string; isTrouble: boolean }[]>([]);
+const timeline = usePoll(async () => {
+  if (!mayAct()) return;
+  const { data } = await api.events({ marks: true, latest: windowS.value, ...NEWEST_FIRST, limit: MARKS_MAX });
+  marks.value = data.map((e) => ({ at: Date.parse(e.at) / 1000, label: plain(`${eventName(e)} ${e.subject ?? ""} (${e.node})`), isTrouble: isTrouble(e) }));
+}, 15000);
+
 const lost = (m: Monitor) => losses(m.dropped_msg_rate, m.no_subscribers_msg_rate);
 function windowSet() {
   isDrawn = false;
   void rates.now();
+  void timeline.now();
 }
 
 const state = usePoll(async () => {
@@ -76,7 +90,7 @@ const state = usePoll(async () => {
   ]);
   nodes.value = n;
   cluster.value = c;
-  alarms.value = a.data;
+  alarms.value = a.data.filter((one, i, all) => all.findIndex((other) => other.name === one.name) === i); // every node reports a dead one
 }, NODES_MS);
 
 const running = computed(() => nodes.value.filter((n) => nodeKind(n) === "good").length);
@@ -115,7 +129,7 @@ const columns = computed(() => [
   <problem v-if="rates.error.value" :error="rates.error.value" />
   <ul v-if="alarms.length" class="alarm-lines">
     <li v-for="a in alarms" :key="`${a.node} ${a.name}`" :class="{ mild: a.severity === 'notice' }">
-      <router-link to="/alarms"><b class="code">{{ a.name }}</b> {{ a.message }} <span class="faint">{{ a.node }}, {{ time(a.activate_at) }}</span></router-link>
+      <router-link to="/alarms"><b class="code">{{ a.name }}</b> {{ said(a.message) }} <span class="faint">{{ a.node }}, {{ time(a.activate_at) }}</span></router-link>
     </li>
   </ul>
   <section class="tiles" :aria-label="t('overview.now')">
@@ -126,17 +140,18 @@ const columns = computed(() => [
   </section>
   <first-steps v-if="steps.isOpen.value" @close="steps.close()" />
   <div class="filters">
+    <router-link v-if="marks.length" class="hint" :to="{ path: '/timeline' }">{{ t("timeline.marks") }}</router-link>
     <span class="grow"></span>
     <el-radio-group v-model="windowS" size="small" :aria-label="t('chart.span')" data-test="chart-span" @change="windowSet">
       <el-radio-button v-for="s in WINDOWS_S" :key="s" :value="s">{{ spanOf(s) }}</el-radio-button>
     </el-radio-group>
   </div>
   <div class="charts">
-    <live-chart ref="messages" :title="t('overview.messages')" :unit="t('unit.perS')" :window-s="windowS"
+    <live-chart ref="messages" :title="t('overview.messages')" :unit="t('unit.perS')" :window-s="windowS" :marks="marks"
       :lines="[{ label: t('overview.in'), color: '--line-1' }, { label: t('overview.out'), color: '--line-2' }]" />
-    <live-chart ref="counts" :title="t('overview.counts')" unit="" :window-s="windowS"
+    <live-chart ref="counts" :title="t('overview.counts')" unit="" :window-s="windowS" :marks="marks"
       :lines="[{ label: t('overview.connections'), color: '--line-1' }, { label: t('overview.subscriptions'), color: '--line-3' }]" />
-    <live-chart ref="dropped" :title="t('overview.droppedMessages')" :unit="t('unit.perS')" :window-s="windowS"
+    <live-chart ref="dropped" :title="t('overview.droppedMessages')" :unit="t('unit.perS')" :window-s="windowS" :marks="marks"
       :lines="[{ label: t('overview.dropped'), color: '--line-4' }, { label: t('overview.unwanted'), color: '--line-2' }]" />
   </div>
   <cluster-map v-if="nodes.length" :nodes="nodes" :cluster="cluster" />

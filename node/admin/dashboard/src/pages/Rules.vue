@@ -38,7 +38,7 @@ const list = useList(async (query) => {
   const page = await rulesApi.rules(query);
   void figuresFetch(page.data); // the figures follow: a list with many rules is there at once
   return page;
-}, filter, 5000, 20);
+}, filter, 5000, { firstLimit: 20 });
 const columns = computed(() => [
   { key: "enable", label: t("rule.on") },
   { key: "id", label: t("rule.rule"), isCode: true },

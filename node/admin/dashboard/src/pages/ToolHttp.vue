@@ -2,6 +2,7 @@
 <script setup lang="ts">
 import { useI18n } from "vue-i18n";
 import { mayAct } from "../lib/session";
+import ApiReference from "../components/ApiReference.vue";
 import PageHead from "../components/PageHead.vue";
 
 const { t } = useI18n();
@@ -24,4 +25,5 @@ const publish = `curl -u KEY:SECRET -H 'Content-Type: application/json' \\\n  -d
     <pre class="payload" tabindex="0">{{ publish }}</pre>
     <p v-if="mayAct()"><router-link to="/settings/keys">{{ t("http.keys") }}</router-link></p>
   </section>
+  <api-reference :url="docs.href" />
 </template>

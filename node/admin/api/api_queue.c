@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/api/subject.h"
+#include "node/admin/api_call.h"
+#include "node/admin/kit/ask.h"
+#include "node/admin/routes.h"
+
+/* What waits in a client's queue. Only administrators may see payloads that are meant for a client. */
+
+struct queue_call {
+    struct bytes client_id;
+    struct inspect_buf buf;
+    enum inspect result;
+};
+
+static void queue_call(struct shard *sh, void *arg)
+{
+    struct queue_call *x = arg;
+    x->result = inspect_queue(sh, x->client_id, &x->buf);
+}
+
+static json_t *row(const struct inspect_queued *m)
+{
+    json_t *o = json_object();
+    json_put(o, "topic", json_of_bytes(bytes_of(m->text, m->topic_n)));
+    json_put(o, "qos", json_of_u64(m->qos));
+    json_put(o, "inflight", json_boolean(m->is_inflight));
+    json_put(o, "publish_at", json_of_time(m->created_ms));
+    json_put(o, "payload_size", json_of_u64(m->payload_size));
+    json_put(o, "payload", subject_base64(bytes_of(m->text + m->topic_n, m->payload_n)));
+    return o;
+}
+
+static void list(struct api_call *c)
+{
+    struct queue_call x = {.client_id = api_param_bytes(c, 0)};
+    const struct inspect_queued *m;
+    size_t at = 0;
+    shard_ask(c->env->conf.io, node_home(c->env->conf.node, x.client_id), queue_call, &x);
+    if (x.result == INSPECT_NONE) {
+        api_fail(c, 404, "CLIENTID_NOT_FOUND", "There is no client of this id.");
+        return;
+    }
+    json_t *rows = json_array();
+    while ((m = inspect_next(&x.buf, &at)))
+        json_push(rows, row(m));
+    api_reply(c, 200, rows);
+    inspect_buf_fini(&x.buf);
+}
+
+API_SHAPE(queued_shape, "queued_message", API_HAS("topic", STRING, "Its topic"),
+          API_HAS("qos", INT, "As the client gets it"),
+          API_HAS("inflight", BOOL, "Whether it was sent, and waits for its acknowledgement"),
+          API_HAS("publish_at", TIME, "When the broker took it"),
+          API_HAS("payload_size", INT, "Bytes of its payload"),
+          API_HAS("payload", STRING, "The first 256 bytes, in base64"));
+
+const struct api_route api_routes_queue[] = {
+    {.method = API_GET,
+     .path = "/clients/{clientid}/queue",
+     .scope = API_FINDING,
+     .role = API_ADMIN,
+     .run = list,
+     .answer = API_LIST,
+     .shape = &queued_shape,
+     .tag = "Clients",
+     .summary = "The first 100 messages of its queue, but for those that are only on disk",
+     .refusals = "404 CLIENTID_NOT_FOUND"},
+    {0},
+};

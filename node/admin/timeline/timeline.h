@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_ADMIN_TIMELINE_TIMELINE_H
+#define COVEY_ADMIN_TIMELINE_TIMELINE_H
+
+/* What has changed on this node: logins, changes, bans, reloads, starts and alarms. The latest events of each
+ * kind are kept, so that many of one kind do not push out the others. They are also appended to the file
+ * `timeline` of the data directory, one JSON object a line, and so survive a restart. Admin thread only. */
+
+#include "node/admin/kit/json.h"
+#include "proto/base/log.h"
+
+struct admin_reload;
+struct alarm;
+struct api_call;
+struct timeline;
+
+enum timeline_kind {
+    TIMELINE_LOGIN,
+    TIMELINE_CHANGE,
+    TIMELINE_BAN,
+    TIMELINE_RELOAD,
+    TIMELINE_NODE,
+    TIMELINE_ALARM,
+    TIMELINE_KINDS
+};
+#define TIMELINE_KIND_NAMES "login|change|ban|reload|node|alarm"
+enum { TIMELINE_EVENTS_MAX = 2000 /* of each kind */, TIMELINE_TEXT_MAX = 400 };
+
+/* Texts may be NULL. Longer ones than TIMELINE_TEXT_MAX are cut. */
+struct timeline_event {
+    enum timeline_kind kind;
+    const char *event; /* "alarm_on" */
+    const char *by, *address, *subject, *text;
+};
+
+/* Reads the file, skipping damaged lines, and records the start. The arguments outlive the timeline. */
+struct timeline *timeline_new(const char *data_dir, const char *node, const char *version,
+                              struct log_sink *log);
+/* Records the stop. Accepts NULL. */
+void timeline_free(struct timeline *t);
+/* Does nothing if t is NULL. */
+void timeline_add(struct timeline *t, const struct timeline_event *e);
+/* The rows of one kind, the oldest first. Borrowed. */
+const json_t *timeline_rows(const struct timeline *t, enum timeline_kind kind);
+const char *timeline_kind_name(enum timeline_kind kind);
+/* True at most once a minute: anybody can fail to log in, and must not push out the logins of others. */
+bool timeline_takes_failed_login(struct timeline *t);
+
+/* ---- timeline_events.c: what is recorded ---- */
+
+/* A call of the HTTP API that is no GET, and has been answered. Of its body, only a name is recorded. */
+void timeline_add_call(const struct api_call *c);
+void timeline_add_alarm(struct timeline *t, const struct alarm *m);
+void timeline_add_reload(struct timeline *t, const struct admin_reload *r);
+
+#endif

@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/timeline/timeline.h"
+
+#include "node/admin/accounts.h"
+#include "node/admin/api_call.h"
+#include "node/admin/reload.h"
+#include "proto/base/check.h"
+
+/* The path with its parameters decoded, and the name that the body gives. */
+static void call_write(struct text *out, const struct api_call *c)
+{
+    static const char *const names[] = {"as", "who", "username", "user_id", "id", "name", "topic"};
+    uint32_t param = 0;
+    text_printf(out, "%s ", api_method_name(c->route->method));
+    for (const char *p = c->route->path; *p; p++) {
+        text_append(out, *p == '{' ? api_param_bytes(c, param++) : bytes_of(p, 1));
+        p += *p == '{' ? strcspn(p, "}") : 0;
+    }
+    for (size_t i = 0; i < array_len(names); i++)
+        if (json_str(c->body, names[i]))
+            text_printf(out, " %s", json_str(c->body, names[i]));
+    if (json_is_boolean(json_object_get(c->body, "enable")))
+        text_printf(out, " enable=%s", json_bool(c->body, "enable", false) ? "true" : "false");
+    text_printf(out, "%c", 0);
+}
+
+void timeline_add_call(const struct api_call *c)
+{
+    struct timeline *t = c->env->timeline;
+    const char *path = c->route->path;
+    struct timeline_event e = {
+        .kind = TIMELINE_LOGIN, .event = path + 1, .by = c->who.name, .address = c->who.address};
+    struct text subject = {0};
+    if (strcmp(path, "/login") == 0 && c->status == 401 && timeline_takes_failed_login(t)) {
+        e.event = "login_failed";
+        e.by = account_find(c->env->accounts, ACCOUNT_USER, e.by) ? e.by : NULL; /* it may be a password */
+    } else if (c->status >= 300) {
+        return;
+    } else if (strcmp(path, "/login") != 0 && strcmp(path, "/logout") != 0) {
+        call_write(&subject, c);
+        e.kind = bytes_starts(bytes_str(path), bytes_str("/banned")) ? TIMELINE_BAN : TIMELINE_CHANGE;
+        e.event = "api";
+        e.subject = subject.p;
+        e.text = e.kind == TIMELINE_BAN ? json_str(c->body, "reason") : NULL;
+    }
+    timeline_add(t, &e);
+    text_fini(&subject);
+}
+
+void timeline_add_alarm(struct timeline *t, const struct alarm *m)
+{
+    timeline_add(t, &(struct timeline_event){.kind = bytes_starts(bytes_str(m->name), bytes_str("node_"))
+                                                         ? TIMELINE_NODE
+                                                         : TIMELINE_ALARM,
+                                             .event = m->until_ms ? "alarm_off" : "alarm_on",
+                                             .subject = m->name,
+                                             .text = m->until_ms ? NULL : m->message});
+}
+
+/* Long values, such as all rules and connectors, are not shown. */
+static void change_write(struct text *out, const struct admin_change *m)
+{
+    enum { VALUE_MAX = 40 };
+    text_printf(out, "%s%s", out->n ? "; " : "", m->key);
+    if (strlen(m->before) <= VALUE_MAX && strlen(m->after) <= VALUE_MAX)
+        text_printf(out, ": %s -> %s", m->before, m->after);
+}
+
+void timeline_add_reload(struct timeline *t, const struct admin_reload *r)
+{
+    struct text changes = {0};
+    for (size_t i = 0; r->is_good && i < r->changed_n; i++)
+        change_write(&changes, &r->changed[i]);
+    text_printf(&changes, "%c", 0);
+    timeline_add(t, &(struct timeline_event){.kind = TIMELINE_RELOAD,
+                                             .event = r->is_good ? "reloaded" : "reload_failed",
+                                             .subject = changes.p,
+                                             .text = r->is_good ? NULL : r->fault});
+    text_fini(&changes);
+}
