@@ -13,6 +13,8 @@ import shutil
 import subprocess
 import tempfile
 
+from tree import blank
+
 BUILDS = ("release", "dev", "asan")
 
 # Folders without I/O, clock, threads and randomness of their own.
@@ -179,14 +181,27 @@ def compile_alone(command, scratch, names):
     return {names[0]: next((line for line in result.stderr.split("\n") if "error:" in line), result.stderr[:300])}
 
 
+def leading_headers(tree):
+    """The headers with which a source file of the build begins: the build has compiled them alone."""
+    folder = build_folder(tree)
+    if not folder:
+        return set()
+    with open(os.path.join(folder, "compile_commands.json"), encoding="utf-8") as file:
+        built = {os.path.relpath(entry["file"], tree.root) for entry in json.load(file)}
+    firsts = (re.match(r'\s*#include "([^"]+)"', blank(tree.text(name), keep_strings=True)) for name in built & set(tree.c_files))
+    return {first[1] for first in firsts if first}
+
+
 def headers_compile_alone(tree):
+    """Clang reads every header. Gcc, which the build uses, reads those that the build does not compile alone."""
     # Most generated or inline code is allowed to be unused; everything else is an error.
     flags = ["-std=c11", "-fsyntax-only", "-Wall", "-Wextra", "-Werror", "-Wno-unused-function", *compile_flags(tree)]
     compilers = [c for c in ("gcc", "clang") if shutil.which(c)]
     if len(compilers) < 2:
         yield "gcc and clang are needed"
-    inputs = {name: with_includes(tree, name) for name in tree.headers}
     for compiler in compilers:
+        skipped = leading_headers(tree) if compiler == "gcc" else ()
+        inputs = {name: with_includes(tree, name) for name in tree.headers if name not in skipped}
         passed = Passed(tree, compiler, flags)
         with tempfile.TemporaryDirectory() as scratch:
             errors = in_batches(functools.partial(compile_alone, [compiler, *flags], scratch), passed.unknown(inputs), 30)
