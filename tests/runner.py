@@ -67,7 +67,7 @@ SUITES = {"quick": "unit tests, tidy and a smoke test: one build, no root",
 SCRIPT_PATH = {"races": "conformance/run", "mutants": "sim/mutants/run", "smoke": "e2e/run", "kills": "e2e/run", "sizes": "e2e/run",
                "image": "deploy/run", "models": "model/run", "edge": "conformance/run", "edges": "conformance/run"}
 # Rows of parts that wait more than they compute: all others run beside them.
-WAITING = (("e2e", "chaos"), ("deploy", "browser", "edge"))
+WAITING = (("e2e", "chaos", "edge"), ("deploy", "browser"))
 # Linux weighs processes by session before it looks at each one's niceness.
 STEP_BACK = ["sh", "-c", '{ echo 5 >/proc/self/autogroup; } 2>/dev/null; exec nice -n 5 "$@"', "sh"]
 # C tests that have threads run under ThreadSanitizer as well.

@@ -16,7 +16,7 @@ import tempfile
 import unittest
 
 from engine import CACHE, ROOT, make_base_tar, run
-from harness import Port, until
+from harness import Port, made_once, until
 from mqttlib import Client
 
 RELEASE = os.path.join(ROOT, "build", "release")
@@ -29,10 +29,13 @@ def package():
     for program in ("cmake", "dpkg-shlibdeps", "dpkg-deb"):
         if not shutil.which(program):
             raise unittest.SkipTest(f"there is no {program}")
-    os.makedirs(RELEASE, exist_ok=True)
-    alone = ("flock", os.path.join(RELEASE, "build.lock"))      # tests/e2e builds in this folder too
-    run(*alone, "cmake", "--preset", "release", cwd=ROOT)
-    run(*alone, "cmake", "--build", "--preset", "release", "--target", "package", cwd=ROOT)
+
+    def make(_):
+        os.makedirs(RELEASE, exist_ok=True)
+        alone = ("flock", os.path.join(RELEASE, "build.lock"))      # tests/e2e builds in this folder too
+        run(*alone, "cmake", "--preset", "release", cwd=ROOT)
+        run(*alone, "cmake", "--build", "--preset", "release", "--target", "package", cwd=ROOT)
+    made_once("package", make)
     return max(glob.glob(os.path.join(RELEASE, "covey_*.deb")), key=os.path.getmtime)
 
 
@@ -52,7 +55,7 @@ def ready_tar(tar=READY_TAR, more=()):
     if not os.path.exists(BASE_TAR):
         make_base_tar(BASE_TAR)
     with tempfile.TemporaryDirectory(prefix="package-", dir=CACHE) as folder:
-        run("tar", "-C", folder, "-xf", BASE_TAR)
+        run("tar", "-C", folder, "-xf", ready_tar() if more else BASE_TAR)
         shutil.copy("/etc/resolv.conf", folder + "/etc/resolv.conf")
         chroot = ("chroot", folder, "env", "DEBIAN_FRONTEND=noninteractive", "apt-get", "-q")
         run(*chroot, "update")

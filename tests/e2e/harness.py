@@ -39,8 +39,7 @@ import wire  # noqa: E402
 from broker import Port, is_mosquitto, to_yaml  # noqa: E402,F401
 
 START_SECONDS_MAX = 20      # generous: a sanitizer build on a busy machine
-RUN_FOLDER = os.environ.get("COVEY_RUN_FOLDER")     # of all modules that ./run starts
-FULL_HASH_COST = {"LD_PRELOAD": ""}                 # the environment of a broker without cheap_hashes.c
+FULL_HASH_COST = {"LD_PRELOAD": ""}     # the environment of a broker without cheap_hashes.c
 
 
 def program():
@@ -85,7 +84,7 @@ def _own_folder() -> str:
 
 def made_once(name: str, make: Callable[[str], object]) -> str:
     """The path of a file or folder that make(path) creates once for all modules of a run. Nobody may change it."""
-    path = os.path.join(RUN_FOLDER or _own_folder(), name)
+    path = os.path.join(os.environ.get("COVEY_RUN_FOLDER") or _own_folder(), name)
     with open(f"{path}.lock", "a+", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not os.fstat(lock.fileno()).st_size:
@@ -106,7 +105,7 @@ def preloadable(source: str) -> str:
 def environment(more=None):
     """The environment of a broker: names that steer the tests would be taken for misspelt configuration keys."""
     plain = {k: v for k, v in os.environ.items() if not k.startswith("COVEY_")}
-    if RUN_FOLDER:
+    if os.environ.get("COVEY_CHEAP_HASHES"):
         plain["LD_PRELOAD"] = preloadable("tests/e2e/cheap_hashes.c")
         plain["ASAN_OPTIONS"] = plain.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
     return {**plain, **(more or {})}
