@@ -33,6 +33,13 @@ class Line:
             self.is_cut = True
             self._break()
 
+    def say(self, data: bytes) -> None:
+        """Sends bytes to each client in the server's place."""
+        with self.guard:
+            for sock in self.peers:
+                if sock.getsockname()[1] == self.port:
+                    sock.sendall(data)
+
     def silence(self) -> None:
         """Swallows all bytes, and closes nothing."""
         with self.guard:

@@ -93,6 +93,27 @@ class Client(BridgeCase):
                 self.await_source(node, "mqtt:in connected received=0")
                 self.assertNotIn("in/#", hub.cli("ctl", "subscriptions", "list").stdout)
 
+    def test_a_broken_line_and_a_reload_bring_nothing_old(self) -> None:
+        hub = self.node()
+        line, sender = Line(self, hub.port), self.peer(hub)
+        sender.publish("in/door", b"open", qos=0, retain=True)
+        sender.barrier()
+        line.cut()
+        node = self.node(rules(line.port))
+        listener = self.peer(node, "in/#", "new/#")
+        line.restore()
+        self.assertEqual(self.take(listener).topic, "in/door")
+        line.cut()
+        line.restore()
+        sender.publish("in/queued", b"x", qos=1)
+        came = self.before(listener, "in/queued")
+        self.reload(node, rules(line.port, "new/#"))
+        until(lambda: "new/#" in hub.ask("subscriptions", "list"), WAIT, node.log)
+        for topic in ("in/old", "new/end"):
+            sender.publish(topic, b"x", qos=1, expect=(0, 0x10))
+        came += self.before(listener, "new/end")
+        self.assertEqual([topic for topic, _ in came if topic != "in/queued"], [])      # QoS 1 may come twice
+
     def test_servers_without_mqtt_5(self) -> None:
         """One refuses the version, and the other ends the connection as if the CONNECT were malformed."""
         hub = Mosquitto(self)
@@ -158,7 +179,7 @@ class Messages(BridgeCase):
         settings["rule_engine.actions"]["http"] = {"full": {"connector": "down", "resource_opts": {"max_buffer_messages": 3}}}
         settings["rule_engine.rules"]["in"]["actions"].append("http:full")
         node = self.node(settings)
-        until(lambda: "mqtt:in connected" in node.ask("rules", "sources"), WAIT, node.log)
+        until(lambda: "in/#" in hub.ask("subscriptions", "list"), WAIT, node.log)
         listener, sender = self.peer(node, "in/#"), self.peer(hub)
         for n in range(6):
             sender.publish("in/1", b"%d" % n, qos=1)

@@ -8,6 +8,7 @@ from typing import Any
 from actions import ActionCase
 from harness import Port, certs, until
 from hook_server import Server
+from line import Line
 from servers import Database, InfluxDb, Kafka, MariaDb, Redis
 from test_rules import Receiver
 
@@ -192,6 +193,24 @@ class MySql(ActionCase):
         self.send(sender, "row", range(3, 6))
         self.shows(node, "row", "queuing=0 success=6 failed=0")
         self.assertEqual(db.ask("SELECT n FROM plant.heat ORDER BY n"), [str(n) for n in range(6)])
+
+    def test_the_error_with_which_mysql_8_ends_an_idle_connection(self) -> None:
+        """MariaDB ends such a connection without a word, so the line sends MySQL's error 4031."""
+        db = MariaDb(self)
+        db.ask("CREATE DATABASE plant; CREATE TABLE plant.heat (n INT)")
+        line = Line(self, db.port)
+        node = self.node({**self.settings({"server": f"127.0.0.1:{line.port}", "database": "plant"}, row={"sql": "INSERT INTO heat VALUES (${item})"}),
+                          "rule_engine.rules": {"row": {"sql": 'FOREACH payload.v FROM "row"', "actions": ["mysql:row"]}}})
+        sender = self.connected(node, "a")
+        self.send(sender, "row", [[0]])
+        self.shows(node, "row", "queuing=0 success=1 failed=0")
+        error = b"\xff" + (4031).to_bytes(2, "little") + b"#HY000The client was disconnected by the server because of inactivity."
+        line.say(len(error).to_bytes(3, "little") + b"\x01" + error)
+        line.cut()
+        line.restore()
+        self.send(sender, "row", [[1, 2, 3]])
+        self.shows(node, "row", "queuing=0 success=4 failed=0")
+        self.assertEqual(db.ask("SELECT n FROM plant.heat ORDER BY n"), ["0", "1", "2", "3"])
 
 
 class Influx(ActionCase):
