@@ -136,11 +136,12 @@ export function operate({ browser, url }) {
       const lasting = { clean: false, properties: { sessionExpiryInterval: 60 } };
       let twin;
       for (let i = 0; i < 5; i++) twin = await connect("twin", lasting);
+      await page.goto(`${url}#/clients/twin`);
+      await page.getByTestId("story").getByText("Two clients seem to use it").waitFor();
       await twin.subscribeAsync("orders/#", { qos: 1 });
       await twin.endAsync();
       await (await connect("office")).publishAsync("orders/7", "two crates", { qos: 1 });
-      await page.goto(`${url}#/clients/twin`);
-      await page.getByTestId("story").getByText(/two clients seem to use it/i).waitFor();
+      await page.getByTestId("story").getByText("twin is offline since").waitFor();
       await page.getByTestId("queue").getByText("two crates").waitFor();
       await page.getByTestId("why-events").getByText("It said goodbye").waitFor();
       same(await page.title(), "twin - Clients - Covey");

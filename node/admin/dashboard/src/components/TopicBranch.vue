@@ -11,6 +11,7 @@ import { name, plain } from "../lib/names";
 import { previewOf } from "../lib/payload";
 import { usePoll } from "../lib/poll";
 
+defineOptions({ name: "TopicBranch" });
 const ROWS = 100;
 const ROWS_MAX = 3200;
 // below: "" or a topic with a slash at its end. search: the rows are whole topics, and do not open.
