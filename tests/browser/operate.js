@@ -8,6 +8,7 @@ import { passwordSet } from "./rules.js";
 
 const mqtt = createRequire(join(env.DASHBOARD, "package.json"))("mqtt");
 const STEPS_MAX = 3;
+const SERVER_BUSY = 0x89; // on a busy machine, the check of a password may not get its turn
 
 // Runs a task with the page of an administrator, and ends its clients afterwards.
 function task(browser, url, run, allowed = []) {
@@ -113,8 +114,8 @@ export function operate({ browser, url }) {
       await page.getByText("In flight").waitFor();
       await page.getByTestId("ban").click();
       await page.getByRole("dialog").locator(".el-select").first().click();
-      await page.getByRole("option", { name: "Network" }).click();
-      await page.locator("#ban-who").fill("127.0.0.0/8");
+      await page.getByRole("option", { name: "Client ids like" }).click();
+      await page.locator("#ban-who").fill("^[.]+$|^bystander");
       await page.getByTestId("ban-save").click();
       await page.getByText("Connected clients that this hits: 2 (.., bystander).").waitFor();
       await page.getByRole("button", { name: "Cancel" }).click();
@@ -133,7 +134,7 @@ export function operate({ browser, url }) {
       await page.getByTestId("story").getByText("用户名或密码错误").waitFor();
       await page.getByTestId("language").click();
 
-      const lasting = { clean: false, properties: { sessionExpiryInterval: 60 } };
+      const lasting = { clean: false, properties: { sessionExpiryInterval: 3600 } };
       let twin;
       for (let i = 0; i < 5; i++) twin = await connect("twin", lasting);
       await page.goto(`${url}#/clients/twin`);
@@ -215,7 +216,9 @@ export function operate({ browser, url }) {
       await turnOn("Connected clients that this hits: 1 (anonymous).");
       const refusal = (promise) => promise.then(() => 0, (e) => e.code);
       same(await refusal(connect("again", { port })), 0x87, "without a user name");
-      same(await refusal(connect("again", { ...login, password: "wrong" })), 0x86, "with a wrong password");
+      let code;
+      await until(async () => (code = await refusal(connect("again", { ...login, password: "wrong" }))) !== SERVER_BUSY, "the password is checked", 60);
+      same(code, 0x86, "with a wrong password");
       same(await refusal(press.publishAsync("press/1", "x", { qos: 1 })), 0, "its own topic");
       same(await refusal(press.publishAsync("other", "x", { qos: 1 })), 0x87, "another topic");
     })],

@@ -20,8 +20,12 @@ class Switches(ApiClusterCase):
         return [row["in_force"] for row in api.get("/device_switches").data if row["name"] == name]
 
     def code(self, node: Any, **login: object) -> int:
-        with node.client() as client:
-            return int(client.connect(expect=None, **login).reason)
+        def attempt() -> list[int]:
+            with node.client() as client:
+                reason = int(client.connect(expect=None, **login).reason)
+            return [] if reason in (0x88, 0x89) else [reason]      # it still fetches its users, or the machine is busy
+
+        return int(until(attempt, WAIT, "the node decides")[0])
 
     def test_all_nodes_follow_also_one_that_was_away(self) -> None:
         nodes, api = self.api_cluster()

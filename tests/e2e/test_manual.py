@@ -117,7 +117,7 @@ class Completion(Case):
 
     def test_words(self):
         self.offers((["st"], ["start", "stop"]), (["--config", "x.yaml", "st"], ["start", "stop"]),
-                    (["ctl", "cli"], ["clients"]), (["ctl", "clients", ""], ["kick", "list", "show"]),
+                    (["ctl", "cli"], ["clients"]), (["ctl", "clients", ""], ["kick", "list", "refused", "show"]),
                     (["ctl", "-c", "x", "ban", "d"], ["del"]), (["help", "pi"], ["pid", "ping"]),
                     (["completion", ""], ["bash", "fish", "zsh"]), (["config", "e"], ["explain"]),
                     (["passwd", "d"], ["delete"]), (["ctl", "nonsense", ""], []))
