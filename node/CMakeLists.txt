@@ -15,7 +15,7 @@ covey_prefer_compile_time() # the simulators spend their time in the folders abo
 add_subdirectory(import)
 add_subdirectory(plugins)
 add_subdirectory(rules)
-if(COVEY_SANITIZE AND NOT COVEY_FUZZ)
+if(COVEY_SANITIZE MATCHES "address" AND NOT COVEY_FUZZ)
   add_compile_options(-O0) # no test computes much in the folders below
 endif()
 add_subdirectory(io)
