@@ -273,7 +273,7 @@ class ToMqtt(ToServer):
     def test_one_that_ends_the_connection_holds_up_no_others(self):
         """Before MQTT 5 a broker has no other word for a message that it does not take."""
         server = Mosquitto(self, "max_packet_size 2000")
-        node = self.to(server, "${t}")
+        node = self.to(server, "${t}", proto_ver="v4")
         server.kill()
         self.publish(self.connected(node, "a"), [0], t="x" * 5000)
         for name in "bcd":
@@ -284,7 +284,7 @@ class ToMqtt(ToServer):
     def test_one_that_always_ends_the_connection_is_given_up(self):
         """After a minute, when the broker takes the next message of the same client."""
         server = Mosquitto(self, "max_packet_size 2000")
-        came, node = self.listener(server), self.to(server, "${t}")
+        came, node = self.listener(server), self.to(server, "${t}", proto_ver="v4")
         sender = self.connected(node, "a")
         self.publish(sender, [0], t="x" * 5000)
         for n in range(5):
