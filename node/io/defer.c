@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/io/io.h"
 
+#include "node/io/grace_period.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -9,6 +10,8 @@
 #include <urcu-call-rcu.h>
 
 #ifdef __SANITIZE_THREAD__
+char io_grace_period;
+
 /* Grace periods are ordered inside liburcu, which is not instrumented: ThreadSanitizer cannot see that what
  * is freed here is out of everybody's reach. */
 const char *__tsan_default_suppressions(void);
@@ -28,6 +31,7 @@ static void deferred_run(struct rcu_head *head)
 {
     struct deferred *d = container_of(head, struct deferred, head);
 
+    GRACE_PERIOD_PASSED();
     d->fn(d->p);
     free(d);
 }

@@ -4,6 +4,7 @@
 #include "node/core/session/will.h"
 #include "cluster/io/cluster_io.h"
 #include "node/core/own_time.h"
+#include "node/io/grace_period.h"
 #include "node/io/io_private.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -334,6 +335,7 @@ static void worker_turn(struct worker *w)
 {
     int wait_ms = 0;
 
+    GRACE_PERIOD_TURN_ENDED();
     if (list_is_empty(&w->again) && list_is_empty(&w->handshakes) && mailbox_sleep(&w->mailbox)) {
         rcu_thread_offline();
         w->is_offline = true;
