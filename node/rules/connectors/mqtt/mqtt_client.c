@@ -13,6 +13,7 @@
 enum { READ_BYTES = 64 << 10 };
 
 static const char connection_ended[] = "the connection has ended";
+static const char no_answer[] = "the server does not answer";
 static const char not_a_broker[] = "the server does not answer as an MQTT broker";
 
 bool mqtt_connector_validate(const json_t *c, char error[CONNECTOR_ERROR_MAX])
@@ -207,8 +208,7 @@ enum mqtt_next mqtt_client_wait(struct mqtt_client *m, uint32_t timeout_ms, stru
 bool mqtt_client_await(struct mqtt_client *m, struct mqtt_packet *p)
 {
     enum mqtt_next next = mqtt_client_wait(m, option_request_ms(m->conf.connector), p);
-    return next == MQTT_NEXT_PACKET ||
-           (next == MQTT_NEXT_NONE && option_fail(m->error, "the server does not answer"));
+    return next == MQTT_NEXT_PACKET || (next == MQTT_NEXT_NONE && option_fail(m->error, "%s", no_answer));
 }
 
 bool mqtt_client_drain(struct mqtt_client *m)
@@ -268,13 +268,13 @@ bool mqtt_client_adopt(struct mqtt_client *m, int fd, const struct mqtt_login *l
 }
 
 /* Some servers of MQTT 3.1.1 close the connection at a CONNECT of MQTT 5. A refused user or password is not
- * tried twice, since servers count failed logins. */
+ * tried twice, since servers count failed logins. A silent server gets one request_timeout. */
 static bool may_fall_back(const struct mqtt_client *m, const struct mqtt_login *login)
 {
     if (m->connack.code == RC_UNSUPPORTED_PROTOCOL_VERSION)
         return login->fallback != MQTT_FALLBACK_NEVER && (login->version == MQTT_V5 || login->is_bridge);
     return login->fallback == MQTT_FALLBACK_ON_FAILURE && login->version == MQTT_V5 && !m->has_spoken_v5 &&
-           m->connack.code < RC_BAD_USER_NAME_OR_PASSWORD;
+           m->connack.code < RC_BAD_USER_NAME_OR_PASSWORD && strcmp(m->error, no_answer) != 0;
 }
 
 bool mqtt_client_open(struct mqtt_client *m, const struct mqtt_login *login)
