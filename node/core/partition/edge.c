@@ -86,7 +86,7 @@ static void tunnel_try(struct edge *e)
     e->credit = TUNNEL_WINDOW_BYTES;
     e->consumed = 0;
     if (e->state == EDGE_ASKING) {
-        bytes_put(endpoint_send(sh, &e->end, MESSAGE_ASK, 0, 0, e->id.n), e->id);
+        bytes_put(request_send(sh, &e->end, e->partition, MESSAGE_ASK, 0, e->id.n), e->id);
         return;
     }
     edge_hand_over(e);
@@ -183,7 +183,7 @@ static void on_named(struct edge *e, const struct shard_message *m)
     if (wish == WISH_DISCARD) /* the leader has answered, so the commit is worth waiting for */
         e->deadline_ms = e->shard->now_ms + CONNACK_WAIT_MS;
     enum message_kind kind = wish == WISH_DISCARD ? MESSAGE_DISCARD : MESSAGE_OPEN;
-    bytes_put(endpoint_send(e->shard, &e->end, kind, 0, m->number, e->hello.n), e->hello);
+    bytes_put(request_send(e->shard, &e->end, e->partition, kind, m->number, e->hello.n), e->hello);
 }
 
 static void on_packets(struct edge *e, const struct shard_message *m)
@@ -281,7 +281,7 @@ void edges_on_link(struct shard *sh, uint32_t peer)
 static void on_deadline(struct edge *e)
 {
     if (e->state == EDGE_OPEN) {
-        conn_close(e->conn, RC_SERVER_UNAVAILABLE, no_leader, CONN_END_CUT_OFF);
+        conn_close(e->conn, RC_SERVER_BUSY, no_leader, CONN_END_CUT_OFF);
         return;
     }
     struct connect k = connect_of(e);

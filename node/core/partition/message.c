@@ -7,7 +7,7 @@
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
-enum { HEAD_BYTES = 22, FRAME_FULL_BYTES = 56 << 10 };
+enum { HEAD_BYTES = 22, LEADERSHIP_BYTES = 17, FRAME_FULL_BYTES = 56 << 10 };
 
 struct open_frame {
     struct list link;
@@ -166,6 +166,26 @@ uint8_t *endpoint_send(struct shard *sh, const struct endpoint *e, enum message_
     return message_add(
         sh, e->peer, e->to,
         &(struct shard_message){.kind = kind, .code = code, .id = e->id, .number = number, .n = (uint32_t)n});
+}
+
+/* ---- leaders ---- */
+
+uint8_t *request_send(struct shard *sh, const struct endpoint *e, uint32_t partition, enum message_kind kind,
+                      uint64_t number, size_t n)
+{
+    const struct leadership *lead = &sh->partitions->leaders[partition].lead;
+    uint8_t *at = endpoint_send(sh, e, kind, 0, number, LEADERSHIP_BYTES + n);
+    *at++ = (uint8_t)partition;
+    return be64_put(be64_put(at, lead->group_id), lead->epoch);
+}
+
+struct partition *request_take(const struct shard *sh, const struct shard_message *m, struct bytes *rest)
+{
+    if (m->n < LEADERSHIP_BYTES || m->body[0] >= PARTITIONS_MAX)
+        return NULL;
+    *rest = bytes_of(m->body + LEADERSHIP_BYTES, m->n - LEADERSHIP_BYTES);
+    return partition_led(sh->partitions,
+                         &(struct leadership){m->body[0], be64_get(m->body + 1), be64_get(m->body + 9)});
 }
 
 uint32_t leader_link(const struct shard *sh, uint32_t partition)

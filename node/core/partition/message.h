@@ -4,7 +4,11 @@
 
 /* The messages in frames between shards, and the tables of the endpoints that they are for.
  *
- *     u8 kind | u8 code | be64 id | be64 number | be32 length | body */
+ *     u8 kind | u8 code | be64 id | be64 number | be32 length | body
+ *
+ * A *request* is the first message of a stream or a tunnel. Its body begins with the leadership that it is
+ * for: u8 partition | be64 group id | be64 epoch. No other leadership takes it. A request may be held up on a
+ * link while its sender goes on with another leader, and must not reach a later leadership of the same node. */
 
 #include "node/core/partition/state.h"
 
@@ -16,15 +20,15 @@ enum message_kind {
     MESSAGE_ROUTES_ACK,    /* the answer to either */
 
     /* From a source to a destination (stream_out.h). id: the stream's. */
-    MESSAGE_STREAM_OPEN, /* code: the partition, or DESTINATION_NODE; number: the source's epoch; be64 source,
-                            be64 incarnation */
+    MESSAGE_STREAM_OPEN, /* code: 1 if it is for the local sessions, and else a request; number: the source's
+                            epoch; be64 source, be64 incarnation */
     MESSAGE_PUBLISH,     /* number: the message's; code: 1 for a fence; be64 origin, be32 pick, an entry of
                             publish_entry.h */
     /* And back (stream_in.h). */
     MESSAGE_ANSWER,       /* all up to the number are safe; code: a failure of this last one */
     MESSAGE_STREAM_RESET, /* the destination does not have the stream */
 
-    /* From an edge to a leader (edge.h). id: the tunnel's. */
+    /* From an edge to a leader (edge.h). id: the tunnel's. The first four are requests. */
     MESSAGE_ASK,     /* the client id */
     MESSAGE_OPEN,    /* number: the last connection, as MESSAGE_NAMED had it; a Hello of tunnel.proto */
     MESSAGE_DISCARD, /* the same */
@@ -86,6 +90,13 @@ struct endpoint *endpoint_find(const struct endpoints *all, const struct shard_m
 /* As message_add(), to the other end. */
 uint8_t *endpoint_send(struct shard *sh, const struct endpoint *e, enum message_kind kind, uint8_t code,
                        uint64_t number, size_t n);
+
+/* As endpoint_send(), for a request to the known leader of a partition. */
+uint8_t *request_send(struct shard *sh, const struct endpoint *e, uint32_t partition, enum message_kind kind,
+                      uint64_t number, size_t n);
+/* The partition that a request is for, and the rest of its body. NULL: this shard does not have that
+ * leadership. */
+struct partition *request_take(const struct shard *sh, const struct shard_message *m, struct bytes *rest);
 
 /* The link by which the leader of a partition is reached now; LINKS: there is none. */
 uint32_t leader_link(const struct shard *sh, uint32_t partition);

@@ -22,12 +22,6 @@ static struct bytes number_key(void)
     return bytes_str("number");
 }
 
-static struct partition *partition_find(const struct shard *sh, const struct leadership *lead)
-{
-    struct partition *p = sh->partitions->led[lead->partition];
-    return p && p->lead.group_id == lead->group_id && p->lead.epoch == lead->epoch ? p : NULL;
-}
-
 /* ---- closing ---- */
 
 static void sessions_drop(struct partition *p)
@@ -68,7 +62,7 @@ void partition_free(struct partition *p)
 
 void partition_close(struct shard *sh, const struct leadership *lead)
 {
-    struct partition *p = partition_find(sh, lead);
+    struct partition *p = partition_led(sh->partitions, lead);
     if (p)
         partition_free(p);
 }
@@ -137,7 +131,7 @@ void partition_open(struct shard *sh, const struct leadership *lead, struct stor
 
 void partition_set_room(struct shard *sh, const struct leadership *lead, bool has_room)
 {
-    struct partition *p = partition_find(sh, lead);
+    struct partition *p = partition_led(sh->partitions, lead);
     if (p)
         p->has_room = has_room;
 }
@@ -154,7 +148,7 @@ static void batch_end(struct partition *p)
 
 void partition_on_stored(struct shard *sh, const struct leadership *lead)
 {
-    struct partition *p = partition_find(sh, lead);
+    struct partition *p = partition_led(sh->partitions, lead);
     if (p && p->failure == OK)
         batch_end(p);
 }

@@ -166,6 +166,13 @@ static inline bool conn_is_replaying(struct conn *c)
     return c->is_tunnel && tunnel_of(c)->is_replay;
 }
 
+/* NULL: the shard does not have this leadership. */
+static inline struct partition *partition_led(const struct partitions *all, const struct leadership *lead)
+{
+    struct partition *p = all->led[lead->partition];
+    return p && p->lead.group_id == lead->group_id && p->lead.epoch == lead->epoch ? p : NULL;
+}
+
 /* The partitions that this node leads, a bit each, as far as a shard has heard. all may be NULL. */
 static inline uint64_t partitions_led_here(const struct partitions *all)
 {

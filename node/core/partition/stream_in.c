@@ -172,12 +172,13 @@ void stream_marks_fini(struct shard *sh, struct marks *all)
 void stream_on_open(struct shard *sh, const struct shard_message *m)
 {
     struct partitions *all = sh->partitions;
-    struct partition *p = m->code < PARTITIONS_MAX ? all->led[m->code] : NULL;
-    if (m->n != 16 || (!p && m->code != DESTINATION_NODE) || endpoint_find(&all->inlets, m))
+    struct bytes source = message_body(m);
+    struct partition *p = m->code ? NULL : request_take(sh, m, &source);
+    if ((!p && !m->code) || source.n != 16 || endpoint_find(&all->inlets, m))
         return; /* its first message is answered by a reset */
-    struct mark *mark = mark_get(p ? &p->marks : &all->marks, be64_get(m->body));
-    if (mark->incarnation != be64_get(m->body + 8)) {
-        mark->incarnation = be64_get(m->body + 8);
+    struct mark *mark = mark_get(p ? &p->marks : &all->marks, be64_get(source.p));
+    if (mark->incarnation != be64_get(source.p + 8)) {
+        mark->incarnation = be64_get(source.p + 8);
         mark->highest = mark->epoch = 0;
     }
     if (m->number < mark->epoch) /* a deposed leader */

@@ -159,8 +159,9 @@ static void line_open(struct line *l)
                      is_to_node ? p->lead.partition : l->destination);
     uint64_t source =
         p ? p->lead.partition : hash_u64(partition_member(&sh->node->conf.id), sh->number) | 1ull << 63;
-    uint8_t code = (uint8_t)(is_to_node ? DESTINATION_NODE : l->destination);
-    uint8_t *at = endpoint_send(sh, &l->end, MESSAGE_STREAM_OPEN, code, p ? p->lead.epoch : 0, 16);
+    uint64_t epoch = p ? p->lead.epoch : 0;
+    uint8_t *at = is_to_node ? endpoint_send(sh, &l->end, MESSAGE_STREAM_OPEN, 1, epoch, 16)
+                             : request_send(sh, &l->end, l->destination, MESSAGE_STREAM_OPEN, epoch, 16);
     be64_put(be64_put(at, source), p ? p->lead.group_id : sh->node->tag);
     line_pump(l);
 }

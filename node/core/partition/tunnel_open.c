@@ -22,21 +22,22 @@ struct handover {
     struct bytes subscribes; /* packets */
 };
 
-static struct partition *partition_of(const struct shard *sh, struct bytes client_id)
+static bool partition_has_id(const struct partition *p, struct bytes client_id)
 {
-    return sh->partitions->led[node_partition(sh->node, client_id)];
+    return node_partition(p->shard->node, client_id) == p->lead.partition;
 }
 
 /* A session whose end is not committed yet counts as there, so that a clean start waits for the commit. */
 void tunnel_on_ask(struct shard *sh, const struct shard_message *m)
 {
-    struct partition *p = partition_of(sh, message_body(m));
-    if (!p) {
+    struct bytes id;
+    struct partition *p = request_take(sh, m, &id);
+    if (!p || !partition_has_id(p, id)) {
         message_reply(sh, m, MESSAGE_LEADER_RESET, 1, 0);
         return;
     }
-    const struct session *s = session_find_in(sh, p, message_body(m));
-    bool is_there = s || persist_may_be_ending(&p->persist, session_id_hash(sh, message_body(m)));
+    const struct session *s = session_find_in(sh, p, id);
+    bool is_there = s || persist_may_be_ending(&p->persist, session_id_hash(sh, id));
     message_reply(sh, m, MESSAGE_NAMED, is_there, s ? s->connection : 0);
 }
 
@@ -140,11 +141,11 @@ static void connect(struct tunnel *t, const struct session *s, struct hello *hel
         connect_accept(&t->conn, &hello->connect, &hello->connack, hello->connection);
 }
 
-static bool handover_read(struct handover *h, struct bytes *hello, const struct shard_message *m)
+/* *hello is the request's body before, and its Hello afterwards. */
+static bool handover_read(struct handover *h, struct bytes *hello)
 {
-    struct cursor c = cursor_of(message_body(m));
+    struct cursor c = cursor_of(*hello);
     uint32_t n, count;
-    h->passed = m->number;
     return cursor_u32(&c, &n) && cursor_bytes(&c, n, hello) && cursor_u32(&c, &count) &&
            count <= UINT16_MAX && cursor_bytes(&c, 2 * count, &h->open) &&
            cursor_bytes(&c, cursor_left(&c), &h->subscribes);
@@ -169,17 +170,21 @@ static struct tunnel *tunnel_new(struct partition *p, const struct hello *hello,
 
 void tunnel_on_open(struct shard *sh, const struct shard_message *m)
 {
-    struct bytes encoded = message_body(m);
-    struct handover handover = {0};
+    struct handover handover = {.passed = m->number};
+    struct bytes encoded;
     struct hello hello;
-    if (endpoint_find(&sh->partitions->tunnels, m) ||
-        (m->kind == MESSAGE_REOPEN && !handover_read(&handover, &encoded, m)) || !hello_read(&hello, encoded))
+    struct partition *p = request_take(sh, m, &encoded);
+    if (!p) {
+        message_reply(sh, m, MESSAGE_LEADER_RESET, 1, 0);
         return;
-    struct partition *p = partition_of(sh, hello.client_id);
-    struct session *s = p ? session_find_in(sh, p, hello.client_id) : NULL;
+    }
+    if (endpoint_find(&sh->partitions->tunnels, m) ||
+        (m->kind == MESSAGE_REOPEN && !handover_read(&handover, &encoded)) || !hello_read(&hello, encoded))
+        return;
+    struct session *s = session_find_in(sh, p, hello.client_id);
     /* A request that is late must not end a newer connection. */
     bool is_late = m->kind != MESSAGE_REOPEN && m->number != (s ? s->connection : 0);
-    struct tunnel *t = p && !is_late ? tunnel_new(p, &hello, m) : NULL;
+    struct tunnel *t = partition_has_id(p, hello.client_id) && !is_late ? tunnel_new(p, &hello, m) : NULL;
     if (!t)
         message_reply(sh, m, MESSAGE_LEADER_RESET, 1, 0);
     else if (m->kind == MESSAGE_REOPEN)

@@ -98,10 +98,19 @@ static void peer_send(enum message_kind kind, uint8_t code, uint64_t id, uint64_
     turn();
 }
 
+static void peer_request(const struct leadership *to, enum message_kind kind, uint64_t id, uint64_t number,
+                         struct bytes rest)
+{
+    uint8_t body[1024] = {(uint8_t)to->partition};
+    assert_true(rest.n < sizeof body - 17);
+    const uint8_t *end = bytes_put(be64_put(be64_put(body + 1, to->group_id), to->epoch), rest);
+    peer_send(kind, 0, id, number, bytes_of(body, (size_t)(end - body)));
+}
+
 #define peer_packet(text) peer_send(MESSAGE_PACKET, 0, TUNNEL, 0, bytes_of(text, sizeof(text) - 1))
 
-/* Connects a client of partition 0, with MQTT 3.1.1 and a persistent session. */
-static void tunnel_open(uint64_t id)
+/* The Hello of a client of partition 0, with MQTT 3.1.1 and a persistent session; from malloc(). */
+static struct bytes hello_of(uint64_t id)
 {
     uint8_t body[] = "\0\4MQTT\4\0\0\0\0\2?a";
     const struct bytes whole = bytes_of(body, sizeof body - 1);
@@ -111,9 +120,13 @@ static void tunnel_open(uint64_t id)
     struct connect k;
     struct fault fault;
     assert_true(decode_connect(body, whole.n, &k, &fault));
-    const struct bytes hello =
-        hello_new(&(struct conn){.settings = &t.b->settings}, &k, whole, bytes_str(""), id);
-    peer_send(MESSAGE_OPEN, 0, id, 0, hello);
+    return hello_new(&(struct conn){.settings = &t.b->settings}, &k, whole, bytes_str(""), id);
+}
+
+static void tunnel_open(uint64_t id)
+{
+    const struct bytes hello = hello_of(id);
+    peer_request(&lead, MESSAGE_OPEN, id, 0, hello);
     free((void *)(uintptr_t)hello.p);
     assert_false(packet_was_sent(PACKET_CONNACK));
     commit();
@@ -232,7 +245,7 @@ static void nothing_behind_a_fence_is_sent_before_a_commit(void **state)
 {
     (void)state;
     peer_send(MESSAGE_ROUTES_ACK, 0, lead.epoch, subscribe(), bytes_str(""));
-    peer_send(MESSAGE_STREAM_OPEN, 0, STREAM, 1, bytes_of((const uint8_t[16]){1}, 16));
+    peer_request(&lead, MESSAGE_STREAM_OPEN, STREAM, 1, bytes_of((const uint8_t[16]){1}, 16));
     is_sent_at_once(1, "t", false); /* the first one waits until packet ids are reserved */
     commit();
     t.sent_n = 0;
@@ -245,6 +258,26 @@ static void nothing_behind_a_fence_is_sent_before_a_commit(void **state)
     assert_true(is_sent_at_once(5, "t", false));
 }
 
+/* Whether the leader goes on with the client's connection in a new tunnel. */
+static bool is_reopened(const struct leadership *to, uint64_t tunnel)
+{
+    uint8_t body[512] = {0};
+    const struct bytes hello = hello_of(TUNNEL);
+    const uint8_t *end = be32_put(bytes_put(be32_put(body, hello.n), hello), 0);
+    free((void *)(uintptr_t)hello.p);
+    peer_request(to, MESSAGE_REOPEN, tunnel, 0, bytes_of(body, (size_t)(end - body)));
+    return sent_take(MESSAGE_PACKETS, 0).id == tunnel;
+}
+
+/* Packets follow such a request that another leader may have answered since. */
+static void a_request_for_another_leadership_is_refused(void **state)
+{
+    (void)state;
+    assert_false(is_reopened(&(struct leadership){0, lead.group_id, lead.epoch + 1}, 21));
+    assert_false(is_reopened(&(struct leadership){0, lead.group_id + 1, lead.epoch}, 22));
+    assert_true(is_reopened(&lead, 23));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -253,6 +286,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_partition_with_unknown_routes_gets_every_message, setup, teardown),
         cmocka_unit_test_setup_teardown(a_new_tunnel_puts_a_fence_into_the_stream, setup, teardown),
         cmocka_unit_test_setup_teardown(nothing_behind_a_fence_is_sent_before_a_commit, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_request_for_another_leadership_is_refused, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
