@@ -4,7 +4,9 @@
 #include "cluster/io/sockaddr.h"
 #include "proto/base/clock.h"
 
+#include <errno.h>
 #include <event2/buffer.h>
+#include <event2/listener.h>
 #include <getopt.h>
 #include <inttypes.h>
 #include <sodium.h>
@@ -35,7 +37,22 @@ static void on_input(evutil_socket_t fd, short what, void *arg)
         command_run(line);
 }
 
-static bool options_read(int argc, char **argv, const char **cluster)
+static void on_accept(struct evconnlistener *listener, evutil_socket_t fd, struct sockaddr *from, int n,
+                      void *arg)
+{
+    (void)listener, (void)from, (void)n, (void)arg;
+    host_accept(node.host, fd);
+}
+
+static struct evconnlistener *listener_new(const struct net_addr *at)
+{
+    struct sockaddr_storage address;
+    socklen_t n = sockaddr_of(&address, at, AF_UNSPEC);
+    return evconnlistener_new_bind(node.base, on_accept, NULL, LEV_OPT_CLOSE_ON_FREE | LEV_OPT_REUSEABLE, -1,
+                                   (struct sockaddr *)&address, (int)n);
+}
+
+static bool options_read(int argc, char **argv, const char **cluster, struct net_addr *address)
 {
     struct host_conf *conf = &node.conf;
     for (int option; (option = getopt(argc, argv, "e:z:m:l:c:")) != -1;) {
@@ -54,11 +71,11 @@ static bool options_read(int argc, char **argv, const char **cluster)
     }
     if (argc - optind != 3)
         return false;
-    conf->self.name = argv[optind];
+    conf->name = argv[optind];
     conf->dir = argv[optind + 2];
     /* The secret follows from the cluster's name, so anybody who reaches the port could join. */
-    return *conf->self.name && net_addr_parse(&conf->self.address, argv[optind + 1], 0) &&
-           net_addr_is_loopback(&conf->self.address);
+    return *conf->name && net_addr_parse(address, argv[optind + 1], 0) &&
+           net_addr_is_loopback(address);
 }
 
 int main(int argc, char **argv)
@@ -66,8 +83,9 @@ int main(int argc, char **argv)
     static struct log_sink log = {.level = LOG_INFO, .write = log_write};
     static struct secret secret;
     const char *cluster = "covey";
+    struct net_addr address;
     multiraft_conf_default(&node.conf.raft);
-    if (!options_read(argc, argv, &cluster) || sodium_init() < 0) {
+    if (!options_read(argc, argv, &cluster, &address) || sodium_init() < 0) {
         fputs(usage, stderr);
         return 2;
     }
@@ -77,7 +95,8 @@ int main(int argc, char **argv)
     node.conf.secret = &secret;
     node.conf.raft.log = &log;
     node.conf.on_event = workload_on_event;
-    enum err e = host_new(&node.host, &node.conf);
+    struct evconnlistener *listener = listener_new(&address);
+    enum err e = listener ? host_new(&node.host, &node.conf) : err_of_bind(errno);
     if (e != OK) {
         fprintf(stderr, "covey-raft-node: %s\n", err_name(e));
         return 1;
@@ -88,6 +107,7 @@ int main(int argc, char **argv)
     event_base_dispatch(node.base);
     event_free(input);
     evbuffer_free(lines);
+    evconnlistener_free(listener);
     host_free(node.host);
     workload_fini();
     event_base_free(node.base);

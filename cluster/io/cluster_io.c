@@ -182,6 +182,11 @@ struct net_addr cluster_io_advertise(const struct cluster_io *c)
     return c->conf.mesh.advertise;
 }
 
+const struct secret *cluster_io_secret(const struct cluster_io *c)
+{
+    return &c->secret;
+}
+
 /* ---- figures --------------------------------------------------------------------------------------- */
 
 const char *cluster_fault_name(enum cluster_fault f)

@@ -15,6 +15,7 @@
 #include "node/mesh/mesh.h"
 
 struct cluster_io;
+struct secret;
 
 enum cluster_dns {
     CLUSTER_DNS_NONE,
@@ -44,6 +45,10 @@ struct cluster_io_conf {
     /* Takes a bag for a shard. Called on the cluster thread; does not block. */
     void (*post)(void *ctx, uint32_t shard, struct mailbag *bag);
     void *post_ctx;
+    /* Takes an accepted socket that begins with HANDSHAKE_RAFT_PREFIX, of which nothing is read yet. Called on
+     * the cluster thread. NULL: such connections are refused. */
+    void (*take_raft)(void *ctx, int fd);
+    void *raft_ctx;
     struct log_sink *log;
 };
 
@@ -64,6 +69,9 @@ void cluster_io_free(struct cluster_io *c);
 /* The port that is really bound, and what is advertised. */
 uint16_t cluster_io_port(const struct cluster_io *c);
 struct net_addr cluster_io_advertise(const struct cluster_io *c);
+
+/* The keys as they are now, which change with the secret file. On the cluster thread. */
+const struct secret *cluster_io_secret(const struct cluster_io *c);
 
 /* ---- from other threads --------------------------------------------------------------------------- */
 

@@ -70,7 +70,8 @@ void cconn_cut(struct cconn *cc)
     wire_end(cc);
     event_del(&cc->read_event);
     event_del(&cc->write_event);
-    close(cc->fd);
+    if (cc->fd >= 0)
+        close(cc->fd);
     list_del(&cc->link);
     if (is_dial) {
         counter_add(&c->counters.dials_failed, 1);
@@ -145,6 +146,22 @@ static enum cluster_fault shake_fault(enum handshake_result r)
         return CLUSTER_FAULT_HANDSHAKE_FORGED;
     }
     return CLUSTER_FAULT_HANDSHAKE_MALFORMED;
+}
+
+/* True: the connection was one of the replicated store, and is gone. */
+static bool raft_pass_on(struct cconn *cc)
+{
+    const struct cluster_io_conf *conf = &cc->c->conf;
+    const int fd = cc->fd;
+    uint8_t first = 0;
+
+    if (!conf->take_raft || cc->hs.state != HANDSHAKE_WAIT_HELLO || cc->hs_in_n ||
+        recv(fd, &first, 1, MSG_PEEK) != 1 || first != HANDSHAKE_RAFT_PREFIX)
+        return false;
+    cc->fd = -1;
+    cconn_cut(cc);
+    conf->take_raft(conf->raft_ctx, fd);
+    return true;
 }
 
 /* Never reads beyond the message that is due: what follows it is a record. */
@@ -324,7 +341,8 @@ static void on_readable(evutil_socket_t fd, short what, void *arg)
     case CCONN_CONNECTING:
         break;
     case CCONN_SHAKING:
-        shake_read(cc);
+        if (!raft_pass_on(cc))
+            shake_read(cc);
         break;
     case CCONN_OPEN:
         open_read(cc);

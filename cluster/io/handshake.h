@@ -34,6 +34,9 @@ enum {
     HANDSHAKE_MESSAGE_MAX = HANDSHAKE_HELLO_N,
 };
 
+/* A connection of the replicated store sends this byte before HELLO, and so can share the cluster's port. */
+enum { HANDSHAKE_RAFT_PREFIX = 'R' };
+
 enum handshake_side { HANDSHAKE_DIALLER, HANDSHAKE_ACCEPTOR };
 enum handshake_state { HANDSHAKE_WAIT_HELLO, HANDSHAKE_WAIT_REPLY, HANDSHAKE_WAIT_PROOF, HANDSHAKE_DONE };
 

@@ -12,6 +12,7 @@ covey_library(NAME cluster_raft SOURCES
   garbage.c
   group.c
   group_log.c
+  health.c
   inbox.c
   lead.c
   multiraft.c

@@ -389,6 +389,16 @@ void multiraft_group_info(const struct multiraft *m, uint32_t group, struct mult
                                          .is_config_committed = g->config_index <= g->commit};
 }
 
+bool multiraft_is_founded(const struct multiraft *m)
+{
+    return m->record.is_founded;
+}
+
+void multiraft_set_expect(struct multiraft *m, uint32_t expect)
+{
+    m->conf.expect = expect;
+}
+
 uint64_t multiraft_id(const struct multiraft *m)
 {
     return m->record.id;

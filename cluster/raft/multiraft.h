@@ -72,6 +72,9 @@ void multiraft_free(struct multiraft *m); /* NULL is fine; no commit is under wa
 /* All members, alive or not; this node may be among them. A member that is left out is forgotten, and its
  * copies are replaced at once. The node does nothing until it has been told. */
 void multiraft_set_members(struct multiraft *m, const uint64_t *members, uint32_t n, uint64_t now_ms);
+/* Changes multiraft_conf.expect. MULTIRAFT_NO_FOUNDING: this node founds no groups. */
+#define MULTIRAFT_NO_FOUNDING UINT32_MAX
+void multiraft_set_expect(struct multiraft *m, uint32_t expect);
 void multiraft_on_link(struct multiraft *m, uint64_t member, bool is_up, uint64_t now_ms);
 /* False: the frame is malformed; the host closes the link. */
 MUST_USE bool multiraft_on_frame(struct multiraft *m, uint64_t member, struct bytes frame, uint64_t now_ms);
@@ -164,6 +167,21 @@ struct multiraft_group_info {
     bool is_config_committed;
 };
 void multiraft_group_info(const struct multiraft *m, uint32_t group, struct multiraft_group_info *out);
+
+/* A group as the statuses of all members show it, also where this node has no copy. */
+struct multiraft_health {
+    uint64_t leader;   /* the member that serves the group; 0: none is heard */
+    uint32_t voters_n; /* 0: no copy is known */
+    struct multiraft_voter {
+        uint64_t member;
+        bool is_lost;  /* its member is forgotten, or has another disk */
+        bool has_copy; /* it is heard, and has the group */
+    } voters[CONFIG_SERVERS_MAX];
+};
+void multiraft_health(const struct multiraft *m, uint32_t group, struct multiraft_health *out);
+/* Whether this node has ever heard of groups. */
+bool multiraft_is_founded(const struct multiraft *m);
+
 uint64_t multiraft_id(const struct multiraft *m); /* this node's Raft id */
 
 #endif

@@ -7,7 +7,7 @@
  *     state.c                      the clock, faults, events, peers by id
  *     outbox.c, witness.c          frames to peers; the check of their disks
  *     group.c                      one copy: log, votes, applying, cutting
- *     status.c                     what nodes say about themselves
+ *     status.c, health.c           what nodes say about themselves, and what follows for a group
  *     lead.c, reconfigure.c        a leadership; the moves of its group
  *     fill_send.c, fill_receive.c  the filling of a copy
  *     founding.c, recovery.c       where groups come from

@@ -98,6 +98,7 @@ covey_library(NAME node_admin SOURCES
   kit/offload.c
   kit/openapi.c
   kit/process.c
+  kit/replication_view.c
   kit/retained_walk.c
   kit/route.c
   kit/text.c

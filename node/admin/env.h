@@ -57,6 +57,7 @@ struct admin_conf {
     struct node *node;
     struct writer *writer;
     struct store *store;
+    const struct replication_ops *replication; /* NULL: sessions are not replicated */
     const struct cluster_view_ops *cluster; /* NULL: the node is alone; else it outlives the admin */
     const char *cluster_name;
     bool had_members;        /* the store knew other nodes at the start */

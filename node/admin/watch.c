@@ -3,6 +3,7 @@
 
 #include "node/admin/bridges.h"
 #include "node/admin/kit/process.h"
+#include "node/admin/kit/replication_view.h"
 #include "node/admin/metrics/expiries.h"
 #include "node/admin/plugins/watch_plugins.h"
 #include "node/admin/rules/action_alarms.h"
@@ -219,6 +220,7 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     acl_look(env, now_ms);
     secrets_look(env, now_ms);
     cluster_look(env, now_ms);
+    replication_alarms(&env->alarms, env->conf.replication, now_ms);
     conflicts_alarms(&env->conflicts, &env->alarms, bans_conflicts(env->conf.node), now_ms);
     action_alarms_check(&env->alarms, env->conf.rule_registry, now_ms);
     bridges_alarms_check(&env->alarms, env->conf.bridges, now_ms);

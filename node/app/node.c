@@ -109,13 +109,17 @@ static enum err rights_make(struct parts *p)
 
 static enum err replication_make(struct parts *p, struct partition_conf *partitions)
 {
-    struct cluster_io_conf cc;
-    if (!p->conf->cluster.enable)
+    const struct config_cluster *c = &p->conf->cluster;
+    struct replication_conf rc = {.data_dir = p->conf->node.data_dir,
+                                  .map_bytes_max = p->conf->storage.map_size,
+                                  .zone = c->zone,
+                                  .expect = (uint32_t)c->expect,
+                                  .serves_without_majority = c->without_majority == WITHOUT_MAJORITY_SERVE};
+    if (!c->enable)
         return OK;
-    cluster_conf_of(&cc, p->conf);
-    cc.log = p->log;
-    cc.shards = (uint32_t)p->conf->node.workers;
-    return replication_new(&p->replication, partitions, &cc, p->conf->node.data_dir);
+    cluster_conf_of(&rc.cluster, p->conf);
+    rc.cluster.log = p->log;
+    return replication_new(&p->replication, partitions, &rc);
 }
 
 static bool has_members(const struct node *n)
@@ -166,6 +170,7 @@ static enum err core_start(struct parts *p)
     nc.limits = p->limits = limits_new(nc.seed);
     limits_address_source_set(p->limits, io_address_usage);
     enum err e = replication_make(p, &nc.partitions);
+    nc.had_no_partitions = replication_is_new(p->replication);
     if (e == OK)
         e = node_new(&p->node, &nc);
     acl_unref(acl); /* the shards have their own */
@@ -218,6 +223,7 @@ static enum err cluster_make(struct parts *p)
     cc.shards = (uint32_t)p->conf->node.workers;
     cc.post = to_worker;
     cc.post_ctx = p;
+    replication_share_port(p->replication, &cc);
     return cluster_io_new(&p->cluster, &cc);
 }
 
@@ -321,6 +327,7 @@ static enum err admin_start(struct parts *p)
         .writer = p->writer,
         .store = p->store,
         .cluster = p->cluster ? &p->cluster_view : NULL,
+        .replication = replication_ops(p->replication),
         .cluster_name = p->conf->cluster.name,
         .had_members = has_members(p->node),
         .secret_file = p->conf->cluster.secret_file,

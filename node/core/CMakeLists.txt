@@ -38,7 +38,11 @@ covey_library(NAME node_core SOURCES
   partition/dispatch.c
   partition/edge.c
   partition/edge_relay.c
+  partition/flush.c
   partition/hello.c
+  partition/import_in.c
+  partition/import_out.c
+  partition/import_piece.c
   partition/message.c
   partition/outbox.c
   partition/partition.c
@@ -91,6 +95,7 @@ covey_library(NAME node_core SOURCES
   session/persist.c
   session/persist_seal.c
   session/pump.c
+  session/queue_chunk.c
   session/queue_disk.c
   session/session.c
   session/session_life.c

@@ -219,6 +219,8 @@ static void session_take_settings(struct session *s, struct conn *c, const struc
     s->since_ms = 0; /* its record says that it is online */
     will_tell(s);
     if (session_is_persistent(s)) {
+        if (c->shard->partitions && !s->partition)
+            c->shard->partitions->has_local_sessions = true;
         persist_session(s);
         for (uint32_t i = 0; i < s->subs_n && !was_persistent; i++)
             persist_sub(s->subs[i]);
@@ -453,6 +455,8 @@ static bool connect_granted(struct conn *c, struct connect *k, const uint8_t *bo
 
 bool connect_asked(struct conn *c, struct connect *k, const uint8_t *body, uint32_t n)
 {
+    if (c->shard->partitions && !edge_admits(c, k))
+        return false;
     if (k->client_id.n && claim_is_needed(c->shard, k->client_id)) {
         claim_begin(c, k, body, n);
         return true;

@@ -16,8 +16,7 @@ enum err node_new(struct node **out, const struct node_conf *conf)
     n->conf = *conf;
     n->settings = conf->settings;
     if (conf->partitions.count) {
-        CHECK(conf->is_clustered && conf->shards <= conf->partitions.count &&
-              conf->partitions.count <= PARTITIONS_MAX);
+        CHECK(conf->is_clustered && conf->partitions.count <= PARTITIONS_MAX);
         n->peers.partitions_unknown = UINT64_MAX >> (PARTITIONS_MAX - conf->partitions.count);
     }
     n->tag = hash_bytes(conf->id.b, NODE_ID_N, conf->epoch);
@@ -103,15 +102,20 @@ uint32_t node_partition(const struct node *n, struct bytes client_id)
 }
 
 /* With partitions, a client id's home is the shard that runs its partition whenever this node leads it. */
-uint32_t node_home_among(const struct node *n, struct bytes client_id, uint32_t shards)
+static uint32_t home_of(const struct node *n, struct bytes client_id, uint32_t shards, bool by_partition)
 {
     uint8_t h[crypto_shorthash_BYTES];
     if (shards == 1)
         return 0;
-    if (n->conf.partitions.count)
+    if (by_partition)
         return node_partition(n, client_id) % shards;
     crypto_shorthash(h, client_id.p, client_id.n, n->conf.home_key);
     return be32_get(h) % shards;
+}
+
+uint32_t node_home_among(const struct node *n, struct bytes client_id, uint32_t shards)
+{
+    return home_of(n, client_id, shards, n->conf.partitions.count != 0);
 }
 
 uint32_t node_home(const struct node *n, struct bytes client_id)
@@ -121,5 +125,6 @@ uint32_t node_home(const struct node *n, struct bytes client_id)
 
 uint32_t node_home_before(const struct node *n, struct bytes client_id)
 {
-    return node_home_among(n, client_id, n->conf.shards_before ? n->conf.shards_before : n->conf.shards);
+    return home_of(n, client_id, n->conf.shards_before ? n->conf.shards_before : n->conf.shards,
+ n->conf.partitions.count && !n->conf.had_no_partitions);
 }

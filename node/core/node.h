@@ -27,6 +27,7 @@ struct node_conf {
     uint64_t seed;          /* of hashes and random choices */
     uint8_t home_key[16];   /* of the hash that finds a client id's home; the same at each start */
     uint32_t shards_before; /* how many there were when the store was last used; 0: as many */
+    bool had_no_partitions; /* when the store was last used, so that client ids had other homes */
     uint64_t boot_wall_ms;
     struct node_id id;        /* of the data directory */
     uint64_t epoch;           /* of this start of it */

@@ -2,6 +2,7 @@
 #include "node/core/node.h"
 
 #include "node/core/access/bans_change.h"
+#include "node/core/partition/dispatch.h"
 #include "node/core/retain/delayed.h"
 #include "node/core/retain/retained.h"
 #include "node/core/roam/handoff.h"
@@ -32,5 +33,7 @@ enum err node_load(struct node *n)
     delayed_load(n);
     if (e == OK)
         e = retained_load(n);
+    for (uint32_t i = 0; e == OK && n->conf.partitions.count && i < n->conf.shards; i++)
+        e = partitions_load(n->shards[i]);
     return e == OK ? handoff_load(n) : e;
 }

@@ -164,6 +164,7 @@ struct mesh_info {
     uint64_t route_seq, routes;
     uint64_t ids_arbitrated;
     uint32_t health;
+    uint32_t seeds_n; /* addresses that were configured or resolved */
     struct hist_sum
         forwards; /* from a frame of messages being sent to all of it being answered, in milliseconds */
     uint64_t partitions, merges; /* peers that came back from the dead; sessions merged by it */

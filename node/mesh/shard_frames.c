@@ -9,15 +9,21 @@
 
 enum { HEAD_BYTES = 2 };
 
+/* A node of an older release takes no frames. */
+static enum peer_link_state link_state(const struct peer *p)
+{
+    if (p->is_dead || !(p->features & RPC_FEATURE_PARTITIONS))
+        return PEER_LINK_DEAD;
+    return p->wire ? PEER_LINK_UP : PEER_LINK_DOWN;
+}
+
 void shard_frames_on_link(struct mesh *m, struct peer *p)
 {
     if (!node_conf(m->node)->partitions.count)
         return;
     p->generation = ++m->generations;
     const struct peer_link link = {.peer = p->number,
-                                   .state = p->is_dead ? PEER_LINK_DEAD
-                                            : p->wire  ? PEER_LINK_UP
-                                                       : PEER_LINK_DOWN,
+                                   .state = link_state(p),
                                    .member = partition_member(&p->id),
                                    .generation = p->generation};
     for (uint32_t i = 0; i < m->shards_n; i++)

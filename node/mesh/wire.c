@@ -70,13 +70,19 @@ static void early_push(struct wire *w, enum rpc_op op, struct bytes body)
     mark_dirty(w);
 }
 
+static uint64_t own_features(const struct mesh *m)
+{
+    const uint64_t all = RPC_FEATURES;
+    return node_conf(m->node)->partitions.count ? (all & ~RPC_FEATURE_ADOPT) | RPC_FEATURE_PARTITIONS : all;
+}
+
 static void hello_send(struct wire *w)
 {
     struct mesh *m = w->mesh;
     const struct member *self = members_self(m->members);
     struct rpc_hello h = {.version = RPC_VERSION,
                           .version_min = RPC_VERSION_MIN,
-                          .features = RPC_FEATURES,
+                          .features = own_features(m),
                           .node_id = m->conf.id,
                           .epoch = m->conf.epoch,
                           .cluster = bytes_str(m->conf.cluster),
@@ -154,7 +160,7 @@ static void on_hello(struct wire *w, struct bytes body)
         return;
     }
     w->version = h.version < RPC_VERSION ? h.version : RPC_VERSION;
-    w->features = h.features & RPC_FEATURES;
+    w->features = h.features & own_features(m);
     w->peer_epoch = h.epoch;
     if (w->version < RPC_VERSION_MIN || w->version < h.version_min) {
         MESH_COUNT(m, PEERS_FOREIGN);

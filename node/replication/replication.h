@@ -11,17 +11,31 @@
  * tests run, has replication.c. All functions but the first do nothing for NULL. */
 
 #include "cluster/io/cluster_io.h"
-#include "node/core/partition/conf.h"
+#include "node/core/partition/status.h"
 
 struct io;
 struct replication;
 
-/* cluster and what it points at outlive the replication. Fills *partitions for node_new(). Where sessions are
- * not replicated, *out is NULL and *partitions untouched. */
+struct replication_conf {
+    struct cluster_io_conf cluster;
+    const char *data_dir;
+    uint64_t map_bytes_max;
+    const char *zone;
+    uint32_t expect; /* 0: as many as there are seeds */
+    bool serves_without_majority;
+};
+
+/* What conf points at outlives the replication. Fills *partitions for node_new(). Where sessions are not
+ * replicated, *out is NULL and *partitions untouched. */
 MUST_USE enum err replication_new(struct replication **out, struct partition_conf *partitions,
-                                  const struct cluster_io_conf *cluster, const char *data_dir);
+                                  const struct replication_conf *conf);
+/* Whether this data directory has never had a replicated store. */
+bool replication_is_new(const struct replication *r);
+/* Has the cluster's port pass on Raft's connections. Before cluster_io_new(). */
+void replication_share_port(struct replication *r, struct cluster_io_conf *cluster);
 /* The workers and the cluster thread run. */
 MUST_USE enum err replication_start(struct replication *r, struct io *io, struct cluster_io *cluster);
+const struct replication_ops *replication_ops(const struct replication *r);
 /* Gives this node's leads to other nodes. Returns when that is done, or after wait_ms. */
 void replication_hand_over(struct replication *r, uint32_t wait_ms);
 /* Closes the partitions and ends the thread, while the workers and the cluster thread still run. */

@@ -3,11 +3,28 @@
 #include "node/replication/replication.h"
 
 enum err replication_new(struct replication **out, struct partition_conf *partitions,
-                         const struct cluster_io_conf *cluster, const char *data_dir)
+                         const struct replication_conf *conf)
 {
-    (void)partitions, (void)cluster, (void)data_dir;
+    (void)partitions, (void)conf;
     *out = NULL;
     return OK;
+}
+
+bool replication_is_new(const struct replication *r)
+{
+    (void)r;
+    return false;
+}
+
+void replication_share_port(struct replication *r, struct cluster_io_conf *cluster)
+{
+    (void)r, (void)cluster;
+}
+
+const struct replication_ops *replication_ops(const struct replication *r)
+{
+    (void)r;
+    return NULL;
 }
 
 enum err replication_start(struct replication *r, struct io *io, struct cluster_io *cluster)

@@ -28,6 +28,9 @@ enum { RPC_VERSION = COVEY_RPC_VERSION, RPC_VERSION_MIN = COVEY_RPC_VERSION_MIN 
 #define RPC_FEATURE_WHETHER          (1ull << 9) /* PARCEL_STORED without a client id is a question */
 #define RPC_FEATURE_OWES_REFUSED \
     (1ull << 10) /* what a store refuses is owed, see publish_entry_may_be_owed() */
+/* SHARD_FRAME, and Raft on the cluster's port. A node that has it adopts no sessions. It is not among
+ * RPC_FEATURES, since it depends on the program. */
+#define RPC_FEATURE_PARTITIONS (1ull << 11)
 
 #define RPC_FEATURES                                                                              \
     (RPC_VERSION >= 2 ? RPC_FEATURE_ADOPT | RPC_FEATURE_RETAINED_DIGESTS | RPC_FEATURE_ADMIN |    \

@@ -92,10 +92,11 @@ size_t channel_backlog(const struct channel *c)
 static const char *handshake_take(struct channel *c, uint32_t *used)
 {
     uint8_t answer[HANDSHAKE_MESSAGE_MAX];
-    uint32_t answer_n, wanted = handshake_wants(&c->handshake);
+    const uint32_t prefix_n = c->handshake.state == HANDSHAKE_WAIT_HELLO;
+    uint32_t answer_n, wanted = prefix_n + handshake_wants(&c->handshake);
     if (c->in_n < wanted)
         return NULL;
-    if (handshake_on_message(&c->handshake, c->conf.secret, c->in, answer, &answer_n) != HANDSHAKE_OK)
+    if (handshake_on_message(&c->handshake, c->conf.secret, c->in + prefix_n, answer, &answer_n) != HANDSHAKE_OK)
         return "the handshake has failed: is the cluster's secret the same?";
     *used = wanted;
     evbuffer_add(c->out, answer, answer_n);
@@ -209,10 +210,10 @@ struct channel *channel_dial(const struct channel_conf *conf, const struct net_a
         close(fd);
         return NULL;
     }
-    uint8_t random[HANDSHAKE_RANDOM_N], hello[HANDSHAKE_HELLO_N];
+    uint8_t random[HANDSHAKE_RANDOM_N], hello[1 + HANDSHAKE_HELLO_N] = {HANDSHAKE_RAFT_PREFIX};
     struct channel *c = channel_new(conf, fd);
     randombytes_buf(random, sizeof random);
-    handshake_dial(&c->handshake, conf->secret, random, hello);
+    handshake_dial(&c->handshake, conf->secret, random, hello + 1);
     evbuffer_add(c->out, hello, sizeof hello);
     event_add(c->writable, NULL);
     return c;

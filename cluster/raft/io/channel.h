@@ -3,7 +3,7 @@
 #define COVEY_CLUSTER_RAFT_IO_CHANNEL_H
 
 /* One TCP connection that carries whole frames, with the handshake and the sealed records of cluster/io.
- * Inside the records each frame has a be32 length in front. */
+ * The dialler sends HANDSHAKE_RAFT_PREFIX first. Inside the records each frame has a be32 length in front. */
 
 #include "cluster/io/secret.h"
 #include "proto/rpc/net_addr.h"

@@ -138,7 +138,7 @@ static enum err node_open(struct host *h)
     conf.host = &functions;
     conf.ctx = h;
     conf.store = volume_store(h->volume);
-    conf.member = host_name_key(h->conf.self.name);
+    conf.member = host_name_key(h->conf.name);
     conf.zone = host_name_key(h->conf.zone);
     conf.wall_ms = wall_ms();
     randombytes_buf(&conf.seed, sizeof conf.seed);
@@ -214,14 +214,13 @@ enum err host_new(struct host **out, const struct host_conf *conf)
     struct links_conf links = {.base = conf->base,
                                .secret = conf->secret,
                                .log = conf->raft.log,
-                               .self = {host_name_key(conf->self.name), conf->self.address},
+                               .self = host_name_key(conf->name),
                                .frame_bytes_max = MULTIRAFT_FRAME_BYTES_MAX,
                                .on_link = on_link,
                                .on_frame = on_frame,
                                .ctx = h};
-    enum err e = links_new(&h->links, &links);
-    if (e == OK)
-        e = node_start(h);
+    h->links = links_new(&links);
+    enum err e = node_start(h);
     if (e != OK) {
         host_free(h);
         return e;
@@ -241,6 +240,18 @@ void host_free(struct host *h)
     free(h);
 }
 
+void host_accept(struct host *h, int fd)
+{
+    links_accept(h->links, fd);
+}
+
+void host_set_expect(struct host *h, uint32_t expect)
+{
+    h->conf.raft.expect = expect;
+    if (host_node(h))
+        multiraft_set_expect(h->node, expect);
+}
+
 void host_set_members(struct host *h, const struct host_member *members, uint32_t n)
 {
     struct link_target *targets = mem_alloc((n + 1) * sizeof *targets);
@@ -258,7 +269,7 @@ void host_set_members(struct host *h, const struct host_member *members, uint32_
 
 void host_set_mode(struct host *h, enum multiraft_mode mode)
 {
-    h->mode = mode;
-    if (host_node(h))
+    if (h->mode != mode && host_node(h))
         multiraft_set_mode(h->node, mode);
+    h->mode = mode;
 }

@@ -15,12 +15,12 @@ struct event_base;
 /* A member's name decides its placement, so it should outlive the member's disk and address. */
 struct host_member {
     const char *name;
-    struct net_addr address;
+    struct net_addr address; /* port 0: not known */
 };
 
 struct host_conf {
     struct event_base *base;
-    struct host_member self;
+    const char *name; /* of this member */
     const char *zone; /* NULL or empty: none */
     const struct secret *secret;
     const char *dir;
@@ -33,11 +33,15 @@ struct host_conf {
     void *ctx;
 };
 
-/* The objects of conf outlive the host. Errors as store_open_lmdb(), multiraft_new() and err_of_bind(). */
+/* The objects of conf outlive the host. Errors as store_open_lmdb() and multiraft_new(). */
 MUST_USE enum err host_new(struct host **out, const struct host_conf *conf);
 void host_free(struct host *h); /* NULL is fine */
 
-/* As multiraft_set_members() and multiraft_set_mode(); both hold for the node that follows one set aside. */
+/* Takes a socket that was accepted at this member's address. */
+void host_accept(struct host *h, int fd);
+
+/* As the functions of multiraft.h; they hold for the node that follows one set aside too. */
+void host_set_expect(struct host *h, uint32_t expect);
 void host_set_members(struct host *h, const struct host_member *members, uint32_t n);
 void host_set_mode(struct host *h, enum multiraft_mode mode);
 

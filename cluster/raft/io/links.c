@@ -1,18 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cluster/raft/io/links.h"
 
-#include "cluster/io/sockaddr.h"
 #include "cluster/raft/io/channel.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
 
-#include <errno.h>
 #include <event2/event.h>
-#include <event2/listener.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 enum { TICK_MS = 200, SILENCE_MS = 5000, HANDSHAKE_MS = 2000, STRANGERS_MAX = 64, GREETING_BYTES = 16 };
 
@@ -28,7 +24,6 @@ struct link {
 
 struct links {
     struct links_conf conf;
-    struct evconnlistener *listener;
     struct event *tick;
     struct list all;
     uint32_t strangers;
@@ -68,7 +63,7 @@ static void link_down(struct link *link, const char *reason)
 {
     const struct links_conf *conf = &link->links->conf;
     char address[NET_ADDR_TEXT_N];
-    if (link->channel && (link->is_up || reason != link->last_reason))
+    if (link->channel && link->target.member && (link->is_up || reason != link->last_reason))
         LOG(conf->log, LOG_INFO, "raft link_down peer=%s reason=\"%s\"",
             net_addr_text(address, &link->target.address), reason);
     link->last_reason = reason;
@@ -95,7 +90,7 @@ static void on_open(void *ctx)
     uint8_t greeting[GREETING_BYTES];
     if (!link->target.member)
         return;
-    be64_put(be64_put(greeting, link->links->conf.self.member), link->target.member);
+    be64_put(be64_put(greeting, link->links->conf.self), link->target.member);
     channel_send(link->channel, bytes_of(greeting, sizeof greeting), bytes_of(NULL, 0));
     link_up(link);
 }
@@ -105,7 +100,7 @@ static bool on_greeting(struct link *link, struct bytes frame)
 {
     struct links *l = link->links;
     struct link *old = frame.n == GREETING_BYTES ? link_find(l, be64_get(frame.p)) : NULL;
-    if (!old || be64_get(frame.p + 8) != l->conf.self.member)
+    if (!old || be64_get(frame.p + 8) != l->conf.self)
         return false;
     link->target = old->target;
     l->strangers--;
@@ -137,27 +132,16 @@ static struct channel_conf channel_conf_of(struct link *link)
     return (struct channel_conf){conf->base, conf->secret, &owner, link, conf->frame_bytes_max};
 }
 
-static void on_accept(struct evconnlistener *listener, evutil_socket_t fd, struct sockaddr *from, int n,
-                      void *arg)
+/* Of too many strangers the oldest gives way: an honest handshake is short, and the last one to be hit. */
+void links_accept(struct links *l, int fd)
 {
-    struct links *l = arg;
-    struct link_target stranger = {0};
-    (void)listener;
-    (void)n;
-    if (l->strangers == STRANGERS_MAX || !sockaddr_read(&stranger.address, from)) {
-        close(fd);
-        return;
+    list_each_safe (at, &l->all) {
+        if (l->strangers == STRANGERS_MAX && !link_at(at)->target.member)
+            link_free(link_at(at), "too many handshakes at once");
     }
-    struct link *link = link_new(l, stranger);
+    struct link *link = link_new(l, (struct link_target){0});
     struct channel_conf conf = channel_conf_of(link);
     link->channel = channel_accept(&conf, fd);
-}
-
-/* Without descriptors the listener would be ready all the time; the next tick enables it again. */
-static void on_accept_error(struct evconnlistener *listener, void *arg)
-{
-    (void)arg;
-    evconnlistener_disable(listener);
 }
 
 static void on_tick(evutil_socket_t fd, short what, void *arg)
@@ -165,11 +149,10 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     struct links *l = arg;
     (void)fd;
     (void)what;
-    evconnlistener_enable(l->listener);
     list_each_safe (at, &l->all) {
         struct link *link = link_at(at);
         struct channel_conf conf = channel_conf_of(link);
-        if (!link->channel && link->target.member > l->conf.self.member)
+        if (!link->channel && link->target.member > l->conf.self && link->target.address.port)
             link->channel = channel_dial(&conf, &link->target.address);
         else if (link->channel &&
                  mono_ms() - channel_heard_ms(link->channel) >= (link->is_up ? SILENCE_MS : HANDSHAKE_MS))
@@ -179,30 +162,15 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
 
 /* ---- the interface ---- */
 
-enum err links_new(struct links **out, const struct links_conf *conf)
+struct links *links_new(const struct links_conf *conf)
 {
-    struct sockaddr_storage address;
-    socklen_t n = sockaddr_of(&address, &conf->self.address, AF_UNSPEC);
     struct links *l = mem_zalloc(sizeof *l);
     l->conf = *conf;
     list_init(&l->all);
-    l->listener = evconnlistener_new_bind(conf->base, on_accept, l,
-                                          LEV_OPT_CLOSE_ON_FREE | LEV_OPT_CLOSE_ON_EXEC | LEV_OPT_REUSEABLE,
-                                          -1, (struct sockaddr *)&address, (int)n);
-    if (!l->listener) {
-        int error = errno;
-        char text[NET_ADDR_TEXT_N];
-        LOG(conf->log, LOG_ERROR, "raft listen_failed address=%s error=\"%s\"",
-            net_addr_text(text, &conf->self.address), strerror(error));
-        free(l);
-        return err_of_bind(error);
-    }
-    evconnlistener_set_error_cb(l->listener, on_accept_error);
     l->tick = event_new(conf->base, -1, EV_PERSIST, on_tick, l);
     CHECK(l->tick);
     event_add(l->tick, &(struct timeval){.tv_usec = TICK_MS * 1000L});
-    *out = l;
-    return OK;
+    return l;
 }
 
 void links_free(struct links *l)
@@ -212,7 +180,6 @@ void links_free(struct links *l)
     list_each_safe (at, &l->all) {
         link_free(link_at(at), "this node stops");
     }
-    evconnlistener_free(l->listener);
     event_free(l->tick);
     free(l);
 }
@@ -230,7 +197,7 @@ void links_set_members(struct links *l, const struct link_target *members, uint3
             link_free(link, "no longer a member");
     }
     for (uint32_t i = 0; i < n; i++) {
-        if (members[i].member != l->conf.self.member && !link_find(l, members[i].member))
+        if (members[i].member != l->conf.self && !link_find(l, members[i].member))
             link_new(l, members[i]);
     }
 }

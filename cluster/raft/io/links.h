@@ -16,23 +16,24 @@ struct event_base;
 
 struct link_target {
     uint64_t member;
-    struct net_addr address;
+    struct net_addr address; /* port 0: it is not dialled */
 };
 
 struct links_conf {
     struct event_base *base;
     const struct secret *secret;
     struct log_sink *log;
-    struct link_target self;
+    uint64_t self; /* this node's member key */
     uint32_t frame_bytes_max;
     void (*on_link)(void *ctx, uint64_t member, bool is_up);
     bool (*on_frame)(void *ctx, uint64_t member, struct bytes frame); /* false: close the link */
     void *ctx;
 };
 
-/* Listens at the node's own address. Errors as err_of_bind(), logged. */
-MUST_USE enum err links_new(struct links **out, const struct links_conf *conf);
+struct links *links_new(const struct links_conf *conf);
 void links_free(struct links *l); /* NULL is fine */
+/* Takes a socket that was accepted at this node's address. */
+void links_accept(struct links *l, int fd);
 /* Keeps links to these members and to no others. The node itself may be among them. */
 void links_set_members(struct links *l, const struct link_target *members, uint32_t n);
 /* Closes all links; they come up again by themselves. */

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/command/cluster_text.h"
 
+#include "node/admin/kit/replication_view.h"
+
 #include <stdio.h>
 
 enum { STATE_TEXT_MAX = 32, NUMBER_TEXT_MAX = 48 };
@@ -66,6 +68,7 @@ static void overview_put(struct text *out, const struct cluster_report *r)
     text_printf(out, ", %s, address %s, id %s\n", state_text(state, &info->self),
                 net_addr_text(addr, &info->self.addr), node_id_text(id, &info->self.id));
     text_printf(out, "ready       : %s\n", yes_no(info->is_ready));
+    replication_text_put(out, r->replication);
     text_printf(out, "health      : %u (0 is good; else this node is slow and waits longer for others)\n",
                 info->health);
     text_printf(out, "routes      : %llu, last change %llu\n", (unsigned long long)info->routes,
@@ -234,6 +237,7 @@ json_t *cluster_json(const struct cluster_report *r)
     if (!r->info)
         return o;
     overview_json(o, r);
+    replication_json_put(o, r->replication);
     json_t *members = json_array();
     json_push(members, member_json(r, &r->info->self));
     for (uint32_t i = 0; i < r->info->peers_n; i++)

@@ -12,6 +12,7 @@ struct cluster_report {
     const char *node;             /* name of this one */
     const char *cluster;          /* its name */
     const struct mesh_info *info; /* NULL: the node is alone */
+    const struct replication_ops *replication; /* NULL: sessions are not replicated */
     uint64_t mono_ms;             /* now, on both clocks */
     uint64_t wall_ms;
 };

@@ -3,6 +3,7 @@
 #include "node/admin/api_parts.h"
 #include "node/admin/command.h"
 #include "node/admin/command/cluster_text.h"
+#include "node/admin/kit/replication_view.h"
 #include "node/admin/replica/left_out.h"
 #include "node/admin/replica/pending.h"
 #include "proto/base/clock.h"
@@ -73,6 +74,7 @@ static void status_put(struct call *c, enum format format)
     struct mesh_info info;
     struct cluster_report r = {.node = node_conf(conf->node)->name,
                                .cluster = conf->cluster_name,
+.replication = conf->replication,
                                .mono_ms = mono_ms(),
                                .wall_ms = wall_ms()};
     if (!conf->cluster) {
@@ -284,6 +286,54 @@ static void forget(struct call *c)
         text_add(&c->out, "ok\n");
 }
 
+/* ---- recover: of covey-replicated alone, see docs/internals/partitions.md -------------------------- */
+
+#ifdef COVEY_REPLICATED
+enum { RECOVER_MS = 20000 };
+
+static bool recover_wait(struct call *c)
+{
+    const struct replication_ops *ops = c->env->conf.replication;
+    struct replication_status s;
+    ops->status(ops->ctx, &s);
+    if (s.state <= REPLICATION_DEGRADED || mono_ms() >= c->waiting.until_ms) {
+        c->status = s.state > REPLICATION_DEGRADED;
+        replication_text_put(&c->out, ops);
+        return false;
+    }
+    ops->recover(ops->ctx);
+    c->wait_ms = POLL_MS;
+    return true;
+}
+
+static void recover(struct call *c)
+{
+    const struct replication_ops *ops = c->env->conf.replication;
+    struct replication_status s = {0};
+    uint32_t empty = 0;
+    if (ops)
+        ops->status(ops->ctx, &s);
+    for (uint32_t i = 0; i < s.partitions_n; i++)
+        empty += s.partitions[i].state == REPLICATION_LOST && !s.partitions[i].copies_n;
+    const uint32_t lost = replication_count(&s, REPLICATION_LOST);
+    if (c->args_n && strcmp(c->args[0], "--accept-loss") != 0) {
+        call_fail(c, "Usage: cluster recover [--accept-loss]");
+    } else if (!lost) {
+        call_fail(c, "No partition is lost. A node that is down counts as lost only after cluster forget.");
+    } else if (!c->args_n) {
+        c->status = 1;
+        text_printf(&c->out,
+                    "%u partitions would go on from their longest copy, and may lose their newest messages and "
+                    "sessions.\n%u partitions have no copy left, and would start empty.\n"
+                    "To do so: covey ctl cluster recover --accept-loss\n",
+                    lost - empty, empty);
+    } else {
+        c->waiting.until_ms = mono_ms() + RECOVER_MS;
+        c->produce = recover_wait;
+    }
+}
+#endif
+
 /* ---- drain ---------------------------------------------------------------------------------------- */
 
 static void drain_call(struct mesh *m, void *arg)
@@ -401,6 +451,10 @@ const struct command commands_cluster[] = {
     {"cluster", "forget", "<name|id>", "Take out a dead node that will not come back", 1, 1, COMMAND_CHANGES,
      forget},
     {"cluster", "force-leave", "<name|id>", "Same as cluster forget", 1, 1, COMMAND_CHANGES, forget},
+#ifdef COVEY_REPLICATED
+    {"cluster", "recover", "[--accept-loss]", "Go on without the copies of sessions that are lost for good", 0, 1,
+     COMMAND_CHANGES, recover},
+#endif
     {"cluster", "drain", "[--rate N] [--wait SECONDS] [--stop]",
      "Move all clients to the other nodes, before maintenance", 0, 4, COMMAND_CHANGES, drain},
     {0},

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/kit/figures.h"
 
+#include "node/admin/kit/replication_view.h"
 #include "node/admin/kit/ask.h"
 #include "proto/base/check.h"
 
@@ -133,6 +134,18 @@ static void add_cluster_io(struct figures *f)
     }
 }
 
+static void add_replication(struct figures *f)
+{
+    struct replication_status s;
+    if (!f->replication)
+        return;
+    f->replication->status(f->replication->ctx, &s);
+    stat_add(f, "replication.leads.count", s.nodes[0].leads);
+    stat_add(f, "replication.copies.count", s.nodes[0].copies);
+    stat_add(f, "replication.degraded.count", replication_count(&s, REPLICATION_DEGRADED));
+    stat_add(f, "replication.unavailable.count", replication_count(&s, REPLICATION_UNAVAILABLE));
+}
+
 /* Zeros once the thread has ended, so that the names stay the same. */
 static void add_cluster(struct figures *f)
 {
@@ -149,6 +162,7 @@ static void add_cluster(struct figures *f)
     for (int i = 0; i < MESH_COUNTERS_N; i++)
         metric_add(f, mesh_counter_name((enum mesh_counter)i), t.counters[i]);
     add_cluster_io(f);
+    add_replication(f);
 }
 
 void figures_gather(struct figures *f)

@@ -262,6 +262,9 @@ struct config_cluster {
     uint64_t claim_timeout_ms;
     uint64_t forward_timeout_ms;
     uint64_t drain_rate; /* clients a second */
+    uint64_t expect;     /* 0: auto */
+    const char *zone;
+    enum config_without_majority { WITHOUT_MAJORITY_SERVE, WITHOUT_MAJORITY_REFUSE } without_majority;
 };
 
 struct config_http {

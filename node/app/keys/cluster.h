@@ -6,7 +6,25 @@
 
 /* clang-format off */
 
+/* The keys of covey-replicated alone, see docs/internals/partitions.md. */
+#ifdef COVEY_REPLICATED
+#define REPLICATION_KEYS                                                                                     \
+    KEY("cluster.expect", INT, AUTO, cluster.expect, "auto", 1, 65, NULL,                                    \
+        "how many nodes the cluster has; sessions are first replicated when more than half of them have met; auto: as many as there are seeds or DNS answers", \
+        "Set it when the seeds or DNS may name fewer nodes than there are.", "3"),                           \
+    KEY("cluster.zone", STRING, 0, cluster.zone, "", 0, 127, NULL,                                           \
+        "the rack or availability zone of this node; the copies of a session are in different zones if possible", \
+        "Set it on all nodes when some of them may fail together.", "eu-west-1a"),                           \
+    KEY("cluster.without_majority", ENUM, 0, cluster.without_majority, "serve", 0, 0,                        \
+        ((const char *const[]){"serve", "refuse", NULL}),                                                    \
+        "whether a node that reaches too few copies of a session gives its client another one (serve), or refuses it (refuse)", \
+        "Use refuse when clients can go to other nodes: then no message comes twice or out of order.", "refuse"),
+#else
+#define REPLICATION_KEYS
+#endif
+
 #define CLUSTER_KEYS                                                                                         \
+    REPLICATION_KEYS                                                                                         \
     KEY("storage.sync", ENUM, 0, storage.sync, "always", 0, 0, syncs,                                        \
         "when the disk must keep what was written: before Covey acknowledges it (always), every storage.sync_interval (interval), or when the system likes (off)", \
         "Use interval on a slow disk when a power cut may cost the last moments. The end of the process costs nothing in any mode; with off a power cut may cost the whole store.", \

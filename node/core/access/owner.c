@@ -27,6 +27,14 @@ struct owner owner_of_client(const struct conn *c, const struct connect *k, cons
     return o;
 }
 
+struct owner owner_of_record(const struct record_session *r)
+{
+    return (struct owner){.proof = r->owner_proof < OWNER_PROOFS ? r->owner_proof : OWNER_UNKNOWN,
+                          .username = r->username,
+                          .cert_name = r->cert_name,
+                          .mountpoint = r->mountpoint};
+}
+
 static struct owner owner_of_session(const struct session *s)
 {
     return (struct owner){.proof = s->owner_proof,

@@ -25,6 +25,8 @@ struct owner {
 /* Who sends this CONNECT, which the listener's methods have let in; views of c, k and mount. Before
  * c->username is what the client only says. */
 struct owner owner_of_client(const struct conn *c, const struct connect *k, const struct mount *mount);
+/* The owner of a stored session; views of r. */
+struct owner owner_of_record(const struct record_session *r);
 /* May who have this session? */
 bool owner_lets(const struct session *s, const struct owner *who);
 /* who has the session from now on; its user name and mountpoint are set by the caller. */

@@ -203,13 +203,14 @@ bool announcement_take(struct shard *sh, const struct shard_message *m, struct l
     if (m->code >= sh->node->conf.partitions.count || m->code % sh->node->conf.shards != sh->number ||
         !cursor_u64(&c, &out->lead.group_id))
         return false;
-    const struct leader *known = &sh->partitions->leaders[m->code];
+    struct leader *known = &sh->partitions->leaders[m->code];
     bool is_same_group = known->lead.group_id == out->lead.group_id;
     bool is_known = is_same_group && known->lead.epoch == m->id;
     bool is_newer = m->kind == MESSAGE_ROUTES && (!is_same_group || known->lead.epoch < m->id);
     if (!is_known && !is_newer)
         return false;
     routes_take(sh->node, m, c);
+    known->announced = out->announced = m->number;
     message_reply(sh, m, MESSAGE_ROUTES_ACK, m->code, m->number);
     return is_newer;
 }

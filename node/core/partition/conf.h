@@ -36,13 +36,21 @@ struct replicator {
 };
 
 struct partition_conf {
-    uint32_t count;  /* at least as many as the node has shards; 0: sessions are not replicated */
+    uint32_t count;  /* 0: sessions are not replicated */
     uint8_t key[16]; /* of the hash that names a client id's partition; the same on all nodes */
 
     uint32_t barrier_ms, claim_ms, forward_ms; /* as in struct mesh_conf */
     bool takes_clean; /* clean sessions are replicated too, so that tests can send every client through a
                          tunnel */
     const struct replicator *replicator;
+};
+
+/* What a node does where it has no leader. The masks have a bit for each partition. */
+struct partition_outage {
+    uint64_t spills;   /* local sources keep their messages for it on this node's disk */
+    uint64_t is_local; /* its clients get local sessions, which are imported later */
+    bool has_no_groups; /* none was ever founded, so none can have a subscriber */
+    bool is_upgrading;  /* nodes of an older release are members: persistent clients are refused */
 };
 
 /* ---- links ---- */

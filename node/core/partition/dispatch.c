@@ -6,6 +6,9 @@
 
 #include "node/core/partition/announce.h"
 #include "node/core/partition/edge.h"
+#include "node/core/partition/flush.h"
+#include "node/core/partition/import_in.h"
+#include "node/core/partition/import_out.h"
 #include "node/core/partition/partition.h"
 #include "node/core/partition/stream_in.h"
 #include "node/core/partition/stream_out.h"
@@ -24,7 +27,7 @@ void partitions_init(struct shard *sh)
     struct partitions *all = sh->partitions = mem_zalloc(sizeof *all);
     all->links[LINK_SELF] = (struct peer_link){
         .peer = LINK_SELF, .state = PEER_LINK_UP, .member = partition_member(&sh->node->conf.id)};
-    all->local.shard = sh;
+    source_init_local(&all->local, sh);
     all->awaits_routes = true;
     list_init(&all->frames);
     list_init(&all->inlets_due);
@@ -34,6 +37,18 @@ void partitions_init(struct shard *sh)
     endpoints_init(&all->inlets);
     endpoints_init(&all->edges);
     endpoints_init(&all->tunnels);
+    list_init(&all->flushes);
+    importer_init(sh);
+}
+
+enum err partitions_load(struct shard *sh)
+{
+    enum err e = store_read_begin(sh->reader);
+    if (e != OK)
+        return e;
+    e = source_load(&sh->partitions->local, sh->reader);
+    store_read_end(sh->reader);
+    return e;
 }
 
 void partitions_fini(struct shard *sh)
@@ -42,6 +57,8 @@ void partitions_fini(struct shard *sh)
     each_led (p, sh)
         partition_free(p);
     edges_fini(sh);
+    importer_fini(sh);
+    flushes_drop(sh, LINKS);
     source_fini(&all->local);
     stream_marks_fini(sh, &all->marks);
     frames_post(sh);
@@ -57,7 +74,8 @@ static void routes_await(struct shard *sh)
 {
     const struct node *n = sh->node;
     bool is_late = sh->wall_ms >= n->conf.boot_wall_ms + n->conf.partitions.forward_ms;
-    if (!sh->partitions->awaits_routes || (peers_get(&n->peers.partitions_unknown) && !is_late))
+    bool is_awaited = partitions_unknown(sh->partitions, &n->peers) & ~sh->partitions->outage.is_local;
+    if (!sh->partitions->awaits_routes || (is_awaited && !is_late))
         return;
     sh->partitions->awaits_routes = false;
     forward_resume(sh);
@@ -67,6 +85,8 @@ void partitions_tick(struct shard *sh)
 {
     routes_await(sh);
     edges_tick(sh);
+    importer_tick(sh);
+    flushes_tick(sh);
     source_tick(&sh->partitions->local);
     each_led (p, sh) {
         source_tick(&p->source);
@@ -93,12 +113,22 @@ void partitions_on_link(struct shard *sh, void *link)
     free(link);
     tunnels_on_link(sh, peer);
     inlets_on_link(sh, peer);
+    importer_on_link(sh, peer);
+    flushes_drop(sh, peer);
     edges_on_link(sh, peer);
     source_on_link(&sh->partitions->local, peer);
     each_led (p, sh) {
         source_on_link(&p->source, peer);
         announcer_on_link(p, peer);
+        imports_on_link(p);
     }
+}
+
+void partitions_on_outage(struct shard *sh, void *outage)
+{
+    sh->partitions->outage = *(struct partition_outage *)outage;
+    free(outage);
+    partitions_tick(sh);
 }
 
 static void on_leader(struct shard *sh, const struct leader *leader)
@@ -106,6 +136,7 @@ static void on_leader(struct shard *sh, const struct leader *leader)
     const uint32_t partition = leader->lead.partition;
     sh->partitions->leaders[partition] = *leader;
     routes_await(sh);
+    importer_on_leader(sh, partition);
     edges_on_leader(sh, partition);
     source_on_leader(&sh->partitions->local, partition);
     each_led (p, sh)
@@ -153,7 +184,9 @@ void partitions_on_frame(struct shard *sh, struct shard_frame *frame)
         [MESSAGE_EDGE_RESET] = tunnel_on_message, [MESSAGE_NAMED] = edge_on_message,
         [MESSAGE_DISCARDED] = edge_on_message,    [MESSAGE_PACKETS] = edge_on_message,
         [MESSAGE_CLOSE] = edge_on_message,        [MESSAGE_LEADER_CREDIT] = edge_on_message,
-        [MESSAGE_LEADER_RESET] = edge_on_message,
+        [MESSAGE_LEADER_RESET] = edge_on_message, [MESSAGE_IMPORT] = imports_on_piece,
+        [MESSAGE_IMPORTS_DONE] = imports_on_done, [MESSAGE_IMPORTED] = importer_on_answer,
+        [MESSAGE_FLUSH] = flush_on_ask, [MESSAGE_FLUSHED] = importer_on_flushed,
     };
     struct shard_message m = {.peer = (uint8_t)frame->peer, .from = frame->from};
     for (struct cursor c = cursor_of(bytes_of(frame->body, frame->n));

@@ -10,6 +10,8 @@ struct shard;
 
 void partitions_init(struct shard *sh);
 /* Closes the partitions that it leads. The connections that have sockets are finished. */
+/* Reads the shard's own outbox, when the node starts. */
+MUST_USE enum err partitions_load(struct shard *sh);
 void partitions_fini(struct shard *sh);
 void partitions_tick(struct shard *sh);
 /* For MAIL_CALL; frees the struct peer_link. */
@@ -18,5 +20,7 @@ void partitions_on_link(struct shard *sh, void *link);
 void partitions_on_frame(struct shard *sh, struct shard_frame *frame);
 /* Nothing is dirty: submits batches and mails frames. May make connections dirty; then it is called again. */
 void partitions_end_turn(struct shard *sh);
+/* By MAIL_CALL, with a struct partition_outage that is freed. */
+void partitions_on_outage(struct shard *sh, void *outage);
 
 #endif

@@ -7,6 +7,7 @@
 #include "node/core/access/enhanced.h"
 #include "node/core/conn_i.h"
 #include "node/core/partition/hello.h"
+#include "node/core/partition/import_out.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
 #include "proto/base/mem.h"
@@ -80,7 +81,7 @@ static void tunnel_try(struct edge *e)
 {
     struct shard *sh = e->shard;
     uint32_t peer = leader_link(sh, e->partition);
-    if (e->end.id || peer == LINKS)
+    if (e->end.id || peer == LINKS || (e->state == EDGE_ASKING && importer_holds_back(sh, e->id)))
         return;
     endpoint_connect(sh, &sh->partitions->edges, &e->end, peer, e->partition);
     e->credit = TUNNEL_WINDOW_BYTES;
@@ -125,6 +126,18 @@ static void tunnel_lose(struct edge *e, bool is_unused)
     }
 }
 
+/* Whether the clients of a partition get local sessions now. */
+static bool is_served_here(struct shard *sh, uint32_t partition)
+{
+    return sh->partitions->outage.is_local >> partition & 1;
+}
+
+bool edge_admits(struct conn *c, const struct connect *k)
+{
+    return !c->shard->partitions->outage.is_upgrading || wish_of(c, k) == WISH_DISCARD ||
+           connect_refuse(c, RC_USE_ANOTHER_SERVER, "The cluster is being upgraded: use another node, or try again");
+}
+
 bool edge_begin(struct conn *c, const struct connect *k, struct bytes body, uint64_t stamp)
 {
     struct shard *sh = c->shard;
@@ -134,6 +147,10 @@ bool edge_begin(struct conn *c, const struct connect *k, struct bytes body, uint
         return false;
     struct bytes assigned_id = k->client_id.n ? bytes_of(NULL, 0) : connect_id_assign(sh, assigned);
     struct bytes id = k->client_id.n ? k->client_id : assigned_id;
+    if (sh->partitions->outage.has_no_groups && wish == WISH_DISCARD)
+        return false;
+    if (is_served_here(sh, node_partition(sh->node, id)))
+        return false;
     struct edge *e = mem_alloc(sizeof *e);
     uint32_t wait_ms = wish == WISH_DISCARD ? sh->node->conf.partitions.claim_ms : CONNACK_WAIT_MS;
     *e = (struct edge){.shard = sh,
@@ -177,7 +194,9 @@ static void on_named(struct edge *e, const struct shard_message *m)
         go_local(e);
         return;
     }
-    if (wish != WISH_DISCARD && !connect_end_local(e->conn, &k))
+    const struct session *local = session_find(e->shard, e->id);
+    const bool is_importing = local && session_is_persistent(local) && !k.clean_start;
+    if (wish != WISH_DISCARD && !is_importing && !connect_end_local(e->conn, &k))
         return;
     e->state = wish == WISH_DISCARD ? EDGE_DISCARDING : EDGE_OPENING;
     if (wish == WISH_DISCARD) /* the leader has answered, so the commit is worth waiting for */
@@ -299,7 +318,9 @@ void edges_tick(struct shard *sh)
     while ((l = list_pop(&due))) {
         struct edge *e = container_of(l, struct edge, wait_link);
         edge_wait(e);
-        if (e->deadline_ms && sh->now_ms >= e->deadline_ms && sh->now_ms >= sh->patience_ms)
+        if (e->state == EDGE_ASKING && is_served_here(sh, e->partition))
+            go_local(e);
+        else if (e->deadline_ms && sh->now_ms >= e->deadline_ms && sh->now_ms >= sh->patience_ms)
             on_deadline(e);
     }
     tunnels_try(sh);

@@ -21,6 +21,8 @@ struct frame;
 
 /* ---- edge.c ---- */
 
+/* False: the CONNECT is refused, because it would take a session from a node of an older release. */
+bool edge_admits(struct conn *c, const struct connect *k);
 /* Takes over a CONNECT whose client id the cluster has granted. False: its session is local in any case. */
 bool edge_begin(struct conn *c, const struct connect *k, struct bytes body, uint64_t stamp);
 /* The connection ends. */

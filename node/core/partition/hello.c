@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "node/core/access/enhanced.h"
+#include "node/core/partition/proto_bytes.h"
 #include "node/core/partition/tunnel.pb-c.h"
 #include "node/core/shard_i.h"
 #include "node/rights/acl.h"
@@ -47,25 +48,9 @@ struct listener_copy {
     uint8_t encoded[];
 };
 
-static ProtobufCBinaryData data_of(struct bytes b)
-{
-    return (ProtobufCBinaryData){.len = b.n, .data = (uint8_t *)(uintptr_t)b.p};
-}
-
-static struct bytes bytes_from(ProtobufCBinaryData d)
-{
-    return bytes_of(d.data, d.len);
-}
-
 static char *text_of(const char *text)
 {
     return (char *)(uintptr_t)(text ? text : "");
-}
-
-static struct bytes pack(const ProtobufCMessage *m)
-{
-    uint8_t *p = mem_alloc(protobuf_c_message_get_packed_size(m));
-    return bytes_of(p, protobuf_c_message_pack(m, p));
 }
 
 /* ---- at the edge ---- */
@@ -81,7 +66,7 @@ static struct bytes listener_pack(const struct settings *set)
     m.response_info = text_of(set->response_info);
     m.n_values = array_len(values);
     m.values = values;
-    return pack(&m.base);
+    return proto_pack(&m.base);
 }
 
 static void rights_put(Covey__Tunnel__Hello *m, Covey__Tunnel__Identity *identity, const struct conn *c)
@@ -127,7 +112,7 @@ struct bytes hello_new(const struct conn *c, const struct connect *k, struct byt
     m.has_auth_data = a.auth_data.p != NULL;
     m.auth_data = data_of(a.auth_data);
     rights_put(&m, &identity, c);
-    struct bytes encoded = pack(&m.base);
+    struct bytes encoded = proto_pack(&m.base);
     free(m.listener.data);
     free(connect);
     return encoded;

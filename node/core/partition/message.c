@@ -188,6 +188,11 @@ struct partition *request_take(const struct shard *sh, const struct shard_messag
                          &(struct leadership){m->body[0], be64_get(m->body + 1), be64_get(m->body + 9)});
 }
 
+bool partition_has_id(const struct partition *p, struct bytes client_id)
+{
+    return node_partition(p->shard->node, client_id) == p->lead.partition;
+}
+
 uint32_t leader_link(const struct shard *sh, uint32_t partition)
 {
     const struct leader *l = &sh->partitions->leaders[partition];

@@ -45,6 +45,15 @@ enum message_kind {
     MESSAGE_CLOSE,   /* the last packets; number: enum conn_end; code: as tunnel.close_code */
     MESSAGE_LEADER_CREDIT, /* number: bytes */
     MESSAGE_LEADER_RESET,  /* the shard does not have the tunnel; code: 1 if it did nothing for it */
+
+    /* From a node with local sessions to a leader (import_out.h); both are requests. */
+    MESSAGE_IMPORT,       /* an ImportPiece of tunnel.proto */
+    MESSAGE_IMPORTS_DONE, /* the node has no session of the partition left, also on its disk */
+    /* And back (import_in.h). */
+    MESSAGE_IMPORTED, /* code: enum import_result; number: an announcement that has the session's routes */
+    /* From that node to each node, and back from each of its shards (flush.h). */
+    MESSAGE_FLUSH,   /* code: the partition; number: the announcement; be64 group id, be64 epoch */
+    MESSAGE_FLUSHED, /* code: the partition; number: how many shards answer */
     MESSAGE_KINDS,
 };
 
@@ -97,6 +106,9 @@ uint8_t *request_send(struct shard *sh, const struct endpoint *e, uint32_t parti
 /* The partition that a request is for, and the rest of its body. NULL: this shard does not have that
  * leadership. */
 struct partition *request_take(const struct shard *sh, const struct shard_message *m, struct bytes *rest);
+
+/* Whether a client id that a request names belongs to the partition. */
+bool partition_has_id(const struct partition *p, struct bytes client_id);
 
 /* The link by which the leader of a partition is reached now; LINKS: there is none. */
 uint32_t leader_link(const struct shard *sh, uint32_t partition);

@@ -3,12 +3,19 @@
 
 #include <stdlib.h>
 
+#include "node/core/session/persist.h"
 #include "node/core/shard_i.h"
 #include "proto/base/mem.h"
 #include "proto/mqtt/msg.h"
 #include "storage/walk.h"
 
-enum { KEY_BYTES = 16 };
+#define LOCAL_PREFIX "outbox/"
+
+enum {
+    NUMBERS_BYTES = 16,
+    LOCAL_HEAD_BYTES = sizeof LOCAL_PREFIX - 1 + 1 + 8,
+    KEY_BYTES_MAX = LOCAL_HEAD_BYTES + NUMBERS_BYTES,
+};
 
 struct stream_message *stream_message_new(uint64_t number, struct msg *msg, const struct pick *pick)
 {
@@ -28,10 +35,15 @@ void stream_message_unref(struct stream_message *m)
     free(m);
 }
 
-static struct bytes key_of(uint8_t key[KEY_BYTES], const struct outbox_record *r)
+static struct bytes key_of(uint8_t key[KEY_BYTES_MAX], const struct source *s, const struct outbox_record *r)
 {
-    be64_put(be64_put(key, r->number), r->own);
-    return bytes_of(key, KEY_BYTES);
+    uint8_t *at = key;
+    if (!s->partition) {
+        at = bytes_put(at, bytes_str(LOCAL_PREFIX));
+        *at++ = (uint8_t)s->shard->number;
+        at = be64_put(at, s->incarnation);
+    }
+    return bytes_of(key, (size_t)(be64_put(be64_put(at, r->number), r->own) - key));
 }
 
 static struct outbox_record *record_new(uint64_t number, uint64_t own, uint64_t batch)
@@ -39,16 +51,18 @@ static struct outbox_record *record_new(uint64_t number, uint64_t own, uint64_t 
     return mem_dup(&(struct outbox_record){1, number, own, batch}, sizeof(struct outbox_record));
 }
 
-struct outbox_record *outbox_put(struct partition *p, const struct stream_message *m,
+struct outbox_record *outbox_put(struct source *s, const struct stream_message *m,
                                  const struct destinations *to)
 {
-    const struct peer_link *links = p->shard->partitions->links;
-    struct outbox_record *r = record_new(m->number, ++p->source.number, p->batches_sealed + 1);
+    struct partition *p = s->partition;
+    const struct peer_link *links = s->shard->partitions->links;
+    struct outbox_record *r = record_new(m->number, ++s->number, p ? p->batches_sealed + 1 : 1);
     uint32_t members = (uint32_t)__builtin_popcountll(to->peers) + to->is_here;
     size_t n = 8 + 1 + 8 * members + 4 + 2 + m->pick.filter.n + 2 + m->pick.group.n + msg_record_size(m->msg);
-    uint8_t key[KEY_BYTES];
-    uint8_t *at = store_batch_reserve(&p->persist.ops, STORE_HANDOFF, key_of(key, r), (uint32_t)n);
-    at = be64_put(at, to->partitions);
+    uint8_t key[KEY_BYTES_MAX];
+    uint8_t *value = p ? store_batch_reserve(&p->persist.ops, STORE_HANDOFF, key_of(key, s, r), (uint32_t)n)
+                       : mem_alloc(n);
+    uint8_t *at = be64_put(value, to->partitions);
     *at++ = (uint8_t)members;
     for (uint64_t left = to->peers; left; left &= left - 1)
         at = be64_put(at, links[__builtin_ctzll(left)].member);
@@ -58,16 +72,22 @@ struct outbox_record *outbox_put(struct partition *p, const struct stream_messag
     at = bytes_put(be16_put(at, (uint16_t)m->pick.filter.n), m->pick.filter);
     at = bytes_put(be16_put(at, (uint16_t)m->pick.group.n), m->pick.group);
     msg_record_put(at, m->msg);
+    if (!p) {
+        persist_put(s->shard, STORE_META, key_of(key, s, r), bytes_of(value, n));
+        free(value);
+    }
     return r;
 }
 
-void outbox_unref(struct partition *p, struct outbox_record *r)
+void outbox_unref(struct source *s, struct outbox_record *r)
 {
-    uint8_t key[KEY_BYTES];
+    uint8_t key[KEY_BYTES_MAX];
     if (!r || --r->refs)
         return;
-    if (p)
-        store_batch_del(&p->persist.ops, STORE_HANDOFF, key_of(key, r));
+    if (s && s->partition)
+        store_batch_del(&s->partition->persist.ops, STORE_HANDOFF, key_of(key, s, r));
+    else if (s)
+        persist_del(s->shard, STORE_META, key_of(key, s, r));
     free(r);
 }
 
@@ -79,36 +99,65 @@ static void member_add(const struct partitions *all, struct destinations *to, ui
             to->peers |= 1ull << peer;
 }
 
-static bool record_load(struct partition *p, struct bytes key, struct bytes value, outbox_fn *fn)
+/* numbers NULL: the record was of another source, and is put again with a new number. */
+static bool record_load(struct source *s, const uint8_t *numbers, struct bytes value, outbox_fn *fn)
 {
     struct cursor c = cursor_of(value);
     struct destinations to = {0};
     struct pick pick;
     struct bytes members;
     uint8_t count;
-    if (key.n != KEY_BYTES || !cursor_u64(&c, &to.partitions) || !cursor_u8(&c, &count) ||
-        !cursor_bytes(&c, 8u * count, &members) || !cursor_u32(&c, &pick.member) ||
-        !cursor_lenbytes(&c, &pick.filter) || !cursor_lenbytes(&c, &pick.group))
+    if (!cursor_u64(&c, &to.partitions) || !cursor_u8(&c, &count) || !cursor_bytes(&c, 8u * count, &members) ||
+        !cursor_u32(&c, &pick.member) || !cursor_lenbytes(&c, &pick.filter) || !cursor_lenbytes(&c, &pick.group))
         return false;
     struct msg *msg = msg_record_take(&c);
     if (!msg)
         return false;
-    for (uint32_t at = 0; at < members.n; at += 8)
-        member_add(p->shard->partitions, &to, be64_get(members.p + at));
-    struct outbox_record *r = record_new(be64_get(key.p), be64_get(key.p + 8), 0);
-    struct stream_message *m = stream_message_new(r->number, msg, &pick);
-    fn(&p->source, m, &to, r);
-    outbox_unref(p, r);
+    for (uint32_t at = 0; s->partition && at < members.n; at += 8)
+        member_add(s->shard->partitions, &to, be64_get(members.p + at));
+    struct stream_message *m = stream_message_new(numbers ? be64_get(numbers) : ++s->number, msg, &pick);
+    struct outbox_record *r = numbers ? record_new(m->number, be64_get(numbers + 8), 0) : outbox_put(s, m, &to);
+    s->number = r->own > s->number ? r->own : s->number;
+    fn(s, m, &to, r);
+    outbox_unref(s, r);
     stream_message_unref(m);
     msg_unref(msg);
     return true;
 }
 
-enum err outbox_load(struct partition *p, struct store_reader *reader, outbox_fn *fn)
+static enum err partition_load(struct source *s, struct store_reader *reader, outbox_fn *fn)
 {
     struct store_walk w = {.reader = reader, .table = STORE_HANDOFF};
     while (store_walk_next(&w))
-        if (w.result != OK || !record_load(p, w.key, w.value, fn))
+        if (w.result != OK || w.key.n != NUMBERS_BYTES || !record_load(s, w.key.p, w.value, fn))
             return ERR_CORRUPT;
     return w.result == ERR_NOTFOUND ? OK : w.result;
+}
+
+/* A source with records goes on with their incarnation, so that destinations know which they have had. After
+ * a change of the number of workers it also takes the records of shards that are gone. */
+static enum err local_load(struct source *s, struct store_reader *reader, outbox_fn *fn)
+{
+    struct store_walk w = {.reader = reader, .table = STORE_META, .prefix = bytes_str(LOCAL_PREFIX)};
+    struct shard *sh = s->shard;
+    for (bool is_first = true; store_walk_next(&w);) {
+        const uint8_t *head = w.key.p + w.prefix.n;
+        if (w.key.n != KEY_BYTES_MAX || head[0] % sh->node->conf.shards != sh->number)
+            continue;
+        if (is_first && head[0] == sh->number)
+            s->incarnation = be64_get(head + 1);
+        is_first = false;
+        const bool is_own = head[0] == sh->number && be64_get(head + 1) == s->incarnation;
+        const bool is_whole = record_load(s, is_own ? w.key.p + LOCAL_HEAD_BYTES : NULL, w.value, fn);
+        if (!is_whole)
+            LOG(sh->node->conf.log, LOG_ERROR, "store damaged message of the outbox skipped");
+        if (!is_whole || !is_own)
+            persist_del(sh, STORE_META, w.key);
+    }
+    return w.result == ERR_NOTFOUND ? OK : w.result;
+}
+
+enum err outbox_load(struct source *s, struct store_reader *reader, outbox_fn *fn)
+{
+    return s->partition ? partition_load(s, reader, fn) : local_load(s, reader, fn);
 }

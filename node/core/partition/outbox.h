@@ -2,14 +2,15 @@
 #ifndef COVEY_CORE_PARTITION_OUTBOX_H
 #define COVEY_CORE_PARTITION_OUTBOX_H
 
-/* The outbox of a partition: the messages of its streams that it has stored, until their destinations have
+/* The outbox of a source: the messages of its streams that it has stored, until their destinations have
  * answered.
  *
  *     STORE_HANDOFF  key    be64 number of the message | be64 a number of the record's own
  *                    value  be64 partitions, a bit each | u8 count, be64 members | be32 pick |
  *                           be16 length, filter | be16 length, group | a message record
  *
- * The members are the nodes whose local sessions get the message. */
+ * The members are the nodes whose local sessions get the message. A local source has the same values in the
+ * node's own STORE_META, and "outbox/" | u8 shard | be64 incarnation in front of the key. */
 
 #include "node/core/partition/state.h"
 
@@ -40,7 +41,7 @@ struct stream_message {
 struct outbox_record {
     uint32_t refs;
     uint64_t number, own;
-    uint64_t batch; /* that puts it; 0: it was loaded */
+    uint64_t batch; /* of a partition: the one that puts it; 0: it was loaded */
 };
 
 /* Takes a reference of msg. The caller holds the only reference of the result. */
@@ -48,19 +49,19 @@ struct stream_message *stream_message_new(uint64_t number, struct msg *msg, cons
 void stream_message_unref(struct stream_message *m);
 
 /* Puts a record into the next batch. The caller holds its only reference. */
-struct outbox_record *outbox_put(struct partition *p, const struct stream_message *m,
+struct outbox_record *outbox_put(struct source *s, const struct stream_message *m,
                                  const struct destinations *to);
-/* With the last reference the record is deleted from the rows of p; p NULL: only its memory is freed. */
-void outbox_unref(struct partition *p, struct outbox_record *r);
+/* With the last reference the record is deleted from the outbox of s; s NULL: only its memory is freed. */
+void outbox_unref(struct source *s, struct outbox_record *r);
 
-static inline bool outbox_is_committed(const struct partition *p, const struct outbox_record *r)
+static inline bool outbox_is_committed(const struct source *s, const struct outbox_record *r)
 {
-    return r->batch <= p->batches_stored;
+    return s->partition ? r->batch <= s->partition->batches_stored : !r->batch || r->own <= s->stored;
 }
 
 /* Calls fn for each record, oldest first; fn takes references of its own. Dead nodes are left out. */
 typedef void outbox_fn(struct source *source, struct stream_message *m, const struct destinations *to,
                        struct outbox_record *r);
-MUST_USE enum err outbox_load(struct partition *p, struct store_reader *reader, outbox_fn *fn);
+MUST_USE enum err outbox_load(struct source *s, struct store_reader *reader, outbox_fn *fn);
 
 #endif

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "node/core/partition/announce.h"
+#include "node/core/partition/import_in.h"
 #include "node/core/partition/stream_in.h"
 #include "node/core/partition/stream_out.h"
 #include "node/core/partition/tunnel.h"
@@ -98,7 +99,8 @@ static enum err rows_load(struct partition *p)
         return e;
     e = number_load(p, reader);
     e = e == OK ? stream_marks_load(&p->marks, reader) : e;
-    e = e == OK ? source_load(p, reader) : e;
+    e = e == OK ? imports_load(p, reader) : e;
+    e = e == OK ? source_load(&p->source, reader) : e;
     store_look_end(reader);
     return e == OK ? sessions_load_partition(p) : e;
 }
@@ -115,6 +117,7 @@ void partition_open(struct shard *sh, const struct leadership *lead, struct stor
     p->has_room = true;
     p->source.shard = sh;
     p->source.partition = p;
+    p->source.incarnation = lead->group_id;
     p->routes = routes_new(sh->node->conf.seed, 1, NULL);
     subs_init(&p->subs, p->routes, 0);
     persist_init(&p->persist);
@@ -161,7 +164,9 @@ static void batch_submit(struct partition *p)
     p->batches_sealed++;
     persist_seal_replicated(&p->persist, &b);
     stream_marks_seal(&p->marks, &b);
-    if (!announcer_seal(p) && store_batch_is_empty(&b)) {
+    const bool must_commit = announcer_seal(p) || p->must_commit;
+    p->must_commit = false;
+    if (!must_commit && store_batch_is_empty(&b)) {
         store_batch_fini(&b);
         batch_end(p);
         return;

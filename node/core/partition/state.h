@@ -15,6 +15,7 @@
 #include "proto/rpc/messages.h"
 
 struct line;
+struct importer;
 struct listener_copy;
 struct mark;
 struct pidset;
@@ -50,6 +51,8 @@ struct source {
     struct shard *shard;
     struct partition *partition; /* NULL: local */
     uint64_t number;             /* the last one given to a message or, in a partition, to a session */
+    uint64_t incarnation;        /* numbers of different incarnations have nothing to do with each other */
+    uint64_t stored;             /* of a local one: its outbox records up to this number are committed */
     uint64_t bytes;              /* of the messages in its lines */
     uint64_t tunnels;            /* that the partition has had, see stream_in.h */
     struct line *lines[DESTINATIONS];
@@ -86,8 +89,15 @@ struct partition {
     struct marks marks;
     struct announcer announcer;
     uint64_t batches_sealed, batches_stored;
+    struct {
+        bool is_first;     /* the partition is new, and takes no CONNECT before the nodes have imported */
+        bool done[LINKS];  /* the node has said that it has no more sessions */
+        uint64_t batch;    /* the last one with a piece */
+        uint64_t fence;    /* no piece is taken until this batch is committed */
+    } imports;             /* see import_in.h */
     enum err failure; /* not OK: the rows could not be read; it says nothing more, and closes with the turn */
     bool has_room;
+    bool must_commit; /* the next batch is submitted even if it changes nothing */
 };
 
 enum edge_state { EDGE_ASKING, EDGE_DISCARDING, EDGE_OPENING, EDGE_OPEN };
@@ -136,6 +146,7 @@ struct tunnel {
 
 struct leader {
     struct leadership lead; /* epoch 0: none has been heard of */
+    uint64_t announced;     /* the last announcement; known to the partition's shard only */
     uint8_t peer;
 };
 
@@ -146,6 +157,10 @@ struct partitions {
     struct list frames;  /* that are being filled in this turn */
     struct source local; /* for what is not published by a replicated session */
     struct marks marks;  /* of this node as a destination */
+    struct partition_outage outage;
+    struct importer *importer;
+    bool has_local_sessions; /* there may be persistent ones that the importer does not know */
+    struct list flushes; /* that this shard has yet to answer, see flush.h */
     struct endpoints lines, inlets, edges, tunnels;
     struct list inlets_due;    /* with answers to send */
     struct list edges_waiting; /* for a CONNACK, or for a leader */
@@ -171,6 +186,12 @@ static inline struct partition *partition_led(const struct partitions *all, cons
 {
     struct partition *p = all->led[lead->partition];
     return p && p->lead.group_id == lead->group_id && p->lead.epoch == lead->epoch ? p : NULL;
+}
+
+/* The partitions that may have a subscriber of anything, because their routes are not known. */
+static inline uint64_t partitions_unknown(const struct partitions *all, const struct peers *peers)
+{
+    return all->outage.has_no_groups ? 0 : peers_get(&peers->partitions_unknown);
 }
 
 /* The partitions that this node leads, a bit each, as far as a shard has heard. all may be NULL. */

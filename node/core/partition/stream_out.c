@@ -30,6 +30,7 @@ struct entry {
     struct outbox_record *record; /* NULL: it is in memory only */
     uint64_t since_ms;
     bool was_sent;
+    bool is_unsettled; /* it has QoS 1 or 2, is in memory only, and line_settle() has not dealt with it */
 };
 
 struct line {
@@ -38,7 +39,7 @@ struct line {
     uint32_t destination;
     struct list sent, unsent; /* of struct entry */
     uint64_t bytes, sent_bytes;
-    uint32_t unsettled; /* entries with QoS 1 or 2 that line_settle() has not dealt with */
+    uint32_t unsettled; /* entries */
     uint64_t fenced;    /* source.tunnels + 1 when the stream last had a fence; 0: it has had none */
     bool has_congested;
 };
@@ -58,12 +59,7 @@ static struct destinations destinations_of(uint32_t destination)
 
 /* ---- entries ---- */
 
-static bool is_unsettled(const struct line *l, const struct entry *e)
-{
-    return l->source->partition ? e->m->msg->qos && !e->record : e->pending != NULL;
-}
-
-static void entry_free(struct line *l, struct entry *e, struct partition *deleting)
+static void entry_free(struct line *l, struct entry *e, struct source *deleting)
 {
     l->bytes -= msg_size(e->m->msg);
     l->source->bytes -= msg_size(e->m->msg);
@@ -76,8 +72,8 @@ static void entry_free(struct line *l, struct entry *e, struct partition *deleti
 static void entry_finish(struct line *l, struct entry *e, enum reason code)
 {
     struct pending *pending = e->pending;
-    l->unsettled -= is_unsettled(l, e);
-    entry_free(l, e, l->source->partition);
+    l->unsettled -= e->is_unsettled;
+    entry_free(l, e, l->source);
     pending_release(l->source->shard, pending, code);
 }
 
@@ -120,10 +116,9 @@ static void line_relieve(struct line *l)
 
 static void line_pump(struct line *l)
 {
-    const struct partition *p = l->source->partition;
     struct entry *e;
     while (l->end.id && l->sent_bytes < WINDOW_BYTES && (e = first_of(&l->unsent))) {
-        if (e->record && !outbox_is_committed(p, e->record))
+        if (e->record && !outbox_is_committed(l->source, e->record))
             return;
         if (e->was_sent && !e->record && !e->m->msg->qos) { /* at most once */
             entry_finish(l, e, RC_SUCCESS);
@@ -162,35 +157,67 @@ static void line_open(struct line *l)
     uint64_t epoch = p ? p->lead.epoch : 0;
     uint8_t *at = is_to_node ? endpoint_send(sh, &l->end, MESSAGE_STREAM_OPEN, 1, epoch, 16)
                              : request_send(sh, &l->end, l->destination, MESSAGE_STREAM_OPEN, epoch, 16);
-    be64_put(be64_put(at, source), p ? p->lead.group_id : sh->node->tag);
+    be64_put(be64_put(at, source), l->source->incarnation);
     line_pump(l);
+}
+
+static const struct entry *line_oldest(const struct line *l)
+{
+    return first_of(list_is_empty(&l->sent) ? &l->unsent : &l->sent);
 }
 
 static bool line_is_overdue(const struct line *l)
 {
     const struct shard *sh = l->source->shard;
-    const struct entry *e = first_of(list_is_empty(&l->sent) ? &l->unsent : &l->sent);
+    const struct entry *e = line_oldest(l);
     /* After a standstill of its own, the shard first reads the answers that have come. */
     uint64_t since_ms = e && e->since_ms > sh->standstill.ended_ms ? e->since_ms : sh->standstill.ended_ms;
     return e && sh->now_ms >= since_ms + sh->node->conf.partitions.forward_ms;
 }
 
-/* Ends the publisher's wait for an entry: a partition spills it, and a local source reports a failure. */
+/* Whether a destination is among these partitions. */
+static bool is_among(uint32_t destination, uint64_t partitions)
+{
+    return destination < DESTINATION_NODE && partitions >> destination & 1;
+}
+
+static bool line_may_spill(const struct line *l)
+{
+    return l->source->partition || is_among(l->destination, l->source->shard->partitions->outage.spills);
+}
+
+static void on_local_stored(struct shard *sh, void *number)
+{
+    struct source *s = &sh->partitions->local;
+    s->stored = *(uint64_t *)number > s->stored ? *(uint64_t *)number : s->stored;
+    free(number);
+    source_pump(s);
+}
+
+/* The reference of pending, which may be NULL, waits until the outbox has all that was put so far. */
+static void outbox_await(struct source *s, struct pending *pending)
+{
+    persist_wait(s->partition ? &s->partition->persist : &s->shard->persist, pending);
+    if (!s->partition)
+        persist_call(s->shard, on_local_stored, NULL, mem_dup(&s->number, sizeof s->number));
+}
+
+/* Ends the publisher's wait for an entry, by a spill or by a failure. */
 static void entry_settle(struct line *l, struct entry *e)
 {
-    struct partition *p = l->source->partition;
     struct pending *pending = e->pending;
-    if (!is_unsettled(l, e))
+    if (!e->is_unsettled)
         return;
     l->unsettled--;
+    e->is_unsettled = false;
     e->pending = NULL;
-    if (!p) {
+    if (!line_may_spill(l)) {
         pending_release(l->source->shard, pending, RC_UNSPECIFIED_ERROR);
         return;
     }
     const struct destinations to = destinations_of(l->destination);
-    e->record = outbox_put(p, e->m, &to);
-    persist_wait(&p->persist, pending);
+    e->record = outbox_put(l->source, e->m, &to);
+    outbox_await(l->source, pending);
 }
 
 static void line_settle(struct line *l)
@@ -225,7 +252,8 @@ static void line_push(struct line *l, struct stream_message *m, struct outbox_re
     list_push(&l->unsent, &e->link);
     l->bytes += msg_size(m->msg);
     l->source->bytes += msg_size(m->msg);
-    l->unsettled += is_unsettled(l, e);
+    e->is_unsettled = m->msg->qos && !record;
+    l->unsettled += e->is_unsettled;
 }
 
 /* ---- publishing ---- */
@@ -255,7 +283,7 @@ static void line_publish(struct line *l, struct publication *p, struct stream_me
         return;
     }
     bool is_overdue = line_is_overdue(l);
-    if (is_overdue && !l->source->partition && p->m.qos && (p->conn || p->pending)) {
+    if (is_overdue && !record && !line_may_spill(l) && p->m.qos && (p->conn || p->pending)) {
         line_settle(l);
         p->failed = RC_UNSPECIFIED_ERROR;
         return;
@@ -294,6 +322,14 @@ static void deliver_at_home(struct partition *home, struct publication *p, struc
     deliver_to_partition(home, p, pick);
 }
 
+static bool needs_outbox(const struct source *s, const struct publication *p, const struct destinations *to)
+{
+    if (s->partition)
+        return p->m.qos == 2 || !p->conn;
+    return publication_is_will(p) || (p->m.qos == 2 && p->by && session_is_persistent(p->by)) ||
+           (p->m.qos && to->partitions & s->shard->partitions->outage.is_local);
+}
+
 void stream_publish(struct shard *sh, struct publication *p, const struct destinations *to,
                     const struct pick *pick)
 {
@@ -318,12 +354,12 @@ void stream_publish(struct shard *sh, struct publication *p, const struct destin
     if (!msg)
         return;
     struct stream_message *m = stream_message_new(++s->number, msg, pick);
-    struct outbox_record *record = from && (p->m.qos == 2 || !p->conn) ? outbox_put(from, m, &left) : NULL;
+    struct outbox_record *record = needs_outbox(s, p, &left) ? outbox_put(s, m, &left) : NULL;
     if (record)
-        persist_wait(&from->persist, publication_wait(p));
+        outbox_await(s, publication_wait(p));
     for (uint32_t destination; (destination = destination_take(&left)) != DESTINATIONS;)
         line_publish(line_get(s, destination), p, m, record);
-    outbox_unref(from, record);
+    outbox_unref(s, record);
     stream_message_unref(m);
 }
 
@@ -332,8 +368,8 @@ void stream_route(struct shard *sh, struct publication *p, const struct match *m
     const struct peers *peers = &sh->node->peers;
     const bool is_replicated = p->by && p->by->partition;
     struct destinations to = {.partitions = match->partitions};
-    if (p->m.qos) /* a partition whose routes are not known may have a subscriber of anything */
-        to.partitions |= peers_get(&peers->partitions_unknown);
+    if (p->m.qos)
+        to.partitions |= partitions_unknown(sh->partitions, peers);
     if (is_replicated) {
         to.partitions |= 1ull << (p->by->partition - 1); /* its newest routes are not announced yet */
         to.peers = peers_of_slots(peers, match->peers);
@@ -359,9 +395,25 @@ static void on_loaded(struct source *s, struct stream_message *m, const struct d
         line_push(line_get(s, destination), m, record, NULL);
 }
 
-enum err source_load(struct partition *p, struct store_reader *reader)
+/* A start's numbers are above those of the starts before it. */
+void source_init_local(struct source *s, struct shard *sh)
 {
-    return outbox_load(p, reader, on_loaded);
+    const struct node *n = sh->node;
+    *s = (struct source){.shard = sh, .number = n->conf.epoch << 40, .incarnation = n->tag ^ n->conf.seed};
+}
+
+enum err source_load(struct source *s, struct store_reader *reader)
+{
+    const enum err e = outbox_load(s, reader, on_loaded);
+    if (!s->partition && s->bytes)
+        outbox_await(s, NULL);
+    return e;
+}
+
+bool source_has_older(const struct source *s, uint32_t destination, uint64_t time_ms)
+{
+    const struct entry *e = s->lines[destination] ? line_oldest(s->lines[destination]) : NULL;
+    return e && e->since_ms <= time_ms;
 }
 
 void source_fini(struct source *s)

@@ -5,9 +5,10 @@
 /* The sending end of streams. A source numbers its messages, and has one line for each destination, in which
  * nothing overtakes. After a break it opens a new stream, and sends all that is unanswered, oldest first.
  *
- * A message stays in memory, and its publisher waits for the destinations. A partition puts QoS 2 messages
- * and wills into its outbox instead, and sends them after that commit. When an answer is overdue, a partition
- * spills the line into its outbox; a local source tells the publishers of a failure. */
+ * A message stays in memory, and its publisher waits for the destinations. Wills, and QoS 2 messages of
+ * persistent sessions, go into the outbox instead, and are sent after that commit. When an answer is overdue, a
+ * partition spills the line into its outbox. A local source has one disk only, and tells the publishers of a
+ * failure, unless partition_outage.spills says otherwise. */
 
 #include "node/core/partition/outbox.h"
 
@@ -22,10 +23,14 @@ void stream_publish(struct shard *sh, struct publication *p, const struct destin
  * to all of them by streams. */
 void stream_route(struct shard *sh, struct publication *p, const struct match *match);
 
-/* Fills the lines of a partition that opens. */
-MUST_USE enum err source_load(struct partition *p, struct store_reader *reader);
+void source_init_local(struct source *s, struct shard *sh);
+/* Fills the lines from the outbox, when a partition opens or the node starts. */
+MUST_USE enum err source_load(struct source *s, struct store_reader *reader);
 /* Drops all lines, and tells nobody. */
 void source_fini(struct source *s);
+
+/* Whether a message from this time or before is unanswered. */
+bool source_has_older(const struct source *s, uint32_t destination, uint64_t time_ms);
 
 /* Sends what may be sent now. */
 void source_pump(struct source *s);

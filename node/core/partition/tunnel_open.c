@@ -22,17 +22,12 @@ struct handover {
     struct bytes subscribes; /* packets */
 };
 
-static bool partition_has_id(const struct partition *p, struct bytes client_id)
-{
-    return node_partition(p->shard->node, client_id) == p->lead.partition;
-}
-
 /* A session whose end is not committed yet counts as there, so that a clean start waits for the commit. */
 void tunnel_on_ask(struct shard *sh, const struct shard_message *m)
 {
     struct bytes id;
     struct partition *p = request_take(sh, m, &id);
-    if (!p || !partition_has_id(p, id)) {
+    if (!p || !partition_has_id(p, id) || p->imports.is_first) {
         message_reply(sh, m, MESSAGE_LEADER_RESET, 1, 0);
         return;
     }

@@ -9,6 +9,11 @@
 
 #include <stdlib.h>
 
+static uint32_t edges_count(const struct shard *sh)
+{
+    return sh->partitions ? sh->partitions->edges.by_id.n : 0;
+}
+
 static void conns_move(struct shard *sh, const struct drain_step *d)
 {
     uint32_t n = 0;
@@ -33,7 +38,7 @@ static void sessions_name(struct shard *sh, struct drain_step *d)
             d->at = 0;
             return;
         }
-        if (!s->conn && session_is_persistent(s) && !s->partition && !session_is_leaving(s))
+        if (!s->conn && session_is_persistent(s) && !session_is_leaving(s))
             d->ids[d->ids_n++] = bytes_of(mem_dup(s->id, s->id_n), s->id_n);
     }
 }
@@ -51,8 +56,9 @@ void drain_step(struct shard *sh, void *arg)
     struct drain_step *d = arg;
     conns_move(sh, d);
     d->ids_n = 0;
-    sessions_name(sh, d);
-    d->connected_left = sh->online_n;
+    if (!sh->partitions)
+        sessions_name(sh, d);
+    d->connected_left = sh->online_n + edges_count(sh);
     d->offline_left = sh->sessions.n - sh->online_n;
     shard_mesh_call(sh, d->done, drain_step_free, d);
 }
@@ -68,7 +74,7 @@ void parting_begin(struct shard *sh, void *arg)
         __atomic_store_n(&peers->is_draining, 1, __ATOMIC_RELAXED);
         list_each (l, &sh->conns) {
             const struct session *s = container_of(l, struct conn, all_link)->session;
-            p->sessions += s && session_is_persistent(s) && !s->partition;
+            p->sessions += s && session_is_persistent(s) && !sh->partitions;
         }
     }
     if (p->sessions)

@@ -370,5 +370,5 @@ enum err handoff_load(struct node *n)
         e = commit_all(n);
     if (e == OK)
         e = seen_load(n);
-    return e == OK ? parcels_load(n) : e;
+    return e == OK && !n->conf.partitions.count ? parcels_load(n) : e;
 }

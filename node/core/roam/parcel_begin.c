@@ -223,7 +223,7 @@ static bool is_coming(const struct parcel *ours, const struct parcel_in *in, uin
 static bool is_welcome(struct shard *sh, struct session *s, const struct parcel_in *in,
                        const struct rpc_parcel *m, uint64_t claim)
 {
-    if (import_is_over(sh, &in->from, m->number, m->stamp))
+    if (sh->partitions || import_is_over(sh, &in->from, m->number, m->stamp))
         return false;
     if (s && in->stamp && session_is_leaving(s) && !parcel_is_address(s->parcel)) { /* its client is here */
         if (!node_id_eq(&s->parcel->peer, &in->from))

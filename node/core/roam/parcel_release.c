@@ -272,7 +272,7 @@ void parcel_release(struct shard *sh, void *arg)
         end_and_say_none(sh, s, o);
         return;
     }
-    if (s)
+    if (s && !sh->partitions) /* else it stays, and is imported */
         leave(sh, s, o);
     else
         parcel_none_send(sh, o);

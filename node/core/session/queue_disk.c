@@ -3,16 +3,13 @@
 
 #include "node/core/deliver.h"
 #include "node/core/note.h"
+#include "node/core/session/queue_chunk.h"
 #include "node/core/shard_i.h"
 #include "proto/base/mem.h"
 
 enum {
-    CHUNK_VERSION = 1,
     STATE_VERSION = 1,
     CHUNK_BYTES_MAX = 64 << 10,
-    ENTRY_FIXED = 8 + 1 + 2,
-    UID_N = 8,
-    HAS_UID = 1 << 4,
     RESERVE_AHEAD = 4096, /* sequence numbers made durable at once */
     PROBES = 8192,        /* behind a damaged page every number is tried, then more and more are left out */
     KEY_N = 16,
@@ -75,24 +72,6 @@ static bool is_to_store(const struct slot *slot)
     return slot->msg && slot->qos && slot->state != SLOT_DONE && slot->state != SLOT_RELEASED;
 }
 
-static size_t entry_size(const struct slot *slot)
-{
-    size_t uid_n = slot->msg->uid ? UID_N : 0;
-    return ENTRY_FIXED + uid_n + 4u * slot->ids_n + msg_record_size(slot->msg);
-}
-
-static uint8_t *entry_put(uint8_t *p, uint64_t seq, const struct slot *slot)
-{
-    p = be64_put(p, seq);
-    *p++ = (uint8_t)(slot->qos | slot->retain << 2 | slot->hold << 3 | (slot->msg->uid ? HAS_UID : 0));
-    if (slot->msg->uid)
-        p = be64_put(p, slot->msg->uid);
-    p = be16_put(p, slot->ids_n);
-    for (uint32_t i = 0; i < slot->ids_n; i++)
-        p = be32_put(p, slot_ids(slot)[i]);
-    return msg_record_put(p, slot->msg);
-}
-
 /* One chunk from `seq` on; answers where the next begins. */
 static uint64_t chunk_seal(struct session *s, struct store_batch *b, uint64_t seq, uint64_t end)
 {
@@ -105,7 +84,7 @@ static uint64_t chunk_seal(struct session *s, struct store_batch *b, uint64_t se
             continue;
         first = first ? first : stop;
         last = stop;
-        size += entry_size(slot);
+        size += chunk_entry_size(slot);
     }
     if (!first)
         return stop;
@@ -116,7 +95,7 @@ static uint64_t chunk_seal(struct session *s, struct store_batch *b, uint64_t se
         struct slot *slot = sendq_find(q, i);
         if (!slot || !is_to_store(slot))
             continue;
-        p = entry_put(p, i, slot);
+        p = chunk_entry_put(p, i, slot);
         COUNT(s->shard, MESSAGES_STORED);
         if (slot->pending)
             persist_wait_sealed(session_persist(s), slot->pending);
@@ -276,34 +255,14 @@ static struct slot *slot_get(struct sendq *q, uint64_t seq)
 
 static bool entry_take(struct session *s, struct cursor *c, uint64_t *last)
 {
-    uint64_t seq, uid = 0;
-    uint8_t bits;
-    uint16_t ids_n;
-    struct bytes ids;
-    if (!cursor_u64(c, &seq) || !cursor_u8(c, &bits) || ((bits & HAS_UID) && !cursor_u64(c, &uid)) ||
-        !cursor_u16(c, &ids_n) || !cursor_bytes(c, 4u * ids_n, &ids))
+    struct chunk_entry e;
+    if (!chunk_entry_take(c, &e))
         return false;
-    struct msg *m = msg_record_take(c);
-    if (!m)
-        return false;
-    m->uid = uid;
-    *last = seq;
-    struct slot *slot = slot_get(s->q, seq);
-    if (!slot) {
-        msg_unref(m);
-        return true;
-    }
-    slot->msg = m;
-    slot->qos = bits & 3;
-    slot->retain = bits >> 2 & 1;
-    slot->ids_n = ids_n;
-    if (ids_n == 1)
-        slot->ids.one = be32_get(ids.p);
-    if (ids_n > 1) {
-        slot->ids.many = mem_alloc(sizeof(uint32_t) * ids_n);
-        for (uint32_t i = 0; i < ids_n; i++)
-            slot->ids.many[i] = be32_get(ids.p + 4 * i);
-    }
+    *last = e.seq;
+    struct slot *slot = slot_get(s->q, e.seq);
+    if (slot)
+        chunk_entry_fill(slot, &e);
+    msg_unref(e.msg);
     return true;
 }
 
@@ -329,10 +288,9 @@ static void log_corrupt(struct session *s)
 
 static void chunk_take(struct session *s, uint64_t first, struct bytes value)
 {
-    struct cursor c = cursor_of(value);
-    uint8_t version = 0;
+    struct cursor c;
     uint64_t last = first;
-    bool good = cursor_u8(&c, &version) && version == CHUNK_VERSION;
+    bool good = chunk_open(&c, value);
     while (good && cursor_left(&c))
         good = entry_take(s, &c, &last);
     if (!good) {

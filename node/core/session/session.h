@@ -139,6 +139,8 @@ struct session *session_new_apart(struct shard *sh, struct bytes id);
 /* Ends it: subscriptions, queue and stored records go; a will that is due is published before by the caller.
  */
 void session_end(struct session *s);
+/* Removes a local session that lives on in its partition. Features do not hear of an end. */
+void session_end_imported(struct session *s);
 /* Frees the memory only (at shutdown). */
 void session_free(struct session *s);
 

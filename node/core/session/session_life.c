@@ -69,12 +69,11 @@ static void end_note(struct session *s, uint32_t lost)
     TELL(s->shard, session_ended, .session = s, .why = why, .lost = lost);
 }
 
-void session_end(struct session *s)
+/* Takes the session's subscriptions and records away. Returns how many messages it had yet to send. */
+static uint32_t session_clear(struct session *s)
 {
     struct shard *sh = s->shard;
     uint32_t lost = 0;
-    CHECK(s->conn == NULL);
-    will_publish(s);
     wave_subs_end(s);
     if (s->q) {
         lost = pendings_release(s, &s->q->win);
@@ -91,9 +90,27 @@ void session_end(struct session *s)
     persist_forget(s);
     if (!s->is_outdated && !s->partition) /* else who has it has told the arbiter, or will */
         claim_tell_unheld(s);
-    COUNT(sh, SESSION_TERMINATED);
+    return lost;
+}
+
+void session_end(struct session *s)
+{
+    CHECK(s->conn == NULL);
+    will_publish(s);
+    const uint32_t lost = session_clear(s);
+    COUNT(s->shard, SESSION_TERMINATED);
     end_note(s, lost);
-    ptrtab_del(&sh->sessions, s);
+    ptrtab_del(&s->shard->sessions, s);
+    session_free(s);
+}
+
+void session_end_imported(struct session *s)
+{
+    CHECK(s->conn == NULL);
+    session_clear(s);
+    COUNT(s->shard, SESSION_HANDED_OVER);
+    TELL(s->shard, session_suspended, .session = s);
+    ptrtab_del(&s->shard->sessions, s);
     session_free(s);
 }
 

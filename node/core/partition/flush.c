@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/core/partition/flush.h"
+
+#include <stdlib.h>
+
+#include "node/core/partition/stream_out.h"
+#include "node/core/roam/forward.h"
+#include "node/core/shard_i.h"
+#include "proto/base/mem.h"
+
+struct flush {
+    struct list link;
+    struct shard_message asked;
+    uint64_t since_ms;
+};
+
+static bool is_through(const struct shard *sh, const struct flush *f)
+{
+    const struct partitions *all = sh->partitions;
+    const uint32_t peer = f->asked.peer;
+    if (peer == LINK_SELF ? sh->handoffs.n || sh->handoffs_sealed.n : (sh->debts.owed | sh->debts.turning) >> peer & 1)
+        return false;
+    for (uint32_t i = 0; i < PARTITIONS_MAX; i++)
+        if (all->led[i] && source_has_older(&all->led[i]->source, DESTINATION_NODE + peer, f->since_ms))
+            return false;
+    return true;
+}
+
+static void flush_free(struct flush *f)
+{
+    list_del(&f->link);
+    free(f);
+}
+
+static void flush_try(struct shard *sh, struct flush *f)
+{
+    if (!is_through(sh, f))
+        return;
+    forward_flush(sh);
+    message_reply(sh, &f->asked, MESSAGE_FLUSHED, f->asked.code, sh->node->conf.shards);
+    flush_free(f);
+}
+
+static void flush_add(struct shard *sh, void *arg)
+{
+    struct flush *f = arg;
+    list_each (l, &sh->partitions->flushes) {
+        if (container_of(l, struct flush, link)->asked.id == f->asked.id) {
+            free(f);
+            return;
+        }
+    }
+    f->since_ms = sh->now_ms;
+    list_push(&sh->partitions->flushes, &f->link);
+    flush_try(sh, f);
+}
+
+void flush_on_ask(struct shard *sh, const struct shard_message *m)
+{
+    const struct leader *known = &sh->partitions->leaders[m->code % PARTITIONS_MAX];
+    if (m->n != 16 || known->lead.group_id != be64_get(m->body) || known->lead.epoch != be64_get(m->body + 8) ||
+        known->announced < m->number)
+        return;
+    for (uint32_t i = 0; i < sh->node->conf.shards; i++) {
+        struct flush *f = mem_dup(&(struct flush){.asked = *m}, sizeof *f);
+        if (i == sh->number)
+            flush_add(sh, f);
+        else
+            mail_push(sh, i, &(struct mail){.kind = MAIL_CALL, .u.fn = flush_add, .drop = free, .arg = f});
+    }
+}
+
+void flushes_tick(struct shard *sh)
+{
+    list_each_safe (l, &sh->partitions->flushes)
+        flush_try(sh, container_of(l, struct flush, link));
+}
+
+void flushes_drop(struct shard *sh, uint32_t peer)
+{
+    list_each_safe (l, &sh->partitions->flushes) {
+        struct flush *f = container_of(l, struct flush, link);
+        if (peer == LINKS || f->asked.peer == peer)
+            flush_free(f);
+    }
+}

@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/replication/survey.h"
+
+#include <stdio.h>
+
+_Static_assert(sizeof((struct partition_status *)0)->copies >= CONFIG_SERVERS_MAX, "room for all voters");
+
+/* members_n: there is no such member. */
+static uint32_t member_index(const struct survey *s, uint64_t key)
+{
+    uint32_t i = 0;
+    while (i < s->members_n && s->members[i].key != key)
+        i++;
+    return i;
+}
+
+static bool is_awaited(const struct survey_member *m)
+{
+    return m->is_linked || m->away_ms < SURVEY_RESTART_MS;
+}
+
+static bool is_upgrading(const struct survey *s)
+{
+    for (uint32_t i = 0; i < s->members_n && !s->is_founded; i++)
+        if (s->members[i].is_old && is_awaited(&s->members[i]))
+            return true;
+    return false;
+}
+
+bool survey_may_found(const struct survey *s)
+{
+    for (uint32_t i = 0; i < s->members_n; i++)
+        if ((s->members[i].is_old || !s->members[i].is_linked) && is_awaited(&s->members[i]))
+            return false;
+    return true;
+}
+
+/* ---- outages ---- */
+
+static bool is_reached(const struct survey *s, uint64_t key)
+{
+    const uint32_t i = member_index(s, key);
+    return i < s->members_n && s->members[i].is_linked;
+}
+
+static bool is_dead(const struct survey *s, uint64_t key)
+{
+    const uint32_t i = member_index(s, key);
+    return i == s->members_n || s->members[i].is_dead;
+}
+
+/* Whether the nodes that are linked could found the groups now. */
+static bool is_founding(const struct survey *s)
+{
+    uint32_t linked = 0;
+    for (uint32_t i = 0; i < s->members_n; i++)
+        linked += s->members[i].is_linked;
+    return linked >= 2 && linked > s->expect / 2 && survey_may_found(s);
+}
+
+static void group_judge(const struct survey *s, uint32_t group, struct partition_outage *out)
+{
+    const struct multiraft_health *g = &s->groups[group];
+    uint32_t reached = 0, living = 0;
+    if (is_reached(s, g->leader))
+        return;
+    for (const struct multiraft_voter *v = g->voters; v < g->voters + g->voters_n; v++) {
+        reached += !v->is_lost && is_reached(s, v->member);
+        living += !v->is_lost && !is_dead(s, v->member);
+    }
+    out->spills |= (uint64_t)(2 * reached <= g->voters_n) << group;
+    out->is_local |= (uint64_t)(2 * living <= g->voters_n) << group;
+}
+
+struct partition_outage survey_outage(const struct survey *s)
+{
+    const uint64_t all = UINT64_MAX >> (PARTITIONS_MAX - s->groups_n);
+    const bool is_alone = s->expect <= 1 && s->members_n == 1;
+    struct partition_outage out = {0};
+    if (is_upgrading(s))
+        return (struct partition_outage){.has_no_groups = true, .is_upgrading = true};
+    if (!s->is_founded && is_alone)
+        return (struct partition_outage){.is_local = all, .has_no_groups = true};
+    if (!s->serves || (s->up_ms < SURVEY_MEET_MS && !is_alone))
+        return out;
+    if (!s->is_founded)
+        return is_founding(s) ? out : (struct partition_outage){.is_local = all, .has_no_groups = true};
+    for (uint32_t i = 0; i < s->groups_n; i++)
+        group_judge(s, i, &out);
+    return out;
+}
+
+/* ---- the status ---- */
+
+static void group_describe(const struct survey *s, uint32_t group, struct replication_status *out)
+{
+    const struct multiraft_health *g = &s->groups[group];
+    struct partition_status *p = &out->partitions[group];
+    p->leader = (uint8_t)member_index(s, g->leader);
+    if (p->leader < s->members_n)
+        out->nodes[p->leader].leads++;
+    for (const struct multiraft_voter *v = g->voters; v < g->voters + g->voters_n; v++) {
+        const uint32_t i = member_index(s, v->member);
+        if (!v->has_copy || i == s->members_n)
+            continue;
+        p->copies[p->copies_n++] = (uint8_t)i;
+        out->nodes[i].copies++;
+    }
+    const bool survives = p->copies_n && 2u * (p->copies_n - 1) > g->voters_n;
+    p->state = s->lost >> group & 1        ? REPLICATION_LOST
+               : p->leader == s->members_n ? REPLICATION_UNAVAILABLE
+               : survives                  ? REPLICATION_SAFE
+                                           : REPLICATION_DEGRADED;
+    out->state = p->state > out->state ? p->state : out->state;
+}
+
+void survey_status(const struct survey *s, struct replication_status *out)
+{
+    *out = (struct replication_status){.expect = s->expect, .nodes_n = s->members_n};
+    for (uint32_t i = 0; i < s->members_n; i++)
+        snprintf(out->nodes[i].name, sizeof out->nodes[i].name, "%s", s->members[i].name);
+    if (!s->is_founded) {
+        out->state = is_upgrading(s) ? REPLICATION_UPGRADING : REPLICATION_UNFOUNDED;
+        return;
+    }
+    out->partitions_n = s->groups_n;
+    for (uint32_t i = 0; i < s->groups_n; i++)
+        group_describe(s, i, out);
+}
