@@ -121,7 +121,7 @@ static void conn_open(struct conn *c, const struct connect *k, const struct moun
     c->is_mounted = mount != NULL;
     c->own_form = c->is_mounted || c->alias_out_max;
     pace_init(c);
-    if (c->shard->partitions && c->shard->partitions->awaits_routes)
+    if (c->shard->partitions && c->shard->partitions->awaits_routes && !c->is_tunnel)
         conn_congest(c);
 }
 

@@ -37,6 +37,7 @@ struct peer {
     uint64_t epoch;
     char name[MEMBER_NAME_MAX];
     struct net_addr addr;
+    bool is_forgotten;
     bool is_dead; /* SWIM says so, or it has left: nothing is sent to it and nothing waited for */
     struct wire *wire;
     struct link link;

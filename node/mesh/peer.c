@@ -417,6 +417,8 @@ void peer_leave_step(struct mesh *m, struct peer *p)
 static void peer_on_forgotten(struct mesh *m, struct peer *p)
 {
     peer_on_dead(m, p, "forgotten");
+    p->is_forgotten = true;
+    shard_frames_on_link(m, p);
     retained_on_forgotten(m, p);
     wills_on_forgotten(m, p);
     routes_sync_off(m, p);

@@ -150,7 +150,7 @@ static void members_take(struct replication *r, const struct mesh_info *info, st
         if (!p->member.name[0] || at == 0 || (at < s->members_n && !p->is_linked) || at == array_len(all))
             continue;
         s->members[at] = member_of(r, p);
-        all[at] = (struct host_member){p->member.name};
+        all[at] = (struct host_member){.name = p->member.name};
         if (p->features & RPC_FEATURE_PARTITIONS)
             all[at].address = p->member.addr;
         s->members_n += at == s->members_n;

@@ -16,7 +16,7 @@ static uint32_t member_index(const struct survey *s, uint64_t key)
 
 static bool is_awaited(const struct survey_member *m)
 {
-    return m->is_linked || m->away_ms < SURVEY_RESTART_MS;
+    return m->is_linked || m->away_ms < PARTITIONS_RESTART_MS;
 }
 
 static bool is_upgrading(const struct survey *s)

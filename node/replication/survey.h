@@ -8,12 +8,8 @@
 #include "cluster/raft/multiraft.h"
 #include "node/core/partition/status.h"
 
-enum {
-    /* A node that starts gives the others so long before it takes them for dead. */
-    SURVEY_MEET_MS = 3000,
-    /* The founding waits so long for a member that is away. It may be restarting with sessions to import. */
-    SURVEY_RESTART_MS = 60000,
-};
+/* A node that starts gives the others so long before it takes them for dead. */
+enum { SURVEY_MEET_MS = 3000 };
 
 struct survey_member {
     const char *name;

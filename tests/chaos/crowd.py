@@ -71,6 +71,12 @@ def roles() -> list[Role]:
     return some
 
 
+def workers() -> list[Role]:
+    """The members of one shared subscription."""
+    return [Role(Plan(f"worker{n}", (1, 2, 3), version, filters={"$share/g/c/#": 2}), (1.0, 3.0), (0.0, 1.0))
+            for n, version in enumerate((wire.V5, wire.V311, wire.V5))]
+
+
 class Actor:
     """One client that lives its role."""
 
@@ -130,9 +136,9 @@ class Actor:
 
 class Crowd:
     def __init__(self, addresses: dict[int, str], seed: int, record: Callable[[Event], None], started_at: float,
-                 payload_bytes: int) -> None:
+                 payload_bytes: int, has_workers: bool = False) -> None:
         self.actors = []
-        for role in roles():
+        for role in roles() + (workers() if has_workers else []):
             role.plan.payload_bytes = payload_bytes
             client = Client(role.plan, addresses, record)
             client.started_at = started_at
@@ -162,7 +168,7 @@ class Crowd:
         """One more on each topic, when nothing is in the way any more."""
         for actor in self.actors:
             for topic, (_, retain) in actor.role.topics.items():
-                if not retain:
+                if not retain and actor.client.is_up():
                     actor.publish(topic)
 
     def stop(self) -> None:

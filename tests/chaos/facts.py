@@ -13,7 +13,7 @@ NOTICE_SECONDS = 0.5    # within which a busy node notices that a connection is 
 WAITED_SECONDS = 0.45   # cluster.claim_timeout, by the clock of a client
 STEP_SECONDS = 0.05     # in which a history is searched for a time without trouble
 FOREVER = float("inf")
-STOPS_PROCESS = {"kill", "kill2", "killall", "power"}     # all of its nodes at once
+STOPS_PROCESS = {"kill", "kill2", "killall", "power", "wipe"}     # all of its nodes at once
 NETWORK = {"cut", "oneway", "isolate", "loss"}            # between its nodes, or between its only one and the others
 
 

@@ -24,6 +24,7 @@ KINDS = {
     "full": "the disk of a node is full",
     "clock": "the wall clock of a node is set",
 }
+LOST_DISK = {"wipe": "with --replicated refuse: kill -9 of one node, which starts again with an empty disk"}
 NETWORK = {"cut", "oneway", "isolate", "loss"}
 
 
@@ -48,7 +49,7 @@ def plan(seed: int, kinds: list[str], seconds: float) -> list[Step]:
     pairs = random.Random(f"together {seed}")
     while total < seconds or not steps:
         kind = dice.choice(kinds)
-        count = {"kill": 1, "stall": 1, "isolate": 1, "full": 1, "clock": 1, "calm": 0, "kill2": 2, "cut": 2, "oneway": 2}.get(kind, 3)
+        count = {"kill": 1, "wipe": 1, "stall": 1, "isolate": 1, "full": 1, "clock": 1, "calm": 0, "kill2": 2, "cut": 2, "oneway": 2}.get(kind, 3)
         nodes = tuple(dice.sample((1, 2, 3), count))
         parts = count if kind in ("power", "rolling") else 1
         lengths = tuple(dice.uniform(*(SHORT if dice.random() < 0.5 or kind == "rolling" else LONG)) for _ in range(parts))
@@ -85,6 +86,9 @@ class Faults:
         nodes = [self.world.node(n) for n in step.nodes]
         ways: dict[str, Callable[[Step, list[Node]], Awaitable[None]]] = {
             "power": self._power, "rolling": self._rolling, "kill": self._kill, "kill2": self._kill, "killall": self._kill}
+        if step.kind == "wipe":
+            ways["wipe"] = self._wipe
+            await self.world.await_copies()
         self.note(step.kind, step.nodes, False, str(step))
         await ways.get(step.kind, self._for_a_while)(step, nodes)
         self.note(step.kind, step.nodes, True, "")
@@ -94,6 +98,12 @@ class Faults:
         await asyncio.sleep(0 if step.kind == "killall" else step.lengths[0])
         for node in nodes:
             node.start()
+
+    async def _wipe(self, step: Step, nodes: list[Node]) -> None:
+        await kill_all(nodes)
+        await asyncio.sleep(step.lengths[0])
+        nodes[0].wipe()
+        nodes[0].start()
 
     async def _power(self, step: Step, nodes: list[Node]) -> None:
         await kill_all(nodes)

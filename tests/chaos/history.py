@@ -144,6 +144,13 @@ class Verdict(Event):
 
 
 @dataclass(frozen=True, slots=True)
+class Serving(Event):
+    """A node of covey-replicated begins to give local sessions for want of a majority, or ends that."""
+    node: int
+    is_on: bool
+
+
+@dataclass(frozen=True, slots=True)
 class Healed(Event):
     """From here on nothing is done to the nodes, and all see each other."""
 

@@ -22,10 +22,11 @@ from typing import Callable
 import checker
 import history
 import one
+import replicated
 import simulated
 import story
 import test_checker
-from faults import KINDS
+from faults import KINDS, LOST_DISK
 from world import ROOT
 
 RUN_SECONDS_MAX = 200
@@ -42,10 +43,12 @@ class Scenario:
     seconds: float
     log_level: str = "info"
     is_simulated: bool = False
+    without_majority: str = ""      # of covey-replicated
 
     def __str__(self) -> str:
         faults = "" if self.faults == ALL_FAULTS else f" --faults {self.faults}"
-        return f"{'--simulated ' if self.is_simulated else ''}--seed {self.seed}{faults} --seconds {self.seconds:g}"
+        mode = "--simulated " if self.is_simulated else f"--replicated {self.without_majority} " if self.without_majority else ""
+        return f"{mode}--seed {self.seed}{faults} --seconds {self.seconds:g}"
 
 
 # What runs without options: at most a minute on two cores, and clean.
@@ -88,7 +91,7 @@ def try_one(scenario: Scenario, prefix: list[str], program: str, keep: bool) -> 
     started = time.monotonic()
     folder = tempfile.mkdtemp(prefix="covey-chaos-")
     command = [*prefix, "/usr/bin/python3", "-B", os.path.join(HERE, "one.py"), folder, program, str(scenario.seed),
-               scenario.faults, str(scenario.seconds), scenario.log_level]
+               scenario.faults, str(scenario.seconds), scenario.log_level, scenario.without_majority]
     try:
         done = subprocess.run(command, capture_output=True, text=True, timeout=RUN_SECONDS_MAX, check=False)
         trouble = done.stderr if done.returncode else ""
@@ -113,7 +116,7 @@ def simulate_one(scenario: Scenario, program: str, trace: str | None) -> Result:
 
 
 def result_of(scenario: Scenario, events: list[history.Event], trouble: str, started: float) -> Result:
-    judgement = checker.judge(events)
+    judgement = (replicated if scenario.without_majority else checker).judge(events)
     failed = bool(trouble or judgement.breaches)
     kinds = Counter(b.kind for b in judgement.breaches)
     steps = " ".join(e.text for e in events if isinstance(e, history.Fault) and not e.over)
@@ -133,10 +136,14 @@ def check_checker() -> bool:
     return unittest.TextTestRunner(stream=sys.stdout, verbosity=0).run(suite).wasSuccessful()
 
 
+def kinds_of(args: argparse.Namespace) -> list[str]:
+    return [*KINDS, *(LOST_DISK if args.replicated == "refuse" else ())]
+
+
 def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="tests/chaos/run", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
-        epilog="faults:\n" + "".join(f"  {name:<10} {text}\n" for name, text in KINDS.items()))
+        epilog="faults:\n" + "".join(f"  {name:<10} {text}\n" for name, text in (KINDS | LOST_DISK).items()))
     parser.add_argument("--runs", type=int, metavar="N", help="so many runs, with the seeds from --seed on")
     parser.add_argument("--seed", type=int, metavar="S", help="the first seed (1)")
     parser.add_argument("--faults", metavar="A,B", help="what may happen (all)")
@@ -144,6 +151,8 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--jobs", type=int, default=1, metavar="N", help="runs side by side (1)")
     parser.add_argument("--simulated", action="store_true", help="the nodes are those of the simulator, COVEY_SIM or the one in "
                         "build/asan: faster, and a seed gives the same run again")
+    parser.add_argument("--replicated", choices=("refuse", "serve"), default="", help="the nodes run covey-replicated, with this "
+                        "cluster.without_majority, and are held to its promises")
     parser.add_argument("--trace", metavar="FILE", help="with --simulated: gets all that nodes and clients do")
     parser.add_argument("--log", default="info", metavar="LEVEL", help="what the nodes log (info)")
     parser.add_argument("--keep", action="store_true", help="keep histories, logs and data of runs that fail")
@@ -153,16 +162,18 @@ def arguments() -> argparse.Namespace:
         parser.error("--trace is for one run with --simulated")
     if args.keep and args.simulated:
         parser.error("--keep is for real nodes; with --simulated a seed gives the same run again, and --trace tells all of it")
+    if args.replicated and args.simulated:
+        parser.error("--replicated is for real nodes; covey-sim-partitions simulates them")
     for name in (args.faults or "").split(","):
-        if name and name not in KINDS:
+        if name and name not in kinds_of(args):
             parser.error(f"there is no fault {name!r}")
     return args
 
 
 def scenarios_of(args: argparse.Namespace) -> list[Scenario]:
-    if not (args.runs or args.seed or args.faults or args.simulated):
+    if not (args.runs or args.seed or args.faults or args.simulated or args.replicated):
         return [s for s in SHORT_SET if args.k in s.faults]
-    return [Scenario((args.seed or 1) + i, args.faults or ALL_FAULTS, args.seconds, args.log, args.simulated)
+    return [Scenario((args.seed or 1) + i, args.faults or ",".join(kinds_of(args)), args.seconds, args.log, args.simulated, args.replicated)
             for i in range(args.runs or 1)]
 
 
@@ -172,6 +183,7 @@ def runner_of(args: argparse.Namespace) -> Callable[[Scenario], Result] | None:
         program = os.environ.get("COVEY_SIM") or os.path.join(ROOT, "build", "asan", "tests", "covey-sim-puppet")
         return functools.partial(simulate_one, program=program, trace=args.trace)
     program = os.path.abspath(os.environ.get("COVEY_BIN") or os.path.join(ROOT, "build", "release", "covey"))
+    program += "-replicated" if args.replicated else ""
     prefix = isolation()
     return functools.partial(run_one, prefix=prefix, program=program, keep=args.keep) if prefix else None
 

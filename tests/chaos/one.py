@@ -44,7 +44,8 @@ class Run:
     """clock: that of the event loop."""
 
     def __init__(self, world: World | simulated.World, clock: Callable[[], float], seed: int, steps: list[faults.Step],
-                 payload_bytes: int) -> None:
+                 payload_bytes: int, is_replicated: bool = False) -> None:
+        self.is_replicated = is_replicated
         self.world, self.clock, self.seed, self.steps, self.payload_bytes = world, clock, seed, steps, payload_bytes
         self.events: list[history.Event] = []
         self.left: list[str] = []
@@ -64,6 +65,8 @@ class Run:
         while True:
             for node in self.world.nodes:
                 for line in node.new_log_lines():
+                    if "partitions local sessions " in line:
+                        self.events.append(history.Serving(self.now(), node.number, line.endswith("begin")))
                     verdict = verdict_of(node.number, line)
                     if verdict and not (node.is_ending and verdict[1] in ("up", "linked")):     # it was so, before
                         self.events.append(history.Verdict(self.now(), node.number, *verdict))
@@ -96,7 +99,7 @@ class Run:
         if not await self.until(self.world.are_linked, START_SECONDS_MAX, "all nodes linked at the start"):
             return
         crowd = Crowd({n.number: n.address for n in self.world.nodes}, self.seed, self.events.append, self.started_at,
-                      self.payload_bytes)
+                      self.payload_bytes, has_workers=self.is_replicated)
         if not await self.until(crowd.are_there, START_SECONDS_MAX, "all clients there at the start"):
             return
         crowd.publish(True)
@@ -167,12 +170,14 @@ def main() -> int:
     parser.add_argument("faults", type=lambda text: text.split(","))
     parser.add_argument("seconds", type=float)
     parser.add_argument("log_level")
+    parser.add_argument("without_majority", nargs="?")
     args = parser.parse_args()
     may_be_full = "full" in args.faults
     world = World(args.folder, args.program, disk_mb=DISK_MB if may_be_full else 0, clocks="clock" in args.faults,
-                  settings={"log.level": args.log_level})
+                  settings={"log.level": args.log_level,
+                            **({"cluster.without_majority": args.without_majority} if args.without_majority else {})})
     run = Run(world, time.monotonic, args.seed, faults.plan(args.seed, args.faults, args.seconds),
-              PAYLOAD_BYTES_FULL if may_be_full else PAYLOAD_BYTES)
+              PAYLOAD_BYTES_FULL if may_be_full else PAYLOAD_BYTES, is_replicated=bool(args.without_majority))
     try:
         asyncio.run(run.go())
     finally:

@@ -10,6 +10,7 @@ import ctypes
 import json
 import os
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -23,6 +24,7 @@ from broker import to_yaml  # noqa: E402
 SUBNET = "10.77.0"
 MQTT_PORT, CLUSTER_PORT = 1883, 7946
 KILL_SECONDS_MAX = 120     # the kernel of a busy machine takes its time
+COPIES_SECONDS_MAX = 60
 WAITING = ("records.queue", "records.handoff")      # of `covey ctl storage`; notes of moves may stay for a minute
 FAKETIME = "/usr/lib/{}/faketime/libfaketimeMT.so.1"
 _CLONE_NEWNET, _PR_SET_PDEATHSIG = 0x40000000, 1
@@ -138,6 +140,9 @@ class Node:
             file.write(f"{offset_seconds:+d}s\n")
         os.rename(self.clock + ".new", self.clock)
 
+    def wipe(self) -> None:
+        shutil.rmtree(self.data)
+
     def fill_disk(self) -> None:
         with open(os.path.join(self.folder, "filler"), "wb", buffering=0) as file:
             block = bytes(1 << 20)
@@ -239,7 +244,15 @@ class World:
         if not status:
             return False
         up = {m["name"] for m in status["members"] if m["state"] == "alive" and m.get("link") == "up" and m.get("routes_complete")}
-        return {n.name for n in self.nodes if n is not node} <= up
+        return {n.name for n in self.nodes if n is not node} <= up and status.get("replication", {}).get("state", "safe") == "safe"
+
+    async def await_copies(self) -> None:
+        """Until the loss of a disk would be survived, as the nodes say."""
+        for _ in range(COPIES_SECONDS_MAX * 5):
+            if await self.are_linked():
+                return
+            await asyncio.sleep(0.2)
+        raise TimeoutError("the partitions do not get their copies")
 
     async def left_over(self) -> list[str]:
         """Messages that wait, in memory or on a disk."""

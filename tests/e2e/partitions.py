@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Clusters whose sessions are replicated (covey-replicated), and clients that keep their side of a session."""
 import collections
-import re
 import select
 import time
 from collections.abc import Callable, Iterable
@@ -9,30 +8,31 @@ from collections.abc import Callable, Iterable
 from cluster import Cluster, ClusterCase
 from harness import Node, Raw, until, variant, wire
 
-PARTITIONS = 16
 STORED = [(wire.SESSION_EXPIRY, 3600)]
 WINDOW = 5
+TRY_AGAIN = (0x88, 0x9C)
 
 
 class PartitionCase(ClusterCase):
-    def replicated(self, settings: dict[str, object] | None = None) -> Cluster:
-        """Three nodes, of which each has a copy of every partition."""
+    def replicated(self, settings: dict[str, object] | None = None, count: int = 3) -> Cluster:
+        """Nodes whose partitions have all their copies."""
         self.needs_covey()
-        nodes: Cluster = self.cluster(3, settings, start=False)
+        nodes: Cluster = self.cluster(count, {"cluster.without_majority": "refuse", **(settings or {})}, start=False)
         for node in nodes:
             node.program = variant("covey-replicated")
         nodes.start()
-        self.await_copies(nodes, 2 * PARTITIONS)
+        self.await_state(nodes, "safe" if count > 2 else "degraded")
         return nodes
 
     @staticmethod
-    def await_copies(nodes: Cluster, added: int) -> None:
-        """So many copies have become voters since the cluster began, and every node knows all leaders."""
-        def is_done() -> bool:
-            logs = [node.log() for node in nodes]
-            voters = {found for log in logs for found in re.findall(r"standby_promoted (group=\d+ id=\w+)", log)}
-            return len(voters) >= added and all("partitions all known" in log.rpartition("listener started")[2] for log in logs)
-        until(is_done, 60, nodes.log)
+    def state(nodes: Cluster, i: int) -> str:
+        status = nodes.status(i)
+        return str(status["replication"]["state"]) if status else ""
+
+    def await_state(self, nodes: Cluster, state: str) -> None:
+        """All nodes that run say so of the partitions."""
+        running = [i for i, node in enumerate(nodes) if node.is_alive()]
+        until(lambda: all(self.state(nodes, i) == state for i in running), 90, lambda: nodes.told(running))
 
     def stored(self, node: Node, client_id: str, **connect: object) -> Raw:
         client: Raw = self.connected(node, client_id, STORED, clean=False, connect=connect)
@@ -52,23 +52,32 @@ class Device:
         self.unreleased: set[int] = set()
         self.got: dict[str, list[int]] = collections.defaultdict(list)
         self.answered, self.longest_pause = time.monotonic(), 0.0
+        self.left, self.longest_outage, self.tries = time.monotonic(), 0.0, 0
 
     def connect(self, node: Node) -> None:
         """A CONNECT that meets a change of leader is refused with "try again"."""
-        def attempt() -> bool:
+        until(lambda: self.try_connect(node), 60, node.log)
+
+    def try_connect(self, node: Node) -> bool:
+        try:
             self.client = node.client(timeout=30)
-            connack = self.client.connect(self.name, STORED, clean=False, expect=None)
-            assert connack.reason in (0, 0x88), connack
-            if connack.reason:
-                self.leave()
-            return not connack.reason
-        until(attempt, 60, node.log)
-        assert self.client and (self.client.connack.session_present or not self.has_session), f"{self.name} has lost its session"
+            self.client.send(wire.connect(self.name, clean=False, props_=STORED))
+            connack = self.client.recv(timeout=30)
+        except (OSError, AssertionError):       # the node is down, or stops
+            connack = None
+        if not connack or connack.reason:
+            assert not connack or connack.reason in TRY_AGAIN, connack
+            self.leave()
+            return False
+        assert self.client and (connack.session_present or not self.has_session), f"{self.name} has lost its session"
         self.node, self.has_session, self.answered = node, True, time.monotonic()
+        self.longest_outage = max(self.longest_outage, self.answered - self.left)
         for pid, number in self.flights.items():
             self.client.send(wire.ack(wire.PUBREL, pid) if number is None else self._packet(pid, number, dup=True))
+        return True
 
     def leave(self) -> None:
+        self.left = time.monotonic() if self.node else self.left
         if self.client:
             self.client.close()
         self.client = self.node = None
@@ -109,8 +118,8 @@ class Device:
                 del self.flights[pkt.pid]
 
 
-def run(devices: Iterable[Device], is_done: Callable[[], bool], may_end: Node | None = None, seconds: float = 90) -> None:
-    """Lets those work that are connected. Only a connection to the node may_end may be closed."""
+def run(devices: Iterable[Device], is_done: Callable[[], bool], may_end: Iterable[Node] = (), seconds: float = 90) -> None:
+    """Lets those work that are connected. Only a connection to one of the nodes may_end may be closed."""
     devices, deadline = list(devices), time.monotonic() + seconds
     while not is_done():
         assert time.monotonic() < deadline, {d.name: (d.published, d.flights, {t: len(v) for t, v in d.got.items()}) for d in devices}
@@ -120,5 +129,5 @@ def run(devices: Iterable[Device], is_done: Callable[[], bool], may_end: Node | 
             if device.client and (device.client.sock in ready or device.client.inbox or not device.flights):
                 device.step()
             if device.client and device.client.eof:
-                assert device.node is may_end, f"the connection of {device.name} was closed"
+                assert device.node in may_end, f"the connection of {device.name} was closed"
                 device.leave()

@@ -5,9 +5,10 @@ import signal
 
 from cluster import Cluster
 from harness import until, wire
-from partitions import PARTITIONS, STORED, Device, PartitionCase, run
+from partitions import STORED, Device, PartitionCase, run
 
 MESSAGES = 40   # of each publisher, in each round
+QUICK_DEATHS = {"cluster.probe_interval": "250ms", "cluster.probe_timeout": "120ms", "cluster.gossip_interval": "100ms"}
 
 
 class TrafficCase(PartitionCase):
@@ -48,20 +49,20 @@ class TestLosses(TrafficCase):
         away, everybody = subscribers[4:], publishers + subscribers
         for device in away:
             device.leave()
-        for turn, lost in enumerate((2, 0)):
+        for lost in (2, 0):
             self.begin_round(publishers, everybody)
             stayed = [d for d in publishers if d.node is not nodes[lost]]
             moved = [d for d in everybody if d.node is nodes[lost]]
             nodes[lost].kill()
             shutil.rmtree(nodes[lost].data)
-            run(everybody, lambda: all(not d.flights and d.published == d.to_publish for d in stayed), may_end=nodes[lost])
+            run(everybody, lambda: all(not d.flights and d.published == d.to_publish for d in stayed), may_end=[nodes[lost]])
             print(f"    n{lost + 1} is killed and wiped; the longest pause of the other nodes' clients: "
                   f"{max(d.longest_pause for d in stayed):.2f} s")
             for device in moved:
                 device.leave()
                 device.connect(nodes[1])
             nodes.start([lost])
-            self.await_copies(nodes, (3 + turn) * PARTITIONS)
+            self.await_state(nodes, "safe")
             self.assert_all_arrives(publishers, subscribers[:4])
         for device in away:
             device.connect(nodes[0])
@@ -75,7 +76,7 @@ class TestLosses(TrafficCase):
         for n, node in enumerate(nodes):
             self.begin_round(publishers, everybody)
             node.process.send_signal(signal.SIGTERM)
-            run(everybody, lambda: not node.is_alive() and all(d.node is not node for d in everybody), may_end=node)
+            run(everybody, lambda: not node.is_alive() and all(d.node is not node for d in everybody), may_end=[node])
             self.assertEqual(node.process.returncode, 0, node.log())
             nodes.start([n])
             for device in everybody:
@@ -102,3 +103,56 @@ class TestWithoutMajority(PartitionCase):
         self.addCleanup(device.leave)
         device.connect(nodes[0])
         until(lambda: nodes.sessions(0, "keeper") + nodes.sessions(1, "keeper") == 1, 20, nodes.log)
+
+    def test_the_survivor_of_two_serves_and_its_sessions_are_imported(self) -> None:
+        nodes = self.replicated({"cluster.without_majority": "serve", **QUICK_DEATHS}, count=2)
+        away, both = self.stored(nodes[0], "away"), self.stored(nodes[0], "both")
+        away.subscribe("news", qos=2)
+        both.subscribe("before", qos=1)
+        away.disconnect()
+        both.disconnect()
+        nodes[1].kill()
+        until(lambda: "partitions local sessions begin" in nodes[0].log(), 60, nodes.log)
+        both, new = self.stored(nodes[0], "both"), self.stored(nodes[0], "new")
+        self.assertFalse(both.connack.session_present)
+        both.subscribe("during", qos=1)
+        both.disconnect()
+        new.subscribe("news", qos=1)
+        new.publish("during", b"for the local session", qos=1)
+        self.connected(nodes[0]).publish("news", b"kept on one disk", qos=2)
+        unacknowledged = new.recv(timeout=10)
+        nodes[0].kill()
+        nodes.start()
+        self.await_state(nodes, "degraded")
+        until(lambda: "records.sessions : 0" in " ".join(nodes[0].cli("ctl", "storage").stdout.split()), 30, nodes.log)
+        away, both, new = (self.stored(nodes[1], name) for name in ("away", "both", "new"))
+        self.assertEqual(away.recv_publish("news").payload, b"kept on one disk")
+        self.assertEqual(both.recv_publish("during").payload, b"for the local session")
+        again = new.recv_publish("news")
+        self.assertEqual((again.pid, again.payload), (unacknowledged.pid, b"kept on one disk"))
+        for topic in ("before", "during"):
+            new.publish(topic, b"after", qos=1)
+            self.assertEqual(both.recv_publish(topic).payload, b"after")
+        away.expect_nothing()
+
+    def test_an_operator_goes_on_from_the_last_copy(self) -> None:
+        nodes = self.replicated(QUICK_DEATHS)
+        self.assertIn("sessions    : safe; the loss of any one node would be survived\n", nodes.told([0]))
+        away = self.stored(nodes[0], "away")
+        away.subscribe("news", qos=1)
+        away.disconnect()
+        self.connected(nodes[0]).publish("news", b"on three disks", qos=1)
+        self.assertIn("No partition is lost", nodes[0].cli("ctl", "cluster", "recover").stdout)
+        nodes[1].stop()
+        self.await_state(nodes, "degraded")
+        until(lambda: "session_copies" in nodes[0].cli("ctl", "alarms").stdout, 20, nodes.log)
+        self.stored(nodes[0], "witness").disconnect()
+        nodes[2].kill()
+        self.await_state(nodes, "unavailable")
+        for i in (1, 2):
+            until(lambda: nodes[0].cli("ctl", "cluster", "forget", nodes.name(i)).returncode == 0, 30, nodes.log)
+        self.await_state(nodes, "lost")
+        until(lambda: "16 partitions would go on from their longest copy" in nodes[0].cli("ctl", "cluster", "recover").stdout, 20)
+        self.assertEqual(self.state(nodes, 0), "lost")
+        self.assertEqual(nodes[0].cli("ctl", "cluster", "recover", "--accept-loss").returncode, 0)
+        self.assertEqual(self.stored(nodes[0], "away").recv_publish("news").payload, b"on three disks")

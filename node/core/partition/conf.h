@@ -17,7 +17,11 @@
 
 struct store_batch;
 
-enum { PARTITIONS_MAX = 64 };
+enum {
+    PARTITIONS_MAX = 64,
+    /* New partitions wait so long for a member that is away. It may be restarting with sessions to import. */
+    PARTITIONS_RESTART_MS = 60000,
+};
 
 /* One leadership of one partition. */
 struct leadership {
@@ -60,7 +64,7 @@ enum peer_link_state { PEER_LINK_DEAD, PEER_LINK_DOWN, PEER_LINK_UP };
 /* Names the local sessions of a node, in streams and outboxes. */
 static inline uint64_t partition_member(const struct node_id *id)
 {
-    return be64_get(id->b) ^ be64_get(id->b + 8);
+    return be64_get(id->b);
 }
 
 struct peer_link {
@@ -68,6 +72,7 @@ struct peer_link {
     enum peer_link_state state;
     uint64_t member;
     uint64_t generation; /* grows with each change of the state */
+    bool is_forgotten;   /* the member will never come back */
 };
 
 /* Messages between two shards. The carrier drops a frame whose generation is no longer the link's. So of the

@@ -28,7 +28,7 @@ void partitions_init(struct shard *sh)
     all->links[LINK_SELF] = (struct peer_link){
         .peer = LINK_SELF, .state = PEER_LINK_UP, .member = partition_member(&sh->node->conf.id)};
     source_init_local(&all->local, sh);
-    all->awaits_routes = true;
+    all->awaits_routes = all->holds_tunnels = true;
     list_init(&all->frames);
     list_init(&all->inlets_due);
     list_init(&all->edges_waiting);
@@ -66,6 +66,7 @@ void partitions_fini(struct shard *sh)
     endpoints_fini(&all->inlets);
     endpoints_fini(&all->edges);
     endpoints_fini(&all->tunnels);
+    free(all->forgotten);
     free(all);
     sh->partitions = NULL;
 }
@@ -74,10 +75,15 @@ static void routes_await(struct shard *sh)
 {
     const struct node *n = sh->node;
     bool is_late = sh->wall_ms >= n->conf.boot_wall_ms + n->conf.partitions.forward_ms;
-    bool is_awaited = partitions_unknown(sh->partitions, &n->peers) & ~sh->partitions->outage.is_local;
-    if (!sh->partitions->awaits_routes || (is_awaited && !is_late))
+    struct partitions *all = sh->partitions;
+    const uint64_t unknown = partitions_unknown(all, &n->peers);
+    const bool held_tunnels = all->holds_tunnels;
+    all->holds_tunnels = unknown & ~all->outage.is_local;
+    if (held_tunnels && !all->holds_tunnels)
+        tunnels_resume(sh);
+    if (!all->awaits_routes || (unknown & ~all->was_local && !is_late))
         return;
-    sh->partitions->awaits_routes = false;
+    all->awaits_routes = false;
     forward_resume(sh);
 }
 
@@ -91,6 +97,7 @@ void partitions_tick(struct shard *sh)
     each_led (p, sh) {
         source_tick(&p->source);
         announcer_tick(p);
+        imports_tick_first(p);
     }
 }
 
@@ -104,6 +111,23 @@ void partitions_end_turn(struct shard *sh)
     frames_post(sh);
 }
 
+static void member_forget(struct shard *sh, uint64_t member)
+{
+    struct partitions *all = sh->partitions;
+    all->forgotten = mem_room(all->forgotten, all->forgotten_n, &all->forgotten_cap, sizeof *all->forgotten);
+    all->forgotten[all->forgotten_n++] = member;
+    each_led (p, sh)
+        partition_forget(p, member);
+}
+
+/* An operator may forget a member that comes back all the same. */
+static void member_remember(struct partitions *all, uint64_t member)
+{
+    for (uint32_t i = all->forgotten_n; i-- > 0;)
+        if (all->forgotten[i] == member)
+            all->forgotten[i] = all->forgotten[--all->forgotten_n];
+}
+
 void partitions_on_link(struct shard *sh, void *link)
 {
     const uint32_t peer = ((struct peer_link *)link)->peer;
@@ -111,6 +135,9 @@ void partitions_on_link(struct shard *sh, void *link)
     frames_post(sh); /* with the old generation */
     sh->partitions->links[peer] = *(struct peer_link *)link;
     free(link);
+    member_remember(sh->partitions, sh->partitions->links[peer].member);
+    if (sh->partitions->links[peer].is_forgotten)
+        member_forget(sh, sh->partitions->links[peer].member);
     tunnels_on_link(sh, peer);
     inlets_on_link(sh, peer);
     importer_on_link(sh, peer);
@@ -127,6 +154,7 @@ void partitions_on_link(struct shard *sh, void *link)
 void partitions_on_outage(struct shard *sh, void *outage)
 {
     sh->partitions->outage = *(struct partition_outage *)outage;
+    sh->partitions->was_local |= sh->partitions->outage.is_local;
     free(outage);
     partitions_tick(sh);
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/core/partition/stream_out.h"
+#include "node/core/roam/debts.h"
 #include "node/core/roam/forward.h"
 #include "node/core/shard_i.h"
 #include "proto/base/mem.h"
@@ -18,7 +19,8 @@ static bool is_through(const struct shard *sh, const struct flush *f)
 {
     const struct partitions *all = sh->partitions;
     const uint32_t peer = f->asked.peer;
-    if (peer == LINK_SELF ? sh->handoffs.n || sh->handoffs_sealed.n : (sh->debts.owed | sh->debts.turning) >> peer & 1)
+    if (peer == LINK_SELF ? sh->handoffs.n || sh->handoffs_sealed.n
+                          : (sh->debts.owed | sh->debts.turning) >> peer & 1 || debts_are_open(sh))
         return false;
     for (uint32_t i = 0; i < PARTITIONS_MAX; i++)
         if (all->led[i] && source_has_older(&all->led[i]->source, DESTINATION_NODE + peer, f->since_ms))

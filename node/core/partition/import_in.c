@@ -212,7 +212,7 @@ static enum import_result piece_take(struct intake *t)
     if (t->piece->has_subscriptions && !t->mark.has_subscriptions)
         subscriptions_take(t);
     mark_write(t);
-    return IMPORT_STORED;
+    return p->imports.is_first ? IMPORT_STORED_FIRST : IMPORT_STORED;
 }
 
 /* An answer that waits for its commit. */
@@ -276,39 +276,44 @@ enum err imports_load(struct partition *p, struct store_reader *reader)
     struct bytes value;
     enum err e = store_get(reader, STORE_META, imported_key(), &value);
     p->imports.is_first = e == ERR_NOTFOUND;
+    p->imports.since_ms = p->shard->now_ms;
     return e == ERR_NOTFOUND ? OK : e;
 }
 
-static void first_imports_end(struct partition *p)
+void imports_tick_first(struct partition *p)
 {
-    for (uint32_t peer = 0; peer < LINKS; peer++)
-        if (p->shard->partitions->links[peer].state != PEER_LINK_DEAD && !p->imports.done[peer])
-            return;
+    if (!p->imports.is_first ||
+        !links_have_all(p->shard, p->imports.done, p->imports.since_ms + PARTITIONS_RESTART_MS))
+        return;
     p->imports.is_first = false;
     store_batch_put(&p->persist.ops, STORE_META, imported_key(), bytes_str(""));
 }
 
-void imports_on_done(struct shard *sh, const struct shard_message *m)
+void imports_forget(struct partition *p, uint64_t member)
 {
-    uint8_t member[8];
-    struct bytes rest;
-    struct partition *p = request_take(sh, m, &rest);
-    if (!p || p->failure != OK || (p->failure = store_read_begin(p->reader)) != OK)
+    uint8_t prefix[8];
+    if (p->failure != OK || (p->failure = store_read_begin(p->reader)) != OK)
         return;
-    be64_put(member, sh->partitions->links[m->peer].member);
-    struct store_walk w = {.reader = p->reader, .table = STORE_PARCELS, .prefix = bytes_of(member, 8)};
-    if (store_walk_next(&w))
+    be64_put(prefix, member);
+    struct store_walk w = {.reader = p->reader, .table = STORE_PARCELS, .prefix = bytes_of(prefix, 8)};
+    if (store_walk_next(&w) || p->imports.batch > p->batches_stored)
         store_batch_del_prefix(&p->persist.ops, STORE_PARCELS, w.prefix);
     store_read_end(p->reader);
+}
+
+void imports_on_done(struct shard *sh, const struct shard_message *m)
+{
+    struct bytes rest;
+    struct partition *p = request_take(sh, m, &rest);
+    if (!p)
+        return;
+    imports_forget(p, sh->partitions->links[m->peer].member);
     p->imports.done[m->peer] = true;
-    if (p->imports.is_first)
-        first_imports_end(p);
+    imports_tick_first(p);
 }
 
 /* Marks are read from the committed rows, and a piece may come again now. */
 void imports_on_link(struct partition *p)
 {
     p->imports.fence = p->imports.batch;
-    if (p->imports.is_first)
-        first_imports_end(p);
 }

@@ -12,14 +12,18 @@
  *                    value  be64 stamp | be64 number of the session here | be64 end of the last piece |
  *                           u8 1 if the import has made the session | u8 1 if the subscriptions are taken
  *
- * A new partition takes no CONNECT until each node that lives has said so once. STORE_META then has the key
- * "imported". */
+ * A new partition takes no CONNECT until each member has said so once, or has been dead for
+ * PARTITIONS_RESTART_MS. STORE_META then has the key "imported". */
 
 #include "node/core/partition/message.h"
 
 MUST_USE enum err imports_load(struct partition *p, struct store_reader *reader);
 void imports_on_piece(struct shard *sh, const struct shard_message *m);
+/* Deletes the marks of a member. */
+void imports_forget(struct partition *p, uint64_t member);
 void imports_on_done(struct shard *sh, const struct shard_message *m);
+/* Opens a new partition for clients when its imports are through. */
+void imports_tick_first(struct partition *p);
 void imports_on_link(struct partition *p);
 
 #endif

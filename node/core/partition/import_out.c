@@ -32,9 +32,9 @@ struct import_set {
     struct list paused;    /* until the next tick */
     struct list unflushed; /* their subscriptions are in the partition */
     struct list flushing;
-    uint32_t n, deletions; /* all imports; deletions that are not committed */
     uint32_t pieces, bytes; /* under way */
     uint64_t announcement;  /* of the known leader, with the routes of all answered pieces */
+    uint64_t patience_ms; /* until then a flush waits for dead members, which may have kept messages */
     uint64_t flush_id, flush_announcement, flush_ms;
     uint64_t flushed_shards[LINKS];
     bool is_flushed[LINKS];
@@ -42,6 +42,7 @@ struct import_set {
 };
 
 struct importer {
+    uint32_t deletions; /* that are not committed */
     struct ptrtab by_id;
     struct endpoints pieces;
     struct import_set *sets[PARTITIONS_MAX]; /* of this shard's partitions */
@@ -88,14 +89,12 @@ static struct import *import_get(struct shard *sh, const struct session *s)
     ptrtab_add(&all->by_id, im);
     struct import_set *set = all->sets[im->partition];
     list_push(&set->ready, &im->link);
-    set->n++;
     set->has_told_done = false;
     return im;
 }
 
 static void import_free(struct shard *sh, struct import *im)
 {
-    set_of(sh, im->partition)->n--;
     ptrtab_del(&sh->partitions->importer->by_id, im);
     list_del(&im->link);
     free(im);
@@ -112,19 +111,17 @@ static struct session *session_of(struct shard *sh, const struct import *im)
 
 static void set_pump(struct shard *sh, uint32_t partition);
 
-static void on_deleted(struct shard *sh, void *partition)
+static void on_deleted(struct shard *sh, void *arg)
 {
-    const uint32_t number = *(uint32_t *)partition;
-    free(partition);
-    if (--set_of(sh, number)->deletions == 0)
-        set_pump(sh, number);
+    (void)arg;
+    sh->partitions->importer->deletions--;
 }
 
 /* The leader keeps its mark until the session is off this disk, however it has ended. */
 static void import_end(struct shard *sh, struct import *im)
 {
-    set_of(sh, im->partition)->deletions++;
-    persist_call(sh, on_deleted, NULL, mem_dup(&im->partition, sizeof im->partition));
+    sh->partitions->importer->deletions++;
+    persist_call(sh, on_deleted, NULL, NULL);
     import_free(sh, im);
 }
 
@@ -179,7 +176,7 @@ static void import_step(struct shard *sh, struct import *im, uint32_t peer)
     } else if (im->is_flushed && im->stored.end >= im->last_end) {
         session_end_imported(s);
         import_end(sh, im);
-    } else if (im->is_flushed && s->q->committed < im->last_end) {
+    } else if (s->q && s->q->committed < (im->is_flushed ? im->last_end : import_sent_end(s->q))) {
         persist_touch(s);
         session_await_store(s, NULL);
         import_move(im, &set->paused);
@@ -210,7 +207,8 @@ void importer_on_answer(struct shard *sh, const struct shard_message *m)
     const uint32_t partition = im->partition;
     struct import_set *set = set_of(sh, partition);
     piece_end(sh, im);
-    if (m->code == IMPORT_STORED) {
+    if (m->code <= IMPORT_STORED_FIRST) {
+        set->patience_ms = m->code == IMPORT_STORED_FIRST ? sh->now_ms + PARTITIONS_RESTART_MS : 0;
         im->stored = im->sent;
         set->announcement = m->number;
     } else if (m->code == IMPORT_REFUSED) {
@@ -252,9 +250,8 @@ static void flush_begin(struct shard *sh, uint32_t partition)
 
 static void flush_end(struct shard *sh, struct import_set *set)
 {
-    for (uint32_t peer = 0; peer < LINKS; peer++)
-        if (sh->partitions->links[peer].state != PEER_LINK_DEAD && !set->is_flushed[peer])
-            return;
+    if (!links_have_all(sh, set->is_flushed, set->patience_ms))
+        return;
     list_each (l, &set->flushing) {
         struct import *im = import_at(l);
         struct session *s = session_of(sh, im);
@@ -289,6 +286,18 @@ static void sessions_find(struct shard *sh)
     sh->partitions->has_local_sessions = false;
 }
 
+/* Whether no shard of this node has a session left. No partition may open before that: what its clients publish
+ * would miss these sessions while this node is down. */
+static bool is_node_done(struct shard *sh)
+{
+    uint64_t *all = &sh->node->peers.shards_importing;
+    const uint64_t bit = 1ull << sh->number;
+    const struct importer *own = sh->partitions->importer;
+    if (sh->partitions->has_local_sessions || own->by_id.n || own->deletions)
+        return !__atomic_or_fetch(all, bit, __ATOMIC_ACQ_REL);
+    return !__atomic_and_fetch(all, ~bit, __ATOMIC_ACQ_REL);
+}
+
 static void set_pump(struct shard *sh, uint32_t partition)
 {
     struct import_set *set = set_of(sh, partition);
@@ -303,7 +312,7 @@ static void set_pump(struct shard *sh, uint32_t partition)
         import_step(sh, import_at(set->ready.next), peer);
     if (list_is_empty(&set->flushing) && !list_is_empty(&set->unflushed))
         flush_begin(sh, partition);
-    if (set->n || set->deletions || set->has_told_done)
+    if (set->has_told_done || !is_node_done(sh))
         return;
     set->has_told_done = true;
     request_send(sh, &(struct endpoint){.id = 1, .peer = (uint8_t)peer, .to = (uint8_t)partition}, partition,
@@ -375,6 +384,7 @@ void importer_init(struct shard *sh)
     endpoints_init(&all->pieces);
     for (uint32_t i = sh->number; i < sh->node->conf.partitions.count; i += sh->node->conf.shards) {
         struct import_set *set = all->sets[i] = mem_zalloc(sizeof *set);
+        sh->node->peers.shards_importing |= 1ull << sh->number;
         list_init(&set->ready);
         list_init(&set->paused);
         list_init(&set->unflushed);

@@ -28,11 +28,18 @@ static void record_add(Covey__Tunnel__ImportPiece *m, const struct session *s)
             at = be16_put(at, s->rx2->v[i].id);
 }
 
+uint64_t import_sent_end(const struct sendq *q)
+{
+    uint64_t end = q->win.end < sendq_low(q) + UINT16_MAX ? q->win.end : sendq_low(q) + UINT16_MAX;
+    while (end > sendq_low(q) && ring_at(&q->win, end - 1)->state == SLOT_READY)
+        end--;
+    return end;
+}
+
 static void states_add(Covey__Tunnel__ImportPiece *m, const struct sendq *q)
 {
-    uint64_t end = m->low = q ? sendq_low(q) : 1;
-    for (uint64_t seq = m->low; q && seq < q->win.end && seq < m->low + UINT16_MAX; seq++)
-        end = ring_at(&q->win, seq)->state == SLOT_READY ? end : seq + 1;
+    const uint64_t end = q ? import_sent_end(q) : 1;
+    m->low = q ? sendq_low(q) : 1;
     m->states = data_new(end - m->low);
     for (uint64_t seq = m->low; seq < end; seq++)
         m->states.data[seq - m->low] = ring_at(&q->win, seq)->state;
@@ -63,7 +70,7 @@ static void chunks_add(Covey__Tunnel__ImportPiece *m, const struct session *s, u
                            .behind = bytes_of(key, sizeof key)};
     m->end = s->q->committed;
     while (store_walk_next(&w) && w.key.n == sizeof key && be64_get(w.key.p + 8) < m->end) {
-        if (bytes >= PIECE_BYTES) {
+        if (bytes >= PIECE_BYTES && be64_get(w.key.p + 8) >= m->low + m->states.len) {
             m->end = be64_get(w.key.p + 8);
             return;
         }

@@ -8,10 +8,12 @@
 
 #include "node/core/partition/state.h"
 
+struct sendq;
 struct session;
 
 enum import_result {
     IMPORT_STORED,
+    IMPORT_STORED_FIRST, /* in a new partition, which takes no clients yet */
     IMPORT_AGAIN,   /* nothing was taken */
     IMPORT_REFUSED, /* the partition's session has another owner, or has ended since the last piece */
 };
@@ -21,6 +23,10 @@ struct import_progress {
     uint64_t end; /* as in the piece */
     bool has_subscriptions;
 };
+
+/* The client may know the packet ids of the messages before this number. They keep them only if they all come
+ * with the first piece, and so have to be committed before it. */
+uint64_t import_sent_end(const struct sendq *q);
 
 /* Encodes the piece that follows *at, and advances *at. The result is from malloc(); it is empty if the store
  * cannot be read now. */

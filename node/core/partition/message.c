@@ -193,6 +193,18 @@ bool partition_has_id(const struct partition *p, struct bytes client_id)
     return node_partition(p->shard->node, client_id) == p->lead.partition;
 }
 
+bool links_have_all(const struct shard *sh, const bool flags[LINKS], uint64_t patience_ms)
+{
+    const uint64_t absent = sh->now_ms < patience_ms ? peers_get(&sh->node->peers.absent) : 0;
+    const uint64_t live = sh->now_ms < patience_ms ? peers_get(&sh->node->peers.live) : 0;
+    for (uint32_t peer = 0; peer < LINKS; peer++) {
+        const bool is_member = peer < PEERS_MAX && (absent | live) >> peer & 1;
+        if (!flags[peer] && (is_member || sh->partitions->links[peer].state != PEER_LINK_DEAD))
+            return false;
+    }
+    return true;
+}
+
 uint32_t leader_link(const struct shard *sh, uint32_t partition)
 {
     const struct leader *l = &sh->partitions->leaders[partition];

@@ -48,7 +48,7 @@ enum message_kind {
 
     /* From a node with local sessions to a leader (import_out.h); both are requests. */
     MESSAGE_IMPORT,       /* an ImportPiece of tunnel.proto */
-    MESSAGE_IMPORTS_DONE, /* the node has no session of the partition left, also on its disk */
+    MESSAGE_IMPORTS_DONE, /* the node has no local persistent session left, also on its disk */
     /* And back (import_in.h). */
     MESSAGE_IMPORTED, /* code: enum import_result; number: an announcement that has the session's routes */
     /* From that node to each node, and back from each of its shards (flush.h). */
@@ -109,6 +109,9 @@ struct partition *request_take(const struct shard *sh, const struct shard_messag
 
 /* Whether a client id that a request names belongs to the partition. */
 bool partition_has_id(const struct partition *p, struct bytes client_id);
+
+/* Whether each node that lives has its flag set. Until patience_ms, no member may be dead either. */
+bool links_have_all(const struct shard *sh, const bool flags[LINKS], uint64_t patience_ms);
 
 /* The link by which the leader of a partition is reached now; LINKS: there is none. */
 uint32_t leader_link(const struct shard *sh, uint32_t partition);

@@ -79,6 +79,12 @@ static void resign(struct partition *p)
     conf->partitions.replicator->resign(conf->partitions.replicator->ctx, &lead, cause);
 }
 
+void partition_forget(struct partition *p, uint64_t member)
+{
+    stream_marks_forget(p, member);
+    imports_forget(p, member);
+}
+
 /* ---- opening ---- */
 
 static enum err number_load(struct partition *p, struct store_reader *reader)
@@ -129,6 +135,8 @@ void partition_open(struct shard *sh, const struct leadership *lead, struct stor
         return;
     }
     routes_journal_enable(p->routes);
+    for (uint32_t i = 0; i < sh->partitions->forgotten_n; i++)
+        partition_forget(p, sh->partitions->forgotten[i]);
     source_pump(&p->source);
 }
 

@@ -20,6 +20,8 @@ void partition_close(struct shard *sh, const struct leadership *lead);
 void partition_on_stored(struct shard *sh, const struct leadership *lead);
 void partition_set_room(struct shard *sh, const struct leadership *lead, bool has_room);
 
+/* Deletes what the partition has noted of a member that will never come back. */
+void partition_forget(struct partition *p, uint64_t member);
 /* Submits the partition's next batch, unless one is under way. Closes a partition that has failed. */
 void partition_end_turn(struct partition *p);
 void partition_free(struct partition *p);

@@ -92,6 +92,7 @@ struct partition {
     struct {
         bool is_first;     /* the partition is new, and takes no CONNECT before the nodes have imported */
         bool done[LINKS];  /* the node has said that it has no more sessions */
+        uint64_t since_ms; /* when this leadership began */
         uint64_t batch;    /* the last one with a piece */
         uint64_t fence;    /* no piece is taken until this batch is committed */
     } imports;             /* see import_in.h */
@@ -157,6 +158,8 @@ struct partitions {
     struct list frames;  /* that are being filled in this turn */
     struct source local; /* for what is not published by a replicated session */
     struct marks marks;  /* of this node as a destination */
+    uint64_t *forgotten; /* members, since this node has started */
+    uint32_t forgotten_n, forgotten_cap;
     struct partition_outage outage;
     struct importer *importer;
     bool has_local_sessions; /* there may be persistent ones that the importer does not know */
@@ -165,9 +168,11 @@ struct partitions {
     struct list inlets_due;    /* with answers to send */
     struct list edges_waiting; /* for a CONNACK, or for a leader */
     struct list listeners;     /* struct listener_copy */
-    /* The node has just started, and its clients are not read. It could send a message to a partition whose
-     * routes it does not know, but could not pick a member of a shared subscription there. */
-    bool awaits_routes;
+    /* A node that has started could send a message to a partition whose routes it does not know, but could not
+     * pick a member of a shared subscription there. So tunnels wait with their messages. Other clients are not
+     * read at first, and get errors later. */
+    bool awaits_routes, holds_tunnels;
+    uint64_t was_local; /* partitions that outage.is_local has had: no client waits for their routes */
 };
 
 static inline struct tunnel *tunnel_of(struct conn *c)
@@ -179,6 +184,12 @@ static inline struct tunnel *tunnel_of(struct conn *c)
 static inline bool conn_is_replaying(struct conn *c)
 {
     return c->is_tunnel && tunnel_of(c)->is_replay;
+}
+
+/* Names the local source of a node's shard in its streams. That of a partition has the partition's number. */
+static inline uint64_t source_of_shard(uint64_t member, uint32_t shard)
+{
+    return (member & ~(uint64_t)UINT8_MAX) | shard | 1ull << 63;
 }
 
 /* NULL: the shard does not have this leadership. */

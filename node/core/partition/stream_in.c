@@ -158,6 +158,22 @@ void stream_marks_seal(struct marks *all, struct store_batch *b)
     all->is_dirty = false;
 }
 
+void stream_marks_forget(struct partition *p, uint64_t member)
+{
+    struct marks *all = &p->marks;
+    uint8_t key[8];
+    for (uint32_t i = all->n; i-- > 0;) {
+        struct mark *mark = all->v[i];
+        if (mark->source != source_of_shard(member, mark->source & UINT8_MAX))
+            continue;
+        be64_put(key, mark->source);
+        store_batch_del(&p->persist.ops, STORE_SEEN, bytes_of(key, sizeof key));
+        inlet_free(p->shard, mark->inlet);
+        free(mark);
+        all->v[i] = all->v[--all->n];
+    }
+}
+
 void stream_marks_fini(struct shard *sh, struct marks *all)
 {
     for (uint32_t i = 0; i < all->n; i++) {

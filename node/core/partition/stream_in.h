@@ -21,6 +21,8 @@ struct store_batch;
 
 MUST_USE enum err stream_marks_load(struct marks *all, struct store_reader *reader);
 void stream_marks_seal(struct marks *all, struct store_batch *b);
+/* Deletes the marks of a member's local sources. */
+void stream_marks_forget(struct partition *p, uint64_t member);
 /* Closes the streams too, and answers nothing. */
 void stream_marks_fini(struct shard *sh, struct marks *all);
 

@@ -13,7 +13,6 @@
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
-#include "proto/base/hash.h"
 #include "proto/base/mem.h"
 #include "proto/rpc/publish_entry.h"
 
@@ -153,7 +152,7 @@ static void line_open(struct line *l)
     endpoint_connect(sh, &sh->partitions->lines, &l->end, peer,
                      is_to_node ? p->lead.partition : l->destination);
     uint64_t source =
-        p ? p->lead.partition : hash_u64(partition_member(&sh->node->conf.id), sh->number) | 1ull << 63;
+        p ? p->lead.partition : source_of_shard(partition_member(&sh->node->conf.id), sh->number);
     uint64_t epoch = p ? p->lead.epoch : 0;
     uint8_t *at = is_to_node ? endpoint_send(sh, &l->end, MESSAGE_STREAM_OPEN, 1, epoch, 16)
                              : request_send(sh, &l->end, l->destination, MESSAGE_STREAM_OPEN, epoch, 16);
@@ -368,8 +367,11 @@ void stream_route(struct shard *sh, struct publication *p, const struct match *m
     const struct peers *peers = &sh->node->peers;
     const bool is_replicated = p->by && p->by->partition;
     struct destinations to = {.partitions = match->partitions};
-    if (p->m.qos)
-        to.partitions |= partitions_unknown(sh->partitions, peers);
+    const uint64_t unknown = p->m.qos ? partitions_unknown(sh->partitions, peers) : 0;
+    if (unlikely(unknown & ~sh->partitions->was_local) && !is_replicated && (p->conn || p->pending))
+        p->failed = RC_UNSPECIFIED_ERROR;
+    else
+        to.partitions |= unknown;
     if (is_replicated) {
         to.partitions |= 1ull << (p->by->partition - 1); /* its newest routes are not announced yet */
         to.peers = peers_of_slots(peers, match->peers);

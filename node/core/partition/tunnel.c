@@ -155,7 +155,8 @@ static bool packet_feed(struct tunnel *t, uint8_t *packet, uint32_t n, uint8_t c
         conn_on_lost(c, code && code < CONN_ENDS ? (enum conn_end)code : CONN_END_LOST);
         return true;
     }
-    if (waits_for_suback(c, packet[0] >> 4))
+    if (waits_for_suback(c, packet[0] >> 4) ||
+        (packet[0] >> 4 == PACKET_PUBLISH && c->shard->partitions->holds_tunnels))
         return false;
     t->stamp = stamp < HLC_STAMP_MAX ? stamp : 0;
     t->is_replay = code != 0;
@@ -179,6 +180,12 @@ static void input_feed(struct tunnel *t)
         list_del(&in->link);
         free(in);
     }
+}
+
+void tunnels_resume(struct shard *sh)
+{
+    list_each (l, &sh->partitions->tunnels.all)
+        conn_mark_dirty(&container_of(l, struct tunnel, end.link)->conn);
 }
 
 static void input_take(struct tunnel *t, const struct shard_message *m, uint32_t n)

@@ -20,6 +20,9 @@ void tunnel_on_message(struct shard *sh, const struct shard_message *m);
 /* Does for a dirty connection what the I/O layer does for one with a socket. */
 void tunnel_on_dirty(struct tunnel *t);
 
+/* Goes on with the packets that wait. */
+void tunnels_resume(struct shard *sh);
+
 /* Drops the tunnels over a link, or into a partition. Their connections do not end, and nobody is told. */
 void tunnels_on_link(struct shard *sh, uint32_t peer);
 void tunnels_drop(struct partition *p);

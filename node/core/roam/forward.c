@@ -308,7 +308,9 @@ void forward_debt(struct shard *sh, struct publication *p, struct fchunk **chunk
 bool forward_shared(struct shard *sh, struct publication *p, const struct route *r, uint32_t peer)
 {
     struct publish_entry e;
-    if (unlikely(debts_is_away(&sh->debts, peer)) && p->m.qos) {
+    /* QoS 2 of a persistent session has to be in the batch of its packet id. */
+    const bool is_held = sh->partitions && p->hold && p->conn;
+    if (unlikely(debts_is_away(&sh->debts, peer) || is_held) && p->m.qos) {
         uint32_t refused = p->refused;
         debts_take_shared(sh, p, route_filter(r), route_group(r), peer);
         return p->refused == refused;

@@ -36,6 +36,7 @@ struct client {
     uint64_t start;    /* of the pipe's node */
     uint64_t again_ms; /* of the next CONNECT */
     bool is_online, is_leaving, has_session, is_subscribed, awaits_suback;
+    bool is_local; /* the connection began before the partitions */
     uint64_t subscribe_ms;
     uint32_t session, will;
     uint16_t last_id;
@@ -64,7 +65,7 @@ static bool is_clean(const struct client *c)
 
 static bool has_will(const struct client *c)
 {
-    return client_role(c->number) == PUBLISHER || client_role(c->number) == SUBSCRIBER;
+    return !run.has_imports && (client_role(c->number) == PUBLISHER || client_role(c->number) == SUBSCRIBER);
 }
 
 void clients_init(void)
@@ -83,6 +84,14 @@ void clients_fini(void)
     for (uint32_t i = 0; i < CLIENTS; i++)
         if (clients[i].pipe)
             pipe_free(clients[i].pipe);
+}
+
+bool clients_have_local_session(uint32_t node)
+{
+    for (const struct client *c = clients; c < clients + CLIENTS; c++)
+        if (!is_clean(c) && world_session(run.world, node, c->id))
+            return true;
+    return false;
 }
 
 void clients_start_publishing(void)
@@ -219,7 +228,7 @@ static void on_answer(struct client *c, const struct wire_packet *p)
     if (!f || f->awaits != p->type)
         finding("client %u has got an answer of type %u for id %u that is not due", c->number, p->type,
                 p->id);
-    bool may_fail = p->type == PUBCOMP ? f->is_repeated : is_clean(c) && run.faults > FAULTS_LEADERS;
+    bool may_fail = p->type == PUBCOMP ? f->is_repeated : c->is_local ? !judge_is_exact(f->message) || is_clean(c) : is_clean(c) && run.faults > FAULTS_LEADERS;
     if (p->code >= 0x80 && !may_fail)
         finding("client %u has got code 0x%02x for message %u", c->number, p->code, f->message);
     if (p->type != PUBCOMP && p->code < 0x80)
@@ -287,6 +296,8 @@ static void connect(struct client *c)
     struct world *w = run.world;
     uint32_t node = (uint32_t)world_random(w, w->nodes_n);
     char will[16];
+    c->is_local = run.stage == STAGE_LOCAL;
+    node = c->is_local ? c->number % w->nodes_n : node; /* a local session does not follow its client */
     if (!world_is_up(w, node) || w->now_ms < w->nodes[node].stalled_until_ms)
         return;
     c->will = has_will(c) ? judge_will_new() : 0;
@@ -328,7 +339,8 @@ static void on_closed(struct client *c)
     const struct world *w = run.world;
     const uint32_t node = c->pipe->node;
     bool is_excused =
-        !world_is_up(w, node) || w->nodes[node].starts != c->start || w->now_ms < run.outage_until_ms;
+        !world_is_up(w, node) || w->nodes[node].starts != c->start || w->now_ms < run.outage_until_ms ||
+(c->is_local && !is_clean(c) && run.stage != STAGE_LOCAL);
     if (c->is_leaving && !is_excused && has_will(c))
         judge_will_fate(c->will, WILL_FORBIDDEN);
     if (c->is_online && !c->is_leaving && !is_excused)
@@ -340,7 +352,8 @@ static void act(struct client *c)
 {
     struct world *w = run.world;
     const enum role role = client_role(c->number);
-    if (world_chance(w, 40))
+    /* In the local stage some are slow, so that they have a backlog and messages in flight. */
+    if (world_chance(w, run.stage == STAGE_LOCAL && is_publishing && c->number % 2 ? 2 : 40))
         acknowledge(c);
     if (wants_subscription(c) && !c->awaits_suback && world_chance(w, role == LATE_SUBSCRIBER ? 1 : 100))
         subscribe(c);

@@ -6,6 +6,7 @@
  * - the messages of one publisher and QoS first arrive in their order
  * - a will is published once if its connection was lost, and never after a DISCONNECT that was answered
  * - at rest, no outbox and no queue has a row
+ * - a message that is published while sessions are imported may come twice or out of order, but is not lost
  *
  * A clean subscriber is owed messages of persistent publishers, as long as its node stays linked. */
 #include "tests/sim/partitions/sim.h"
@@ -14,7 +15,7 @@
 
 struct message {
     uint8_t client, topic, qos;
-    bool is_acked;
+    bool is_acked, is_exact;
     uint32_t session;
     uint32_t owed, received; /* clients, a bit each */
 };
@@ -52,9 +53,21 @@ uint32_t judge_published(uint32_t client, uint32_t session, uint32_t topic, unsi
     struct message *m = &judge.messages[judge.messages_n];
     *m = (struct message){
         .client = (uint8_t)client, .topic = (uint8_t)topic, .qos = (uint8_t)qos, .session = session};
+    m->is_exact = run.stage != STAGE_IMPORTING;
     for (uint32_t i = 0; i < CLIENTS; i++)
         m->owed |= (judge.topics[i] >> topic & 1) << i;
     return judge.messages_n++;
+}
+
+void judge_on_founding(void)
+{
+    for (uint32_t i = 0; i < judge.messages_n; i++)
+        judge.messages[i].is_exact = judge.messages[i].is_acked;
+}
+
+bool judge_is_exact(uint32_t message)
+{
+    return judge.messages[message].is_exact;
 }
 
 void judge_acked(uint32_t message)
@@ -79,6 +92,8 @@ void judge_received(uint32_t client, uint32_t message)
     run.totals.delivered++;
     if (client_role(client) == CLEAN_SUBSCRIBER && client_role(m->client) == CLEAN_PUBLISHER)
         return; /* no partition has a part in it */
+    if (!m->is_exact)
+        return;
     if (!is_first && m->qos != 1)
         finding("client %u has got message %u twice, with QoS %u", client, message, m->qos);
     uint32_t *newest = &judge.newest[client][m->client][m->qos];
@@ -132,5 +147,7 @@ const char *judge_missing(void)
     }
     if (leaders_rows(STORE_HANDOFF))
         return "an outbox has a row";
+    if (run.stage == STAGE_IMPORTING || leaders_rows(STORE_PARCELS))
+        return "an import has not ended";
     return leaders_rows(STORE_QUEUE) ? "a queue has a row" : NULL;
 }

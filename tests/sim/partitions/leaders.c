@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The model of the replicated store. A partition has committed rows, which no fault of a node touches, and at
  * most one leadership that can commit. Deposed leaders run on until they hear of it. */
+#include "node/core/partition/dispatch.h"
 #include "node/core/partition/partition.h"
 #include "node/core/shard_i.h"
+#include "proto/base/mem.h"
 #include "tests/sim/partitions/sim.h"
 
 #include <stdlib.h>
@@ -103,6 +105,15 @@ void leaders_fini(void)
         store_close(model.committed[i]);
 }
 
+void leaders_tell_stage(void)
+{
+    const bool is_local = run.stage == STAGE_LOCAL;
+    const struct partition_outage outage = {.is_local = is_local ? UINT64_MAX : 0, .has_no_groups = is_local};
+    for (const struct world_node *n = run.world->nodes; n < run.world->nodes + run.world->nodes_n; n++)
+        for (uint32_t i = 0; i < n->shards; i++)
+            partitions_on_outage(node_shard(n->node, i), mem_dup(&outage, sizeof outage));
+}
+
 uint64_t leaders_rows(enum store_table table)
 {
     uint64_t n = 0;
@@ -194,6 +205,6 @@ void leaders_step(void)
         if (l->lead.epoch)
             lead_step(l);
     for (uint32_t i = 0; i < PARTITIONS; i++)
-        if (!lead_of(i))
+        if (!lead_of(i) && run.stage != STAGE_LOCAL)
             elect(i);
 }

@@ -9,13 +9,13 @@
 #include <unistd.h>
 
 static const char usage[] =
-    "covey-sim-partitions [--from SEED] [--seeds N] [--trace]\n"
+    "covey-sim-partitions [--from SEED] [--seeds N] [--imports] [--trace]\n"
     "\n"
     "Replicated sessions under random faults. The seed chooses which kinds: changes of\n"
     "leaders; links too; nodes and their disks too; long outages too. Stops at the first\n"
-    "finding.\n";
+    "finding. With --imports the sessions are local at first, and are imported under faults.\n";
 
-enum { TRAFFIC_MS = 15000, SETTLE_MS = 60000, QUIET_MS = 300, SHORT_MS_MAX = 3000, OUTAGE_MS_MAX = 14000 };
+enum { LOCAL_MS = 4000, TRAFFIC_MS = 15000, SETTLE_MS = 60000, QUIET_MS = 300, SHORT_MS_MAX = 3000, OUTAGE_MS_MAX = 14000 };
 
 struct run run;
 
@@ -61,7 +61,7 @@ static void node_trouble(uint32_t node)
         return;
     }
     world_kill(w, node);
-    if (what == 1)
+    if (what == 1 || run.stage != STAGE_REPLICATED) /* local sessions have one disk */
         return;
     world_wipe(w, node);
     run.totals.disks_lost++;
@@ -104,7 +104,7 @@ static void faults_step(void)
     }
     if (run.is_ending)
         return;
-    if (!world_random(w, 150))
+    if (!world_random(w, run.stage == STAGE_IMPORTING ? 15 : 150))
         leaders_depose((uint32_t)world_random(w, PARTITIONS));
     /* A fault begins when all nodes have been linked for a while, so that short ones do not add up. */
     if (trouble.until_ms || !world_is_linked(w))
@@ -115,8 +115,20 @@ static void faults_step(void)
 
 /* ---- a run ---- */
 
+static bool are_imports_done(void)
+{
+    for (uint32_t i = 0; i < run.world->nodes_n; i++)
+        if (!world_is_up(run.world, i) || clients_have_local_session(i))
+            return false;
+    return true;
+}
+
 static void step(void)
 {
+    if (run.stage == STAGE_IMPORTING && are_imports_done()) {
+        world_trace(run.world, "all sessions are IMPORTED");
+        run.stage = STAGE_REPLICATED;
+    }
     if (trouble.until_ms || !world_is_linked(run.world))
         run.troubled_ms = run.world->now_ms;
     world_step(run.world);
@@ -142,12 +154,26 @@ static void settle(void)
     }
 }
 
-static void seed_run(uint64_t seed, bool is_tracing)
+/* The first fault comes while the imports begin. */
+static void local_run(void)
+{
+    struct world *w = run.world;
+    for (const uint64_t until_ms = w->now_ms + LOCAL_MS; w->now_ms < until_ms;)
+        step();
+    world_trace(w, "the partitions are FOUNDED");
+    run.stage = STAGE_IMPORTING;
+    judge_on_founding();
+    leaders_tell_stage();
+    trouble.next_ms = w->now_ms + world_random(w, 400);
+}
+
+static void seed_run(uint64_t seed, bool has_imports, bool is_tracing)
 {
     fflush(stdout);
     abort_text_n =
         (size_t)snprintf(abort_text, sizeof abort_text, "seed %" PRIu64 ": an assertion has failed\n", seed);
-    run = (struct run){.seed = seed, .faults = (enum faults)(seed % FAULT_KINDS), .totals = run.totals};
+    run = (struct run){.seed = seed, .faults = (enum faults)(seed % FAULT_KINDS), .totals = run.totals,
+ .has_imports = has_imports, .stage = has_imports ? STAGE_LOCAL : STAGE_REPLICATED};
     memset(&trouble, 0, sizeof trouble);
     run.world =
         world_new_replicated(seed, seed / 4 % 4 ? 3 : 5, 1 + (uint32_t)(seed / 16 % 3), leaders_init());
@@ -155,8 +181,12 @@ static void seed_run(uint64_t seed, bool is_tracing)
         world_trace_live(run.world);
     judge_init();
     clients_init();
+    if (has_imports)
+        leaders_tell_stage();
     settle();
     clients_start_publishing();
+    if (has_imports)
+        local_run();
     for (const uint64_t until_ms = run.world->now_ms + TRAFFIC_MS; run.world->now_ms < until_ms; step())
         faults_step();
     run.is_ending = true;
@@ -176,13 +206,15 @@ static bool number_read(const char *text, uint64_t *out)
 int main(int argc, char **argv)
 {
     uint64_t from = 1, seeds = 1;
-    bool is_tracing = false;
+    bool has_imports = false, is_tracing = false;
     for (int i = 1; i < argc; i++) {
         uint64_t *number = strcmp(argv[i], "--from") == 0    ? &from
                            : strcmp(argv[i], "--seeds") == 0 ? &seeds
                                                              : NULL;
         if (strcmp(argv[i], "--trace") == 0) {
             is_tracing = true;
+        } else if (strcmp(argv[i], "--imports") == 0) {
+            has_imports = true;
         } else if (!number || !number_read(argv[++i], number)) {
             fputs(usage, stderr);
             return 2;
@@ -190,7 +222,7 @@ int main(int argc, char **argv)
     }
     signal(SIGABRT, on_abort);
     for (uint64_t seed = from; seed < from + seeds; seed++)
-        seed_run(seed, is_tracing);
+        seed_run(seed, has_imports, is_tracing);
     const struct totals *t = &run.totals;
     printf("%" PRIu64 " seeds, no finding: %" PRIu64 " messages acknowledged, %" PRIu64 " delivered, %" PRIu64
            " wills, %" PRIu64 " connections, %" PRIu64 " leaders, %" PRIu64 " lost disks\n",

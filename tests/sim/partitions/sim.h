@@ -22,6 +22,9 @@ struct run {
     struct world *world;
     uint64_t seed;
     enum faults faults;
+    /* With --imports the run begins without partitions, and founds them amid the traffic. */
+    bool has_imports;
+    enum { STAGE_LOCAL, STAGE_IMPORTING, STAGE_REPLICATED } stage;
     bool is_ending;           /* no faults and no new messages any more */
     uint64_t troubled_ms;     /* the last time that a node or a link was in trouble */
     uint64_t outage_until_ms; /* a node was, or is, cut off for longer than a tunnel's grace */
@@ -40,6 +43,8 @@ void leaders_fini(void);
 void leaders_step(void);
 /* The partition's leader, if it has one, loses the lead. It may not hear of that for a while. */
 void leaders_depose(uint32_t partition);
+/* Tells all nodes whether there are partitions, as run.stage has it. */
+void leaders_tell_stage(void);
 /* The rows of a table that all partitions have committed. */
 uint64_t leaders_rows(enum store_table table);
 
@@ -54,12 +59,18 @@ void clients_step(void);
 /* All are connected, and no packet of theirs waits for an answer. */
 bool clients_are_settled(void);
 void clients_start_publishing(void);
+/* Whether the node has a local session of a persistent client. */
+bool clients_have_local_session(uint32_t node);
 
 /* ---- judge.c ---- */
 
 void judge_init(void);
 /* The order of a publisher's messages counts within one session. Returns the message's number. */
 uint32_t judge_published(uint32_t client, uint32_t session, uint32_t topic, unsigned qos);
+/* The imports begin: what is not acknowledged yet may come twice. */
+void judge_on_founding(void);
+/* Whether the message was published wholly before or after the imports. */
+bool judge_is_exact(uint32_t message);
 void judge_acked(uint32_t message);
 /* From now on the client is owed the messages that are published to these topics, a bit each. */
 void judge_subscribed(uint32_t client, uint32_t topics);

@@ -198,19 +198,19 @@ static void peer_lead(void)
     peer_send(MESSAGE_ROUTES, 1, 1, 1, bytes_of(routes, sizeof routes - 1));
 }
 
-static void a_partition_with_unknown_routes_gets_every_message(void **state)
+/* Partition 1 might have a member of a shared subscription, and the message would have to pick one. */
+static void a_message_waits_until_all_routes_are_known(void **state)
 {
     (void)state;
-    peer_packet("\x32\5\0\1x\0\1");
+    peer_packet("\x32\5\0\1u\0\1");
     commit();
     assert_false(packet_was_sent(PACKET_PUBACK));
+    assert_int_equal(t.b->sh->counters.v[C_PUBLISH_RECEIVED], 0);
     peer_lead();
     const struct shard_message m = sent_take(MESSAGE_PUBLISH, 0);
     assert_int_not_equal(m.id, 0);
     peer_send(MESSAGE_ANSWER, 0, m.id, m.number, bytes_str(""));
     assert_true(packet_was_sent(PACKET_PUBACK));
-    peer_packet("\x32\5\0\1x\0\2");
-    assert_int_equal(sent_take(MESSAGE_PUBLISH, 0).id, 0);
 }
 
 static bool next_message_is_a_fence(void)
@@ -283,7 +283,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_suback_waits_until_the_peer_has_the_route, setup, teardown),
         cmocka_unit_test_setup_teardown(a_suback_waits_for_a_limited_time, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_partition_with_unknown_routes_gets_every_message, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_message_waits_until_all_routes_are_known, setup, teardown),
         cmocka_unit_test_setup_teardown(a_new_tunnel_puts_a_fence_into_the_stream, setup, teardown),
         cmocka_unit_test_setup_teardown(nothing_behind_a_fence_is_sent_before_a_commit, setup, teardown),
         cmocka_unit_test_setup_teardown(a_request_for_another_leadership_is_refused, setup, teardown),

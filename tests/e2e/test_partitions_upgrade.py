@@ -1,0 +1,84 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Sessions that a program without partitions has stored are imported into them.
+
+That program is `covey`, or the one that COVEY_RELEASED names."""
+import os
+import signal
+from collections.abc import Callable
+
+from cluster import Cluster
+from harness import program, until, variant
+from partitions import Device, PartitionCase, run
+
+BACKLOG = 300
+OUT_OF_SERVICE_SECONDS_MAX = 60
+
+
+class TestRollingUpgrade(PartitionCase):
+    def old_cluster(self) -> Cluster:
+        self.needs_covey()
+        nodes: Cluster = self.cluster(3, {"mqtt.max_mqueue_len": 0}, start=False)
+        for node in nodes:
+            node.program = os.environ.get("COVEY_RELEASED") or program()
+        return nodes.start()
+
+    @staticmethod
+    def reconnect(nodes: Cluster, devices: list[Device]) -> None:
+        """Each device without a connection tries one node, as behind a load balancer."""
+        for device in devices:
+            if not device.client:
+                device.tries += 1
+                device.try_connect(nodes[device.tries % 3])
+
+    def work(self, nodes: Cluster, devices: list[Device], is_done: Callable[[], bool]) -> None:
+        def step() -> bool:
+            self.reconnect(nodes, devices)
+            for device in devices:
+                device.to_publish += bool(device.qos) and device.published == device.to_publish and self.is_publishing
+            return is_done()
+        run(devices, step, may_end=nodes)
+
+    def upgrade(self, nodes: Cluster, n: int, devices: list[Device]) -> None:
+        node = nodes[n]
+        if n < 2:       # the last node has no old one to give its sessions to
+            self.assertEqual(node.cli("ctl", "cluster", "drain").returncode, 0)
+            self.work(nodes, devices, lambda: nodes.status(n)["drain_left"] == 0)
+        node.process.send_signal(signal.SIGTERM)
+        self.work(nodes, devices, lambda: not node.is_alive())
+        node.program = variant("covey-replicated")
+        node.spawn()
+        self.work(nodes, devices, lambda: node.has_ctl() and all(nodes.is_linked(i) for i in range(3)))
+
+    def test_node_by_node_under_traffic(self) -> None:
+        nodes = self.old_cluster()
+        publishers = [Device(f"pub{n}", 1 + n % 2) for n in range(4)]
+        subscribers = [Device(f"sub{n}", 0) for n in range(6)]
+        for n, device in enumerate(publishers + subscribers):
+            self.addCleanup(device.leave)
+            device.tries = n
+            device.connect(nodes[n % 3])
+            if not device.qos:
+                device.client.subscribe("t/#", qos=2)
+        away, working = subscribers[3:], publishers + subscribers[:3]
+        for device in away:
+            device.leave()
+        self.is_publishing = True
+        self.work(nodes, working, lambda: sum(p.published for p in publishers) > BACKLOG)
+        for n in range(3):
+            self.upgrade(nodes, n, working)
+            if n < 2:
+                self.assertEqual(self.state(nodes, 0), "upgrading")
+        self.work(nodes, working, lambda: all(d.client for d in working) and self.state(nodes, 0) == "safe")
+        longest = max(d.longest_outage for d in working)
+        self.is_publishing = False
+        self.work(nodes, working + away, lambda: all(not p.flights and p.published == p.to_publish and
+                                                    len(set(s.got[f"t/{p.name}"])) == p.published for p in publishers for s in subscribers))
+        for publisher in publishers:
+            for subscriber in subscribers:
+                got = subscriber.got[f"t/{publisher.name}"]
+                self.assertEqual(got if publisher.qos == 2 else list(dict.fromkeys(got)), list(range(publisher.published)))
+        self.assertLess(longest, OUT_OF_SERVICE_SECONDS_MAX)
+        for node in nodes:
+            until(lambda: "records.sessions : 0" in " ".join(node.cli("ctl", "storage").stdout.split()), 20, nodes.log)
+        print(f"    {sum(p.published for p in publishers)} messages have reached all {len(subscribers)} subscribers; "
+              f"the longest time without a connection: {longest:.1f} s")
