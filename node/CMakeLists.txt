@@ -19,6 +19,9 @@ if(COVEY_SANITIZE MATCHES "address" AND NOT COVEY_FUZZ)
   add_compile_options(-O0) # no test computes much in the folders below
 endif()
 add_subdirectory(io)
+if(TARGET cluster_raft)
+  add_subdirectory(replication)
+endif()
 add_subdirectory(bridge)
 add_subdirectory(admin)
 add_subdirectory(app)
@@ -60,5 +63,5 @@ target_link_libraries(covey_all INTERFACE
   proto_rpc
   storage)
 if(TARGET cluster_raft)
-  target_link_libraries(covey_all INTERFACE cluster_raft cluster_raft_io)
+  target_link_libraries(covey_all INTERFACE cluster_raft cluster_raft_io node_replication)
 endif()

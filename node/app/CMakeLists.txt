@@ -94,9 +94,9 @@ target_link_libraries(covey-minimal PRIVATE node_app)
 if(TARGET cluster_raft)
   add_executable(covey-replicated EXCLUDE_FROM_ALL cli/main.c config/config_keys.c
     ../admin/command/command_cluster.c ../admin/metrics/families.c ../replication/leads.c
-    ../replication/replication.c ../replication/survey.c)
+    ../replication/replication.c)
   target_compile_definitions(covey-replicated PRIVATE COVEY_REPLICATED)
-  target_link_libraries(covey-replicated PRIVATE node_app cluster_raft_io PkgConfig::EVENT PkgConfig::SODIUM)
+  target_link_libraries(covey-replicated PRIVATE node_app node_replication cluster_raft_io PkgConfig::EVENT PkgConfig::SODIUM)
   get_target_property(plugin_options covey LINK_OPTIONS)
   target_link_options(covey-replicated PRIVATE ${plugin_options})
 endif()

@@ -35,6 +35,7 @@ covey_library(NAME node_core SOURCES
   own_time_look.c
   pace.c
   partition/announce.c
+  partition/clock.c
   partition/dispatch.c
   partition/edge.c
   partition/edge_relay.c

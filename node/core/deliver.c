@@ -415,10 +415,12 @@ void deliver_to_partition(struct partition *to, struct publication *p, const str
     enum topic_verdict verdict;
     const struct match *match = subs_match(&to->subs, p->m.topic, &verdict);
     const struct route *shared = pick->group.n ? share_route_of(match, pick->filter, pick->group) : NULL;
+    const uint32_t before = p->receivers;
     if (shared)
         share_deliver_among(to->shard, p, subs_list(&to->subs, shared->id), pick->member);
     else if (match && !pick->group.n)
         deliver_at_once(to->shard, p, match);
+    to->queued_bytes += p->m.qos ? (p->receivers - before) * (sizeof(struct msg) + p->m.payload.n) : 0;
 }
 
 void deliver_local(struct shard *sh, struct publication *p, const struct match *match)

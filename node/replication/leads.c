@@ -8,6 +8,9 @@
 
 #include <stdlib.h>
 
+enum { ENTRY_BYTES_MAX = MULTIRAFT_BATCH_BYTES_MAX / 2 };
+_Static_assert(PARTITION_MESSAGE_BYTES_MAX + (512 << 10) < MULTIRAFT_BATCH_BYTES_MAX, "a chunk fits into an entry");
+
 struct order {
     enum { ORDER_OPEN, ORDER_CLOSE, ORDER_STORED, ORDER_ROOM } what;
     struct leadership lead;
@@ -45,6 +48,9 @@ static void lead_close(struct leads *l, struct lead_slot *slot)
 {
     if (slot->lead.epoch)
         order_post(l, &(struct order){.what = ORDER_CLOSE, .lead = slot->lead});
+    entries_fini(&slot->entries);
+    if (slot->rows)
+        store_close(slot->rows);
     *slot = (struct lead_slot){0};
 }
 
@@ -66,14 +72,39 @@ void leads_resign(struct leads *l, const struct leadership *lead, enum err cause
         multiraft_resign(host_node(l->host), lead->partition, lead->epoch);
 }
 
+/* Submits the next entry, or tells the shard that all are applied. */
+static void entries_go_on(struct leads *l, struct lead_slot *slot)
+{
+    const struct leadership lead = slot->lead;
+    slot->index = 0;
+    if (slot->submitted == slot->entries.n) {
+        order_post(l, &(struct order){.what = slot->rows ? ORDER_OPEN : ORDER_STORED, .lead = lead, .rows = slot->rows});
+        entries_fini(&slot->entries);
+        slot->submitted = 0;
+        slot->rows = NULL;
+        return;
+    }
+    struct store_batch *entry = &slot->entries.v[slot->submitted++];
+    enum err e = multiraft_submit(host_node(l->host), lead.partition, lead.epoch, entry, &slot->index);
+    if (e == OK || e == ERR_CLOSED) { /* MULTIRAFT_STEP_DOWN follows */
+        store_batch_reset(entry);
+        return;
+    }
+    LOG(l->log, LOG_ERROR, "partition batch refused partition=%u bytes=%zu error=\"%s\"", lead.partition,
+        entry->n, err_name(e));
+    leads_resign(l, &lead, e);
+}
+
 static void lead_open(struct leads *l, const struct multiraft_event *event)
 {
     const struct leadership lead = {event->group, event->group_id, event->index};
-    struct store *rows;
-    l->of[event->group] = (struct lead_slot){.lead = lead, .has_room = true};
-    enum err e = rows_view_new(&rows, host_store(l->host), event->group);
+    struct lead_slot *slot = &l->of[event->group];
+    lead_close(l, slot);
+    *slot = (struct lead_slot){.lead = lead, .has_room = true};
+    enum err e = rows_view_new(&slot->rows, host_store(l->host), event->group);
+    e = e == OK ? entries_of_rows(&slot->entries, slot->rows, ENTRY_BYTES_MAX) : e;
     if (e == OK)
-        order_post(l, &(struct order){.what = ORDER_OPEN, .lead = lead, .rows = rows});
+        entries_go_on(l, slot);
     else
         leads_resign(l, &lead, e);
 }
@@ -86,10 +117,8 @@ void leads_on_event(struct leads *l, const struct multiraft_event *event)
         lead_open(l, event);
         break;
     case MULTIRAFT_APPLIED:
-        if (!slot->index || event->index < slot->index)
-            break;
-        slot->index = 0;
-        order_post(l, &(struct order){.what = ORDER_STORED, .lead = slot->lead});
+        if (slot->index && event->index >= slot->index)
+            entries_go_on(l, slot);
         break;
     case MULTIRAFT_SUPERSEDED:
         LOG(l->log, LOG_ERROR,
@@ -104,23 +133,19 @@ void leads_on_event(struct leads *l, const struct multiraft_event *event)
     }
 }
 
-void leads_submit(struct leads *l, const struct leadership *lead, const struct store_batch *batch)
+void leads_submit(struct leads *l, const struct leadership *lead, struct store_batch *batch)
 {
     struct lead_slot *slot = slot_find(l, lead);
     if (!slot)
         return;
-    enum err e = multiraft_submit(host_node(l->host), lead->partition, lead->epoch, batch, &slot->index);
-    if (e == OK || e == ERR_CLOSED) /* MULTIRAFT_STEP_DOWN follows */
-        return;
-    LOG(l->log, LOG_ERROR, "partition batch refused partition=%u bytes=%zu error=\"%s\"", lead->partition,
-        batch->n, err_name(e));
-    leads_resign(l, lead, e);
+    entries_of_batch(&slot->entries, batch, ENTRY_BYTES_MAX);
+    entries_go_on(l, slot);
 }
 
 void leads_tell_room(struct leads *l)
 {
     for (struct lead_slot *slot = l->of; slot < l->of + PARTITIONS_MAX; slot++) {
-        if (!slot->lead.epoch ||
+        if (!slot->lead.epoch || slot->rows ||
             slot->has_room == multiraft_has_room(host_node(l->host), slot->lead.partition))
             continue;
         slot->has_room = !slot->has_room;

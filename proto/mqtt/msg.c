@@ -96,11 +96,16 @@ size_t msg_record_size(const struct msg *m)
 
 uint8_t *msg_record_put(uint8_t *p, const struct msg *m)
 {
+    return msg_record_put_ahead(p, m, 0);
+}
+
+uint8_t *msg_record_put_ahead(uint8_t *p, const struct msg *m, uint64_t ahead_ms)
+{
     *p++ = RECORD_VERSION;
     *p++ = (uint8_t)(m->qos | (m->retain ? RECORD_RETAIN : 0) | (m->has_expiry ? RECORD_HAS_EXPIRY : 0));
-    p = be64_put(p, m->created_ms);
+    p = be64_put(p, m->created_ms + ahead_ms);
     if (m->has_expiry)
-        p = be64_put(p, m->expires_ms);
+        p = be64_put(p, m->expires_ms + ahead_ms);
     p = be64_put(p, m->origin);
     p = bytes_put(be16_put(p, m->topic_n), msg_topic(m));
     p = bytes_put(be32_put(p, m->props_n), msg_props(m));

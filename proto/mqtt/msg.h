@@ -58,6 +58,8 @@ struct message_in msg_view(const struct msg *m, uint64_t now_wall_ms);
  * and retained records on disk hold. */
 size_t msg_record_size(const struct msg *m);
 uint8_t *msg_record_put(uint8_t *p, const struct msg *m);
+/* The same for a clock that is so much ahead; msg_shift() takes that back. */
+uint8_t *msg_record_put_ahead(uint8_t *p, const struct msg *m, uint64_t ahead_ms);
 /* Takes one record off the cursor. NULL: corrupt, an unknown version or no memory; *c is then where it was.
  */
 struct msg *msg_record_take(struct cursor *c);

@@ -173,7 +173,8 @@ def main() -> int:
     parser.add_argument("without_majority", nargs="?")
     args = parser.parse_args()
     may_be_full = "full" in args.faults
-    world = World(args.folder, args.program, disk_mb=DISK_MB if may_be_full else 0, clocks="clock" in args.faults,
+    disk_mb = DISK_MB * (3 if args.without_majority else 1)      # each node has the sessions of all
+    world = World(args.folder, args.program, disk_mb=disk_mb if may_be_full else 0, clocks="clock" in args.faults,
                   settings={"log.level": args.log_level,
                             **({"cluster.without_majority": args.without_majority} if args.without_majority else {})})
     run = Run(world, time.monotonic, args.seed, faults.plan(args.seed, args.faults, args.seconds),

@@ -13,6 +13,11 @@ WINDOW = 5
 TRY_AGAIN = (0x88, 0x9C)
 
 
+def local_sessions(node: Node) -> int:
+    """The sessions in the node's own store."""
+    return next(int(line.split(":")[1]) for line in node.cli("ctl", "storage").stdout.splitlines() if line.startswith("records.sessions"))
+
+
 class PartitionCase(ClusterCase):
     def replicated(self, settings: dict[str, object] | None = None, count: int = 3) -> Cluster:
         """Nodes whose partitions have all their copies."""

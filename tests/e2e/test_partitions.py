@@ -1,14 +1,26 @@
 # SPDX-License-Identifier: Apache-2.0
 """Replicated sessions on real nodes, when nodes end."""
+import ctypes
+import hashlib
 import shutil
 import signal
 
 from cluster import Cluster
 from harness import until, wire
-from partitions import STORED, Device, PartitionCase, run
+from partitions import STORED, Device, PartitionCase, local_sessions, run
 
 MESSAGES = 40   # of each publisher, in each round
 QUICK_DEATHS = {"cluster.probe_interval": "250ms", "cluster.probe_timeout": "120ms", "cluster.gossip_interval": "100ms"}
+
+
+def in_one_partition(count: int) -> list[str]:
+    """Client ids, by the hash of node_partition() in a cluster with the default name."""
+    sodium, digest = ctypes.CDLL("libsodium.so.23"), ctypes.create_string_buffer(8)
+    key, names = hashlib.blake2b(b"covey", digest_size=16).digest(), []
+    for name in (b"away%d" % n for n in range(100 * count)):
+        sodium.crypto_shorthash(digest, name, ctypes.c_ulonglong(len(name)), key)
+        names += [name.decode()] * (digest.raw[3] % 16 == 0)
+    return names[:count]
 
 
 class TrafficCase(PartitionCase):
@@ -85,6 +97,22 @@ class TestLosses(TrafficCase):
             self.assert_all_arrives(publishers, subscribers)
 
 
+class TestLargeBatches(PartitionCase):
+    def test_a_message_whose_copies_fill_more_than_one_entry_of_the_log(self) -> None:
+        nodes = self.replicated({"mqtt.max_packet_size": "20MB"}, count=2)
+        names, payload = in_one_partition(6), bytes(3 << 20)
+        for name in names:
+            client = self.stored(nodes[0], name)
+            client.subscribe("firmware", qos=1)
+            client.disconnect()
+        publisher = self.stored(nodes[1], "publisher")
+        for size, code in ((len(payload), 0), (16 << 20, 0x97)):
+            publisher.send(wire.publish("firmware", bytes(size), 1, 1))
+            self.assertEqual(publisher.recv(wire.PUBACK, timeout=60).reason, code)
+        for name in names:
+            self.assertEqual(self.stored(nodes[1], name).recv_publish("firmware", timeout=60).payload, payload)
+
+
 class TestWithoutMajority(PartitionCase):
     def test_persistent_clients_are_refused_and_clean_ones_are_served(self) -> None:
         nodes = self.replicated()
@@ -124,7 +152,7 @@ class TestWithoutMajority(PartitionCase):
         nodes[0].kill()
         nodes.start()
         self.await_state(nodes, "degraded")
-        until(lambda: "records.sessions : 0" in " ".join(nodes[0].cli("ctl", "storage").stdout.split()), 30, nodes.log)
+        until(lambda: not local_sessions(nodes[0]), 30, nodes.log)
         away, both, new = (self.stored(nodes[1], name) for name in ("away", "both", "new"))
         self.assertEqual(away.recv_publish("news").payload, b"kept on one disk")
         self.assertEqual(both.recv_publish("during").payload, b"for the local session")
@@ -152,7 +180,8 @@ class TestWithoutMajority(PartitionCase):
         for i in (1, 2):
             until(lambda: nodes[0].cli("ctl", "cluster", "forget", nodes.name(i)).returncode == 0, 30, nodes.log)
         self.await_state(nodes, "lost")
-        until(lambda: "16 partitions would go on from their longest copy" in nodes[0].cli("ctl", "cluster", "recover").stdout, 20)
+        until(lambda: "16 partitions would go on from their longest copy" in nodes[0].cli("ctl", "cluster", "recover").stdout, 20,
+              nodes.log)
         self.assertEqual(self.state(nodes, 0), "lost")
         self.assertEqual(nodes[0].cli("ctl", "cluster", "recover", "--accept-loss").returncode, 0)
         self.assertEqual(self.stored(nodes[0], "away").recv_publish("news").payload, b"on three disks")

@@ -8,7 +8,7 @@ from collections.abc import Callable
 
 from cluster import Cluster
 from harness import program, until, variant
-from partitions import Device, PartitionCase, run
+from partitions import Device, PartitionCase, local_sessions, run
 
 BACKLOG = 300
 OUT_OF_SERVICE_SECONDS_MAX = 60
@@ -79,6 +79,6 @@ class TestRollingUpgrade(PartitionCase):
                 self.assertEqual(got if publisher.qos == 2 else list(dict.fromkeys(got)), list(range(publisher.published)))
         self.assertLess(longest, OUT_OF_SERVICE_SECONDS_MAX)
         for node in nodes:
-            until(lambda: "records.sessions : 0" in " ".join(node.cli("ctl", "storage").stdout.split()), 20, nodes.log)
+            until(lambda: not local_sessions(node), 20, nodes.log)
         print(f"    {sum(p.published for p in publishers)} messages have reached all {len(subscribers)} subscribers; "
               f"the longest time without a connection: {longest:.1f} s")

@@ -7,7 +7,9 @@ import unittest
 import harness
 import store_format_1 as old
 from api import PASSWORD, Api, ApiCase
+from cluster import Cluster
 from harness import Raw
+from partitions import local_sessions
 from wire import *  # noqa: F403
 from wire import ack
 
@@ -99,6 +101,36 @@ class StoreFormat1(ApiCase):
         self.assertEqual({u["username"]: u["role"] for u in api.get("/users").data}, {"admin": "administrator", "vera": "viewer"})
         Api(self.http).logged_in("vera", PASSWORD)
         self.assertEqual(Api(self.http, key=self.facts["key"]).get("/clients").status, 200)
+
+
+class ImportedIntoPartitions(ApiCase):
+    """One of two nodes of covey-replicated starts with the store, and its clients come to the other one."""
+
+    resumed, received = StoreFormat1.resumed, StoreFormat1.received
+
+    def test_sessions_go_on_at_another_node(self):
+        folder, self.tenant = harness.scratch("covey-format-1-"), self.http_port()
+        with tarfile.open(old.ARCHIVE) as archive:
+            self.facts = json.load(archive.extractfile("facts.json"))
+            archive.extract("store", folder)
+        nodes = Cluster(2, {"cluster.without_majority": "refuse"}, start=False,
+                        each={0: {"node.data_dir": folder}, 1: old.settings(self.http_port(), self.tenant)})
+        self.addCleanup(nodes.remove)
+        nodes[0].data = folder
+        for node in nodes:
+            node.program = harness.variant("covey-replicated")
+        self.target = nodes.start()[1]
+        harness.until(lambda: not local_sessions(nodes[0]), 60, nodes.log)
+        away = self.resumed("away", username="anna")
+        queue = self.received(away, len(old.QUEUED) + 1)
+        self.assertEqual([(p.topic, p.payload, p.qos, p.prop(SUBSCRIPTION_ID)) for p in queue], [(*m, 7) for m in old.QUEUED + [old.OPEN]])
+        StoreFormat1.test_flows_go_on_where_they_were(self)
+        StoreFormat1.test_a_mount_point_stays(self)
+        self.connected(self.target).publish("s/1", b"for the group", 1)
+        due = {(topic, payload) for topic, payload, _ in old.DELAYED} | {("s/1", b"for the group")}
+        while due:
+            packet = away.recv_publish(timeout=30)
+            due.discard((packet.topic, packet.payload))
 
 
 if __name__ == "__main__":

@@ -20,7 +20,7 @@ struct host {
     struct multiraft *node;
     struct links *links;
     struct event *turn;
-    bool is_in_turn, is_called, is_aside_due;
+    bool is_in_turn, is_called, is_aside_due, is_full;
     uint64_t room_due_ms;
     uint64_t *members; /* NULL: not told yet */
     uint32_t members_n;
@@ -113,7 +113,10 @@ static void room_update(struct host *h, uint64_t now_ms)
     if (now_ms < h->room_due_ms)
         return;
     uint64_t capacity = volume_capacity(h->volume);
-    multiraft_set_room(h->node, volume_used(h->volume) + reserve_bytes(capacity) < capacity);
+    /* A store that was full has room again only with some to spare, so that it does not flap. */
+    uint64_t reserve = reserve_bytes(capacity) + (h->is_full ? reserve_bytes(capacity) / 8 : 0);
+    h->is_full = volume_used(h->volume) + reserve >= capacity;
+    multiraft_set_room(h->node, !h->is_full);
     h->room_due_ms = now_ms + ROOM_INTERVAL_MS;
 }
 

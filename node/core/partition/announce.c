@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "node/core/partition/clock.h"
 #include "node/core/session/pending.h"
 #include "node/core/shard_i.h"
 #include "proto/base/mem.h"
@@ -140,9 +141,10 @@ static void announce(struct partition *p, uint32_t peer, enum message_kind kind,
                                     .code = (uint8_t)p->lead.partition,
                                     .id = p->lead.epoch,
                                     .number = p->announcer.stored,
-                                    .n = 8 + routes->n};
+                                    .n = 16 + routes->n};
     uint8_t *body = message_add(p->shard, peer, p->lead.partition, &m);
-    bytes_put(be64_put(body, p->lead.group_id), rpc_buf_bytes(routes));
+    body = be64_put(be64_put(body, p->lead.group_id), p->shard->wall_ms + p->time_offset);
+    bytes_put(body, rpc_buf_bytes(routes));
     p->announcer.of[peer].state = HAS_SNAPSHOT;
 }
 
@@ -199,9 +201,10 @@ static void routes_take(struct node *n, const struct shard_message *m, struct cu
 bool announcement_take(struct shard *sh, const struct shard_message *m, struct leader *out)
 {
     struct cursor c = cursor_of(message_body(m));
+    uint64_t time_ms;
     *out = (struct leader){.lead = {.partition = m->code, .epoch = m->id}, .peer = m->peer};
     if (m->code >= sh->node->conf.partitions.count || m->code % sh->node->conf.shards != sh->number ||
-        !cursor_u64(&c, &out->lead.group_id))
+        !cursor_u64(&c, &out->lead.group_id) || !cursor_u64(&c, &time_ms))
         return false;
     struct leader *known = &sh->partitions->leaders[m->code];
     bool is_same_group = known->lead.group_id == out->lead.group_id;
@@ -209,6 +212,7 @@ bool announcement_take(struct shard *sh, const struct shard_message *m, struct l
     bool is_newer = m->kind == MESSAGE_ROUTES && (!is_same_group || known->lead.epoch < m->id);
     if (!is_known && !is_newer)
         return false;
+    clock_on_announcement(sh, &out->lead, time_ms);
     routes_take(sh->node, m, c);
     known->announced = out->announced = m->number;
     message_reply(sh, m, MESSAGE_ROUTES_ACK, m->code, m->number);

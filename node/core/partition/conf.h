@@ -19,6 +19,7 @@ struct store_batch;
 
 enum {
     PARTITIONS_MAX = 64,
+    PARTITION_MESSAGE_BYTES_MAX = 15 << 20, /* larger ones fit into no entry of the log, and are refused */
     /* New partitions wait so long for a member that is away. It may be restarting with sessions to import. */
     PARTITIONS_RESTART_MS = 60000,
 };

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "node/core/partition/announce.h"
+#include "node/core/partition/clock.h"
 #include "node/core/partition/edge.h"
 #include "node/core/partition/flush.h"
 #include "node/core/partition/import_in.h"
@@ -46,6 +47,7 @@ enum err partitions_load(struct shard *sh)
     enum err e = store_read_begin(sh->reader);
     if (e != OK)
         return e;
+    clocks_load(sh, sh->reader);
     e = source_load(&sh->partitions->local, sh->reader);
     store_read_end(sh->reader);
     return e;

@@ -166,6 +166,11 @@ static void entry_take(const struct intake *t, const struct chunk_entry *e)
     const enum slot_state state = state_of(t->piece, e->seq);
     if (e->seq < t->mark.end || e->seq < t->piece->low || state >= SLOT_RELEASED || !e->qos || e->qos > 2)
         return;
+    if (msg_record_size(e->msg) > PARTITION_MESSAGE_BYTES_MAX) {
+        COUNT(s->shard, DROPPED_STORE);
+        LOG(s->shard->node->conf.log, LOG_ERROR, "partition import dropped a message bytes=%u", e->msg->payload_n);
+        return;
+    }
     slots_pad(t, e->seq);
     const bool is_in_place = keeps_number(t, e->seq);
     struct slot *slot = sendq_push(s->q, is_in_place ? UINT32_MAX : session_window_max(s));
@@ -185,7 +190,7 @@ static void messages_take(struct intake *t)
         t->session->q = sendq_new(1);
     for (size_t i = 0; i < t->piece->n_chunks; i++) {
         for (bool is_open = chunk_open(&c, bytes_from(t->piece->chunks[i]));
-             is_open && chunk_entry_take(&c, &e); msg_unref(e.msg))
+             is_open && chunk_entry_take(&c, t->piece->now_ms - t->partition->shard->wall_ms, &e); msg_unref(e.msg))
             entry_take(t, &e);
     }
     slots_pad(t, t->piece->end);
@@ -250,6 +255,7 @@ void imports_on_piece(struct shard *sh, const struct shard_message *m)
     Covey__Tunnel__ImportPiece *piece = is_ready ? covey__tunnel__import_piece__unpack(NULL, body.n, body.p) : NULL;
     if (piece && record_session_read(&t.record, bytes_from(piece->record))) {
         t.piece = piece;
+        record_session_shift(&t.record, piece->now_ms - sh->wall_ms);
         be64_put(be64_put(t.key, sh->partitions->links[m->peer].member), piece->session);
         if (piece->low && piece->low < UINT64_MAX / 2 && piece->states.len <= UINT16_MAX && t.record.expiry_s &&
             t.record.client_id.n && partition_has_id(p, t.record.client_id))

@@ -90,6 +90,7 @@ struct bytes import_piece_new(const struct session *s, struct import_progress *a
         return bytes_of(NULL, 0);
     m.session = s->number;
     m.stamp = s->stamp;
+    m.now_ms = s->shard->wall_ms;
     record_add(&m, s);
     states_add(&m, s->q);
     if (s->q)

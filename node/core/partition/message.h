@@ -15,8 +15,8 @@
 enum message_kind {
     /* From a leader to each node (announce.h). code: the partition; id: the epoch; number: the
        announcement's. */
-    MESSAGE_ROUTES = 1,    /* be64 group id, all routes */
-    MESSAGE_ROUTE_CHANGES, /* be64 group id, routes that have changed */
+    MESSAGE_ROUTES = 1,    /* be64 group id, be64 the partition's time, all routes */
+    MESSAGE_ROUTE_CHANGES, /* the same with the routes that have changed */
     MESSAGE_ROUTES_ACK,    /* the answer to either */
 
     /* From a source to a destination (stream_out.h). id: the stream's. */

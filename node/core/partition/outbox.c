@@ -71,7 +71,7 @@ struct outbox_record *outbox_put(struct source *s, const struct stream_message *
     at = be32_put(at, m->pick.member);
     at = bytes_put(be16_put(at, (uint16_t)m->pick.filter.n), m->pick.filter);
     at = bytes_put(be16_put(at, (uint16_t)m->pick.group.n), m->pick.group);
-    msg_record_put(at, m->msg);
+    msg_record_put_ahead(at, m->msg, p ? p->time_offset : 0);
     if (!p) {
         persist_put(s->shard, STORE_META, key_of(key, s, r), bytes_of(value, n));
         free(value);
@@ -113,6 +113,8 @@ static bool record_load(struct source *s, const uint8_t *numbers, struct bytes v
     struct msg *msg = msg_record_take(&c);
     if (!msg)
         return false;
+    if (s->partition)
+        msg_shift(msg, s->partition->time_offset);
     for (uint32_t at = 0; s->partition && at < members.n; at += 8)
         member_add(s->shard->partitions, &to, be64_get(members.p + at));
     struct stream_message *m = stream_message_new(numbers ? be64_get(numbers) : ++s->number, msg, &pick);

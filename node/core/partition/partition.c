@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "node/core/partition/announce.h"
+#include "node/core/partition/clock.h"
 #include "node/core/partition/import_in.h"
 #include "node/core/partition/stream_in.h"
 #include "node/core/partition/stream_out.h"
@@ -47,6 +48,7 @@ static void sessions_drop(struct partition *p)
 void partition_free(struct partition *p)
 {
     struct shard *sh = p->shard;
+    streams_drop_held(p);
     stream_marks_fini(sh, &p->marks);
     tunnels_drop(p);
     source_fini(&p->source);
@@ -104,6 +106,7 @@ static enum err rows_load(struct partition *p)
     if (e != OK)
         return e;
     e = number_load(p, reader);
+    e = e == OK ? clock_open(p, reader) : e;
     e = e == OK ? stream_marks_load(&p->marks, reader) : e;
     e = e == OK ? imports_load(p, reader) : e;
     e = e == OK ? source_load(&p->source, reader) : e;
@@ -128,6 +131,7 @@ void partition_open(struct shard *sh, const struct leadership *lead, struct stor
     subs_init(&p->subs, p->routes, 0);
     persist_init(&p->persist);
     announcer_init(p);
+    list_init(&p->held);
     p->failure = store_reader_new(&p->reader, rows);
     p->failure = p->failure == OK ? rows_load(p) : p->failure;
     if (p->failure != OK) {
@@ -148,6 +152,15 @@ void partition_set_room(struct shard *sh, const struct leadership *lead, bool ha
 }
 
 /* ---- batches ---- */
+
+static void on_batch_sealed(struct shard *sh, void *lead)
+{
+    struct partition *p = partition_led(sh->partitions, lead);
+    free(lead);
+    if (p && p->failure == OK)
+        streams_resume(p);
+    tunnels_resume(sh);
+}
 
 static void batch_end(struct partition *p)
 {
@@ -170,6 +183,13 @@ static void batch_submit(struct partition *p)
     struct store_batch b;
     store_batch_init(&b);
     p->batches_sealed++;
+    if (partition_is_full(p)) /* in a turn of its own: this one has written to its connections already */
+        mail_push(p->shard, p->shard->number,
+                  &(struct mail){.kind = MAIL_CALL,
+                                 .u.fn = on_batch_sealed,
+                                 .drop = free,
+                                 .arg = mem_dup(&p->lead, sizeof p->lead)});
+    p->queued_bytes = 0;
     persist_seal_replicated(&p->persist, &b);
     stream_marks_seal(&p->marks, &b);
     const bool must_commit = announcer_seal(p) || p->must_commit;
@@ -180,13 +200,14 @@ static void batch_submit(struct partition *p)
         return;
     }
     be64_put(store_batch_reserve(&b, STORE_META, number_key(), 8), p->source.number);
+    clock_seal(p, &b);
     replicator->submit(replicator->ctx, &p->lead, mem_dup(&b, sizeof b));
 }
 
 void partition_end_turn(struct partition *p)
 {
     while (p->failure == OK && !p->persist.in_flight &&
-           (persist_has_changes(&p->persist) || announcer_is_due(p)))
+           (persist_has_changes(&p->persist) || announcer_is_due(p) || partition_is_full(p)))
         batch_submit(p);
     if (p->failure != OK)
         resign(p);

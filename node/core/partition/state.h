@@ -89,6 +89,9 @@ struct partition {
     struct marks marks;
     struct announcer announcer;
     uint64_t batches_sealed, batches_stored;
+    uint64_t queued_bytes; /* about what messages add to the next batch */
+    struct list held;      /* messages of streams that wait for the batch after it */
+    uint64_t time_offset;  /* added to this node's own time, it gives the partition's; see clock.h */
     struct {
         bool is_first;     /* the partition is new, and takes no CONNECT before the nodes have imported */
         bool done[LINKS];  /* the node has said that it has no more sessions */
@@ -151,9 +154,16 @@ struct leader {
     uint8_t peer;
 };
 
+/* What a node knows of a partition's time, see clock.h. */
+struct partition_clock {
+    uint64_t group_id, epoch; /* of the leader that has said it */
+    int64_t offset, stored;
+};
+
 struct partitions {
     struct partition *led[PARTITIONS_MAX];
     struct leader leaders[PARTITIONS_MAX];
+    struct partition_clock clocks[PARTITIONS_MAX];
     struct peer_link links[LINKS];
     struct list frames;  /* that are being filled in this turn */
     struct source local; /* for what is not published by a replicated session */
@@ -184,6 +194,12 @@ static inline struct tunnel *tunnel_of(struct conn *c)
 static inline bool conn_is_replaying(struct conn *c)
 {
     return c->is_tunnel && tunnel_of(c)->is_replay;
+}
+
+/* One message may be for thousands of queues, so a batch could grow much faster than its input. */
+static inline bool partition_is_full(const struct partition *p)
+{
+    return p->queued_bytes > 4 << 20;
 }
 
 /* Names the local source of a node's shard in its streams. That of a partition has the partition's number. */

@@ -257,10 +257,14 @@ static bool mark_raise(struct inlet *in, struct publication *p, uint64_t number)
     return is_new;
 }
 
-void stream_on_publish(struct shard *sh, const struct shard_message *m)
+static struct inlet *inlet_find(const struct shard *sh, const struct shard_message *m)
 {
     struct endpoint *end = endpoint_find(&sh->partitions->inlets, m);
-    struct inlet *in = end ? container_of(end, struct inlet, end) : NULL;
+    return end ? container_of(end, struct inlet, end) : NULL;
+}
+
+static void publish_take(struct shard *sh, struct inlet *in, const struct shard_message *m)
+{
     struct cursor c = cursor_of(message_body(m));
     struct publication p = {0};
     struct publish_entry e;
@@ -282,4 +286,42 @@ void stream_on_publish(struct shard *sh, const struct shard_message *m)
     if ((!e.once || mark_raise(in, &p, m->number)) && !is_expired)
         deliver(in, &p, &(struct pick){e.filter, e.group, pick});
     publication_fini(sh, &p);
+}
+
+/* A message that waits for room in a batch. The windows of the sources bound their number. */
+struct held_message {
+    struct list link;
+    struct shard_message m;
+    uint8_t body[];
+};
+
+void stream_on_publish(struct shard *sh, const struct shard_message *m)
+{
+    struct inlet *in = inlet_find(sh, m);
+    struct partition *p = in ? in->partition : NULL;
+    if (!p || (!partition_is_full(p) && list_is_empty(&p->held))) {
+        publish_take(sh, in, m);
+        return;
+    }
+    struct held_message *h = mem_alloc(sizeof *h + m->n);
+    h->m = *m;
+    h->m.body = h->body;
+    bytes_put(h->body, message_body(m));
+    list_push(&p->held, &h->link);
+}
+
+void streams_resume(struct partition *p)
+{
+    struct list *l;
+    while (!partition_is_full(p) && (l = list_pop(&p->held))) {
+        struct held_message *h = container_of(l, struct held_message, link);
+        publish_take(p->shard, inlet_find(p->shard, &h->m), &h->m);
+        free(h);
+    }
+}
+
+void streams_drop_held(struct partition *p)
+{
+    list_each_safe (l, &p->held)
+        free(container_of(l, struct held_message, link));
 }

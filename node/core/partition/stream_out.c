@@ -299,12 +299,19 @@ static void line_publish(struct line *l, struct publication *p, struct stream_me
     line_pump(l);
 }
 
-/* A will is never refused: nobody would send it again. */
-static bool source_has_room(const struct source *s, const struct publication *p)
+/* A will is not refused for a lack of room: nobody would send it again. Such a lack passes, so MQTT 3 must not
+ * get the code by which a message is acknowledged and dropped (refusal_lasts()). */
+static enum reason refusal_of(const struct source *s, const struct publication *p)
 {
-    uint64_t max = s->shard->node->conf.debts_bytes_max;
-    return (p->by && !p->conn) || !p->m.qos ||
-           ((!max || s->bytes < max) && (!s->partition || s->partition->has_room));
+    const struct settings *set = s->shard->settings;
+    const uint64_t max = s->shard->node->conf.debts_bytes_max;
+    if ((p->m.qos || set->upgrade_qos || set->queue_qos0) &&
+        (size_t)p->m.topic.n + p->m.props.n + p->m.payload.n > PARTITION_MESSAGE_BYTES_MAX)
+        return RC_QUOTA_EXCEEDED;
+    if ((p->by && !p->conn) || !p->m.qos ||
+        ((!max || s->bytes < max) && (!s->partition || s->partition->has_room)))
+        return RC_SUCCESS;
+    return p->conn && p->conn->version != MQTT_V5 ? RC_IMPLEMENTATION_SPECIFIC : RC_QUOTA_EXCEEDED;
 }
 
 /* The publisher's own partition needs no stream: its queues are in the batch that has the packet id, or the
@@ -340,9 +347,10 @@ void stream_publish(struct shard *sh, struct publication *p, const struct destin
             left.peers &= ~(peers & -peers);
     if (!left.partitions && !left.peers && !left.is_here)
         return;
-    if (!source_has_room(s, p)) {
+    const enum reason refusal = refusal_of(s, p);
+    if (refusal != RC_SUCCESS) {
         p->refused++;
-        p->failed = RC_QUOTA_EXCEEDED;
+        p->failed = (uint8_t)refusal;
         return;
     }
     if (from)

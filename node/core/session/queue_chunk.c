@@ -11,7 +11,7 @@ size_t chunk_entry_size(const struct slot *slot)
     return ENTRY_FIXED + uid_n + 4u * slot->ids_n + msg_record_size(slot->msg);
 }
 
-uint8_t *chunk_entry_put(uint8_t *p, uint64_t seq, const struct slot *slot)
+uint8_t *chunk_entry_put(uint8_t *p, uint64_t seq, const struct slot *slot, uint64_t ahead_ms)
 {
     p = be64_put(p, seq);
     *p++ = (uint8_t)(slot->qos | slot->retain << 2 | slot->hold << 3 | (slot->msg->uid ? HAS_UID : 0));
@@ -20,7 +20,7 @@ uint8_t *chunk_entry_put(uint8_t *p, uint64_t seq, const struct slot *slot)
     p = be16_put(p, slot->ids_n);
     for (uint32_t i = 0; i < slot->ids_n; i++)
         p = be32_put(p, slot_ids(slot)[i]);
-    return msg_record_put(p, slot->msg);
+    return msg_record_put_ahead(p, slot->msg, ahead_ms);
 }
 
 bool chunk_open(struct cursor *c, struct bytes chunk)
@@ -30,7 +30,7 @@ bool chunk_open(struct cursor *c, struct bytes chunk)
     return cursor_u8(c, &version) && version == CHUNK_VERSION;
 }
 
-bool chunk_entry_take(struct cursor *c, struct chunk_entry *out)
+bool chunk_entry_take(struct cursor *c, uint64_t ahead_ms, struct chunk_entry *out)
 {
     uint64_t uid = 0;
     uint8_t bits;
@@ -42,6 +42,8 @@ bool chunk_entry_take(struct cursor *c, struct chunk_entry *out)
     if (!out->msg)
         return false;
     out->msg->uid = uid;
+    if (ahead_ms)
+        msg_shift(out->msg, ahead_ms);
     out->qos = bits & 3;
     out->retain = bits >> 2 & 1;
     return true;

@@ -16,12 +16,13 @@ struct chunk_entry {
     bool retain;
 };
 
+/* ahead_ms: how far the clock of the chunk is ahead of the node's own time. */
 size_t chunk_entry_size(const struct slot *slot);
-uint8_t *chunk_entry_put(uint8_t *p, uint64_t seq, const struct slot *slot);
+uint8_t *chunk_entry_put(uint8_t *p, uint64_t seq, const struct slot *slot, uint64_t ahead_ms);
 
 /* Puts c at the first entry. False from either function: the chunk is malformed. */
 bool chunk_open(struct cursor *c, struct bytes chunk);
-bool chunk_entry_take(struct cursor *c, struct chunk_entry *out);
+bool chunk_entry_take(struct cursor *c, uint64_t ahead_ms, struct chunk_entry *out);
 /* The slot takes a reference of its own. */
 void chunk_entry_fill(struct slot *slot, const struct chunk_entry *e);
 

@@ -95,7 +95,7 @@ static uint64_t chunk_seal(struct session *s, struct store_batch *b, uint64_t se
         struct slot *slot = sendq_find(q, i);
         if (!slot || !is_to_store(slot))
             continue;
-        p = chunk_entry_put(p, i, slot);
+        p = chunk_entry_put(p, i, slot, session_time_offset(s));
         COUNT(s->shard, MESSAGES_STORED);
         if (slot->pending)
             persist_wait_sealed(session_persist(s), slot->pending);
@@ -256,7 +256,7 @@ static struct slot *slot_get(struct sendq *q, uint64_t seq)
 static bool entry_take(struct session *s, struct cursor *c, uint64_t *last)
 {
     struct chunk_entry e;
-    if (!chunk_entry_take(c, &e))
+    if (!chunk_entry_take(c, session_time_offset(s), &e))
         return false;
     *last = e.seq;
     struct slot *slot = slot_get(s->q, e.seq);

@@ -94,6 +94,12 @@ static inline struct partition *session_partition(const struct session *s)
     return unlikely(s->partition) ? s->shard->partitions->led[s->partition - 1] : NULL;
 }
 
+/* How far the clock of its stored times is ahead of the node's own. */
+static inline uint64_t session_time_offset(const struct session *s)
+{
+    return unlikely(s->partition) ? session_partition(s)->time_offset : 0;
+}
+
 /* Where its changes gather, and where its subscriptions are. */
 static inline struct persist *session_persist(const struct session *s)
 {

@@ -124,6 +124,8 @@ static bool load_all(struct loader *l)
             l->damaged++;
             continue;
         }
+        if (l->partition)
+            record_session_shift(&r, l->partition->time_offset);
         load_session(l, number, &r);
         record_session_fini(&r);
     }

@@ -7,7 +7,7 @@
 #include "node/core/partition/message.h"
 #include "node/core/partition/dispatch.h"
 #include "node/core/partition/partition.h"
-#include "node/core/shard_i.h"
+#include "node/core/session/session.h"
 #include "proto/base/mem.h"
 #include "proto/rpc/publish_entry.h"
 
@@ -194,6 +194,7 @@ static void a_suback_waits_for_a_limited_time(void **state)
 static void peer_lead(void)
 {
     static const char routes[] = "\0\0\0\0\0\0\0\1"
+                                 "\0\0\0\0\0\0\0\0"
                                  "\0\0\0\0\0\0\1u\0\0";
     peer_send(MESSAGE_ROUTES, 1, 1, 1, bytes_of(routes, sizeof routes - 1));
 }
@@ -278,6 +279,74 @@ static void a_request_for_another_leadership_is_refused(void **state)
     assert_true(is_reopened(&lead, 23));
 }
 
+/* The client leaves. 100 s later another node leads, whose clock is so far ahead. */
+static void fail_over(int64_t ahead_ms)
+{
+    uint8_t announcement[16];
+    peer_send(MESSAGE_END, CONN_END_LOST, TUNNEL, 0, bytes_str(""));
+    commit();
+    struct store *rows = store_mem_clone(t.rows);
+    be64_put(be64_put(announcement, lead.group_id), t.b->wall_ms + 100000);
+    node_free(t.b->node);
+    t.b->wall_ms += (uint64_t)(100000 + ahead_ms);
+    broker_boot(t.b);
+    peer_send(MESSAGE_ROUTES, 0, lead.epoch + 1, 1, bytes_of(announcement, sizeof announcement));
+    partition_open(t.b->sh, &lead, t.rows = rows);
+    turn();
+    commit();
+}
+
+static void expiry_check(int64_t ahead_ms)
+{
+    fail_over(ahead_ms);
+    broker_wait(t.b, (t.b->settings.session_expiry_default_s - 100 - 1) * 1000ull);
+    assert_int_equal(t.b->sh->sessions.n, 1);
+    broker_wait(t.b, 2000);
+    assert_int_equal(t.b->sh->sessions.n, 0);
+}
+
+static void a_leader_whose_clock_is_ahead_ends_no_session_early(void **state)
+{
+    (void)state;
+    expiry_check(24 * 3600 * 1000);
+}
+
+static void a_leader_whose_clock_is_behind_ends_sessions_in_time(void **state)
+{
+    (void)state;
+    expiry_check(-24 * 3600 * 1000);
+}
+
+/* Each message is for the queue of one client, and five of them fill a batch. */
+static void a_full_batch_makes_streams_wait(void **state)
+{
+    static uint8_t payload[900 << 10], body[sizeof payload + 64];
+    const struct publish_entry e = {.topic = bytes_str("t"), .payload = bytes_of(payload, sizeof payload), .qos = 1};
+    const uint8_t *end = publish_entry_put(body + 12, &e);
+    (void)state;
+    peer_send(MESSAGE_ROUTES_ACK, 0, lead.epoch, subscribe(), bytes_str(""));
+    peer_send(MESSAGE_END, CONN_END_LOST, TUNNEL, 0, bytes_str(""));
+    peer_request(&lead, MESSAGE_STREAM_OPEN, STREAM, 1, bytes_of((const uint8_t[16]){1}, 16));
+    for (uint64_t number = 1; number <= 12; number++)
+        peer_send(MESSAGE_PUBLISH, 0, STREAM, number, bytes_of(body, (size_t)(end - body)));
+    const struct session *s = ptrtab_next(&t.b->sh->sessions, &(uint32_t){0});
+    assert_int_equal(s->q->queued, 5);
+    commit();
+    assert_int_equal(s->q->queued, 12);
+}
+
+/* An acknowledgement would tell it that the message is safe. */
+static void without_room_an_mqtt_3_publisher_is_disconnected(void **state)
+{
+    (void)state;
+    peer_lead();
+    partition_set_room(t.b->sh, &lead, false);
+    peer_packet("\x32\5\0\1u\0\1");
+    commit();
+    assert_false(packet_was_sent(PACKET_PUBACK));
+    assert_int_equal(sent_take(MESSAGE_CLOSE, 0).id, TUNNEL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -287,6 +356,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_new_tunnel_puts_a_fence_into_the_stream, setup, teardown),
         cmocka_unit_test_setup_teardown(nothing_behind_a_fence_is_sent_before_a_commit, setup, teardown),
         cmocka_unit_test_setup_teardown(a_request_for_another_leadership_is_refused, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_leader_whose_clock_is_ahead_ends_no_session_early, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_leader_whose_clock_is_behind_ends_sessions_in_time, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_full_batch_makes_streams_wait, setup, teardown),
+        cmocka_unit_test_setup_teardown(without_room_an_mqtt_3_publisher_is_disconnected, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

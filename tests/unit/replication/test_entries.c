@@ -1,0 +1,121 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A batch of any size takes effect as a whole or not at all, wherever its leader ends. */
+/* cmocka.h needs these before it. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "node/replication/entries.h"
+#include "storage/walk.h"
+#include "tests/store/mem.h"
+
+enum { BYTES_MAX = 300, CHUNKS = 20 };
+
+static uint64_t meta_rows; /* before the batch */
+
+static void apply(struct store *rows, const struct store_batch *b)
+{
+    assert_int_equal(store_commit(rows, &b, 1), OK);
+}
+
+static struct store *rows_new(void)
+{
+    struct store *rows = store_new_mem();
+    struct store_batch b;
+    store_batch_init(&b);
+    store_batch_put(&b, STORE_SUBS, bytes_str("old/1"), bytes_str("x"));
+    store_batch_put(&b, STORE_SUBS, bytes_str("old/2"), bytes_str("x"));
+    store_batch_put(&b, STORE_META, bytes_str("number"), bytes_str("1"));
+    apply(rows, &b);
+    meta_rows = store_count(rows, STORE_META);
+    store_batch_fini(&b);
+    return rows;
+}
+
+/* A record that is put and deleted again shows whether the order is kept. */
+static void entries_make(struct entries *out, size_t bytes_max)
+{
+    static const uint8_t chunk[100];
+    struct store_batch b;
+    store_batch_init(&b);
+    store_batch_put(&b, STORE_HANDOFF, bytes_str("short-lived"), bytes_str("x"));
+    store_batch_del_prefix(&b, STORE_SUBS, bytes_str("old/"));
+    for (uint8_t i = 0; i < CHUNKS; i++)
+        store_batch_put(&b, STORE_QUEUE, bytes_of(&i, 1), bytes_of(chunk, sizeof chunk));
+    store_batch_del(&b, STORE_HANDOFF, bytes_str("short-lived"));
+    store_batch_put(&b, STORE_STATE, bytes_str("state"), bytes_str("x"));
+    entries_of_batch(out, &b, bytes_max);
+    assert_true(store_batch_is_empty(&b));
+    store_batch_fini(&b);
+}
+
+/* Returns whether the rows have the batch. */
+static bool is_applied(struct store *rows)
+{
+    const bool has_it = store_count(rows, STORE_STATE) == 1;
+    assert_int_equal(store_count(rows, STORE_QUEUE), has_it ? CHUNKS : 0);
+    assert_int_equal(store_count(rows, STORE_SUBS), has_it ? 0 : 2);
+    assert_int_equal(store_count(rows, STORE_HANDOFF), 0);
+    assert_int_equal(store_count(rows, STORE_META), meta_rows);
+    return has_it;
+}
+
+/* A new leader, which ends after so many entries. */
+static void lead(struct store *rows, uint32_t entries_max)
+{
+    struct entries e = {0};
+    assert_int_equal(entries_of_rows(&e, rows, BYTES_MAX), OK);
+    for (uint32_t i = 0; i < e.n && i < entries_max; i++)
+        apply(rows, &e.v[i]);
+    entries_fini(&e);
+}
+
+static void a_small_batch_is_one_entry(void **state)
+{
+    struct store *rows = rows_new();
+    struct entries e = {0};
+    (void)state;
+    entries_make(&e, 1 << 20);
+    assert_int_equal(e.n, 1);
+    apply(rows, &e.v[0]);
+    assert_true(is_applied(rows));
+    entries_fini(&e);
+    assert_int_equal(entries_of_rows(&e, rows, BYTES_MAX), OK);
+    assert_int_equal(e.n, 0);
+    store_close(rows);
+}
+
+static void a_large_batch_is_whole_or_absent_after_any_entry(void **state)
+{
+    struct entries e = {0};
+    uint32_t whole = 0;
+    (void)state;
+    entries_make(&e, BYTES_MAX);
+    for (uint32_t end = 0; end <= e.n; end++) {
+        struct store *rows = rows_new();
+        for (uint32_t i = 0; i < end; i++) {
+            assert_true(e.v[i].n < BYTES_MAX + 100);
+            apply(rows, &e.v[i]);
+        }
+        lead(rows, 1);
+        lead(rows, UINT32_MAX);
+        const bool has_it = is_applied(rows);
+        assert_true(has_it || (!whole && end < e.n));
+        whole += has_it;
+        store_close(rows);
+    }
+    assert_in_range(whole, 2, e.n - 2);
+    entries_fini(&e);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_small_batch_is_one_entry),
+        cmocka_unit_test(a_large_batch_is_whole_or_absent_after_any_entry),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
