@@ -60,7 +60,7 @@ static const struct opts_row opts_table[] = {
     NUMBER("ms", seconds_ms, 2000, 1, 600000, "measured time"),
     NUMBER("timeout-ms", timeout_ms, 20000, 1, 600000, "give up waiting for an answer after"),
     NUMBER("keepalive", keepalive_s, 60, 0, 65535, "seconds; keep runs shorter, no PINGREQ is sent"),
-    FLAG("persistent", persistent, "idle, subs: clean session 0"),
+    FLAG("persistent", persistent, "clean session 0, for publishers too"),
     FLAG("tls", tls, "TLS 1.3; the certificate is not checked"),
     FLAG("resume", resume, "with --tls: each connection resumes the one before"),
     FLAG("ws", ws, "WebSocket, at the path /mqtt; each packet is a frame"),

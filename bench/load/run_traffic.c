@@ -40,7 +40,7 @@ static struct traffic_spec spec_of(struct bench *b, uint32_t pubs, uint32_t subs
 
 static void pairs_connect(struct traffic *t)
 {
-    traffic_open_subscribers(t, 1);
+    traffic_open_subscribers(t, !b->opts.persistent);
     for (uint32_t i = 0; i < t->subscriber_count; i++) {
         char filter[64];
         pairs_topic(i, filter, sizeof(filter), NULL);
@@ -91,7 +91,7 @@ void run_fanout(struct bench *b)
     struct traffic_spec spec = spec_of(b, 1, 1000, 16);
     spec.fan_is_everybody = 1;
     traffic_init(&t, b, &spec);
-    traffic_open_subscribers(&t, 1);
+    traffic_open_subscribers(&t, !b->opts.persistent);
     for (uint32_t i = 0; i < t.subscriber_count; i++)
         for (uint32_t s = 0; s < t.stream_count; s++) {
             char filter[64];
@@ -111,7 +111,7 @@ void run_fanin(struct bench *b)
     spec.topic = fanin_topic;
     spec.arg = &spec.subscribers;
     traffic_init(&t, b, &spec);
-    traffic_open_subscribers(&t, 1);
+    traffic_open_subscribers(&t, !b->opts.persistent);
     for (uint32_t s = 0; s < t.stream_count; s++) {
         char filter[64];
         uint32_t to = fanin_topic(s, filter, sizeof(filter), &spec.subscribers);

@@ -235,7 +235,7 @@ void traffic_open_publishers(struct traffic *t)
     struct client **all = die_calloc(t->publisher_count, sizeof(struct client *));
     for (uint32_t i = 0; i < t->publisher_count; i++)
         all[i] = &t->publishers[i].client;
-    clients_open(t->bench, all, t->publisher_count, &publisher_ops, "pub", 1);
+    clients_open(t->bench, all, t->publisher_count, &publisher_ops, "pub", !t->bench->opts.persistent);
     free(all);
 }
 

@@ -200,7 +200,7 @@ class Broker:
         """Only node 0 has clients."""
         seeds = [f"127.0.0.1:{port.number}" for port in self.ports[3:]]
         conf = {"node.name": f"covey{number}@127.0.0.1", "cluster.enable": True, "cluster.bind": seeds[number],
-                "cluster.static.seeds": seeds}
+                "cluster.static.seeds": seeds, "cluster.without_majority": "refuse"}
         return conf | {f"listeners.{kind}.default.enable": False for kind in ("tcp", "ws", "ssl") if number}
 
     def _spawn(self, command):
