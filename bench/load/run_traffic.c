@@ -40,7 +40,7 @@ static struct traffic_spec spec_of(struct bench *b, uint32_t pubs, uint32_t subs
 
 static void pairs_connect(struct traffic *t)
 {
-    traffic_open_subscribers(t, !b->opts.persistent);
+    traffic_open_subscribers(t, !t->bench->opts.persistent);
     for (uint32_t i = 0; i < t->subscriber_count; i++) {
         char filter[64];
         pairs_topic(i, filter, sizeof(filter), NULL);

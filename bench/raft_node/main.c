@@ -74,8 +74,7 @@ static bool options_read(int argc, char **argv, const char **cluster, struct net
     conf->name = argv[optind];
     conf->dir = argv[optind + 2];
     /* The secret follows from the cluster's name, so anybody who reaches the port could join. */
-    return *conf->name && net_addr_parse(address, argv[optind + 1], 0) &&
-           net_addr_is_loopback(address);
+    return *conf->name && net_addr_parse(address, argv[optind + 1], 0) && net_addr_is_loopback(address);
 }
 
 int main(int argc, char **argv)

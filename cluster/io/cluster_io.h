@@ -45,8 +45,8 @@ struct cluster_io_conf {
     /* Takes a bag for a shard. Called on the cluster thread; does not block. */
     void (*post)(void *ctx, uint32_t shard, struct mailbag *bag);
     void *post_ctx;
-    /* Takes an accepted socket that begins with HANDSHAKE_RAFT_PREFIX, of which nothing is read yet. Called on
-     * the cluster thread. NULL: such connections are refused. */
+    /* Takes an accepted socket that begins with HANDSHAKE_RAFT_PREFIX, of which nothing is read yet. Called
+     * on the cluster thread. NULL: such connections are refused. */
     void (*take_raft)(void *ctx, int fd);
     void *raft_ctx;
     struct log_sink *log;

@@ -144,6 +144,9 @@ void tcp_open(struct cluster_io *c); /* watches the listening socket */
 void tcp_close(struct cluster_io *c);
 /* After there were no descriptors. */
 void tcp_accept_again(struct cluster_io *c);
+/* Binds a socket that is to dial to the address of this node, so that the others see the one that they know.
+ */
+bool tcp_dial_from(const struct cluster_io *c, int fd, int family);
 /* Options of every connection. */
 void tcp_options_set(int fd);
 

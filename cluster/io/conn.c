@@ -206,22 +206,6 @@ void cconn_accept(struct cluster_io *c, int fd, const struct net_addr *addr)
 
 /* ---- dialling -------------------------------------------------------------------------------------- */
 
-/* From the address that we are bound to, so that the others see the one that they know. */
-static bool dial_from(const struct cluster_io *c, int fd, int family)
-{
-    struct sockaddr_storage sa;
-    struct net_addr from = c->bound;
-    socklen_t n;
-    int on = 1;
-
-    from.port = 0;
-    if (net_addr_is_any(&from) || net_addr_is_v4(&from) != (family == AF_INET))
-        return true;
-    n = sockaddr_of(&sa, &from, AF_UNSPEC);
-    setsockopt(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &on, sizeof on);
-    return bind(fd, (struct sockaddr *)&sa, n) == 0;
-}
-
 bool cconn_dial(struct cluster_io *c, const struct net_addr *to)
 {
     struct sockaddr_storage sa;
@@ -232,7 +216,7 @@ bool cconn_dial(struct cluster_io *c, const struct net_addr *to)
     if (fd < 0)
         return false;
     tcp_options_set(fd);
-    if (!dial_from(c, fd, sa.ss_family) ||
+    if (!tcp_dial_from(c, fd, sa.ss_family) ||
         (connect(fd, (struct sockaddr *)&sa, n) != 0 && errno != EINPROGRESS)) {
         close(fd);
         return false;

@@ -98,6 +98,21 @@ void tcp_options_set(int fd)
     setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof timeout_ms);
 }
 
+bool tcp_dial_from(const struct cluster_io *c, int fd, int family)
+{
+    struct sockaddr_storage sa;
+    struct net_addr from = c->bound;
+    socklen_t n;
+    int on = 1;
+
+    from.port = 0;
+    if (net_addr_is_any(&from) || net_addr_is_v4(&from) != (family == AF_INET))
+        return true;
+    n = sockaddr_of(&sa, &from, AF_UNSPEC);
+    setsockopt(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &on, sizeof on);
+    return bind(fd, (struct sockaddr *)&sa, n) == 0;
+}
+
 /* ---- half open connections ------------------------------------------------------------------------- */
 
 /* A source is an IPv4 address, or what one customer of IPv6 has at least: 64 bits. */

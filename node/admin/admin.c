@@ -106,8 +106,11 @@ enum err admin_new(struct admin **out, const struct admin_conf *conf)
     a->stop_fd = a->reload_fd = -1;
     uint64_t now_ms = wall_ms();
     a->env.conf = *conf;
-    a->env.figures = (struct figures){
-        .io = conf->io, .writer = conf->writer, .store = conf->store, .cluster = conf->cluster, .replication = conf->replication};
+    a->env.figures = (struct figures){.io = conf->io,
+                                      .writer = conf->writer,
+                                      .store = conf->store,
+                                      .cluster = conf->cluster,
+                                      .replication = conf->replication};
     a->env.started_ms = mono_ms() - (now_ms > conf->boot_wall_ms ? now_ms - conf->boot_wall_ms : 0);
     enum err e = admin_open(a);
     if (e != OK) {

@@ -58,7 +58,7 @@ struct admin_conf {
     struct writer *writer;
     struct store *store;
     const struct replication_ops *replication; /* NULL: sessions are not replicated */
-    const struct cluster_view_ops *cluster; /* NULL: the node is alone; else it outlives the admin */
+    const struct cluster_view_ops *cluster;    /* NULL: the node is alone; else it outlives the admin */
     const char *cluster_name;
     bool had_members;        /* the store knew other nodes at the start */
     const char *secret_file; /* of the cluster; NULL or "": none */

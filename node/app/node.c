@@ -107,7 +107,7 @@ static enum err rights_make(struct parts *p)
     return e;
 }
 
-static enum err replication_make(struct parts *p, struct partition_conf *partitions)
+static enum err replication_make(struct parts *p, struct node_conf *nc)
 {
     const struct config_cluster *c = &p->conf->cluster;
     struct replication_conf rc = {.data_dir = p->conf->node.data_dir,
@@ -119,7 +119,9 @@ static enum err replication_make(struct parts *p, struct partition_conf *partiti
         return OK;
     cluster_conf_of(&rc.cluster, p->conf);
     rc.cluster.log = p->log;
-    return replication_new(&p->replication, partitions, &rc);
+    enum err e = replication_new(&p->replication, &nc->partitions, &rc);
+    nc->had_no_partitions = replication_is_new(p->replication);
+    return e;
 }
 
 static bool has_members(const struct node *n)
@@ -169,8 +171,7 @@ static enum err core_start(struct parts *p)
     memcpy(nc.home_key, p->boot.home_key, sizeof nc.home_key);
     nc.limits = p->limits = limits_new(nc.seed);
     limits_address_source_set(p->limits, io_address_usage);
-    enum err e = replication_make(p, &nc.partitions);
-    nc.had_no_partitions = replication_is_new(p->replication);
+    enum err e = replication_make(p, &nc);
     if (e == OK)
         e = node_new(&p->node, &nc);
     acl_unref(acl); /* the shards have their own */

@@ -49,6 +49,7 @@ covey_library(NAME node_core SOURCES
   partition/partition.c
   partition/stream_in.c
   partition/stream_out.c
+  partition/stream_route.c
   partition/tunnel.c
   partition/tunnel_open.c
   points.c

@@ -126,5 +126,5 @@ uint32_t node_home(const struct node *n, struct bytes client_id)
 uint32_t node_home_before(const struct node *n, struct bytes client_id)
 {
     return home_of(n, client_id, n->conf.shards_before ? n->conf.shards_before : n->conf.shards,
- n->conf.partitions.count && !n->conf.had_no_partitions);
+                   n->conf.partitions.count && !n->conf.had_no_partitions);
 }

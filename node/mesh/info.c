@@ -40,7 +40,7 @@ void mesh_info(struct mesh *m, struct mesh_info *out)
                               .routes = routelog_count(m->routelog),
                               .ids_arbitrated = arbiter_count(m->arbiter),
                               .health = members_health(m->members),
-.seeds_n = m->seeds_n,
+                              .seeds_n = m->seeds_n,
                               .partitions = m->partitions,
                               .merges = m->counters[MC_MERGES]};
     out->seeds_own = dial_seeds_own(m);

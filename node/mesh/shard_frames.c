@@ -25,7 +25,8 @@ void shard_frames_on_link(struct mesh *m, struct peer *p)
     const struct peer_link link = {.peer = p->number,
                                    .state = link_state(p),
                                    .member = partition_member(&p->id),
-                                   .generation = p->generation, .is_forgotten = p->is_forgotten};
+                                   .generation = p->generation,
+                                   .is_forgotten = p->is_forgotten};
     for (uint32_t i = 0; i < m->shards_n; i++)
         mesh_call(m, i, partitions_on_link, free, mem_dup(&link, sizeof link));
 }

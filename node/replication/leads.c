@@ -9,7 +9,8 @@
 #include <stdlib.h>
 
 enum { ENTRY_BYTES_MAX = MULTIRAFT_BATCH_BYTES_MAX / 2 };
-_Static_assert(PARTITION_MESSAGE_BYTES_MAX + (512 << 10) < MULTIRAFT_BATCH_BYTES_MAX, "a chunk fits into an entry");
+_Static_assert(PARTITION_MESSAGE_BYTES_MAX + (512 << 10) < MULTIRAFT_BATCH_BYTES_MAX,
+               "a chunk fits into an entry");
 
 struct order {
     enum { ORDER_OPEN, ORDER_CLOSE, ORDER_STORED, ORDER_ROOM } what;
@@ -78,7 +79,8 @@ static void entries_go_on(struct leads *l, struct lead_slot *slot)
     const struct leadership lead = slot->lead;
     slot->index = 0;
     if (slot->submitted == slot->entries.n) {
-        order_post(l, &(struct order){.what = slot->rows ? ORDER_OPEN : ORDER_STORED, .lead = lead, .rows = slot->rows});
+        order_post(l, &(struct order){
+                          .what = slot->rows ? ORDER_OPEN : ORDER_STORED, .lead = lead, .rows = slot->rows});
         entries_fini(&slot->entries);
         slot->submitted = 0;
         slot->rows = NULL;

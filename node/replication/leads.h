@@ -20,7 +20,8 @@ struct leads {
         uint64_t index;         /* of the entry that is under way; 0: none is */
         struct entries entries; /* of the batch that is under way */
         uint32_t submitted;     /* of them */
-        struct store *rows;     /* not NULL: the entries are an earlier leader's, and the partition opens after them */
+        struct store
+            *rows; /* not NULL: the entries are an earlier leader's, and the partition opens after them */
         bool has_room;
     } of[PARTITIONS_MAX];
 };

@@ -54,7 +54,15 @@ struct cluster_news {
 /* What another thread wants of this one. */
 struct request {
     uintptr_t mail;
-    enum { REQUEST_SUBMIT, REQUEST_RESIGN, REQUEST_NEWS, REQUEST_ACCEPT, REQUEST_RECOVER, REQUEST_HAND_OVER, REQUEST_STOP } what;
+    enum {
+        REQUEST_SUBMIT,
+        REQUEST_RESIGN,
+        REQUEST_NEWS,
+        REQUEST_ACCEPT,
+        REQUEST_RECOVER,
+        REQUEST_HAND_OVER,
+        REQUEST_STOP
+    } what;
     struct leadership lead;
     struct store_batch *batch;
     enum err cause;
@@ -136,12 +144,13 @@ static struct survey_member member_of(const struct replication *r, const struct 
                                   .away_ms = is_dead ? mono_ms() - since_ms : 0};
 }
 
-/* A node that has come back with an empty disk is known twice, and the one that is linked counts. A node of an
- * older release would take Raft's connections for attacks, and is not dialled. */
+/* A node that has come back with an empty disk is known twice, and the one that is linked counts. A node of
+ * an older release would take Raft's connections for attacks, and is not dialled. */
 static void members_take(struct replication *r, const struct mesh_info *info, struct survey *s)
 {
     struct host_member all[REPLICATION_NODES_MAX] = {{info->self.name, info->self.addr}};
-    s->members[0] = (struct survey_member){info->self.name, host_name_key(info->self.name), .is_linked = true};
+    s->members[0] =
+        (struct survey_member){info->self.name, host_name_key(info->self.name), .is_linked = true};
     s->members_n = 1;
     for (const struct mesh_peer_info *p = info->peers; p < info->peers + info->peers_n; p++) {
         uint32_t at = 0;
@@ -341,8 +350,8 @@ static enum err host_start(struct replication *r)
 {
     struct host_conf conf = {.base = r->base,
                              .name = r->conf.cluster.mesh.name,
-.zone = r->conf.zone,
-.map_bytes_max = r->conf.map_bytes_max,
+                             .zone = r->conf.zone,
+                             .map_bytes_max = r->conf.map_bytes_max,
                              .secret = &r->secret,
                              .dir = r->dir,
                              .on_event = on_event,

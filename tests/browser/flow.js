@@ -131,6 +131,18 @@ export function flow({ browser, url }) {
       check(updates >= 2 && updates <= 6, `an update is one request: ${updates} for three updates`);
       check(/\d/.test(await page.locator(".tile .value").first().innerText()), "a number with a unit");
     }],
+    ["flow_nodes_show_copies_of_sessions", async () => {
+      await page.route("**/api/v5/cluster", async (route) => {
+        const cluster = await (await route.fetch()).json();
+        const partitions = [cluster.self, "other", null].map((leader) => ({ leader, copies: leader ? [cluster.self] : [] }));
+        await route.fulfill({ json: { ...cluster, replication: { state: "degraded", partitions } } });
+      });
+      await go("nodes");
+      await page.getByTestId("replication").getByText("Copies of sessions are missing").waitFor();
+      await page.locator("tbody tr", { hasText: /1 \/ 3\s*2 \/ 3/ }).waitFor();
+      await page.unrouteAll({ behavior: "wait" });
+      clean();
+    }],
     ["flow_websocket_tool", async () => {
       await go("socket");
       await page.getByTestId("as-device").click();

@@ -21,6 +21,7 @@ TAKEN_OVER = 0x8E
 class Replicated(Rules):
     def __init__(self, facts: Facts, result: Judgement) -> None:
         super().__init__(facts, result)
+        self.lives = {client: self._lives(session) for client, session in facts.sessions.items()}
         self.had_local = {session.client for session in facts.sessions.values() if self._had_local_session(session)}
 
     def judge(self) -> None:
@@ -48,18 +49,20 @@ class Replicated(Rules):
 
     # ------------------------------------------------------------ messages
 
-    @staticmethod
-    def _lives(session: Session) -> list[list[Visit]]:
-        """The connections of each session that the client has had."""
-        lives: list[list[Visit]] = []
-        for visit in session.visits:
-            if not visit.present or not lives:
+    def _lives(self, session: Session) -> list[list[Visit]]:
+        """The connections of each session that the client has had. After an expiry, a CONNECT without a CONNACK may have made the
+        next session, which the one after it finds present."""
+        lives = [session.visits[:1]]
+        for old, new in zip(session.visits, session.visits[1:]):
+            may_be_new = new.came >= self._earliest_end(old) + session.expiry and \
+                any(old.came < attempt.asked < new.came for attempt in session.attempts)
+            if not new.present or may_be_new:
                 lives.append([])
-            lives[-1].append(visit)
+            lives[-1].append(new)
         return lives
 
     def _life_at(self, client: str, time: float) -> int:
-        return sum(life[0].came <= time for life in self._lives(self.facts.sessions[client]))
+        return sum(life[0].came <= time for life in self.lives[client])
 
     def _deliveries(self, members: list[Session]) -> None:
         """For one subscriber, or for the members of a shared subscription together."""
@@ -96,7 +99,7 @@ class Replicated(Rules):
 
     def _is_owed(self, members: list[Session], message: Message) -> bool:
         """The session that lives to the end had subscribed before the message was sent."""
-        return all(not member.clean and any(self._covers(grant, message) for visit in self._lives(member)[-1] for grant in visit.grants)
+        return all(not member.clean and any(self._covers(grant, message) for visit in self.lives[member.client][-1] for grant in visit.grants)
                    for member in members)
 
     def _covers(self, grant: Grant, message: Message) -> bool:

@@ -31,6 +31,7 @@ PURE = (
     "node/kit",
     "node/limits",
     "node/mesh",
+    "node/replication",
     "node/plugins/hooks",
     "node/rights",
     "node/route",

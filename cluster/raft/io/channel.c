@@ -96,7 +96,8 @@ static const char *handshake_take(struct channel *c, uint32_t *used)
     uint32_t answer_n, wanted = prefix_n + handshake_wants(&c->handshake);
     if (c->in_n < wanted)
         return NULL;
-    if (handshake_on_message(&c->handshake, c->conf.secret, c->in + prefix_n, answer, &answer_n) != HANDSHAKE_OK)
+    if (handshake_on_message(&c->handshake, c->conf.secret, c->in + prefix_n, answer, &answer_n) !=
+        HANDSHAKE_OK)
         return "the handshake has failed: is the cluster's secret the same?";
     *used = wanted;
     evbuffer_add(c->out, answer, answer_n);

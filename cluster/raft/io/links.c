@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cluster/raft/io/links.h"
 
+#include "cluster/io/sockaddr.h"
 #include "cluster/raft/io/channel.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -9,6 +10,7 @@
 
 #include <event2/event.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 enum { TICK_MS = 200, SILENCE_MS = 5000, HANDSHAKE_MS = 2000, STRANGERS_MAX = 64, GREETING_BYTES = 16 };
 
@@ -63,7 +65,7 @@ static void link_down(struct link *link, const char *reason)
 {
     const struct links_conf *conf = &link->links->conf;
     char address[NET_ADDR_TEXT_N];
-    if (link->channel && link->target.member && (link->is_up || reason != link->last_reason))
+    if (link->channel && (link->is_up || reason != link->last_reason))
         LOG(conf->log, LOG_INFO, "raft link_down peer=%s reason=\"%s\"",
             net_addr_text(address, &link->target.address), reason);
     link->last_reason = reason;
@@ -139,7 +141,14 @@ void links_accept(struct links *l, int fd)
         if (l->strangers == STRANGERS_MAX && !link_at(at)->target.member)
             link_free(link_at(at), "too many handshakes at once");
     }
-    struct link *link = link_new(l, (struct link_target){0});
+    struct link_target stranger = {0};
+    struct sockaddr_storage from;
+    if (getpeername(fd, (struct sockaddr *)&from, &(socklen_t){sizeof from}) != 0 ||
+        !sockaddr_read(&stranger.address, &from)) {
+        close(fd);
+        return;
+    }
+    struct link *link = link_new(l, stranger);
     struct channel_conf conf = channel_conf_of(link);
     link->channel = channel_accept(&conf, fd);
 }

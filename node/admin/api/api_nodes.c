@@ -19,7 +19,7 @@ static json_t *report(const struct api_call *c)
     json_t *o = cluster_json(&(struct cluster_report){.node = api_node_name(c),
                                                       .cluster = c->env->conf.cluster_name,
                                                       .info = is_clustered ? &info : NULL,
-.replication = c->env->conf.replication,
+                                                      .replication = c->env->conf.replication,
                                                       .mono_ms = mono_ms(),
                                                       .wall_ms = wall_ms()});
     free(info.peers);

@@ -9,11 +9,11 @@
 #include "node/mesh/mesh.h"
 
 struct cluster_report {
-    const char *node;             /* name of this one */
-    const char *cluster;          /* its name */
-    const struct mesh_info *info; /* NULL: the node is alone */
+    const char *node;                          /* name of this one */
+    const char *cluster;                       /* its name */
+    const struct mesh_info *info;              /* NULL: the node is alone */
     const struct replication_ops *replication; /* NULL: sessions are not replicated */
-    uint64_t mono_ms;             /* now, on both clocks */
+    uint64_t mono_ms;                          /* now, on both clocks */
     uint64_t wall_ms;
 };
 

@@ -74,7 +74,7 @@ static void status_put(struct call *c, enum format format)
     struct mesh_info info;
     struct cluster_report r = {.node = node_conf(conf->node)->name,
                                .cluster = conf->cluster_name,
-.replication = conf->replication,
+                               .replication = conf->replication,
                                .mono_ms = mono_ms(),
                                .wall_ms = wall_ms()};
     if (!conf->cluster) {
@@ -322,11 +322,12 @@ static void recover(struct call *c)
         call_fail(c, "No partition is lost. A node that is down counts as lost only after cluster forget.");
     } else if (!c->args_n) {
         c->status = 1;
-        text_printf(&c->out,
-                    "%u partitions would go on from their longest copy, and may lose their newest messages and "
-                    "sessions.\n%u partitions have no copy left, and would start empty.\n"
-                    "To do so: covey ctl cluster recover --accept-loss\n",
-                    lost - empty, empty);
+        text_printf(
+            &c->out,
+            "%u partitions would go on from their longest copy, and may lose their newest messages and "
+            "sessions.\n%u partitions have no copy left, and would start empty.\n"
+            "To do so: covey ctl cluster recover --accept-loss\n",
+            lost - empty, empty);
     } else {
         c->waiting.until_ms = mono_ms() + RECOVER_MS;
         c->produce = recover_wait;
@@ -452,8 +453,8 @@ const struct command commands_cluster[] = {
      forget},
     {"cluster", "force-leave", "<name|id>", "Same as cluster forget", 1, 1, COMMAND_CHANGES, forget},
 #ifdef COVEY_REPLICATED
-    {"cluster", "recover", "[--accept-loss]", "Go on without the copies of sessions that are lost for good", 0, 1,
-     COMMAND_CHANGES, recover},
+    {"cluster", "recover", "[--accept-loss]", "Go on without the copies of sessions that are lost for good",
+     0, 1, COMMAND_CHANGES, recover},
 #endif
     {"cluster", "drain", "[--rate N] [--wait SECONDS] [--stop]",
      "Move all clients to the other nodes, before maintenance", 0, 4, COMMAND_CHANGES, drain},

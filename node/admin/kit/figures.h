@@ -21,7 +21,7 @@ struct figures {
     struct io *io;
     struct writer *writer;
     struct store *store;
-    const struct cluster_view_ops *cluster; /* NULL: the node is alone, and there are no figures of it */
+    const struct cluster_view_ops *cluster;    /* NULL: the node is alone, and there are no figures of it */
     const struct replication_ops *replication; /* NULL: sessions are not replicated */
 
     uint64_t commit_us_max;

@@ -33,10 +33,12 @@ const struct family families[] = {
     {"cluster.owed.bytes", "covey_cluster_owed_bytes", NULL, 0, "What these take of cluster.owed_size."},
 #ifdef COVEY_REPLICATED
     {"replication.leads.count", "covey_replication_leads", NULL, 0, "Partitions that this node leads."},
-    {"replication.copies.count", "covey_replication_copies", NULL, 0, "Partitions of which this node has a copy."},
+    {"replication.copies.count", "covey_replication_copies", NULL, 0,
+     "Partitions of which this node has a copy."},
     {"replication.degraded.count", "covey_replication_degraded", NULL, 0,
      "Partitions that might not survive the loss of another node."},
-    {"replication.unavailable.count", "covey_replication_unavailable", NULL, 0, "Partitions without a leader."},
+    {"replication.unavailable.count", "covey_replication_unavailable", NULL, 0,
+     "Partitions without a leader."},
 #endif
     {"io.lag_ms.max", NULL, NULL, 0, NULL}, /* covey_loop_lag_seconds has it of each worker */
 

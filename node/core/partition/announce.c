@@ -212,7 +212,7 @@ bool announcement_take(struct shard *sh, const struct shard_message *m, struct l
     bool is_newer = m->kind == MESSAGE_ROUTES && (!is_same_group || known->lead.epoch < m->id);
     if (!is_known && !is_newer)
         return false;
-    clock_on_announcement(sh, &out->lead, time_ms);
+    partition_clock_hear(sh, &out->lead, time_ms);
     routes_take(sh->node, m, c);
     known->announced = out->announced = m->number;
     message_reply(sh, m, MESSAGE_ROUTES_ACK, m->code, m->number);

@@ -32,7 +32,7 @@ static void clock_store(struct shard *sh, uint32_t partition)
     persist_put(sh, STORE_META, bytes_of(key, sizeof key), bytes_of(value, sizeof value));
 }
 
-void clock_on_announcement(struct shard *sh, const struct leadership *lead, uint64_t time_ms)
+void partition_clock_hear(struct shard *sh, const struct leadership *lead, uint64_t time_ms)
 {
     struct partition_clock *c = &sh->partitions->clocks[lead->partition];
     const int64_t offset = (int64_t)(time_ms - sh->wall_ms);
@@ -52,7 +52,7 @@ static struct bytes time_key(void)
 }
 
 /* A node that has never heard the partition's time goes on from the last batch. */
-enum err clock_open(struct partition *p, struct store_reader *reader)
+enum err partition_clock_open(struct partition *p, struct store_reader *reader)
 {
     const struct partition_clock *c = &p->shard->partitions->clocks[p->lead.partition];
     struct bytes value;
@@ -64,7 +64,7 @@ enum err clock_open(struct partition *p, struct store_reader *reader)
     return OK;
 }
 
-void clock_seal(const struct partition *p, struct store_batch *b)
+void partition_clock_seal(const struct partition *p, struct store_batch *b)
 {
     be64_put(store_batch_reserve(b, STORE_META, time_key(), 8), p->shard->wall_ms + p->time_offset);
 }

@@ -2,9 +2,10 @@
 #ifndef COVEY_CORE_PARTITION_CLOCK_H
 #define COVEY_CORE_PARTITION_CLOCK_H
 
-/* The clocks of nodes differ, so the rows of a partition have times of the partition's own. Its leader says the
- * time with each announcement. Each node keeps the difference to its own time, also over a restart, and goes on
- * from that when it leads. The time that it hears is in the past, so a timer may be late, but is never early.
+/* The clocks of nodes differ, so the rows of a partition have times of the partition's own. Its leader says
+ * the time with each announcement. Each node keeps the difference to its own time, also over a restart, and
+ * goes on from that when it leads. The time that it hears is in the past, so a timer may be late, but is
+ * never early.
  *
  *     the node's STORE_META       "clock/" | u8 partition   be64 group id | be64 difference
  *     the partition's STORE_META  "time"                    be64 time of the last batch */
@@ -15,10 +16,10 @@ struct store_batch;
 
 /* Reads the differences when the node starts. */
 void clocks_load(struct shard *sh, struct store_reader *reader);
-void clock_on_announcement(struct shard *sh, const struct leadership *lead, uint64_t time_ms);
+void partition_clock_hear(struct shard *sh, const struct leadership *lead, uint64_t time_ms);
 
 /* Sets time_offset of a partition that opens. */
-MUST_USE enum err clock_open(struct partition *p, struct store_reader *reader);
-void clock_seal(const struct partition *p, struct store_batch *b);
+MUST_USE enum err partition_clock_open(struct partition *p, struct store_reader *reader);
+void partition_clock_seal(const struct partition *p, struct store_batch *b);
 
 #endif

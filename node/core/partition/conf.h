@@ -52,8 +52,8 @@ struct partition_conf {
 
 /* What a node does where it has no leader. The masks have a bit for each partition. */
 struct partition_outage {
-    uint64_t spills;   /* local sources keep their messages for it on this node's disk */
-    uint64_t is_local; /* its clients get local sessions, which are imported later */
+    uint64_t spills;    /* local sources keep their messages for it on this node's disk */
+    uint64_t is_local;  /* its clients get local sessions, which are imported later */
     bool has_no_groups; /* none was ever founded, so none can have a subscriber */
     bool is_upgrading;  /* nodes of an older release are members: persistent clients are refused */
 };

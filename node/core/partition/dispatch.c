@@ -216,7 +216,7 @@ void partitions_on_frame(struct shard *sh, struct shard_frame *frame)
         [MESSAGE_CLOSE] = edge_on_message,        [MESSAGE_LEADER_CREDIT] = edge_on_message,
         [MESSAGE_LEADER_RESET] = edge_on_message, [MESSAGE_IMPORT] = imports_on_piece,
         [MESSAGE_IMPORTS_DONE] = imports_on_done, [MESSAGE_IMPORTED] = importer_on_answer,
-        [MESSAGE_FLUSH] = flush_on_ask, [MESSAGE_FLUSHED] = importer_on_flushed,
+        [MESSAGE_FLUSH] = flush_on_ask,           [MESSAGE_FLUSHED] = importer_on_flushed,
     };
     struct shard_message m = {.peer = (uint8_t)frame->peer, .from = frame->from};
     for (struct cursor c = cursor_of(bytes_of(frame->body, frame->n));

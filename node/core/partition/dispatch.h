@@ -9,9 +9,9 @@
 struct shard;
 
 void partitions_init(struct shard *sh);
-/* Closes the partitions that it leads. The connections that have sockets are finished. */
 /* Reads the shard's own outbox and the partitions' clocks, when the node starts. */
 MUST_USE enum err partitions_load(struct shard *sh);
+/* Closes the partitions that it leads. The connections that have sockets are finished. */
 void partitions_fini(struct shard *sh);
 void partitions_tick(struct shard *sh);
 /* For MAIL_CALL; frees the struct peer_link. */

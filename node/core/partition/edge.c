@@ -135,7 +135,8 @@ static bool is_served_here(struct shard *sh, uint32_t partition)
 bool edge_admits(struct conn *c, const struct connect *k)
 {
     return !c->shard->partitions->outage.is_upgrading || wish_of(c, k) == WISH_DISCARD ||
-           connect_refuse(c, RC_USE_ANOTHER_SERVER, "The cluster is being upgraded: use another node, or try again");
+           connect_refuse(c, RC_USE_ANOTHER_SERVER,
+                          "The cluster is being upgraded: use another node, or try again");
 }
 
 bool edge_begin(struct conn *c, const struct connect *k, struct bytes body, uint64_t stamp)

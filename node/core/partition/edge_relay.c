@@ -188,7 +188,7 @@ void edge_hand_over(struct edge *e)
 {
     uint32_t count = e->open ? e->open->n : 0;
     uint8_t *at = request_send(e->shard, &e->end, e->partition, MESSAGE_REOPEN, e->passed,
-                                4 + (size_t)e->hello.n + 4 + 2 * (size_t)count + e->subscribes.n);
+                               4 + (size_t)e->hello.n + 4 + 2 * (size_t)count + e->subscribes.n);
     at = be32_put(bytes_put(be32_put(at, e->hello.n), e->hello), count);
     for (uint32_t i = 0; count && i <= e->open->mask; i++)
         if (e->open->v[i].id)

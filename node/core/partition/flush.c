@@ -60,8 +60,8 @@ static void flush_add(struct shard *sh, void *arg)
 void flush_on_ask(struct shard *sh, const struct shard_message *m)
 {
     const struct leader *known = &sh->partitions->leaders[m->code % PARTITIONS_MAX];
-    if (m->n != 16 || known->lead.group_id != be64_get(m->body) || known->lead.epoch != be64_get(m->body + 8) ||
-        known->announced < m->number)
+    if (m->n != 16 || known->lead.group_id != be64_get(m->body) ||
+        known->lead.epoch != be64_get(m->body + 8) || known->announced < m->number)
         return;
     for (uint32_t i = 0; i < sh->node->conf.shards; i++) {
         struct flush *f = mem_dup(&(struct flush){.asked = *m}, sizeof *f);

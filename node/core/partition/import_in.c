@@ -43,7 +43,8 @@ static bool mark_read(struct intake *t)
         return false;
     enum err e = store_get(p->reader, STORE_PARCELS, bytes_of(t->key, KEY_BYTES), &v);
     if (e == OK && v.n == MARK_BYTES)
-        t->mark = (struct import_mark){be64_get(v.p), be64_get(v.p + 8), be64_get(v.p + 16), v.p[24], v.p[25]};
+        t->mark =
+            (struct import_mark){be64_get(v.p), be64_get(v.p + 8), be64_get(v.p + 16), v.p[24], v.p[25]};
     else if (e != ERR_NOTFOUND)
         p->failure = e == OK ? ERR_CORRUPT : e;
     store_read_end(p->reader);
@@ -53,7 +54,8 @@ static bool mark_read(struct intake *t)
 static void mark_write(const struct intake *t)
 {
     struct partition *p = t->partition;
-    uint8_t *at = store_batch_reserve(&p->persist.ops, STORE_PARCELS, bytes_of(t->key, KEY_BYTES), MARK_BYTES);
+    uint8_t *at =
+        store_batch_reserve(&p->persist.ops, STORE_PARCELS, bytes_of(t->key, KEY_BYTES), MARK_BYTES);
     at = be64_put(be64_put(be64_put(at, t->mark.stamp), t->mark.session), t->mark.end);
     at[0] = t->mark.is_whole;
     at[1] = t->mark.has_subscriptions;
@@ -168,7 +170,8 @@ static void entry_take(const struct intake *t, const struct chunk_entry *e)
         return;
     if (msg_record_size(e->msg) > PARTITION_MESSAGE_BYTES_MAX) {
         COUNT(s->shard, DROPPED_STORE);
-        LOG(s->shard->node->conf.log, LOG_ERROR, "partition import dropped a message bytes=%u", e->msg->payload_n);
+        LOG(s->shard->node->conf.log, LOG_ERROR, "partition import dropped a message bytes=%u",
+            e->msg->payload_n);
         return;
     }
     slots_pad(t, e->seq);
@@ -190,7 +193,8 @@ static void messages_take(struct intake *t)
         t->session->q = sendq_new(1);
     for (size_t i = 0; i < t->piece->n_chunks; i++) {
         for (bool is_open = chunk_open(&c, bytes_from(t->piece->chunks[i]));
-             is_open && chunk_entry_take(&c, t->piece->now_ms - t->partition->shard->wall_ms, &e); msg_unref(e.msg))
+             is_open && chunk_entry_take(&c, t->piece->now_ms - t->partition->shard->wall_ms, &e);
+             msg_unref(e.msg))
             entry_take(t, &e);
     }
     slots_pad(t, t->piece->end);
@@ -252,13 +256,14 @@ void imports_on_piece(struct shard *sh, const struct shard_message *m)
     struct partition *p = t.partition;
     enum import_result result = IMPORT_AGAIN;
     const bool is_ready = p && p->failure == OK && p->has_room && p->batches_stored >= p->imports.fence;
-    Covey__Tunnel__ImportPiece *piece = is_ready ? covey__tunnel__import_piece__unpack(NULL, body.n, body.p) : NULL;
+    Covey__Tunnel__ImportPiece *piece =
+        is_ready ? covey__tunnel__import_piece__unpack(NULL, body.n, body.p) : NULL;
     if (piece && record_session_read(&t.record, bytes_from(piece->record))) {
         t.piece = piece;
         record_session_shift(&t.record, piece->now_ms - sh->wall_ms);
         be64_put(be64_put(t.key, sh->partitions->links[m->peer].member), piece->session);
-        if (piece->low && piece->low < UINT64_MAX / 2 && piece->states.len <= UINT16_MAX && t.record.expiry_s &&
-            t.record.client_id.n && partition_has_id(p, t.record.client_id))
+        if (piece->low && piece->low < UINT64_MAX / 2 && piece->states.len <= UINT16_MAX &&
+            t.record.expiry_s && t.record.client_id.n && partition_has_id(p, t.record.client_id))
             result = piece_take(&t);
         record_session_fini(&t.record);
     }

@@ -2,8 +2,9 @@
 #ifndef COVEY_CORE_PARTITION_IMPORT_IN_H
 #define COVEY_CORE_PARTITION_IMPORT_IN_H
 
-/* The leader's side of imports (import_out.h). Where the partition has no session of the client id, the import
- * makes one, with the same packet ids. Otherwise it checks the owner, and adds subscriptions and messages.
+/* The leader's side of imports (import_out.h). Where the partition has no session of the client id, the
+ * import makes one, with the same packet ids. Otherwise it checks the owner, and adds subscriptions and
+ * messages.
  *
  * A mark is stored with each piece, so that a repeated import changes nothing. A node's marks go when it says
  * that it has no session left.

@@ -34,7 +34,7 @@ struct import_set {
     struct list flushing;
     uint32_t pieces, bytes; /* under way */
     uint64_t announcement;  /* of the known leader, with the routes of all answered pieces */
-    uint64_t patience_ms; /* until then a flush waits for dead members, which may have kept messages */
+    uint64_t patience_ms;   /* until then a flush waits for dead members, which may have kept messages */
     uint64_t flush_id, flush_announcement, flush_ms;
     uint64_t flushed_shards[LINKS];
     bool is_flushed[LINKS];
@@ -160,7 +160,8 @@ static void import_step(struct shard *sh, struct import *im, uint32_t peer)
     struct import_set *set = set_of(sh, im->partition);
     struct session *s = session_of(sh, im);
     if (s && s->conn) {
-        conn_close(s->conn, RC_SERVER_BUSY, "The session is being replicated: connect again", CONN_END_CUT_OFF);
+        conn_close(s->conn, RC_SERVER_BUSY, "The session is being replicated: connect again",
+                   CONN_END_CUT_OFF);
         s = session_of(sh, im);
     }
     if (!s) {
@@ -286,8 +287,8 @@ static void sessions_find(struct shard *sh)
     sh->partitions->has_local_sessions = false;
 }
 
-/* Whether no shard of this node has a session left. No partition may open before that: what its clients publish
- * would miss these sessions while this node is down. */
+/* Whether no shard of this node has a session left. No partition may open before that: what its clients
+ * publish would miss these sessions while this node is down. */
 static bool is_node_done(struct shard *sh)
 {
     uint64_t *all = &sh->node->peers.shards_importing;

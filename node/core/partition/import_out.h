@@ -18,7 +18,8 @@
 void importer_init(struct shard *sh);
 void importer_fini(struct shard *sh);
 
-/* Whether a CONNECT has to wait, because its local session is not in the partition yet. That one goes next. */
+/* Whether a CONNECT has to wait, because its local session is not in the partition yet. That one goes next.
+ */
 bool importer_holds_back(struct shard *sh, struct bytes client_id);
 
 void importer_on_leader(struct shard *sh, uint32_t partition);

@@ -14,8 +14,8 @@ struct session;
 enum import_result {
     IMPORT_STORED,
     IMPORT_STORED_FIRST, /* in a new partition, which takes no clients yet */
-    IMPORT_AGAIN,   /* nothing was taken */
-    IMPORT_REFUSED, /* the partition's session has another owner, or has ended since the last piece */
+    IMPORT_AGAIN,        /* nothing was taken */
+    IMPORT_REFUSED,      /* the partition's session has another owner, or has ended since the last piece */
 };
 
 /* What a piece has taken along. */

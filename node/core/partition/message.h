@@ -8,7 +8,8 @@
  *
  * A *request* is the first message of a stream or a tunnel. Its body begins with the leadership that it is
  * for: u8 partition | be64 group id | be64 epoch. No other leadership takes it. A request may be held up on a
- * link while its sender goes on with another leader, and must not reach a later leadership of the same node. */
+ * link while its sender goes on with another leader, and must not reach a later leadership of the same node.
+ */
 
 #include "node/core/partition/state.h"
 

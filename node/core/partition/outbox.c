@@ -107,8 +107,9 @@ static bool record_load(struct source *s, const uint8_t *numbers, struct bytes v
     struct pick pick;
     struct bytes members;
     uint8_t count;
-    if (!cursor_u64(&c, &to.partitions) || !cursor_u8(&c, &count) || !cursor_bytes(&c, 8u * count, &members) ||
-        !cursor_u32(&c, &pick.member) || !cursor_lenbytes(&c, &pick.filter) || !cursor_lenbytes(&c, &pick.group))
+    if (!cursor_u64(&c, &to.partitions) || !cursor_u8(&c, &count) ||
+        !cursor_bytes(&c, 8u * count, &members) || !cursor_u32(&c, &pick.member) ||
+        !cursor_lenbytes(&c, &pick.filter) || !cursor_lenbytes(&c, &pick.group))
         return false;
     struct msg *msg = msg_record_take(&c);
     if (!msg)
@@ -118,7 +119,8 @@ static bool record_load(struct source *s, const uint8_t *numbers, struct bytes v
     for (uint32_t at = 0; s->partition && at < members.n; at += 8)
         member_add(s->shard->partitions, &to, be64_get(members.p + at));
     struct stream_message *m = stream_message_new(numbers ? be64_get(numbers) : ++s->number, msg, &pick);
-    struct outbox_record *r = numbers ? record_new(m->number, be64_get(numbers + 8), 0) : outbox_put(s, m, &to);
+    struct outbox_record *r =
+        numbers ? record_new(m->number, be64_get(numbers + 8), 0) : outbox_put(s, m, &to);
     s->number = r->own > s->number ? r->own : s->number;
     fn(s, m, &to, r);
     outbox_unref(s, r);

@@ -106,7 +106,7 @@ static enum err rows_load(struct partition *p)
     if (e != OK)
         return e;
     e = number_load(p, reader);
-    e = e == OK ? clock_open(p, reader) : e;
+    e = e == OK ? partition_clock_open(p, reader) : e;
     e = e == OK ? stream_marks_load(&p->marks, reader) : e;
     e = e == OK ? imports_load(p, reader) : e;
     e = e == OK ? source_load(&p->source, reader) : e;
@@ -200,7 +200,7 @@ static void batch_submit(struct partition *p)
         return;
     }
     be64_put(store_batch_reserve(&b, STORE_META, number_key(), 8), p->source.number);
-    clock_seal(p, &b);
+    partition_clock_seal(p, &b);
     replicator->submit(replicator->ctx, &p->lead, mem_dup(&b, sizeof b));
 }
 

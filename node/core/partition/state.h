@@ -173,14 +173,14 @@ struct partitions {
     struct partition_outage outage;
     struct importer *importer;
     bool has_local_sessions; /* there may be persistent ones that the importer does not know */
-    struct list flushes; /* that this shard has yet to answer, see flush.h */
+    struct list flushes;     /* that this shard has yet to answer, see flush.h */
     struct endpoints lines, inlets, edges, tunnels;
     struct list inlets_due;    /* with answers to send */
     struct list edges_waiting; /* for a CONNACK, or for a leader */
     struct list listeners;     /* struct listener_copy */
-    /* A node that has started could send a message to a partition whose routes it does not know, but could not
-     * pick a member of a shared subscription there. So tunnels wait with their messages. Other clients are not
-     * read at first, and get errors later. */
+    /* A node that has started could send a message to a partition whose routes it does not know, but could
+     * not pick a member of a shared subscription there. So tunnels wait with their messages. Other clients
+     * are not read at first, and get errors later. */
     bool awaits_routes, holds_tunnels;
     uint64_t was_local; /* partitions that outage.is_local has had: no client waits for their routes */
 };

@@ -6,9 +6,9 @@
  * nothing overtakes. After a break it opens a new stream, and sends all that is unanswered, oldest first.
  *
  * A message stays in memory, and its publisher waits for the destinations. Wills, and QoS 2 messages of
- * persistent sessions, go into the outbox instead, and are sent after that commit. When an answer is overdue, a
- * partition spills the line into its outbox. A local source has one disk only, and tells the publishers of a
- * failure, unless partition_outage.spills says otherwise. */
+ * persistent sessions, go into the outbox instead, and are sent after that commit. When an answer is overdue,
+ * a partition spills the line into its outbox. A local source has one disk only, and tells the publishers of
+ * a failure, unless partition_outage.spills says otherwise. */
 
 #include "node/core/partition/outbox.h"
 
@@ -22,6 +22,10 @@ void stream_publish(struct shard *sh, struct publication *p, const struct destin
 /* Delivers p to all its subscribers, on a node that has partitions. The messages of a replicated session go
  * to all of them by streams. */
 void stream_route(struct shard *sh, struct publication *p, const struct match *match);
+
+/* Numbers p, and puts it into the lines to the destinations. */
+void source_publish(struct source *s, struct publication *p, const struct destinations *to,
+                    const struct pick *pick, bool by_outbox);
 
 void source_init_local(struct source *s, struct shard *sh);
 /* Fills the lines from the outbox, when a partition opens or the node starts. */

@@ -156,7 +156,8 @@ static bool packet_feed(struct tunnel *t, uint8_t *packet, uint32_t n, uint8_t c
         return true;
     }
     if (waits_for_suback(c, packet[0] >> 4) ||
-        (packet[0] >> 4 == PACKET_PUBLISH && (c->shard->partitions->holds_tunnels || partition_is_full(t->partition))))
+        (packet[0] >> 4 == PACKET_PUBLISH &&
+         (c->shard->partitions->holds_tunnels || partition_is_full(t->partition))))
         return false;
     t->stamp = stamp < HLC_STAMP_MAX ? stamp : 0;
     t->is_replay = code != 0;

@@ -91,7 +91,8 @@ void claim_each(struct shard *sh, struct claim_walk *w, uint32_t max,
             w->is_over = true;
             return;
         }
-        if (!s->partition && (s->conn || !sh->partitions) && (!session_is_leaving(s) || parcel_is_address(s->parcel)))
+        if (!s->partition && (s->conn || !sh->partitions) &&
+            (!session_is_leaving(s) || parcel_is_address(s->parcel)))
             fn(ctx, s);
         will_tell(s);
     }

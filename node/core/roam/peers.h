@@ -16,7 +16,7 @@ struct peers {
     uint64_t slots_away;         /* of the others: what persistent sessions there have subscribed to */
     uint64_t unknown;            /* peers of which nobody can say what they subscribe to: perhaps all */
     uint64_t partitions_unknown; /* replicated partitions whose routes are not known; written by the shards */
-    uint64_t shards_importing; /* shards that may have local persistent sessions; written by the shards */
+    uint64_t shards_importing;   /* shards that may have local persistent sessions; written by the shards */
     uint8_t slot_peer[PEER_SLOTS]; /* the number of the peer that a slot belongs to */
     uint64_t live;                 /* peers that are not dead */
     struct node_id ids[PEERS_MAX]; /* by number; set before the peer lives, for good */

@@ -228,7 +228,9 @@ static void on_answer(struct client *c, const struct wire_packet *p)
     if (!f || f->awaits != p->type)
         finding("client %u has got an answer of type %u for id %u that is not due", c->number, p->type,
                 p->id);
-    bool may_fail = p->type == PUBCOMP ? f->is_repeated : c->is_local ? !judge_is_exact(f->message) || is_clean(c) : is_clean(c) && run.faults > FAULTS_LEADERS;
+    bool may_fail = p->type == PUBCOMP ? f->is_repeated
+                    : c->is_local      ? !judge_is_exact(f->message) || is_clean(c)
+                                       : is_clean(c) && run.faults > FAULTS_LEADERS;
     if (p->code >= 0x80 && !may_fail)
         finding("client %u has got code 0x%02x for message %u", c->number, p->code, f->message);
     if (p->type != PUBCOMP && p->code < 0x80)
@@ -338,9 +340,9 @@ static void on_closed(struct client *c)
 {
     const struct world *w = run.world;
     const uint32_t node = c->pipe->node;
-    bool is_excused =
-        !world_is_up(w, node) || w->nodes[node].starts != c->start || w->now_ms < run.outage_until_ms ||
-(c->is_local && !is_clean(c) && run.stage != STAGE_LOCAL);
+    bool is_excused = !world_is_up(w, node) || w->nodes[node].starts != c->start ||
+                      w->now_ms < run.outage_until_ms ||
+                      (c->is_local && !is_clean(c) && run.stage != STAGE_LOCAL);
     if (c->is_leaving && !is_excused && has_will(c))
         judge_will_fate(c->will, WILL_FORBIDDEN);
     if (c->is_online && !c->is_leaving && !is_excused)

@@ -15,7 +15,14 @@ static const char usage[] =
     "leaders; links too; nodes and their disks too; long outages too. Stops at the first\n"
     "finding. With --imports the sessions are local at first, and are imported under faults.\n";
 
-enum { LOCAL_MS = 4000, TRAFFIC_MS = 15000, SETTLE_MS = 60000, QUIET_MS = 300, SHORT_MS_MAX = 3000, OUTAGE_MS_MAX = 14000 };
+enum {
+    LOCAL_MS = 4000,
+    TRAFFIC_MS = 15000,
+    SETTLE_MS = 60000,
+    QUIET_MS = 300,
+    SHORT_MS_MAX = 3000,
+    OUTAGE_MS_MAX = 14000
+};
 
 struct run run;
 
@@ -172,8 +179,11 @@ static void seed_run(uint64_t seed, bool has_imports, bool is_tracing)
     fflush(stdout);
     abort_text_n =
         (size_t)snprintf(abort_text, sizeof abort_text, "seed %" PRIu64 ": an assertion has failed\n", seed);
-    run = (struct run){.seed = seed, .faults = (enum faults)(seed % FAULT_KINDS), .totals = run.totals,
- .has_imports = has_imports, .stage = has_imports ? STAGE_LOCAL : STAGE_REPLICATED};
+    run = (struct run){.seed = seed,
+                       .faults = (enum faults)(seed % FAULT_KINDS),
+                       .totals = run.totals,
+                       .has_imports = has_imports,
+                       .stage = has_imports ? STAGE_LOCAL : STAGE_REPLICATED};
     memset(&trouble, 0, sizeof trouble);
     run.world =
         world_new_replicated(seed, seed / 4 % 4 ? 3 : 5, 1 + (uint32_t)(seed / 16 % 3), leaders_init());

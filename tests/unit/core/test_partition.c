@@ -321,7 +321,8 @@ static void a_leader_whose_clock_is_behind_ends_sessions_in_time(void **state)
 static void a_full_batch_makes_streams_wait(void **state)
 {
     static uint8_t payload[900 << 10], body[sizeof payload + 64];
-    const struct publish_entry e = {.topic = bytes_str("t"), .payload = bytes_of(payload, sizeof payload), .qos = 1};
+    const struct publish_entry e = {
+        .topic = bytes_str("t"), .payload = bytes_of(payload, sizeof payload), .qos = 1};
     const uint8_t *end = publish_entry_put(body + 12, &e);
     (void)state;
     peer_send(MESSAGE_ROUTES_ACK, 0, lead.epoch, subscribe(), bytes_str(""));
@@ -357,7 +358,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(nothing_behind_a_fence_is_sent_before_a_commit, setup, teardown),
         cmocka_unit_test_setup_teardown(a_request_for_another_leadership_is_refused, setup, teardown),
         cmocka_unit_test_setup_teardown(a_leader_whose_clock_is_ahead_ends_no_session_early, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_leader_whose_clock_is_behind_ends_sessions_in_time, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_leader_whose_clock_is_behind_ends_sessions_in_time, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(a_full_batch_makes_streams_wait, setup, teardown),
         cmocka_unit_test_setup_teardown(without_room_an_mqtt_3_publisher_is_disconnected, setup, teardown),
     };

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* When a node founds the groups, and what it does and reports without a majority. */
-/* cmocka.h needs these before it. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -16,7 +15,8 @@ static struct survey s;
 static int setup(void **state)
 {
     (void)state;
-    s = (struct survey){.members_n = 3, .expect = 3, .serves = true, .up_ms = 60000, .is_founded = true, .groups_n = 1};
+    s = (struct survey){
+        .members_n = 3, .expect = 3, .serves = true, .up_ms = 60000, .is_founded = true, .groups_n = 1};
     s.groups[0] = (struct multiraft_health){.leader = 2, .voters_n = 3};
     for (uint32_t i = 0; i < 3; i++) {
         s.members[i] = (struct survey_member){.name = "n", .key = i + 1, .is_linked = true};

@@ -64,6 +64,14 @@ export interface Cluster {
   self?: string;
   nodes?: string[];
   members?: (Peer & { self?: boolean })[];
+  replication?: Replication; // where sessions are replicated
+}
+
+export type ReplicationState = "safe" | "degraded" | "unavailable" | "lost" | "waiting" | "upgrading";
+
+export interface Replication {
+  state: ReplicationState;
+  partitions: { state: ReplicationState; leader: string | null; copies: string[] }[];
 }
 
 export interface Monitor {

@@ -18,6 +18,10 @@ const cluster = shallowRef<Cluster | null>(null);
 const poll = usePoll(async () => {
   [nodes.value, cluster.value] = await Promise.all([api.nodes(), api.cluster().catch(() => null)]);
 }, 5000);
+const replication = computed(() => cluster.value?.replication);
+const partitions = computed(() => replication.value?.partitions ?? []);
+const share = (n: number): string => `${n} / ${partitions.value.length}`;
+const kinds = { safe: "good", degraded: "warn", waiting: "warn", upgrading: "warn", unavailable: "bad", lost: "bad" } as const;
 const columns = computed(() => [
   { key: "node", label: t("node.name"), isCode: true },
   { key: "node_status", label: t("node.status") },
@@ -25,6 +29,10 @@ const columns = computed(() => [
   { key: "uptime", label: t("node.uptime"), isNumber: true },
   { key: "live_connections", label: t("overview.connections"), isNumber: true },
   { key: "cluster_sessions", label: t("overview.sessions"), isNumber: true },
+  ...(replication.value ? [
+    { key: "leads", label: t("node.leads"), isNumber: true },
+    { key: "copies", label: t("node.copies"), isNumber: true },
+  ] : []),
   { key: "loads", label: t("node.loads"), isNumber: true },
   { key: "memory", label: t("node.memory"), isNumber: true },
   { key: "max_fds", label: t("node.fds"), isNumber: true },
@@ -35,6 +43,9 @@ const loads = (n: Node) => [n.load1, n.load5, n.load15].map((l) => l ?? "–").j
 <template>
   <page-head :title="t('nav.nodes')" />
   <cluster-map v-if="nodes.length" :nodes="nodes" :cluster="cluster" />
+  <section v-if="replication" class="card" data-test="replication">
+    <state-tag :kind="kinds[replication.state]">{{ t(`node.replication.${replication.state}`) }}</state-tag>
+  </section>
   <section class="card flush">
     <data-table :columns="columns" :rows="nodes" :row-key="(n) => n.node" :caption="t('nav.nodes')" :is-loading="poll.isLoading.value"
       :error="poll.error.value" :empty="t('node.none')">
@@ -45,6 +56,8 @@ const loads = (n: Node) => [n.load1, n.load5, n.load15].map((l) => l ?? "–").j
       <template #uptime="{ row }">{{ duration(row.uptime) }}</template>
       <template #live_connections="{ row }">{{ count(row.live_connections ?? row.connections) }}</template>
       <template #cluster_sessions="{ row }">{{ count(row.cluster_sessions ?? row.connections) }}</template>
+      <template #leads="{ row }">{{ share(partitions.filter((p) => p.leader === row.node).length) }}</template>
+      <template #copies="{ row }">{{ share(partitions.filter((p) => p.copies.includes(row.node)).length) }}</template>
       <template #loads="{ row }">{{ loads(row) }}</template>
       <template #memory="{ row }">{{ size(row.memory_used) }} / {{ size(row.memory_total) }}</template>
       <template #max_fds="{ row }">{{ count(row.max_fds) }}</template>
