@@ -144,6 +144,7 @@ struct tunnel {
     uint32_t consumed;  /* bytes that were read, and for which the edge has no credit yet */
     uint8_t close_code; /* enum reason for a DISCONNECT that the edge is to make; 0: none */
     bool is_replay;     /* the packet that is being read may have been read by an earlier leader */
+    bool lacked_room;   /* a message was refused because its source had no room */
     bool is_closing;    /* the end waits for its commit */
     bool told_retained; /* the edge believes that retained messages are under way */
 };

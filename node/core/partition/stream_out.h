@@ -23,6 +23,9 @@ void stream_publish(struct shard *sh, struct publication *p, const struct destin
  * to all of them by streams. */
 void stream_route(struct shard *sh, struct publication *p, const struct match *match);
 
+/* Whether the source takes new messages with QoS 1 and 2. */
+bool source_has_room(const struct source *s);
+
 /* Numbers p, and puts it into the lines to the destinations. */
 void source_publish(struct source *s, struct publication *p, const struct destinations *to,
                     const struct pick *pick, bool by_outbox);

@@ -5,6 +5,7 @@
 #include <sys/uio.h>
 
 #include "node/core/partition/hello.h"
+#include "node/core/partition/stream_out.h"
 #include "node/core/session/pending.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
@@ -147,6 +148,14 @@ static bool waits_for_suback(const struct conn *c, unsigned type)
     return c->ackq && c->ackq->subacks && (type == PACKET_PUBLISH || type >= PACKET_UNSUBSCRIBE);
 }
 
+/* A client that has not heard of a refusal sends the message again. No later message of its connection may be
+ * taken, or that one would be ahead. So the connection ends when there is room again. */
+static bool would_overtake_refused(const struct tunnel *t, uint8_t first_byte)
+{
+    return t->lacked_room && first_byte >> 4 == PACKET_PUBLISH && first_byte & 0x06 &&
+           source_has_room(&t->partition->source);
+}
+
 /* False: the packet waits, and is to be fed again. */
 static bool packet_feed(struct tunnel *t, uint8_t *packet, uint32_t n, uint8_t code, uint64_t stamp)
 {
@@ -159,6 +168,10 @@ static bool packet_feed(struct tunnel *t, uint8_t *packet, uint32_t n, uint8_t c
         (packet[0] >> 4 == PACKET_PUBLISH &&
          (c->shard->partitions->holds_tunnels || partition_is_full(t->partition))))
         return false;
+    if (would_overtake_refused(t, packet[0])) {
+        conn_close(c, RC_SERVER_BUSY, "Messages were refused; connect again to go on", CONN_END_STORE);
+        return true;
+    }
     t->stamp = stamp < HLC_STAMP_MAX ? stamp : 0;
     t->is_replay = code != 0;
     bool is_used = conn_feed(c, packet, n) > 0 || !conn_extra(c)->late;
