@@ -281,6 +281,18 @@ static void a_request_for_another_leadership_is_refused(void **state)
     assert_true(is_reopened(&lead, 23));
 }
 
+/* The request names no connection, as if it had asked before the one that the session has now. */
+static void a_late_request_ends_no_newer_connection(void **state)
+{
+    (void)state;
+    const struct bytes hello = hello_of(TUNNEL);
+    peer_request(&lead, MESSAGE_OPEN, 21, 0, hello);
+    free((void *)(uintptr_t)hello.p);
+    commit();
+    assert_int_equal(sent_take(MESSAGE_LEADER_RESET, 0).id, 21);
+    assert_int_equal(sent_take(MESSAGE_CLOSE, 0).id, 0);
+}
+
 /* The client leaves. 100 s later another node leads, whose clock is so far ahead. */
 static void fail_over(int64_t ahead_ms)
 {
@@ -382,6 +394,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_new_tunnel_puts_a_fence_into_the_stream, setup, teardown),
         cmocka_unit_test_setup_teardown(nothing_behind_a_fence_is_sent_before_a_commit, setup, teardown),
         cmocka_unit_test_setup_teardown(a_request_for_another_leadership_is_refused, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_late_request_ends_no_newer_connection, setup, teardown),
         cmocka_unit_test_setup_teardown(a_leader_whose_clock_is_ahead_ends_no_session_early, setup, teardown),
         cmocka_unit_test_setup_teardown(a_leader_whose_clock_is_behind_ends_sessions_in_time, setup,
                                         teardown),
