@@ -35,7 +35,7 @@ struct routes {
     uint64_t seed;
     uint32_t shards;
     uint64_t count;
-    uint64_t sys_count; /* of routes whose filter begins with $SYS */
+    uint64_t sys_count; /* the number of routes whose filter begins with $SYS */
     uint32_t *ids_free;
     uint32_t ids_free_n, ids_free_cap, id_next;
     bool is_alone;        /* there are no other nodes */

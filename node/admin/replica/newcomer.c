@@ -92,9 +92,9 @@ bool newcomer_waits(struct newcomer *n, struct admin_env *env, const struct list
     } else if (!n->has_warned && admin_uptime_ms(env) >= REPLICA_HEAR_MS) {
         n->has_warned = true;
         LOG(env->conf.log, LOG_WARNING,
-            "cluster records missing answered=%u expected=%u why=\"this node is new, and refuses clients "
-            "that "
-            "need the cluster's users or ACL; start the other nodes, or start the first node without seeds\"",
+            "cluster records missing answered=%u expected=%u why=\"this node is new, and refuses "
+            "clients that need the cluster's users or ACL; start the other nodes, or start the first "
+            "node without seeds\"",
             answered, expected);
     }
     return n->is_new;

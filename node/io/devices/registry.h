@@ -104,7 +104,7 @@ const struct registry_record *registry_known(const struct registry *r, enum regi
 uint32_t registry_count(const struct registry *r, enum registry_kind kind);
 /* All by name, tombstones too; at < registry_places(). */
 uint32_t registry_places(const struct registry *r, enum registry_kind kind);
-uint32_t registry_places_all(const struct registry *r); /* of all kinds together */
+uint32_t registry_places_all(const struct registry *r); /* the places of all kinds together */
 const struct registry_record *registry_at(const struct registry *r, enum registry_kind kind, uint32_t at);
 /* The latest change of all. */
 uint64_t registry_stamp_max(const struct registry *r);
