@@ -73,7 +73,7 @@ struct admin_conf {
     struct supervisor *supervisor; /* of plugins */
     struct registry *registry;
     struct admin_http http[ADMIN_HTTPS + 1];
-    const char *data_dir; /* for the password of the first start */
+    const char *data_dir;
     const char *log_file; /* NULL: the log goes elsewhere */
     const struct admin_setting *settings;
     size_t settings_n;

@@ -333,6 +333,7 @@ static enum err admin_start(struct parts *p)
         .had_members = has_members(p->node),
         .secret_file = p->conf->cluster.secret_file,
         .drain_rate = (uint32_t)p->conf->cluster.drain_rate,
+        .data_dir = p->conf->node.data_dir,
         .ctl_socket = p->conf->node.ctl_socket,
         .reload = on_reload,
         .reload_ctx = p,
@@ -357,10 +358,8 @@ static enum err admin_start(struct parts *p)
         ac.http[ADMIN_HTTP] = http_of(&p->conf->http);
     if (p->conf->https.enable)
         ac.http[ADMIN_HTTPS] = http_of(&p->conf->https);
-    if (p->conf->http.enable || p->conf->https.enable) {
-        ac.data_dir = p->conf->node.data_dir;
+    if (p->conf->http.enable || p->conf->https.enable)
         ac.token_idle_ms = p->conf->token_expired_time_ms;
-    }
     return admin_new(&p->admin, &ac);
 }
 

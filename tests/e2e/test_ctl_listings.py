@@ -93,6 +93,8 @@ class Listings(ApiClusterCase):
             with self.subTest(words):
                 self.rows(node, words)
 
+        with open(os.path.join(node.data, "timeline"), encoding="utf-8") as file:
+            self.assertEqual(json.loads(file.readline())["event"], "started")
         self.assertIn("Messages that match: 2 (a/1, a/2).", at_terminal(node, "retainer clean a/+", "\n")[1])
         self.assertIn("away for so long: 0.", at_terminal(node, "sessions discard --away 1d", "\n")[1])
         until(lambda: "away for so long: 1 (away)." in at_terminal(node, "sessions discard --away 1s", "\n")[1], WAIT, "it is counted")
