@@ -331,7 +331,7 @@ class Node:
 
     def cli(self, *words, timeout=30, env=None):
         """`covey --config FILE WORDS`"""
-        return covey("--config", self.conf, *words, timeout=timeout, env={**self.env, **(env or {})})
+        return covey("--config", self.conf, *words, timeout=timeout, env={**self.env, **(env or {})}, other=self.program)
 
     def ask(self, *words: str) -> str:
         """What `covey ctl WORDS` prints, read from the control socket; "" when the node does not answer. For conditions
@@ -373,9 +373,9 @@ def tls_context(version=None, ca=None, **load):
     return context
 
 
-def covey(*words, timeout=30, env=None, cwd=None):
-    """Runs the program; output and errors are kept apart."""
-    return subprocess.run([program(), *words], capture_output=True, text=True, timeout=timeout, stdin=subprocess.DEVNULL,
+def covey(*words, timeout=30, env=None, cwd=None, other=None):
+    """Runs the program, or the other build of it; output and errors are kept apart."""
+    return subprocess.run([other or program(), *words], capture_output=True, text=True, timeout=timeout, stdin=subprocess.DEVNULL,
                           env=environment(env), cwd=cwd, check=False)
 
 
