@@ -109,15 +109,12 @@ class Replicated(Rules):
         return self._is_calm(grant.asked, grant.came) or self.facts.were_together(self.facts.nodes, grant.came, sent, TOLD_SECONDS)
 
     def _answers(self) -> None:
-        """A persistent publisher gets an error only for a lack of room."""
+        """A persistent publisher gets no error."""
         for message in self.facts.messages.values():
             if message.answered and not message.is_accepted and not self.facts.sessions[message.publisher].clean and \
-                    message.publisher not in self.had_local and not self._was_full(message.sent[0][0], message.ends):
+                    message.publisher not in self.had_local:
                 self._breach("refused", message.ends, message.publisher, f"had the answer 0x{message.answered.reason:02x}",
                              message.topic, message.number)
-
-    def _was_full(self, start: float, end: float) -> bool:
-        return any(full.ever(start - ELECTION_SECONDS, end) for full in self.facts.full.values())
 
     # ------------------------------------------------------------ sessions and connections
 
@@ -143,8 +140,7 @@ class Replicated(Rules):
         is_given_up = any(a.asked < visit.came and not self._is_calm(a.asked, end.time) for a in session.attempts)
         return not self.facts.ran(end.node, visit.asked, end.time + LOG_SECONDS) or \
             end.time > GRACE_SECONDS and self._was_long_outage(end.time) or \
-            end.reason in (-1, TAKEN_OVER) and is_given_up or \
-            end.reason == -1 and self._was_full(visit.came, end.time)     # MQTT 3 has no code for a refusal
+            end.reason in (-1, TAKEN_OVER) and is_given_up
 
     # ------------------------------------------------------------ wills
 

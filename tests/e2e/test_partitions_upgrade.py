@@ -72,7 +72,7 @@ class TestRollingUpgrade(PartitionCase):
         longest = max(d.longest_outage for d in working)
         self.is_publishing = False
         self.work(nodes, working + away, lambda: all(not p.flights and p.published == p.to_publish and
-                                                    len(set(s.got[f"t/{p.name}"])) == p.published for p in publishers for s in subscribers))
+                                                     len(set(s.got[f"t/{p.name}"])) == p.published for p in publishers for s in subscribers))
         for publisher in publishers:
             for subscriber in subscribers:
                 got = subscriber.got[f"t/{publisher.name}"]

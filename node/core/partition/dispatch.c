@@ -98,6 +98,7 @@ void partitions_tick(struct shard *sh)
     source_tick(&sh->partitions->local);
     each_led (p, sh) {
         source_tick(&p->source);
+        tunnels_on_room(p);
         announcer_tick(p);
         imports_tick_first(p);
     }

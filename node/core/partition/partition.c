@@ -147,8 +147,10 @@ void partition_open(struct shard *sh, const struct leadership *lead, struct stor
 void partition_set_room(struct shard *sh, const struct leadership *lead, bool has_room)
 {
     struct partition *p = partition_led(sh->partitions, lead);
-    if (p)
-        p->has_room = has_room;
+    if (!p)
+        return;
+    p->has_room = has_room;
+    tunnels_on_room(p);
 }
 
 /* ---- batches ---- */

@@ -101,7 +101,8 @@ struct partition {
     } imports;             /* see import_in.h */
     enum err failure; /* not OK: the rows could not be read; it says nothing more, and closes with the turn */
     bool has_room;
-    bool must_commit; /* the next batch is submitted even if it changes nothing */
+    bool is_room_awaited; /* a tunnel has a message that waits for room */
+    bool must_commit;     /* the next batch is submitted even if it changes nothing */
 };
 
 enum edge_state { EDGE_ASKING, EDGE_DISCARDING, EDGE_OPENING, EDGE_OPEN };
@@ -144,7 +145,8 @@ struct tunnel {
     uint32_t consumed;  /* bytes that were read, and for which the edge has no credit yet */
     uint8_t close_code; /* enum reason for a DISCONNECT that the edge is to make; 0: none */
     bool is_replay;     /* the packet that is being read may have been read by an earlier leader */
-    bool lacked_room;   /* a message was refused because its source had no room */
+    bool has_ended;     /* the end of the connection is in `input` */
+    bool has_dropped;   /* a message that waited for room was dropped at the end of the connection */
     bool is_closing;    /* the end waits for its commit */
     bool told_retained; /* the edge believes that retained messages are under way */
 };

@@ -23,8 +23,6 @@ static enum reason refusal_of(const struct source *s, const struct publication *
         return RC_QUOTA_EXCEEDED;
     if ((p->by && !p->conn) || !p->m.qos || source_has_room(s))
         return RC_SUCCESS;
-    if (p->conn && p->conn->is_tunnel)
-        tunnel_of(p->conn)->lacked_room = true;
     return p->conn && p->conn->version != MQTT_V5 ? RC_IMPLEMENTATION_SPECIFIC : RC_QUOTA_EXCEEDED;
 }
 

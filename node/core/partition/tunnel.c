@@ -148,12 +148,20 @@ static bool waits_for_suback(const struct conn *c, unsigned type)
     return c->ackq && c->ackq->subacks && (type == PACKET_PUBLISH || type >= PACKET_UNSUBSCRIBE);
 }
 
-/* A client that has not heard of a refusal sends the message again. No later message of its connection may be
- * taken, or that one would be ahead. So the connection ends when there is room again. */
-static bool would_overtake_refused(const struct tunnel *t, uint8_t first_byte)
+/* Without room a message waits, and is not refused: a client that had not heard of the refusal would send it
+ * again behind later ones. */
+static bool lacks_room(const struct tunnel *t, uint8_t first_byte)
 {
-    return t->lacked_room && first_byte >> 4 == PACKET_PUBLISH && first_byte & 0x06 &&
-           source_has_room(&t->partition->source);
+    return first_byte >> 4 == PACKET_PUBLISH && first_byte & 0x06 &&
+           (t->has_dropped || !source_has_room(&t->partition->source));
+}
+
+/* Acknowledgements for the client's own queue free room, so they pass a message that waits for it. */
+static bool may_pass(const struct tunnel *t, const struct shard_message *m, uint32_t n)
+{
+    const unsigned type = n ? m->body[0] >> 4u : 0;
+    return t->partition->is_room_awaited &&
+           (type == PACKET_PUBACK || type == PACKET_PUBREC || type == PACKET_PUBCOMP);
 }
 
 /* False: the packet waits, and is to be fed again. */
@@ -168,9 +176,10 @@ static bool packet_feed(struct tunnel *t, uint8_t *packet, uint32_t n, uint8_t c
         (packet[0] >> 4 == PACKET_PUBLISH &&
          (c->shard->partitions->holds_tunnels || partition_is_full(t->partition))))
         return false;
-    if (would_overtake_refused(t, packet[0])) {
-        conn_close(c, RC_SERVER_BUSY, "Messages were refused; connect again to go on", CONN_END_STORE);
-        return true;
+    if (lacks_room(t, packet[0])) { /* it is not acknowledged, so the end and its will need not wait for it */
+        t->partition->is_room_awaited = true;
+        t->has_dropped = t->has_ended;
+        return t->has_ended;
     }
     t->stamp = stamp < HLC_STAMP_MAX ? stamp : 0;
     t->is_replay = code != 0;
@@ -202,12 +211,25 @@ void tunnels_resume(struct shard *sh)
         conn_mark_dirty(&container_of(l, struct tunnel, end.link)->conn);
 }
 
+void tunnels_on_room(struct partition *p)
+{
+    if (!p->is_room_awaited || !source_has_room(&p->source))
+        return;
+    p->is_room_awaited = false;
+    tunnels_resume(p->shard);
+}
+
 static void input_take(struct tunnel *t, const struct shard_message *m, uint32_t n)
 {
     if (t->conn.state == CONN_CLOSING)
         return;
-    if (list_is_empty(&t->input) && !t->conn.read_paused && packet_feed(t, m->body, n, m->code, m->number))
+    if ((list_is_empty(&t->input) || may_pass(t, m, n)) && !t->conn.read_paused &&
+        packet_feed(t, m->body, n, m->code, m->number))
         return;
+    if (!n) {
+        t->has_ended = true;
+        conn_mark_dirty(&t->conn);
+    }
     struct tunnel_input *in = mem_alloc(sizeof *in + n);
     *in = (struct tunnel_input){.stamp = m->number, .code = m->code, .n = n};
     bytes_put(in->packet, bytes_of(m->body, n));

@@ -22,6 +22,8 @@ void tunnel_on_dirty(struct tunnel *t);
 
 /* Goes on with the packets that wait. */
 void tunnels_resume(struct shard *sh);
+/* The same if messages wait for room in the partition, and it has room again. */
+void tunnels_on_room(struct partition *p);
 
 /* Drops the tunnels over a link, or into a partition. Their connections do not end, and nobody is told. */
 void tunnels_on_link(struct shard *sh, uint32_t peer);

@@ -11,7 +11,7 @@
 #include "proto/base/mem.h"
 #include "proto/rpc/publish_entry.h"
 
-enum { PEER = 0, BARRIER_MS = 250, FORWARD_MS = 5000, TUNNEL = 1, TUNNEL_V5 = 5, STREAM = 9, SENT_MAX = 64 };
+enum { PEER = 0, BARRIER_MS = 250, FORWARD_MS = 5000, TUNNEL = 1, STREAM = 9, SENT_MAX = 64 };
 
 static const struct leadership lead = {.partition = 0, .group_id = 1, .epoch = 1};
 
@@ -109,16 +109,14 @@ static void peer_request(const struct leadership *to, enum message_kind kind, ui
 
 #define peer_packet(text) peer_send(MESSAGE_PACKET, 0, TUNNEL, 0, bytes_of(text, sizeof(text) - 1))
 
-/* The Hello of a client of partition 0, with a persistent session; from malloc(). */
+/* The Hello of a client of partition 0, with MQTT 3.1.1 and a persistent session; from malloc(). */
 static struct bytes hello_of(uint64_t id)
 {
-    uint8_t v3[] = "\0\4MQTT\4\0\0\0\0\2?a", v5[] = "\0\4MQTT\5\0\0\0\5\x11\0\0\1\0\0\2?a";
-    uint8_t *body = id == TUNNEL_V5 ? v5 : v3;
-    const struct bytes whole = bytes_of(body, (id == TUNNEL_V5 ? sizeof v5 : sizeof v3) - 1);
-    uint8_t *client_id = body + whole.n - 2;
-    client_id[0] = (uint8_t)('0' + id);
-    while (node_partition(t.b->node, bytes_of(client_id, 2)) != 0)
-        client_id[1]++;
+    uint8_t body[] = "\0\4MQTT\4\0\0\0\0\2?a";
+    const struct bytes whole = bytes_of(body, sizeof body - 1);
+    body[12] = (uint8_t)('0' + id);
+    while (node_partition(t.b->node, bytes_of(body + 12, 2)) != 0)
+        body[13]++;
     struct connect k;
     struct fault fault;
     assert_true(decode_connect(body, whole.n, &k, &fault));
@@ -351,38 +349,34 @@ static void a_full_batch_makes_streams_wait(void **state)
 }
 
 /* An acknowledgement would tell it that the message is safe. */
-static void without_room_an_mqtt_3_publisher_is_disconnected(void **state)
+static void messages_wait_for_room_and_acknowledgements_pass(void **state)
 {
     (void)state;
     peer_lead();
     partition_set_room(t.b->sh, &lead, false);
     peer_packet("\x32\5\0\1u\0\1");
+    peer_packet("\x30\3\0\1u");
+    peer_packet("\x50\2\0\7");
     commit();
+    assert_true(packet_was_sent(PACKET_PUBREL));
     assert_false(packet_was_sent(PACKET_PUBACK));
-    assert_int_equal(sent_take(MESSAGE_CLOSE, 0).id, TUNNEL);
+    assert_int_equal(t.b->sh->counters.v[C_PUBLISH_RECEIVED], 0);
+    partition_set_room(t.b->sh, &lead, true);
+    turn();
+    assert_int_equal(t.b->sh->counters.v[C_PUBLISH_RECEIVED], 2);
+    assert_int_equal(sent_take(MESSAGE_CLOSE, 0).id, 0);
 }
 
-static void publish_v5(uint8_t packet_id)
-{
-    const uint8_t packet[] = {0x32, 6, 0, 1, 'u', 0, packet_id, 0};
-    peer_send(MESSAGE_PACKET, 0, TUNNEL_V5, 0, bytes_of(packet, sizeof packet));
-    commit();
-}
-
-static void no_message_overtakes_one_that_found_no_room(void **state)
+static void the_end_of_a_connection_does_not_wait_for_room(void **state)
 {
     (void)state;
     peer_lead();
-    tunnel_open(TUNNEL_V5);
     partition_set_room(t.b->sh, &lead, false);
-    for (uint8_t id = 1; id <= 2; id++) {
-        publish_v5(id);
-        assert_true(packet_was_sent(PACKET_PUBACK));
-    }
-    partition_set_room(t.b->sh, &lead, true);
-    publish_v5(3);
-    assert_int_equal(sent_take(MESSAGE_PUBLISH, 0).id, 0);
-    assert_int_equal(sent_take(MESSAGE_CLOSE, 0).id, TUNNEL_V5);
+    peer_packet("\x32\5\0\1u\0\1");
+    peer_send(MESSAGE_END, CONN_END_LOST, TUNNEL, 0, bytes_str(""));
+    commit();
+    assert_int_equal(sent_take(MESSAGE_CLOSE, 0).id, TUNNEL);
+    assert_int_equal(t.b->sh->counters.v[C_PUBLISH_RECEIVED], 0);
 }
 
 int main(void)
@@ -399,8 +393,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_leader_whose_clock_is_behind_ends_sessions_in_time, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(a_full_batch_makes_streams_wait, setup, teardown),
-        cmocka_unit_test_setup_teardown(without_room_an_mqtt_3_publisher_is_disconnected, setup, teardown),
-        cmocka_unit_test_setup_teardown(no_message_overtakes_one_that_found_no_room, setup, teardown),
+        cmocka_unit_test_setup_teardown(messages_wait_for_room_and_acknowledgements_pass, setup, teardown),
+        cmocka_unit_test_setup_teardown(the_end_of_a_connection_does_not_wait_for_room, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
