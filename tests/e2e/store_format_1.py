@@ -1,14 +1,16 @@
 #!/usr/bin/python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""A store of format 1 as Covey 0.1.0 wrote it, and what it holds. test_store_format.py opens it with today's program.
+"""A store of format 1 as each release wrote it, and what it holds. test_store_format.py opens it with today's program.
 
-    COVEY_BIN=/path/to/covey-0.1.0 tests/e2e/store_format_1.py      # makes store_format_1.tar.xz anew
+    COVEY_BIN=/path/to/released/covey tests/e2e/store_format_1.py NAME.tar.xz       # as root
 
 Nothing in it goes stale: it is of the first day of 2024 (by libfaketime), sessions end never or count from the next start,
 messages expire after a second or after 136 years, and the delayed ones are due.
 """
+import ctypes
 import json
 import os
+import subprocess
 import sys
 import tarfile
 import tempfile
@@ -19,8 +21,10 @@ from wire import *  # noqa: F403
 from wire import ack, publish, sub_options
 
 ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "store_format_1.tar.xz")
+SECOND_ARCHIVE = os.path.join(os.path.dirname(ARCHIVE), "store_53528f7a.tar.xz")       # written by the release of that commit
 FAKETIME = {"LD_PRELOAD": "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1", "FAKETIME": "@2024-01-01 00:00:00",
             "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+CLONE_NEWNS = 0x20000
 FOREVER = 0xFFFFFFFF
 ENDLESS = [(SESSION_EXPIRY, FOREVER)]
 PROPS = [(PAYLOAD_FORMAT, 1), (CONTENT_TYPE, "text/plain"), (RESPONSE_TOPIC, "answers"), (CORRELATION, b"\0\1"),
@@ -105,7 +109,15 @@ def accounts(node, http_port):
     return {"key": [made.data["api_key"], made.data["api_secret"]]}
 
 
-def main():
+def boot_id_hide():
+    """Within one boot of a machine a store's time follows the monotonic clock, and would stay in 2024."""
+    assert ctypes.CDLL(None).unshare(CLONE_NEWNS) == 0
+    subprocess.run(["mount", "--make-rprivate", "/"], check=True)
+    subprocess.run(["mount", "--bind", "/proc/sys/kernel/random/uuid", "/proc/sys/kernel/random/boot_id"], check=True)
+
+
+def main(path):
+    boot_id_hide()
     http_port, tenant_port = Port(), Port()
     node = Node(settings(http_port.number, tenant_port.number), env=FAKETIME)
     sessions(node, tenant_port.number)
@@ -118,12 +130,12 @@ def main():
     with tempfile.NamedTemporaryFile("w", suffix=".json") as file:
         json.dump({**facts, **pids}, file)
         file.flush()
-        with tarfile.open(ARCHIVE, "w:xz") as archive:
+        with tarfile.open(path, "w:xz") as archive:
             archive.add(os.path.join(node.data, "store"), "store")
             archive.add(file.name, "facts.json")
     node.remove()
-    print(f"{ARCHIVE}: {os.path.getsize(ARCHIVE)} bytes")
+    print(f"{path}: {os.path.getsize(path)} bytes")
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(sys.argv[1]))

@@ -17,10 +17,12 @@ from wire import ack
 class StoreFormat1(ApiCase):
     """Starts today's program with the store; each test has a copy of its own."""
 
+    archive = old.ARCHIVE
+
     def setUp(self):
         super().setUp()
         folder = harness.scratch("covey-format-1-")
-        with tarfile.open(old.ARCHIVE) as archive:
+        with tarfile.open(self.archive) as archive:
             self.facts = json.load(archive.extractfile("facts.json"))
             archive.extract("store", folder)
         self.http, self.tenant = self.http_port(), self.http_port()
@@ -103,14 +105,19 @@ class StoreFormat1(ApiCase):
         self.assertEqual(Api(self.http, key=self.facts["key"]).get("/clients").status, 200)
 
 
+class SecondRelease(StoreFormat1):
+    archive = old.SECOND_ARCHIVE
+
+
 class ImportedIntoPartitions(ApiCase):
     """One of two nodes of covey-replicated starts with the store, and its clients come to the other one."""
 
+    archive = old.ARCHIVE
     resumed, received = StoreFormat1.resumed, StoreFormat1.received
 
     def test_sessions_go_on_at_another_node(self):
         folder, self.tenant = harness.scratch("covey-format-1-"), self.http_port()
-        with tarfile.open(old.ARCHIVE) as archive:
+        with tarfile.open(self.archive) as archive:
             self.facts = json.load(archive.extractfile("facts.json"))
             archive.extract("store", folder)
         nodes = Cluster(2, {"cluster.without_majority": "refuse"}, start=False,
@@ -131,6 +138,10 @@ class ImportedIntoPartitions(ApiCase):
         while due:
             packet = away.recv_publish(timeout=30)
             due.discard((packet.topic, packet.payload))
+
+
+class SecondReleaseImportedIntoPartitions(ImportedIntoPartitions):
+    archive = old.SECOND_ARCHIVE
 
 
 if __name__ == "__main__":

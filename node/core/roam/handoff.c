@@ -198,19 +198,6 @@ void handoff_take(struct shard *sh, struct publication *p, uint64_t number)
 
 /* ---- at start ------------------------------------------------------------------------------------- */
 
-static bool is_subscribed(const struct session *s, struct bytes topic, unsigned *qos)
-{
-    bool found = false;
-    for (uint32_t i = 0; i < s->subs_n; i++) {
-        const struct subscription *sub = s->subs[i];
-        if (route_is_shared(sub->route) || !topic_match(route_filter(sub->route), topic))
-            continue;
-        *qos = !found || sub->qos > *qos ? sub->qos : *qos;
-        found = true;
-    }
-    return found;
-}
-
 /* Who has one already of those that were on their way to very many, in order. */
 struct served {
     struct has {
@@ -256,11 +243,9 @@ static void handoff_replay(struct node *n, const struct served *served, uint64_t
         uint32_t at = 0;
         struct session *s;
         while ((s = ptrtab_next(&sh->sessions, &at))) {
-            unsigned qos = 0;
             bool is_for =
                 to == HANDOFF_TO_SESSION ? s->number == session : node_home_before(n, session_id(s)) == to;
-            if (!is_for || !is_subscribed(s, msg_topic(m), &qos) ||
-                (to != HANDOFF_TO_SESSION && is_served(served, number, s)))
+            if (!is_for || (to != HANDOFF_TO_SESSION && is_served(served, number, s)))
                 continue;
             struct publication p = {.m = msg_view(m, sh->wall_ms),
                                     .msg = msg_ref(m),
@@ -268,7 +253,7 @@ static void handoff_replay(struct node *n, const struct served *served, uint64_t
                                     .uid = m->uid,
                                     .hold = 1,
                                     .handoff = 1};
-            deliver_to(sh, &p, s, qos);
+            deliver_merged(sh, &p, s);
             publication_fini(sh, &p);
         }
     }
