@@ -133,9 +133,11 @@ class OneNode(Banning):
         node = self.node()
         for words in (("add", "clientid_re", "("), ("add", "peerhost", "10.0.0"), ("add", "peerhost_net", "10.0.0.0/33"),
                       ("add", "nobody", "x"), ("add", "clientid", "x", "--for", "soon"),
-                      ("add", "clientid", "x", "--for"), ("del", "clientid", "x"), ("add", "clientid")):
+                      ("add", "clientid", "x", "--for"), ("del", "clientid", "x")):
             with self.subTest(words):
                 self.assertTrue(self.ban(node, *words, status=1))
+        done = node.cli("ctl", "ban", "add", "clientid")
+        self.assertEqual((done.returncode, done.stderr.splitlines()[-1]), (1, "A word is missing."))
         self.assertEqual(self.ban(node, "list"), "")
 
     def test_it_is_kept_over_kill(self):

@@ -81,7 +81,7 @@ class Configure(unittest.TestCase):
                          [f"-- Leaving out {title}: its library was not found (apt-get install {package})"
                           for title, package in LIBRARIES.values()])
         sources = self.sources()
-        self.assertEqual({kind for kind in TYPES if f"node/rules/connectors/{kind}.c" in sources}, {"http", "influxdb", "mqtt"})
+        self.assertEqual({kind for kind in TYPES if f"node/rules/connectors/{'mqtt/' * (kind == 'mqtt')}{kind}.c" in sources}, {"http", "influxdb", "mqtt"})
         self.assertEqual({os.path.basename(s) for s in sources if "plugins/exhook/" in s}, {"url.c", "exhook_none.c"})
         self.assertIn("tests/unit/rules/connectors/test_http.c", sources)
         status, output = run("cpack", cwd=self.folder)
