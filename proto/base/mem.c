@@ -18,7 +18,7 @@ void *mem_zalloc(size_t n)
     enum { CACHED_MAX = 1024 }; /* glibc's calloc() passes by the thread's cache of such blocks */
     if (n <= CACHED_MAX) {
         void *small = mem_alloc(n);
-        __asm__("" : "+r"(small)); /* else the compiler makes a calloc() of the two calls */
+        __asm__("" : : "r"(small) : "memory"); /* else the compiler makes a calloc() of the two calls */
         return memset(small, 0, n);
     }
     void *p = calloc(1, n);

@@ -42,8 +42,8 @@ static void entries_make(struct entries *out, size_t bytes_max)
     store_batch_init(&b);
     store_batch_put(&b, STORE_HANDOFF, bytes_str("short-lived"), bytes_str("x"));
     store_batch_del_prefix(&b, STORE_SUBS, bytes_str("old/"));
-    for (uint8_t i = 0; i < CHUNKS; i++)
-        store_batch_put(&b, STORE_QUEUE, bytes_of(&i, 1), bytes_of(chunk, sizeof chunk));
+    for (int i = 0; i < CHUNKS; i++)
+        store_batch_put(&b, STORE_QUEUE, bytes_of(&(uint8_t){(uint8_t)i}, 1), bytes_of(chunk, sizeof chunk));
     store_batch_del(&b, STORE_HANDOFF, bytes_str("short-lived"));
     store_batch_put(&b, STORE_STATE, bytes_str("state"), bytes_str("x"));
     entries_of_batch(out, &b, bytes_max);
