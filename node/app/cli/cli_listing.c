@@ -136,6 +136,7 @@ static json_t *figures_transpose(struct run *r, json_t *nodes)
     json_t *by_name = json_object(), *rows = json_array(), *figures, *value;
     const char *name;
     size_t i;
+    order_rows(nodes, "node", ORDER_ASCENDING);
     json_push(r->table.columns, json_of_str("name"));
     json_array_foreach (nodes, i, figures) {
         const char *node = json_str(figures, "node");
