@@ -45,7 +45,7 @@ struct replication {
     struct mailbox *mailbox;
 };
 
-/* What the cluster thread knows. */
+/* The cluster thread's part of the state. */
 struct cluster_news {
     struct mesh_info mesh;
     struct secret secret;

@@ -25,7 +25,7 @@ struct replication_conf {
     bool serves_without_majority;
 };
 
-/* What conf points at outlives the replication. Fills *partitions for node_new(). Where sessions are not
+/* The objects in conf outlive the replication. Fills *partitions for node_new(). Where sessions are not
  * replicated, *out is NULL and *partitions untouched. */
 MUST_USE enum err replication_new(struct replication **out, struct partition_conf *partitions,
                                   const struct replication_conf *conf);

@@ -11,7 +11,7 @@
 
 enum { SLOTS = 2 * TOPIC_TALLY_TOPICS_MAX, WORDS = 3 << 20 };
 
-/* Of a fixed size, so that the shard never allocates or rehashes. */
+/* A tally has a fixed size, so that the shard never allocates or rehashes. */
 struct topic_tally {
     uint32_t topics_n, words_n;
     bool has_missed;

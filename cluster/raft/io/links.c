@@ -134,7 +134,7 @@ static struct channel_conf channel_conf_of(struct link *link)
     return (struct channel_conf){conf->base, conf->secret, &owner, link, conf->frame_bytes_max};
 }
 
-/* Of too many strangers the oldest gives way: an honest handshake is short, and the last one to be hit. */
+/* With too many open handshakes the oldest is closed: an honest one is short, and is hit last. */
 void links_accept(struct links *l, int fd)
 {
     list_each_safe (at, &l->all) {

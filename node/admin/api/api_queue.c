@@ -4,7 +4,7 @@
 #include "node/admin/kit/ask.h"
 #include "node/admin/routes.h"
 
-/* What waits in a client's queue. Only administrators may see payloads that are meant for a client. */
+/* Lists a client's queue. Only administrators may see payloads that are meant for a client. */
 
 struct queue_call {
     struct bytes client_id;

@@ -73,7 +73,7 @@ static bool produce(struct call *c)
     return !c->api->is_done;
 }
 
-/* These lists need only the node, and none of the API's own parts. */
+/* Returns true for a list that needs only the node, and none of the API's own parts. */
 static bool works_without_http(const struct api_route *route)
 {
     static const char *const paths[] = {"/alarms",

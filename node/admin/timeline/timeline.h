@@ -2,8 +2,8 @@
 #ifndef COVEY_ADMIN_TIMELINE_TIMELINE_H
 #define COVEY_ADMIN_TIMELINE_TIMELINE_H
 
-/* What has changed on this node: logins, changes, bans, reloads, starts and alarms. The latest events of each
- * kind are kept, so that many of one kind do not push out the others. They are also appended to the file
+/* This node's timeline of events: logins, changes, bans, reloads, starts and alarms. The latest events of
+ * each kind are kept, so that many of one kind do not push out the others. They are also appended to the file
  * `timeline` of the data directory, one JSON object a line, and so survive a restart. Admin thread only. */
 
 #include "node/admin/kit/json.h"

@@ -39,7 +39,7 @@ void partition_clock_hear(struct shard *sh, const struct leadership *lead, uint6
     const bool is_new_group = c->group_id != lead->group_id;
     if (time_ms >= INT64_MAX / 4)
         return;
-    /* Of one leader's announcements, the one that was fastest is nearest to the truth. */
+    /* The fastest announcement of a leader gives the best estimate of its time. */
     if (is_new_group || c->epoch != lead->epoch || offset > c->offset)
         *c = (struct partition_clock){lead->group_id, lead->epoch, offset, c->stored};
     if (is_new_group || c->offset < c->stored || c->offset > c->stored + 2 * SLACK_MS)

@@ -50,7 +50,7 @@ struct partition_conf {
     const struct replicator *replicator;
 };
 
-/* What a node does where it has no leader. The masks have a bit for each partition. */
+/* A node's policy for partitions without a leader. The masks have a bit for each partition. */
 struct partition_outage {
     uint64_t spills;    /* local sources keep their messages for it on this node's disk */
     uint64_t is_local;  /* its clients get local sessions, which are imported later */

@@ -18,7 +18,7 @@ enum import_result {
     IMPORT_REFUSED,      /* the partition's session has another owner, or has ended since the last piece */
 };
 
-/* What a piece has taken along. */
+/* The parts of a session that a piece holds. */
 struct import_progress {
     uint64_t end; /* as in the piece */
     bool has_subscriptions;

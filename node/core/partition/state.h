@@ -157,7 +157,7 @@ struct leader {
     uint8_t peer;
 };
 
-/* What a node knows of a partition's time, see clock.h. */
+/* A node's estimate of a partition's time, see clock.h. */
 struct partition_clock {
     uint64_t group_id, epoch; /* of the leader that has said it */
     int64_t offset, stored;

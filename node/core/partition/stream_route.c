@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Which source a message leaves by, for which destinations, and whether by the outbox. */
+/* Chooses a message's source and destinations, and whether it goes by the outbox. */
 #include "node/core/partition/stream_out.h"
 
 #include "node/core/conn.h"
