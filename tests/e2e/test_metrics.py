@@ -90,13 +90,17 @@ class Metrics(ClusterCase, ApiCase):
                          ['covey_node_info{node="covey@127.0.0.1",version="0.1.0"}'])
 
     def test_how_long_things_take(self):
+        """A worker times one turn in 17, and an acknowledgement only if its PUBLISH came in such a turn."""
         node = self.api_node({"node.workers": 1}, change=False)
         client = self.connected(node, props=[(wire.SESSION_EXPIRY, 100)])
         client.subscribe("a", qos=1)
-        for n in range(64):
-            client.publish("a", b"x", 1)
-            client.recv_publish()
-        after = self.scrape(node.http_port)
+        for _ in range(100):
+            for _ in range(64):
+                client.publish("a", b"x", 1)
+                client.recv_publish()
+            after = self.scrape(node.http_port)
+            if after['covey_ack_wait_seconds_count{worker="0"}']:
+                break
         for name in ("covey_turn_seconds", "covey_ack_wait_seconds"):
             self.assertGreater(after[name + '_count{worker="0"}'], 0, name)
             self.assertGreater(after[name + '_sum{worker="0"}'], 0, name)
