@@ -3,25 +3,30 @@
 
 #include "node/rules/connectors/suspicion.h"
 #include "proto/base/check.h"
+#include "proto/base/hash.h"
 #include "proto/base/mem.h"
 
 #include <stdlib.h>
 
 /* A flight is a message with QoS 1 or 2 between its arrival and its last acknowledgement. A refused message
  * is retried until suspicion.h gives the verdict. Its positions count the messages that the destination has
- * accepted. */
+ * accepted.
+ *
+ * A denial is a refusal of the topic. Later messages of that topic are held until the denied one is accepted
+ * or dropped, so that they arrive in order once the permission is given. */
 
 enum {
     OUT_BYTES_MAX = 256 << 10,
     RETRY_MS_MIN = 500,
     RETRY_DOUBLINGS_MAX = 6,
+    TOPIC_BUCKETS = 4096, /* waiting messages whose topics share a bucket wait for each other */
 };
 
 enum flight_state {
     FLIGHT_SENT,     /* waits for the destination's PUBACK or PUBREC */
     FLIGHT_RECEIVED, /* waits for the source's PUBREL */
     FLIGHT_RELEASED, /* waits for the destination's PUBCOMP */
-    FLIGHT_REFUSED,  /* waits for a retry */
+    FLIGHT_REFUSED,  /* waits for a retry, or is held behind a denied message */
     FLIGHT_ENDING,   /* the destination has no QoS 2 part in it; waits for the source's PUBREL */
 };
 
@@ -29,11 +34,14 @@ struct flight {
     struct list link; /* the link in `refused` */
     struct msg *msg;  /* a copy for retries; NULL if the destination cannot refuse */
     struct suspicion suspicion;
-    uint64_t retry_ms;
+    uint64_t retry_ms; /* 0: the flight was never refused */
+    uint64_t number;   /* in the order of arrival */
     enum flight_state state;
     uint16_t id;
     uint8_t source_qos; /* 0: a message of the bridge itself */
     bool is_retained_qos2;
+    bool holds_topic; /* denied, or held behind a denied message: later ones of its topic wait */
+    uint16_t topic_bucket;
 };
 
 static bool is_inflight(enum flight_state state)
@@ -60,7 +68,8 @@ static void flight_move(struct relay *r, enum side to, struct flight *f, enum fl
 static struct flight *flight_new(struct relay *r, enum side to, uint16_t id, uint8_t source_qos)
 {
     struct flight *f = r->sides[to].flights[id] = mem_alloc(sizeof *f);
-    *f = (struct flight){.id = id, .source_qos = source_qos, .state = FLIGHT_ENDING};
+    *f = (struct flight){
+        .id = id, .source_qos = source_qos, .state = FLIGHT_ENDING, .number = r->sides[to].flights_begun++};
     list_init(&f->link);
     return f;
 }
@@ -158,13 +167,18 @@ static void stale_id_release(struct relay *r, enum side to, const struct publish
     *byte &= (uint8_t)~bit;
 }
 
+static bool is_too_large(const struct relay_side *s, const struct publish_out *o)
+{
+    const uint32_t size = publish_size(s->client->version, o);
+    return !size || size > s->packet_size_max;
+}
+
 /* Returns false if the message is too large. */
 static bool publish_write(struct relay *r, enum side to, const struct message_in *m,
                           const struct publish_out *o)
 {
     struct relay_side *s = &r->sides[to];
-    const uint32_t size = publish_size(s->client->version, o);
-    if (!size || size > s->packet_size_max)
+    if (is_too_large(s, o))
         return false;
     if (o->qos == 2)
         stale_id_release(r, to, o);
@@ -174,8 +188,8 @@ static bool publish_write(struct relay *r, enum side to, const struct message_in
     return true;
 }
 
-static void flight_begin(struct relay *r, enum side to, uint16_t id, uint8_t source_qos,
-                         const struct message_in *m)
+static struct flight *flight_begin(struct relay *r, enum side to, uint16_t id, uint8_t source_qos,
+                                   const struct message_in *m)
 {
     struct flight *f = flight_new(r, to, id, source_qos);
     if (r->sides[to].client->version == MQTT_V5)
@@ -183,13 +197,48 @@ static void flight_begin(struct relay *r, enum side to, uint16_t id, uint8_t sou
     f->is_retained_qos2 =
         to == SIDE_REMOTE && m->retain && m->qos == 2 && r->sides[to].client->connack.qos_max == 2;
     flight_move(r, to, f, FLIGHT_SENT);
+    return f;
+}
+
+static uint16_t topic_bucket(struct bytes topic)
+{
+    return (uint16_t)(hash_bytes(topic.p, topic.n, 0) % TOPIC_BUCKETS);
+}
+
+/* Puts a flight at its place among those that wait. */
+static void flight_defer(struct relay *r, enum side to, struct flight *f)
+{
+    struct list *all = &r->sides[to].refused, *next = all;
+    while (next->prev != all && container_of(next->prev, struct flight, link)->number > f->number)
+        next = next->prev;
+    list_push(next, &f->link);
+    f->topic_bucket = topic_bucket(msg_topic(f->msg));
+    flight_move(r, to, f, FLIGHT_REFUSED);
+}
+
+static bool is_topic_held(const struct relay_side *s, struct bytes topic)
+{
+    if (list_is_empty(&s->refused))
+        return false;
+    const uint16_t bucket = topic_bucket(topic);
+    list_each (link, &s->refused) {
+        const struct flight *f = container_of(link, struct flight, link);
+        if (f->holds_topic && f->topic_bucket == bucket && bytes_eq(msg_topic(f->msg), topic))
+            return true;
+    }
+    return false;
 }
 
 void flight_send(struct relay *r, enum side to, const struct publish *p, const struct message_in *m)
 {
     struct publish_out o = publish_of(&r->sides[to], m, p->packet_id);
     o.dup = p->dup && o.qos;
-    if (!publish_write(r, to, m, &o)) {
+    if (o.qos && !o.dup && is_topic_held(&r->sides[to], m->topic) && !is_too_large(&r->sides[to], &o)) {
+        struct flight *f = flight_begin(r, to, p->packet_id, p->m.qos, m);
+        r->sides[to].last_id = p->packet_id;
+        f->holds_topic = true;
+        flight_defer(r, to, f);
+    } else if (!publish_write(r, to, m, &o)) {
         flight_skip(r, to, p, "it is larger than the destination's maximum packet size");
     } else if (o.qos) {
         r->sides[to].last_id = p->packet_id;
@@ -225,12 +274,26 @@ static bool is_final(enum side to, enum reason code)
     return to == SIDE_LOCAL && (code == RC_QUOTA_EXCEEDED || !mqtt_reason_is_server_error(code));
 }
 
+/* A denied message is poison. The messages held behind it are poison if they are refused once. */
+static void evidence_share(struct relay_side *s, struct bytes topic, const struct suspicion *evidence)
+{
+    list_each (link, &s->refused) {
+        struct flight *f = container_of(link, struct flight, link);
+        if (!f->suspicion.count && bytes_eq(msg_topic(f->msg), topic))
+            f->suspicion = *evidence;
+    }
+}
+
 static void on_refusal(struct relay *r, enum side to, struct flight *f, enum reason code)
 {
     struct relay_side *s = &r->sides[to];
     const struct bytes topic = f->msg ? msg_topic(f->msg) : bytes_str("");
     const enum failure_kind kind = mqtt_reason_is_server_error(code) ? FAILURE_SERVER_ERROR : FAILURE_REFUSAL;
+    const struct suspicion earlier = f->suspicion;
+    f->holds_topic = mqtt_reason_is_denial(code);
     if (!f->msg || is_final(to, code) || suspicion_add(&f->suspicion, kind, s->accepted, s->accepted)) {
+        if (f->holds_topic && f->retry_ms) /* shared evidence is not passed on to later messages */
+            evidence_share(s, topic, &earlier);
         report(r, to, RELAY_DROPPED, topic, reason_name(code));
         flight_finish(r, to, f);
         return;
@@ -239,30 +302,48 @@ static void on_refusal(struct relay *r, enum side to, struct flight *f, enum rea
     const uint32_t doublings = f->suspicion.count - 1;
     f->retry_ms = r->now_ms + ((uint64_t)RETRY_MS_MIN
                                << (doublings < RETRY_DOUBLINGS_MAX ? doublings : RETRY_DOUBLINGS_MAX));
-    flight_move(r, to, f, FLIGHT_REFUSED);
-    list_push(&s->refused, &f->link);
+    flight_defer(r, to, f);
+}
+
+/* A denied flight stays in the list while it is retried, and so holds its topic. Returns true if it does. */
+static bool flight_retry(struct relay *r, enum side to, struct flight *f)
+{
+    struct message_in m = msg_view(f->msg, r->now_ms);
+    m.retain = m.retain && (!f->source_qos || sync_is_newest(r, to, &m));
+    const struct publish_out o = publish_of(&r->sides[to], &m, f->id);
+    if (msg_is_expired(f->msg, r->now_ms) || !publish_write(r, to, &m, &o)) {
+        report(r, to, RELAY_DROPPED, m.topic, "it has expired");
+        list_del(&f->link);
+        flight_finish(r, to, f);
+        return false;
+    }
+    const bool was_sent = f->retry_ms != 0;
+    if (was_sent)
+        relay_count(&r->c->counts.retried[side_other(to)]);
+    flight_move(r, to, f, FLIGHT_SENT);
+    if (was_sent && f->holds_topic)
+        return true;
+    list_del(&f->link);
+    return false;
 }
 
 void flights_retry(struct relay *r, enum side to)
 {
     struct relay_side *s = &r->sides[to];
+    if (list_is_empty(&s->refused))
+        return;
+    bool is_held[TOPIC_BUCKETS] = {false};
     list_each_safe (link, &s->refused) {
         struct flight *f = container_of(link, struct flight, link);
-        const bool awaits_verdict = suspicion_awaits_verdict(&f->suspicion, s->accepted);
-        if ((r->now_ms < f->retry_ms && !awaits_verdict) || s->inflight >= s->inflight_max ||
-            !flight_has_room(r, to, 0))
+        const uint16_t bucket = f->topic_bucket;
+        if (s->inflight >= s->inflight_max || !flight_has_room(r, to, 0))
             return;
-        list_del(link);
-        struct message_in m = msg_view(f->msg, r->now_ms);
-        m.retain = m.retain && (!f->source_qos || sync_is_newest(r, to, &m));
-        const struct publish_out o = publish_of(s, &m, f->id);
-        if (!msg_is_expired(f->msg, r->now_ms) && publish_write(r, to, &m, &o)) {
-            relay_count(&r->c->counts.retried[side_other(to)]);
-            flight_move(r, to, f, FLIGHT_SENT);
+        if (is_held[bucket])
             continue;
-        }
-        report(r, to, RELAY_DROPPED, m.topic, "it has expired");
-        flight_finish(r, to, f);
+        const bool is_due =
+            f->state == FLIGHT_REFUSED &&
+            (r->now_ms >= f->retry_ms || suspicion_awaits_verdict(&f->suspicion, s->accepted));
+        is_held[bucket] = is_due ? flight_retry(r, to, f) : f->holds_topic;
     }
 }
 
@@ -314,7 +395,8 @@ bool flight_on_ack(struct relay *r, enum side from, const struct mqtt_packet *pa
         if (f && f->state == FLIGHT_RELEASED)
             flight_end(r, from, f);
     } else if (f && f->state == FLIGHT_SENT) {
-        const bool was_refused = f->suspicion.count > 0;
+        const bool was_refused = f->suspicion.count > 0 || f->holds_topic;
+        list_del(&f->link);
         if (a.code < RC_UNSPECIFIED_ERROR)
             on_acceptance(r, from, f, packet->type);
         else

@@ -22,7 +22,8 @@ struct relay_side {
     uint16_t aliases_n;
     /* As a destination. */
     struct flight **flights; /* by packet identifier */
-    struct list refused;     /* flights that wait for a retry, oldest first */
+    struct list refused;     /* flights that wait for a retry or behind a denied one, oldest first */
+    uint64_t flights_begun;
     uint32_t inflight, inflight_max;
     uint32_t retained_unreleased; /* retained messages with QoS 2 whose PUBREL is not yet sent */
     uint32_t packet_size_max;

@@ -136,6 +136,26 @@ class Messages(BridgeCase):
             return 'dropped=151 last_drop="out out/bad: Not authorized"' in self.status(site)
         until(are_given_up, WAIT, lambda: self.status(site))
 
+    def test_a_permission_brings_the_messages_of_a_topic_in_order(self) -> None:
+        """The last ones are published while the first waits for its retry."""
+        acl = os.path.join(harness.scratch(), "acl-of-order")
+        with open(acl, "w", encoding="utf-8") as file:
+            file.write("allow all subscribe #\n")
+        hub = self.node({"authorization.file": acl})
+        site = self.site(hub.port, out=["out/#"])
+        listener, sender = self.peer(hub), self.peer(site)
+        listener.subscribe("out/#", qos=1)
+        sender.publish("out/1", b"0", qos=1)
+        self.await_state(site, 'dropped=0 why="out out/1: Not authorized"')
+        for n in range(1, 100):
+            if n == 50:
+                with open(acl, "a", encoding="utf-8") as file:
+                    file.write("allow all publish #\n")
+                self.assertEqual(hub.cli("ctl", "reload").returncode, 0)
+            sender.publish("out/1", b"%d" % n, qos=1)
+        self.assertEqual([int(self.take(listener).payload) for _ in range(100)], list(range(100)))
+        until(lambda: "why=" not in self.status(site), WAIT, lambda: self.status(site))
+
 
 class Connections(BridgeCase):
     def test_a_silent_line_is_noticed(self) -> None:

@@ -9,7 +9,7 @@ from actions import ActionCase
 from harness import Port, certs, until
 from hook_server import Server
 from line import Line
-from servers import Database, InfluxDb, Kafka, MariaDb, Redis
+from servers import Database, InfluxDb, Kafka, MariaDb, Mosquitto, Redis
 from test_rules import Receiver
 
 
@@ -236,6 +236,29 @@ class Influx(ActionCase):
             self.shows(node, "speed", "queuing=0 success=2 failed=1")
 
 
+class ToMqtt(ActionCase):
+    kind = "mqtt"
+
+    def test_no_message_is_sent_past_a_denied_one_of_its_topic(self) -> None:
+        """Such a message would overtake if the permission came just then. Another topic decides about those in the window."""
+        server = Mosquitto(self)
+        with open(server.folder + "/acl", "w", encoding="utf-8") as file:
+            file.write("topic open\n")
+        server.kill()
+        server.configure(f"acl_file {server.folder}/acl")
+        server.start()
+        node = self.node_to({"server": f"127.0.0.1:{server.port}", "proto_ver": "v5"}, out={"topic": "${payload.to}", "payload": "${payload.v}"})
+        sender = self.connected(node, "a")
+        self.send(sender, "out", [b'{"to": "closed", "v": "x"}'])
+        self.shows(node, "out", "waits queuing=1 .*Not authorized")
+        self.send(sender, "out", [b'{"to": "closed", "v": "xx"}'] * 300)       # more than the sender holds of one client
+        denials = server.log().count("(1 bytes)")
+        until(lambda: server.log().count("(1 bytes)") >= denials + 2, self.patience_s, server.log)
+        self.assertNotIn("(2 bytes)", server.log())
+        self.send(sender, "out", [b'{"to": "open", "v": "xxx"}'])
+        self.shows(node, "out", "queuing=45 success=1 failed=256")
+
+
 class ToRedis(ActionCase):
     kind = "redis"
     PUSH = {"command_template": "RPUSH list ${payload.v}"}
@@ -256,6 +279,14 @@ class ToRedis(ActionCase):
         self.send(sender, "out", range(4, 8))
         self.shows(node, "out", "on queuing=0 success=8 failed=0")
         self.assertEqual(server.ask("LRANGE", "list", "0", "-1"), [str(n) for n in range(8)])
+
+    def test_another_key_decides_about_a_denied_one(self) -> None:
+        server = Redis(self)
+        server.ask("ACL", "SETUSER", "writer", "on", ">hush", "~open", "+@all")
+        node = self.node_to({"server": f"127.0.0.1:{server.port}", "username": "writer", "password": "hush"},
+                            out={"command_template": "RPUSH ${payload.v} x"})
+        self.send(self.connected(node, "a"), "out", ["closed", "closed", "closed", "open"])
+        self.shows(node, "out", "on queuing=0 success=1 failed=3")
 
     def test_a_key_on_another_node_of_a_cluster_waits(self) -> None:
         buses = [Port(), Port()]

@@ -56,10 +56,14 @@ struct send_job {
     uint32_t batch_max;      /* the largest batch that may carry the job (batch.h); 0 means any */
     uint64_t batch_id;       /* jobs with the same value other than 0 are retried as the same batch */
     uint32_t retry_after_ms; /* with SEND_RETRY: the pause that the server has asked for, or 0 */
+    /* After SEND_SUSPECT: the static name of the request's part that holds a topic or key which the server
+     * has denied or does not know, or NULL. The server would refuse every request with that text. */
+    const char *denied_part;
 };
 static inline void send_job_finish(struct send_job *job, enum send_result result, const char *error)
 {
     job->result = result;
+    job->denied_part = NULL;
     snprintf(job->error, sizeof job->error, "%s", error);
 }
 

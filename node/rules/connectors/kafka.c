@@ -135,6 +135,7 @@ static void job_finish(struct kafka *k, struct send_job *job, rd_kafka_resp_err_
     const bool is_suspect =
         is_refusal(e) || (is_topic_error(e) && !bytes_eq(job_text(job, "topic"), bytes_str(topic)));
     job->result = !e ? SEND_OK : is_suspect ? SEND_SUSPECT : is_purged(e) ? SEND_PENDING : SEND_RETRY;
+    job->denied_part = is_topic_error(e) ? "topic" : NULL;
     if (e)
         snprintf(job->error, sizeof job->error, "%s",
                  *k->error && !is_refusal(e) ? k->error : lib.rd_kafka_err2str(e));

@@ -33,14 +33,46 @@ bool poison_awaits_verdict(const struct poison_detector *b, const struct window_
     return suspicion_awaits_verdict(&i->suspicion, b->accepted_at);
 }
 
-static enum send_result classify(const struct poison_detector *b, struct window_item *i)
+static bool is_denied_too(const struct window_item *denied, const struct window_item *i)
 {
+    const char *part = denied->job.denied_part;
+    return part && window_client(&denied->job.request) == window_client(&i->job.request) &&
+           bytes_eq(job_text(&denied->job, part), job_text(&i->job, part));
+}
+
+bool poison_is_behind_denial(const struct window *w, uint32_t k)
+{
+    for (uint32_t before = 0; before < k; before++)
+        if (!send_is_final(w->items[before]->job.result) && is_denied_too(w->items[before], w->items[k]))
+            return true;
+    return false;
+}
+
+/* Item k is poison. The untried requests behind it for the same topic or key are poison if they are refused
+ * once. Each would otherwise need an accepted request of its own, and the queue could grow without end. */
+static void evidence_share(struct window *w, uint32_t k, const struct suspicion *evidence)
+{
+    for (uint32_t later = k + 1; w->items[k]->job.denied_part && later < w->items_n; later++) {
+        struct window_item *i = w->items[later];
+        if (i->job.result == SEND_PENDING && !i->suspicion.count && is_denied_too(w->items[k], i))
+            i->suspicion = *evidence;
+    }
+}
+
+static enum send_result classify(const struct poison_detector *b, struct window *w, uint32_t k)
+{
+    struct window_item *i = w->items[k];
+    const struct suspicion earlier = i->suspicion;
     const enum failure_kind kind =
         i->job.result == SEND_SERVER_ERROR ? FAILURE_SERVER_ERROR : FAILURE_REFUSAL;
     const uint64_t at = b->is_sequential && i->sent_at / ROUND_POSITIONS == b->round
                             ? i->sent_at
                             : (b->round + 1) * ROUND_POSITIONS - 1;
-    return suspicion_add(&i->suspicion, kind, at, b->accepted_at) ? SEND_REJECTED : SEND_RETRY;
+    if (!suspicion_add(&i->suspicion, kind, at, b->accepted_at))
+        return SEND_RETRY;
+    if (i->tries) /* shared evidence is not passed on to requests that were loaded later */
+        evidence_share(w, k, &earlier);
+    return SEND_REJECTED;
 }
 
 /* Notes the accepted requests. Returns true if the server had refused one of them before. */
@@ -70,7 +102,7 @@ void poison_classify(struct poison_detector *b, struct window *w)
         if (i->job.result == SEND_RETRY && is_refused(i)) /* the server is down: the refusal is stale */
             i->suspicion.count = 0;
         else if (i->job.result == SEND_SUSPECT || i->job.result == SEND_SERVER_ERROR)
-            i->job.result = classify(b, i);
+            i->job.result = classify(b, w, k);
         else if (i->job.result == SEND_PENDING && poison_awaits_verdict(b, i))
             i->retry_at_ms = 0;
     }
@@ -101,7 +133,8 @@ struct window_item *poison_pick_canary(const struct poison_detector *b, const st
         const struct window_item *head = w->items[*before - 1];
         bool is_suspect = has_failed_now(b, head) && suspicion_is_on_last_chance(&head->suspicion) &&
                           !poison_awaits_verdict(b, head);
-        if (is_suspect && i->job.result == SEND_PENDING && (!found || canary_rank(i) < canary_rank(found)))
+        if (is_suspect && i->job.result == SEND_PENDING && (!found || canary_rank(i) < canary_rank(found)) &&
+            !poison_is_behind_denial(w, k))
             found = i;
     }
     return found;
@@ -120,7 +153,8 @@ struct window_item *poison_pick_blocker(const struct window *w, uint64_t now_ms)
         struct window_item *head = w->items[*before - 1];
         if (i->job.result == SEND_IN_FLIGHT && is_refused(head))
             return NULL; /* the answer may decide */
-        if (!found && i != head && !i->tries && is_refused(head) && head->retry_at_ms > now_ms)
+        if (!found && i != head && !i->tries && is_refused(head) && head->retry_at_ms > now_ms &&
+            !poison_is_behind_denial(w, k))
             found = head;
     }
     return found;

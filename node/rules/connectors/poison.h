@@ -10,7 +10,11 @@
  *
  * If only requests of the suspect's own client are left to decide this, the oldest one that is no suspect,
  * or else the least tried, is sent out of order, as a canary. The suspect is always retried just before, so
- * that a corrected setup gets the requests in order.
+ * that a corrected setup gets the requests in order, unless the correction falls between the two.
+ *
+ * A denial (`denied_part` of the job) is a refusal of a topic or key. A later request of the same client for
+ * that topic or key can prove nothing, and would overtake if the permission came just then. So it is never a
+ * canary, and it shares the evidence against the denied request.
  *
  * suspicion.h gives the verdict. A position orders the attempts: the number of the round, then the index of
  * the job in it. */
@@ -32,6 +36,9 @@ void poison_classify(struct poison_detector *b, struct window *w);
 bool poison_awaits_verdict(const struct poison_detector *b, const struct window_item *i);
 /* Returns true if the server has refused the request in this round. */
 bool poison_is_refused_now(const struct poison_detector *b, const struct window_item *i);
+/* Returns true if item k of the window follows a request of its client whose topic or key, which both have,
+ * is denied. */
+bool poison_is_behind_denial(const struct window *w, uint32_t k);
 /* Returns the request that may overtake a suspect of this round. Returns NULL if there is none, or if another
  * client has an untried request that can decide instead. */
 struct window_item *poison_pick_canary(const struct poison_detector *b, const struct window *w);

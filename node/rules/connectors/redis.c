@@ -7,6 +7,7 @@
 #include <hiredis/hiredis.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 #include <string.h>
 
 /* The connector for Redis and Valkey. All due commands form one MULTI transaction, so that none overtakes
@@ -232,6 +233,14 @@ static bool is_transient(const char *error)
     return false;
 }
 
+/* Returns true if a command's key or channel is its first argument. A script has its keys further on. */
+static bool has_key_first(const struct send_job *job)
+{
+    const struct bytes name = job_text(job, "0");
+    return !(name.n >= 4 && strncasecmp((const char *)name.p, "EVAL", 4) == 0) &&
+           !(name.n >= 5 && strncasecmp((const char *)name.p, "FCALL", 5) == 0);
+}
+
 /* Sets the result of a job from the reply to its command. */
 static void reply_classify(struct send_job *job, const redisReply *reply)
 {
@@ -243,6 +252,7 @@ static void reply_classify(struct send_job *job, const redisReply *reply)
                     reply->str);
     } else {
         job->result = is_transient(reply->str) ? SEND_RETRY : SEND_SUSPECT;
+        job->denied_part = begins(reply->str, "NOPERM") && has_key_first(job) ? "1" : NULL;
         option_fail(job->error, "%.150s", reply->str);
     }
 }

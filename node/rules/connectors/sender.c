@@ -282,14 +282,17 @@ static uint32_t jobs_collect_due(struct sender *r, struct send_job *jobs[SEND_JO
     return n;
 }
 
-/* Returns true if the server has refused every request of the window, and its first one just now. */
+/* Returns true if the server has refused every request of the window or denied its topic or key, and has
+ * refused the first one just now. */
 static bool is_all_refused(const struct sender *r)
 {
     const struct window *w = &r->window;
-    for (uint32_t k = 0; k < w->items_n; k++)
-        if (w->items[k]->job.result != SEND_PENDING || !w->items[k]->suspicion.count ||
-            !w->items[k]->retry_at_ms)
+    for (uint32_t k = 0; k < w->items_n; k++) {
+        const struct window_item *i = w->items[k];
+        if (i->job.result != SEND_PENDING ||
+            !((i->suspicion.count && i->retry_at_ms) || poison_is_behind_denial(w, k)))
             return false;
+    }
     return w->items_n && poison_is_refused_now(&r->poison_detector, w->items[0]);
 }
 
@@ -297,7 +300,8 @@ static bool is_all_refused(const struct sender *r)
 static const struct window_item *canary_pick(struct sender *r)
 {
     const struct window_item *newest = is_all_refused(r) ? window_newest_load(&r->window) : NULL;
-    if (newest && newest->job.result == SEND_PENDING)
+    if (newest && newest->job.result == SEND_PENDING &&
+        !poison_is_behind_denial(&r->window, r->window.items_n - 1))
         return newest;
     return r->has_suspects ? poison_pick_canary(&r->poison_detector, &r->window) : NULL;
 }

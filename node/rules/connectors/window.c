@@ -67,6 +67,7 @@ static void item_load(struct window *w, struct bytes key, struct bytes value)
     i->job.error[0] = 0;
     i->job.batch_max = i->job.retry_after_ms = 0;
     i->job.batch_id = 0;
+    i->job.denied_part = NULL;
     i->job.request.order = 0;
     if (item_decode(i)) {
         i->is_outdated = w->action && !request_retarget(&i->job.request, w->action, &i->arena);

@@ -255,6 +255,7 @@ static bool ack_receive(struct mqtt_client *m, struct flight *f)
         return true;
     }
     job->result = reason_classify(code);
+    job->denied_part = mqtt_reason_is_denial((enum reason)code) ? "topic" : NULL;
     if (code >= 0x80)
         snprintf(job->error, sizeof job->error, "%s", reason_name((enum reason)code));
     if (send_needs_retry(job->result))

@@ -70,6 +70,12 @@ static inline bool mqtt_reason_is_server_error(enum reason code)
            code == RC_PACKET_ID_IN_USE;
 }
 
+/* Returns true if the reason code of an acknowledgement refuses the message's topic. */
+static inline bool mqtt_reason_is_denial(enum reason code)
+{
+    return code == RC_NOT_AUTHORIZED || code == RC_TOPIC_NAME_INVALID;
+}
+
 /* A CONNACK, with the protocol's defaults for what the server leaves out. */
 struct mqtt_connack {
     enum reason code; /* return codes of MQTT 3 are translated */

@@ -132,6 +132,52 @@ static void canary_overtakes_no_good_request(void **state)
     assert_ptr_equal(poison_pick_canary(&f.detector, &f.window), &f.items[1]);
 }
 
+/* Gives the requests one letter of `topics` each. */
+static void topics_set(struct fixture *f, const char *topics)
+{
+    for (uint32_t i = 0; topics[i]; i++) {
+        struct request *r = &f->items[i].job.request;
+        r->parts[0] = (struct request_part){.name = bytes_str("topic"), .text = bytes_of(topics + i, 1)};
+        r->parts_n = 1;
+    }
+}
+
+static enum send_result deny_one(struct fixture *f, uint32_t i)
+{
+    f->items[i].job.denied_part = "topic";
+    return send_one(f, i, SEND_SUSPECT);
+}
+
+static void canary_overtakes_no_denial_of_its_topic(void **state)
+{
+    struct fixture f;
+    (void)state;
+    begin(&f, (uint32_t[]){1, 1, 1, 1}, 4);
+    topics_set(&f, "aaaa");
+    deny_one(&f, 0);
+    assert_null(poison_pick_canary(&f.detector, &f.window));
+    assert_null(poison_pick_blocker(&f.window, 1));
+    topics_set(&f, "aabb");
+    for (int i = 0; i < 3; i++) {
+        assert_ptr_equal(poison_pick_canary(&f.detector, &f.window), &f.items[2]);
+        deny_one(&f, 2);
+        deny_one(&f, 0);
+    }
+}
+
+static void one_acceptance_decides_all_of_a_denied_topic(void **state)
+{
+    struct fixture f;
+    (void)state;
+    begin(&f, (uint32_t[]){1, 1, 1, 1}, 4);
+    topics_set(&f, "aabc");
+    deny_one(&f, 0);
+    assert_int_equal(send_one(&f, 3, SEND_OK), SEND_OK);
+    assert_int_equal(deny_one(&f, 0), SEND_REJECTED);
+    assert_int_equal(deny_one(&f, 1), SEND_REJECTED);
+    assert_int_equal(deny_one(&f, 2), SEND_RETRY);
+}
+
 static void corrected_setup_voids_earlier_refusals(void **state)
 {
     struct fixture f;
@@ -199,6 +245,8 @@ int main(void)
         cmocka_unit_test(server_errors_get_more_retries),
         cmocka_unit_test(canary_overtakes_suspect),
         cmocka_unit_test(canary_overtakes_no_good_request),
+        cmocka_unit_test(canary_overtakes_no_denial_of_its_topic),
+        cmocka_unit_test(one_acceptance_decides_all_of_a_denied_topic),
         cmocka_unit_test(corrected_setup_voids_earlier_refusals),
         cmocka_unit_test(sequential_server_decides_within_a_round),
         cmocka_unit_test(backoff_of_a_suspect_ends_for_a_new_request),
