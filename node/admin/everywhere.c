@@ -92,7 +92,8 @@ static void node_ask(struct everywhere *e)
     json_put(whole, "ctl", ctl);
     char *text = json_text(whole, &n);
     e->is_asked = true;
-    peers_ask(a->peers, json_string_value(json_array_get(e->nodes, e->at)), bytes_of(text, n), on_answer, e);
+    peers_ask(a->peers, json_string_value(json_array_get(e->nodes, e->at)), bytes_of(text, n),
+              c->command->flags & COMMAND_CHANGES ? PEERS_AT_MOST_ONCE : PEERS_REPEATABLE, on_answer, e);
     free(text);
     json_decref(whole);
 }

@@ -375,7 +375,8 @@ static void part_run(struct fan *f, size_t at)
     } else {
         size_t n;
         char *request = serve_request_write(f->head, &f->window, &n);
-        peers_ask(a->peers, node, bytes_of(request, n), on_peer, p);
+        peers_ask(a->peers, node, bytes_of(request, n),
+                  f->head->route->method == API_GET ? PEERS_REPEATABLE : PEERS_AT_MOST_ONCE, on_peer, p);
         free(request);
     }
 }

@@ -18,7 +18,8 @@ struct exchange {
     struct peers *peers;
     char *node;
     uint64_t id;
-    uint64_t heard_ms; /* monotonic: the last sign of the other side */
+    uint64_t heard_ms;   /* monotonic: the last sign of the other side */
+    struct text request; /* kept only if it is repeatable */
     struct text answer;
     uint64_t total; /* of an answer that comes */
     bool is_served; /* an answer that goes: it is there */
@@ -50,6 +51,7 @@ static struct exchange *exchange_new(struct peers *p, struct list *all, const ch
 static void exchange_free(struct exchange *x)
 {
     list_del(&x->link);
+    text_fini(&x->request);
     text_fini(&x->answer);
     free(x->node);
     free(x);
@@ -100,7 +102,7 @@ static void asked_end(struct exchange *x, enum err e)
     text_fini(&answer);
 }
 
-void peers_ask(struct peers *p, const char *node, struct bytes request,
+void peers_ask(struct peers *p, const char *node, struct bytes request, enum peers_delivery delivery,
                void (*done)(void *arg, enum err e, struct bytes answer), void *arg)
 {
     struct rpc_admin call = {.kind = RPC_ADMIN_CALL, .id = ++p->next_id, .data = request};
@@ -112,6 +114,23 @@ void peers_ask(struct peers *p, const char *node, struct bytes request,
     p->asked_n++;
     x->done = done;
     x->arg = arg;
+    if (delivery == PEERS_REPEATABLE)
+        text_append(&x->request, request);
+}
+
+/* A new id keeps the pieces of an earlier answer out. If the link is down again, its next start repeats the
+ * request. The time for the answer does not begin anew, so that a flapping link cannot extend it. */
+static void requests_repeat(struct peers *p, const char *node)
+{
+    list_each (l, &p->asked) {
+        struct exchange *x = container_of(l, struct exchange, link);
+        const struct rpc_admin call = {
+            .kind = RPC_ADMIN_CALL, .id = p->next_id + 1, .data = bytes_of(x->request.p, x->request.n)};
+        if (!call.data.n || strcmp(x->node, node) != 0 || !peer_tell(p, node, &call))
+            continue;
+        x->id = ++p->next_id;
+        x->answer.n = 0;
+    }
 }
 
 static void on_piece(struct peers *p, const char *from, const struct rpc_admin *a)
@@ -192,7 +211,7 @@ static void on_more(struct peers *p, const char *from, const struct rpc_admin *a
 
 /* ---- from the mesh -------------------------------------------------------------------------------- */
 
-/* A frame on its way from the mesh's thread to this one. */
+/* A frame, or the news of a link, on its way from the mesh's thread to this one. */
 struct arrival {
     struct peers *peers;
     char *from;
@@ -218,22 +237,28 @@ static void on_arrival(void *arg)
 
 static void on_link(void *arg)
 {
-    const struct peers *p = arg;
-    if (!p->is_stopped)
+    struct arrival *v = arg;
+    struct peers *p = v->peers;
+    if (!p->is_stopped) {
+        requests_repeat(p, v->from);
         p->conf.linked(p->conf.ctx);
+    }
+    free(v->from);
+    free(v);
 }
 
 /* The mesh's thread. */
 static void on_frame(void *ctx, const char *from, const struct rpc_admin *a)
 {
     struct peers *p = ctx;
+    struct arrival *v = mem_alloc(sizeof *v);
+    *v = (struct arrival){.peers = p, .from = mem_text(from)};
     offload_expect(p->conf.offload);
     if (!a) {
-        offload_post(p->conf.offload, on_link, p);
+        offload_post(p->conf.offload, on_link, v);
         return;
     }
-    struct arrival *v = mem_alloc(sizeof *v);
-    *v = (struct arrival){p, mem_text(from), *a};
+    v->what = *a;
     v->what.data.p = mem_dup(a->data.p, a->data.n);
     offload_post(p->conf.offload, on_arrival, v);
 }

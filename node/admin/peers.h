@@ -36,8 +36,11 @@ struct peers_conf {
 };
 
 struct peers *peers_new(const struct peers_conf *conf);
+/* A link that breaks loses the frames on it. A request that does no harm when it is served twice is sent
+ * again as soon as the node is linked again. */
+enum peers_delivery { PEERS_AT_MOST_ONCE, PEERS_REPEATABLE };
 /* Sends the request to a node; done is called once with the answer, or with why there is none. */
-void peers_ask(struct peers *p, const char *node, struct bytes request,
+void peers_ask(struct peers *p, const char *node, struct bytes request, enum peers_delivery delivery,
                void (*done)(void *arg, enum err e, struct bytes answer), void *arg);
 /* No call comes in any more, those that went out fail with ERR_CLOSED. NULL is fine. */
 void peers_stop(struct peers *p);

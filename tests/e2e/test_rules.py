@@ -341,10 +341,7 @@ class ToServers(ApiCase):
 class RulesOfACluster(ApiClusterCase):
     def test_a_rule_is_on_all_nodes(self):
         nodes, api = self.api_cluster()
-        made = api.post("/rules", {"id": "hot", **HOT})
-        self.assertEqual(made.status, 201)
-        if made.headers.get("Covey-Pending"):       # a link broke while the cluster formed, and a node has not confirmed yet
-            until(lambda: all("hot on" in node.ask("rules", "list") for node in nodes), 60, nodes.log)
+        self.assertEqual(api.post("/rules", {"id": "hot", **HOT}).status, 201)
         listener, sender = self.connected(nodes[2], "listener"), self.connected(nodes[1], "s1")
         listener.subscribe("alert/#", qos=1)
         sender.publish("plant/a", b'{"t": 31}', qos=1)

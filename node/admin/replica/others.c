@@ -70,7 +70,8 @@ static bool other_see(struct other *o, const struct mesh_peer_info *p)
 {
     const bool is_new_link = is_new(o, p);
     if (is_new_link) {
-        other_drop_outbox(o);
+        o->is_asked_before_link = o->wants_all = true;
+        o->devices.n = o->devices.at = 0;
         o->failures = 0;
         o->quiet_ms = o->compare_ms = o->fetch_until_ms = 0;
         o->is_fetched = false;
@@ -79,6 +80,8 @@ static bool other_see(struct other *o, const struct mesh_peer_info *p)
     o->is_seen = true;
     o->linked_ms = p->linked_since_ms;
     o->is_linked = p->is_linked;
+    o->is_relinking = !p->is_linked && p->member.state != MEMBER_LEFT &&
+                      llabs((long long)(wall_ms() - p->linked_since_ms)) < OTHER_RELINK_MS;
     return is_new_link;
 }
 
@@ -100,7 +103,8 @@ bool others_look(struct list *all, const struct cluster_view_ops *view, struct r
     list_each_safe (l, all) {
         struct other *o = container_of(l, struct other, link);
         o->is_linked = o->is_linked && o->is_seen;
-        if (!o->is_linked)
+        o->is_relinking = o->is_relinking && o->is_seen;
+        if (!o->is_linked && !o->is_relinking)
             other_drop_outbox(o);
         if (!o->is_seen && !o->is_asked)
             other_free(o);

@@ -239,7 +239,7 @@ static void on_answer(void *arg, enum err e, struct bytes answer)
         other_fail(o);
     else
         o->failures = 0;
-    if (told)
+    if (told && !o->is_asked_before_link) /* a new link begins with a comparison of its own */
         told_take(o, told);
     json_decref(whole);
     if (r->is_stopped)
@@ -266,7 +266,8 @@ static void request_send(struct other *o, json_t *items, bool is_comparison)
     json_put(whole, "replica", request);
     char *text = json_text(whole, &n);
     o->is_asked = true;
-    peers_ask(r->peers, o->name, bytes_of(text, n), on_answer, o);
+    o->is_asked_before_link = false;
+    peers_ask(r->peers, o->name, bytes_of(text, n), PEERS_REPEATABLE, on_answer, o);
     free(text);
     json_decref(whole);
 }
@@ -351,7 +352,7 @@ bool replica_tell_all(void *ctx, json_t *items, void (*done)(void *arg), void *a
     links_look(r);
     list_each_safe (l, &r->others) {
         struct other *o = container_of(l, struct other, link);
-        if (!o->is_linked || (o->is_silent && other_is_quiet(o)))
+        if (!(o->is_linked || o->is_relinking) || (o->is_silent && other_is_quiet(o)))
             continue;
         o->quiet_ms = 0; /* where nobody answered for it a moment ago, somebody may now */
         if (json_array_size(items) > REPLICA_ITEMS_MAX)

@@ -7,6 +7,7 @@
 #include "node/admin/replica/replica.h"
 #include "node/mesh/mesh.h"
 #include "node/core/access/bans_change.h"
+#include "proto/base/clock.h"
 
 #include <event2/event.h>
 #include <setjmp.h>
@@ -26,24 +27,30 @@ static struct other_node {
     void *arg;
     char request[256]; /* the beginning of the last one */
 } other;
+enum { NOW = 0 };
+static struct link_state {
+    bool is_up;
+    uint64_t since_ms;
+} link_state;
 
 bool cluster_view_info(const struct cluster_view_ops *v, struct mesh_info *out)
 {
     (void)v;
     *out = (struct mesh_info){.is_ready = true, .peers_n = 1, .peers = calloc(1, sizeof *out->peers)};
     assert_non_null(out->peers);
-    out->peers[0].is_linked = true;
-    out->peers[0].linked_since_ms = 1;
+    out->peers[0].is_linked = link_state.is_up;
+    out->peers[0].linked_since_ms = link_state.since_ms == NOW ? wall_ms() : link_state.since_ms;
     snprintf(out->peers[0].member.name, sizeof out->peers[0].member.name, "covey@n2");
     return true;
 }
 
-void peers_ask(struct peers *p, const char *node, struct bytes request,
+void peers_ask(struct peers *p, const char *node, struct bytes request, enum peers_delivery delivery,
                void (*done)(void *arg, enum err e, struct bytes answer), void *arg)
 {
     (void)p;
     assert_string_equal(node, "covey@n2");
     assert_true(request.n > 0);
+    assert_int_equal(delivery, PEERS_REPEATABLE);
     assert_false(other.is_under_way);
     other = (struct other_node){other.asked + 1, true, done, arg, ""};
     snprintf(other.request, sizeof other.request, "%.*s", (int)request.n, (const char *)request.p);
@@ -241,6 +248,7 @@ static void turn(void)
 static int begin(void **state)
 {
     other = (struct other_node){0};
+    link_state = (struct link_state){true, 1};
     told = 0;
     env.base = event_base_new();
     *state = replica_new(&env, NULL, &(struct items_places){0});
@@ -328,6 +336,50 @@ static void logins_are_sent_again_after_a_request_has_failed(void **state)
     assert_null(strstr(other.request, "rule"));
 }
 
+static void link_set(struct replica *r, struct link_state to)
+{
+    link_state = to;
+    replica_look(r);
+    turn();
+}
+
+static void a_change_under_way_is_waited_for_over_a_new_link(void **state)
+{
+    assert_true(change(*state));
+    link_set(*state, (struct link_state){true, 2});
+    assert_int_equal(told, 0);
+    assert_int_equal(replica_peer_state(*state, "covey@n2"), REPLICA_PEER_ASKED);
+    answer(OK, "{\"status\": 200, \"answer\": {}}");
+    turn();
+    assert_int_equal(told, 1);
+    assert_non_null(strstr(other.request, "\"digest\":\"\"")); /* the new link's comparison */
+}
+
+static void a_change_waits_for_a_link_that_has_just_broken(void **state)
+{
+    replica_look(*state);
+    answer(OK, "{\"status\": 200, \"answer\": {}}");
+    link_state = (struct link_state){false, NOW};
+    assert_true(change(*state));
+    link_set(*state, (struct link_state){true, 2});
+    assert_int_equal(told, 0);
+    assert_non_null(strstr(other.request, "[\"item\"]"));
+    answer(OK, "{\"status\": 200, \"answer\": {}}");
+    turn();
+    assert_int_equal(told, 1);
+}
+
+static void a_change_does_not_wait_for_a_link_that_stays_down(void **state)
+{
+    assert_true(change(*state));
+    link_set(*state, (struct link_state){false, NOW});
+    assert_int_equal(told, 0);
+    link_set(*state, (struct link_state){false, wall_ms() - 5000});
+    assert_int_equal(told, 1);
+    assert_false(change(*state));
+    assert_int_equal(replica_peer_state(*state, "covey@n2"), REPLICA_PEER_SILENT);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -337,6 +389,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(who_is_linked_is_asked_at_once, begin, end),
         cmocka_unit_test_setup_teardown(who_had_nobody_to_answer_is_asked_when_it_asks, begin, end),
         cmocka_unit_test_setup_teardown(logins_are_sent_again_after_a_request_has_failed, begin, end),
+        cmocka_unit_test_setup_teardown(a_change_under_way_is_waited_for_over_a_new_link, begin, end),
+        cmocka_unit_test_setup_teardown(a_change_waits_for_a_link_that_has_just_broken, begin, end),
+        cmocka_unit_test_setup_teardown(a_change_does_not_wait_for_a_link_that_stays_down, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
