@@ -89,6 +89,10 @@ POINTS_TOLD(X)
         uint32_t left = sh->points.table->who[POINT_##id];                                     \
         enum answer all = ANSWER_GO_ON;                                                        \
         void (*fn)(void);                                                                      \
+        if (likely(left && !(left & (left - 1)))) { /* one listens */                          \
+            fn = sh->points.table->fn[POINT_##id][__builtin_ctz(left)];                        \
+            return ((enum answer(*)(struct shard *, struct told_##id *))fn)(sh, t);            \
+        }                                                                                      \
         while (all < ANSWER_REFUSED && (fn = next(&sh->points, POINT_##id, &left))) {          \
             enum answer one = ((enum answer(*)(struct shard *, struct told_##id *))fn)(sh, t); \
             all = one > all ? one : all;                                                       \

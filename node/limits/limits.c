@@ -52,15 +52,15 @@ const char *limits_reached_by(struct session *s, enum limit_scope scope, enum li
 
 /* ---- users and addresses -------------------------------------------------------------------------- */
 
-struct usage *limits_user_open(struct shard *sh, struct bytes name)
+struct usage *limits_user_open_uncached(struct shard *sh, struct bytes name, struct user_slot *slot)
 {
     const struct limit_settings *set = &sh->settings->limits[LIMIT_USER];
-    if (!set->is_on || !name.n)
-        return NULL;
     for (uint32_t i = 0; i < set->except_n; i++)
         if (bytes_eq(name, bytes_str(set->except.users[i])))
             return NULL;
-    return usage_open(&limits_of(sh)->usage, LIMIT_USER, usage_key_of_name(name));
+    struct usage *u = usage_open(&limits_of(sh)->usage, LIMIT_USER, usage_key_of_name(name));
+    user_slot_set(slot, name, u);
+    return u;
 }
 
 static inline __attribute__((always_inline)) struct usage *ip_open(struct shard *sh, const uint8_t ip[16])
@@ -68,7 +68,7 @@ static inline __attribute__((always_inline)) struct usage *ip_open(struct shard 
     const struct limit_settings *set = &sh->settings->limits[LIMIT_ADDRESS];
     if (!set->is_on)
         return NULL;
-    for (uint32_t i = 0; i < set->except_n; i++)
+    for (uint32_t i = 0; unlikely(i < set->except_n); i++)
         if (ip_net_has(&set->except.nets[i], ip))
             return NULL;
     return usage_open(&limits_of(sh)->usage, LIMIT_ADDRESS, usage_key_of_ip(ip));
@@ -90,18 +90,24 @@ enum limit limits_rate_overdrawn(const struct shard *sh, const struct usage *u)
     return LIMITS;
 }
 
-bool limits_address_enter(struct shard *sh, const char *address, const uint8_t ip[16], struct usage **out)
+/* No client id is known yet: the journal has the refusal under the address. */
+static __attribute__((noinline, cold)) void address_refuse(struct shard *sh, const char *address,
+                                                           enum limit limit)
 {
-    *out = ip ? ip_open(sh, ip) : limits_address_open(sh, address);
-    enum limit limit = *out ? limits_connection_add(sh, *out, false) : LIMITS;
-    if (limit == LIMITS)
-        return true;
-    usage_unref(*out);
-    *out = NULL;
-    /* No client id is known yet: the journal has the refusal under the address. */
     const char *text = limits_reached(sh, LIMIT_ADDRESS, limit, bytes_str(address));
     TELL(sh, noted, .what = JOURNAL_REFUSED, .client = bytes_str(address), .text = text,
          .detail = RC_QUOTA_EXCEEDED);
+}
+
+bool limits_address_enter(struct shard *sh, const char *address, const uint8_t ip[16], struct usage **out)
+{
+    struct usage *u = *out = likely(ip) ? ip_open(sh, ip) : limits_address_open(sh, address);
+    const enum limit limit = u ? limits_connection_add(sh, LIMIT_ADDRESS, u, false) : LIMITS;
+    if (likely(limit == LIMITS))
+        return true;
+    usage_unref(u);
+    *out = NULL;
+    address_refuse(sh, address, limit);
     return false;
 }
 
@@ -176,6 +182,14 @@ static void on_settings(struct shard *sh, const struct told_settings *t)
     struct limits_shard *ls = limits_shard_of(sh);
     ls->generation++;
     ls->was_on |= sh->settings->limits[LIMIT_USER].is_on || sh->settings->limits[LIMIT_ADDRESS].is_on;
+    user_cache_clear(ls->cache); /* the exceptions may have changed */
+    if (sh->settings->limits[LIMIT_USER].is_on && !ls->cache) {
+        ls->cache = mem_zalloc(sizeof *ls->cache);
+        ls->cache->seed = hash_u64(sh->number, limits_of(sh)->usage.seed);
+    }
+    for (enum limit_scope scope = 0; scope < LIMIT_SCOPES; scope++)
+        ls->has_rates[scope] =
+            limits_max(sh, scope, LIMIT_MESSAGES_RATE) || limits_max(sh, scope, LIMIT_BYTES_RATE);
     limits_sessions_listen(sh);
     owners_listen(sh);
     if (t && ls->was_on)
@@ -184,10 +198,13 @@ static void on_settings(struct shard *sh, const struct told_settings *t)
 
 static void on_end(struct shard *sh, const struct told_end *t)
 {
+    struct limits_shard *ls = limits_shard_of(sh);
     (void)t;
     limits_sessions_fini(sh);
-    payers_unref(&limits_shard_of(sh)->due_payers);
-    free(limits_shard_of(sh));
+    payers_unref(&ls->due_payers);
+    user_cache_clear(ls->cache);
+    free(ls->cache);
+    free(ls);
 }
 
 void limits_attach(struct shard *sh)

@@ -6,7 +6,7 @@
 
 #include "node/core/shard_i.h"
 #include "node/limits/limits.h"
-#include "node/limits/usage.h"
+#include "node/limits/user_cache.h"
 
 /* A sweep of all stripes takes about a second. */
 enum { LIMITS_STRIPES_A_TICK = USAGE_STRIPES * WHEEL_TICK_MS / 1000 + 1 };
@@ -40,7 +40,9 @@ struct limits_shard {
     bool was_on;         /* a limit has been set since the start: sessions may have a usage */
     uint32_t sessions_at, usage_at, owners_at; /* where the sweeps go on */
     struct conn *admitted;                     /* the last CONNECT that was let in: its session comes next */
-    struct payers admitted_payers;
+    struct session_usage *admitted_usage;
+    struct user_cache *cache;     /* NULL until a limit for users is set */
+    bool has_rates[LIMIT_SCOPES]; /* a rate of messages or bytes is set */
     uint32_t spares_n;
     struct session_usage *spares[LIMITS_SPARES_MAX]; /* freed ones, for the next sessions */
     struct payers due_payers; /* references to the payers of the last due delayed message */
@@ -65,8 +67,18 @@ static inline bool limits_has(const struct shard *sh, enum limit limit)
 }
 
 /* A reference to the usage of a user or an address; NULL: no limit applies to it. name may be empty. */
-struct usage *limits_user_open(struct shard *sh, struct bytes name);
 struct usage *limits_address_open(struct shard *sh, const char *address);
+struct usage *limits_user_open_uncached(struct shard *sh, struct bytes name, struct user_slot *slot);
+static inline __attribute__((always_inline)) struct usage *limits_user_open(struct shard *sh,
+                                                                            struct bytes name)
+{
+    if (!sh->settings->limits[LIMIT_USER].is_on || !name.n)
+        return NULL;
+    struct user_slot *slot = user_cache_slot(limits_shard_of(sh)->cache, name);
+    if (bytes_eq(bytes_of(slot->name, slot->name_n), name))
+        return usage_ref(slot->usage);
+    return limits_user_open_uncached(sh, name, slot);
+}
 
 /* Counts and logs that a limit has acted on `who`, a client id or an address. Returns a static sentence that
  * names the limit. */
@@ -79,9 +91,10 @@ enum limit limits_rate_overdrawn(const struct shard *sh, const struct usage *u);
 
 /* Counts one more connection of u. Returns LIMITS, or the limit that forbids it. is_replacing: it ends
  * another connection that u counts. */
-static inline enum limit limits_connection_add(const struct shard *sh, struct usage *u, bool is_replacing)
+static inline __attribute__((always_inline)) enum limit
+limits_connection_add(const struct shard *sh, enum limit_scope scope, struct usage *u, bool is_replacing)
 {
-    const uint64_t *max = sh->settings->limits[u->scope].max;
+    const uint64_t *max = sh->settings->limits[scope].max;
     const enum limit rate =
         unlikely(usage_owes_traffic(u, sh->now_ms)) ? limits_rate_overdrawn(sh, u) : LIMITS;
     if (rate != LIMITS)

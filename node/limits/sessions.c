@@ -30,60 +30,66 @@ static void recount(const struct session *s)
     counted_set(su, LIMIT_QUEUED_BYTES, &su->queued_bytes, s->q ? s->q->queued_bytes : 0);
 }
 
-static void connection_uncount(struct session_usage *su)
+static inline void connection_uncount(struct session_usage *su)
 {
-    for (unsigned scope = 0; scope < LIMIT_SCOPES; scope++) {
+    for (unsigned scope = 0; scope < LIMIT_SCOPES; scope++)
         if (su->is_online[scope])
             usage_add(su->payers.of[scope], LIMIT_CONNECTIONS, -1);
-        su->is_online[scope] = false;
-    }
+    memset(su->is_online, 0, sizeof su->is_online);
 }
 
-static void usage_drop(struct session *s)
+static inline __attribute__((always_inline)) void usage_drop(struct shard *sh, struct session *s)
 {
     struct session_usage *su = s->usage;
     if (!su)
         return;
-    connection_uncount(su);
-    counted_set(su, LIMIT_SUBSCRIPTIONS, &su->subscriptions, 0);
-    counted_set(su, LIMIT_QUEUED_BYTES, &su->queued_bytes, 0);
+    if (unlikely(su->is_online[LIMIT_USER] | su->is_online[LIMIT_ADDRESS]))
+        connection_uncount(su);
+    if (su->subscriptions | su->queued_bytes) {
+        counted_set(su, LIMIT_SUBSCRIPTIONS, &su->subscriptions, 0);
+        counted_set(su, LIMIT_QUEUED_BYTES, &su->queued_bytes, 0);
+    }
     payers_unref(&su->payers);
-    struct limits_shard *ls = limits_shard_of(s->shard);
+    struct limits_shard *ls = limits_shard_of(sh);
+    s->usage = NULL;
     if (ls->spares_n < LIMITS_SPARES_MAX)
         ls->spares[ls->spares_n++] = su;
     else
         free(su);
-    s->usage = NULL;
 }
 
-static bool has_rates(const struct shard *sh, const struct payers *p)
+/* Makes the usage of a session, and takes the references of the payers. c is the session's connection or
+ * NULL; the caller has counted it for the user. */
+static inline __attribute__((always_inline)) struct session_usage *
+usage_new(struct limits_shard *ls, const struct conn *c, struct payers payers)
 {
-    for (enum limit_scope scope = 0; scope < LIMIT_SCOPES; scope++)
-        if (p->of[scope] &&
-            (limits_max(sh, scope, LIMIT_MESSAGES_RATE) || limits_max(sh, scope, LIMIT_BYTES_RATE)))
-            return true;
-    return false;
-}
-
-/* Makes the session count for other payers, and takes their references. c is its connection or NULL; the
- * caller has counted it for the user. */
-static void usage_set(struct session *s, struct conn *c, struct payers payers)
-{
-    struct limits_shard *ls = limits_shard_of(s->shard);
-    if (s->usage)
-        usage_drop(s);
-    struct session_usage *su = s->usage = ls->spares_n ? ls->spares[--ls->spares_n] : mem_alloc(sizeof *su);
-    *su = (struct session_usage){.payers = payers, .generation = ls->generation};
-    if (s->subs_n || s->q)
-        recount(s);
-    if (!c)
-        return;
-    su->is_online[LIMIT_USER] = true;
-    su->is_online[LIMIT_ADDRESS] = !c->is_address_counted; /* the connection is older than the limit */
-    if (su->is_online[LIMIT_ADDRESS])
+    const bool is_older_than_limit = c && !c->is_address_counted;
+    struct session_usage *su = likely(ls->spares_n) ? ls->spares[--ls->spares_n] : mem_alloc(sizeof *su);
+    *su = (struct session_usage){
+        .payers = payers,
+        .generation = ls->generation,
+        .is_online = {[LIMIT_USER] = c != NULL, [LIMIT_ADDRESS] = is_older_than_limit}};
+    if (is_older_than_limit)
         usage_add(payers.of[LIMIT_ADDRESS], LIMIT_CONNECTIONS, 1);
-    if (c->pace || has_rates(s->shard, &payers))
+    return su;
+}
+
+static inline __attribute__((always_inline)) void pace_set(const struct limits_shard *ls, struct conn *c,
+                                                           const struct payers *p)
+{
+    if ((ls->has_rates[LIMIT_USER] && p->of[LIMIT_USER]) ||
+        (ls->has_rates[LIMIT_ADDRESS] && p->of[LIMIT_ADDRESS]) || c->pace)
         pace_restart(c);
+}
+
+/* Makes the session count for the payers of su. c is its connection or NULL. */
+static __attribute__((noinline)) void usage_set(struct session *s, struct conn *c, struct session_usage *su)
+{
+    usage_drop(s->shard, s);
+    s->usage = su;
+    recount(s);
+    if (c)
+        pace_set(limits_shard_of(s->shard), c, &su->payers);
 }
 
 /* The session's usage under the settings in force. */
@@ -100,7 +106,7 @@ static struct session_usage *usage_get(struct session *s)
     } else if (su && sh->settings->limits[LIMIT_ADDRESS].is_on) {
         payers.of[LIMIT_ADDRESS] = usage_ref(su->payers.of[LIMIT_ADDRESS]);
     }
-    usage_set(s, s->conn, payers);
+    usage_set(s, s->conn, usage_new(limits_shard_of(sh), s->conn, payers));
     return s->usage;
 }
 
@@ -138,7 +144,7 @@ void limits_sessions_fini(struct shard *sh)
 {
     struct session *s;
     for (uint32_t at = 0; (s = ptrtab_next(&sh->sessions, &at));)
-        usage_drop(s);
+        usage_drop(sh, s);
     for (struct limits_shard *ls = limits_shard_of(sh); ls->spares_n;)
         free(ls->spares[--ls->spares_n]);
 }
@@ -151,32 +157,38 @@ static enum answer on_admit(struct shard *sh, struct told_admit *t)
     struct usage *user = limits_user_open(sh, t->username);
     const struct session_usage *old = t->session && t->session->conn ? usage_get(t->session) : NULL;
     bool is_replacing = old && old->payers.of[LIMIT_USER] == user;
-    enum limit limit = user ? limits_connection_add(sh, user, is_replacing) : LIMITS;
-    if (limit != LIMITS) {
+    enum limit limit = user ? limits_connection_add(sh, LIMIT_USER, user, is_replacing) : LIMITS;
+    if (unlikely(limit != LIMITS)) {
         usage_unref(user);
         t->code = limit == LIMIT_CONN_RATE ? RC_CONNECTION_RATE_EXCEEDED : RC_QUOTA_EXCEEDED;
         t->text = limits_reached(sh, LIMIT_USER, limit, t->client_id);
         return ANSWER_REFUSED;
     }
-    ls->admitted = t->conn;
-    ls->admitted_payers.of[LIMIT_USER] = user;
+    struct conn *c = ls->admitted = t->conn;
     /* A tunnel has no socket that could hold the usage of its address. */
-    ls->admitted_payers.of[LIMIT_ADDRESS] = t->conn->is_address_counted && !t->conn->is_tunnel
-                                                ? usage_ref(limits_of(sh)->address_of(t->conn))
-                                                : limits_address_open(sh, t->conn->peer.address);
+    struct usage *address = likely(c->is_address_counted && !c->is_tunnel)
+                                ? usage_ref(limits_of(sh)->address_of(c))
+                                : limits_address_open(sh, c->peer.address);
+    ls->admitted_usage = usage_new(ls, c, (struct payers){{[LIMIT_USER] = user, [LIMIT_ADDRESS] = address}});
     return ANSWER_GO_ON;
 }
 
 static void on_session_created(struct shard *sh, const struct told_session_created *t)
 {
     const struct limits_shard *ls = limits_shard_of(sh);
-    usage_set(t->session, ls->admitted, ls->admitted_payers);
+    struct session *s = t->session;
+    if (unlikely(s->usage || s->subs_n || s->q)) {
+        usage_set(s, ls->admitted, ls->admitted_usage);
+        return;
+    }
+    s->usage = ls->admitted_usage;
+    pace_set(ls, ls->admitted, &s->usage->payers);
 }
 
 static void on_session_resumed(struct shard *sh, const struct told_session_resumed *t)
 {
     const struct limits_shard *ls = limits_shard_of(sh);
-    usage_set(t->session, ls->admitted, ls->admitted_payers);
+    usage_set(t->session, ls->admitted, ls->admitted_usage);
 }
 
 static void on_disconnected(struct shard *sh, const struct told_disconnected *t)
@@ -188,14 +200,12 @@ static void on_disconnected(struct shard *sh, const struct told_disconnected *t)
 
 static void on_session_ended(struct shard *sh, const struct told_session_ended *t)
 {
-    (void)sh;
-    usage_drop(t->session);
+    usage_drop(sh, t->session);
 }
 
 static void on_session_suspended(struct shard *sh, const struct told_session_suspended *t)
 {
-    (void)sh;
-    usage_drop(t->session);
+    usage_drop(sh, t->session);
 }
 
 /* ---- subscriptions and queues --------------------------------------------------------------------- */

@@ -9,9 +9,8 @@
 #include <sodium.h>
 #include <stdlib.h>
 
-#define NS_A_MS   1000000ull
-#define NS_A_S    (1000 * NS_A_MS)
-#define SPENT_MAX (1ull << 33) /* in one step, so that its nanoseconds fit into 64 bits */
+#define NS_A_MS 1000000ull
+#define NS_A_S  (1000 * NS_A_MS)
 
 /* The totals of rates are kept so long after their last change, for the other nodes to read them. */
 enum { TOTALS_KEEP_MS = 3000 };
@@ -54,6 +53,17 @@ void usage_table_fini(struct usage_table *t)
     }
 }
 
+/* Apart from usage_open(), so that finding an entry saves no registers for this. Frees the stripe's lock. */
+static __attribute__((noinline)) struct usage *
+usage_add_new(struct usage_stripe *stripe, enum limit_scope scope, uint64_t key, uint32_t hash)
+{
+    struct usage *u = mem_alloc(sizeof *u);
+    *u = (struct usage){.key = key, .hash = hash, .refs = 1, .scope = scope};
+    ptrtab_add(&stripe->entries, u);
+    spin_unlock(&stripe->lock);
+    return u;
+}
+
 struct usage *usage_open(struct usage_table *t, enum limit_scope scope, uint64_t key)
 {
     uint64_t hash = hash_u64(key, t->seed);
@@ -64,11 +74,8 @@ struct usage *usage_open(struct usage_table *t, enum limit_scope scope, uint64_t
     while ((u = ptrslots_probe(ptrtab_slots(&stripe->entries), (uint32_t)hash, &at)))
         if (u->key == key && u->scope == scope)
             break;
-    if (!u) {
-        u = mem_alloc(sizeof *u);
-        *u = (struct usage){.key = key, .hash = (uint32_t)hash, .scope = scope};
-        ptrtab_add(&stripe->entries, u);
-    }
+    if (!u)
+        return usage_add_new(stripe, scope, key, (uint32_t)hash);
     usage_ref(u);
     spin_unlock(&stripe->lock);
     return u;
@@ -122,27 +129,6 @@ void usage_table_sweep(struct usage_table *t, uint32_t stripe, uint64_t now_ms)
 
 /* ---- rates ---------------------------------------------------------------------------------------- */
 
-/* Moves the due time on by the cost of n, unless it would then lie more than ahead_max_ns ahead. */
-static bool due_advance(struct usage *u, enum limit rate, uint64_t n, uint64_t max, uint64_t now_ms,
-                        uint64_t ahead_max_ns)
-{
-    uint64_t *due_ns = &u->due_ns[rate - LIMIT_GAUGES];
-    uint64_t now_ns = now_ms * NS_A_MS, cost_ns = (n < SPENT_MAX ? n : SPENT_MAX) * NS_A_S / max;
-    uint64_t before = __atomic_load_n(due_ns, __ATOMIC_RELAXED), after;
-    do {
-        after = (before > now_ns ? before : now_ns) + cost_ns;
-        if (after - now_ns > ahead_max_ns)
-            return false;
-    } while (!__atomic_compare_exchange_n(due_ns, &before, after, true, __ATOMIC_RELAXED, __ATOMIC_RELAXED));
-    return true;
-}
-
-static void total_add(struct usage *u, enum limit rate, uint64_t n, uint64_t now_ms)
-{
-    __atomic_store_n(&u->spent_ms, now_ms, __ATOMIC_RELAXED);
-    __atomic_add_fetch(&u->local[rate], n, __ATOMIC_RELAXED);
-}
-
 uint64_t usage_wait_ms(const struct usage *u, enum limit rate, uint64_t now_ms)
 {
     uint64_t due_ns = __atomic_load_n(&u->due_ns[rate - LIMIT_GAUGES], __ATOMIC_RELAXED);
@@ -152,20 +138,12 @@ uint64_t usage_wait_ms(const struct usage *u, enum limit rate, uint64_t now_ms)
 
 void usage_spend_remote(struct usage *u, enum limit rate, uint64_t n, uint64_t max, uint64_t now_ms)
 {
-    due_advance(u, rate, n, max, now_ms, UINT64_MAX);
+    usage_due_advance(u, rate, n, max, now_ms, UINT64_MAX);
 }
 
 uint64_t usage_spend(struct usage *u, enum limit rate, uint64_t n, uint64_t max, uint64_t now_ms)
 {
-    due_advance(u, rate, n, max, now_ms, UINT64_MAX);
-    total_add(u, rate, n, now_ms);
+    usage_due_advance(u, rate, n, max, now_ms, UINT64_MAX);
+    usage_total_add(u, rate, n, now_ms);
     return usage_wait_ms(u, rate, now_ms);
-}
-
-bool usage_try_spend(struct usage *u, enum limit rate, uint64_t max, uint64_t now_ms)
-{
-    if (!due_advance(u, rate, 1, max, now_ms, NS_A_S))
-        return false;
-    total_add(u, rate, 1, now_ms);
-    return true;
 }

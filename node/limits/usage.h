@@ -7,7 +7,7 @@
  *
  * An entry lives while somebody holds a reference, and afterwards until its rates have recovered. A stripe
  * with more than USAGE_STRIPE_ENTRIES entries forgets those rates early. Memory is therefore bounded by the
- * connections, sessions and retained messages that hold references. */
+ * connections, sessions, retained messages and cache slots that hold references. */
 
 #include "node/core/settings.h"
 #include "node/kit/ptrtab.h"
@@ -93,6 +93,40 @@ static inline bool usage_try_add(struct usage *u, enum limit gauge, uint64_t n, 
 
 /* Rates are `max` a second, and one second's worth may come at once. max is not 0. */
 
+#define USAGE_NS_A_S    1000000000ull
+#define USAGE_SPENT_MAX (1ull << 33) /* in one step, so that its nanoseconds fit into 64 bits */
+
+/* Moves the due time on by the cost of n, unless it would then lie more than ahead_max_ns ahead. */
+static inline bool usage_due_advance(struct usage *u, enum limit rate, uint64_t n, uint64_t max,
+                                     uint64_t now_ms, uint64_t ahead_max_ns)
+{
+    uint64_t *due_ns = &u->due_ns[rate - LIMIT_GAUGES];
+    uint64_t now_ns = now_ms * 1000000,
+             cost_ns = (n < USAGE_SPENT_MAX ? n : USAGE_SPENT_MAX) * USAGE_NS_A_S / max;
+    uint64_t before = __atomic_load_n(due_ns, __ATOMIC_RELAXED), after;
+    do {
+        after = (before > now_ns ? before : now_ns) + cost_ns;
+        if (after - now_ns > ahead_max_ns)
+            return false;
+    } while (!__atomic_compare_exchange_n(due_ns, &before, after, true, __ATOMIC_RELAXED, __ATOMIC_RELAXED));
+    return true;
+}
+
+static inline void usage_total_add(struct usage *u, enum limit rate, uint64_t n, uint64_t now_ms)
+{
+    __atomic_store_n(&u->spent_ms, now_ms, __ATOMIC_RELAXED);
+    __atomic_add_fetch(&u->local[rate], n, __ATOMIC_RELAXED);
+}
+
+/* Spends one, unless that would exceed the rate. */
+static inline bool usage_try_spend(struct usage *u, enum limit rate, uint64_t max, uint64_t now_ms)
+{
+    if (!usage_due_advance(u, rate, 1, max, now_ms, USAGE_NS_A_S))
+        return false;
+    usage_total_add(u, rate, 1, now_ms);
+    return true;
+}
+
 /* Whether messages or bytes that were spent are not paid for yet. */
 static inline bool usage_owes_traffic(const struct usage *u, uint64_t now_ms)
 {
@@ -103,8 +137,6 @@ static inline bool usage_owes_traffic(const struct usage *u, uint64_t now_ms)
 
 /* Counts n that this node's clients have spent. Returns the milliseconds that they have to wait now. */
 uint64_t usage_spend(struct usage *u, enum limit rate, uint64_t n, uint64_t max, uint64_t now_ms);
-/* Spends one, unless that would exceed the rate. */
-bool usage_try_spend(struct usage *u, enum limit rate, uint64_t max, uint64_t now_ms);
 /* Counts n that the clients of another node have spent. */
 void usage_spend_remote(struct usage *u, enum limit rate, uint64_t n, uint64_t max, uint64_t now_ms);
 /* The milliseconds until the rate is no longer exceeded. */
