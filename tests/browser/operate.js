@@ -122,7 +122,8 @@ export function operate({ browser, url }) {
       check(dots.connected, "nobody is banned");
     })],
     ["operate_why_is_a_device_offline", task(browser, url, async ({ page, click, done, connect, pictures }) => {
-      await connect("press-4", { username: "anna", password: "wrong" }).catch(() => undefined);
+      const refusal = () => connect("press-4", { username: "anna", password: "wrong" }).then(() => 0, (e) => e.code);
+      await until(async () => (await refusal()) !== SERVER_BUSY, "the password is checked", 60);
       await click(page.getByTestId("nav-clients"));
       await click(page.getByTestId("tab-refused"));
       await page.locator("tr", { hasText: "press-4" }).getByText("Bad user name or password").waitFor();

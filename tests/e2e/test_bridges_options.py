@@ -137,9 +137,10 @@ class Starting(BridgeCase, ApiCase):
             with listener.accept()[0] as server:
                 self.assertIn(bytes([wire.RECEIVE_MAX, 0, 7, wire.ALIAS_MAX, 0, 2]), server.recv(1000))
                 server.sendall(bytes([0x20, 3, 0, 0, 0]))
-                for topic, alias in (("in/a", 1), ("in/b", 2), ("", 1), ("in/end", 1), ("in/c", 3)):
+                for topic, alias in (("in/a", 1), ("in/b", 2), ("", 1), ("in/end", 1)):
                     server.sendall(wire.publish(topic, b"x", props_=[(wire.ALIAS, alias)]))
                 self.assertEqual([topic for topic, _ in self.before(here, "in/end")], ["in/a", "in/b", "in/a"])
+                server.sendall(wire.publish("in/c", b"x", props_=[(wire.ALIAS, 3)]))
                 self.await_state(site, "malformed or unexpected packet")
 
 
