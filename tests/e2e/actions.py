@@ -1,14 +1,29 @@
 # SPDX-License-Identifier: Apache-2.0
 """A base for tests of actions: one connector "srv", and for each action a rule on the topic of the action's name."""
 import json
+import os
 import re
+import subprocess
 from collections.abc import Iterable
 from typing import Any
 
 from api import ApiCase
-from harness import until
+from harness import program, scratch, until
 
 Record = dict[str, Any]
+
+
+def node_with_mount(case: ApiCase, settings: Record, source: str, target: str) -> Any:
+    """Starts a node that alone sees the file or folder `source` at `target`."""
+    if os.geteuid() != 0 or subprocess.run(["unshare", "--mount", "true"], capture_output=True, check=False).returncode:
+        case.skipTest("only root may mount a file, and not everywhere")
+    node = case.node(settings, start=False)
+    node.program = scratch() + "/covey"
+    with open(node.program, "w", encoding="utf-8") as file:
+        file.write(f'#!/bin/sh\nexec unshare --mount sh -c \'mount --bind "$0" {target} && exec "$@"\' {source} {program()} "$@"\n')
+    os.chmod(node.program, 0o755)
+    node.start()
+    return node
 
 
 class ActionCase(ApiCase):

@@ -1,12 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Connectors reach their servers as the servers' manuals have it: TLS, all addresses of a name, proxies."""
 import base64
-import os
-import subprocess
 from typing import Any
 
-import harness
-from actions import ActionCase
+from actions import ActionCase, node_with_mount
 from harness import Port, certs, scratch, until
 from servers import Database, Kafka, MariaDb
 from test_rules import Receiver
@@ -17,18 +14,10 @@ ROW = {"sql": "INSERT INTO came VALUES (${payload.v})"}
 class Connections(ActionCase):
     def node_with_two_addresses(self, connector: dict[str, Any]) -> Any:
         """The node has a hosts file of its own, in which db.test is ::1 and then 127.0.0.1."""
-        if os.geteuid() != 0 or subprocess.run(["unshare", "--mount", "true"], capture_output=True, check=False).returncode:
-            self.skipTest("only root may mount a file, and not everywhere")
         folder = scratch()
         with open(folder + "/hosts", "w", encoding="utf-8") as file:
             file.write("::1 db.test\n127.0.0.1 db.test\n")
-        with open(folder + "/covey", "w", encoding="utf-8") as file:
-            file.write(f'#!/bin/sh\nexec unshare --mount sh -c \'mount --bind "$0" /etc/hosts && exec "$@"\' {folder}/hosts {harness.program()} "$@"\n')
-        os.chmod(folder + "/covey", 0o755)
-        node = self.node(self.settings(connector, out=ROW), start=False)
-        node.program = folder + "/covey"
-        node.start()
-        return node
+        return node_with_mount(self, self.settings(connector, out=ROW), folder + "/hosts", "/etc/hosts")
 
     def arrives(self, node: Any) -> None:
         self.send(self.connected(node, "a"), "out", [1])

@@ -4,9 +4,11 @@ import json
 import re
 import shutil
 import ssl
+import subprocess
 import threading
 import time
 
+from actions import node_with_mount
 from api import ApiCase
 from harness import certs, scratch, until
 from servers import Database, MariaDb, Redis
@@ -45,6 +47,30 @@ class Trust(ApiCase):
     def test_http(self):
         receiver = self.receiver()
         self.trusts("http", {"url": f"https://localhost:{receiver.port}"}, {"body": "${n}"}, lambda n: n in receiver.bodies())
+
+    def test_a_named_authority_replaces_those_of_the_system(self):
+        """The node's system knows the authority of the servers, and cacertfile names another one."""
+        system, other = scratch(), scratch() + "/other.pem"
+        shutil.copy(certs() + "/ca.pem", system + "/ca-certificates.crt")
+        subprocess.run(["openssl", "rehash", system], check=True)
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=other",
+                        "-keyout", other + ".key", "-out", other], check=True, capture_output=True)
+        url, head = f"https://localhost:{self.receiver().port}", self.node(tls=True)
+        servers = {"http": ({"url": url}, {}), "mqtt": ({"server": f"localhost:{head.tls_port}"}, {"topic": "up"})}
+        trusts = {"system": {"enable": True}, "named": {"enable": True, "cacertfile": other}}
+        node = node_with_mount(self, {
+            "rule_engine.connectors": {kind: {name: {**at, "ssl": tls} for name, tls in trusts.items()} for kind, (at, _) in servers.items()},
+            "rule_engine.actions": {kind: {name: {"connector": name, "parameters": to} for name in trusts} for kind, (_, to) in servers.items()},
+            "rule_engine.rules": {"all": {"sql": 'SELECT payload FROM "t"', "actions": [f"{kind}:{name}" for kind in servers for name in trusts]}}},
+            system, "/etc/ssl/certs")
+        self.connected(node, "a").publish("t", b"1", qos=1)
+        for kind in servers:
+            for line in (f"{kind}:system on queuing=0 success=1", f"{kind}:named waits queuing=1 success=0 .*SSL peer certificate"):
+                until(lambda: re.search(line, node.ask("rules", "actions")), 40, lambda: node.ask("rules", "actions"))
+        for file in (None, other):
+            asking = node_with_mount(self, {"authentication.http.url": url, "authentication.http.request_timeout": "20s",
+                                            "authentication.http.ssl.cacertfile": file}, system, "/etc/ssl/certs")
+            self.assertEqual(self.connected(asking, "b", connect={"expect": None}).connack.reason == 0x88, file is not None)
 
     def test_a_file_that_is_missing_is_waited_for(self):
         receiver, folder = self.receiver(), scratch()

@@ -149,8 +149,10 @@ static void curl_prepare(CURL *c, struct hook_server *h, uint32_t timeout_ms, st
     curl_easy_setopt(c, CURLOPT_NOPROGRESS, 0L);
     curl_easy_setopt(c, CURLOPT_XFERINFOFUNCTION, on_progress);
     curl_easy_setopt(c, CURLOPT_XFERINFODATA, h);
-    if (*h->conf.cafile)
+    if (*h->conf.cafile) {
         curl_easy_setopt(c, CURLOPT_CAINFO, h->conf.cafile);
+        curl_easy_setopt(c, CURLOPT_CAPATH, NULL); /* or the system's CAs would count as well */
+    }
 }
 
 static void text_wipe(char *text)

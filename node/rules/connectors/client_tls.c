@@ -88,7 +88,7 @@ void client_tls_prepare(CURL *e, const json_t *connector)
                              : (long)CURL_SSLVERSION_TLSv1_2);
     /* libcurl has a default for both the file and the directory, and either of them trusts the system's CAs.
      */
-    if (json_object_get(ssl, "system_cas") && (has(ssl, "cacertfile") || has(ssl, "capath"))) {
+    if (has(ssl, "cacertfile") || has(ssl, "capath")) {
         curl_easy_setopt(e, CURLOPT_CAINFO, NULL);
         curl_easy_setopt(e, CURLOPT_CAPATH, NULL);
     }
