@@ -121,6 +121,7 @@ covey_library(NAME node_admin SOURCES
   plugins/plugin_row.c
   plugins/watch_plugins.c
   reload.c
+  replica/acl_follower.c
   replica/catch_up.c
   replica/change.c
   replica/conflicts.c

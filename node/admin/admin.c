@@ -4,6 +4,7 @@
 #include "node/admin/herald.h"
 #include "node/admin/http.h"
 #include "node/admin/reload.h"
+#include "node/admin/replica/acl_follower.h"
 #include "node/admin/rules/rule_registry.h"
 #include "node/admin/ctl_server.h"
 #include "node/admin/timeline/timeline.h"
@@ -26,7 +27,8 @@ struct admin {
     struct event *reload_event;
     int reload_fd; /* written to when the configuration is to be read again */
     struct server *server;
-    struct http *http; /* NULL: not wanted */
+    struct http *http;                 /* NULL: not wanted */
+    struct acl_follower *acl_follower; /* only on a node of a cluster without HTTP */
     struct watch *watch;
     pthread_t thread;
     bool has_thread;
@@ -88,6 +90,8 @@ static enum err admin_open(struct admin *a)
     enum err e = OK;
     if (a->env.conf.http[ADMIN_HTTP].addr_n || a->env.conf.http[ADMIN_HTTPS].addr_n)
         e = http_new(&a->http, &a->env);
+    else if (a->env.conf.cluster)
+        a->acl_follower = acl_follower_new(&a->env);
     if (e == OK) /* The last to listen: who finds it open finds all else open. */
         e = server_new(&a->server, &a->env);
     if (e != OK)
@@ -135,6 +139,7 @@ void admin_free(struct admin *a)
     watch_free(a->watch);
     herald_free(a->env.herald);
     http_free(a->http);
+    acl_follower_free(a->acl_follower);
     server_free(a->server);
     topic_tree_stop(&a->env);
     timeline_free(a->env.timeline);

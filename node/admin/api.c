@@ -13,6 +13,7 @@
 #include "node/admin/replica/pending.h"
 #include "node/admin/rules/rule_registry.h"
 #include "node/admin/serve.h"
+#include "node/admin/replica/acl_follower.h"
 #include "node/admin/switches/switches.h"
 #include "node/admin/timeline/timeline.h"
 #include "proto/base/check.h"
@@ -282,6 +283,11 @@ static void serve(void *ctx, struct bytes request, void (*done)(void *arg, struc
     if (json_object_get(o, "limits")) {
         json_decref(o);
         limits_sync_serve(a->env, done, arg);
+        return;
+    }
+    if (json_object_get(o, "acl")) {
+        acl_follower_serve(a->env, o, done, arg);
+        json_decref(o);
         return;
     }
     const json_t *replica = json_object_get(o, "replica"), *ctl = json_object_get(o, "ctl");

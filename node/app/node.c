@@ -135,7 +135,7 @@ static bool has_members(const struct node *n)
 static enum err core_start(struct parts *p)
 {
     const bool replicates = p->conf->cluster.enable && (p->conf->http.enable || p->conf->https.enable);
-    acl_made_incomplete_set(p->acl_file, replicates);
+    acl_made_incomplete_set(p->acl_file, p->conf->cluster.enable);
     struct acl *acl = acl_file_acl(p->acl_file);
     size_t folder_n = strlen(p->conf->node.data_dir) + sizeof "/trace";
     p->trace_folder = mem_alloc(folder_n);

@@ -62,6 +62,8 @@ class Cluster:
         for node in some:
             node.wait_ready()
         self.await_linked([i for i in range(len(self)) if self.nodes[i].is_alive()])
+        if all(node.is_alive() for node in self.nodes):     # a node without HTTP asks the others for the shared ACL entries first
+            until(lambda: not any(map(awaits_acl, self.nodes)), START_SECONDS_MAX, self.log)
         return self
 
     def metric(self, i, name):
@@ -118,6 +120,11 @@ class Cluster:
                 self.bridge.drop(node.space)
         for lock in self.locks:
             lock.free()
+
+
+def awaits_acl(node):
+    log = node.log()
+    return log.rfind("cluster acl awaited") > log.rfind("cluster acl no longer awaited")
 
 
 def is_up(link):

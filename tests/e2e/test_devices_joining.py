@@ -110,6 +110,30 @@ class TestJoining(JwtCase, DevicesCase):
         nodes.start([0])        # the younger process keeps its records
         until(lambda: [self.login(node, None, None) for node in nodes] == [0] * 3, 30, nodes.log)
 
+    def test_a_node_without_http_follows_the_acl(self) -> None:
+        nodes = self.closed_cluster(2)
+        first, plain = nodes
+        seeds_set(first, [])
+        plain.configure({**plain.settings, "dashboard.listeners.http.enable": False})
+        first.start()
+        self.ctl(first, "acl", "add", "deny", "all", "publish", "secret")
+        first.stop()
+        for _ in range(2):      # a restart does not end the wait
+            plain.start()
+            self.assertEqual(self.login(plain, None, None), UNAVAILABLE)
+            plain.stop()
+        nodes.start()
+        self.assertEqual(self.login(plain, None, None), 0)
+        self.assertEqual(self.ctl(first, "cluster", "pending").split()[0], nodes.name(1))
+        self.ctl(first, "acl", "add", "deny", "all", "publish", "later")
+        client = self.connected(plain)
+        until(lambda: client.publish("later", qos=1, expect=range(256)).reason == DENIED, 30, nodes.log)
+        for node in nodes:
+            node.stop()
+        plain.start()       # alone, it serves with its copy after 10 s
+        until(lambda: self.login(plain, None, None) == 0, 60, plain.log)
+        self.connected(plain).publish("later", qos=1, expect=(DENIED,))
+
     def test_a_new_cluster_serves_once_all_seeds_have_answered(self) -> None:
         nodes = self.closed_cluster(3)
         nodes.start([0])

@@ -64,8 +64,7 @@ void newcomer_init(struct newcomer *n, struct admin_env *env, const struct devic
         newcomer_begin(n, env, d);
 }
 
-/* The number of other nodes that the seeds or the membership name. */
-static uint32_t nodes_expected(const struct cluster_view_ops *view)
+uint32_t newcomer_nodes_expected(const struct cluster_view_ops *view)
 {
     struct cluster_io_stats stats;
     struct mesh_info info = {0};
@@ -85,7 +84,7 @@ bool newcomer_waits(struct newcomer *n, struct admin_env *env, const struct list
         if (o->is_fetched && !o->is_newcomer)
             n->is_new = false;
     }
-    const uint32_t expected = n->is_new ? nodes_expected(env->conf.cluster) : 0;
+    const uint32_t expected = n->is_new ? newcomer_nodes_expected(env->conf.cluster) : 0;
     n->is_new = answered < expected;
     if (!n->is_new) {
         mark_set(n, env->conf.writer, false);

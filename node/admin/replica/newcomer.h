@@ -26,5 +26,7 @@ void newcomer_begin(struct newcomer *n, struct admin_env *env, const struct devi
 /* Call when the node would otherwise stop waiting. Ends the state if it may; true: the node has to go on
  * waiting. */
 bool newcomer_waits(struct newcomer *n, struct admin_env *env, const struct list *others);
+/* Returns the number of other nodes that the seeds or the membership name. */
+uint32_t newcomer_nodes_expected(const struct cluster_view_ops *view);
 
 #endif

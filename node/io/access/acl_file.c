@@ -22,6 +22,7 @@ struct acl_file {
     bool has_made;
     char *made; /* see acl_made_set(); kept while it does not count, too */
     size_t made_n;
+    uint64_t made_version; /* grows with each change, from 1 */
     bool is_made_incomplete;
     struct acl *acl;
     bool is_stale; /* the last reload failed */
@@ -73,6 +74,7 @@ enum err acl_file_new(struct acl_file **out, const struct acl_file_conf *conf)
     f->no_match = conf->source.no_match;
     f->has_made = conf->source.has_made;
     f->made = mem_text("");
+    f->made_version = 1;
     pthread_mutex_init(&f->lock, NULL);
     enum err e = file_parse(f->log, &conf->source, bytes_of("", 0), &f->acl, &fault);
     if (e != OK) {
@@ -249,11 +251,22 @@ bool acl_made_set(struct acl_file *f, char *text, size_t n, struct acl_fault *fa
     if (is_good) {
         f->made = text;
         f->made_n = n;
+        f->made_version++;
     }
     if (a)
         rules_set(f, a);
     pthread_mutex_unlock(&f->lock);
     return is_good;
+}
+
+char *acl_made_get(struct acl_file *f, uint64_t *version, size_t *n)
+{
+    pthread_mutex_lock(&f->lock);
+    char *text = *version == f->made_version ? NULL : mem_dup(f->made, f->made_n);
+    *version = f->made_version;
+    *n = f->made_n;
+    pthread_mutex_unlock(&f->lock);
+    return text;
 }
 
 void acl_made_incomplete_set(struct acl_file *f, bool is_incomplete)

@@ -47,6 +47,9 @@ void acl_set(struct acl_file *f, const struct acl_source *source, struct acl *ac
 /* The rules that are made while the node runs, lines of an ACL: takes text, from malloc(). False: they are
  * not understood, *fault says why, and those before stay. Not between acl_read() and acl_set(). */
 MUST_USE bool acl_made_set(struct acl_file *f, char *text, size_t n, struct acl_fault *fault);
+/* Returns a copy of that text from malloc(), or NULL if *version, which is updated, was the current one. No
+ * version is 0. */
+char *acl_made_get(struct acl_file *f, uint64_t *version, size_t *n);
 /* Says whether the node still lacks some of those rules: see acl_mark_incomplete(). Not between acl_read()
  * and acl_set(). */
 void acl_made_incomplete_set(struct acl_file *f, bool is_incomplete);
