@@ -54,7 +54,9 @@ static void evidence_share(struct window *w, uint32_t k, const struct suspicion 
 {
     for (uint32_t later = k + 1; w->items[k]->job.denied_part && later < w->items_n; later++) {
         struct window_item *i = w->items[later];
-        if (i->job.result == SEND_PENDING && !i->suspicion.count && is_denied_too(w->items[k], i))
+        const bool is_open =
+            i->job.result == SEND_PENDING || i->job.result == SEND_SUSPECT; /* in this round */
+        if (is_open && !i->suspicion.count && is_denied_too(w->items[k], i))
             i->suspicion = *evidence;
     }
 }

@@ -178,6 +178,21 @@ static void one_acceptance_decides_all_of_a_denied_topic(void **state)
     assert_int_equal(deny_one(&f, 2), SEND_RETRY);
 }
 
+static void evidence_reaches_a_denial_of_the_same_round(void **state)
+{
+    struct fixture f;
+    (void)state;
+    begin(&f, (uint32_t[]){1, 1, 1}, 3);
+    topics_set(&f, "aab");
+    deny_one(&f, 0);
+    assert_int_equal(send_one(&f, 2, SEND_OK), SEND_OK);
+    struct send_job *both[] = {&f.items[0].job, &f.items[1].job};
+    poison_round_begin(&f.detector, both, 2);
+    both[0]->result = both[1]->result = SEND_SUSPECT;
+    poison_classify(&f.detector, &f.window);
+    assert_int_equal(both[1]->result, SEND_REJECTED);
+}
+
 static void corrected_setup_voids_earlier_refusals(void **state)
 {
     struct fixture f;
@@ -247,6 +262,7 @@ int main(void)
         cmocka_unit_test(canary_overtakes_no_good_request),
         cmocka_unit_test(canary_overtakes_no_denial_of_its_topic),
         cmocka_unit_test(one_acceptance_decides_all_of_a_denied_topic),
+        cmocka_unit_test(evidence_reaches_a_denial_of_the_same_round),
         cmocka_unit_test(corrected_setup_voids_earlier_refusals),
         cmocka_unit_test(sequential_server_decides_within_a_round),
         cmocka_unit_test(backoff_of_a_suspect_ends_for_a_new_request),
