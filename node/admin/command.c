@@ -77,9 +77,9 @@ static bool is_near(const char *name, const char *word)
 static bool is_meant(const char *group, const char *word)
 {
     static const char *const others[][2] = {
-        {"user", "devices"},    {"user", "admins"},        {"password", "devices"},
-        {"password", "admins"}, {"connection", "clients"}, {"retained", "retainer"},
-        {"authz", "acl"},       {"metrics", "broker"},     {"stats", "broker"}};
+        {"user", "devices"},       {"user", "admins"},       {"password", "devices"}, {"password", "admins"},
+        {"connection", "clients"}, {"retained", "retainer"}, {"authz", "acl"},        {"key", "api_keys"},
+        {"metrics", "broker"},     {"stats", "broker"}};
     bool is = is_near(group, word);
     for (size_t i = 0; i < array_len(others) && !is; i++)
         is = strcmp(others[i][1], group) == 0 && strncmp(word, others[i][0], strlen(others[i][0])) == 0;
@@ -206,10 +206,11 @@ bool command_is_misused(const char *const *words, uint32_t n)
     const struct command *m = command_find(words, n);
     if (!m)
         return true;
-    const uint32_t args_n = n - (m->verb ? 2 : 1);
-    const bool is_json = m->flags & COMMAND_JSON && args_n == 2 && strcmp(words[n - 2], "--json") == 0 &&
-                         strcmp(words[n - 1], "--all-nodes") == 0;
-    return !is_json && (args_n < m->args_min || args_n > m->args_max);
+    uint32_t args_n = n - (m->verb ? 2 : 1);
+    if (m->flags & COMMAND_JSON && args_n >= 2 && strcmp(words[n - 2], "--json") == 0 &&
+        strcmp(words[n - 1], "--all-nodes") == 0)
+        args_n -= 2;
+    return args_n < m->args_min || args_n > m->args_max;
 }
 
 /* Who reads the log is to see what was done by hand. */

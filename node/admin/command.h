@@ -106,7 +106,8 @@ enum command_flags {
     COMMAND_FINDS = 8,       /* asks every node until one has found it */
     COMMAND_NODES = 16,      /* with --all-nodes it runs on every node, one after the other */
     COMMAND_REPLICATES = 32, /* changes a table that all nodes have */
-    COMMAND_JSON = 64,       /* also takes the two words "--json --all-nodes", and then writes a row a line */
+    COMMAND_JSON = 64,       /* may end in the two words "--json --all-nodes", and then writes a row a line */
+    COMMAND_ROWS = COMMAND_NODES | COMMAND_JSON,
 };
 
 struct command {

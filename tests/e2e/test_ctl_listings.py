@@ -3,20 +3,40 @@
 import contextlib
 import json
 import os
+import re
 import subprocess
+import time
 import unittest
+from datetime import datetime
 from typing import Any
 
 import harness
-from api import ApiClusterCase
+from api import Api, ApiClusterCase
 from harness import until
 from wire import SESSION_EXPIRY
 
 WAIT = 20
-LISTINGS = ("clients list", "sessions list", "subscriptions list", "topics list", "routes list", "retainer topics", "delayed list",
-            "alarms", "alarms list", "alarms history", "ban list", "slow_subs list", "devices list", "admins list", "listeners",
-            "topic_metrics list", "trace list", "rules list", "rules actions", "rules sources", "bridges list", "exclusive list",
-            "broker stats", "broker metrics", "events list", "clients refused")
+ARGUMENTS = {"<clientid>": "Pump-2", "<topic>": "t/0", "<id>": "r", "list": "list"}
+# Each has a --json of its own, or is about this node's view of the others.
+OWN_FORMS = {"cluster status", "cluster pending", "plugins list", "plugins show"}
+NEED_HTTP = {"devices list", "admins list", "api_keys list"}
+
+
+def listings(node: Any) -> list[str]:
+    """A call of each command that the node's help describes as a listing, or as showing something."""
+    commands = {}
+    for line in node.cli("ctl", "help").stdout.splitlines():
+        usage, _, text = line.partition(" # ")
+        words = re.sub(r"\[.*", "", usage).split()
+        name = " ".join(word for word in words[:2] if word[0] != "<")
+        commands[name] = words, text
+    calls = []
+    for name, (words, text) in commands.items():
+        text = commands[text[len("Same as "):]][1] if text.startswith("Same as ") else text
+        if re.match("List|Show (?!or set)", text) and name not in OWN_FORMS:
+            calls.append(" ".join([name, *(ARGUMENTS[word] for word in words[len(name.split()):])]))
+    assert len(calls) > 40, calls
+    return calls
 
 
 def at_terminal(node: Any, words: str, answer: str = "") -> tuple[int, str]:
@@ -46,9 +66,16 @@ class Listings(ApiClusterCase):
         for i, client_id in enumerate(["pump-10", "Pump-2", "valve\x1b[2J"]):
             self.connected(nodes[i], client_id).subscribe([f"t/{k}" for k in range(i + 1)])
         self.assertEqual(first.cli("ctl", "rules", "create", "r", 'SELECT * FROM "t/#"').returncode, 0)
-        for words in LISTINGS:
+        for words in listings(first):
             with self.subTest(words):
                 self.rows(first, words)
+        for words in ("status", "broker", "vm", "storage", "auth", "cluster metrics", "log level", "log handlers list", "retainer info",
+                      "olp", "rules show r", "topics show t/0"):
+            self.assertEqual({row["node"] for row in self.rows(first, words)}, set(names), words)
+        self.assertEqual([(r["topic"], r["node"]) for r in self.rows(first, "subscriptions show Pump-2 --sort topic")],
+                         [("t/0", names[1]), ("t/1", names[1])])
+        self.assertEqual(self.rows(first, "why client Pump-2 topic t/1")[0]["verdict"], "yes")
+        self.assertEqual(self.rows(first, "why topic t/1")[0]["topic_state"]["sessions"], 2)
 
         def ids(options: str) -> list[str]:
             return [row["clientid"] for row in self.rows(first, f"clients list {options}")]
@@ -80,6 +107,30 @@ class Listings(ApiClusterCase):
         done = first.cli("ctl", "clients", "list", "--search", "p-2", "--json")
         self.assertEqual((done.returncode, done.stderr), (1, f"Not complete: {names[2]} did not answer.\n"))
         self.assertEqual(json.loads(done.stdout)["clientid"], "Pump-2")
+        done = first.cli("ctl", "why", "client", "Pump-2", "--json")
+        self.assertEqual((done.returncode, json.loads(done.stdout)["missing"]), (1, [names[2]]))
+
+    def test_api_keys(self) -> None:
+        node = self.api_node()
+        name = "ci/..?#%"
+        key = node.cli("ctl", "api_keys", "add", name, "viewer", "90d").stdout.strip()
+
+        def status() -> int:
+            return int(Api(node.http_port, key=key.split(":")).get("/nodes").status)
+
+        self.assertEqual(status(), 200)
+        row, = self.rows(node, "api_keys list")
+        self.assertEqual((row["name"], row["role"], row["api_key"]), (name, "viewer", key.partition(":")[0]))
+        self.assertEqual(round((datetime.fromisoformat(row["expired_at"]).timestamp() - time.time()) / 86400), 90)
+        for words, said in ((("add", name, "viewer"), "there is a key of this name"), (("add", "x", "root"), "role: must be one of"),
+                            (("add", "x", "viewer", "soon"), "is a duration"), (("add", "x" * 65, "viewer"), "name: must have"),
+                            (("del", "x"), "no API key of this name")):
+            done = node.cli("ctl", "api_keys", *words)
+            self.assertEqual(done.returncode, 1, words)
+            self.assertIn(said, done.stdout)
+        for verb, expected in (("disable", 401), ("enable", 200), ("del", 401)):
+            self.assertEqual((node.cli("ctl", "api_keys", verb, name).stdout, status()), ("ok\n", expected), verb)
+        self.assertNotIn(key.partition(":")[2], node.log() + node.cli("ctl", "events", "list").stdout)
 
     def test_a_node_without_http(self) -> None:
         node = self.node()
@@ -89,7 +140,8 @@ class Listings(ApiClusterCase):
             client.publish(topic, b"x", 1, retain=True)
         client.disconnect()
         self.assertEqual(len({row["topic"] for row in self.rows(node, "subscriptions list")}), 5100)
-        for words in set(LISTINGS) - {"devices list", "admins list", "subscriptions list", "topics list", "routes list"}:
+        self.connected(node, "Pump-2").subscribe("t/0")
+        for words in set(listings(node)) - NEED_HTTP - {"subscriptions list", "topics list", "routes list", "cluster metrics", "rules show r"}:
             with self.subTest(words):
                 self.rows(node, words)
 
@@ -110,6 +162,9 @@ class Listings(ApiClusterCase):
                             ("clients list --sort colour", "sort: must be one of clientid|"),
                             ("listeners --sort colour", "--sort: the rows of this list have no such field."),
                             ("clients show nobody --json", "Not Found."),
+                            ("rules show none --json", "Not Found."),
+                            ("topics show none --json", "Not Found."),
+                            ("subscriptions show no/body --json", "There is no client of this id."),
                             ("admins list --json", "This needs the HTTP API")):
             done = node.cli("ctl", *words.split())
             self.assertEqual((done.returncode, done.stdout), (1, ""), words)

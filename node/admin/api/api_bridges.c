@@ -50,6 +50,8 @@ API_SHAPE(bridge_shape, "bridge", API_HAS("name", STRING, "The name of the bridg
           API_HAS("retried", INT, "Messages that were sent again after a refusal"));
 static const struct api_field bridges_query[] = {
     WALK_PAGE_FIELDS,
+    ORDER_FIELDS("name|node|state|server|since|error|out|in|dropped|retried",
+                 "the name, state, server or error"),
     API_MAY("node", STRING, "Only the rows of this node"),
     {0},
 };

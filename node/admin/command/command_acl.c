@@ -16,7 +16,10 @@ static bool server_is_asked(const struct call *c)
 static struct acl *acl_get(struct call *c)
 {
     struct acl *a = acl_file_acl(c->env->conf.acl_file);
-    if (!a) {
+    if (!a && c->command->flags & COMMAND_JSON && call_has(c, "--json")) {
+        call_row_put(c, json_pack("{ss ss}", "from", "no_acl", "entry",
+                                  server_is_asked(c) ? "authorization.http" : "allow"));
+    } else if (!a) {
         call_fail(c,
                   server_is_asked(c)
                       ? "No authorization.file is configured: authorization.http is asked about everything."
@@ -174,8 +177,7 @@ static void cache_clean(struct call *c)
 }
 
 const struct command commands_acl[] = {
-    {"acl", "list", "", "List the ACL entries, and how often each has refused", 0, 0,
-     COMMAND_NODES | COMMAND_JSON, list},
+    {"acl", "list", "", "List the ACL entries, and how often each has refused", 0, 0, COMMAND_ROWS, list},
     {"acl", "check",
      "[--client ID] [--username U] [--cert N] [--address A] [--listener L] publish|subscribe <topic>",
      "Say whether the ACL allows it, and which entry decides", 2, 12, COMMAND_LOOKS, check},

@@ -12,7 +12,7 @@
 /* Commands that are calls of the HTTP API, for whoever may use the control socket. The answer is one line
  * of JSON, followed by a line for each node that has not answered. */
 
-enum { POLL_MS = 2 };
+enum { POLL_MS = 2, KEY_DAYS_MAX = 36525 };
 
 struct api_request {
     struct call *call; /* NULL: it has ended */
@@ -43,7 +43,11 @@ static void change_put(struct call *c, const struct api_call *head, const json_t
 {
     size_t i;
     json_t *name;
-    text_append(&c->out, c->status ? json_bytes(head->answer, "message") : bytes_str("ok"));
+    if (json_str(head->answer, "api_secret"))
+        text_printf(&c->out, "%s:%s", json_str(head->answer, "api_key"),
+                    json_str(head->answer, "api_secret"));
+    else
+        text_append(&c->out, c->status ? json_bytes(head->answer, "message") : bytes_str("ok"));
     text_add(&c->out, "\n");
     json_array_foreach ((json_t *)(uintptr_t)missing, i, name)
         text_printf(&c->out, "No answer from %s.\n", json_string_value(name));
@@ -78,7 +82,9 @@ static bool works_without_http(const struct api_route *route)
 {
     static const char *const paths[] = {"/alarms",
                                         "/banned",
+                                        "/bridges",
                                         "/clients",
+                                        "/clients/{clientid}/subscriptions",
                                         "/events",
                                         "/listeners",
                                         "/metrics",
@@ -98,9 +104,12 @@ static bool works_without_http(const struct api_route *route)
     return false;
 }
 
-static bool query_read(struct call *c, struct api_call *head, const char *const *pairs, uint32_t n)
+/* Reads the query, and validates it and the body. False: the call has failed. */
+static bool request_read(struct call *c, struct api_call *head, const char *const *pairs, uint32_t n)
 {
     struct text why = {0};
+    if (head->body)
+        (void)api_body_check(head->route, head->body, &why);
     for (uint32_t i = 0; i < n && !why.n; i++) {
         const size_t name_n = strcspn(pairs[i], "=");
         char *name = mem_dup(pairs[i], name_n);
@@ -118,12 +127,13 @@ static bool query_read(struct call *c, struct api_call *head, const char *const 
     return !c->status;
 }
 
-/* With a body, which stays the caller's, the method is PUT; else GET. */
-static void request(struct call *c, const char *path, json_t *body, const char *const *pairs, uint32_t n)
+/* The body, which may be NULL, stays the caller's. */
+static void request(struct call *c, enum api_method method, const char *path, json_t *body,
+                    const char *const *pairs, uint32_t n)
 {
     struct api_params params;
     unsigned allowed;
-    const struct api_route *route = api_route_find(body ? API_PUT : API_GET, path, &params, &allowed);
+    const struct api_route *route = api_route_find(method, path, &params, &allowed);
     if (!route || route->role == API_SELF || (!c->env->api && !works_without_http(route))) {
         call_fail(c, route && !c->env->api ? "This needs the HTTP API, which is off on this node."
                                            : "The API has no GET call with this path, such as /clients.");
@@ -141,7 +151,7 @@ static void request(struct call *c, const char *path, json_t *body, const char *
     r->head->params = params;
     r->head->body = json_incref(body);
     r->head->who = (struct api_who){.name = "ctl", .role = API_ADMIN};
-    if (!query_read(c, r->head, pairs, n)) {
+    if (!request_read(c, r->head, pairs, n)) {
         request_free(r);
         return;
     }
@@ -152,38 +162,83 @@ static void request(struct call *c, const char *path, json_t *body, const char *
 
 static void api(struct call *c)
 {
-    request(c, c->args[0], NULL, c->args + 1, c->args_n - 1);
+    request(c, API_GET, c->args[0], NULL, c->args + 1, c->args_n - 1);
 }
 
 static void events(struct call *c)
 {
     static const char *const newest_first[] = {"sort=at", "order=desc"};
-    request(c, "/events", NULL, newest_first, array_len(newest_first));
+    request(c, API_GET, "/events", NULL, newest_first, array_len(newest_first));
 }
 
 void command_refused_clients(struct call *c)
 {
-    request(c, "/refused_clients", NULL, NULL, 0);
+    request(c, API_GET, "/refused_clients", NULL, NULL, 0);
+}
+
+/* Changes what the first argument names; "{}" in the path stands for it. Takes the body. */
+static void change(struct call *c, enum api_method method, const char *path, json_t *body)
+{
+    char *filled = api_path_fill(path, c->args[0]);
+    if (!*c->args[0] || !utf8_is_valid(bytes_str(c->args[0])))
+        call_fail(c, "A name is a text in UTF-8.");
+    else
+        request(c, method, filled, body, NULL, 0);
+    free(filled);
+    json_decref(body);
 }
 
 void command_device_switch(struct call *c)
 {
     const bool is_on = strcmp(c->args[1], "on") == 0;
-    char path[64];
     if (switch_find(c->args[0]) == SWITCHES || (!is_on && strcmp(c->args[1], "off") != 0)) {
         call_fail(c, "Usage: devices switch " SWITCH_NAMES " on|off");
         return;
     }
-    json_t *body = json_pack("{sb}", "enable", is_on);
-    snprintf(path, sizeof path, "/device_switches/%s", c->args[0]);
-    request(c, path, body, NULL, 0);
-    json_decref(body);
+    change(c, API_PUT, "/device_switches/{}", json_pack("{sb}", "enable", is_on));
+}
+
+static void keys_list(struct call *c)
+{
+    request(c, API_GET, "/api_key", NULL, NULL, 0);
+}
+
+static void key_add(struct call *c)
+{
+    uint64_t ms = 0;
+    if (c->args_n > 2 && (!duration_read(c->args[2], &ms) || ms > KEY_DAYS_MAX * 86400000ull)) {
+        call_fail(c, "The lifetime is a duration, such as 90d, of at most 100 years.");
+        return;
+    }
+    change(c, API_POST, "/api_key",
+           json_pack("{so so so*}", "name", json_of_str(c->args[0]), "role", json_of_str(c->args[1]),
+                     "expired_at", ms ? json_of_time(wall_ms() + ms) : NULL));
+}
+
+static void key_enable(struct call *c)
+{
+    change(c, API_PUT, "/api_key/{}", json_pack("{sb}", "enable", strcmp(c->command->verb, "enable") == 0));
+}
+
+static void key_delete(struct call *c)
+{
+    change(c, API_DELETE, "/api_key/{}", NULL);
 }
 
 const struct command commands_api[] = {
     {"events", "list", "",
      "List the logins, changes, bans, reloads, starts and alarms of all nodes, the latest first", 0, 0,
      COMMAND_LOOKS, events},
+    {"api_keys", "list", "", "List the API keys, without their secrets", 0, 0, COMMAND_LOOKS, keys_list},
+    {"api_keys", "add", "<name> administrator|viewer [<lifetime>]",
+     "Make an API key on all nodes, and print KEY:SECRET, this once", 2, 3,
+     COMMAND_CHANGES | COMMAND_REPLICATES, key_add},
+    {"api_keys", "enable", "<name>", "Switch an API key on", 1, 1, COMMAND_CHANGES | COMMAND_REPLICATES,
+     key_enable},
+    {"api_keys", "disable", "<name>", "Switch an API key off", 1, 1, COMMAND_CHANGES | COMMAND_REPLICATES,
+     key_enable},
+    {"api_keys", "del", "<name>", "Delete an API key", 1, 1, COMMAND_CHANGES | COMMAND_REPLICATES,
+     key_delete},
     {"api", NULL, "<path> [NAME=VALUE...]", "Print the JSON of a GET call of the HTTP API, such as /nodes", 1,
      24, COMMAND_LOOKS, api},
     {0},

@@ -23,7 +23,7 @@ static void auth_status(struct call *c)
 
 const struct command commands_auth[] = {
     {"auth", NULL, "", "Show how many clients were let in and refused, and how much the ACL denied", 0, 0,
-     COMMAND_LOOKS, auth_status},
+     COMMAND_ROWS, auth_status},
     {"auth", "reload", "", "Read users and passwords again", 0, 0, COMMAND_CHANGES, auth_reload},
     {0},
 };

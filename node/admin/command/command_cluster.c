@@ -439,7 +439,7 @@ static void drain(struct call *c)
 const struct command commands_cluster[] = {
     {"cluster", "status", "[--json]", "Show all nodes, and the links of this one to them", 0, 1,
      COMMAND_LOOKS, status},
-    {"cluster", "metrics", "", "Show what was counted between this node and the others", 0, 0, COMMAND_LOOKS,
+    {"cluster", "metrics", "", "Show what was counted between this node and the others", 0, 0, COMMAND_ROWS,
      metrics},
     {"cluster", "pending", "",
      "List the nodes that may lack this node's changes of users, ACL entries, bans and rules", 0, 0,

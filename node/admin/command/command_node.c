@@ -9,6 +9,30 @@
 
 /* The commands about the node as a whole. */
 
+enum { FIGURE_WIDTH = 30 };
+
+/* Writes a line for each field, with its name padded to `width`, or with --json the row itself. Takes `row`.
+ */
+static void row_put(struct call *c, int width, json_t *row)
+{
+    const char *name;
+    json_t *v;
+    if (call_has(c, "--json")) {
+        call_row_put(c, row);
+        return;
+    }
+    json_object_foreach (row, name, v) {
+        text_printf(&c->out, "%-*s: ", width, name);
+        if (json_is_string(v))
+            text_printf(&c->out, "%s\n", json_string_value(v));
+        else if (json_is_real(v))
+            text_printf(&c->out, "%.2f\n", json_real_value(v));
+        else
+            text_printf(&c->out, "%lld\n", (long long)json_integer_value(v));
+    }
+    json_decref(row);
+}
+
 static void ping(struct call *c)
 {
     text_add(&c->out, "pong\n");
@@ -17,7 +41,10 @@ static void ping(struct call *c)
 static void status(struct call *c)
 {
     const struct node_conf *nc = node_conf(c->env->conf.node);
-    text_printf(&c->out, "Node '%s' %s is started\n", nc->name, nc->version);
+    if (call_has(c, "--json"))
+        call_row_put(c, json_pack("{ss ss}", "version", nc->version, "state", "started"));
+    else
+        text_printf(&c->out, "Node '%s' %s is started\n", nc->name, nc->version);
 }
 
 /* ---- broker --------------------------------------------------------------------------------------- */
@@ -25,11 +52,11 @@ static void status(struct call *c)
 static void broker(struct call *c)
 {
     char uptime[SYS_TEXT_MAX], datetime[SYS_TEXT_MAX];
-    struct text *out = &c->out;
-    text_printf(out, "%-10s: %s\n", "sysdescr", SYS_DESCRIPTION);
-    text_printf(out, "%-10s: %s\n", "version", node_conf(c->env->conf.node)->version);
-    text_printf(out, "%-10s: %s\n", "uptime", sys_uptime_text(uptime, admin_uptime_ms(c->env)));
-    text_printf(out, "%-10s: %s\n", "datetime", sys_datetime_text(datetime, wall_ms()));
+    row_put(c, 10,
+            json_pack("{ss ss ss ss}", "sysdescr", SYS_DESCRIPTION, "version",
+                      node_conf(c->env->conf.node)->version, "uptime",
+                      sys_uptime_text(uptime, admin_uptime_ms(c->env)), "datetime",
+                      sys_datetime_text(datetime, wall_ms())));
 }
 
 static int figure_cmp(const void *a, const void *b)
@@ -37,30 +64,32 @@ static int figure_cmp(const void *a, const void *b)
     return strcmp(((const struct sys_figure *)a)->name, ((const struct sys_figure *)b)->name);
 }
 
-static void put_figure(struct text *out, const char *name, uint64_t value)
+static void put_figure(json_t *row, const char *name, uint64_t value)
 {
-    text_printf(out, "%-30s: %llu\n", name, (unsigned long long)value);
+    json_put(row, name, json_of_u64(value));
 }
 
 /* v is the gathered list itself, which $SYS wants in its own order: it is gathered again each time. */
-static void put_sorted(struct text *out, struct sys_figure *v, uint32_t n, const char *prefix)
+static void put_sorted(struct call *c, struct sys_figure *v, uint32_t n, const char *prefix)
 {
+    json_t *row = json_object();
     qsort(v, n, sizeof *v, figure_cmp);
     for (uint32_t i = 0; i < n; i++)
         if (strncmp(v[i].name, prefix, strlen(prefix)) == 0)
-            put_figure(out, v[i].name, v[i].value);
+            put_figure(row, v[i].name, v[i].value);
+    row_put(c, FIGURE_WIDTH, row);
 }
 
 static void broker_stats(struct call *c)
 {
     figures_gather(&c->env->figures);
-    put_sorted(&c->out, c->env->figures.stats, c->env->figures.stats_n, "");
+    put_sorted(c, c->env->figures.stats, c->env->figures.stats_n, "");
 }
 
 void figures_put(struct call *c, const char *prefix)
 {
     figures_gather(&c->env->figures);
-    put_sorted(&c->out, c->env->figures.metrics, c->env->figures.metrics_n, prefix);
+    put_sorted(c, c->env->figures.metrics, c->env->figures.metrics_n, prefix);
 }
 
 static void broker_metrics(struct call *c)
@@ -73,14 +102,17 @@ static void broker_metrics(struct call *c)
 static void vm(struct call *c)
 {
     struct process_info p;
+    json_t *row = json_object();
     process_info(&p);
-    put_figure(&c->out, "memory.resident", p.resident_bytes);
-    put_figure(&c->out, "memory.virtual", p.virtual_bytes);
-    put_figure(&c->out, "threads", p.threads);
-    put_figure(&c->out, "fds", p.fds);
-    put_figure(&c->out, "fds.max", p.fds_max);
-    text_printf(&c->out, "%-30s: %.2f\n%-30s: %.2f\n%-30s: %.2f\n", "load1", p.load[0], "load5", p.load[1],
-                "load15", p.load[2]);
+    put_figure(row, "memory.resident", p.resident_bytes);
+    put_figure(row, "memory.virtual", p.virtual_bytes);
+    put_figure(row, "threads", p.threads);
+    put_figure(row, "fds", p.fds);
+    put_figure(row, "fds.max", p.fds_max);
+    json_put(row, "load1", json_real(p.load[0]));
+    json_put(row, "load5", json_real(p.load[1]));
+    json_put(row, "load15", json_real(p.load[2]));
+    row_put(c, FIGURE_WIDTH, row);
 }
 
 static void storage(struct call *c)
@@ -97,17 +129,19 @@ static void storage(struct call *c)
     _Static_assert(array_len(names) == STORE_TABLES, "every table has a name");
     struct writer_stats w;
     uint64_t used, max;
+    json_t *row = json_object();
     store_usage(c->env->conf.store, &used, &max);
     figures_writer(&c->env->figures, &w);
-    put_figure(&c->out, "bytes.used", used);
-    put_figure(&c->out, "bytes.max", max);
-    put_figure(&c->out, "commits", w.commits);
-    put_figure(&c->out, "commits.failed", w.commits_failed);
-    put_figure(&c->out, "operations", w.ops);
-    put_figure(&c->out, "commit_us.last", w.commit_us_last);
-    put_figure(&c->out, "commit_us.max", w.commit_us_max);
+    put_figure(row, "bytes.used", used);
+    put_figure(row, "bytes.max", max);
+    put_figure(row, "commits", w.commits);
+    put_figure(row, "commits.failed", w.commits_failed);
+    put_figure(row, "operations", w.ops);
+    put_figure(row, "commit_us.last", w.commit_us_last);
+    put_figure(row, "commit_us.max", w.commit_us_max);
     for (int i = 0; i < STORE_TABLES; i++)
-        put_figure(&c->out, names[i], store_count(c->env->conf.store, (enum store_table)i));
+        put_figure(row, names[i], store_count(c->env->conf.store, (enum store_table)i));
+    row_put(c, FIGURE_WIDTH, row);
 }
 
 /* ---- log, certificates, the rest ------------------------------------------------------------------- */
@@ -116,7 +150,10 @@ static void log_level_show(struct call *c)
 {
     const struct log_sink *log = c->env->conf.log;
     int level = log ? __atomic_load_n(&log->level, __ATOMIC_RELAXED) : LOG_ERROR;
-    text_printf(&c->out, "%s\n", log_level_name((enum log_level)level));
+    if (call_has(c, "--json"))
+        call_row_put(c, json_pack("{ss}", "level", log_level_name((enum log_level)level)));
+    else
+        text_printf(&c->out, "%s\n", log_level_name((enum log_level)level));
 }
 
 static void log_level_set(struct call *c)
@@ -145,12 +182,18 @@ static void log_handlers(struct call *c)
     if (!log || !log->destination)
         return;
     int level = __atomic_load_n(&log->level, __ATOMIC_RELAXED);
-    bool is_failing = __atomic_load_n(&log->is_failing, __ATOMIC_RELAXED);
+    const char *state = __atomic_load_n(&log->is_failing, __ATOMIC_RELAXED) ? "failing" : "started";
+    const uint64_t lost = __atomic_load_n(&log->lost, __ATOMIC_RELAXED);
+    if (call_has(c, "--json")) {
+        call_row_put(c, json_pack("{ss ss so ss so}", "id", "default", "level",
+                                  log_level_name((enum log_level)level), "destination",
+                                  json_of_str(log->destination), "status", state, "lost", json_of_u64(lost)));
+        return;
+    }
     text_printf(&c->out,
                 "LogHandler(id=default, level=%s, destination=", log_level_name((enum log_level)level));
     text_escaped(&c->out, bytes_str(log->destination), ",()");
-    text_printf(&c->out, ", status=%s, lost=%llu)\n", is_failing ? "failing" : "started",
-                (unsigned long long)__atomic_load_n(&log->lost, __ATOMIC_RELAXED));
+    text_printf(&c->out, ", status=%s, lost=%llu)\n", state, (unsigned long long)lost);
 }
 
 static void pem_cache_clean(struct call *c)
@@ -168,22 +211,22 @@ static void telemetry(struct call *c)
 
 const struct command commands_node[] = {
     {"ping", NULL, "", "Answer pong: the node runs", 0, 0, COMMAND_LOOKS, ping},
-    {"status", NULL, "", "Show whether the node runs", 0, 0, COMMAND_LOOKS, status},
-    {"broker", NULL, "", "Show version, uptime and time", 0, 0, COMMAND_LOOKS, broker},
+    {"status", NULL, "", "Show whether the node runs", 0, 0, COMMAND_ROWS, status},
+    {"broker", NULL, "", "Show version, uptime and time", 0, 0, COMMAND_ROWS, broker},
     {"broker", "stats", "", "Show how many connections, sessions, subscriptions and messages there are", 0, 0,
      COMMAND_LOOKS, broker_stats},
     {"broker", "metrics", "", "Show everything that was counted since the start", 0, 0, COMMAND_LOOKS,
      broker_metrics},
-    {"vm", NULL, "", "Show memory, threads and open files of the process", 0, 0, COMMAND_LOOKS, vm},
-    {"vm", "memory", "", "Same as vm", 0, 0, COMMAND_LOOKS, vm},
-    {"memory", NULL, "", "Same as vm", 0, 0, COMMAND_LOOKS, vm},
-    {"storage", NULL, "", "Show the size of the store, and how long its commits take", 0, 0, COMMAND_LOOKS,
+    {"vm", NULL, "", "Show memory, threads and open files of the process", 0, 0, COMMAND_ROWS, vm},
+    {"vm", "memory", "", "Same as vm", 0, 0, COMMAND_ROWS, vm},
+    {"memory", NULL, "", "Same as vm", 0, 0, COMMAND_ROWS, vm},
+    {"storage", NULL, "", "Show the size of the store, and how long its commits take", 0, 0, COMMAND_ROWS,
      storage},
-    {"log", "level", "", "Show the log level", 0, 0, COMMAND_LOOKS, log_level_show},
+    {"log", "level", "", "Show the log level", 0, 0, COMMAND_ROWS, log_level_show},
     {"log", "set-level", "<level>", "Set the log level until the node stops", 1, 1, COMMAND_CHANGES,
      log_level_set},
     {"log", "primary-level", "[<level>]", "Show or set the log level", 0, 1, COMMAND_CHANGES, log_level_set},
-    {"log", "handlers", "list", "Show where the log goes, and how many lines were lost", 1, 1, COMMAND_LOOKS,
+    {"log", "handlers", "list", "Show where the log goes, and how many lines were lost", 1, 1, COMMAND_ROWS,
      log_handlers},
     {"pem_cache", "clean", "[all|node]", "Read changed certificates now, instead of within seconds", 0, 1,
      COMMAND_CHANGES, pem_cache_clean},

@@ -22,11 +22,27 @@ static void limits_put(struct text *out, const struct overload_limits *l)
     }
 }
 
+static void rows_put(struct call *c, bool is_on)
+{
+    for (uint32_t i = 0; i < io_workers(c->env->conf.io); i++) {
+        struct overload o;
+        shard_ask(c->env->conf.io, i, load_call, &o);
+        call_row_put(c, json_pack("{sb so ss so so so?}", "enable", is_on, "worker", json_of_u64(i), "level",
+                                  overload_level_name((enum overload_level)o.level), "lag_ms",
+                                  json_of_u64(o.lag_ms), "memory", json_of_u64(o.memory_bytes), "since",
+                                  o.since_ms ? json_of_time(o.since_ms) : NULL));
+    }
+}
+
 static void status(struct call *c)
 {
     const struct overload_limits *limits = &node_settings(c->env->conf.node)->overload;
     struct text *out = &c->out;
     char since[TEXT_TIME_N];
+    if (call_has(c, "--json")) {
+        rows_put(c, limits->is_on);
+        return;
+    }
     text_printf(out, "Overload protection is %s\n", limits->is_on ? "enabled" : "disabled");
     if (!limits->is_on)
         return;
@@ -41,8 +57,8 @@ static void status(struct call *c)
 }
 
 const struct command commands_overload[] = {
-    {"olp", NULL, "", "Show whether the node is overloaded, and what it gives up", 0, 0, COMMAND_LOOKS,
+    {"olp", NULL, "", "Show whether the node is overloaded, and what it gives up", 0, 0, COMMAND_ROWS,
      status},
-    {"olp", "status", "", "Same as olp", 0, 0, COMMAND_LOOKS, status},
+    {"olp", "status", "", "Same as olp", 0, 0, COMMAND_ROWS, status},
     {0},
 };

@@ -4,8 +4,11 @@
 
 static void info(struct call *c)
 {
-    text_printf(&c->out, "Number of retained messages: %llu\n",
-                (unsigned long long)store_count(c->env->conf.store, STORE_RETAINED));
+    const uint64_t count = store_count(c->env->conf.store, STORE_RETAINED);
+    if (call_has(c, "--json"))
+        call_row_put(c, json_pack("{so}", "count", json_of_u64(count)));
+    else
+        text_printf(&c->out, "Number of retained messages: %llu\n", (unsigned long long)count);
 }
 
 /* Those that match the first argument, all without one: an operator wants to see those under $ too. */
@@ -80,7 +83,7 @@ static void clean(struct call *c)
 }
 
 const struct command commands_retainer[] = {
-    {"retainer", "info", "", "Show how many retained messages there are", 0, 0, COMMAND_LOOKS, info},
+    {"retainer", "info", "", "Show how many retained messages there are", 0, 0, COMMAND_ROWS, info},
     {"retainer", "topics", "[<filter>]", "List the topics of retained messages", 0, 1, COMMAND_LOOKS, topics},
     {"retainer", "clean", "[<topic or filter>]",
      "Delete retained messages on all nodes: those that match, or all", 0, 1, COMMAND_CHANGES, clean},

@@ -248,7 +248,7 @@ const struct command commands_topics[] = {
     {"routes", "list", "", "Same as topics list", 0, 0, COMMAND_LOOKS, topics_list},
     {"routes", "show", "<topic>", "Same as topics show", 1, 1, COMMAND_LOOKS, topics_show},
     {"exclusive", "list", "", "List the exclusive subscriptions of this node and who has them", 0, 0,
-     COMMAND_NODES | COMMAND_JSON, exclusive_list},
+     COMMAND_ROWS, exclusive_list},
     {"subscriptions", "list", "", "List all subscriptions", 0, 0, COMMAND_LISTS, subs_list_all},
     {"subscriptions", "show", "<clientid>", "Show the subscriptions of a client", 1, 1, COMMAND_FINDS,
      subs_show},

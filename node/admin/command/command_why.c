@@ -133,6 +133,12 @@ static void put_event(struct text *out, const json_t *e)
     text_add(out, "\n");
 }
 
+/* The first word is a client id or a topic, whatever it looks like; so is the one behind "topic". */
+static bool wants_json(const struct call *c)
+{
+    return c->args_n % 2 == 0 && strcmp(c->args[c->args_n - 1], "--json") == 0;
+}
+
 static void put_answer(struct call *c, const json_t *answer)
 {
     struct text *out = &c->out;
@@ -140,6 +146,11 @@ static void put_answer(struct call *c, const json_t *answer)
     const char *watched = json_str(answer, "watched_since"), *since = json_str(answer, "complete_since");
     size_t i;
     json_t *e;
+    if (wants_json(c)) {
+        json_line_put(out, json_incref((json_t *)(uintptr_t)answer));
+        c->status = json_array_size(json_object_get(answer, "missing")) > 0;
+        return;
+    }
     put(out, answer, "sentence");
     text_add(out, "\n");
     put_findings(out, json_object_get(answer, "findings"));
@@ -216,21 +227,25 @@ static void ask(struct call *c, const char *client, const char *topic)
 
 static void of_client(struct call *c)
 {
-    bool has_topic = c->args_n == 3 && strcmp(c->args[1], "topic") == 0;
-    if (c->args_n == 1 || has_topic)
+    const uint32_t n = c->args_n - wants_json(c);
+    bool has_topic = n == 3 && strcmp(c->args[1], "topic") == 0;
+    if (n == 1 || has_topic)
         ask(c, c->args[0], has_topic ? c->args[2] : "");
     else
-        call_fail(c, "Usage: why client CLIENTID [topic TOPIC]");
+        call_fail(c, "Usage: why client CLIENTID [topic TOPIC] [--json]");
 }
 
 static void of_topic(struct call *c)
 {
-    ask(c, "", c->args[0]);
+    if (c->args_n == 1 || wants_json(c))
+        ask(c, "", c->args[0]);
+    else
+        call_fail(c, "Usage: why topic TOPIC [--json]");
 }
 
 const struct command commands_why[] = {
-    {"why", "client", "<clientid> [topic <topic>]",
-     "Say why a client does not connect, or a message does not reach it", 1, 3, COMMAND_LOOKS, of_client},
-    {"why", "topic", "<topic>", "Say who gets messages to a topic", 1, 1, COMMAND_LOOKS, of_topic},
+    {"why", "client", "<clientid> [topic <topic>] [--json]",
+     "Say why a client does not connect, or a message does not reach it", 1, 4, COMMAND_LOOKS, of_client},
+    {"why", "topic", "<topic> [--json]", "Say who gets messages to a topic", 1, 2, COMMAND_LOOKS, of_topic},
     {0},
 };

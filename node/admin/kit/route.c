@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/kit/route.h"
 
+#include "proto/base/check.h"
 #include "proto/base/mem.h"
 #include "proto/topic/utf8.h"
 
+#include <event2/http.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 const char *api_method_name(enum api_method m)
@@ -115,4 +118,16 @@ bool api_body_check(const struct api_route *r, const json_t *body, struct text *
     bool is_good = api_shape_check(&(struct api_shape){.fields = items}, o, why);
     json_decref(o);
     return is_good;
+}
+
+char *api_path_fill(const char *path, const char *argument)
+{
+    const char *hole = strstr(path, "{}");
+    char *filled;
+    if (!hole)
+        return mem_text(path);
+    char *encoded = evhttp_uriencode(argument, -1, 0);
+    CHECK(encoded && asprintf(&filled, "%.*s%s%s", (int)(hole - path), path, encoded, hole + 2) >= 0);
+    free(encoded);
+    return filled;
 }

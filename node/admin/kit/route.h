@@ -95,5 +95,8 @@ const struct api_route *api_route_find(enum api_method method, const char *path,
 
 /* A part of an address without its %XX, from malloc(), NUL-terminated; NULL: not well formed. */
 char *api_decode(const char *p, size_t n, size_t *out_n);
+/* Returns the path with `argument`, percent-encoded, in the place of its "{}", if it has one. From malloc().
+ */
+char *api_path_fill(const char *path, const char *argument);
 
 #endif

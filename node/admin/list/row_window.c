@@ -117,15 +117,6 @@ void row_window_answer(struct row_window *w, json_t *count)
 
 /* ---- rows that are already JSON ------------------------------------------------------------------- */
 
-static bool row_has(const struct api_shape *shape, const json_t *row, struct bytes part)
-{
-    for (const struct api_field *f = shape->fields; f->name; f++)
-        if (f->type == API_STRING && strcmp(f->name, "node") != 0 &&
-            search_finds(part, json_bytes(row, f->name)))
-            return true;
-    return false;
-}
-
 void row_window_arrange(const struct api_call *c, json_t *rows)
 {
     const struct bytes part = json_bytes(c->query, "search");
@@ -135,7 +126,7 @@ void row_window_arrange(const struct api_call *c, json_t *rows)
         size_t i;
         json_array_clear(rows);
         json_array_foreach (all, i, row)
-            if (row_has(c->route->shape, row, part))
+            if (search_finds_in_row(part, row, c->route->shape))
                 json_push(rows, json_incref(row));
         json_decref(all);
     }

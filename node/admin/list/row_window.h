@@ -55,8 +55,7 @@ bool row_window_is_full(const struct row_window *w);
  * offered records, or unknown if the window is full. */
 void row_window_answer(struct row_window *w, json_t *count);
 
-/* Removes the rows without the query's `search` from an array, and sorts it as the query asks. The fields
- * that are searched are the texts of the route's shape, except `node`. */
+/* Removes the rows without the query's `search` from an array, and sorts it as the query asks. */
 void row_window_arrange(const struct api_call *c, json_t *rows);
 
 #endif

@@ -45,3 +45,23 @@ bool search_finds(struct bytes part, struct bytes text)
     }
     return false;
 }
+
+static bool is_time(const struct api_shape *shape, const char *name)
+{
+    for (const struct api_field *f = shape ? shape->fields : NULL; f && f->name; f++)
+        if (f->type == API_TIME && strcmp(f->name, name) == 0)
+            return true;
+    return false;
+}
+
+bool search_finds_in_row(struct bytes part, json_t *row, const struct api_shape *shape)
+{
+    const char *name;
+    json_t *v;
+    json_object_foreach (row, name, v)
+        if (json_is_string(v) && strcmp(name, "node") != 0 &&
+            search_finds(part, bytes_of(json_string_value(v), json_string_length(v))) &&
+            !is_time(shape, name))
+            return true;
+    return false;
+}

@@ -14,12 +14,17 @@ static struct rule_registry *registry_of(const struct call *c)
     return c->env->conf.rule_registry;
 }
 
+static const char *state_of(const struct rule_entry *r)
+{
+    return !r->rule ? "broken" : r->rule->is_enabled ? "on" : "off";
+}
+
 static void line_put(struct call *c, const struct rule_entry *r)
 {
     static const enum rule_counter counters[] = {RULE_COUNT_MATCHED, RULE_COUNT_PASSED, RULE_COUNT_EXCEPTION,
                                                  RULE_COUNT_SUCCESS, RULE_COUNT_FAILED};
     const char *sql = json_str(r->record, "sql");
-    const char *state = !r->rule ? "broken" : r->rule->is_enabled ? "on" : "off";
+    const char *state = state_of(r);
     if (call_has(c, "--json")) {
         json_t *row = json_pack("{ss ss ss?}", "id", r->id, "state", state, "sql", sql);
         for (size_t i = 0; i < sizeof counters / sizeof counters[0]; i++)
@@ -145,8 +150,33 @@ static void rows_put(struct call *c, const char *what, json_t *rows)
     json_decref(rows);
 }
 
+/* A rule of the configuration may be on some nodes only, so a node without it writes nothing. */
+static void show_json(struct call *c)
+{
+    const struct rule_entry *r = rule_registry_find(registry_of(c), c->args[0]);
+    const char *node = node_conf(c->env->conf.node)->name;
+    uint64_t queued;
+    if (!r)
+        return;
+    json_t *row = json_pack("{ss ss}", "id", r->id, "state", state_of(r));
+    json_object_update_missing(row, (json_t *)(uintptr_t)r->record);
+    json_object_del(row, "stamp");
+    for (int t = 0; r->rule && t < RULE_COUNTERS; t++)
+        json_put(row, rule_counter_name((enum rule_counter)t),
+                 json_of_u64(rule_registry_counter(registry_of(c), r, (enum rule_counter)t)));
+    if (!r->rule)
+        json_put(row, "error", json_of_str(r->error));
+    json_put(row, "stalled_actions", rule_health_stalls(registry_of(c), r, node, &queued));
+    json_put(row, "last_failures", rule_health_failures(registry_of(c), r, node));
+    call_row_put(c, row);
+}
+
 static void show(struct call *c)
 {
+    if (c->args_n > 1) {
+        show_json(c);
+        return;
+    }
     const struct rule_entry *r = rule_from_args(c);
     if (!r)
         return;
@@ -228,16 +258,16 @@ static void disable(struct call *c)
 }
 
 const struct command commands_rules[] = {
-    {"rules", "list", "", "List the rules, with what this node has counted of each", 0, 0,
-     COMMAND_NODES | COMMAND_JSON, list},
+    {"rules", "list", "", "List the rules, with what this node has counted of each", 0, 0, COMMAND_ROWS,
+     list},
     {"rules", "actions", "", "List the actions that send to servers, with what waits for them on this node",
-     0, 0, COMMAND_NODES | COMMAND_JSON, actions},
+     0, 0, COMMAND_ROWS, actions},
     {"rules", "discard", "<action>", "Discard the messages of a deleted action that wait on this node", 1, 1,
      COMMAND_CHANGES, discard},
     {"rules", "sources", "", "List the sources that read from other brokers, with their state on this node",
-     0, 0, COMMAND_NODES | COMMAND_JSON, sources},
+     0, 0, COMMAND_ROWS, sources},
     {"rules", "show", "<id>", "Show a rule, with its counters and last failures on this node", 1, 1,
-     COMMAND_LOOKS, show},
+     COMMAND_ROWS, show},
     {"rules", "create", "<id> <sql> [<actions>]",
      "Make a rule on all nodes; actions are JSON, as '[\"http:hook\", {\"function\": \"console\"}]'", 2, 3,
      COMMAND_CHANGES | COMMAND_REPLICATES, create},

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/cli/cli_listing.h"
 
+#include "node/admin/kit/route.h"
 #include "node/admin/kit/text.h"
 #include "node/admin/list/order.h"
 #include "node/admin/list/search.h"
@@ -69,7 +70,7 @@ static enum parsed options_check(struct run *r)
 static enum parsed options_read(struct run *r, const char *const *words, size_t n)
 {
     size_t at = r->listing->verb ? 2 : 1;
-    if (r->listing->flags & LISTING_OF_ONE) {
+    if (r->listing->flags & LISTING_WITH_ARGUMENT) {
         if (at == n)
             return PARSED_OTHER;
         r->argument = words[at++];
@@ -225,21 +226,7 @@ static enum asked pages_print(struct run *r)
         has_next = json_bool(json_object_get(answer, "meta"), "hasnext", false);
         json_decref(values);
     }
-    if (r->printed || !(r->listing->flags & LISTING_OF_ONE))
-        return ASKED;
-    fprintf(stderr, "Not Found.\n");
-    return ASKED_FAILED;
-}
-
-static bool row_has(json_t *row, const char *part)
-{
-    const char *name;
-    json_t *v;
-    json_object_foreach (row, name, v)
-        if (json_is_string(v) && strcmp(name, "node") != 0 &&
-            search_finds(bytes_str(part), json_bytes(row, name)))
-            return true;
-    return false;
+    return ASKED;
 }
 
 static bool all_have(const json_t *rows, const char *field)
@@ -250,16 +237,30 @@ static bool all_have(const json_t *rows, const char *field)
     return true;
 }
 
+static json_t *whole_words(const struct run *r)
+{
+    const struct ctl_listing *l = r->listing;
+    if (l->path) {
+        char *path = api_path_fill(l->path, r->argument);
+        json_t *words = json_pack("[ss]", "api", path);
+        free(path);
+        return words;
+    }
+    json_t *words = json_pack("[ss*]", l->group, l->verb);
+    if (r->argument)
+        json_push(words, json_string_nocheck(r->argument));
+    json_push(words, json_of_str("--json"));
+    json_push(words, json_of_str("--all-nodes"));
+    return words;
+}
+
 /* For rows that come at once, and which nobody has filtered or sorted. */
 static enum asked whole_print(struct run *r)
 {
     const struct ctl_listing *l = r->listing;
     const char *const *o = r->options;
     json_t *values;
-    const enum asked result = ask(r,
-                                  l->path ? json_pack("[ss]", "api", l->path)
-                                          : json_pack("[ssss]", l->group, l->verb, "--json", "--all-nodes"),
-                                  &values);
+    const enum asked result = ask(r, whole_words(r), &values);
     if (result != ASKED)
         return result;
     json_t *rows = json_incref(l->path ? json_array_get(values, 0) : values);
@@ -271,7 +272,7 @@ static enum asked whole_print(struct run *r)
     if (l->source == LISTING_FIGURES && !o[JSON])
         rows = figures_transpose(r, rows);
     for (size_t i = json_array_size(rows); o[SEARCH] && i-- > 0;)
-        if (!row_has(json_array_get(rows, i), o[SEARCH]))
+        if (!search_finds_in_row(bytes_str(o[SEARCH]), json_array_get(rows, i), NULL))
             json_array_remove(rows, i);
     unknown = o[SORT] && !all_have(rows, o[SORT]) ? "--sort" : unknown;
     if (o[SORT])
@@ -304,10 +305,13 @@ bool cli_listing_run(const struct config *conf, const char *const *words, size_t
     const enum asked result = r.listing->source == LISTING_PAGES ? pages_print(&r) : whole_print(&r);
     const char *node;
     json_t *unused;
+    const bool is_absent = result == ASKED && !r.printed && r.listing->flags & LISTING_OF_ONE;
     fflush(stdout);
+    if (is_absent)
+        fprintf(stderr, "Not Found.\n");
     json_object_foreach (result == ASKED_IN_VAIN ? NULL : r.missing, node, unused)
         fprintf(stderr, "Not complete: %s did not answer.\n", node);
-    *status = result != ASKED || json_object_size(r.missing);
+    *status = result != ASKED || is_absent || json_object_size(r.missing);
     json_decref(r.table.columns);
     json_decref(r.missing);
     return result != ASKED_IN_VAIN;

@@ -7,9 +7,14 @@
 #define CLIENT "clientid username connected ip_address node recv_msg_rate send_msg_rate mqueue_len"
 #define SESSION \
     "clientid connected node subscriptions_cnt mqueue_len mqueue_bytes mqueue_dropped expiry_interval"
-#define ALARM    "name node activate_at message"
-#define LISTENER "id bind status/running status/current_connections status/max_connections"
-#define ONE      (LISTING_ON_REQUEST | LISTING_OF_ONE)
+#define ALARM        "name node activate_at message"
+#define LISTENER     "id bind status/running status/current_connections status/max_connections"
+#define SUBSCRIPTION "clientid topic qos nl rh rap node"
+#define RULE         "id node state matched passed failed.exception actions.success actions.failed sql"
+#define WORKER       "node enable worker level lag_ms memory since"
+#define ONE          (LISTING_ON_REQUEST | LISTING_WITH_ARGUMENT | LISTING_OF_ONE)
+#define FIGURES(group_, verb_, path_) \
+    .group = group_, .verb = verb_, .source = LISTING_FIGURES, .path = path_, .flags = LISTING_ON_REQUEST
 #define PAGES(group_, verb_, path_, columns_) \
     .group = group_, .verb = verb_, .source = LISTING_PAGES, .path = path_, .columns = columns_
 #define ARRAY(group_, verb_, path_, columns_) \
@@ -26,9 +31,13 @@ static const struct ctl_listing listings[] = {
      .flags = LISTING_ALWAYS},
     {PAGES("sessions", "list", "/clients", SESSION)},
     {PAGES("sessions", "show", "/clients", SESSION), .argument = "clientid", .flags = ONE},
-    {PAGES("subscriptions", "list", "/subscriptions", "clientid topic qos nl rh rap node")},
+    {PAGES("subscriptions", "list", "/subscriptions", SUBSCRIPTION)},
+    {ARRAY("subscriptions", "show", "/clients/{}/subscriptions", SUBSCRIPTION),
+     .flags = LISTING_ON_REQUEST | LISTING_WITH_ARGUMENT},
     {PAGES("topics", "list", "/topics", "topic node")},
+    {PAGES("topics", "show", "/topics", "topic node"), .argument = "topic", .flags = ONE},
     {PAGES("routes", "list", "/topics", "topic node")},
+    {PAGES("routes", "show", "/topics", "topic node"), .argument = "topic", .flags = ONE},
     {PAGES("retainer", "topics", "/mqtt/retainer/messages", "topic qos payload_size publish_at"),
      .argument = "topic"},
     {PAGES("delayed", "list", "/mqtt/delayed/messages", "msgid node topic qos payload_size expected_at")},
@@ -36,35 +45,43 @@ static const struct ctl_listing listings[] = {
     {PAGES("alarms", "list", "/alarms", ALARM)},
     {PAGES("alarms", "history", "/alarms", "name node activate_at deactivate_at message"),
      .fixed = "activated=false"},
+    {PAGES("bridges", "list", "/bridges", "name node state server out in dropped error")},
     {PAGES("ban", "list", "/banned", "as who by at until reason")},
     {PAGES("slow_subs", "list", "/slow_subscriptions", "timespan clientid topic node last_update_time")},
     {PAGES("devices", "list", "/authentication/password_based:built_in_database/users",
            "user_id is_superuser"),
      .argument = "like_user_id", .flags = LISTING_ON_REQUEST},
     {ARRAY("admins", "list", "/users", "username role description")},
+    {ARRAY("api_keys", "list", "/api_key", "name api_key role enable expired_at desc"),
+     .flags = LISTING_ALWAYS},
     {ARRAY("listeners", NULL, "/listeners", LISTENER), .flags = LISTING_ON_REQUEST},
     {ARRAY("listeners", "list", "/listeners", LISTENER), .flags = LISTING_ON_REQUEST},
     {ARRAY("topic_metrics", "list", "/mqtt/topic_metrics",
            "topic metrics/messages.in.count metrics/messages.out.count metrics/messages.dropped.count "
            "create_time")},
     {ARRAY("trace", "list", "/trace", "name type status start_at end_at"), .flags = LISTING_ON_REQUEST},
-    {COMMAND("rules", "list",
-             "id node state matched passed failed.exception actions.success actions.failed sql")},
+    {COMMAND("rules", "list", RULE)},
+    {COMMAND("rules", "show", RULE), .flags = ONE},
     {COMMAND("rules", "actions", "id node state queuing success failed retried dropped why")},
     {COMMAND("rules", "sources", "id node state received why")},
-    {COMMAND("bridges", "list", "name node state server out in dropped why")},
     {COMMAND("exclusive", "list", "topic clientid node")},
     {COMMAND("acl", "list", "node from line refused entry"), .flags = LISTING_ON_REQUEST},
-    {.group = "broker",
-     .verb = "stats",
-     .source = LISTING_FIGURES,
-     .path = "/stats",
-     .flags = LISTING_ON_REQUEST},
-    {.group = "broker",
-     .verb = "metrics",
-     .source = LISTING_FIGURES,
-     .path = "/metrics",
-     .flags = LISTING_ON_REQUEST},
+    {COMMAND("status", NULL, "node version state"), .flags = LISTING_ON_REQUEST},
+    {COMMAND("broker", NULL, "node version uptime datetime"), .flags = LISTING_ON_REQUEST},
+    {COMMAND("log", "level", "node level"), .flags = LISTING_ON_REQUEST},
+    {COMMAND("log", "handlers", "node id level destination status lost"),
+     .flags = LISTING_ON_REQUEST | LISTING_WITH_ARGUMENT},
+    {COMMAND("retainer", "info", "node count"), .flags = LISTING_ON_REQUEST},
+    {COMMAND("olp", NULL, WORKER), .flags = LISTING_ON_REQUEST},
+    {COMMAND("olp", "status", WORKER), .flags = LISTING_ON_REQUEST},
+    {FIGURES("broker", "stats", "/stats")},
+    {FIGURES("broker", "metrics", "/metrics")},
+    {FIGURES("cluster", "metrics", NULL)},
+    {FIGURES("auth", NULL, NULL)},
+    {FIGURES("vm", NULL, NULL)},
+    {FIGURES("vm", "memory", NULL)},
+    {FIGURES("memory", NULL, NULL)},
+    {FIGURES("storage", NULL, NULL)},
 };
 
 const struct ctl_listing *ctl_listing_find(const char *const *words, size_t n)

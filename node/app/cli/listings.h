@@ -10,19 +10,20 @@
 enum listing_source {
     LISTING_PAGES,   /* a paged call of the HTTP API, which sorts and searches */
     LISTING_ARRAY,   /* a call of the HTTP API that returns all rows */
-    LISTING_FIGURES, /* a call with one object for each node: the table has a column for each */
+    LISTING_FIGURES, /* a call, or without a path the command: one object and one column for each node */
     LISTING_COMMAND, /* the command itself, with COMMAND_JSON */
 };
 enum listing_flags {
-    LISTING_ON_REQUEST = 1, /* without an option, a terminal gets the node's own text too */
-    LISTING_ALWAYS = 2,     /* the node has no text of its own: a pipe gets the table too */
-    LISTING_OF_ONE = 4,     /* needs its argument, and fails without a row */
+    LISTING_ON_REQUEST = 1,    /* without an option, a terminal gets the node's own text too */
+    LISTING_ALWAYS = 2,        /* the node has no text of its own: a pipe gets the table too */
+    LISTING_WITH_ARGUMENT = 4, /* the word behind the command is its argument, whatever it looks like */
+    LISTING_OF_ONE = 8,        /* fails without a row */
 };
 
 struct ctl_listing {
     const char *group, *verb; /* verb NULL: none */
     enum listing_source source;
-    const char *path;
+    const char *path;     /* "{}" stands for the argument */
     const char *columns;  /* of the table, with blanks between them */
     const char *argument; /* the query parameter that the command's argument gives; NULL: it has none */
     const char *fixed;    /* NAME=VALUE; NULL: none */
