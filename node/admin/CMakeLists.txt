@@ -125,6 +125,7 @@ covey_library(NAME node_admin SOURCES
   replica/catch_up.c
   replica/change.c
   replica/conflicts.c
+  replica/first_contact.c
   replica/home.c
   replica/items.c
   replica/left_out.c
@@ -152,6 +153,7 @@ covey_library(NAME node_admin SOURCES
   switches/api_switches.c
   switches/shut_out.c
   switches/switch_file.c
+  switches/switch_table.c
   timeline/api_timeline.c
   timeline/timeline.c
   timeline/timeline_events.c

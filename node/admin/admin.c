@@ -7,6 +7,7 @@
 #include "node/admin/replica/acl_follower.h"
 #include "node/admin/rules/rule_registry.h"
 #include "node/admin/ctl_server.h"
+#include "node/admin/switches/switch_table.h"
 #include "node/admin/timeline/timeline.h"
 #include "node/admin/topics/topic_tree.h"
 #include "node/admin/watch.h"
@@ -100,6 +101,10 @@ static enum err admin_open(struct admin *a)
     a->env.timeline = timeline_new(a->env.conf.data_dir, node->name, node->version, a->env.conf.log);
     a->env.herald = herald_new(&a->env);
     a->watch = watch_new(&a->env);
+    if (a->env.switches)
+        switch_table_apply(a->env.switches);
+    if (!a->env.conf.may_lack_switches)
+        io_accept_begin(a->env.conf.io);
     a->has_thread = pthread_create(&a->thread, NULL, admin_main, a) == 0;
     return a->has_thread ? OK : ERR_LIMIT;
 }

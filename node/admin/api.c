@@ -14,7 +14,7 @@
 #include "node/admin/rules/rule_registry.h"
 #include "node/admin/serve.h"
 #include "node/admin/replica/acl_follower.h"
-#include "node/admin/switches/switches.h"
+#include "node/admin/switches/switch_table.h"
 #include "node/admin/timeline/timeline.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
@@ -312,7 +312,6 @@ static void on_linked(void *ctx)
 {
     struct api *a = ctx;
     replica_look(a->replica);
-    switches_pull(a);
 }
 
 /* ---- life ----------------------------------------------------------------------------------------- */
@@ -323,7 +322,6 @@ static void on_rates(evutil_socket_t fd, short what, void *arg)
     (void)fd;
     (void)what;
     rule_registry_sample_rates(a->env->conf.rule_registry);
-    switches_pull(a);
 }
 
 static void on_accounts(void *ctx, const struct account_table *t)
@@ -350,6 +348,7 @@ struct api *api_new(struct admin_env *env)
                                                     .offload = a->offload,
                                                     .base = env->base,
                                                     .conflicts = &env->conflicts});
+    env->switches = a->switches = switch_table_new(env, a->offload);
     accounts_watch(a->accounts, on_accounts, env->conf.rule_registry);
     static const struct timeval rates = {RATE_INTERVAL_S, 0};
     a->rates = event_new(env->base, -1, EV_PERSIST, on_rates, a);
@@ -361,7 +360,8 @@ struct api *api_new(struct admin_env *env)
         a->peers = peers_new(&(struct peers_conf){env, a->offload, serve, on_linked, a});
         a->limits_sync = limits_sync_new(env, a->peers);
         a->replica = replica_new(
-            env, a->peers, &(struct items_places){a->accounts, a->tokens, a->history, &a->guard, a->devices});
+            env, a->peers,
+            &(struct items_places){a->accounts, a->tokens, a->history, &a->guard, a->devices, a->switches});
     }
     a->monitor = monitor_new(env, a->history, a->replica);
     device_import_resume(a);
@@ -373,6 +373,7 @@ void api_free(struct api *a)
     if (!a)
         return;
     a->env->api = NULL;
+    a->env->switches = NULL;
     __atomic_store_n(&a->is_stopping, 1, __ATOMIC_RELAXED);
     peers_stop(a->peers);
     limits_sync_free(a->limits_sync);
@@ -391,6 +392,7 @@ void api_free(struct api *a)
     history_free(a->history);
     event_free(a->rates);
     tokens_free(a->tokens);
+    switch_table_free(a->switches);
     devices_free(a->devices);
     accounts_free(a->accounts);
     free(a);

@@ -22,10 +22,10 @@ struct api {
     struct offload *import_thread; /* NULL until the first import */
     struct list imports;           /* of users, see device_import.h */
     uint32_t imports_n;
-    bool is_pulling_switches;
     int is_stopping; /* atomic: trials and imports are given up */
     struct accounts *accounts;
     struct devices *devices;
+    struct switch_table *switches;
     struct tokens *tokens;
     struct logins *logins;
     struct guard guard;

@@ -25,6 +25,7 @@ struct herald;
 struct registry;
 struct rule_registry;
 struct store;
+struct switch_table;
 struct timeline;
 struct topic_tree;
 struct traces;
@@ -61,6 +62,7 @@ struct admin_conf {
     const struct cluster_view_ops *cluster;    /* NULL: the node is alone; else it outlives the admin */
     const char *cluster_name;
     bool had_members;        /* the store knew other nodes at the start */
+    bool may_lack_switches;  /* see replica/first_contact.h */
     const char *secret_file; /* of the cluster; NULL or "": none */
     uint32_t drain_rate;     /* clients a second where the command names none */
     const char *ctl_socket;
@@ -95,10 +97,11 @@ struct admin_env {
     struct figures figures;
     struct alarms alarms;
     struct conflicts conflicts;
-    uint64_t started_ms;       /* monotonic, of the node's start */
-    struct certs *https_certs; /* NULL: there is no HTTPS */
-    struct accounts *accounts; /* of the API; NULL: there is none */
-    struct api *api;           /* NULL: HTTP is off */
+    uint64_t started_ms;           /* monotonic, of the node's start */
+    struct certs *https_certs;     /* NULL: there is no HTTPS */
+    struct accounts *accounts;     /* of the API; NULL: there is none */
+    struct api *api;               /* NULL: HTTP is off */
+    struct switch_table *switches; /* NULL: HTTP is off */
     struct timeline *timeline;
     struct topic_tree *topic_tree;     /* NULL: nobody looks at it */
     struct herald *herald;             /* NULL: $SYS is not published */

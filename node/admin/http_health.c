@@ -74,6 +74,8 @@ static void readyz(struct admin_env *env, const char *query, struct http_answer 
     enum registry_state state = registry_state(env->conf.registry);
     if (state == REGISTRY_FILLING || (state == REGISTRY_BEHIND && acl_has_made(env->conf.acl_file)))
         reason_put(out, "the users and ACL entries of devices are still coming");
+    else if (env->conf.may_lack_switches && io_defers_accept(env->conf.io))
+        reason_put(out, "the node is new, and waits for the first answers of its cluster");
     if (env->conf.cluster)
         cluster_judge(env->conf.cluster, out);
     text_add(&out->body, out->status == 200 ? "ok\n" : "\n");

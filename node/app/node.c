@@ -68,6 +68,7 @@ struct parts {
     struct notify *notify; /* NULL: no service manager listens */
     uint64_t boot_wall_ms;
     struct boot boot;
+    bool may_lack_switches;
     bool has_clients; /* it has started */
     struct goodbye goodbye;
 };
@@ -228,6 +229,15 @@ static enum err cluster_make(struct parts *p)
     return cluster_io_new(&p->cluster, &cc);
 }
 
+/* A new node may lack a switch of its cluster (node/admin/replica/first_contact.h). With the shared ACL in
+ * force, it refuses all clients until it has the records. */
+static bool may_lack_switches(const struct parts *p)
+{
+    return registry_state(p->registry) == REGISTRY_BEHIND && !has_members(p->node) &&
+           !acl_has_made(p->acl_file) &&
+           (p->conf->auth.database == CONFIG_AUTO || p->conf->authorization.database == CONFIG_AUTO);
+}
+
 static enum err io_part_start(struct parts *p)
 {
     const struct generation *g = reload_generation(p->reload);
@@ -239,8 +249,10 @@ static enum err io_part_start(struct parts *p)
         .cluster = p->cluster,
         .plugins = supervisor_ops(p->supervisor),
         .commit_interval_ms = (uint32_t)((p->conf->storage.commit_interval_us + 999) / 1000),
+        .defers_accept = p->conf->http.enable || p->conf->https.enable, /* until the switches are in force */
         .log = p->log,
     };
+    p->may_lack_switches = may_lack_switches(p); /* before the first link adds a member */
     enum err e = io_new(&p->io, &ic);
     if (e == OK)
         e = authn_start(p->authn, to_worker, p);
@@ -331,6 +343,7 @@ static enum err admin_start(struct parts *p)
         .replication = replication_ops(p->replication),
         .cluster_name = p->conf->cluster.name,
         .had_members = has_members(p->node),
+        .may_lack_switches = p->may_lack_switches,
         .secret_file = p->conf->cluster.secret_file,
         .drain_rate = (uint32_t)p->conf->cluster.drain_rate,
         .data_dir = p->conf->node.data_dir,

@@ -243,6 +243,10 @@ static void on_accept_event(evutil_socket_t fd, short what, void *arg)
 
     (void)what;
     worker_enter(a->worker);
+    if (unlikely(a->worker->io->defers_accept)) {
+        pause_accepting(a);
+        return;
+    }
     while (left-- > 0) {
         struct sockaddr_storage addr;
         socklen_t n = sizeof addr;

@@ -57,6 +57,7 @@ enum err io_new(struct io **out, const struct io_conf *conf)
     io->conf = *conf;
     if (!io->conf.commit_interval_ms)
         io->conf.commit_interval_ms = 2;
+    io->defers_accept = conf->defers_accept;
     io->log = conf->log;
     io->node = conf->node;
     io->statm_fd = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
@@ -348,6 +349,16 @@ enum err io_listener_start(struct io *io, const char *name)
 enum err io_listener_stop(struct io *io, const char *name)
 {
     return listener_do(io, name, stop_locked);
+}
+
+bool io_defers_accept(const struct io *io)
+{
+    return io->defers_accept;
+}
+
+void io_accept_begin(struct io *io)
+{
+    io->defers_accept = false;
 }
 
 void io_certs_check(struct io *io)

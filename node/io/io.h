@@ -29,6 +29,7 @@ struct io_conf {
     struct cluster_io *cluster; /* where mail for the cluster thread goes; NULL: the node is alone */
     const struct plugin_ops *plugins;
     uint32_t commit_interval_ms; /* how long what nobody waits for may gather; 0: 2 */
+    bool defers_accept;          /* new connections stay in the backlog until io_accept_begin() */
     struct log_sink *log;
 };
 
@@ -94,6 +95,10 @@ struct io_listener_info {
     uint64_t rate_pauses;         /* times accepting paused for conn_rate_max */
     uint64_t shut_before_connect; /* time-out or closed without a CONNECT */
 };
+
+/* Any thread. See io_conf.defers_accept; the listeners accept from the next tick on. */
+bool io_defers_accept(const struct io *io);
+void io_accept_begin(struct io *io);
 
 /* Any thread but a worker's; they wait for the workers. */
 uint32_t io_listeners(const struct io *io);

@@ -14,6 +14,7 @@ struct io {
     void *look_ctx;
     int statm_fd;            /* of /proc/self/statm; -1: none */
     _Atomic uint64_t memory; /* bytes that the process holds, as last looked at by worker 0 */
+    _Atomic bool defers_accept;
     uint32_t workers_n;
     struct worker *workers;
     uint32_t listeners_n;

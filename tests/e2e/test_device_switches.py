@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """The switches that turn on the users and the ACL of devices without an edit of the configuration."""
+import glob
 import os
 import unittest
 from typing import Any
 
+import wire
 from api import Api, ApiClusterCase
 from harness import until
 
@@ -39,8 +41,10 @@ class Switches(ApiClusterCase):
 
         nodes[2].kill()
         answer = api.put("/device_switches/authentication", {"enable": True})
-        self.assertEqual((answer.status, answer.headers["Covey-Missing"]), (204, nodes.name(2)))
-        self.assertEqual(nodes[1].cli("ctl", "devices", "switch", "authorization", "on").stdout, f"ok\nNo answer from {nodes.name(2)}.\n")
+        self.assertEqual((answer.status, answer.headers["Covey-Pending"]), (204, nodes.name(2)))
+        done = nodes[1].cli("ctl", "devices", "switch", "authorization", "on")
+        self.assertEqual(done.stdout, "ok\n")
+        self.assertIn(f"{nodes.name(2)} does not answer", done.stderr)
         press.subscribe("other", expect=[0x87])
         press.subscribe("press/1")
         nodes[2].start()
@@ -68,6 +72,72 @@ class Switches(ApiClusterCase):
             file.write('{"authentication": {"enab')
         self.assertEqual(node.cli("ctl", "reload").returncode, 0)
         self.assertEqual(self.code(node), 0x87)
+
+    def test_a_backup_has_them(self) -> None:
+        source, target, bare = self.api_node(), self.api_node(), self.node()
+        backup = os.path.join(source.dir, "backup")
+        self.assertEqual(source.api.post(USERS, {"user_id": "press", "password": "secret"}).status, 201)
+        self.assertEqual(source.api.put("/device_switches/authentication", {"enable": True}).status, 204)
+        self.assertIn(", 1 switches that are on", source.cli("ctl", "export", backup).stdout)
+        self.assertEqual(target.cli("ctl", "import", backup).returncode, 0)
+        self.assertEqual([self.code(target), self.code(target, username="press", password=b"secret")], [0x87, 0])
+        target.stop()
+        os.remove(os.path.join(target.data, "device_switches"))     # the store has the switch
+        target.start()
+        self.assertEqual(self.code(target), 0x87)
+        done = bare.cli("ctl", "import", backup)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("The switches need the HTTP API", done.stdout)
+
+    def two_nodes(self) -> Any:
+        """The first one runs, without seeds. The second one has never been started."""
+        each = {i: {"dashboard.listeners.http.bind": f"127.0.0.1:{self.http_port()}"} for i in range(2)}
+        nodes = self.cluster(2, {"dashboard.listeners.http.enable": True}, each=each, start=False)
+        nodes[0].configure({**nodes[0].settings, "cluster.static.seeds": ""})
+        return nodes.start([0])
+
+    def test_a_new_node_admits_nobody_before_it_has_them(self) -> None:
+        nodes = self.two_nodes()
+        self.assertEqual(nodes[0].cli("ctl", "devices", "switch", "authentication", "on").stdout, "ok\n")
+        nodes[0].freeze()
+        nodes[1].start()
+        with nodes[1].client() as client:
+            client.send(wire.connect("early"))
+            ready = Api(int(nodes[1].settings["dashboard.listeners.http.bind"].rpartition(":")[2])).raw("GET", "/readyz")
+            nodes[0].thaw()
+            self.assertEqual(client.recv(timeout=WAIT).reason, 0x87)
+        self.assertIn("waits for the first answers", str(ready))
+
+    def test_a_node_that_joins_gives_up_its_own(self) -> None:
+        nodes = self.two_nodes()
+        self.assertEqual(nodes[0].cli("ctl", "devices", "switch", "authorization", "on").stdout, "ok\n")
+        nodes[1].configure({**nodes[1].settings, "cluster.static.seeds": ""})
+        nodes[1].start()
+        self.assertEqual(nodes[1].cli("ctl", "devices", "switch", "authentication", "on").stdout, "ok\n")
+        self.assertIn("switches that are on (1): authentication", nodes[1].cli("ctl", "cluster", "join", nodes.addresses[0]).stderr)
+        until(lambda: self.code(nodes[1]) == 0, WAIT, nodes.log)
+        for node in nodes:
+            self.connected(node).subscribe("any", expect=[0x87])
+        saved, = glob.glob(os.path.join(nodes[1].data, "left-out-*.export"))
+        self.assertEqual(nodes[1].cli("ctl", "import", saved).returncode, 0)
+        until(lambda: [self.code(node) for node in nodes] == [0x87] * 2, WAIT, nodes.log)
+
+    def test_a_node_that_does_not_follow_is_named(self) -> None:
+        """COVEY_RELEASED may name the program of 0.1.0 for that node."""
+        nodes = self.two_nodes()
+        nodes[1].program = os.environ.get("COVEY_RELEASED")
+        if not nodes[1].program:
+            nodes[1].configure({**nodes[1].settings, "authentication.built_in_database": False})
+        nodes[1].start()
+        nodes.await_linked()
+        until(lambda: nodes[0].cli("ctl", "cluster", "pending").stdout == "", WAIT, nodes.log)
+        done = nodes[0].cli("ctl", "devices", "switch", "authentication", "on")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn(f"{nodes.name(1)} does not follow", done.stdout)
+        self.assertEqual([self.code(node) for node in nodes], [0x87, 0])
+        self.assertEqual(nodes[0].cli("ctl", "devices", "add", "press", "a long secret").returncode, 0)
+        until(lambda: "press" in nodes[1].cli("ctl", "devices", "list").stdout, WAIT, nodes.log)
+        self.assertNotIn("damaged", nodes[1].log())
 
 
 if __name__ == "__main__":

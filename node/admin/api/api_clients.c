@@ -6,7 +6,7 @@
 #include "node/admin/kit/when.h"
 #include "node/admin/list/columns.h"
 #include "node/admin/routes.h"
-#include "node/admin/switches/switches.h"
+#include "node/admin/switches/shut_out.h"
 #include "node/admin/walk.h"
 #include "proto/base/mem.h"
 
@@ -227,7 +227,7 @@ static void walk_all(struct api_call *c)
     struct walk *w = c->state;
     struct session_filter *f = w->filter = mem_zalloc(sizeof *f);
     w->filter_free = filter_free;
-    const enum device_switch by = switch_find(json_str(c->query, "shut_out_by"));
+    const enum device_switch by = switch_find(json_bytes(c->query, "shut_out_by"));
     f->shut_out = by < SWITCHES ? shut_out_new(c->env, by) : NULL;
     bans_init(&f->ban, 0);
     if (!ban_read(c, &f->ban))

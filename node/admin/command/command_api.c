@@ -39,18 +39,14 @@ void api_request_end(struct api_request *r)
         request_free(r);
 }
 
-static void change_put(struct call *c, const struct api_call *head, const json_t *missing)
+static void change_put(struct call *c, const struct api_call *head)
 {
-    size_t i;
-    json_t *name;
     if (json_str(head->answer, "api_secret"))
         text_printf(&c->out, "%s:%s", json_str(head->answer, "api_key"),
                     json_str(head->answer, "api_secret"));
     else
         text_append(&c->out, c->status ? json_bytes(head->answer, "message") : bytes_str("ok"));
     text_add(&c->out, "\n");
-    json_array_foreach ((json_t *)(uintptr_t)missing, i, name)
-        text_printf(&c->out, "No answer from %s.\n", json_string_value(name));
 }
 
 static void on_answer(void *arg, const json_t *missing)
@@ -63,7 +59,7 @@ static void on_answer(void *arg, const json_t *missing)
     }
     r->call->status = r->head->status >= 300;
     if (r->head->route->method != API_GET) {
-        change_put(r->call, r->head, missing);
+        change_put(r->call, r->head);
         return;
     }
     if (r->head->answer)
@@ -191,7 +187,7 @@ static void change(struct call *c, enum api_method method, const char *path, jso
 void command_device_switch(struct call *c)
 {
     const bool is_on = strcmp(c->args[1], "on") == 0;
-    if (switch_find(c->args[0]) == SWITCHES || (!is_on && strcmp(c->args[1], "off") != 0)) {
+    if (switch_find(bytes_str(c->args[0])) == SWITCHES || (!is_on && strcmp(c->args[1], "off") != 0)) {
         call_fail(c, "Usage: devices switch " SWITCH_NAMES " on|off");
         return;
     }

@@ -6,6 +6,7 @@
 #include "node/admin/kit/act.h"
 #include "node/admin/replica/left_out.h"
 #include "node/admin/rules/export_secrets.h"
+#include "node/admin/switches/switch_table.h"
 #include "node/core/retain/state.h"
 #include "node/io/devices/registry.h"
 #include "proto/base/clock.h"
@@ -29,6 +30,7 @@ enum phase {
     EXPORT_BANS,
     EXPORT_USERS,
     EXPORT_DEVICES = EXPORT_USERS + ACCOUNT_KINDS,
+    EXPORT_SWITCHES,
     EXPORT_END
 };
 
@@ -100,6 +102,8 @@ static void counts_put(struct text *out, const char *verb, const struct transfer
         text_printf(out, ", %llu users and rules of devices", (unsigned long long)n->of[DUMP_DEVICE]);
     if (n->of[DUMP_SOURCE])
         text_printf(out, ", %llu sources", (unsigned long long)n->of[DUMP_SOURCE]);
+    if (n->of[DUMP_SWITCH])
+        text_printf(out, ", %llu switches that are on", (unsigned long long)n->of[DUMP_SWITCH]);
     text_add(out, "\n");
 }
 
@@ -221,6 +225,11 @@ static bool phase_run(struct call *c)
         return bans_write(c);
     case EXPORT_DEVICES:
         return records_write(c, STORE_META, registry_prefix(), device_write);
+    case EXPORT_SWITCHES:
+        for (enum device_switch s = 0; s < SWITCHES; s++)
+            if (switch_is_on(c->env, s))
+                entry_write(c->transfer, DUMP_SWITCH, bytes_str(switch_name(s)), bytes_of(NULL, 0));
+        return false;
     default:
         return records_write(c, STORE_META, bytes_str(account_prefix(phase_kind(c->transfer))),
                              account_write);
@@ -400,6 +409,8 @@ static void import_report(struct call *c, enum err e)
         devices_load_imported(c->env->api->devices, c->env->conf.store);
     else if (n->of[DUMP_DEVICE] && registry_load(c->env->conf.registry, c->env->conf.store) == OK)
         registry_rules_set(c->env->conf.registry, c->env->conf.acl_file, c->env->conf.log);
+    if (n->of[DUMP_SWITCH] && c->env->switches)
+        switch_table_load_imported(c->env->switches);
     if (c->env->api)
         replica_compare(c->env->api->replica);
     counts_put(&c->out, "Imported", n);
@@ -414,6 +425,9 @@ static void import_report(struct call *c, enum err e)
         c->status = 1;
         text_printf(&c->out, "Refused by the limits of this node: %llu\n", (unsigned long long)n->refused);
     }
+    if (n->of[DUMP_SWITCH] && !c->env->switches)
+        call_fail(
+            c, "The switches need the HTTP API, which is off on this node: set built_in_database instead.");
     if (e == ERR_NOSPC)
         call_fail(c, "That is not all: the store cannot be written.");
     else if (e != ERR_NOTFOUND)

@@ -12,6 +12,7 @@
  *     BANS      a BANS message (proto/rpc/messages.h)
  *     USER, KEY, RULE, CONNECTOR, ACTION, SOURCE: name | 0 | JSON (node/admin/kit/account_table.h)
  *     DEVICE    what stands behind registry_prefix() in its key | 0 | its value (node/io/devices/registry.h)
+ *     SWITCH    the name of a switch that is on (node/admin/switches/switch_file.h)
  *     END       be64 number of entries before it
  *
  * A reader refuses another version, a type that it does not know, and what does not end as it should. */
@@ -34,6 +35,7 @@ enum dump_type {
     DUMP_ACTION,
     DUMP_SOURCE,
     DUMP_DEVICE,
+    DUMP_SWITCH,
     DUMP_TYPES
 };
 enum { DUMP_VERSION = 1 };

@@ -3,6 +3,7 @@
 #include "node/admin/command.h"
 #include "node/admin/command/transfer.h"
 #include "node/admin/kit/ask.h"
+#include "node/admin/switches/switch_table.h"
 #include "node/core/publication.h"
 #include "node/core/retain/delayed.h"
 #include "node/core/retain/retained.h"
@@ -78,6 +79,8 @@ bool transfer_check(enum dump_type type, struct bytes entry, struct transfer_cou
         return account_split(entry, &name, &record) && account_is_sound(kind_of(type), name, record);
     case DUMP_DEVICE:
         return account_split(entry, &name, &record) && registry_entry_is_sound(name, record);
+    case DUMP_SWITCH:
+        return switch_find(entry) != SWITCHES;
     case DUMP_BANS:
     case DUMP_END:
     case DUMP_TYPES:
@@ -173,6 +176,10 @@ static void entry_restore(struct shard *sh, enum dump_type type, struct bytes en
         break;
     case DUMP_DEVICE:
         device_put_back(sh, entry, counts);
+        break;
+    case DUMP_SWITCH:
+        switch_restore(&sh->persist.ops, switch_find(entry), node_stamp(sh->node, sh->wall_ms));
+        counts->of[DUMP_SWITCH]++;
         break;
     case DUMP_END:
     case DUMP_TYPES:

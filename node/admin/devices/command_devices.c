@@ -150,6 +150,7 @@ const struct command commands_devices[] = {
      "Add or change the users of a password file, or of CSV or JSON; hash: such as sha256-suffix", 1, 2,
      COMMAND_CHANGES | COMMAND_REPLICATES, import},
     {"devices", "switch", "authentication|authorization on|off",
-     "Make all nodes use these users, or their ACL", 2, 2, COMMAND_CHANGES, command_device_switch},
+     "Make all nodes use these users, or their ACL", 2, 2, COMMAND_CHANGES | COMMAND_REPLICATES,
+     command_device_switch},
     {0},
 };

@@ -42,8 +42,10 @@ void items_take(const struct items_places *a, const json_t *items, bool is_of_ho
     if (json_array_size(items) == 0)
         return;
     accounts_merge(a->accounts, items);
-    if (is_of_home)
+    if (is_of_home) {
         devices_merge(a->devices, items);
+        switch_table_merge(a->switches, items);
+    }
     json_array_foreach ((json_t *)(uintptr_t)items, i, item)
         item_take(a, item);
 }

@@ -4,6 +4,7 @@
 #include "node/admin/accounts.h"
 #include "node/admin/command/dump.h"
 #include "node/admin/kit/act.h"
+#include "node/admin/switches/switch_table.h"
 #include "node/file/file_replace.h"
 #include "node/io/devices/registry_store.h"
 
@@ -12,7 +13,13 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { NAMES_MAX = 10, TABLE_DEVICES = ACCOUNT_KINDS, TABLE_BANS = TABLE_DEVICES + REGISTRY_KINDS, TABLES };
+enum {
+    NAMES_MAX = 10,
+    TABLE_DEVICES = ACCOUNT_KINDS,
+    TABLE_SWITCHES = TABLE_DEVICES + REGISTRY_KINDS,
+    TABLE_BANS,
+    TABLES
+};
 
 static const char *const labels[TABLES] = {
     [ACCOUNT_USER] = "dashboard users",
@@ -25,6 +32,7 @@ static const char *const labels[TABLES] = {
     [TABLE_DEVICES + REGISTRY_OF_USER] = "ACLs of users",
     [TABLE_DEVICES + REGISTRY_OF_ALL] = "ACLs of all clients",
     [TABLE_DEVICES + REGISTRY_USER] = "users of devices",
+    [TABLE_SWITCHES] = "switches that are on",
     [TABLE_BANS] = "bans",
 };
 
@@ -96,6 +104,17 @@ static void devices_pass(struct pass *p, const struct registry *r)
         }
 }
 
+static void switches_pass(struct pass *p, const struct admin_env *env)
+{
+    for (enum device_switch s = 0; s < SWITCHES; s++) {
+        if (!switch_is_on(env, s))
+            continue;
+        name_add(p, TABLE_SWITCHES, bytes_str(switch_name(s)));
+        if (p->file)
+            dump_put(p->file, DUMP_SWITCH, bytes_str(switch_name(s)), bytes_of(NULL, 0));
+    }
+}
+
 static void bans_pass(struct pass *p, struct io *io)
 {
     uint32_t place = 0;
@@ -123,6 +142,7 @@ static uint64_t pass_run(struct admin_env *env, struct dump_writer *file, struct
     if (env->accounts) { /* a node without the API gives up nothing */
         accounts_pass(&p, env->accounts);
         devices_pass(&p, env->conf.registry);
+        switches_pass(&p, env);
         bans_pass(&p, env->conf.io);
     }
     for (int t = 0; t < TABLES; t++) {

@@ -2,6 +2,7 @@
 #include "node/admin/replica/replica.h"
 
 #include "node/admin/replica/catch_up.h"
+#include "node/admin/replica/first_contact.h"
 #include "node/admin/replica/home.h"
 #include "node/admin/replica/items.h"
 #include "node/admin/replica/others.h"
@@ -85,7 +86,14 @@ static bool guest_prepare(struct replica *r, const json_t *said)
     if (!home_save_own(r->home, said))
         return false;
     devices_forget(r->places.devices);
+    switch_table_replace(r->places.switches, json_object_get(said, "switches"));
     return true;
+}
+
+static void switches_take(struct replica *r, const json_t *said)
+{
+    if (home_rank(r->home, said) == HOME_SAME)
+        switch_table_merge(r->places.switches, json_object_get(said, "switches"));
 }
 
 json_t *replica_serve(struct replica *r, const json_t *request)
@@ -99,6 +107,7 @@ json_t *replica_serve(struct replica *r, const json_t *request)
     if (may_meet && home_meet(home, request, HOME_ITEMS_SOME))
         items_take(places, json_object_get(request, "items"), is_of_home);
     home_look(home);
+    switches_take(r, request);
     ours = items_digest(places);
     if (theirs && (!*theirs || strcmp(theirs, json_string_value(ours)) != 0))
         json_put(o, "items", items_all(places));
@@ -108,6 +117,7 @@ json_t *replica_serve(struct replica *r, const json_t *request)
         compare_soon(r);
     json_put(o, "digest", ours);
     json_put(o, "home", home_item(home));
+    json_put(o, "switches", switch_table_items(places->switches));
     if (r->newcomer.is_new)
         json_put(o, "newcomer", json_true());
     ask_again(r);
@@ -204,6 +214,7 @@ static void nodes_count(struct replica *r)
 static void catch_up(struct replica *r)
 {
     catch_up_poll(&r->newcomer, &r->others, r->env, r->places.devices);
+    first_contact_poll(&r->others, r->env);
     nodes_count(r);
 }
 
@@ -220,6 +231,7 @@ static void told_take(struct other *o, const json_t *told)
     o->is_of_home = home_rank(r->home, told) == HOME_SAME;
     if (!o->is_of_home) /* the peer soon joins, and then there are devices to compare */
         o->compare_ms = mono_ms() + OTHER_QUIET_MS;
+    switches_take(r, told);
     device_sync_take(&o->devices, r->places.devices, json_object_get(told, "devices"), o->is_of_home);
     catch_up_on_answer(o, r->places.devices, told, home_rank(r->home, told));
 }
@@ -257,6 +269,7 @@ static void request_send(struct other *o, json_t *items, bool is_comparison)
     size_t n;
     json_put(request, "items", items);
     json_put(request, "home", home_item(r->home));
+    json_put(request, "switches", switch_table_items(r->places.switches));
     if (is_comparison)
         json_put(request, "digest", o->wants_all ? json_of_str("") : items_digest(&r->places));
     if (is_comparison || device_sync_is_open(&o->devices))
@@ -436,6 +449,7 @@ struct replica *replica_new(struct admin_env *env, struct peers *peers, const st
     CHECK(r->tick && r->wake && event_add(r->tick, &every) == 0);
     accounts_teller_set(places->accounts, replica_tell_all, r);
     devices_teller_set(places->devices, replica_tell_all, r);
+    switch_table_teller_set(places->switches, replica_tell_all, r);
     newcomer_init(&r->newcomer, env, places->devices);
     catch_up(r);
     return r;

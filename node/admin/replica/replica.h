@@ -11,6 +11,7 @@
  *     {"status": 200, "answer": {"digest": ..., "items": all, where the digests differ}}
  *
  * Both may have "devices": users and rules of devices, a part at a time (devices/device_sync.h).
+ * Both have "switches": all items of switches/switch_table.h.
  * Both have "home" besides: what a node has made before it was in this cluster is not taken (home.h).
  * The answer of a node that still waits for the cluster's records has "newcomer": true (newcomer.h).
  *

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/switches/switches.h"
+#include "node/admin/switches/shut_out.h"
 
 #include "node/admin/env.h"
 #include "node/io/devices/registry.h"

@@ -19,10 +19,10 @@ const char *switch_key(enum device_switch s)
                                       : "authorization.built_in_database";
 }
 
-enum device_switch switch_find(const char *name)
+enum device_switch switch_find(struct bytes name)
 {
     enum device_switch s = 0;
-    while (s < SWITCHES && !bytes_eq(bytes_str(name), bytes_str(switch_name(s))))
+    while (s < SWITCHES && !bytes_eq(name, bytes_str(switch_name(s))))
         s++;
     return s;
 }
@@ -33,28 +33,23 @@ static const char *path_of(char path[PATH_MAX], const char *data_dir)
     return path;
 }
 
-void switch_file_read(const char *data_dir, struct switch_state out[SWITCHES])
+void switch_file_read(const char *data_dir, bool is_on[SWITCHES])
 {
     char path[PATH_MAX];
     const bool exists = data_dir && access(path_of(path, data_dir), F_OK) == 0;
     json_t *all = exists ? json_load_file(path, 0, NULL) : NULL;
-    for (enum device_switch s = 0; s < SWITCHES; s++) {
-        const json_t *one = json_object_get(all, switch_name(s));
-        out[s] = (struct switch_state){exists && !json_is_false(json_object_get(one, "enable")),
-                                       json_int(one, "changed_ms", 0)};
-    }
+    for (enum device_switch s = 0; s < SWITCHES; s++)
+        is_on[s] = exists && json_bool(all, switch_name(s), true);
     json_decref(all);
 }
 
-bool switch_file_write(const char *data_dir, const struct switch_state states[SWITCHES])
+bool switch_file_write(const char *data_dir, const bool is_on[SWITCHES])
 {
     char path[PATH_MAX];
     json_t *all = json_object();
     size_t n;
     for (enum device_switch s = 0; s < SWITCHES; s++)
-        json_put(
-            all, switch_name(s),
-            json_pack("{sb sI}", "enable", states[s].is_on, "changed_ms", (json_int_t)states[s].changed_ms));
+        json_put(all, switch_name(s), json_boolean(is_on[s]));
     char *text = json_text(all, &n);
     json_decref(all);
     const bool is_written = file_replace(path_of(path, data_dir), bytes_of(text, n), 0600);

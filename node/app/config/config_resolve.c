@@ -212,10 +212,10 @@ static void own_files_resolve(struct config_build *b)
 static void switches_resolve(struct config_build *b)
 {
     const enum config_auto given[SWITCHES] = {b->conf->auth.database, b->conf->authorization.database};
-    struct switch_state states[SWITCHES];
-    switch_file_read(b->conf->node.data_dir, states);
+    bool is_on[SWITCHES];
+    switch_file_read(b->conf->node.data_dir, is_on);
     for (enum device_switch s = 0; s < SWITCHES; s++)
-        if (states[s].is_on && given[s] == CONFIG_AUTO)
+        if (is_on[s] && given[s] == CONFIG_AUTO)
             config_build_set(b, CONFIG_FROM_ENV, SWITCH_ORIGIN, switch_key(s), "true");
 }
 

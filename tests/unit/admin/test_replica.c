@@ -2,6 +2,7 @@
 /* Who is told of a change, and who is waited for: another node that has the API, has it not yet, or is
  * silent. */
 #include "node/admin/devices/device_sync.h"
+#include "node/admin/replica/first_contact.h"
 #include "node/admin/replica/home.h"
 #include "node/admin/replica/items.h"
 #include "node/admin/replica/replica.h"
@@ -207,6 +208,32 @@ void devices_teller_set(struct devices *d, change_teller_fn *tell, void *ctx)
     (void)d;
     (void)tell;
     (void)ctx;
+}
+
+void switch_table_teller_set(struct switch_table *t, change_teller_fn *tell, void *ctx)
+{
+    (void)t, (void)tell, (void)ctx;
+}
+
+json_t *switch_table_items(const struct switch_table *t)
+{
+    (void)t;
+    return json_array();
+}
+
+void switch_table_merge(struct switch_table *t, const json_t *items)
+{
+    (void)t, (void)items;
+}
+
+void switch_table_replace(struct switch_table *t, const json_t *items)
+{
+    (void)t, (void)items;
+}
+
+void first_contact_poll(const struct list *others, struct admin_env *e)
+{
+    (void)others, (void)e;
 }
 
 void accounts_teller_set(struct accounts *a, change_teller_fn *tell, void *ctx)
