@@ -67,7 +67,7 @@ class TestRollingUpgrade(PartitionCase):
         for n in range(3):
             self.upgrade(nodes, n, working)
             if n < 2:
-                self.assertEqual(self.state(nodes, 0), "upgrading")
+                self.work(nodes, working, lambda: self.state(nodes, 0) == "upgrading")
         self.work(nodes, working, lambda: all(d.client for d in working) and self.state(nodes, 0) == "safe")
         longest = max(d.longest_outage for d in working)
         self.is_publishing = False
