@@ -6,7 +6,7 @@
 #
 # Each feature sets COVEY_HAS_<NAME>, by which the folders select their source files. COVEY_LEFT_OUT lists the titles of
 # all features that are not built, and COVEY_NOT_FOUND the names of those that lack a library.
-option(COVEY_REQUIRE_FEATURES "treat AUTO as ON in the switches of the connectors and ExHook" OFF)
+option(COVEY_REQUIRE_FEATURES "treat AUTO as ON in the switches of the connectors, ExHook and libraft" OFF)
 set(COVEY_LEFT_OUT "")
 set(COVEY_NOT_FOUND "")
 

@@ -1,6 +1,6 @@
 # libraft of cowsql, for cluster/raft: the target Raft::Raft, if it is there. It is linked statically, which leaves
 # out its libuv backend. See docs/internals/decisions/0058-replicated-store.md.
-set(COVEY_RAFT AUTO CACHE STRING "build the replicated store: ON, OFF, or AUTO if libraft is installed")
+set(COVEY_RAFT AUTO CACHE STRING "build clustering and its replicated store: ON, OFF, or AUTO if libraft is installed")
 set(raft_help "deploy/packages/install raft installs version 0.22.1; on Debian 12 it comes from bookworm-backports")
 if(NOT COVEY_RAFT)
   return()
@@ -9,10 +9,11 @@ endif()
 find_path(RAFT_INCLUDE raft.h NO_CACHE)
 find_library(RAFT_ARCHIVE libraft.a NO_CACHE)
 if(NOT RAFT_INCLUDE OR NOT RAFT_ARCHIVE)
-  if(NOT COVEY_RAFT STREQUAL AUTO)
+  if(NOT COVEY_RAFT STREQUAL AUTO OR COVEY_REQUIRE_FEATURES)
     message(FATAL_ERROR "COVEY_RAFT is on, but libraft is missing: ${raft_help}.")
   endif()
-  message(STATUS "The replicated store is left out, because libraft is missing: ${raft_help}")
+  message(STATUS "Clustering is left out, because libraft is missing: ${raft_help}")
+  list(APPEND COVEY_NOT_FOUND RAFT)
   return()
 endif()
 

@@ -26,7 +26,7 @@ FROM ${DASHBOARD} AS dashboard
 
 FROM ${BASE} AS build
 COPY deploy/packages /src/deploy/packages
-RUN /src/deploy/packages/install build features
+RUN /src/deploy/packages/install build features raft
 COPY . /src
 COPY --from=dashboard /dashboard /dashboard
 WORKDIR /src

@@ -38,6 +38,8 @@ x-settings: &settings
   COVEY_CLUSTER__BIND: 0.0.0.0:7946
   COVEY_CLUSTER__DISCOVERY_STRATEGY: static
   COVEY_CLUSTER__STATIC__SEEDS: node1:7946,node2:7946,node3:7946
+  COVEY_CLUSTER__EXPECT: "3"
+  COVEY_CLUSTER__WITHOUT_MAJORITY: refuse
   COVEY_CLUSTER__SECRET_FILE: /run/covey-cluster/secret
 
 services:

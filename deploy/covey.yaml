@@ -1255,7 +1255,7 @@ cluster:
   #secret_file: ""
 
   # When a dead node is taken out of the cluster; until then the others expect it back. Raise it
-  # when a repair may take longer: what waits for a node that was taken out is dropped.
+  # when a repair may take longer.
   # Value: a duration from 1m to 49d such as 500ms, 15s, 2h
   # Example: 7d
   #autoclean: 24h
@@ -1329,16 +1329,36 @@ cluster:
   # Example: 3s
   #silence: 1400ms
 
+  # How many nodes the cluster has; sessions are first replicated when more than half of them have
+  # met; auto or 0: as many as there are seeds or DNS answers. Set it when the seeds or DNS may name
+  # fewer nodes than there are.
+  # Value: a number from 0 to 65, or auto
+  # Example: 3
+  #expect: auto
+
+  # The rack or availability zone of this node; the copies of a session are in different zones if
+  # possible. Set it on all nodes when some of them may fail together.
+  # Value: a text of one line
+  # Example: eu-west-1a
+  #zone: ""
+
+  # Whether a node that reaches too few copies of a session gives its client another one (serve), or
+  # refuses it (refuse). Use refuse when clients can go to other nodes: then no message comes twice
+  # or out of order.
+  # Value: one of serve, refuse
+  # Example: refuse
+  #without_majority: serve
+
   # Bytes that are kept in memory for one other node until it has them. Choose messages a second x
   # their size x the seconds of outage to bridge.
   # Value: a size from 1MB to 16GB such as 64KB, 1MB
   # Example: 256MB
   #ring_size: 64MB
 
-  # Bytes that are kept on disk for nodes that are away, all together; above that, messages for them
-  # are refused. Raise it when a node may be away for long and the disk has room.
+  # Bytes of messages that one partition or worker keeps for destinations that do not answer; above
+  # that, publishers get errors. They are held in memory and on disk: lower it when memory is short.
   # Value: a size from 1MB to 1TB such as 64KB, 1MB
-  # Example: 50GB
+  # Example: 256MB
   #owed_size: 4GB
 
   # Whether SUBACK waits until the other nodes know the subscription (peers), or not (local). Use
@@ -1354,8 +1374,8 @@ cluster:
   # Example: 500ms
   #subscribe_barrier_timeout: 250ms
 
-  # How long CONNECT waits for the node that has the client's session. Raise it when keeping the
-  # session matters more than connecting fast.
+  # How long a CONNECT waits for the node that has the client's older connection. Raise it when one
+  # connection for each client id matters more than connecting fast.
   # Value: a duration from 10ms to 1m such as 500ms, 15s, 2h
   # Example: 2s
   #claim_timeout: 500ms

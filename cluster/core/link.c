@@ -112,28 +112,6 @@ uint64_t link_push(struct link *l, struct frame_buf *f)
     return l->tx_next++;
 }
 
-bool link_blank(struct link *l, uint64_t number, enum rpc_op op)
-{
-    CHECK(!l->is_attached && number < l->tx_next);
-    if (number < l->tx_acked)
-        return true;
-    struct frame_buf *blank = frame_buf_new(0);
-    frame_buf_seal(blank, op, 0);
-    l->ring_bytes += blank->n;
-    l->ring_bytes -= (*slot(l, number))->n;
-    frame_buf_unref(*slot(l, number));
-    *slot(l, number) = blank;
-    return number < l->tx_sent;
-}
-
-struct bytes link_frame_at(const struct link *l, uint64_t number)
-{
-    if (number < l->tx_acked || number >= l->tx_next)
-        return bytes_of(NULL, 0);
-    const struct frame_buf *f = l->ring[number & l->mask];
-    return bytes_of(f->b, f->n);
-}
-
 enum link_room link_room(const struct link *l)
 {
     if (l->ring_bytes >= l->ring_bytes_max)

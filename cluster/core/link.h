@@ -68,11 +68,6 @@ void link_fini(struct link *l);
 uint64_t link_push(struct link *l, struct frame_buf *f);
 enum link_room { LINK_OPEN, LINK_CONGESTED /* over half */, LINK_FULL };
 enum link_room link_room(const struct link *l);
-/* The frame with this number is of no use any more: one without a body goes in its place, so that the numbers
- * stay. Only without a connection. Answers whether it was ever handed to one. */
-bool link_blank(struct link *l, uint64_t number, enum rpc_op op);
-/* The frame with this number, header included; n 0: the peer has it, or it was not made. */
-struct bytes link_frame_at(const struct link *l, uint64_t number);
 /* A control frame, for the connection that is attached; nothing without one. */
 void link_push_control(struct link *l, enum rpc_op op, struct bytes body);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/http.h"
 #include "node/admin/kit/json.h"
+#include "node/core/partition/status.h"
 #include "node/io/access/acl_file.h"
 #include "node/io/devices/registry.h"
 #include "storage/writer.h"
@@ -63,6 +64,14 @@ static void cluster_judge(const struct cluster_view_ops *view, struct http_answe
     free(info.peers);
 }
 
+static void replication_judge(const struct replication_ops *ops, struct http_answer *out)
+{
+    struct replication_status s;
+    ops->status(ops->ctx, &s);
+    if (s.awaits_leaders)
+        reason_put(out, "it has not reached the leaders of all sessions since its start");
+}
+
 static void readyz(struct admin_env *env, const char *query, struct http_answer *out)
 {
     struct writer_stats w = {0};
@@ -78,6 +87,8 @@ static void readyz(struct admin_env *env, const char *query, struct http_answer 
         reason_put(out, "the node is new, and waits for the first answers of its cluster");
     if (env->conf.cluster)
         cluster_judge(env->conf.cluster, out);
+    if (env->conf.replication)
+        replication_judge(env->conf.replication, out);
     text_add(&out->body, out->status == 200 ? "ok\n" : "\n");
 }
 

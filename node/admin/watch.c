@@ -164,10 +164,8 @@ static void stopped_look(struct admin_env *env, uint64_t wall_ms, const struct m
     if (living_named(info, m->name)) /* it has lost its disk, or another one is in its place */
         return;
     snprintf(name, sizeof name, "node_stopped/%s", m->name);
-    alarm_note(
-        &env->alarms, wall_ms, name,
-        "The node was stopped; its sessions are there when it starts again. If it will not come back: covey "
-        "ctl cluster forget");
+    alarm_note(&env->alarms, wall_ms, name,
+               "The node was stopped. If it will not come back: covey ctl cluster forget");
 }
 
 static void peer_look(struct admin_env *env, uint64_t wall_ms, const struct mesh_info *info,

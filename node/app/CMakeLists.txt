@@ -41,7 +41,6 @@ covey_library(NAME node_app
     daemon.c
     config/folder.c
     generation.c
-    goodbye.c
     logger.c
     logger_file.c
     machine/core_dumps.c
@@ -58,8 +57,7 @@ covey_library(NAME node_app
     boot.c
     reload.c
     config/settings.c
-    ../replication/replication_none.c
-  DEPS node_plugins_supervisor node_plugins_mosquitto node_import node_features node_admin node_rules_editor node_rules_sql node_io cluster_io node_mesh node_core node_auth storage proto_topic proto_base
+  DEPS node_replication_io node_plugins_supervisor node_plugins_mosquitto node_import node_features node_admin node_rules_editor node_rules_sql node_io cluster_io node_mesh node_core node_auth storage proto_topic proto_base
   LIBS PkgConfig::YAML PkgConfig::JANSSON PkgConfig::SODIUM)
 
 add_executable(covey cli/main.c)
@@ -89,14 +87,3 @@ add_executable(covey-minimal EXCLUDE_FROM_ALL cli/main.c ../plugins/exhook/exhoo
 target_compile_definitions(covey-minimal PRIVATE ${left_out})
 target_link_options(covey-minimal PRIVATE -Wl,--as-needed)
 target_link_libraries(covey-minimal PRIVATE node_app)
-
-# The same node with replicated sessions (docs/internals/partitions.md), for tests: built when asked for.
-if(TARGET cluster_raft)
-  add_executable(covey-replicated EXCLUDE_FROM_ALL cli/main.c config/config_keys.c
-    ../admin/command/command_cluster.c ../admin/metrics/families.c ../replication/leads.c
-    ../replication/replication.c)
-  target_compile_definitions(covey-replicated PRIVATE COVEY_REPLICATED)
-  target_link_libraries(covey-replicated PRIVATE node_app node_replication cluster_raft_io PkgConfig::EVENT PkgConfig::SODIUM)
-  get_target_property(plugin_options covey LINK_OPTIONS)
-  target_link_options(covey-replicated PRIVATE ${plugin_options})
-endif()

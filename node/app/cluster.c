@@ -3,7 +3,10 @@
 
 #include "cluster/io/sockaddr.h"
 #include "node/app/config/config_value.h"
+#include "node/mesh/mesh.h"
 #include "proto/base/check.h"
+
+#include <time.h>
 
 static void members_conf_of(struct members_conf *out, const struct config_cluster *c)
 {
@@ -53,5 +56,22 @@ void cluster_conf_of(struct cluster_io_conf *out, const struct config *conf)
     } else {
         out->seeds = c->seeds.v;
         out->seeds_n = (uint32_t)c->seeds.n;
+    }
+}
+
+static void left_look(struct mesh *m, void *has_left)
+{
+    *(bool *)has_left = mesh_has_left(m);
+}
+
+void cluster_await_left(struct cluster_io *cluster, uint64_t max_ms)
+{
+    enum { LOOK_MS = 20 };
+    const struct timespec look = {.tv_nsec = LOOK_MS * 1000000L};
+    bool has_left = false;
+    for (uint64_t ms = 0; ms < max_ms; ms += LOOK_MS) {
+        if (cluster_io_ask(cluster, left_look, &has_left) != OK || has_left)
+            return;
+        nanosleep(&look, NULL);
     }
 }

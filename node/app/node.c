@@ -5,7 +5,6 @@
 #include "node/admin/rules/rule_registry.h"
 #include "node/app/boot.h"
 #include "node/app/cluster.h"
-#include "node/app/goodbye.h"
 #include "node/app/logger.h"
 #include "node/app/machine/core_dumps.h"
 #include "node/app/machine/descriptors.h"
@@ -27,7 +26,7 @@
 #include "node/core/access/bans_change.h"
 #include "node/plugins/supervisor/supervisor.h"
 #include "node/limits/limits.h"
-#include "node/replication/replication.h"
+#include "node/replication/io/replication.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
@@ -69,8 +68,6 @@ struct parts {
     uint64_t boot_wall_ms;
     struct boot boot;
     bool may_lack_switches;
-    bool has_clients; /* it has started */
-    struct goodbye goodbye;
 };
 
 static enum err store_start(struct parts *p)
@@ -155,7 +152,7 @@ static enum err core_start(struct parts *p)
         .id = p->boot.id,
         .epoch = p->boot.epoch,
         .is_clustered = p->conf->cluster.enable,
-        .debts_bytes_max = p->conf->cluster.owed_size,
+        .outbox_bytes_max = p->conf->cluster.owed_size,
         .commit_ops = (uint32_t)p->conf->storage.commit_ops,
         .settings = &reload_generation(p->reload)->settings,
         .acl = acl,
@@ -390,12 +387,10 @@ static void parts_stop(struct parts *p)
     admin_free(p->admin);
     bridge_manager_free(p->bridges);
     replication_hand_over(p->replication, CLUSTER_STOP_MS);
-    if (p->cluster && p->has_clients)
-        goodbye_say(&p->goodbye, p->io, (uint32_t)p->conf->node.workers, p->conf->node.shutdown_timeout_ms);
     if (p->cluster && p->io) {
         cluster_io_call(p->cluster, leave, NULL);
         io_close(p->io, (uint32_t)p->conf->node.shutdown_timeout_ms);
-        goodbye_await(p->cluster, CLUSTER_STOP_MS);
+        cluster_await_left(p->cluster, CLUSTER_STOP_MS);
     }
     replication_stop(p->replication);
     if (p->io)
@@ -477,7 +472,6 @@ int node_run(const struct config *conf, const char *const *env, struct log_sink 
         LOG(log, LOG_NOTICE, "node started name=%s version=%s workers=%llu boot=%llu", conf->node.name,
             COVEY_VERSION, (unsigned long long)conf->node.workers, (unsigned long long)p.boot.epoch);
         notify_start(p.notify);
-        p.has_clients = true;
         int number = signals_await(&p, &set);
         LOG(log, LOG_NOTICE, "node stopping signal=%d", number);
     } else {

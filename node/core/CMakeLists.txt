@@ -69,29 +69,15 @@ covey_library(NAME node_core SOURCES
   retain/retained_meta.c
   retain/retained_peer.c
   retain/retained_scan.c
-  roam/address.c
   roam/arrive.c
   roam/claim.c
   roam/claim_tell.c
-  roam/debts.c
-  roam/debts_pay.c
   roam/drain.c
   roam/forward.c
-  roam/got.c
-  roam/got_load.c
   roam/handoff.c
-  roam/import.c
-  roam/parcel.c
-  roam/parcel_begin.c
-  roam/parcel_end.c
-  roam/parcel_held.c
-  roam/parcel_in.c
-  roam/parcel_messages.c
-  roam/parcel_out.c
-  roam/parcel_queue.c
-  roam/parcel_release.c
+  roam/old_debts.c
+  roam/release.c
   roam/roster.c
-  roam/seen.c
   session/acks.c
   session/pending.c
   session/persist.c

@@ -4,7 +4,6 @@
 #include "node/core/access/enhanced.h"
 #include "node/core/conn_i.h"
 #include "node/core/refusals.h"
-#include "node/core/roam/parcel.h"
 #include "node/core/session/pending.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
@@ -87,7 +86,6 @@ bool connack_fill(struct conn *c, const struct connect *k, struct connack *a)
 
 struct held_connack {
     struct pending *connack;
-    uint64_t last_used;
     bool is_new;
 };
 
@@ -95,8 +93,7 @@ struct held_connack {
  * refused. */
 static void take_back(struct conn *c, const struct held_connack *h)
 {
-    if (h->is_new)
-        parcel_client_was_refused(c->session, h->last_used);
+    c->session->is_unheard |= h->is_new; /* it is told of a new session when it comes again [MQTT-3.2.2-3] */
     outbuf_fini(&c->out, &c->shard->outpool);
     c->state = CONN_NEW; /* as far as the client knows [MQTT-3.14.0-1] */
     connect_refuse(c, RC_SERVER_UNAVAILABLE, "The old session could not be deleted");
@@ -118,13 +115,13 @@ static void held_drop(void *arg)
     free(h);
 }
 
-void connack_hold(struct conn *c, bool is_new, uint64_t last_used)
+void connack_hold(struct conn *c, bool is_new)
 {
     struct shard *sh = c->shard;
     const bool has_discarded = c->out_held;
     if (!has_discarded && (!c->session->will || sh->persist.has_failed))
         return;
-    const struct held_connack h = {pending_new(c, PACKET_CONNACK, 0, RC_SUCCESS), last_used, is_new};
+    const struct held_connack h = {pending_new(c, PACKET_CONNACK, 0, RC_SUCCESS), is_new};
     c->out_held = 1;
     session_await_store(c->session, has_discarded
                                         ? pending_new_call(on_forgotten, held_drop, mem_dup(&h, sizeof h))

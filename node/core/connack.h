@@ -18,7 +18,7 @@ bool connack_send(struct conn *c, const struct connack *a);
 /* When a stored session was discarded for this CONNECT (c->out_held), the CONNACK that says so leaves when
  * the store has forgotten it, and what else is written meanwhile leaves behind it. Likewise when the store
  * has the will [MQTT-3.1.2-7]; but a full disk keeps nobody out for that. is_new: it tells of a new session.
- * last_used: parcel_last_used() before this CONNECT. */
-void connack_hold(struct conn *c, bool is_new, uint64_t last_used);
+ */
+void connack_hold(struct conn *c, bool is_new);
 
 #endif

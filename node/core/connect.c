@@ -12,7 +12,6 @@
 #include "node/core/publication.h"
 #include "node/core/roam/claim.h"
 #include "node/core/roam/claim_tell.h"
-#include "node/core/roam/parcel.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
@@ -176,7 +175,9 @@ static struct session *session_get(struct conn *c, const struct connect *k, stru
     struct shard *sh = c->shard;
     if (s && (s->conn || s->awaits_edge))
         s = take_over(s, id);
-    bool is_new = s && parcel_is_outdated(s);
+    const bool is_new = s && s->is_unheard;
+    if (is_new)
+        session_begin_anew(s);
     if (s && session_is_over(s)) {
         session_end(s);
         s = NULL;
@@ -198,7 +199,7 @@ static struct session *session_get(struct conn *c, const struct connect *k, stru
     c->out_held |= sh->persist.has_failed && connect_expiry_s(c->settings, k) > 0;
     COUNT(sh, SESSION_CREATED);
     s = session_new_in(sh, partition_of(c), id, 0);
-    c->out_held |= persist_is_ending(s); /* by this CONNECT, or one that has only just moved away */
+    c->out_held |= persist_is_ending(s); /* by this CONNECT, or an earlier one */
     return s;
 }
 
@@ -315,14 +316,12 @@ bool connect_discard(struct conn *c, struct connect *k)
 static void session_claim(struct session *s, uint64_t stamp)
 {
     s->link_changes = shard_link_changes(s->shard);
-    s->may_be_split |= peers_are_absent(&s->shard->node->peers);
     if (stamp) {
         s->stamp = stamp;
         claim_tell_again(s); /* meanwhile it may have been granted to somebody else */
     } else {
         claim_tell_held(s);
     }
-    parcel_client_is_here(s);
 }
 
 bool connect_accept(struct conn *c, struct connect *k, const struct connack *decided, uint64_t stamp)
@@ -356,7 +355,6 @@ bool connect_accept(struct conn *c, struct connect *k, const struct connack *dec
         free(mount);
         return false;
     }
-    const uint64_t last_used = parcel_last_used(s);
     s = session_get(c, k, id, s, &a.session_present);
     bool is_resumed = a.session_present;
     owner_set(s, &who);
@@ -377,7 +375,7 @@ bool connect_accept(struct conn *c, struct connect *k, const struct connack *dec
     connack_send(c, &a); /* [MQTT-3.2.0-1] */
     session_attach(s, c);
     if (c->state == CONN_OPEN)
-        connack_hold(c, !is_resumed, last_used);
+        connack_hold(c, !is_resumed);
     if (c->state == CONN_OPEN)
         TELL(c->shard, connected, .conn = c, .is_resumed = is_resumed);
     return c->state == CONN_OPEN;

@@ -3,7 +3,6 @@
 
 #include "node/core/access/gate.h"
 #include "node/core/retain/delayed_pace.h"
-#include "node/core/roam/debts.h"
 #include "node/core/roam/forward.h"
 #include "node/core/roam/handoff.h"
 #include "node/core/note.h"
@@ -11,8 +10,6 @@
 #include "node/core/publish_out.h"
 #include "node/core/refusals.h"
 #include "node/core/retain/retained.h"
-#include "node/core/roam/parcel.h"
-#include "node/core/roam/seen.h"
 #include "node/core/session/persist.h"
 #include "node/core/shard_i.h"
 #include "node/core/wave.h"
@@ -133,7 +130,7 @@ static inline bool deliver_queued(struct shard *sh, struct publication *p, struc
         slot_ids_set(slot, how->ids, how->ids_n);
     if (persistent && how->qos) {
         slot->hold = p->hold || is_held(s, how);
-        slot->handoff = p->handoff | p->keeps_place;
+        slot->handoff = p->handoff;
         slot->pending = publication_wait(p);
         persist_touch_queue(s);
         if (slot->pending && (!now || p->hold))
@@ -166,10 +163,6 @@ static inline void deliver_last(struct shard *sh, struct publication *p, struct 
         p->refused++;
         return;
     }
-    if (unlikely(how->qos == 2) && p->uid && sh->node->conf.is_clustered && !s->partition)
-        parcel_got(sh, s, p->uid);
-    else if (unlikely(session_has_copies(s)) && how->qos) /* QoS 0 may have found nobody */
-        parcel_got_lately(sh, s, p->uid);
     p->receivers++;
 }
 
@@ -202,26 +195,10 @@ void deliver_kept(struct shard *sh, struct publication *p, struct session *s, co
         deliver_last(sh, p, s, how);
 }
 
-/* It was published before the session was made, and could not come here then. The client may have had another
- * session elsewhere, which got it, or is to get it and brings it along. Nobody knows it of a session from
- * before the node's start: its machine may have had another clock. */
-static bool is_before(const struct publication *p, const struct session *s)
-{
-    return p->look & DELIVER_APART && p->apart_ms + TURN_MS_MAX < s->created_ms &&
-           s->created_ms >= s->shard->node->conf.boot_wall_ms;
-}
-
-/* The session has the message already, or it is kept for it. */
+/* True: the message waits behind retained ones. */
 static bool __attribute__((cold, noinline))
 is_taken(struct shard *sh, struct publication *p, struct session *s, const struct publish_how *how)
 {
-    if (p->look & DELIVER_UNSEEN && seen_by_session(sh, p->uid, session_id(s)))
-        return true;
-    if (is_before(p, s) || (p->look & DELIVER_ONCE && how->qos && parcel_has_got(sh, s, p->uid))) {
-        p->receivers++;
-        parcel_answer_when_stored(sh, publication_wait(p));
-        return true;
-    }
     if (p->look & DELIVER_PACED)
         delayed_pace(sh, s);
     return p->look & DELIVER_BEHIND && replay_on_live(sh, p, s, how);
@@ -230,14 +207,10 @@ is_taken(struct shard *sh, struct publication *p, struct session *s, const struc
 static inline void __attribute__((always_inline))
 deliver_session(struct shard *sh, struct publication *p, struct session *s, const struct publish_how *how)
 {
-    if (unlikely(p->look) && is_taken(sh, p, s, how))
-        return;
-    if (unlikely(s->parcel != NULL) && how->qos && parcel_hold(sh, p, s, how))
-        return;
-    if (unlikely(p->look))
-        deliver_kept(sh, p, s, how);
-    else
+    if (likely(!p->look))
         deliver_last(sh, p, s, how);
+    else if (!is_taken(sh, p, s, how))
+        deliver_kept(sh, p, s, how);
 }
 
 void deliver_to(struct shard *sh, struct publication *p, struct session *s, unsigned qos)
@@ -463,7 +436,7 @@ static inline uint64_t deliver_peers(const struct peers *p, uint64_t slots, unsi
 {
     if (likely(!(slots | peers_get(&p->unknown))))
         return 0;
-    return qos ? peers_owed(p, slots) : peers_of_slots(p, slots);
+    return qos ? peers_wanting(p, slots) : peers_of_slots(p, slots);
 }
 
 inline __attribute__((always_inline)) void deliver_finish(struct shard *sh, struct publication *p,
@@ -486,14 +459,11 @@ void deliver_match(struct shard *sh, struct publication *p, const struct match *
         deliver_here(sh, p, match);
     for (uint32_t i = 0; i < shared_n; i++)
         share_deliver(sh, p, match->shared[i]);
-    if ((remote | peers) && p->hold) {
+    if (remote && p->hold)
         handoff_give(sh, p, remote);
-        debts_take(sh, p, peers);
-    } else {
-        if (remote)
-            deliver_remote(sh, p, remote);
-        if (unlikely(peers))
-            forward_publish(sh, p, peers);
-    }
+    else if (remote)
+        deliver_remote(sh, p, remote);
+    if (unlikely(peers))
+        forward_publish(sh, p, peers);
     deliver_finish(sh, p, match);
 }

@@ -26,8 +26,7 @@ void deliver_match(struct shard *sh, struct publication *p, const struct match *
 void deliver_finish(struct shard *sh, struct publication *p, const struct match *match);
 /* To one session, as if a subscription with this QoS had matched. */
 void deliver_to(struct shard *sh, struct publication *p, struct session *s, unsigned qos);
-/* The same with all options, past what holds messages aside for a session that is on its way (parcel.h).
- * Features are asked, see told_reach. */
+/* The same with all options. Features are asked, see told_reach. */
 void deliver_kept(struct shard *sh, struct publication *p, struct session *s, const struct publish_how *how);
 /* Only to the plain subscribers of this shard; to very many of them by and by (wave.h). */
 void deliver_local(struct shard *sh, struct publication *p, const struct match *match);
@@ -46,9 +45,6 @@ void session_pump(struct session *s);
 
 /* The members of a shared route: picks one and delivers. */
 void share_deliver(struct shard *sh, struct publication *p, struct route *r);
-/* The peer that was picked does not take it: to another member, or it is owed (debts.h). */
-void share_deliver_again(struct shard *sh, struct publication *p, struct bytes filter, struct bytes group,
-                         uint32_t not_peer);
 /* A member of a shared route on this node, those with a connection first: its shard and number there. False:
  * there is none. Any thread. */
 bool share_pick_here(const struct node *n, const struct route *r, uint64_t random, uint32_t *shard,

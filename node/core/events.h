@@ -11,6 +11,7 @@
  * where none is given) */
 #define JOURNAL_EVENTS(X)                                                                                \
     X(CONNECTED, "connected", NULL, CLIENTS, NULL)                                                       \
+    X(TUNNEL_OPENED, "tunnel_opened", NULL, CLIENTS, "This node passes its packets to its session")      \
     X(REFUSED, "connect_refused", "refused", CLIENTS, NULL)                                              \
     X(FAULT, "fault", "fault", CLIENTS, NULL)                                                            \
     X(DISCONNECTED, "disconnected", NULL, CLIENTS, NULL)                                                 \
@@ -19,7 +20,6 @@
     X(SUBSCRIBE_REFUSED, "subscribe_refused", "refused", CLIENTS, NULL)                                  \
     X(UNSUBSCRIBED, "unsubscribed", NULL, CLIENTS, NULL)                                                 \
     X(SESSION_ENDED, "session_ended", NULL, CLIENTS, NULL)                                               \
-    X(SESSION_MOVED, "session_moved", NULL, CLIENTS, "To another node, where the client has connected")  \
     X(LIMIT_REACHED, "limit_reached", NULL, CLIENTS, NULL)                                               \
     X(LINK_DOWN, "link_down", NULL, CLIENTS, NULL)                                                       \
     X(LINK_UP, "link_up", NULL, CLIENTS, "What waited for it is sent")                                   \

@@ -188,7 +188,7 @@ void exclusive_tick(struct shard *sh)
     e->look_ms = sh->now_ms + LOOK_EVERY_MS;
     for (uint32_t i = e->n; i-- > 0;) {
         struct subscription *sub = e->v[i];
-        bool is_contested = !sub->session->parcel && is_outranked(sh, sub->route);
+        bool is_contested = is_outranked(sh, sub->route);
         if (is_contested && sub->is_contested)
             give_up(sh, sub);
         else

@@ -35,9 +35,6 @@ enum mail_kind {
     MAIL_HELD,        /* arg: struct held: this node holds a client id */
     MAIL_UNHELD,      /* the same: no longer */
     MAIL_WILL,        /* arg: struct will_note, see will.h */
-    MAIL_PARCEL,      /* arg: struct parcel_piece, see parcel.h */
-    MAIL_PARCEL_TOLD, /* arg: struct parcel_news */
-    MAIL_SETTLED,     /* arg: struct settled, see debts.h */
     MAIL_RETAINED,    /* arg: struct retained_change, of a shard for the peers, of a peer for a shard; NULL:
                          some are missing here, since a commit had failed */
     MAIL_BANS,        /* arg: struct ban_mail, see bans_change.h; between shards too */

@@ -5,7 +5,7 @@
 #include "node/core/retain/retained.h"
 #include "node/core/roam/forward.h"
 #include "node/core/roam/handoff.h"
-#include "node/core/roam/parcel.h"
+#include "node/core/roam/release.h"
 #include "node/core/shard_i.h"
 #include "node/core/access/bans_change.h"
 #include "node/core/partition/dispatch.h"
@@ -18,7 +18,8 @@
 struct mailbag *shard_outbox_take(struct shard *sh, uint32_t to)
 {
     if (to == MAIL_TO_CLUSTER) {
-        parcels_flush(sh);
+        if (unlikely(!list_is_empty(&sh->releases)))
+            releases_step(sh);
         forward_flush(sh);
     }
     struct mailbag *b = sh->outbox[to];
@@ -52,16 +53,11 @@ static void mail_drop(struct mail *m)
     case MAIL_HELD:
     case MAIL_UNHELD:
     case MAIL_WILL:
-    case MAIL_SETTLED:
-    case MAIL_PARCEL_TOLD:
     case MAIL_RETAINED:
     case MAIL_BANS:
     case MAIL_COMMAND:
     case MAIL_FRAME:
         free(m->arg);
-        break;
-    case MAIL_PARCEL:
-        parcel_piece_free(m->arg);
         break;
     case MAIL_CALL:
     case MAIL_MESH_CALL:
@@ -142,9 +138,6 @@ static void on_mail(struct shard *sh, uint32_t from, struct mail *m)
     case MAIL_HELD:
     case MAIL_UNHELD:
     case MAIL_WILL:
-    case MAIL_SETTLED:
-    case MAIL_PARCEL:
-    case MAIL_PARCEL_TOLD:
     case MAIL_MESH_CALL:
         CHECK(!"mail for the cluster thread");
     }

@@ -126,6 +126,10 @@ struct told_connected {
     struct conn *conn;
     bool is_resumed; /* the client has its session again */
 };
+/* At an edge: the leader has accepted the client. `connected` is told there. */
+struct told_edge_opened {
+    struct bytes client_id;
+};
 /* The session has no connection any more; conn->end says why. It may end after this, by its expiry of 0. */
 struct told_disconnected {
     struct session *session;
@@ -333,10 +337,6 @@ struct told_session_resumed {
 struct told_session_taken_over {
     struct session *session;
 };
-/* It goes to another node. */
-struct told_session_moved {
-    struct session *session;
-};
 /* A replicated session leaves this shard, or loses its tunnel, and nothing ends: another leader or tunnel
  * goes on. A feature frees what it keeps for the session, and for its connection if it still has one. */
 struct told_session_suspended {
@@ -414,6 +414,7 @@ struct told_end {
     X(authenticated)      \
     X(refused)            \
     X(connected)          \
+    X(edge_opened)        \
     X(disconnected)       \
     X(closed)             \
     X(authorized)         \
@@ -422,7 +423,6 @@ struct told_end {
     X(session_created)    \
     X(session_resumed)    \
     X(session_taken_over) \
-    X(session_moved)      \
     X(session_suspended)  \
     X(tunnel_opened)      \
     X(session_ended)      \

@@ -14,7 +14,6 @@
 
 struct conn;
 struct pending;
-struct rpc_buf;
 struct rxframe;
 struct session;
 struct shard;
@@ -23,13 +22,10 @@ enum { FORM_V5 = 1, FORM_QOS = 2, FORMS = 4 };
 
 /* Bits of publication.look. */
 enum {
-    DELIVER_UNSEEN = 1,  /* some have it already, see seen.h */
-    DELIVER_PACED = 2,   /* more of its kind come as fast as they are taken, see delayed.h */
-    DELIVER_BEHIND = 4,  /* somebody is still to get retained messages of the filter, see retained.h */
-    DELIVER_REPLAYS = 8, /* it is such a retained message */
-    DELIVER_ASKED = 16,  /* features are asked whom it may reach, see told_reach */
-    DELIVER_ONCE = 32,   /* another node kept it: a session may have had it elsewhere, see got.h */
-    DELIVER_APART = 64,  /* it was published at apart_ms, and could not come here then */
+    DELIVER_PACED = 1,   /* more of its kind come as fast as they are taken, see delayed.h */
+    DELIVER_BEHIND = 2,  /* somebody is still to get retained messages of the filter, see retained.h */
+    DELIVER_REPLAYS = 4, /* it is such a retained message */
+    DELIVER_ASKED = 8,   /* features are asked whom it may reach, see told_reach */
 };
 
 struct publication {
@@ -44,17 +40,13 @@ struct publication {
     struct rxframe *rx;      /* came from a peer by this frame, and an answer is wanted */
     uint32_t rx_index;
     uint32_t id_age; /* plugins know the message by the uid that is so much older; msg has it, once made */
-    /* Gets the client ids that hold it aside, each behind its be16 length; NULL: not wanted. */
-    struct rpc_buf *held_by;
     uint64_t client_hash; /* of the publisher's client id, for shared subscriptions */
-    uint64_t apart_ms;    /* see DELIVER_APART */
     uint32_t receivers;   /* sessions that it reached, here or by mail */
     uint32_t refused;     /* sessions whose queue is full */
     uint16_t packet_id;
     uint8_t raw_form;    /* FORM_* of raw */
     uint8_t hold;        /* not to be sent by persistent sessions before it is stored */
     uint8_t handoff;     /* came by one, see handoff.h */
-    uint8_t keeps_place; /* in queues when a commit fails: it comes again, but perhaps behind newer ones */
     uint8_t look;        /* DELIVER_*, what is to be looked at for each session */
     uint8_t ruling;      /* enum ruling, see access/ruling.h */
     uint8_t alone;       /* for one subscription, whatever others get */

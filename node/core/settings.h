@@ -105,6 +105,7 @@ struct settings {
     uint32_t keep_alive_percent;   /* 150: half as long again [MQTT-3.1.2-22] */
     uint16_t server_keep_alive_s;  /* 0: the client's own */
     uint32_t outbuf_bytes_max;     /* waiting for one slow reader before QoS 0 is dropped */
+    const char *edge;              /* the name of the node with the listener; NULL: this one */
     const char *response_info;     /* "" : none */
     uint32_t retained_payload_max; /* 0: no limit */
     uint64_t retained_count_max;   /* 0: no limit */

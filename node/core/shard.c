@@ -2,7 +2,6 @@
 #include "node/core/shard.h"
 
 #include "node/core/shard_i.h"
-#include "node/kit/uidmax.h"
 
 uint64_t shard_uid(struct shard *sh, bool hold)
 {

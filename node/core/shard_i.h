@@ -23,6 +23,7 @@
 
 struct exclusive_wait;
 struct fchunk;
+struct old_debts;
 struct partitions;
 struct subscription;
 
@@ -65,9 +66,6 @@ struct mounted_props {
     uint8_t *p;
     size_t cap;
 };
-
-/* What has come within one turn of a shard has one time, and may be so much older or newer. */
-enum { TURN_MS_MAX = 100 };
 
 /* The last time that the shard did not get to run for long, see retained_stamp(). */
 struct standstill {
@@ -131,9 +129,8 @@ struct shard {
     struct claims claims;
     struct vets vets;
     struct gate gate;
-    struct debts debts;
-    struct ptrtab seen; /* see seen.h */
-    struct parcels parcels;
+    struct list releases;          /* that wait for a will, see release.h */
+    struct old_debts *old_debts;   /* NULL: there are none */
     struct partitions *partitions; /* NULL: sessions are not replicated */
     struct bans bans;
     struct ban_changes ban_changes;
@@ -166,11 +163,6 @@ struct node {
     struct hlc hlc;
     struct peers peers;
     struct roster_entry roster[PEERS_MAX]; /* by number, as of the start */
-    uint64_t debts_life;  /* of the uids of this start, see debts.h: greater than those in the store */
-    uint64_t debts_older; /* records of older versions of the program that got another key */
-    uint64_t debts_bytes; /* atomic */
-    uint64_t no_room_ms;  /* monotonic: until when a shard could last not store; atomic */
-    uint32_t debts_full;  /* the limit was reached, and that was told; atomic */
 };
 
 #define COUNT(sh, id) ((sh)->counters.v[C_##id]++)
@@ -195,8 +187,8 @@ static inline uint64_t shard_random(struct shard *sh)
 
 /* A number for a message that this shard accepted, unique in the cluster: 24 bits of the node's life, 6 of
  * the shard, one that tells whether it is stored before it goes to other shards and nodes (struct
- * publication's hold), 33 of a counter that starts anew with the life. Of messages that differ in the counter
- * only the smaller one goes every way first. See node/kit/uidmax.h. */
+ * publication's hold), 33 of a counter that starts anew with the life. */
+enum { UID_COUNT_BITS = 33, UID_SHARD_SHIFT = 34, UID_LIFE_SHIFT = 40 };
 uint64_t shard_uid(struct shard *sh, bool hold);
 
 /* The shard that the client id lived on when the store was last used. */

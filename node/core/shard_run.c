@@ -13,11 +13,10 @@
 #include "node/core/retain/delayed.h"
 #include "node/core/retain/retained.h"
 #include "node/core/roam/claim.h"
-#include "node/core/roam/debts.h"
 #include "node/core/roam/forward.h"
 #include "node/core/roam/handoff.h"
-#include "node/core/roam/parcel.h"
-#include "node/core/roam/seen.h"
+#include "node/core/roam/old_debts.h"
+#include "node/core/roam/release.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
 #include "node/core/shard.h"
@@ -55,9 +54,7 @@ struct shard *shard_new(struct node *node, uint32_t number)
     claims_init(&sh->claims);
     vets_init(&sh->vets);
     gate_init(&sh->gate, node->conf.acl, node->conf.acl_slots, node->conf.asks);
-    debts_init(&sh->debts);
-    seen_init(&sh->seen);
-    parcels_init(&sh->parcels, number, node->conf.shards);
+    list_init(&sh->releases);
     ptrtab_init(&sh->sessions, offsetof(struct session, hash), NULL);
     subs_init(&sh->subs, node->routes, number);
     persist_init(&sh->persist);
@@ -104,9 +101,8 @@ void shard_free(struct shard *sh)
     claims_fini(&sh->claims);
     vets_fini(&sh->vets);
     gate_fini(&sh->gate);
-    debts_fini(&sh->debts);
-    seen_fini(&sh->seen);
-    parcels_fini(&sh->parcels);
+    releases_fini(sh);
+    free(sh->old_debts);
     bans_fini(&sh->bans);
     ban_changes_fini(&sh->ban_changes);
     exclusives_fini(&sh->exclusives);
@@ -177,8 +173,8 @@ void shard_tick(struct shard *sh)
     if (sh->now_ms > sh->tick_ms + STALL_MS) /* what came meanwhile has to be read first */
         sh->patience_ms = sh->now_ms + STALL_MS;
     sh->tick_ms = sh->now_ms;
-    debts_tick(sh);
-    parcels_tick(sh);
+    if (unlikely(sh->old_debts != NULL))
+        old_debts_tick(sh);
     if (sh->partitions)
         partitions_tick(sh);
     pace_tick(sh);

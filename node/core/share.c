@@ -2,7 +2,6 @@
 #include "node/core/deliver.h"
 #include "node/core/note.h"
 #include "node/core/partition/stream_out.h"
-#include "node/core/roam/debts.h"
 #include "node/core/roam/forward.h"
 #include "node/core/shard_i.h"
 #include "proto/base/check.h"
@@ -148,8 +147,7 @@ static void to_online(struct shard *sh, struct publication *p, struct route *r, 
 }
 
 /* Nobody has a connection: to a node and shard where a session can keep it, rather to one that is there. */
-static void to_offline(struct shard *sh, struct publication *p, struct route *r, uint64_t slots,
-                       uint32_t not_peer)
+static void to_offline(struct shard *sh, struct publication *p, struct route *r, uint64_t slots)
 {
     uint64_t shards = __atomic_load_n(&r->shards, __ATOMIC_ACQUIRE);
     uint64_t partitions = route_partitions(r);
@@ -158,13 +156,13 @@ static void to_offline(struct shard *sh, struct publication *p, struct route *r,
                   (uint32_t)shard_random(sh));
         return;
     }
-    if (!shards && !slots && p->m.qos)
-        slots = slots_among(sh, r, peers_get(&sh->node->peers.slots_away), not_peer);
     if (shards) {
         uint32_t at = shards & 1ull << sh->number ? sh->number : (uint32_t)__builtin_ctzll(shards);
         to_shard(sh, p, r, at, (uint32_t)shard_random(sh));
     } else if (slots) {
         to_peer(sh, p, r, (uint32_t)__builtin_ctzll(slots), 0);
+    } else if (p->m.qos && route_peers(r) & peers_get(&sh->node->peers.slots_away)) {
+        p->failed = RC_UNSPECIFIED_ERROR; /* the only persistent members are on a dead node */
     }
 }
 
@@ -174,7 +172,7 @@ static uint64_t slots_reached(const struct shard *sh, uint64_t slots)
 {
     uint64_t out = 0;
     for (; slots; slots &= slots - 1) {
-        if (!debts_is_away(&sh->debts, sh->node->peers.slot_peer[__builtin_ctzll(slots)]))
+        if (peers_is_linked(&sh->node->peers, sh->node->peers.slot_peer[__builtin_ctzll(slots)]))
             out |= slots & -slots;
     }
     return out;
@@ -201,7 +199,7 @@ static void deliver(struct shard *sh, struct publication *p, struct route *r, ui
     if (total)
         to_online(sh, p, r, here, reached, choose(sh, p, r, total));
     else
-        to_offline(sh, p, r, slots, not_peer);
+        to_offline(sh, p, r, slots);
 }
 
 void share_deliver(struct shard *sh, struct publication *p, struct route *r)
@@ -274,28 +272,22 @@ void redispatch_drop(void *arg)
     free(d);
 }
 
-void share_deliver_again(struct shard *sh, struct publication *p, struct bytes filter, struct bytes group,
-                         uint32_t not_peer)
-{
-    enum topic_verdict verdict;
-    struct route *r = share_route_of(subs_match(&sh->subs, p->m.topic, &verdict), filter, group);
-    if (r)
-        deliver(sh, p, r, not_peer);
-    if (r && !p->receivers && !p->refused && debts_is_away(&sh->debts, not_peer))
-        debts_take_shared(sh, p, filter, group, not_peer);
-    if (!p->receivers) {
-        COUNT(sh, DROPPED_NO_SUBSCRIBERS);
-        note_message(sh, p, JOURNAL_NO_SUBSCRIBERS, NULL);
-    }
-}
-
 void share_redispatch(struct shard *sh, void *arg)
 {
     struct redispatch *d = arg;
     struct publication p = {
         .m = msg_view(d->msg, sh->wall_ms), .msg = d->msg, .pending = d->pending, .uid = d->msg->uid};
-    share_deliver_again(sh, &p, bytes_of(d->text, d->filter_n), bytes_of(d->text + d->filter_n, d->group_n),
-                        d->not_peer);
+    enum topic_verdict verdict;
+    struct route *r =
+        share_route_of(subs_match(&sh->subs, p.m.topic, &verdict), bytes_of(d->text, d->filter_n),
+                       bytes_of(d->text + d->filter_n, d->group_n));
+    if (r)
+        deliver(sh, &p, r, d->not_peer);
+    if (!p.receivers) {
+        COUNT(sh, DROPPED_NO_SUBSCRIBERS);
+        note_message(sh, &p, JOURNAL_NO_SUBSCRIBERS, NULL);
+        p.failed = p.failed ? p.failed : d->otherwise;
+    }
     if (p.refused && !p.receivers && !p.failed)
         p.failed = RC_QUOTA_EXCEEDED;
     publication_fini(sh, &p);

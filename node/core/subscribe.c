@@ -103,7 +103,6 @@ enum reason session_subscribe(struct session *s, struct subscribe_item *item, ui
         sub = subscription_begin(s, set, &f, text);
         if (!sub)
             return RC_QUOTA_EXCEEDED;
-        sub->is_newer = s->parcel != NULL;
     }
     const struct subscription before = *sub;
     subscription_grant(sub, by == GRANTED_BY_OTHERS);

@@ -249,8 +249,6 @@ static void record(struct shard *sh, struct wave *w, struct publication *p, cons
     w->handoff = handoff_own(sh, m, (enum handoff_how)w->how);
     w->is_unstored = true;
     record_await(sh, w);
-    if (p->rx)
-        persist_await(sh, publication_wait(p));
 }
 
 /* Sessions that are never served keep an old number, which must not become a newer one. */
@@ -271,7 +269,7 @@ bool wave_takes(struct shard *sh, struct publication *p, const struct match *mat
 {
     struct waves *ws = &sh->waves;
     bool is_kept = p->m.qos || sh->settings->queue_qos0;
-    if (!is_kept || p->look & DELIVER_UNSEEN || (!is_many(sh, match) && !is_behind(sh, match->hash)))
+    if (!is_kept || (!is_many(sh, match) && !is_behind(sh, match->hash)))
         return false;
     struct msg *m = publication_msg(sh, p);
     if (!m)
@@ -281,8 +279,6 @@ bool wave_takes(struct shard *sh, struct publication *p, const struct match *mat
                                 .origin = p->origin,
                                 .uid = p->uid,
                                 .client_hash = p->client_hash,
-                                .apart_ms = p->apart_ms,
-                                .keeps_place = p->keeps_place,
                                 .look = p->look};
     w->hash = match->hash;
     w->number = number_take(sh);

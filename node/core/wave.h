@@ -12,8 +12,7 @@
  *
  * A publisher waits for its acknowledgement until all have the message. One whose packet id is stored with it
  * does not, since after a crash it would not send it again for those that are left: the message is stored as
- * a handoff (handoff.h) of the shard to itself, with who has it, and goes on after the next start. Only what
- * another node sends again after a crash here, and some have (DELIVER_UNSEEN), goes to all at once. */
+ * a handoff (handoff.h) of the shard to itself, with who has it, and goes on after the next start. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -35,7 +34,7 @@ void waves_fini(struct shard *sh);
 bool wave_takes(struct shard *sh, struct publication *p, const struct match *match);
 /* Its publisher has to wait when messages to very many wait in one of these shards. */
 void waves_pace(struct shard *sh, const struct publication *p, uint64_t shards);
-/* The session is about to leave for another node: it gets at once what is on its way to it. */
+/* The session is about to be imported: it gets at once what is on its way to it. */
 void waves_give(struct session *s);
 /* Ends the subscriptions of a session that ends: now, or from now on. None of them gets anything more. */
 void wave_subs_end(struct session *s);

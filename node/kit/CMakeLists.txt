@@ -11,8 +11,6 @@ covey_library(NAME node_kit SOURCES
   recall.c
   sendq.c
   skew.c
-  uidlog.c
-  uidmax.c
   uidset.c
   wheel.c
   DEPS proto_mqtt proto_base LIBS PkgConfig::PCRE2 PkgConfig::SODIUM)

@@ -8,21 +8,19 @@ covey_library(NAME node_mesh
     dial.c
     dispatch.c
     drain.c
-    forward_doubt.c
     forward_rx.c
     forward_tx.c
     holds.c
     ids.c
     info.c
-    marks.c
     mesh.c
-    moves.c
+    old_frames.c
     peer.c
+    releases.c
     retained.c
     retained_exchange.c
     retained_sync.c
     routes_sync.c
-    settled.c
     shard_frames.c
     wills.c
     wire.c

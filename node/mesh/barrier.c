@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/mesh/mesh_i.h"
 
+#include "node/core/session/pending.h"
 #include "proto/base/mem.h"
 
 #include <stdlib.h>
@@ -58,7 +59,7 @@ void barrier_add(struct mesh *m, uint32_t shard, struct pending *p, uint32_t mus
  * them before: what comes from there is worked off behind it. */
 struct fence {
     struct list link;
-    struct parcel_order *order;
+    struct release *release;
     uint64_t until_ms;
     uint64_t open;            /* peers that have not confirmed it, a bit each */
     uint64_t next[PEERS_MAX]; /* they have it when they have all frames below */
@@ -76,10 +77,10 @@ static bool fence_is_passed(const struct mesh *m, struct fence *f)
     return !f->open || m->now_ms >= f->until_ms;
 }
 
-void fence_add(struct mesh *m, struct parcel_order *o)
+void fence_add(struct mesh *m, struct release *r)
 {
     struct fence *f = mem_alloc(sizeof *f);
-    f->order = o;
+    f->release = r;
     f->until_ms = m->now_ms + FENCE_MS;
     f->open = 0;
     for (uint32_t i = 0; i < m->peers_end; i++) {
@@ -100,7 +101,7 @@ void fences_step(struct mesh *m)
         struct fence *f = container_of(l, struct fence, link);
         if (!fence_is_passed(m, f))
             continue;
-        moves_on_parted(m, f->order);
+        releases_answer(m, f->release);
         list_del(&f->link);
         free(f);
     }
@@ -111,7 +112,7 @@ void fences_fini(struct mesh *m)
     struct list *l;
     while ((l = list_pop(&m->fences))) {
         struct fence *f = container_of(l, struct fence, link);
-        free(f->order);
+        free(f->release);
         free(f);
     }
 }

@@ -39,8 +39,6 @@ bool peer_on_frame(struct mesh *m, struct peer *p, unsigned op, struct bytes bod
         return forward_on_publishes(m, p, body);
     case RPC_RESULTS:
         return forward_on_results(m, p, body);
-    case RPC_SETTLED:
-        return forward_on_settled(m, p, body);
     case RPC_CLAIM:
     case RPC_GRANT:
     case RPC_RELEASE:
@@ -49,14 +47,17 @@ bool peer_on_frame(struct mesh *m, struct peer *p, unsigned op, struct bytes bod
         return ids_on_frame(m, p, op, body);
     case RPC_WILL:
         return wills_on_frame(m, p, body);
-    case RPC_PARCEL:
+    case RPC_RELEASED:
+        return releases_on_frame(m, p, body);
+    case RPC_MARK:
+        return old_frames_on_mark(m, p, body);
+    case RPC_MARK_REPLY:
+    case RPC_SETTLED:
     case RPC_PARCEL_STORED:
     case RPC_PARCEL_FINISH:
     case RPC_PARCEL_GONE:
     case RPC_ADOPT:
-    case RPC_MARK:
-    case RPC_MARK_REPLY:
-        return moves_on_frame(m, p, op, body);
+        return true;
     case RPC_RETAINED:
     case RPC_RETAINED_DIGESTS:
     case RPC_RETAINED_BUCKET:

@@ -12,13 +12,13 @@
 
 enum { DRAIN_MS = 100 };
 
-/* Somebody who takes over: not draining itself, and able to adopt sessions when `adopts`. */
-static struct peer *target_pick(struct mesh *m, uint64_t feature)
+/* Somebody who takes over: not draining itself. */
+static struct peer *target_pick(struct mesh *m)
 {
     uint64_t start = mesh_random(m) % PEERS_MAX;
     for (uint32_t i = 0; i < PEERS_MAX; i++) {
         struct peer *p = m->peers[(start + i) % PEERS_MAX];
-        if (!peer_is_reachable(p) || (p->features & feature) != feature)
+        if (!peer_is_reachable(p))
             continue;
         const struct member *mb = members_find(m->members, &p->id);
         if (mb && !mb->is_draining)
@@ -27,27 +27,13 @@ static struct peer *target_pick(struct mesh *m, uint64_t feature)
     return NULL;
 }
 
-static void adopt_send(struct mesh *m, struct bytes client_id)
-{
-    struct peer *p = target_pick(m, RPC_FEATURE_ADOPT);
-    if (!p)
-        return;
-    struct rpc_adopt a = {.client_id = client_id};
-    rpc_buf_reset(&m->scratch);
-    rpc_adopt_put(&m->scratch, &a);
-    peer_send(m, p, RPC_ADOPT, rpc_buf_bytes(&m->scratch));
-}
-
 static void on_step_done(struct mesh *m, void *arg)
 {
     struct drain_step *d = arg;
     struct draining *at = &m->draining[d->shard];
-    for (uint32_t i = 0; i < d->ids_n; i++)
-        adopt_send(m, d->ids[i]);
-    at->at = d->at;
-    at->left = d->connected_left + d->offline_left;
+    at->left = d->left;
     at->is_busy = false;
-    drain_step_free(d);
+    free(d);
 }
 
 static void step_send(struct mesh *m, uint32_t shard, const struct peer *target, uint32_t clients)
@@ -55,12 +41,11 @@ static void step_send(struct mesh *m, uint32_t shard, const struct peer *target,
     struct draining *at = &m->draining[shard];
     struct drain_step *d = mem_zalloc(sizeof *d);
     d->shard = shard;
-    d->at = at->at;
     d->done = on_step_done;
     d->clients = clients;
     snprintf(d->reference, sizeof d->reference, "%s", target->mqtt_address);
     at->is_busy = true;
-    mesh_call(m, shard, drain_step, drain_step_free, d);
+    mesh_call(m, shard, drain_step, free, d);
 }
 
 /* Shares what may be moved now among the shards, in turns when it is less than one for each. */
@@ -85,7 +70,7 @@ void drain_tick(struct mesh *m)
     if (!m->drain_per_s || m->now_ms < m->drain_ms)
         return;
     m->drain_ms = m->now_ms + DRAIN_MS;
-    const struct peer *target = target_pick(m, 0);
+    const struct peer *target = target_pick(m);
     if (target)
         steps_send(m, target);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/mesh/mesh_i.h"
 
+#include "node/core/deliver.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 #include "proto/rpc/publish_entry.h"
@@ -35,24 +36,6 @@ static void rxframe_end(struct rxframe *rx)
     rxframe_unref(rx);
 }
 
-/* Frames whose last answers have just been sent get the number of those; the peer needs none again that has
- * its answers. */
-static void told_trim(struct peer *p)
-{
-    for (struct list *l = p->rxtold.prev; l != &p->rxtold; l = l->prev) {
-        struct rxframe *rx = container_of(l, struct rxframe, link);
-        if (rx->told)
-            break;
-        rx->told = p->link.tx_next - 1;
-    }
-    while (!list_is_empty(&p->rxtold)) {
-        struct rxframe *rx = container_of(p->rxtold.next, struct rxframe, link);
-        if (rx->told >= p->link.tx_acked)
-            break;
-        rxframe_end(rx);
-    }
-}
-
 void forward_results_send(struct mesh *m, struct peer *p)
 {
     enum { RUNS_MAX = 2048 };
@@ -64,37 +47,19 @@ void forward_results_send(struct mesh *m, struct peer *p)
         peer_send(m, p, RPC_RESULTS, rpc_buf_bytes(&m->scratch));
     }
     p->runs_n = 0;
-    told_trim(p);
 }
 
-/* It has all its answers, but the peer may not get them. */
-static void rxframe_told(struct mesh *m, struct rxframe *rx)
-{
-    struct peer *p = m->peers[rx->peer];
-    if (rx->is_doubted || !p || p->life != rx->life) {
-        rxframe_end(rx);
-        return;
-    }
-    list_del(&rx->link);
-    list_push(&p->rxtold, &rx->link);
-}
-
-/* One more shard has done its part of an entry; the worst that any of them says is the answer. When one has
- * failed the entry is to be delivered again, in its place: whoever waits for the first time hears so at once.
- */
+/* One more shard has done its part of an entry; the worst that any of them says is the answer. */
 static void entry_done(struct mesh *m, struct rxframe *rx, uint32_t index, enum reason code)
 {
     CHECK(rx->left[index] > 0);
     if (code > rx->codes[index])
         rx->codes[index] = (uint8_t)code;
-    bool is_last = --rx->left[index] == 0;
-    if (unlikely(rx->is_doubted) && (is_last || code >= RC_UNSPECIFIED_ERROR))
-        doubts_on_answer(m, rx, index, (enum reason)rx->codes[index]);
-    if (!is_last)
+    if (--rx->left[index])
         return;
     answer(m, rx, index, (enum reason)rx->codes[index]);
     if (--rx->unanswered == 0)
-        rxframe_told(m, rx);
+        rxframe_end(rx);
 }
 
 void rxframes_drop(struct list *frames)
@@ -190,10 +155,7 @@ static struct rxframe *rxframe_new(struct mesh *m, struct peer *p, struct bytes 
                            .count = count,
                            .peer = p->number,
                            .life = p->life,
-                           .skew = p->skew,
-                           .linked_ms = p->link_ms,
                            .seq = p->link.rx_received,
-                           .is_owing = p->features & RPC_FEATURE_OWES_REFUSED,
                            .body_n = body.n};
     memcpy(rx->body, body.p, body.n);
     rx->left = rx->body + body.n;
@@ -217,19 +179,6 @@ static void post_all(struct mesh *m, struct rxframe *rx)
     }
 }
 
-/* True: the entry was here before the link last broke, and is answered as it was then. */
-static bool came_before(struct mesh *m, struct rxframe *rx, uint32_t index, const struct publish_entry *e)
-{
-    if (likely(!m->doubts.n) || !e->wants_answer || e->group.n)
-        return false;
-    enum doubt_says says = doubts_ask(m, rx, index, e->uid);
-    if (says == DOUBT_DONE)
-        answer(m, rx, index, RC_SUCCESS);
-    rx->left[index] = says == DOUBT_OPEN;
-    rx->unanswered += says == DOUBT_OPEN;
-    return says != DOUBT_NONE;
-}
-
 /* Gives each entry to its shards; false: one of them is malformed, and those before it are given. */
 static bool entries_route(struct mesh *m, struct rxframe *rx)
 {
@@ -239,8 +188,6 @@ static bool entries_route(struct mesh *m, struct rxframe *rx)
         struct arrival a = {.at = (uint32_t)(c.p - rx->body), .index = i, .route_id = ARRIVAL_PLAIN};
         if (!publish_entry_take(&c, &e))
             return false;
-        if (came_before(m, rx, i, &e))
-            continue;
         a.wants = e.wants_answer;
         uint32_t shards = entry_route(m, &e, &a);
         if (!shards)

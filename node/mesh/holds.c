@@ -3,6 +3,7 @@
 #include "node/core/roam/claim_tell.h"
 #include "node/mesh/claims.h"
 
+#include "node/core/session/session.h"
 #include "proto/base/mem.h"
 
 #include <stdlib.h>
@@ -16,13 +17,11 @@ enum { ANNOUNCE_MS = 50, ANNOUNCE_PAGE = 2000, HOLD_ITEMS_MAX = 512, SETTLE_MS =
 struct told {
     uint64_t stamp;
     bool is_held;
-    bool is_address;
 };
 struct hold_item {
     uint32_t at; /* in text */
     uint16_t n;
     bool is_held;
-    bool is_address;
     uint64_t stamp;
 };
 struct hold_batch {
@@ -41,8 +40,7 @@ static void batch_put(struct mesh *m, const struct hold_batch *b, bool is_held)
     for (uint32_t i = 0; i < b->n; i++) {
         if (b->v[i].is_held == is_held)
             items[h.n++] = (struct rpc_hold_item){.client_id = bytes_of(b->text + b->v[i].at, b->v[i].n),
-                                                  .stamp = b->v[i].stamp,
-                                                  .is_address = b->v[i].is_address};
+                                                  .stamp = b->v[i].stamp};
     }
     rpc_buf_reset(&m->scratch);
     if (h.n)
@@ -79,7 +77,7 @@ static void batch_add(struct mesh *m, struct peer *p, struct bytes client_id, st
         b->text = mem_realloc(b->text, b->text_cap);
     }
     bytes_put(b->text + b->text_n, client_id);
-    b->v[b->n++] = (struct hold_item){b->text_n, (uint16_t)client_id.n, t.is_held, t.is_address, t.stamp};
+    b->v[b->n++] = (struct hold_item){b->text_n, (uint16_t)client_id.n, t.is_held, t.stamp};
     b->text_n += client_id.n;
 }
 
@@ -95,9 +93,7 @@ static void tell(struct mesh *m, struct bytes client_id, struct told t)
 {
     const struct node_id *arbiter = ids_arbiter(m, client_id);
     if (node_id_eq(arbiter, &m->conf.id)) {
-        if (t.is_address)
-            ids_hold_address(m, &m->conf.id, client_id);
-        else if (t.is_held)
+        if (t.is_held)
             ids_hold(m, &m->conf.id, client_id, t.stamp);
         else
             arbiter_unhold(m->arbiter, client_id, &m->conf.id, t.stamp);
@@ -111,7 +107,7 @@ static void tell(struct mesh *m, struct bytes client_id, struct told t)
 void ids_on_held(struct mesh *m, struct held *h, bool is_held)
 {
     mesh_stamp_see(m, h->stamp);
-    tell(m, bytes_of(h->client_id, h->client_id_n), (struct told){h->stamp, is_held, h->is_address});
+    tell(m, bytes_of(h->client_id, h->client_id_n), (struct told){h->stamp, is_held});
     free(h);
 }
 
@@ -124,20 +120,20 @@ struct announce {
     uint32_t shard;
     uint32_t n;
     uint32_t text_n, text_cap;
-    uint8_t *text; /* be16 length, id, be64 stamp, is it an address? */
+    uint8_t *text; /* be16 length, id, be64 stamp */
 };
 
 static void announce_one(void *ctx, const struct session *s)
 {
     struct announce *a = ctx;
     struct bytes client_id = session_id(s);
-    uint32_t need = a->text_n + 2 + client_id.n + 8 + 1;
+    uint32_t need = a->text_n + 2 + client_id.n + 8;
     if (need > a->text_cap) {
         a->text_cap = need * 2;
         a->text = mem_realloc(a->text, a->text_cap);
     }
     uint8_t *p = be16_put(a->text + a->text_n, (uint16_t)client_id.n);
-    *be64_put(bytes_put(p, client_id), s->stamp) = session_is_leaving(s);
+    be64_put(bytes_put(p, client_id), s->stamp);
     a->text_n = need;
 }
 
@@ -206,9 +202,8 @@ static void announce_take(struct mesh *m, void *arg)
     struct cursor c = cursor_of(bytes_of(a->text, a->text_n));
     struct bytes id;
     uint64_t stamp;
-    uint8_t is_address;
-    while (cursor_lenbytes(&c, &id) && cursor_u64(&c, &stamp) && cursor_u8(&c, &is_address))
-        tell(m, id, (struct told){stamp, true, is_address});
+    while (cursor_lenbytes(&c, &id) && cursor_u64(&c, &stamp))
+        tell(m, id, (struct told){stamp, true});
     bool is_current = a->round == m->members_round;
     if (!a->walk.is_over && is_current) {
         list_push(&m->walks, &a->link);

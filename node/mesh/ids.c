@@ -17,12 +17,12 @@ static void release_to(struct mesh *m, const struct node_id *node, const struct 
 {
     struct peer *p = peer_find(m, node);
     if (node_id_eq(node, &m->conf.id))
-        moves_release(m, r);
+        releases_ask(m, r);
     else if (p)
         release_tell(m, p, r);
 }
 
-/* Tells whoever held the id to hand its session to the winner: now, with the claim's token, or when it is
+/* Tells whoever held the id to release it to the winner: now, with the claim's token, or when it is
  * back, with 0. */
 static void release_send(struct mesh *m, struct bytes client_id, const struct arbiter_verdict *v,
                          uint64_t token, bool clean_start)
@@ -179,16 +179,15 @@ void ids_hold(struct mesh *m, const struct node_id *node, struct bytes client_id
         release_send(m, client_id, &v, 0, false);
 }
 
-void ids_hold_address(struct mesh *m, const struct node_id *node, struct bytes client_id)
+/* A node of a release without partitions has messages for a session that has left it, and sends them to the
+ * holder. */
+static void hold_address(struct mesh *m, const struct node_id *node, struct bytes client_id)
 {
     struct arbiter_verdict v = arbiter_holder(m->arbiter, client_id);
     v.has_holder = v.was_known && !node_id_eq(&v.winner, node);
     v.holder = *node;
     if (v.has_holder)
         release_send(m, client_id, &v, 0, false);
-    else if (!v.was_known && knows(m, client_id) && peers_known(m) == peers_reached(m))
-        release_to(m, node,
-                   &(struct rpc_release){.client_id = client_id, .to = m->conf.id, .is_nowhere = true});
 }
 
 /* ---- changes ---------------------------------------------------------------------------------------- */
@@ -211,9 +210,7 @@ static bool on_grant(struct mesh *m, struct peer *p, struct bytes body)
     struct grant grant = {.stamp = g.stamp,
                           .has_holder = g.has_holder,
                           .holder = g.holder,
-                          .holder_stamp = g.holder_stamp,
                           .knows = g.knows,
-                          .is_away = g.is_away,
                           .is_late = g.is_late};
     claim_on_grant(m, p, g.token, &grant);
     return true;
@@ -230,7 +227,7 @@ static bool on_holds(struct mesh *m, struct peer *p, struct bytes body, bool is_
     }
     for (uint32_t i = 0; i < h.n; i++) {
         if (h.items[i].is_address)
-            ids_hold_address(m, &p->id, h.items[i].client_id);
+            hold_address(m, &p->id, h.items[i].client_id);
         else if (is_held)
             ids_hold(m, &p->id, h.items[i].client_id, h.items[i].stamp);
         else
@@ -252,7 +249,7 @@ bool ids_on_frame(struct mesh *m, struct peer *p, unsigned op, struct bytes body
     case RPC_RELEASE:
         if (!rpc_release_read(&r, body, m->arena))
             return false;
-        moves_release(m, &r);
+        releases_ask(m, &r);
         return true;
     case RPC_GRANT:
         return on_grant(m, p, body);

@@ -42,7 +42,7 @@ void mesh_info(struct mesh *m, struct mesh_info *out)
                               .health = members_health(m->members),
                               .seeds_n = m->seeds_n,
                               .partitions = m->partitions,
-                              .merges = m->counters[MC_MERGES]};
+                              .merges = mesh_counter(m, MC_MERGES)};
     out->seeds_own = dial_seeds_own(m);
     hist_read(&out->forwards, &m->forwards);
     memcpy(out->last_partition, m->last_partition, sizeof out->last_partition);

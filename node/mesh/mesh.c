@@ -39,7 +39,7 @@ const char *mesh_counter_name(enum mesh_counter c)
 
 uint64_t mesh_counter(const struct mesh *m, enum mesh_counter c)
 {
-    return m->counters[c];
+    return c == MC_MERGES ? peers_get(&m->view->sessions_merged) : m->counters[c];
 }
 
 /* ---- life ----------------------------------------------------------------------------------------- */
@@ -66,8 +66,6 @@ struct mesh *mesh_new(const struct mesh_conf *conf, uint64_t mono_ms, uint64_t w
     list_init(&m->early);
     list_init(&m->walks);
     list_init(&m->rxframes);
-    doubts_init(m);
-    moves_init(m);
     m->arena = rpc_arena_new();
     m->arbiter = arbiter_new(conf->seed);
     m->view->link_changes = 1;
@@ -89,9 +87,7 @@ void mesh_free(struct mesh *m)
     ids_fini(m);
     retained_fini(m);
     wills_fini(m);
-    moves_fini(m);
     rxframes_drop(&m->rxframes);
-    doubts_fini(m);
     barriers_fini(m);
     fences_fini(m);
     dial_fini(m);
@@ -192,15 +188,6 @@ static void on_mail(struct mesh *m, uint32_t from, struct mail *mail)
     case MAIL_WILL:
         wills_on_note(m, mail->arg);
         break;
-    case MAIL_PARCEL:
-        moves_on_piece(m, mail->arg);
-        break;
-    case MAIL_PARCEL_TOLD:
-        moves_on_told(m, mail->arg);
-        break;
-    case MAIL_SETTLED:
-        settled_send(m, mail->arg);
-        break;
     case MAIL_RETAINED:
         retained_on_change(m, mail->arg);
         break;
@@ -261,10 +248,8 @@ void mesh_tick(struct mesh *m)
     }
     peers_meet_step(m);
     ids_step(m);
-    moves_step(m);
     wills_step(m);
     drain_tick(m);
-    settled_step(m);
     retained_tick(m);
     push_pull_tick(m);
     routes_sync_step(m);
@@ -291,7 +276,6 @@ void mesh_flush(struct mesh *m)
     }
     barriers_step(m);
     fences_step(m);
-    moves_step(m);
 }
 
 /* ---- datagrams ------------------------------------------------------------------------------------ */

@@ -14,8 +14,8 @@
  * One thread uses a mesh; that thread is a reader of the route table (RCU) like a worker. */
 
 #include "cluster/core/member.h"
-#include "node/kit/skew.h"
 #include "node/core/node.h"
+#include "node/kit/skew.h"
 #include "proto/base/list.h"
 #include "proto/rpc/net_addr.h"
 #include "proto/rpc/node_id.h"
@@ -131,8 +131,7 @@ void mesh_leave(struct mesh *m);
 bool mesh_has_left(const struct mesh *m);
 /* Joined (or alone by configuration) and every live peer's routes are complete. */
 bool mesh_is_ready(const struct mesh *m);
-/* Moves clients away, so many a second; 0 stops. Their sessions move to where they connect next, those that
- * are offline to the other nodes. */
+/* Moves clients away, so many a second; 0 stops. */
 void mesh_drain(struct mesh *m, uint32_t clients_per_s);
 MUST_USE enum err mesh_forget(struct mesh *m, const struct node_id *id);
 void mesh_join(struct mesh *m, const struct net_addr *seed);
@@ -153,7 +152,7 @@ struct mesh_peer_info {
     uint64_t forwarded, received; /* messages */
     uint64_t dropped;             /* QoS 0 that found the ring full */
     uint64_t resent;              /* frames */
-    uint64_t owed, owed_bytes;    /* messages that wait on disk until it answers */
+    uint64_t owed, owed_bytes;    /* messages that an earlier release has kept for it */
 };
 struct mesh_info {
     struct member self;

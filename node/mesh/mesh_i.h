@@ -9,14 +9,10 @@
 #include "cluster/core/routelog.h"
 #include "node/core/roam/claim.h"
 #include "node/core/roam/forward.h"
-#include "node/core/roam/debts.h"
-#include "node/core/roam/parcel.h"
 #include "node/core/roam/peers.h"
 #include "node/core/roam/roster.h"
-#include "node/core/roam/seen.h"
 #include "node/kit/ptrtab.h"
 #include "node/route/subs.h"
-#include "node/kit/skew.h"
 #include "node/mesh/mesh.h"
 #include "proto/base/check.h"
 #include "proto/base/list.h"
@@ -69,19 +65,15 @@ struct peer {
     bool is_known;             /* it was met before, or stood in the list of members at our start */
     bool is_missed; /* from that list, and may be starting as we are: it is waited for, see peers_meet_step()
                      */
-    bool is_bare;   /* while it is dead: no persistent session there has subscribed to anything */
+    bool is_bare;   /* while its routes are not here: no local persistent session there has subscribed */
 
     /* forwards that wait for answers, oldest first */
-    uint64_t open;     /* shards, a bit each, whose messages are sent to it */
-    uint64_t closing;  /* those whose last ones may still be on their way to the cluster thread */
-    uint32_t closings; /* how often they were told that it is away */
     uint64_t leave_ms; /* it has left, and has so long for its answers; 0: it has not */
     struct fchunk *waits;
     struct fchunk **waits_end;
     /* answers for it, gathered during the turn */
     struct rpc_run *runs;
     uint32_t runs_n, runs_cap;
-    struct list rxtold; /* struct rxframe: answered, and the peer has not confirmed that */
 
     struct hold_batch *holds; /* ids to be announced to it */
     uint64_t told;        /* it has announced all that it holds to the arbiters among the members with this
@@ -89,7 +81,6 @@ struct peer {
     uint32_t wills_round; /* grows when it has told all its wills */
     uint64_t push_pull_ms;
     uint64_t forwarded, received, dropped;
-    uint64_t clear_ms; /* when it last said that it owes this node nothing */
 };
 
 /* A set of routes that no longer counts and is swept out of the table piece by piece. */
@@ -97,27 +88,15 @@ struct sweep {
     bool is_on;
     bool is_of_clean; /* only those that no persistent session has: the peer is away, the others count */
     uint32_t at;
-    uint64_t left;
 };
 
 struct barrier; /* a SUBACK that waits, see barrier.c */
 struct held;
+struct release;
 struct claim_wait;
-struct parcel_wait;
-struct mark_round;
 struct seed;
 struct retaining;
 struct wills;
-
-/* See moves.c and marks.c. What waits for members that are away rests: there may be one for each session, and
- * they are looked at only when members come or go. */
-struct moves {
-    struct ptrtab finishings; /* by the number of the session */
-    struct list finishing, finishing_at_rest;
-    struct list marks, marks_at_rest;
-    uint64_t members; /* as of the last look */
-    uint32_t link_changes;
-};
 
 struct mesh {
     struct mesh_conf conf;
@@ -143,19 +122,12 @@ struct mesh {
     struct list barriers;
     struct list fences;
 
-    /* who owes whom nothing, see settled.c */
-    uint64_t clear_next_ms;
-    uint64_t clear_since_ms; /* of the question to the shards */
-    uint64_t clear_peers;
-    uint64_t clear_told_ms;
-    uint32_t clear_open; /* shards that have not answered */
     uint8_t *route_body;
 
     /* forwards */
     struct subs subs; /* topic -> shards of this node */
     struct arrivals *building[NODE_SHARDS_MAX];
     uint32_t building_cap[NODE_SHARDS_MAX];
-    struct ptrtab doubts; /* see forward_doubt.c */
     uint64_t random;
 
     /* dialling */
@@ -167,15 +139,13 @@ struct mesh {
     /* client ids */
     struct arbiter *arbiter;
     struct list claims;
-    uint64_t announce_ms;   /* when all ids are announced again; 0: not */
-    uint32_t members_round; /* grows when who arbitrates may have changed */
-    uint64_t members_sum;   /* names those that live: the arbiter of an id is one of them */
-    uint32_t own_walks;     /* shards of this node that have not announced all since */
-    struct list walks;      /* of them: wait for room on the links */
-    uint64_t settle_ms;     /* claims of ids that nobody has announced wait for them until then */
-    struct list early;      /* such claims of peers */
-    struct moves moves;
-    uint64_t mark_next;
+    uint64_t announce_ms;               /* when all ids are announced again; 0: not */
+    uint32_t members_round;             /* grows when who arbitrates may have changed */
+    uint64_t members_sum;               /* names those that live: the arbiter of an id is one of them */
+    uint32_t own_walks;                 /* shards of this node that have not announced all since */
+    struct list walks;                  /* of them: wait for room on the links */
+    uint64_t settle_ms;                 /* claims of ids that nobody has announced wait for them until then */
+    struct list early;                  /* such claims of peers */
     uint64_t generations;               /* that links have had */
     struct node_id live[PEERS_MAX + 1]; /* who arbitrates: this node and the peers that live */
     uint32_t live_n;
@@ -194,7 +164,6 @@ struct mesh {
     uint32_t drain_next;   /* shard that the next one comes from */
     uint64_t drain_ms;
     struct draining {
-        uint32_t at;   /* where the look through the sessions goes on */
         uint32_t left; /* connections and sessions that are still here; UINT32_MAX: not known */
         bool is_busy;
     } draining[NODE_SHARDS_MAX];
@@ -243,9 +212,6 @@ void peers_recall(struct mesh *m);
 void peers_meet_step(struct mesh *m);
 /* Somebody is there, or nobody is to be expected. */
 void peers_contact(struct mesh *m);
-/* Peers, a bit each. */
-uint64_t peers_known(const struct mesh *m);
-uint64_t peers_reached(const struct mesh *m);
 void peer_leave_step(struct mesh *m, struct peer *p);
 /* Stores what has changed of what this node will want to know when it has started again. */
 void peer_note(struct mesh *m, struct peer *p);
@@ -288,11 +254,12 @@ void routes_sync_fini(struct mesh *m);
 void routes_sync_journal(struct mesh *m);
 void routes_sync_send(struct mesh *m, struct peer *p);
 void routes_sync_start(struct mesh *m, struct peer *p);
-/* It is dead: routes of persistent sessions go on counting, for what it is owed; it lives again; it is
+/* Whether local persistent sessions at p may have subscriptions. */
+bool routes_sync_has_persistent(const struct mesh *m, const struct peer *p);
+/* It is dead: the routes of its persistent sessions go on counting for a while; it lives again; it is
  * forgotten. */
 void routes_sync_away(struct mesh *m, struct peer *p);
 void routes_sync_back(struct mesh *m, struct peer *p);
-void routes_sync_recalled(struct mesh *m, struct peer *p); /* from before this node started */
 void routes_sync_off(struct mesh *m, struct peer *p);
 void routes_sync_step(struct mesh *m); /* sweeps, and forgets what all have */
 bool routes_on_frame(struct mesh *m, struct peer *p, unsigned op, struct bytes body);
@@ -303,10 +270,8 @@ void barrier_add(struct mesh *m, uint32_t shard, struct pending *p, uint32_t mus
 /* Releases who has waited long enough or for what has come. */
 void barriers_step(struct mesh *m);
 void barriers_fini(struct mesh *m);
-/* The order goes to parcel_release() when every reachable peer has what was sent to it so far, or soon. Takes
- * it.
- */
-void fence_add(struct mesh *m, struct parcel_order *o);
+/* The release goes to releases_answer() when every reachable peer has what was sent to it so far, or soon. */
+void fence_add(struct mesh *m, struct release *r);
 void fences_step(struct mesh *m);
 void fences_fini(struct mesh *m);
 /* The number that every reachable peer has confirmed. */
@@ -315,41 +280,16 @@ uint64_t barrier_acked(const struct mesh *m);
 /* ---- forward_tx.c, forward_rx.c ------------------------------------------------------------------- */
 void rxframes_drop(struct list *frames);
 void forward_send(struct mesh *m, struct fchunk *c);
-void settled_send(struct mesh *m, struct settled *s);
-void settled_step(struct mesh *m); /* now and then, for notices that were lost */
-bool forward_on_settled(struct mesh *m, struct peer *p, struct bytes body);
 bool forward_on_results(struct mesh *m, struct peer *p, struct bytes body);
-void forward_repeat(struct mesh *m, struct peer *p); /* after a reset */
-void forward_step(struct mesh *m, struct peer *p);   /* time limit */
-/* It is reached: what is owed to it is sent, then what is new. */
-void forward_open(struct mesh *m, struct peer *p);
-/* No more is sent to it: what is new is owed (node/core/roam/debts.h). */
-void forward_close(struct mesh *m, struct peer *p);
-/* So is what it has not answered. */
+void forward_on_unlink(struct mesh *m, struct peer *p);
+/* The peer is dead, or its conversation begins anew: no answer will come. */
 void forward_give_up(struct mesh *m, struct peer *p);
-/* It will never come back. */
-void forward_forget(struct mesh *m, struct peer *p);
+void forward_step(struct mesh *m, struct peer *p); /* time limit */
 bool forward_on_publishes(struct mesh *m, struct peer *p, struct bytes body);
 void forward_on_arrived(struct mesh *m, struct arrivals *a);
 void forward_on_arrived_one(struct mesh *m, struct rxframe *rx, uint32_t index, enum reason code);
 void forward_results_send(struct mesh *m, struct peer *p);
 void forward_drop(struct peer *p); /* the node ends */
-
-/* ---- forward_doubt.c ------------------------------------------------------------------------------ */
-void doubts_init(struct mesh *m);
-void doubts_fini(struct mesh *m);
-/* The link to p has broken: it may not have the last answers. */
-void doubts_begin(struct mesh *m, struct peer *p);
-/* To one entry of such a frame. */
-void doubts_on_answer(struct mesh *m, const struct rxframe *rx, uint32_t index, enum reason code);
-/* Has the entry come before? DONE: with success; OPEN: it is answered by forward_on_arrived_one() when the
- * first one is. */
-enum doubt_says { DOUBT_NONE, DOUBT_DONE, DOUBT_OPEN };
-enum doubt_says doubts_ask(struct mesh *m, struct rxframe *rx, uint32_t index, uint64_t uid);
-/* They will not come again. */
-void doubts_settle(struct mesh *m, const uint64_t *uids, uint32_t n);
-/* Nor will what the peer had sent before this moment. */
-void doubts_clear(struct mesh *m, const struct peer *p, uint64_t before_ms);
 
 /* ---- drain.c -------------------------------------------------------------------------------------- */
 void drain_tick(struct mesh *m);
@@ -359,12 +299,6 @@ uint64_t drain_left(const struct mesh *m); /* connections and sessions that are 
 void ids_on_order(struct mesh *m, struct claim_order *o);
 bool ids_on_frame(struct mesh *m, struct peer *p, unsigned op, struct bytes body);
 void ids_on_reset(struct mesh *m, struct peer *p);
-uint64_t ids_stamp(struct mesh *m, uint64_t token); /* of a claim that waits; 0: there is none */
-/* Its session is here, from this node. */
-void ids_on_ready(struct mesh *m, uint64_t token, const struct node_id *from);
-void ids_on_moving(struct mesh *m, uint64_t token); /* its session has begun to come */
-/* Claims an id for a CONNECT that waits on a shard, or (token 0 there) to adopt its session. */
-void ids_claim(struct mesh *m, uint32_t shard, uint64_t token, struct bytes client_id, bool clean_start);
 void ids_on_dead(struct mesh *m, struct peer *p);
 void ids_step(struct mesh *m);
 void ids_fini(struct mesh *m);
@@ -424,28 +358,17 @@ bool commands_on_frame(struct mesh *m, struct bytes body);
 /* From shard 0, for one peer or all. Takes mail. */
 void bans_tell(struct mesh *m, struct ban_mail *mail);
 
-/* ---- moves.c ------------------------------------------------------------------------------------ */
-void moves_release(struct mesh *m, const struct rpc_release *r);
-void moves_on_reset(struct mesh *m, struct peer *p);
-void moves_on_piece(struct mesh *m, struct parcel_piece *piece);
-void moves_on_told(struct mesh *m, struct parcel_news *n);
-void moves_on_parted(struct mesh *m, struct parcel_order *o);
-bool moves_on_frame(struct mesh *m, struct peer *p, unsigned op, struct bytes body);
-void moves_on_dead(struct mesh *m, struct peer *p);
-void moves_step(struct mesh *m);
-void moves_init(struct mesh *m);
-void moves_fini(struct mesh *m);
-struct parcel_order *moves_order_dup(const struct parcel_order *o);
+/* ---- releases.c ----------------------------------------------------------------------------------- */
 
-/* ---- marks.c ------------------------------------------------------------------------------------ */
-/* These members know the routes of the new home. Takes o. */
-void marks_on_finish(struct mesh *m, struct parcel_order *o, const struct rpc_parcel_ref *ref);
-bool marks_on_frame(struct mesh *m, struct peer *p, unsigned op, struct bytes body);
-void marks_lost(struct mesh *m, const struct peer *p);
-/* Frames from this number on are taken out of the ring, and what they had is owed. */
-void marks_take_back(struct mesh *m, struct peer *p, uint64_t from);
-/* all, here: peers_known() and peers_reached(). */
-void marks_step(struct mesh *m, uint64_t all, uint64_t here);
-void marks_fini(struct mesh *m);
+/* Has the client id's shard release it. */
+void releases_ask(struct mesh *m, const struct rpc_release *r);
+void releases_answer(struct mesh *m, struct release *r); /* takes r */
+void released_send(struct mesh *m, const struct node_id *to, const struct rpc_released *r);
+bool releases_on_frame(struct mesh *m, struct peer *p, struct bytes body);
+
+/* ---- old_frames.c --------------------------------------------------------------------------------- */
+
+bool old_frames_on_mark(struct mesh *m, const struct peer *p, struct bytes body);
+void old_frames_on_session(struct mesh *m, const struct peer *p, const struct rpc_released *piece);
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/mesh/mesh_i.h"
 
+#include "node/core/roam/old_debts.h"
 #include "node/core/note.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
@@ -43,9 +44,9 @@ static struct peer *peer_new(struct mesh *m, uint32_t number, const struct node_
     p->id = *id;
     m->view->ids[number] = *id;
     p->is_dead = true; /* until SWIM or a link says otherwise */
+    p->is_bare = true;
     p->slot = p->slot_load = SLOT_NONE;
     p->waits_end = &p->waits;
-    list_init(&p->rxtold);
     set_absent(m, p, true);
     p->link_ms = m->wall_ms;
     p->unlinked_ms = m->now_ms;
@@ -70,25 +71,9 @@ struct peer *peer_get(struct mesh *m, const struct node_id *id)
     return NULL;
 }
 
-uint64_t peers_known(const struct mesh *m)
-{
-    uint64_t all = 0;
-    for (uint32_t i = 0; i < m->peers_end; i++)
-        all |= (uint64_t)(m->peers[i] != NULL) << i;
-    return all;
-}
-
-uint64_t peers_reached(const struct mesh *m)
-{
-    uint64_t all = 0;
-    for (uint32_t i = 0; i < m->peers_end; i++)
-        all |= (uint64_t)peer_is_reachable(m->peers[i]) << i;
-    return all;
-}
-
 /* ---- remembered over restarts --------------------------------------------------------------------- */
 
-/* It may have sessions of clients that come here: they wait for it, see peers_meet_step(). */
+/* It may have connections of clients that come here: they wait for it, see peers_meet_step(). */
 static void peer_miss(struct mesh *m, struct peer *p)
 {
     if (!p->is_missed)
@@ -107,11 +92,10 @@ void peers_recall(struct mesh *m)
         p->addr = e->addr;
         memcpy(p->name, e->name, sizeof p->name);
         members_remember(m->members, &e->id, e->epoch, &e->addr, e->name);
-        routes_sync_away(m, p);
         p->is_bare = e->is_bare;
+        routes_sync_away(m, p);
         p->is_known = true;
         peer_miss(m, p);
-        routes_sync_recalled(m, p);
     }
     m->awaits_contact = m->conf.has_seeds && !m->view->missed;
     if (m->awaits_contact)
@@ -150,7 +134,7 @@ void peer_note(struct mesh *m, struct peer *p)
     e.epoch = p->epoch ? p->epoch : p->noted.epoch;
     e.addr = p->addr;
     e.number = p->number;
-    e.is_bare = p->is_bare;
+    e.is_bare = p->is_bare || p->features & RPC_FEATURE_PARTITIONS;
     snprintf(e.name, sizeof e.name, "%s", p->name);
     if (memcmp(&e, &p->noted, sizeof e) == 0)
         return;
@@ -164,7 +148,6 @@ void peer_free(struct mesh *m, struct peer *p)
     set_absent(m, p, false);
     peer_met(m, p);
     forward_drop(p);
-    rxframes_drop(&p->rxtold);
     link_fini(&p->link);
     free(p->runs);
     holds_free(p);
@@ -236,7 +219,7 @@ void peer_on_dead(struct mesh *m, struct peer *p, const char *why)
     routes_sync_away(m, p);
     peer_note(m, p);
     journal_tell(m, p, JOURNAL_NODE_GIVEN_UP, why);
-    /* What it did not take is owed: the next conversation begins anew. */
+    /* The next conversation begins anew. */
     p->leave_ms = 0;
     link_fini(&p->link);
     link_init(&p->link, m->conf.ring_bytes_max);
@@ -246,7 +229,6 @@ void peer_on_dead(struct mesh *m, struct peer *p, const char *why)
     p->life++;
     live_update(m);
     ids_on_dead(m, p);
-    moves_on_dead(m, p);
     wills_on_dead(m, p);
     shard_frames_on_link(m, p);
 }
@@ -259,9 +241,8 @@ void peer_on_reset(struct mesh *m, struct peer *p)
     p->life++;
     p->runs_n = 0;
     routes_sync_start(m, p);
-    forward_repeat(m, p);
+    forward_give_up(m, p);
     ids_on_reset(m, p);
-    moves_on_reset(m, p);
     wills_on_reset(m, p);
     retained_on_reset(m, p);
     bans_on_reset(m, p);
@@ -292,9 +273,8 @@ static const char *link_text(const struct peer *p, enum link_resume how)
     if (!p->was_linked)
         return "For the first time";
     if (p->is_dead)
-        return "What was published for it meanwhile with QoS 1 and 2 is sent, the rest is lost";
-    return how == LINK_RESET ? "It has started again: what waited with QoS 1 is sent again, the rest is lost"
-                             : NULL;
+        return "Its clean sessions have missed what was published meanwhile";
+    return how == LINK_RESET ? "It has started again: what waited for its clean sessions is lost" : NULL;
 }
 
 void peer_on_link(struct mesh *m, struct peer *p, struct wire *w, enum link_resume how)
@@ -309,6 +289,7 @@ void peer_on_link(struct mesh *m, struct peer *p, struct wire *w, enum link_resu
     p->epoch = w->peer_epoch;
     p->version = w->version;
     p->features = w->features;
+    p->is_bare = p->features & RPC_FEATURE_PARTITIONS;
     p->was_linked = true;
     p->link_ms = m->wall_ms;
     p->dial_wait_ms = m->conf.redial_ms;
@@ -318,7 +299,6 @@ void peer_on_link(struct mesh *m, struct peer *p, struct wire *w, enum link_resu
     peer_live(m, p);
     peer_met(m, p);
     peer_note(m, p);
-    forward_open(m, p);
     members_set_reachable(m->members, &p->id, true);
     admin_on_link(m, p);
     shard_frames_on_link(m, p);
@@ -330,7 +310,7 @@ void peer_on_unlink(struct mesh *m, struct peer *p, const char *why)
     set_absent(m, p, true);
     p->wire = NULL;
     link_detach(&p->link);
-    doubts_begin(m, p);
+    forward_on_unlink(m, p);
     __atomic_add_fetch(&m->view->link_changes, 1, __ATOMIC_RELAXED);
     p->link_ms = m->wall_ms;
     /* When both sides called at once, the other side ended this connection for one whose greeting is on its
@@ -396,15 +376,13 @@ static void peer_take_attributes(struct peer *p, const struct member *mb)
     memcpy(p->name, mb->name, sizeof p->name);
 }
 
-/* It goes on for a moment, longer on a busy machine, and answers what it has. What it does not answer before
- * its end may have arrived: of QoS 2 from clean sessions the publisher would be told a failure. */
+/* It goes on for a moment, longer on a busy machine, and answers what it has. */
 static void peer_on_left(struct mesh *m, struct peer *p)
 {
     if (!p->wire || !p->waits) {
         peer_on_dead(m, p, "left");
         return;
     }
-    forward_close(m, p);
     p->leave_ms = m->now_ms + m->conf.forward_ms;
 }
 
@@ -422,8 +400,7 @@ static void peer_on_forgotten(struct mesh *m, struct peer *p)
     retained_on_forgotten(m, p);
     wills_on_forgotten(m, p);
     routes_sync_off(m, p);
-    forward_forget(m, p);
-    doubts_clear(m, p, UINT64_MAX);
+    mesh_call(m, 0, old_debts_forget, free, mem_dup(&p->id, sizeof p->id));
     mesh_call(m, 0, roster_del, free, mem_dup(&p->noted, sizeof p->noted));
     peer_free(m, p);
 }

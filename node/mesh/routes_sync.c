@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/mesh/mesh_i.h"
 
+#include "node/core/partition/conf.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -203,16 +204,23 @@ static void known_update(struct mesh *m, const struct peer *p)
         __atomic_or_fetch(&m->view->unknown, bit, __ATOMIC_RELEASE);
 }
 
+bool routes_sync_has_persistent(const struct mesh *m, const struct peer *p)
+{
+    return p->slot == SLOT_NONE ? !p->is_bare : routes_peer_has_persistent(node_routes(m->node), p->slot);
+}
+
 void routes_sync_away(struct mesh *m, struct peer *p)
 {
-    uint64_t bit = p->slot == SLOT_NONE ? 0 : 1ull << p->slot;
+    p->is_bare = !routes_sync_has_persistent(m, p);
     slot_off(m, p->slot_load);
     p->slot_load = SLOT_NONE;
-    p->is_bare = p->take.is_complete && p->take.count == 0;
-    __atomic_or_fetch(&m->view->slots_away, bit, __ATOMIC_RELEASE);
-    __atomic_and_fetch(&m->view->slots_live, ~bit, __ATOMIC_RELEASE);
-    if (bit)
+    if (p->is_bare) {
+        routes_sync_off(m, p);
+    } else if (p->slot != SLOT_NONE) {
+        __atomic_or_fetch(&m->view->slots_away, 1ull << p->slot, __ATOMIC_RELEASE);
+        __atomic_and_fetch(&m->view->slots_live, ~(1ull << p->slot), __ATOMIC_RELEASE);
         m->sweeps[p->slot] = (struct sweep){.is_on = true, .is_of_clean = true};
+    }
     routetake_start(&p->take);
     known_update(m, p);
     barriers_step(m);
@@ -225,12 +233,6 @@ void routes_sync_back(struct mesh *m, struct peer *p)
     __atomic_and_fetch(&m->view->slots_away, ~bit, __ATOMIC_RELEASE);
     if (bit)
         m->sweeps[p->slot].is_on = false;
-    p->is_bare = false;
-    known_update(m, p);
-}
-
-void routes_sync_recalled(struct mesh *m, struct peer *p)
-{
     known_update(m, p);
 }
 
@@ -242,34 +244,33 @@ void routes_sync_off(struct mesh *m, struct peer *p)
     __atomic_and_fetch(&m->view->unknown, ~(1ull << p->number), __ATOMIC_RELEASE);
 }
 
-/* The routes of clean sessions have been taken out of the slot of a peer that is away. When no others are
- * left nothing is owed to it. */
-static void clean_swept(struct mesh *m, uint32_t slot, uint64_t left)
+/* A node that is away for longer than a restart takes holds up no publisher any more. */
+static void away_expire(struct mesh *m, struct peer *p)
 {
-    for (uint32_t i = 0; i < m->peers_end && !left; i++) {
-        struct peer *p = m->peers[i];
-        if (!p || p->slot != slot)
-            continue;
-        p->is_bare = true;
-        slot_off(m, p->slot);
-        p->slot = SLOT_NONE;
-        known_update(m, p);
-        peer_note(m, p);
-    }
+    if (!p || !p->is_dead || p->is_bare || m->now_ms < p->unlinked_ms + PARTITIONS_RESTART_MS)
+        return;
+    LOG(m->conf.log, LOG_WARNING,
+        "cluster sessions given up node=%s what=\"its sessions are not replicated, and miss messages from "
+        "now on\"",
+        peer_name(p));
+    p->is_bare = true;
+    routes_sync_off(m, p);
+    peer_note(m, p);
 }
 
 void routes_sync_step(struct mesh *m)
 {
     struct routes *t = node_routes(m->node);
     log_trim(m);
+    for (uint32_t i = 0; i < m->peers_end; i++)
+        away_expire(m, m->peers[i]);
     for (uint32_t slot = 0; slot < PEER_SLOTS; slot++) {
         struct sweep *s = &m->sweeps[slot];
-        if (!s->is_on || !routes_sweep(t, slot, &s->at, SWEEP_STEP, s->is_of_clean ? &s->left : NULL))
+        if (!s->is_on || !routes_sweep(t, slot, &s->at, SWEEP_STEP,
+                                       s->is_of_clean ? ROUTES_OF_CLEAN_SESSIONS : ROUTES_ALL))
             continue;
         s->is_on = false;
-        if (s->is_of_clean)
-            clean_swept(m, slot, s->left);
-        else
+        if (!s->is_of_clean)
             m->slots_used &= ~(1ull << slot);
     }
 }

@@ -73,7 +73,7 @@ static void early_push(struct wire *w, enum rpc_op op, struct bytes body)
 static uint64_t own_features(const struct mesh *m)
 {
     const uint64_t all = RPC_FEATURES;
-    return node_conf(m->node)->partitions.count ? (all & ~RPC_FEATURE_ADOPT) | RPC_FEATURE_PARTITIONS : all;
+    return node_conf(m->node)->partitions.count ? all : all & ~RPC_FEATURE_PARTITIONS;
 }
 
 static void hello_send(struct wire *w)
@@ -193,7 +193,7 @@ static void on_hello(struct wire *w, struct bytes body)
 }
 
 /* The time in RESUME was read between our HELLO and now; the peer's own HELLO may have waited for long. A
- * greeting is slow just when links are bad, and then messages that were kept are judged by it. */
+ * greeting is slow just when links are bad, and then retained messages are judged by it. */
 static void skew_take(const struct wire *w, const struct rpc_resume *r)
 {
     const struct mesh *m = w->mesh;

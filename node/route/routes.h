@@ -113,9 +113,12 @@ enum { ROUTE_SLOTS = 64 };
 bool routes_peer_add(struct routes *t, struct bytes filter, struct bytes group, uint32_t slot,
                      uint32_t online, bool is_clean);
 bool routes_peer_del(struct routes *t, struct bytes filter, struct bytes group, uint32_t slot);
+/* Whether a persistent session has one of the slot's routes. For the thread that changes them. */
+bool routes_peer_has_persistent(const struct routes *t, uint32_t slot);
 /* Takes a slot out of at most `max` routes from id *at on; takes the lock. True: that was the last of them.
- * left: those that a persistent session has stay, and it grows by them; NULL: none stays. */
-bool routes_sweep(struct routes *t, uint32_t slot, uint32_t *at, uint32_t max, uint64_t *left);
+ */
+enum routes_swept { ROUTES_ALL, ROUTES_OF_CLEAN_SESSIONS };
+bool routes_sweep(struct routes *t, uint32_t slot, uint32_t *at, uint32_t max, enum routes_swept which);
 /* Members with a connection: of a slot; of this node's shards. */
 static inline uint32_t share_online_peer(const struct route *r, uint32_t slot)
 {

@@ -50,6 +50,7 @@ struct routes {
         const struct route *last; /* whose change is the last one, which begins at last_at */
         size_t last_at;
     } journal;
+    uint32_t persistent[ROUTE_SLOTS]; /* the routes of each slot that a persistent session has */
     uint64_t wild_version;
     uint32_t exact_versions[EXACT_VERSIONS];
 };

@@ -41,6 +41,8 @@ bool routes_peer_add(struct routes *t, struct bytes filter, struct bytes group, 
     uint64_t bit = 1ull << slot;
     CHECK(f != NULL);
     bool is_new = !(f->peers & bit);
+    t->persistent[slot] -= !is_new && !(f->peers_clean & bit);
+    t->persistent[slot] += !is_clean;
     f->peers_clean = is_clean ? f->peers_clean | bit : f->peers_clean & ~bit;
     if (group.n)
         online_set(r, slot, online);
@@ -53,6 +55,7 @@ bool routes_peer_add(struct routes *t, struct bytes filter, struct bytes group, 
 
 static void slot_out(struct routes *t, struct route *r, uint32_t slot)
 {
+    t->persistent[slot] -= !(route_far(r)->peers_clean >> slot & 1);
     __atomic_and_fetch(&route_far(r)->peers, ~(1ull << slot), __ATOMIC_RELEASE);
     if (route_is_shared(r))
         online_set(r, slot, 0);
@@ -68,7 +71,12 @@ bool routes_peer_del(struct routes *t, struct bytes filter, struct bytes group, 
     return true;
 }
 
-bool routes_sweep(struct routes *t, uint32_t slot, uint32_t *at, uint32_t max, uint64_t *left)
+bool routes_peer_has_persistent(const struct routes *t, uint32_t slot)
+{
+    return t->persistent[slot] != 0;
+}
+
+bool routes_sweep(struct routes *t, uint32_t slot, uint32_t *at, uint32_t max, enum routes_swept which)
 {
     const uint64_t bit = 1ull << slot;
     routes_lock(t);
@@ -77,9 +85,7 @@ bool routes_sweep(struct routes *t, uint32_t slot, uint32_t *at, uint32_t max, u
         struct route *r = t->by_id[*at];
         if (!r || !(route_peers(r) & bit))
             continue;
-        if (left && !(route_far(r)->peers_clean & bit))
-            ++*left;
-        else
+        if (which == ROUTES_ALL || route_far(r)->peers_clean & bit)
             slot_out(t, r, slot);
     }
     bool is_over = *at == routes_id_max(t);

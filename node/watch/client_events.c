@@ -77,10 +77,12 @@ static bool is_wanted(struct shard *sh, struct bytes topic)
     return sh->subs.found.n > 0;
 }
 
-/* $SYS/brokers/NODE/clients/CLIENTID/NAME in a buffer of the caller's to free; n 0: nobody wants it. */
-static struct bytes wanted_topic(struct session *s, const char *name)
+/* $SYS/brokers/NODE/clients/CLIENTID/NAME in a buffer of the caller's to free; n 0: nobody wants it. NODE is
+ * the one that c is connected to; this one without c. */
+static struct bytes wanted_topic(struct session *s, const struct conn *c, const char *name)
 {
-    struct bytes node = bytes_str(s->shard->node->conf.name), id = session_id(s);
+    struct bytes node = bytes_str(c && c->settings->edge ? c->settings->edge : s->shard->node->conf.name),
+                 id = session_id(s);
     uint8_t *buf = mem_alloc(node.n + id.n + 64), *p = buf;
     p = bytes_put(bytes_put(p, bytes_str("$SYS/brokers/")), node);
     p = bytes_put(bytes_put(p, bytes_str("/clients/")), id);
@@ -138,7 +140,7 @@ static void on_connected(struct shard *sh, const struct told_connected *t)
     const struct conn *c = t->conn;
     struct session *s = c->session;
     struct json j = {0};
-    struct bytes topic = is_on(sh, EVENT_CONNECTED) ? wanted_topic(s, "connected") : bytes_of(NULL, 0);
+    struct bytes topic = is_on(sh, EVENT_CONNECTED) ? wanted_topic(s, c, "connected") : bytes_of(NULL, 0);
     if (!topic.n)
         return;
     put_names(&j, s);
@@ -156,7 +158,8 @@ static void on_disconnected(struct shard *sh, const struct told_disconnected *t)
     struct session *s = t->session;
     const struct conn *c = t->conn;
     struct json j = {0};
-    struct bytes topic = is_on(sh, EVENT_DISCONNECTED) ? wanted_topic(s, "disconnected") : bytes_of(NULL, 0);
+    struct bytes topic =
+        is_on(sh, EVENT_DISCONNECTED) ? wanted_topic(s, c, "disconnected") : bytes_of(NULL, 0);
     if (!topic.n)
         return;
     put_names(&j, s);
@@ -172,7 +175,8 @@ static void on_subscribed(struct shard *sh, const struct told_subscribed *t)
     struct session *s = t->session;
     const struct subscription *sub = t->sub;
     struct json j = {0};
-    struct bytes topic = is_on(sh, EVENT_SUBSCRIBED) ? wanted_topic(s, "subscribed") : bytes_of(NULL, 0);
+    struct bytes topic =
+        is_on(sh, EVENT_SUBSCRIBED) ? wanted_topic(s, s->conn, "subscribed") : bytes_of(NULL, 0);
     if (!topic.n)
         return;
     put_names(&j, s);
@@ -192,7 +196,8 @@ static void on_unsubscribed(struct shard *sh, const struct told_unsubscribed *t)
 {
     struct session *s = t->session;
     struct json j = {0};
-    struct bytes topic = is_on(sh, EVENT_UNSUBSCRIBED) ? wanted_topic(s, "unsubscribed") : bytes_of(NULL, 0);
+    struct bytes topic =
+        is_on(sh, EVENT_UNSUBSCRIBED) ? wanted_topic(s, s->conn, "unsubscribed") : bytes_of(NULL, 0);
     if (!topic.n)
         return;
     put_names(&j, s);

@@ -104,7 +104,6 @@ static void state_of(const struct shard *sh, const struct session *s, struct exp
     const struct settings *set = sh->settings;
     out->is_there = true;
     out->is_connected = s->conn != NULL;
-    out->is_moving = s->parcel != NULL;
     out->is_slow = s->conn && !conn_has_room(s->conn);
     out->keeps_qos0 = set->queue_qos0;
     out->upgrades_qos = set->upgrade_qos;

@@ -24,8 +24,7 @@ enum explain_near {
 struct explain_client {
     bool is_there;
     bool is_connected;
-    bool is_moving; /* to or from another node */
-    bool is_slow;   /* its connection takes no more at the moment */
+    bool is_slow; /* its connection takes no more at the moment */
     bool keeps_qos0;
     bool clean_start;
     uint8_t version;

@@ -4,6 +4,7 @@
 
 #include "node/auth/jwt.h"
 #include "node/core/mount.h"
+#include "node/core/partition/message.h"
 #include "node/core/session/session.h"
 #include "node/route/routes_i.h"
 #include "node/core/shard_i.h"
@@ -353,16 +354,19 @@ enum inspect inspect_session_subs(struct shard *sh, struct bytes client_id, uint
     return INSPECT_END;
 }
 
-/* One record for each node that has subscribers; answers how many. */
+/* One record for each node that has subscribers, or leads a partition with some; answers how many. */
 static uint32_t put_destinations(struct shard *sh, struct inspect_buf *out, const struct route *r)
 {
-    const struct peers *peers = &sh->node->peers;
-    uint32_t n = 0;
-    if (__atomic_load_n(&r->shards, __ATOMIC_RELAXED)) {
-        put_route(out, r, bytes_of(NULL, 0))->peer = INSPECT_HERE;
-        n++;
+    uint64_t live = peers_of_slots(&sh->node->peers, route_peers(r));
+    bool is_here = __atomic_load_n(&r->shards, __ATOMIC_RELAXED) != 0;
+    for (uint64_t partitions = route_partitions(r); partitions; partitions &= partitions - 1) {
+        const uint32_t link = leader_link(sh, (uint32_t)__builtin_ctzll(partitions));
+        is_here |= link == LINK_SELF;
+        live |= link < PEERS_MAX ? 1ull << link : 0;
     }
-    uint64_t live = peers_of_slots(peers, route_peers(r));
+    uint32_t n = is_here;
+    if (is_here)
+        put_route(out, r, bytes_of(NULL, 0))->peer = INSPECT_HERE;
     for (; live; live &= live - 1, n++)
         put_route(out, r, bytes_of(NULL, 0))->peer = (uint8_t)__builtin_ctzll(live);
     return n;

@@ -278,6 +278,11 @@ static void on_connected(struct shard *sh, const struct told_connected *t)
            t->is_resumed ? "It has its session again" : "With a new session");
 }
 
+static void on_edge_opened(struct shard *sh, const struct told_edge_opened *t)
+{
+    journal_put(sh, &(struct journal_note){.what = JOURNAL_TUNNEL_OPENED, .client = t->client_id});
+}
+
 static void on_disconnected(struct shard *sh, const struct told_disconnected *t)
 {
     put_of(sh, JOURNAL_DISCONNECTED, t->session, bytes_of(NULL, 0), 0,
@@ -295,11 +300,6 @@ static void on_unsubscribed(struct shard *sh, const struct told_unsubscribed *t)
     put_of(sh, JOURNAL_UNSUBSCRIBED, t->session, t->filter, 0, NULL);
 }
 
-static void on_session_moved(struct shard *sh, const struct told_session_moved *t)
-{
-    put_of(sh, JOURNAL_SESSION_MOVED, t->session, bytes_of(NULL, 0), 0, NULL);
-}
-
 static void on_session_ended(struct shard *sh, const struct told_session_ended *t)
 {
     put_of(sh, JOURNAL_SESSION_ENDED, t->session, bytes_of(NULL, 0), 0, t->why);
@@ -313,11 +313,11 @@ void journal_attach(struct shard *sh)
     points_on_noted(sh, FEATURE_JOURNAL, on_noted);
     points_on_dropped(sh, FEATURE_JOURNAL, on_dropped);
     points_on_refused(sh, FEATURE_JOURNAL, on_refused);
+    points_on_edge_opened(sh, FEATURE_JOURNAL, on_edge_opened);
     points_on_connected(sh, FEATURE_JOURNAL, on_connected);
     points_on_disconnected(sh, FEATURE_JOURNAL, on_disconnected);
     points_on_subscribed(sh, FEATURE_JOURNAL, on_subscribed);
     points_on_unsubscribed(sh, FEATURE_JOURNAL, on_unsubscribed);
-    points_on_session_moved(sh, FEATURE_JOURNAL, on_session_moved);
     points_on_session_ended(sh, FEATURE_JOURNAL, on_session_ended);
     points_on_end(sh, FEATURE_JOURNAL, on_end);
 }
@@ -350,7 +350,7 @@ static bool is_of_publisher(enum journal_what what)
 bool journal_fits(const struct journal_want *want, const struct journal_record *r)
 {
     if (want->is_logins)
-        return r->what == JOURNAL_CONNECTED || r->what == JOURNAL_REFUSED;
+        return r->what == JOURNAL_CONNECTED || r->what == JOURNAL_TUNNEL_OPENED || r->what == JOURNAL_REFUSED;
     if (is_of_link((enum journal_what)r->what))
         return true;
     bool is_client = want->client.n && client_is(want->client, journal_client(r));

@@ -7,7 +7,7 @@ foreach(name cluster gossip)
   list(APPEND generated ${files})
 endforeach()
 covey_library(NAME proto_rpc
-  SOURCES arena.c gossip.c messages.c messages_admin.c messages_bans.c messages_ids.c messages_parcel.c messages_retained.c publish_entry.c
+  SOURCES arena.c gossip.c messages.c messages_admin.c messages_bans.c messages_ids.c messages_retained.c publish_entry.c
     route_messages.c rpc.c ${generated}
   DEPS proto_record proto_mqtt LIBS PkgConfig::PROTOBUFC)
 target_include_directories(proto_rpc SYSTEM PRIVATE ${CMAKE_BINARY_DIR} ${CMAKE_CURRENT_BINARY_DIR})

@@ -29,18 +29,18 @@ enum { RPC_FRAME_HEADER_N = 5 };
     X(ROUTE_WANT, 36)       /* RouteWant: send a snapshot, or deltas from here */             \
     X(PUBLISHES, 48)        /* Publishes, coded by hand: publish_entry.h */                   \
     X(RESULTS, 49)          /* Results */                                                     \
-    X(SETTLED, 50)          /* Settled */                                                     \
+    X(SETTLED, 50)          /* of releases without partitions; ignored */                     \
     X(CLAIM, 64)            /* Claim: to the arbiter */                                       \
     X(GRANT, 65)            /* Grant: its answer */                                           \
     X(RELEASE, 66)          /* Release: the arbiter to the holder */                          \
     X(HOLD, 67)             /* Hold: ids that the sender holds, to their arbiter */           \
     X(UNHOLD, 68)           /* Unhold: ids that it holds no longer */                         \
     X(WILL, 69)             /* Will: the will of a client, for the node that keeps it */      \
-    X(PARCEL, 72)           /* Parcel: a piece of a session on its way to its new node */     \
-    X(PARCEL_STORED, 73)    /* ParcelRef: it is stored here */                                \
-    X(PARCEL_FINISH, 74)    /* ParcelRef: routes are known everywhere, end the relay */       \
-    X(PARCEL_GONE, 75)      /* ParcelRef: the old one is deleted */                           \
-    X(ADOPT, 76)            /* Adopt: please take this session (drain) */                     \
+    X(RELEASED, 72)         /* Released */                                                    \
+    X(PARCEL_STORED, 73)    /* of releases without partitions; ignored */                     \
+    X(PARCEL_FINISH, 74)    /* of releases without partitions; ignored */                     \
+    X(PARCEL_GONE, 75)      /* of releases without partitions; ignored */                     \
+    X(ADOPT, 76)            /* of releases without partitions; ignored */                     \
     X(MARK, 80)             /* Mark: answer behind all that was sent before */                \
     X(MARK_REPLY, 81)       /* Mark */                                                        \
     X(RETAINED, 96)         /* Retained */                                                    \

@@ -108,23 +108,6 @@ bool rpc_results_read(struct rpc_results *m, struct bytes body, struct rpc_arena
     return m->runs != NULL;
 }
 
-void rpc_settled_put(struct rpc_buf *b, const struct rpc_settled *m)
-{
-    Covey__Rpc__Settled p = COVEY__RPC__SETTLED__INIT;
-    p.uids = m->uids;
-    p.n_uids = m->n;
-    rpc_pack(b, &p.base);
-}
-
-bool rpc_settled_read(struct rpc_settled *m, struct bytes body, struct rpc_arena *a)
-{
-    const Covey__Rpc__Settled *p = rpc_unpack(&covey__rpc__settled__descriptor, body, a);
-    if (!p)
-        return false;
-    *m = (struct rpc_settled){p->uids, (uint32_t)p->n_uids};
-    return true;
-}
-
 /* ---- marks ---------------------------------------------------------------------------------------- */
 
 void rpc_mark_put(struct rpc_buf *b, const struct rpc_mark *m)

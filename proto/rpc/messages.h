@@ -71,13 +71,6 @@ struct rpc_results {
 void rpc_results_put(struct rpc_buf *b, const struct rpc_results *m);
 bool rpc_results_read(struct rpc_results *m, struct bytes body, struct rpc_arena *a);
 
-struct rpc_settled {
-    uint64_t *uids;
-    uint32_t n;
-};
-void rpc_settled_put(struct rpc_buf *b, const struct rpc_settled *m);
-bool rpc_settled_read(struct rpc_settled *m, struct bytes body, struct rpc_arena *a);
-
 /* ---- client ids ----------------------------------------------------------------------------------- */
 
 struct rpc_claim {
@@ -137,54 +130,18 @@ struct rpc_will {
 void rpc_will_put(struct rpc_buf *b, const struct rpc_will *m);
 bool rpc_will_read(struct rpc_will *m, struct bytes body, struct rpc_arena *a);
 
-/* ---- sessions that move --------------------------------------------------------------------------- */
-
-enum rpc_parcel_kind {
-    RPC_PARCEL_NONE,
-    RPC_PARCEL_BEGIN,
-    RPC_PARCEL_QUEUE,
-    RPC_PARCEL_CUT,
-    RPC_PARCEL_MORE,
-    RPC_PARCEL_END,
-    RPC_PARCEL_KINDS,
-};
-struct rpc_parcel {
+enum rpc_released_kind { RPC_RELEASED_DONE, RPC_RELEASED_BEGIN, RPC_RELEASED_WAIT };
+struct rpc_released {
     uint64_t number;
     uint64_t token;
-    enum rpc_parcel_kind kind;
-    struct bytes client_id;
-    struct bytes session;
-    struct bytes state;
-    struct bytes *subs;
-    uint32_t subs_n;
-    struct bytes *messages;
-    uint32_t messages_n;
     uint64_t stamp;
-    bool is_address;
-    bool may_be_split;
-    bool is_unheard;
+    uint32_t kind; /* enum rpc_released_kind, or a later piece of a session */
+    struct bytes client_id;
+    bool has_left;
     bool is_refused;
-    uint64_t *got;
-    uint32_t got_n;
 };
-void rpc_parcel_put(struct rpc_buf *b, const struct rpc_parcel *m);
-bool rpc_parcel_read(struct rpc_parcel *m, struct bytes body, struct rpc_arena *a);
-
-struct rpc_parcel_ref { /* PARCEL_STORED, PARCEL_FINISH, PARCEL_GONE; number is not used in ADOPT */
-    uint64_t number;
-    struct bytes client_id;
-    struct bytes *turned; /* of FINISH: node ids */
-    uint32_t turned_n;
-    uint64_t claim; /* of FINISH and STORED: stamp of the one that the session came for; 0: not known */
-};
-void rpc_parcel_ref_put(struct rpc_buf *b, const struct rpc_parcel_ref *m);
-bool rpc_parcel_ref_read(struct rpc_parcel_ref *m, struct bytes body, struct rpc_arena *a);
-
-struct rpc_adopt {
-    struct bytes client_id;
-};
-void rpc_adopt_put(struct rpc_buf *b, const struct rpc_adopt *m);
-bool rpc_adopt_read(struct rpc_adopt *m, struct bytes body, struct rpc_arena *a);
+void rpc_released_put(struct rpc_buf *b, const struct rpc_released *m);
+bool rpc_released_read(struct rpc_released *m, struct bytes body, struct rpc_arena *a);
 
 struct rpc_mark {
     uint64_t token;

@@ -140,3 +140,31 @@ bool rpc_will_read(struct rpc_will *m, struct bytes body, struct rpc_arena *a)
                            .has_holder = p->holder.len > 0};
     return !m->has_holder || node_id_read(&m->holder, rpc_view(p->holder));
 }
+
+void rpc_released_put(struct rpc_buf *b, const struct rpc_released *m)
+{
+    Covey__Rpc__Released p = COVEY__RPC__RELEASED__INIT;
+    p.number = m->number;
+    p.token = m->token;
+    p.stamp = m->stamp;
+    p.kind = (Covey__Rpc__Released__Kind)m->kind;
+    p.client_id = rpc_data(m->client_id);
+    p.has_left = m->has_left;
+    p.is_refused = m->is_refused;
+    rpc_pack(b, &p.base);
+}
+
+bool rpc_released_read(struct rpc_released *m, struct bytes body, struct rpc_arena *a)
+{
+    const Covey__Rpc__Released *p = rpc_unpack(&covey__rpc__released__descriptor, body, a);
+    if (!p || !rpc_is_client_id(p->client_id))
+        return false;
+    *m = (struct rpc_released){.number = p->number,
+                               .token = p->token,
+                               .stamp = p->stamp,
+                               .kind = (uint32_t)p->kind,
+                               .client_id = rpc_view(p->client_id),
+                               .has_left = p->has_left,
+                               .is_refused = p->is_refused};
+    return true;
+}

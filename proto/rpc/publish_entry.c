@@ -15,7 +15,6 @@ enum {
     TAG_GROUP = PB_TAG(7, PB_BYTES),
     TAG_FILTER = PB_TAG(8, PB_BYTES),
     TAG_HOPS = PB_TAG(9, PB_VARINT),
-    TAG_MADE = PB_TAG(10, PB_64),
     TAG_ID_AGE = PB_TAG(11, PB_32),
 };
 
@@ -25,7 +24,7 @@ static uint32_t body_size(const struct publish_entry *e)
 {
     return pb_bytes_size(e->topic) + pb_bytes_size(e->payload) + 2 + (e->uid ? 9 : 0) +
            pb_bytes_size(e->props) + (e->has_expiry ? 5 : 0) + pb_bytes_size(e->group) +
-           pb_bytes_size(e->filter) + (e->hops ? 2 : 0) + (e->made_ms ? 9 : 0) + (e->id_age ? 5 : 0);
+           pb_bytes_size(e->filter) + (e->hops ? 2 : 0) + (e->id_age ? 5 : 0);
 }
 
 uint32_t publish_entry_size(const struct publish_entry *e)
@@ -57,10 +56,6 @@ uint8_t *publish_entry_put(uint8_t *p, const struct publish_entry *e)
     if (e->hops) {
         *p++ = TAG_HOPS;
         *p++ = e->hops & 0x7f;
-    }
-    if (e->made_ms) {
-        *p++ = TAG_MADE;
-        p = pb_fixed_put(p, e->made_ms, 8);
     }
     if (e->id_age) {
         *p++ = TAG_ID_AGE;
@@ -114,8 +109,6 @@ static bool field_take(struct cursor *c, struct publish_entry *e)
             return false;
         e->hops = (uint8_t)(v & 0x7f);
         return true;
-    case TAG_MADE:
-        return pb_fixed_take(c, 8, &e->made_ms);
     case TAG_ID_AGE:
         if (!pb_fixed_take(c, 4, &v))
             return false;

@@ -16,7 +16,6 @@ struct publish_entry {
     struct bytes group;  /* n 0: for plain subscribers; else for one member of this shared route */
     struct bytes filter; /* of that route */
     uint64_t uid;        /* 0: none */
-    uint64_t made_ms;    /* when it was published, by the sender's own time; 0: not said */
     uint32_t expiry_s;   /* what is left; valid when has_expiry */
     uint32_t id_age;     /* plugins know the message by the uid that is so much older */
     uint8_t qos;
@@ -24,7 +23,7 @@ struct publish_entry {
     bool retain;
     bool has_expiry;
     bool wants_answer;
-    bool once; /* QoS 2: answered without delivering when the uid was seen before */
+    bool once; /* it may come again, and is to be delivered only once */
 };
 
 /* Bytes that publish_entry_put() writes, tag and length included. */
@@ -45,12 +44,6 @@ static inline struct message_in publish_entry_message(const struct publish_entry
                                .retain = e->retain,
                                .has_expiry = e->has_expiry,
                                .expiry_s = e->expiry_s};
-}
-
-/* Does it come again, with `once`, when its sender has no answer, or hears that it could not be stored? */
-static inline bool publish_entry_may_be_owed(const struct publish_entry *e)
-{
-    return e->wants_answer && e->qos == 1 && e->uid && !e->once && !e->group.n;
 }
 
 #endif

@@ -17,25 +17,18 @@
 
 enum { RPC_VERSION = COVEY_RPC_VERSION, RPC_VERSION_MIN = COVEY_RPC_VERSION_MIN };
 
-/* Version 2 brought these. */
-#define RPC_FEATURE_ADOPT            (1ull << 0) /* ADOPT: sessions move when a node is drained */
-#define RPC_FEATURE_RETAINED_DIGESTS (1ull << 1) /* RETAINED_DIGESTS and what follows from it */
-#define RPC_FEATURE_ADMIN            (1ull << 2) /* ADMIN */
-#define RPC_FEATURE_BANS             (1ull << 4) /* BANS */
-#define RPC_FEATURE_CLAIM_AGAIN      (1ull << 6) /* PARCEL NONE with a stamp: the CONNECT claims above it */
-#define RPC_FEATURE_WILLS            (1ull << 7) /* WILL */
-#define RPC_FEATURE_COMMANDS         (1ull << 8) /* COMMAND */
-#define RPC_FEATURE_WHETHER          (1ull << 9) /* PARCEL_STORED without a client id is a question */
-#define RPC_FEATURE_OWES_REFUSED \
-    (1ull << 10) /* what a store refuses is owed, see publish_entry_may_be_owed() */
-/* SHARD_FRAME, and Raft on the cluster's port. A node that has it adopts no sessions. It is not among
- * RPC_FEATURES, since it depends on the program. */
-#define RPC_FEATURE_PARTITIONS (1ull << 11)
-
-#define RPC_FEATURES                                                                              \
-    (RPC_VERSION >= 2 ? RPC_FEATURE_ADOPT | RPC_FEATURE_RETAINED_DIGESTS | RPC_FEATURE_ADMIN |    \
-                            RPC_FEATURE_BANS | RPC_FEATURE_CLAIM_AGAIN | RPC_FEATURE_WILLS |      \
-                            RPC_FEATURE_COMMANDS | RPC_FEATURE_WHETHER | RPC_FEATURE_OWES_REFUSED \
-                      : 0)
+/* Version 2 brought these. Releases without partitions use the bits 0, 9 and 10 for moving sessions. */
+#define RPC_FEATURE_RETAINED_DIGESTS (1ull << 1)  /* RETAINED_DIGESTS and what follows from it */
+#define RPC_FEATURE_ADMIN            (1ull << 2)  /* ADMIN */
+#define RPC_FEATURE_BANS             (1ull << 4)  /* BANS */
+#define RPC_FEATURE_CLAIM_AGAIN      (1ull << 6)  /* RELEASED with a stamp: the CONNECT claims above it */
+#define RPC_FEATURE_WILLS            (1ull << 7)  /* WILL */
+#define RPC_FEATURE_COMMANDS         (1ull << 8)  /* COMMAND */
+#define RPC_FEATURE_PARTITIONS       (1ull << 11) /* SHARD_FRAME, and Raft on the cluster's port */
+#define RPC_FEATURES                                                                                       \
+    (RPC_VERSION >= 2                                                                                      \
+         ? RPC_FEATURE_RETAINED_DIGESTS | RPC_FEATURE_ADMIN | RPC_FEATURE_BANS | RPC_FEATURE_CLAIM_AGAIN | \
+               RPC_FEATURE_WILLS | RPC_FEATURE_COMMANDS | RPC_FEATURE_PARTITIONS                           \
+         : 0)
 
 #endif

@@ -136,9 +136,9 @@ class Actor:
 
 class Crowd:
     def __init__(self, addresses: dict[int, str], seed: int, record: Callable[[Event], None], started_at: float,
-                 payload_bytes: int, has_workers: bool = False) -> None:
+                 payload_bytes: int) -> None:
         self.actors = []
-        for role in roles() + (workers() if has_workers else []):
+        for role in roles() + workers():
             role.plan.payload_bytes = payload_bytes
             client = Client(role.plan, addresses, record)
             client.started_at = started_at

@@ -24,7 +24,7 @@ KINDS = {
     "full": "the disk of a node is full",
     "clock": "the wall clock of a node is set",
 }
-LOST_DISK = {"wipe": "with --replicated refuse: kill -9 of one node, which starts again with an empty disk"}
+LOST_DISK = {"wipe": "not with --serve: kill -9 of one node, which starts again with an empty disk"}
 NETWORK = {"cut", "oneway", "isolate", "loss"}
 
 

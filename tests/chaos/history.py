@@ -145,7 +145,7 @@ class Verdict(Event):
 
 @dataclass(frozen=True, slots=True)
 class Serving(Event):
-    """A node of covey-replicated begins to give local sessions for want of a majority, or ends that."""
+    """A node begins to give local sessions for want of a majority, or ends that."""
     node: int
     is_on: bool
 

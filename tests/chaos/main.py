@@ -3,7 +3,7 @@
 what the clients saw is held against what the documents promise.
 
 Without --runs, --seed or --faults a short set with chosen seeds runs, and the tests of the checker. A seed gives the same faults and
-clients again, not the same moments: a failure may need a few runs to come back. With --simulated it comes back each time.
+clients again, not the same moments: a failure may need a few runs to come back.
 """
 import argparse
 import concurrent.futures
@@ -21,9 +21,6 @@ from typing import Callable
 
 import checker
 import history
-import one
-import replicated
-import simulated
 import story
 import test_checker
 from faults import KINDS, LOST_DISK
@@ -31,9 +28,13 @@ from world import ROOT
 
 RUN_SECONDS_MAX = 200
 TRIES_MAX = 3
-LATE_KINDS = {"silence", "refused", "unrest", "taken", "will"}     # what a test that stands still may see, or bring about
-ALL_FAULTS = ",".join(KINDS)
+LATE_KINDS = {"refused", "unrest", "will"}     # what a test that stands still may see, or bring about
 HERE = os.path.dirname(os.path.abspath(__file__))
+
+
+def kinds_of(without_majority: str) -> list[str]:
+    """A local session has one disk."""
+    return [*KINDS, *(LOST_DISK if without_majority == "refuse" else ())]
 
 
 @dataclass(frozen=True)
@@ -42,17 +43,16 @@ class Scenario:
     faults: str
     seconds: float
     log_level: str = "info"
-    is_simulated: bool = False
-    without_majority: str = ""      # of covey-replicated
+    without_majority: str = "refuse"
 
     def __str__(self) -> str:
-        faults = "" if self.faults == ALL_FAULTS else f" --faults {self.faults}"
-        mode = "--simulated " if self.is_simulated else f"--replicated {self.without_majority} " if self.without_majority else ""
+        faults = "" if self.faults == ",".join(kinds_of(self.without_majority)) else f" --faults {self.faults}"
+        mode = "--serve " if self.without_majority == "serve" else ""
         return f"{mode}--seed {self.seed}{faults} --seconds {self.seconds:g}"
 
 
 # What runs without options: at most a minute on two cores, and clean.
-SHORT_SET = [Scenario(1, "calm", 2), Scenario(17, "stall", 2.5)]
+SHORT_SET = [Scenario(1, "calm", 2), Scenario(17, "stall", 2.5), Scenario(3, "wipe", 1)]
 
 
 def isolation() -> list[str] | None:
@@ -106,17 +106,8 @@ def try_one(scenario: Scenario, prefix: list[str], program: str, keep: bool) -> 
     return result
 
 
-def simulate_one(scenario: Scenario, program: str, trace: str | None) -> Result:
-    started = time.monotonic()
-    try:
-        events, trouble = one.simulate(program, scenario.seed, scenario.faults.split(","), scenario.seconds, trace), ""
-    except simulated.Broken as error:
-        events, trouble = [], str(error)
-    return result_of(scenario, events, trouble, started)
-
-
 def result_of(scenario: Scenario, events: list[history.Event], trouble: str, started: float) -> Result:
-    judgement = (replicated if scenario.without_majority else checker).judge(events)
+    judgement = checker.judge(events)
     failed = bool(trouble or judgement.breaches)
     kinds = Counter(b.kind for b in judgement.breaches)
     steps = " ".join(e.text for e in events if isinstance(e, history.Fault) and not e.over)
@@ -136,10 +127,6 @@ def check_checker() -> bool:
     return unittest.TextTestRunner(stream=sys.stdout, verbosity=0).run(suite).wasSuccessful()
 
 
-def kinds_of(args: argparse.Namespace) -> list[str]:
-    return [*KINDS, *(LOST_DISK if args.replicated == "refuse" else ())]
-
-
 def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="tests/chaos/run", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
@@ -149,41 +136,28 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--faults", metavar="A,B", help="what may happen (all)")
     parser.add_argument("--seconds", type=float, default=5, metavar="N", help="how long faults go on in a run (5)")
     parser.add_argument("--jobs", type=int, default=1, metavar="N", help="runs side by side (1)")
-    parser.add_argument("--simulated", action="store_true", help="the nodes are those of the simulator, COVEY_SIM or the one in "
-                        "build/asan: faster, and a seed gives the same run again")
-    parser.add_argument("--replicated", choices=("refuse", "serve"), default="", help="the nodes run covey-replicated, with this "
-                        "cluster.without_majority, and are held to its promises")
-    parser.add_argument("--trace", metavar="FILE", help="with --simulated: gets all that nodes and clients do")
+    parser.add_argument("--serve", action="store_const", const="serve", default="refuse", dest="without_majority",
+                        help="the nodes have cluster.without_majority: serve, instead of refuse")
     parser.add_argument("--log", default="info", metavar="LEVEL", help="what the nodes log (info)")
     parser.add_argument("--keep", action="store_true", help="keep histories, logs and data of runs that fail")
     parser.add_argument("-k", default="", metavar="WORD", help="of the short set, only runs with this word in their faults")
     args = parser.parse_args()
-    if args.trace and (not args.simulated or (args.runs or 1) > 1):
-        parser.error("--trace is for one run with --simulated")
-    if args.keep and args.simulated:
-        parser.error("--keep is for real nodes; with --simulated a seed gives the same run again, and --trace tells all of it")
-    if args.replicated and args.simulated:
-        parser.error("--replicated is for real nodes; covey-sim-partitions simulates them")
     for name in (args.faults or "").split(","):
-        if name and name not in kinds_of(args):
+        if name and name not in kinds_of(args.without_majority):
             parser.error(f"there is no fault {name!r}")
     return args
 
 
 def scenarios_of(args: argparse.Namespace) -> list[Scenario]:
-    if not (args.runs or args.seed or args.faults or args.simulated or args.replicated):
+    if not (args.runs or args.seed or args.faults or args.without_majority == "serve"):
         return [s for s in SHORT_SET if args.k in s.faults]
-    return [Scenario((args.seed or 1) + i, args.faults or ",".join(kinds_of(args)), args.seconds, args.log, args.simulated, args.replicated)
-            for i in range(args.runs or 1)]
+    return [Scenario((args.seed or 1) + i, args.faults or ",".join(kinds_of(args.without_majority)), args.seconds, args.log,
+                     args.without_majority) for i in range(args.runs or 1)]
 
 
 def runner_of(args: argparse.Namespace) -> Callable[[Scenario], Result] | None:
     """None: it cannot be done here."""
-    if args.simulated:
-        program = os.environ.get("COVEY_SIM") or os.path.join(ROOT, "build", "asan", "tests", "covey-sim-puppet")
-        return functools.partial(simulate_one, program=program, trace=args.trace)
     program = os.path.abspath(os.environ.get("COVEY_BIN") or os.path.join(ROOT, "build", "release", "covey"))
-    program += "-replicated" if args.replicated else ""
     prefix = isolation()
     return functools.partial(run_one, prefix=prefix, program=program, keep=args.keep) if prefix else None
 

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """One run: a world, its clients, faults from a seed, then peace until nothing moves, and the history of all that.
 
-Real nodes need a network and a mount namespace of their own: main.py starts this as a program there, and it writes the history
-to FOLDER/history. Simulated ones need nothing: simulate().
+The nodes need a network and a mount namespace of their own: main.py starts this as a program there, and it writes the history
+to FOLDER/history.
 """
 import argparse
 import asyncio
@@ -14,7 +14,6 @@ from typing import Any, Callable
 
 import faults
 import history
-import simulated
 import wire
 from client import Client, Plan
 from crowd import Crowd
@@ -23,7 +22,7 @@ from world import World, each
 START_SECONDS_MAX, HEAL_SECONDS_MAX, REST_SECONDS_MAX = 20.0, 40.0, 30.0
 QUIET_SECONDS = 1.0
 LOOK_SECONDS, LATE_SECONDS_MAX = 0.05, 0.5
-DISK_MB = 160
+DISK_MB = 480
 PAYLOAD_BYTES, PAYLOAD_BYTES_FULL = 20, 16000   # a full disk is noticed when the store has to grow
 VERDICT = re.compile(r"cluster (member|link) (up|down) node=covey@n(\d+)(?:.* why=\"(.*)\")?")
 
@@ -41,18 +40,14 @@ def verdict_of(node: int, line: str) -> tuple[int, str] | None:
 
 
 class Run:
-    """clock: that of the event loop."""
-
-    def __init__(self, world: World | simulated.World, clock: Callable[[], float], seed: int, steps: list[faults.Step],
-                 payload_bytes: int, is_replicated: bool = False) -> None:
-        self.is_replicated = is_replicated
-        self.world, self.clock, self.seed, self.steps, self.payload_bytes = world, clock, seed, steps, payload_bytes
+    def __init__(self, world: World, seed: int, steps: list[faults.Step], payload_bytes: int) -> None:
+        self.world, self.seed, self.steps, self.payload_bytes = world, seed, steps, payload_bytes
         self.events: list[history.Event] = []
         self.left: list[str] = []
-        self.started_at = self.clock()
+        self.started_at = time.monotonic()
 
     def now(self) -> float:
-        return round(self.clock() - self.started_at, 4)
+        return round(time.monotonic() - self.started_at, 4)
 
     def note_fault(self, kind: str, nodes: tuple[int, ...], over: bool, text: str) -> None:
         self.events.append(history.Fault(self.now(), kind, nodes, over, text))
@@ -75,20 +70,20 @@ class Run:
     async def watch_itself(self) -> None:
         """A test that does not get to run knows nothing of that time: whether a client was silent, or could not speak."""
         while True:
-            before = self.clock()
+            before = time.monotonic()
             await asyncio.sleep(LOOK_SECONDS)
-            late = self.clock() - before - LOOK_SECONDS
+            late = time.monotonic() - before - LOOK_SECONDS
             if late > LATE_SECONDS_MAX:
                 self.events.append(history.Late(self.now(), round(late, 2)))
 
     async def until(self, condition: Callable[[], Any], seconds: float, what: str | Callable[[], str]) -> bool:
         """condition: a function, or one that is awaited."""
-        end = self.clock() + seconds
+        end = time.monotonic() + seconds
         while True:
             value = condition()
             if await value if asyncio.iscoroutine(value) else value:
                 return True
-            if self.clock() > end:
+            if time.monotonic() > end:
                 self.note_unrest(f"not within {seconds:.0f} s: {what() if callable(what) else what}")
                 return False
             await asyncio.sleep(0.05)
@@ -99,7 +94,7 @@ class Run:
         if not await self.until(self.world.are_linked, START_SECONDS_MAX, "all nodes linked at the start"):
             return
         crowd = Crowd({n.number: n.address for n in self.world.nodes}, self.seed, self.events.append, self.started_at,
-                      self.payload_bytes, has_workers=self.is_replicated)
+                      self.payload_bytes)
         if not await self.until(crowd.are_there, START_SECONDS_MAX, "all clients there at the start"):
             return
         crowd.publish(True)
@@ -154,14 +149,6 @@ class Run:
         self.events += [history.Retained(self.now(), node, e.topic, e.number) for e in found if isinstance(e, history.Got)]
 
 
-def simulate(program: str, seed: int, kinds: list[str], seconds: float, trace: str | None) -> list[history.Event]:
-    """The same seed gives the same history. trace: a file for all that happens. Raises simulated.Broken."""
-    with simulated.World(program, seed, trace) as world:
-        run = Run(world, world.loop.time, seed, faults.plan(seed, kinds, seconds), PAYLOAD_BYTES)
-        world.run(run.go(), run.events)
-    return run.events
-
-
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("folder")
@@ -170,15 +157,12 @@ def main() -> int:
     parser.add_argument("faults", type=lambda text: text.split(","))
     parser.add_argument("seconds", type=float)
     parser.add_argument("log_level")
-    parser.add_argument("without_majority", nargs="?")
+    parser.add_argument("without_majority")
     args = parser.parse_args()
     may_be_full = "full" in args.faults
-    disk_mb = DISK_MB * (3 if args.without_majority else 1)      # each node has the sessions of all
-    world = World(args.folder, args.program, disk_mb=disk_mb if may_be_full else 0, clocks="clock" in args.faults,
-                  settings={"log.level": args.log_level,
-                            **({"cluster.without_majority": args.without_majority} if args.without_majority else {})})
-    run = Run(world, time.monotonic, args.seed, faults.plan(args.seed, args.faults, args.seconds),
-              PAYLOAD_BYTES_FULL if may_be_full else PAYLOAD_BYTES, is_replicated=bool(args.without_majority))
+    world = World(args.folder, args.program, disk_mb=DISK_MB if may_be_full else 0, clocks="clock" in args.faults,
+                  settings={"log.level": args.log_level, "cluster.without_majority": args.without_majority})
+    run = Run(world, args.seed, faults.plan(args.seed, args.faults, args.seconds), PAYLOAD_BYTES_FULL if may_be_full else PAYLOAD_BYTES)
     try:
         asyncio.run(run.go())
     finally:

@@ -2,10 +2,10 @@
 """A subscriber with a clean session gets each acknowledged QoS 1 or 2 message while it stays connected. No I/O.
 
 The documents promise it after SUBACK ("New subscriptions"), across a link that breaks, and for a node that stalls or is cut off and is
-not dead yet ("What happens when"). A full disk is no excuse: the publisher's node keeps the message, or the publisher gets an
-error. They promise nothing
+not dead yet ("What happens when"). The messages of a persistent publisher come from the leader of its partition, which may be any
+node. The documents promise nothing
 
-- when one of the two nodes ends or takes the other for dead: messages wait in memory, or are kept for persistent sessions only
+- when one of the two nodes ends or takes the other for dead: messages wait in memory
 - when the publisher's node may not know the subscription: it was out of reach at the SUBACK, has started, or is back from a split
 - when the connection ends before the message is due.
 """
@@ -35,9 +35,13 @@ class CleanSessions(Rules):
                     self._breach("lost", message.ends, client, f"stayed at node {visit.node} with a clean session, and did not get it",
                                  *key)
 
+    def _vias(self, message: Message) -> set[int]:
+        """The nodes from which the message may be forwarded."""
+        return {node for _, node in message.sent} | (set() if self.facts.sessions[message.publisher].clean else self.facts.nodes)
+
     def _owed_to(self, session: Session, message: Message) -> Visit | None:
         """The connection on which the message must come, if there is one."""
-        sent, vias = message.sent[0][0], {node for _, node in message.sent}
+        sent, vias = message.sent[0][0], self._vias(message)
         visit = next((v for v in session.visits if v.came <= sent < v.left), None)
         if not visit or not message.is_accepted or not message.qos:
             return None
@@ -55,7 +59,7 @@ class CleanSessions(Rules):
         times = [got.time for got in self.facts.got[session.client] if got.connection == visit.connection and self._is_behind(got, message)]
         start, end = message.sent[0][0], message.ends + ARRIVAL_SECONDS
         if end < self.facts.end and not any(late.time > start and late.time - late.seconds < end for late in self.late) and \
-                all(self.facts.can_reach(via, visit.node, start - KEPT_SECONDS, end) for _, via in message.sent):
+                all(self.facts.can_reach(via, visit.node, start - KEPT_SECONDS, end) for via in self._vias(message)):
             times.append(end)
         if message.ends < self.quiet:
             times.append(self.quiet)

@@ -4,7 +4,7 @@ import unittest
 
 from checker import judge
 from history import Answered, Ended, Event, Got, Healed, Late, Rested, Sent, Subscribed, Subscribing, Verdict
-from test_checker_excuses import came, fault
+from trials import came, fault
 
 
 def stay(left: float = 15, node: int = 1, granted: float = 1.11, qos: int = 2) -> list[Event]:
@@ -31,7 +31,7 @@ class Clean(unittest.TestCase):
     """The publisher is at node 3. Its first message does not come."""
 
     def is_lost(self, *parts: list[Event]) -> bool:
-        events = [*came(0, "pub", 3, 1, False), Healed(19), Rested(20), *(event for part in parts for event in part)]
+        events = [*came(0, "pub", 3, 1, False, clean=True), Healed(19), Rested(20), *(event for part in parts for event in part)]
         kinds = {breach.kind for breach in judge(events).breaches}
         self.assertLessEqual(kinds, {"lost", "refused"})
         return "lost" in kinds

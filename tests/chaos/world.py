@@ -25,7 +25,7 @@ SUBNET = "10.77.0"
 MQTT_PORT, CLUSTER_PORT = 1883, 7946
 KILL_SECONDS_MAX = 120     # the kernel of a busy machine takes its time
 COPIES_SECONDS_MAX = 60
-WAITING = ("records.queue", "records.handoff")      # of `covey ctl storage`; notes of moves may stay for a minute
+WAITING = ("records.queue", "records.handoff")      # of `covey ctl storage`
 FAKETIME = "/usr/lib/{}/faketime/libfaketimeMT.so.1"
 _CLONE_NEWNET, _PR_SET_PDEATHSIG = 0x40000000, 1
 _libc = ctypes.CDLL(None, use_errno=True)
@@ -244,7 +244,7 @@ class World:
         if not status:
             return False
         up = {m["name"] for m in status["members"] if m["state"] == "alive" and m.get("link") == "up" and m.get("routes_complete")}
-        return {n.name for n in self.nodes if n is not node} <= up and status.get("replication", {}).get("state", "safe") == "safe"
+        return {n.name for n in self.nodes if n is not node} <= up and status["replication"]["state"] == "safe"
 
     async def await_copies(self) -> None:
         """Until the loss of a disk would be survived, as the nodes say."""

@@ -5,7 +5,7 @@ COVEY_BIN names the program: by default build/dev/covey, then build/release/cove
 "mosquitto" takes /usr/sbin/mosquitto, which shows whether a test itself is right. Settings have names of their
 own here (the keys of SETTINGS), so that tests do not depend on one broker's configuration words.
 
-With COVEY_EDGE each broker is one node of three that replicate sessions (COVEY_BIN is covey-replicated then), even the
+With COVEY_EDGE each broker is one node of three that replicate sessions, even the
 clean ones, so that every client goes through a tunnel. COVEY_TRANSPORT is "tcp", "tls" or "ws", for all clients
 that do not ask for WebSocket themselves.
 """

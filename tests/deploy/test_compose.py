@@ -7,7 +7,6 @@ import json
 import os
 import re
 import threading
-import time
 import unittest
 import urllib.request
 
@@ -16,9 +15,9 @@ import paho.mqtt.client as paho
 import yaml
 from clients import heard_by_mosquitto
 from engine import IMAGE, ROOT, UID, engine, health, run, why
-from harness import Port, until
-from mqttlib import PUBLISH, V5, V311, Client, unique
-from streams import WAIT, Stream
+from harness import Port, Raw, until
+from mqttlib import PUBLISH, V5, V311, unique
+from streams import WAIT, Numbers, Stream
 
 PROJECT = "covey-deploy-test"
 COMPOSE = os.path.join(ROOT, "deploy", "compose.yaml")
@@ -44,6 +43,9 @@ class Nodes:
         self.file = COMPOSE
         self.down()
         atexit.register(self.down)
+        self.up()
+
+    def up(self):
         self.compose("up", "-d")
         self.containers = {service: self.compose("ps", "-aq", service).stdout.strip() for service in (*NODES, "secret")}
         for node in NODES:
@@ -63,7 +65,7 @@ class Nodes:
         return engine().docker("exec", self.container(service), *words, **options)
 
     def client(self, node, client_id=None, version=V5, **options):
-        client = Client(port=self.ports[node], version=version, timeout=WAIT)
+        client = Raw(port=self.ports[node], version=version, timeout=WAIT)
         client.connect(client_id, **options)
         return client
 
@@ -251,35 +253,34 @@ class TestCluster(unittest.TestCase):
             self.assertTrue(back.connack.session_present)
             self.assertEqual(back.recv_publish(timeout=WAIT).payload, b"meanwhile")
 
-    def test_a_killed_node_loses_nothing_that_was_promised(self):
-        """An offline session on node 3 has stored, or gets when its node is back, each message that its publisher on
-        node 1 was promised; the node is back before the others give it up."""
-        topic, client_id = unique(), unique("c")
-        with nodes().client("node3", client_id, version=V311, clean=False) as away:
-            away.subscribe(topic, 1)
-        publisher = nodes().client("node1", clean=True)
-        self.addCleanup(publisher.close)
-        stream = Stream(publisher, topic)
-        self.addCleanup(stream.ends.set)
-        until(lambda: len(stream.promised) >= 100 or stream.error, WAIT, "the stream does not flow")
-        container = nodes().container("node3")
-        engine().docker("kill", container)
-        engine().docker("start", container)
-        self.ready("node3")
-        count = len(stream.promised)
-        until(lambda: len(stream.promised) >= count + 50 or stream.error, WAIT, "the stream does not flow again")
-        stream.end()
-        with nodes().client("node3", client_id, version=V311, clean=False) as back:
-            self.assertTrue(back.connack.session_present)
-            got, deadline = [], time.monotonic() + WAIT
-            while not stream.promised <= set(got) and time.monotonic() < deadline:
-                try:
-                    got.append(int(back.recv_publish(timeout=2).payload))
-                except AssertionError:
-                    break
-        self.assertEqual(sorted(stream.promised - set(got)), [], f"{stream.sent} sent, {len(stream.promised)} promised")
-        first = list(dict.fromkeys(got))
-        self.assertEqual(first, sorted(first), "the order of one publisher")
+    def await_copies(self):
+        for node in NODES:
+            until(lambda n=node: "the loss of any one node would be survived" in self.members(n), START_SECONDS_MAX, lambda n=node: self.members(n))
+
+    def test_a_node_that_is_lost_with_its_volume_loses_nothing(self):
+        """Its client is away, and finds all at another node. The clients of the other nodes stay connected."""
+        topic, away_id, stored = unique(), unique("c"), {"version": V311, "clean": False}
+        self.await_copies()
+        with nodes().client("node3", away_id, **stored) as away:
+            away.subscribe(topic, 2)
+        with nodes().client("node1", unique("p"), **stored) as publisher, nodes().client("node2", unique("s"), **stored) as stays:
+            stays.subscribe(topic, 2)
+            stream, seen = Stream(publisher, topic, 2, pace=0.05), Numbers()
+            self.addCleanup(stream.ends.set)
+            until(lambda: seen.take(stays, 0.1) or len(seen.got) >= 30 or stream.error, WAIT, "the stream does not flow")
+            engine().docker("rm", "--force", nodes().container("node3"))
+            engine().docker("volume", "rm", f"{PROJECT}_data3")
+            count = len(stream.promised)
+            until(lambda: seen.take(stays, 0.1) or len(seen.got) >= count + 40 or stream.error, WAIT, "the stream does not flow again")
+            stream.end()
+            self.assertEqual(stream.promised, set(range(stream.sent)))
+            with nodes().client("node2", away_id, **stored) as back:
+                self.assertTrue(back.connack.session_present)
+                for client, numbers in ((stays, seen), (back, Numbers())):
+                    numbers.await_all(client, stream.promised)
+                    self.assertEqual(numbers.got, list(range(stream.sent)))
+        nodes().up()
+        self.await_copies()
 
     def test_others_go_on_without_a_killed_node(self):
         topic = unique()

@@ -191,6 +191,7 @@ class TestNetwork(unittest.TestCase):
 
     def test_a_node_keeps_its_sessions_under_another_address(self):
         pod = Pod("covey-9", "a")
+        pod.env["COVEY_CLUSTER__EXPECT"] = "1"
         self.addCleanup(pod.kill)
         until(pod.start().serves, START_SECONDS_MAX, pod.log)
         with pod.client("keeps", version=V311, clean=False) as client:

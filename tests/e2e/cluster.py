@@ -64,6 +64,8 @@ class Cluster:
         self.await_linked([i for i in range(len(self)) if self.nodes[i].is_alive()])
         if all(node.is_alive() for node in self.nodes):     # a node without HTTP asks the others for the shared ACL entries first
             until(lambda: not any(map(awaits_acl, self.nodes)), START_SECONDS_MAX, self.log)
+            if len(self) > 1 and not any(node.program for node in self.nodes):
+                until(lambda: all(self.state(i) in ("safe", "degraded") for i in range(len(self))), 3 * START_SECONDS_MAX, self.told)
         return self
 
     def metric(self, i, name):
@@ -76,6 +78,11 @@ class Cluster:
             return json.loads(self.nodes[i].ask("cluster", "status", "--json"))
         except ValueError:      # no answer, or a refusal
             return None
+
+    def state(self, i):
+        """What node i says of the copies of sessions."""
+        status = self.status(i)
+        return status["replication"]["state"] if status else ""
 
     def links(self, i):
         """name -> what node i believes of the others; of two with one name, the one that has not gone."""

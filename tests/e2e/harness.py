@@ -40,6 +40,7 @@ from broker import Port, is_mosquitto, to_yaml  # noqa: E402,F401
 
 START_SECONDS_MAX = 20      # generous: a sanitizer build on a busy machine
 FULL_HASH_COST = {"LD_PRELOAD": ""}     # the environment of a broker without cheap_hashes.c
+RELEASE = "53528f7a"
 
 
 def program():
@@ -62,6 +63,19 @@ def variant(target: str) -> str:
     if done.returncode:
         raise AssertionError(done.stdout + done.stderr)
     return os.path.join(folder, target)
+
+
+@functools.lru_cache(None)
+def released() -> str:
+    """The program of the last release: the one that COVEY_RELEASED names, or a build of its commit in build/released."""
+    if os.environ.get("COVEY_RELEASED"):
+        return os.environ["COVEY_RELEASED"]
+    if subprocess.run(["git", "cat-file", "-e", RELEASE], cwd=ROOT, capture_output=True, check=False).returncode:
+        raise unittest.SkipTest(f"no commit {RELEASE} in this tree")
+    done = subprocess.run([os.path.join(ROOT, "tests", "e2e", "build-released"), RELEASE], capture_output=True, text=True, check=False)
+    if done.returncode:
+        raise AssertionError(done.stdout + done.stderr)
+    return done.stdout.strip()
 
 
 def scratch(prefix="covey-e2e-"):

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Clusters whose sessions are replicated (covey-replicated), and clients that keep their side of a session."""
+"""Clusters whose sessions are replicated, and clients that keep their side of a session."""
 import collections
 import select
 import time
 from collections.abc import Callable, Iterable
 
 from cluster import Cluster, ClusterCase
-from harness import Node, Raw, until, variant, wire
+from harness import Node, Raw, until, wire
 
 STORED = [(wire.SESSION_EXPIRY, 3600)]
 WINDOW = 5
@@ -22,22 +22,14 @@ class PartitionCase(ClusterCase):
     def replicated(self, settings: dict[str, object] | None = None, count: int = 3) -> Cluster:
         """Nodes whose partitions have all their copies."""
         self.needs_covey()
-        nodes: Cluster = self.cluster(count, {"cluster.without_majority": "refuse", **(settings or {})}, start=False)
-        for node in nodes:
-            node.program = variant("covey-replicated")
-        nodes.start()
+        nodes: Cluster = self.cluster(count, {"cluster.without_majority": "refuse", **(settings or {})})
         self.await_state(nodes, "safe" if count > 2 else "degraded")
         return nodes
-
-    @staticmethod
-    def state(nodes: Cluster, i: int) -> str:
-        status = nodes.status(i)
-        return str(status["replication"]["state"]) if status else ""
 
     def await_state(self, nodes: Cluster, state: str) -> None:
         """All nodes that run say so of the partitions."""
         running = [i for i, node in enumerate(nodes) if node.is_alive()]
-        until(lambda: all(self.state(nodes, i) == state for i in running), 90, lambda: nodes.told(running))
+        until(lambda: all(nodes.state(i) == state for i in running), 90, lambda: nodes.told(running))
 
     def stored(self, node: Node, client_id: str, **connect: object) -> Raw:
         client: Raw = self.connected(node, client_id, STORED, clean=False, connect=connect)

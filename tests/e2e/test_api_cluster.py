@@ -179,9 +179,10 @@ class Everywhere(ClusterCase, ApiCase):
         self.assertIn(f"Not asked, or no answer: {gone}.", self.nodes[0].cli("ctl", "clients", "list").stdout)
         self.assertEqual(self.good(self.api.get("/why", clientid=names[4]))["verdict"], "unknown")
         alarms = lambda: {(a["node"], a["name"], a["severity"]) for a in self.good(self.api.get("/alarms"))["data"]}  # noqa: E731
-        until(lambda: alarms() == {(self.nodes.name(i), f"node_stopped/{gone}", "notice") for i in (0, 1)}, WAIT, alarms)
+        copies = {(self.nodes.name(i), "session_copies", "warning") for i in (0, 1)}     # two nodes cannot have three
+        until(lambda: alarms() == copies | {(self.nodes.name(i), f"node_stopped/{gone}", "notice") for i in (0, 1)}, WAIT, alarms)
         self.assertEqual(self.nodes[0].cli("ctl", "cluster", "forget", gone).stdout, "ok\n")
-        until(lambda: not alarms(), WAIT, alarms)
+        until(lambda: alarms() <= copies, WAIT, alarms)
         self.assertNotIn("missing", self.good(self.api.get("/clients"))["meta"])
         self.assertEqual(len(self.good(self.api.get("/nodes"))), 2)
 

@@ -106,17 +106,17 @@ class WhyOfACluster(ApiClusterCase):
         props = [(wire.SESSION_EXPIRY, 100)]
         self.connected(nodes[1], "m", props=props).subscribe("m/1", 1)
         self.connected(nodes[2], "m", props=props, clean=False)
-        until(lambda: (api.get("/why", clientid="m").data.get("client") or {}).get("node") == nodes.name(2), WAIT, "the session on the third")
-        answer = api.get("/why", clientid="m")
-        self.assertEqual({e["node"] for e in events(answer, "connected")}, {nodes.name(1), nodes.name(2)})
-        self.assertEqual([e["node"] for e in events(answer, "session_moved")], [nodes.name(1)])
+        until(lambda: len(events(api.get("/why", clientid="m"), "connected")) == 2, WAIT, lambda: api.get("/why", clientid="m"))
+        answer = api.get("/why", clientid="m", topic="m/1")
+        self.assertEqual(answer.data["code"], "WOULD_ARRIVE", answer)
+        self.assertEqual({e["node"] for e in events(answer, "tunnel_opened")}, {nodes.name(1), nodes.name(2)})
 
     def test_a_link_that_was_down(self):
         """What waited, what was given up, and that it is over: from the nodes that were on the other side."""
         nodes, api = self.api_cluster()
         node, peer = nodes.name(0), nodes.name(2)
-        props = [(wire.SESSION_EXPIRY, 1000)]
-        self.connected(nodes[2], "c", props=props).subscribe("d/1", 1)
+        self.connected(nodes[2], "c").subscribe("d/1", 1)
+        self.connected(nodes[2], "stored", props=[(wire.SESSION_EXPIRY, 1000)]).subscribe("s/1", 1)
         self.await_code(api, "WOULD_ARRIVE", clientid="c", topic="d/1")
         nodes[2].kill()
         finding = lambda code: [f for f in api.get("/why", topic="d/1").data["findings"] if f["code"] == code  # noqa: E731
@@ -126,7 +126,9 @@ class WhyOfACluster(ApiClusterCase):
         self.assertEqual(finding("GIVEN_UP")[0]["level"], "problem")
         self.assertIn(f"{node} gave up {peer} (", nodes[0].cli("ctl", "why", "topic", "d/1").stdout)
         nodes.start([2])
-        self.connected(nodes[2], "c", props=props, clean=False)
+        self.connected(nodes[2], "stored", props=[(wire.SESSION_EXPIRY, 1000)], clean=False)
+        self.await_code(api, "WOULD_ARRIVE", clientid="stored", topic="s/1")
+        self.connected(nodes[2], "c").subscribe("d/1", 1)
         answer = self.await_code(api, "WAS_GIVEN_UP", clientid="c", topic="d/1")
         self.assertEqual((answer.data["verdict"], answer.data["params"]["peer"]), ("yes", peer), answer)
         until(lambda: finding("LINK_WAS_DOWN"), WAIT, lambda: api.get("/why", topic="d/1"))

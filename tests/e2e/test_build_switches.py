@@ -62,7 +62,7 @@ class Configure(unittest.TestCase):
 
     def configure(self, *switches: str) -> tuple[int, str]:
         """The build folder is reused, and every switch that is not given has its default."""
-        reset = [f"-UCOVEY_{name.upper()}" for name in (*TYPES, "EXHOOK", "REQUIRE_FEATURES")]
+        reset = [f"-UCOVEY_{name.upper()}" for name in (*TYPES, "EXHOOK", "RAFT", "REQUIRE_FEATURES")]
         return run("cmake", self.folder, "-DCMAKE_IGNORE_PATH=/usr/include;/include;/usr/local/include", *reset, *switches, env=self.env)
 
     def sources(self) -> set[str]:
@@ -87,10 +87,10 @@ class Configure(unittest.TestCase):
         status, output = run("cpack", cwd=self.folder)
         self.assertNotEqual(status, 0, output)
         self.assertIn("The package would lack features", output)
-        self.assertIn(" ".join(f"-DCOVEY_{name}=OFF" for name in LIBRARIES), " ".join(output.split()))
+        self.assertIn(" ".join(f"-DCOVEY_{name}=OFF" for name in (*LIBRARIES, "RAFT")), " ".join(output.split()))
 
     def test_off_leaves_out_the_sources_and_the_unit_tests(self) -> None:
-        status, output = self.configure(*(f"-DCOVEY_{name.upper()}=OFF" for name in (*TYPES, "EXHOOK")))
+        status, output = self.configure(*(f"-DCOVEY_{name.upper()}=OFF" for name in (*TYPES, "EXHOOK", "RAFT")))
         self.assertEqual(status, 0, output)
         self.assertEqual(len(re.findall(r"^-- Leaving out .*: COVEY_\w+ is OFF$", output, re.M)), len(TYPES) + 1, output)
         of_bridges = {f"node/rules/connectors/mqtt/mqtt_{name}.c" for name in ("client", "filters", "packets")}

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What was acknowledged for a session whose node does not answer: it is kept by the publisher's node, and comes."""
+"""What was acknowledged for a session whose node does not answer: it comes, also if the last release has kept it."""
 import unittest
 
 from cluster import ClusterCase
-from harness import until
-from mqttlib import unique
+from harness import released, until
+from mqttlib import PUBLISH, unique
+from partitions import local_sessions
 from streams import WAIT, Numbers, Stream
 from wire import *  # noqa: F403
 
@@ -52,6 +53,25 @@ class Debts(ClusterCase):
             self.assertEqual(stream.refused, {})
             if qos == 2:
                 self.assertEqual(len(numbers.got), len(set(numbers.got)))
+
+    def test_what_the_last_release_has_kept_for_a_stopped_node(self):
+        """Both nodes are upgraded while the messages are on the disk of the publisher's node only."""
+        nodes, topic, sent = self.cluster(2, ALL, start=False), unique(), [b"%d" % n for n in range(600)]
+        for node in nodes:
+            node.program = released()
+        client_id = self.away(nodes.start()[0], topic)
+        self.assertEqual(nodes[0].stop(), 0)
+        publisher = self.connected(nodes[1], unique("p"), LONG)
+        for payload in sent:
+            publisher.publish(topic, payload, 2)
+        self.assertEqual(nodes[1].stop(), 0)
+        for node in nodes:
+            node.program = None
+        nodes.start()
+        until(lambda: not any(map(local_sessions, nodes)), 60, nodes.log)
+        client = self.back(nodes[1], client_id)
+        self.assertEqual([client.recv_publish(topic).payload for _ in sent], sent)
+        self.assertEqual([p for p in client.barrier() if p.type == PUBLISH], [])
 
 
 if __name__ == "__main__":

@@ -7,6 +7,7 @@ from cluster import Cluster, ClusterCase
 from harness import until
 from mqttlib import PUBLISH, unique
 from netns import Bridge
+from partitions import local_sessions
 from streams import WAIT, Numbers, Stream, publish_until_promised
 from wire import *  # noqa: F403
 
@@ -49,7 +50,8 @@ class Partition(ClusterCase):
         return found
 
     def test_a_short_cut_loses_nothing(self):
-        """Less than it takes to be declared dead: the link goes on where it was, for QoS 1 and 2 and their order."""
+        """Less than it takes to be declared dead: all arrives in order. A partition may change its leader, which
+        repeats QoS 1 messages."""
         nodes = self.partable()
         for qos in (1, 2):
             topic, numbers = unique(), Numbers()
@@ -66,7 +68,7 @@ class Partition(ClusterCase):
             count = len(numbers.got)
             until(lambda: numbers.take(sub, 0.05) or len(numbers.got) > count + 50, WAIT, "it does not flow again")
             numbers.await_all(sub, stream.end().promised)
-            self.assertEqual(numbers.got, sorted(set(numbers.got)))
+            self.assertEqual(numbers.got if qos == 2 else numbers.firsts(), sorted(set(numbers.got)))
         self.assertNotIn("member down", nodes[0].log())
 
     def test_both_sides_go_on_and_heal(self):
@@ -83,32 +85,30 @@ class Partition(ClusterCase):
 
         # Each side serves its own clients, and each side changes the retained messages.
         minority = self.connected(nodes[2], client_id, LONG, clean=False)
-        self.assertTrue(minority.connack.session_present)
-        self.assertEqual(minority.recv_publish().payload, b"stored")
-        old = [self.connected(nodes[i], f"{client_id}-{i}", version=V311, clean=False) for i in (0, 2)]
-        time.sleep(0.01)
+        self.assertFalse(minority.connack.session_present)
+        minority.subscribe(f"{topic}/local", 1)
         majority = self.connected(nodes[0], client_id, LONG, clean=False)
-        self.assertFalse(majority.connack.session_present)
-        new = [self.connected(nodes[2 - i], f"{client_id}-{i}", version=V311, clean=False) for i in (0, 2)]
+        self.assertTrue(majority.connack.session_present)
+        self.assertEqual(majority.recv_publish().payload, b"stored")
         majority.subscribe(f"{topic}/from0", 1)
-        for i, sub, name in ((0, majority, "from0"), (2, minority, "from2")):
+        for i, sub, name in ((0, majority, "from0"), (2, minority, "local")):
             publish_until_promised(pubs[i], f"{topic}/{name}", b"apart")
             self.assertEqual(sub.recv_publish().payload, b"apart")
+        minority.barrier()
+        publish_until_promised(pubs[2], f"{topic}/from2", b"kept")
         for i, name, payload in ((0, "a", b"side 0"), (2, "a", b"side 2"), (2, "b", b"side 2"), (0, "b", b""),
                                  (0, "c", b""), (2, "d", b"side 2")):
             pubs[i].publish(f"{topic}/r/{name}", payload, 1, retain=True, expect=range(256))
             time.sleep(0.01)    # which one is newer is told by the clock, in milliseconds
         self.heal(nodes, 2)
 
-        # The older of two connections is ended; the session has the subscriptions of both.
-        for older, newer in ((minority, majority), *zip(old, new)):
-            until(lambda a=older, b=newer: (a.poll(0.05), b.poll(0.05)) and (a.eof or b.eof), WAIT, "two connections")
-            self.assertEqual((older.eof, newer.eof), (True, False))
-        until(lambda: sum(nodes.sessions(i, client_id) for i in range(3)) == 1, WAIT, nodes.told)
-        stays = majority
-        for i, name in ((0, "from2"), (1, "from0"), (2, "from2")):
+        # The connection of the local session is ended; the stored session has the subscriptions of both.
+        minority.expect_closed(WAIT)
+        self.assertEqual(majority.recv_publish(timeout=WAIT).payload, b"kept")
+        until(lambda: sum(nodes.sessions(i, client_id) for i in range(3)) == 1 and not local_sessions(nodes[2]), WAIT, nodes.told)
+        for i, name in ((0, "local"), (1, "from0"), (2, "from2")):
             publish_until_promised(pubs[i], f"{topic}/{name}", b"%d" % i)
-            self.assertEqual(stays.recv_publish(timeout=WAIT).payload, b"%d" % i)
+            self.assertEqual(majority.recv_publish(timeout=WAIT).payload, b"%d" % i)
         for node in nodes:
             until(lambda n=node: self.retained(n, f"{topic}/r/#") == {"a": b"side 2", "d": b"side 2"}, WAIT,
                   lambda n=node: self.retained(n, f"{topic}/r/#"))

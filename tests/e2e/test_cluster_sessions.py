@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Sessions in a cluster of real processes: they follow their clients, and survive what happens to nodes."""
+"""Sessions in a cluster of real processes: their clients find them at every node, and they survive what happens to nodes."""
 import signal
 import threading
 import time
@@ -13,6 +13,11 @@ from streams import WAIT, Numbers, Stream, publish_until_promised
 from wire import *  # noqa: F403
 
 LONG = [(SESSION_EXPIRY, 3600)]
+
+
+def copies_served(nodes, client_id):
+    """How many nodes run a session of the client."""
+    return sum(nodes.sessions(i, client_id) for i in range(len(nodes)) if nodes[i].is_alive())
 
 
 class Moves(ClusterCase):
@@ -40,7 +45,7 @@ class Moves(ClusterCase):
         self.assertEqual({(p.qos, p.prop(SUBSCRIPTION_ID)) for p in got}, {(1, 9), (2, 9)})
         pub.publish(topic + "/1", b"live", 1)
         self.assertEqual(second.recv_publish().payload, b"live")
-        self.assertEqual([self.nodes.sessions(i, client_id) for i in range(3)], [0, 0, 1])
+        self.assertEqual(copies_served(self.nodes, client_id), 1)
 
     def test_what_is_in_flight(self):
         """Packet ids, DUP and the states of QoS 2 stay."""
@@ -117,7 +122,7 @@ class Moves(ClusterCase):
         pub = self.connected(self.nodes[2])
         pub.publish(topic, b"x", 1, expect=[0, 0x10])
         second.expect_no_more(pub, 1)
-        self.assertEqual([self.nodes.sessions(i, client_id) for i in range(3)], [0, 1, 0])
+        self.assertEqual(copies_served(self.nodes, client_id), 1)
 
     def hop(self, qos, hops):
         """A subscriber goes from node to node while a publisher on node 1 goes on."""
@@ -204,7 +209,7 @@ class Faults(ClusterCase):
         stored.await_all(back, stream.promised)
         self.assertEqual(stored.firsts(), sorted(stored.firsts()))
 
-    def test_a_node_that_stops_lets_go_of_its_sessions(self):
+    def test_the_clients_of_a_node_that_stops(self):
         """Its clients come elsewhere at once, and find there what they had, without a drain."""
         nodes, topic, client_id = self.cluster(3), unique(), unique("c")
         first = self.connected(nodes[2], client_id, LONG, clean=False)
@@ -218,7 +223,7 @@ class Faults(ClusterCase):
         nodes[2].process.wait(WAIT)
         nodes.start([2])
         nodes.await_linked()
-        until(lambda: [nodes.sessions(i, client_id) for i in range(3)] == [1, 0, 0], WAIT, "it is in two places")
+        until(lambda: copies_served(nodes, client_id) == 1, WAIT, "it is in two places")
 
     def test_qos_2_over_kills_of_both_nodes(self):
         """Exactly once: the publisher is persistent and sends again what has no answer."""
@@ -290,28 +295,25 @@ class Faults(ClusterCase):
               lambda: nodes[2].cli("ctl", "listeners").stdout)
         nodes.await_linked()
         client.barrier()
-        self.assertEqual([nodes.sessions(i, client_id) for i in range(3)], [1, 0, 0])
+        until(lambda: copies_served(nodes, client_id) == 1, WAIT, nodes.told)
 
     def test_a_dead_node_holds_nobody_up(self):
-        """Publishers get their answers when it is declared dead; its clients are served elsewhere; when it is back, its
-        session is merged with the one that its client has now."""
+        """Its clients find their sessions elsewhere, with what was stored, and it changes nothing when it is back."""
         nodes, topic = self.cluster(3), unique()
-        client_id = self.offline(nodes[2], topic + "/old")
-        self.connected(nodes[1]).publish(topic + "/old", b"stored", 1)
+        client_id = self.offline(nodes[2], topic)
+        self.connected(nodes[1]).publish(topic, b"stored", 1)
         nodes[2].kill()
         until(lambda: all(nodes.links(i)[nodes.name(2)]["state"] == "dead" for i in (0, 1)), 2 * WAIT, nodes.told)
         client = self.connected(nodes[0], client_id, LONG, clean=False)
-        self.assertFalse(client.connack.session_present)
-        client.subscribe(topic + "/new", 1)
+        self.assertTrue(client.connack.session_present)
+        self.assertEqual(client.recv_publish().payload, b"stored")
         pub = self.connected(nodes[1])
-        publish_until_promised(pub, topic + "/new", b"live")
+        publish_until_promised(pub, topic, b"live")
         self.assertEqual(client.recv_publish().payload, b"live")
         nodes.start([2])
-        self.assertEqual(client.recv_publish(topic + "/old", timeout=WAIT).payload, b"stored")
-        until(lambda: [nodes.sessions(i, client_id) for i in range(3)] == [1, 0, 0], WAIT,
-              lambda: [nodes.sessions(i, client_id) for i in range(3)])
-        publish_until_promised(pub, topic + "/old", b"both")
-        self.assertEqual(client.recv_publish().payload, b"both")
+        publish_until_promised(self.connected(nodes[2]), topic, b"back")
+        self.assertEqual(client.recv_publish(timeout=WAIT).payload, b"back")
+        until(lambda: copies_served(nodes, client_id) == 1, WAIT, nodes.told)
 
 
 if __name__ == "__main__":

@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Nodes that speak the protocol of the version before, and nodes that speak today's, in one cluster of real processes."""
+"""Nodes that speak the protocol of the version before, and nodes that speak today's, in one cluster of real processes.
+
+test_partitions_upgrade.py upgrades a cluster with persistent sessions."""
 import unittest
 
 from cluster import ClusterCase
 from harness import Port, until, variant
-from mqttlib import PUBLISH, V311, unique
-from streams import WAIT, Numbers, Stream
+from mqttlib import PUBLISH, unique
+from streams import WAIT
 from wire import *  # noqa: F403
 
 LONG = [(SESSION_EXPIRY, 3600)]
@@ -41,17 +43,10 @@ class Upgrade(ClusterCase):
         self.assertEqual([nodes.links(0)[nodes.name(i)]["version"] for i in (1, 2)], [1, 1])
         self.flows(nodes)
 
-    def test_sessions_move_between_them(self):
-        nodes, client_id, topic = self.mixed(1, VERSION, VERSION), unique("c"), unique()
-        self.connected(nodes[0], client_id, LONG).subscribe(topic, 2)
-        pub = self.connected(nodes[2])
-        for n, i in enumerate((1, 0, 2, 0)):
-            client = self.connected(nodes[i], client_id, LONG, clean=False)
-            self.assertTrue(client.connack.session_present)
-            client.close()
-            pub.publish(topic, b"%d" % n, 2)
-            client = self.connected(nodes[i], client_id, LONG, clean=False)
-            self.assertEqual(client.recv_publish(topic).payload, b"%d" % n)
+    def test_persistent_clients_are_sent_to_an_old_node(self):
+        nodes = self.mixed(1, VERSION, VERSION)
+        with nodes[1].client() as client:
+            client.connect(unique("c"), LONG, expect=0x9C)
 
     def test_retained_messages(self):
         """Also those that a node missed, which only newer ones compare by digests."""
@@ -71,39 +66,6 @@ class Upgrade(ClusterCase):
             client.connect()
             client.subscribe(f"{topic}/#", 0)
             return {p.topic.rpartition("/")[2] for p in client.barrier() if p.type == PUBLISH}
-
-    def test_drain_of_an_old_node(self):
-        """It cannot hand over sessions whose clients are away; they stay, and it says that they are left."""
-        nodes = self.mixed(1, VERSION, VERSION)
-        away = self.connected(nodes[0], unique("c"), LONG)
-        away.disconnect()
-        live = self.connected(nodes[0], version=V311)
-        self.assertEqual(nodes[0].cli("ctl", "cluster", "drain", "--rate", "100").returncode, 0)
-        live.expect_closed(WAIT)
-        until(lambda: nodes.status(0)["drain_left"] == 1, WAIT, lambda: nodes.status(0))
-
-    def test_one_node_after_the_other(self):
-        """All three from the old version to the new one under traffic: nothing that was promised is lost, and the order
-        stays. Clients of the node that is being replaced go to another one."""
-        nodes, topic, client_id, numbers = self.mixed(1, 1, 1), unique(), unique("c"), Numbers()
-        self.connected(nodes[1], client_id, LONG).subscribe(topic, 1)
-        for i, node in enumerate(nodes):
-            sub = self.connected(nodes[(i + 1) % 3], client_id, LONG, clean=False)
-            self.assertTrue(sub.connack.session_present)
-            stream = Stream(self.connected(nodes[(i + 2) % 3]), f"{topic}", 1, pace=0.002)
-            self.addCleanup(stream.ends.set)
-            until(lambda: numbers.take(sub, 0.05) or len(numbers.got) > 50, WAIT, "it does not flow")
-            self.assertEqual(node.stop(), 0)
-            node.program = None
-            nodes.start([i])
-            count = len(numbers.got)
-            until(lambda: numbers.take(sub, 0.05) or len(numbers.got) > count + 50, WAIT, "it does not flow again")
-            numbers.await_all(sub, stream.end().promised)
-            self.assertEqual(numbers.firsts(), sorted(numbers.firsts()))
-            self.assertEqual(stream.refused, {})
-            numbers = Numbers()
-        self.assertEqual({nodes.links(i)[nodes.name(k)]["version"] for i in range(3) for k in range(3) if i != k}, {VERSION})
-        self.flows(nodes)
 
     def test_too_far_apart_is_refused(self):
         """Said and counted, by both, and nothing else notices."""

@@ -16,7 +16,7 @@ class Everywhere(ApiClusterCase):
         super().setUp()
         self.nodes, _ = self.api_cluster(with_http=(0, 1))
         self.ids = [unique(f"on{i}") for i in range(3)]
-        self.clients = [self.connected(self.nodes[i], self.ids[i], LONG) for i in range(3)]
+        self.clients = [self.connected(self.nodes[i], self.ids[i]) for i in range(3)]
         self.clients[1].subscribe("a/b", 1)
 
     def ctl(self, i, *words, code=0):
@@ -39,12 +39,23 @@ class Everywhere(ApiClusterCase):
         self.assertIn("topic:new", self.ctl(0, "subscriptions", "show", self.ids[1]))
         self.assertEqual(self.ctl(0, "clients", "kick", self.ids[1]), "ok\n")
         self.clients[1].expect_disconnect(0x98)
-        self.assertIn("connected=false", self.ctl(0, "clients", "show", self.ids[1]))
-        self.assertEqual(self.ctl(0, "sessions", "discard", self.ids[1]), "ok\n")
-        self.assertEqual(self.ctl(0, "sessions", "discard", self.ids[1], code=1), f"Not Found.\n{without}\n")
-        self.connected(self.nodes[1], self.ids[1], LONG).close()
-        until(lambda: f"Session({self.ids[1]}," in self.ctl(0, "sessions", "discard", "--away", "1s"), 20, "away for a second")
-        self.assertNotIn(self.ids[1], self.ctl(0, "sessions", "list"))
+        self.assertEqual(self.ctl(0, "clients", "kick", self.ids[1], code=1), f"Not Found.\n{without}\n")
+
+
+class Stored(ApiClusterCase):
+    def test_sessions_are_ended_from_any_node(self):
+        nodes, _ = self.api_cluster()
+        for i, node in enumerate(nodes):
+            client_id, ctl = unique("c"), lambda *words, n=node: n.cli("ctl", *words).stdout
+            client = self.connected(nodes[1], client_id, LONG)
+            self.assertEqual(ctl("clients", "kick", client_id), "ok\n", i)
+            client.expect_disconnect(0x98)
+            self.assertIn("connected=false", ctl("clients", "show", client_id))
+            self.assertEqual(ctl("sessions", "discard", client_id), "ok\n")
+            self.assertEqual(ctl("sessions", "discard", client_id), "Not Found.\n")
+        self.connected(nodes[1], client_id, LONG).close()
+        until(lambda: f"Session({client_id}," in ctl("sessions", "discard", "--away", "1s"), 20, "away for a second")
+        self.assertNotIn(client_id, ctl("sessions", "list"))
 
 
 if __name__ == "__main__":

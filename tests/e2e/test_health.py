@@ -180,6 +180,20 @@ class Cluster(Health):
         self.assertEqual(done.returncode, code, done)
         return done.stdout
 
+    def test_a_node_that_refuses_is_ready_with_a_majority(self):
+        binds = [f"127.0.0.1:{self.port()}" for _ in range(3)]
+
+        def start(i):
+            return self.healthy({"node.name": f"covey@n{i + 1}", "cluster.bind": binds[i], "cluster.static.seeds": binds,
+                                 "cluster.without_majority": "refuse"})
+        first = start(0)
+        self.assertIn("has not reached the leaders", self.ask(first, "/readyz").text)
+        second = start(1)
+        until(lambda: self.ask(first, "/readyz").status == 200, 60, first.log)
+        second.kill()
+        until(lambda: self.status(first)["replication"]["state"] == "unavailable", 30, first.log)
+        self.says(first, "/readyz", 200, "ok\n")       # clean clients are still served
+
     def test_the_life_of_a_cluster_as_it_is_seen(self):
         nodes, binds = self.three()
         names = ["covey@n1", "covey@n2", "covey@n3"]

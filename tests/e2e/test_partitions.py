@@ -182,6 +182,6 @@ class TestWithoutMajority(PartitionCase):
         self.await_state(nodes, "lost")
         until(lambda: "16 partitions would go on from their longest copy" in nodes[0].cli("ctl", "cluster", "recover").stdout, 20,
               nodes.log)
-        self.assertEqual(self.state(nodes, 0), "lost")
+        self.assertEqual(nodes.state(0), "lost")
         self.assertEqual(nodes[0].cli("ctl", "cluster", "recover", "--accept-loss").returncode, 0)
         self.assertEqual(self.stored(nodes[0], "away").recv_publish("news").payload, b"on three disks")

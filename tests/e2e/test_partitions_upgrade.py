@@ -1,13 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Sessions that a program without partitions has stored are imported into them.
-
-That program is `covey`, or the one that COVEY_RELEASED names."""
-import os
+"""Sessions that the last release has stored are imported into the partitions."""
 import signal
 from collections.abc import Callable
 
 from cluster import Cluster
-from harness import program, until, variant
+from harness import released, until
 from partitions import Device, PartitionCase, local_sessions, run
 
 BACKLOG = 300
@@ -19,7 +16,7 @@ class TestRollingUpgrade(PartitionCase):
         self.needs_covey()
         nodes: Cluster = self.cluster(3, {"mqtt.max_mqueue_len": 0}, start=False)
         for node in nodes:
-            node.program = os.environ.get("COVEY_RELEASED") or program()
+            node.program = released()
         return nodes.start()
 
     @staticmethod
@@ -45,7 +42,7 @@ class TestRollingUpgrade(PartitionCase):
             self.work(nodes, devices, lambda: nodes.status(n)["drain_left"] == 0)
         node.process.send_signal(signal.SIGTERM)
         self.work(nodes, devices, lambda: not node.is_alive())
-        node.program = variant("covey-replicated")
+        node.program = None
         node.spawn()
         self.work(nodes, devices, lambda: node.has_ctl() and all(nodes.is_linked(i) for i in range(3)))
 
@@ -67,8 +64,8 @@ class TestRollingUpgrade(PartitionCase):
         for n in range(3):
             self.upgrade(nodes, n, working)
             if n < 2:
-                self.work(nodes, working, lambda: self.state(nodes, 0) == "upgrading")
-        self.work(nodes, working, lambda: all(d.client for d in working) and self.state(nodes, 0) == "safe")
+                self.work(nodes, working, lambda: nodes.state(0) == "upgrading")
+        self.work(nodes, working, lambda: all(d.client for d in working) and nodes.state(0) == "safe")
         longest = max(d.longest_outage for d in working)
         self.is_publishing = False
         self.work(nodes, working + away, lambda: all(not p.flights and p.published == p.to_publish and

@@ -110,7 +110,7 @@ class SecondRelease(StoreFormat1):
 
 
 class ImportedIntoPartitions(ApiCase):
-    """One of two nodes of covey-replicated starts with the store, and its clients come to the other one."""
+    """One of two nodes starts with the store, and its clients come to the other one."""
 
     archive = old.ARCHIVE
     resumed, received = StoreFormat1.resumed, StoreFormat1.received
@@ -124,8 +124,6 @@ class ImportedIntoPartitions(ApiCase):
                         each={0: {"node.data_dir": folder}, 1: old.settings(self.http_port(), self.tenant)})
         self.addCleanup(nodes.remove)
         nodes[0].data = folder
-        for node in nodes:
-            node.program = harness.variant("covey-replicated")
         self.target = nodes.start()[1]
         harness.until(lambda: not local_sessions(nodes[0]), 60, nodes.log)
         away = self.resumed("away", username="anna")

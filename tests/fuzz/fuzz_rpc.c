@@ -46,14 +46,11 @@ ROUND(admin)
 ROUND(hello)
 ROUND(resume)
 ROUND(results)
-ROUND(settled)
 ROUND(claim)
 ROUND(grant)
 ROUND(release)
 ROUND(hold)
-ROUND(parcel)
-ROUND(parcel_ref)
-ROUND(adopt)
+ROUND(released)
 ROUND(mark)
 ROUND(retained)
 ROUND(retained_digests)
@@ -194,18 +191,13 @@ static void on_frame(unsigned op, struct bytes body)
         [RPC_PUSH_PULL_REPLY] = on_push_pull,
         [RPC_PUBLISHES] = on_publishes,
         [RPC_RESULTS] = on_results,
-        [RPC_SETTLED] = on_settled,
         [RPC_CLAIM] = on_claim,
         [RPC_GRANT] = on_grant,
         [RPC_RELEASE] = on_release,
         [RPC_HOLD] = on_hold,
         [RPC_UNHOLD] = on_hold,
         [RPC_WILL] = on_will,
-        [RPC_PARCEL] = on_parcel,
-        [RPC_PARCEL_STORED] = on_parcel_ref,
-        [RPC_PARCEL_FINISH] = on_parcel_ref,
-        [RPC_PARCEL_GONE] = on_parcel_ref,
-        [RPC_ADOPT] = on_adopt,
+        [RPC_RELEASED] = on_released,
         [RPC_MARK] = on_mark,
         [RPC_MARK_REPLY] = on_mark,
         [RPC_ADMIN] = on_admin,

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 enum { CONNACK = 2, PUBLISH, PUBACK, PUBREC, PUBREL, PUBCOMP, SUBACK = 9 };
-enum { VERSION = 5, WAIT_MS = 20000 };
+enum { VERSION = 5, WAIT_MS = 20000, TRIES_MAX = 3 };
 
 /* ---- the stage ------------------------------------------------------------------------------------ */
 
@@ -154,6 +154,13 @@ void stage_turn(struct stage *s)
 
 /* ---- what it does --------------------------------------------------------------------------------- */
 
+struct actor *actor_new_local(struct stage *s, const char *id)
+{
+    struct actor *a = actor_new(s, id);
+    a->is_local = true;
+    return a;
+}
+
 struct actor *actor_new(struct stage *s, const char *id)
 {
     CHECK(s->actors_n < ACTORS_MAX);
@@ -168,7 +175,9 @@ void actor_connect_begin(struct actor *a, uint32_t node, bool clean)
     struct wire_connect k = {.version = VERSION,
                              .clean = clean,
                              .id = a->id,
-                             .expiry_s = a->expiry_s ? a->expiry_s : 1000000,
+                             .expiry_s = a->is_local   ? 0
+                                         : a->expiry_s ? a->expiry_s
+                                                       : 1000000,
                              .will_topic = a->will_topic,
                              .will_payload = "0"};
     actor_drop(a);
@@ -182,10 +191,20 @@ bool actor_is_online(void *actor)
     return ((struct actor *)actor)->is_online;
 }
 
+static bool has_answer(void *actor)
+{
+    const struct actor *a = actor;
+    return a->is_online || !a->pipe;
+}
+
 void actor_connect(struct actor *a, uint32_t node, bool clean)
 {
-    actor_connect_begin(a, node, clean);
-    stage_until(a->stage, actor_is_online, a, WAIT_MS, "CONNACK");
+    for (unsigned tries = 0; tries < TRIES_MAX; tries++) { /* a change of leader may have it try again */
+        actor_connect_begin(a, node, clean);
+        if (!stage_until(a->stage, has_answer, a, WAIT_MS, "CONNACK") || a->is_online)
+            return;
+    }
+    stage_fail(a->stage, "%s was refused %u times", a->id, TRIES_MAX);
 }
 
 void actor_drop(struct actor *a)

@@ -16,6 +16,7 @@ struct actor {
     uint32_t node;
     struct pipe_end *pipe;  /* NULL: not connected */
     uint32_t expiry_s;      /* of its sessions; 0: for ever */
+    bool is_local;          /* its sessions end with their connections */
     const char *will_topic; /* NULL: it has no will */
     bool is_online, session_present;
     bool is_deaf; /* it acknowledges nothing, and what it gets does not count */
@@ -50,6 +51,7 @@ bool stage_until(struct stage *s, bool (*is)(void *arg), void *arg, uint64_t ms,
 void stage_whole(struct stage *s);
 
 struct actor *actor_new(struct stage *s, const char *id);
+struct actor *actor_new_local(struct stage *s, const char *id);
 /* Waits for the CONNACK; begin does not. */
 void actor_connect_begin(struct actor *a, uint32_t node, bool clean);
 void actor_connect(struct actor *a, uint32_t node, bool clean);

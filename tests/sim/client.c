@@ -78,9 +78,9 @@ uint16_t client_id_take(struct client *c)
     return c->next_id;
 }
 
-bool sim_may_part(const struct sim *s)
+uint64_t sim_troubles(const struct sim *s)
 {
-    return s->faulty && world_nodes(s->world) > 1;
+    return world_is_whole(s->world) ? world_breaches(s->world) + world_elections(s->world) : UINT64_MAX;
 }
 
 void sim_faults(struct sim *s, unsigned commit_percent)
@@ -117,11 +117,6 @@ void sim_step(struct sim *s)
         plan_turn(s);
     world_step(s->world);
     judge_turn(s);
-}
-
-void sim_sticky(struct sim *s)
-{
-    s->sticky = true;
 }
 
 void sim_expiry(struct sim *s, uint32_t expiry_s)
@@ -184,18 +179,10 @@ void sim_drain(struct sim *s)
     const char *differs = s->verdict[0] ? NULL : world_disagreement(s->world);
     if (differs)
         sim_fail(s, "%s", differs);
-    for (unsigned i = 0; i < CLIENTS && !s->verdict[0]; i++) {
-        unsigned holders = 0;
-        for (uint32_t n = 0; n < world_nodes(s->world); n++)
-            holders += world_has_session(s->world, n, s->clients[i].id);
-        if (holders > 1)
-            sim_fail(s, "%u nodes have a session of %s", holders, s->clients[i].id);
-    }
     for (uint32_t n = 1; n < s->messages_n; n++) {
         const struct message *m = &s->messages[n];
         for (unsigned i = 0; i < CLIENTS; i++) {
-            bool is_excused = s->strict ? judge_forgives_loss(s, &s->clients[i], m) : m->strays[i];
-            if (m->acked && m->wanted[i] && !m->got[i] && !is_excused)
+            if (m->acked && m->wanted[i] && !m->got[i])
                 sim_fail(s, "%s never got message %u, which was acknowledged", s->clients[i].id, n);
         }
     }

@@ -36,13 +36,6 @@ void sim_read_all(struct sim *s);
 void sim_trouble(struct sim *s);
 /* Everybody is up again, everything heals. */
 void sim_trouble_end(struct sim *s);
-/* Every client stays with one node. */
-void sim_sticky(struct sim *s);
-/* What was acknowledged with success is owed whatever has happened, QoS 2 comes once and in order, and at
- * rest the disks hold no queue, debt or note; a node that runs answers. Otherwise a fault of the cluster
- * excuses all of this. names:
- * what is judged, a list with commas, NULL: all (judge.c). False: no such name. */
-bool sim_strict(struct sim *s, const char *names);
 /* Sessions of MQTT 5 live so long without a connection; a client that is away for half of it starts clean. */
 void sim_expiry(struct sim *s, uint32_t expiry_s);
 /* Faults with a beginning and an end, by their names: a list with commas (plan.c). False: no such name. */

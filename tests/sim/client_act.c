@@ -15,14 +15,14 @@ static void do_publish(struct sim *s, struct client *c)
     *m = (struct message){.publisher = (uint8_t)me,
                           .topic = (uint8_t)world_random(s->world, TOPICS),
                           .qos = (uint8_t)world_random(s->world, 3),
-                          .stint = c->stint,
-                          .breaches = world_breaches(s->world),
                           .sent_at = ++s->event};
+    m->stint = c->sessions + (m->qos ? 0 : c->moves);
     for (unsigned i = 0; i < CLIENTS; i++) {
         const struct client *r = &s->clients[i];
         for (unsigned f = 0; f < FILTERS; f++) {
-            m->wanted[i] |= m->qos && sim_matches[f][m->topic] && owed_to(s, r, &r->subs[f]);
-            m->once[i] |= m->qos == 2 && sim_matches[f][m->topic] && r->subs[f].qos == 2;
+            m->wanted[i] |= m->qos && sim_matches[f][m->topic] && owed_to(r, &r->subs[f]);
+            m->is_asked[i] |=
+                sim_matches[f][m->topic] && r->subs[f].state == SUB_ACTIVE && r->subs[f].is_known;
         }
     }
     struct open_publish o = {.message = s->messages_n++, .sent_ms = world_now_ms(s->world)};
@@ -55,7 +55,7 @@ static void do_subscribe(struct sim *s, struct client *c)
     } else if (sub->state == SUB_NONE || sub->state == SUB_ASKED) {
         sub->state = SUB_ASKED;
         sub->qos = (uint8_t)world_random(s->world, 3);
-        if (!sub->qos) /* what waits for a node that is away is matched when it arrives there */
+        if (!sub->qos) /* what waits in an outbox is matched when it arrives there */
             waive(s, c, f);
         sub->ever = true;
         wire_subscribe(&c->pipe->up, c->version, sub->request, sim_filters[f], sub->qos);
@@ -92,6 +92,10 @@ void client_act(struct sim *s, struct client *c)
     }
     if (!c->online)
         return;
+    if (c->must_clean && s->draining) {
+        client_leave(s, c);
+        return;
+    }
     if (world_chance(s->world, s->publish_percent))
         do_publish(s, c);
     if (world_chance(s->world, 5))

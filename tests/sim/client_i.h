@@ -21,28 +21,15 @@ enum {
 };
 enum { MESSAGES_MAX = 20000, DRAIN_STEPS = 20000 };
 
-/* What the strict judge looks at. */
-enum {
-    JUDGE_LOST = 1,
-    JUDGE_TWICE = 2,
-    JUDGE_ORDER = 4,
-    JUDGE_SESSION = 8,
-    JUDGE_REST = 16,
-    JUDGE_ANSWER = 32,
-    JUDGE_ALL = 63
-};
-
 /* A message and what became of it. Sequence numbers of events order everything that clients saw. */
 struct message {
     uint8_t publisher, topic, qos;
-    uint32_t stint; /* of its publisher at one node */
+    uint32_t stint; /* of its publisher in one session; with QoS 0, at one node */
     bool acked;
-    uint64_t breaches; /* of the world when it was sent */
-    bool resent;       /* by its publisher: it may come after younger ones, and more than once with QoS 1 */
+    bool resent; /* by its publisher: it may come after younger ones, and more than once with QoS 1 */
     uint64_t sent_at;
-    bool wanted[CLIENTS]; /* promised to this client once it is acked */
-    bool once[CLIENTS];   /* it goes to this client with QoS 2 */
-    bool strays[CLIENTS]; /* it may come to a node that the client's session has left, see client_move() */
+    bool wanted[CLIENTS];   /* promised to this client once it is acked */
+    bool is_asked[CLIENTS]; /* the client had a SUBACK for it when it was sent */
     bool got_qos2[CLIENTS];
     uint16_t got[CLIENTS]; /* deliveries within the client's present session */
 };
@@ -53,9 +40,7 @@ struct sub {
     uint8_t qos;
     uint16_t request;
     bool ever;         /* within this session */
-    bool stays;        /* its client has used no other node since its SUBACK */
     bool is_known;     /* every node has known of it at some time since its SUBACK */
-    uint64_t breaches; /* of the world at its SUBACK */
     uint64_t ended_at; /* its UNSUBACK came */
 };
 
@@ -72,16 +57,13 @@ struct client {
     bool returns;    /* asks for its session when it comes again */
     bool persistent; /* its session outlives the present connection */
     bool online, must_be_present;
-    uint64_t present_breaches; /* of the world when its presence was promised */
     struct pipe_end *pipe;
-    uint32_t node; /* of the pipe, or the last one */
-    uint32_t stint;
-    uint32_t holders;    /* nodes that had a session of it when it began to connect; a bit each */
-    uint64_t connect_ms; /* then */
-    bool asked_clean;
-    uint64_t gone_ms;   /* when its last connection ended */
-    bool is_split;      /* there may be two sessions of it, which are to be merged */
-    uint64_t merged_at; /* the event */
+    uint32_t node;             /* of the pipe, or the last one */
+    uint32_t sessions, moves;  /* that it has had so far */
+    uint64_t connect_ms;       /* when it began to connect */
+    uint64_t connect_troubles; /* sim_troubles() then */
+    bool must_clean;           /* its clean start has reached no leader, so it asks for one again */
+    uint64_t gone_ms;          /* when its last connection ended */
     struct sub subs[FILTERS];
     struct open_publish open[OPEN_MAX];
     uint32_t open_n;
@@ -97,8 +79,7 @@ struct sim {
     uint32_t messages_n;
     uint64_t event;
     uint64_t acked, delivered;
-    bool draining, sticky;
-    unsigned strict;          /* JUDGE_ bits; 0: faults of the cluster excuse */
+    bool draining;
     unsigned publish_percent; /* of a client in a step */
     uint32_t expiry_s;        /* of sessions of 5.0 */
     struct plan *plan;
@@ -115,31 +96,19 @@ extern const bool sim_matches[FILTERS][TOPICS];
 __attribute__((format(printf, 2, 3))) void sim_fail(struct sim *s, const char *fmt, ...);
 unsigned client_index(const struct sim *s, const struct client *c);
 uint16_t client_id_take(struct client *c);
-/* A store that cannot write may hold up the move of a session for longer than a CONNECT waits: then there are
- * two for a while, which are merged. */
-bool sim_may_part(const struct sim *s);
-
-/* Is it to get what is published now? After a breach a client that moves may come to a session of its that is
- * not merged yet with the one that has the subscription. */
-static inline bool sub_is_promised(const struct sim *s, const struct sub *sub)
-{
-    return sub->state == SUB_ACTIVE && sub->qos && (sub->stays || sub->breaches == world_breaches(s->world));
-}
+/* Grows with each fault of a cluster; UINT64_MAX while one lasts. */
+uint64_t sim_troubles(const struct sim *s);
 
 /* ---- plan.c --------------------------------------------------------------------------------------- */
 void plan_turn(struct sim *s);
 
 /* ---- judge.c -------------------------------------------------------------------------------------- */
 /* Owed to a subscription when it is published now. */
-bool owed_to(const struct sim *s, const struct client *r, const struct sub *sub);
-/* Subscriptions that every node knows by now, sessions that are one again, clients that wait in vain. */
+bool owed_to(const struct client *r, const struct sub *sub);
+/* Subscriptions that every node knows by now, and clients that wait in vain. */
 void judge_turn(struct sim *s);
-void judge_connect(struct sim *s, struct client *c);
-/* A CONNACK without a session, though none had asked for that. */
-void judge_new_session(struct sim *s, struct client *c);
-/* What was in flight when the client got a second session is not sent again with QoS 2
- * (docs/operations/guarantees.md). */
-bool judge_forgives_loss(const struct sim *s, const struct client *c, const struct message *m);
+/* A CONNACK for a clean session. */
+void judge_clean_start(struct sim *s, struct client *c);
 void judge_double(struct sim *s, struct client *c, uint32_t number);
 void judge_order(struct sim *s, struct client *c, uint32_t number, unsigned qos);
 /* In the end: nothing is left on the disks. */

@@ -18,9 +18,6 @@ static void on_ack(struct sim *s, struct client *c, const struct wire_packet *k)
     struct open_publish *o = &c->open[i];
     struct message *m = &s->messages[o->message];
     bool refused = k->code >= 0x80;
-    if (!s->strict &&
-        m->breaches != world_breaches(s->world)) /* who could not be reached was not waited for */
-        memset(m->wanted, 0, sizeof m->wanted);
     if (k->type == PUBREC && !refused) {
         m->acked = true;
         s->acked += !o->released;
@@ -50,46 +47,22 @@ static void on_suback(struct sim *s, struct client *c, const struct wire_packet 
             return; /* open: it will ask again */
         sub->state = k->type == SUBACK ? SUB_ACTIVE : SUB_NONE;
         c->must_be_present |= k->type == SUBACK && c->persistent;
-        sub->stays = true;
         sub->is_known = k->type == SUBACK && world_is_whole(s->world);
-        sub->breaches = world_is_whole(s->world) ? world_breaches(s->world) : UINT64_MAX;
-        if (k->type == SUBACK)
-            c->present_breaches = sub->breaches;
         if (k->type == UNSUBACK)
             sub->ended_at = ++s->event;
         return;
     }
 }
 
-/* Where a client went on at another node meanwhile, both its sessions are merged, with the subscriptions of
- * both: also with one that it has ended in one of them. */
-static bool is_asked_for(const struct sim *s, const struct client *c, const struct message *m)
+static bool is_asked_for(const struct client *c, const struct message *m)
 {
-    bool may_merge = world_breaches(s->world) > 0 && !s->sticky;
     for (unsigned f = 0; f < FILTERS; f++) {
         const struct sub *sub = &c->subs[f];
-        bool was_asked = sub->ever && (may_merge || m->sent_at < sub->ended_at);
+        bool was_asked = sub->ever && m->sent_at < sub->ended_at;
         if (sim_matches[f][m->topic] && (sub->state != SUB_NONE || was_asked))
             return true;
     }
     return false;
-}
-
-/* Doubles and order, which any fault of the cluster excuses. */
-static void forgiving(struct sim *s, struct client *c, uint32_t number, unsigned qos)
-{
-    const struct message *m = &s->messages[number];
-    unsigned me = client_index(s, c);
-    /* A clean session gets a QoS 2 message before the store has it; when the store refuses, it comes again.
-     */
-    if (qos == 2 && m->got_qos2[me] && (c->persistent || !s->faulty) && !sim_may_part(s) &&
-        (s->sticky || !world_breaches(s->world)))
-        sim_fail(s, "%s got message %u twice with QoS 2", c->id, number);
-    uint32_t *last = &c->last[m->publisher][m->topic][m->qos][qos];
-    bool has_moved = m->qos == 0 && m->stint != s->messages[*last].stint; /* it comes from two nodes */
-    if (!m->got[me] && number < *last && !has_moved && !m->resent && !s->faulty && !world_breaches(s->world))
-        sim_fail(s, "%s got message %u out of order", c->id, number);
-    *last = number > *last ? number : *last;
 }
 
 static void on_message(struct sim *s, struct client *c, const struct wire_packet *k)
@@ -111,15 +84,11 @@ static void on_message(struct sim *s, struct client *c, const struct wire_packet
     struct message *m = &s->messages[number];
     world_trace(s->world, "%s got %u qos=%u dup=%d id=%u", c->id, number, k->qos, k->dup, k->id);
     s->delivered++;
-    if (!is_asked_for(s, c, m))
+    if (!is_asked_for(c, m))
         sim_fail(s, "%s got message %u without a subscription", c->id, number);
-    if (s->strict) {
-        if (k->qos == 2)
-            judge_double(s, c, number);
-        judge_order(s, c, number, k->qos);
-    } else {
-        forgiving(s, c, number, k->qos);
-    }
+    if (k->qos == 2)
+        judge_double(s, c, number);
+    judge_order(s, c, number, k->qos);
     m->got_qos2[me] |= k->qos == 2;
     m->got[me]++;
 }

@@ -6,7 +6,7 @@
 
 /* The session as the client sees it. */
 
-/* May its session have ended by itself, on a node that it does not reach? */
+/* May its session have ended by itself? */
 static bool is_short(const struct sim *s, const struct client *c)
 {
     return c->version == 5 && s->expiry_s < 1000;
@@ -22,17 +22,11 @@ static void publishes_forget(struct client *c)
 static void session_reset(struct sim *s, struct client *c)
 {
     unsigned me = client_index(s, c);
-    bool may_merge = world_breaches(s->world) > 0 || sim_may_part(s);
-    for (unsigned f = 0; f < FILTERS; f++) {
-        /* What it had may be found on a node that was away, and be merged with what it has then. */
-        bool ever = may_merge && (c->subs[f].ever || c->subs[f].state != SUB_NONE);
-        c->subs[f] = (struct sub){.ever = ever, .ended_at = ever ? UINT64_MAX : 0};
-    }
+    memset(c->subs, 0, sizeof c->subs);
+    c->sessions++;
     memset(c->rx2, 0, sizeof c->rx2);
     memset(c->last, 0, sizeof c->last);
     c->must_be_present = false;
-    if (s->strict && c->is_split && !is_short(s, c)) /* the old one is somewhere, and with it what is owed */
-        return;
     for (uint32_t i = 1; i < s->messages_n; i++) {
         s->messages[i].wanted[me] = false;
         s->messages[i].got[me] = 0;
@@ -86,10 +80,10 @@ void client_on_connack(struct sim *s, struct client *c, const struct wire_packet
     if (k->code)
         return;
     c->online = true;
-    if (s->strict && !k->session_present && c->persistent && !c->asked_clean)
-        judge_new_session(s, c);
-    bool is_kept = !s->strict && c->present_breaches == world_breaches(s->world) && world_is_whole(s->world);
-    if (c->must_be_present && !k->session_present && is_kept && !sim_may_part(s))
+    c->must_clean = false;
+    if (!c->persistent)
+        judge_clean_start(s, c);
+    if (c->must_be_present && !k->session_present)
         sim_fail(s, "session of %s is lost after its SUBACK", c->id);
     if (!k->session_present) {
         session_reset(s, c);
@@ -102,38 +96,9 @@ void client_on_connack(struct sim *s, struct client *c, const struct wire_packet
     resend(s, c);
 }
 
-struct move {
-    struct sim *sim;
-    unsigned client;
-};
-
-static void stray_note(void *ctx, struct bytes payload)
-{
-    struct move *move = ctx;
-    uint32_t number = 0;
-    for (uint32_t i = 0; i < payload.n; i++)
-        number = number * 10 + payload.p[i] - '0';
-    if (number < move->sim->messages_n)
-        move->sim->messages[number].strays[move->client] = true;
-}
-
-/* Its session will follow it. A QoS 2 message that its publisher's node has still to bring to where the
- * session is now, and cannot, comes too late for it: nothing sends it on from there
- * (docs/operations/cluster.md). Where nothing is in the way, the move waits for it. */
-static void client_move(struct sim *s, struct client *c, uint32_t node)
-{
-    struct move move = {s, client_index(s, c)};
-    for (unsigned f = 0; f < FILTERS; f++)
-        c->subs[f].stays &= node == c->node;
-    if (node != c->node && !world_is_whole(s->world))
-        world_handoffs(s->world, stray_note, &move);
-    c->stint += node != c->node;
-    c->node = node;
-}
-
 void client_connect(struct sim *s, struct client *c, bool clean)
 {
-    clean |= is_short(s, c) && world_now_ms(s->world) - c->gone_ms >= s->expiry_s * 500ull;
+    clean |= c->must_clean || (is_short(s, c) && world_now_ms(s->world) - c->gone_ms >= s->expiry_s * 500ull);
     /* Clean Session of 3.1.1 is for both ends of the session. */
     c->persistent = c->returns && !(clean && c->version == 4);
     struct wire_connect k = {
@@ -141,17 +106,16 @@ void client_connect(struct sim *s, struct client *c, bool clean)
     if (c->pipe)
         pipe_free(c->pipe);
     uint32_t node = (uint32_t)world_random(s->world, world_nodes(s->world));
-    if (s->sticky)
-        node = client_index(s, c) % world_nodes(s->world);
     if (!world_is_up(s->world, node)) {
         c->pipe = NULL;
         return;
     }
-    client_move(s, c, node);
+    c->moves += node != c->node;
+    c->node = node;
     c->pipe = pipe_new(s->world, node, c->id);
-    judge_connect(s, c);
+    c->connect_ms = world_now_ms(s->world);
+    c->connect_troubles = sim_troubles(s);
     c->online = false;
-    c->asked_clean = clean;
     if (clean)
         session_waive(s, c);
     world_trace(s->world, "%s CONNECT v%d clean=%d persistent=%d node=%u", c->id, c->version, clean,
@@ -164,7 +128,6 @@ void client_gone(struct sim *s, struct client *c)
     bool was_online = c->online;
     c->online = false;
     c->gone_ms = world_now_ms(s->world);
-    c->is_split |= !was_online && c->persistent; /* it may have got a new session and not heard of it */
     if (!c->persistent && was_online) {
         session_reset(s, c);
         publishes_forget(c);

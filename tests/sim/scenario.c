@@ -22,17 +22,6 @@ struct actor *subscriber_at(struct stage *s, uint32_t node, unsigned qos)
     return sub;
 }
 
-struct actor *looked_after_by(struct stage *s, uint32_t node)
-{
-    const struct mesh *m = s->world->nodes[node].mesh;
-    char id[16];
-    for (unsigned i = 0;; i++) {
-        snprintf(id, sizeof id, "c%u", i);
-        if (node_id_eq(ids_arbiter(m, bytes_str(id)), &m->conf.id))
-            return actor_new(s, id);
-    }
-}
-
 void start_with_clock(struct stage *s, uint32_t node, int64_t ms)
 {
     world_down(s->world, node);
@@ -103,7 +92,7 @@ void nodes_heal(struct stage *s)
 
 static bool run(const struct scenario *c, uint64_t seed, bool is_traced)
 {
-    struct stage *s = stage_new(seed, 3);
+    struct stage *s = stage_new(seed, c->nodes_n);
     if (is_traced)
         world_trace_live(s->world);
     c->run(s);

@@ -12,6 +12,7 @@ enum { SCENARIO_SEEDS = 20, PUB_WINDOW = 15, FEW = 5 };
 struct scenario {
     const char *name;
     void (*run)(struct stage *s);
+    uint32_t nodes_n;
 };
 
 /* Without arguments all of them; else NAME [SEED [trace]], or NAME --seeds N. A scenario ends with the first
@@ -21,8 +22,6 @@ int scenarios_main(const struct scenario *v, size_t n, int argc, char **argv);
 /* Clients "pub" and "sub" with persistent sessions; the latter has subscribed to "t". */
 struct actor *publisher_at(struct stage *s, uint32_t node);
 struct actor *subscriber_at(struct stage *s, uint32_t node, unsigned qos);
-/* A client whose id is looked after by the node; it has not connected yet. */
-struct actor *looked_after_by(struct stage *s, uint32_t node);
 /* The node begins anew with its clock so far off. */
 void start_with_clock(struct stage *s, uint32_t node, int64_t ms);
 

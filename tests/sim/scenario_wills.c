@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-/* Wills of clients whose node is gone: published once, by whoever sees that the client is gone, too. */
+/* Wills of clean clients whose node is gone: published once, by whoever sees that the client is gone, too. */
 
 enum { HOME = 1, DEAD_MS = 40000, BACK_MS = 15000 };
 
@@ -15,7 +15,7 @@ struct scene {
 
 static struct scene scene_new(struct stage *s)
 {
-    struct scene sc = {.lamp = actor_new(s, "lamp"), .watcher = actor_new(s, "watcher")};
+    struct scene sc = {.lamp = actor_new_local(s, "lamp"), .watcher = actor_new(s, "watcher")};
     sc.lamp->will_topic = "lamp/gone";
     actor_connect(sc.watcher, 0, true);
     actor_subscribe(sc.watcher, "lamp/gone", 1);
@@ -55,7 +55,7 @@ static void its_node_dies_behind_the_connack(struct stage *s)
     struct scene sc = scene_new(s);
     actor_drop(sc.lamp);
     stage_run(s, 1000);
-    actor_connect(sc.lamp, HOME, false);
+    actor_connect(sc.lamp, HOME, true);
     world_crash(s->world, HOME, s->world->nodes[HOME].shards);
     stage_run(s, DEAD_MS);
     expect_wills(s, &sc, 2, "the node has started again");
@@ -66,7 +66,7 @@ static void it_comes_back_elsewhere(struct stage *s)
     struct scene sc = scene_new(s);
     world_down(s->world, HOME);
     stage_run(s, 500);
-    actor_connect(sc.lamp, 2, false);
+    actor_connect(sc.lamp, 2, true);
     stage_run(s, DEAD_MS);
     expect_wills(s, &sc, 0, "the client is at another node");
     world_up(s->world, HOME, WORLD_SAME_ADDRESS);
@@ -77,18 +77,20 @@ static void it_comes_back_elsewhere(struct stage *s)
     expect_wills(s, &sc, 1, "the client is gone");
 }
 
-/* The client is gone and so is its will from the store, but a link is cut: another node does not have it yet.
+/* The client is gone and so is its will from the store, but its node is cut off: no partition has it yet.
  */
 static void its_node_starts_again_with_it_on_its_way(struct stage *s)
 {
     struct scene sc = scene_new(s);
     world_cut_link(s->world, HOME, 0);
+    world_cut_link(s->world, HOME, 2);
+    stage_run(s, 1500);
     actor_drop(sc.lamp);
     stage_run(s, 1000);
     expect_wills(s, &sc, 0, "the link is cut");
     world_crash(s->world, HOME, s->world->nodes[HOME].shards);
     stage_run(s, 1000);
-    world_heal_link(s->world, HOME, 0);
+    world_heal(s->world);
     stage_run(s, BACK_MS);
     expect_wills(s, &sc, 1, "the node has started again");
 }
@@ -97,26 +99,27 @@ static void its_node_starts_again_with_it_on_its_way(struct stage *s)
 static void its_node_dies_a_moment_later(struct stage *s)
 {
     enum { ROUNDS = 12, WATCHERS = 3, LATER_MS = 25 };
-    struct actor *lamp = actor_new(s, "lamp"), *watchers[WATCHERS];
+    const uint32_t home = s->world->nodes_n > 1 ? HOME : 0;
+    struct actor *lamp = actor_new_local(s, "lamp"), *watchers[WATCHERS];
     lamp->will_topic = "lamp/gone";
     for (uint32_t i = 0; i < WATCHERS; i++) {
         char id[8];
         snprintf(id, sizeof id, "w%u", i);
         watchers[i] = actor_new(s, id);
-        actor_connect(watchers[i], HOME, false);
+        actor_connect(watchers[i], home, false);
         actor_subscribe(watchers[i], "lamp/gone", 1);
     }
     for (uint32_t round = 0; round < ROUNDS; round++) {
-        actor_connect(lamp, HOME, false);
+        actor_connect(lamp, home, true);
         stage_run(s, 200);
         for (uint32_t i = 0; i < WATCHERS; i++)
             watchers[i]->got_n = 0;
         actor_drop(lamp);
         stage_run(s, world_random(s->world, LATER_MS));
-        world_crash(s->world, HOME, s->world->nodes[HOME].shards);
+        world_crash(s->world, home, s->world->nodes[home].shards);
         stage_run(s, 500);
         for (uint32_t i = 0; i < WATCHERS; i++)
-            actor_connect(watchers[i], HOME, false);
+            actor_connect(watchers[i], home, false);
         stage_run(s, 6000);
         for (uint32_t i = 0; i < WATCHERS; i++)
             if (!watchers[i]->got_n)
@@ -155,7 +158,7 @@ static void its_keeper_is_back(struct stage *s)
     for (uint32_t i = 0; i < LAMPS; i++) {
         char id[8];
         snprintf(id, sizeof id, "lamp%u", i);
-        lamps[i] = actor_new(s, id);
+        lamps[i] = actor_new_local(s, id);
         lamps[i]->will_topic = "lamp/gone";
         actor_connect(lamps[i], HOME, true);
     }
@@ -179,14 +182,16 @@ static void its_keeper_is_back(struct stage *s)
 static void it_comes_before_what_follows(struct stage *s)
 {
     enum { HOPS = 10 };
-    struct actor *lamps[2] = {actor_new(s, "lamp"), actor_new(s, "lamp")}, *watcher = actor_new(s, "watcher");
+    struct actor *lamps[2] = {actor_new_local(s, "lamp"), actor_new_local(s, "lamp")},
+                 *watcher = actor_new(s, "watcher");
+    watcher->is_local = world_chance(s->world, 50);
     actor_connect(watcher, 2, true);
     actor_subscribe(watcher, "lamp/state", 1);
     s->world->slow_ms[0][2] = 30;
     for (uint32_t i = 1; i <= HOPS; i++) {
         struct actor *lamp = lamps[i % 2];
         lamp->will_topic = "lamp/state"; /* it says 0 */
-        actor_connect(lamp, i % 2, i % 4 < 2);
+        actor_connect(lamp, i % 2, true);
         actor_publish(lamp, "lamp/state", i, 1);
         stage_run(s, 500);
         if (watcher->got_n != 2 * i - 1 || watcher->got[watcher->got_n - 1] != i)
@@ -196,15 +201,16 @@ static void it_comes_before_what_follows(struct stage *s)
 }
 
 static const struct scenario scenarios[] = {
-    {"its_node_dies", its_node_dies},
-    {"its_node_starts_again", its_node_starts_again},
-    {"its_node_starts_again_with_it_on_its_way", its_node_starts_again_with_it_on_its_way},
-    {"its_node_dies_a_moment_later", its_node_dies_a_moment_later},
-    {"its_node_dies_behind_the_connack", its_node_dies_behind_the_connack},
-    {"it_comes_back_elsewhere", it_comes_back_elsewhere},
-    {"its_node_is_cut_off", its_node_is_cut_off},
-    {"its_keeper_is_back", its_keeper_is_back},
-    {"it_comes_before_what_follows", it_comes_before_what_follows},
+    {"its_node_dies", its_node_dies, 3},
+    {"its_node_starts_again", its_node_starts_again, 3},
+    {"its_node_starts_again_with_it_on_its_way", its_node_starts_again_with_it_on_its_way, 3},
+    {"its_node_dies_a_moment_later", its_node_dies_a_moment_later, 3},
+    {"a_single_node_dies_a_moment_later", its_node_dies_a_moment_later, 1},
+    {"its_node_dies_behind_the_connack", its_node_dies_behind_the_connack, 3},
+    {"it_comes_back_elsewhere", it_comes_back_elsewhere, 3},
+    {"its_node_is_cut_off", its_node_is_cut_off, 3},
+    {"its_keeper_is_back", its_keeper_is_back, 3},
+    {"it_comes_before_what_follows", it_comes_before_what_follows, 3},
 };
 
 int main(int argc, char **argv)

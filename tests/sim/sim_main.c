@@ -14,10 +14,7 @@ struct options {
     uint64_t steps;
     uint64_t shards; /* 0: by the seed */
     uint64_t nodes;
-    bool calm; /* no faults of the cluster */
-    bool sticky;
-    bool is_strict;
-    const char *strict; /* names; NULL: all */
+    bool calm;          /* no faults of the cluster */
     const char *faults; /* names; NULL: as they come */
     uint64_t expiry_s;  /* 0: long */
     bool first;
@@ -46,13 +43,6 @@ static error_t on_option(int key, char *arg, struct argp_state *state)
     case 'c':
         o->calm = true;
         return 0;
-    case 's':
-        o->sticky = true;
-        return 0;
-    case 'S':
-        o->is_strict = true;
-        o->strict = arg;
-        return 0;
     case 'F':
         o->faults = arg;
         return 0;
@@ -79,10 +69,8 @@ static bool run_seed(const struct options *o, uint64_t seed, uint64_t *acked)
     struct world *w = sim_world(s);
     if (o->trace)
         world_trace_live(w);
-    if (o->sticky)
-        sim_sticky(s);
-    if ((o->is_strict && !sim_strict(s, o->strict)) || (o->faults && !sim_plan(s, o->faults))) {
-        fprintf(stderr, "There is no such fault or judgement: see --help\n");
+    if (o->faults && !sim_plan(s, o->faults)) {
+        fprintf(stderr, "There is no such fault: see --help\n");
         exit(2);
     }
     if (o->expiry_s)
@@ -125,9 +113,6 @@ int main(int argc, char **argv)
         {"shards", 'k', "N", 0, "always so many shards (otherwise 1 to 3, changing at crashes)", 0},
         {"nodes", 'N', "N", 0, "nodes of the cluster, 1 to 5 (1)", 0},
         {"calm", 'c', NULL, 0, "no crashes and no faults of the network", 0},
-        {"sticky", 's', NULL, 0, "every client stays with one node", 0},
-        {"strict", 'S', "NAMES", OPTION_ARG_OPTIONAL,
-         "no fault of the cluster excuses these: lost,twice,order,session,rest,answer (all)", 0},
         {"faults", 'F', "NAMES", 0, "these instead: links,power,starts,stalls,deaths,stops,disks,clocks,hops",
          0},
         {"expiry", 'x', "SECONDS", 0, "of the sessions of MQTT 5 (1000000)", 0},

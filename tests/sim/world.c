@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/counters.h"
-#include "node/core/roam/parcel_i.h"
+#include "node/core/session/session.h"
+#include "node/core/shard_i.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 #include "tests/sim/world_i.h"
@@ -80,19 +81,14 @@ void world_trace_live(struct world *w)
 
 struct world *world_new(uint64_t seed, uint32_t nodes, uint32_t shards)
 {
-    return world_new_replicated(seed, nodes, shards, &(struct partition_conf){0});
-}
-
-struct world *world_new_replicated(uint64_t seed, uint32_t nodes, uint32_t shards,
-                                   const struct partition_conf *conf)
-{
     CHECK(sodium_init() >= 0 && shards >= 1 && shards <= SIM_SHARDS_MAX && nodes >= 1 &&
           nodes <= SIM_NODES_MAX);
     struct world *w = mem_zalloc(sizeof *w);
     w->random = seed * 0x9E3779B97F4A7C15ull | 1;
     w->now_ms = 1000;
     w->nodes_n = nodes;
-    w->partitions = *conf;
+    if (nodes > 1)
+        leaders_init(w);
     w->delay_ms = 3;
     w->step_ms = 10;
     w->commit_ms = 30;
@@ -111,6 +107,8 @@ void world_free(struct world *w)
     for (uint32_t i = 0; i < w->nodes_n; i++)
         world_node_fini(&w->nodes[i]);
     net_free(w);
+    if (w->leaders)
+        leaders_fini(w);
     free(w->trace);
     free(w);
 }
@@ -129,6 +127,8 @@ void world_step(struct world *w)
         world_node_turn(&w->nodes[(first + i) % w->nodes_n]);
     faults_turn(w);
     net_look_whole(w);
+    if (w->leaders)
+        leaders_step(w);
 }
 
 void world_explain(const struct world *w)
@@ -149,7 +149,7 @@ bool world_is_busy(const struct world *w)
         if (p && (p->down.n || (p->is_open && (p->up.n || !outbuf_is_empty(&p->core.out)))))
             return true;
     }
-    return net_is_busy(w);
+    return net_is_busy(w) || (w->leaders && leaders_are_busy(w));
 }
 
 uint64_t world_counter(const struct world *w, const char *name)
@@ -169,23 +169,6 @@ struct session *world_session(const struct world *w, uint32_t node, const char *
     struct node *n = w->nodes[node].node;
     const struct bytes id = bytes_str(client_id);
     return n ? session_find(node_shard(n, node_home(n, id)), id) : NULL;
-}
-
-static const struct session *session_at(const struct world *w, uint32_t node, const char *client_id)
-{
-    const struct session *s = world_session(w, node, client_id);
-    return s && !parcel_is_address(s->parcel) ? s : NULL;
-}
-
-bool world_has_session(const struct world *w, uint32_t node, const char *client_id)
-{
-    return session_at(w, node, client_id) != NULL;
-}
-
-bool world_is_home(const struct world *w, uint32_t node, const char *client_id)
-{
-    const struct session *s = session_at(w, node, client_id);
-    return s && !session_is_leaving(s);
 }
 
 /* ---- nodes come and go ---------------------------------------------------------------------------- */

@@ -5,15 +5,15 @@
 /* Whole nodes without any I/O: shards that take their turns in a random order, mail that takes its time,
  * commits that take theirs and sometimes fail, connections as byte pipes that deliver in pieces, crashes that
  * leave only what was committed. With more than one node they form a cluster over a network that delays,
- * loses, doubles and reorders datagrams, breaks connections and splits. Time is virtual; everything follows
- * from the seed. */
+ * loses, doubles and reorders datagrams, breaks connections and splits. In place of Raft a cluster has a
+ * model (world_leaders.c). Time is virtual; everything follows from the seed. */
 
 #include "node/core/conn.h"
 #include "node/core/node.h"
 #include "tests/store/mem.h"
 #include "tests/sim/wire.h"
 
-enum { SIM_NODES_MAX = 5, SIM_SHARDS_MAX = 4 };
+enum { SIM_NODES_MAX = 5, SIM_SHARDS_MAX = 4, WORLD_PARTITIONS = 4 };
 
 struct world;
 struct world_node;
@@ -32,9 +32,6 @@ struct pipe_end {
 };
 
 struct world *world_new(uint64_t seed, uint32_t nodes, uint32_t shards);
-/* The same with replicated sessions; the caller plays the replicated store. */
-struct world *world_new_replicated(uint64_t seed, uint32_t nodes, uint32_t shards,
-                                   const struct partition_conf *conf);
 void world_free(struct world *w);
 
 uint64_t world_random(struct world *w, uint64_t below);
@@ -59,16 +56,20 @@ void world_crash(struct world *w, uint32_t node, uint32_t shards);
 bool world_is_busy(const struct world *w);
 /* The sum of a counter over all nodes that are up since their last start. */
 uint64_t world_counter(const struct world *w, const char *name);
-/* What the node has under this client id, also an address. NULL: nothing, or the node is down. */
+/* The node's local session of this client id. NULL: there is none, or the node is down. */
 struct session *world_session(const struct world *w, uint32_t node, const char *client_id);
-/* Does a session of this client id exist on the node? An address of one that has moved on is none. */
-bool world_has_session(const struct world *w, uint32_t node, const char *client_id);
-/* And it is not on its way to another one. */
-bool world_is_home(const struct world *w, uint32_t node, const char *client_id);
 
-/* Calls fn with the payload of each QoS 2 message that is stored on some node, up or down, for another node.
- */
-void world_handoffs(const struct world *w, void (*fn)(void *ctx, struct bytes payload), void *ctx);
+/* ---- a cluster's partitions ----------------------------------------------------------------------- */
+
+/* Until they are founded, nodes give their clients local sessions. A new world has founded them. */
+void world_set_founded(struct world *w, bool is_founded);
+/* The partition's leader, if it has one, loses the lead. It may not hear of that for a while. */
+void world_depose(struct world *w, uint32_t partition);
+uint64_t world_elections(const struct world *w);
+/* The rows of a table that all partitions have committed. */
+uint64_t world_rows(const struct world *w, enum store_table table);
+/* Whether a partition has committed a session of this client id. */
+bool world_has_stored(const struct world *w, const char *client_id);
 
 /* ---- a cluster's faults --------------------------------------------------------------------------- */
 

@@ -81,6 +81,8 @@ struct world {
     uint32_t step_ms, commit_ms;            /* take so long at most */
     void (*mesh_tune)(struct mesh_conf *c); /* NULL: the defaults */
     struct partition_conf partitions;
+    struct leaders *leaders; /* NULL: there is one node */
+    bool is_unfounded;
     bool is_whole;
     uint64_t breaches;
     uint64_t timeouts;
@@ -124,6 +126,17 @@ bool net_is_busy(const struct world *w);
 /* ---- world_faults.c -------------------------------------------------------------------------------- */
 /* Nodes that have done all for their orderly end are down. */
 void faults_turn(struct world *w);
+
+/* ---- world_leaders.c ------------------------------------------------------------------------------ */
+
+void leaders_init(struct world *w);
+void leaders_fini(struct world *w);
+void leaders_step(struct world *w);
+/* Tells a node whether the partitions are founded. */
+void leaders_tell_outage(const struct world_node *n);
+bool leaders_are_busy(const struct world *w);
+/* Every node is up, and has the routes of all partitions. */
+bool leaders_are_known(const struct world *w);
 
 /* ---- world_retained.c ----------------------------------------------------------------------------- */
 /* NULL: all nodes have the same. Otherwise what differs. */

@@ -360,7 +360,7 @@ void net_look_whole(struct world *w)
         w->breaches++;
         w->is_whole = false;
         world_trace(w, "no longer whole");
-    } else if (!w->is_whole && linked && pairs_all(w, is_confirmed)) {
+    } else if (!w->is_whole && linked && pairs_all(w, is_confirmed) && leaders_are_known(w)) {
         w->is_whole = true;
         world_trace(w, "whole");
     }
@@ -392,8 +392,8 @@ void net_explain(const struct world *w)
                    p->take.is_complete);
         }
         if (m)
-            printf("  node %u: claims=%d parcels=%d announce=%llu\n", a, !list_is_empty(&m->claims),
-                   m->moves.finishings.n != 0, (unsigned long long)m->announce_ms);
+            printf("  node %u: claims=%d announce=%llu\n", a, !list_is_empty(&m->claims),
+                   (unsigned long long)m->announce_ms);
     }
     printf("  whole=%d\n", w->is_whole);
 }
@@ -409,7 +409,7 @@ bool net_is_busy(const struct world *w)
         }
         if (m && !retained_is_idle(m))
             return true;
-        if (m && (!list_is_empty(&m->claims) || m->moves.finishings.n != 0 || m->announce_ms))
+        if (m && (!list_is_empty(&m->claims) || m->announce_ms))
             return true;
     }
     return !w->is_whole;

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/own_time.h"
-#include "node/core/roam/debts.h"
-#include "node/core/roam/parcel_i.h"
+#include "node/core/shard_i.h"
 #include "node/features/features.h"
 #include "proto/base/check.h"
 #include "proto/base/hash.h"
@@ -109,6 +108,8 @@ void world_node_start(struct world_node *n, uint32_t shards_before)
     CHECK(node_load(n->node) == OK);
     if (nc.is_clustered)
         net_mesh_start(n);
+    if (w->is_unfounded)
+        leaders_tell_outage(n);
 }
 
 static void mail_drop(struct world_node *n)
@@ -270,21 +271,10 @@ void world_node_turn(struct world_node *n)
         mesh_turn(n);
 }
 
-static bool has_moves(const struct shard *sh)
-{
-    list_each (l, &sh->parcels.moving) {
-        if (container_of(l, struct parcel, link)->state != PARCEL_ARRIVED)
-            return true;
-    }
-    return false;
-}
-
 bool world_node_is_busy(const struct world_node *n)
 {
     for (uint32_t i = 0; i < n->shards; i++) {
         const struct shard *sh = node_shard(n->node, i);
-        if (debts_are_open(sh) || has_moves(sh))
-            return true;
         if (n->commits[i].under_way || shard_seal_state(sh) != SHARD_SEAL_NOTHING ||
             sh->persist.retry_ms > sh->now_ms)
             return true;

@@ -13,9 +13,7 @@ static const struct {
     const char *what;
 } passing[] = {
     {STORE_QUEUE, "queued messages"},
-    {STORE_HANDOFF, "messages for other nodes"},
-    {STORE_PARCELS, "notes of sessions that have moved"},
-    {STORE_SEEN, "notes of messages that may come again"},
+    {STORE_HANDOFF, "messages for other shards"},
 };
 
 /* Whose queue the first record is about. */
@@ -37,6 +35,8 @@ static void owner_put(char *out, size_t n, struct store *store)
 
 const char *world_left_over(struct world *w)
 {
+    if (w->leaders && (world_rows(w, STORE_QUEUE) || world_rows(w, STORE_HANDOFF)))
+        return "at rest a partition still has rows of a queue or of its outbox";
     for (uint32_t i = 0; i < w->nodes_n; i++) {
         for (size_t t = 0; t < sizeof passing / sizeof passing[0]; t++) {
             uint64_t n = store_count(w->nodes[i].store, passing[t].table);

@@ -19,6 +19,8 @@ cluster:
   dns:
     record_type: a
   secret_file: /run/covey-cluster/secret
+  expect: 3
+  without_majority: refuse
 
 # /livez and /readyz for the kubelet. network.yaml lets nobody else reach it.
 dashboard:

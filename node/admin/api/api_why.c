@@ -89,7 +89,7 @@ API_SHAPE(finding_shape, "why_finding", API_HAS_WORD("level", "problem|note", "W
 API_SHAPE(client_shape, "why_client", API_HAS("node", STRING, "The node that has the session"),
           API_HAS("connected", BOOL, "Whether there is a connection"),
           API_HAS("since", TIME, "Since when that is so"), API_MAY("ip_address", STRING, "Its address"),
-          API_HAS("moving", BOOL, "Whether its session is between two nodes"),
+          API_HAS("moving", BOOL, "Whether its session is moving, which only those of earlier releases do"),
           API_HAS("reads_slowly", BOOL, "Whether its connection takes no more at the moment"),
           API_HAS("clean_start", BOOL, "Whether it asked for a new session"),
           API_HAS("expiry_interval", INT, "Seconds that the session outlives its connection"),

@@ -286,9 +286,8 @@ static void forget(struct call *c)
         text_add(&c->out, "ok\n");
 }
 
-/* ---- recover: of covey-replicated alone, see docs/internals/partitions.md -------------------------- */
+/* ---- recover -------------------------------------------------------------------------------------- */
 
-#ifdef COVEY_REPLICATED
 enum { RECOVER_MS = 20000 };
 
 static bool recover_wait(struct call *c)
@@ -333,7 +332,6 @@ static void recover(struct call *c)
         c->produce = recover_wait;
     }
 }
-#endif
 
 /* ---- drain ---------------------------------------------------------------------------------------- */
 
@@ -452,10 +450,8 @@ const struct command commands_cluster[] = {
     {"cluster", "forget", "<name|id>", "Take out a dead node that will not come back", 1, 1, COMMAND_CHANGES,
      forget},
     {"cluster", "force-leave", "<name|id>", "Same as cluster forget", 1, 1, COMMAND_CHANGES, forget},
-#ifdef COVEY_REPLICATED
     {"cluster", "recover", "[--accept-loss]", "Go on without the copies of sessions that are lost for good",
      0, 1, COMMAND_CHANGES, recover},
-#endif
     {"cluster", "drain", "[--rate N] [--wait SECONDS] [--stop]",
      "Move all clients to the other nodes, before maintenance", 0, 4, COMMAND_CHANGES, drain},
     {0},

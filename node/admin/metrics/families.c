@@ -30,8 +30,7 @@ const struct family families[] = {
      "Messages for other nodes that wait for links."},
     {"cluster.owed.count", "covey_cluster_owed_messages", NULL, 0,
      "Messages that are kept on disk for nodes that are away."},
-    {"cluster.owed.bytes", "covey_cluster_owed_bytes", NULL, 0, "What these take of cluster.owed_size."},
-#ifdef COVEY_REPLICATED
+    {"cluster.owed.bytes", "covey_cluster_owed_bytes", NULL, 0, "The size of those messages."},
     {"replication.leads.count", "covey_replication_leads", NULL, 0, "Partitions that this node leads."},
     {"replication.copies.count", "covey_replication_copies", NULL, 0,
      "Partitions of which this node has a copy."},
@@ -39,7 +38,6 @@ const struct family families[] = {
      "Partitions that might not survive the loss of another node."},
     {"replication.unavailable.count", "covey_replication_unavailable", NULL, 0,
      "Partitions without a leader."},
-#endif
     {"io.lag_ms.max", NULL, NULL, 0, NULL}, /* covey_loop_lag_seconds has it of each worker */
 
     /* Packets and messages. */

@@ -5,8 +5,7 @@
 /* The switches of switch_file.h as a table that all nodes have (replica/change.h). After each change the
  * table writes that file and reloads the configuration. Admin thread only.
  *
- *     {"kind": "switch", "name", "on": stamp of the latest turning on, "off": the latest "on" that was
- * undone}
+ *     {"kind": "switch", "name", "on": stamp of the latest turning on, "off": the latest "on" undone}
  *
  * A switch is on while "on" is the greater one, and a merge takes the maximum of each. So turning a switch
  * off does not undo a later turning on that it did not know of.

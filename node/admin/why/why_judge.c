@@ -108,7 +108,7 @@ static bool why_is_later(const json_t *a, const json_t *b)
 static void absent(struct why_case *w)
 {
     char at[WHY_TIME_N], reason[WHY_REASON_N];
-    const json_t *e = why_last(w, "connect_refused|disconnected|session_ended|session_moved", w->id);
+    const json_t *e = why_last(w, "connect_refused|disconnected|session_ended", w->id);
     const json_t *end = why_last(w, "disconnected", w->id);
     if (json_array_size(w->missing)) {
         why_say(
@@ -236,10 +236,11 @@ static void offline(struct why_case *w, int64_t qos)
                 w->id, at, n);
 }
 
-/* The last time that another node gave up what waited for the one that the client is on. */
+/* The last time that another node gave up what waited for the one that a clean client is on. A stored session
+ * loses nothing by that. */
 static const json_t *given_up(const struct why_case *w)
 {
-    const char *node = json_str(w->client, "node");
+    const char *node = json_int(w->client, "expiry_interval", 0) ? NULL : json_str(w->client, "node");
     for (size_t i = json_array_size(w->events); node && i-- > 0;) {
         const json_t *e = json_array_get(w->events, i);
         if (strcmp(json_str(e, "event"), "node_given_up") == 0 && why_names(e, node))

@@ -259,7 +259,7 @@ static json_t *client_of(const struct admin_env *env, const struct gather *g)
     json_put(o, "since", json_of_time(c->since_ms));
     if (c->address[0])
         json_put(o, "ip_address", json_of_str(c->address));
-    json_put(o, "moving", json_boolean(c->is_moving));
+    json_put(o, "moving", json_false());
     json_put(o, "reads_slowly", json_boolean(c->is_slow));
     json_put(o, "clean_start", json_boolean(c->clean_start));
     json_put(o, "expiry_interval", json_of_u64(c->expiry_s));

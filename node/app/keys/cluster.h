@@ -6,25 +6,7 @@
 
 /* clang-format off */
 
-/* The keys of covey-replicated alone, see docs/internals/partitions.md. */
-#ifdef COVEY_REPLICATED
-#define REPLICATION_KEYS                                                                                     \
-    KEY("cluster.expect", INT, AUTO, cluster.expect, "auto", 1, 65, NULL,                                    \
-        "how many nodes the cluster has; sessions are first replicated when more than half of them have met; auto: as many as there are seeds or DNS answers", \
-        "Set it when the seeds or DNS may name fewer nodes than there are.", "3"),                           \
-    KEY("cluster.zone", STRING, 0, cluster.zone, "", 0, 127, NULL,                                           \
-        "the rack or availability zone of this node; the copies of a session are in different zones if possible", \
-        "Set it on all nodes when some of them may fail together.", "eu-west-1a"),                           \
-    KEY("cluster.without_majority", ENUM, 0, cluster.without_majority, "serve", 0, 0,                        \
-        ((const char *const[]){"serve", "refuse", NULL}),                                                    \
-        "whether a node that reaches too few copies of a session gives its client another one (serve), or refuses it (refuse)", \
-        "Use refuse when clients can go to other nodes: then no message comes twice or out of order.", "refuse"),
-#else
-#define REPLICATION_KEYS
-#endif
-
 #define CLUSTER_KEYS                                                                                         \
-    REPLICATION_KEYS                                                                                         \
     KEY("storage.sync", ENUM, 0, storage.sync, "always", 0, 0, syncs,                                        \
         "when the disk must keep what was written: before Covey acknowledges it (always), every storage.sync_interval (interval), or when the system likes (off)", \
         "Use interval on a slow disk when a power cut may cost the last moments. The end of the process costs nothing in any mode; with off a power cut may cost the whole store.", \
@@ -80,7 +62,7 @@
         "/etc/covey/cluster-secret"),                                                                        \
     KEY("cluster.autoclean", DURATION, SECONDS, cluster.autoclean_ms, "24h", 60 * MS_S, 49 * MS_D, NULL,     \
         "when a dead node is taken out of the cluster; until then the others expect it back",                \
-        "Raise it when a repair may take longer: what waits for a node that was taken out is dropped.", "7d"), \
+        "Raise it when a repair may take longer.", "7d"), \
     KEY("cluster.probe_interval", DURATION, 0, cluster.probe_interval_ms, "1s", 50, 60 * MS_S, NULL,         \
         "how often each node probes one other",                                                              \
         "Lower it to find dead nodes sooner; a node that only stalls is then sooner taken for dead.",        \
@@ -118,12 +100,22 @@
     KEY("cluster.silence", DURATION, 0, cluster.silence_ms, "1400ms", 50, 10 * 60 * MS_S, NULL,              \
         "how long a link may be silent before it is broken and made anew; more than 2 x cluster.ping_interval", \
         "Raise it when links break although the network is only slow.", "3s"),                               \
+    KEY("cluster.expect", INT, AUTO, cluster.expect, "auto", 0, 65, NULL,                                    \
+        "how many nodes the cluster has; sessions are first replicated when more than half of them have met; auto or 0: as many as there are seeds or DNS answers", \
+        "Set it when the seeds or DNS may name fewer nodes than there are.", "3"),                           \
+    KEY("cluster.zone", STRING, 0, cluster.zone, "", 0, 127, NULL,                                           \
+        "the rack or availability zone of this node; the copies of a session are in different zones if possible", \
+        "Set it on all nodes when some of them may fail together.", "eu-west-1a"),                           \
+    KEY("cluster.without_majority", ENUM, 0, cluster.without_majority, "serve", 0, 0,                        \
+        ((const char *const[]){"serve", "refuse", NULL}),                                                    \
+        "whether a node that reaches too few copies of a session gives its client another one (serve), or refuses it (refuse)", \
+        "Use refuse when clients can go to other nodes: then no message comes twice or out of order.", "refuse"), \
     KEY("cluster.ring_size", SIZE, 0, cluster.ring_size, "64MB", MB, 16 * GB, NULL,                          \
         "bytes that are kept in memory for one other node until it has them",                                \
         "Choose messages a second x their size x the seconds of outage to bridge.", "256MB"),                \
     KEY("cluster.owed_size", SIZE, 0, cluster.owed_size, "4GB", MB, 1024 * GB, NULL,                         \
-        "bytes that are kept on disk for nodes that are away, all together; above that, messages for them are refused", \
-        "Raise it when a node may be away for long and the disk has room.", "50GB"),                         \
+        "bytes of messages that one partition or worker keeps for destinations that do not answer; above that, publishers get errors", \
+        "They are held in memory and on disk: lower it when memory is short.", "256MB"),                         \
     KEY("cluster.subscribe_barrier", ENUM, 0, cluster.subscribe_barrier, "peers", 0, 0, barriers,            \
         "whether SUBACK waits until the other nodes know the subscription (peers), or not (local)",          \
         "Use local when subscribing must be fast, and messages published elsewhere in the first moment may be missed.", \
@@ -133,8 +125,8 @@
         "how long SUBACK waits for the other nodes at most",                                                 \
         "Raise it above the round trip between your nodes.", "500ms"),                                       \
     KEY("cluster.claim_timeout", DURATION, 0, cluster.claim_timeout_ms, "500ms", 10, 60 * MS_S, NULL,        \
-        "how long CONNECT waits for the node that has the client's session",                                 \
-        "Raise it when keeping the session matters more than connecting fast.", "2s"),                       \
+        "how long a CONNECT waits for the node that has the client's older connection",                                 \
+        "Raise it when one connection for each client id matters more than connecting fast.", "2s"),                       \
     KEY("cluster.forward_timeout", DURATION, 0, cluster.forward_timeout_ms, "5s", 100, 10 * 60 * MS_S, NULL, \
         "how long PUBACK and PUBREC wait for the nodes of the subscribers",                                  \
         "Keep it below the time after which your publishers give up.", "2s"),                                \

@@ -8,6 +8,7 @@
 #include "node/core/conn_i.h"
 #include "node/core/partition/hello.h"
 #include "node/core/partition/import_out.h"
+#include "node/core/roam/claim_tell.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
 #include "proto/base/mem.h"
@@ -199,6 +200,8 @@ static void on_named(struct edge *e, const struct shard_message *m)
     const bool is_importing = local && session_is_persistent(local) && !k.clean_start;
     if (wish != WISH_DISCARD && !is_importing && !connect_end_local(e->conn, &k))
         return;
+    if (wish != WISH_DISCARD)
+        claim_tell_unused(e->shard, e->id, e->stamp);
     e->state = wish == WISH_DISCARD ? EDGE_DISCARDING : EDGE_OPENING;
     if (wish == WISH_DISCARD) /* the leader has answered, so the commit is worth waiting for */
         e->deadline_ms = e->shard->now_ms + CONNACK_WAIT_MS;
@@ -212,6 +215,7 @@ static void on_packets(struct edge *e, const struct shard_message *m)
         struct connect k = connect_of(e);
         connect_open_edge(e->conn, &k);
         enhanced_end(e->conn);
+        TELL(e->shard, edge_opened, .client_id = e->id);
     }
     if (e->state == EDGE_OPENING)
         connect_forget(e);

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "node/core/partition/stream_out.h"
-#include "node/core/roam/debts.h"
 #include "node/core/roam/forward.h"
 #include "node/core/shard_i.h"
 #include "proto/base/mem.h"
@@ -20,7 +19,7 @@ static bool is_through(const struct shard *sh, const struct flush *f)
     const struct partitions *all = sh->partitions;
     const uint32_t peer = f->asked.peer;
     if (peer == LINK_SELF ? sh->handoffs.n || sh->handoffs_sealed.n
-                          : (sh->debts.owed | sh->debts.turning) >> peer & 1 || debts_are_open(sh))
+                          : peers_get(&sh->node->peers.owed_n[peer]) != 0)
         return false;
     for (uint32_t i = 0; i < PARTITIONS_MAX; i++)
         if (all->led[i] && source_has_older(&all->led[i]->source, DESTINATION_NODE + peer, f->since_ms))

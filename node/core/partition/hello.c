@@ -55,13 +55,14 @@ static char *text_of(const char *text)
 
 /* ---- at the edge ---- */
 
-static struct bytes listener_pack(const struct settings *set)
+static struct bytes listener_pack(const struct settings *set, const char *node)
 {
 #define X(field) set->field,
     uint64_t values[] = {LISTENER_VALUES(X)};
 #undef X
     Covey__Tunnel__Listener m = COVEY__TUNNEL__LISTENER__INIT;
     m.name = text_of(set->listener);
+    m.node = text_of(node);
     m.mountpoint = text_of(set->mountpoint);
     m.response_info = text_of(set->response_info);
     m.n_values = array_len(values);
@@ -102,7 +103,7 @@ struct bytes hello_new(const struct conn *c, const struct connect *k, struct byt
     enhanced_connack(c, &a);
     m.connection = connection;
     m.connect = data_of(bytes_of(connect, n));
-    m.listener = data_of(listener_pack(c->settings));
+    m.listener = data_of(listener_pack(c->settings, c->shard->node->conf.name));
     m.address = text_of(c->peer.address);
     m.port = c->peer.port;
     m.has_assigned_id = assigned_id.n > 0;
@@ -153,7 +154,7 @@ static bool settings_read(struct settings *set, const Covey__Tunnel__Listener *m
 {
     size_t at = 0;
     *set = (struct settings){
-        .listener = m->name, .mountpoint = m->mountpoint, .response_info = m->response_info};
+        .listener = m->name, .edge = m->node, .mountpoint = m->mountpoint, .response_info = m->response_info};
 #define X(field)           \
     if (at == m->n_values) \
         return false;      \

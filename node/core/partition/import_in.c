@@ -90,6 +90,7 @@ static void session_merge(struct intake *t)
 {
     struct session *s = t->session;
     COUNT(s->shard, SESSION_MERGED);
+    __atomic_fetch_add(&s->shard->node->peers.sessions_merged, 1, __ATOMIC_RELAXED);
     if (s->conn)
         return;
     received_ids_take(s, bytes_of(NULL, 0));

@@ -23,6 +23,7 @@ enum { REPLICATION_COPIES = 3, REPLICATION_NODES_MAX = PEERS_MAX + 1 };
 struct replication_status {
     enum replication_state state; /* the gravest of the partitions, if there are any */
     uint32_t expect;              /* the size of the cluster */
+    bool awaits_leaders;          /* it refuses without a majority, and has reached none since its start */
     uint32_t nodes_n, partitions_n;
     struct replication_node {
         char name[MEMBER_NAME_MAX];

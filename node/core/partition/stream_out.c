@@ -169,7 +169,10 @@ static bool line_is_overdue(const struct line *l)
     const struct entry *e = line_oldest(l);
     /* After a standstill of its own, the shard first reads the answers that have come. */
     uint64_t since_ms = e && e->since_ms > sh->standstill.ended_ms ? e->since_ms : sh->standstill.ended_ms;
-    return e && sh->now_ms >= since_ms + sh->node->conf.partitions.forward_ms;
+    /* Nobody is elected in place of a node's local sessions, so there is nothing to wait for. */
+    const bool is_unlinked = l->destination >= DESTINATION_NODE &&
+                             sh->partitions->links[l->destination - DESTINATION_NODE].state != PEER_LINK_UP;
+    return e && (is_unlinked || sh->now_ms >= since_ms + sh->node->conf.partitions.forward_ms);
 }
 
 /* Whether a destination is among these partitions. */

@@ -9,7 +9,7 @@
 
 bool source_has_room(const struct source *s)
 {
-    const uint64_t max = s->shard->node->conf.debts_bytes_max;
+    const uint64_t max = s->shard->node->conf.outbox_bytes_max;
     return (!max || s->bytes < max) && (!s->partition || s->partition->has_room);
 }
 

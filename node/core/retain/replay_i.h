@@ -24,8 +24,7 @@ struct replay_aside {
     uint32_t *ids;
     uint32_t ids_n;
     uint8_t qos;
-    uint8_t hold; /* as in struct publication */
-    uint8_t keeps_place;
+    uint8_t hold;   /* as in struct publication */
     uint8_t failed; /* enum reason */
     bool retain;
     uint8_t where; /* enum replay_where */

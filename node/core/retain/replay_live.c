@@ -71,11 +71,10 @@ static void retained_never(const struct shard *sh, struct replay *r, struct byte
         uidset_add(&r->items.found[i]->early, hash_of(sh, topic));
 }
 
-/* A message that is stored together with something else cannot wait; nor can one for a session that is on its
- * way between nodes, which looks for doubles. */
+/* A message that is stored together with something else cannot wait. */
 static bool can_wait(const struct publication *p, const struct session *s, const struct replay *r)
 {
-    return !s->parcel && !(p->hold && session_is_persistent(s)) && r->aside_bytes < ASIDE_BYTES_MAX;
+    return !(p->hold && session_is_persistent(s)) && r->aside_bytes < ASIDE_BYTES_MAX;
 }
 
 /* Its publisher is answered later: one whose message was refused may lose its connection. */
@@ -86,8 +85,7 @@ static void aside_deliver(struct shard *sh, struct session *s, struct replay_asi
                             .pending = a->pending,
                             .origin = a->msg->origin,
                             .uid = a->msg->uid,
-                            .hold = a->hold,
-                            .keeps_place = a->keeps_place};
+                            .hold = a->hold};
     deliver_kept(sh, &p, s,
                  &(struct publish_how){.ids = a->ids, .ids_n = a->ids_n, .qos = a->qos, .retain = a->retain});
     a->failed = p.refused ? RC_QUOTA_EXCEEDED : RC_SUCCESS;
@@ -168,7 +166,6 @@ bool replay_on_live(struct shard *sh, struct publication *p, struct session *s, 
         .ids_n = how->ids_n,
         .qos = how->qos,
         .hold = p->hold,
-        .keeps_place = p->keeps_place,
         .retain = how->retain,
     };
     r->aside_bytes += msg_size(m);

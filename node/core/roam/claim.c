@@ -2,9 +2,9 @@
 #include "node/core/roam/claim.h"
 
 #include "node/core/conn_i.h"
-#include "node/core/roam/parcel_i.h"
 #include "node/core/access/parked.h"
 #include "node/core/shard_i.h"
+#include "node/core/session/session.h"
 #include "node/core/session/will.h"
 #include "proto/base/mem.h"
 
@@ -27,7 +27,7 @@ bool claim_is_needed(const struct shard *sh, struct bytes client_id)
     if (!n->conf.is_clustered || !peers_may_answer(&n->peers))
         return false;
     const struct session *s = session_find((struct shard *)(uintptr_t)sh, client_id);
-    return s == NULL || session_is_leaving(s) || s->link_changes != shard_link_changes(sh);
+    return s == NULL || s->link_changes != shard_link_changes(sh);
 }
 
 static void give_up(struct shard *sh, uint64_t token)
@@ -50,17 +50,6 @@ void claim_begin(struct conn *c, const struct connect *k, const uint8_t *body, u
     mail_push(sh, MAIL_TO_CLUSTER, &(struct mail){.kind = MAIL_CLAIM, .arg = o});
 }
 
-static void resume(struct shard *sh, struct parked *p, struct bytes client_id, const struct claim_answer *a)
-{
-    struct session *s = session_find(sh, client_id);
-    if (s)
-        s->is_outdated = a->elsewhere > parcel_last_used(s); /* the arbiter may not have heard of ours */
-    connect_resume(p->conn, p->body, p->n, a->stamp);
-    s = session_find(sh, client_id);
-    if (s)
-        s->is_outdated = false; /* that was for this CONNECT, which may have been refused */
-}
-
 void claim_on_answer(struct shard *sh, void *arg)
 {
     struct claim_answer a = *(struct claim_answer *)arg;
@@ -68,14 +57,10 @@ void claim_on_answer(struct shard *sh, void *arg)
     struct parked *p = parked_take(&sh->claims.waiting, a.token);
     if (!p)
         return;
-    struct bytes client_id = connect_again(sh, p->body, p->n).client_id;
     if (p->conn && a.is_outdated)
         conn_close(p->conn, RC_SESSION_TAKEN_OVER, NULL, CONN_END_TAKEN_OVER);
     else if (p->conn)
-        resume(sh, p, client_id, &a);
-    struct session *s = a.may_be_split ? session_find(sh, client_id) : NULL;
-    if (s)
-        s->may_be_split = true;
+        connect_resume(p->conn, p->body, p->n, a.stamp);
     parked_free(p);
 }
 
@@ -91,8 +76,7 @@ void claim_each(struct shard *sh, struct claim_walk *w, uint32_t max,
             w->is_over = true;
             return;
         }
-        if (!s->partition && (s->conn || !sh->partitions) &&
-            (!session_is_leaving(s) || parcel_is_address(s->parcel)))
+        if (!s->partition && s->conn)
             fn(ctx, s);
         will_tell(s);
     }

@@ -2,15 +2,14 @@
 #ifndef COVEY_CORE_CLAIM_H
 #define COVEY_CORE_CLAIM_H
 
-/* One owner per client id in the cluster, the shards' side. A CONNECT for an id without a session on this
- * node waits, unread, until the cluster thread has claimed the id: then whoever held it before has handed its
- * session over (parcel.h) or had none. The cluster thread bounds the wait.
+/* One connection per client id in the cluster, the shards' side. A CONNECT waits, unread, until the cluster
+ * thread has claimed its id: then the node that held it before has released it (release.h). The cluster
+ * thread bounds the wait.
  *
  * Without other nodes nothing waits; but a node that has just started waits for those that it remembers,
- * which may be starting as well. A CONNECT for an id whose session is here goes on at once: this node is the
- * holder already, and only tells the arbiter that it is so from now on. Unless the link to another node has
- * ended or begun since the client last came, or this node has stood still: the client may have been
- * elsewhere, and the session here be an old copy. */
+ * which may be starting as well. A CONNECT for the id of a local session goes on at once: this node is the
+ * holder already, and only tells the arbiter so. Unless a link has ended or begun since the client last came,
+ * or this node has stood still: the client may have been elsewhere. */
 
 #include "proto/base/bytes.h"
 #include "proto/base/list.h"
@@ -31,14 +30,11 @@ struct claim_order {
     uint8_t client_id[];
 };
 
-/* The cluster thread's answer, by MAIL_CALL claim_on_answer(); arg is freed here. The CONNECT goes on with
- * whatever session is here by now. */
+/* The cluster thread's answer, by MAIL_CALL claim_on_answer(); arg is freed here. */
 struct claim_answer {
     uint64_t token;
     uint64_t stamp;
-    uint64_t elsewhere; /* stamp with which a node that cannot be reached has the session; 0: none has */
-    bool is_outdated;   /* its client has connected to another node since */
-    bool may_be_split;  /* a node was away, or too slow: it may have a session of the client as well */
+    bool is_outdated; /* its client has connected to another node since */
 };
 void claim_on_answer(struct shard *sh, void *answer);
 

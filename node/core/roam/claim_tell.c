@@ -12,17 +12,20 @@ static void see(const struct session *s)
         hlc_see(&s->shard->node->hlc, s->stamp);
 }
 
-static void tell(const struct session *s, enum mail_kind kind, bool is_address)
+static void tell_id(struct shard *sh, enum mail_kind kind, struct bytes client_id, uint64_t stamp)
 {
-    struct shard *sh = s->shard;
-    see(s);
     if (!sh->node->conf.is_clustered || !peers_any(&sh->node->peers))
         return;
-    struct held *h = mem_alloc(sizeof *h + s->id_n);
-    *h = (struct held){
-        .stamp = s->stamp, .shard = sh->number, .is_address = is_address, .client_id_n = s->id_n};
-    memcpy(h->client_id, s->id, s->id_n);
+    struct held *h = mem_alloc(sizeof *h + client_id.n);
+    *h = (struct held){.stamp = stamp, .shard = sh->number, .client_id_n = (uint16_t)client_id.n};
+    bytes_put(h->client_id, client_id);
     mail_push(sh, MAIL_TO_CLUSTER, &(struct mail){.kind = kind, .arg = h});
+}
+
+static void tell(const struct session *s, enum mail_kind kind)
+{
+    see(s);
+    tell_id(s->shard, kind, session_id(s), s->stamp);
 }
 
 void claim_tell_held(struct session *s)
@@ -30,20 +33,21 @@ void claim_tell_held(struct session *s)
     struct shard *sh = s->shard;
     see(s);
     s->stamp = hlc_now(&sh->node->hlc, sh->wall_ms);
-    tell(s, MAIL_HELD, false);
+    tell(s, MAIL_HELD);
 }
 
 void claim_tell_again(const struct session *s)
 {
-    tell(s, MAIL_HELD, false);
+    tell(s, MAIL_HELD);
 }
 
 void claim_tell_unheld(const struct session *s)
 {
-    tell(s, MAIL_UNHELD, false);
+    tell(s, MAIL_UNHELD);
 }
 
-void claim_tell_address(const struct session *s)
+void claim_tell_unused(struct shard *sh, struct bytes client_id, uint64_t stamp)
 {
-    tell(s, MAIL_HELD, true);
+    if (stamp)
+        tell_id(sh, MAIL_UNHELD, client_id, stamp);
 }

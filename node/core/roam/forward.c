@@ -2,14 +2,10 @@
 #include "node/core/roam/forward.h"
 
 #include "node/core/conn_i.h"
-#include "node/core/deliver.h"
 #include "node/core/note.h"
 #include "node/core/publication.h"
-#include "node/core/roam/debts.h"
 #include "node/core/session/pending.h"
-#include "node/core/session/persist.h"
 #include "node/core/shard_i.h"
-#include "node/kit/uidmax.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 #include "proto/rpc/publish_entry.h"
@@ -38,33 +34,16 @@ void fchunk_drop(struct fchunk *c)
     fchunk_free(c);
 }
 
-void forward_post(struct shard *sh, struct fchunk **chunk)
-{
-    mail_push(sh, MAIL_TO_CLUSTER, &(struct mail){.kind = MAIL_FORWARD, .arg = *chunk});
-    *chunk = NULL;
-}
-
 static void chunk_post(struct shard *sh, uint32_t peer)
 {
     struct fchunk *c = sh->chunks[peer];
     sh->chunks[peer] = NULL;
     sh->chunks_open &= ~(1ull << peer);
-    if (unlikely(sh->debts.turning >> peer & 1))
-        debts_hold_back(sh, c);
-    else
-        forward_post(sh, &c);
-}
-
-void forward_flush_peer(struct shard *sh, uint32_t peer)
-{
-    if (sh->chunks_open >> peer & 1)
-        chunk_post(sh, peer);
+    mail_push(sh, MAIL_TO_CLUSTER, &(struct mail){.kind = MAIL_FORWARD, .arg = c});
 }
 
 void forward_flush(struct shard *sh)
 {
-    if (unlikely(sh->debts.due))
-        debts_pay(sh);
     for (uint64_t open = sh->chunks_open; open; open &= open - 1)
         chunk_post(sh, (uint32_t)__builtin_ctzll(open));
 }
@@ -113,61 +92,6 @@ static void chunk_wait(struct fchunk *c, struct pending *p)
     c->waits++;
 }
 
-/* ---- marks ---------------------------------------------------------------------------------------- */
-
-struct mark {
-    void (*fn)(struct mesh *m, void *arg);
-    void *arg;
-    uint32_t via;
-};
-
-static void mark_drop(void *arg)
-{
-    struct mark *mark = arg;
-    free(mark->arg);
-    free(mark);
-}
-
-static void mark_pass(struct shard *sh, void *arg)
-{
-    struct mark *mark = arg;
-    forward_flush(sh);
-    shard_mesh_call(sh, mark->fn, free, mark->arg);
-    free(mark);
-}
-
-static void on_mark_stored(struct shard *sh, void *arg, enum reason code)
-{
-    struct mark *mark = arg;
-    (void)code;
-    if (mark->via == sh->number || mark->via == MAIL_TO_CLUSTER)
-        mark_pass(sh, mark);
-    else
-        mail_push(sh, mark->via,
-                  &(struct mail){.kind = MAIL_CALL, .u.fn = mark_pass, .drop = mark_drop, .arg = mark});
-}
-
-static void on_mark_paid(struct shard *sh, void *mark)
-{
-    struct pending *p = pending_new_call(on_mark_stored, mark_drop, mark);
-    if (sh->handoffs.n || sh->debts.fresh.n) {
-        persist_await(sh, p);
-        persist_hurry(sh);
-    } else if (sh->handoffs_sealed.n || sh->debts.sealed.n) {
-        persist_await_sealed(sh, p);
-    } else {
-        pending_release(sh, p, RC_SUCCESS);
-    }
-}
-
-void forward_mark(struct shard *sh, uint64_t peers, uint32_t via, void (*fn)(struct mesh *m, void *arg),
-                  void *arg)
-{
-    struct mark *mark = mem_alloc(sizeof *mark);
-    *mark = (struct mark){fn, arg, via};
-    debts_wait(sh, peers, on_mark_paid, mark_drop, mark);
-}
-
 /* ---- publishes ------------------------------------------------------------------------------------ */
 
 static void entry_of(struct shard *sh, struct publication *p, struct publish_entry *e)
@@ -186,8 +110,6 @@ static void entry_of(struct shard *sh, struct publication *p, struct publish_ent
                                 .qos = p->m.qos,
                                 .retain = p->m.retain,
                                 .wants_answer = p->m.qos > 0};
-    if (p->m.qos == 2)
-        e->made_ms = p->msg ? p->msg->created_ms : sh->wall_ms;
 }
 
 static void nobody_told(struct shard *sh, void *arg, enum reason code)
@@ -196,7 +118,7 @@ static void nobody_told(struct shard *sh, void *arg, enum reason code)
 }
 
 /* What rules and the like publish has no publisher who waits, but who gets it has to answer all the same:
- * what is not answered is owed. */
+ * another member of a shared subscription may have to get it. */
 static void wait_for_nobody(struct publication *p)
 {
     if (p->m.qos && !p->conn && !p->pending)
@@ -246,75 +168,31 @@ static bool entry_add(struct shard *sh, struct publication *p, const struct publ
     return true;
 }
 
-static void will_add(struct shard *sh, struct publication *p, const struct publish_entry *e, uint32_t size,
-                     uint32_t peer)
-{
-    struct pending *all = p->pending;
-    p->pending = debts_note(sh, p, peer);
-    wait_for_nobody(p); /* there was no memory */
-    p->receivers += entry_add(sh, p, e, size, peer);
-    pending_drop(p->pending); /* what is on its way has its own reference */
-    p->pending = all;
-}
-
 void forward_publish(struct shard *sh, struct publication *p, uint64_t peers)
 {
     struct publish_entry e;
-    const bool is_last = publication_is_will(p);
-    if (unlikely(peers & sh->debts.owed) && p->m.qos) {
-        debts_take(sh, p, peers & sh->debts.owed);
-        peers &= ~sh->debts.owed;
-    }
-    if (!peers)
-        return;
-    if (!is_last)
-        wait_for_nobody(p);
+    wait_for_nobody(p);
     entry_of(sh, p, &e);
-    e.once = is_last && p->m.qos == 2;
     uint32_t size = publish_entry_size(&e);
     pace(sh, p, peers);
-    for (uint64_t left = peers; left; left &= left - 1) {
-        if (unlikely(is_last))
-            will_add(sh, p, &e, size, (uint32_t)__builtin_ctzll(left));
-        else
-            p->receivers += entry_add(sh, p, &e, size, (uint32_t)__builtin_ctzll(left));
-    }
+    for (uint64_t left = peers; left; left &= left - 1)
+        p->receivers += entry_add(sh, p, &e, size, (uint32_t)__builtin_ctzll(left));
 }
 
-/* When it was published. 0: not known, as the machine was started since, perhaps with another clock. */
-static uint64_t made_ms(const struct shard *sh, const struct msg *m)
-{
-    return m->created_ms >= sh->wall_ms - sh->now_ms ? m->created_ms : 0;
-}
-
-void forward_debt(struct shard *sh, struct publication *p, struct fchunk **chunk, uint32_t peer,
-                  struct bytes filter, struct bytes group)
+void forward_old_debt(struct shard *sh, struct publication *p, uint32_t peer, struct bytes filter,
+                      struct bytes group)
 {
     struct publish_entry e;
     entry_of(sh, p, &e);
-    e.once = debt_comes_once(p->m.qos, group);
-    e.made_ms = made_ms(sh, p->msg);
+    e.once = p->m.qos == 2 || !group.n; /* a node of an earlier release may have had it already */
     e.filter = filter;
     e.group = group;
-    uint32_t size = publish_entry_size(&e);
-    if (*chunk && (*chunk)->body_n + size > CHUNK_FULL)
-        forward_post(sh, chunk);
-    if (!*chunk)
-        *chunk = chunk_new(sh, peer, size);
-    (*chunk)->is_owed = true;
-    chunk_add(*chunk, p, &e, size);
+    entry_add(sh, p, &e, publish_entry_size(&e), peer);
 }
 
 bool forward_shared(struct shard *sh, struct publication *p, const struct route *r, uint32_t peer)
 {
     struct publish_entry e;
-    /* QoS 2 of a persistent session has to be in the batch of its packet id. */
-    const bool is_held = sh->partitions && p->hold && p->conn;
-    if (unlikely(debts_is_away(&sh->debts, peer) || is_held) && p->m.qos) {
-        uint32_t refused = p->refused;
-        debts_take_shared(sh, p, route_filter(r), route_group(r), peer);
-        return p->refused == refused;
-    }
     wait_for_nobody(p);
     entry_of(sh, p, &e);
     e.group = route_group(r);
@@ -324,50 +202,4 @@ bool forward_shared(struct shard *sh, struct publication *p, const struct route 
         return false;
     p->receivers++;
     return true;
-}
-
-/* ---- back from the cluster thread ----------------------------------------------------------------- */
-
-static void returned_one(struct shard *sh, const struct fchunk *c, const struct publish_entry *e,
-                         struct pending *waits)
-{
-    if (waits->role == PENDING_HANDOFF) { /* it is on disk */
-        pending_drop(waits);
-        return;
-    }
-    if (e->qos == 2 && c->seq) { /* whether it was delivered nobody knows, and twice it may not be */
-        pending_release(sh, waits, RC_IMPLEMENTATION_SPECIFIC);
-        return;
-    }
-    struct publication p = {.m = {.topic = e->topic,
-                                  .payload = e->payload,
-                                  .props = e->props,
-                                  .qos = e->qos,
-                                  .retain = e->retain,
-                                  .has_expiry = e->has_expiry,
-                                  .expiry_s = e->expiry_s},
-                            .pending = waits,
-                            .id_age = e->id_age,
-                            .uid = e->uid};
-    if (e->group.n)
-        share_deliver_again(sh, &p, e->filter, e->group, c->peer);
-    else
-        debts_take(sh, &p, 1ull << c->peer);
-    if (p.refused && !p.receivers && !p.failed)
-        p.failed = RC_QUOTA_EXCEEDED;
-    publication_fini(sh, &p);
-}
-
-void forward_returned(struct shard *sh, void *arg)
-{
-    struct fchunk *c = arg;
-    struct cursor at = cursor_of(bytes_of(frame_buf_body(c->frame), c->body_n));
-    for (uint32_t i = 0; i < c->pendings_n && c->waits; i++) {
-        struct publish_entry e;
-        CHECK(publish_entry_take(&at, &e));
-        struct pending *waits = fchunk_take(c, i);
-        if (waits)
-            returned_one(sh, c, &e, waits);
-    }
-    fchunk_free(c);
 }

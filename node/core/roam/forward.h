@@ -2,7 +2,7 @@
 #ifndef COVEY_CORE_FORWARD_H
 #define COVEY_CORE_FORWARD_H
 
-/* Publishes on their way to and from other nodes, the shards' side.
+/* Publishes between the local sessions of two nodes, the shards' side.
  *
  * Out: a publish is encoded once, as an entry of a PUBLISHES frame, into the shard's chunk for each peer with
  * a match; at the end of the turn the chunks go to the cluster thread, which makes each a frame without
@@ -13,7 +13,6 @@
  * store the message has done so. */
 
 #include "cluster/core/link.h"
-#include "node/kit/skew.h"
 #include "proto/base/list.h"
 
 struct mesh;
@@ -32,10 +31,9 @@ struct fchunk {
     uint32_t count;            /* entries */
     uint32_t waits;            /* of them with a pending */
     uint32_t pendings_n;       /* may be less than count: nobody waits for the entries behind */
-    bool is_owed;              /* its entries are debts */
     struct pending **pendings; /* by entry, NULL where nobody waits */
     struct fchunk *next;       /* of whoever has it */
-    uint64_t seq;              /* what follows is the cluster thread's: of its frame; 0: it was never sent */
+    uint64_t seq;              /* what follows is the cluster thread's: of its frame */
     uint64_t since_ms;
 };
 void fchunk_free(struct fchunk *c); /* pendings are released or dropped before */
@@ -55,25 +53,13 @@ static inline struct pending *fchunk_take(struct fchunk *c, uint32_t index)
 void forward_publish(struct shard *sh, struct publication *p, uint64_t peers);
 /* To one member of a shared route at one peer. False: not now (QoS 0 to a full link). */
 bool forward_shared(struct shard *sh, struct publication *p, const struct route *r, uint32_t peer);
-/* For debts.h: into a chunk of their own, which begins as NULL and leaves with forward_post(), or when it is
- * full; with the flag `once`, see debts.h. filter and group: of a shared route, or empty. p has a
- * pending. */
-void forward_debt(struct shard *sh, struct publication *p, struct fchunk **chunk, uint32_t peer,
-                  struct bytes filter, struct bytes group);
-void forward_post(struct shard *sh, struct fchunk **chunk);
-/* By MAIL_CALL with a struct fchunk, which is freed: the peer does not take it, or has not answered. What
- * somebody waits for is owed (debts.h). */
-void forward_returned(struct shard *sh, void *chunk);
+/* For old_debts.h. filter and group: of a shared route, or empty. p has a pending. */
+void forward_old_debt(struct shard *sh, struct publication *p, uint32_t peer, struct bytes filter,
+                      struct bytes group);
 /* There is room again: connections that waited for it are read again. */
 void forward_resume(struct shard *sh);
-/* Calls fn(mesh, arg), arg from malloc(), on the cluster thread behind everything that this shard has
- * accepted so far for those of the peers that are reached, also what waits for a commit before it is
- * forwarded; and, unless via is MAIL_TO_CLUSTER, for the shard of that number. */
-void forward_mark(struct shard *sh, uint64_t peers, uint32_t via, void (*fn)(struct mesh *m, void *arg),
-                  void *arg);
-/* Moves the chunks into the outbox; only the peer's. */
+/* Moves the chunks into the outbox. */
 void forward_flush(struct shard *sh);
-void forward_flush_peer(struct shard *sh, uint32_t peer);
 void forward_fini(struct shard *sh);
 
 /* ---- arrivals ------------------------------------------------------------------------------------- */
@@ -86,12 +72,7 @@ struct rxframe {
     struct list link; /* what follows is the cluster thread's */
     uint32_t peer;
     uint32_t life; /* of the conversation that it came by */
-    struct skew skew;
-    uint64_t linked_ms; /* since when it is reached, by our own time */
     uint64_t seq;
-    uint64_t told;       /* the frame with its last answers; 0: not sent yet */
-    bool is_doubted;     /* see node/mesh/forward_doubt.c */
-    bool is_owing;       /* the peer owes what is refused */
     uint32_t unanswered; /* entries that want an answer and have none */
     uint8_t *left;       /* by entry: shards that have not answered; behind body */
     uint8_t *codes;      /* by entry: the worst answer so far; behind left */
@@ -130,6 +111,7 @@ struct redispatch {
     struct msg *msg;         /* a ref */
     struct pending *pending; /* a ref of this shard's */
     uint32_t not_peer;       /* who could not take it */
+    uint8_t otherwise;       /* enum reason: the answer if there is no other member */
     uint32_t filter_n;
     uint32_t group_n;
     uint8_t text[]; /* filter, group */

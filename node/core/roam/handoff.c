@@ -3,10 +3,8 @@
 
 #include "node/core/deliver.h"
 #include "node/core/publication.h"
-#include "node/core/roam/debts.h"
-#include "node/core/roam/parcel.h"
+#include "node/core/roam/old_debts.h"
 #include "node/core/roam/roster.h"
-#include "node/core/roam/seen.h"
 #include "node/core/session/pending.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
@@ -17,7 +15,7 @@
 
 #include <stdlib.h>
 
-enum { KEY_N = 8, ASIDE_KEY_N = 16 };
+enum { KEY_N = 8, LONG_KEY_N = 16 };
 
 static struct bytes number_key(uint8_t buf[KEY_N], uint64_t number)
 {
@@ -67,41 +65,12 @@ void handoff_give(struct shard *sh, struct publication *p, uint64_t shards)
     persist_hurry(sh);
 }
 
-static struct bytes aside_key(uint8_t buf[ASIDE_KEY_N], uint64_t number, const struct session *s)
-{
-    be64_put(be64_put(buf, number), s->number);
-    return bytes_of(buf, ASIDE_KEY_N);
-}
-
-uint64_t handoff_aside(struct shard *sh, const struct session *s, const struct msg *m)
-{
-    uint64_t number = sh->handoff_taking;
-    uint32_t n = (uint32_t)(4 + 8 + msg_record_size(m));
-    uint8_t key[ASIDE_KEY_N];
-    if (!number && m->qos < 2)
-        return 0;
-    if (!number)
-        number = number_take(sh);
-    struct bytes k = aside_key(key, number, s);
-    uint8_t *value = store_batch_reserve(&sh->persist.ops, STORE_HANDOFF, k, n);
-    msg_record_put(be64_put(be32_put(value, HANDOFF_TO_SESSION), m->uid), m);
-    store_batch_put(&sh->persist.keep, STORE_HANDOFF, k, bytes_of(value, n));
-    return number;
-}
-
-void handoff_aside_done(struct shard *sh, const struct session *s, uint64_t number)
-{
-    uint8_t key[ASIDE_KEY_N];
-    persist_del(sh, STORE_HANDOFF, aside_key(key, number, s));
-}
-
 void handoffs_seal(struct shard *sh)
 {
     CHECK(sh->handoffs_sealed.n == 0);
     struct handoffs t = sh->handoffs_sealed;
     sh->handoffs_sealed = sh->handoffs;
     sh->handoffs = t;
-    debts_seal(sh);
 }
 
 void handoffs_on_stored(struct shard *sh, bool stored)
@@ -115,7 +84,6 @@ void handoffs_on_stored(struct shard *sh, bool stored)
             msg_unref(m.msg);
     }
     h->n = 0;
-    debts_on_stored(sh, stored);
 }
 
 void handoff_forget(struct shard *sh, uint64_t number)
@@ -154,16 +122,16 @@ struct pending *handoff_note(struct shard *sh, const struct msg *m, uint32_t to)
     return pending_new_handoff(on_noted, h.number);
 }
 
-static struct bytes served_key(uint8_t buf[ASIDE_KEY_N], uint64_t number, uint32_t piece)
+static struct bytes served_key(uint8_t buf[LONG_KEY_N], uint64_t number, uint32_t piece)
 {
     be64_put(be64_put(buf, number), 1ull << 63 | piece);
-    return bytes_of(buf, ASIDE_KEY_N);
+    return bytes_of(buf, LONG_KEY_N);
 }
 
 void handoff_served(struct shard *sh, uint64_t number, uint32_t piece, const uint64_t *sessions, uint32_t n,
                     enum handoff_how how)
 {
-    uint8_t key[ASIDE_KEY_N];
+    uint8_t key[LONG_KEY_N];
     struct bytes k = served_key(key, number, piece);
     uint8_t *value = store_batch_reserve(&sh->persist.ops, STORE_HANDOFF, k, 4 + 8 * n);
     uint8_t *at = be32_put(value, HANDOFF_SERVED);
@@ -175,7 +143,7 @@ void handoff_served(struct shard *sh, uint64_t number, uint32_t piece, const uin
 
 void handoff_done(struct shard *sh, uint64_t number, uint32_t pieces)
 {
-    uint8_t key[ASIDE_KEY_N];
+    uint8_t key[LONG_KEY_N];
     for (uint32_t i = 0; i < pieces; i++) {
         persist_del(sh, STORE_HANDOFF, served_key(key, number, i));
     }
@@ -223,7 +191,7 @@ static bool is_served(const struct served *all, uint64_t number, const struct se
 
 static bool is_served_record(struct bytes key, struct bytes value)
 {
-    return key.n == ASIDE_KEY_N && value.n >= 4 && be32_get(value.p) == HANDOFF_SERVED;
+    return key.n == LONG_KEY_N && value.n >= 4 && be32_get(value.p) == HANDOFF_SERVED;
 }
 
 static void served_add(struct served *all, uint64_t number, struct bytes value)
@@ -266,10 +234,10 @@ static bool replay_one(struct node *n, const struct served *served, struct bytes
     uint32_t to;
     uint64_t uid;
     if (key.n < KEY_N || !cursor_u32(&c, &to) ||
-        key.n != (to == HANDOFF_TO_SESSION ? (uint32_t)ASIDE_KEY_N : (uint32_t)KEY_N))
+        key.n != (to == HANDOFF_TO_SESSION ? (uint32_t)LONG_KEY_N : (uint32_t)KEY_N))
         return false;
     if (to == HANDOFF_TO_PEER)
-        return debts_load(n, key, value);
+        return old_debts_load(n, key, value);
     struct msg *m = cursor_u64(&c, &uid) ? msg_record_take(&c) : NULL;
     if (!m)
         return false;
@@ -341,19 +309,13 @@ static enum err commit_all(struct node *n)
 enum err handoff_load(struct node *n)
 {
     struct store_reader *r;
-    n->handoff_next = n->debts_life = 1;
+    n->handoff_next = 1;
     enum err e = roster_load(n);
-    if (e == OK)
-        e = got_load(n);
     if (e == OK)
         e = store_look_begin(&r, n->conf.store);
     if (e != OK)
         return e;
     uint64_t count = replay_all(n, r);
     store_look_end(r);
-    if (count)
-        e = commit_all(n);
-    if (e == OK)
-        e = seen_load(n);
-    return e == OK && !n->conf.partitions.count ? parcels_load(n) : e;
+    return count ? commit_all(n) : OK;
 }

@@ -10,16 +10,12 @@
  * and deletes the handoff in one batch. Handoffs that are found at start are carried out before any client is
  * served.
  *
- * A session that is arriving from another node holds the message aside (parcel.h), and has it on disk only
- * when it has arrived. Until then a handoff for that session alone takes the place of the shard's, in one
- * batch.
- *
  * Table HANDOFF: key: handoff number; value: be32 shard, be64 uid, a message record;
- * for one session, so that they stay in order: key: handoff number, be64 session number; value: be32
- * HANDOFF_TO_SESSION, be64 uid, a message record;
+ * for one session, which only releases without partitions wrote: key: handoff number, be64 session number;
+ * value: be32 HANDOFF_TO_SESSION, be64 uid, a message record;
  * of one that reaches its sessions piece by piece (wave.h), who has it: key: handoff number, be64 number of
  * the piece with its highest bit set; value: be32 HANDOFF_SERVED, be64 session numbers; for a peer see
- * debts.h. */
+ * old_debts.h. */
 
 #include "proto/base/err.h"
 
@@ -34,6 +30,8 @@ struct publication;
 struct session;
 struct shard;
 
+enum { HANDOFF_SERVED = 0xfffffffd, HANDOFF_TO_SESSION = 0xfffffffe, HANDOFF_TO_PEER = 0xffffffff };
+
 /* One that waits for its commit. */
 struct handoff {
     struct msg *msg; /* owned */
@@ -43,12 +41,6 @@ struct handoff {
 
 /* Puts p for each shard in the bit set `shards` into the next batch. */
 void handoff_give(struct shard *sh, struct publication *p, uint64_t shards);
-/* m is held aside by the session: a record for it alone is in the next batch if it is of the handoff that is
- * being taken, or has QoS 2. Then its publisher may be told elsewhere that it has been received: the id of it
- * travels with his session. Answers the record's number; 0: there is none. */
-uint64_t handoff_aside(struct shard *sh, const struct session *s, const struct msg *m);
-/* The session has it, or need not have it any more. */
-void handoff_aside_done(struct shard *sh, const struct session *s, uint64_t number);
 /* Its record is to be deleted. */
 void handoff_forget(struct shard *sh, uint64_t number);
 

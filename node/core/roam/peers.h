@@ -13,10 +13,11 @@ enum { PEERS_MAX = 64 /* other nodes */, PEER_SLOTS = 64 /* sets of routes, see 
 
 struct peers {
     uint64_t slots_live;         /* slots whose routes count: of peers that live */
-    uint64_t slots_away;         /* of the others: what persistent sessions there have subscribed to */
+    uint64_t slots_away;         /* of dead peers: the routes of their local persistent sessions */
     uint64_t unknown;            /* peers of which nobody can say what they subscribe to: perhaps all */
     uint64_t partitions_unknown; /* replicated partitions whose routes are not known; written by the shards */
     uint64_t shards_importing;   /* shards that may have local persistent sessions; written by the shards */
+    uint64_t sessions_merged;    /* by imports; written by the shards */
     uint8_t slot_peer[PEER_SLOTS]; /* the number of the peer that a slot belongs to */
     uint64_t live;                 /* peers that are not dead */
     struct node_id ids[PEERS_MAX]; /* by number; set before the peer lives, for good */
@@ -26,9 +27,9 @@ struct peers {
     uint32_t count;        /* peers that live */
     uint32_t link_changes; /* links that have ended or begun: clients may have been elsewhere unheard */
     uint32_t missed; /* peers of which nothing has been heard since our start, and that may be starting too */
-    uint64_t absent; /* peers without a link: what a session gets here may wait there for the same client */
+    uint64_t absent; /* peers without a link */
     uint32_t is_draining;       /* clients are told to go to another node */
-    uint64_t owed_n[PEERS_MAX]; /* messages that the node owes the peer, see debts.h */
+    uint64_t owed_n[PEERS_MAX]; /* messages that an earlier release has kept for the peer, see old_debts.h */
     uint64_t owed_bytes[PEERS_MAX];
 };
 
@@ -53,20 +54,10 @@ static inline uint64_t peers_of_slots(const struct peers *p, uint64_t slots)
 }
 /* Who is to get a message of QoS 1 or 2 that matches these slots: also peers that are away, and those of
  * which nothing is known. */
-static inline uint64_t peers_owed(const struct peers *p, uint64_t slots)
+static inline uint64_t peers_wanting(const struct peers *p, uint64_t slots)
 {
     uint64_t counted = peers_get(&p->slots_live) | peers_get(&p->slots_away);
     return peers_behind(p, slots & counted) | peers_get(&p->unknown);
-}
-/* The number of a peer that lives, or PEERS_MAX. */
-static inline uint32_t peers_find(const struct peers *p, const struct node_id *id)
-{
-    for (uint64_t live = peers_get(&p->live); live; live &= live - 1) {
-        uint32_t n = (uint32_t)__builtin_ctzll(live);
-        if (node_id_eq(&p->ids[n], id))
-            return n;
-    }
-    return PEERS_MAX;
 }
 static inline uint32_t peers_link_changes(const struct peers *p)
 {
@@ -76,15 +67,11 @@ static inline bool peers_any(const struct peers *p)
 {
     return __atomic_load_n(&p->count, __ATOMIC_RELAXED) != 0;
 }
-static inline bool peers_are_absent(const struct peers *p)
+static inline bool peers_is_linked(const struct peers *p, uint32_t peer)
 {
-    return peers_get(&p->absent) != 0;
+    return (peers_get(&p->live) & ~peers_get(&p->absent)) >> peer & 1;
 }
-static inline bool peers_is_absent(const struct peers *p, const struct node_id *id)
-{
-    uint32_t n = peers_find(p, id);
-    return n == PEERS_MAX || peers_get(&p->absent) >> n & 1;
-}
+
 /* Is there anybody who could have a session, or may be there in a moment? */
 static inline bool peers_may_answer(const struct peers *p)
 {

@@ -3,8 +3,7 @@
 #define COVEY_CORE_ROSTER_H
 
 /* The other members of the cluster as this node remembers them over its own restarts, from the first contact
- * until they are forgotten. Each has a number that stays the same as long: a bit in masks of peers, and the
- * place of what it is owed (debts.h).
+ * until they are forgotten. Each has a number that stays the same as long: a bit in masks of peers.
  *
  * In table META: key: "member/", node id; value: a version byte, the number, flags, be64 epoch, the address,
  * the name. */

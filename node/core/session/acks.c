@@ -3,7 +3,6 @@
 #include "node/core/deliver.h"
 #include "node/core/publish_out.h"
 #include "node/core/retain/retained.h"
-#include "node/core/roam/parcel.h"
 #include "node/core/session/pending.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
@@ -85,8 +84,6 @@ bool on_puback(struct conn *c, const uint8_t *body, uint32_t n)
         return ack_is_late(c, a.packet_id);
     TELL(c->shard, acknowledged, .session = c->session, .slot = slot);
     COUNT(c->shard, MESSAGES_ACKED);
-    if (unlikely(session_has_copies(c->session)) && slot->msg) /* its other session may bring it as well */
-        parcel_got_lately(c->shard, c->session, slot->msg->uid);
     session_acked(c->session, seq);
     return go_on(c);
 }

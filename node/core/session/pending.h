@@ -23,7 +23,7 @@ enum pending_role {
     PENDING_CLIENT,  /* the connection's client */
     PENDING_PROXY,   /* a pending of another shard */
     PENDING_ARRIVAL, /* a publisher on another node, by an entry of a frame */
-    PENDING_HANDOFF, /* a debt to another node, see debts.h */
+    PENDING_HANDOFF, /* a record of handoff.h */
     PENDING_CALL,    /* a function of this shard */
 };
 

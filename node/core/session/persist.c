@@ -175,7 +175,7 @@ bool persist_has_sub(const struct subscription *sub)
     const struct persist *p = session_persist(sub->session);
     bool is_under_way = sub->stored_in == p->batch || (p->in_flight && sub->stored_in == p->batch_sealed);
     bool is_lost = p->lost[sub->stored_in / 64] >> sub->stored_in % 64 & 1;
-    return sub->stored_in && !is_under_way && !is_lost && !sub->session->parcel;
+    return sub->stored_in && !is_under_way && !is_lost;
 }
 
 void persist_sub_end(struct subscription *sub)
@@ -222,11 +222,6 @@ void persist_wait_sealed(struct persist *ps, struct pending *p)
 void persist_await(struct shard *sh, struct pending *p)
 {
     persist_wait(&sh->persist, p);
-}
-
-void persist_await_sealed(struct shard *sh, struct pending *p)
-{
-    persist_wait_sealed(&sh->persist, p);
 }
 
 void session_await_store(struct session *s, struct pending *p)

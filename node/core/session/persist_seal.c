@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/retain/retained.h"
 #include "node/core/roam/handoff.h"
-#include "node/core/roam/parcel.h"
 #include "node/core/session/pending.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/queue_disk.h"
@@ -95,7 +94,6 @@ static void seal(struct shard *sh, struct store_batch *b)
 {
     struct persist *p = &sh->persist;
     seal_begin(p, b);
-    got_seal(&sh->parcels.got, b, &p->keep_sealed);
     handoffs_seal(sh);
     seal_end(p);
     p->retained_sealed = sh->node->retained_given[sh->number];
@@ -215,7 +213,6 @@ static void batch_end(struct shard *sh, enum err result)
     sessions_on_stored(p, result);
     handoffs_on_stored(sh, result == OK);
     waiting_on_stored(sh, p, result);
-    parcels_on_stored(sh, result == OK);
     retained_on_stored(sh, p->retained_sealed, result);
 }
 
@@ -224,8 +221,6 @@ static void batch_end(struct shard *sh, enum err result)
 void shard_on_stored(struct shard *sh, enum err result)
 {
     struct store_batch since;
-    if (result != OK || sh->persist.has_failed)
-        __atomic_store_n(&sh->node->no_room_ms, sh->now_ms, __ATOMIC_RELAXED);
     if (result == OK && sh->persist.has_failed)
         on_recovery(sh);
     if (result != OK)

@@ -202,7 +202,7 @@ bool session_will_is_due(const struct session *s)
 
 bool session_is_over(const struct session *s)
 {
-    return !s->conn && !s->awaits_edge && !session_is_leaving(s) &&
+    return !s->conn && !s->awaits_edge &&
            (!session_is_persistent(s) || s->shard->wall_ms >= session_end_ms(s));
 }
 
@@ -211,8 +211,6 @@ void session_timer_start(struct session *s)
     struct shard *sh = s->shard;
     uint64_t wall = UINT64_MAX;
     wheel_stop(&s->timer);
-    if (session_is_leaving(s))
-        return;
     if (s->awaits_edge) {
         wheel_set(&sh->session_wheel, &s->timer, sh->now_ms + TUNNEL_GRACE_MS);
         return;

@@ -19,7 +19,6 @@ struct gate_ident;
 struct mount;
 struct session_usage;
 struct shard;
-struct parcel;
 
 struct will {
     struct msg *msg;
@@ -30,10 +29,9 @@ struct will {
 struct session {
     struct conn *conn; /* NULL: offline */
     struct shard *shard;
-    struct sendq *q;       /* made when first needed */
-    struct pidset *rx2;    /* likewise */
-    struct parcel *parcel; /* it is on its way to another node, or from one; NULL: it is not */
-    struct will *will;     /* published unless the client says goodbye [MQTT-3.1.2-8] */
+    struct sendq *q;    /* made when first needed */
+    struct pidset *rx2; /* likewise */
+    struct will *will;  /* published unless the client says goodbye [MQTT-3.1.2-8] */
     struct subscription **subs;
     char *username;              /* NULL: none */
     char *cert_name;             /* of the owner's certificate; NULL: none, see owner.h */
@@ -68,13 +66,9 @@ struct session {
     uint8_t is_sealed : 1;        /* in the batch under way */
     uint8_t is_recorded : 1;      /* its session record is, or will be, in the store */
     uint8_t is_will_recorded : 1; /* likewise, for its will alone, see persist_will() */
-    uint8_t is_leaving : 1;       /* handed to another node, see parcel.h */
     uint8_t will_granted : 1;     /* no rule fits the will, the authorization server has allowed it */
     uint8_t has_granted : 1;      /* likewise one of its subscriptions, or it had one */
     uint8_t is_unheard : 1;       /* its client was never told of it */
-    uint8_t may_be_split : 1;     /* a node was away when its client came: it may have another one there */
-    uint8_t has_address : 1;      /* the node that it came from may still send on what comes here as well */
-    uint8_t is_outdated : 1; /* the cluster knows of a newer one: its client is to be told of a new one */
     char id[];
 };
 
@@ -118,18 +112,6 @@ static inline uint32_t session_window_max(const struct session *s)
     return 2u * s->inflight_max + 64;
 }
 
-/* It is being handed to another node. */
-static inline bool session_is_leaving(const struct session *s)
-{
-    return s->is_leaving;
-}
-
-/* Another node may have a session of its client, or what is left of one: a message may come by both ways. */
-static inline bool session_has_copies(const struct session *s)
-{
-    return s->may_be_split || s->has_address || s->parcel;
-}
-
 /* By client id; NULL when there is none. A shard may have a local and a replicated session of one id. */
 struct session *session_find(struct shard *sh, struct bytes id); /* the local one */
 struct session *session_find_in(struct shard *sh, const struct partition *p,
@@ -168,6 +150,9 @@ void subscription_grant(struct subscription *sub, bool is_granted);
 struct bytes session_topic(const struct session *s, struct bytes topic);
 struct bytes session_filter(const struct session *s, struct bytes filter);
 
+/* The client is told of a new session, and so knows no packet id of this one. QoS 2 messages that it may have
+ * got are dropped. */
+void session_begin_anew(struct session *s);
 /* The connection takes the session (resumed or new), or leaves it. */
 void session_attach(struct session *s, struct conn *c);
 void session_detach(struct session *s, const struct conn *c);

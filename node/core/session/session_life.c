@@ -3,7 +3,6 @@
 #include "node/core/conn.h"
 #include "node/core/deliver.h"
 #include "node/core/roam/claim_tell.h"
-#include "node/core/roam/parcel.h"
 #include "node/core/session/pending.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
@@ -29,7 +28,6 @@ void session_free(struct session *s)
         ring_drop_pendings(&s->q->tail);
     }
     list_del(&s->dirty_link);
-    parcel_free(s->parcel);
     wheel_stop(&s->timer);
     sendq_free(s->q);
     pidset_free(s->rx2);
@@ -72,7 +70,6 @@ static void end_note(struct session *s, uint32_t lost)
 /* Takes the session's subscriptions and records away. Returns how many messages it had yet to send. */
 static uint32_t session_clear(struct session *s)
 {
-    struct shard *sh = s->shard;
     uint32_t lost = 0;
     wave_subs_end(s);
     if (s->q) {
@@ -85,10 +82,8 @@ static uint32_t session_clear(struct session *s)
     }
     if (s->is_will_recorded)
         persist_will_end(s);
-    if (s->parcel || (sh->parcels.imports_here.n && !s->partition))
-        parcel_session_ends(sh, s);
     persist_forget(s);
-    if (!s->is_outdated && !s->partition) /* else who has it has told the arbiter, or will */
+    if (!s->partition)
         claim_tell_unheld(s);
     return lost;
 }
@@ -132,6 +127,24 @@ static void sendq_rewind(struct sendq *q)
     }
     q->sent = sendq_low(q);
     q->inflight = 0;
+}
+
+void session_begin_anew(struct session *s)
+{
+    struct sendq *q = s->q;
+    s->is_unheard = false;
+    pidset_free(s->rx2);
+    s->rx2 = NULL;
+    for (uint64_t seq = q ? sendq_low(q) : 0; q && seq < q->win.end; seq++) {
+        struct slot *slot = sendq_find(q, seq);
+        if (!slot || slot->qos != 2 || slot->state == SLOT_READY || slot->state == SLOT_DONE)
+            continue;
+        struct pending *waits = slot->pending;
+        slot->pending = NULL;
+        sendq_done(q, seq);
+        pending_release(s->shard, waits, RC_SUCCESS);
+    }
+    persist_touch(s);
 }
 
 void session_link(struct session *s, struct conn *c)

@@ -65,9 +65,9 @@ static void load_state(struct loader *l, struct session *s)
     l->damaged += e != ERR_NOTFOUND || s->q; /* messages without a state: the state's key is damaged */
 }
 
-/* Whether it was offline, and since when. One that was online counts from now, and so does one that was
- * leaving: what other nodes have kept for it is to reach its new home. A record without a stamp may name the
- * time before its client's last connection, and rather too long than too short is kept what was promised. */
+/* Whether it was offline, and since when. One that was online counts from now. A record without a stamp may
+ * name the time before its client's last connection, and rather too long than too short is kept what was
+ * promised. */
 static void load_times(struct session *s, const struct record_session *r)
 {
     bool was_offline = r->stamp && r->offline_since_ms;

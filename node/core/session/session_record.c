@@ -18,9 +18,8 @@ struct record_session session_record(const struct session *s)
         .expiry_s = s->expiry_s,
         .version = s->version,
         .created_ms = s->created_ms + session_time_offset(s),
-        .offline_since_ms = s->conn || s->awaits_edge || session_is_leaving(s) || !s->since_ms
-                                ? 0
-                                : s->since_ms + session_time_offset(s),
+        .offline_since_ms =
+            s->conn || s->awaits_edge || !s->since_ms ? 0 : s->since_ms + session_time_offset(s),
         .will = s->will ? s->will->msg : NULL,
         .will_delay_s = s->will ? s->will->delay_s : 0,
         .mountpoint = mount_prefix(s->mount),

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/publication.h"
-#include "node/kit/uidmax.h"
 #include "node/plugins/hooks/plugins_i.h"
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"

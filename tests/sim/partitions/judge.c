@@ -145,9 +145,9 @@ const char *judge_missing(void)
             return text;
         }
     }
-    if (leaders_rows(STORE_HANDOFF))
+    if (world_rows(run.world, STORE_HANDOFF))
         return "an outbox has a row";
-    if (run.stage == STAGE_IMPORTING || leaders_rows(STORE_PARCELS))
+    if (run.stage == STAGE_IMPORTING || world_rows(run.world, STORE_PARCELS))
         return "an import has not ended";
-    return leaders_rows(STORE_QUEUE) ? "a queue has a row" : NULL;
+    return world_rows(run.world, STORE_QUEUE) ? "a queue has a row" : NULL;
 }

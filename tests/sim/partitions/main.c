@@ -112,7 +112,7 @@ static void faults_step(void)
     if (run.is_ending)
         return;
     if (!world_random(w, run.stage == STAGE_IMPORTING ? 15 : 150))
-        leaders_depose((uint32_t)world_random(w, PARTITIONS));
+        world_depose(w, (uint32_t)world_random(w, WORLD_PARTITIONS));
     /* A fault begins when all nodes have been linked for a while, so that short ones do not add up. */
     if (trouble.until_ms || !world_is_linked(w))
         trouble.next_ms = w->now_ms + 500 + world_random(w, 1500);
@@ -139,7 +139,6 @@ static void step(void)
     if (trouble.until_ms || !world_is_linked(run.world))
         run.troubled_ms = run.world->now_ms;
     world_step(run.world);
-    leaders_step();
     clients_step();
 }
 
@@ -170,7 +169,7 @@ static void local_run(void)
     world_trace(w, "the partitions are FOUNDED");
     run.stage = STAGE_IMPORTING;
     judge_on_founding();
-    leaders_tell_stage();
+    world_set_founded(w, true);
     trouble.next_ms = w->now_ms + world_random(w, 400);
 }
 
@@ -185,14 +184,13 @@ static void seed_run(uint64_t seed, bool has_imports, bool is_tracing)
                        .has_imports = has_imports,
                        .stage = has_imports ? STAGE_LOCAL : STAGE_REPLICATED};
     memset(&trouble, 0, sizeof trouble);
-    run.world =
-        world_new_replicated(seed, seed / 4 % 4 ? 3 : 5, 1 + (uint32_t)(seed / 16 % 3), leaders_init());
+    run.world = world_new(seed, seed / 4 % 4 ? 3 : 5, 1 + (uint32_t)(seed / 16 % 3));
     if (is_tracing)
         world_trace_live(run.world);
     judge_init();
     clients_init();
     if (has_imports)
-        leaders_tell_stage();
+        world_set_founded(run.world, false);
     settle();
     clients_start_publishing();
     if (has_imports)
@@ -202,8 +200,8 @@ static void seed_run(uint64_t seed, bool has_imports, bool is_tracing)
     run.is_ending = true;
     settle();
     clients_fini();
+    run.totals.leaders += world_elections(run.world);
     world_free(run.world);
-    leaders_fini();
 }
 
 static bool number_read(const char *text, uint64_t *out)

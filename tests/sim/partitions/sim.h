@@ -9,7 +9,7 @@
 #include "proto/base/check.h"
 #include "tests/sim/world_i.h"
 
-enum { PARTITIONS = 4, TOPICS = 3, CLIENTS = 12, MESSAGES_MAX = 20000, CONNECTIONS_MAX = 4000, WINDOW = 6 };
+enum { TOPICS = 3, CLIENTS = 12, MESSAGES_MAX = 20000, CONNECTIONS_MAX = 4000, WINDOW = 6 };
 
 /* Each kind of run has the faults of the kinds before it. */
 enum faults { FAULTS_LEADERS, FAULTS_LINKS, FAULTS_NODES, FAULTS_OUTAGES, FAULT_KINDS };
@@ -35,18 +35,6 @@ extern struct run run;
 
 /* Prints the seed, the text and the end of the trace, and ends the program. */
 _Noreturn void finding(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
-
-/* ---- leaders.c ---- */
-
-const struct partition_conf *leaders_init(void);
-void leaders_fini(void);
-void leaders_step(void);
-/* The partition's leader, if it has one, loses the lead. It may not hear of that for a while. */
-void leaders_depose(uint32_t partition);
-/* Tells all nodes whether there are partitions, as run.stage has it. */
-void leaders_tell_stage(void);
-/* The rows of a table that all partitions have committed. */
-uint64_t leaders_rows(enum store_table table);
 
 /* ---- clients.c ---- */
 

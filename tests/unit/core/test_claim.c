@@ -7,13 +7,16 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#include "tests/unit/core/pair.h"
+#include "tests/unit/core/cluster_member.h"
+
+#include "node/core/roam/claim.h"
+#include "node/core/roam/claim_tell.h"
 
 /* Stamps that are told of the client, oldest first; how many. */
-static unsigned told_take(struct pair *p, uint32_t at, uint64_t *stamps, bool *held, unsigned max)
+static unsigned stamps_take(struct broker *b, uint64_t *stamps, bool *held, unsigned max)
 {
     unsigned n = 0;
-    struct mailbag *bag = shard_outbox_take(p->b[at]->sh, MAIL_TO_CLUSTER);
+    struct mailbag *bag = shard_outbox_take(b->sh, MAIL_TO_CLUSTER);
     for (uint32_t i = 0; bag && i < bag->n; i++) {
         const struct mail *m = &bag->items[i];
         if (m->kind != MAIL_HELD && m->kind != MAIL_UNHELD)
@@ -27,33 +30,29 @@ static unsigned told_take(struct pair *p, uint32_t at, uint64_t *stamps, bool *h
     return n;
 }
 
-static void clock_back(struct pair *p, uint32_t at, uint64_t ms)
-{
-    p->b[at]->wall_ms -= ms;
-    broker_clock_set(p->b[at]);
-}
-
 /* The end of the old session has the stamp of another node's clock, or of one that was set back since. The
  * new one's has to be newer: an arbiter may hear of both at once. */
 static void a_clean_start_is_newer_than_what_it_ends(void **state)
 {
     (void)state;
-    struct pair *p = pair_new();
+    struct broker *b = member_new(1);
     struct client a;
     struct connect_how how = keeper5;
     uint64_t stamps[4];
     bool held[4];
-    pair_subscribed(p, H, &a, &keeper5);
-    told_take(p, H, stamps, held, 4);
+    open_subscribed(b, &a, &keeper5);
+    node_peers(b->node)->live = node_peers(b->node)->count = 1;
+    stamps_take(b, stamps, held, 4);
     client_lose(&a);
-    clock_back(p, H, 3600000);
+    b->wall_ms -= 3600000;
+    broker_clock_set(b);
     how.clean = true;
-    client_open(p->b[H], &a, &how);
-    assert_int_equal(told_take(p, H, stamps, held, 4), 2);
+    client_open(b, &a, &how);
+    assert_int_equal(stamps_take(b, stamps, held, 4), 2);
     assert_true(!held[0] && held[1]);
     assert_true(stamps[1] > stamps[0]);
     client_lose(&a);
-    pair_free(p);
+    broker_free(b);
 }
 
 int main(void)

@@ -9,10 +9,10 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#include "tests/unit/core/pair_texts.h"
+#include "tests/unit/core/broker.h"
 
 /* From a publisher that is gone afterwards; each message in a commit of its own. */
-static void publish_stored(struct broker *b, uint8_t flags, unsigned n)
+static void publish_stored(struct broker *b, uint8_t flags, uint16_t n)
 {
     struct client s;
     open_sender(b, &s, &sender5);
@@ -121,46 +121,12 @@ static void resumed_without_an_expiry(void **state)
     broker_free(b);
 }
 
-/* A commit fails, and what it had is written once more together with what has come since. That stays when the
- * first part is over. */
-static void written_once_more_with_others(void **state)
-{
-    (void)state;
-    struct pair *p = pair_queued(2);
-    struct client a;
-    store_mem_fail_next(p->b[A]->store, ERR_NOSPC, 1);
-    pair_release(p, H, bytes_str("keeper"), false);
-    pair_run(p);
-    pair_arrive(p, H, 3, 2, "3");
-    pair_wait(p, 1100);
-    pair_open(p, A, &a, &keeper5);
-    expect_connack(&a, SESSION_PRESENT);
-    client_ack(&a, 0x50, expect_publish(&a, QOS2, "t", "1"));
-    client_ack(&a, 0x50, expect_publish(&a, QOS2, "t", "2"));
-    expect_publish(&a, QOS2, "t", "3");
-    pair_run(p);
-    expect_ack(&a, PUBREL, 1, 0);
-    expect_ack(&a, PUBREL, 2, 0);
-    client_ack(&a, 0x70, 1);
-    client_ack(&a, 0x70, 2);
-    pair_run(p);
-    client_lose(&a);
-    pair_run(p);
-    pair_power_cycle(p, A);
-    pair_open(p, A, &a, &keeper5);
-    expect_connack(&a, SESSION_PRESENT);
-    expect_texts_of(&a, "3");
-    client_lose(&a);
-    pair_free(p);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(acknowledged_out_of_turn),
         cmocka_unit_test(released_before_a_restart),
         cmocka_unit_test(resumed_without_an_expiry),
-        cmocka_unit_test(written_once_more_with_others),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,7 +7,10 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#include "tests/unit/core/pair.h"
+#include "tests/unit/core/broker.h"
+
+#include "node/core/session/session.h"
+#include "node/core/shard_i.h"
 
 #include "node/core/session/persist.h"
 #include "node/rights/identity.h"
@@ -213,29 +216,6 @@ static void a_mountpoint_of_another_user_is_refused(void **state)
     broker_free(b);
 }
 
-/* Whose it is goes with it: somebody without the certificate is refused where it comes to. */
-static void its_owner_moves(void **state)
-{
-    (void)state;
-    struct pair *p = pair_new();
-    const struct connect_how keeper_v5 = {.id = "keeper", .version = V5, .expiry_s = 100};
-    uint8_t present = 9, code = 9;
-    struct client a;
-    pair_subscribed(p, H, &a, &keeper_v5);
-    struct session *s = session_find(p->b[H]->sh, bytes_str("keeper"));
-    s->owner_proof = OWNER_CERT;
-    s->cert_name = strdup("alice");
-    persist_session(s);
-    pair_run(p);
-    client_lose(&a);
-    pair_open(p, A, &a, &keeper_v5);
-    struct cursor body = expect_packet(&a, 2, NULL);
-    assert_true(cursor_u8(&body, &present) && cursor_u8(&body, &code));
-    assert_int_equal(code, 0x85);
-    client_lose(&a);
-    pair_free(p);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -243,7 +223,6 @@ int main(void)
         cmocka_unit_test(an_ended_session_is_nobodys),
         cmocka_unit_test(a_certificate_names_the_owner),
         cmocka_unit_test(a_user_name_counts_where_no_more_is_known),
-        cmocka_unit_test(its_owner_moves),
         cmocka_unit_test(nobody_is_asked_without_authentication),
         cmocka_unit_test(a_mountpoint_of_another_user_is_refused),
     };

@@ -7,7 +7,10 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#include "tests/unit/core/pair.h"
+#include "tests/unit/core/broker.h"
+
+#include "node/core/session/session.h"
+#include "node/core/shard_i.h"
 
 #include "proto/record/record.h"
 
@@ -263,32 +266,6 @@ static void the_claim_is_as_old_as_it_was(void **state)
     broker_free(b);
 }
 
-/* A session that took in another one while its client was connected: when the node is back, the client, which
- * has gone to another node meanwhile, is not called back by a claim of the time of the start. */
-static void the_claim_of_a_merged_session_is_as_old_as_it_was(void **state)
-{
-    (void)state;
-    struct pair *p = pair_new();
-    struct client h, a;
-    pair_subscribed(p, H, &h, &keeper5);
-    client_lose(&h);
-    pair_run(p);
-    p->is_apart = true;
-    pair_open(p, A, &a, &keeper5);
-    expect_connack(&a, SESSION_NEW);
-    p->is_apart = false;
-    pair_release(p, H, bytes_str("keeper"), false);
-    pair_run(p);
-    assert_int_equal(broker_count(p->b[A], C_SESSION_MERGED), 1);
-    uint64_t stamp = stamp_of(p->b[A], "keeper");
-    struct store *committed = store_mem_clone(p->b[A]->store);
-    client_lose(&a);
-    p->b[A]->wall_ms += HOUR_MS;
-    broker_power_cycle(p->b[A], committed);
-    assert_int_equal(stamp_of(p->b[A], "keeper"), stamp);
-    pair_free(p);
-}
-
 /* Other nodes know a session by its number, perhaps for longer than it lives. */
 static void a_number_is_not_used_again(void **state)
 {
@@ -319,7 +296,6 @@ int main(void)
         cmocka_unit_test(the_will_of_a_clean_session_outlives_the_node),
         cmocka_unit_test(a_client_that_is_back_is_mourned_before),
         cmocka_unit_test(the_claim_is_as_old_as_it_was),
-        cmocka_unit_test(the_claim_of_a_merged_session_is_as_old_as_it_was),
         cmocka_unit_test(a_number_is_not_used_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

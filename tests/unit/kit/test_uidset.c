@@ -7,7 +7,6 @@
 #include <cmocka.h>
 
 #include "node/kit/hlc.h"
-#include "node/kit/uidlog.h"
 #include "node/kit/uidset.h"
 
 #include <pthread.h>
@@ -162,73 +161,12 @@ static void no_stamp_is_given_twice(void **state)
     free(s);
 }
 
-static void a_session_s_messages_are_found_among_others(void **state)
-{
-    (void)state;
-    struct uidlog l = {0};
-    uint64_t uids[4];
-    assert_int_equal(uidlog_of(&l, 1, uids, 4), 0);
-    for (uint64_t i = 1; i <= UIDLOG_KEEP; i++)
-        uidlog_add(&l, i % 2, i);
-    uidlog_add(&l, 1, 0);
-    assert_int_equal(uidlog_of(&l, 1, uids, 4), 4);
-    assert_true(uids[0] == UIDLOG_KEEP - 1 && uids[3] == UIDLOG_KEEP - 7);
-    for (uint64_t i = 1; i < UIDLOG_KEEP; i++)
-        uidlog_add(&l, 2, i);
-    assert_int_equal(uidlog_of(&l, 1, uids, 4), 0); /* forgotten, and the last one of session 0 is left */
-    assert_int_equal(uidlog_of(&l, 0, uids, 4), 1);
-    uidlog_fini(&l);
-}
-
-static void it_is_known_who_got_a_message_until_that_is_forgotten(void **state)
-{
-    (void)state;
-    struct uidlog l = {0};
-    assert_false(uidlog_has(&l, 1, 1));
-    for (uint64_t i = 1; i <= 3 * UIDLOG_KEEP + 5; i++) {
-        uidlog_add(&l, i % 5, uid_of(i));
-        if (i % 997)
-            continue;
-        uint64_t kept = i < UIDLOG_KEEP ? i : UIDLOG_KEEP;
-        for (uint64_t back = 0; back < kept; back += 1 + back / 7) {
-            assert_true(uidlog_has(&l, (i - back) % 5, uid_of(i - back)));
-            assert_false(uidlog_has(&l, (i - back + 1) % 5, uid_of(i - back)));
-        }
-        for (uint64_t back = kept; back < i; back += 1 + back / 7)
-            assert_false(uidlog_has(&l, (i - back) % 5, uid_of(i - back)));
-    }
-    uidlog_fini(&l);
-    assert_false(uidlog_has(&l, 1, 1));
-}
-
-/* A session that has handed a message over has it not, until it comes back. */
-static void what_was_handed_over_is_not_had(void **state)
-{
-    (void)state;
-    struct uidlog l = {0};
-    uint64_t uids[4];
-    for (uint64_t i = 1; i <= 3; i++)
-        uidlog_add(&l, 1, i);
-    uidlog_add(&l, 1 | UIDLOG_HANDED, 2);
-    assert_true(uidlog_has(&l, 1, 2) && uidlog_has_handed(&l, 1, 2));
-    assert_false(uidlog_has_handed(&l, 1, 1) || uidlog_has_handed(&l, 2, 2));
-    assert_int_equal(uidlog_of(&l, 1, uids, 4), 2);
-    assert_true(uids[0] == 3 && uids[1] == 1);
-    uidlog_add(&l, 1, 2);
-    assert_false(uidlog_has_handed(&l, 1, 2));
-    assert_int_equal(uidlog_of(&l, 1, uids, 4), 4); /* one of them twice */
-    uidlog_fini(&l);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_last_are_known_and_the_old_forgotten),
         cmocka_unit_test(one_that_comes_again_takes_no_place),
         cmocka_unit_test(zero_is_never_in),
-        cmocka_unit_test(a_session_s_messages_are_found_among_others),
-        cmocka_unit_test(what_was_handed_over_is_not_had),
-        cmocka_unit_test(it_is_known_who_got_a_message_until_that_is_forgotten),
         cmocka_unit_test(stamps_follow_the_clock_and_never_go_back),
         cmocka_unit_test(what_was_seen_comes_before),
         cmocka_unit_test(the_fastest_clock_is_followed),

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A CONNECT that waits for its session goes on when nobody is left who could bring it. */
+/* A CONNECT that waits for its client id goes on when nobody is left who could hold it. */
 #include "node/mesh/claims.h"
 
 #include "proto/base/mem.h"
@@ -16,7 +16,7 @@ enum { TOKEN = 77, CLAIM_MS = 500, ASKED_MS = 100 };
 
 static struct peer peers[2];
 static struct wire *const some_wire = (struct wire *)peers; /* never looked into */
-static unsigned asked;             /* peers that were told to hand over, a bit each */
+static unsigned asked;             /* peers that were told to release the id, a bit each */
 static struct claim_answer answer; /* token 0: the CONNECT waits */
 
 struct peer *peer_find(struct mesh *m, const struct node_id *id)
@@ -40,17 +40,6 @@ void mesh_call(struct mesh *m, uint32_t shard, void (*fn)(struct shard *sh, void
     if (fn == claim_on_answer)
         answer = *(struct claim_answer *)arg;
     drop(arg);
-}
-
-uint64_t peers_known(const struct mesh *m)
-{
-    (void)m;
-    return 3;
-}
-
-uint64_t peers_reached(const struct mesh *m)
-{
-    return (uint64_t)peer_is_reachable(m->peers[0]) | (uint64_t)peer_is_reachable(m->peers[1]) << 1;
 }
 
 uint64_t mesh_stamp(struct mesh *m)
@@ -80,13 +69,12 @@ void ids_send(struct mesh *m, struct peer *p)
     (void)m, (void)p;
 }
 
-void moves_answer(struct mesh *m, const struct rpc_release *r, struct bytes client_id,
-                  enum rpc_parcel_kind kind)
+void released_send(struct mesh *m, const struct node_id *to, const struct rpc_released *r)
 {
-    (void)m, (void)r, (void)client_id, (void)kind;
+    (void)m, (void)to, (void)r;
 }
 
-void moves_release(struct mesh *m, const struct rpc_release *r)
+void releases_ask(struct mesh *m, const struct rpc_release *r)
 {
     (void)m, (void)r;
 }
@@ -108,7 +96,10 @@ static int begin(void **state)
     }
     asked = 0;
     answer = (struct claim_answer){0};
-    ids_claim(m, 0, TOKEN, bytes_str("c"), false);
+    struct claim_order *o = mem_zalloc(sizeof *o + 1);
+    o->token = TOKEN;
+    o->client_id[o->client_id_n++] = 'c';
+    ids_on_order(m, o);
     claim_on_grant(m, &peers[0], TOKEN,
                    &(struct grant){.stamp = 9, .has_holder = true, .holder = peers[1].id});
     return 0;
@@ -129,149 +120,111 @@ static void wait_ms(struct mesh *m, uint64_t ms)
     claims_step(m);
 }
 
-/* Both were to hand over; one has done so, and the other one finds that it has nothing. */
-static void nothing_after_all(void **state)
+static void reply(struct mesh *m, uint32_t peer, struct rpc_released r)
+{
+    r.token = TOKEN;
+    r.client_id = r.client_id.n ? r.client_id : bytes_str("c");
+    claim_on_released(m, &peers[peer], &r);
+}
+
+static const struct rpc_released done = {.kind = RPC_RELEASED_DONE};
+
+static void the_holder_releases_it(void **state)
+{
+    struct mesh *m = *state;
+    assert_int_equal(answer.token, 0);
+    reply(m, 1, done);
+    assert_int_equal(answer.token, TOKEN);
+    assert_int_equal(asked, 0);
+}
+
+static void all_are_asked_when_the_holder_is_silent(void **state)
 {
     struct mesh *m = *state;
     wait_ms(m, ASKED_MS);
     assert_int_equal(asked, 3);
-    claim_on_moving(m, &peers[0], TOKEN);
-    claim_on_moving(m, &peers[1], TOKEN);
-    ids_on_ready(m, TOKEN, &peers[1].id);
+    reply(m, 1, done);
     assert_int_equal(answer.token, 0);
-    claim_on_none(m, &peers[0], TOKEN, 0, false);
+    reply(m, 0, done);
     assert_int_equal(answer.token, TOKEN);
 }
 
-/* It was there, and is at a node that the arbiter does not reach. */
-static void it_has_left(void **state)
+/* The client was at the holder, and is at a node that the arbiter does not reach. */
+static void the_client_has_left_the_holder(void **state)
 {
     struct mesh *m = *state;
-    claim_on_none(m, &peers[1], TOKEN, 0, true);
+    reply(m, 1, (struct rpc_released){.has_left = true});
     assert_int_equal(asked, 3);
     assert_int_equal(answer.token, 0);
-    claim_on_moving(m, &peers[0], TOKEN);
-    ids_on_ready(m, TOKEN, &peers[0].id);
+    reply(m, 0, done);
     assert_int_equal(answer.token, TOKEN);
-    assert_int_equal(answer.elsewhere, 0);
 }
 
-/* The client has connected once more meanwhile, and the session comes for its first CONNECT. */
-static void it_comes_for_the_next_one_too(void **state)
+static void a_broken_link_is_waited_for_until_the_timeout(void **state)
 {
     struct mesh *m = *state;
-    ids_claim(m, 0, TOKEN + 1, bytes_str("other"), false);
-    ids_claim(m, 0, TOKEN + 2, bytes_str("c"), false);
-    claim_on_moving(m, &peers[1], TOKEN + 2);
-    claim_on_moving(m, &peers[1], TOKEN);
-    ids_on_ready(m, TOKEN, &peers[1].id);
-    assert_int_equal(answer.token, TOKEN + 2); /* the newest goes on last */
-    assert_true(claim_is_for(m, TOKEN + 1, bytes_str("other")));
-    assert_false(claim_is_for(m, TOKEN, bytes_str("c")));
-}
-
-/* The holder has begun, and its link breaks. The others are asked, and nobody waits for its return. */
-static void its_link_breaks(void **state)
-{
-    struct mesh *m = *state;
-    claim_on_moving(m, &peers[1], TOKEN);
     peers[1].wire = NULL;
     peers[1].unlinked_ms = m->now_ms;
-    wait_ms(m, CLAIM_MS - 1);
-    assert_int_equal(asked, 0);
-    wait_ms(m, 1);
+    wait_ms(m, ASKED_MS);
     assert_int_equal(asked, 1);
+    reply(m, 0, done);
+    wait_ms(m, CLAIM_MS - ASKED_MS - 1);
     assert_int_equal(answer.token, 0);
-    claim_on_none(m, &peers[0], TOKEN, 0, false);
+    wait_ms(m, 1);
     assert_int_equal(answer.token, TOKEN);
 }
 
-/* Its conversation begins anew, and with it the move: it is told once more. */
-static void it_has_forgotten(void **state)
+static void a_peer_whose_link_is_reset_is_told_again(void **state)
 {
     struct mesh *m = *state;
-    claim_on_moving(m, &peers[1], TOKEN);
+    wait_ms(m, ASKED_MS);
+    asked = 0;
     claims_on_reset(m, &peers[1]);
     wait_ms(m, 1);
-    assert_int_equal(asked, 3);
+    assert_int_equal(asked, 2);
     assert_int_equal(answer.token, 0);
 }
 
-/* The holder has to wait for something itself. Meanwhile the others are asked; one of them has an older
- * session. */
-static void a_promise_is_no_session(void **state)
+static void a_holder_gets_more_time_once(void **state)
 {
     struct mesh *m = *state;
-    claim_on_promise(m, &peers[1], TOKEN);
-    wait_ms(m, ASKED_MS);
-    assert_int_equal(asked, 3);
-    wait_ms(m, CLAIM_MS);
-    assert_int_equal(answer.token, 0);
-    claim_on_moving(m, &peers[0], TOKEN);
-    ids_on_ready(m, TOKEN, &peers[0].id);
-    wait_ms(m, 2 * CLAIM_MS);
-    assert_int_equal(answer.token, 0);
-    claim_on_moving(m, &peers[1], TOKEN);
-    ids_on_ready(m, TOKEN, &peers[1].id);
-    assert_int_equal(answer.token, TOKEN);
-}
-
-static void a_promise_that_is_not_kept(void **state)
-{
-    struct mesh *m = *state;
-    claim_on_promise(m, &peers[1], TOKEN);
+    reply(m, 1, (struct rpc_released){.kind = RPC_RELEASED_WAIT});
     wait_ms(m, 2400);
-    claim_on_promise(m, &peers[1], TOKEN);
+    reply(m, 1, (struct rpc_released){.kind = RPC_RELEASED_WAIT});
     assert_int_equal(answer.token, 0);
     wait_ms(m, 200);
     assert_int_equal(answer.token, TOKEN);
-    assert_true(answer.may_be_split);
-}
-
-/* It may be back by the time that the CONNECT goes on. */
-static void a_member_that_was_away_may_have_a_session(void **state)
-{
-    struct mesh *m = *state;
-    peers[1].wire = NULL;
-    wait_ms(m, ASKED_MS);
-    claim_on_none(m, &peers[0], TOKEN, 0, false);
-    assert_int_equal(answer.token, TOKEN);
-    assert_true(answer.may_be_split);
 }
 
 /* The arbiter was asked again, when its link had broken, and by then takes this node for the holder. */
-static void a_second_answer_denies_nothing(void **state)
+static void a_second_grant_ends_no_wait(void **state)
 {
     struct mesh *m = *state;
     claim_on_grant(m, &peers[0], TOKEN, &(struct grant){.stamp = 9, .knows = 2});
     assert_int_equal(answer.token, 0);
-    claim_on_moving(m, &peers[1], TOKEN);
-    ids_on_ready(m, TOKEN, &peers[1].id);
+    reply(m, 1, done);
     assert_int_equal(answer.token, TOKEN);
 }
 
 /* Tokens of different nodes, and of one before and after a start, are alike. */
-static void a_token_is_one_clients(void **state)
+static void an_answer_about_another_client_is_ignored(void **state)
 {
     struct mesh *m = *state;
-    assert_true(claim_is_for(m, TOKEN, bytes_str("c")));
-    assert_false(claim_is_for(m, TOKEN, bytes_str("d")));
-    assert_false(claim_is_for(m, 0, bytes_str("c")));
+    reply(m, 1, (struct rpc_released){.client_id = bytes_str("d")});
+    assert_int_equal(answer.token, 0);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(nothing_after_all, begin, end),
-        cmocka_unit_test_setup_teardown(it_has_left, begin, end),
-        cmocka_unit_test_setup_teardown(it_comes_for_the_next_one_too, begin, end),
-        cmocka_unit_test_setup_teardown(its_link_breaks, begin, end),
-        cmocka_unit_test_setup_teardown(it_has_forgotten, begin, end),
-        cmocka_unit_test_setup_teardown(a_promise_is_no_session, begin, end),
-        cmocka_unit_test_setup_teardown(a_promise_that_is_not_kept, begin, end),
-        cmocka_unit_test_setup_teardown(a_member_that_was_away_may_have_a_session, begin, end),
-        cmocka_unit_test_setup_teardown(a_second_answer_denies_nothing, begin, end),
-        cmocka_unit_test_setup_teardown(a_token_is_one_clients, begin, end),
+        cmocka_unit_test_setup_teardown(the_holder_releases_it, begin, end),
+        cmocka_unit_test_setup_teardown(all_are_asked_when_the_holder_is_silent, begin, end),
+        cmocka_unit_test_setup_teardown(the_client_has_left_the_holder, begin, end),
+        cmocka_unit_test_setup_teardown(a_broken_link_is_waited_for_until_the_timeout, begin, end),
+        cmocka_unit_test_setup_teardown(a_peer_whose_link_is_reset_is_told_again, begin, end),
+        cmocka_unit_test_setup_teardown(a_holder_gets_more_time_once, begin, end),
+        cmocka_unit_test_setup_teardown(a_second_grant_ends_no_wait, begin, end),
+        cmocka_unit_test_setup_teardown(an_answer_about_another_client_is_ignored, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -155,7 +155,7 @@ static struct publish_entry entry_of(uint32_t bits)
     e.retain = bits & 128;
     e.wants_answer = e.qos && bits & 256;
     e.once = bits & 512;
-    e.made_ms = bits & 1024 ? 0x8000000000000001 : 0;
+    e.id_age = bits & 1024 ? 0x80000001 : 0;
     return e;
 }
 
@@ -166,7 +166,7 @@ static void expect_entry(const struct publish_entry *a, const struct publish_ent
                 bytes_eq(a->filter, b->filter));
     assert_true(a->uid == b->uid && a->expiry_s == b->expiry_s && a->qos == b->qos &&
                 a->retain == b->retain && a->has_expiry == b->has_expiry &&
-                a->wants_answer == b->wants_answer && a->once == b->once && a->made_ms == b->made_ms);
+                a->wants_answer == b->wants_answer && a->once == b->once && a->id_age == b->id_age);
 }
 
 static void entries_round_and_every_cut(void **state)

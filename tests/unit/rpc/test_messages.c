@@ -49,7 +49,7 @@ static struct bytes exact_of(struct bytes b)
 typedef bool reader(void *out, struct bytes body, struct rpc_arena *a);
 union any {
     struct rpc_hello hello;
-    struct rpc_parcel parcel;
+    struct rpc_released released;
     struct rpc_retained retained;
     uint8_t room[512];
 };
@@ -62,14 +62,11 @@ union any {
 READER(hello)
 READER(resume)
 READER(results)
-READER(settled)
 READER(claim)
 READER(grant)
 READER(release)
 READER(hold)
-READER(parcel)
-READER(parcel_ref)
-READER(adopt)
+READER(released)
 READER(mark)
 READER(retained)
 READER(retained_bucket)
@@ -210,19 +207,6 @@ static void results_round(void **state)
     assert_true(rpc_results_read(&out, whole(c), c->arena) && out.n == 0);
 }
 
-static void settled_round(void **state)
-{
-    struct codec *c = *state;
-    uint64_t uids[] = {1, UINT64_MAX, 3};
-    struct rpc_settled m = {uids, 3}, out;
-    rpc_settled_put(&c->buf, &m);
-    assert_true(rpc_settled_read(&out, whole(c), c->arena));
-    assert_int_equal(out.n, 3);
-    assert_memory_equal(out.uids, uids, sizeof uids);
-    assert_int_equal(cut_everywhere(c, settled_any),
-                     c->buf.n - 1); /* only nothing at all is a message, too */
-}
-
 /* ---- client ids ----------------------------------------------------------------------------------- */
 
 static void claim_grant_release_round(void **state)
@@ -267,11 +251,9 @@ static void client_ids_have_bounds(void **state)
         struct bytes text = bytes_of(big, sizes[i]);
         struct rpc_claim claim = {.client_id = text};
         struct rpc_release release = {.client_id = text, .to = id};
-        struct rpc_adopt adopt = {text};
-        struct rpc_parcel_ref ref = {.number = 3, .client_id = text};
         struct rpc_hold_item item = {text, 1, false};
         struct rpc_hold hold = {&item, 1, 0};
-        struct rpc_parcel parcel = {.kind = RPC_PARCEL_END, .client_id = text};
+        struct rpc_released released = {.client_id = text};
 #define CHECK_BOUND(name, value)                                                    \
     do {                                                                            \
         rpc_buf_reset(&c->buf);                                                     \
@@ -280,11 +262,8 @@ static void client_ids_have_bounds(void **state)
     } while (0)
         CHECK_BOUND(claim, claim);
         CHECK_BOUND(release, release);
-        CHECK_BOUND(adopt, adopt);
         CHECK_BOUND(hold, hold);
-        CHECK_BOUND(parcel, parcel);
-        is_good |= i == 0; /* without one it is a question */
-        CHECK_BOUND(parcel_ref, ref);
+        CHECK_BOUND(released, released);
     }
 }
 
@@ -304,52 +283,22 @@ static void hold_round(void **state)
     assert_true(cut_everywhere(c, hold_any) > 0);
 }
 
-/* ---- sessions that move --------------------------------------------------------------------------- */
-
-static void parcel_round(void **state)
+static void released_round(void **state)
 {
     struct codec *c = *state;
-    struct bytes subs[] = {bytes_str("sub"), bytes_str(""), bytes_str("third")},
-                 messages[] = {bytes_str("m")};
-    struct rpc_parcel m = {.number = 1,
-                           .token = 2,
-                           .kind = RPC_PARCEL_BEGIN,
-                           .client_id = bytes_str("client"),
-                           .session = bytes_str("session"),
-                           .state = bytes_str("state"),
-                           .subs = subs,
-                           .subs_n = 3,
-                           .messages = messages,
-                           .messages_n = 1},
-                      out;
-    rpc_parcel_put(&c->buf, &m);
-    assert_true(rpc_parcel_read(&out, whole(c), c->arena));
-    assert_true(out.number == 1 && out.token == 2 && out.kind == RPC_PARCEL_BEGIN &&
-                bytes_eq(out.client_id, m.client_id) && bytes_eq(out.session, m.session) &&
-                bytes_eq(out.state, m.state));
-    assert_int_equal(out.subs_n, 3);
-    for (int i = 0; i < 3; i++)
-        assert_true(bytes_eq(out.subs[i], subs[i]));
-    assert_true(out.messages_n == 1 && bytes_eq(out.messages[0], messages[0]));
-    assert_true(cut_everywhere(c, parcel_any) > 0);
-    m.kind = RPC_PARCEL_KINDS;
-    rpc_buf_reset(&c->buf);
-    rpc_parcel_put(&c->buf, &m);
-    assert_false(rpc_parcel_read(&out, whole(c), c->arena));
-    struct bytes nodes[] = {node_id_bytes(&id), node_id_bytes(&id)};
-    struct rpc_parcel_ref ref = {7, bytes_str("client"), nodes, 2, 9}, ref_out;
-    rpc_buf_reset(&c->buf);
-    rpc_parcel_ref_put(&c->buf, &ref);
-    assert_true(rpc_parcel_ref_read(&ref_out, whole(c), c->arena));
-    assert_true(ref_out.turned_n == 2 && bytes_eq(ref_out.turned[1], nodes[1]));
-    assert_true(ref_out.number == 7 && ref_out.claim == 9 && bytes_eq(ref_out.client_id, ref.client_id));
-    assert_true(cut_everywhere(c, parcel_ref_any) > 0);
-    struct rpc_adopt adopt = {bytes_str("client")}, adopt_out;
-    rpc_buf_reset(&c->buf);
-    rpc_adopt_put(&c->buf, &adopt);
-    assert_true(rpc_adopt_read(&adopt_out, whole(c), c->arena) &&
-                bytes_eq(adopt.client_id, adopt_out.client_id));
-    assert_int_equal(cut_everywhere(c, adopt_any), c->buf.n);
+    struct rpc_released m = {.number = 1,
+                             .token = 2,
+                             .stamp = 3,
+                             .kind = RPC_RELEASED_WAIT,
+                             .client_id = bytes_str("client"),
+                             .has_left = true,
+                             .is_refused = true},
+                        out;
+    rpc_released_put(&c->buf, &m);
+    assert_true(rpc_released_read(&out, whole(c), c->arena));
+    assert_true(out.number == 1 && out.token == 2 && out.stamp == 3 && out.kind == RPC_RELEASED_WAIT &&
+                bytes_eq(out.client_id, m.client_id) && out.has_left && out.is_refused);
+    assert_true(cut_everywhere(c, released_any) > 0);
 }
 
 /* ---- retained messages ---------------------------------------------------------------------------- */
@@ -475,11 +424,10 @@ int main(void)
         TEST(hello_out_of_bounds),
         TEST(resume_and_mark_round),
         TEST(results_round),
-        TEST(settled_round),
         TEST(claim_grant_release_round),
         TEST(client_ids_have_bounds),
         TEST(hold_round),
-        TEST(parcel_round),
+        TEST(released_round),
         TEST(retained_round),
         TEST(digests_and_wants_round),
         TEST(a_message_takes_no_more_than_a_multiple_of_its_size),

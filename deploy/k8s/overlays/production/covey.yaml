@@ -41,6 +41,8 @@ cluster:
   dns:
     record_type: a
   secret_file: /run/covey-cluster/secret
+  expect: 3
+  without_majority: refuse
 
 dashboard:
   listeners:

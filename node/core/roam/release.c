@@ -1,0 +1,112 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/core/roam/release.h"
+
+#include "node/core/conn_i.h"
+#include "node/core/partition/stream_out.h"
+#include "node/core/roam/claim_tell.h"
+#include "node/core/session/persist.h"
+#include "node/core/session/session.h"
+#include "node/core/session/will.h"
+#include "node/core/shard_i.h"
+
+#include <stdlib.h>
+
+enum { WILL_WAIT_MS = 250 /* less than a claim waits by default */ };
+
+static void answer(struct shard *sh, struct release *r)
+{
+    shard_mesh_call(sh, r->done, free, r);
+}
+
+static void wait_for_streams(struct shard *sh, void *arg)
+{
+    struct release *r = arg;
+    r->since_ms = sh->now_ms;
+    list_push(&sh->releases, &r->link);
+}
+
+static bool is_through(const struct shard *sh, const struct release *r)
+{
+    if (!sh->partitions || sh->now_ms >= r->since_ms + WILL_WAIT_MS)
+        return true;
+    for (uint32_t i = 0; i < PARTITIONS_MAX; i++)
+        if (source_has_older(&sh->partitions->local, i, r->since_ms))
+            return false;
+    return true;
+}
+
+void releases_step(struct shard *sh)
+{
+    list_each_safe (l, &sh->releases) {
+        struct release *r = container_of(l, struct release, link);
+        if (!is_through(sh, r))
+            return;
+        list_del(l);
+        answer(sh, r);
+    }
+}
+
+void releases_fini(struct shard *sh)
+{
+    list_each_safe (l, &sh->releases)
+        free(container_of(l, struct release, link));
+}
+
+/* A claimant that has waited for a while asks again. */
+static bool is_repeated(const struct shard *sh, const struct release *r)
+{
+    list_each (l, &sh->releases)
+        if (bytes_eq(release_id(container_of(l, struct release, link)), release_id(r)))
+            return true;
+    return false;
+}
+
+/* The claim is older than the session's. A CONNECT that waits is newer whatever the clocks say: its node
+ * claims the id again, or gets it at once if it cannot do that. */
+static bool is_outdated(const struct session *s, const struct release *r)
+{
+    return r->stamp && r->stamp < s->stamp && (!r->token || r->claims_again);
+}
+
+/* Returns s, or NULL if the session has ended with its connection. */
+static struct session *disconnect(struct session *s, struct release *r)
+{
+    struct shard *sh = s->shard;
+    r->had_connection = true;
+    COUNT(sh, SESSION_TAKENOVER);
+    conn_close(s->conn, RC_SESSION_TAKEN_OVER, "Another connection uses this Client Identifier",
+               CONN_END_TAKEN_OVER); /* [MQTT-3.1.4-3] */
+    return session_find(sh, release_id(r));
+}
+
+void release_run(struct shard *sh, void *release)
+{
+    struct release *r = release;
+    struct session *s = session_find(sh, release_id(r));
+    if (s && is_outdated(s, r)) {
+        r->newer_stamp = s->stamp;
+        if (!r->token)
+            claim_tell_again(s);
+        answer(sh, r);
+        return;
+    }
+    const bool had_will = s && s->will;
+    if (s && s->conn)
+        s = disconnect(s, r);
+    if (s && (r->clean_start || !session_is_persistent(s))) {
+        const bool is_recorded = s->is_recorded;
+        COUNT(sh, SESSION_DISCARDED);
+        session_end(s);
+        if (is_recorded) {
+            persist_call(sh, wait_for_streams, NULL, r);
+            return;
+        }
+    } else if (s && s->will) { /* its delay is still running [MQTT-3.1.3-9] */
+        will_drop(s);
+        persist_session(s);
+    }
+    if (had_will || is_repeated(sh, r))
+        wait_for_streams(sh, r);
+    else
+        answer(sh, r);
+}

@@ -1,0 +1,6 @@
+if(TARGET cluster_raft)
+  covey_library(NAME node_replication_io SOURCES leads.c replication.c
+    DEPS node_replication node_io cluster_raft_io LIBS PkgConfig::EVENT PkgConfig::SODIUM)
+else()
+  covey_library(NAME node_replication_io SOURCES replication_none.c DEPS node_io)
+endif()

@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/replication/io/leads.h"
+
+#include "cluster/raft/rows_view.h"
+#include "node/io/io.h"
+#include "node/mail/latch.h"
+#include "proto/base/mem.h"
+
+#include <stdlib.h>
+
+enum { ENTRY_BYTES_MAX = MULTIRAFT_BATCH_BYTES_MAX / 2 };
+_Static_assert(PARTITION_MESSAGE_BYTES_MAX + (512 << 10) < MULTIRAFT_BATCH_BYTES_MAX,
+               "a chunk fits into an entry");
+
+struct order {
+    enum { ORDER_OPEN, ORDER_CLOSE, ORDER_STORED, ORDER_ROOM } what;
+    struct leadership lead;
+    struct store *rows;
+    bool has_room;
+};
+
+/* On the shard's thread. */
+static void order_run(struct shard *sh, void *arg)
+{
+    struct order *o = arg;
+    switch (o->what) {
+    case ORDER_OPEN:
+        partition_open(sh, &o->lead, o->rows);
+        break;
+    case ORDER_CLOSE:
+        partition_close(sh, &o->lead);
+        break;
+    case ORDER_STORED:
+        partition_on_stored(sh, &o->lead);
+        break;
+    case ORDER_ROOM:
+        partition_set_room(sh, &o->lead, o->has_room);
+        break;
+    }
+    free(o);
+}
+
+static void order_post(struct leads *l, const struct order *o)
+{
+    io_call(l->io, o->lead.partition % io_workers(l->io), order_run, mem_dup(o, sizeof *o));
+}
+
+static void lead_close(struct leads *l, struct lead_slot *slot)
+{
+    if (slot->lead.epoch)
+        order_post(l, &(struct order){.what = ORDER_CLOSE, .lead = slot->lead});
+    entries_fini(&slot->entries);
+    if (slot->rows)
+        store_close(slot->rows);
+    *slot = (struct lead_slot){0};
+}
+
+static struct lead_slot *slot_find(struct leads *l, const struct leadership *lead)
+{
+    struct lead_slot *slot = &l->of[lead->partition];
+    return slot->lead.epoch == lead->epoch && slot->lead.group_id == lead->group_id ? slot : NULL;
+}
+
+void leads_resign(struct leads *l, const struct leadership *lead, enum err cause)
+{
+    struct lead_slot *slot = slot_find(l, lead);
+    if (!slot)
+        return;
+    lead_close(l, slot);
+    if (cause == ERR_CORRUPT)
+        multiraft_on_damage(host_node(l->host));
+    else
+        multiraft_resign(host_node(l->host), lead->partition, lead->epoch);
+}
+
+/* Submits the next entry, or tells the shard that all are applied. */
+static void entries_go_on(struct leads *l, struct lead_slot *slot)
+{
+    const struct leadership lead = slot->lead;
+    slot->index = 0;
+    if (slot->submitted == slot->entries.n) {
+        order_post(l, &(struct order){
+                          .what = slot->rows ? ORDER_OPEN : ORDER_STORED, .lead = lead, .rows = slot->rows});
+        entries_fini(&slot->entries);
+        slot->submitted = 0;
+        slot->rows = NULL;
+        return;
+    }
+    struct store_batch *entry = &slot->entries.v[slot->submitted++];
+    enum err e = multiraft_submit(host_node(l->host), lead.partition, lead.epoch, entry, &slot->index);
+    if (e == OK || e == ERR_CLOSED) { /* MULTIRAFT_STEP_DOWN follows */
+        store_batch_reset(entry);
+        return;
+    }
+    LOG(l->log, LOG_ERROR, "partition batch refused partition=%u bytes=%zu error=\"%s\"", lead.partition,
+        entry->n, err_name(e));
+    leads_resign(l, &lead, e);
+}
+
+static void lead_open(struct leads *l, const struct multiraft_event *event)
+{
+    const struct leadership lead = {event->group, event->group_id, event->index};
+    struct lead_slot *slot = &l->of[event->group];
+    lead_close(l, slot);
+    *slot = (struct lead_slot){.lead = lead, .has_room = true};
+    enum err e = rows_view_new(&slot->rows, host_store(l->host), event->group);
+    e = e == OK ? entries_of_rows(&slot->entries, slot->rows, ENTRY_BYTES_MAX) : e;
+    if (e == OK)
+        entries_go_on(l, slot);
+    else
+        leads_resign(l, &lead, e);
+}
+
+void leads_on_event(struct leads *l, const struct multiraft_event *event)
+{
+    struct lead_slot *slot = &l->of[event->group];
+    switch (event->kind) {
+    case MULTIRAFT_LEAD:
+        lead_open(l, event);
+        break;
+    case MULTIRAFT_APPLIED:
+        if (slot->index && event->index >= slot->index)
+            entries_go_on(l, slot);
+        break;
+    case MULTIRAFT_SUPERSEDED:
+        LOG(l->log, LOG_ERROR,
+            "partition superseded partition=%u what=\"its sessions are kept, and not served\"", event->group);
+        break;
+    case MULTIRAFT_STEP_DOWN:
+        lead_close(l, slot);
+        break;
+    case MULTIRAFT_SET_ASIDE:
+        leads_close(l);
+        break;
+    }
+}
+
+void leads_submit(struct leads *l, const struct leadership *lead, struct store_batch *batch)
+{
+    struct lead_slot *slot = slot_find(l, lead);
+    if (!slot)
+        return;
+    entries_of_batch(&slot->entries, batch, ENTRY_BYTES_MAX);
+    entries_go_on(l, slot);
+}
+
+void leads_tell_room(struct leads *l)
+{
+    for (struct lead_slot *slot = l->of; slot < l->of + PARTITIONS_MAX; slot++) {
+        if (!slot->lead.epoch || slot->rows ||
+            slot->has_room == multiraft_has_room(host_node(l->host), slot->lead.partition))
+            continue;
+        slot->has_room = !slot->has_room;
+        order_post(l, &(struct order){.what = ORDER_ROOM, .lead = slot->lead, .has_room = slot->has_room});
+    }
+}
+
+static void on_closed(struct shard *sh, void *latch)
+{
+    (void)sh;
+    latch_done(latch);
+}
+
+void leads_close(struct leads *l)
+{
+    struct latch closed;
+    for (uint32_t i = 0; i < PARTITIONS_MAX; i++)
+        lead_close(l, &l->of[i]);
+    latch_init(&closed, io_workers(l->io));
+    for (uint32_t i = 0; i < io_workers(l->io); i++)
+        io_call(l->io, i, on_closed, &closed);
+    latch_wait(&closed);
+}

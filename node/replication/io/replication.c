@@ -1,0 +1,439 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/replication/io/replication.h"
+
+#include "cluster/io/secret.h"
+#include "node/core/partition/dispatch.h"
+#include "node/io/io.h"
+#include "node/mail/latch.h"
+#include "node/mail/mailbox.h"
+#include "node/replication/io/leads.h"
+#include "node/replication/survey.h"
+#include "proto/base/check.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "proto/rpc/version.h"
+
+#include <event2/event.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+enum { PARTITIONS = 16, LOOK_MS = 100 };
+
+struct replication {
+    struct replication_conf conf;
+    struct log_sink *log;
+    struct cluster_io *cluster;
+    struct replicator replicator;
+    struct replication_ops ops;
+    struct secret secret; /* a copy of the cluster thread's */
+    char *dir;
+    uint64_t started_ms;
+    struct event_base *base;
+    struct event *mail_event, *look_event;
+    struct leads leads;
+    struct latch *handed_over; /* who waits for that, until hand_over_until_ms; NULL: nobody */
+    uint64_t hand_over_until_ms;
+    bool is_asking; /* the cluster thread, for the members */
+    bool is_stopping;
+    struct partition_outage outage; /* as the shards were last told */
+    pthread_mutex_t status_lock;
+    struct replication_status status;
+    bool has_thread;
+    pthread_t thread;
+    struct mailbox *mailbox;
+};
+
+/* The cluster thread's part of the state. */
+struct cluster_news {
+    struct mesh_info mesh;
+    struct secret secret;
+};
+
+/* What another thread wants of this one. */
+struct request {
+    uintptr_t mail;
+    enum {
+        REQUEST_SUBMIT,
+        REQUEST_RESIGN,
+        REQUEST_NEWS,
+        REQUEST_ACCEPT,
+        REQUEST_RECOVER,
+        REQUEST_HAND_OVER,
+        REQUEST_STOP
+    } what;
+    struct leadership lead;
+    struct store_batch *batch;
+    enum err cause;
+    struct cluster_news *news;
+    int fd; /* of REQUEST_ACCEPT; -1: it was taken */
+    struct latch *done;
+    uint32_t wait_ms;
+};
+
+static void request_post(struct replication *r, const struct request *q)
+{
+    mailbox_push(r->mailbox, MAILBOX_CALL, mem_dup(q, sizeof *q));
+}
+
+static void request_free(struct request *q)
+{
+    if (q->batch)
+        store_batch_fini(q->batch);
+    if (q->news) {
+        free(q->news->mesh.peers);
+        secret_fini(&q->news->secret);
+    }
+    if (q->what == REQUEST_ACCEPT && q->fd >= 0)
+        close(q->fd);
+    free(q->batch);
+    free(q->news);
+    free(q);
+}
+
+static void on_submit(void *ctx, const struct leadership *lead, struct store_batch *batch)
+{
+    request_post(ctx, &(struct request){.what = REQUEST_SUBMIT, .lead = *lead, .batch = batch});
+}
+
+static void on_resign(void *ctx, const struct leadership *lead, enum err cause)
+{
+    request_post(ctx, &(struct request){.what = REQUEST_RESIGN, .lead = *lead, .cause = cause});
+}
+
+static void on_accept(void *ctx, int fd)
+{
+    request_post(ctx, &(struct request){.what = REQUEST_ACCEPT, .fd = fd});
+}
+
+static void on_recover(void *ctx)
+{
+    request_post(ctx, &(struct request){.what = REQUEST_RECOVER});
+}
+
+static void on_status(void *ctx, struct replication_status *out)
+{
+    struct replication *r = ctx;
+    pthread_mutex_lock(&r->status_lock);
+    *out = r->status;
+    pthread_mutex_unlock(&r->status_lock);
+}
+
+/* ---- members and groups ---- */
+
+/* On the cluster thread. */
+static void news_tell(struct mesh *m, void *replication)
+{
+    struct replication *r = replication;
+    struct cluster_news *news = mem_alloc(sizeof *news);
+    mesh_info(m, &news->mesh);
+    news->secret = *cluster_io_secret(r->cluster);
+    request_post(r, &(struct request){.what = REQUEST_NEWS, .news = news});
+}
+
+static struct survey_member member_of(const struct replication *r, const struct mesh_peer_info *p)
+{
+    const uint64_t since_ms = p->member.since_ms > r->started_ms ? p->member.since_ms : r->started_ms;
+    const bool is_dead = p->member.state > MEMBER_SUSPECT;
+    return (struct survey_member){.name = p->member.name,
+                                  .key = host_name_key(p->member.name),
+                                  .is_linked = p->is_linked,
+                                  .is_dead = is_dead,
+                                  .is_old = p->version && !(p->features & RPC_FEATURE_PARTITIONS),
+                                  .away_ms = is_dead ? mono_ms() - since_ms : 0};
+}
+
+/* A node that has come back with an empty disk is known twice, and the one that is linked counts. A node of
+ * an older release would take Raft's connections for attacks, and is not dialled. */
+static void members_take(struct replication *r, const struct mesh_info *info, struct survey *s)
+{
+    struct host_member all[REPLICATION_NODES_MAX] = {{info->self.name, info->self.addr}};
+    s->members[0] =
+        (struct survey_member){info->self.name, host_name_key(info->self.name), .is_linked = true};
+    s->members_n = 1;
+    for (const struct mesh_peer_info *p = info->peers; p < info->peers + info->peers_n; p++) {
+        uint32_t at = 0;
+        while (at < s->members_n && strcmp(all[at].name, p->member.name) != 0)
+            at++;
+        if (!p->member.name[0] || at == 0 || (at < s->members_n && !p->is_linked) || at == array_len(all))
+            continue;
+        s->members[at] = member_of(r, p);
+        all[at] = (struct host_member){.name = p->member.name};
+        if (p->features & RPC_FEATURE_PARTITIONS)
+            all[at].address = p->member.addr;
+        s->members_n += at == s->members_n;
+    }
+    host_set_members(r->leads.host, all, s->members_n);
+}
+
+static void groups_take(struct multiraft *node, struct survey *s)
+{
+    struct multiraft_loss loss;
+    s->is_founded = !node || multiraft_is_founded(node);
+    s->groups_n = PARTITIONS;
+    for (uint32_t i = 0; node && i < PARTITIONS; i++) {
+        multiraft_health(node, i, &s->groups[i]);
+        s->lost |= (uint64_t)(multiraft_loss_find(node, i, &loss) == OK) << i;
+    }
+}
+
+static void outage_tell(struct replication *r, const struct partition_outage *o)
+{
+    const struct partition_outage *told = &r->outage;
+    if (o->spills == told->spills && o->is_local == told->is_local &&
+        o->has_no_groups == told->has_no_groups && o->is_upgrading == told->is_upgrading)
+        return;
+    if (!o->is_local != !told->is_local)
+        LOG(r->log, LOG_NOTICE, "partitions local sessions %s", o->is_local ? "begin" : "end");
+    r->outage = *o;
+    for (uint32_t i = 0; i < io_workers(r->leads.io); i++)
+        io_call(r->leads.io, i, partitions_on_outage, mem_dup(o, sizeof *o));
+}
+
+static void news_take(struct replication *r, const struct cluster_news *news)
+{
+    const struct mesh_info *info = &news->mesh;
+    const bool is_leaving = r->is_stopping || info->is_draining || info->self.state == MEMBER_LEFT;
+    struct survey s = {.expect = r->conf.expect ? r->conf.expect : info->seeds_n,
+                       .serves = r->conf.serves_without_majority,
+                       .up_ms = mono_ms() - r->started_ms};
+    if (!s.expect && (r->conf.cluster.seeds_n || r->conf.cluster.dns_name))
+        s.expect = 2; /* there are others, whose names have not been resolved yet */
+    r->is_asking = false;
+    r->secret = news->secret;
+    members_take(r, info, &s);
+    groups_take(host_node(r->leads.host), &s);
+    host_set_expect(r->leads.host, survey_may_found(&s) ? s.expect : MULTIRAFT_NO_FOUNDING);
+    host_set_mode(r->leads.host, is_leaving ? MULTIRAFT_STOPPING : MULTIRAFT_SERVING);
+    const struct partition_outage outage = survey_outage(&s);
+    outage_tell(r, &outage);
+    pthread_mutex_lock(&r->status_lock);
+    const bool has_waited = r->status.awaits_leaders;
+    survey_status(&s, &r->status);
+    r->status.awaits_leaders =
+        has_waited && r->status.state > REPLICATION_DEGRADED && !outage.is_local && !outage.is_upgrading;
+    pthread_mutex_unlock(&r->status_lock);
+}
+
+static void groups_recover(struct multiraft *node)
+{
+    struct multiraft_loss loss;
+    for (uint32_t i = 0; node && i < PARTITIONS; i++)
+        if (multiraft_loss_find(node, i, &loss) == OK)
+            multiraft_recover(node, i, &loss);
+}
+
+/* ---- the thread ---- */
+
+static void on_look(evutil_socket_t fd, short what, void *arg)
+{
+    struct replication *r = arg;
+    struct multiraft *node = host_node(r->leads.host);
+    (void)fd, (void)what;
+    if (!r->is_asking)
+        cluster_io_call(r->cluster, news_tell, r);
+    r->is_asking = true;
+    leads_tell_room(&r->leads);
+    if (r->handed_over && (!node || multiraft_is_handed_over(node) || mono_ms() >= r->hand_over_until_ms)) {
+        latch_done(r->handed_over);
+        r->handed_over = NULL;
+    }
+}
+
+static void request_run(struct replication *r, struct request *q)
+{
+    switch (q->what) {
+    case REQUEST_SUBMIT:
+        leads_submit(&r->leads, &q->lead, q->batch);
+        break;
+    case REQUEST_RESIGN:
+        leads_resign(&r->leads, &q->lead, q->cause);
+        break;
+    case REQUEST_NEWS:
+        news_take(r, q->news);
+        break;
+    case REQUEST_ACCEPT:
+        host_accept(r->leads.host, q->fd);
+        q->fd = -1;
+        break;
+    case REQUEST_RECOVER:
+        groups_recover(host_node(r->leads.host));
+        break;
+    case REQUEST_HAND_OVER:
+        r->is_stopping = true;
+        host_set_mode(r->leads.host, MULTIRAFT_STOPPING);
+        r->handed_over = q->done;
+        r->hand_over_until_ms = mono_ms() + q->wait_ms;
+        break;
+    case REQUEST_STOP:
+        event_base_loopbreak(r->base);
+        break;
+    }
+}
+
+static void on_mail(evutil_socket_t fd, short what, void *arg)
+{
+    struct replication *r = arg;
+    enum mailbox_kind kind;
+    (void)fd, (void)what;
+    mailbox_awake(r->mailbox);
+    struct mailbox_chain chain = mailbox_take(r->mailbox);
+    for (struct request *q; (q = mailbox_next(&chain, &kind)); request_free(q))
+        request_run(r, q);
+    if (!mailbox_sleep(r->mailbox))
+        event_active(r->mail_event, EV_READ, 0);
+}
+
+static void on_event(void *ctx, const struct multiraft_event *event)
+{
+    leads_on_event(&((struct replication *)ctx)->leads, event);
+}
+
+static void *thread_main(void *arg)
+{
+    struct replication *r = arg;
+    event_base_dispatch(r->base);
+    leads_close(&r->leads);
+    host_free(r->leads.host);
+    return NULL;
+}
+
+/* ---- life ---- */
+
+enum err replication_new(struct replication **out, struct partition_conf *partitions,
+                         const struct replication_conf *conf)
+{
+    const struct cluster_io_conf *cluster = &conf->cluster;
+    struct replication *r = *out = mem_zalloc(sizeof *r);
+    size_t dir_n = strlen(conf->data_dir) + sizeof "/replicated";
+    r->conf = *conf;
+    r->log = cluster->log;
+    r->replicator = (struct replicator){r, on_submit, on_resign};
+    r->ops = (struct replication_ops){r, on_status, on_recover};
+    r->status.state = REPLICATION_UNAVAILABLE;
+    r->status.awaits_leaders = !conf->serves_without_majority;
+    pthread_mutex_init(&r->status_lock, NULL);
+    r->dir = mem_alloc(dir_n);
+    snprintf(r->dir, dir_n, "%s/replicated", conf->data_dir);
+    *partitions = (struct partition_conf){.count = PARTITIONS,
+                                          .barrier_ms = cluster->mesh.barrier_ms,
+                                          .claim_ms = cluster->mesh.claim_ms,
+                                          .forward_ms = cluster->mesh.forward_ms,
+                                          .takes_clean = getenv("REPLICATE_CLEAN_SESSIONS") != NULL,
+                                          .replicator = &r->replicator};
+    crypto_generichash(partitions->key, sizeof partitions->key, (const uint8_t *)cluster->mesh.cluster,
+                       strlen(cluster->mesh.cluster), NULL, 0);
+    struct mailbox *mailbox = aligned_alloc(_Alignof(struct mailbox), sizeof *mailbox);
+    CHECK(mailbox);
+    if (mailbox_init(mailbox) != OK) {
+        free(mailbox);
+        return ERR_LIMIT;
+    }
+    r->mailbox = mailbox;
+    return OK;
+}
+
+bool replication_is_new(const struct replication *r)
+{
+    return r && access(r->dir, F_OK) != 0;
+}
+
+void replication_share_port(struct replication *r, struct cluster_io_conf *cluster)
+{
+    cluster->take_raft = r ? on_accept : NULL;
+    cluster->raft_ctx = r;
+}
+
+const struct replication_ops *replication_ops(const struct replication *r)
+{
+    return r ? &r->ops : NULL;
+}
+
+static enum err host_start(struct replication *r)
+{
+    struct host_conf conf = {.base = r->base,
+                             .name = r->conf.cluster.mesh.name,
+                             .zone = r->conf.zone,
+                             .map_bytes_max = r->conf.map_bytes_max,
+                             .secret = &r->secret,
+                             .dir = r->dir,
+                             .on_event = on_event,
+                             .ctx = r};
+    multiraft_conf_default(&conf.raft);
+    conf.raft.log = r->log;
+    conf.raft.groups = PARTITIONS;
+    conf.raft.expect = MULTIRAFT_NO_FOUNDING;
+    return host_new(&r->leads.host, &conf);
+}
+
+enum err replication_start(struct replication *r, struct io *io, struct cluster_io *cluster)
+{
+    if (!r)
+        return OK;
+    r->cluster = cluster;
+    r->started_ms = mono_ms();
+    r->leads = (struct leads){.io = io, .log = r->log};
+    r->base = event_base_new();
+    if (!r->base)
+        return ERR_LIMIT;
+    r->mail_event = event_new(r->base, r->mailbox->eventfd, EV_READ | EV_ET | EV_PERSIST, on_mail, r);
+    r->look_event = event_new(r->base, -1, EV_PERSIST, on_look, r);
+    CHECK(r->mail_event && r->look_event);
+    event_add(r->mail_event, NULL);
+    event_active(r->mail_event, EV_READ, 0);
+    event_add(r->look_event, &(struct timeval){.tv_usec = LOOK_MS * 1000});
+    enum err e = host_start(r);
+    if (e != OK)
+        return e;
+    on_look(-1, 0, r);
+    r->has_thread = pthread_create(&r->thread, NULL, thread_main, r) == 0;
+    if (!r->has_thread) {
+        host_free(r->leads.host);
+        return ERR_LIMIT;
+    }
+    pthread_setname_np(r->thread, "replication");
+    return OK;
+}
+
+void replication_hand_over(struct replication *r, uint32_t wait_ms)
+{
+    struct latch done;
+    if (!r || !r->has_thread)
+        return;
+    latch_init(&done, 1);
+    request_post(r, &(struct request){.what = REQUEST_HAND_OVER, .done = &done, .wait_ms = wait_ms});
+    latch_wait(&done);
+}
+
+void replication_stop(struct replication *r)
+{
+    if (!r || !r->has_thread)
+        return;
+    request_post(r, &(struct request){.what = REQUEST_STOP});
+    pthread_join(r->thread, NULL);
+    r->has_thread = false;
+}
+
+void replication_free(struct replication *r)
+{
+    enum mailbox_kind kind;
+    if (!r)
+        return;
+    if (r->base) {
+        event_free(r->mail_event);
+        event_free(r->look_event);
+        event_base_free(r->base);
+    }
+    if (r->mailbox) {
+        struct mailbox_chain chain = mailbox_take(r->mailbox);
+        for (struct request *q; (q = mailbox_next(&chain, &kind));)
+            request_free(q);
+        mailbox_fini(r->mailbox);
+    }
+    secret_fini(&r->secret);
+    pthread_mutex_destroy(&r->status_lock);
+    free(r->mailbox);
+    free(r->dir);
+    free(r);
+}

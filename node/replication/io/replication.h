@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_REPLICATION_IO_REPLICATION_H
+#define COVEY_REPLICATION_IO_REPLICATION_H
+
+/* The replication thread: it runs this node's part of the replicated store (cluster/raft), opens a partition
+ * in a shard when the node begins to lead its group, and submits that partition's batches.
+ *
+ * The functions are called once each, in the order of this file.
+ *
+ * All functions but the first do nothing for NULL, which a single node has. */
+
+#include "cluster/io/cluster_io.h"
+#include "node/core/partition/status.h"
+
+struct io;
+struct replication;
+
+struct replication_conf {
+    struct cluster_io_conf cluster;
+    const char *data_dir;
+    uint64_t map_bytes_max;
+    const char *zone;
+    uint32_t expect; /* 0: as many as there are seeds */
+    bool serves_without_majority;
+};
+
+/* The objects in conf outlive the replication. Fills *partitions for node_new(). */
+MUST_USE enum err replication_new(struct replication **out, struct partition_conf *partitions,
+                                  const struct replication_conf *conf);
+/* Whether this data directory has never had a replicated store. */
+bool replication_is_new(const struct replication *r);
+/* Has the cluster's port pass on Raft's connections. Before cluster_io_new(). */
+void replication_share_port(struct replication *r, struct cluster_io_conf *cluster);
+/* The workers and the cluster thread run. */
+MUST_USE enum err replication_start(struct replication *r, struct io *io, struct cluster_io *cluster);
+const struct replication_ops *replication_ops(const struct replication *r);
+/* Gives this node's leads to other nodes. Returns when that is done, or after wait_ms. */
+void replication_hand_over(struct replication *r, uint32_t wait_ms);
+/* Closes the partitions and ends the thread, while the workers and the cluster thread still run. */
+void replication_stop(struct replication *r);
+void replication_free(struct replication *r); /* after the workers have ended */
+
+#endif

@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A program that is built without libraft, and so can only be a single node. */
+#include "node/replication/io/replication.h"
+
+enum err replication_new(struct replication **out, struct partition_conf *partitions,
+                         const struct replication_conf *conf)
+{
+    (void)partitions;
+    *out = NULL;
+    LOG(conf->cluster.log, LOG_ERROR,
+        "cluster not in this build what=\"install libraft (deploy/packages/install raft) and build again, or "
+        "set "
+        "cluster.enable: false\"");
+    return ERR_INVALID;
+}
+
+bool replication_is_new(const struct replication *r)
+{
+    (void)r;
+    return false;
+}
+
+void replication_share_port(struct replication *r, struct cluster_io_conf *cluster)
+{
+    (void)r, (void)cluster;
+}
+
+const struct replication_ops *replication_ops(const struct replication *r)
+{
+    (void)r;
+    return NULL;
+}
+
+enum err replication_start(struct replication *r, struct io *io, struct cluster_io *cluster)
+{
+    (void)r, (void)io, (void)cluster;
+    return OK;
+}
+
+void replication_hand_over(struct replication *r, uint32_t wait_ms)
+{
+    (void)r, (void)wait_ms;
+}
+
+void replication_stop(struct replication *r)
+{
+    (void)r;
+}
+
+void replication_free(struct replication *r)
+{
+    (void)r;
+}
