@@ -26,7 +26,7 @@ void deliver_match(struct shard *sh, struct publication *p, const struct match *
 void deliver_finish(struct shard *sh, struct publication *p, const struct match *match);
 /* To one session, as if a subscription with this QoS had matched. */
 void deliver_to(struct shard *sh, struct publication *p, struct session *s, unsigned qos);
-/* The same with all options. Features are asked, see told_reach. */
+/* Delivers p to one session, with all options given. Features are asked, see told_reach. */
 void deliver_kept(struct shard *sh, struct publication *p, struct session *s, const struct publish_how *how);
 /* Only to the plain subscribers of this shard; to very many of them by and by (wave.h). */
 void deliver_local(struct shard *sh, struct publication *p, const struct match *match);

@@ -82,7 +82,7 @@ static void redispatch(struct mesh *m, struct fchunk *c, uint32_t index, const s
     mesh_call(m, c->shard, share_redispatch, redispatch_drop, r);
 }
 
-/* What becomes of the entries that may go to another member. */
+/* Whether a QoS 1 entry for a shared subscription goes on waiting, or goes to another member. */
 enum shared_fate { SHARED_WAIT, SHARED_REDISPATCH };
 
 /* Ends the wait for the entries from `first` to before `end`. */

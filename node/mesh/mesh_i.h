@@ -256,8 +256,8 @@ void routes_sync_send(struct mesh *m, struct peer *p);
 void routes_sync_start(struct mesh *m, struct peer *p);
 /* Whether local persistent sessions at p may have subscriptions. */
 bool routes_sync_has_persistent(const struct mesh *m, const struct peer *p);
-/* It is dead: the routes of its persistent sessions go on counting for a while; it lives again; it is
- * forgotten. */
+/* The peer dies, lives again, or is forgotten. While it is dead, the routes of its local persistent sessions
+ * go on counting. */
 void routes_sync_away(struct mesh *m, struct peer *p);
 void routes_sync_back(struct mesh *m, struct peer *p);
 void routes_sync_off(struct mesh *m, struct peer *p);

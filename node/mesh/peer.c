@@ -73,7 +73,7 @@ struct peer *peer_get(struct mesh *m, const struct node_id *id)
 
 /* ---- remembered over restarts --------------------------------------------------------------------- */
 
-/* It may have connections of clients that come here: they wait for it, see peers_meet_step(). */
+/* Makes CONNECTs wait for a peer that may hold their client ids, see peers_meet_step(). */
 static void peer_miss(struct mesh *m, struct peer *p)
 {
     if (!p->is_missed)

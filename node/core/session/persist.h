@@ -53,7 +53,7 @@ void persist_touch_queue(struct session *s);
 void persist_forget(struct session *s);
 /* The caller's reference waits for the next batch. p may be NULL. */
 void persist_await(struct shard *sh, struct pending *p);
-/* The same in any list of changes, and for the batch that is under way or being sealed. */
+/* Makes p wait for the next batch of ps; the second, for the batch that is under way or being sealed. */
 void persist_wait(struct persist *ps, struct pending *p);
 void persist_wait_sealed(struct persist *ps, struct pending *p);
 /* The batch that has the session's changes is wanted at once, and p (may be NULL) waits for it. */
