@@ -28,6 +28,8 @@ static const struct store_ops lmdb_ops = {
     .get = lmdb_get,
     .seek = lmdb_seek,
     .next = lmdb_next,
+    .file_bytes = lmdb_file_bytes,
+    .compact = lmdb_compact,
 };
 
 static enum err open_failed(const struct lmdb_store *s, enum err e, const char *why)
@@ -36,14 +38,6 @@ static enum err open_failed(const struct lmdb_store *s, enum err e, const char *
     LOG(s->log, LOG_ERROR, "storage open_failed dir=\"%s\" error=\"%s\" reason=\"%s\"",
         log_escape(dir, bytes_str(s->dir)), err_name(e), why);
     return e;
-}
-
-static char *path_in(const char *dir, const char *name)
-{
-    size_t n = strlen(dir) + strlen(name) + 2;
-    char *path = mem_alloc(n);
-    snprintf(path, n, "%s/%s", dir, name);
-    return path;
 }
 
 static enum err locked_by_other(const struct lmdb_store *s)
@@ -60,7 +54,7 @@ static enum err dir_lock(struct lmdb_store *s)
 {
     if (mkdir(s->dir, 0700) < 0 && errno != EEXIST)
         return open_failed(s, lmdb_err(errno), strerror(errno));
-    char *path = path_in(s->dir, "lock");
+    char *path = lmdb_path_in(s->dir, "lock");
     s->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     free(path);
     if (s->lock_fd < 0)
@@ -78,6 +72,9 @@ static enum err file_open(struct lmdb_store *s)
 {
     struct lmdb_file_info info;
     const char *why;
+    char *compacting = lmdb_path_in(s->dir, LMDB_COMPACTING);
+    store_lmdb_remove(compacting); /* after a crash */
+    free(compacting);
     enum err e = lmdb_checkpoint_restore(s);
     if (e != OK)
         return open_failed(s, e, mdb_strerror(s->rc));
@@ -115,6 +112,7 @@ static void lmdb_close(struct store *base)
         close(s->lock_fd);
     pthread_mutex_destroy(&s->write_lock);
     pthread_mutex_destroy(&s->readers_lock);
+    pthread_mutex_destroy(&s->swap_lock);
     free(s->damage.pages);
     free(s->checkpoint);
     free(s->path);
@@ -130,12 +128,13 @@ enum err store_open_lmdb(struct store **out, const struct store_conf *conf)
     s->sync = conf->sync;
     s->map_bytes_max = conf->map_bytes_max;
     s->dir = mem_text(conf->dir);
-    s->path = path_in(conf->dir, "store");
-    s->checkpoint = path_in(conf->dir, "checkpoint");
+    s->path = lmdb_path_in(conf->dir, "store");
+    s->checkpoint = lmdb_path_in(conf->dir, "checkpoint");
     s->lock_fd = -1;
     s->recover_interval_us = RECOVER_INTERVAL_US;
     pthread_mutex_init(&s->write_lock, NULL);
     pthread_mutex_init(&s->readers_lock, NULL);
+    pthread_mutex_init(&s->swap_lock, NULL);
     list_init(&s->readers);
     lmdb_guard_install();
     enum err e = dir_lock(s);

@@ -132,12 +132,7 @@ static enum err file_fill(struct lmdb_store *s, const char *path)
 
 enum err lmdb_dir_sync(struct lmdb_store *s)
 {
-    int fd = open(s->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0)
-        return lmdb_fail(s, errno);
-    int rc = fsync(fd) < 0 ? errno : 0;
-    close(fd);
-    return lmdb_fail(s, rc);
+    return lmdb_fail(s, lmdb_folder_sync(s->dir) ? 0 : errno);
 }
 
 /* A store comes into being whole, by a rename: one that was interrupted leaves only a .new to be removed. */

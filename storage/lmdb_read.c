@@ -117,6 +117,12 @@ static enum err busy_enter(struct lmdb_store *s, struct lmdb_reader *r)
 {
     for (int i = 0; i < 2; i++) {
         atomic_store(&r->is_busy, true);
+        while (atomic_load(&s->is_swapping)) {
+            atomic_store(&r->is_busy, false);
+            pthread_mutex_lock(&s->swap_lock);
+            atomic_store(&r->is_busy, true);
+            pthread_mutex_unlock(&s->swap_lock);
+        }
         if (!atomic_load(&s->is_down))
             return OK;
         atomic_store(&r->is_busy, false);

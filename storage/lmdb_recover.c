@@ -34,8 +34,7 @@ static bool has_busy_reader(struct lmdb_store *s)
     return false;
 }
 
-/* Ends the environment when no reader has a snapshot open. */
-static bool env_end(struct lmdb_store *s)
+bool lmdb_env_end(struct lmdb_store *s)
 {
     pthread_mutex_lock(&s->readers_lock);
     bool is_idle = !has_busy_reader(s);
@@ -52,7 +51,7 @@ enum err lmdb_recover(struct lmdb_store *s)
     if (!atomic_load(&s->is_down))
         return OK;
     uint64_t now = clock_us(CLOCK_MONOTONIC);
-    if (now < s->recover_at_us || (s->env && !env_end(s)))
+    if (now < s->recover_at_us || (s->env && !lmdb_env_end(s)))
         return ERR_IO;
     s->recover_at_us = now + s->recover_interval_us;
     size_t txnid = s->txnid;

@@ -61,6 +61,8 @@ struct lmdb_store {
     size_t pin_txnid;
 
     atomic_bool is_down;
+    atomic_bool is_swapping; /* a compaction replaces the file: readers wait for swap_lock */
+    pthread_mutex_t swap_lock;
     pthread_mutex_t readers_lock;
     struct list readers;
 };
@@ -81,8 +83,18 @@ static inline struct lmdb_store *lmdb_store_of(struct store *s)
     return (struct lmdb_store *)(void *)s;
 }
 
+/* lmdb_compact.c */
+#define LMDB_COMPACTING "compacting" /* the folder of the copy, in that of the store */
+uint64_t lmdb_file_bytes(struct store *base);
+enum err lmdb_compact(struct store *base, struct store_compaction *c);
+
 /* lmdb_error.c */
 enum err lmdb_err(int rc);
+
+/* lmdb_folder.c; the caller frees the path. */
+char *lmdb_path_in(const char *dir, const char *name);
+/* False: errno says why. */
+bool lmdb_folder_sync(const char *dir);
 
 /* lmdb_guard.c */
 enum {
@@ -188,8 +200,10 @@ void lmdb_reader_drop(struct lmdb_reader *r);
 enum err lmdb_value_check(struct lmdb_store *s, enum store_table t, struct bytes key, const MDB_val *stored,
                           struct bytes *value);
 
-/* lmdb_recover.c; both with write_lock held. */
+/* lmdb_recover.c; all with write_lock held. */
 enum err lmdb_recover(struct lmdb_store *s);
+/* Ends the environment, unless a reader has a snapshot open. */
+bool lmdb_env_end(struct lmdb_store *s);
 /* Takes the store down if LMDB refuses further work after a failed commit. */
 void lmdb_down_check(struct lmdb_store *s);
 

@@ -14,7 +14,16 @@ void store_close(struct store *s)
 
 enum err store_commit(struct store *s, const struct store_batch *const *batches, unsigned n)
 {
-    return s->ops->commit(s, batches, n);
+    const enum err e = s->ops->commit(s, batches, n);
+    for (unsigned i = 0; e == OK && s->watcher && i < n; i++)
+        s->watcher(s->watcher_ctx, batches[i]);
+    return e;
+}
+
+void store_watch(struct store *s, void (*fn)(void *ctx, const struct store_batch *b), void *ctx)
+{
+    s->watcher = fn;
+    s->watcher_ctx = ctx;
 }
 
 enum err store_sync_now(struct store *s)
@@ -31,6 +40,16 @@ uint64_t store_count(struct store *s, enum store_table t)
 void store_usage(struct store *s, uint64_t *used, uint64_t *max)
 {
     s->ops->usage(s, used, max);
+}
+
+uint64_t store_file_bytes(struct store *s)
+{
+    return s->ops->file_bytes ? s->ops->file_bytes(s) : 0;
+}
+
+enum err store_compact(struct store *s, struct store_compaction *c)
+{
+    return s->ops->compact ? s->ops->compact(s, c) : OK;
 }
 
 enum err store_reader_new(struct store_reader **out, struct store *s)

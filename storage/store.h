@@ -19,6 +19,8 @@
 #include "proto/base/log.h"
 #include "storage/batch.h"
 
+#include <stdatomic.h>
+
 struct store;        /* an open store */
 struct store_reader; /* a reader's snapshot */
 
@@ -43,6 +45,12 @@ struct store_conf {
  * and logs damage. On OK *out is the caller's, ended by store_close(). */
 MUST_USE enum err store_open_lmdb(struct store **out, const struct store_conf *conf);
 void store_close(struct store *s); /* NULL is fine; all readers are gone before */
+/* Whether the folder has an LMDB store, or a checkpoint that would be applied to a new one. */
+bool store_lmdb_exists(const char *dir);
+/* Deletes a closed LMDB store and its folder, as far as they are there. */
+void store_lmdb_remove(const char *dir);
+/* Moves a closed LMDB store into a folder that has none, at once and durably. False: errno says why. */
+MUST_USE bool store_lmdb_move(const char *from_dir, const char *to_dir);
 
 /* Applies n batches in order, all or nothing. ERR_NOSPC: disk or map full; ERR_IO: write or fdatasync failed.
  */
@@ -51,8 +59,24 @@ MUST_USE enum err store_commit(struct store *s, const struct store_batch *const 
 MUST_USE enum err store_sync_now(struct store *s);
 /* The number of records in a table, from the last committed state: O(1). */
 uint64_t store_count(struct store *s, enum store_table t);
+/* From now on, store_commit() calls fn with each batch that it has committed; NULL ends that. No commit may
+ * be under way. */
+void store_watch(struct store *s, void (*fn)(void *ctx, const struct store_batch *b), void *ctx);
 /* Bytes used by the data, and the most there may be. */
 void store_usage(struct store *s, uint64_t *used, uint64_t *max);
+/* Bytes of the disk that its file takes; 0 for a store without one. */
+uint64_t store_file_bytes(struct store *s);
+
+/* Other threads may watch and cancel a compaction. Begins as zeros. */
+struct store_compaction {
+    _Atomic uint64_t copied_bytes;
+    atomic_bool is_cancelled;
+};
+/* Gives the unused room of the file back to the disk, by a copy of the records. Any thread that has no
+ * snapshot open. Commits wait until it is done, and readers for a moment at its end. The records stay as they
+ * are, also after an error: ERR_NOSPC (no room for the copy), ERR_CORRUPT, ERR_CLOSED (cancelled), ERR_AGAIN
+ * (a snapshot stayed open), ERR_IO. */
+MUST_USE enum err store_compact(struct store *s, struct store_compaction *c);
 
 MUST_USE enum err store_reader_new(struct store_reader **out, struct store *s);
 void store_reader_free(struct store_reader *r); /* NULL is fine */

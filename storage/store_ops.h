@@ -23,12 +23,17 @@ struct store_ops {
     enum err (*seek)(struct store_reader *r, enum store_table t, struct bytes from, struct bytes *key,
                      struct bytes *value);
     enum err (*next)(struct store_reader *r, struct bytes *key, struct bytes *value);
+    /* Both are NULL for a store without a file of its own. */
+    uint64_t (*file_bytes)(struct store *s);
+    enum err (*compact)(struct store *s, struct store_compaction *c);
 };
 
 struct store {
     const struct store_ops *ops;
     _Atomic uint64_t counts[STORE_TABLES]; /* records in the last committed state, set by each commit */
-    atomic_uint readers;                   /* all are gone before the store is closed */
+    void (*watcher)(void *ctx, const struct store_batch *b);
+    void *watcher_ctx;
+    atomic_uint readers; /* all are gone before the store is closed */
 };
 
 /* The reader's position: none, at a record, or behind the last. */

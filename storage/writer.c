@@ -5,7 +5,6 @@
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 
-#include <errno.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -15,7 +14,7 @@
 enum { GROUP_BATCHES_MAX = 4096, GROUP_BYTES_MAX = 64 << 20 };
 /* After so many single commits in a row that end in ERR_IO, the rest of a group is given up: each attempt on
  * a dying disk may take seconds. */
-enum { GIVE_UP_AFTER = 3, SYNC_RETRY_MS = 1000, LATELY_US = 10000000 };
+enum { GIVE_UP_AFTER = 3, SYNC_RETRY_MS = 1000, LATELY_US = 10000000, FLUSH_WAIT_MS = 1000, AT_ONCE_US = 1 };
 
 struct job {
     struct store_batch *batch;
@@ -38,6 +37,9 @@ struct writer {
     pthread_mutex_t lock;
     pthread_cond_t wake;
     struct queue in; /* under lock */
+    uint64_t due_us; /* of the commit of `in`; 0: it is empty, or all deferred */
+    pthread_cond_t flushed;
+    uint64_t deferred_queued, deferred_done, deferred_failures; /* jobs */
     bool is_stopping;
     struct writer_stats stats;
     uint64_t failed_us;  /* the last commit that did; 0: none */
@@ -143,18 +145,24 @@ static void sync_if_due(struct writer *w)
 static bool work_take(struct writer *w)
 {
     pthread_mutex_lock(&w->lock);
-    while (w->in.n == 0 && !w->is_stopping) {
-        if (!w->sync_at_us) {
+    while (!w->is_stopping) {
+        const uint64_t at_us =
+            w->due_us && (!w->sync_at_us || w->due_us < w->sync_at_us) ? w->due_us : w->sync_at_us;
+        if (!at_us) {
             pthread_cond_wait(&w->wake, &w->lock);
             continue;
         }
-        struct timespec at = {(time_t)(w->sync_at_us / 1000000), (long)(w->sync_at_us % 1000000 * 1000)};
-        if (pthread_cond_clockwait(&w->wake, &w->lock, CLOCK_MONOTONIC, &at) == ETIMEDOUT)
+        if (at_us <= clock_us(CLOCK_MONOTONIC))
             break;
+        struct timespec at = {(time_t)(at_us / 1000000), (long)(at_us % 1000000 * 1000)};
+        pthread_cond_clockwait(&w->wake, &w->lock, CLOCK_MONOTONIC, &at);
     }
-    struct queue taken = w->in;
-    w->in = w->work;
-    w->work = taken;
+    if (w->due_us || w->is_stopping) {
+        struct queue taken = w->in;
+        w->in = w->work;
+        w->work = taken;
+        w->due_us = 0;
+    }
     bool is_end = w->is_stopping && w->work.n == 0;
     pthread_mutex_unlock(&w->lock);
     return !is_end;
@@ -192,6 +200,7 @@ static enum err thread_start(struct writer *w)
 static void writer_fini(struct writer *w)
 {
     pthread_cond_destroy(&w->wake);
+    pthread_cond_destroy(&w->flushed);
     pthread_mutex_destroy(&w->lock);
     free(w->in.jobs);
     free(w->work.jobs);
@@ -206,6 +215,7 @@ enum err writer_new(struct writer **out, struct store *s, const struct store_con
     if (conf->sync == STORE_SYNC_INTERVAL)
         w->sync_ms = conf->interval_ms ? conf->interval_ms : SYNC_RETRY_MS;
     pthread_cond_init(&w->wake, NULL);
+    pthread_cond_init(&w->flushed, NULL);
     pthread_mutex_init(&w->lock, NULL);
     enum err e = thread_start(w);
     if (e != OK) {
@@ -228,14 +238,81 @@ void writer_free(struct writer *w)
     writer_fini(w);
 }
 
-void writer_submit(struct writer *w, struct store_batch *batch, writer_done_fn *done, void *ctx)
+static void job_push(struct queue *q, struct job job)
+{
+    q->jobs = mem_room(q->jobs, q->n, &q->cap, sizeof(*q->jobs));
+    q->jobs[q->n++] = job;
+}
+
+/* Under the lock. */
+static void commit_by(struct writer *w, uint64_t at_us)
+{
+    if (w->due_us && w->due_us <= at_us)
+        return;
+    w->due_us = at_us;
+    pthread_cond_signal(&w->wake);
+}
+
+void writer_submit_at(struct writer *w, struct store_batch *batch, uint64_t at_us, writer_done_fn *done,
+                      void *ctx)
 {
     pthread_mutex_lock(&w->lock);
+    job_push(&w->in, (struct job){batch, done, ctx});
+    commit_by(w, at_us);
+    pthread_mutex_unlock(&w->lock);
+}
+
+void writer_submit(struct writer *w, struct store_batch *batch, writer_done_fn *done, void *ctx)
+{
+    writer_submit_at(w, batch, AT_ONCE_US, done, ctx);
+}
+
+static void on_deferred_done(void *ctx, struct store_batch *batch, enum err result)
+{
+    struct writer *w = ctx;
+    store_batch_fini(batch);
+    free(batch);
+    pthread_mutex_lock(&w->lock);
+    w->deferred_done++;
+    w->deferred_failures += result != OK;
+    pthread_cond_broadcast(&w->flushed);
+    pthread_mutex_unlock(&w->lock);
+}
+
+void writer_defer(struct writer *w, const struct store_batch *batch)
+{
     struct queue *q = &w->in;
-    q->jobs = mem_room(q->jobs, q->n, &q->cap, sizeof(*q->jobs));
-    q->jobs[q->n++] = (struct job){batch, done, ctx};
-    if (q->n == 1)
-        pthread_cond_signal(&w->wake);
+    pthread_mutex_lock(&w->lock);
+    if (!q->n || q->jobs[q->n - 1].done != on_deferred_done) {
+        struct store_batch *own = mem_alloc(sizeof *own);
+        store_batch_init(own);
+        job_push(q, (struct job){own, on_deferred_done, w});
+        w->deferred_queued++;
+    }
+    store_batch_append(q->jobs[q->n - 1].batch, batch);
+    pthread_mutex_unlock(&w->lock);
+}
+
+uint64_t writer_deferred_failures(struct writer *w)
+{
+    pthread_mutex_lock(&w->lock);
+    const uint64_t n = w->deferred_failures;
+    pthread_mutex_unlock(&w->lock);
+    return n;
+}
+
+void writer_flush(struct writer *w)
+{
+    if (!w)
+        return;
+    const struct timespec until = mono_in_ms(FLUSH_WAIT_MS);
+    pthread_mutex_lock(&w->lock);
+    const uint64_t queued = w->deferred_queued;
+    if (w->deferred_done < queued && w->in.n)
+        commit_by(w, AT_ONCE_US);
+    while (w->deferred_done < queued &&
+           pthread_cond_clockwait(&w->flushed, &w->lock, CLOCK_MONOTONIC, &until) == 0)
+        continue;
     pthread_mutex_unlock(&w->lock);
 }
 

@@ -21,6 +21,17 @@ MUST_USE enum err writer_new(struct writer **out, struct store *s, const struct 
 void writer_free(struct writer *w);
 /* The batch is lent until done is called. Never blocks on the disk. Any thread. */
 void writer_submit(struct writer *w, struct store_batch *batch, writer_done_fn *done, void *ctx);
+/* As writer_submit(), but the commit begins at `at_us` (monotonic), or with an earlier one. */
+void writer_submit_at(struct writer *w, struct store_batch *batch, uint64_t at_us, writer_done_fn *done,
+                      void *ctx);
+
+/* Copies operations that start no commit: they go with the next one, in their order among the batches. */
+void writer_defer(struct writer *w, const struct store_batch *batch);
+/* How many times deferred operations could not be stored. It has grown before a later batch is reported. */
+uint64_t writer_deferred_failures(struct writer *w);
+/* For readers that have to see deferred operations: commits them, and waits for that, a second at most. Not
+ * for workers. NULL is fine. */
+void writer_flush(struct writer *w);
 
 struct writer_stats {
     uint64_t commits;

@@ -100,7 +100,7 @@ static void test_map_full(void **state)
     for (size_t i = 0; i < array_len(sizes); i++) {
         p->conf.map_bytes_max = sizes[i] < 10000 ? 1 << 20 : 4 << 20;
         struct store *s = place_open(p);
-        check_full_and_again(s, sizes[i], 5);
+        check_full_and_again(s, sizes[i], (int)series_size(2, 5));
         uint64_t used, max;
         store_usage(s, &used, &max);
         assert_int_equal(max, p->conf.map_bytes_max);

@@ -272,7 +272,7 @@ static void check_others(struct store_reader *r)
 {
     struct bytes a, b;
     assert_int_equal(store_read_begin(r), OK);
-    for (uint8_t id = 0; id < THREADS; id++) {
+    for (uint8_t id = 0; id < (uint8_t)THREADS; id++) {
         enum err e = store_get(r, STORE_STATE, bytes_of(&id, 1), &a);
         assert_int_equal(e, store_get(r, STORE_SUBS, bytes_of(&id, 1), &b));
         if (e == OK)
@@ -351,6 +351,44 @@ static void test_many_submitters_on_disk(void **state)
     }
 }
 
+static void test_deferred_operations_go_with_the_next_commit(void **state)
+{
+    (void)state;
+    const struct store_conf conf = mem_conf();
+    struct store *s = store_new_mem();
+    struct writer *w = writer_of(s, &conf);
+    struct writer_stats stats;
+    struct job jobs[4];
+    unsigned turns = 0;
+    sem_t done;
+    sem_init(&done, 0, 0);
+    for (unsigned i = 0; i < 4; i++)
+        job_init(&jobs[i], i, &turns, &done);
+    store_batch_del_prefix(&jobs[1].batch, STORE_QUEUE, bytes_of(NULL, 0));
+    writer_defer(w, &jobs[0].batch);
+    writer_submit(w, &jobs[1].batch, on_done, &jobs[1]);
+    sem_wait(&done);
+    writer_stats(w, &stats);
+    assert_int_equal(stats.commits, 1);
+    assert_int_equal(stats.ops, 3);
+    assert_int_equal(store_count(s, STORE_QUEUE), 0); /* the deletion came last */
+
+    store_mem_fail_next(s, ERR_NOSPC, 2); /* together, then the deferred ones alone */
+    writer_defer(w, &jobs[0].batch);
+    writer_submit(w, &jobs[2].batch, on_done, &jobs[2]);
+    sem_wait(&done);
+    assert_int_equal(jobs[2].result, OK);
+    assert_int_equal(writer_deferred_failures(w), 1);
+
+    writer_defer(w, &jobs[3].batch);
+    writer_free(w);
+    assert_int_equal(store_count(s, STORE_QUEUE), 2);
+    for (unsigned i = 0; i < 4; i++)
+        store_batch_fini(&jobs[i].batch);
+    sem_destroy(&done);
+    store_close(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -358,6 +396,7 @@ int main(void)
         cmocka_unit_test(test_one_failure_does_not_fail_others),
         cmocka_unit_test(test_broken_disk_is_given_up),
         cmocka_unit_test(test_end_commits_the_rest),
+        cmocka_unit_test(test_deferred_operations_go_with_the_next_commit),
         cmocka_unit_test(test_submit_from_a_report),
         cmocka_unit_test(test_many_submitters_in_memory),
         cmocka_unit_test(test_many_submitters_on_disk),
