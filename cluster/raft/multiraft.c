@@ -227,13 +227,23 @@ static bool is_commit_due(const struct multiraft *m)
     return m->is_dirty || !store_batch_is_empty(&m->pending);
 }
 
+/* Nobody waits for a follower's rows. It applies a tick's entries together, which writes each page once. */
+static uint64_t apply_limit(struct group *g)
+{
+    const uint64_t commit = group_commit(g);
+    if (g->apply_to > commit || !g->consensus || consensus_is_leader(g->consensus) ||
+        group_log_bytes(&g->log, g->record.applied) > g->m->conf.window_bytes / 2)
+        return commit;
+    return g->apply_to;
+}
+
 /* Begins one commit with all that has changed. Cutting the log alone waits for a tick, so that it never
  * stands in the way of an entry. */
 static void commit_begin(struct multiraft *m, bool is_tick)
 {
     if (m->phase == PHASE_RUNNING) {
         for (struct group *g = m->groups; g < m->groups + m->conf.groups; g++)
-            group_apply(g, group_commit(g), m->conf.window_bytes);
+            group_apply(g, apply_limit(g), m->conf.window_bytes);
         garbage_collect(m);
     }
     if (m->phase == PHASE_RUNNING && (is_tick || is_commit_due(m))) {
@@ -288,6 +298,7 @@ static void tick(struct multiraft *m)
     own_status_refresh(m);
     founding_tick(m);
     for (struct group *g = m->groups; g < m->groups + m->conf.groups; g++) {
+        g->apply_to = group_commit(g);
         lead_tick(g);
         reconfigure_tick(g);
         fill_tick(g);

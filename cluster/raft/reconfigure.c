@@ -34,22 +34,29 @@ static const struct server *server_of(const struct group *g, const struct peer *
     return NULL;
 }
 
-/* A voter stays a candidate while it is silent, so that a restart moves nothing. Any other member is one only
- * if it could be filled now. */
+/* Of a member that has not been heard of since this node has started, only the configurations tell. */
+static uint64_t zone_of(const struct multiraft *m, const struct peer *p)
+{
+    for (const struct group *g = m->groups; !p->has_status && g < m->groups + m->conf.groups; g++)
+        if (server_of(g, p))
+            return server_of(g, p)->zone;
+    return p->has_status ? p->status.zone : 0;
+}
+
+/* A voter stays available while it is silent, so that a restart moves nothing. Any other member is so only
+ * if it could be filled now. False: the member leaves. */
 static bool candidate_of(const struct group *g, const struct peer *p, struct candidate *out)
 {
     const struct multiraft *m = g->m;
     const struct server *s = server_of(g, p);
     const struct copy_status *copy = peer_copy(g, p);
-    *out = (struct candidate){p->member, p->has_status ? p->status.zone : s ? s->zone : 0, false};
-    if (reconfigure_is_leaving(m, p))
-        return false;
-    if (s && s->is_voter) {
+    *out = (struct candidate){.member = p->member, .zone = zone_of(m, p)};
+    if (s && s->is_voter)
         out->is_fallback = p != multiraft_self(m) && m->now_ms - p->heard_ms >= m->conf.dead_ms;
-        return true;
-    }
-    return peer_is_heard(m, p, PEER_ALIVE_MS) && p->status.mode == MULTIRAFT_SERVING && p->status.has_room &&
-           (!copy || copy->identity.id == g->record.identity.id);
+    else
+        out->is_unavailable = !peer_is_heard(m, p, PEER_ALIVE_MS) || p->status.mode != MULTIRAFT_SERVING ||
+                              !p->status.has_room || (copy && copy->identity.id != g->record.identity.id);
+    return !reconfigure_is_leaving(m, p);
 }
 
 static struct target target_of(const struct group *g)
@@ -59,7 +66,7 @@ static struct target target_of(const struct group *g)
     uint32_t n = 0, chosen[CONFIG_VOTERS];
     for (const struct peer *p = m->peers; p < m->peers + m->peers_n; p++)
         n += candidate_of(g, p, &candidates[n]);
-    struct target t = {.n = placement_choose(g->number, candidates, n, chosen)};
+    struct target t = {.n = placement_choose(g->number, m->conf.groups, candidates, n, chosen)};
     for (uint32_t i = 0; i < t.n; i++) {
         t.peers[i] = peer_by_member(m, candidates[chosen[i]].member);
         t.servers[i] = server_of(g, t.peers[i]);

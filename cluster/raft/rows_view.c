@@ -134,9 +134,19 @@ static enum err view_next(struct store_reader *base, struct bytes *key, struct b
 
 enum err rows_view_new(struct store **out, struct store *file, uint32_t group)
 {
-    static const struct store_ops ops = {view_close,      view_commit,      view_sync_now,   view_usage,
-                                         view_reader_new, view_reader_free, view_read_begin, view_read_end,
-                                         view_get,        view_seek,        view_next};
+    static const struct store_ops ops = {view_close,
+                                         view_commit,
+                                         view_sync_now,
+                                         view_usage,
+                                         view_reader_new,
+                                         view_reader_free,
+                                         view_read_begin,
+                                         view_read_end,
+                                         view_get,
+                                         view_seek,
+                                         view_next,
+                                         NULL,
+                                         NULL};
     struct group_record record;
     struct store_reader *reader;
     enum err e = store_look_begin(&reader, file);

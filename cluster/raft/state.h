@@ -116,6 +116,7 @@ struct group {
     uint64_t config_index;
     bool is_removed;         /* the leader has committed a configuration without this node */
     uint64_t commit;         /* the highest that the library has ever reported */
+    uint64_t apply_to;       /* what is committed behind this index may wait, see apply_limit() */
     uint64_t applied_synced; /* record.applied as it is on disk */
     uint64_t keep_after;     /* every server has the log up to here */
     bool is_install_due;     /* a fill has ended since the last commit began */

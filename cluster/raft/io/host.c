@@ -11,7 +11,7 @@
 #include <sodium.h>
 #include <stdlib.h>
 
-enum { RETRY_MS = 1000, ROOM_INTERVAL_MS = 1000, RESERVE_BYTES_MAX = 512 << 20 };
+enum { RETRY_MS = 1000, ROOM_INTERVAL_MS = 1000, CAPACITY_INTERVAL_MS = 20, RESERVE_BYTES_MAX = 512 << 20 };
 
 struct host {
     struct host_conf conf;
@@ -22,7 +22,8 @@ struct host {
     struct event *turn;
     bool is_in_turn, is_called, is_aside_due, is_full;
     uint64_t room_due_ms;
-    uint64_t *members; /* NULL: not told yet */
+    uint64_t capacity, capacity_due_ms; /* the file system is not asked after each commit */
+    uint64_t *members;                  /* NULL: not told yet */
     uint32_t members_n;
     enum multiraft_mode mode;
 };
@@ -112,7 +113,11 @@ static void room_update(struct host *h, uint64_t now_ms)
 {
     if (now_ms < h->room_due_ms)
         return;
-    uint64_t capacity = volume_capacity(h->volume);
+    if (now_ms >= h->capacity_due_ms) {
+        h->capacity = volume_capacity(h->volume);
+        h->capacity_due_ms = now_ms + CAPACITY_INTERVAL_MS;
+    }
+    const uint64_t capacity = h->capacity;
     /* A store that was full has room again only with some to spare, so that it does not flap. */
     uint64_t reserve = reserve_bytes(capacity) + (h->is_full ? reserve_bytes(capacity) / 8 : 0);
     h->is_full = volume_used(h->volume) + reserve >= capacity;

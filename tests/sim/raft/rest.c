@@ -114,10 +114,10 @@ static const char *group_at_rest(uint32_t group, uint64_t rows[NODES_MAX])
     uint32_t n = 0, chosen[CONFIG_VOTERS];
     for (struct node *node = world.nodes; node < world.nodes + world.nodes_n; node++) {
         members[n] = node;
-        candidates[n] = (struct candidate){node->member, node->zone, false};
+        candidates[n] = (struct candidate){.member = node->member, .zone = node->zone};
         n += node->is_member;
     }
-    uint32_t voters = placement_choose(group, candidates, n, chosen), copies = 0;
+    uint32_t voters = placement_choose(group, world.conf.groups, candidates, n, chosen), copies = 0;
     struct multiraft_group_info lead = info_of(members[chosen[0]], group);
     if (!lead.is_serving)
         return of_group(group, "is not led by its first choice");
