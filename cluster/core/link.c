@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-enum { RING_FIRST = 64, CONTROL_ROOM = 256, ACK_BODY_N = 8 };
+enum { RING_FIRST = 64, CONTROL_ROOM = 256, ACK_BODY_N = 8, DEFERRED_MAX = 32 };
 
 /* ---- frames --------------------------------------------------------------------------------------- */
 
@@ -86,7 +86,7 @@ static void start_anew(struct link *l)
 {
     ring_free_below(l, l->tx_next);
     l->tx_next = l->tx_sent = l->tx_acked = 1;
-    l->rx_received = l->rx_acked = 0;
+    l->rx_received = l->rx_acked = l->rx_deferred = 0;
     l->out_at = 0;
 }
 
@@ -137,6 +137,7 @@ enum link_resume link_attach(struct link *l, uint64_t own, uint64_t peer, uint64
     l->resent += l->tx_sent > received + 1 ? l->tx_sent - received - 1 : 0;
     l->tx_sent = received + 1;
     l->rx_acked = l->rx_received;
+    l->rx_deferred = 0;
     l->out_at = 0;
     l->is_attached = true;
     return LINK_RESUMED;
@@ -169,20 +170,22 @@ void link_push_control(struct link *l, enum rpc_op op, struct bytes body)
         control_add(l, op, body);
 }
 
+bool link_has_out(const struct link *l)
+{
+    return l->is_attached &&
+           (l->control || l->tx_sent < l->tx_next || l->rx_received - l->rx_acked > l->rx_deferred);
+}
+
 /* Control frames may only stand between two whole frames. */
 static void ack_add(struct link *l)
 {
     uint8_t body[ACK_BODY_N];
-    if (l->rx_acked == l->rx_received || !l->is_attached)
+    if (l->rx_acked == l->rx_received || !link_has_out(l))
         return;
     be64_put(body, l->rx_received);
     control_add(l, RPC_ACK, bytes_of(body, sizeof body));
     l->rx_acked = l->rx_received;
-}
-
-bool link_has_out(const struct link *l)
-{
-    return l->is_attached && (l->control || l->tx_sent < l->tx_next || l->rx_acked != l->rx_received);
+    l->rx_deferred = 0;
 }
 
 uint32_t link_out_iov(struct link *l, struct bytes *v, uint32_t max)
@@ -244,6 +247,16 @@ enum link_frame link_on_frame(struct link *l, uint64_t number)
         return LINK_FRAME_GAP;
     l->rx_received = number;
     return LINK_FRAME_NEW;
+}
+
+void link_ack_defer(struct link *l)
+{
+    l->rx_deferred += l->rx_deferred < DEFERRED_MAX;
+}
+
+void link_ack_now(struct link *l)
+{
+    l->rx_deferred = 0;
 }
 
 bool link_on_ack(struct link *l, struct bytes body)

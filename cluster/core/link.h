@@ -49,6 +49,7 @@ struct link {
     uint64_t tx_acked;     /* below: the peer has it, freed here */
     uint64_t rx_received;  /* highest number taken from the peer */
     uint64_t rx_acked;     /* of those, told to the peer */
+    uint64_t rx_deferred;  /* of the others, those that need no ACK of their own */
     uint64_t ring_bytes;   /* of unacknowledged frames */
     uint64_t ring_bytes_max;
     struct frame_buf **ring; /* by number & mask */
@@ -93,6 +94,9 @@ bool link_has_out(const struct link *l);
  * it was here before; LINK_FRAME_GAP: frames before it are missing, which cannot be: end the connection. */
 enum link_frame { LINK_FRAME_NEW, LINK_FRAME_OLD, LINK_FRAME_GAP };
 enum link_frame link_on_frame(struct link *l, uint64_t number);
+/* The ACK of the frame that was new goes with the next output, or after link_ack_now(). */
+void link_ack_defer(struct link *l);
+void link_ack_now(struct link *l);
 /* ACK body. False: malformed, or it claims what was never sent. */
 MUST_USE bool link_on_ack(struct link *l, struct bytes body);
 

@@ -300,6 +300,15 @@ bool member_is_replaced(const struct members *m, const struct node_id *id, const
     return false;
 }
 
+/* Whether a member is gone, and a running one has its name: a pod comes back under another address. */
+static bool has_successor(const struct members *m, const struct entry *gone)
+{
+    for (const struct entry *e = m->v; gone->pub.state > MEMBER_SUSPECT && e < m->v + m->n; e++)
+        if ((e == m->v || e->is_reachable) && e->pub.name[0] && strcmp(e->pub.name, gone->pub.name) == 0)
+            return true;
+    return false;
+}
+
 static void reclaim_tick(struct members *m)
 {
     enum { SEARCH_MS = 500 }; /* the search for successors is quadratic */
@@ -308,8 +317,9 @@ static void reclaim_tick(struct members *m)
         m->search_ms = m->now_ms + SEARCH_MS;
     for (uint32_t i = m->n; i-- > 1;) {
         struct entry *e = &m->v[i];
-        bool is_replaced = is_search_due && !e->is_reachable &&
-                           member_is_replaced(m, &e->pub.id, &e->pub.addr, bytes_str(e->pub.name));
+        bool is_replaced =
+            is_search_due && !e->is_reachable &&
+            (member_is_replaced(m, &e->pub.id, &e->pub.addr, bytes_str(e->pub.name)) || has_successor(m, e));
         if (is_replaced)
             LOG(m->log, LOG_WARNING,
                 "cluster member replaced node=%s why=\"it has come back with an empty data directory\"",

@@ -5,6 +5,8 @@
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
+/* The successors of ares_search() and ares_parse_srv_reply() came with c-ares 1.28. Debian 12 has 1.18. */
+#define CARES_NO_DEPRECATED
 #include <ares.h>
 #include <arpa/nameser.h>
 #include <netinet/in.h>

@@ -258,6 +258,27 @@ static void control_frames_belong_to_one_connection(void **state)
     two_free(t);
 }
 
+static void a_deferred_ack_goes_with_the_next_output(void **state)
+{
+    struct two *t = two_new();
+    (void)state;
+    connect_both(t);
+    for (uint32_t i = 0; i < 2; i++) {
+        push(&t->a, i);
+        carry(&t->a, &t->b, UINT32_MAX, 1);
+        link_ack_defer(&t->b.link);
+        assert_false(link_has_out(&t->b.link));
+        assert_int_not_equal(t->a.link.ring_bytes, 0);
+        if (i)
+            link_ack_now(&t->b.link);
+        else
+            push(&t->b, 0);
+        carry_all(t);
+        assert_int_equal(t->a.link.ring_bytes, 0);
+    }
+    two_free(t);
+}
+
 static void an_ack_that_claims_too_much_is_refused(void **state)
 {
     struct two *t = two_new();
@@ -400,6 +421,7 @@ int main(void)
         cmocka_unit_test(it_breaks_again_and_again_in_both_directions),
         cmocka_unit_test(control_frames_stand_between_whole_frames),
         cmocka_unit_test(control_frames_belong_to_one_connection),
+        cmocka_unit_test(a_deferred_ack_goes_with_the_next_output),
         cmocka_unit_test(an_ack_that_claims_too_much_is_refused),
         cmocka_unit_test(impossible_claims_do_not_attach),
         cmocka_unit_test(who_forgot_begins_a_new_conversation),
