@@ -11,7 +11,18 @@
 enum {
     SHARD_QUANTUM = 32, /* requests loaded from one shard before the next shard's turn */
     STEPS_MAX = 10000,  /* records examined per call of window_fill() */
-    ORDER_AT = 9,       /* offset of the client hash in a stored request */
+    RUNS_MAX = 2048,
+    ORDER_AT = 9, /* offset of the client hash in a stored request */
+};
+
+/* The clients of the latest records that were read, up to `next` of the shard. With them, the search for one
+ * client's next request does not read the requests of all others again. */
+struct window_runs {
+    uint32_t n;
+    struct {
+        uint64_t from; /* the records up to the next run are all of this client */
+        uint32_t client;
+    } v[RUNS_MAX];
 };
 
 /* A cursor over the action's requests in the store. */
@@ -95,6 +106,8 @@ void window_fini(struct window *w)
 {
     for (uint32_t i = 0; i < w->items_n; i++)
         window_drop(w, w->items[i]);
+    for (uint32_t shard = 0; shard < WINDOW_SHARDS_MAX; shard++)
+        free(w->runs[shard]);
     store_reader_free(w->reader);
 }
 
@@ -166,6 +179,42 @@ static void skipped_advance(struct window *w, uint32_t shard, uint64_t at)
     }
 }
 
+/* Records the client of a record that is read for the first time. */
+static void run_add(struct window *w, uint32_t shard, uint64_t stamp, uint32_t client)
+{
+    if (!w->runs[shard] && w->skipped_n)
+        w->runs[shard] = mem_zalloc(sizeof(struct window_runs));
+    struct window_runs *r = w->runs[shard];
+    if (!r || (r->n && r->v[r->n - 1].client == client))
+        return;
+    if (r->n == RUNS_MAX) {
+        r->n = RUNS_MAX / 2;
+        memcpy(r->v, r->v + r->n, r->n * sizeof *r->v);
+    }
+    r->v[r->n].from = stamp;
+    r->v[r->n++].client = client;
+}
+
+/* Returns the first stamp from `at` on that is not known to be loaded, or of a client without room. */
+static uint64_t runs_pass(struct window *w, uint32_t shard, uint64_t at)
+{
+    const struct window_runs *r = w->runs[shard];
+    if (!r || at < r->v[0].from || at >= w->next[shard])
+        return at;
+    uint32_t i = 0;
+    for (uint32_t step = RUNS_MAX / 2; step; step /= 2)
+        i += i + step < r->n && r->v[i + step].from <= at ? step : 0;
+    for (; i < r->n; i++) {
+        const uint64_t end = i + 1 < r->n ? r->v[i + 1].from : w->next[shard];
+        const struct window_skipped *skipped =
+            has_room_for(w, r->v[i].client) ? skipped_find(w, r->v[i].client, shard) : NULL;
+        if (skipped && skipped->from < end)
+            return skipped->from > at ? skipped->from : at;
+        at = end;
+    }
+    return at;
+}
+
 /* ---- reading a shard -------------------------------------------------------------------------------- */
 
 /* Loads the record at the cursor, or notes that it was skipped. Returns false if there is room for
@@ -200,7 +249,8 @@ static uint32_t shard_read(struct scan *l, uint32_t shard)
     uint32_t loaded_n = 0;
     scan_seek(l, shard, at);
     while (scan_has_record(l) && l->key.p[8] == shard) {
-        uint64_t stamp = be64_get(l->key.p + 9);
+        const uint64_t stamp = be64_get(l->key.p + 9);
+        const uint32_t loaded_before = loaded_n;
         if (is_full(w) || loaded_n == SHARD_QUANTUM || l->steps >= STEPS_MAX ||
             !load_or_skip(l, shard, stamp, &loaded_n)) {
             skipped_advance(w, shard, at);
@@ -208,8 +258,12 @@ static uint32_t shard_read(struct scan *l, uint32_t shard)
         }
         l->steps++;
         at = stamp + 1;
-        w->next[shard] = at > w->next[shard] ? at : w->next[shard];
-        const uint64_t wanted = next_wanted_stamp(w, shard, at);
+        if (at > w->next[shard]) {
+            run_add(w, shard, stamp, client_of(l->value));
+            w->next[shard] = at;
+        }
+        const uint64_t wanted =
+            next_wanted_stamp(w, shard, loaded_n == loaded_before ? runs_pass(w, shard, at) : at);
         if (wanted == at) {
             scan_next(l);
         } else { /* the records in between belong to clients without room */

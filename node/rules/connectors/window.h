@@ -49,6 +49,7 @@ struct window {
         uint64_t from;
     } skipped[WINDOW_SKIPPED_MAX];
     uint32_t skipped_n;
+    struct window_runs *runs[WINDOW_SHARDS_MAX]; /* per shard; NULL until a request is skipped */
 };
 
 static inline uint32_t window_client(const struct request *r)

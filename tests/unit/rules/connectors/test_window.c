@@ -11,7 +11,7 @@
 #include "tests/store/mem.h"
 #include "storage/store_ops.h"
 
-enum { ACTION = 7, CLIENTS = 20, OF_EACH = 500, OF_FIRST = 300, BLOCK = 20, SHARDS = 3, REQUEST_N = 13 };
+enum { ACTION = 7, CLIENTS = 20, OF_EACH = 500, OF_FIRST = 300, SHARDS = 3, REQUEST_N = 13 };
 
 static uint64_t reads; /* calls of store_next() */
 static enum err (*next_of_store)(struct store_reader *r, struct bytes *key, struct bytes *value);
@@ -50,14 +50,14 @@ static void commit(struct store *s, struct store_batch *b)
     store_batch_fini(b);
 }
 
-/* Stores the requests of all clients, interleaved in bursts of BLOCK. */
-static void requests_add(struct store *s, uint64_t *stamp, uint32_t of_each)
+/* Stores the requests of all clients, interleaved in bursts of `block`. */
+static void requests_add(struct store *s, uint64_t *stamp, uint32_t of_each, uint32_t block)
 {
     struct store_batch b;
     store_batch_init(&b);
-    for (uint32_t sent = 0; sent < of_each; sent += BLOCK)
+    for (uint32_t sent = 0; sent < of_each; sent += block)
         for (uint32_t client = 0; client < CLIENTS; client++)
-            for (uint32_t i = 0; i < BLOCK; i++)
+            for (uint32_t i = 0; i < block; i++)
                 request_add(&b, client, ++*stamp);
     commit(s, &b);
 }
@@ -93,29 +93,38 @@ static uint32_t some_complete(struct store *s, struct window *w, uint64_t last[C
     return completed;
 }
 
-static void each_once_and_in_order(void **state)
+/* Returns how many records were read for each request. */
+static double all_complete(uint32_t block)
 {
     struct store_ops ops;
     struct store *s = store_counted(&ops);
     struct window w = {.action_key = ACTION};
     uint64_t last[CLIENTS] = {0}, stamp = 0;
     uint32_t completed = 0;
-    (void)state;
     assert_int_equal(store_reader_new(&w.reader, s), OK);
-    requests_add(s, &stamp, OF_FIRST);
+    requests_add(s, &stamp, OF_FIRST, block);
     for (uint32_t round = 0; completed < CLIENTS * OF_EACH; round++) {
         assert_true(round < 1000);
         if (round == 5)
-            requests_add(s, &stamp, OF_EACH - OF_FIRST);
+            requests_add(s, &stamp, OF_EACH - OF_FIRST, block);
         window_fill(&w);
         completed += some_complete(s, &w, last, round);
     }
     assert_int_equal(w.items_n, 0);
     assert_int_equal(store_count(s, STORE_REQUESTS), 0);
     print_message("%.1f reads a request\n", (double)reads / completed);
-    assert_true(reads < 4ull * completed);
     window_fini(&w);
     store_close(s);
+    return (double)reads / completed;
+}
+
+static void each_once_and_in_order(void **state)
+{
+    (void)state;
+    assert_true(all_complete(1) < 2.5);
+    assert_true(all_complete(4) < 2.5);
+    assert_true(all_complete(20) < 2.5);
+    assert_true(all_complete(100) < 2.5);
 }
 
 /* The second client's request is loaded although 30,000 unfinished requests of the first client precede
