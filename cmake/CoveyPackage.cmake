@@ -26,6 +26,11 @@ install(FILES ${made}/covey.bash DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-compl
 install(FILES ${made}/covey.zsh DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/vendor-completions RENAME _covey)
 install(FILES ${made}/covey.fish DESTINATION ${CMAKE_INSTALL_DATADIR}/fish/vendor_completions.d)
 
+# The example plugin, where plugins.dir looks by default.
+add_library(stamp MODULE ${CMAKE_SOURCE_DIR}/sdk/stamp.c)
+set_target_properties(stamp PROPERTIES PREFIX "")
+install(TARGETS stamp LIBRARY DESTINATION lib/covey/plugins)
+
 # ---- the package --------------------------------------------------------------------------------------------
 
 set(CPACK_GENERATOR DEB)
@@ -49,10 +54,14 @@ if(DEFINED ENV{DEBEMAIL} AND DEFINED ENV{DEBFULLNAME})
 endif()
 set(CPACK_DEBIAN_PACKAGE_MAINTAINER "${maintainer}" CACHE STRING "of the Debian package")
 set(CPACK_DEBIAN_PACKAGE_SECTION net)
-set(CPACK_DEBIAN_PACKAGE_DEPENDS "adduser, ca-certificates, init-system-helpers (>= 1.52), tzdata")
+# dpkg-shlibdeps does not see the libraries that the program loads itself.
+set(CPACK_DEBIAN_PACKAGE_DEPENDS "adduser, ca-certificates, init-system-helpers (>= 1.52), libcurl4 (>= 7.87), tzdata")
+if(COVEY_HAS_PGSQL)
+  string(APPEND CPACK_DEBIAN_PACKAGE_DEPENDS ", libpq5 (>= 14)")
+endif()
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 # deploy/packages/sinks.txt
-set(CPACK_DEBIAN_PACKAGE_SUGGESTS "libhiredis0.14, libmariadb3, libmosquitto1, librdkafka1")
+set(CPACK_DEBIAN_PACKAGE_SUGGESTS "libmariadb3, libmosquitto1, librdkafka1")
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_COMPRESSION_TYPE xz)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)

@@ -10,14 +10,13 @@ add_subdirectory(schema)
 add_subdirectory(features)
 add_subdirectory(file)
 add_subdirectory(mail)
+add_subdirectory(libcurl)
 add_subdirectory(mesh)
 covey_prefer_compile_time() # the simulators spend their time in the folders above
+add_subdirectory(rules)
+covey_leave_unoptimised() # no test computes much in the folders below
 add_subdirectory(import)
 add_subdirectory(plugins)
-add_subdirectory(rules)
-if(COVEY_SANITIZE MATCHES "address" AND NOT COVEY_FUZZ)
-  add_compile_options(-O0) # no test computes much in the folders below
-endif()
 add_subdirectory(io)
 add_subdirectory(replication)
 add_subdirectory(bridge)
@@ -40,6 +39,7 @@ target_link_libraries(covey_all INTERFACE
   node_import
   node_io
   node_kit
+  node_libcurl
   node_limits
   node_mail
   node_mesh

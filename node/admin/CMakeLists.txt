@@ -29,7 +29,17 @@ covey_library(NAME node_admin SOURCES
   api/message.c
   api/subject.c
   api_call.c
+  api/bare_api.c
   audit.c
+  backlog/api_backlog.c
+  backlog/backlogs.c
+  backup/backup.c
+  backup/check.c
+  backup/piece_serve.c
+  backup/piece_wire.c
+  backup/restore.c
+  backup/scan.c
+  backup/shared.c
   bridges.c
   command.c
   command/cluster_text.c
@@ -48,6 +58,7 @@ covey_library(NAME node_admin SOURCES
   command/command_overload.c
   command/command_reload.c
   command/command_retainer.c
+  command/command_storage.c
   command/command_topics.c
   command/command_trace.c
   command/command_transfer.c
@@ -71,6 +82,7 @@ covey_library(NAME node_admin SOURCES
   devices/user_spool.c
   everywhere.c
   fan.c
+  fan_nodes.c
   first_user.c
   front.c
   herald.c
@@ -155,6 +167,8 @@ covey_library(NAME node_admin SOURCES
   switches/switch_file.c
   switches/switch_table.c
   timeline/api_timeline.c
+  timeline/journal_file.c
+  timeline/snapshot.c
   timeline/timeline.c
   timeline/timeline_events.c
   topics/api_topic_tree.c

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/admin.h"
 
+#include "node/admin/api/bare_api.h"
 #include "node/admin/herald.h"
 #include "node/admin/http.h"
 #include "node/admin/reload.h"
-#include "node/admin/replica/acl_follower.h"
 #include "node/admin/rules/rule_registry.h"
 #include "node/admin/ctl_server.h"
 #include "node/admin/switches/switch_table.h"
+#include "node/admin/timeline/snapshot.h"
 #include "node/admin/timeline/timeline.h"
 #include "node/admin/topics/topic_tree.h"
 #include "node/admin/watch.h"
@@ -28,9 +29,9 @@ struct admin {
     struct event *reload_event;
     int reload_fd; /* written to when the configuration is to be read again */
     struct server *server;
-    struct http *http;                 /* NULL: not wanted */
-    struct acl_follower *acl_follower; /* only on a node of a cluster without HTTP */
+    struct http *http; /* NULL: not wanted */
     struct watch *watch;
+    struct snapshot *snapshot;
     pthread_t thread;
     bool has_thread;
 };
@@ -91,14 +92,15 @@ static enum err admin_open(struct admin *a)
     enum err e = OK;
     if (a->env.conf.http[ADMIN_HTTP].addr_n || a->env.conf.http[ADMIN_HTTPS].addr_n)
         e = http_new(&a->http, &a->env);
-    else if (a->env.conf.cluster)
-        a->acl_follower = acl_follower_new(&a->env);
+    else
+        bare_api_start(&a->env);
     if (e == OK) /* The last to listen: who finds it open finds all else open. */
         e = server_new(&a->server, &a->env);
     if (e != OK)
         return e;
     const struct node_conf *node = node_conf(a->env.conf.node);
     a->env.timeline = timeline_new(a->env.conf.data_dir, node->name, node->version, a->env.conf.log);
+    a->snapshot = snapshot_new(&a->env);
     a->env.herald = herald_new(&a->env);
     a->watch = watch_new(&a->env);
     if (a->env.switches)
@@ -141,10 +143,11 @@ void admin_free(struct admin *a)
         pthread_join(a->thread, NULL);
     }
     rule_registry_sources_stop(a->env.conf.rule_registry); /* the workers still take what has come */
+    snapshot_free(a->snapshot);
     watch_free(a->watch);
     herald_free(a->env.herald);
     http_free(a->http);
-    acl_follower_free(a->acl_follower);
+    bare_api_stop(&a->env);
     server_free(a->server);
     topic_tree_stop(&a->env);
     timeline_free(a->env.timeline);

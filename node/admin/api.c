@@ -3,6 +3,8 @@
 
 #include "node/admin/api_parts.h"
 #include "node/admin/audit.h"
+#include "node/admin/api/bare_api.h"
+#include "node/admin/backup/piece.h"
 #include "node/admin/devices/device_import.h"
 #include "node/admin/everywhere.h"
 #include "node/admin/fan.h"
@@ -275,11 +277,25 @@ static void on_settled(void *arg)
     json_decref(told);
 }
 
-/* For peers.h. */
-static void serve(void *ctx, struct bytes request, void (*done)(void *arg, struct bytes answer), void *arg)
+/* Other nodes know a node without HTTP by the empty answer that it gives to all that it cannot serve. */
+static bool is_unserved(const struct api *a, const json_t *request)
+{
+    const struct api_route *route = serve_request_route(request);
+    return a == a->env->bare_api && !json_object_get(request, "acl") && !json_object_get(request, "ctl") &&
+           !(route && bare_api_has(route));
+}
+
+void api_serve(void *ctx, struct bytes request, void (*done)(void *arg, struct bytes answer), void *arg)
 {
     struct api *a = ctx;
+    if (piece_serve(a->env, request, done, arg))
+        return;
     json_t *o = json_loadb((const char *)request.p, request.n, JSON_REJECT_DUPLICATES, NULL), *answer;
+    if (is_unserved(a, o)) {
+        json_decref(o);
+        done(arg, bytes_str(""));
+        return;
+    }
     if (json_object_get(o, "limits")) {
         json_decref(o);
         limits_sync_serve(a->env, done, arg);
@@ -357,7 +373,7 @@ struct api *api_new(struct admin_env *env)
     a->logins = logins_new(&env->conf, a->tokens, env->base);
     a->history = history_new();
     if (env->conf.cluster) {
-        a->peers = peers_new(&(struct peers_conf){env, a->offload, serve, on_linked, a});
+        a->peers = peers_new(&(struct peers_conf){env, a->offload, api_serve, on_linked, a});
         a->limits_sync = limits_sync_new(env, a->peers);
         a->replica = replica_new(
             env, a->peers,

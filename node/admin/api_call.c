@@ -30,6 +30,7 @@ struct api_call *api_call_copy(const struct api_call *from)
     c->body = json_incref(from->body);
     c->who = from->who;
     c->window = from->window;
+    json_incref(c->window.ids);
     for (uint32_t i = 0; i < from->params.count; i++) {
         c->params.v[i] = mem_dup(from->params.v[i], from->params.n[i]);
         c->params.n[i] = from->params.n[i];
@@ -49,6 +50,7 @@ void api_call_free(struct api_call *c)
     api_params_fini(&c->params);
     json_decref(c->query);
     json_decref(c->body);
+    json_decref(c->window.ids);
     json_decref(c->answer);
     json_decref(c->missing_why);
     free(c);

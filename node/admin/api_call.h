@@ -18,6 +18,10 @@ struct api;
 struct api_window {
     uint64_t skip; /* of the rows that match */
     uint32_t take;
+    /* A later page of a sorted list takes two rounds, because most of the rows that are merged are not shown.
+     */
+    bool is_brief; /* the first round: a row needs only its id and the field to sort by */
+    json_t *ids;   /* the second round: only the rows with these ids; the call has a reference. Else NULL */
 };
 
 struct api_call {

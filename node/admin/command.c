@@ -2,6 +2,7 @@
 #include "node/admin/command.h"
 
 #include "node/admin/accounts.h"
+#include "node/admin/backup/backup.h"
 #include "node/admin/devices/device_import.h"
 #include "node/admin/everywhere.h"
 #include "node/admin/timeline/timeline.h"
@@ -194,14 +195,14 @@ static bool is_help(const char *word)
     return strcmp(word, "help") == 0 || strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0;
 }
 
-static bool asks_for_help(const char *const *words, uint32_t n)
+bool command_asks_for_help(const char *const *words, uint32_t n)
 {
     return n == 0 || is_help(words[0]) || (n == 2 && is_help(words[1]));
 }
 
 bool command_is_misused(const char *const *words, uint32_t n)
 {
-    if (asks_for_help(words, n))
+    if (command_asks_for_help(words, n))
         return false;
     const struct command *m = command_find(words, n);
     if (!m)
@@ -351,6 +352,8 @@ static void call_run(struct call *c)
         return;
     }
     c->command = m;
+    if (!c->is_remote && !c->env->api && m->flags == COMMAND_LISTS)
+        c->of_node = node_conf(c->env->conf.node)->name;
     if (!c->listing.place) /* else it goes on with what it was asked before */
         call_log(c, m);
     m->run(c);
@@ -364,10 +367,16 @@ void call_init(struct call *c, struct admin_env *env, const char *const *words, 
 }
 
 void call_init_remote(struct call *c, struct admin_env *env, const char *const *words, uint32_t words_n,
-                      struct listing at)
+                      struct listing at, const char *of_node)
 {
-    *c = (struct call){.env = env, .words = words, .words_n = words_n, .is_remote = true, .listing = at};
+    *c = (struct call){
+        .env = env, .words = words, .words_n = words_n, .is_remote = true, .of_node = of_node, .listing = at};
     call_run(c);
+}
+
+bool call_lists(const struct call *c, struct bytes node)
+{
+    return !c->of_node || bytes_eq(node, bytes_str(c->of_node));
 }
 
 void call_fini(struct call *c)
@@ -376,6 +385,8 @@ void call_fini(struct call *c)
     inspect_buf_fini(&c->listing.buf);
     retained_walk_end(&c->listing.retained);
     transfer_free(c->transfer);
+    backup_free(c->backup);
+    compaction_free(c->compaction);
     device_import_free(c->users);
     why_ask_free(c->why);
     api_request_end(c->api);

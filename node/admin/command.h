@@ -11,8 +11,10 @@
 #include "node/admin/kit/text.h"
 
 struct api_request;
+struct backup;
 struct call_change;
 struct command;
+struct compaction;
 struct device_import;
 struct everywhere;
 struct transfer;
@@ -42,15 +44,19 @@ struct call {
     const char *const *args; /* the words behind the command's own */
     uint32_t args_n;
     int status;
-    bool is_remote;    /* another node asks: what this one has is all that it wants */
-    bool is_not_found; /* see call_not_found() */
-    struct text out;   /* taken and emptied by whoever sends it */
+    bool is_remote;      /* another node asks: what this one has is all that it wants */
+    const char *of_node; /* see call_lists(); NULL: of all nodes */
+    bool is_not_found;   /* see call_not_found() */
+    bool may_stall;      /* its reader may take any time, as the next program in a pipe does */
+    struct text out;     /* taken and emptied by whoever sends it */
     /* Adds more to out; false: that was all. NULL: there is no more. */
     bool (*produce)(struct call *c);
     uint32_t wait_ms; /* produce has nothing now; ask it again after so long */
     struct listing listing;
     struct waiting waiting;
     struct transfer *transfer;     /* an export or import that is under way */
+    struct backup *backup;         /* one that is under way */
+    struct compaction *compaction; /* one that is under way */
     struct device_import *users;   /* an import of users that is under way */
     struct why_ask *why;           /* a question to all nodes */
     struct api_request *api;       /* a call of the HTTP API */
@@ -62,9 +68,12 @@ struct call {
 /* env and the words outlive the call, which call_fini() ends. Runs the command; a producer may still change
  * the status. */
 void call_init(struct call *c, struct admin_env *env, const char *const *words, uint32_t words_n);
-/* The same for another node, which wants a listing from this place on. */
+/* As call_init(), for another node, which wants a listing from this place on. of_node may be NULL. */
 void call_init_remote(struct call *c, struct admin_env *env, const char *const *words, uint32_t words_n,
-                      struct listing at);
+                      struct listing at, const char *of_node);
+/* Returns true if the call's listing has the clients of this node. Scripts add up the text listings of nodes
+ * without HTTP, so each of those has only its own clients, wherever their sessions run. */
+bool call_lists(const struct call *c, struct bytes node);
 void call_fini(struct call *c);
 
 /* For commands: the metrics whose names begin so, sorted. */
@@ -121,8 +130,10 @@ struct command {
     void (*run)(struct call *c);
 };
 void transfer_free(struct transfer *t);      /* NULL is fine */
+void compaction_free(struct compaction *k);  /* cancels it; NULL is fine */
 void why_ask_free(struct why_ask *a);        /* NULL is fine */
 void api_request_end(struct api_request *r); /* NULL is fine */
+void command_storage_compact(struct call *c);
 /* Commands of command_api.c that belong to the groups of other files. */
 void command_device_switch(struct call *c);
 void command_refused_clients(struct call *c);
@@ -130,6 +141,7 @@ void command_refused_clients(struct call *c);
 const struct command *command_at(size_t i);
 /* The command that the words name; NULL: none. */
 const struct command *command_find(const char *const *words, uint32_t n);
+bool command_asks_for_help(const char *const *words, uint32_t n);
 /* Do the words ask for no help, and either name no command or have too few or too many arguments? */
 bool command_is_misused(const char *const *words, uint32_t n);
 /* Its line in the help. */

@@ -123,7 +123,7 @@ static void answer_begin(struct client *c, int status)
     c->status = status;
     event_del(c->timer);
     bufferevent_disable(c->bev, EV_READ);
-    bufferevent_set_timeouts(c->bev, NULL, &tv);
+    bufferevent_set_timeouts(c->bev, NULL, c->call.may_stall ? NULL : &tv);
     text_printf(&head, "%d\n", status);
     client_send(c, &head);
     text_fini(&head);

@@ -101,6 +101,7 @@ struct admin_env {
     struct certs *https_certs;     /* NULL: there is no HTTPS */
     struct accounts *accounts;     /* of the API; NULL: there is none */
     struct api *api;               /* NULL: HTTP is off */
+    struct api *bare_api;          /* NULL: HTTP is on; see bare_api.h */
     struct switch_table *switches; /* NULL: HTTP is off */
     struct timeline *timeline;
     struct topic_tree *topic_tree;     /* NULL: nobody looks at it */

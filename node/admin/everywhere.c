@@ -2,6 +2,7 @@
 #include "node/admin/everywhere.h"
 
 #include "node/admin/api_parts.h"
+#include "node/admin/api/bare_api.h"
 #include "node/admin/fan.h"
 #include "proto/base/mem.h"
 
@@ -81,7 +82,7 @@ static void on_answer(void *arg, enum err err, struct bytes answer)
 static void node_ask(struct everywhere *e)
 {
     const struct call *c = e->call;
-    const struct api *a = c->env->api;
+    const struct api *a = admin_api(c->env);
     json_t *whole = json_object(), *ctl = json_object(), *words = json_array();
     size_t n;
     for (uint32_t i = 0; i < c->words_n; i++)
@@ -89,6 +90,8 @@ static void node_ask(struct everywhere *e)
     json_put(ctl, "words", words);
     if (e->place)
         json_put(ctl, "place", json_incref(e->place));
+    if (c->of_node)
+        json_put(ctl, "of_node", json_of_str(c->of_node));
     json_put(whole, "ctl", ctl);
     char *text = json_text(whole, &n);
     e->is_asked = true;
@@ -108,7 +111,7 @@ static void put_missing(struct call *c, const struct everywhere *e)
         call_missing_put(c, e->missing);
         return;
     }
-    json_array_foreach (e->missing, i, name) {
+    json_array_foreach (c->of_node ? e->nodes : e->missing, i, name) {
         text_add(&c->out, i ? ", " : "Not asked, or no answer: ");
         text_escaped(&c->out, bytes_str(json_string_value(name)), ",");
     }
@@ -140,25 +143,21 @@ static bool produce(struct call *c)
     return false;
 }
 
-/* Without HTTP there is no way to them: then they are only named. */
 void everywhere_follow(struct call *c)
 {
     bool is_one = c->command->flags & COMMAND_FINDS;
     bool is_list = c->command->flags & COMMAND_LISTS ||
                    (c->command->flags & COMMAND_NODES && call_has(c, "--all-nodes"));
-    bool has_way = c->env->api && c->env->api->peers;
     if (c->is_remote || (c->status && c->command->flags & COMMAND_LISTS) ||
         (!is_list && !(is_one && c->is_not_found)))
         return;
-    json_t *names = fan_others(c->env), *none = json_array();
+    json_t *names = fan_others(c->env);
     if (json_array_size(names) == 0) {
         json_decref(names);
-        json_decref(none);
         return;
     }
     struct everywhere *e = c->everywhere = mem_zalloc(sizeof *e);
-    *e = (struct everywhere){
-        .call = c, .here = c->produce, .nodes = has_way ? names : none, .missing = has_way ? none : names};
+    *e = (struct everywhere){.call = c, .here = c->produce, .nodes = names, .missing = json_array()};
     if (is_one) { /* "Not Found." is said when nobody has found it */
         c->out.n = 0;
         c->status = 0;
@@ -203,7 +202,8 @@ json_t *everywhere_serve(struct admin_env *env, const json_t *request)
         const char *word = json_string_value(json_array_get(words, n));
         v[n] = word ? word : "";
     }
-    call_init_remote(&c, env, v, n, listing_at(env, json_object_get(request, "place")));
+    call_init_remote(&c, env, v, n, listing_at(env, json_object_get(request, "place")),
+                     json_str(request, "of_node"));
     bool is_more = c.produce != NULL;
     while (is_more && !c.wait_ms && c.out.n < PIECE_BYTES)
         is_more = c.produce(&c);

@@ -9,7 +9,8 @@
  *     {"status": 200, "answer": {"text": ..., "status": 0, "is_found": true, "place": ..., absent at the
  * end}}
  *
- * A node of an older version, or without HTTP, answers otherwise; it is named. */
+ * With "of_node" beside "words", a listing has only the clients of that node (call_lists()).
+ * A node of an older version may answer otherwise; it is named. */
 
 #include "node/admin/command.h"
 #include "node/admin/kit/json.h"

@@ -4,8 +4,6 @@
 #include "node/admin/api_parts.h"
 #include "node/admin/list/row_window.h"
 #include "node/admin/serve.h"
-#include "node/mesh/mesh.h"
-#include "proto/base/check.h"
 #include "proto/base/mem.h"
 
 #include <stdlib.h>
@@ -27,6 +25,7 @@ struct fan {
     struct api_window window;
     uint64_t count;
     bool is_counted;
+    struct api_call *details; /* the second round, see struct api_window */
     void (*done)(void *arg, const json_t *missing);
     void *arg;
 };
@@ -36,57 +35,6 @@ struct part {
     struct fan *fan;
     size_t at; /* in nodes */
 };
-
-/* ---- nodes ---------------------------------------------------------------------------------------- */
-
-static bool is_running(const struct mesh_peer_info *p)
-{
-    return p->member.state <= MEMBER_SUSPECT;
-}
-
-/* In their order, each once. */
-static void name_put(json_t *names, const char *name)
-{
-    size_t i = 0;
-    int by = -1;
-    for (; i < json_array_size(names) && by < 0; i += by < 0)
-        by = strcmp(json_string_value(json_array_get(names, i)), name);
-    if (by != 0)
-        CHECK(json_array_insert_new(names, i, json_of_str(name)) == 0);
-}
-
-json_t *fan_others(const struct admin_env *env)
-{
-    json_t *names = json_array();
-    struct mesh_info info = {0};
-    if (cluster_view_info(env->conf.cluster, &info))
-        for (uint32_t i = 0; i < info.peers_n; i++)
-            if (info.peers[i].member.name[0])
-                name_put(names, info.peers[i].member.name);
-    free(info.peers);
-    return names;
-}
-
-json_t *fan_nodes(const struct api_call *c)
-{
-    json_t *names = json_array(), *others = fan_others(c->env);
-    json_push(names, json_of_str(api_node_name(c)));
-    json_array_extend(names, others);
-    json_decref(others);
-    return names;
-}
-
-const char *fan_node_state(const struct api_call *c, const char *node)
-{
-    const char *state = strcmp(node, api_node_name(c)) == 0 ? "running" : NULL;
-    struct mesh_info info = {0};
-    if (!state && cluster_view_info(c->env->conf.cluster, &info))
-        for (uint32_t i = 0; i < info.peers_n; i++)
-            if (strcmp(info.peers[i].member.name, node) == 0 && (!state || is_running(&info.peers[i])))
-                state = is_running(&info.peers[i]) ? "running" : "stopped";
-    free(info.peers);
-    return state;
-}
 
 /* ---- the end -------------------------------------------------------------------------------------- */
 
@@ -221,7 +169,7 @@ static void meta_missing_put(json_t *meta, const json_t *missing_why)
     json_t *names = json_array(), *why;
     const char *name;
     json_object_foreach ((json_t *)(uintptr_t)missing_why, name, why)
-        name_put(names, name);
+        fan_name_put(names, name);
     json_put(meta, "missing", names);
     json_put(meta, "missing_why", json_copy((json_t *)(uintptr_t)missing_why));
 }
@@ -297,9 +245,19 @@ static struct part *part_new(struct fan *f, size_t at)
     return p;
 }
 
+/* An earlier release answers with all its rows, whichever node is wanted. All of them are its own. */
+static bool is_unfiltered(const struct part *p, const json_t *answer)
+{
+    const char *wanted = json_str(p->fan->head->query, "node");
+    return p->fan->head->route->has_rows_of_others && wanted && !json_str(answer, "node") &&
+           strcmp(wanted, part_node(p)) != 0;
+}
+
 static void part_take(const struct part *p, int status, json_t *answer)
 {
     struct fan *f = p->fan;
+    if (status == 200 && is_unfiltered(p, answer))
+        return;
     if (!status) {
         json_push(f->missing, json_of_str(part_node(p)));
     } else if (f->at_once && status == 200) {
@@ -367,7 +325,7 @@ static void part_run(struct fan *f, size_t at)
     const char *node = part_node(p);
     if (strcmp(node, api_node_name(f->head)) == 0) {
         struct api_call *c = api_call_copy(f->head);
-        c->window = f->window;
+        c->window = f->window; /* its ids are those of the head, which the copy has counted */
         api_call_run(c, on_here, p);
     } else if (!a->peers) {
         missing_note(p, "no_answer");
@@ -383,13 +341,52 @@ static void part_run(struct fan *f, size_t at)
 
 /* ---- starting ------------------------------------------------------------------------------------- */
 
+static void on_details(void *arg, const json_t *missing)
+{
+    struct fan *f = arg;
+    struct api_call *head = f->head, *details = f->details;
+    size_t i;
+    json_t *name;
+    json_array_foreach ((json_t *)(uintptr_t)missing, i, name)
+        if (!json_object_get(head->missing_why, json_string_value(name)))
+            json_push(f->missing, json_incref(name));
+    json_object_update_missing(head->missing_why, details->missing_why);
+    if (details->status != 200)
+        api_reply(head, details->status, json_incref(details->answer));
+    else
+        json_put(head->answer, "data", json_incref(json_object_get(details->answer, "data")));
+    if (details->status == 200 && json_object_size(head->missing_why))
+        meta_missing_put(json_object_get(head->answer, "meta"), head->missing_why);
+    api_call_free(details);
+    fan_end(f);
+}
+
+/* Replaces the brief rows of the head's answer with whole ones: the first page of a list of their ids. */
+static void details_ask(struct fan *f)
+{
+    struct api_call *c = f->details = api_call_copy(f->head);
+    size_t i;
+    json_t *row;
+    json_decref(c->query);
+    c->query = json_copy(f->head->query);
+    json_object_del(c->query, "page");
+    c->missing_why = json_object();
+    c->window.ids = json_array();
+    json_array_foreach (json_object_get(f->head->answer, "data"), i, row)
+        json_array_append(c->window.ids, json_object_get(row, c->route->row_id));
+    fan_run(c, on_details, f);
+}
+
 static void page_end(struct fan *f)
 {
     if (json_array_size(f->parts) > 0)
         parts_choose(f->head, f->parts, f->missing);
     else
         page_answer(f);
-    fan_end(f);
+    if (f->window.is_brief && f->head->status == 200)
+        details_ask(f);
+    else
+        fan_end(f);
 }
 
 static void page_next(struct fan *f)
@@ -439,7 +436,9 @@ static void page_begin(struct fan *f)
         return;
     }
     if (sort_field(f)) {
-        f->window = (struct api_window){.take = (uint32_t)(page * limit) + 1};
+        f->window = (struct api_window){.take = (uint32_t)(page * limit) + 1,
+                                        .is_brief = page > 1 && f->head->route->row_id,
+                                        .ids = f->head->window.ids};
     } else if (page > 1) {
         page_next(f);
         return;
@@ -470,6 +469,7 @@ void fan_run(struct api_call *head, void (*done)(void *arg, const json_t *missin
         fan_end(f);
         return;
     }
+    one = head->route->has_rows_of_others ? NULL : one;
     f->nodes = one ? json_array() : fan_nodes(head);
     if (one)
         json_push(f->nodes, json_of_str(one));

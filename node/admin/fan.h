@@ -16,6 +16,8 @@ json_t *fan_rows(const struct api_call *head);
 /* For merge(): answers with the page of rows that the query asks for; takes rows. */
 void fan_page(struct api_call *head, json_t *rows);
 
+/* Adds a name to a sorted array of names, unless it is there. */
+void fan_name_put(json_t *names, const char *name);
 /* The names of the other nodes, sorted, each once: a node that has lost its disk is known twice. Those that
  * are away too, also when they were stopped in good order; not those that were taken out of the cluster. */
 json_t *fan_others(const struct admin_env *env);

@@ -5,6 +5,7 @@
 #include "node/admin/metrics/exposition.h"
 #include "node/admin/metrics/histograms.h"
 #include "node/admin/plugins/watch_plugins.h"
+#include "node/admin/backlog/backlogs.h"
 #include "node/admin/bridges.h"
 #include "node/admin/rules/metrics_rules.h"
 #include "proto/base/clock.h"
@@ -62,6 +63,7 @@ static void metrics(struct admin_env *env, const char *query, struct http_answer
     plugins_metrics_put(&out->body, env->conf.supervisor);
     bridges_metrics_put(&out->body, env->conf.bridges);
     rules_metrics_put(&out->body, env->conf.rule_registry);
+    backlogs_metrics_put(&out->body, env);
     process_put(&out->body, env);
 }
 

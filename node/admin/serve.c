@@ -21,6 +21,10 @@ char *serve_request_write(const struct api_call *head, const struct api_window *
     json_put(o, "who", who);
     json_put(o, "skip", json_of_u64(window->skip));
     json_put(o, "take", json_of_u64(window->take));
+    if (window->is_brief)
+        json_put(o, "is_brief", json_true());
+    if (window->ids)
+        json_put(o, "ids", json_incref(window->ids));
     char *text = json_text(o, n);
     json_decref(o);
     return text;
@@ -49,7 +53,7 @@ char *serve_answer_write(int status, const json_t *answer, size_t *n)
 
 /* ---- a request that comes ------------------------------------------------------------------------- */
 
-static const struct api_route *route_named(const json_t *o)
+const struct api_route *serve_request_route(const json_t *o)
 {
     const char *method = json_str(o, "method"), *path = json_str(o, "path");
     for (const struct api_route *const *t = api_tables; method && path && *t; t++)
@@ -88,7 +92,7 @@ static bool body_is_sound(const struct api_route *r, const json_t *body)
 
 struct api_call *serve_request_read(struct api *a, const json_t *o)
 {
-    const struct api_route *r = route_named(o);
+    const struct api_route *r = serve_request_route(o);
     json_t *params = json_object_get(o, "params"), *query = json_object_get(o, "query");
     json_t *body = json_object_get(o, "body"), *who = json_object_get(o, "who"), *param;
     size_t i;
@@ -107,6 +111,8 @@ struct api_call *serve_request_read(struct api *a, const json_t *o)
     }
     c->window.skip = (uint64_t)json_int(o, "skip", 0);
     c->window.take = (uint32_t)json_int(o, "take", 0);
+    c->window.is_brief = json_bool(o, "is_brief", false);
+    c->window.ids = json_incref(json_object_get(o, "ids"));
     const char *name = json_str(who, "name"), *address = json_str(who, "address");
     snprintf(c->who.name, sizeof c->who.name, "%s", name ? name : "");
     snprintf(c->who.address, sizeof c->who.address, "%s", address ? address : "");

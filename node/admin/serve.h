@@ -20,5 +20,7 @@ struct api_call *serve_request_read(struct api *a, const json_t *o);
 char *serve_answer_write(int status, const json_t *answer, size_t *n);
 /* The answer, the caller's reference, NULL when there is none; *status 0: not an answer. */
 json_t *serve_answer_read(struct bytes answer, int *status);
+/* Returns the route that a request of another node names, or NULL. */
+const struct api_route *serve_request_route(const json_t *request);
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/watch.h"
 
+#include "node/admin/backlog/backlogs.h"
 #include "node/admin/bridges.h"
 #include "node/admin/kit/process.h"
 #include "node/admin/kit/replication_view.h"
@@ -222,6 +223,7 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     conflicts_alarms(&env->conflicts, &env->alarms, bans_conflicts(env->conf.node), now_ms);
     action_alarms_check(&env->alarms, env->conf.rule_registry, now_ms);
     bridges_alarms_check(&env->alarms, env->conf.bridges, now_ms);
+    backlogs_alarms_check(env, now_ms);
     alarms_end(&env->alarms, now_ms);
     tracing_tick(env);
     rule_registry_listeners_expire(env->conf.rule_registry);

@@ -2,6 +2,7 @@ covey_library(NAME node_app
   SOURCES
     cli/cli.c
     cli/cli_admins.c
+    cli/cli_backup.c
     cli/cli_command.c
     cli/cli_completion.c
     cli/cli_config.c
@@ -11,6 +12,7 @@ covey_library(NAME node_app
     cli/cli_listing.c
     cli/cli_man.c
     cli/cli_passwd.c
+    cli/cli_restore.c
     cli/cli_rules.c
     cli/cli_start.c
     cli/cli_stop.c
@@ -27,6 +29,7 @@ covey_library(NAME node_app
     config/config_number.c
     config/config_records.c
     config/config_records_check.c
+    config/config_groups.c
     config/config_report.c
     config/config_resolve.c
     config/config_show.c
@@ -52,6 +55,7 @@ covey_library(NAME node_app
     notify.c
     pidfile.c
     plugins.c
+    cli/progress.c
     cli/prompt.c
     cli/table.c
     boot.c

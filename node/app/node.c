@@ -24,6 +24,7 @@
 #include "node/io/io.h"
 #include "node/io/traces.h"
 #include "node/core/access/bans_change.h"
+#include "node/libcurl/libcurl.h"
 #include "node/plugins/supervisor/supervisor.h"
 #include "node/limits/limits.h"
 #include "node/replication/io/replication.h"
@@ -112,6 +113,9 @@ static enum err replication_make(struct parts *p, struct node_conf *nc)
                                   .map_bytes_max = p->conf->storage.map_size,
                                   .zone = c->zone,
                                   .expect = (uint32_t)c->expect,
+                                  .gather_ms = (uint32_t)(4 * p->conf->storage.commit_interval_us / 1000),
+                                  .takeover_ms = c->takeover_delay_ms,
+                                  .has_rounds = p->conf->storage.commit_spacing_us > 0,
                                   .serves_without_majority = c->without_majority == WITHOUT_MAJORITY_SERVE};
     if (!c->enable)
         return OK;
@@ -130,11 +134,8 @@ static bool has_members(const struct node *n)
     return false;
 }
 
-static enum err core_start(struct parts *p)
+static void traces_make(struct parts *p)
 {
-    const bool replicates = p->conf->cluster.enable && (p->conf->http.enable || p->conf->https.enable);
-    acl_made_incomplete_set(p->acl_file, p->conf->cluster.enable);
-    struct acl *acl = acl_file_acl(p->acl_file);
     size_t folder_n = strlen(p->conf->node.data_dir) + sizeof "/trace";
     p->trace_folder = mem_alloc(folder_n);
     snprintf(p->trace_folder, folder_n, "%s/trace", p->conf->node.data_dir);
@@ -142,6 +143,14 @@ static enum err core_start(struct parts *p)
                                                  .bytes_max = p->conf->trace.max_file_size,
                                                  .shards = (uint32_t)p->conf->node.workers,
                                                  .log = p->log});
+}
+
+static enum err core_start(struct parts *p)
+{
+    const bool replicates = p->conf->cluster.enable && (p->conf->http.enable || p->conf->https.enable);
+    acl_made_incomplete_set(p->acl_file, p->conf->cluster.enable);
+    struct acl *acl = acl_file_acl(p->acl_file);
+    traces_make(p);
     const struct config_authorization *az = &p->conf->authorization;
     struct node_conf nc = {
         .name = p->conf->node.name,
@@ -154,6 +163,7 @@ static enum err core_start(struct parts *p)
         .is_clustered = p->conf->cluster.enable,
         .outbox_bytes_max = p->conf->cluster.owed_size,
         .commit_ops = (uint32_t)p->conf->storage.commit_ops,
+        .flush_interval_ms = (uint32_t)p->conf->storage.flush_interval_ms,
         .settings = &reload_generation(p->reload)->settings,
         .acl = acl,
         .acl_slots = az->cache_enable ? (uint32_t)az->cache_max_size : 0,
@@ -246,6 +256,8 @@ static enum err io_part_start(struct parts *p)
         .cluster = p->cluster,
         .plugins = supervisor_ops(p->supervisor),
         .commit_interval_ms = (uint32_t)((p->conf->storage.commit_interval_us + 999) / 1000),
+        .commit_spacing_us = (uint32_t)p->conf->storage.commit_spacing_us,
+        .gather_interval_us = (uint32_t)p->conf->node.gather_interval_us,
         .defers_accept = p->conf->http.enable || p->conf->https.enable, /* until the switches are in force */
         .log = p->log,
     };
@@ -263,7 +275,7 @@ static enum err io_part_start(struct parts *p)
         e = io_start(p->io);
     if (e == OK && p->cluster)
         e = cluster_io_start(p->cluster);
-    return e == OK ? replication_start(p->replication, p->io, p->cluster) : e;
+    return e == OK ? replication_start(p->replication, p->io, p->cluster, node_peers(p->node)) : e;
 }
 
 static enum err view_ask(void *ctx, void (*fn)(struct mesh *m, void *arg), void *arg)
@@ -460,6 +472,10 @@ int node_run(const struct config *conf, const char *const *env, struct log_sink 
     }
     if (!conf->node.core_dumps && !core_dumps_off()) {
         LOG(log, LOG_ERROR, "node core dumps cannot be turned off error=\"%s\"", strerror(errno));
+        return 1;
+    }
+    if (libcurl_load()) {
+        LOG(log, LOG_ERROR, "node libcurl cannot be loaded error=\"%s\"", libcurl_load());
         return 1;
     }
     signals_block(&set);

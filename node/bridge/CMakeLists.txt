@@ -8,5 +8,5 @@ covey_library(NAME node_bridge SOURCES
   relay_sync.c
   retained_log.c
   server_list.c
-  DEPS node_rules_connectors node_schema node_core node_kit storage proto_mqtt proto_topic proto_base
-  LIBS PkgConfig::CURL PkgConfig::JANSSON PkgConfig::SODIUM Threads::Threads)
+  DEPS node_libcurl node_rules_connectors node_schema node_core node_kit storage proto_mqtt proto_topic proto_base
+  LIBS PkgConfig::JANSSON PkgConfig::SODIUM Threads::Threads)

@@ -384,6 +384,7 @@ struct bridge *bridge_new(const struct bridge_env *env, const char *name, const 
     server_list_init(&b->servers, b->conf.keys, c->client_id, env->allows_link_local);
     c->is_leaving = &b->servers.is_primary_back;
     c->store = env->store;
+    c->writer = env->writer;
     c->is_stopping = &b->is_stopping;
     c->is_owner = &b->is_owner;
     c->on_event = on_event;

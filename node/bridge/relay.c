@@ -5,7 +5,7 @@
 #include "proto/base/mem.h"
 #include "proto/mqtt/props.h"
 #include "proto/topic/topic.h"
-#include "storage/store.h"
+#include "storage/writer.h"
 
 #include <stdlib.h>
 
@@ -281,6 +281,7 @@ static struct relay *relay_new(struct relay_context *c)
     echo_filter_init(&r->echoes, c->retained->seed);
     for (enum side s = 0; s < SIDES; s++)
         side_init(r, s);
+    writer_flush(c->writer); /* retained messages are compared with those in the store */
     if (store_reader_new(&r->reader, c->store) != OK)
         r->reader = NULL;
     return r;

@@ -33,6 +33,7 @@ struct relay_context {
     /* A bit for each QoS 2 packet identifier that a side may still hold of a lost session of the other. */
     uint8_t stale_ids[SIDES][(UINT16_MAX + 1) / 8];
     struct store *store;
+    struct writer *writer;
     struct relay_counts counts;
     const int *is_stopping, *is_owner; /* atomic */
     const int *is_leaving; /* atomic; the relay is to finish the messages that are under way, and end */

@@ -14,6 +14,14 @@ covey_library(NAME node_core SOURCES
   access/parked.c
   access/ruling.c
   access/vet.c
+  backlog/backlog.c
+  backlog/backlog_info.c
+  backlog/choose.c
+  backlog/dead_letter.c
+  backlog/groups.c
+  backlog/job.c
+  backlog/lease.c
+  backlog/member.c
   conn.c
   conn_end.c
   conn_feed.c
@@ -26,6 +34,13 @@ covey_library(NAME node_core SOURCES
   exclusive.c
   mail.c
   mail_take.c
+  mirror/changes.c
+  mirror/copies.c
+  mirror/interim.c
+  mirror/mirror.c
+  mirror/piece.c
+  mirror/scan.c
+  mirror/takeover.c
   mount.c
   node.c
   node_load.c
@@ -40,6 +55,7 @@ covey_library(NAME node_core SOURCES
   partition/edge.c
   partition/edge_relay.c
   partition/flush.c
+  partition/gather.c
   partition/hello.c
   partition/import_in.c
   partition/import_out.c
@@ -47,6 +63,8 @@ covey_library(NAME node_core SOURCES
   partition/message.c
   partition/outbox.c
   partition/partition.c
+  partition/receipts.c
+  partition/repeats.c
   partition/stream_in.c
   partition/stream_out.c
   partition/stream_route.c
@@ -65,9 +83,11 @@ covey_library(NAME node_core SOURCES
   retain/replay_find.c
   retain/replay_live.c
   retain/retained.c
+  retain/retained_defer.c
   retain/retained_keep.c
   retain/retained_meta.c
   retain/retained_peer.c
+  retain/retained_rows.c
   retain/retained_scan.c
   roam/arrive.c
   roam/claim.c
@@ -81,6 +101,7 @@ covey_library(NAME node_core SOURCES
   session/acks.c
   session/pending.c
   session/persist.c
+  session/persist_defer.c
   session/persist_seal.c
   session/pump.c
   session/queue_chunk.c

@@ -61,6 +61,7 @@ enum conn_end {
 };
 const char *conn_end_name(enum conn_end e); /* "client", "lost", "keep_alive", ... */
 const char *conn_end_word(enum conn_end e); /* "normal", "tcp_closed": EMQX's word where it has one */
+#define CONN_LOST_WORD "node_down"          /* the word for the hook `connection_lost` */
 const char *conn_end_text(enum conn_end e); /* a sentence for people, without its stop */
 
 enum { CONN_ADDRESS_MAX = 40 }; /* the longest IPv6 address and its NUL */
@@ -97,8 +98,9 @@ struct conn_extra {
     struct acl *acl;            /* rules that came with it, from its token; NULL: none; a reference */
     uint64_t until_ms;          /* own time: it ends then; 0: at no such time */
     struct edge *edge;          /* NULL: the connection has nothing to do with a partition's leader */
-    bool is_edge_full;          /* the edge takes no packets now */
-    struct uidset renewed;      /* hashes of topics, see retained_renew() in publish.c */
+    struct group_member *members; /* its shared subscriptions, see backlog/member.h */
+    bool is_edge_full;            /* the edge takes no packets now */
+    struct uidset renewed;        /* hashes of topics, see retained_renew() in publish.c */
 };
 
 struct conn {

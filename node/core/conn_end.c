@@ -77,6 +77,7 @@ static void count_end(struct shard *sh, enum conn_end end)
 static struct session *conn_stop(struct conn *c)
 {
     struct session *s = c->session;
+    c->shard->clients_n -= c->state == CONN_EDGE;
     c->state = CONN_CLOSING;
     parked_forget(c);
     late_forget(c);

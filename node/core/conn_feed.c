@@ -2,6 +2,7 @@
 #include "node/core/access/enhanced.h"
 #include "node/core/access/late.h"
 #include "node/core/conn.h"
+#include "node/core/backlog/member.h"
 #include "node/core/conn_i.h"
 #include "node/core/deliver.h"
 #include "node/core/pace.h"
@@ -164,6 +165,8 @@ void conn_on_writable(struct conn *c)
     if (c->state != CONN_OPEN)
         return;
     c->out_waits = 0;
+    if (c->session->has_shared)
+        members_wake(c->session);
     session_pump(c->session);
     if (c->state == CONN_OPEN && c->replay)
         replay_run(c);

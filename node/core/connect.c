@@ -36,6 +36,11 @@ static enum reason connect_judge(const struct conn *c, const struct connect *k, 
         *text = "Client Identifiers that begin with " BRIDGE_ID_PREFIX " are reserved for bridges";
         return RC_CLIENT_ID_NOT_VALID;
     }
+    if (client_id_is_backlog(k->client_id)) {
+        *text =
+            "Client Identifiers that begin with " BACKLOG_ID_PREFIX " are reserved for shared subscriptions";
+        return RC_CLIENT_ID_NOT_VALID;
+    }
     if (k->client_id.n == 0 && (k->version == MQTT_V31 || (k->version == MQTT_V311 && !k->clean_start))) {
         *text = "An empty Client Identifier needs Clean Session"; /* [MQTT-3.1.3-8] of 3.1.1 */
         return RC_CLIENT_ID_NOT_VALID;
@@ -106,6 +111,7 @@ void connect_open_edge(struct conn *c, const struct connect *k)
 {
     c->state = CONN_EDGE;
     c->is_edge = 1;
+    c->shard->clients_n++;
     conn_begin(c, k);
 }
 
@@ -175,6 +181,8 @@ static struct session *session_get(struct conn *c, const struct connect *k, stru
     struct shard *sh = c->shard;
     if (s && (s->conn || s->awaits_edge))
         s = take_over(s, id);
+    else if (s)
+        session_report_loss(s);
     const bool is_new = s && s->is_unheard;
     if (is_new)
         session_begin_anew(s);
@@ -218,6 +226,7 @@ static void session_take_settings(struct session *s, struct conn *c, const struc
     s->mount = mount;
     will_renew(s, k);
     s->since_ms = 0; /* its record says that it is online */
+    s->reports_loss = c->shard->reports_losses && !s->partition;
     will_tell(s);
     if (session_is_persistent(s)) {
         if (c->shard->partitions && !s->partition)
@@ -230,7 +239,7 @@ static void session_take_settings(struct session *s, struct conn *c, const struc
     if (s->is_recorded) { /* what waits for its client may be on disk only: it goes with the session */
         c->out_held = 1;
         persist_session(s);
-    } else if (s->will) {
+    } else if (s->will || s->reports_loss) {
         persist_will(s);
     }
 }

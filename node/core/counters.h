@@ -50,9 +50,14 @@
     X(DROPPED_PEER_FULL, "messages.dropped.link_full")                   \
     X(DROPPED_OVERLOAD, "messages.dropped.overload")                     \
     X(DROPPED_DEBTS_FULL, "messages.dropped.node_away")                  \
+    X(DROPPED_ATTEMPTS, "messages.dropped.max_attempts")                 \
+    X(JOBS_REDELIVERED, "messages.shared.redelivered")                   \
+    X(JOBS_TIMED_OUT, "messages.shared.timed_out")                       \
+    X(JOBS_DEAD_LETTERED, "messages.shared.dead_letters")                \
     X(RETAINED_REFUSED, "messages.retained.refused")                     \
     X(MESSAGES_DELAYED, "messages.delayed")                              \
     X(DELAYED_REFUSED, "messages.delayed.refused")                       \
+    X(TAKEN_OVER, "messages.taken_over")                                 \
     X(REFUSED_TOPIC, "messages.refused.topic")                           \
     X(SUBSCRIBE_FILTER, "subscribe.refused.filter_invalid")              \
     X(SUBSCRIBE_NOT_AUTHORIZED, "subscribe.refused.not_authorized")      \

@@ -49,17 +49,17 @@ static void deliver_qos0(struct shard *sh, struct publication *p, struct session
     note_drop(s, p, JOURNAL_OFFLINE_QOS0);
 }
 
-static bool is_full(const struct session *s, const struct settings *set, size_t bytes)
+bool deliver_queue_is_full(const struct session *s, const struct publication *p)
 {
-    const struct sendq *q = s->q;
+    const struct settings *set = s->shard->settings;
     const bool is_bridge = client_id_is_bridge(session_id(s));
     const uint32_t len_max = is_bridge ? set->bridge_queue_len_max : set->queue_len_max;
     const uint64_t bytes_max = is_bridge ? set->bridge_queue_bytes_max : set->queue_bytes_max;
-    return (len_max && q->queued >= len_max) || (bytes_max && q->queued_bytes + bytes > bytes_max);
+    return deliver_exceeds(s->q, p, len_max, bytes_max);
 }
 
 /* Said once for a session; one message may find a great many queues full, and then not for all of them. */
-static void __attribute__((cold, noinline)) refuse_queue_full(struct publication *p, struct session *s)
+void __attribute__((cold, noinline)) deliver_refuse_full(struct publication *p, struct session *s)
 {
     struct shard *sh = s->shard;
     char id[LOG_ESCAPED_MAX];
@@ -82,6 +82,26 @@ static bool __attribute__((noinline)) features_refuse(struct publication *p, str
     TELL(s->shard, dropped, .why = JOURNAL_QUEUE_FULL, .session = s, .m = &p->m, .message = p,
          .text = t.text);
     return true;
+}
+
+/* A backlog has limits of its own, and a leased job has had its room promised. */
+static bool queue_refuses(struct publication *p, struct session *s)
+{
+    if (s->is_backlog || p->is_leased)
+        return false;
+    if (!deliver_queue_is_full(s, p))
+        return POINT_IS_ON(s->shard, enqueue) && features_refuse(p, s, deliver_queued_size(p));
+    deliver_refuse_full(p, s);
+    return true;
+}
+
+static void slot_make_job(struct slot *slot, struct publication *p)
+{
+    slot->is_job = 1;
+    slot->ids.job.member = p->member;
+    slot->is_leased = p->is_leased & 1;
+    if (p->is_leased)
+        slot->pending = publication_wait(p);
 }
 
 static bool can_send_now(const struct session *s, const struct publication *p)
@@ -108,14 +128,10 @@ static inline bool deliver_queued(struct shard *sh, struct publication *p, struc
     struct sendq *q = s->q;
     bool now = may_now && how->qos && can_send_now(s, p) &&
                (!persistent || (!is_held(s, how) && persist_reserve(s)));
-    size_t bytes = sizeof(struct msg) + p->m.topic.n + p->m.props.n + p->m.payload.n;
-    if (!now && is_full(s, sh->settings, bytes)) {
-        refuse_queue_full(p, s);
+    if (!now && queue_refuses(p, s))
         return false;
-    }
-    if (!now && POINT_IS_ON(sh, enqueue) && features_refuse(p, s, bytes))
-        return false;
-    bool keeps = persistent || POINT_IS_ON(sh, acknowledged);
+    persistent = persistent && !p->is_leased;
+    bool keeps = persistent || POINT_IS_ON(sh, acknowledged) || (p->member && !p->is_leased);
     struct msg *m = now && !keeps ? NULL : publication_msg(sh, p);
     if (!m && (!now || persistent))
         return false;
@@ -128,16 +144,19 @@ static inline bool deliver_queued(struct shard *sh, struct publication *p, struc
     slot->retain = how->retain;
     if (unlikely(how->ids_n))
         slot_ids_set(slot, how->ids, how->ids_n);
+    if (unlikely(p->member))
+        slot_make_job(slot, p);
     if (persistent && how->qos) {
         slot->hold = p->hold || is_held(s, how);
         slot->handoff = p->handoff;
+        q->must_store |= slot->hold;
         slot->pending = publication_wait(p);
         persist_touch_queue(s);
-        if (slot->pending && (!now || p->hold))
+        if (s->partition ? slot->hold || !s->conn : slot->pending && (!now || p->hold))
             session_await_store(s, NULL);
     }
     if (!now) {
-        sendq_count_in(q, bytes);
+        sendq_count_in(q, deliver_queued_size(p));
         TELL(sh, queued, .session = s, .message = p, .qos = how->qos);
         return true;
     }
@@ -195,10 +214,14 @@ void deliver_kept(struct shard *sh, struct publication *p, struct session *s, co
         deliver_last(sh, p, s, how);
 }
 
-/* True: the message waits behind retained ones. */
+/* True: the message waits behind retained ones, or is not to be repeated. */
 static bool __attribute__((cold, noinline))
 is_taken(struct shard *sh, struct publication *p, struct session *s, const struct publish_how *how)
 {
+    if (p->look & DELIVER_REPEAT && !how->qos && s->conn) {
+        p->receivers++;
+        return true;
+    }
     if (p->look & DELIVER_PACED)
         delayed_pace(sh, s);
     return p->look & DELIVER_BEHIND && replay_on_live(sh, p, s, how);
@@ -387,11 +410,10 @@ void deliver_to_partition(struct partition *to, struct publication *p, const str
 {
     enum topic_verdict verdict;
     const struct match *match = subs_match(&to->subs, p->m.topic, &verdict);
-    const struct route *shared = pick->group.n ? share_route_of(match, pick->filter, pick->group) : NULL;
     const uint32_t before = p->receivers;
-    if (shared)
-        share_deliver_among(to->shard, p, subs_list(&to->subs, shared->id), pick->member);
-    else if (match && !pick->group.n)
+    if (pick->group.n)
+        share_arrive(to->shard, to, p, match, pick);
+    else if (match)
         deliver_at_once(to->shard, p, match);
     to->queued_bytes += p->m.qos ? (p->receivers - before) * (sizeof(struct msg) + p->m.payload.n) : 0;
 }

@@ -40,11 +40,33 @@ uint32_t deliver_merged(struct shard *sh, struct publication *p, const struct se
 /* To one subscription, as one that a shared route picked, or for a retained message. */
 void deliver_sub(struct shard *sh, struct publication *p, struct subscription *sub, bool retain);
 
+static inline size_t deliver_queued_size(const struct publication *p)
+{
+    return sizeof(struct msg) + p->m.topic.n + p->m.props.n + p->m.payload.n;
+}
+
+/* Whether p would take the queue past one of these limits; 0: no limit. */
+static inline bool deliver_exceeds(const struct sendq *q, const struct publication *p, uint32_t len_max,
+                                   uint64_t bytes_max)
+{
+    return (len_max && q->queued >= len_max) ||
+           (bytes_max && q->queued_bytes + deliver_queued_size(p) > bytes_max);
+}
+
+/* Whether the session's queue, which exists, has no room for p; and what is counted and logged then. */
+bool deliver_queue_is_full(const struct session *s, const struct publication *p);
+void deliver_refuse_full(struct publication *p, struct session *s);
+
 /* Sends what the session may send now: window, client's limits and room in the out buffer permitting. */
 void session_pump(struct session *s);
 
 /* The members of a shared route: picks one and delivers. */
 void share_deliver(struct shard *sh, struct publication *p, struct route *r);
+/* A message for a shared subscription has reached a partition, or with NULL the local sessions. */
+void share_arrive(struct shard *sh, struct partition *at, struct publication *p, const struct match *match,
+                  const struct pick *pick);
+/* How many members have a connection, on the nodes that this one reaches. */
+uint32_t share_online(const struct shard *sh, const struct route *r);
 /* A member of a shared route on this node, those with a connection first: its shard and number there. False:
  * there is none. Any thread. */
 bool share_pick_here(const struct node *n, const struct route *r, uint64_t random, uint32_t *shard,

@@ -9,6 +9,7 @@
 #include "node/core/shard_i.h"
 #include "node/core/access/bans_change.h"
 #include "node/core/partition/dispatch.h"
+#include "node/core/partition/message.h"
 #include "proto/base/check.h"
 
 #include <stdlib.h>
@@ -17,6 +18,8 @@
 
 struct mailbag *shard_outbox_take(struct shard *sh, uint32_t to)
 {
+    if (unlikely(!list_is_empty(&sh->frames)) && !sh->partitions)
+        frames_post(sh);
     if (to == MAIL_TO_CLUSTER) {
         if (unlikely(!list_is_empty(&sh->releases)))
             releases_step(sh);
@@ -42,6 +45,10 @@ static void mail_drop(struct mail *m)
     case MAIL_BARRIER:
         pending_drop(m->pending);
         break;
+    case MAIL_RETAINED:
+        pending_drop(m->pending);
+        free(m->arg);
+        break;
     case MAIL_FORWARD:
         fchunk_drop(m->arg);
         break;
@@ -53,7 +60,6 @@ static void mail_drop(struct mail *m)
     case MAIL_HELD:
     case MAIL_UNHELD:
     case MAIL_WILL:
-    case MAIL_RETAINED:
     case MAIL_BANS:
     case MAIL_COMMAND:
     case MAIL_FRAME:
@@ -83,7 +89,7 @@ static void on_mail_message(struct shard *sh, uint32_t from, struct mail *m)
     struct publication p = {.msg = m->msg, .origin = m->msg->origin, .uid = m->msg->uid};
     enum topic_verdict verdict;
     p.m = msg_view(m->msg, sh->wall_ms);
-    p.look = m->msg->is_paced ? DELIVER_PACED : 0;
+    p.look = m->msg->look;
     if (m->pending)
         p.pending = pending_new_proxy(from, m->pending);
     if (m->kind == MAIL_HANDOFF) {

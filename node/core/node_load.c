@@ -2,6 +2,7 @@
 #include "node/core/node.h"
 
 #include "node/core/access/bans_change.h"
+#include "node/core/backlog/job.h"
 #include "node/core/partition/dispatch.h"
 #include "node/core/retain/delayed.h"
 #include "node/core/retain/retained.h"
@@ -35,5 +36,6 @@ enum err node_load(struct node *n)
         e = retained_load(n);
     for (uint32_t i = 0; e == OK && n->conf.partitions.count && i < n->conf.shards; i++)
         e = partitions_load(n->shards[i]);
+    e = e == OK ? jobs_load(n) : e;
     return e == OK ? handoff_load(n) : e;
 }

@@ -137,6 +137,12 @@ struct told_disconnected {
     uint64_t connected_ms; /* wall clock: when it connected */
 };
 
+/* In place of `disconnected`, for a connection of which nothing is left: its node has crashed, or its edge
+ * has not come back. */
+struct told_connection_lost {
+    struct session *session;
+};
+
 /* The connection goes, of whoever never got a session as well: conn->session is still there. */
 struct told_closed {
     struct conn *conn;
@@ -307,6 +313,12 @@ struct told_delay {
 struct told_delay_over {
     struct bytes key;
 };
+/* Asked of a request of a rule that a lost node has left. ANSWER_CHANGED: the feature has put it into the
+ * shard's next batch. */
+struct told_request {
+    uint64_t action; /* the start of its key in STORE_REQUESTS */
+    struct bytes record;
+};
 /* The topic's retained message has been replaced, or without payload removed. */
 struct told_retained {
     const struct publication *message;
@@ -385,6 +397,7 @@ struct told_end {
     X(screen)           \
     X(admit)            \
     X(delay)            \
+    X(request)          \
     X(sent)             \
     X(enqueue)          \
     X(retain)           \
@@ -416,6 +429,7 @@ struct told_end {
     X(connected)          \
     X(edge_opened)        \
     X(disconnected)       \
+    X(connection_lost)    \
     X(closed)             \
     X(authorized)         \
     X(subscribed)         \

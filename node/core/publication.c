@@ -18,7 +18,7 @@ struct msg *publication_msg(struct shard *sh, struct publication *p)
         else if (sh->node->conf.is_clustered)
             p->uid = shard_uid(sh, p->hold);
         p->msg->uid = p->uid;
-        p->msg->is_paced = (p->look & DELIVER_PACED) != 0;
+        p->msg->look = p->look & (DELIVER_PACED | DELIVER_REPEAT);
     }
     return p->msg;
 }

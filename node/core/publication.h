@@ -26,6 +26,9 @@ enum {
     DELIVER_BEHIND = 2,  /* somebody is still to get retained messages of the filter, see retained.h */
     DELIVER_REPLAYS = 4, /* it is such a retained message */
     DELIVER_ASKED = 8,   /* features are asked whom it may reach, see told_reach */
+    /* QoS 1 that a node sends again after a failure. A subscription with QoS 0 does not get it: that one may
+     * have missed the original, and have got newer messages since. */
+    DELIVER_REPEAT = 16,
 };
 
 struct publication {
@@ -37,13 +40,17 @@ struct publication {
     struct pending *pending; /* once somebody waits; the publication's ref */
     uint64_t origin;         /* session number of the publisher; 0: none; see publication_origin() */
     uint64_t uid;            /* of the message in the cluster; 0: none was needed yet */
+    uint64_t delayed_id;     /* of a delayed message with QoS 2, see partition/receipts.h; else 0 */
     struct rxframe *rx;      /* came from a peer by this frame, and an answer is wanted */
     uint32_t rx_index;
     uint32_t id_age; /* plugins know the message by the uid that is so much older; msg has it, once made */
     uint64_t client_hash; /* of the publisher's client id, for shared subscriptions */
     uint32_t receivers;   /* sessions that it reached, here or by mail */
     uint32_t refused;     /* sessions whose queue is full */
+    uint32_t member;      /* of a job that its member would give back: group_member.number; else 0 */
     uint16_t packet_id;
+    uint8_t is_dup;      /* its publisher repeats it with QoS 1 */
+    uint8_t is_leased;   /* the job is in a backlog, and `pending` waits for its acknowledgement */
     uint8_t raw_form;    /* FORM_* of raw */
     uint8_t hold;        /* not to be sent by persistent sessions before it is stored */
     uint8_t handoff;     /* came by one, see handoff.h */
@@ -57,6 +64,13 @@ struct publication {
     const char *denied;  /* by the ACL: the reason string; NULL: it is not */
     const char *full;    /* the reason string that names a full queue; NULL: none is named */
 };
+
+/* A publication of a message that is kept somewhere, with a reference of its own. */
+static inline struct publication publication_of_msg(struct msg *m, uint64_t wall_ms)
+{
+    return (struct publication){
+        .m = msg_view(m, wall_ms), .msg = msg_ref(m), .origin = m->origin, .uid = m->uid};
+}
 
 /* The encoder has had another message since. */
 static inline void publication_encode_anew(struct publication *p)

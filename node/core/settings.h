@@ -26,6 +26,31 @@ static inline bool client_id_is_bridge(struct bytes id)
     return bytes_starts(id, bytes_of(BRIDGE_ID_PREFIX, sizeof BRIDGE_ID_PREFIX - 1));
 }
 
+/* The backlog of a shared subscription is a session (backlog/state.h). No client may use this prefix. */
+#define BACKLOG_ID_PREFIX "$backlog/"
+static inline bool client_id_is_backlog(struct bytes id)
+{
+    return bytes_starts(id, bytes_of(BACKLOG_ID_PREFIX, sizeof BACKLOG_ID_PREFIX - 1));
+}
+
+/* Of the shared subscriptions with one share name. */
+struct group_settings {
+    const char *name;
+    uint64_t ack_timeout_ms;       /* for which a member may hold a job; 0: no limit */
+    uint32_t attempts_max;         /* 0: no limit */
+    const char *dead_letter_topic; /* "": none */
+    uint32_t len_max;              /* of each backlog; 0: backlog_settings.len_max */
+    uint64_t bytes_max;            /* 0: backlog_settings.bytes_max */
+};
+
+struct backlog_settings {
+    uint32_t len_max;   /* jobs that wait for one group; 0: no limit */
+    uint64_t bytes_max; /* 0: no limit */
+    uint64_t alarm_ms;  /* the age of a job that is too old; 0: none is */
+    const struct group_settings *groups;
+    uint32_t groups_n;
+};
+
 /* See overload.h: [0] busy, [1] critical. */
 struct overload_limits {
     bool is_on;
@@ -137,6 +162,7 @@ struct settings {
                            it */
     uint32_t bridge_queue_len_max; /* queue_len_max for the session of a bridge */
     uint64_t bridge_queue_bytes_max;
+    struct backlog_settings backlogs;           /* the node's */
     struct overload_limits overload;            /* the node's */
     struct limit_settings limits[LIMIT_SCOPES]; /* the node's */
 };

@@ -22,6 +22,11 @@ uint64_t shard_acked_from(struct shard *sh)
     return us;
 }
 
+uint64_t shard_packets(const struct shard *sh)
+{
+    return sh->counters.v[C_PACKETS_RECEIVED];
+}
+
 uint32_t shard_number(const struct shard *sh)
 {
     return sh->number;

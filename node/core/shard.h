@@ -33,6 +33,11 @@ void shard_set_time(struct shard *sh, uint64_t mono_ms, uint64_t wall_ms);
 /* Works off timers that are due. Call every WHEEL_TICK_MS or so. */
 void shard_tick(struct shard *sh);
 
+/* Packets that it has read from clients so far. */
+uint64_t shard_packets(const struct shard *sh);
+/* When it wants its next turn, if that is before the next tick; else UINT64_MAX. */
+uint64_t shard_due_ms(const struct shard *sh);
+
 /* How far its worker is behind (overload.h); once a tick. memory_bytes: of the process, 0: not known. */
 void shard_note_load(struct shard *sh, uint64_t lag_ms, uint64_t memory_bytes);
 /* A copy. On the shard's thread. */
@@ -75,6 +80,19 @@ enum shard_seal {
     SHARD_SEAL_NOW,     /* somebody waits for it */
 };
 enum shard_seal shard_seal_state(const struct shard *sh);
+/* For SHARD_SEAL_SOON. False: all that is to be stored are messages that were sent to their subscribers since
+ * the last call, and that may still be acknowledged. */
+bool shard_seal_is_overdue(struct shard *sh);
+/* May the batch wait some milliseconds for more changes? Not when it is large already, or when a batch of
+ * another shard must not overtake it. */
+bool shard_seal_may_be_paced(const struct shard *sh);
+/* Grows with each change that asks for a batch. */
+uint32_t shard_changes(const struct shard *sh);
+/* Moves operations that nobody waits for into b (empty); false: there are none. They are to be committed
+ * before any batch that is sealed later, by whichever shard. No result is expected, but when they were not
+ * stored, call shard_on_deferred_lost() before the next shard_on_stored(). */
+bool shard_take_deferred(struct shard *sh, struct store_batch *b);
+void shard_on_deferred_lost(struct shard *sh);
 /* Fills b (empty) with the operations; false: nothing was left to store. Then pass b to the store, and its
  * result to shard_on_stored(). */
 bool shard_seal(struct shard *sh, struct store_batch *b);
@@ -82,7 +100,7 @@ void shard_on_stored(struct shard *sh, enum err result);
 
 /* ---- end ------------------------------------------------------------------------------------------ */
 
-/* Tells every client that the server shuts down and closes; sessions stay. */
+/* Tells every client that the server shuts down and closes; sessions stay. Nothing is deferred any more. */
 void shard_shutdown(struct shard *sh);
 /* Connections that are not yet finished. */
 uint32_t shard_conns(const struct shard *sh);

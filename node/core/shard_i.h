@@ -75,7 +75,7 @@ struct standstill {
     uint32_t count;    /* of all such times */
 };
 
-enum { PACE_SPARES_MAX = 64 };
+enum { PACE_SPARES_MAX = 64, RETAINED_CHANGED_SLOTS = 1024 };
 
 struct shard {
     struct node *node;
@@ -98,8 +98,11 @@ struct shard {
     bool replays_are_called;   /* in which they are looked at */
     struct list conns;         /* all */
     uint32_t conns_n;
-    uint32_t online_n;
-    struct ptrtab sessions; /* by client id */
+    uint32_t online_n;       /* sessions with a connection or a tunnel */
+    uint32_t clients_n;      /* accepted clients with a socket here, wherever their sessions are */
+    bool reports_losses;     /* a feature needs `connection_lost` after a crash, so connections are stored */
+    uint64_t loss_report_ms; /* wall clock: when the connections from before the start are reported */
+    struct ptrtab sessions;  /* by client id */
     uint64_t session_next;
     struct subs subs;
     struct persist persist;
@@ -132,6 +135,9 @@ struct shard {
     struct list releases;          /* that wait for a will, see release.h */
     struct old_debts *old_debts;   /* NULL: there are none */
     struct partitions *partitions; /* NULL: sessions are not replicated */
+    struct groups *groups;         /* NULL: it has seen no shared subscription */
+    uint32_t backlogs_n;           /* those of `sessions` that are backlogs; atomic for other threads */
+    struct list frames;            /* that are being filled in this turn, see partition/message.h */
     struct bans bans;
     struct ban_changes ban_changes;
     struct exclusives exclusives;
@@ -143,6 +149,8 @@ struct shard {
     struct list paced;     /* struct pace of connections that send too fast */
     struct pace *pace_spares[PACE_SPARES_MAX]; /* freed ones, for the next connections */
     uint32_t pace_spares_n;
+    /* By the hash of a topic: retained_given as of the last change of its message; atomic. */
+    uint64_t retained_changed[RETAINED_CHANGED_SLOTS];
 };
 
 struct node {
@@ -156,9 +164,11 @@ struct node {
     uint64_t replays_waiting;                   /* bit per shard, atomic */
     uint64_t retained_mailed[NODE_SHARDS_MAX];  /* changes of other nodes sent to a shard, atomic */
     uint64_t retained_arrived[NODE_SHARDS_MAX]; /* of those, stored or failed, atomic */
-    uint64_t retained_arriving;                 /* bytes of changes of other nodes, atomic */
-    uint64_t crowded;                           /* shards, a bit each, see waves_pace(); atomic */
-    uint64_t delayed_count;                     /* given so far, not 0 when some are stored, atomic */
+    uint64_t retained_given_awaited[NODE_SHARDS_MAX];  /* the latest fence, see retained.h; atomic */
+    uint64_t retained_mailed_awaited[NODE_SHARDS_MAX]; /* its other half; atomic */
+    uint64_t retained_arriving;                        /* bytes of changes of other nodes, atomic */
+    uint64_t crowded;                                  /* shards, a bit each, see waves_pace(); atomic */
+    uint64_t delayed_count;                            /* given so far, not 0 when some are stored, atomic */
     uint64_t tag; /* of this life of the node: one after a crash may use a stamp again */
     struct hlc hlc;
     struct peers peers;
@@ -172,6 +182,14 @@ struct node {
 static inline uint32_t shard_link_changes(const struct shard *sh)
 {
     return peers_link_changes(&sh->node->peers) + sh->standstill.count;
+}
+
+/* Whether an answer of another node is overdue. After a standstill of its own, the shard first reads the
+ * answers that have come. */
+static inline bool shard_answer_is_overdue(const struct shard *sh, uint64_t since_ms)
+{
+    since_ms = since_ms > sh->standstill.ended_ms ? since_ms : sh->standstill.ended_ms;
+    return sh->now_ms >= since_ms + sh->node->conf.partitions.forward_ms;
 }
 
 /* xorshift64*: for picking members, never for secrets. */

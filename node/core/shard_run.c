@@ -4,10 +4,12 @@
 #include "node/core/access/gate.h"
 #include "node/core/access/late.h"
 #include "node/core/access/parked.h"
+#include "node/core/backlog/groups.h"
 #include "node/core/conn_i.h"
 #include "node/core/exclusive.h"
 #include "node/core/pace.h"
 #include "node/core/partition/dispatch.h"
+#include "node/core/partition/message.h"
 #include "node/core/partition/tunnel.h"
 #include "node/core/publication.h"
 #include "node/core/retain/delayed.h"
@@ -51,6 +53,7 @@ struct shard *shard_new(struct node *node, uint32_t number)
     list_init(&sh->conns);
     list_init(&sh->congested);
     list_init(&sh->paced);
+    list_init(&sh->frames);
     claims_init(&sh->claims);
     vets_init(&sh->vets);
     gate_init(&sh->gate, node->conf.acl, node->conf.acl_slots, node->conf.asks);
@@ -85,6 +88,9 @@ void shard_free(struct shard *sh)
     CHECK(sh->conns_n == 0);
     if (sh->partitions)
         partitions_fini(sh);
+    if (sh->groups)
+        groups_fini(sh);
+    frames_post(sh);
     points_end(sh);
     pace_spares_free(sh);
     waves_fini(sh);
@@ -177,6 +183,8 @@ void shard_tick(struct shard *sh)
         old_debts_tick(sh);
     if (sh->partitions)
         partitions_tick(sh);
+    if (sh->groups)
+        groups_tick(sh);
     pace_tick(sh);
     outpool_tick(&sh->outpool);
     TELL(sh, tick, 0);
@@ -188,6 +196,11 @@ void shard_tick(struct shard *sh)
     wave_timers(sh);
     if (sh->number == 0 && sh->now_ms >= sh->sweep_ms)
         retained_sweep(sh);
+}
+
+uint64_t shard_due_ms(const struct shard *sh)
+{
+    return unlikely(sh->partitions != NULL) ? partitions_due_ms(sh) : UINT64_MAX;
 }
 
 static inline struct conn *dirty_take(struct shard *sh)
@@ -202,8 +215,9 @@ static inline struct conn *dirty_take(struct shard *sh)
     return c;
 }
 
-/* Tunnels have no socket, so the I/O layer never sees them. */
-static struct conn *__attribute__((noinline)) dirty_take_with_partitions(struct shard *sh)
+/* Tunnels have no socket, so the I/O layer never sees them. The end of the turn may make connections dirty.
+ */
+static struct conn *__attribute__((noinline)) dirty_take_to_end(struct shard *sh)
 {
     for (;;) {
         struct conn *c = dirty_take(sh);
@@ -213,7 +227,10 @@ static struct conn *__attribute__((noinline)) dirty_take_with_partitions(struct 
             tunnel_on_dirty(tunnel_of(c));
             continue;
         }
-        partitions_end_turn(sh);
+        if (sh->groups)
+            groups_end_turn(sh);
+        if (sh->partitions)
+            partitions_end_turn(sh);
         if (list_is_empty(&sh->dirty))
             return NULL;
     }
@@ -221,7 +238,7 @@ static struct conn *__attribute__((noinline)) dirty_take_with_partitions(struct 
 
 struct conn *shard_dirty_take(struct shard *sh)
 {
-    return unlikely(sh->partitions != NULL) ? dirty_take_with_partitions(sh) : dirty_take(sh);
+    return unlikely(sh->partitions || sh->groups) ? dirty_take_to_end(sh) : dirty_take(sh);
 }
 
 void shard_dirty_each(struct shard *sh, void (*fn)(struct conn *c))
@@ -235,6 +252,7 @@ void shard_dirty_each(struct shard *sh, void (*fn)(struct conn *c))
 
 void shard_shutdown(struct shard *sh)
 {
+    sh->persist.is_stopping = 1;
     list_each_safe (l, &sh->conns) {
         struct conn *c = container_of(l, struct conn, all_link);
         if (!c->is_tunnel) /* its client goes on with the next leader */

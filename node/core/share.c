@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/core/backlog/backlog.h"
+#include "node/core/backlog/choose.h"
+#include "node/core/backlog/job.h"
+#include "node/core/backlog/member.h"
 #include "node/core/deliver.h"
 #include "node/core/note.h"
 #include "node/core/partition/stream_out.h"
@@ -9,12 +13,12 @@
 
 #include <stdlib.h>
 
-/* Shared subscriptions: one member of the group gets each message (MQTT 5.0, 4.8.2). Members with a
- * connection are preferred, on whatever shard of whatever node they are; when there is none, a persistent
- * member that is offline keeps the message. The publisher's node picks the node, that node picks the member.
- */
+/* Shared subscriptions: one member of the group gets each message (MQTT 5.0, 4.8.2). The QoS 1 and 2 messages
+ * of a group with persistent members go to its backlog (backlog/state.h). For all others, members with a
+ * connection are preferred, on whatever shard of whatever node they are. The publisher's node picks the node,
+ * and that node picks the member. */
 
-enum { PEER_NONE = UINT32_MAX };
+enum { PEER_NONE = UINT32_MAX, ROOM_LOOKS_MAX = 16 };
 
 static uint32_t online_at(const struct route *r, uint32_t shard)
 {
@@ -90,7 +94,7 @@ static void to_shard(struct shard *sh, struct publication *p, struct route *r, u
 static void to_stream(struct shard *sh, struct publication *p, const struct route *r, struct destinations to,
                       uint32_t pick)
 {
-    stream_publish(sh, p, &to, &(struct pick){route_filter(r), route_group(r), pick});
+    stream_publish(sh, p, &to, &(struct pick){route_filter(r), route_group(r), pick, PICK_MEMBER});
 }
 
 /* A replicated session's messages go by streams only, wherever the member is. */
@@ -151,6 +155,10 @@ static void to_offline(struct shard *sh, struct publication *p, struct route *r,
 {
     uint64_t shards = __atomic_load_n(&r->shards, __ATOMIC_ACQUIRE);
     uint64_t partitions = route_partitions(r);
+    if (partitions && p->m.qos && route_takes_backlog(r)) { /* its backlog has no leader now */
+        job_submit(sh, p, route_name(r));
+        return;
+    }
     if (partitions) {
         to_stream(sh, p, r, (struct destinations){.partitions = partitions & -partitions},
                   (uint32_t)shard_random(sh));
@@ -178,11 +186,32 @@ static uint64_t slots_reached(const struct shard *sh, uint64_t slots)
     return out;
 }
 
+static uint32_t online_far(const struct route *r, uint64_t slots, uint64_t partitions)
+{
+    uint32_t total = 0;
+    for (; slots; slots &= slots - 1)
+        total += share_online_peer(r, (uint32_t)__builtin_ctzll(slots));
+    for (; partitions; partitions &= partitions - 1)
+        total += share_online_partition(r, (uint32_t)__builtin_ctzll(partitions));
+    return total;
+}
+
+uint32_t share_online(const struct shard *sh, const struct route *r)
+{
+    const uint64_t slots = slots_among(sh, r, peers_get(&sh->node->peers.slots_live), PEER_NONE);
+    return online_here(sh->node, r) + online_far(r, slots_reached(sh, slots), route_partitions(r));
+}
+
 static void deliver(struct shard *sh, struct publication *p, struct route *r, uint32_t not_peer)
 {
+    const bool has_backlog = p->m.qos && backlog_is_wanted(sh, r);
+    if (has_backlog && backlog_is_reachable(sh, route_name(r))) {
+        job_submit(sh, p, route_name(r));
+        return;
+    }
     uint64_t slots = slots_among(sh, r, peers_get(&sh->node->peers.slots_live), not_peer);
-    uint64_t reached = slots_reached(sh, slots), partitions = route_partitions(r);
-    uint32_t here = online_here(sh->node, r), total = here;
+    uint64_t reached = slots_reached(sh, slots), partitions = has_backlog ? 0 : route_partitions(r);
+    uint32_t here = online_here(sh->node, r);
     if (sh->settings->share_strategy == SHARE_LOCAL) {
         uint32_t mine = online_at(r, sh->number);
         if (mine && !(p->by && p->by->partition)) {
@@ -192,10 +221,7 @@ static void deliver(struct shard *sh, struct publication *p, struct route *r, ui
         if (here)
             reached = partitions = 0;
     }
-    for (uint64_t left = reached; left; left &= left - 1)
-        total += share_online_peer(r, (uint32_t)__builtin_ctzll(left));
-    for (; partitions; partitions &= partitions - 1)
-        total += share_online_partition(r, (uint32_t)__builtin_ctzll(partitions));
+    const uint32_t total = here + online_far(r, reached, partitions);
     if (total)
         to_online(sh, p, r, here, reached, choose(sh, p, r, total));
     else
@@ -212,12 +238,29 @@ void share_deliver_here(struct shard *sh, struct publication *p, uint32_t route_
     share_deliver_among(sh, p, subs_list(&sh->subs, route_id), pick);
 }
 
+static bool has_room(const struct subscription *sub)
+{
+    const struct sendq *q = sub->session->q;
+    return !q || (uint64_t)q->inflight + q->queued < sub->session->inflight_max;
+}
+
+/* The picked member, or if its window is full one of the next whose window is not. */
+static struct subscription *member_pick(const struct shard *sh, const struct sublist *l, uint32_t pick)
+{
+    struct subscription *const *v = sublist_items(l), *picked = v[pick % (l->online ? l->online : l->n)];
+    if (likely(has_room(picked)) || strategy_has_affinity(sh->settings->share_strategy))
+        return picked;
+    for (uint32_t i = 1; i < l->online && i < ROOM_LOOKS_MAX; i++)
+        if (has_room(v[(pick + i) % l->online]))
+            return v[(pick + i) % l->online];
+    return picked;
+}
+
 void share_deliver_among(struct shard *sh, struct publication *p, const struct sublist *l, uint32_t pick)
 {
     if (l->n == 0)
         return;
-    uint32_t among = l->online ? l->online : l->n;
-    struct subscription *sub = sublist_items(l)[pick % among];
+    struct subscription *sub = member_pick(sh, l, pick);
     if (sub->no_local && p->origin &&
         p->origin == sub->session->number) { /* an exclusive one; others cannot */
         COUNT(sh, DROPPED_NO_LOCAL);
@@ -226,7 +269,7 @@ void share_deliver_among(struct shard *sh, struct publication *p, const struct s
     }
     /* While the message was on its way the group may have gone and its id be another route's. */
     if (route_is_shared(sub->route) && topic_match(route_filter(sub->route), p->m.topic))
-        deliver_sub(sh, p, sub, sub->retain_as_published && p->m.retain);
+        member_deliver(sh, p, sub);
 }
 
 /* ---- with other nodes ----------------------------------------------------------------------------- */
@@ -262,6 +305,18 @@ struct route *share_route_of(const struct match *match, struct bytes filter, str
             return match->shared[i];
     }
     return NULL;
+}
+
+void share_arrive(struct shard *sh, struct partition *at, struct publication *p, const struct match *match,
+                  const struct pick *pick)
+{
+    struct route *r = share_route_of(match, pick->filter, pick->group);
+    if (pick->kind != PICK_MEMBER)
+        job_arrive(sh, at, p, pick);
+    else if (r && at)
+        share_deliver_among(sh, p, subs_list(&at->subs, r->id), pick->member);
+    else if (r)
+        share_deliver_on_node(sh, p, r, pick->member);
 }
 
 void redispatch_drop(void *arg)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/subscribe.h"
 
+#include "node/core/backlog/member.h"
 #include "node/core/conn.h"
 #include "node/core/exclusive.h"
 #include "node/core/retain/retained.h"
@@ -109,6 +110,8 @@ enum reason session_subscribe(struct session *s, struct subscribe_item *item, ui
     sub->id = id; /* an existing subscription takes the new options [MQTT-3.8.4-3] */
     sub->qos = item->qos < set->qos_max ? item->qos : set->qos_max; /* [MQTT-3.2.2-10] */
     sub->retain_handling = item->retain_handling;
+    if (s->conn && f.group.n)
+        member_begin(sub);
     /* A bridge has both sides publish to each other what the other side published. */
     bool is_bridge = s->conn && s->conn->is_bridge;
     sub->no_local = item->no_local || (is_bridge && !f.group.n); /* [MQTT-3.8.3-4] */
@@ -130,6 +133,8 @@ void subscription_end(struct session *s, struct subscription *sub)
         replay_del(s->conn, sub);
     if (session_is_persistent(s))
         persist_sub_end(sub);
+    if (s->conn && route_is_shared(sub->route))
+        member_retire(sub);
     session_sub_del(s, sub);
 }
 

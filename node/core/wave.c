@@ -61,9 +61,12 @@ static void call(struct shard *sh)
     shard_call(sh, sh->number, go_on, NULL);
 }
 
-static bool store_has_room(const struct shard *sh)
+/* Without room, the wave goes on when the next batch is sealed. So there has to be one. */
+static bool store_has_room(struct shard *sh)
 {
-    return sh->persist.touched < UNSTORED_MAX && sh->persist.ops.ops < OPS_MAX;
+    const bool has_room = sh->persist.touched < UNSTORED_MAX && sh->persist.ops.ops < OPS_MAX;
+    sh->persist.is_wanted |= !has_room;
+    return has_room;
 }
 
 /* ---- publishers that have to wait ------------------------------------------------------------------ */

@@ -12,6 +12,7 @@ covey_library(NAME node_io
   access/authn_scram.c
     access/authz.c
     bridge_socket.c
+    commit_pace.c
   defer.c
     devices/known.c
     devices/registry.c
@@ -21,6 +22,7 @@ covey_library(NAME node_io
     access/hasher.c
     access/hook_pool.c
     access/hook_server.c
+    gather.c
     io.c
     ioconn.c
     ioconn_io.c
@@ -50,9 +52,10 @@ covey_library(NAME node_io
     worker_handshakes.c
     worker_input.c
     worker_load.c
+    worker_store.c
     worker_times.c
     ws_frame.c
     ws_origin.c
     ws_upgrade.c
-  DEPS cluster_io node_limits node_watch node_plugins_hooks node_core node_auth node_file node_mail
-  LIBS PkgConfig::EVENT PkgConfig::URCU PkgConfig::SODIUM PkgConfig::CURL OpenSSL::SSL OpenSSL::Crypto Threads::Threads)
+  DEPS node_libcurl cluster_io node_limits node_watch node_plugins_hooks node_core node_auth node_file node_mail
+  LIBS PkgConfig::EVENT PkgConfig::URCU PkgConfig::SODIUM OpenSSL::SSL OpenSSL::Crypto Threads::Threads)

@@ -29,6 +29,8 @@ struct io_conf {
     struct cluster_io *cluster; /* where mail for the cluster thread goes; NULL: the node is alone */
     const struct plugin_ops *plugins;
     uint32_t commit_interval_ms; /* how long what nobody waits for may gather; 0: 2 */
+    uint32_t commit_spacing_us;  /* between two commits under steady load; 0: none */
+    uint32_t gather_interval_us; /* between two turns of a busy worker, below a second; 0: no pauses */
     bool defers_accept;          /* new connections stay in the backlog until io_accept_begin() */
     struct log_sink *log;
 };

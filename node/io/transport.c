@@ -62,18 +62,19 @@ ssize_t transport_fd_recv(int fd, uint8_t *buf, size_t cap)
     return n == 0 ? TRANSPORT_EOF : code_of(errno);
 }
 
-ssize_t transport_fd_send(int fd, const struct iovec *iov, int n)
+ssize_t transport_fd_send(int fd, const struct transport_env *env, const struct iovec *iov, int n)
 {
+    const int flags = MSG_NOSIGNAL | (env->has_more ? MSG_MORE : 0);
     ssize_t r;
 
     if (n == 0)
         return 0;
     if (likely(n == 1)) {
-        r = send(fd, iov[0].iov_base, iov[0].iov_len, MSG_NOSIGNAL);
+        r = send(fd, iov[0].iov_base, iov[0].iov_len, flags);
     } else {
         /* sendmsg() does not write to the vector; its type just does not say so. */
         struct msghdr m = {.msg_iov = (struct iovec *)(uintptr_t)iov, .msg_iovlen = (size_t)n};
-        r = sendmsg(fd, &m, MSG_NOSIGNAL);
+        r = sendmsg(fd, &m, flags);
     }
     return likely(r >= 0) ? r : code_of(errno);
 }
@@ -98,7 +99,7 @@ ssize_t transport_recv(struct transport *t, int fd, struct transport_env *env, u
 
 ssize_t transport_send(struct transport *t, int fd, struct transport_env *env, const struct iovec *iov, int n)
 {
-    return t ? t->ops->send(t, env, iov, n) : transport_fd_send(fd, iov, n);
+    return t ? t->ops->send(t, env, iov, n) : transport_fd_send(fd, env, iov, n);
 }
 
 ssize_t transport_shutdown(struct transport *t, struct transport_env *env)

@@ -64,6 +64,7 @@ struct transport_env {
     struct bio_st *bio;         /* OpenSSL's way to what is below a TLS filter; NULL: none was needed yet */
     void (*bio_free)(struct transport_env *env); /* set with it */
     struct tls *tls;                             /* the filter that calls OpenSSL at the moment */
+    bool has_more; /* another send to this socket follows at once, so TCP may hold these bytes for it */
 };
 enum { TRANSPORT_BUF = 16384 };
 void transport_env_init(struct transport_env *env);
@@ -102,7 +103,7 @@ struct transport {
 
 /* The socket itself: what the bottom of every stack calls. */
 ssize_t transport_fd_recv(int fd, uint8_t *buf, size_t cap);
-ssize_t transport_fd_send(int fd, const struct iovec *iov, int n);
+ssize_t transport_fd_send(int fd, const struct transport_env *env, const struct iovec *iov, int n);
 
 /* What of iov stands behind its first `skip` bytes, as far as rest has room; how many parts. */
 int transport_iov_behind(struct iovec *rest, int rest_max, const struct iovec *iov, int n, size_t skip);

@@ -248,8 +248,9 @@ static ssize_t tls_recv(struct transport *t, struct transport_env *env, uint8_t 
             return (ssize_t)all;
         }
         all += n;
-        /* Nothing more is buffered: another read would only be told so by the socket. */
-        if (!SSL_has_pending(tls->ssl))
+        /* Nothing more is buffered: another read would only be told so by the socket. A full record is
+         * mostly followed by the rest of the client's write, which then shares the sends of this turn. */
+        if (!SSL_has_pending(tls->ssl) && n < SSL3_RT_MAX_PLAIN_LENGTH)
             break;
         t->has_input = all == cap;
     }
@@ -279,7 +280,7 @@ static struct bytes piece(struct transport_env *env, const struct iovec *iov, in
 static ssize_t tls_send(struct transport *t, struct transport_env *env, const struct iovec *iov, int n)
 {
     struct tls *tls = tls_of(t);
-    size_t all = 0, off = 0;
+    size_t offered = 0, all = 0, off = 0;
 
     if (!t->is_open)
         return n || t->wants_write ? TRANSPORT_AGAIN : 0;
@@ -293,10 +294,15 @@ static ssize_t tls_send(struct transport *t, struct transport_env *env, const st
     if (n == 0)
         return 0;
     enter(tls, env);
+    for (int i = 0; i < n; i++)
+        offered += iov[i].iov_len;
     while (n > 0) {
         struct bytes b = piece(env, iov, n, off);
         size_t done = 0;
+        /* A call writes one record. A TCP segment for each record would cost more than its encryption. */
+        env->has_more = offered - all > SSL3_RT_MAX_PLAIN_LENGTH;
         int r = b.n ? SSL_write_ex(tls->ssl, b.p, b.n, &done) : 1;
+        env->has_more = false;
         if (r != 1) {
             ssize_t code = code_of(tls, env, r);
             t->wants_write = false;

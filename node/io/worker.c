@@ -17,6 +17,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 #include <urcu-qsbr.h>
 
@@ -32,6 +33,8 @@ void worker_begin_turn(struct worker *w)
      * under a tick of the wheel. */
     w->now_ms = clock_ms(CLOCK_MONOTONIC_COARSE);
     shard_set_time(w->shard, w->now_ms, own_ms_at(w->now_ms));
+    if (w->gather.is_on)
+        w->gather.turn_us = clock_us(CLOCK_MONOTONIC);
     worker_times_begin(w);
 }
 
@@ -52,67 +55,6 @@ void worker_post_call(struct worker *w, struct worker_call *call)
     mailbox_push(&w->mailbox, MAILBOX_CALL, call);
 }
 
-/* ---- storage --------------------------------------------------------------------------------------- */
-
-/* On the storage thread. */
-static void on_stored(void *ctx, struct store_batch *batch, enum err result)
-{
-    struct worker *w = ctx;
-
-    CHECK(batch == &w->batch);
-    w->store_result = result;
-    mailbox_push(&w->mailbox, MAILBOX_STORED, &w->stored);
-}
-
-static void store_finish(struct worker *w)
-{
-    w->storing = false;
-    store_batch_reset(&w->batch);
-    shard_on_stored(w->shard, w->store_result);
-}
-
-/* What nobody waits for may gather for a while: most of it need not be written after all. */
-static bool store_may_wait(struct worker *w)
-{
-    struct timeval tv = {.tv_usec = (suseconds_t)w->io->conf.commit_interval_ms * 1000};
-
-    if (w->commit_due || w->is_stopping)
-        return false;
-    if (!w->commit_armed) {
-        evtimer_add(&w->commit_event, &tv);
-        w->commit_armed = true;
-    }
-    return true;
-}
-
-/* True: the shard was asked, and may have connections to flush because of it. */
-static bool worker_store(struct worker *w)
-{
-    if (w->storing)
-        return false;
-    switch (shard_seal_state(w->shard)) {
-    case SHARD_SEAL_NOTHING:
-        w->commit_due = false;
-        return false;
-    case SHARD_SEAL_SOON:
-        if (store_may_wait(w))
-            return false;
-        break;
-    case SHARD_SEAL_NOW:
-        break;
-    }
-    w->commit_due = false;
-    if (w->commit_armed) {
-        evtimer_del(&w->commit_event);
-        w->commit_armed = false;
-    }
-    if (shard_seal(w->shard, &w->batch)) {
-        w->storing = true;
-        writer_submit(w->io->conf.writer, &w->batch, on_stored, w);
-    }
-    return true;
-}
-
 /* ---- the parts of a turn --------------------------------------------------------------------------- */
 
 static void worker_mail(struct worker *w)
@@ -124,6 +66,7 @@ static void worker_mail(struct worker *w)
     void *item;
 
     while ((item = mailbox_next(&chain, &kind))) {
+        w->mails++;
         switch (kind) {
         case MAILBOX_BAG:
             shard_on_mail(w->shard, item);
@@ -137,7 +80,7 @@ static void worker_mail(struct worker *w)
             call->fn(w, call);
             break;
         case MAILBOX_STORED:
-            store_finish(w);
+            worker_store_finish(w);
             break;
         }
     }
@@ -309,26 +252,24 @@ static void on_tick_event(evutil_socket_t fd, short what, void *arg)
     w->tick_due = true;
 }
 
-static void on_commit_event(evutil_socket_t fd, short what, void *arg)
-{
-    struct worker *w = arg;
-
-    (void)fd;
-    (void)what;
-    worker_enter(w);
-    w->commit_armed = false;
-    w->commit_due = true;
-}
-
-/* How long it may wait for sockets: until one of libevent's timers is due. */
+/* How long it may wait for sockets: until the next tick or commit is due. */
 static int wait_ms_of(const struct worker *w)
 {
     uint64_t now_ms = clock_ms(CLOCK_MONOTONIC_COARSE), tick_ms = w->tick_ms + WORKER_TICK_MS;
-    uint64_t wait_ms = tick_ms > now_ms ? tick_ms - now_ms : 1;
+    uint64_t due_ms = shard_due_ms(w->shard) < tick_ms ? shard_due_ms(w->shard) : tick_ms;
+    uint64_t wait_ms = due_ms > now_ms ? due_ms - now_ms : 1;
 
-    if (w->commit_armed && wait_ms > w->io->conf.commit_interval_ms)
-        wait_ms = w->io->conf.commit_interval_ms;
-    return (int)wait_ms;
+    return worker_store_wait_ms(w, (int)wait_ms);
+}
+
+/* The worker sleeps outside epoll, so that neither packets nor mail wake it. */
+static void worker_pause(struct worker *w)
+{
+    const struct gather_mark now = {clock_us(CLOCK_MONOTONIC), shard_packets(w->shard) + w->mails};
+    const struct timespec pause = {.tv_nsec = 1000L * gather_pause_us(&w->gather, now)};
+
+    if (pause.tv_nsec)
+        nanosleep(&pause, NULL);
 }
 
 static void worker_turn(struct worker *w)
@@ -336,10 +277,11 @@ static void worker_turn(struct worker *w)
     int wait_ms = 0;
 
     GRACE_PERIOD_TURN_ENDED();
-    if (list_is_empty(&w->again) && list_is_empty(&w->handshakes) && mailbox_sleep(&w->mailbox)) {
+    if (list_is_empty(&w->again) && list_is_empty(&w->handshakes) && !mailbox_has_mail(&w->mailbox)) {
         rcu_thread_offline();
         w->is_offline = true;
-        wait_ms = wait_ms_of(w);
+        worker_pause(w);
+        wait_ms = mailbox_sleep(&w->mailbox) ? wait_ms_of(w) : 0;
     } else {
         rcu_quiescent_state();
     }
@@ -360,6 +302,7 @@ static void *worker_main(void *arg)
     struct worker *w = arg;
     int phase;
 
+    prctl(PR_SET_TIMERSLACK, WORKER_TIMER_SLACK_NS);
     rcu_register_thread();
     worker_begin_turn(w);
     w->tick_ms = w->now_ms;
@@ -441,6 +384,8 @@ enum err worker_init(struct worker *w, struct io *io, uint32_t number)
     w->number = number;
     w->shard = node_shard(io->node, number);
     w->stored.worker = w;
+    w->commit_pace.spacing_us = io->conf.commit_spacing_us;
+    w->gather.interval_us = io->conf.gather_interval_us;
     list_init(&w->again);
     list_init(&w->handshakes);
     list_init(&w->closing);
@@ -465,7 +410,6 @@ enum err worker_init(struct worker *w, struct io *io, uint32_t number)
     transport_env_init(&w->env);
     store_batch_init(&w->batch);
     event_assign(&w->tick_event, w->base, -1, EV_PERSIST, on_tick_event, w);
-    evtimer_assign(&w->commit_event, w->base, on_commit_event, w);
     event_add(&w->tick_event, &tick);
     return OK;
 }
@@ -481,7 +425,6 @@ void worker_fini(struct worker *w)
         rcu_unregister_thread();
     }
     event_del(&w->tick_event);
-    evtimer_del(&w->commit_event);
     sockets_fini(&w->sockets);
     mailbox_fini(&w->mailbox);
     store_batch_fini(&w->batch);

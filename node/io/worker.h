@@ -9,9 +9,12 @@
  *          -> one send for every connection that has something to write
  *          -> hand what is to be stored to the storage thread -> post the outboxes
  *          -> steps of handshakes, which may take milliseconds, and what comes of them
+ *          -> a pause, if the worker is busy (gather.h)
  *
  * Between two turns it holds no reference to what RCU protects: it is offline while it waits. */
 
+#include "node/io/commit_pace.h"
+#include "node/io/gather.h"
 #include "node/io/ioconn.h"
 #include "node/mail/mailbox.h"
 #include "node/mail/sockets.h"
@@ -23,6 +26,7 @@ enum {
     WORKER_INPUT = 256 * 1024 + 8192, /* and the headers of payloads that fill it */
     WORKER_INPUT_MIN = WORKER_INPUT / 2,
     WORKER_TICK_MS = WHEEL_TICK_MS,
+    WORKER_TIMER_SLACK_NS = 1000,             /* the default would add 50 microseconds to each pause */
     WORKER_HANDSHAKES_US = 1000,              /* of a turn: who is not begun by then waits for the next one */
     WORKER_WAIT_BYTES_MAX = 64 * 1024 * 1024, /* held by CONNECT packets that are not whole */
     WORKER_LINGER_MAX = 1000,                 /* more than these are closed without waiting for the peer */
@@ -73,6 +77,8 @@ struct worker {
     struct outshare *input; /* what is read; connections may be sent it from there */
     bool input_is_full;     /* of what is still to be sent */
     uint64_t now_ms;        /* monotonic, as of this turn */
+    uint64_t mails;         /* items taken from the mailbox so far */
+    struct gather gather;
     uint32_t turns_to_sample;
     uint64_t sample_us; /* when the turn began; 0: it is not timed */
     struct list again;
@@ -97,8 +103,10 @@ struct worker {
 
     struct store_batch batch;
     bool storing;
-    bool commit_armed;
-    bool commit_due;
+    bool has_deferred;          /* operations wait in the writer since the last batch */
+    uint64_t deferred_failures; /* of the writer, before the first of those */
+    uint64_t store_wake_us;     /* when to look at the batch again; 0: no such time */
+    struct commit_pace commit_pace;
     enum err store_result; /* written by the storage thread before it posts store_mail */
     struct {
         uintptr_t mail;
@@ -106,7 +114,6 @@ struct worker {
     } stored;
 
     struct event tick_event;
-    struct event commit_event;
     struct sockets sockets;
     uint64_t loop_ms; /* when libevent's loop was last run */
     uint32_t number;
@@ -136,6 +143,12 @@ void worker_input_fini(struct worker *w);
 uint8_t *worker_input(struct worker *w, size_t *room);
 /* Sends what connections have, so that the place can be used again. */
 void worker_input_flush(struct worker *w);
+/* Seals and submits the shard's batch if it is due. True: the shard may have connections to flush now. */
+bool worker_store(struct worker *w);
+/* Shortens a wait for sockets so that it ends when worker_store() has to be called. */
+int worker_store_wait_ms(const struct worker *w, int wait_ms);
+/* Tells the shard the result of its batch. */
+void worker_store_finish(struct worker *w);
 /* Tells the shard how late this tick is and how much memory the process holds. */
 void worker_note_load(struct worker *w);
 /* At both ends of a turn; now_ms as w->now_ms. See worker_times.c. */

@@ -35,14 +35,20 @@ struct slot {
     union {
         uint32_t one;
         uint32_t *many;
+        struct {
+            uint32_t one;
+            uint32_t member; /* see struct publication */
+        } job;
     } ids; /* Subscription Identifiers */
     uint16_t ids_n;
     uint8_t state;
     uint8_t qos : 2;
     uint8_t retain : 1;
-    uint8_t hold : 1;    /* not to be sent before it is stored */
-    uint8_t handoff : 1; /* stored elsewhere until it is stored itself: handoff.h */
-    uint32_t sent_at;    /* slot_clock() when it was first sent; 0: not known */
+    uint8_t hold : 1;      /* not to be sent before it is stored */
+    uint8_t handoff : 1;   /* stored elsewhere until it is stored itself: handoff.h */
+    uint8_t is_job : 1;    /* ids.job is set */
+    uint8_t is_leased : 1; /* see struct publication; it is never stored */
+    uint32_t sent_at;      /* slot_clock() when it was first sent; 0: not known */
 };
 
 /* A moment of the node's own time, in steps of 64 ms. It begins anew after eight years. */
@@ -68,16 +74,18 @@ struct sendq {
     struct ring tail;
     uint64_t sent;
     uint64_t next;
-    uint64_t sealed;      /* below: in the store or in the batch under way */
-    uint64_t committed;   /* below: in the store */
-    uint64_t reserved;    /* durable bound of sequence numbers */
-    uint64_t load_at;     /* chunks from here on were not read back yet */
-    struct chunk *chunks; /* known to be in the store, ascending */
+    uint64_t sealed;            /* below: in the store or in the batch under way */
+    uint64_t committed;         /* below: in the store */
+    uint64_t reserved;          /* durable bound of sequence numbers */
+    uint64_t load_at;           /* chunks from here on were not read back yet */
+    uint64_t next_at_last_look; /* see shard_seal_is_overdue() and queue_has_overdue() */
+    struct chunk *chunks;       /* known to be in the store, ascending */
     uint32_t chunks_n;
     uint32_t chunks_cap;
     uint32_t inflight;
     uint32_t queued; /* not yet sent, wherever they are */
     uint64_t queued_bytes;
+    bool must_store;    /* a message cannot wait for its acknowledgement, see queue_may_wait() */
     bool is_damaged;    /* some of it could not be read back */
     bool is_waited_for; /* others hold back until there is room, see delayed.h */
 };

@@ -18,6 +18,7 @@ covey_library(NAME node_mesh
     peer.c
     releases.c
     retained.c
+    retained_confirm.c
     retained_exchange.c
     retained_sync.c
     routes_sync.c

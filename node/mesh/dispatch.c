@@ -62,6 +62,7 @@ bool peer_on_frame(struct mesh *m, struct peer *p, unsigned op, struct bytes bod
     case RPC_RETAINED_DIGESTS:
     case RPC_RETAINED_BUCKET:
     case RPC_RETAINED_WANT:
+    case RPC_RETAINED_STORED:
         return retained_on_frame(m, p, op, body);
     case RPC_SHARD_FRAME:
         return shard_frames_on_frame(m, p, body);

@@ -34,6 +34,7 @@ void mesh_info(struct mesh *m, struct mesh_info *out)
     *out = (struct mesh_info){.self = *members_self(m->members),
                               .is_ready = mesh_is_ready(m),
                               .retained_complete = retained_is_complete(m),
+                              .retained_caught_up = retained_has_caught_up(m),
                               .is_draining = m->drain_per_s > 0,
                               .drain_left = drain_left(m),
                               .route_seq = routelog_seq(m->routelog),

@@ -189,7 +189,7 @@ static void on_mail(struct mesh *m, uint32_t from, struct mail *mail)
         wills_on_note(m, mail->arg);
         break;
     case MAIL_RETAINED:
-        retained_on_change(m, mail->arg);
+        retained_on_change(m, mail->arg, from, mail->pending);
         break;
     case MAIL_BANS:
         bans_tell(m, mail->arg);
@@ -244,6 +244,7 @@ void mesh_tick(struct mesh *m)
         if (!m->peers[i])
             continue;
         forward_step(m, m->peers[i]);
+        shard_frames_step(m, m->peers[i]);
         peer_leave_step(m, m->peers[i]);
     }
     peers_meet_step(m);

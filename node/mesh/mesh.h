@@ -157,7 +157,8 @@ struct mesh_peer_info {
 struct mesh_info {
     struct member self;
     bool is_ready;
-    bool retained_complete; /* the other nodes' retained messages are here, or nobody waits for them */
+    bool retained_complete;  /* the other nodes' retained messages are here, or nobody waits for them */
+    bool retained_caught_up; /* it knows of no retained change that it or a linked peer has missed */
     bool is_draining;
     uint64_t drain_left; /* connections and sessions still to be moved */
     uint64_t route_seq, routes;

@@ -37,7 +37,9 @@ struct peer {
     bool is_dead; /* SWIM says so, or it has left: nothing is sent to it and nothing waited for */
     struct wire *wire;
     struct link link;
-    uint64_t generation; /* of the link, as the shards were last told; see struct peer_link */
+    uint64_t generation;      /* of the link, as the shards were last told; see struct peer_link */
+    uint64_t resume_until_ms; /* the link is down, and its generation ends then; else 0 */
+    uint32_t ends_unanswered; /* of generations, see shard_frames.c */
     bool was_linked;
     struct skew skew;
     uint64_t skew_ms; /* monotonic: as of then; 0: it is not known */
@@ -227,10 +229,11 @@ void admin_on_link(struct mesh *m, const struct peer *p);
 
 /* ---- shard_frames.c ------------------------------------------------------------------------------- */
 
-/* The link to p has come up or gone down, or p has died. */
-void shard_frames_on_link(struct mesh *m, struct peer *p);
+/* The link to p has come up or gone down, or p has died. goes_on: no frame is lost. */
+void shard_frames_on_link(struct mesh *m, struct peer *p, bool goes_on);
+void shard_frames_step(struct mesh *m, struct peer *p);
 void shard_frames_send(struct mesh *m, struct shard_frame *f); /* takes f */
-bool shard_frames_on_frame(struct mesh *m, const struct peer *p, struct bytes body);
+bool shard_frames_on_frame(struct mesh *m, struct peer *p, struct bytes body);
 
 /* ---- wire.c: frames in and out -------------------------------------------------------------------- */
 void wire_close(struct wire *w, const char *why);
@@ -325,10 +328,12 @@ void retained_on_reset(struct mesh *m, struct peer *p);
 void retained_on_forgotten(struct mesh *m, struct peer *p);
 bool retained_on_frame(struct mesh *m, struct peer *p, unsigned op, struct bytes body);
 void retained_tick(struct mesh *m);
-/* A shard has changed one: to every peer, with the others of this turn. Takes c. */
-void retained_on_change(struct mesh *m, struct retained_change *c);
+/* A shard has changed one: to every peer, with the others of this turn. Takes c, and the shard's
+ * pending, which may be NULL: see retained_confirm.h. */
+void retained_on_change(struct mesh *m, struct retained_change *c, uint32_t shard, struct pending *pending);
 void retained_flush(struct mesh *m);
 bool retained_is_idle(const struct mesh *m);
+bool retained_has_caught_up(const struct mesh *m); /* see mesh_info */
 /* What this node's clients have changed goes to the peers before what is mailed after it. */
 void retained_tell(struct mesh *m);
 /* The first comparison with a peer is through, or nobody waits for it. */

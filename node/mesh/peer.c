@@ -230,7 +230,7 @@ void peer_on_dead(struct mesh *m, struct peer *p, const char *why)
     live_update(m);
     ids_on_dead(m, p);
     wills_on_dead(m, p);
-    shard_frames_on_link(m, p);
+    shard_frames_on_link(m, p, false);
 }
 
 /* ---- conversations -------------------------------------------------------------------------------- */
@@ -301,7 +301,7 @@ void peer_on_link(struct mesh *m, struct peer *p, struct wire *w, enum link_resu
     peer_note(m, p);
     members_set_reachable(m->members, &p->id, true);
     admin_on_link(m, p);
-    shard_frames_on_link(m, p);
+    shard_frames_on_link(m, p, how == LINK_RESUMED);
     LOG(m->conf.log, LOG_NOTICE, "cluster link up node=%s version=%u", peer_name(p), p->version);
 }
 
@@ -320,7 +320,7 @@ void peer_on_unlink(struct mesh *m, struct peer *p, const char *why)
     snprintf(p->link_why, sizeof p->link_why, "%s", why);
     members_set_reachable(m->members, &p->id, false);
     journal_tell(m, p, JOURNAL_LINK_DOWN, why);
-    shard_frames_on_link(m, p);
+    shard_frames_on_link(m, p, true);
     LOG(m->conf.log, LOG_NOTICE, "cluster link down node=%s why=\"%s\"", peer_name(p), why);
 }
 
@@ -396,7 +396,7 @@ static void peer_on_forgotten(struct mesh *m, struct peer *p)
 {
     peer_on_dead(m, p, "forgotten");
     p->is_forgotten = true;
-    shard_frames_on_link(m, p);
+    shard_frames_on_link(m, p, false);
     retained_on_forgotten(m, p);
     wills_on_forgotten(m, p);
     routes_sync_off(m, p);

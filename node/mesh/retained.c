@@ -5,6 +5,7 @@
 #include "node/kit/patience.h"
 
 #include "node/mesh/mesh_i.h"
+#include "node/mesh/retained_confirm.h"
 #include "node/mesh/retained_sync.h"
 #include "proto/base/mem.h"
 
@@ -30,9 +31,12 @@ struct retaining {
     struct retained_change **changes;
     uint32_t changes_n, changes_cap;
     struct rpc_retained_item *items;
-    uint32_t items_cap;
-    uint64_t missed; /* peers that were not told of a change */
-    bool has_lost;   /* what was in a failed commit, and may be with the others */
+    uint32_t changes_bytes;
+    struct retained_confirms confirms;
+    uint64_t applying; /* shards that have got changes of the frame that is being read */
+    uint64_t live;     /* peers, as of the last tick */
+    uint64_t missed;   /* peers that were not told of a change */
+    bool has_lost;     /* changes may be with the others only: a commit has failed, or their node has died */
     uint64_t again_ms;
     uint32_t again_wait_ms;
     uint64_t step_ms;
@@ -48,28 +52,12 @@ struct retaining {
 
 /* ---- changes of this node ------------------------------------------------------------------------- */
 
-void retained_on_change(struct mesh *m, struct retained_change *c)
+/* One frame, which all links share. Returns the peers that get it. */
+static uint64_t frame_send(struct mesh *m, const struct rpc_retained *body)
 {
-    struct retaining *r = m->retained;
-    r->has_lost |= !c;
-    if (!c || m->view->count == 0) {
-        free(c);
-        return;
-    }
-    if (r->changes_n == r->changes_cap) {
-        r->changes_cap = r->changes_cap ? r->changes_cap * 2 : 64;
-        r->changes = mem_realloc(r->changes, r->changes_cap * sizeof(struct retained_change *));
-        r->items = mem_realloc(r->items, r->changes_cap * sizeof *r->items);
-    }
-    r->changes[r->changes_n++] = c;
-}
-
-/* One frame, which all links share. */
-static void frame_send(struct mesh *m, const struct rpc_retained_item *items, uint32_t n)
-{
-    struct rpc_retained body = {.items = (struct rpc_retained_item *)(uintptr_t)items, .n = n};
+    uint64_t peers = 0;
     rpc_buf_reset(&m->scratch);
-    rpc_retained_put(&m->scratch, &body);
+    rpc_retained_put(&m->scratch, body);
     struct frame_buf *f = frame_buf_new(m->scratch.n);
     bytes_put(frame_buf_body(f), rpc_buf_bytes(&m->scratch));
     frame_buf_seal(f, RPC_RETAINED, m->scratch.n);
@@ -83,31 +71,48 @@ static void frame_send(struct mesh *m, const struct rpc_retained_item *items, ui
         }
         link_push(&p->link, frame_buf_ref(f));
         peer_mark_dirty(m, p);
-        m->counters[MC_RETAINED_SENT] += n;
+        m->counters[MC_RETAINED_SENT] += body->n;
+        peers |= 1ull << i;
     }
     frame_buf_unref(f);
+    return peers;
 }
 
 static void changes_send(struct mesh *m)
 {
     struct retaining *r = m->retained;
-    uint32_t from = 0, bytes = 0;
-    for (uint32_t i = 0; i < r->changes_n; i++) {
-        struct retained_change *c = r->changes[i];
-        r->items[i] = (struct rpc_retained_item){.key = retained_change_key(c),
-                                                 .record = bytes_of(retained_change_record(c), c->record_n),
-                                                 .stamp = c->stamp,
-                                                 .node = c->node};
-        bytes += c->key_n + c->record_n;
-        if (bytes < FRAME_BYTES && i + 1 < r->changes_n)
-            continue;
-        frame_send(m, r->items + from, i + 1 - from);
-        from = i + 1;
-        bytes = 0;
-    }
+    const struct rpc_retained body = {
+        .items = r->items, .n = r->changes_n, .ticket = retained_confirms_ticket(&r->confirms)};
+    retained_confirms_on_sent(m, &r->confirms, r->changes_n ? frame_send(m, &body) : 0);
     for (uint32_t i = 0; i < r->changes_n; i++)
         free(r->changes[i]);
-    r->changes_n = 0;
+    r->changes_n = r->changes_bytes = 0;
+}
+
+void retained_on_change(struct mesh *m, struct retained_change *c, uint32_t shard, struct pending *pending)
+{
+    struct retaining *r = m->retained;
+    r->has_lost |= !c;
+    if (pending)
+        retained_confirms_add(&r->confirms, shard, pending);
+    if (!c || m->view->count == 0) {
+        free(c);
+        return;
+    }
+    if (r->changes_n == r->changes_cap) {
+        r->changes_cap = r->changes_cap ? r->changes_cap * 2 : 64;
+        r->changes = mem_realloc(r->changes, r->changes_cap * sizeof(struct retained_change *));
+        r->items = mem_realloc(r->items, r->changes_cap * sizeof *r->items);
+    }
+    r->items[r->changes_n] =
+        (struct rpc_retained_item){.key = retained_change_key(c),
+                                   .record = bytes_of(retained_change_record(c), c->record_n),
+                                   .stamp = c->stamp,
+                                   .node = c->node};
+    r->changes[r->changes_n++] = c;
+    r->changes_bytes += c->key_n + c->record_n;
+    if (r->changes_bytes >= FRAME_BYTES)
+        changes_send(m);
 }
 
 /* ---- what retained_sync asks for ------------------------------------------------------------------ */
@@ -138,7 +143,14 @@ static void on_apply(void *ctx, uint32_t peer, const struct rpc_retained_item *i
     if (item->record.n)
         msg_record_shift(retained_change_record(mail.arg), ahead_ms);
     mesh_mail(m, retained_home(m->node, item->key), &mail);
+    m->retained->applying |= 1ull << retained_home(m->node, item->key);
     MESH_COUNT(m, RETAINED_TAKEN);
+}
+
+static void on_confirm(void *ctx, uint32_t peer, uint64_t ticket)
+{
+    struct mesh *m = ctx;
+    retained_confirms_answer(m, &m->retained->confirms, m->peers[peer], ticket, m->retained->applying);
 }
 
 static void on_mark(void *ctx, uint32_t peer)
@@ -165,12 +177,14 @@ void retained_init(struct mesh *m)
 {
     struct retaining *r = m->retained = mem_zalloc(sizeof *r);
     struct retained_sync_conf c;
+    retained_confirms_init(&r->confirms);
     retained_sync_conf_default(&c);
     c.store = node_conf(m->node)->store;
     c.ctx = m;
     c.send = on_send;
     c.has_room = on_has_room;
     c.apply = on_apply;
+    c.confirm = on_confirm;
     c.mark = on_mark;
     c.is_settled = on_is_settled;
     c.is_busy = on_is_busy;
@@ -183,6 +197,7 @@ void retained_fini(struct mesh *m)
     struct retaining *r = m->retained;
     for (uint32_t i = 0; i < r->changes_n; i++)
         free(r->changes[i]);
+    retained_confirms_fini(&r->confirms);
     retained_sync_free(r->sync);
     free(r->changes);
     free(r->items);
@@ -197,6 +212,7 @@ void retained_on_reset(struct mesh *m, struct peer *p)
     if (p->features & RPC_FEATURE_RETAINED_DIGESTS)
         role = node_id_cmp(&m->conf.id, &p->id) < 0 ? RETAINED_SYNC_LEADS : RETAINED_SYNC_FOLLOWS;
     changes_send(m); /* what comes later is sent in the new conversation */
+    retained_confirms_give_up(&r->confirms, 1ull << p->number);
     r->missed &= ~(1ull << p->number);
     if (r->sync)
         retained_sync_on_reset(r->sync, p->number, role);
@@ -212,6 +228,9 @@ void retained_on_forgotten(struct mesh *m, struct peer *p)
 bool retained_on_frame(struct mesh *m, struct peer *p, unsigned op, struct bytes body)
 {
     struct retained_sync *sync = m->retained->sync;
+    if (op == RPC_RETAINED_STORED)
+        return retained_confirms_on_answer(m, &m->retained->confirms, p, body);
+    m->retained->applying = 0;
     m->retained->has_more = true;
     m->retained->moved_ms = m->now_ms;
     return !sync || retained_sync_on_frame(sync, p->number, op, body, m->arena);
@@ -238,7 +257,7 @@ static void rounds_again(struct mesh *m)
         if (!p || !((peers | r->missed) & bit) || link_room(&p->link) != LINK_OPEN)
             continue;
         r->missed &= ~bit;
-        retained_sync_again(r->sync, i);
+        retained_sync_on_loss(r->sync, i);
     }
     r->has_more |= peers != 0;
 }
@@ -298,8 +317,21 @@ static void step(struct mesh *m)
     r->has_more = retained_sync_step(r->sync, m->now_ms, m->wall_ms);
 }
 
+/* A peer that has died may have told its last changes to some nodes only. */
+static void deaths_note(struct mesh *m)
+{
+    struct retaining *r = m->retained;
+    const uint64_t died = r->live & ~m->view->live;
+    r->live = m->view->live;
+    r->has_lost |= died != 0;
+    if (died)
+        retained_confirms_give_up(&r->confirms, died);
+}
+
 void retained_tick(struct mesh *m)
 {
+    deaths_note(m);
+    retained_confirms_step(m, &m->retained->confirms);
     if (m->retained->sync)
         rounds_again(m);
     step(m);
@@ -315,6 +347,7 @@ void retained_tell(struct mesh *m)
 void retained_flush(struct mesh *m)
 {
     changes_send(m);
+    retained_confirms_step(m, &m->retained->confirms);
     if (m->retained->has_more)
         step(m);
 }
@@ -323,4 +356,11 @@ bool retained_is_idle(const struct mesh *m)
 {
     const struct retaining *r = m->retained;
     return !r->sync || (retained_sync_is_idle(r->sync) && !r->changes_n && !r->missed && !r->has_lost);
+}
+
+bool retained_has_caught_up(const struct mesh *m)
+{
+    const struct retaining *r = m->retained;
+    return !r->sync || !has_reachable(m) ||
+           (!r->missed && !r->has_lost && retained_sync_has_caught_up(r->sync));
 }

@@ -67,6 +67,7 @@ void retained_sync_on_reset(struct retained_sync *rs, uint32_t peer, enum retain
     unsettle(rs, p);
     p->pages_end = &p->pages;
     p->leads = p->wants_round = role == RETAINED_SYNC_LEADS;
+    p->catch_up = p->leads ? CATCH_UP_DUE : CATCH_UP_DONE;
     p->pushes = p->is_pushing = role == RETAINED_SYNC_PUSHES;
 }
 
@@ -82,6 +83,21 @@ void retained_sync_again(struct retained_sync *rs, uint32_t peer)
     } else {
         p->wants_round = true;
     }
+}
+
+void retained_sync_on_loss(struct retained_sync *rs, uint32_t peer)
+{
+    retained_sync_again(rs, peer);
+    if (rs->peers[peer] && !rs->peers[peer]->pushes)
+        rs->peers[peer]->catch_up = CATCH_UP_DUE;
+}
+
+bool retained_sync_has_caught_up(const struct retained_sync *rs)
+{
+    for (uint32_t i = 0; i < PEERS_MAX; i++)
+        if (rs->peers[i] && rs->peers[i]->catch_up != CATCH_UP_DONE)
+            return false;
+    return true;
 }
 
 static void rounds_start(struct retained_sync *rs)
@@ -135,6 +151,8 @@ static bool on_items(struct retained_sync *rs, uint32_t peer, struct bytes body,
             return false;
         rs->conf.apply(rs->conf.ctx, peer, &r.items[i]);
     }
+    if (r.ticket && rs->conf.confirm)
+        rs->conf.confirm(rs->conf.ctx, peer, r.ticket);
     if (rs->peers[peer])
         rs->peers[peer]->has_repaired |= r.is_repair;
     return true;
@@ -149,6 +167,7 @@ static bool on_digests(struct retained_sync *rs, struct sync_peer *p, struct byt
     if (d.is_reply) {
         p->is_compared |= p->in_round;
         p->in_round = false;
+        p->catch_up = p->catch_up == CATCH_UP_RUNS ? CATCH_UP_DONE : p->catch_up;
         return true;
     }
     if (d.n != RETAINED_BUCKETS)
@@ -264,6 +283,7 @@ static void digests_send(struct retained_sync *rs, struct sync_peer *p)
     struct rpc_retained_digests d = {rs->sums, RETAINED_BUCKETS, false};
     p->wants_round = false;
     p->in_round = true;
+    p->catch_up = p->catch_up == CATCH_UP_DUE ? CATCH_UP_RUNS : p->catch_up;
     p->pages_n = 0;
     rpc_buf_reset(&rs->scratch);
     rpc_retained_digests_put(&rs->scratch, &d);

@@ -35,6 +35,8 @@ struct retained_sync_conf {
     bool (*has_room)(void *ctx, uint32_t peer);
     /* A change of the peer, sound: to a shard. */
     void (*apply)(void *ctx, uint32_t peer, const struct rpc_retained_item *item);
+    /* The changes of a frame with a ticket are applied. May be NULL. */
+    void (*confirm)(void *ctx, uint32_t peer, uint64_t ticket);
     /* Before a comparison: is everything stored, or has failed, that was under way when mark() was last
      * called for the peer? What comes later is told by others. Asked until it is so. */
     void (*mark)(void *ctx, uint32_t peer);
@@ -61,6 +63,10 @@ void retained_sync_on_reset(struct retained_sync *rs, uint32_t peer, enum retain
 void retained_sync_on_gone(struct retained_sync *rs, uint32_t peer);
 /* Something was lost here or on the way to the peer: a round soon. */
 void retained_sync_again(struct retained_sync *rs, uint32_t peer);
+/* As retained_sync_again(), for a loss that is known. */
+void retained_sync_on_loss(struct retained_sync *rs, uint32_t peer);
+/* Whether the rounds are through that this node has to lead after losses and new conversations. */
+bool retained_sync_has_caught_up(const struct retained_sync *rs);
 
 /* RETAINED and the three behind it; body is the caller's, the arena is reset by the caller. False: malformed,
  * or not as agreed. */

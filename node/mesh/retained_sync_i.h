@@ -32,6 +32,8 @@ struct sync_peer {
     bool has_repaired; /* it knew what was missing here, and may be missing elsewhere */
     bool leads;
     bool is_compared; /* once, to the end */
+    /* Whether a round is needed to make up for changes that were missed, and whether it has begun. */
+    enum { CATCH_UP_DONE, CATCH_UP_RUNS, CATCH_UP_DUE } catch_up;
     /* leading */
     bool wants_round; /* digests are to be sent */
     bool in_round;    /* they are, and the peer has not come to its end */

@@ -110,6 +110,12 @@ enum err entries_of_rows(struct entries *out, struct store *rows, size_t bytes_m
     return e == ERR_NOTFOUND ? OK : e;
 }
 
+bool entries_are_unfinished(struct store_reader *rows)
+{
+    struct bytes value;
+    return store_get(rows, STORE_META, bytes_str(COMMIT_KEY), &value) == OK;
+}
+
 void entries_fini(struct entries *e)
 {
     for (uint32_t i = 0; i < e->n; i++)

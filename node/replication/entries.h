@@ -23,6 +23,8 @@ struct entries {
 void entries_of_batch(struct entries *out, struct store_batch *batch, size_t bytes_max);
 /* The entries that an earlier leader has left undone; most often none. */
 MUST_USE enum err entries_of_rows(struct entries *out, struct store *rows, size_t bytes_max);
+/* Whether the rows of this snapshot may have only a part of a staged batch. */
+bool entries_are_unfinished(struct store_reader *rows);
 void entries_fini(struct entries *e);
 
 #endif

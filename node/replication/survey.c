@@ -107,10 +107,12 @@ static void group_describe(const struct survey *s, uint32_t group, struct replic
         out->nodes[i].copies++;
     }
     const bool survives = p->copies_n && 2u * (p->copies_n - 1) > g->voters_n;
-    p->state = s->lost >> group & 1        ? REPLICATION_LOST
-               : p->leader == s->members_n ? REPLICATION_UNAVAILABLE
-               : survives                  ? REPLICATION_SAFE
-                                           : REPLICATION_DEGRADED;
+    /* A leader that has yet to announce its routes is of no use here: publishers wait, or get errors. */
+    const bool is_led = p->leader < s->members_n && !(s->unknown >> group & 1);
+    p->state = s->lost >> group & 1 ? REPLICATION_LOST
+               : !is_led            ? REPLICATION_UNAVAILABLE
+               : survives           ? REPLICATION_SAFE
+                                    : REPLICATION_DEGRADED;
     out->state = p->state > out->state ? p->state : out->state;
 }
 

@@ -28,7 +28,8 @@ struct survey {
     bool is_founded;
     uint32_t groups_n;
     struct multiraft_health groups[PARTITIONS_MAX];
-    uint64_t lost; /* groups that need a forced recovery, a bit each */
+    uint64_t lost;    /* groups that need a forced recovery, a bit each */
+    uint64_t unknown; /* groups whose routes this node has not had since its start */
 };
 
 bool survey_may_found(const struct survey *s);

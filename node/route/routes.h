@@ -34,6 +34,7 @@ struct share {
     struct route *next;     /* atomic: another group's route of the same filter */
     uint64_t turn;          /* of round robin */
     uint32_t *peers_online; /* atomic: by peer slot, then by partition; NULL: none of them has members */
+    uint32_t kept;          /* atomic: members on this node with a stored local session */
     uint8_t is_journaled;   /* that its members changed stands in the journal */
     uint32_t online[];      /* members with a connection, by shard */
 };

@@ -153,10 +153,20 @@ void subs_keep(struct subs *s, const struct subscription *sub)
     routes_unlock(s->routes);
 }
 
+void subs_member_keep(struct subscription *sub)
+{
+    if (!route_is_shared(sub->route) || sub->is_kept)
+        return;
+    sub->is_kept = 1;
+    __atomic_add_fetch(&route_share(sub->route)->kept, 1, __ATOMIC_RELAXED);
+}
+
 void subs_del(struct subs *s, struct subscription *sub)
 {
     struct route *r = sub->route;
     struct sublist *l = list_get(s, r->id);
+    if (sub->is_kept)
+        __atomic_sub_fetch(&route_share(r)->kept, 1, __ATOMIC_RELAXED);
     if (route_is_shared(r))
         subs_member_set(s, sub, SUBS_OFFLINE);
     else if (unlikely(sub->slot < l->online)) /* the one that takes its place is not to be passed over */

@@ -25,6 +25,7 @@ struct subscription {
     uint8_t is_contested : 1; /* see exclusive.h */
     uint8_t is_granted : 1;   /* the authorization server has allowed it, no rule */
     uint8_t is_replayed : 1;  /* it is still to get retained messages */
+    uint8_t is_kept : 1;      /* it counts in share.kept */
     uint8_t pass;             /* see gate.h; 0: not yet held against the ACL */
 };
 
@@ -117,6 +118,8 @@ struct subscription *subs_add(struct subs *s, struct session *session, const str
 void subs_del(struct subs *s, struct subscription *sub);
 /* Its session outlives its connection: other nodes are told so of the route. */
 void subs_keep(struct subs *s, const struct subscription *sub);
+/* The subscription, shared or not, is stored. */
+void subs_member_keep(struct subscription *sub);
 /* A shared member's connection came or went. */
 enum subs_member { SUBS_OFFLINE, SUBS_ONLINE };
 void subs_member_set(struct subs *s, struct subscription *sub, enum subs_member state);

@@ -1,5 +1,6 @@
 add_subdirectory(sql)
 add_subdirectory(host)
+covey_leave_unoptimised()
 add_subdirectory(editor)
 add_subdirectory(engine)
 add_subdirectory(connectors)

@@ -170,6 +170,20 @@ static void on_disconnected(struct shard *sh, const struct told_disconnected *t)
     publish(sh, topic, &j);
 }
 
+/* The client's edge is no longer known, so the topic names this node. */
+static void on_connection_lost(struct shard *sh, const struct told_connection_lost *t)
+{
+    struct json j = {0};
+    struct bytes topic =
+        is_on(sh, EVENT_DISCONNECTED) ? wanted_topic(t->session, NULL, "disconnected") : bytes_of(NULL, 0);
+    if (!topic.n)
+        return;
+    put_names(&j, t->session);
+    put_member(&j, "reason", bytes_str(CONN_LOST_WORD));
+    put_number(&j, "disconnected_at", own_time_clock(sh));
+    publish(sh, topic, &j);
+}
+
 static void on_subscribed(struct shard *sh, const struct told_subscribed *t)
 {
     struct session *s = t->session;
@@ -209,6 +223,7 @@ void client_events_attach(struct shard *sh)
 {
     points_on_connected(sh, FEATURE_CLIENT_EVENTS, on_connected);
     points_on_disconnected(sh, FEATURE_CLIENT_EVENTS, on_disconnected);
+    points_on_connection_lost(sh, FEATURE_CLIENT_EVENTS, on_connection_lost);
     points_on_subscribed(sh, FEATURE_CLIENT_EVENTS, on_subscribed);
     points_on_unsubscribed(sh, FEATURE_CLIENT_EVENTS, on_unsubscribed);
 }

@@ -56,7 +56,6 @@ static void put_conn(struct inspect_session *r, const struct conn *c)
 {
     r->is_connected = true;
     r->keep_alive_s = conn_keep_alive_s(c);
-    r->listener = c->settings->listener;
     r->port = c->peer.port;
     memcpy(r->address, c->peer.address, sizeof c->peer.address);
     r->address[sizeof r->address - 1] = 0;
@@ -78,11 +77,20 @@ static struct bytes username_of(const struct session *s)
     return name && *name ? jwt_name_shown(bytes_str(name)) : bytes_of(NULL, 0);
 }
 
+static struct bytes node_of(const struct session *s)
+{
+    return bytes_str(s->conn && s->conn->settings->edge ? s->conn->settings->edge
+                                                        : s->shard->node->conf.name);
+}
+
 static void put_session(struct inspect_buf *out, const struct session *s)
 {
     struct bytes username = username_of(s);
     struct bytes mountpoint = mount_prefix(s->mount);
-    struct inspect_session *r = inspect_record(out, sizeof *r, s->id_n + username.n + mountpoint.n);
+    /* The names in the settings of a tunnel go with the tunnel, so the record has copies. */
+    const struct bytes node = node_of(s), listener = bytes_str(s->conn ? s->conn->settings->listener : NULL);
+    struct inspect_session *r =
+        inspect_record(out, sizeof *r, s->id_n + username.n + mountpoint.n + node.n + listener.n + 1);
     r->number = s->number;
     r->created_ms = own_time_shown(s->shard->node, s->created_ms);
     r->since_ms = own_time_shown(s->shard->node, s->since_ms);
@@ -104,7 +112,9 @@ static void put_session(struct inspect_buf *out, const struct session *s)
     r->has_username = username.p != NULL;
     r->username_n = username.n;
     r->mountpoint_n = mountpoint.n;
-    bytes_put(bytes_put(bytes_put(r->text, session_id(s)), username), mountpoint);
+    r->node_n = (uint16_t)node.n;
+    uint8_t *at = bytes_put(bytes_put(bytes_put(r->text, session_id(s)), username), mountpoint);
+    bytes_put(bytes_put(at, node), listener);
 }
 
 static uint32_t bits_reverse(uint32_t v)
@@ -115,12 +125,12 @@ static uint32_t bits_reverse(uint32_t v)
     return __builtin_bswap32(v);
 }
 
-/* Home slots are visited in the order of their reversed bits: so those of a doubled table that stem from one
- * slot follow each other, and a table that was resized meanwhile is gone on with where the old one was left.
+/* Blocks are visited in the order of their reversed bits: so those of a doubled table that stem from one
+ * block follow each other, and a table that was resized meanwhile is gone on with where the old one was left.
  * 0 after the last. */
-static uint32_t home_after(uint32_t home, uint32_t mask)
+static uint32_t block_after(uint32_t block, uint32_t mask)
 {
-    return bits_reverse(bits_reverse(home | ~mask) + 1);
+    return bits_reverse(bits_reverse(block | ~mask) + 1);
 }
 
 static bool has_part(struct bytes text, struct bytes part)
@@ -130,8 +140,8 @@ static bool has_part(struct bytes text, struct bytes part)
 
 static bool is_wanted(const struct session *s, const struct inspect_want *want)
 {
-    if ((want->is_connected && !s->conn) || (want->is_offline && s->conn) ||
-        !has_part(session_id(s), want->like_id))
+    if (s->is_backlog || (want->is_connected && !s->conn) || (want->is_offline && s->conn) ||
+        !has_part(session_id(s), want->like_id) || (want->node.n && !bytes_eq(node_of(s), want->node)))
         return false;
     return !want->like_username.n || has_part(username_of(s), want->like_username);
 }
@@ -162,50 +172,64 @@ static void walk_session(struct sessions_walk *w, const struct session *s)
     w->items++;
 }
 
-/* All sessions whose home is this slot stand from it on, before the next free one. */
-static void walk_home(struct sessions_walk *w, uint32_t home)
+/* The table is walked in blocks of neighbouring home slots, so that a run of slots is read only once. Several
+ * blocks are fetched from memory together, and then what their sessions point to. */
+enum { BLOCK_HOMES = 16, BLOCKS_AHEAD = 4, CACHE_LINE = 64 };
+
+static void object_prefetch(const void *p, size_t n)
 {
-    const struct ptrslots *slots = w->slots;
-    w->steps++;
-    for (uint32_t at = home; slots->v[at]; at = (at + 1) & slots->mask) {
-        w->steps++;
-        if (slots->v[at] != PTRTAB_GONE && (ptrslots_hash(slots, slots->v[at]) & slots->mask) == home)
-            walk_session(w, slots->v[at]);
+    for (size_t at = 0; p && at < n + CACHE_LINE - 1; at += CACHE_LINE)
+        __builtin_prefetch((const char *)p + (at < n ? at : n - 1));
+}
+
+static const struct session *session_at(const struct ptrslots *slots, uint32_t at)
+{
+    const void *p = slots->v[at & slots->mask];
+    return p == PTRTAB_GONE ? NULL : p;
+}
+
+static void blocks_prefetch(const struct ptrslots *slots, const uint32_t *blocks, uint32_t n)
+{
+    for (uint32_t i = 0; i < n * BLOCK_HOMES; i++)
+        object_prefetch(session_at(slots, blocks[i / BLOCK_HOMES] * BLOCK_HOMES + i % BLOCK_HOMES),
+                        sizeof(struct session) + 16);
+    for (uint32_t i = 0; i < n * BLOCK_HOMES; i++) {
+        const struct session *s = session_at(slots, blocks[i / BLOCK_HOMES] * BLOCK_HOMES + i % BLOCK_HOMES);
+        if (!s)
+            continue;
+        object_prefetch(s->conn, sizeof *s->conn);
+        object_prefetch(s->q, sizeof *s->q);
+        object_prefetch(s->username, 1);
     }
 }
 
-enum { HOMES_AHEAD = 32 };
-
-/* What the next homes hold is fetched together: one after the other, each would wait for memory twice.
- * Returns how many there are before the end. */
-static uint32_t homes_fetch(const struct ptrslots *slots, uint32_t home, uint32_t homes[HOMES_AHEAD])
+/* A session is in its home slot or behind it, before the next free slot. */
+static void walk_block(struct sessions_walk *w, uint32_t block)
 {
-    uint32_t n = 0;
-    do {
-        homes[n++] = home;
-        __builtin_prefetch(&slots->v[home]);
-        home = home_after(home, slots->mask);
-    } while (home && n < HOMES_AHEAD);
-    for (uint32_t i = 0; i < n; i++) {
-        const struct session *s = slots->v[homes[i]];
-        if (!s || s == PTRTAB_GONE)
-            continue;
-        __builtin_prefetch(&s->hash);
-        __builtin_prefetch(s->id);
+    const struct ptrslots *slots = w->slots;
+    for (uint32_t i = 0, at = block * BLOCK_HOMES;
+         i <= slots->mask && (i < BLOCK_HOMES || slots->v[at & slots->mask]); i++, at++) {
+        const struct session *s = session_at(slots, at);
+        w->steps++;
+        if (s && (s->hash & slots->mask) / BLOCK_HOMES == block)
+            walk_session(w, s);
     }
-    return n;
 }
 
 enum inspect inspect_sessions(struct shard *sh, uint32_t *place, struct inspect_want *want,
                               struct inspect_buf *out)
 {
     struct sessions_walk w = {.slots = ptrtab_slots(&sh->sessions), .want = want, .out = out};
-    uint32_t homes[HOMES_AHEAD];
+    const uint32_t mask = w.slots->mask / BLOCK_HOMES;
     do {
-        uint32_t n = homes_fetch(w.slots, *place & w.slots->mask, homes), i = 0;
+        uint32_t blocks[BLOCKS_AHEAD + 1] = {*place & mask}, n = 0, i = 0;
+        do
+            blocks[n + 1] = block_after(blocks[n], mask);
+        while (blocks[++n] && n < BLOCKS_AHEAD);
+        blocks_prefetch(w.slots, blocks, n);
         while (i < n && !walk_is_full(&w))
-            walk_home(&w, homes[i++]);
-        *place = i < n ? homes[i] : home_after(homes[n - 1], w.slots->mask);
+            walk_block(&w, blocks[i++]);
+        *place = blocks[i];
     } while (*place && !walk_is_full(&w));
     return *place ? INSPECT_MORE : INSPECT_END;
 }
@@ -253,19 +277,22 @@ enum inspect inspect_queue(struct shard *sh, struct bytes client_id, struct insp
 
 /* ---- subscriptions and topics --------------------------------------------------------------------- */
 
-static struct inspect_sub *put_route(struct inspect_buf *out, const struct route *r, struct bytes client_id)
+static struct inspect_sub *put_route(struct inspect_buf *out, const struct route *r, const struct session *s)
 {
-    struct inspect_sub *i = inspect_record(out, sizeof *i, client_id.n + r->filter_n + r->group_n);
+    const struct bytes client_id = s ? session_id(s) : bytes_of(NULL, 0),
+                       node = s ? node_of(s) : bytes_of(NULL, 0);
+    struct inspect_sub *i = inspect_record(out, sizeof *i, client_id.n + r->filter_n + r->group_n + node.n);
     i->client_id_n = (uint16_t)client_id.n;
     i->filter_n = r->filter_n;
     i->group_n = r->group_n;
-    bytes_put(bytes_put(bytes_put(i->text, client_id), route_filter(r)), route_group(r));
+    i->node_n = (uint16_t)node.n;
+    bytes_put(bytes_put(bytes_put(bytes_put(i->text, client_id), route_filter(r)), route_group(r)), node);
     return i;
 }
 
 void inspect_sub_put(struct inspect_buf *out, const struct subscription *sub)
 {
-    struct inspect_sub *i = put_route(out, sub->route, session_id(sub->session));
+    struct inspect_sub *i = put_route(out, sub->route, sub->session);
     i->id = sub->id;
     i->qos = sub->qos;
     i->retain_handling = sub->retain_handling;
@@ -366,9 +393,9 @@ static uint32_t put_destinations(struct shard *sh, struct inspect_buf *out, cons
     }
     uint32_t n = is_here;
     if (is_here)
-        put_route(out, r, bytes_of(NULL, 0))->peer = INSPECT_HERE;
+        put_route(out, r, NULL)->peer = INSPECT_HERE;
     for (; live; live &= live - 1, n++)
-        put_route(out, r, bytes_of(NULL, 0))->peer = (uint8_t)__builtin_ctzll(live);
+        put_route(out, r, NULL)->peer = (uint8_t)__builtin_ctzll(live);
     return n;
 }
 
@@ -424,7 +451,8 @@ void inspect_totals_add(struct shard *sh, struct inspect_totals *t)
         t->counters.v[i] += sh->counters.v[i];
     t->connections += sh->conns_n;
     t->online += sh->online_n;
-    t->sessions += sh->sessions.n;
+    t->clients += sh->clients_n;
+    t->sessions += sh->sessions.n - sh->backlogs_n;
     for (uint32_t table = 0; table < SHARD_SUBS_TABLES; table++)
         t->subscriptions += shard_subs(sh, table) ? shard_subs(sh, table)->count : 0;
     if (sh->overload.level > t->load_level)

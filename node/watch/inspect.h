@@ -15,7 +15,7 @@ struct shard;
 enum {
     INSPECT_ITEMS_MAX = 500, /* a piece; a little more when several share a place */
     INSPECT_STEPS_MAX = 8000,
-    INSPECT_PASSED_MAX = 4000,      /* sessions that are only looked at: under a millisecond */
+    INSPECT_PASSED_MAX = 1500,      /* sessions that are only looked at: under a millisecond */
     INSPECT_BYTES_MAX = 128 * 1024, /* and what the last item adds */
 };
 
@@ -55,11 +55,11 @@ struct inspect_session {
     bool has_username;
     bool is_connected;
     bool clean_start;
-    bool is_superuser;    /* authorization lets it do everything; of this connection */
-    uint8_t version;      /* enum mqtt_version */
-    const char *listener; /* "tcp:default"; NULL: not connected; lives as long as the node */
+    bool is_superuser; /* authorization lets it do everything; of this connection */
+    uint8_t version;   /* enum mqtt_version */
+    uint16_t node_n;
     char address[46];
-    uint8_t text[]; /* client id, user name, mountpoint */
+    uint8_t text[]; /* client id, user name, mountpoint, node, listener with a NUL */
 };
 static inline struct bytes inspect_session_id(const struct inspect_session *s)
 {
@@ -75,6 +75,17 @@ static inline struct bytes inspect_session_mountpoint(const struct inspect_sessi
     return bytes_of(s->text + s->id_n + s->username_n, s->mountpoint_n);
 }
 
+/* The node that the client is connected to; without a connection, the one that has the session. */
+static inline struct bytes inspect_session_node(const struct inspect_session *s)
+{
+    return bytes_of(s->text + s->id_n + s->username_n + s->mountpoint_n, s->node_n);
+}
+/* "tcp:default"; empty without a connection. */
+static inline const char *inspect_session_listener(const struct inspect_session *s)
+{
+    return (const char *)inspect_session_node(s).p + s->node_n;
+}
+
 struct subscription;
 struct inspect_sub {
     uint64_t size;
@@ -82,13 +93,14 @@ struct inspect_sub {
     uint16_t client_id_n;
     uint16_t filter_n;
     uint16_t group_n; /* 0: not shared */
+    uint16_t node_n;
     uint8_t qos;
     uint8_t retain_handling;
     bool no_local;
     bool retain_as_published;
     bool is_durable; /* of a session that outlives its connection */
     uint8_t peer;    /* of a filter: number of the node that has subscribers (peers.h), or INSPECT_HERE */
-    uint8_t text[];  /* client id, filter, share name */
+    uint8_t text[];  /* client id, filter, share name, node */
 };
 enum { INSPECT_HERE = 0xff };
 static inline struct bytes inspect_sub_client_id(const struct inspect_sub *s)
@@ -104,12 +116,19 @@ static inline struct bytes inspect_sub_group(const struct inspect_sub *s)
     return bytes_of(s->text + s->client_id_n + s->filter_n, s->group_n);
 }
 
+/* As inspect_session_node() of its client; empty without a client. */
+static inline struct bytes inspect_sub_node(const struct inspect_sub *s)
+{
+    return bytes_of(s->text + s->client_id_n + s->filter_n + s->group_n, s->node_n);
+}
+
 /* A filter that somebody subscribes to: an inspect_sub without a client, for each node with subscribers. */
 
 /* Which sessions records are made of. Made by {0}: all of them. */
 struct inspect_want {
     struct bytes like_id; /* in the client id; empty: any */
     struct bytes like_username;
+    struct bytes node;             /* as inspect_session_node(); empty: any */
     bool is_connected, is_offline; /* only those; neither: both */
     uint64_t skip;                 /* so many of the wanted ones are passed over; counts down */
 };
@@ -179,6 +198,7 @@ struct inspect_totals {
     struct counters counters;
     uint64_t connections; /* half open ones included */
     uint64_t online;      /* sessions with a connection */
+    uint64_t clients;     /* accepted at this node, wherever their sessions are */
     uint64_t sessions;
     uint64_t subscriptions;
     uint64_t load_level; /* the highest, see overload.h */

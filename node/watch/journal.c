@@ -197,6 +197,16 @@ void journal_put(struct shard *sh, const struct journal_note *note)
     j->last = seen->at;
 }
 
+void journal_restore(struct shard *sh, const struct journal_record *from)
+{
+    struct journal *j = journal_open(sh);
+    if (!j || from->client_n > JOURNAL_CLIENT_MAX || from->topic_n > JOURNAL_TOPIC_MAX ||
+        from->text_n > JOURNAL_TEXT_MAX)
+        return;
+    struct journal_bytes *ring = &j->rings[journal_ring_of((enum journal_what)from->what)];
+    memcpy(record_at(j, ring, place_for(j, ring, from->size)), from, from->size);
+}
+
 /* False: nothing was counted, it is to be put as ever and then remembered. */
 static bool count_again(struct shard *sh, uint64_t hash)
 {
@@ -289,6 +299,12 @@ static void on_disconnected(struct shard *sh, const struct told_disconnected *t)
            conn_end_text((enum conn_end)t->conn->end));
 }
 
+static void on_connection_lost(struct shard *sh, const struct told_connection_lost *t)
+{
+    put_of(sh, JOURNAL_DISCONNECTED, t->session, bytes_of(NULL, 0), 0,
+           "The node that it was connected to went down");
+}
+
 static void on_subscribed(struct shard *sh, const struct told_subscribed *t)
 {
     static const char *const granted[] = {"Granted QoS 0", "Granted QoS 1", "Granted QoS 2", ""};
@@ -316,6 +332,7 @@ void journal_attach(struct shard *sh)
     points_on_edge_opened(sh, FEATURE_JOURNAL, on_edge_opened);
     points_on_connected(sh, FEATURE_JOURNAL, on_connected);
     points_on_disconnected(sh, FEATURE_JOURNAL, on_disconnected);
+    points_on_connection_lost(sh, FEATURE_JOURNAL, on_connection_lost);
     points_on_subscribed(sh, FEATURE_JOURNAL, on_subscribed);
     points_on_unsubscribed(sh, FEATURE_JOURNAL, on_unsubscribed);
     points_on_session_ended(sh, FEATURE_JOURNAL, on_session_ended);
@@ -349,6 +366,8 @@ static bool is_of_publisher(enum journal_what what)
 
 bool journal_fits(const struct journal_want *want, const struct journal_record *r)
 {
+    if (want->is_all)
+        return true;
     if (want->is_logins)
         return r->what == JOURNAL_CONNECTED || r->what == JOURNAL_TUNNEL_OPENED || r->what == JOURNAL_REFUSED;
     if (is_of_link((enum journal_what)r->what))

@@ -59,6 +59,9 @@ static inline struct bytes journal_text(const struct journal_record *r)
 /* Has the shard's journal told of what happens. */
 void journal_attach(struct shard *sh);
 
+/* Adds a record of an earlier run. */
+void journal_restore(struct shard *sh, const struct journal_record *from);
+
 /* ---- those who look ------------------------------------------------------------------------------- */
 
 /* n 0: any; what happened to links to other nodes is about all. With both: what happened to the client that
@@ -67,6 +70,7 @@ void journal_attach(struct shard *sh);
 struct journal_want {
     struct bytes client;
     struct bytes topic; /* a name, no filter */
+    bool is_all;        /* instead: every record */
     bool is_logins;     /* instead: every CONNECT that was accepted or refused */
 };
 bool journal_fits(const struct journal_want *want, const struct journal_record *r);

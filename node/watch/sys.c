@@ -87,24 +87,24 @@ static void sheet_add(struct sys_sheet *h, const char *node, const char *folder,
     e->payload_at = text_put(h, payload, e->payload_n);
 }
 
-/* Names of Mosquitto, and the figure that each is, less another. */
+/* Names of Mosquitto, and the figure that each is. */
 static const struct {
-    const char *topic, *figure, *less;
+    const char *topic, *figure;
 } others[] = {
-    {"clients/connected", "live_connections.count", NULL},
-    {"clients/active", "live_connections.count", NULL},
-    {"clients/total", "sessions.count", NULL},
-    {"clients/disconnected", "sessions.count", "live_connections.count"},
-    {"clients/inactive", "sessions.count", "live_connections.count"},
-    {"subscriptions/count", "subscriptions.count", NULL},
-    {"retained messages/count", "retained.count", NULL},
-    {"messages/received", "packets.received", NULL},
-    {"messages/sent", "packets.sent", NULL},
-    {"publish/messages/received", "messages.received", NULL},
-    {"publish/messages/sent", "messages.sent", NULL},
-    {"publish/messages/dropped", "messages.dropped", NULL},
-    {"bytes/received", "bytes.received", NULL},
-    {"bytes/sent", "bytes.sent", NULL},
+    {"clients/connected", "live_connections.count"},
+    {"clients/active", "live_connections.count"},
+    {"clients/total", "sessions.count"},
+    {"clients/disconnected", "disconnected_sessions.count"},
+    {"clients/inactive", "disconnected_sessions.count"},
+    {"subscriptions/count", "subscriptions.count"},
+    {"retained messages/count", "retained.count"},
+    {"messages/received", "packets.received"},
+    {"messages/sent", "packets.sent"},
+    {"publish/messages/received", "messages.received"},
+    {"publish/messages/sent", "messages.sent"},
+    {"publish/messages/dropped", "messages.dropped"},
+    {"bytes/received", "bytes.received"},
+    {"bytes/sent", "bytes.sent"},
 };
 enum { OTHERS_N = sizeof others / sizeof *others + 2 };
 static const char other_root[] = "$SYS/broker/";
@@ -123,10 +123,10 @@ static void sheet_add_other(struct sys_sheet *h, const char *name, const char *p
 
 static const struct sys_figure *figure_find(const struct sys_snapshot *s, const char *name)
 {
-    for (uint32_t i = 0; name && i < s->stats_n; i++)
+    for (uint32_t i = 0; i < s->stats_n; i++)
         if (strcmp(s->stats[i].name, name) == 0)
             return &s->stats[i];
-    for (uint32_t i = 0; name && i < s->metrics_n; i++)
+    for (uint32_t i = 0; i < s->metrics_n; i++)
         if (strcmp(s->metrics[i].name, name) == 0)
             return &s->metrics[i];
     return NULL;
@@ -140,11 +140,10 @@ static void sheet_add_others(struct sys_sheet *h, const struct sys_snapshot *s)
     snprintf(text, sizeof text, "%llu seconds", (unsigned long long)(s->uptime_ms / 1000));
     sheet_add_other(h, "uptime", text, SYS_HEARTBEAT);
     for (size_t i = 0; i < sizeof others / sizeof *others; i++) {
-        const struct sys_figure *f = figure_find(s, others[i].figure), *less = figure_find(s, others[i].less);
+        const struct sys_figure *f = figure_find(s, others[i].figure);
         if (!f)
             continue;
-        uint64_t minus = less && less->value < f->value ? less->value : less ? f->value : 0;
-        snprintf(text, sizeof text, "%llu", (unsigned long long)(f->value - minus));
+        snprintf(text, sizeof text, "%llu", (unsigned long long)f->value);
         sheet_add_other(h, others[i].topic, text, SYS_REST);
     }
 }

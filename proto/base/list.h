@@ -48,7 +48,9 @@ static inline struct list *list_pop(struct list *head)
     struct list *e = head->next;
     if (e == head)
         return NULL;
-    list_del(e);
+    head->next = e->next; /* by the head, not by e->prev: so analysers see that the list has changed */
+    e->next->prev = head;
+    list_init(e);
     return e;
 }
 /* Moves all of from behind the last of to; from is empty afterwards. */

@@ -15,7 +15,7 @@ struct msg {
     uint8_t qos; /* as published */
     bool retain; /* as published */
     bool has_expiry;
-    bool is_paced;       /* see node/core/retain/delayed.h. Not in the stored form */
+    uint8_t look;        /* see struct publication. Not in the stored form */
     uint32_t id_age;     /* see struct publication. Not in the stored form */
     uint64_t created_ms; /* wall clock, when the broker took it */
     uint64_t expires_ms; /* wall clock; valid when has_expiry [MQTT-3.3.2-5] */

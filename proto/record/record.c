@@ -30,6 +30,7 @@ static Covey__Record__Session session_message(const struct record_session *r, ui
     m.mountpoint = data_of(r->mountpoint);
     m.stamp = r->stamp;
     m.connection = r->connection;
+    m.reports_loss = r->reports_loss;
     m.owner_proof = r->owner_proof;
     m.cert_name = data_of(r->cert_name);
     *will = NULL;
@@ -73,6 +74,7 @@ bool record_session_read(struct record_session *r, struct bytes b)
         .mountpoint = bytes_from(m->mountpoint),
         .stamp = m->stamp,
         .connection = m->connection,
+        .reports_loss = m->reports_loss,
         .owner_proof = m->owner_proof,
         .cert_name = bytes_from(m->cert_name),
         .held = m,

@@ -30,6 +30,7 @@ struct record_session {
     uint64_t connection;     /* of a replicated session: the id of its last connection */
     uint32_t owner_proof;    /* enum owner_proof, or one of a later version */
     struct bytes cert_name;  /* n 0: none */
+    bool reports_loss;       /* see session_report_loss() */
     void *held;              /* when read: what the views are in */
 };
 

@@ -47,6 +47,7 @@ enum { RPC_FRAME_HEADER_N = 5 };
     X(RETAINED_DIGESTS, 97) /* RetainedDigests */                                             \
     X(RETAINED_BUCKET, 98)  /* RetainedBucket */                                              \
     X(RETAINED_WANT, 99)    /* RetainedWant */                                                \
+    X(RETAINED_STORED, 100) /* RetainedStored */                                              \
     X(SHARD_FRAME, 104)     /* u8 to, u8 from, messages of node/core/partition/message.h */   \
     X(ADMIN, 112)           /* Admin: what administrators ask another node, and its answer */ \
     X(BANS, 120)            /* Bans: changed, or all when a conversation begins */            \

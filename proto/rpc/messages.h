@@ -162,12 +162,20 @@ struct rpc_retained { /* RETAINED; RETAINED_BUCKET without records */
     uint32_t n;
     uint32_t bucket;
     bool is_last;
-    bool is_repair; /* of RETAINED */
+    bool is_repair;  /* of RETAINED */
+    uint64_t ticket; /* of RETAINED; not 0: RETAINED_STORED is wanted */
 };
 void rpc_retained_put(struct rpc_buf *b, const struct rpc_retained *m);
 bool rpc_retained_read(struct rpc_retained *m, struct bytes body, struct rpc_arena *a);
 void rpc_retained_bucket_put(struct rpc_buf *b, const struct rpc_retained *m);
 bool rpc_retained_bucket_read(struct rpc_retained *m, struct bytes body, struct rpc_arena *a);
+
+struct rpc_retained_stored {
+    uint64_t ticket;
+    bool has_failed;
+};
+void rpc_retained_stored_put(struct rpc_buf *b, const struct rpc_retained_stored *m);
+bool rpc_retained_stored_read(struct rpc_retained_stored *m, struct bytes body, struct rpc_arena *a);
 
 struct rpc_retained_digests {
     uint64_t *digests;

@@ -28,6 +28,7 @@ void rpc_retained_put(struct rpc_buf *b, const struct rpc_retained *m)
     p.items = list;
     p.n_items = m->n;
     p.is_repair = m->is_repair;
+    p.ticket = m->ticket;
     rpc_pack(b, &p.base);
     free(items);
     free(list);
@@ -38,7 +39,7 @@ bool rpc_retained_read(struct rpc_retained *m, struct bytes body, struct rpc_are
     const Covey__Rpc__Retained *p = rpc_unpack(&covey__rpc__retained__descriptor, body, a);
     if (!p)
         return false;
-    *m = (struct rpc_retained){.n = (uint32_t)p->n_items, .is_repair = p->is_repair};
+    *m = (struct rpc_retained){.n = (uint32_t)p->n_items, .is_repair = p->is_repair, .ticket = p->ticket};
     m->items = rpc_arena_take(a, p->n_items * sizeof *m->items);
     for (uint32_t i = 0; m->items && i < m->n; i++) {
         const Covey__Rpc__Retained__Item *item = p->items[i];
@@ -48,6 +49,22 @@ bool rpc_retained_read(struct rpc_retained *m, struct bytes body, struct rpc_are
             (struct rpc_retained_item){rpc_view(item->key), rpc_view(item->record), item->stamp, item->node};
     }
     return m->items != NULL;
+}
+
+void rpc_retained_stored_put(struct rpc_buf *b, const struct rpc_retained_stored *m)
+{
+    Covey__Rpc__RetainedStored p = COVEY__RPC__RETAINED_STORED__INIT;
+    p.ticket = m->ticket;
+    p.has_failed = m->has_failed;
+    rpc_pack(b, &p.base);
+}
+
+bool rpc_retained_stored_read(struct rpc_retained_stored *m, struct bytes body, struct rpc_arena *a)
+{
+    const Covey__Rpc__RetainedStored *p = rpc_unpack(&covey__rpc__retained_stored__descriptor, body, a);
+    if (p)
+        *m = (struct rpc_retained_stored){p->ticket, p->has_failed};
+    return p != NULL;
 }
 
 void rpc_retained_bucket_put(struct rpc_buf *b, const struct rpc_retained *m)

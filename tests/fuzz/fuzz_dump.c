@@ -1,43 +1,90 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A file for `covey ctl import`, which begins with a C; else the first byte is a type, and the rest is one
- * entry of it: damage of a file is mostly found by its hash, and what is behind that wants to be seen too. */
+/* The files of `covey ctl import` and `covey restore`, and the pieces of a backup between nodes. The first
+ * byte says what the input is:
+ *
+ *     C      a whole file
+ *     E      entries follow, without the checksum that would stop nearly every changed file
+ *     B      a request for a piece, or its answer
+ *     other  a type, and one entry of it follows */
 
-#include "node/admin/command/transfer.h"
+#include "node/admin/backup/piece.h"
+#include "node/admin/backup/restore.h"
 #include "proto/base/check.h"
+#include "tests/store/mem.h"
 
 #include <stdio.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 
-static void whole(const uint8_t *data, size_t n)
+static void file_restore(struct restore *restore, const uint8_t *data, size_t n)
 {
     struct dump_reader r;
-    struct transfer_counts counts = {0};
     enum dump_type type;
     struct bytes entry;
     uint64_t entries = 0;
-    FILE *f = n ? fmemopen((void *)(uintptr_t)data, n, "r") : NULL;
+    FILE *f = fmemopen((void *)(uintptr_t)data, n, "r");
     if (!f)
         return;
     enum err e = dump_open(&r, f, n);
-    while (e == OK && (e = dump_next(&r, &type, &entry)) == OK) {
+    while (e == OK && dump_next(&r, &type, &entry) == OK) {
         CHECK(entry.n < n && type != DUMP_END);
         entries++;
-        if (!transfer_check(type, entry, &counts))
-            break;
+        e = restore_put(restore, type, entry);
     }
     CHECK(entries == r.entries);
     dump_close(&r);
 }
 
+/* A restore takes exactly the entries that a verification takes. */
+static void entries_restore(struct restore *restore, struct bytes entries)
+{
+    struct restore verification = {0};
+    struct cursor c = cursor_of(entries);
+    struct bytes entry;
+    enum err e = OK;
+    for (uint8_t type; e == OK && dump_entry_take(&c, &type, &entry);) {
+        e = restore_put(restore, (enum dump_type)(type % DUMP_TYPES), entry);
+        CHECK(e == restore_put(&verification, (enum dump_type)(type % DUMP_TYPES), entry));
+    }
+    restore_fini(&verification);
+    if (e != OK)
+        return;
+    CHECK(restore_finish(restore) == OK);
+    CHECK(store_count(restore->store, STORE_SESSIONS) == restore->counts.of[DUMP_SESSION]);
+}
+
+static void piece_read(struct bytes b)
+{
+    struct piece_request request;
+    struct piece_answer answer;
+    struct text again = {0};
+    if (piece_request_read(&request, b)) {
+        piece_request_put(&again, &request);
+        CHECK(bytes_eq(bytes_of(again.p, again.n), b));
+        again.n = 0;
+    }
+    if (piece_answer_read(&answer, b)) {
+        piece_answer_put(&again, &answer);
+        CHECK(bytes_eq(bytes_of(again.p, again.n), b));
+    }
+    text_fini(&again);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
-    struct transfer_counts counts = {0};
     if (n == 0)
         return 0;
+    const struct bytes rest = bytes_of(data + 1, n - 1);
+    struct restore restore = {.store = store_new_mem(), .now_ms = 1};
     if (data[0] == 'C')
-        whole(data, n);
+        file_restore(&restore, data, n);
+    else if (data[0] == 'E')
+        entries_restore(&restore, rest);
+    else if (data[0] == 'B')
+        piece_read(bytes_of(data, n));
     else
-        transfer_check((enum dump_type)(data[0] % DUMP_TYPES), bytes_of(data + 1, (uint32_t)n - 1), &counts);
+        transfer_check((enum dump_type)(data[0] % DUMP_TYPES), rest, &restore.counts);
+    store_close(restore.store);
+    restore_fini(&restore);
     return 0;
 }

@@ -100,7 +100,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     static const struct replicator replicator = {NULL, on_submit, on_resign};
     static const struct settings settings = {
         .listener = "", .response_info = "", .queue_len_max = 8, .queue_bytes_max = 1 << 20};
-    const struct peer_link link = {.peer = PEER, .state = PEER_LINK_UP, .member = 1, .generation = 1};
+    struct peer_link link = {.peer = PEER, .state = PEER_LINK_UP, .member = 1, .generation = 1};
     if (n > 1 << 16 || sodium_init() < 0)
         return 0;
     const struct node_conf conf = {.name = "n",
@@ -119,6 +119,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     lead(store_new_mem());
     messages_feed(cursor_of(bytes_of(data, n)));
     lead(store_mem_clone(leader.rows));
+    link.state = PEER_LINK_DEAD; /* so that its mirror is taken over */
+    partitions_on_link(leader.shard, mem_dup(&link, sizeof link));
     turn(2 * TUNNEL_GRACE_MS);
     node_free(node);
     store_close(conf.store);

@@ -8,7 +8,7 @@
  * leaders independently. A deposed leader does not know it and goes on; one that dies is one that does no more.
  * The publisher uses packet id 1 for every message. The subscriber's packet id is the number in the queue.
  *
- * sound:  RECEIVE_MAX=2
+ * sound:  RECEIVE_MAX=2 (long)
  * sound:  RECEIVE_MAX=1 (long)
  * broken: EARLY_CONNACK   CONNACK before its commit (long)
  * broken: EARLY_PUBREC    PUBREC or PUBCOMP before its commit (long)

@@ -27,6 +27,8 @@ set_target_properties(sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR
 covey_series(seeds 300 sim --steps 800 --seeds)
 # A cluster under faults as they come, without any, and under those with a beginning and an end.
 covey_series(cluster 300 sim --nodes 3 --steps 600 --seeds)
+covey_series(deferred 300 sim --flush 3000 --steps 800 --seeds)
+covey_series(deferred_cluster 100 sim --flush 3000 --nodes 3 --steps 600 --seeds)
 covey_series(calm 100 sim --nodes 3 --calm --steps 600 --seeds)
 covey_series(planned 50 sim --nodes 3 --steps 5000 --faults links,power,starts,stalls,stops,disks,clocks,hops --seeds)
 covey_series(five 10 sim --nodes 5 --steps 5000 --faults links,deaths,stalls,hops --seeds)
@@ -57,7 +59,10 @@ covey_scenarios(sim_outages scenario_outages.c
   one_starts_while_another_stalls all_start_one_by_one a_node_is_restarted all_are_restarted a_node_is_dead_for_a_while
   order_over_a_long_stall order_over_a_death order_over_a_cut_link a_cut_link_costs_clean_clients_nothing
   a_lost_clean_subscriber_holds_nobody_up nothing_is_acknowledged_for_a_dead_nodes_own_session
-  a_dead_nodes_own_session_is_given_up)
+  a_dead_nodes_own_session_is_given_up only_one_side_gives_the_link_up)
+covey_scenarios(sim_retained scenario_retained.c
+  retained_by_a_clean_publisher retained_by_a_persistent_publisher retained_with_qos_2_and_repeated
+  retained_without_a_second_disk retained_by_a_node_that_stays_away)
 covey_scenarios(sim_wills scenario_wills.c
   its_node_dies its_node_starts_again its_node_starts_again_with_it_on_its_way its_node_dies_a_moment_later a_single_node_dies_a_moment_later
   its_node_dies_behind_the_connack it_comes_back_elsewhere its_node_is_cut_off its_keeper_is_back it_comes_before_what_follows)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/shard_i.h"
+#include "node/core/partition/conf.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/world_i.h"
 
@@ -240,7 +241,22 @@ static void a_dead_nodes_own_session_is_given_up(struct stage *s)
     publish_all(pub, "t", &next, FEW, 1);
 }
 
+/* The node that runs on ends its tunnels and streams after LINK_RESUME_MS. For the stalled one the link is
+ * down for a moment only, and it has to be told. */
+static void only_one_side_gives_the_link_up(struct stage *s)
+{
+    struct actor *sub = subscriber_at(s, 1, 2), *pub = publisher_at(s, 0);
+    uint32_t next = 0;
+    publish_all(pub, "t", &next, FEW, 2);
+    world_stall(s->world, 1, LINK_RESUME_MS + 400);
+    world_break(s->world, 0, 1);
+    stage_run(s, LINK_RESUME_MS + 2000);
+    publish_all(pub, "t", &next, 2 * FEW, 2);
+    actor_expect_all(sub, next, 5000);
+}
+
 static const struct scenario scenarios[] = {
+    {"only_one_side_gives_the_link_up", only_one_side_gives_the_link_up, 3},
     {"one_starts_while_another_stalls", one_starts_while_another_stalls, 3},
     {"all_start_one_by_one", all_start_one_by_one, 3},
     {"a_node_is_restarted", a_node_is_restarted, 3},

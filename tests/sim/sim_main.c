@@ -17,6 +17,7 @@ struct options {
     bool calm;          /* no faults of the cluster */
     const char *faults; /* names; NULL: as they come */
     uint64_t expiry_s;  /* 0: long */
+    uint64_t flush_ms;
     bool first;
     bool trace;
 };
@@ -49,6 +50,9 @@ static error_t on_option(int key, char *arg, struct argp_state *state)
     case 'x':
         o->expiry_s = strtoull(arg, NULL, 10);
         return 0;
+    case 'd':
+        o->flush_ms = strtoull(arg, NULL, 10);
+        return 0;
     case '1':
         o->first = true;
         return 0;
@@ -75,6 +79,7 @@ static bool run_seed(const struct options *o, uint64_t seed, uint64_t *acked)
     }
     if (o->expiry_s)
         sim_expiry(s, (uint32_t)o->expiry_s);
+    world_defer(w, (uint32_t)o->flush_ms);
     sim_gather(s);
     sim_faults(s, seed % 4 == 0 && !o->faults ? 5 : 0);
     for (uint64_t i = 0; i < o->steps && !sim_verdict(s); i++) {
@@ -116,6 +121,7 @@ int main(int argc, char **argv)
         {"faults", 'F', "NAMES", 0, "these instead: links,power,starts,stalls,deaths,stops,disks,clocks,hops",
          0},
         {"expiry", 'x', "SECONDS", 0, "of the sessions of MQTT 5 (1000000)", 0},
+        {"flush", 'd', "MS", 0, "storage.flush_interval (0)", 0},
         {"first", '1', NULL, 0, "end with the first seed that fails", 0},
         {"trace", 't', NULL, 0, "print everything that happens", 0},
         {0},

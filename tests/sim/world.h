@@ -68,6 +68,8 @@ void world_depose(struct world *w, uint32_t partition);
 uint64_t world_elections(const struct world *w);
 /* The rows of a table that all partitions have committed. */
 uint64_t world_rows(const struct world *w, enum store_table table);
+/* The messages that backlogs and connected sessions count as waiting. */
+uint64_t world_queued(const struct world *w);
 /* Whether a partition has committed a session of this client id. */
 bool world_has_stored(const struct world *w, const char *client_id);
 
@@ -104,6 +106,8 @@ void world_disk_hang(struct world *w, uint32_t node, uint32_t ms);
 /* An orderly end, as by SIGTERM: the others are told, connections end, the store gets the rest. The node is
  * down by itself some steps later, and takes no new connection before. */
 void world_stop(struct world *w, uint32_t node);
+/* Nodes defer what nobody waits for, as with this storage.flush_interval. Without a call they do not. */
+void world_defer(struct world *w, uint32_t flush_ms);
 /* Its wall clock jumps. While the node is down: because its machine starts anew. */
 void world_clock_jump(struct world *w, uint32_t node, int64_t ms);
 /* Every node is up, linked with every other and has all of its routes, and that has been so since all of them

@@ -37,6 +37,8 @@ struct world_node {
     uint64_t disk_hangs_until_ms;
     uint64_t stop_ms; /* an orderly end: not before; 0: none has begun */
     struct commit commits[SIM_SHARDS_MAX];
+    struct store_batch deferred;       /* goes with the next commit, as in storage/writer.c */
+    uint64_t deferring, deferred_lost; /* a bit for each shard with operations in it, or in one that failed */
     /* First in, first out, by pair; the last of each is the cluster thread. */
     struct mailbag *mail[SIM_SHARDS_MAX + 1][SIM_SHARDS_MAX + 1];
 };
@@ -79,6 +81,7 @@ struct world {
     unsigned resend_percent; /* of what connections carry: it is lost, and comes with TCP's next attempt */
     uint32_t delay_ms;
     uint32_t step_ms, commit_ms;            /* take so long at most */
+    uint32_t flush_ms;                      /* storage.flush_interval */
     void (*mesh_tune)(struct mesh_conf *c); /* NULL: the defaults */
     struct partition_conf partitions;
     struct leaders *leaders; /* NULL: there is one node */

@@ -3,6 +3,7 @@
  * most one leadership that can commit. Deposed leaders run on until they hear of it. */
 #include "node/core/partition/dispatch.h"
 #include "node/core/partition/partition.h"
+#include "node/core/session/session.h"
 #include "node/core/shard_i.h"
 #include "proto/base/mem.h"
 #include "proto/record/record.h"
@@ -93,6 +94,8 @@ void leaders_init(struct world *w)
                                             .barrier_ms = 250,
                                             .claim_ms = 500,
                                             .forward_ms = 5000,
+                                            .gather_ms = 20,
+                                            .takeover_ms = 20000,
                                             .replicator = &all->replicator};
     for (uint32_t i = 0; i < WORLD_PARTITIONS; i++)
         all->committed[i] = store_new_mem();
@@ -165,6 +168,19 @@ uint64_t world_rows(const struct world *w, enum store_table table)
     for (uint32_t i = 0; i < WORLD_PARTITIONS; i++)
         n += store_count(w->leaders->committed[i], table);
     return n;
+}
+
+uint64_t world_queued(const struct world *w)
+{
+    uint64_t count = 0;
+    for (const struct world_node *n = w->nodes; n < w->nodes + w->nodes_n; n++) {
+        for (uint32_t i = 0; n->node && i < n->node->conf.shards; i++) {
+            const struct session *s;
+            for (uint32_t at = 0; (s = ptrtab_next(&n->node->shards[i]->sessions, &at));)
+                count += s->q && (s->conn || s->is_backlog) ? s->q->queued : 0;
+        }
+    }
+    return count;
 }
 
 /* NULL: the partition has no leader. */

@@ -23,6 +23,7 @@ static struct settings settings_make(void)
         .retain_available = true,
         .wildcard_available = true,
         .shared_available = true,
+        .delayed_available = true,
         .idle_timeout_ms = 15000,
         .inflight_max = 8,
         .receive_max = 20,
@@ -62,6 +63,7 @@ void world_node_init(struct world_node *n, struct world *w, uint32_t number, uin
     snprintf(n->name, sizeof n->name, "n%u", number);
     for (unsigned i = 0; i < SIM_SHARDS_MAX; i++)
         store_batch_init(&n->commits[i].batch);
+    store_batch_init(&n->deferred);
 }
 
 /* As node/app does; answers how far the clock is ahead of the node's own time. */
@@ -96,6 +98,7 @@ void world_node_start(struct world_node *n, uint32_t shards_before)
                            .partitions = w->partitions,
                            .epoch = ++n->epoch,
                            .is_clustered = w->nodes_n > 1,
+                           .flush_interval_ms = w->flush_ms,
                            .settings = &n->settings,
                            .attach = features_attach,
                            .store = n->store,
@@ -135,6 +138,8 @@ void world_node_drop(struct world_node *n)
         n->commits[a].under_way = false;
         store_batch_reset(&n->commits[a].batch);
     }
+    store_batch_reset(&n->deferred);
+    n->deferring = n->deferred_lost = 0;
     net_mesh_drop(n);
     node_free(n->node);
     n->node = NULL;
@@ -146,6 +151,38 @@ void world_node_fini(struct world_node *n)
     store_close(n->store);
     for (unsigned i = 0; i < SIM_SHARDS_MAX; i++)
         store_batch_fini(&n->commits[i].batch);
+    store_batch_fini(&n->deferred);
+}
+
+void world_defer(struct world *w, uint32_t flush_ms)
+{
+    w->flush_ms = flush_ms;
+    for (uint32_t i = 0; i < w->nodes_n; i++)
+        if (w->nodes[i].node)
+            w->nodes[i].node->conf.flush_interval_ms = flush_ms;
+}
+
+static void deferred_commit(struct world_node *n)
+{
+    const struct store_batch *b = &n->deferred;
+    if (store_batch_is_empty(b))
+        return;
+    if (n->disk_full || world_chance(n->world, n->world->fault_percent))
+        n->deferred_lost |= n->deferring;
+    else
+        CHECK(store_commit(n->store, &b, 1) == OK);
+    n->deferring = 0;
+    store_batch_reset(&n->deferred);
+}
+
+static void deferred_take(struct world_node *n, uint32_t i)
+{
+    struct store_batch *b = &n->commits[i].batch;
+    if (n->commits[i].under_way || !shard_take_deferred(node_shard(n->node, i), b))
+        return;
+    store_batch_append(&n->deferred, b);
+    store_batch_reset(b);
+    n->deferring |= 1ull << i;
 }
 
 /* ---- a turn --------------------------------------------------------------------------------------- */
@@ -157,6 +194,7 @@ static void store_step(struct world_node *n, uint32_t i)
     struct shard *sh = node_shard(n->node, i);
     const struct store_batch *b = &c->batch;
     if (c->under_way && w->now_ms >= c->due_ms && w->now_ms >= n->disk_hangs_until_ms) {
+        deferred_commit(n);
         if (n->disk_full)
             store_mem_fail_next(n->store, ERR_NOSPC, 1);
         else if (world_chance(w, w->fault_percent))
@@ -165,11 +203,15 @@ static void store_step(struct world_node *n, uint32_t i)
         world_trace(w, "n%u shard %u commit %u ops: %s", n->number, i, b->ops, err_name(e));
         store_batch_reset(&c->batch);
         c->under_way = false;
+        if (n->deferred_lost >> i & 1)
+            shard_on_deferred_lost(sh);
+        n->deferred_lost &= ~(1ull << i);
         shard_on_stored(sh, e);
     }
+    deferred_take(n, i);
     if (c->under_way || shard_seal_state(sh) == SHARD_SEAL_NOTHING)
         return;
-    if (shard_seal_state(sh) == SHARD_SEAL_SOON && world_chance(w, 60))
+    if (shard_seal_state(sh) == SHARD_SEAL_SOON && (world_chance(w, 60) || !shard_seal_is_overdue(sh)))
         return;
     c->under_way = shard_seal(sh, &c->batch);
     c->due_ms = w->now_ms + world_random(w, w->commit_ms);
@@ -179,8 +221,10 @@ void world_node_commit_some(struct world_node *n)
 {
     for (uint32_t i = 0; i < n->shards && !n->disk_full; i++) {
         const struct store_batch *b = &n->commits[i].batch;
-        if (n->commits[i].under_way && world_chance(n->world, 50))
+        if (n->commits[i].under_way && world_chance(n->world, 50)) {
+            deferred_commit(n);
             CHECK(store_commit(n->store, &b, 1) == OK);
+        }
     }
 }
 
@@ -276,7 +320,7 @@ bool world_node_is_busy(const struct world_node *n)
     for (uint32_t i = 0; i < n->shards; i++) {
         const struct shard *sh = node_shard(n->node, i);
         if (n->commits[i].under_way || shard_seal_state(sh) != SHARD_SEAL_NOTHING ||
-            sh->persist.retry_ms > sh->now_ms)
+            sh->persist.retry_ms > sh->now_ms || sh->persist.flush_ms)
             return true;
     }
     for (uint32_t i = 0; i <= SIM_SHARDS_MAX; i++) {

@@ -25,6 +25,7 @@ GOOD = {
 CONFIGURATION = {"deploy/covey.yaml": "mqtt:\n  # Clients.\n  #max_packet_size: 1MB\n"}
 PROGRAM = {"node/app/cli/cli_command.c": SPDX + 'struct c c[] = {\n    {"ctl", NULL, "", "x"},\n};\n',
            "node/admin/command/command_bans.c": SPDX + 'struct c c[] = {{"ban", "add", "", "x"}};\n'}
+SAID = "node/admin/dashboard/src/i18n/zh-said.json"
 LONG_BODY = "int f(void);\nint f(void)\n{\n" + "    a(1);\n" * 70 + "    return 0;\n}\n"
 
 # check -> [(file, its text, what the problem must say)]; or several files at once: ({file: text}, "", ...)
@@ -33,6 +34,9 @@ BAD = {
     "file_sizes": [("proto/base/b.c", SPDX + "int b;\n" * 501, "502 lines"),
                    ("proto/base/c.c", SPDX + "int b;\n" * 801, "any reason"),
                    ("tests/tidy/long_files.txt", "600 proto/base/a.c\n", "short enough")],
+    "messages_are_translated": [("node/a.c", SPDX + 'void f(void)\n{\n    api_fail(c, "who: at most "\n"%u names.");\n}\n', 'a.c:4: add "at most %s names"'),
+                                (SAID, '{"It is gone": "\\u6ca1\\u6709"}', "no source says"),
+                                ({"node/a.c": SPDX + 'char *a = "at most %d names";\n', SAID: '{"at most %s names": "\\u6700\\u591a"}'}, "", "as many %s")],
     "function_sizes": [("proto/base/b.c", SPDX + LONG_BODY, "f() has 74 lines")],
     "banned_functions": [("proto/base/b.c", SPDX + "void f(char *a, char *b)\n{\n    strcpy(a, b);\n}\n", "b.c:4: strcpy()")],
     "no_struct_typedefs": [("proto/base/b.h", SPDX + "typedef struct b b_t;\n", "b.h:2")],

@@ -52,6 +52,7 @@ static bool fields_match(const json_t *q, const struct inspect_session *s)
         return false;
     bool has_range = json_str(q, "gte_connected_at") || json_str(q, "lte_connected_at");
     return (!username || s->has_username) && walk_is(json_str(q, "clientid"), inspect_session_id(s)) &&
+           walk_is(json_str(q, "node"), inspect_session_node(s)) &&
            walk_is(username, inspect_session_username(s)) &&
            walk_is(json_str(q, "ip_address"), bytes_str(s->address)) &&
            state_is(json_str(q, "conn_state"), s->is_connected) &&
@@ -124,7 +125,7 @@ static bool is_among(const char *name, const char *const names[])
 /* Is anything asked for beside these? */
 static bool has_filter(const json_t *query, const char *const others[])
 {
-    static const char *const plain[] = {"page", "limit", "node", "fields", "sort", "order", NULL};
+    static const char *const plain[] = {"page", "limit", "fields", "sort", "order", NULL};
     const char *name;
     json_t *v;
     json_object_foreach ((json_t *)(uintptr_t)query, name, v)
@@ -198,32 +199,31 @@ static uint64_t sessions_count(struct api_call *c)
 static const struct walk_kind sessions = {
     .piece = sessions_piece, .matches = matches, .rows = {session_columns, row}, .count = sessions_count};
 
-struct one_call {
-    struct bytes client_id;
-    struct inspect_buf buf;
-};
-
-static void one_call(struct shard *sh, void *arg)
+/* A piece of the sessions with the ids of the call's window. */
+static void chosen_piece(struct shard *sh, void *arg)
 {
-    struct one_call *x = arg;
-    (void)inspect_session(sh, x->client_id, &x->buf); /* the buffer tells */
+    struct walk *w = arg;
+    const json_t *ids = w->window.call->window.ids;
+    for (uint32_t n = 0;
+         n < INSPECT_ITEMS_MAX && w->buf.n < INSPECT_BYTES_MAX && w->place < json_array_size(ids); n++) {
+        const json_t *id = json_array_get(ids, w->place++);
+        (void)inspect_session(sh, bytes_of(json_string_value(id), json_string_length(id)), &w->buf);
+    }
+    w->result = w->place < json_array_size(ids) ? INSPECT_MORE : INSPECT_END;
 }
 
-/* NULL: there is none here. It lives in x->buf, the caller's to end. */
-static const struct inspect_session *one_ask(const struct api_call *c, struct one_call *x)
-{
-    size_t at = 0;
-    shard_ask(c->env->conf.io, node_home(c->env->conf.node, x->client_id), one_call, x);
-    return inspect_next(&x->buf, &at);
-}
+static const struct walk_kind chosen = {
+    .piece = chosen_piece, .matches = matches, .rows = {session_columns, row}};
 
 /* What the shard can tell is not copied to be looked at here. */
 static void walk_all(struct api_call *c)
 {
     static const char *const none[] = {NULL};
-    static const char *const of_shard[] = {"like_clientid", "like_username", "conn_state", NULL};
-    static const char *const no_fields[] = {"like_clientid", "like_username", "conn_state", "search", NULL};
-    walk_begin(c, &sessions, has_filter(c->query, none) ? WALK_SOME : WALK_ALL);
+    static const char *const of_shard[] = {"like_clientid", "like_username", "conn_state", "node", NULL};
+    static const char *const no_fields[] = {"like_clientid", "like_username", "conn_state",
+                                            "node",          "search",        NULL};
+    walk_begin(c, c->window.ids ? &chosen : &sessions,
+               c->window.ids || has_filter(c->query, none) ? WALK_SOME : WALK_ALL);
     struct walk *w = c->state;
     struct session_filter *f = w->filter = mem_zalloc(sizeof *f);
     w->filter_free = filter_free;
@@ -232,11 +232,12 @@ static void walk_all(struct api_call *c)
     bans_init(&f->ban, 0);
     if (!ban_read(c, &f->ban))
         c->step = NULL;
-    f->fields = has_filter(c->query, no_fields) ? c->query : NULL;
+    f->fields = c->window.ids || has_filter(c->query, no_fields) ? c->query : NULL;
     const char *id = json_str(c->query, "like_clientid"), *username = json_str(c->query, "like_username"),
                *state = json_str(c->query, "conn_state");
     w->want = (struct inspect_want){.like_id = bytes_str(id ? id : ""),
                                     .like_username = bytes_str(username ? username : ""),
+                                    .node = json_bytes(c->query, "node"),
                                     .is_connected = state && state_is(state, true),
                                     .is_offline = state && state_is(state, false)};
     if (!has_filter(c->query, of_shard) && c->window.take)
@@ -247,7 +248,7 @@ static void walk_all(struct api_call *c)
 static void list(struct api_call *c)
 {
     const char *id = json_str(c->query, "clientid");
-    struct one_call x = {.client_id = bytes_str(id ? id : "")};
+    struct inspect_buf buf = {0};
     if (!times_are_good(c))
         return;
     if (!id || json_str(c->query, "ban_as") || json_str(c->query, "ban_who") ||
@@ -256,10 +257,10 @@ static void list(struct api_call *c)
         return;
     }
     json_t *rows = json_array();
-    const struct inspect_session *s = one_ask(c, &x);
+    const struct inspect_session *s = subject_session_ask(c, bytes_str(id), &buf);
     if (s && fields_match(c->query, s))
         json_push(rows, row(c, s));
-    inspect_buf_fini(&x.buf);
+    inspect_buf_fini(&buf);
     walk_answer(c, rows);
 }
 
@@ -272,13 +273,13 @@ static void not_found(struct api_call *c)
 
 static void show(struct api_call *c)
 {
-    struct one_call x = {.client_id = api_param_bytes(c, 0)};
-    const struct inspect_session *s = one_ask(c, &x);
+    struct inspect_buf buf = {0};
+    const struct inspect_session *s = subject_session_ask(c, api_param_bytes(c, 0), &buf);
     if (s)
         api_reply(c, 200, subject_client(c, s));
     else
         not_found(c);
-    inspect_buf_fini(&x.buf);
+    inspect_buf_fini(&buf);
 }
 
 static enum act_result kick_one(const struct api_call *c, struct bytes client_id)
@@ -311,7 +312,7 @@ static void kick_bulk(struct api_call *c)
 static const struct api_field clients_query[] = {
     WALK_PAGE_FIELDS,
     ORDER_FIELDS(SESSION_COLUMNS, "the client id, user name or address"),
-    API_MAY("node", STRING, "Only those of this node"),
+    API_MAY("node", STRING, "Only those with this node"),
     API_MAY("clientid", STRING, "This client id"),
     API_MAY("username", STRING, "This user name"),
     API_MAY("ip_address", STRING, "Connected from this address"),
@@ -341,6 +342,8 @@ const struct api_route api_routes_clients[] = {
      .role = API_VIEWER,
      .run = list,
      .query = clients_query,
+     .has_rows_of_others = true,
+     .row_id = "clientid",
      .answer = API_PAGE,
      .shape = &subject_client_shape,
      .tag = "Clients",

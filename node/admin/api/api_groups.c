@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/backlog/backlogs.h"
 #include "node/admin/fan.h"
 #include "node/admin/kit/ask.h"
 #include "node/admin/routes.h"
 #include "node/admin/walk.h"
 #include "node/watch/inspect.h"
+#include "proto/base/check.h"
 #include "proto/base/mem.h"
 
 #include <stdlib.h>
 
-/* Share groups: each node counts its members, the page joins them. The members themselves are subscriptions:
- * GET /subscriptions?topic=$share/GROUP/FILTER. */
+/* Share groups: each node counts its members and the jobs of its backlogs, and the page joins them. The
+ * members themselves are subscriptions: GET /subscriptions?topic=$share/GROUP/FILTER. */
 
 struct groups_listing {
     uint32_t shard;
@@ -82,6 +84,27 @@ static json_t *values(json_t *by_topic)
     return all;
 }
 
+static const char *const backlog_fields[] = {"backlog", "backlog_bytes", "backlog_percent", "inflight",
+                                             "oldest_age"};
+
+static void backlog_add(json_t *to, const json_t *row)
+{
+    for (size_t i = 0; i < array_len(backlog_fields); i++)
+        number_add(to, backlog_fields[i], json_int(row, backlog_fields[i], 0));
+}
+
+static void backlogs_take(const struct api_call *c, json_t *by_topic)
+{
+    json_t *rows = backlog_rows(c->env), *row;
+    size_t i;
+    json_array_foreach (rows, i, row)
+        if (is_wanted(c->query, json_bytes(row, "group"), json_bytes(row, "filter")))
+            backlog_add(row_of(by_topic, json_object_get(row, "topic"), json_object_get(row, "group"),
+                               json_object_get(row, "filter")),
+                        row);
+    json_decref(rows);
+}
+
 static bool list_step(struct api_call *c)
 {
     struct groups_listing *l = c->state;
@@ -97,6 +120,7 @@ static bool list_step(struct api_call *c)
     l->place = 0;
     if (++l->shard < io_workers(c->env->conf.io))
         return true;
+    backlogs_take(c, l->by_topic);
     api_reply(c, 200, values(l->by_topic));
     return false;
 }
@@ -125,20 +149,24 @@ static void row_join(const struct api_call *c, json_t *by_topic, const char *nod
 {
     json_t *topic = json_object_get(row, "topic"), *group = json_object_get(row, "group");
     json_t *filter = json_object_get(row, "filter");
-    if (!json_is_string(topic) || !json_is_string(group) || !json_is_string(filter))
+    if (!json_is_string(topic) || !json_is_string(group) || !json_is_string(filter) ||
+        !walk_is(json_str(c->query, "topic"), json_bytes(row, "topic")))
         return;
-    json_t *at = json_object();
     json_t *o = row_of(by_topic, topic, group, filter);
     json_t *nodes = json_object_get(o, "nodes");
     if (!nodes) {
         json_put(o, "strategy", json_of_str(strategy_name(c)));
         json_put(o, "nodes", nodes = json_array());
     }
+    number_add(o, "members", json_int(row, "members", 0));
+    number_add(o, "connected", json_int(row, "connected", 0));
+    backlog_add(o, row);
+    if (!json_int(row, "members", 0))
+        return;
+    json_t *at = json_object();
     json_put(at, "node", json_of_str(node));
     number_add(at, "members", json_int(row, "members", 0));
     number_add(at, "connected", json_int(row, "connected", 0));
-    number_add(o, "members", json_int(row, "members", 0));
-    number_add(o, "connected", json_int(row, "connected", 0));
     json_push(nodes, at);
 }
 
@@ -161,11 +189,18 @@ API_SHAPE(group_shape, "shared_group", API_HAS("topic", STRING, "As it is subscr
           API_HAS("strategy", STRING, "How the member is chosen, as this node is configured"),
           API_HAS("members", INT, "Members on all nodes"),
           API_HAS("connected", INT, "Those with a connection"),
+          API_HAS("backlog", INT, "Jobs that wait for a member"),
+          API_HAS("backlog_bytes", INT, "Bytes of the jobs that no member has had"),
+          API_HAS("backlog_percent", INT, "How full the backlog is"),
+          API_HAS("inflight", INT, "Jobs of the backlog that members hold"),
+          API_HAS("oldest_age", INT, "Seconds since the oldest job that is not done was published"),
           API_HAS_OF("nodes", ARRAY, node_shape, "Where they are"));
 static const struct api_field groups_query[] = {
     WALK_PAGE_FIELDS,
-    ORDER_FIELDS("topic|group|filter|strategy|members|connected", "the share name or filter"),
+    ORDER_FIELDS("topic|group|filter|strategy|members|connected|backlog|inflight|oldest_age",
+                 "the share name or filter"),
     API_MAY("node", STRING, "Only members of this node"),
+    API_MAY("topic", STRING, "This subscription, as $share/GROUP/FILTER"),
     API_MAY("group", STRING, "This share name"),
     API_MAY("like_topic", STRING, "Filters with this in them"),
     {0},
@@ -182,6 +217,6 @@ const struct api_route api_routes_groups[] = {
      .answer = API_PAGE,
      .shape = &group_shape,
      .tag = "Subscriptions",
-     .summary = "A page of the share groups and where their members are"},
+     .summary = "A page of the share groups, with their members and backlogs"},
     {0},
 };

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/api/queued.h"
 #include "node/admin/api/subject.h"
 #include "node/admin/api_call.h"
 #include "node/admin/kit/ask.h"
@@ -18,15 +19,15 @@ static void queue_call(struct shard *sh, void *arg)
     x->result = inspect_queue(sh, x->client_id, &x->buf);
 }
 
-static json_t *row(const struct inspect_queued *m)
+json_t *queued_row(const struct queued *m)
 {
     json_t *o = json_object();
-    json_put(o, "topic", json_of_bytes(bytes_of(m->text, m->topic_n)));
+    json_put(o, "topic", json_of_bytes(m->topic));
     json_put(o, "qos", json_of_u64(m->qos));
     json_put(o, "inflight", json_boolean(m->is_inflight));
     json_put(o, "publish_at", json_of_time(m->created_ms));
     json_put(o, "payload_size", json_of_u64(m->payload_size));
-    json_put(o, "payload", subject_base64(bytes_of(m->text + m->topic_n, m->payload_n)));
+    json_put(o, "payload", subject_base64(m->payload));
     return o;
 }
 
@@ -42,17 +43,23 @@ static void list(struct api_call *c)
     }
     json_t *rows = json_array();
     while ((m = inspect_next(&x.buf, &at)))
-        json_push(rows, row(m));
+        json_push(rows, queued_row(&(struct queued){bytes_of(m->text, m->topic_n),
+                                                    bytes_of(m->text + m->topic_n, m->payload_n),
+                                                    m->payload_size, m->created_ms, m->qos, m->is_inflight}));
     api_reply(c, 200, rows);
     inspect_buf_fini(&x.buf);
 }
 
-API_SHAPE(queued_shape, "queued_message", API_HAS("topic", STRING, "Its topic"),
-          API_HAS("qos", INT, "As the client gets it"),
-          API_HAS("inflight", BOOL, "Whether it was sent, and waits for its acknowledgement"),
-          API_HAS("publish_at", TIME, "When the broker took it"),
-          API_HAS("payload_size", INT, "Bytes of its payload"),
-          API_HAS("payload", STRING, "The first 256 bytes, in base64"));
+static const struct api_field queued_fields[] = {
+    API_HAS("topic", STRING, "Its topic"),
+    API_HAS("qos", INT, "As the client gets it"),
+    API_HAS("inflight", BOOL, "Whether it was sent, and waits for its acknowledgement"),
+    API_HAS("publish_at", TIME, "When the broker took it"),
+    API_HAS("payload_size", INT, "Bytes of its payload"),
+    API_HAS("payload", STRING, "The first 256 bytes, in base64"),
+    {0},
+};
+const struct api_shape queued_shape = {"queued_message", queued_fields, API_CLOSED, API_ANY};
 
 const struct api_route api_routes_queue[] = {
     {.method = API_GET,

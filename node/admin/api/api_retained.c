@@ -74,6 +74,7 @@ static struct retained_listing *listing_new(struct api_call *c, bool (*step)(str
     row_window_init(&l->window, c, &kind);
     c->state = l;
     c->state_free = listing_free;
+    writer_flush(c->env->conf.writer);
     if (l->filter && (topic_filter_parse(bytes_str(l->filter), 0, &f) != TOPIC_OK || f.group.n))
         api_fail(c, 400, "BAD_REQUEST", "topic: not a topic or topic filter");
     else if (retained_walk_begin(&l->walk, c->env->conf.store) != OK)
@@ -152,6 +153,7 @@ static json_t *one(struct api_call *c)
     struct bytes record, payload;
     struct inspect_buf made = {0};
     const struct retained_record *found = NULL;
+    writer_flush(c->env->conf.writer);
     if (store_look_begin(&r, c->env->conf.store) != OK)
         return NULL;
     if (store_get(r, STORE_RETAINED, retained_key(buf, api_param_bytes(c, 0)), &record) == OK)

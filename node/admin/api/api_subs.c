@@ -53,7 +53,7 @@ static bool has_any(const json_t *query, const char *const names[])
 static void subs_walk_begin(struct api_call *c, const struct walk_kind *kind)
 {
     static const char *const conditions[] = {"clientid", "qos",         "durable", "share_group",
-                                             "topic",    "match_topic", NULL};
+                                             "topic",    "match_topic", "node",    NULL};
     walk_begin(c, kind, WALK_SOME);
     ((struct walk *)c->state)->filter = has_any(c->query, conditions) ? c->query : NULL;
 }
@@ -66,14 +66,16 @@ static bool sub_matches(const struct walk *w, const void *record)
         return false;
     if (!q)
         return true;
-    return walk_is(json_str(q, "clientid"), inspect_sub_client_id(s)) &&
+    return walk_is(json_str(q, "node"), inspect_sub_node(s)) &&
+           walk_is(json_str(q, "clientid"), inspect_sub_client_id(s)) &&
            json_int(q, "qos", s->qos) == s->qos && json_bool(q, "durable", s->is_durable) == s->is_durable &&
            group_is(json_str(q, "share_group"), s) && topic_is(q, s);
 }
 
 static json_t *sub_row(const struct api_call *c, const void *record)
 {
-    return subject_subscription(c, record);
+    (void)c;
+    return subject_subscription(record);
 }
 
 static void subs_piece(struct shard *sh, void *arg)
@@ -164,7 +166,7 @@ static bool session_subs_step(struct api_call *c)
         return false;
     }
     while ((s = inspect_next(&x->buf, &at)))
-        json_push(x->rows, subject_subscription(c, s));
+        json_push(x->rows, subject_subscription(s));
     if (x->result == INSPECT_MORE)
         return true;
     api_reply(c, 200, json_incref(x->rows));
@@ -206,7 +208,10 @@ static enum act_result subscribe_one(struct api_call *c, const json_t *item, str
 static json_t *subscribed(const struct api_call *c, const struct act *a)
 {
     json_t *o = json_object();
-    json_put(o, "node", json_of_str(api_node_name(c)));
+    struct inspect_buf buf = {0};
+    const struct inspect_session *s = subject_session_ask(c, a->client_id, &buf);
+    json_put(o, "node", s ? json_of_bytes(inspect_session_node(s)) : json_of_str(api_node_name(c)));
+    inspect_buf_fini(&buf);
     json_put(o, "clientid", json_of_bytes(a->client_id));
     json_put(o, "topic", json_of_bytes(a->item.filter));
     json_put(o, "qos", json_of_u64(a->item.qos));
@@ -268,7 +273,7 @@ API_SHAPE(subscribe_shape, "subscribe",
           {"rh", API_INT, 0, 0, 2, NULL, NULL, "Retain Handling"});
 API_SHAPE(unsubscribe_shape, "unsubscribe",
           {"topic", API_STRING, API_REQUIRED, 1, 65535, NULL, NULL, "Topic filter, as it was subscribed"});
-API_SHAPE(subscribed_shape, "subscribed", API_HAS("node", STRING, "The node that has the client"),
+API_SHAPE(subscribed_shape, "subscribed", API_HAS("node", STRING, "The node of the client"),
           API_HAS("clientid", STRING, "Client identifier"), API_HAS("topic", STRING, "Topic filter"),
           API_HAS("qos", INT, "Highest QoS that it is sent"), API_HAS("nl", INT, "No Local"),
           API_HAS("rap", INT, "Retain As Published"), API_HAS("rh", INT, "Retain Handling"));
@@ -317,6 +322,7 @@ const struct api_route api_routes_subs[] = {
      .role = API_VIEWER,
      .run = list,
      .query = subs_query,
+     .has_rows_of_others = true,
      .answer = API_PAGE,
      .shape = &subject_subscription_shape,
      .tag = "Subscriptions",

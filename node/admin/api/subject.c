@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/api/subject.h"
 
+#include "node/admin/kit/ask.h"
 #include "proto/base/mem.h"
 #include "proto/topic/topic.h"
 
@@ -17,6 +18,26 @@ json_t *subject_base64(struct bytes b)
     return v;
 }
 
+struct session_call {
+    struct bytes client_id;
+    struct inspect_buf *buf;
+};
+
+static void session_call(struct shard *sh, void *arg)
+{
+    const struct session_call *x = arg;
+    (void)inspect_session(sh, x->client_id, x->buf); /* the buffer tells */
+}
+
+const struct inspect_session *subject_session_ask(const struct api_call *c, struct bytes client_id,
+                                                  struct inspect_buf *buf)
+{
+    size_t at = 0;
+    shard_ask(c->env->conf.io, node_home(c->env->conf.node, client_id), session_call,
+              &(struct session_call){client_id, buf});
+    return inspect_next(buf, &at);
+}
+
 static json_t *limit_of(uint64_t max)
 {
     return max ? json_of_u64(max) : json_of_str("infinity");
@@ -25,7 +46,7 @@ static json_t *limit_of(uint64_t max)
 static void connection_put(json_t *o, const struct inspect_session *s)
 {
     json_put(o, "connected_at", json_of_time(s->since_ms));
-    json_put(o, "listener", json_of_str(s->listener ? s->listener : ""));
+    json_put(o, "listener", json_of_str(inspect_session_listener(s)));
     json_put(o, "ip_address", json_of_str(s->address));
     json_put(o, "port", json_of_u64(s->port));
     json_put(o, "keepalive", json_of_u64(s->keep_alive_s));
@@ -51,7 +72,8 @@ json_t *subject_client(const struct api_call *c, const struct inspect_session *s
     json_t *o = json_object();
     json_put(o, "clientid", json_of_bytes(inspect_session_id(s)));
     json_put(o, "username", s->has_username ? json_of_bytes(inspect_session_username(s)) : json_null());
-    json_put(o, "node", json_of_str(api_node_name(c)));
+    json_put(o, "node", json_of_bytes(inspect_session_node(s)));
+    json_put(o, "session_node", json_of_str(api_node_name(c)));
     json_put(o, "connected", json_boolean(s->is_connected));
     json_put(o, "created_at", json_of_time(s->created_ms));
     if (s->is_connected)
@@ -96,10 +118,10 @@ json_t *subject_topic(const struct inspect_sub *s)
     return v;
 }
 
-json_t *subject_subscription(const struct api_call *c, const struct inspect_sub *s)
+json_t *subject_subscription(const struct inspect_sub *s)
 {
     json_t *o = json_object();
-    json_put(o, "node", json_of_str(api_node_name(c)));
+    json_put(o, "node", json_of_bytes(inspect_sub_node(s)));
     json_put(o, "clientid", json_of_bytes(inspect_sub_client_id(s)));
     json_put(o, "topic", subject_topic(s));
     json_put(o, "qos", json_of_u64(s->qos));
@@ -115,7 +137,8 @@ const struct api_shape subject_client_shape = {
     (const struct api_field[]){
         API_MAY("clientid", STRING, "Client identifier"),
         {"username", API_STRING, API_NULLABLE, 0, 0, NULL, NULL, "User name, where it gave one"},
-        API_MAY("node", STRING, "The node that has it"),
+        API_MAY("node", STRING, "The node that it is connected to; while it is offline, session_node"),
+        API_MAY("session_node", STRING, "The node that runs its session, with its rules, plugins and traces"),
         API_MAY("connected", BOOL, "Whether there is a connection"),
         API_MAY("connected_at", TIME, "Since when there is"),
         API_MAY("disconnected_at", TIME, "Since when there is none"),
@@ -156,7 +179,7 @@ const struct api_shape subject_client_shape = {
 const struct api_shape subject_subscription_shape = {
     "subscription",
     (const struct api_field[]){
-        API_HAS("node", STRING, "The node that has the client"),
+        API_HAS("node", STRING, "The node of the client"),
         API_HAS("clientid", STRING, "Client identifier"),
         API_HAS("topic", STRING, "Topic filter"),
         API_HAS("qos", INT, "Highest QoS that it is sent"),

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/api_parts.h"
+#include "node/admin/api/bare_api.h"
 #include "node/admin/command.h"
 #include "node/admin/fan.h"
 #include "node/admin/switches/switch_file.h"
@@ -17,14 +18,12 @@ enum { POLL_MS = 2, KEY_DAYS_MAX = 36525 };
 struct api_request {
     struct call *call; /* NULL: it has ended */
     struct api_call *head;
-    struct api *bare; /* stands in for the API of a node without HTTP; NULL: the node has one */
     bool is_done;
 };
 
 static void request_free(struct api_request *r)
 {
     api_call_free(r->head);
-    free(r->bare);
     free(r);
 }
 
@@ -32,8 +31,6 @@ void api_request_end(struct api_request *r)
 {
     if (!r)
         return;
-    while (r->bare && !list_is_empty(&r->bare->calls))
-        api_call_cut(container_of(r->bare->calls.next, struct api_call, link));
     r->call = NULL;
     if (r->is_done)
         request_free(r);
@@ -44,6 +41,8 @@ static void change_put(struct call *c, const struct api_call *head)
     if (json_str(head->answer, "api_secret"))
         text_printf(&c->out, "%s:%s", json_str(head->answer, "api_key"),
                     json_str(head->answer, "api_secret"));
+    else if (json_object_get(head->answer, "deleted"))
+        text_printf(&c->out, "%lld deleted", (long long)json_int(head->answer, "deleted", 0));
     else
         text_append(&c->out, c->status ? json_bytes(head->answer, "message") : bytes_str("ok"));
     text_add(&c->out, "\n");
@@ -71,33 +70,6 @@ static bool produce(struct call *c)
 {
     c->wait_ms = c->api->is_done ? 0 : POLL_MS;
     return !c->api->is_done;
-}
-
-/* Returns true for a list that needs only the node, and none of the API's own parts. */
-static bool works_without_http(const struct api_route *route)
-{
-    static const char *const paths[] = {"/alarms",
-                                        "/banned",
-                                        "/bridges",
-                                        "/clients",
-                                        "/clients/{clientid}/subscriptions",
-                                        "/events",
-                                        "/listeners",
-                                        "/metrics",
-                                        "/mqtt/delayed/messages",
-                                        "/mqtt/retainer/messages",
-                                        "/mqtt/topic_metrics",
-                                        "/refused_clients",
-                                        "/shared_groups",
-                                        "/slow_subscriptions",
-                                        "/stats",
-                                        "/subscriptions",
-                                        "/topics",
-                                        "/trace"};
-    for (size_t i = 0; i < array_len(paths); i++)
-        if (strcmp(route->path, paths[i]) == 0)
-            return true;
-    return false;
 }
 
 /* Reads the query, and validates it and the body. False: the call has failed. */
@@ -130,20 +102,15 @@ static void request(struct call *c, enum api_method method, const char *path, js
     struct api_params params;
     unsigned allowed;
     const struct api_route *route = api_route_find(method, path, &params, &allowed);
-    if (!route || route->role == API_SELF || (!c->env->api && !works_without_http(route))) {
+    if (!route || route->role == API_SELF || (!c->env->api && !bare_api_has(route))) {
         call_fail(c, route && !c->env->api ? "This needs the HTTP API, which is off on this node."
                                            : "The API has no GET call with this path, such as /clients.");
         api_params_fini(&params);
         return;
     }
     struct api_request *r = mem_zalloc(sizeof *r);
-    if (!c->env->api) {
-        r->bare = mem_zalloc(sizeof *r->bare);
-        r->bare->env = c->env;
-        list_init(&r->bare->calls);
-    }
     r->call = c;
-    r->head = api_call_new(r->bare ? r->bare : c->env->api, route);
+    r->head = api_call_new(admin_api(c->env), route);
     r->head->params = params;
     r->head->body = json_incref(body);
     r->head->who = (struct api_who){.name = "ctl", .role = API_ADMIN};
@@ -172,8 +139,8 @@ void command_refused_clients(struct call *c)
     request(c, API_GET, "/refused_clients", NULL, NULL, 0);
 }
 
-/* Changes what the first argument names; "{}" in the path stands for it. Takes the body. */
-static void change(struct call *c, enum api_method method, const char *path, json_t *body)
+/* A call about what the first argument names; "{}" in the path stands for it. Takes the body. */
+static void request_named(struct call *c, enum api_method method, const char *path, json_t *body)
 {
     char *filled = api_path_fill(path, c->args[0]);
     if (!*c->args[0] || !utf8_is_valid(bytes_str(c->args[0])))
@@ -191,7 +158,7 @@ void command_device_switch(struct call *c)
         call_fail(c, "Usage: devices switch " SWITCH_NAMES " on|off");
         return;
     }
-    change(c, API_PUT, "/device_switches/{}", json_pack("{sb}", "enable", is_on));
+    request_named(c, API_PUT, "/device_switches/{}", json_pack("{sb}", "enable", is_on));
 }
 
 static void keys_list(struct call *c)
@@ -206,22 +173,51 @@ static void key_add(struct call *c)
         call_fail(c, "The lifetime is a duration, such as 90d, of at most 100 years.");
         return;
     }
-    change(c, API_POST, "/api_key",
-           json_pack("{so so so*}", "name", json_of_str(c->args[0]), "role", json_of_str(c->args[1]),
-                     "expired_at", ms ? json_of_time(wall_ms() + ms) : NULL));
+    request_named(c, API_POST, "/api_key",
+                  json_pack("{so so so*}", "name", json_of_str(c->args[0]), "role", json_of_str(c->args[1]),
+                            "expired_at", ms ? json_of_time(wall_ms() + ms) : NULL));
 }
 
 static void key_enable(struct call *c)
 {
-    change(c, API_PUT, "/api_key/{}", json_pack("{sb}", "enable", strcmp(c->command->verb, "enable") == 0));
+    request_named(c, API_PUT, "/api_key/{}",
+                  json_pack("{sb}", "enable", strcmp(c->command->verb, "enable") == 0));
 }
 
 static void key_delete(struct call *c)
 {
-    change(c, API_DELETE, "/api_key/{}", NULL);
+    request_named(c, API_DELETE, "/api_key/{}", NULL);
+}
+
+static void groups_list(struct call *c)
+{
+    request(c, API_GET, "/shared_groups", NULL, NULL, 0);
+}
+
+static void group_members(struct call *c)
+{
+    request_named(c, API_GET, "/shared_groups/{}/members", NULL);
+}
+
+static void backlog_peek(struct call *c)
+{
+    request_named(c, API_GET, "/shared_groups/{}/backlog", NULL);
+}
+
+static void backlog_purge(struct call *c)
+{
+    request_named(c, API_DELETE, "/shared_groups/{}/backlog", NULL);
 }
 
 const struct command commands_api[] = {
+    {"shared_groups", "list", "", "List the shared subscriptions, with their members and backlogs", 0, 0,
+     COMMAND_LOOKS, groups_list},
+    {"shared_groups", "members", "<subscription>", "List the connected members of $share/GROUP/FILTER", 1, 1,
+     COMMAND_LOOKS, group_members},
+    {"shared_groups", "peek", "<subscription>", "Show the oldest 100 jobs that are not done", 1, 1,
+     COMMAND_LOOKS, backlog_peek},
+    {"shared_groups", "purge", "<subscription>", "Delete all jobs of a shared subscription", 1, 1,
+     COMMAND_CHANGES, backlog_purge},
     {"events", "list", "",
      "List the logins, changes, bans, reloads, starts and alarms of all nodes, the latest first", 0, 0,
      COMMAND_LOOKS, events},

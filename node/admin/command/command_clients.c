@@ -58,7 +58,7 @@ static void put_client(struct text *out, const struct inspect_session *s)
         text_printf(out,
                     ", proto_ver=%u, listener=%s, is_superuser=%s, recv_pkt=%llu, recv_oct=%llu, "
                     "send_pkt=%llu, send_oct=%llu",
-                    s->version, s->listener, s->is_superuser ? "true" : "false",
+                    s->version, inspect_session_listener(s), s->is_superuser ? "true" : "false",
                     (unsigned long long)s->recv_packets, (unsigned long long)s->recv_bytes,
                     (unsigned long long)s->send_packets, (unsigned long long)s->send_bytes);
     text_add(out, ")\n");
@@ -103,7 +103,8 @@ static bool produce(struct call *c, void (*put)(struct text *out, const struct i
     l->buf.n = 0;
     shard_ask(c->env->conf.io, l->shard, list_call, &x);
     while ((s = inspect_next(&l->buf, &at)))
-        put(&c->out, s);
+        if (call_lists(c, inspect_session_node(s)))
+            put(&c->out, s);
     return call_shards_go_on(c, x.result);
 }
 

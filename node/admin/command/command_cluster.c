@@ -349,6 +349,15 @@ static bool has_target(const struct mesh_info *info)
     return false;
 }
 
+static bool are_copies_needed(const struct call *c)
+{
+    const struct replication_ops *ops = c->env->conf.replication;
+    struct replication_status s = {0};
+    if (ops)
+        ops->status(ops->ctx, &s);
+    return s.is_needed;
+}
+
 static bool drain_wait(struct call *c)
 {
     struct mesh_info info;
@@ -357,8 +366,9 @@ static bool drain_wait(struct call *c)
         return false;
     bool is_hopeless = !has_target(&info);
     unsigned long long left = info.drain_left;
+    const char *copies = are_copies_needed(c) ? "; the copies of sessions on this node are still needed" : "";
     free(info.peers);
-    if (left == 0) {
+    if (left == 0 && !*copies) {
         text_add(&c->out, "All clients and sessions are moved.\n");
         return false;
     }
@@ -368,12 +378,12 @@ static bool drain_wait(struct call *c)
     }
     if (now >= c->waiting.until_ms) {
         c->status = 1;
-        text_printf(&c->out, "The time is over; left=%llu\n", left);
+        text_printf(&c->out, "The time is over; left=%llu%s\n", left, copies);
         return false;
     }
     if (now - c->waiting.told_ms >= TELL_MS) {
         c->waiting.told_ms = now;
-        text_printf(&c->out, "left=%llu\n", left);
+        text_printf(&c->out, "left=%llu%s\n", left, copies);
     }
     c->wait_ms = POLL_MS;
     return true;
@@ -390,7 +400,7 @@ static bool number(const char *text, unsigned long most, uint32_t *out)
 struct drain_args {
     uint32_t rate;
     uint32_t wait_s;
-    bool is_stop;
+    bool is_stop, gives_copies;
 };
 
 static bool drain_args_read(const struct call *c, struct drain_args *a)
@@ -400,6 +410,10 @@ static bool drain_args_read(const struct call *c, struct drain_args *a)
         const char *word = c->args[i], *value = i + 1 < c->args_n ? c->args[i + 1] : "";
         if (strcmp(word, "--stop") == 0) {
             a->is_stop = true;
+            continue;
+        }
+        if (strcmp(word, "--copies") == 0) {
+            a->gives_copies = true;
             continue;
         }
         bool ok = (strcmp(word, "--rate") == 0 && number(value, RATE_MAX, &a->rate)) ||
@@ -415,11 +429,13 @@ static void drain(struct call *c)
 {
     struct drain_args a;
     if (!drain_args_read(c, &a)) {
-        call_fail(c, "Usage: cluster drain [--rate CLIENTS_PER_SECOND] [--wait SECONDS] | --stop");
+        call_fail(c, "Usage: cluster drain [--rate CLIENTS_PER_SECOND] [--wait SECONDS] [--copies] | --stop");
         return;
     }
     if (a.is_stop)
         a.rate = 0;
+    if (c->env->conf.replication)
+        c->env->conf.replication->give_copies(c->env->conf.replication->ctx, a.gives_copies);
     if (!ask(c, drain_call, &a.rate))
         return;
     if (a.is_stop) {
@@ -452,7 +468,8 @@ const struct command commands_cluster[] = {
     {"cluster", "force-leave", "<name|id>", "Same as cluster forget", 1, 1, COMMAND_CHANGES, forget},
     {"cluster", "recover", "[--accept-loss]", "Go on without the copies of sessions that are lost for good",
      0, 1, COMMAND_CHANGES, recover},
-    {"cluster", "drain", "[--rate N] [--wait SECONDS] [--stop]",
-     "Move all clients to the other nodes, before maintenance", 0, 4, COMMAND_CHANGES, drain},
+    {"cluster", "drain", "[--rate N] [--wait SECONDS] [--copies] [--stop]",
+     "Move all clients to the other nodes, before maintenance; with --copies, the copies of sessions too", 0,
+     5, COMMAND_CHANGES, drain},
     {0},
 };

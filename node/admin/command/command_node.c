@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/command.h"
+#include "node/core/partition/status.h"
 #include "node/admin/kit/process.h"
 #include "node/io/tls/certs.h"
 #include "proto/base/check.h"
@@ -115,6 +116,19 @@ static void vm(struct call *c)
     row_put(c, FIGURE_WIDTH, row);
 }
 
+static void replicated_put(json_t *row, const struct replication_ops *ops)
+{
+    uint64_t used = 0, max;
+    if (!ops)
+        return;
+    struct store *file = ops->file_begin(ops->ctx);
+    if (file)
+        store_usage(file, &used, &max);
+    put_figure(row, "replicated.bytes.used", used);
+    put_figure(row, "replicated.bytes.file", file ? store_file_bytes(file) : 0);
+    ops->file_end(ops->ctx);
+}
+
 static void storage(struct call *c)
 {
     static const char *const names[] = {
@@ -141,6 +155,8 @@ static void storage(struct call *c)
     put_figure(row, "commit_us.max", w.commit_us_max);
     for (int i = 0; i < STORE_TABLES; i++)
         put_figure(row, names[i], store_count(c->env->conf.store, (enum store_table)i));
+    put_figure(row, "bytes.file", store_file_bytes(c->env->conf.store));
+    replicated_put(row, c->env->conf.replication);
     row_put(c, FIGURE_WIDTH, row);
 }
 
@@ -222,6 +238,9 @@ const struct command commands_node[] = {
     {"memory", NULL, "", "Same as vm", 0, 0, COMMAND_ROWS, vm},
     {"storage", NULL, "", "Show the size of the store, and how long its commits take", 0, 0, COMMAND_ROWS,
      storage},
+    {"storage", "compact", "",
+     "Give unused room of this node's files back to the disk; its commits wait meanwhile", 0, 0,
+     COMMAND_CHANGES, command_storage_compact},
     {"log", "level", "", "Show the log level", 0, 0, COMMAND_ROWS, log_level_show},
     {"log", "set-level", "<level>", "Set the log level until the node stops", 1, 1, COMMAND_CHANGES,
      log_level_set},

@@ -4,6 +4,7 @@
 
 static void info(struct call *c)
 {
+    writer_flush(c->env->conf.writer);
     const uint64_t count = store_count(c->env->conf.store, STORE_RETAINED);
     if (call_has(c, "--json"))
         call_row_put(c, json_pack("{so}", "count", json_of_u64(count)));
@@ -25,6 +26,7 @@ static bool reader_open(struct call *c)
         call_fail(c, "Not a topic or topic filter.");
         return false;
     }
+    writer_flush(c->env->conf.writer);
     if (retained_walk_begin(&c->listing.retained, c->env->conf.store) != OK) {
         call_fail(c, "The store cannot be read.");
         return false;

@@ -50,6 +50,8 @@ static void put_topic(struct call *c, const struct inspect_sub *s, const struct 
 
 static void put_sub(struct call *c, const struct inspect_sub *s)
 {
+    if (!call_lists(c, inspect_sub_node(s)))
+        return;
     text_escaped(&c->out, inspect_sub_client_id(s), ">");
     text_add(&c->out, " -> topic:");
     put_filter(&c->out, s);

@@ -1,18 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/accounts.h"
 #include "node/admin/api_parts.h"
+#include "node/admin/backup/backup.h"
+#include "node/admin/backup/shared.h"
 #include "node/admin/command.h"
 #include "node/admin/command/transfer.h"
-#include "node/admin/kit/act.h"
 #include "node/admin/replica/left_out.h"
 #include "node/admin/rules/export_secrets.h"
 #include "node/admin/switches/switch_table.h"
-#include "node/core/retain/state.h"
 #include "node/io/devices/registry.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
-#include "proto/mqtt/msg.h"
-#include "storage/walk.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -24,15 +22,6 @@
  * admin thread, which alone touches the file. */
 
 enum { PIECE_BYTES = 1 << 20, PIECE_ENTRIES = 1000, PROGRESS_MS = 10000 };
-enum phase {
-    EXPORT_RETAINED,
-    EXPORT_DELAYED,
-    EXPORT_BANS,
-    EXPORT_USERS,
-    EXPORT_DEVICES = EXPORT_USERS + ACCOUNT_KINDS,
-    EXPORT_SWITCHES,
-    EXPORT_END
-};
 
 struct transfer {
     struct dump_writer out;
@@ -41,8 +30,7 @@ struct transfer {
     struct transfer_counts counts; /* written, or found by the check */
     struct export_secrets secrets;
     char *path;
-    enum phase phase;
-    size_t piece_bytes;
+    struct shared_scan scan;
     bool is_out; /* the file is being written: it goes when it is not finished */
     bool is_checked;
 };
@@ -88,16 +76,21 @@ static void fail(struct call *c, const char *what)
     text_printf(&c->out, ": %s.\n", what);
 }
 
-static void counts_put(struct text *out, const char *verb, const struct transfer_counts *n)
+void transfer_counts_put(struct text *out, const char *verb, const struct transfer_counts *n)
 {
-    text_printf(out,
-                "%s: %llu retained messages, %llu delayed messages, %llu bans, %llu users, %llu API keys",
-                verb, (unsigned long long)n->of[DUMP_RETAINED], (unsigned long long)n->of[DUMP_DELAYED],
+    text_printf(out, "%s: ", verb);
+    if (n->of[DUMP_ORIGIN])
+        text_printf(out, "%llu sessions, %llu subscriptions, %llu queued messages, ", transfer_sessions(n),
+                    (unsigned long long)n->of[DUMP_SUBSCRIPTION], (unsigned long long)n->tally.messages);
+    text_printf(out, "%llu retained messages, %llu delayed messages, %llu bans, %llu users, %llu API keys",
+                (unsigned long long)n->of[DUMP_RETAINED], (unsigned long long)n->of[DUMP_DELAYED],
                 (unsigned long long)n->of[DUMP_BANS], (unsigned long long)n->of[DUMP_USER],
                 (unsigned long long)n->of[DUMP_KEY]);
     if (n->of[DUMP_RULE] + n->of[DUMP_CONNECTOR] + n->of[DUMP_ACTION])
         text_printf(out, ", %llu rules, %llu connectors, %llu actions", (unsigned long long)n->of[DUMP_RULE],
                     (unsigned long long)n->of[DUMP_CONNECTOR], (unsigned long long)n->of[DUMP_ACTION]);
+    if (n->of[DUMP_REQUEST])
+        text_printf(out, ", %llu waiting requests", (unsigned long long)n->of[DUMP_REQUEST]);
     if (n->of[DUMP_DEVICE])
         text_printf(out, ", %llu users and rules of devices", (unsigned long long)n->of[DUMP_DEVICE]);
     if (n->of[DUMP_SOURCE])
@@ -121,147 +114,45 @@ static void progress_put(struct call *c, const char *verb, uint64_t messages)
 
 /* ---- export --------------------------------------------------------------------------------------- */
 
-static void entry_write(struct transfer *t, enum dump_type type, struct bytes a, struct bytes b)
+static void entries_write(struct transfer *t, struct bytes entries)
 {
-    dump_put(&t->out, type, a, b);
-    t->counts.of[type] += type != DUMP_BANS;
-    t->piece_bytes += a.n + b.n;
-}
-
-/* What the node itself publishes is not taken along. */
-static bool retained_write(void *arg, struct bytes topic, struct bytes record)
-{
-    struct transfer *t = arg;
-    if (!bytes_starts(topic, bytes_str("$SYS/")))
-        entry_write(t, DUMP_RETAINED, record, bytes_of(NULL, 0));
-    return t->piece_bytes < PIECE_BYTES;
-}
-
-/* Records of a table whose keys begin so, from behind the last one on. True: there are more. */
-static bool records_write(struct call *c, enum store_table table, struct bytes prefix,
-                          void (*fn)(struct transfer *t, struct bytes key, struct bytes value))
-{
-    struct retained_walk *w = &c->listing.retained;
-    struct transfer *t = c->transfer;
-    struct store_walk at = {
-        .reader = w->reader, .table = table, .prefix = prefix, .behind = bytes_of(w->key, w->key_n)};
-    bool more = false;
-    if (store_read_begin(w->reader) != OK) {
-        t->out.failed = ERR_IO;
-        return false;
-    }
-    for (unsigned entries = 0; store_walk_next(&at); entries++) {
-        more = entries == PIECE_ENTRIES || t->piece_bytes >= PIECE_BYTES;
-        if (more)
-            break;
-        memcpy(w->key, at.key.p, at.key.n);
-        w->key_n = at.key.n;
-        if (at.result == OK)
-            fn(t, at.key, at.value);
-    }
-    store_read_end(w->reader);
-    return more;
-}
-
-static void delayed_write(struct transfer *t, struct bytes key, struct bytes value)
-{
-    if (key.n == DELAYED_KEY_N)
-        entry_write(t, DUMP_DELAYED, key, value);
-}
-
-/* From EXPORT_USERS on the phases are in the order of enum account_kind. */
-static enum account_kind phase_kind(const struct transfer *t)
-{
-    return (enum account_kind)(t->phase - EXPORT_USERS);
-}
-
-static void account_write(struct transfer *t, struct bytes key, struct bytes value)
-{
-    enum account_kind kind = phase_kind(t);
-    uint32_t n = (uint32_t)strlen(account_prefix(kind));
-    struct text entry = {0};
-    text_append(&entry, bytes_of(key.p + n, key.n - n));
-    text_append(&entry, bytes_of("", 1));
-    if (kind == ACCOUNT_CONNECTOR || kind == ACCOUNT_ACTION)
-        export_secrets_seal(&t->secrets, value, &entry);
-    else
-        text_append(&entry, value);
-    entry_write(t, (enum dump_type)(DUMP_USER + kind), bytes_of(entry.p, entry.n), bytes_of(NULL, 0));
-    text_fini(&entry);
-}
-
-static void device_write(struct transfer *t, struct bytes key, struct bytes value)
-{
-    struct text entry = {0};
-    uint32_t n = registry_prefix().n;
-    text_append(&entry, bytes_of(key.p + n, key.n - n));
-    text_append(&entry, bytes_of("", 1));
-    if (!registry_entry_is_gone(value))
-        entry_write(t, DUMP_DEVICE, bytes_of(entry.p, entry.n), value);
-    text_fini(&entry);
-}
-
-static bool bans_write(struct call *c)
-{
-    struct transfer *t = c->transfer;
-    struct rpc_buf buf = {0};
-    bool more = act_bans_list(c->env->conf.io, &c->listing.place, &buf);
-    if (buf.n && transfer_check(DUMP_BANS, rpc_buf_bytes(&buf), &t->counts))
-        entry_write(t, DUMP_BANS, rpc_buf_bytes(&buf), bytes_of(NULL, 0));
-    rpc_buf_fini(&buf);
-    return more;
-}
-
-/* A piece of the phase; false: it is over. */
-static bool phase_run(struct call *c)
-{
-    static const uint8_t first = 0;
-    switch ((int)c->transfer->phase) {
-    case EXPORT_RETAINED:
-        return retained_walk_piece(&c->listing.retained, bytes_of(NULL, 0), retained_write, c->transfer);
-    case EXPORT_DELAYED:
-        return records_write(c, STORE_DELAYED, bytes_of(&first, 1), delayed_write);
-    case EXPORT_BANS:
-        return bans_write(c);
-    case EXPORT_DEVICES:
-        return records_write(c, STORE_META, registry_prefix(), device_write);
-    case EXPORT_SWITCHES:
-        for (enum device_switch s = 0; s < SWITCHES; s++)
-            if (switch_is_on(c->env, s))
-                entry_write(c->transfer, DUMP_SWITCH, bytes_str(switch_name(s)), bytes_of(NULL, 0));
-        return false;
-    default:
-        return records_write(c, STORE_META, bytes_str(account_prefix(phase_kind(c->transfer))),
-                             account_write);
+    struct cursor at = cursor_of(entries);
+    struct bytes entry;
+    for (uint8_t type; dump_entry_take(&at, &type, &entry);) {
+        if (transfer_check((enum dump_type)type, entry, &t->counts))
+            dump_put(&t->out, (enum dump_type)type, entry, bytes_of(NULL, 0));
+        else
+            t->scan.damaged++;
     }
 }
 
 static void export_report(struct call *c)
 {
     const struct transfer *t = c->transfer;
-    counts_put(&c->out, "Exported", &t->counts);
-    if (t->secrets.lost)
-        text_printf(&c->out,
-                    "Left out: %u passwords of connectors and actions. A file with a passphrase takes them "
-                    "along: export <file> <passphrase file>\n",
-                    t->secrets.lost);
+    transfer_counts_put(&c->out, "Exported", &t->counts);
+    export_secrets_report_left_out(&t->secrets, "export", &c->out);
+    if (t->scan.damaged)
+        text_printf(&c->out, "Left out: %u damaged records or pages of the store\n", t->scan.damaged);
 }
 
 static bool export_produce(struct call *c)
 {
     struct transfer *t = c->transfer;
-    t->piece_bytes = 0;
-    if (!phase_run(c)) {
-        c->listing.retained.key_n = 0;
-        t->phase++;
+    struct text piece = {0};
+    enum err e = shared_scan_piece(&t->scan, c->env, &piece);
+    if (e != OK && e != ERR_NOTFOUND) {
+        fail(c, "The store cannot be read");
+        return false;
     }
+    entries_write(t, bytes_of(piece.p, piece.n));
+    text_fini(&piece);
     progress_put(c, "Exported", t->counts.of[DUMP_RETAINED]);
-    if (t->phase != EXPORT_END && !t->out.failed)
+    if (e == OK && !t->out.failed)
         return true;
-    enum err e = dump_finish(&t->out);
+    e = dump_finish(&t->out);
     t->is_out = e != OK;
     if (e != OK)
-        fail(c, errno ? strerror(errno) : "The store cannot be read");
+        fail(c, strerror(errno));
     else
         export_report(c);
     return false;
@@ -272,14 +163,14 @@ static void export(struct call *c)
     struct transfer *t = transfer_new(c);
     if (!passphrase_read(c))
         return;
+    writer_flush(c->env->conf.writer);
     enum err e = dump_create(&t->out, t->path);
     t->is_out = e == OK;
+    t->scan = (struct shared_scan){.secrets = &t->secrets, .has_delayed = true};
     if (e == ERR_EXISTS)
         fail(c, "There is such a file already");
     else if (e != OK)
         fail(c, strerror(errno));
-    else if (retained_walk_begin(&c->listing.retained, c->env->conf.store) != OK)
-        fail(c, "The store cannot be read");
     else
         c->produce = export_produce;
 }
@@ -328,18 +219,9 @@ static bool file_open(struct call *c)
 /* The entry as this node keeps it, in *out. False: its secrets cannot be opened. */
 static bool secrets_open(struct call *c, enum dump_type type, struct bytes entry, struct text *out)
 {
-    const uint8_t *end = memchr(entry.p, 0, entry.n); /* transfer_check() has seen it */
-    uint32_t n = (uint32_t)(end - entry.p) + 1;
     enum account_kind kind = type == DUMP_CONNECTOR ? ACCOUNT_CONNECTOR : ACCOUNT_ACTION;
     const json_t *here = c->env->accounts ? accounts_all(c->env->accounts, kind) : NULL;
-    text_append(out, bytes_of(entry.p, n));
-    return export_secrets_unseal(&c->transfer->secrets, bytes_of(entry.p + n, entry.n - n),
-                                 json_object_get(here, (const char *)entry.p), out);
-}
-
-static bool has_secrets(enum dump_type type)
-{
-    return type == DUMP_CONNECTOR || type == DUMP_ACTION;
+    return transfer_secrets_open(&c->transfer->secrets, type, entry, here, out);
 }
 
 static bool secrets_check(struct call *c, enum dump_type type, struct bytes entry)
@@ -363,7 +245,7 @@ static enum err check_piece(struct call *c)
             return e;
         if (!transfer_check(type, entry, &t->counts))
             return ERR_CORRUPT;
-        if (has_secrets(type) && !secrets_check(c, type, entry))
+        if (transfer_has_secrets(type) && !secrets_check(c, type, entry))
             return ERR_DENIED;
         bytes += entry.n;
     }
@@ -374,7 +256,9 @@ static enum err check_piece(struct call *c)
 static bool entry_take(struct call *c, enum dump_type type, struct bytes entry)
 {
     struct text whole = {0};
-    if (!has_secrets(type))
+    if (type >= DUMP_ORIGIN) /* only a new node can take sessions and requests */
+        return ++c->transfer->batch.n < PIECE_ENTRIES;
+    if (!transfer_has_secrets(type))
         return transfer_add(&c->transfer->batch, type, entry);
     (void)secrets_open(c, type, entry, &whole);
     bool is_small = transfer_add(&c->transfer->batch, type, bytes_of(whole.p, whole.n));
@@ -392,7 +276,7 @@ static enum err apply_piece(struct call *c)
     do {
         e = dump_next(&t->in, &type, &entry);
         /* The file may have changed since the check. */
-        if (e == OK && !transfer_check(type, entry, &unused))
+        if (e == OK && type < DUMP_ORIGIN && !transfer_check(type, entry, &unused))
             e = ERR_CORRUPT;
     } while (e == OK && entry_take(c, type, entry));
     if (e != OK && e != ERR_NOTFOUND)
@@ -413,14 +297,15 @@ static void import_report(struct call *c, enum err e)
         switch_table_load_imported(c->env->switches);
     if (c->env->api)
         replica_compare(c->env->api->replica);
-    counts_put(&c->out, "Imported", n);
+    transfer_counts_put(&c->out, "Imported", n);
+    const uint64_t *in_file = c->transfer->counts.of;
+    if (in_file[DUMP_SESSION] + in_file[DUMP_REQUEST])
+        text_printf(&c->out,
+                    "Left out: %llu sessions and %llu waiting requests, which only covey restore takes\n",
+                    transfer_sessions(&c->transfer->counts), (unsigned long long)in_file[DUMP_REQUEST]);
     if (n->over)
         text_printf(&c->out, "Left out: %llu whose time is over\n", (unsigned long long)n->over);
-    if (c->transfer->secrets.lost)
-        text_printf(&c->out,
-                    "Lacking: %u passwords of connectors and actions, which are not in the file: enter them "
-                    "in the dashboard\n",
-                    c->transfer->secrets.lost);
+    export_secrets_report_lacking(&c->transfer->secrets, &c->out);
     if (n->refused) {
         c->status = 1;
         text_printf(&c->out, "Refused by the limits of this node: %llu\n", (unsigned long long)n->refused);
@@ -454,6 +339,7 @@ static bool import_produce(struct call *c)
     }
     t->is_checked = true;
     t->secrets.lost = 0;
+    t->secrets.lacking.n = 0;
     dump_close(&t->in);
     return file_open(c);
 }
@@ -468,11 +354,15 @@ static void import(struct call *c)
 }
 
 const struct command commands_transfer[] = {
+    {"backup", NULL, "<file> [<passphrase file>]",
+     "Back up the node or the whole cluster, with its sessions, to a new file; - is standard output", 1, 2,
+     COMMAND_CHANGES, backup_start},
     {"export", NULL, "<file> [<passphrase file>]",
-     "Back up retained and delayed messages, bans, users, API keys and rules to a new file", 1, 2,
+     "Export retained and delayed messages, bans, users, API keys and rules to a new file", 1, 2,
      COMMAND_CHANGES, export},
-    {"import", NULL, "<file> [<passphrase file>]", "Restore such a backup; a damaged file changes nothing", 1,
-     2, COMMAND_CHANGES | COMMAND_REPLICATES, import},
+    {"import", NULL, "<file> [<passphrase file>]",
+     "Add those of an export or a backup; a damaged file changes nothing", 1, 2,
+     COMMAND_CHANGES | COMMAND_REPLICATES, import},
     {"data", "export", "<file> [<passphrase file>]", "Same as export", 1, 2, COMMAND_CHANGES, export},
     {"data", "import", "<file> [<passphrase file>]", "Same as import", 1, 2,
      COMMAND_CHANGES | COMMAND_REPLICATES, import},

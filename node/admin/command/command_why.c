@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/api/bare_api.h"
 #include "node/admin/command.h"
 #include "node/admin/fan.h"
 #include "node/admin/routes.h"
@@ -133,6 +134,24 @@ static void put_event(struct text *out, const json_t *e)
     text_add(out, "\n");
 }
 
+enum events_part { EVENTS_OWN, EVENTS_OF_LINKS };
+
+/* Returns false if there is none of this part. */
+static bool put_events(struct text *out, const json_t *events, enum events_part part)
+{
+    bool has_any = false;
+    for (size_t i = 0; i < json_array_size(events); i++) {
+        const json_t *e = json_array_get(events, i);
+        if (why_event_is_of_link(e) != (part == EVENTS_OF_LINKS))
+            continue;
+        if (!has_any)
+            text_add(out, part == EVENTS_OWN ? "What happened:\n" : "Links between nodes:\n");
+        has_any = true;
+        put_event(out, e);
+    }
+    return has_any;
+}
+
 /* The first word is a client id or a topic, whatever it looks like; so is the one behind "topic". */
 static bool wants_json(const struct call *c)
 {
@@ -144,8 +163,6 @@ static void put_answer(struct call *c, const json_t *answer)
     struct text *out = &c->out;
     const json_t *events = json_object_get(answer, "events");
     const char *watched = json_str(answer, "watched_since"), *since = json_str(answer, "complete_since");
-    size_t i;
-    json_t *e;
     if (wants_json(c)) {
         json_line_put(out, json_incref((json_t *)(uintptr_t)answer));
         c->status = json_array_size(json_object_get(answer, "missing")) > 0;
@@ -155,9 +172,10 @@ static void put_answer(struct call *c, const json_t *answer)
     text_add(out, "\n");
     put_findings(out, json_object_get(answer, "findings"));
     put_subscriptions(out, json_object_get(answer, "subscriptions"));
-    text_add(out, json_array_size(events) ? "What happened:\n" : "The journal has nothing about it.\n");
-    json_array_foreach ((json_t *)(uintptr_t)events, i, e)
-        put_event(out, e);
+    if (!put_events(out, events, EVENTS_OWN))
+        text_add(out, "The journal has nothing about it.\n");
+    if (json_str(answer, "topic")) /* a link may have lost its messages */
+        put_events(out, events, EVENTS_OF_LINKS);
     if (since)
         text_printf(out, "Older than %s is not complete.\n", since);
     put(out, answer, "recorded");
@@ -186,25 +204,10 @@ static bool produce(struct call *c)
     return false;
 }
 
-/* Without the API there is no way to the other nodes. */
-static void answer_alone(struct call *c, const struct why_query *q)
-{
-    json_t *parts = json_array(), *part = json_object(), *missing = fan_others(c->env);
-    json_put(part, "node", json_of_str(node_conf(c->env->conf.node)->name));
-    json_put(part, "status", json_integer(200));
-    json_put(part, "answer", why_part(c->env, q));
-    json_push(parts, part);
-    json_t *answer = why_answer(q, parts, missing);
-    put_answer(c, answer);
-    json_decref(answer);
-    json_decref(parts);
-    json_decref(missing);
-}
-
 static void ask_all(struct call *c, const struct why_query *q)
 {
     struct why_ask *a = c->why = mem_zalloc(sizeof *a);
-    a->head = api_call_new(c->env->api, &api_routes_why[0]);
+    a->head = api_call_new(admin_api(c->env), &api_routes_why[0]);
     if (q->client.n)
         json_put(a->head->query, "clientid", json_of_bytes(q->client));
     if (q->topic.n)
@@ -219,10 +222,8 @@ static void ask(struct call *c, const char *client, const char *topic)
     enum topic_verdict v = q.topic.n ? topic_name_check(q.topic, 0) : TOPIC_OK;
     if (v != TOPIC_OK)
         call_fail(c, topic_verdict_text(v));
-    else if (c->env->api)
-        ask_all(c, &q);
     else
-        answer_alone(c, &q);
+        ask_all(c, &q);
 }
 
 static void of_client(struct call *c)

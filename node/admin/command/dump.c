@@ -7,9 +7,28 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { HEAD_N = 12, ENTRY_HEAD_N = 5, HASH_N = 32, KEPT_N = 64 * 1024 };
+enum { HEAD_N = 12, ENTRY_HEAD_N = DUMP_ENTRY_HEAD_N, HASH_N = 32, KEPT_N = 64 * 1024 };
 
 static const char magic[8] = {'C', 'O', 'V', 'E', 'Y', 'D', 'M', 'P'};
+
+void dump_entry_add(struct text *out, uint8_t type, struct bytes a, struct bytes b)
+{
+    uint8_t head[ENTRY_HEAD_N] = {type};
+    be32_put(head + 1, a.n + b.n);
+    text_append(out, bytes_of(head, sizeof head));
+    text_append(out, a);
+    text_append(out, b);
+}
+
+bool dump_entry_take(struct cursor *c, uint8_t *type, struct bytes *entry)
+{
+    struct cursor at = *c;
+    uint32_t n;
+    if (!cursor_u8(&at, type) || !cursor_u32(&at, &n) || !cursor_bytes(&at, n, entry))
+        return false;
+    *c = at;
+    return true;
+}
 
 /* ---- writing -------------------------------------------------------------------------------------- */
 
@@ -20,22 +39,28 @@ static void put(struct dump_writer *w, const void *p, size_t n)
         w->failed = ERR_IO;
 }
 
-enum err dump_create(struct dump_writer *w, const char *path)
+void dump_begin(struct dump_writer *w, FILE *file, enum dump_version version)
 {
     uint8_t head[HEAD_N];
+    *w = (struct dump_writer){.file = file};
+    crypto_generichash_init(&w->hash, NULL, 0, HASH_N);
+    memcpy(head, magic, sizeof magic);
+    be32_put(head + sizeof magic, version);
+    put(w, head, sizeof head);
+}
+
+enum err dump_create(struct dump_writer *w, const char *path)
+{
     *w = (struct dump_writer){.file = NULL};
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd < 0)
         return errno == EEXIST ? ERR_EXISTS : ERR_IO;
-    w->file = fdopen(fd, "w");
-    if (!w->file) {
+    FILE *file = fdopen(fd, "w");
+    if (!file) {
         close(fd);
         return ERR_IO;
     }
-    crypto_generichash_init(&w->hash, NULL, 0, HASH_N);
-    memcpy(head, magic, sizeof magic);
-    be32_put(head + sizeof magic, DUMP_VERSION);
-    put(w, head, sizeof head);
+    dump_begin(w, file, DUMP_EXPORT);
     return OK;
 }
 
@@ -57,7 +82,7 @@ enum err dump_finish(struct dump_writer *w)
     crypto_generichash_final(&w->hash, hash, sizeof hash);
     if (fwrite(hash, 1, sizeof hash, w->file) != sizeof hash)
         w->failed = ERR_IO;
-    if (fflush(w->file) != 0 || fsync(fileno(w->file)) != 0)
+    if (fflush(w->file) != 0 || (fsync(fileno(w->file)) != 0 && errno != EINVAL /* a pipe */))
         w->failed = ERR_IO;
     int error = errno;
     if (fclose(w->file) != 0)
@@ -79,9 +104,12 @@ void dump_abandon(struct dump_writer *w)
 
 static bool take(struct dump_reader *r, void *out, size_t n)
 {
-    if (n > r->left || fread(out, 1, n, r->file) != n)
+    if (n > r->left || fread(out, 1, n, r->file) != n) {
+        r->is_cut = !ferror(r->file);
         return false;
+    }
     r->left -= n;
+    r->taken += n;
     return true;
 }
 
@@ -102,7 +130,9 @@ enum err dump_open(struct dump_reader *r, FILE *file, uint64_t bytes)
         return ferror(file) ? ERR_IO : ERR_INVALID;
     if (memcmp(head, magic, sizeof magic) != 0)
         return ERR_INVALID;
-    return be32_get(head + sizeof magic) == DUMP_VERSION ? OK : ERR_VERSION;
+    const uint32_t version = be32_get(head + sizeof magic);
+    r->version = version == DUMP_BACKUP ? DUMP_BACKUP : DUMP_EXPORT;
+    return version == r->version ? OK : ERR_VERSION;
 }
 
 /* Room for n bytes, which the file has; large ones are not kept for small ones. */
@@ -121,8 +151,8 @@ static enum err end_check(struct dump_reader *r, struct bytes count)
 {
     uint8_t hash[HASH_N], told[HASH_N];
     crypto_generichash_final(&r->hash, hash, sizeof hash);
-    if (count.n != 8 || be64_get(count.p) != r->entries || !take(r, told, sizeof told) || r->left != 0 ||
-        memcmp(hash, told, sizeof hash) != 0)
+    if (count.n != 8 || be64_get(count.p) != r->entries || !take(r, told, sizeof told) ||
+        fgetc(r->file) != EOF || memcmp(hash, told, sizeof hash) != 0)
         return ERR_CORRUPT;
     return ERR_NOTFOUND;
 }
@@ -130,10 +160,14 @@ static enum err end_check(struct dump_reader *r, struct bytes count)
 enum err dump_next(struct dump_reader *r, enum dump_type *type, struct bytes *out)
 {
     uint8_t head[ENTRY_HEAD_N];
+    r->offset = r->taken;
     if (!take_hashed(r, head, sizeof head))
         return ERR_CORRUPT;
     uint32_t n = be32_get(head + 1);
-    if (head[0] >= DUMP_TYPES || n > r->left)
+    if (head[0] >= (r->version == DUMP_BACKUP ? DUMP_TYPES : DUMP_ORIGIN) || n > DUMP_ENTRY_MAX)
+        return ERR_CORRUPT;
+    r->is_cut = n > r->left;
+    if (r->is_cut)
         return ERR_CORRUPT;
     if (!entry_room(r, n)) {
         r->entry_size = 0;

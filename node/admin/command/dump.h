@@ -2,7 +2,8 @@
 #ifndef COVEY_ADMIN_DUMP_H
 #define COVEY_ADMIN_DUMP_H
 
-/* The file that `covey ctl export` writes and `import` reads: what a node keeps, to be taken to another one.
+/* The file that `covey ctl export` and `covey ctl backup` write, and `covey ctl import` and `covey restore`
+ * read.
  *
  *     "COVEYDMP" | be32 version | entries | entry of type DUMP_END | BLAKE2b-256 of all before it
  *     entry: u8 type | be32 n | n bytes
@@ -15,9 +16,18 @@
  *     SWITCH    the name of a switch that is on (node/admin/switches/switch_file.h)
  *     END       be64 number of entries before it
  *
+ * An export has version 1. A backup has version 2, times of the machine's clock, and these types too:
+ *
+ *     ORIGIN        be64 time of its start | be32 number of nodes | name of the cluster or only node
+ *     SESSION       the record in STORE_SESSIONS; its rows follow, in the order of the next three types
+ *     SUBSCRIPTION  the rest of its key in STORE_SUBS | the record
+ *     QUEUE_STATE   the record in STORE_STATE (node/core/session/queue_disk.h)
+ *     QUEUE_CHUNK   be64 first sequence number | the chunk
+ *     REQUEST       its key in STORE_REQUESTS | the request (node/rules/engine/action.h)
+ *
  * A reader refuses another version, a type that it does not know, and what does not end as it should. */
 
-#include "proto/base/bytes.h"
+#include "node/admin/kit/text.h"
 #include "proto/base/err.h"
 
 #include <sodium.h>
@@ -36,9 +46,27 @@ enum dump_type {
     DUMP_SOURCE,
     DUMP_DEVICE,
     DUMP_SWITCH,
+    DUMP_ORIGIN, /* from here on only in a backup */
+    DUMP_SESSION,
+    DUMP_SUBSCRIPTION,
+    DUMP_QUEUE_STATE,
+    DUMP_QUEUE_CHUNK,
+    DUMP_REQUEST,
     DUMP_TYPES
 };
-enum { DUMP_VERSION = 1 };
+enum dump_version { DUMP_EXPORT = 1, DUMP_BACKUP };
+enum { DUMP_SUBSCRIPTION_KEY_N = 16, DUMP_ENTRY_HEAD_N = 5, DUMP_ENTRY_MAX = 1 << 30 };
+
+/* Whether the entry is a row of the last SESSION. */
+static inline bool dump_is_of_session(enum dump_type type)
+{
+    return type > DUMP_SESSION && type <= DUMP_QUEUE_CHUNK;
+}
+
+/* Entries in memory: appends one of two pieces; takes the next one, or returns false if no whole one is left.
+ */
+void dump_entry_add(struct text *out, uint8_t type, struct bytes a, struct bytes b);
+bool dump_entry_take(struct cursor *c, uint8_t *type, struct bytes *entry);
 
 struct dump_writer {
     FILE *file;
@@ -49,6 +77,8 @@ struct dump_writer {
 
 /* Makes the file, 0600. ERR_EXISTS: there is one; ERR_IO, with errno. */
 MUST_USE enum err dump_create(struct dump_writer *w, const char *path);
+/* Begins a dump in a file or pipe, which the writer closes. */
+void dump_begin(struct dump_writer *w, FILE *file, enum dump_version version);
 /* An entry of two pieces, one behind the other. What fails is told by dump_finish(). */
 void dump_put(struct dump_writer *w, enum dump_type type, struct bytes a, struct bytes b);
 /* Ends the file and returns when it is on the disk. ERR_IO, with errno: the file is not to be used. */
@@ -60,13 +90,17 @@ struct dump_reader {
     FILE *file;
     crypto_generichash_state hash;
     uint64_t entries;
-    uint64_t left; /* bytes of the file */
+    uint64_t left;   /* bytes of the file */
+    uint64_t offset; /* of the entry that was read last, or that could not be */
+    uint64_t taken;  /* bytes */
+    enum dump_version version;
+    bool is_cut; /* the file has ended too early */
     uint8_t *entry;
     size_t entry_size;
 };
 
-/* Takes a file of so many bytes, which the reader closes. ERR_INVALID: not such a file; ERR_VERSION: of
- * another version; ERR_IO. After an error too, end with dump_close(). */
+/* Takes a file of so many bytes, UINT64_MAX for a pipe, which the reader closes. ERR_INVALID: not such a
+ * file; ERR_VERSION: of another version; ERR_IO. After an error too, end with dump_close(). */
 MUST_USE enum err dump_open(struct dump_reader *r, FILE *file, uint64_t bytes);
 /* The next entry, a view until the next call. ERR_NOTFOUND: that was all, and it is whole. ERR_CORRUPT:
  * damaged; ERR_NOMEM. */

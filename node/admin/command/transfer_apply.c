@@ -3,6 +3,7 @@
 #include "node/admin/command.h"
 #include "node/admin/command/transfer.h"
 #include "node/admin/kit/ask.h"
+#include "node/admin/rules/export_secrets.h"
 #include "node/admin/switches/switch_table.h"
 #include "node/core/publication.h"
 #include "node/core/retain/delayed.h"
@@ -62,10 +63,12 @@ bool transfer_check(enum dump_type type, struct bytes entry, struct transfer_cou
 {
     struct bytes name, record;
     uint64_t *count = &counts->of[type];
+    if (!backup_check(&counts->tally, type, entry))
+        return false;
     if (type == DUMP_BANS)
         return bans_check(entry, count);
     ++*count;
-    switch (type) {
+    switch ((int)type) {
     case DUMP_RETAINED:
         return message_check(entry);
     case DUMP_DELAYED:
@@ -81,12 +84,40 @@ bool transfer_check(enum dump_type type, struct bytes entry, struct transfer_cou
         return account_split(entry, &name, &record) && registry_entry_is_sound(name, record);
     case DUMP_SWITCH:
         return switch_find(entry) != SWITCHES;
-    case DUMP_BANS:
-    case DUMP_END:
-    case DUMP_TYPES:
-        break;
+    default:
+        return type >= DUMP_ORIGIN;
     }
-    return false;
+}
+
+bool transfer_secrets_open(struct export_secrets *s, enum dump_type type, struct bytes entry,
+                           const json_t *here, struct text *out)
+{
+    struct bytes name, record;
+    if (!account_split(entry, &name, &record))
+        return false;
+    text_append(out, bytes_of(name.p, name.n + 1));
+    const uint32_t lost_before = s->lost;
+    const bool is_open = export_secrets_unseal(s, record, json_object_get(here, (const char *)name.p), out);
+    if (s->lost > lost_before) {
+        text_add(&s->lacking, type == DUMP_CONNECTOR ? "  connector " : "  action ");
+        text_escaped(&s->lacking, name, "");
+        text_add(&s->lacking, "\n");
+    }
+    return is_open;
+}
+
+void transfer_record_put(struct store_batch *batch, enum dump_type type, struct bytes entry, uint64_t stamp,
+                         uint64_t tag)
+{
+    struct bytes name, record;
+    if (type == DUMP_SWITCH)
+        switch_restore(batch, switch_find(entry), stamp);
+    else if (type < DUMP_USER || type > DUMP_DEVICE || !account_split(entry, &name, &record))
+        return;
+    else if (type == DUMP_DEVICE)
+        registry_restore(batch, name, record, stamp, tag >> 1);
+    else
+        account_restore(batch, kind_of(type), name, record, stamp, tag);
 }
 
 /* ---- on shard 0 ----------------------------------------------------------------------------------- */
@@ -129,31 +160,10 @@ static void bans_restore(struct shard *sh, struct bytes body, struct transfer_co
     rpc_arena_free(arena);
 }
 
-static void account_put_back(struct shard *sh, enum dump_type type, struct bytes entry,
-                             struct transfer_counts *counts)
-{
-    struct bytes name, record;
-    if (!account_split(entry, &name, &record))
-        return;
-    account_restore(&sh->persist.ops, kind_of(type), name, record, node_stamp(sh->node, sh->wall_ms),
-                    node_tag(sh->node));
-    counts->of[type]++;
-}
-
-static void device_put_back(struct shard *sh, struct bytes entry, struct transfer_counts *counts)
-{
-    struct bytes key, value;
-    if (!account_split(entry, &key, &value))
-        return;
-    registry_restore(&sh->persist.ops, key, value, node_stamp(sh->node, sh->wall_ms),
-                     node_tag(sh->node) >> 1);
-    counts->of[DUMP_DEVICE]++;
-}
-
 static void entry_restore(struct shard *sh, enum dump_type type, struct bytes entry,
                           struct transfer_counts *counts)
 {
-    switch (type) {
+    switch ((int)type) {
     case DUMP_RETAINED:
         retained_restore(sh, entry, counts);
         break;
@@ -166,24 +176,10 @@ static void entry_restore(struct shard *sh, enum dump_type type, struct bytes en
     case DUMP_BANS:
         bans_restore(sh, entry, counts);
         break;
-    case DUMP_USER:
-    case DUMP_KEY:
-    case DUMP_RULE:
-    case DUMP_CONNECTOR:
-    case DUMP_ACTION:
-    case DUMP_SOURCE:
-        account_put_back(sh, type, entry, counts);
-        break;
-    case DUMP_DEVICE:
-        device_put_back(sh, entry, counts);
-        break;
-    case DUMP_SWITCH:
-        switch_restore(&sh->persist.ops, switch_find(entry), node_stamp(sh->node, sh->wall_ms));
-        counts->of[DUMP_SWITCH]++;
-        break;
-    case DUMP_END:
-    case DUMP_TYPES:
-        break;
+    default:
+        transfer_record_put(&sh->persist.ops, type, entry, node_stamp(sh->node, sh->wall_ms),
+                            node_tag(sh->node));
+        counts->of[type]++;
     }
 }
 
@@ -211,7 +207,7 @@ bool transfer_add(struct transfer_batch *b, enum dump_type type, struct bytes en
 
 enum reason transfer_apply(struct transfer_batch *b, struct io *io)
 {
-    enum reason code = b->n ? shard_ask_stored(io, 0, batch_run, b) : RC_SUCCESS;
+    enum reason code = b->kept.n ? shard_ask_stored(io, 0, batch_run, b) : RC_SUCCESS;
     b->n = 0;
     b->kept.n = 0;
     return code;

@@ -66,6 +66,11 @@ void alarm_note(struct alarms *a, uint64_t wall_ms, const char *name, const char
     put(a, wall_ms, ALARM_NOTICE, name, message);
 }
 
+void alarms_past_add(struct alarms *a, const struct alarm *m)
+{
+    a->past[a->past_n++ % ALARMS_PAST_MAX] = *m;
+}
+
 void alarms_end(struct alarms *a, uint64_t wall_ms)
 {
     char text[LOG_ESCAPED_MAX];
@@ -80,7 +85,7 @@ void alarms_end(struct alarms *a, uint64_t wall_ms)
         m->until_ms = wall_ms;
         if (a->tell)
             a->tell(a->tell_ctx, m);
-        a->past[a->past_n++ % ALARMS_PAST_MAX] = *m;
+        alarms_past_add(a, m);
         *m = a->active[--a->active_n];
     }
 }

@@ -3,7 +3,7 @@
 #define COVEY_ADMIN_ALARMS_H
 
 /* What is wrong with the node now, and what was. An alarm is active while its condition holds; then it is of
- * the past, of which the last ALARMS_PAST_MAX are kept in memory. Each change is a log event. */
+ * the past, of which the last ALARMS_PAST_MAX are kept. Each change is a log event. */
 
 #include "proto/base/log.h"
 
@@ -51,6 +51,7 @@ void alarms_end(struct alarms *a, uint64_t wall_ms);
 const char *alarm_severity_name(const struct alarm *m);
 /* The i-th of the past, the last one first; NULL: there are no more. */
 const struct alarm *alarms_past(const struct alarms *a, uint32_t i);
+void alarms_past_add(struct alarms *a, const struct alarm *m);
 void alarms_forget_past(struct alarms *a);
 
 #endif

@@ -6,6 +6,8 @@
 #include "node/core/shard_i.h"
 #include "node/mail/latch.h"
 
+#include <time.h>
+
 struct ask {
     void (*fn)(struct shard *sh, void *arg);
     void *arg;
@@ -19,10 +21,30 @@ static void ask_done(struct ask *a, enum reason code)
     latch_done(&a->latch);
 }
 
+static uint64_t us_max; /* atomic */
+
+uint64_t shard_ask_us_max(void)
+{
+    return __atomic_load_n(&us_max, __ATOMIC_RELAXED);
+}
+
+static uint64_t thread_cpu_us(void)
+{
+    struct timespec t;
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
+    return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
+}
+
 static void ask_run(struct shard *sh, void *arg)
 {
     struct ask *a = arg;
+    const uint64_t begin_us = thread_cpu_us();
     a->fn(sh, a->arg);
+    const uint64_t us = thread_cpu_us() - begin_us;
+    uint64_t seen = shard_ask_us_max();
+    while (us > seen &&
+           !__atomic_compare_exchange_n(&us_max, &seen, us, true, __ATOMIC_RELAXED, __ATOMIC_RELAXED))
+        ;
     ask_done(a, RC_SUCCESS);
 }
 

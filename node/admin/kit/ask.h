@@ -12,5 +12,7 @@ void shard_ask(struct io *io, uint32_t worker, void (*fn)(struct shard *sh, void
 /* The same, and returns when what fn has changed is stored: RC_SUCCESS, or why it is not. */
 enum reason shard_ask_stored(struct io *io, uint32_t worker, void (*fn)(struct shard *sh, void *arg),
                              void *arg);
+/* The most processor time that one shard_ask() has taken of a worker since the start. */
+uint64_t shard_ask_us_max(void);
 
 #endif

@@ -57,6 +57,7 @@ static void add_io(struct figures *f)
     metric_add(f, "io.bytes.sent", s.send_bytes);
     metric_add(f, "io.handed_over", s.handed_over);
     metric_add(f, "io.lag_ms.max", s.lag_ms_max);
+    metric_add(f, "io.admin_hold_us.max", shard_ask_us_max());
     for (unsigned i = 1; i < IO_FAULTS_MAX; i++) { /* 0 is none */
         const char *name = io_fault_name(i);
         if (!name)
@@ -172,8 +173,9 @@ void figures_gather(struct figures *f)
         shard_ask(f->io, i, totals_call, &t);
     f->stats_n = f->metrics_n = 0;
     stat_add(f, "connections.count", t.t.connections);
-    stat_add(f, "live_connections.count", t.t.online);
+    stat_add(f, "live_connections.count", t.t.clients);
     stat_add(f, "sessions.count", t.t.sessions);
+    stat_add(f, "disconnected_sessions.count", t.t.sessions - t.t.online);
     stat_add(f, "subscriptions.count", t.t.subscriptions);
     stat_add(f, "topics.count", t.routes);
     stat_add(f, "overload_protection.level", t.t.load_level);

@@ -68,6 +68,12 @@ struct api_route {
      * {"name", "content"}, whose content need not be UTF-8. */
     bool takes_file;
     bool is_unaudited; /* too many of them, and they change nothing that stays */
+    /* API_PAGE: a node may have rows whose "node" is another one. So the query's `node` goes to all nodes,
+     * and run() filters by it. */
+    bool has_rows_of_others;
+    /* API_PAGE: the field that identifies a row, if run() knows `is_brief` and `ids` of its window; or NULL.
+     */
+    const char *row_id;
     const char *tag;
     const char *summary;
     const char *refusals; /* "404 CLIENTID_NOT_FOUND, 503 ..." besides those of all calls; NULL: none */

@@ -8,6 +8,7 @@
     X(clientid, true, sort_text(inspect_session_id(r)))                  \
     X(created_at, true, sort_number(r->created_ms))                      \
     X(username, r->has_username, sort_text(inspect_session_username(r))) \
+    X(node, true, sort_text(inspect_session_node(r)))                    \
     X(connected, true, sort_number(r->is_connected))                     \
     X(ip_address, r->is_connected, sort_text(bytes_str(r->address)))     \
     X(proto_ver, r->version, sort_number(r->version))                    \
@@ -27,6 +28,7 @@
 #define SUBSCRIPTION_KEYS(X)                                  \
     X(topic, true, sort_text(subject_topic_text(r, scratch))) \
     X(clientid, true, sort_text(inspect_sub_client_id(r)))    \
+    X(node, true, sort_text(inspect_sub_node(r)))             \
     X(qos, true, sort_number(r->qos))                         \
     X(nl, true, sort_number(r->no_local))                     \
     X(rap, true, sort_number(r->retain_as_published))         \

@@ -102,16 +102,38 @@ static int pointed_compare(const void *a, const void *b, void *window)
     return record_compare(window, *(void *const *)a, *(void *const *)b);
 }
 
+static json_t *key_json(struct row_window *w, const struct window_column *m, const void *record)
+{
+    w->scratch[0].n = 0;
+    const struct sort_key k = m->key(record, &w->scratch[0]);
+    return k.kind == SORT_TEXT     ? json_of_bytes(k.text)
+           : k.kind == SORT_NUMBER ? json_of_u64((uint64_t)k.number)
+                                   : json_null();
+}
+
+/* The fields hold the keys, whose order is that of the fields in whole rows. */
+static json_t *brief_row(struct row_window *w, const void *record)
+{
+    json_t *o = json_object();
+    json_put(o, w->kind->columns->name, key_json(w, w->kind->columns, record));
+    if (w->column && w->column != w->kind->columns)
+        json_put(o, w->column->name, key_json(w, w->column, record));
+    return o;
+}
+
 void row_window_answer(struct row_window *w, json_t *count)
 {
     json_t *o = json_object();
     if (w->heap_n)
         qsort_r(w->heap, w->heap_n, sizeof *w->heap, pointed_compare, w);
     for (uint32_t i = 0; i < w->heap_n; i++)
-        json_push(w->rows, w->kind->row(w->call, w->heap[i]));
+        json_push(w->rows,
+                  w->call->window.is_brief ? brief_row(w, w->heap[i]) : w->kind->row(w->call, w->heap[i]));
     json_put(o, "rows", json_incref(w->rows));
     json_put(o, "skipped", json_of_u64(w->skipped));
     json_put(o, "count", count ? count : row_window_is_full(w) ? json_null() : json_of_u64(w->matched));
+    if (json_str(w->call->query, "node"))
+        json_put(o, "node", json_incref(json_object_get(w->call->query, "node")));
     api_reply(w->call, 200, o);
 }
 

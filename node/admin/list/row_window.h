@@ -26,8 +26,7 @@ struct window_column {
     }
 
 struct window_kind {
-    /* The first two columns identify a record, and decide between equal keys. A sort field that is not among
-     * the columns, such as the node, is the same in all records. */
+    /* The first two columns identify a record, and decide between equal keys. */
     const struct window_column *columns;
     json_t *(*row)(const struct api_call *c, const void *record);
 };

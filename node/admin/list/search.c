@@ -14,19 +14,25 @@ static void unicode_open(void)
     unicode = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
 }
 
-/* Returns the character at *at in lower case, and moves *at behind it. */
-static uint32_t folded_take(struct bytes text, uint32_t *at)
+static uint32_t __attribute__((noinline)) unicode_fold(uint32_t c)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
-    uint32_t c = text.p[*at];
-    if (c < 0x80) {
+    pthread_once(&once, unicode_open);
+    return unicode ? towlower_l(towupper_l(c, unicode), unicode) : c;
+}
+
+/* Returns the character at *at in lower case, and moves *at behind it. */
+static inline uint32_t __attribute__((always_inline)) folded_take(struct bytes text, uint32_t *at)
+{
+    const uint32_t first = text.p[*at];
+    if (first < 0x80) {
         ++*at;
-        return c >= 'A' && c <= 'Z' ? c + ('a' - 'A') : c;
+        return first + (first - 'A' <= 'Z' - 'A' ? 'a' - 'A' : 0);
     }
+    uint32_t c = first;
     const uint32_t n = utf8_char(text.p + *at, text.n - *at, &c);
     *at += n ? n : 1;
-    pthread_once(&once, unicode_open);
-    return n && unicode ? towlower_l(towupper_l(c, unicode), unicode) : c;
+    return n ? unicode_fold(c) : c;
 }
 
 bool search_finds(struct bytes part, struct bytes text)
@@ -36,7 +42,9 @@ bool search_finds(struct bytes part, struct bytes text)
         return true;
     const uint32_t first = folded_take(part, &second);
     for (uint32_t at = 0; at < text.n;) {
-        bool is_same = folded_take(text, &at) == first;
+        if (folded_take(text, &at) != first)
+            continue;
+        bool is_same = true;
         uint32_t i = second, j = at;
         while (is_same && i < part.n && j < text.n)
             is_same = folded_take(part, &i) == folded_take(text, &j);

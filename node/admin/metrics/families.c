@@ -11,6 +11,8 @@ const struct family families[] = {
     {"live_connections.count", "covey_live_connections", NULL, 0, "Clients that are connected."},
     {"connections.half_open", "covey_connections_half_open", NULL, 0, "Connections without CONNECT yet."},
     {"sessions.count", "covey_sessions", NULL, 0, "Sessions, also of clients that are away."},
+    {"disconnected_sessions.count", "covey_disconnected_sessions", NULL, 0,
+     "Sessions of clients that are away."},
     {"subscriptions.count", "covey_subscriptions", NULL, 0, "Subscriptions, also of clients that are away."},
     {"topics.count", "covey_topics", NULL, 0, "Filters with subscribers on this node."},
     {"retained.count", "covey_retained_messages", NULL, 0, "Retained messages."},
@@ -38,6 +40,8 @@ const struct family families[] = {
      "Partitions that might not survive the loss of another node."},
     {"replication.unavailable.count", "covey_replication_unavailable", NULL, 0,
      "Partitions without a leader."},
+    {"io.admin_hold_us.max", "covey_admin_hold_max_seconds", NULL, US,
+     "The most processor time that one step of a list or command has taken of a worker."},
     {"io.lag_ms.max", NULL, NULL, 0, NULL}, /* covey_loop_lag_seconds has it of each worker */
 
     /* Packets and messages. */
@@ -63,6 +67,12 @@ const struct family families[] = {
     {"messages.delayed", "covey_messages_delayed_total", NULL, 0, "Messages to $delayed that were taken."},
     {"messages.rewritten", "covey_messages_rewritten_total", NULL, 0, "Messages whose topic was rewritten."},
     {"messages.events", "covey_messages_events_total", NULL, 0, "Messages of $SYS about clients."},
+    {"messages.shared.redelivered", "covey_messages_shared_redelivered_total", NULL, 0,
+     "Jobs of shared subscriptions that were sent to a worker again."},
+    {"messages.shared.timed_out", "covey_messages_shared_timed_out_total", NULL, 0,
+     "Jobs that were taken back from a worker that held them too long."},
+    {"messages.shared.dead_letters", "covey_messages_shared_dead_letters_total", NULL, 0,
+     "Jobs that were published as dead letters."},
     {"messages.dropped", NULL, NULL, 0, NULL},
     {"messages.dropped.*", "covey_messages_dropped_total", "reason", 0,
      "Messages that did not reach somebody, by why."},
@@ -72,6 +82,8 @@ const struct family families[] = {
      "Messages that were not retained because of the limits of retainer."},
     {"messages.delayed.refused", "covey_messages_delayed_refused_total", NULL, 0,
      "Messages to $delayed that were not taken."},
+    {"messages.taken_over", "covey_messages_taken_over_total", NULL, 0,
+     "Delayed messages and requests of rules that this node has taken over from a lost one."},
 
     /* Clients. */
     {"client.connected", "covey_client_connected_total", NULL, 0, "Connections that were accepted."},

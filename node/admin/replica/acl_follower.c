@@ -37,12 +37,12 @@ struct peer_state {
 
 struct acl_follower {
     struct admin_env *env;
-    struct offload *offload;
-    struct peers *peers; /* NULL until the shared entries are in effect */
+    struct peers *peers;
     struct event *tick;
     struct list states;
     const struct peer_state *source; /* the only peer that is asked while it answers; or NULL */
     int64_t version;                 /* the source's version of the text in force */
+    bool is_polling;                 /* the shared entries are, or have been, in effect */
     bool is_new, is_waiting, has_warned;
 };
 
@@ -216,11 +216,11 @@ static void peers_poll(struct acl_follower *f)
 }
 
 /* The source may have restarted, and then counts its versions anew. */
-static void on_linked(void *ctx)
+void acl_follower_on_link(struct acl_follower *f)
 {
-    struct acl_follower *f = ctx;
     f->version = 0;
-    peers_poll(f);
+    if (f->is_polling)
+        peers_poll(f);
 }
 
 /* ---- answering -------------------------------------------------------------------------------------- */
@@ -237,6 +237,10 @@ static void answer_send(int status, json_t *answer, void (*done)(void *arg, stru
 void acl_follower_serve(const struct admin_env *env, const json_t *request,
                         void (*done)(void *arg, struct bytes answer), void *arg)
 {
+    if (!env->api) {
+        answer_send(204, NULL, done, arg);
+        return;
+    }
     if (registry_state(env->conf.registry) != REGISTRY_CURRENT) {
         answer_send(503, NULL, done, arg);
         return;
@@ -252,37 +256,23 @@ void acl_follower_serve(const struct admin_env *env, const json_t *request,
     answer_send(200, answer, done, arg);
 }
 
-/* Every other request gets the empty answer of a node without an API. */
-static void on_request(void *ctx, struct bytes request, void (*done)(void *arg, struct bytes answer),
-                       void *arg)
-{
-    (void)ctx;
-    if (bytes_starts(request, bytes_str("{\"acl\":")))
-        answer_send(204, NULL, done, arg);
-    else
-        done(arg, bytes_str(""));
-}
-
 /* ---- life ------------------------------------------------------------------------------------------- */
 
 static void on_tick(evutil_socket_t fd, short what, void *arg)
 {
     struct acl_follower *f = arg;
     (void)fd, (void)what;
-    if (!f->peers && !acl_has_made(f->env->conf.acl_file))
-        return;
-    if (!f->peers) {
-        f->offload = offload_new(f->env->base);
-        f->peers = peers_new(&(struct peers_conf){f->env, f->offload, on_request, on_linked, f});
-    }
-    peers_poll(f);
+    f->is_polling = f->is_polling || acl_has_made(f->env->conf.acl_file);
+    if (f->is_polling)
+        peers_poll(f);
 }
 
-struct acl_follower *acl_follower_new(struct admin_env *env)
+struct acl_follower *acl_follower_new(struct admin_env *env, struct peers *peers)
 {
     static const struct timeval every = {0, TICK_MS * 1000L};
     struct acl_follower *f = mem_zalloc(sizeof *f);
     f->env = env;
+    f->peers = peers;
     list_init(&f->states);
     if (acl_has_made(env->conf.acl_file))
         record_load(f);
@@ -302,9 +292,6 @@ void acl_follower_free(struct acl_follower *f)
     if (!f)
         return;
     event_free(f->tick);
-    peers_stop(f->peers);
-    offload_free(f->offload);
-    peers_free(f->peers);
     list_each_safe (l, &f->states)
         free(container_of(l, struct peer_state, link));
     free(f);

@@ -19,11 +19,13 @@
 #include <jansson.h>
 
 struct acl_follower;
+struct peers;
 
-/* For a node of a cluster that has no API. */
-struct acl_follower *acl_follower_new(struct admin_env *env);
-void acl_follower_free(struct acl_follower *f); /* NULL is fine */
-/* Answers a follower's request, on a node that has the tables. */
+/* For a node of a cluster that has no HTTP. */
+struct acl_follower *acl_follower_new(struct admin_env *env, struct peers *peers);
+void acl_follower_free(struct acl_follower *f); /* after peers_stop(); NULL is fine */
+void acl_follower_on_link(struct acl_follower *f);
+/* Answers a follower's request. */
 void acl_follower_serve(const struct admin_env *env, const json_t *request,
                         void (*done)(void *arg, struct bytes answer), void *arg);
 

@@ -25,6 +25,7 @@ bool export_secrets_load(struct export_secrets *s, const char *file, struct file
 
 void export_secrets_fini(struct export_secrets *s)
 {
+    text_fini(&s->lacking);
     sodium_memzero(s, sizeof *s);
 }
 
@@ -133,12 +134,35 @@ bool export_secrets_unseal(struct export_secrets *s, struct bytes record, const 
                            struct text *out)
 {
     json_t *o = json_loadb((const char *)record.p, record.n, 0, NULL), *whole = unredact(o, before);
+    const uint32_t lost_before = s->lost;
     json_t *opened = secrets_map(whole, SECRETS_IN_EXPORT, unseal, s);
     /* Without its path, an action would send its messages to the wrong place. */
-    if (path_of(whole) && !path_of(opened))
+    if ((path_of(whole) && !path_of(opened)) || (s->disables && s->lost > lost_before))
         json_put(opened, "enable", json_false());
     record_put(out, opened);
     json_decref(whole);
     json_decref(o);
     return !s->has_wrong_passphrase;
+}
+
+/* ---- reports -------------------------------------------------------------------------------------- */
+
+void export_secrets_report_left_out(const struct export_secrets *s, const char *command, struct text *out)
+{
+    if (s->lost)
+        text_printf(out,
+                    "Left out: %u passwords of connectors and actions. A file with a passphrase takes them "
+                    "along: %s <file> <passphrase file>\n",
+                    s->lost, command);
+}
+
+void export_secrets_report_lacking(const struct export_secrets *s, struct text *out)
+{
+    if (!s->lost)
+        return;
+    text_printf(out,
+                "Lacking: %u passwords of connectors and actions, which are not in the file: enter them "
+                "in the dashboard%s\n",
+                s->lost, s->disables ? ", and switch these on again" : "");
+    text_append(out, bytes_of(s->lacking.p, s->lacking.n));
 }

@@ -23,8 +23,10 @@ struct export_secrets {
     struct secret passphrases; /* n is 0 if no passphrase was given */
     uint8_t salt[crypto_pwhash_SALTBYTES];
     uint8_t keys[SECRET_KEYS_MAX][crypto_secretbox_KEYBYTES];
-    bool has_salt; /* `salt` is set, and `keys` are derived from it */
-    uint32_t lost; /* number of secrets that were left out */
+    bool has_salt;       /* `salt` is set, and `keys` are derived from it */
+    uint32_t lost;       /* number of secrets that were left out */
+    struct text lacking; /* a line for each imported record that lacks one */
+    bool disables;       /* such a record is switched off */
     bool has_wrong_passphrase;
 };
 
@@ -39,5 +41,9 @@ void export_secrets_seal(struct export_secrets *s, struct bytes record, struct t
  * missing. */
 bool export_secrets_unseal(struct export_secrets *s, struct bytes record, const json_t *before,
                            struct text *out);
+
+/* Append what an export has left out, or what an import lacks; nothing if no secret is lost. */
+void export_secrets_report_left_out(const struct export_secrets *s, const char *command, struct text *out);
+void export_secrets_report_lacking(const struct export_secrets *s, struct text *out);
 
 #endif

@@ -25,7 +25,7 @@ static void rules_put(struct text *out, const struct rule_registry *b)
         const struct rule_entry *r = rule_registry_at(b, i);
         uint64_t *v = exposition_row_add(&t, r->id);
         for (size_t k = 0; k < array_len(counters); k++)
-            v[k] = rule_registry_counter(b, r, counters[k]);
+            v[k] = rule_registry_counter_since_start(b, r, counters[k]);
     }
     exposition_table_put(out, &t);
 }

@@ -284,7 +284,8 @@ void rule_registry_config_set(struct rule_registry *b, const struct rule_registr
     rebuild(b);
 }
 
-uint64_t rule_registry_counter(const struct rule_registry *b, const struct rule_entry *r, enum rule_counter t)
+uint64_t rule_registry_counter_since_start(const struct rule_registry *b, const struct rule_entry *r,
+                                           enum rule_counter t)
 {
     if (!r->rule)
         return 0;
@@ -294,10 +295,16 @@ uint64_t rule_registry_counter(const struct rule_registry *b, const struct rule_
                                                                     : 0);
 }
 
+uint64_t rule_registry_counter(const struct rule_registry *b, const struct rule_entry *r, enum rule_counter t)
+{
+    return r->rule ? r->rule->counters->carried[t] + rule_registry_counter_since_start(b, r, t) : 0;
+}
+
 void rule_registry_counters_reset(struct rule_registry *b, const struct rule_entry *r)
 {
     if (r->rule) {
         rule_counters_reset(r->rule);
+        memset(r->rule->counters->carried, 0, sizeof r->rule->counters->carried);
         r->rule->counters->reset_ms = wall_ms();
     }
     action_manager_rule_reset(b->action_manager, r->id);

@@ -85,6 +85,9 @@ const struct rule_entry *rule_registry_find(const struct rule_registry *b, const
 /* Returns a counter of a rule on this node, including the requests that servers have accepted or rejected. */
 uint64_t rule_registry_counter(const struct rule_registry *b, const struct rule_entry *r,
                                enum rule_counter t);
+/* Leaves out the node's earlier runs: Prometheus would misread a count that a crash has set back a little. */
+uint64_t rule_registry_counter_since_start(const struct rule_registry *b, const struct rule_entry *r,
+                                           enum rule_counter t);
 void rule_registry_counters_reset(struct rule_registry *b, const struct rule_entry *r);
 
 /* Return {"TYPE:NAME": record}; each record has its "type". Borrowed until the next change. */

@@ -25,7 +25,7 @@ struct shut_out *shut_out_new(struct admin_env *env, enum device_switch s)
 static bool is_refused(const struct shut_out *o, const struct inspect_session *s)
 {
     for (const struct io_listener_info *l = o->listeners; l < o->listeners + o->listeners_n; l++)
-        if (strcmp(l->name, s->listener) == 0 && !l->has_method)
+        if (strcmp(l->name, inspect_session_listener(s)) == 0 && !l->has_method)
             return s->has_username ? !registry_find(o->registry, REGISTRY_USER, inspect_session_username(s))
                                    : l->is_anonymous_auto;
     return false;

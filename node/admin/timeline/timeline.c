@@ -19,9 +19,10 @@ struct timeline {
     const char *node;
     struct log_sink *log;
     json_t *rows[TIMELINE_KINDS];
-    uint32_t dropped;         /* rows that the file still has */
-    bool is_torn;             /* the file may end within a line */
-    bool is_failing;          /* the log has said so */
+    uint32_t dropped; /* rows that the file still has */
+    bool is_torn;     /* the file may end within a line */
+    bool is_failing;  /* the log has said so */
+    uint64_t crash_end_ms;
     uint64_t failed_login_ms; /* monotonic; 0: there was none */
 };
 
@@ -159,10 +160,16 @@ struct timeline *timeline_new(const char *data_dir, const char *node, const char
     for (int kind = 0; kind < TIMELINE_KINDS; kind++)
         t->rows[kind] = json_array();
     file_load(t);
+    t->crash_end_ms = has_crashed(t) ? wall_ms() : 0;
     timeline_add(t, &(struct timeline_event){.kind = TIMELINE_NODE,
-                                             .event = has_crashed(t) ? "started_after_crash" : "started",
+                                             .event = t->crash_end_ms ? "started_after_crash" : "started",
                                              .subject = version});
     return t;
+}
+
+uint64_t timeline_crash_end_ms(const struct timeline *t)
+{
+    return t ? t->crash_end_ms : 0;
 }
 
 void timeline_free(struct timeline *t)

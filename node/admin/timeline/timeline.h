@@ -38,6 +38,8 @@ struct timeline *timeline_new(const char *data_dir, const char *node, const char
                               struct log_sink *log);
 /* Records the stop. Accepts NULL. */
 void timeline_free(struct timeline *t);
+/* Returns the time of this start (wall clock) if it follows a crash, and else 0. Accepts NULL. */
+uint64_t timeline_crash_end_ms(const struct timeline *t);
 /* Does nothing if t is NULL. */
 void timeline_add(struct timeline *t, const struct timeline_event *e);
 /* The rows of one kind, the oldest first. Borrowed. */

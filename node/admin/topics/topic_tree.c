@@ -172,6 +172,7 @@ struct topic_tree *topic_tree_look(struct admin_env *env)
         t->root = mem_zalloc(sizeof *t->root);
         t->spare = topic_tally_new();
         ptrtab_init(&t->levels, offsetof(struct topic_level, hash), NULL);
+        writer_flush(env->conf.writer);
         t->is_seeding = retained_walk_begin(&t->retained, env->conf.store) == OK;
         t->is_incomplete = !t->is_seeding;
         t->tick = event_new(env->base, -1, EV_PERSIST, on_tick, t);

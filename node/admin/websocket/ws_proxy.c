@@ -114,10 +114,13 @@ static void on_end(struct bufferevent *side, short what, void *arg)
     bufferevent_set_timeouts(rest, NULL, &drain);
 }
 
+/* MQTT's keep-alive ends a silent connection. Setting no timeout would not do: libevent then takes up that of
+ * the HTTP request again after the next read. */
 static void side_start(struct proxied *x, struct bufferevent *side)
 {
+    static const struct timeval year = {(time_t)365 * 24 * 3600, 0};
     bufferevent_setcb(side, on_read, on_written, on_end, x);
-    bufferevent_set_timeouts(side, NULL, NULL);
+    bufferevent_set_timeouts(side, &year, &year);
     bufferevent_enable(side, EV_READ | EV_WRITE);
 }
 

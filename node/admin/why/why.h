@@ -35,5 +35,7 @@ json_t *why_answer(const struct why_query *q, const json_t *parts, const json_t 
 /* The sentence and the findings, put into the answer, in which all else stands already: "verdict", "code",
  * "params", "sentence", "findings". A code and its params say the same as the text, for other languages. */
 void why_judge(json_t *answer);
+/* Returns true if an event of an answer is about a link between nodes. */
+bool why_event_is_of_link(const json_t *event);
 
 #endif

@@ -22,7 +22,7 @@ static int earlier(const void *a, const void *b)
     return strcmp(x ? x : "", y ? y : "");
 }
 
-static bool is_of_link(const json_t *event)
+bool why_event_is_of_link(const json_t *event)
 {
     const char *what = json_str(event, "event");
     return what && (strncmp(what, "link_", 5) == 0 ? strcmp(what, "link_full") != 0
@@ -36,12 +36,12 @@ static json_t *events_join(const json_t *all, uint32_t max)
     json_t **v = mem_alloc((n + 1) * sizeof(json_t *)), *out = json_array();
     for (size_t i = 0; i < n; i++) {
         v[i] = json_array_get(all, i);
-        links += is_of_link(v[i]);
+        links += why_event_is_of_link(v[i]);
     }
     qsort(v, n, sizeof v[0], earlier);
     size_t links_over = why_links_drop(links, over), any_over = over - links_over;
     for (size_t i = 0; i < n; i++) {
-        if (links_over && is_of_link(v[i]))
+        if (links_over && why_event_is_of_link(v[i]))
             links_over--;
         else if (any_over)
             any_over--;

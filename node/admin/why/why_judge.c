@@ -108,7 +108,7 @@ static bool why_is_later(const json_t *a, const json_t *b)
 static void absent(struct why_case *w)
 {
     char at[WHY_TIME_N], reason[WHY_REASON_N];
-    const json_t *e = why_last(w, "connect_refused|disconnected|session_ended", w->id);
+    const json_t *e = why_last(w, "connected|connect_refused|disconnected|session_ended", w->id);
     const json_t *end = why_last(w, "disconnected", w->id);
     if (json_array_size(w->missing)) {
         why_say(
@@ -121,6 +121,11 @@ static void absent(struct why_case *w)
                 WHY_PARAMS("clientid", w->id, "at", json_str(e, "at"), "reason", why_text(e)),
                 "No: %s is not connected; its last attempt to connect was refused at %s: %s.", w->id,
                 why_at(at, e, "at"), why_text(e));
+    } else if (e && strcmp(json_str(e, "event"), "connected") == 0 && why_is_later(e, end)) {
+        why_say(w, "no", "LAST_CONNECTED", WHY_PARAMS("clientid", w->id, "at", json_str(e, "at")),
+                "No: %s is not connected and has no session; it last connected at %s, and the end of that "
+                "connection is not recorded.",
+                w->id, why_at(at, e, "at"));
     } else if (end) {
         why_say(w, "no", "SESSION_ENDED",
                 WHY_PARAMS("clientid", w->id, "at", json_str(end, "at"), "reason", why_ended(reason, w, end)),

@@ -3,6 +3,7 @@
 
 #include "node/admin/command.h"
 #include "node/admin/kit/ask.h"
+#include "node/admin/timeline/timeline.h"
 #include "node/admin/why/why_i.h"
 #include "node/core/node.h"
 #include "node/core/roam/peers.h"
@@ -209,11 +210,11 @@ static json_t *event_rows(struct admin_env *env, struct gather *g)
 
 /* ---- how things stand ----------------------------------------------------------------------------- */
 
-static json_t *sub_row(const struct admin_env *env, const struct inspect_sub *s)
+static json_t *sub_row(const struct inspect_sub *s)
 {
     json_t *o = json_object();
     struct bytes group = inspect_sub_group(s), filter = inspect_sub_filter(s);
-    json_put(o, "node", json_of_str(node_conf(env->conf.node)->name));
+    json_put(o, "node", json_of_bytes(inspect_sub_node(s)));
     json_put(o, "clientid", json_of_bytes(inspect_sub_client_id(s)));
     json_put(o, "filter", json_of_bytes(filter));
     if (s->group_n && topic_group_is_exclusive(group))
@@ -225,12 +226,12 @@ static json_t *sub_row(const struct admin_env *env, const struct inspect_sub *s)
     return o;
 }
 
-static json_t *sub_rows(const struct admin_env *env, const struct inspect_buf *b)
+static json_t *sub_rows(const struct inspect_buf *b)
 {
     json_t *rows = json_array();
     const struct inspect_sub *s;
     for (size_t at = 0; (s = inspect_next(b, &at));)
-        json_push(rows, sub_row(env, s));
+        json_push(rows, sub_row(s));
     return rows;
 }
 
@@ -295,8 +296,10 @@ static void state_put(struct admin_env *env, struct gather *g, json_t *part)
     struct io *io = env->conf.io;
     for (uint32_t i = 0; i < io_workers(io); i++)
         shard_ask(io, i, watch_call, g);
-    if (g->q->topic.n)
+    if (g->q->topic.n) {
+        writer_flush(env->conf.writer);
         shard_ask(io, 0, retained_call, g);
+    }
     if (g->q->client.n) {
         g->subs.n = 0; /* those of the client alone */
         shard_ask(io, node_home(env->conf.node, g->q->client), client_call, g);
@@ -306,12 +309,12 @@ static void state_put(struct admin_env *env, struct gather *g, json_t *part)
     json_put(part, "since_ms", json_of_u64(g->since_ms));
     json_put(part, "client", g->client.is_there ? client_of(env, g) : json_null());
     json_put(part, "topic", g->q->topic.n ? topic_of(g) : json_null());
-    json_put(part, "subscriptions", sub_rows(env, &g->subs));
+    json_put(part, "subscriptions", sub_rows(&g->subs));
 }
 
 json_t *why_part(struct admin_env *env, const struct why_query *q)
 {
-    struct gather g = {.q = q};
+    struct gather g = {.q = q, .since_ms = timeline_crash_end_ms(env->timeline)};
     json_t *part = json_object();
     state_put(env, &g, part);
     json_put(part, "rules", why_rules_part(env, q->topic));

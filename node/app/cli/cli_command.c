@@ -110,6 +110,22 @@ const struct cli_command cli_commands[] = {
      "  covey ctl clients list --sort recv_msg_rate --desc --limit 10\n"
      "  covey ctl clients kick sensor-17",
      0, CLI_WORDS, cli_ctl},
+    {"restore", NULL, "FILE [PASSPHRASE-FILE]", "fill an empty data directory from a backup",
+     "Reads a file of \"covey ctl backup\" or \"covey ctl export\"; - is standard input. The node must be "
+     "stopped, and its data directory must have no store. A damaged or cut file changes nothing. For a "
+     "cluster, "
+     "restore on one node only, start that node, and then start the others with empty data "
+     "directories.\n\nExamples:\n"
+     "  covey restore /var/backups/covey.backup\n"
+     "  zstd -dc covey.backup.zst | covey restore - /etc/covey/passphrase",
+     2, 0, cli_restore},
+    {"verify-backup", NULL, "FILE [PASSPHRASE-FILE]", "check a backup, change nothing",
+     "Reads the whole file, checks each record and the checksum, and says what the file contains; - is "
+     "standard "
+     "input. Needs no node. With a passphrase file, it also checks that this opens the passwords of "
+     "connectors.\n\nExamples:\n"
+     "  covey verify-backup /var/backups/covey.backup",
+     2, 0, cli_verify_backup},
     {"rules", NULL, "eval | functions | call NAME", "try the SQL of rules, without a node",
      "eval       read JSON objects from standard input, one a line, and print what the SQL makes of each\n"
      "functions  list the functions that SQL may use\n"

@@ -60,6 +60,11 @@ int cli_config(const struct cli *cli);
 /* cli_ctl.c */
 int cli_ctl(const struct cli *cli);
 void cli_ctl_fail(const struct config *conf, enum err e); /* says why ctl_call() has failed */
+/* cli_backup.c; passphrase_file may be NULL */
+int cli_backup(const struct config *conf, const char *path, const char *passphrase_file);
+/* cli_restore.c */
+int cli_restore(const struct cli *cli);
+int cli_verify_backup(const struct cli *cli);
 /* cli_passwd.c */
 int cli_passwd(const struct cli *cli);
 /* cli_import.c */

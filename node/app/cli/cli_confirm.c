@@ -18,6 +18,7 @@ struct question {
     const char *path, *field; /* a few values of the field are shown */
     void (*filter_add)(json_t *query, const char *const *words, size_t n);
     const char *effect, *counted;
+    const char *count_field; /* of the first row; NULL: the rows are counted */
 };
 
 static void retained_filter(json_t *query, const char *const *words, size_t n)
@@ -55,19 +56,28 @@ static void switch_filter(json_t *query, const char *const *words, size_t n)
     ctl_parameter_add(query, "shut_out_by", words[2]);
 }
 
+static void group_filter(json_t *query, const char *const *words, size_t n)
+{
+    (void)n;
+    ctl_parameter_add(query, "topic", words[2]);
+}
+
 static const struct question questions[] = {
+    {"shared_groups", "purge", 3, "/shared_groups", "topic", group_filter,
+     "This deletes all jobs of the shared subscription.", "Jobs that wait", "backlog"},
     {"devices", "switch", 4, "/clients", "clientid", switch_filter,
      "This changes which clients all nodes admit, or what clients may do.",
-     "Connected clients that are shut out while it is on"},
+     "Connected clients that are shut out while it is on", NULL},
     {"retainer", "clean", 2, "/mqtt/retainer/messages", "topic", retained_filter,
-     "This deletes retained messages, on all nodes.", "Messages that match"},
+     "This deletes retained messages, on all nodes.", "Messages that match", NULL},
     {"ban", "add", 4, "/clients", "clientid", ban_filter,
-     "This disconnects every client that fits, on all nodes, and keeps it out.",
-     "Connected clients that fit"},
+     "This disconnects every client that fits, on all nodes, and keeps it out.", "Connected clients that fit",
+     NULL},
     {"sessions", "discard", 4, "/clients", "clientid", away_filter,
-     "This deletes sessions with their messages, on all nodes.", "Sessions that are away for so long"},
+     "This deletes sessions with their messages, on all nodes.", "Sessions that are away for so long", NULL},
     {"devices", "del", 3, "/clients", "clientid", user_filter,
-     "This deletes the user and disconnects its clients, on all nodes.", "Connected clients of this user"},
+     "This deletes the user and disconnects its clients, on all nodes.", "Connected clients of this user",
+     NULL},
 };
 
 static bool is_at_terminal(void)
@@ -87,13 +97,16 @@ static void count_print(const struct config *conf, const struct question *q, con
     q->filter_add(query, words, n);
     if (ctl_rows_ask(&answer, conf, query)) {
         const json_t *page = json_array_get(answer.values, 0);
-        const int64_t count = json_int(json_object_get(page, "meta"), "count", 0);
+        const int64_t rows = json_int(json_object_get(page, "meta"), "count", 0);
+        const int64_t count =
+            q->count_field ? json_int(json_array_get(json_object_get(page, "data"), 0), q->count_field, 0)
+                           : rows;
         text_printf(&t, "%s: %lld", q->counted, (long long)count);
         json_array_foreach (json_object_get(page, "data"), i, row) {
             text_add(&t, i ? ", " : " (");
             text_escaped(&t, json_bytes(row, q->field), ",()");
         }
-        text_add(&t, !i ? "" : count > (int64_t)i ? ", ...)" : ")");
+        text_add(&t, !i ? "" : rows > (int64_t)i ? ", ...)" : ")");
         json_array_foreach (answer.missing, i, row)
             text_printf(&t, "; %s did not answer", json_string_value(row));
         fprintf(stderr, "%.*s.\n", (int)t.n, t.p);

@@ -138,6 +138,9 @@ static enum err misuse_send(const struct config *conf, const char *const *words,
 static int words_run(const struct config *conf, const char *const *words, size_t n)
 {
     int status = 1;
+    if (strcmp(words[0], "backup") == 0 && !command_is_misused(words, (uint32_t)n) &&
+        !command_asks_for_help(words, (uint32_t)n))
+        return cli_backup(conf, words[1], n > 2 ? words[2] : NULL);
     if (cli_listing_run(conf, words, n, &status))
         return status;
     if (!cli_confirm(conf, words, &n) || !join_confirm(conf, words, n))

@@ -4,6 +4,7 @@
 #include "proto/base/check.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <stdbool.h>
 #include <stdlib.h>
@@ -165,7 +166,7 @@ static size_t request_put(char *buf, const char *const *words, size_t n)
     return o;
 }
 
-static enum err call_on(int fd, const char *const *words, size_t n, int timeout_ms, struct answer *a)
+static enum err words_send(int fd, const char *const *words, size_t n, int timeout_ms)
 {
     char *buf = malloc(CTL_REQUEST_BYTES_MAX);
     if (!buf)
@@ -173,7 +174,30 @@ static enum err call_on(int fd, const char *const *words, size_t n, int timeout_
     size_t len = request_put(buf, words, n);
     enum err e = len ? request_send(fd, buf, len, timeout_ms) : ERR_INVALID;
     free(buf);
+    return e;
+}
+
+static enum err call_on(int fd, const char *const *words, size_t n, int timeout_ms, struct answer *a)
+{
+    enum err e = words_send(fd, words, n, timeout_ms);
     return e ? e : answer_read(fd, a, timeout_ms);
+}
+
+enum err ctl_open(const char *socket_path, const char *const *words, size_t n, int timeout_ms, FILE **answer)
+{
+    const struct timeval silence = {.tv_sec = timeout_ms / 1000};
+    int fd;
+    enum err e = socket_open(socket_path, &fd);
+    if (e)
+        return e;
+    e = words_send(fd, words, n, timeout_ms);
+    if (!e && (fcntl(fd, F_SETFL, 0) != 0 ||
+               setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &silence, sizeof silence) != 0 ||
+               !(*answer = fdopen(fd, "r"))))
+        e = ERR_IO;
+    if (e)
+        close(fd);
+    return e;
 }
 
 enum err ctl_call(const char *socket_path, const char *const *words, size_t n, int timeout_ms, FILE *out,

@@ -24,6 +24,10 @@ enum { CTL_REQUEST_BYTES_MAX = 64 * 1024 };
 MUST_USE enum err ctl_call(const char *socket_path, const char *const *words, size_t n, int timeout_ms,
                            FILE *out, int *status);
 
+/* Sends the words, and leaves the whole response for the caller to read and close. Errors as ctl_call(). */
+MUST_USE enum err ctl_open(const char *socket_path, const char *const *words, size_t n, int timeout_ms,
+                           FILE **answer);
+
 /* OK when the node answers a ping. *pid is the process that does (0 when it cannot be told); may be NULL. */
 MUST_USE enum err ctl_ping(const char *socket_path, int timeout_ms, pid_t *pid);
 

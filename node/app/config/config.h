@@ -61,6 +61,7 @@ struct config_node {
     const char *name;
     const char *data_dir; /* absolute; may not exist yet */
     uint64_t workers;     /* 1.. */
+    uint64_t gather_interval_us;
     const char *ctl_socket;
     const char *pid_file;
     uint64_t shutdown_timeout_ms;
@@ -90,6 +91,9 @@ struct config_mqtt {
     uint64_t max_session_expiry_interval_ms; /* of all sessions */
     uint64_t max_mqueue_len;
     uint64_t max_mqueue_bytes;
+    uint64_t max_backlog_len;
+    uint64_t max_backlog_bytes;
+    uint64_t backlog_alarm_age_ms;
     uint64_t max_bridge_mqueue_len;
     uint64_t max_bridge_mqueue_bytes;
     bool mqueue_store_qos0;
@@ -209,6 +213,8 @@ struct config_storage {
     uint64_t map_size; /* 0: the store's own default */
     uint64_t commit_ops;
     uint64_t commit_interval_us;
+    uint64_t commit_spacing_us;
+    uint64_t flush_interval_ms;
 };
 
 struct config_log {
@@ -261,6 +267,7 @@ struct config_cluster {
     uint64_t subscribe_barrier_timeout_ms;
     uint64_t claim_timeout_ms;
     uint64_t forward_timeout_ms;
+    uint64_t takeover_delay_ms;
     uint64_t drain_rate; /* clients a second */
     uint64_t expect;     /* 0: auto */
     const char *zone;
@@ -354,6 +361,9 @@ struct config {
     const char *rules;                          /* JSON, checked, see node/admin/rules/rule_registry.h */
     const char *connectors, *actions, *sources; /* the same */
     bool rules_link_local;
+    const char *shared_groups;           /* JSON, checked */
+    const struct group_settings *groups; /* made of shared_groups */
+    uint32_t groups_n;
     const char *bridges;                        /* JSON, checked, see node/bridge/conf.h */
     const char *plugins_dir, *plugins, *exhook; /* JSON, checked, see node/plugins/supervisor/conf.h */
     const char *auto_subscribe_topics;          /* checked */

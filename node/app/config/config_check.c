@@ -277,7 +277,7 @@ static void listener_check(struct config_build *b, size_t at)
             b, CONFIG_WARNING, bind,
             "can be reached from other machines, and no authentication is configured: clients are refused; "
             "set authentication.password_file, see \"covey passwd --help\"");
-    if (!l->is_loopback && l->allow_anonymous)
+    if (!l->is_loopback && l->allow_anonymous && !(has_ssl && l->ssl.fail_if_no_peer_cert))
         config_build_note(b, CONFIG_WARNING, config_build_listener_item(b, at, "allow_anonymous"),
                           "anybody who can reach the listener may publish and subscribe");
 }

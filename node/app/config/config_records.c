@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/config/config_records.h"
 
+#include "node/app/config/config_groups.h"
 #include "node/bridge/conf.h"
 #include "node/plugins/supervisor/conf.h"
 #include "node/rules/connectors/keys.h"
@@ -12,7 +13,8 @@
 /* A key of the configuration that holds records. */
 static const struct family {
     const char *path;
-    bool is_plugin, is_bridge;
+    struct schema (*schema)(void); /* NULL: `record` or `plugin` names it */
+    bool is_plugin;
     enum record_kind record;
     enum plugin_kind plugin;
 } families[] = {
@@ -20,7 +22,8 @@ static const struct family {
     {"rule_engine.connectors", .record = RECORD_CONNECTOR},
     {"rule_engine.actions", .record = RECORD_ACTION},
     {"rule_engine.sources", .record = RECORD_SOURCE},
-    {"bridges", .is_bridge = true},
+    {"bridges", .schema = bridge_schema},
+    {"shared_groups", .schema = config_group_schema},
     {"plugins.exhook", .is_plugin = true, .plugin = PLUGIN_EXHOOK},
     {"plugins.mosquitto", .is_plugin = true, .plugin = PLUGIN_MOSQUITTO},
 };
@@ -32,8 +35,8 @@ static bool has_types(const struct family *f)
 
 static struct schema schema_of(const struct family *f, const char *type)
 {
-    if (f->is_bridge)
-        return bridge_schema();
+    if (f->schema)
+        return f->schema();
     return f->is_plugin ? plugin_schema(f->plugin) : record_schema(f->record, type);
 }
 

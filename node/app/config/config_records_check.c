@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/rules/records.h"
 #include "node/app/config/config_build.h"
+#include "node/app/config/config_groups.h"
 #include "node/app/config/config_records.h"
 #include "node/bridge/conf.h"
 #include "node/plugins/supervisor/conf.h"
@@ -66,6 +67,7 @@ void config_records_check(struct config_build *b)
     records_validate(RECORD_ACTION, conf->actions, conf->connectors, report_for(&c, "rule_engine.actions"));
     records_validate(RECORD_SOURCE, conf->sources, conf->connectors, report_for(&c, "rule_engine.sources"));
     bridge_confs_validate(conf->bridges, report_for(&c, "bridges"));
+    config_groups_read(b->conf, report_for(&c, "shared_groups"));
     plugins_check(&c);
     if (c.warnings > WARNINGS_MAX)
         config_report_add(b->report, CONFIG_WARNING, "", "", "%zu more warnings are not shown",

@@ -60,6 +60,15 @@ static struct overload_limits overload_limits_of(const struct config *conf)
         .cooldown_ms = conf->overload.cooldown_ms};
 }
 
+static struct backlog_settings backlog_settings_of(const struct config *conf)
+{
+    return (struct backlog_settings){.len_max = limit32(conf->mqtt.max_backlog_len),
+                                     .bytes_max = limit64(conf->mqtt.max_backlog_bytes),
+                                     .alarm_ms = limit64(conf->mqtt.backlog_alarm_age_ms),
+                                     .groups = conf->groups,
+                                     .groups_n = conf->groups_n};
+}
+
 struct settings settings_of(const struct config *conf)
 {
     const struct config_mqtt *m = &conf->mqtt;
@@ -90,6 +99,7 @@ struct settings settings_of(const struct config *conf)
         .session_expiry_max_s = seconds(m->max_session_expiry_interval_ms),
         .queue_len_max = limit32(m->max_mqueue_len),
         .queue_bytes_max = limit64(m->max_mqueue_bytes),
+        .backlogs = backlog_settings_of(conf),
         .bridge_queue_len_max = limit32(m->max_bridge_mqueue_len),
         .bridge_queue_bytes_max = limit64(m->max_bridge_mqueue_bytes),
         .subscriptions_max = limit32(m->max_subscriptions),

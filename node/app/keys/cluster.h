@@ -9,7 +9,7 @@
 #define CLUSTER_KEYS                                                                                         \
     KEY("storage.sync", ENUM, 0, storage.sync, "always", 0, 0, syncs,                                        \
         "when the disk must keep what was written: before Covey acknowledges it (always), every storage.sync_interval (interval), or when the system likes (off)", \
-        "Use interval on a slow disk when a power cut may cost the last moments. The end of the process costs nothing in any mode; with off a power cut may cost the whole store.", \
+        "Use interval on a slow disk when a power cut may cost the last moments. The end of the process costs nothing that was acknowledged in any mode; with off a power cut may cost the whole store.", \
         "interval"),                                                                                         \
     KEY("storage.sync_interval", DURATION, 0, storage.sync_interval_ms, "1s", 1, MS_H, NULL,                 \
         "with storage.sync: interval, the most that a power cut may cost",                                   \
@@ -24,6 +24,12 @@
     KEY("storage.commit_interval", DURATION, MICROS, storage.commit_interval_us, "2ms", 0, 1000000, NULL,    \
         "how long operations gather before a commit starts, while others are on their way",                  \
         "Lower it for faster acknowledgements, raise it for fewer writes.", "5ms"),                          \
+    KEY("storage.commit_spacing", DURATION, MICROS, storage.commit_spacing_us, "8ms", 0, 1000000, NULL,      \
+        "time between two commits under steady load; a node with little to store commits at once",           \
+        "Set it to 0 for the fastest acknowledgements under load. Raise it for fewer writes.", "20ms"),      \
+    KEY("storage.flush_interval", DURATION, 0, storage.flush_interval_ms, "30s", 0, MS_H, NULL,              \
+        "longest time for which changes that nobody waits for stay in memory, such as retained messages with QoS 0; a crash loses them", \
+        "Raise it to spare flash memory. With 0, Covey writes every change at once.", "5m"),                 \
     KEY("cluster.enable", BOOL, AUTO, cluster.enable, "auto", 0, 0, NULL,                                    \
         "form a cluster with other nodes; auto: if there are seeds, a DNS name or cluster.bind",             \
         "Set it to true on the first node when it knows no other yet.", "true"),                             \
@@ -130,6 +136,9 @@
     KEY("cluster.forward_timeout", DURATION, 0, cluster.forward_timeout_ms, "5s", 100, 10 * 60 * MS_S, NULL, \
         "how long PUBACK and PUBREC wait for the nodes of the subscribers",                                  \
         "Keep it below the time after which your publishers give up.", "2s"),                                \
+    KEY("cluster.takeover_delay", DURATION, 0, cluster.takeover_delay_ms, "1m", MS_S, 7 * 24 * 3600 * MS_S, NULL, \
+        "how long a node is away before others go on with its delayed messages and requests of rules",       \
+        "Keep it above the time that a restart takes: requests may be sent twice otherwise.", "10m"),        \
     KEY("cluster.drain_rate", RATE, 0, cluster.drain_rate, "100/s", 1, 1000000, NULL,                        \
         "clients that covey ctl cluster drain moves away in a second",                                       \
         "Raise it to be done sooner: N clients take N / this seconds.", "1000/s")

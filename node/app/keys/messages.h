@@ -41,6 +41,10 @@
         "bridges to other brokers by their names, see docs/guide/bridges.md; empty: none",                   \
         "Name another broker here to share topics with it.",                                                 \
         "{office: {server: \"192.0.2.20:1883\", out: [\"plant/#\"], in: [\"cmd/#\"]}}"),                     \
+    KEY("shared_groups", STRING, RELOAD | TREE, shared_groups, "", 0, MB, NULL,                              \
+        "settings of shared subscriptions by their share names, see docs/guide/work-queues.md; empty: none", \
+        "Name a group here when its workers may hang, or its jobs may fail.",                                \
+        "{jobs: {ack_timeout: 30s, max_attempts: 5, dead_letter_topic: dead}}"),                             \
     KEY("rule_engine.rules", STRING, RELOAD | TREE, rules, "", 0, MB, NULL,                                  \
         "rules by their ids, each with sql and actions, see docs/guide/rules.md; empty: none",                     \
         "Use it to make other messages of messages, or to send them to servers.",                            \

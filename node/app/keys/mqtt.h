@@ -82,6 +82,17 @@
     KEY("mqtt.max_mqueue_bytes", SIZE, RELOAD | INF | ZERO_INF, mqtt.max_mqueue_bytes, "64MB", 1, TB, NULL,  \
         "bytes of messages that may wait for one client; Covey drops new ones while there are so many",      \
         "Raise it together with mqtt.max_mqueue_len when messages are large.", "256MB"),                     \
+    KEY("mqtt.max_backlog_len", INT, RELOAD | INF | ZERO_INF, mqtt.max_backlog_len, "1000000", 1,            \
+        1000000000, NULL,                                                                                    \
+        "jobs that may wait for one shared subscription; Covey refuses new ones while there are so many",    \
+        "Raise it when workers may be away for longer.", "10000000"),                                        \
+    KEY("mqtt.max_backlog_bytes", SIZE, RELOAD | INF | ZERO_INF, mqtt.max_backlog_bytes, "256MB", 1, TB,     \
+        NULL,                                                                                                \
+        "bytes of jobs that may wait for one shared subscription; Covey refuses new ones while there are so many", \
+        "Raise it together with mqtt.max_backlog_len.", "2GB"),                                              \
+    KEY("mqtt.backlog_alarm_age", DURATION, RELOAD | SECONDS | INF, mqtt.backlog_alarm_age_ms, "10m", MS_S, \
+        MS_MAX, NULL, "the age of a shared subscription's oldest job at which an alarm begins",                \
+        "Lower it when jobs are urgent.", "1m"),                                                             \
     KEY("mqtt.max_bridge_mqueue_len", INT, RELOAD | INF | ZERO_INF, mqtt.max_bridge_mqueue_len, "1000000",   \
         1, 1000000000, NULL,                                                                                 \
         "messages that may wait for one bridge; Covey drops new ones while there are so many",               \

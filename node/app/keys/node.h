@@ -17,6 +17,9 @@
     KEY("node.workers", INT, AUTO, node.workers, "auto", 0, 64, NULL,                                        \
         "threads that serve clients; auto or 0 is one for each processor that the node may use",             \
         "Lower it when other programs need the processors.", "4"),                                           \
+    KEY("node.gather_interval", DURATION, MICROS, node.gather_interval_us, "200us", 0, 10000, NULL,          \
+        "a busy worker reads its connections once in this time, which saves processor time; a worker with little to do answers at once", \
+        "Set it to 0 for the lowest latency under load. Raise it to save more processor time.", "500us"),    \
     KEY("node.ctl_socket", PATH, AUTO, node.ctl_socket, "auto", 0, 0, NULL,                                  \
         "Unix socket through which covey ctl reaches the node; auto is ctl.sock in node.data_dir",           \
         "Change it when the path of the data folder is too long for a socket: 107 bytes are possible.",      \

@@ -117,14 +117,20 @@ static struct bytes store_key(uint8_t out[KEY_N], const struct rpc_ban *b)
     return bytes_of(out, KEY_N);
 }
 
-/* What was decided must hold in the end: a failed commit is tried again. */
-static void store_put(struct shard *sh, const struct rpc_ban *b)
+void ban_store(struct store_batch *batch, const struct rpc_ban *b)
 {
     uint8_t key[KEY_N];
     struct rpc_buf buf = {0};
     rpc_bans_put(&buf, &(struct rpc_bans){.items = (struct rpc_ban *)(uintptr_t)b, .n = 1});
-    persist_put(sh, STORE_BANS, store_key(key, b), rpc_buf_bytes(&buf));
+    store_batch_put(batch, STORE_BANS, store_key(key, b), rpc_buf_bytes(&buf));
     rpc_buf_fini(&buf);
+}
+
+/* What was decided must hold in the end: a failed commit is tried again. */
+static void store_put(struct shard *sh, const struct rpc_ban *b)
+{
+    ban_store(&sh->persist.ops, b);
+    ban_store(&sh->persist.keep, b);
 }
 
 static void store_del(void *ctx, const struct rpc_ban *b)

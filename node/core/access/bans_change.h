@@ -17,6 +17,7 @@ struct conn;
 struct connect;
 struct node;
 struct shard;
+struct store_batch;
 
 /* A CONNECT: RC_BANNED and logged, or not. Before any work of authentication, and again when that has given
  * the client another user name. */
@@ -66,6 +67,8 @@ void bans_on_stranger(struct shard *sh, void *unused);
 void bans_let_go(struct shard *sh, void *unused);
 void bans_leave_out(struct shard *sh, void *unused); /* drops those that are here, and says which */
 
+/* Puts the record of a ban into a batch. */
+void ban_store(struct store_batch *batch, const struct rpc_ban *b);
 /* Reads the store into all shards. Before they start. */
 MUST_USE enum err bans_load(struct node *n);
 

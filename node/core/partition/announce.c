@@ -166,10 +166,14 @@ void announcer_on_stored(struct partition *p)
     barriers_release(p);
 }
 
-void announcer_on_link(struct partition *p, uint32_t peer)
+void announcer_on_break(struct partition *p, uint32_t peer)
 {
     p->announcer.of[peer].state = WANTS_SNAPSHOT;
-    p->announcer.wants_snapshot |= is_linked(p, peer);
+}
+
+void announcer_on_link(struct partition *p, uint32_t peer)
+{
+    p->announcer.wants_snapshot |= is_linked(p, peer) && p->announcer.of[peer].state == WANTS_SNAPSHOT;
     barriers_release(p);
 }
 

@@ -22,6 +22,7 @@ enum {
     PARTITION_MESSAGE_BYTES_MAX = 15 << 20, /* larger ones fit into no entry of the log, and are refused */
     /* New partitions wait so long for a member that is away. It may be restarting with sessions to import. */
     PARTITIONS_RESTART_MS = 60000,
+    LINK_RESUME_MS = 3000, /* tunnels and streams outlive a link that is down for a shorter time */
 };
 
 /* One leadership of one partition. */
@@ -45,6 +46,8 @@ struct partition_conf {
     uint8_t key[16]; /* of the hash that names a client id's partition; the same on all nodes */
 
     uint32_t barrier_ms, claim_ms, forward_ms; /* as in struct mesh_conf */
+    uint64_t takeover_ms;                      /* see mirror/takeover.h */
+    uint32_t gather_ms;                        /* see gather.h */
     bool takes_clean; /* clean sessions are replicated too, so that tests can send every client through a
                          tunnel */
     const struct replicator *replicator;
@@ -72,7 +75,7 @@ struct peer_link {
     uint32_t peer; /* its number, see roam/peers.h */
     enum peer_link_state state;
     uint64_t member;
-    uint64_t generation; /* grows with each change of the state */
+    uint64_t generation; /* grows when frames may be lost; both nodes learn of that */
     bool is_forgotten;   /* the member will never come back */
 };
 

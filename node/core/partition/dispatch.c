@@ -4,6 +4,13 @@
 
 #include <stdlib.h>
 
+#include "node/core/backlog/groups.h"
+#include "node/core/backlog/lease.h"
+#include "node/core/backlog/member.h"
+#include "node/core/mirror/copies.h"
+#include "node/core/mirror/interim.h"
+#include "node/core/mirror/mirror.h"
+#include "node/core/mirror/takeover.h"
 #include "node/core/partition/announce.h"
 #include "node/core/partition/clock.h"
 #include "node/core/partition/edge.h"
@@ -11,6 +18,8 @@
 #include "node/core/partition/import_in.h"
 #include "node/core/partition/import_out.h"
 #include "node/core/partition/partition.h"
+#include "node/core/partition/receipts.h"
+#include "node/core/partition/repeats.h"
 #include "node/core/partition/stream_in.h"
 #include "node/core/partition/stream_out.h"
 #include "node/core/partition/tunnel.h"
@@ -30,7 +39,6 @@ void partitions_init(struct shard *sh)
         .peer = LINK_SELF, .state = PEER_LINK_UP, .member = partition_member(&sh->node->conf.id)};
     source_init_local(&all->local, sh);
     all->awaits_routes = all->holds_tunnels = true;
-    list_init(&all->frames);
     list_init(&all->inlets_due);
     list_init(&all->edges_waiting);
     list_init(&all->listeners);
@@ -39,7 +47,9 @@ void partitions_init(struct shard *sh)
     endpoints_init(&all->edges);
     endpoints_init(&all->tunnels);
     list_init(&all->flushes);
+    list_init(&all->interims);
     importer_init(sh);
+    mirror_init(sh);
 }
 
 enum err partitions_load(struct shard *sh)
@@ -60,6 +70,8 @@ void partitions_fini(struct shard *sh)
         partition_free(p);
     edges_fini(sh);
     importer_fini(sh);
+    mirror_fini(sh);
+    interims_fini(sh);
     flushes_drop(sh, LINKS);
     source_fini(&all->local);
     stream_marks_fini(sh, &all->marks);
@@ -94,6 +106,8 @@ void partitions_tick(struct shard *sh)
     routes_await(sh);
     edges_tick(sh);
     importer_tick(sh);
+    mirror_tick(sh);
+    interims_tick(sh);
     flushes_tick(sh);
     source_tick(&sh->partitions->local);
     each_led (p, sh) {
@@ -101,6 +115,9 @@ void partitions_tick(struct shard *sh)
         tunnels_on_room(p);
         announcer_tick(p);
         imports_tick_first(p);
+        takeover_tick(p);
+        receipts_tick(p);
+        repeats_tick(p);
     }
 }
 
@@ -111,7 +128,16 @@ void partitions_end_turn(struct shard *sh)
     if (!list_is_empty(&sh->dirty))
         return;
     inlets_answer(sh);
+    mirror_end_turn(sh);
     frames_post(sh);
+}
+
+uint64_t partitions_due_ms(const struct shard *sh)
+{
+    uint64_t due_ms = UINT64_MAX;
+    each_led (p, sh)
+        due_ms = p->look_ms && p->look_ms < due_ms && !p->persist.in_flight ? p->look_ms : due_ms;
+    return due_ms;
 }
 
 static void member_forget(struct shard *sh, uint64_t member)
@@ -131,26 +157,46 @@ static void member_remember(struct partitions *all, uint64_t member)
             all->forgotten[i] = all->forgotten[--all->forgotten_n];
 }
 
+/* Frames may be lost, so tunnels and streams have to be opened anew. */
+static void endpoints_break(struct shard *sh, uint32_t peer)
+{
+    tunnels_on_break(sh, peer);
+    inlets_on_break(sh, peer);
+    edges_on_break(sh, peer);
+    source_on_break(&sh->partitions->local, peer);
+    if (sh->groups)
+        groups_on_break(sh, peer);
+    importer_on_break(sh, peer);
+    mirror_on_break(sh, peer);
+    flushes_drop(sh, peer);
+    each_led (p, sh) {
+        source_on_break(&p->source, peer);
+        announcer_on_break(p, peer);
+        imports_on_break(p);
+    }
+}
+
 void partitions_on_link(struct shard *sh, void *link)
 {
-    const uint32_t peer = ((struct peer_link *)link)->peer;
-    sh->partitions->links[peer].state = PEER_LINK_DOWN;
-    frames_post(sh); /* with the old generation */
-    sh->partitions->links[peer] = *(struct peer_link *)link;
+    const struct peer_link now = *(struct peer_link *)link;
+    struct partitions *all = sh->partitions;
+    const uint32_t peer = now.peer;
+    const struct peer_link before = all->links[peer];
     free(link);
-    member_remember(sh->partitions, sh->partitions->links[peer].member);
-    if (sh->partitions->links[peer].is_forgotten)
-        member_forget(sh, sh->partitions->links[peer].member);
-    tunnels_on_link(sh, peer);
-    inlets_on_link(sh, peer);
-    importer_on_link(sh, peer);
-    flushes_drop(sh, peer);
-    edges_on_link(sh, peer);
-    source_on_link(&sh->partitions->local, peer);
+    frames_post(sh); /* with the old generation */
+    all->links[peer] = now;
+    if (before.state == PEER_LINK_UP)
+        all->linked_ms[peer] = sh->now_ms;
+    member_remember(all, now.member);
+    if (now.is_forgotten)
+        member_forget(sh, now.member);
+    if (now.generation != before.generation)
+        endpoints_break(sh, peer);
+    edges_try(sh);
+    source_pump(&all->local);
     each_led (p, sh) {
-        source_on_link(&p->source, peer);
+        source_pump(&p->source);
         announcer_on_link(p, peer);
-        imports_on_link(p);
     }
 }
 
@@ -168,7 +214,10 @@ static void on_leader(struct shard *sh, const struct leader *leader)
     sh->partitions->leaders[partition] = *leader;
     routes_await(sh);
     importer_on_leader(sh, partition);
+    mirror_on_leader(sh, partition);
     edges_on_leader(sh, partition);
+    if (sh->groups)
+        members_on_leader(sh, partition);
     source_on_leader(&sh->partitions->local, partition);
     each_led (p, sh)
         source_on_leader(&p->source, partition);
@@ -218,10 +267,14 @@ void partitions_on_frame(struct shard *sh, struct shard_frame *frame)
         [MESSAGE_LEADER_RESET] = edge_on_message, [MESSAGE_IMPORT] = imports_on_piece,
         [MESSAGE_IMPORTS_DONE] = imports_on_done, [MESSAGE_IMPORTED] = importer_on_answer,
         [MESSAGE_FLUSH] = flush_on_ask,           [MESSAGE_FLUSHED] = importer_on_flushed,
+        [MESSAGE_MIRROR] = copies_on_piece,       [MESSAGE_MIRRORED] = mirror_on_answer,
+        [MESSAGE_RELEASE] = interim_on_release,   [MESSAGE_JOIN] = consumer_on_message,
+        [MESSAGE_JOB_DONE] = consumer_on_message, [MESSAGE_LEAVE] = consumer_on_message,
+        [MESSAGE_JOB] = member_on_message,        [MESSAGE_BACKLOG_RESET] = member_on_message,
     };
     struct shard_message m = {.peer = (uint8_t)frame->peer, .from = frame->from};
-    for (struct cursor c = cursor_of(bytes_of(frame->body, frame->n));
-         sh->partitions && message_take(&c, &m);)
-        handlers[m.kind](sh, &m);
+    for (struct cursor c = cursor_of(bytes_of(frame->body, frame->n)); message_take(&c, &m);)
+        if (sh->partitions || (m.kind >= MESSAGE_JOIN && m.peer == LINK_SELF))
+            handlers[m.kind](sh, &m);
     free(frame);
 }

@@ -20,6 +20,8 @@ void partitions_on_link(struct shard *sh, void *link);
 void partitions_on_frame(struct shard *sh, struct shard_frame *frame);
 /* Nothing is dirty: submits batches and mails frames. May make connections dirty; then it is called again. */
 void partitions_end_turn(struct shard *sh);
+/* When a turn has to end again at the latest; UINT64_MAX: the next tick is soon enough. */
+uint64_t partitions_due_ms(const struct shard *sh);
 /* By MAIL_CALL, with a struct partition_outage that is freed. */
 void partitions_on_outage(struct shard *sh, void *outage);
 

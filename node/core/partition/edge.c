@@ -122,7 +122,8 @@ static void tunnel_lose(struct edge *e, bool is_unused)
     } else if (e->conn) {
         for (; e->pings; e->pings--)
             conn_pingresp(e->conn);
-        e->deadline_ms = e->deadline_ms ? e->deadline_ms : e->shard->now_ms + TUNNEL_GRACE_MS;
+        if (!e->deadline_ms)
+            e->deadline_ms = tunnel_grace_end(e->shard->partitions, e->end.peer, e->shard->now_ms);
         edge_pace(e);
     }
 }
@@ -276,7 +277,7 @@ void edge_on_message(struct shard *sh, const struct shard_message *m)
 
 /* ---- all edges of a shard ---- */
 
-static void tunnels_try(struct shard *sh)
+void edges_try(struct shard *sh)
 {
     list_each (l, &sh->partitions->edges_waiting)
         tunnel_try(container_of(l, struct edge, wait_link));
@@ -289,17 +290,16 @@ void edges_on_leader(struct shard *sh, uint32_t partition)
         if (e->partition == partition)
             tunnel_lose(e, false);
     }
-    tunnels_try(sh);
+    edges_try(sh);
 }
 
-void edges_on_link(struct shard *sh, uint32_t peer)
+void edges_on_break(struct shard *sh, uint32_t peer)
 {
     list_each_safe (l, &sh->partitions->edges.all) {
         struct edge *e = container_of(l, struct edge, end.link);
         if (e->end.peer == peer)
             tunnel_lose(e, false);
     }
-    tunnels_try(sh);
 }
 
 static void on_deadline(struct edge *e)
@@ -328,7 +328,7 @@ void edges_tick(struct shard *sh)
         else if (e->deadline_ms && sh->now_ms >= e->deadline_ms && sh->now_ms >= sh->patience_ms)
             on_deadline(e);
     }
-    tunnels_try(sh);
+    edges_try(sh);
 }
 
 void edges_fini(struct shard *sh)

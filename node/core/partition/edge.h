@@ -30,7 +30,9 @@ void edge_on_end(struct conn *c, enum conn_end end);
 void edge_on_message(struct shard *sh, const struct shard_message *m);
 
 void edges_on_leader(struct shard *sh, uint32_t partition);
-void edges_on_link(struct shard *sh, uint32_t peer);
+void edges_on_break(struct shard *sh, uint32_t peer);
+/* Opens the tunnels that can be opened now. */
+void edges_try(struct shard *sh);
 void edges_tick(struct shard *sh);
 /* All connections have ended. */
 void edges_fini(struct shard *sh);

@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "node/core/backlog/backlog.h"
+#include "node/core/backlog/member.h"
 #include "node/core/access/owner.h"
 #include "node/core/deliver.h"
 #include "node/core/partition/import_piece.h"
@@ -77,6 +79,8 @@ static void session_make(struct intake *t)
 {
     struct shard *sh = t->partition->shard;
     struct session *s = t->session = session_new_in(sh, t->partition, t->record.client_id, 0);
+    if (s->is_backlog)
+        backlog_on_session(s);
     session_restore(s, &t->record);
     s->since_ms = t->record.offline_since_ms ? t->record.offline_since_ms : sh->wall_ms;
     s->q = sendq_new(t->piece->low);
@@ -126,6 +130,8 @@ static void subscriptions_take(struct intake *t)
         struct subscription *sub = session_sub_of(t->session, &f);
         if (!sub || sub->qos < r.qos) {
             sub = sub ? sub : session_sub_add(t->session, &f);
+            if (sub && t->session->conn && f.group.n)
+                member_begin(sub);
             subscription_restore(sub, &r);
             persist_sub(sub);
         }
@@ -288,14 +294,13 @@ enum err imports_load(struct partition *p, struct store_reader *reader)
     struct bytes value;
     enum err e = store_get(reader, STORE_META, imported_key(), &value);
     p->imports.is_first = e == ERR_NOTFOUND;
-    p->imports.since_ms = p->shard->now_ms;
     return e == ERR_NOTFOUND ? OK : e;
 }
 
 void imports_tick_first(struct partition *p)
 {
     if (!p->imports.is_first ||
-        !links_have_all(p->shard, p->imports.done, p->imports.since_ms + PARTITIONS_RESTART_MS))
+        !links_have_all(p->shard, p->imports.done, p->opened_ms + PARTITIONS_RESTART_MS))
         return;
     p->imports.is_first = false;
     store_batch_put(&p->persist.ops, STORE_META, imported_key(), bytes_str(""));
@@ -325,7 +330,7 @@ void imports_on_done(struct shard *sh, const struct shard_message *m)
 }
 
 /* Marks are read from the committed rows, and a piece may come again now. */
-void imports_on_link(struct partition *p)
+void imports_on_break(struct partition *p)
 {
     p->imports.fence = p->imports.batch;
 }

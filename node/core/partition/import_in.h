@@ -25,6 +25,6 @@ void imports_forget(struct partition *p, uint64_t member);
 void imports_on_done(struct shard *sh, const struct shard_message *m);
 /* Opens a new partition for clients when its imports are through. */
 void imports_tick_first(struct partition *p);
-void imports_on_link(struct partition *p);
+void imports_on_break(struct partition *p);
 
 #endif

@@ -348,7 +348,7 @@ void importer_on_leader(struct shard *sh, uint32_t partition)
     set_pump(sh, partition);
 }
 
-void importer_on_link(struct shard *sh, uint32_t peer)
+void importer_on_break(struct shard *sh, uint32_t peer)
 {
     list_each_safe (l, &sh->partitions->importer->pieces.all) {
         struct import *im = container_of(l, struct import, end.link);

@@ -23,7 +23,7 @@ void importer_fini(struct shard *sh);
 bool importer_holds_back(struct shard *sh, struct bytes client_id);
 
 void importer_on_leader(struct shard *sh, uint32_t partition);
-void importer_on_link(struct shard *sh, uint32_t peer);
+void importer_on_break(struct shard *sh, uint32_t peer);
 void importer_on_answer(struct shard *sh, const struct shard_message *m);
 void importer_on_flushed(struct shard *sh, const struct shard_message *m);
 void importer_tick(struct shard *sh);

@@ -33,7 +33,7 @@ static void frame_post(struct shard *sh, struct open_frame *f)
 {
     struct shard_frame *whole = (struct shard_frame *)(void *)f->buffer.b;
     whole->peer = f->peer;
-    whole->generation = sh->partitions->links[f->peer].generation;
+    whole->generation = f->peer == LINK_SELF ? 0 : sh->partitions->links[f->peer].generation;
     whole->to = (uint8_t)f->to;
     whole->from = (uint8_t)sh->number;
     whole->n = f->buffer.n - (uint32_t)offsetof(struct shard_frame, body);
@@ -45,13 +45,13 @@ static void frame_post(struct shard *sh, struct open_frame *f)
 
 void frames_post(struct shard *sh)
 {
-    list_each_safe (l, &sh->partitions->frames)
+    list_each_safe (l, &sh->frames)
         frame_post(sh, container_of(l, struct open_frame, link));
 }
 
 static struct open_frame *frame_get(struct shard *sh, uint32_t peer, uint32_t to)
 {
-    list_each (l, &sh->partitions->frames) {
+    list_each (l, &sh->frames) {
         struct open_frame *f = container_of(l, struct open_frame, link);
         if (f->peer != peer || f->to != to)
             continue;
@@ -63,7 +63,7 @@ static struct open_frame *frame_get(struct shard *sh, uint32_t peer, uint32_t to
     struct open_frame *f = mem_alloc(sizeof *f);
     *f = (struct open_frame){.peer = peer, .to = to};
     buffer_add(&f->buffer, offsetof(struct shard_frame, body));
-    list_push_front(&sh->partitions->frames, &f->link);
+    list_push_front(&sh->frames, &f->link);
     return f;
 }
 

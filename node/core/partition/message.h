@@ -23,8 +23,8 @@ enum message_kind {
     /* From a source to a destination (stream_out.h). id: the stream's. */
     MESSAGE_STREAM_OPEN, /* code: 1 if it is for the local sessions, and else a request; number: the source's
                             epoch; be64 source, be64 incarnation */
-    MESSAGE_PUBLISH,     /* number: the message's; code: 1 for a fence; be64 origin, be32 pick, an entry of
-                            publish_entry.h */
+    MESSAGE_PUBLISH,     /* number: the message's; code: PUBLISH_* bits; be64 origin, be32 pick, an entry of
+                            publish_entry.h, and be64 the id of a delayed message that has one */
     /* And back (stream_in.h). */
     MESSAGE_ANSWER,       /* all up to the number are safe; code: a failure of this last one */
     MESSAGE_STREAM_RESET, /* the destination does not have the stream */
@@ -55,8 +55,27 @@ enum message_kind {
     /* From that node to each node, and back from each of its shards (flush.h). */
     MESSAGE_FLUSH,   /* code: the partition; number: the announcement; be64 group id, be64 epoch */
     MESSAGE_FLUSHED, /* code: the partition; number: how many shards answer */
+
+    /* From a node to the leader of its mirror, and back (mirror/piece.h). */
+    MESSAGE_MIRROR,   /* a request */
+    MESSAGE_MIRRORED, /* code: enum piece_result_code */
+    MESSAGE_RELEASE,  /* a request to the leader of any partition, see mirror/interim.h */
+
+    /* From a member of a shared subscription to its backlog (backlog/member.h), also on a single node. */
+    MESSAGE_JOIN, /* in a cluster a request; number: jobs that it has room for; u8 QoS, u8 partition + 1, be32
+                     node, be16 length, the backlog's id, be16 length, the client id */
+    MESSAGE_JOB_DONE, /* code: enum job_result; number: the job, or 0; be64 jobs so far that it has had room
+                         for */
+    MESSAGE_LEAVE,    /* code: 1 if it takes no more jobs, but finishes those that it has */
+    /* And back (backlog/lease.h). */
+    MESSAGE_JOB,           /* number: the job; an entry of publish_entry.h */
+    MESSAGE_BACKLOG_RESET, /* the backlog does not have the member */
     MESSAGE_KINDS,
 };
+
+enum job_result { JOB_DONE, JOB_RETURNED /* its client has not seen it */ };
+
+enum { PUBLISH_IS_FENCE = 1, PUBLISH_IS_REPEAT = 2 /* see DELIVER_REPEAT */ };
 
 struct shard_message {
     enum message_kind kind;

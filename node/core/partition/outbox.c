@@ -17,6 +17,27 @@ enum {
     KEY_BYTES_MAX = LOCAL_HEAD_BYTES + NUMBERS_BYTES,
 };
 
+size_t pick_size(const struct pick *pick)
+{
+    return 4 + 2 + (size_t)pick->filter.n + 2 + pick->group.n;
+}
+
+uint8_t *pick_put(uint8_t *at, const struct pick *pick)
+{
+    at = bytes_put(be16_put(be32_put(at, pick_word(pick)), (uint16_t)pick->filter.n), pick->filter);
+    return bytes_put(be16_put(at, (uint16_t)pick->group.n), pick->group);
+}
+
+bool pick_take(struct cursor *c, struct pick *out)
+{
+    struct bytes filter, group;
+    uint32_t word;
+    if (!cursor_u32(c, &word) || !cursor_lenbytes(c, &filter) || !cursor_lenbytes(c, &group))
+        return false;
+    *out = pick_of(filter, group, word);
+    return true;
+}
+
 struct stream_message *stream_message_new(uint64_t number, struct msg *msg, const struct pick *pick)
 {
     struct stream_message *m = mem_alloc(sizeof *m + pick->filter.n + pick->group.n);
@@ -58,7 +79,7 @@ struct outbox_record *outbox_put(struct source *s, const struct stream_message *
     const struct peer_link *links = s->shard->partitions->links;
     struct outbox_record *r = record_new(m->number, ++s->number, p ? p->batches_sealed + 1 : 1);
     uint32_t members = (uint32_t)__builtin_popcountll(to->peers) + to->is_here;
-    size_t n = 8 + 1 + 8 * members + 4 + 2 + m->pick.filter.n + 2 + m->pick.group.n + msg_record_size(m->msg);
+    size_t n = 8 + 1 + 8 * members + pick_size(&m->pick) + msg_record_size(m->msg) + delayed_id_size(m);
     uint8_t key[KEY_BYTES_MAX];
     uint8_t *value = p ? store_batch_reserve(&p->persist.ops, STORE_HANDOFF, key_of(key, s, r), (uint32_t)n)
                        : mem_alloc(n);
@@ -68,10 +89,7 @@ struct outbox_record *outbox_put(struct source *s, const struct stream_message *
         at = be64_put(at, links[__builtin_ctzll(left)].member);
     if (to->is_here)
         at = be64_put(at, links[LINK_SELF].member);
-    at = be32_put(at, m->pick.member);
-    at = bytes_put(be16_put(at, (uint16_t)m->pick.filter.n), m->pick.filter);
-    at = bytes_put(be16_put(at, (uint16_t)m->pick.group.n), m->pick.group);
-    msg_record_put_ahead(at, m->msg, p ? p->time_offset : 0);
+    delayed_id_put(msg_record_put_ahead(pick_put(at, &m->pick), m->msg, p ? p->time_offset : 0), m);
     if (!p) {
         persist_put(s->shard, STORE_META, key_of(key, s, r), bytes_of(value, n));
         free(value);
@@ -108,8 +126,7 @@ static bool record_load(struct source *s, const uint8_t *numbers, struct bytes v
     struct bytes members;
     uint8_t count;
     if (!cursor_u64(&c, &to.partitions) || !cursor_u8(&c, &count) ||
-        !cursor_bytes(&c, 8u * count, &members) || !cursor_u32(&c, &pick.member) ||
-        !cursor_lenbytes(&c, &pick.filter) || !cursor_lenbytes(&c, &pick.group))
+        !cursor_bytes(&c, 8u * count, &members) || !pick_take(&c, &pick))
         return false;
     struct msg *msg = msg_record_take(&c);
     if (!msg)
@@ -119,6 +136,7 @@ static bool record_load(struct source *s, const uint8_t *numbers, struct bytes v
     for (uint32_t at = 0; s->partition && at < members.n; at += 8)
         member_add(s->shard->partitions, &to, be64_get(members.p + at));
     struct stream_message *m = stream_message_new(numbers ? be64_get(numbers) : ++s->number, msg, &pick);
+    m->delayed_id = delayed_id_take(&c);
     struct outbox_record *r =
         numbers ? record_new(m->number, be64_get(numbers + 8), 0) : outbox_put(s, m, &to);
     s->number = r->own > s->number ? r->own : s->number;

@@ -7,7 +7,8 @@
  *
  *     STORE_HANDOFF  key    be64 number of the message | be64 a number of the record's own
  *                    value  be64 partitions, a bit each | u8 count, be64 members | be32 pick |
- *                           be16 length, filter | be16 length, group | a message record
+ *                           be16 length, filter | be16 length, group | a message record |
+ *                           be64 the id of a delayed message that has one
  *
  * The members are the nodes whose local sessions get the message. A local source has the same values in the
  * node's own STORE_META, and "outbox/" | u8 shard | be64 incarnation in front of the key. */
@@ -22,17 +23,45 @@ struct destinations {
     bool is_here;        /* this node's local sessions get it */
 };
 
-/* The member of a shared subscription that a message is for. */
+enum pick_kind {
+    PICK_MEMBER,   /* the number is the member's place among those of the destination */
+    PICK_BACKLOG,  /* a new job for the group's backlog; the number is for the strategy */
+    PICK_REQUEUED, /* the same for a job that has been acknowledged */
+    PICK_CONSUMER, /* a QoS 2 job from the backlog; the number is a member_address() */
+};
+enum { PICK_KIND_SHIFT = 30, PICK_NUMBER_MAX = (1 << PICK_KIND_SHIFT) - 1 };
+
+/* Whom of a shared subscription a message is for. */
 struct pick {
     struct bytes filter;
     struct bytes group; /* empty: the message is for plain subscribers */
-    uint32_t member;    /* its place among those of the destination */
+    uint32_t member;    /* the number */
+    enum pick_kind kind;
 };
+
+/* Kind and number in one word. */
+static inline uint32_t pick_word(const struct pick *pick)
+{
+    return (uint32_t)pick->kind << PICK_KIND_SHIFT | (pick->member & PICK_NUMBER_MAX);
+}
+static inline struct pick pick_of(struct bytes filter, struct bytes group, uint32_t word)
+{
+    return (struct pick){filter, group, word & PICK_NUMBER_MAX,
+                         group.n ? word >> PICK_KIND_SHIFT : PICK_MEMBER};
+}
+
+/* The stored form: be32 word | be16 length, filter | be16 length, group. */
+size_t pick_size(const struct pick *pick);
+uint8_t *pick_put(uint8_t *at, const struct pick *pick);
+bool pick_take(struct cursor *c, struct pick *out);
 
 /* A numbered message, which all lines of its source share. */
 struct stream_message {
     uint32_t refs;
+    bool is_repeat;  /* an earlier leader, or start, may have sent it */
+    bool is_patient; /* a delayed message: its source is not told of a failure, however long it waits */
     uint64_t number;
+    uint64_t delayed_id; /* see receipts.h; 0: none */
     struct msg *msg;
     struct pick pick; /* views of text */
     uint8_t text[];
@@ -43,6 +72,22 @@ struct outbox_record {
     uint64_t number, own;
     uint64_t batch; /* of a partition: the one that puts it; 0: it was loaded */
 };
+
+/* The id of a delayed message ends a record and a MESSAGE_PUBLISH, if there is one. */
+static inline size_t delayed_id_size(const struct stream_message *m)
+{
+    return m->delayed_id ? 8 : 0;
+}
+static inline void delayed_id_put(uint8_t *at, const struct stream_message *m)
+{
+    if (m->delayed_id)
+        be64_put(at, m->delayed_id);
+}
+static inline uint64_t delayed_id_take(struct cursor *c)
+{
+    uint64_t id;
+    return cursor_u64(c, &id) ? id : 0;
+}
 
 /* Takes a reference of msg. The caller holds the only reference of the result. */
 struct stream_message *stream_message_new(uint64_t number, struct msg *msg, const struct pick *pick);

@@ -5,12 +5,16 @@
 
 #include <stdlib.h>
 
+#include "node/core/backlog/groups.h"
+#include "node/core/mirror/takeover.h"
 #include "node/core/partition/announce.h"
 #include "node/core/partition/clock.h"
+#include "node/core/partition/gather.h"
 #include "node/core/partition/import_in.h"
 #include "node/core/partition/stream_in.h"
 #include "node/core/partition/stream_out.h"
 #include "node/core/partition/tunnel.h"
+#include "node/core/retain/retained_rows.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
 #include "node/core/session/session_load.h"
@@ -50,9 +54,13 @@ void partition_free(struct partition *p)
     struct shard *sh = p->shard;
     streams_drop_held(p);
     stream_marks_fini(sh, &p->marks);
+    uidset_fini(&p->receipts.unstored);
+    uidset_fini(&p->repeats.originals);
     tunnels_drop(p);
     source_fini(&p->source);
     announcer_fini(p);
+    if (sh->groups)
+        groups_drop(p);
     sessions_drop(p);
     persist_fini(&p->persist);
     subs_fini(&p->subs);
@@ -85,6 +93,7 @@ void partition_forget(struct partition *p, uint64_t member)
 {
     stream_marks_forget(p, member);
     imports_forget(p, member);
+    takeover_forget(p, member);
 }
 
 /* ---- opening ---- */
@@ -109,6 +118,7 @@ static enum err rows_load(struct partition *p)
     e = e == OK ? partition_clock_open(p, reader) : e;
     e = e == OK ? stream_marks_load(&p->marks, reader) : e;
     e = e == OK ? imports_load(p, reader) : e;
+    e = e == OK ? retained_rows_load(p, reader) : e;
     e = e == OK ? source_load(&p->source, reader) : e;
     store_look_end(reader);
     return e == OK ? sessions_load_partition(p) : e;
@@ -122,6 +132,7 @@ void partition_open(struct shard *sh, const struct leadership *lead, struct stor
     struct partition *p = sh->partitions->led[lead->partition] = mem_zalloc(sizeof *p);
     p->shard = sh;
     p->lead = *lead;
+    p->opened_ms = sh->now_ms;
     p->rows = rows;
     p->has_room = true;
     p->source.shard = sh;
@@ -208,8 +219,7 @@ static void batch_submit(struct partition *p)
 
 void partition_end_turn(struct partition *p)
 {
-    while (p->failure == OK && !p->persist.in_flight &&
-           (persist_has_changes(&p->persist) || announcer_is_due(p) || partition_is_full(p)))
+    while (p->failure == OK && !p->persist.in_flight && partition_batch_is_due(p))
         batch_submit(p);
     if (p->failure != OK)
         resign(p);

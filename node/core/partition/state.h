@@ -10,6 +10,7 @@
 #include "node/core/roam/peers.h"
 #include "node/core/session/state.h"
 #include "node/kit/ptrtab.h"
+#include "node/kit/uidset.h"
 #include "node/route/subs.h"
 #include "proto/base/check.h"
 #include "proto/rpc/messages.h"
@@ -18,6 +19,7 @@ struct line;
 struct importer;
 struct listener_copy;
 struct mark;
+struct mirror;
 struct pidset;
 
 /* A link is named by the peer's number. The node itself has the one behind them, which is always up. */
@@ -65,6 +67,20 @@ struct marks {
     bool is_dirty;
 };
 
+/* Which delayed messages a partition has had, see receipts.h. */
+struct receipts {
+    struct uidset unstored; /* those that the rows may lack; the windows of the sources bound their number */
+    uint64_t batch;         /* the last one with a receipt */
+    uint64_t sweep_ms;      /* when the old ones are deleted; 0: not set yet */
+    uint64_t swept;         /* the last one that this sweep has looked at */
+};
+
+/* The QoS 1 messages that a partition has taken while a member had no link, see repeats.h. */
+struct repeats {
+    struct uidset originals; /* their hashes */
+    uint64_t until_ms;       /* when they are forgotten; 0: there are none */
+};
+
 /* The routes of a partition on their way to the nodes, see announce.h. */
 struct announcer {
     uint64_t sealed, stored; /* the numbers of the last announcements in a batch, and in a commit */
@@ -80,6 +96,7 @@ struct announcer {
 struct partition {
     struct shard *shard;
     struct leadership lead;
+    uint64_t opened_ms; /* when this leadership began */
     struct store *rows;
     struct store_reader *reader;
     struct routes *routes; /* of its own sessions alone */
@@ -87,18 +104,25 @@ struct partition {
     struct persist persist;
     struct source source;
     struct marks marks;
+    struct receipts receipts;
+    struct repeats repeats;
     struct announcer announcer;
     uint64_t batches_sealed, batches_stored;
     uint64_t queued_bytes; /* about what messages add to the next batch */
-    struct list held;      /* messages of streams that wait for the batch after it */
-    uint64_t time_offset;  /* added to this node's own time, it gives the partition's; see clock.h */
+    uint64_t looked_ms,
+        look_ms;          /* the last and the next look at what gathers, see gather.h; 0: none is due */
+    struct list held;     /* messages of streams that wait for the batch after it */
+    uint64_t time_offset; /* added to this node's own time, it gives the partition's; see clock.h */
     struct {
-        bool is_first;     /* the partition is new, and takes no CONNECT before the nodes have imported */
-        bool done[LINKS];  /* the node has said that it has no more sessions */
-        uint64_t since_ms; /* when this leadership began */
-        uint64_t batch;    /* the last one with a piece */
-        uint64_t fence;    /* no piece is taken until this batch is committed */
-    } imports;             /* see import_in.h */
+        bool is_first;    /* the partition is new, and takes no CONNECT before the nodes have imported */
+        bool done[LINKS]; /* the node has said that it has no more sessions */
+        uint64_t batch;   /* the last one with a piece */
+        uint64_t fence;   /* no piece is taken until this batch is committed */
+    } imports;            /* see import_in.h */
+    struct {
+        uint64_t owner;   /* whose copies are being taken over; 0: nobody's */
+        uint64_t look_ms; /* the next look for copies of lost owners */
+    } takeover;           /* see mirror/takeover.h */
     enum err failure; /* not OK: the rows could not be read; it says nothing more, and closes with the turn */
     bool has_room;
     bool is_room_awaited; /* a tunnel has a message that waits for room */
@@ -168,13 +192,15 @@ struct partitions {
     struct leader leaders[PARTITIONS_MAX];
     struct partition_clock clocks[PARTITIONS_MAX];
     struct peer_link links[LINKS];
-    struct list frames;  /* that are being filled in this turn */
-    struct source local; /* for what is not published by a replicated session */
-    struct marks marks;  /* of this node as a destination */
-    uint64_t *forgotten; /* members, since this node has started */
+    uint64_t linked_ms[LINKS]; /* of one that is not up: when it last was */
+    struct source local;       /* for what is not published by a replicated session */
+    struct marks marks;        /* of this node as a destination */
+    uint64_t *forgotten;       /* members, since this node has started */
     uint32_t forgotten_n, forgotten_cap;
     struct partition_outage outage;
     struct importer *importer;
+    struct list interims;    /* copies whose deletion is not known to be committed, see mirror/interim.h */
+    struct mirror *mirror;   /* of shard 0 only */
     bool has_local_sessions; /* there may be persistent ones that the importer does not know */
     struct list flushes;     /* that this shard has yet to answer, see flush.h */
     struct endpoints lines, inlets, edges, tunnels;
@@ -216,6 +242,12 @@ static inline struct partition *partition_led(const struct partitions *all, cons
 {
     struct partition *p = all->led[lead->partition];
     return p && p->lead.group_id == lead->group_id && p->lead.epoch == lead->epoch ? p : NULL;
+}
+
+/* When the other end of a tunnel over this link is given up, if it is not heard of again. */
+static inline uint64_t tunnel_grace_end(const struct partitions *all, uint32_t peer, uint64_t now_ms)
+{
+    return (all->links[peer].state == PEER_LINK_UP ? now_ms : all->linked_ms[peer]) + TUNNEL_GRACE_MS;
 }
 
 /* The partitions that may have a subscriber of anything, because their routes are not known. */

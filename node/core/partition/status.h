@@ -12,7 +12,7 @@
 enum replication_state {
     REPLICATION_SAFE,        /* the loss of any node would be survived */
     REPLICATION_DEGRADED,    /* copies are missing */
-    REPLICATION_UNAVAILABLE, /* there is no leader now */
+    REPLICATION_UNAVAILABLE, /* there is no leader now, or this node has yet to hear from one */
     REPLICATION_LOST,        /* there can be no leader until an operator accepts a loss */
     REPLICATION_UNFOUNDED,   /* too few nodes have met */
     REPLICATION_UPGRADING,   /* a node of an older release is a member */
@@ -24,6 +24,7 @@ struct replication_status {
     enum replication_state state; /* the gravest of the partitions, if there are any */
     uint32_t expect;              /* the size of the cluster */
     bool awaits_leaders;          /* it refuses without a majority, and has reached none since its start */
+    bool is_needed;               /* after give_copies(true): the sessions still need this node's copies */
     uint32_t nodes_n, partitions_n;
     struct replication_node {
         char name[MEMBER_NAME_MAX];
@@ -37,12 +38,25 @@ struct replication_status {
     } partitions[PARTITIONS_MAX];
 };
 
+struct store;
+struct store_reader;
+
 /* Any thread. */
 struct replication_ops {
     void *ctx;
     void (*status)(void *ctx, struct replication_status *out);
     /* Each lost partition goes on from its longest copy, or empty. */
     void (*recover)(void *ctx);
+    /* While this is on, a node that drains moves its copies to the others, if three of them stay. */
+    void (*give_copies)(void *ctx, bool is_on);
+    /* Lends the store with this node's copies until file_end(), which is called in any case. NULL: the node
+     * has none now. */
+    struct store *(*file_begin)(void *ctx);
+    void (*file_end)(void *ctx);
+    /* Opens a snapshot of the rows of a partition in that store, for rows_end(). ERR_CLOSED: the node has no
+     * copy. ERR_AGAIN: the rows have only a part of a large batch. */
+    enum err (*rows_begin)(struct store_reader **out, struct store *file, uint32_t partition);
+    void (*rows_end)(struct store_reader *rows);
 };
 
 #endif

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "node/core/deliver.h"
-#include "node/core/partition/outbox.h"
+#include "node/core/partition/receipts.h"
 #include "node/core/publication.h"
 #include "node/core/session/pending.h"
 #include "node/core/session/persist.h"
@@ -58,7 +58,7 @@ static void inlet_free(struct shard *sh, struct inlet *in)
     free(in);
 }
 
-void inlets_on_link(struct shard *sh, uint32_t peer)
+void inlets_on_break(struct shard *sh, uint32_t peer)
 {
     list_each_safe (l, &sh->partitions->inlets.all) {
         struct inlet *in = container_of(l, struct inlet, end.link);
@@ -212,10 +212,9 @@ static void deliver_to_local(struct shard *sh, struct publication *p, const stru
 {
     enum topic_verdict verdict;
     const struct match *match = subs_match(&sh->subs, p->m.topic, &verdict);
-    struct route *shared = pick->group.n ? share_route_of(match, pick->filter, pick->group) : NULL;
-    if (shared)
-        share_deliver_on_node(sh, p, shared, pick->member);
-    else if (match && !pick->group.n)
+    if (pick->group.n)
+        share_arrive(sh, NULL, p, match, pick);
+    else if (match)
         deliver_on_node(sh, p, match);
 }
 
@@ -275,16 +274,20 @@ static void publish_take(struct shard *sh, struct inlet *in, const struct shard_
         message_reply(sh, m, MESSAGE_STREAM_RESET, 0, 0);
         return;
     }
+    const uint64_t delayed_id = in->partition ? delayed_id_take(&c) : 0;
     p.m = publish_entry_message(&e);
+    p.look = m->code & PUBLISH_IS_REPEAT ? DELIVER_REPEAT : 0;
     struct arrival_wait *w = mem_alloc(sizeof *w);
     *w = (struct arrival_wait){.inlet = in, .number = m->number};
     list_push(&in->arrivals, &w->link);
     p.pending = pending_new_call(on_safe, arrival_drop, w);
     if (in->partition)
-        fence_apply(in, &p, m->code);
+        fence_apply(in, &p, m->code & PUBLISH_IS_FENCE);
     bool is_expired = e.has_expiry && !e.expiry_s && e.once;
-    if ((!e.once || mark_raise(in, &p, m->number)) && !is_expired)
-        deliver(in, &p, &(struct pick){e.filter, e.group, pick});
+    const struct pick chosen = pick_of(e.filter, e.group, pick);
+    if ((!e.once || mark_raise(in, &p, m->number)) && !is_expired &&
+        (!delayed_id || receipt_add(in->partition, delayed_id, &chosen)))
+        deliver(in, &p, &chosen);
     publication_fini(sh, &p);
 }
 

@@ -31,7 +31,7 @@ void stream_on_publish(struct shard *sh, const struct shard_message *m);
 /* Goes on with the messages that waited for room in a batch, or frees them. */
 void streams_resume(struct partition *p);
 void streams_drop_held(struct partition *p);
-void inlets_on_link(struct shard *sh, uint32_t peer);
+void inlets_on_break(struct shard *sh, uint32_t peer);
 /* Sends the answers of this turn. */
 void inlets_answer(struct shard *sh);
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/core/conn_i.h"
+#include "node/core/deliver.h"
 #include "node/core/note.h"
 #include "node/core/partition/message.h"
 #include "node/core/publication.h"
@@ -26,7 +27,7 @@ struct entry {
     struct pending *pending;      /* the publisher's; NULL: nobody waits */
     struct outbox_record *record; /* NULL: it is in memory only */
     uint64_t since_ms;
-    bool was_sent;
+    bool was_sent;     /* and the destination keeps no mark of that */
     bool is_unsettled; /* it has QoS 1 or 2, is in memory only, and line_settle() has not dealt with it */
 };
 
@@ -80,25 +81,22 @@ static void entry_send(struct line *l, struct entry *e)
     const struct partition *p = l->source->partition;
     const struct msg *msg = e->m->msg;
     const struct message_in m = msg_view(msg, sh->wall_ms);
-    const struct publish_entry out = {.topic = m.topic,
-                                      .payload = m.payload,
-                                      .props = m.props,
-                                      .filter = e->m->pick.filter,
-                                      .group = e->m->pick.group,
-                                      .expiry_s = m.expiry_s,
-                                      .has_expiry = m.has_expiry,
-                                      .qos = m.qos,
-                                      .retain = m.retain,
-                                      .once = m.qos == 2 || e->record};
+    struct publish_entry out = publish_entry_of(&m);
+    out.filter = e->m->pick.filter;
+    out.group = e->m->pick.group;
+    out.once = m.qos == 2 || e->record;
     /* The number of the publisher's session means something in its own partition only. */
     bool is_own = p && p->lead.partition == l->destination;
     uint64_t origin = is_own ? msg->origin : publication_origin(publication_hops(msg->origin));
     bool is_fence = p && l->fenced != l->source->tunnels + 1;
     l->fenced = l->source->tunnels + 1;
-    uint8_t *at =
-        endpoint_send(sh, &l->end, MESSAGE_PUBLISH, is_fence, e->m->number, 8 + 4 + publish_entry_size(&out));
-    publish_entry_put(be32_put(be64_put(at, origin), e->m->pick.member), &out);
-    e->was_sent = true;
+    const bool is_repeat = m.qos == 1 && (e->m->is_repeat || e->was_sent);
+    const uint8_t code = (is_fence ? PUBLISH_IS_FENCE : 0) | (is_repeat ? PUBLISH_IS_REPEAT : 0);
+    const size_t n = 8 + 4 + publish_entry_size(&out);
+    uint8_t *at = endpoint_send(sh, &l->end, MESSAGE_PUBLISH, code, e->m->number, n + delayed_id_size(e->m));
+    publish_entry_put(be32_put(be64_put(at, origin), pick_word(&e->m->pick)), &out);
+    delayed_id_put(at + n, e->m);
+    e->was_sent |= !out.once;
 }
 
 /* ---- lines ---- */
@@ -117,7 +115,7 @@ static void line_pump(struct line *l)
     while (l->end.id && l->sent_bytes < WINDOW_BYTES && (e = first_of(&l->unsent))) {
         if (e->record && !outbox_is_committed(l->source, e->record))
             return;
-        if (e->was_sent && !e->record && !e->m->msg->qos) { /* at most once */
+        if (e->was_sent && !e->m->msg->qos) { /* at most once */
             entry_finish(l, e, RC_SUCCESS);
             continue;
         }
@@ -167,12 +165,10 @@ static bool line_is_overdue(const struct line *l)
 {
     const struct shard *sh = l->source->shard;
     const struct entry *e = line_oldest(l);
-    /* After a standstill of its own, the shard first reads the answers that have come. */
-    uint64_t since_ms = e && e->since_ms > sh->standstill.ended_ms ? e->since_ms : sh->standstill.ended_ms;
     /* Nobody is elected in place of a node's local sessions, so there is nothing to wait for. */
     const bool is_unlinked = l->destination >= DESTINATION_NODE &&
                              sh->partitions->links[l->destination - DESTINATION_NODE].state != PEER_LINK_UP;
-    return e && (is_unlinked || sh->now_ms >= since_ms + sh->node->conf.partitions.forward_ms);
+    return e && (is_unlinked || shard_answer_is_overdue(sh, e->since_ms));
 }
 
 /* Whether a destination is among these partitions. */
@@ -206,7 +202,7 @@ static void outbox_await(struct source *s, struct pending *pending)
 static void entry_settle(struct line *l, struct entry *e)
 {
     struct pending *pending = e->pending;
-    if (!e->is_unsettled)
+    if (!e->is_unsettled || (e->m->is_patient && !line_may_spill(l)))
         return;
     l->unsettled--;
     e->is_unsettled = false;
@@ -283,7 +279,8 @@ static void line_publish(struct line *l, struct publication *p, struct stream_me
         return;
     }
     bool is_overdue = line_is_overdue(l);
-    if (is_overdue && !record && !line_may_spill(l) && p->m.qos && (p->conn || p->pending)) {
+    if (is_overdue && !record && !line_may_spill(l) && p->m.qos && (p->conn || p->pending) &&
+        !m->is_patient) {
         line_settle(l);
         p->failed = RC_UNSPECIFIED_ERROR;
         return;
@@ -308,6 +305,9 @@ void source_publish(struct source *s, struct publication *p, const struct destin
     if (!msg)
         return;
     struct stream_message *m = stream_message_new(++s->number, msg, pick);
+    m->is_repeat = p->conn && conn_is_replaying(p->conn);
+    m->is_patient = p->look & DELIVER_PACED;
+    m->delayed_id = p->delayed_id;
     struct outbox_record *record = by_outbox ? outbox_put(s, m, &left) : NULL;
     if (record)
         outbox_await(s, publication_wait(p));
@@ -323,6 +323,7 @@ static void on_loaded(struct source *s, struct stream_message *m, const struct d
                       struct outbox_record *record)
 {
     struct destinations left = *to;
+    m->is_repeat = true;
     for (uint32_t destination; (destination = destination_take(&left)) != DESTINATIONS;)
         line_push(line_get(s, destination), m, record, NULL);
 }
@@ -391,7 +392,7 @@ void source_on_leader(struct source *s, uint32_t partition)
     line_open(l);
 }
 
-void source_on_link(struct source *s, uint32_t peer)
+void source_on_break(struct source *s, uint32_t peer)
 {
     struct line *to_node = s->lines[DESTINATION_NODE + peer];
     for (uint32_t i = 0; i < DESTINATIONS; i++)
@@ -401,7 +402,6 @@ void source_on_link(struct source *s, uint32_t peer)
     if (to_node && s->shard->partitions->links[peer].state == PEER_LINK_DEAD)
         list_each_safe (at, &to_node->unsent)
             entry_finish(to_node, container_of(at, struct entry, link), RC_SUCCESS);
-    source_pump(s);
 }
 
 /* ---- answers ---- */

@@ -19,6 +19,10 @@ struct shard_message;
 void stream_publish(struct shard *sh, struct publication *p, const struct destinations *to,
                     const struct pick *pick);
 
+/* Sends a message that nobody would send again. It is in the source's next batch, and is never refused. */
+void stream_move(struct source *s, struct publication *p, const struct destinations *to,
+                 const struct pick *pick);
+
 /* Delivers p to all its subscribers, on a node that has partitions. The messages of a replicated session go
  * to all of them by streams. */
 void stream_route(struct shard *sh, struct publication *p, const struct match *match);
@@ -44,7 +48,7 @@ void source_pump(struct source *s);
 /* The same, after it has dealt with overdue answers and closed streams. */
 void source_tick(struct source *s);
 void source_on_leader(struct source *s, uint32_t partition);
-void source_on_link(struct source *s, uint32_t peer);
+void source_on_break(struct source *s, uint32_t peer);
 
 void stream_on_answer(struct shard *sh, const struct shard_message *m);
 void stream_on_reset(struct shard *sh, const struct shard_message *m);

@@ -4,6 +4,7 @@
 
 #include "node/core/conn.h"
 #include "node/core/deliver.h"
+#include "node/core/partition/repeats.h"
 #include "node/core/publication.h"
 #include "node/core/shard_i.h"
 
@@ -37,6 +38,7 @@ static void deliver_at_home(struct partition *home, struct publication *p, struc
         return;
     to->partitions &= ~bit;
     p->hold |= !p->conn;
+    p->look |= p->m.qos == 1 && p->conn && conn_is_replaying(p->conn) ? DELIVER_REPEAT : 0;
     deliver_to_partition(home, p, pick);
 }
 
@@ -72,26 +74,42 @@ void stream_publish(struct shard *sh, struct publication *p, const struct destin
     source_publish(s, p, &left, pick, needs_outbox(s, p, &left));
 }
 
+void stream_move(struct source *s, struct publication *p, const struct destinations *to,
+                 const struct pick *pick)
+{
+    struct destinations left = *to;
+    if (s->partition)
+        deliver_at_home(s->partition, p, &left, pick);
+    if (left.partitions || left.peers || left.is_here)
+        source_publish(s, p, &left, pick, true);
+}
+
 void stream_route(struct shard *sh, struct publication *p, const struct match *match)
 {
     const struct peers *peers = &sh->node->peers;
     const bool is_replicated = p->by && p->by->partition;
     struct destinations to = {.partitions = match->partitions};
     const uint64_t unknown = p->m.qos ? partitions_unknown(sh->partitions, peers) : 0;
-    if (unlikely(unknown & ~sh->partitions->was_local) && !is_replicated && (p->conn || p->pending))
+    /* Nobody would repeat what a rule republishes. */
+    if (unlikely(unknown & ~sh->partitions->was_local) && !is_replicated && (p->conn || p->pending) &&
+        !publication_hops(p->origin))
         p->failed = RC_UNSPECIFIED_ERROR;
     else
         to.partitions |= unknown;
     if (is_replicated) {
         to.partitions |= 1ull << (p->by->partition - 1); /* its newest routes are not announced yet */
-        to.peers = peers_of_slots(peers, match->peers);
-        to.is_here = match->local_n || match->remote;
+        const bool is_repeat = repeats_has(session_partition(p->by), p);
+        to.peers = is_repeat ? 0 : peers_of_slots(peers, match->peers);
+        to.is_here = !is_repeat && (match->local_n || match->remote);
     }
-    stream_publish(sh, p, &to, &(struct pick){0});
+    if (to.partitions)
+        stream_publish(sh, p, &to, &(struct pick){0});
     if (!is_replicated) {
         deliver_match(sh, p, match);
         return;
     }
+    if (p->m.qos == 1 && p->conn)
+        repeats_add(session_partition(p->by), p);
     for (uint32_t i = 0; i < match->shared_n; i++)
         share_deliver(sh, p, match->shared[i]);
     deliver_finish(sh, p, match);

@@ -45,12 +45,16 @@ static void tunnel_break(struct tunnel *t)
         tunnel_drop(t);
 }
 
-void tunnels_on_link(struct shard *sh, uint32_t peer)
+void tunnels_on_break(struct shard *sh, uint32_t peer)
 {
     list_each_safe (l, &sh->partitions->tunnels.all) {
         struct tunnel *t = container_of(l, struct tunnel, end.link);
-        if (t->end.peer == peer)
-            tunnel_break(t);
+        struct session *s = t->conn.session;
+        if (t->end.peer != peer)
+            continue;
+        tunnel_break(t);
+        if (s && s->awaits_edge)
+            wheel_set(&sh->session_wheel, &s->timer, tunnel_grace_end(sh->partitions, peer, sh->now_ms));
     }
 }
 

@@ -26,7 +26,7 @@ void tunnels_resume(struct shard *sh);
 void tunnels_on_room(struct partition *p);
 
 /* Drops the tunnels over a link, or into a partition. Their connections do not end, and nobody is told. */
-void tunnels_on_link(struct shard *sh, uint32_t peer);
+void tunnels_on_break(struct shard *sh, uint32_t peer);
 void tunnels_drop(struct partition *p);
 
 /* For tunnel_open.c. */

@@ -4,7 +4,9 @@
 #include "node/core/own_time.h"
 
 #include "node/core/publication.h"
+#include "node/core/mirror/mirror.h"
 #include "node/core/mount.h"
+#include "node/core/partition/stream_out.h"
 #include "node/core/publication_route.h"
 #include "node/core/retain/delayed_pace.h"
 #include "node/core/retain/delayed_topic.h"
@@ -54,21 +56,23 @@ void delayed_fini(struct delayed *d)
 
 /* ---- taking --------------------------------------------------------------------------------------- */
 
-/* Messages for one moment stand in the order in which they came, behind a part that another life of the node
- * hardly has too. False: a feature refuses the message. */
+/* Messages for one moment stand in the order in which they came. Each life of each node counts from a random
+ * number, so the second half of the key is an id in the cluster. False: a feature refuses the message. */
 static bool put(struct shard *sh, struct publication *p, const struct msg *m, uint64_t when_ms)
 {
-    enum { LIFE_SHIFT = 40 };
     uint8_t key[KEY_N];
     uint64_t count = __atomic_add_fetch(&sh->node->delayed_count, 1, __ATOMIC_RELAXED);
-    be64_put(be64_put(key, when_ms), hash_u64(sh->node->tag, 0) << LIFE_SHIFT | count);
+    be64_put(be64_put(key, when_ms), (hash_u64(sh->node->tag, 0) >> 1) + count);
     struct told_delay t = {.message = p, .key = bytes_of(key, KEY_N)};
     if (POINT_IS_ON(sh, delay) && points_ask_delay(sh, &t) == ANSWER_REFUSED) {
         p->full = t.text;
         return false;
     }
-    msg_record_put(store_batch_reserve(&sh->persist.ops, STORE_DELAYED, t.key, (uint32_t)msg_record_size(m)),
-                   m);
+    const uint32_t n = (uint32_t)msg_record_size(m);
+    uint8_t *record = mem_alloc(n);
+    msg_record_put(record, m);
+    mirror_put(sh, p, STORE_DELAYED, t.key, bytes_of(record, n));
+    free(record);
     return true;
 }
 
@@ -121,11 +125,6 @@ enum reason delayed_publish(struct shard *sh, struct publication *p)
         return refuse(sh, p, RC_QUOTA_EXCEEDED);
     COUNT(sh, MESSAGES_DELAYED);
     p->receivers++;
-    struct pending *w = publication_wait(p);
-    if (w) {
-        persist_await(sh, w);
-        persist_hurry(sh);
-    }
     return RC_SUCCESS;
 }
 
@@ -171,7 +170,20 @@ static void on_settled(struct shard *sh, void *arg, enum reason code)
         forget(sh, arg);
 }
 
-/* QoS 2: one commit deleted it and gave it to queues and handoffs, or did neither. */
+static bool has_partitions(const struct shard *sh)
+{
+    return sh->partitions && !sh->partitions->outage.has_no_groups;
+}
+
+/* QoS 2 with partitions: streams do not give it up, and a second try would double it for all others. */
+static void on_sent_once(struct shard *sh, void *arg, enum reason code)
+{
+    (void)code;
+    forget(sh, arg);
+    persist_hurry(sh);
+}
+
+/* QoS 2 otherwise: one commit deleted it and gave it to queues and handoffs, or did neither. */
 static void on_moved(struct shard *sh, void *arg, enum reason code)
 {
     if (code >= RC_UNSPECIFIED_ERROR)
@@ -201,7 +213,10 @@ static void publish(struct shard *sh, struct run *r, struct bytes record)
     }
     if (p.m.qos == 1)
         p.pending = pending_new_call(on_settled, NULL, r);
-    if (p.m.qos == 2) {
+    if (p.m.qos == 2 && has_partitions(sh)) {
+        p.pending = pending_new_call(on_sent_once, NULL, r);
+        p.delayed_id = be64_get(r->key + 8);
+    } else if (p.m.qos == 2) {
         p.hold = 1;
         move(sh, r);
     }
@@ -273,6 +288,14 @@ static struct run *next_due(struct shard *sh, struct bytes *record)
     return r;
 }
 
+/* Nobody would repeat a message that streams refuse, as they do before the routes are known. */
+static bool may_publish(const struct shard *sh)
+{
+    const struct partitions *all = sh->partitions;
+    return !all || (!mirror_is_in_doubt(sh) && source_has_room(&all->local) &&
+                    !(partitions_unknown(all, &sh->node->peers) & ~all->was_local));
+}
+
 /* Begins the next ones, as many as may be under way. */
 static void go_on(struct shard *sh)
 {
@@ -280,7 +303,7 @@ static void go_on(struct shard *sh)
     struct bytes record;
     uint32_t bytes = 0;
     d->has_more = true;
-    while (d->runs_n < d->runs_max && bytes < STEP_BYTES_MAX && d->rest_ms <= sh->now_ms) {
+    while (d->runs_n < d->runs_max && bytes < STEP_BYTES_MAX && d->rest_ms <= sh->now_ms && may_publish(sh)) {
         if (store_read_begin(sh->reader) != OK)
             return;
         struct run *r = next_due(sh, &record);
@@ -296,7 +319,7 @@ static void go_on(struct shard *sh)
 void delayed_tick(struct shard *sh)
 {
     struct delayed *d = &sh->delayed;
-    if (!__atomic_load_n(&sh->node->delayed_count, __ATOMIC_RELAXED) || sh->number != 0)
+    if (!__atomic_load_n(&sh->node->delayed_count, __ATOMIC_RELAXED) || sh->number != 0 || !may_publish(sh))
         return;
     memset(d->last, 0, KEY_N); /* one may have been put before those that were looked at */
     again_look(sh);

@@ -7,9 +7,11 @@
  * then, anywhere in the cluster. SECONDS above DELAYED_S_MAX are a time, in seconds since 1970, at most as
  * far from now.
  *
- * In STORE_DELAYED: be64 when (ms) | be64 unique -> a message record. Any shard puts, shard 0 publishes and
+ * In STORE_DELAYED: be64 when (ms) | be64 id -> a message record. Any shard puts, shard 0 publishes and
  * deletes. A message of QoS 2 goes with one commit from here to the queues and handoffs, so once; of QoS 1 it
  * is deleted when everybody has it, and comes again when the node dies before; of QoS 0 it is published once.
+ * With partitions, QoS 2 too is deleted when everybody has it, since its mirror (mirror/mirror.h) ends then;
+ * the partitions drop a second one (partition/receipts.h).
  * What a store could not take is tried again, DELAYED_TRIES_MAX times within an hour.
  *
  * Many may be due at once, so they go out as fast as their subscribers take them: a connected one whose queue
@@ -31,7 +33,7 @@ void delayed_fini(struct delayed *d);
 /* Keeps the message; its publisher is told when it is stored. RC_SUCCESS, or why not. */
 enum reason delayed_publish(struct shard *sh, struct publication *p);
 /* Puts a message back as it was in some store, under its key; it replaces what is there. False: not a sound
- * one. On shard 0. */
+ * one. */
 bool delayed_restore(struct shard *sh, struct bytes key, struct bytes record);
 /* Publishes what is due; on shard 0, once a tick. */
 void delayed_tick(struct shard *sh);

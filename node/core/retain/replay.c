@@ -136,11 +136,12 @@ static void on_hurry(struct shard *sh, void *arg)
     persist_hurry(sh);
 }
 
-/* Changes of other nodes wait for company when nobody wants to see them. */
+/* Deferred changes, and those of other nodes, wait for company when nobody wants to see them. */
 static void hurry(struct shard *sh, const struct replay *r)
 {
     const struct node *node = sh->node;
-    for (uint32_t i = 0; node->conf.is_clustered && i < node->conf.shards; i++) {
+    const bool may_wait = node->conf.is_clustered || node->conf.flush_interval_ms;
+    for (uint32_t i = 0; may_wait && i < node->conf.shards; i++) {
         if (retained_fence_is_passed_by(node, &r->fence, i))
             continue;
         if (i == sh->number)
@@ -165,6 +166,7 @@ static bool start(struct replay *r)
             hurry(sh, r);
         }
         __atomic_or_fetch(&sh->node->replays_waiting, 1ull << sh->number, __ATOMIC_ACQ_REL);
+        __atomic_thread_fence(__ATOMIC_SEQ_CST); /* the flag is set before the counts are read again */
         if (retained_fence_is_passed(sh->node, &r->fence)) /* done between the look and the flag */
             wake(sh, NULL);
         return false;

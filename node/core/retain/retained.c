@@ -4,6 +4,8 @@
 #include "node/core/note.h"
 #include "node/core/partition/state.h"
 #include "node/core/publication.h"
+#include "node/core/retain/retained_defer.h"
+#include "node/core/retain/retained_rows.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
@@ -13,6 +15,7 @@
 /* The change is on its way: the publisher's acknowledgement waits for it. */
 static void change_given(struct shard *sh, struct publication *p)
 {
+    sh->persist.has_retained = 1;
     retained_given_add(sh);
     if (p)
         persist_await(sh, publication_wait(p));
@@ -36,8 +39,20 @@ static uint64_t retained_stamp(struct shard *sh, const struct publication *p)
     return (ms << HLC_SHIFT) + OTHERS + (uint64_t)t->stamps++ * NODE_SHARDS_MAX + sh->number;
 }
 
+/* Returns what waits until another node has stored the change, or NULL. */
+static struct pending *copy_wait(const struct shard *sh, struct publication *p, struct retained_change *c)
+{
+    if (!p || !p->m.qos || !peers_any(&sh->node->peers))
+        return NULL;
+    struct partition *partition = p->by ? session_partition(p->by) : NULL;
+    if (!partition)
+        return publication_wait(p);
+    session_await_store(p->by, publication_wait(p));
+    return retained_row_put(partition, c);
+}
+
 /* p: NULL: an operator wants it. */
-static void put(struct shard *sh, const struct publication *p, struct bytes key, const struct msg *msg)
+static void put(struct shard *sh, struct publication *p, struct bytes key, const struct msg *msg)
 {
     uint32_t n = msg ? (uint32_t)msg_record_size(msg) : 0;
     struct store_batch *b = &sh->persist.ops;
@@ -46,7 +61,8 @@ static void put(struct shard *sh, const struct publication *p, struct bytes key,
         if (msg)
             msg_record_put(retained_change_record(c), msg);
         retained_change_put(sh, c);
-        mail_push(sh, MAIL_TO_CLUSTER, &(struct mail){.kind = MAIL_RETAINED, .arg = c});
+        mail_push(sh, MAIL_TO_CLUSTER,
+                  &(struct mail){.kind = MAIL_RETAINED, .arg = c, .pending = copy_wait(sh, p, c)});
     } else if (msg) {
         msg_record_put(store_batch_reserve(b, STORE_RETAINED, key, n), msg);
     } else {
@@ -83,10 +99,12 @@ bool retained_publish(struct shard *sh, struct publication *p)
     uint8_t buf[RETAINED_KEY_MAX];
     struct bytes key = retained_key(buf, p->m.topic);
     struct told_retain ask = {.message = p};
+    const uint32_t ops_before = sh->persist.ops.ops;
     if (p->m.payload.n == 0) { /* [MQTT-3.3.1-6, MQTT-3.3.1-7] */
         if (POINT_IS_ON(sh, retain))
             points_ask_retain(sh, &ask);
         put(sh, p, key, NULL);
+        retained_note_change(sh, key);
         change_given(sh, p);
         TELL(sh, retained, .message = p);
         return true;
@@ -108,8 +126,15 @@ bool retained_publish(struct shard *sh, struct publication *p)
     put(sh, p, key, msg);
     msg_unref(msg);
     COUNT(sh, MESSAGES_RETAINED);
+    /* The API, rules and delayed messages wait for the store also with QoS 0. */
+    const bool is_deferred = (m.qos || !(p->pending || p->rx)) && retained_defer(sh, key, &m, ops_before);
+    if (!is_deferred)
+        retained_note_change(sh, key);
     TELL(sh, retained, .message = p);
-    change_given(sh, p);
+    if (is_deferred)
+        retained_given_add(sh);
+    else
+        change_given(sh, p);
     return true;
 }
 
@@ -117,5 +142,6 @@ void retained_delete(struct shard *sh, struct bytes topic)
 {
     uint8_t buf[RETAINED_KEY_MAX];
     put(sh, NULL, retained_key(buf, topic), NULL);
+    retained_note_change(sh, retained_key(buf, topic));
     change_given(sh, NULL);
 }

@@ -14,7 +14,9 @@
  * In a cluster every node holds all of them. Each change has a stamp (hlc.h) and the tag of the life of the
  * node that made it; it is stored only if it ranks above what is there, on whichever shard and in whatever
  * order changes arrive, so all nodes end with the last one. A local change is also given to the cluster
- * thread, which tells the others (MAIL_RETAINED). Messages reach subscribers by forwarding, not by this. */
+ * thread, which tells the others (MAIL_RETAINED). The publisher of QoS 1 or 2 waits for a second disk by that
+ * mail's pending (node/mesh/retained_confirm.h), or by a row (retained_rows.h). Messages reach subscribers by
+ * forwarding, not by this. */
 
 #include "node/core/node.h"
 #include "node/core/retain/retained_meta.h"
@@ -108,7 +110,10 @@ struct retained_fence {
     uint64_t given[NODE_SHARDS_MAX];
     uint64_t mailed[NODE_SHARDS_MAX];
 };
-void retained_fence_set(const struct node *n, struct retained_fence *f);
+/* Shards store their deferred changes in their next turn. */
+void retained_fence_set(struct node *n, struct retained_fence *f);
+/* Does a fence wait for a change of this shard? */
+bool retained_is_awaited(const struct shard *sh);
 bool retained_fence_is_passed(const struct node *n, const struct retained_fence *f);
 /* As far as one shard is concerned. */
 bool retained_fence_is_passed_by(const struct node *n, const struct retained_fence *f, uint32_t shard);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/retain/retained.h"
 #include "node/core/own_time.h"
+#include "node/core/retain/retained_defer.h"
 #include "node/core/session/persist.h"
 #include "node/core/shard_i.h"
 #include "proto/base/mem.h"
@@ -64,7 +65,12 @@ bool retained_apply(struct shard *sh, struct bytes key, uint64_t stamp, uint64_t
         return false;
     if (record.n && msg_record_expiry(record, &expires_ms) && expires_ms <= sh->wall_ms)
         record.n = 0; /* only that there was one counts */
+    const uint32_t ops_before = sh->persist.ops.ops;
+    struct message_in message;
+    uint64_t origin;
     put(sh, &m, record);
+    if (record.n && msg_record_view(record, sh->wall_ms, &message, &origin))
+        retained_defer(sh, key, &message, ops_before);
     retained_given_add(sh);
     return true;
 }
@@ -106,11 +112,28 @@ uint64_t retained_arriving(const struct node *n)
     return __atomic_load_n(&n->retained_arriving, __ATOMIC_RELAXED);
 }
 
-void retained_fence_set(const struct node *n, struct retained_fence *f)
+static void raise_to(uint64_t *v, uint64_t to)
+{
+    uint64_t was = __atomic_load_n(v, __ATOMIC_RELAXED);
+    while (was < to && !__atomic_compare_exchange_n(v, &was, to, true, __ATOMIC_RELAXED, __ATOMIC_RELAXED))
+        continue;
+}
+
+bool retained_is_awaited(const struct shard *sh)
+{
+    const struct node *n = sh->node;
+    const uint32_t i = sh->number;
+    return n->retained_done[i] < __atomic_load_n(&n->retained_given_awaited[i], __ATOMIC_RELAXED) ||
+           n->retained_arrived[i] < __atomic_load_n(&n->retained_mailed_awaited[i], __ATOMIC_RELAXED);
+}
+
+void retained_fence_set(struct node *n, struct retained_fence *f)
 {
     for (uint32_t i = 0; i < n->conf.shards; i++) {
         f->given[i] = __atomic_load_n(&n->retained_given[i], __ATOMIC_ACQUIRE);
         f->mailed[i] = __atomic_load_n(&n->retained_mailed[i], __ATOMIC_ACQUIRE);
+        raise_to(&n->retained_given_awaited[i], f->given[i]);
+        raise_to(&n->retained_mailed_awaited[i], f->mailed[i]);
     }
 }
 
@@ -132,4 +155,5 @@ bool retained_fence_is_passed(const struct node *n, const struct retained_fence 
 void retained_given_add(struct shard *sh)
 {
     __atomic_add_fetch(&sh->node->retained_given[sh->number], 1, __ATOMIC_SEQ_CST);
+    __atomic_thread_fence(__ATOMIC_SEQ_CST); /* the count is raised before the routes are read */
 }

@@ -2,6 +2,7 @@
 #include "node/core/roam/drain.h"
 
 #include "node/core/conn.h"
+#include "node/core/mirror/mirror.h"
 #include "node/core/partition/state.h"
 #include "node/core/shard_i.h"
 
@@ -10,6 +11,12 @@
 static uint32_t edges_count(const struct shard *sh)
 {
     return sh->partitions ? sh->partitions->edges.by_id.n : 0;
+}
+
+/* Messages for other nodes, delayed messages or requests that would be lost with this node. */
+static bool has_only_copies(const struct shard *sh)
+{
+    return sh->partitions && (sh->partitions->local.bytes || mirror_is_behind(sh));
 }
 
 static void conns_move(struct shard *sh, const struct drain_step *d)
@@ -30,6 +37,6 @@ void drain_step(struct shard *sh, void *arg)
 {
     struct drain_step *d = arg;
     conns_move(sh, d);
-    d->left = sh->sessions.n + edges_count(sh);
+    d->left = sh->sessions.n + edges_count(sh) + has_only_copies(sh);
     shard_mesh_call(sh, d->done, free, d);
 }

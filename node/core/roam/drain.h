@@ -19,7 +19,7 @@ struct drain_step {
     uint32_t clients; /* at most so many */
     char reference[DRAIN_REFERENCE_MAX];
     void (*done)(struct mesh *m, void *step);
-    uint32_t left; /* out: connections and sessions that are still here */
+    uint32_t left; /* out: connections and sessions that are still here, plus 1 for data without a copy */
 };
 
 void drain_step(struct shard *sh, void *step);

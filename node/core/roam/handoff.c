@@ -109,6 +109,17 @@ uint64_t handoff_own(struct shard *sh, const struct msg *m, enum handoff_how how
     return h.number;
 }
 
+uint64_t handoff_put(struct shard *sh, struct bytes value, enum handoff_how how)
+{
+    uint8_t key[KEY_N];
+    const uint64_t number = number_take(sh);
+    if (how == HANDOFF_KEPT)
+        persist_put(sh, STORE_HANDOFF, number_key(key, number), value);
+    else
+        store_batch_put(&sh->persist.ops, STORE_HANDOFF, number_key(key, number), value);
+    return number;
+}
+
 static void on_noted(struct shard *sh, uint64_t number, enum reason code)
 {
     (void)code;
@@ -238,6 +249,8 @@ static bool replay_one(struct node *n, const struct served *served, struct bytes
         return false;
     if (to == HANDOFF_TO_PEER)
         return old_debts_load(n, key, value);
+    if (to == HANDOFF_TO_BACKLOG) /* see jobs_load() */
+        return true;
     struct msg *m = cursor_u64(&c, &uid) ? msg_record_take(&c) : NULL;
     if (!m)
         return false;

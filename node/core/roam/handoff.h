@@ -15,8 +15,9 @@
  * value: be32 HANDOFF_TO_SESSION, be64 uid, a message record;
  * of one that reaches its sessions piece by piece (wave.h), who has it: key: handoff number, be64 number of
  * the piece with its highest bit set; value: be32 HANDOFF_SERVED, be64 session numbers; for a peer see
- * old_debts.h. */
+ * old_debts.h, and for a backlog backlog/job.h. */
 
+#include "proto/base/bytes.h"
 #include "proto/base/err.h"
 
 #include <stdbool.h>
@@ -30,7 +31,12 @@ struct publication;
 struct session;
 struct shard;
 
-enum { HANDOFF_SERVED = 0xfffffffd, HANDOFF_TO_SESSION = 0xfffffffe, HANDOFF_TO_PEER = 0xffffffff };
+enum {
+    HANDOFF_TO_BACKLOG = 0xfffffffc,
+    HANDOFF_SERVED = 0xfffffffd,
+    HANDOFF_TO_SESSION = 0xfffffffe,
+    HANDOFF_TO_PEER = 0xffffffff
+};
 
 /* One that waits for its commit. */
 struct handoff {
@@ -52,6 +58,8 @@ struct pending *handoff_note(struct shard *sh, const struct msg *m, uint32_t to)
  * HANDOFF_KEPT: it is tried again after a batch that fails. */
 enum handoff_how { HANDOFF_ONCE, HANDOFF_KEPT };
 uint64_t handoff_own(struct shard *sh, const struct msg *m, enum handoff_how how);
+/* A whole record, whose owner carries it out. Answers its number. */
+uint64_t handoff_put(struct shard *sh, struct bytes value, enum handoff_how how);
 /* These sessions have it, with the next batch. */
 void handoff_served(struct shard *sh, uint64_t number, uint32_t piece, const uint64_t *sessions, uint32_t n,
                     enum handoff_how how);

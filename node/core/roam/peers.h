@@ -53,10 +53,13 @@ static inline uint64_t peers_of_slots(const struct peers *p, uint64_t slots)
     return peers_behind(p, slots & peers_get(&p->slots_live));
 }
 /* Who is to get a message of QoS 1 or 2 that matches these slots: also peers that are away, and those of
- * which nothing is known. */
+ * which nothing is known. A slot that changes between live and away is put into the one set before it leaves
+ * the other, so two reads could miss it. */
 static inline uint64_t peers_wanting(const struct peers *p, uint64_t slots)
 {
-    uint64_t counted = peers_get(&p->slots_live) | peers_get(&p->slots_away);
+    uint64_t counted = peers_get(&p->slots_live);
+    counted |= peers_get(&p->slots_away);
+    counted |= peers_get(&p->slots_live);
     return peers_behind(p, slots & counted) | peers_get(&p->unknown);
 }
 static inline uint32_t peers_link_changes(const struct peers *p)

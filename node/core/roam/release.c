@@ -90,6 +90,11 @@ void release_run(struct shard *sh, void *release)
         answer(sh, r);
         return;
     }
+    if (s && session_has_unreported_loss(s)) { /* it was announced only to hear of this claim */
+        session_forget_loss(s);
+        answer(sh, r);
+        return;
+    }
     const bool had_will = s && s->will;
     if (s && s->conn)
         s = disconnect(s, r);

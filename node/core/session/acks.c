@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/core/backlog/member.h"
 #include "node/core/conn_i.h"
 #include "node/core/deliver.h"
 #include "node/core/publish_out.h"
 #include "node/core/retain/retained.h"
 #include "node/core/session/pending.h"
 #include "node/core/session/persist.h"
+#include "node/core/session/persist_defer.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
 #include "proto/base/check.h"
@@ -48,7 +50,10 @@ static bool ack_is_late(struct conn *c, uint16_t packet_id)
                      "The message under this Packet Identifier waits for another acknowledgement");
 }
 
-void session_acked(struct session *s, uint64_t seq)
+/* A message that its client has acknowledged may be sent again after a crash, under the same packet id. */
+enum acked_by { ACKED_BY_NODE, ACKED_BY_CLIENT };
+
+static inline void slot_end(struct session *s, uint64_t seq, enum acked_by by)
 {
     struct sendq *q = s->q;
     struct slot *slot = sendq_find(q, seq);
@@ -56,16 +61,25 @@ void session_acked(struct session *s, uint64_t seq)
     slot->pending = NULL;
     q->inflight--;
     sendq_done(q, seq);
-    if (session_is_persistent(s) && seq < q->sealed)
+    if (session_is_persistent(s) && by == ACKED_BY_CLIENT)
+        persist_acked(s, seq);
+    else if (session_is_persistent(s) && seq < q->sealed)
         persist_touch(s);
     if (p)
         pending_release(s->shard, p, RC_SUCCESS);
+}
+
+void session_acked(struct session *s, uint64_t seq)
+{
+    slot_end(s, seq, ACKED_BY_NODE);
 }
 
 /* Room in the window: go on with what waits. */
 static bool go_on(struct conn *c)
 {
     struct session *s = c->session;
+    if (s && unlikely(s->has_shared))
+        members_on_ack(s);
     if (s && sendq_is_waiting(s->q))
         session_pump(s);
     if (c->state == CONN_OPEN && c->replay)
@@ -84,7 +98,7 @@ bool on_puback(struct conn *c, const uint8_t *body, uint32_t n)
         return ack_is_late(c, a.packet_id);
     TELL(c->shard, acknowledged, .session = c->session, .slot = slot);
     COUNT(c->shard, MESSAGES_ACKED);
-    session_acked(c->session, seq);
+    slot_end(c->session, seq, ACKED_BY_CLIENT);
     return go_on(c);
 }
 
@@ -139,7 +153,7 @@ bool on_pubcomp(struct conn *c, const uint8_t *body, uint32_t n)
     if (!slot_of(c->session, a.packet_id, 2, SLOT_RELEASED, &seq))
         return ack_is_late(c, a.packet_id);
     COUNT(c->shard, MESSAGES_ACKED);
-    session_acked(c->session, seq);
+    slot_end(c->session, seq, ACKED_BY_CLIENT);
     return go_on(c);
 }
 

@@ -309,7 +309,9 @@ void pending_release(struct shard *sh, struct pending *p, enum reason code)
 
 void pending_drop(struct pending *p)
 {
-    if (!p || --p->refs > 0)
+    if (p && p->conn)
+        p->failed = RC_UNSPECIFIED_ERROR;
+    if (!p || --p->refs > 0 || p->conn)
         return;
     if (p->role == PENDING_PROXY)
         pending_drop(p->u.origin);

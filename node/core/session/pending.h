@@ -96,7 +96,8 @@ struct pending *pending_ref(struct pending *p);
 /* Drops one reference; e: how what it waited for ended. NULL is fine. */
 void pending_release(struct shard *sh, struct pending *p, enum reason code);
 
-/* Drops one reference of a node that ends: nobody is told. NULL is fine; p has no connection any more. */
+/* Drops one reference of a node that ends: nobody is told. NULL is fine. If p still has its connection, it
+ * is freed with that. */
 void pending_drop(struct pending *p);
 
 /* Sends the acknowledgement now, or queues it behind those that wait. text as in encode_ack(). */

@@ -24,6 +24,7 @@ void persist_init(struct persist *p)
     store_batch_init(&p->keep);
     store_batch_init(&p->keep_sealed);
     list_init(&p->sessions);
+    list_init(&p->sessions_deferred);
 }
 
 void persist_fini(struct persist *p)
@@ -141,6 +142,7 @@ void persist_forget(struct session *s)
 {
     struct persist *p = session_persist(s);
     list_del(&s->dirty_link);
+    s->is_deferred = 0;
     for (uint32_t i = 0; s->is_sealed && i < p->sealed_n; i++) {
         if (p->sealed[i].session == s)
             p->sealed[i].session = NULL;
@@ -160,12 +162,14 @@ void persist_sub(struct subscription *sub)
     record_sub_put(at, &r);
     store_batch_put(&p->ops, STORE_SUBS, k, bytes_of(at, n));
     sub->stored_in = p->batch;
+    subs_member_keep(sub);
     p->subs_put++;
 }
 
 void persist_sub_loaded(struct subscription *sub)
 {
     sub->stored_in = BATCH_LOADED;
+    subs_member_keep(sub);
 }
 
 /* Numbers of batches come again: then an old record looks like one that is not there yet, and is written once
@@ -190,6 +194,11 @@ void persist_sub_end(struct subscription *sub)
 void persist_touch_queue(struct session *s)
 {
     struct persist *p = session_persist(s);
+    p->changes++;
+    if (s->is_deferred) {
+        list_del(&s->dirty_link);
+        s->is_deferred = 0;
+    }
     if (!s->is_recorded || !list_is_empty(&s->dirty_link))
         return;
     list_push(&p->sessions, &s->dirty_link);
@@ -199,6 +208,7 @@ void persist_touch_queue(struct session *s)
 void persist_touch(struct session *s)
 {
     s->state_dirty = 1;
+    session_persist(s)->is_wanted |= s->is_recorded;
     persist_touch_queue(s);
 }
 
@@ -229,6 +239,7 @@ void session_await_store(struct session *s, struct pending *p)
     struct persist *ps = session_persist(s);
     persist_wait(ps, p);
     ps->urgent = 1;
+    ps->changes++;
 }
 
 struct stored_call {
@@ -275,7 +286,8 @@ void persist_call(struct shard *sh, void (*fn)(struct shard *sh, void *arg),
 
 void persist_hurry(struct shard *sh)
 {
-    sh->persist.urgent = 1;
+    sh->persist.urgent = sh->persist.is_hurried = 1;
+    sh->persist.changes++;
 }
 
 bool persist_reserve(struct session *s)

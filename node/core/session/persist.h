@@ -28,8 +28,9 @@ void persist_fini(struct persist *p);
 
 /* The session record was made or changed. */
 void persist_session(struct session *s);
-/* The session ends with its connection, and its record is there for its will, which is published after a
- * crash [MQTT-3.1.2-8]. Nobody waits for it: a client that needs no disk is served without. */
+/* The session ends with its connection, and its record is there for what follows a crash: its will
+ * [MQTT-3.1.2-8], and `connection_lost`. Nobody waits for it: a client that needs no disk is served without.
+ */
 void persist_will(struct session *s);
 void persist_will_end(struct session *s);
 /* Every record of the session goes. */
@@ -72,9 +73,8 @@ void persist_del(struct shard *sh, enum store_table t, struct bytes key);
  * session. */
 bool persist_reserve(struct session *s);
 
-/* The batches of a replicated partition, which never fail: whether there is something for the next one, its
- * sealing into b (empty), and its commit. */
-bool persist_has_changes(const struct persist *p);
+/* The batches of a replicated partition, which never fail: the sealing of one into b (empty), and its commit.
+ */
 void persist_seal_replicated(struct persist *p, struct store_batch *b);
 void persist_on_replicated(struct shard *sh, struct persist *p);
 

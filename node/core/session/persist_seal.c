@@ -3,6 +3,7 @@
 #include "node/core/roam/handoff.h"
 #include "node/core/session/pending.h"
 #include "node/core/session/persist.h"
+#include "node/core/session/persist_defer.h"
 #include "node/core/session/queue_disk.h"
 #include "node/core/shard_i.h"
 #include "node/core/wave.h"
@@ -25,9 +26,9 @@ static void ends_merge(struct ends *to, struct ends *from)
         memset(from, 0, sizeof *from);
 }
 
-bool persist_has_changes(const struct persist *p)
+static bool persist_has_changes(const struct persist *p)
 {
-    return p->waiting_n || p->ops.ops || !list_is_empty(&p->sessions);
+    return p->waiting_n || p->ops.ops > p->deferred_ops || p->is_wanted || !list_is_empty(&p->sessions);
 }
 
 enum shard_seal shard_seal_state(const struct shard *sh)
@@ -36,9 +37,23 @@ enum shard_seal shard_seal_state(const struct shard *sh)
     if (p->in_flight || p->retry_ms > sh->now_ms)
         return SHARD_SEAL_NOTHING;
     uint32_t many = sh->node->conf.commit_ops;
-    if (p->urgent || (many && p->ops.ops >= many))
+    if (p->urgent || (many && p->ops.ops >= many) || persist_flush_is_due(sh))
         return SHARD_SEAL_NOW;
     return persist_has_changes(p) ? SHARD_SEAL_SOON : SHARD_SEAL_NOTHING;
+}
+
+bool shard_seal_may_be_paced(const struct shard *sh)
+{
+    const struct persist *p = &sh->persist;
+    const struct node_conf *conf = &sh->node->conf;
+    if ((p->has_retained || p->deferred_ops) && conf->shards > 1 && !conf->is_clustered)
+        return false; /* without stamps, the last commit decides which message is retained */
+    return p->ops.ops < conf->commit_ops && p->changes - p->changes_sealed < conf->commit_ops;
+}
+
+uint32_t shard_changes(const struct shard *sh)
+{
+    return sh->persist.changes;
 }
 
 static void batch_swap(struct store_batch *a, struct store_batch *b)
@@ -50,13 +65,22 @@ static void batch_swap(struct store_batch *a, struct store_batch *b)
 
 static void sessions_seal(struct persist *p, struct store_batch *b)
 {
-    struct list *l;
+    struct list waiting, *l;
+    list_init(&waiting);
+    list_splice(&p->sessions, &p->sessions_deferred);
     while ((l = list_pop(&p->sessions))) {
         struct session *s = container_of(l, struct session, dirty_link);
+        s->is_deferred = 0;
+        if (queue_may_wait(s)) {
+            list_push(&waiting, l);
+            if (!s->state_dirty)
+                continue;
+        }
         p->sealed = mem_room(p->sealed, p->sealed_n, &p->sealed_cap, sizeof *p->sealed);
         queue_seal(s, b, &p->sealed[p->sealed_n++]);
         s->is_sealed = 1;
     }
+    list_splice(&p->sessions, &waiting);
 }
 
 static void seal_begin(struct persist *p, struct store_batch *b)
@@ -69,6 +93,10 @@ static void seal_begin(struct persist *p, struct store_batch *b)
     p->sealed_n = 0;
     p->sealed_waiting_n = 0;
     p->touched = 0;
+    p->is_wanted = p->is_hurried = p->has_retained = 0;
+    p->deferred_ops = 0;
+    p->deferred_bytes = p->flush_ms = 0;
+    p->changes_sealed = p->changes;
     sessions_seal(p, b);
 }
 
@@ -105,8 +133,9 @@ static void seal(struct shard *sh, struct store_batch *b)
 
 bool shard_seal(struct shard *sh, struct store_batch *b)
 {
+    const bool follows_deferred = sh->persist.deferred_bytes > 0;
     seal(sh, b);
-    if (!store_batch_is_empty(b))
+    if (follows_deferred || !store_batch_is_empty(b))
         return true;
     shard_on_stored(sh, OK);
     return false;

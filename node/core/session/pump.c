@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/access/gate.h"
+#include "node/core/backlog/backlog.h"
 #include "node/core/deliver.h"
 #include "node/core/note.h"
 #include "node/core/publication.h"
@@ -59,7 +60,8 @@ static void send_slot(struct session *s, struct slot *slot, uint64_t seq, enum a
     bool sent = conn_publish(sh, s->conn, &p, &how);
     if (sent && slot->qos) {
         slot->state = SLOT_SENT;
-        if (!session_is_persistent(s) && !POINT_IS_ON(sh, acknowledged)) { /* nobody will ask for it again */
+        const bool is_kept = !slot->is_leased && (session_is_persistent(s) || slot->is_job);
+        if (!is_kept && !POINT_IS_ON(sh, acknowledged)) { /* nobody will ask for it again */
             msg_unref(slot->msg);
             slot->msg = NULL;
         }
@@ -108,6 +110,8 @@ void session_pump(struct session *s)
 {
     struct sendq *q = s->q;
     struct message_in m = {.qos = 0};
+    if (unlikely(s->is_backlog))
+        backlog_on_pump(s);
     if (s->conn && unlikely(s->conn->out_held) && session_is_persistent(s))
         return; /* its client may be refused yet, and then nothing was in flight */
     while (q && s->conn && sendq_is_waiting(q)) {
@@ -134,6 +138,6 @@ void session_pump(struct session *s)
             return; /* whoever was asked will call again */
         send_slot(s, slot, seq, said, &m);
     }
-    if (q && s->conn && q->is_damaged && !sendq_is_waiting(q))
-        queue_check_lost(s);
+    if (q && s->conn && !sendq_is_waiting(q) && (q->queued || q->is_damaged))
+        queue_on_drained(s);
 }

@@ -4,11 +4,11 @@
 #include "node/core/deliver.h"
 #include "node/core/note.h"
 #include "node/core/session/queue_chunk.h"
+#include "node/core/session/queue_state.h"
 #include "node/core/shard_i.h"
 #include "proto/base/mem.h"
 
 enum {
-    STATE_VERSION = 1,
     CHUNK_BYTES_MAX = 64 << 10,
     RESERVE_AHEAD = 4096, /* sequence numbers made durable at once */
     PROBES = 8192,        /* behind a damaged page every number is tried, then more and more are left out */
@@ -69,7 +69,27 @@ static void chunks_drop(struct session *s, struct store_batch *b)
 
 static bool is_to_store(const struct slot *slot)
 {
-    return slot->msg && slot->qos && slot->state != SLOT_DONE && slot->state != SLOT_RELEASED;
+    return slot->msg && slot->qos && !slot->is_leased && slot->state != SLOT_DONE &&
+           slot->state != SLOT_RELEASED;
+}
+
+bool queue_has_overdue(struct sendq *q)
+{
+    for (q->sealed = q->sealed > sendq_low(q) ? q->sealed : sendq_low(q); q->sealed < q->next_at_last_look;
+         q->sealed++) {
+        const struct slot *slot = sendq_find(q, q->sealed);
+        if (slot && slot->msg && !slot->is_leased && slot->state != SLOT_DONE)
+            return q->must_store = true;
+    }
+    q->next_at_last_look = q->next;
+    return false;
+}
+
+bool queue_may_wait(const struct session *s)
+{
+    const struct sendq *q = s->q;
+    return s->partition && s->conn && q && !q->must_store && q->sent == q->next && q->sealed < q->next &&
+           s->shard->node->conf.partitions.gather_ms;
 }
 
 /* One chunk from `seq` on; answers where the next begins. */
@@ -150,7 +170,7 @@ static void state_seal(struct session *s, struct store_batch *b, uint64_t reserv
         queued_bytes -= queued_bytes > msg_size(slot->msg) ? msg_size(slot->msg) : queued_bytes;
     }
     uint8_t *p = store_batch_reserve(b, STORE_STATE, bytes_of(key, 8), 1 + 4 * 8 + 4 + states + 4 + 2 * ids);
-    *p++ = STATE_VERSION;
+    *p++ = QUEUE_STATE_VERSION;
     p = be64_put(p, q ? sendq_low(q) : 1);
     p = be64_put(p, q ? reserved : 1);
     p = be64_put(p, queued);
@@ -174,11 +194,13 @@ void queue_seal(struct session *s, struct store_batch *b, struct sealed *out)
     *out = (struct sealed){.session = s};
     if (q) {
         uint64_t at = q->sealed > sendq_low(q) ? q->sealed : sendq_low(q);
+        const uint64_t end = queue_may_wait(s) ? at : q->next;
         out->from = at;
         /* Chunks do not span the gap between window and tail. */
-        while (at < q->next)
+        while (at < end)
             at = chunk_seal(s, b, at, at < q->win.end ? q->win.end : q->next);
-        q->sealed = out->to = q->next;
+        q->sealed = out->to = end;
+        q->must_store = false;
         chunks_drop(s, b);
         out->reserved = q->next + RESERVE_AHEAD;
     }
@@ -210,7 +232,11 @@ void queue_on_stored(struct session *s, const struct sealed *sealed)
         }
         slot_clear(slot);
     }
-    if (s->conn)
+    /* Chunks that are on disk only become known again when they are read back. */
+    while (q->chunks_n && q->chunks[q->chunks_n - 1].first >= q->win.end &&
+           q->chunks[q->chunks_n - 1].last < q->tail.first)
+        q->chunks_n--;
+    if (s->conn || s->is_backlog)
         session_pump(s);
 }
 
@@ -220,7 +246,7 @@ void queue_on_store_failed(struct session *s, const struct sealed *sealed)
     s->state_dirty = 1;
     for (uint64_t i = sealed->from; q && i < sealed->to; i++) {
         struct slot *slot = sendq_find(q, i);
-        if (!slot || !slot->qos)
+        if (!slot || !slot->qos || slot->is_leased)
             continue;
         if (slot->handoff &&
             is_to_store(slot)) { /* it is still stored elsewhere: again with the next batch */
@@ -375,7 +401,8 @@ bool queue_fetch(struct session *s, uint64_t seq)
     while (!is_there(q, seq)) {
         bool on_disk = ring_has(&q->win, seq) || sendq_has_disk_part(q);
         if (on_disk) {
-            if (!chunk_load(s))
+            const bool is_passed = ring_has(&q->win, seq) && q->load_at > seq; /* it was never stored */
+            if (is_passed || !chunk_load(s))
                 give_up(s, seq);
             continue;
         }
@@ -389,32 +416,24 @@ bool queue_fetch(struct session *s, uint64_t seq)
 
 bool queue_load_state(struct session *s, struct bytes record)
 {
-    struct cursor c = cursor_of(record);
-    uint64_t low, reserved, queued, queued_bytes;
-    uint32_t states_n, ids_n;
-    uint8_t version;
-    struct bytes states, ids;
-    if (!cursor_u8(&c, &version) || version != STATE_VERSION || !cursor_u64(&c, &low) ||
-        !cursor_u64(&c, &reserved) || !cursor_u64(&c, &queued) || !cursor_u64(&c, &queued_bytes) ||
-        !cursor_u32(&c, &states_n) || !cursor_bytes(&c, states_n, &states) || !cursor_u32(&c, &ids_n) ||
-        ids_n > UINT16_MAX || !cursor_bytes(&c, 2 * ids_n, &ids) || low == 0 || reserved < low + states_n ||
-        states_n > UINT16_MAX)
+    struct queue_state r;
+    if (!queue_state_read(&r, record))
         return false;
-    if (ids_n)
+    if (r.ids.n)
         s->rx2 = pidset_new();
-    for (uint32_t i = 0; i < ids_n; i++)
-        pidset_add(s->rx2, be16_get(ids.p + 2 * i), (uint32_t)(s->shard->now_ms / 1000));
-    struct sendq *q = s->q = sendq_new(low);
-    for (uint32_t i = 0; i < states_n; i++) {
-        uint8_t st = states.p[i];
+    for (uint32_t at = 0; at < r.ids.n; at += 2)
+        pidset_add(s->rx2, be16_get(r.ids.p + at), (uint32_t)(s->shard->now_ms / 1000));
+    struct sendq *q = s->q = sendq_new(r.low);
+    for (uint32_t i = 0; i < r.states.n; i++) {
+        uint8_t st = r.states.p[i];
         struct slot *slot = ring_push(&q->win);
         slot->state = st == SLOT_SENT ? SLOT_RESEND : st <= SLOT_DONE ? st : SLOT_DONE;
         slot->qos = st == SLOT_RELEASED ? 2 : 0;
     }
-    q->next = q->tail.first = q->tail.end = q->sealed = q->committed = q->reserved = reserved;
+    q->next = q->tail.first = q->tail.end = q->sealed = q->committed = q->reserved = r.reserved;
     q->load_at = 0;
-    q->queued = (uint32_t)queued;
-    q->queued_bytes = queued_bytes;
+    q->queued = (uint32_t)r.queued;
+    q->queued_bytes = r.queued_bytes;
     return true;
 }
 
@@ -437,17 +456,21 @@ void queue_recover(struct session *s, struct store_reader *r)
     q->is_damaged = true;
 }
 
-void queue_check_lost(struct session *s)
+static void lost_tell(struct session *s, uint32_t count)
+{
+    char id[LOG_ESCAPED_MAX];
+    s->shard->counters.v[C_DROPPED_DAMAGED] += count;
+    note_session(s, JOURNAL_STORE_DAMAGED, bytes_of(NULL, 0), count, NULL);
+    LOG(s->shard->node->conf.log, LOG_ERROR, "store damaged messages lost=%u client_id=\"%s\"", count,
+        log_escape(id, session_id(s)));
+}
+
+void queue_on_drained(struct session *s)
 {
     struct sendq *q = s->q;
-    char id[LOG_ESCAPED_MAX];
+    if (q->is_damaged && q->queued)
+        lost_tell(s, q->queued);
     q->is_damaged = false;
-    if (!q->queued)
-        return;
-    s->shard->counters.v[C_DROPPED_DAMAGED] += q->queued;
-    note_session(s, JOURNAL_STORE_DAMAGED, bytes_of(NULL, 0), q->queued, NULL);
-    LOG(s->shard->node->conf.log, LOG_ERROR, "store damaged messages lost=%u client_id=\"%s\"", q->queued,
-        log_escape(id, session_id(s)));
     q->queued = 0;
     q->queued_bytes = 0;
 }

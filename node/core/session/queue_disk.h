@@ -26,6 +26,11 @@ bool queue_fetch(struct session *s, uint64_t seq);
 /* Writes the messages [q->sealed, q->next) that are not yet acknowledged, drops chunks that are no longer
  * needed, and writes the state. */
 void queue_seal(struct session *s, struct store_batch *b, struct sealed *out);
+/* Whether a message that was there at the last call still has to be stored. */
+bool queue_has_overdue(struct sendq *q);
+/* Whether the new messages stay out of a partition's batch, because their client is about to acknowledge
+ * them. */
+bool queue_may_wait(const struct session *s);
 /* The batch with [from, to) is in the store, or is not. */
 void queue_on_stored(struct session *s, const struct sealed *sealed);
 void queue_on_store_failed(struct session *s, const struct sealed *sealed);
@@ -34,7 +39,8 @@ bool queue_load_state(struct session *s, struct bytes record);
 /* The state record is lost: a queue of all chunks that the store has of the session. What was acknowledged
  * and not yet deleted comes again. */
 void queue_recover(struct session *s, struct store_reader *r);
-/* All has been sent that could be read back. Counts what could not as dropped. */
-void queue_check_lost(struct session *s);
+/* All has been sent that could be read back. The stored count may still have jobs and QoS 0 messages, which
+ * were in memory only. What a damaged store has lost counts as dropped. */
+void queue_on_drained(struct session *s);
 
 #endif

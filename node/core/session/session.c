@@ -6,8 +6,6 @@
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
 
-enum { MEET_MS = 3000 };
-
 uint32_t session_id_hash(const struct shard *sh, struct bytes id)
 {
     return (uint32_t)hash_bytes(id.p, id.n, sh->node->conf.seed);
@@ -32,6 +30,8 @@ struct session *session_find(struct shard *sh, struct bytes id)
 
 struct session *session_find_any(struct shard *sh, struct bytes id)
 {
+    if (client_id_is_backlog(id))
+        return NULL;
     struct session *s = session_find(sh, id);
     return s || !sh->partitions ? s
                                 : session_find_in(sh, sh->partitions->led[node_partition(sh->node, id)], id);
@@ -59,6 +59,7 @@ struct session *session_new_in(struct shard *sh, struct partition *p, struct byt
     s->partition = p ? (uint8_t)(p->lead.partition + 1) : 0;
     s->number = number ? number : p ? ++p->source.number : sh->session_next++ * NODE_SHARDS_MAX + sh->number;
     ptrtab_add(&sh->sessions, s);
+    s->is_backlog = client_id_is_backlog(id);
     return s;
 }
 
@@ -186,13 +187,14 @@ uint64_t session_will_ms(const struct session *s)
 static uint64_t timer_ms(const struct session *s, uint64_t due_ms)
 {
     const struct node_conf *conf = &s->shard->node->conf;
-    uint64_t met_ms = s->will && conf->is_clustered && !s->partition ? conf->boot_wall_ms + MEET_MS : 0;
+    uint64_t met_ms =
+        s->will && conf->is_clustered && !s->partition ? conf->boot_wall_ms + SESSION_MEET_MS : 0;
     return due_ms > met_ms ? due_ms : met_ms;
 }
 
 bool session_end_is_due(const struct session *s)
 {
-    return s->shard->wall_ms >= timer_ms(s, session_end_ms(s));
+    return !s->reports_loss && s->shard->wall_ms >= timer_ms(s, session_end_ms(s));
 }
 
 bool session_will_is_due(const struct session *s)
@@ -221,7 +223,7 @@ void session_timer_start(struct session *s)
             wheel_set(&sh->session_wheel, &s->timer, sh->now_ms + (uint64_t)rel_s * 1000);
         return;
     }
-    wall = session_end_ms(s);
+    wall = s->reports_loss ? sh->loss_report_ms : session_end_ms(s);
     if (s->will && session_will_ms(s) < wall)
         wall = session_will_ms(s);
     wall = timer_ms(s, wall);

@@ -20,6 +20,10 @@ struct mount;
 struct session_usage;
 struct shard;
 
+/* How long a node of a cluster waits for the others: after its start, and after it has told them its clients.
+ */
+enum { SESSION_MEET_MS = 3000 };
+
 struct will {
     struct msg *msg;
     uint32_t delay_s;
@@ -61,16 +65,25 @@ struct session {
     uint8_t partition;       /* of a replicated one: its partition's number + 1; 0: it is local */
     uint8_t awaits_edge : 1; /* its client is connected, as far as is known, but it has no tunnel */
     uint8_t clean_start : 1;
-    uint8_t has_shared : 1;       /* a shared subscription among its subscriptions */
-    uint8_t state_dirty : 1;      /* its state record is to be written */
-    uint8_t is_sealed : 1;        /* in the batch under way */
-    uint8_t is_recorded : 1;      /* its session record is, or will be, in the store */
-    uint8_t is_will_recorded : 1; /* likewise, for its will alone, see persist_will() */
+    uint8_t has_shared : 1;  /* a shared subscription among its subscriptions */
+    uint8_t is_backlog : 1;  /* it has the jobs of a shared subscription, see backlog/state.h */
+    uint8_t is_stalled : 1;  /* a member that has acknowledged nothing for a while, though messages wait */
+    uint8_t state_dirty : 1; /* its state record is to be written */
+    uint8_t is_deferred : 1; /* dirty_link is in persist.sessions_deferred */
+    uint8_t is_sealed : 1;   /* in the batch under way */
+    uint8_t is_recorded : 1; /* its session record is, or will be, in the store */
+    uint8_t is_will_recorded : 1; /* likewise, for its will or reports_loss alone, see persist_will() */
     uint8_t will_granted : 1;     /* no rule fits the will, the authorization server has allowed it */
     uint8_t has_granted : 1;      /* likewise one of its subscriptions, or it had one */
     uint8_t is_unheard : 1;       /* its client was never told of it */
+    uint8_t reports_loss : 1;     /* its record says that it is connected, see session_report_loss() */
     char id[];
 };
+
+static inline bool session_has_unreported_loss(const struct session *s)
+{
+    return s->reports_loss && !s->conn;
+}
 
 static inline struct bytes session_id(const struct session *s)
 {
@@ -163,6 +176,11 @@ void session_link(struct session *s, struct conn *c);
  * lost. */
 void session_suspend(struct session *s);
 void session_give_up_edge(struct session *s);
+/* A local session that is offline and has `reports_loss` was connected when the node crashed. Emits
+ * `connection_lost` for such a session, and does nothing for any other. */
+void session_report_loss(struct session *s);
+/* Leaves that event out, because the client has connected to another node since. */
+void session_forget_loss(struct session *s);
 /* The timer fired: a will whose delay is over, or the session's end. */
 void session_on_timer(struct session *s);
 /* Of a session with a will that is offline: when the will's delay is over (wall clock). */

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/access/gate.h"
+#include "node/core/backlog/backlog.h"
+#include "node/core/backlog/member.h"
 #include "node/core/conn.h"
 #include "node/core/deliver.h"
 #include "node/core/roam/claim_tell.h"
@@ -14,6 +16,8 @@
 #include <stdlib.h>
 
 /* A session's life: connections come and go, its time passes, and it ends. */
+
+enum { ALONE_MS = 15000 /* a node that meets no other one reports its lost connections after this time */ };
 
 static void ring_drop_pendings(struct ring *r)
 {
@@ -72,6 +76,8 @@ static uint32_t session_clear(struct session *s)
 {
     uint32_t lost = 0;
     wave_subs_end(s);
+    if (s->is_backlog)
+        backlog_on_session_end(s);
     if (s->q) {
         lost = pendings_release(s, &s->q->win);
         lost += pendings_release(s, &s->q->tail);
@@ -88,9 +94,26 @@ static uint32_t session_clear(struct session *s)
     return lost;
 }
 
+void session_forget_loss(struct session *s)
+{
+    s->reports_loss = 0;
+    if (session_is_persistent(s))
+        persist_session(s);
+    session_timer_start(s);
+}
+
+void session_report_loss(struct session *s)
+{
+    if (!session_has_unreported_loss(s))
+        return;
+    TELL(s->shard, connection_lost, .session = s);
+    session_forget_loss(s);
+}
+
 void session_end(struct session *s)
 {
     CHECK(s->conn == NULL);
+    session_report_loss(s);
     will_publish(s);
     const uint32_t lost = session_clear(s);
     COUNT(s->shard, SESSION_TERMINATED);
@@ -112,8 +135,11 @@ void session_end_imported(struct session *s)
 static void members_set(struct session *s, enum subs_member state)
 {
     for (uint32_t i = 0; s->has_shared && i < s->subs_n; i++) {
-        if (route_is_shared(s->subs[i]->route))
-            subs_member_set(session_subs(s), s->subs[i], state);
+        if (!route_is_shared(s->subs[i]->route))
+            continue;
+        subs_member_set(session_subs(s), s->subs[i], state);
+        if (state == SUBS_ONLINE)
+            member_begin(s->subs[i]);
     }
 }
 
@@ -154,6 +180,7 @@ void session_link(struct session *s, struct conn *c)
     s->awaits_edge = 0;
     c->session = s;
     s->shard->online_n++;
+    s->shard->clients_n += !c->is_tunnel;
     gate_on_attach(s->shard, s);
     members_set(s, SUBS_ONLINE);
     session_timer_start(s);
@@ -176,9 +203,13 @@ void session_attach(struct session *s, struct conn *c)
 
 static void session_unlink(struct session *s)
 {
+    s->shard->clients_n -= !s->conn->is_tunnel;
+    struct conn *c = s->conn;
     s->conn = NULL;
     s->shard->online_n--;
     members_set(s, SUBS_OFFLINE);
+    if (s->has_shared)
+        members_end(s, c);
 }
 
 void session_suspend(struct session *s)
@@ -208,6 +239,7 @@ void session_detach(struct session *s, const struct conn *c)
 {
     uint64_t connected_ms = s->since_ms;
     s->since_ms = s->shard->wall_ms;
+    s->reports_loss = 0;
     session_unlink(s);
     TELL(s->shard, disconnected, .session = s, .conn = c, .connected_ms = connected_ms);
     session_go_offline(s);
@@ -218,6 +250,7 @@ void session_give_up_edge(struct session *s)
     s->awaits_edge = 0;
     s->since_ms = s->shard->wall_ms;
     COUNT(s->shard, CLIENT_LOST);
+    TELL(s->shard, connection_lost, .session = s);
     session_go_offline(s);
 }
 
@@ -237,6 +270,15 @@ static void await_rel_expire(struct session *s)
     session_timer_start(s);
 }
 
+/* In a cluster the client may be connected to another node by now. claim_each() sets the time anew when this
+ * node has asked the others. */
+static bool loss_is_due(struct shard *sh)
+{
+    if (sh->node->conf.is_clustered && !sh->loss_report_ms)
+        sh->loss_report_ms = sh->wall_ms + ALONE_MS;
+    return sh->wall_ms >= sh->loss_report_ms;
+}
+
 void session_on_timer(struct session *s)
 {
     if (s->conn) {
@@ -247,6 +289,8 @@ void session_on_timer(struct session *s)
         session_give_up_edge(s);
         return;
     }
+    if (s->reports_loss && loss_is_due(s->shard))
+        session_report_loss(s);
     if (session_end_is_due(s)) {
         session_end(s);
         return;

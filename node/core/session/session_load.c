@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/session/session_load.h"
 
+#include "node/core/backlog/backlog.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/queue_disk.h"
 #include "node/core/session/session_record.h"
@@ -77,6 +78,7 @@ static void load_times(struct session *s, const struct record_session *r)
         s->created_ms = boot_ms - 1;
     /* Whoever has claimed the client id since has the newer stamp. */
     s->stamp = r->stamp ? r->stamp : r->created_ms << HLC_SHIFT;
+    s->reports_loss = r->reports_loss;
 }
 
 /* The client of a replicated session that was online is still connected to its edge. */
@@ -93,9 +95,12 @@ static void load_session(struct loader *l, uint64_t number, const struct record_
     struct session *older = session_find_in(sh, l->partition, r->client_id);
     if (older) { /* its end was not stored in time: the newer one counts */
         will_drop(older);
+        older->reports_loss = 0;
         session_end(older);
     }
     struct session *s = session_new_in(sh, l->partition, r->client_id, number);
+    if (s->is_backlog)
+        backlog_on_session(s);
     session_restore(s, r);
     s->is_recorded = 1;
     if (l->partition)

@@ -25,6 +25,7 @@ struct record_session session_record(const struct session *s)
         .mountpoint = mount_prefix(s->mount),
         .stamp = s->partition ? 0 : s->stamp,
         .connection = s->partition ? s->connection : 0,
+        .reports_loss = s->reports_loss,
         .owner_proof = s->owner_proof,
         .cert_name = bytes_str(s->cert_name),
     };

@@ -29,6 +29,7 @@ struct persist {
     struct store_batch keep;        /* again those of them that must hold in the end */
     struct store_batch keep_sealed; /* likewise of the batch under way, for trying again */
     struct list sessions;           /* with queue or state to store */
+    struct list sessions_deferred;  /* with only acknowledgements to store, see persist_defer.h */
     uint32_t touched;               /* so many have been since the last batch */
     struct pending **waiting;       /* for what is in the next batch */
     uint32_t waiting_n, waiting_cap;
@@ -47,6 +48,15 @@ struct persist {
     uint32_t retry_wait_ms;  /* so long after it: soon at first, as there may be room again; 0: none */
     uint32_t urgent;         /* somebody waits and no acknowledgement can help */
     uint32_t subs_put;       /* records of subscriptions so far */
+    uint32_t changes;        /* see shard_changes() */
+    uint32_t changes_sealed; /* up to the last batch */
+    uint32_t deferred_ops;   /* how many of `ops` nobody waits for */
+    uint64_t deferred_bytes; /* that shard_take_deferred() has taken since the last batch */
+    uint64_t flush_ms;       /* when deferred changes are due (monotonic); 0: there are none */
+    uint8_t is_wanted;       /* a batch is wanted soon, whatever subscribers acknowledge */
+    uint8_t has_retained;    /* `ops` has a change of a retained message that is not deferred */
+    uint8_t is_hurried;      /* somebody waits for `ops`, deferred or not: see persist_hurry() */
+    uint8_t is_stopping;
     uint8_t in_flight;
     uint8_t has_failed;        /* the last commit failed */
     uint8_t has_lost_retained; /* with retained changes, since one was stored */

@@ -6,8 +6,7 @@ add_custom_command(OUTPUT ${generated}
 covey_library(NAME node_plugins_exhook SOURCES
   url.c
   ${CMAKE_CURRENT_BINARY_DIR}/exhook.pb-c.h
-  DEPS node_plugins_hooks proto_topic proto_base
-  LIBS PkgConfig::CURL)
+  DEPS node_libcurl node_plugins_hooks proto_topic proto_base)
 if(COVEY_HAS_EXHOOK)
   target_sources(node_plugins_exhook PRIVATE
     client_queue.c

@@ -31,7 +31,7 @@ static struct bytes connect_pack(const struct plugin_hook_event *t)
     MSG(ClientConnectRequest) m = EMQX__EXHOOK__V2__CLIENT_CONNECT_REQUEST__INIT;
     MSG(ClientConnackRequest) ack = EMQX__EXHOOK__V2__CLIENT_CONNACK_REQUEST__INIT;
     snprintf(version, sizeof version, "%u", c->version);
-    info.node = field_constant(requester.node);
+    info.node = field_node(c);
     info.clientid = field_text(c->id);
     info.username = field_text(c->username);
     info.peerhost = field_text(c->address);

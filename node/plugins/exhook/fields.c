@@ -54,11 +54,16 @@ MSG(RequestMeta) * field_meta(void)
     return &m;
 }
 
+char *field_node(const struct plugin_client *c)
+{
+    return c->edge.n ? field_text(c->edge) : field_constant(requester.node);
+}
+
 MSG(ClientInfo) * field_client(const struct plugin_client *c, struct bytes password)
 {
     static MSG(ClientInfo) m;
     FN(client_info__init)(&m);
-    m.node = field_constant(requester.node);
+    m.node = field_node(c);
     m.clientid = field_text(c->id);
     m.username = field_text(c->username);
     m.password = field_text(password);
@@ -100,7 +105,7 @@ MSG(Message) * field_message(const struct plugin_message *m, uint64_t id, const 
     }
     out.headers = headers;
     out.n_headers = from->username.p ? 4 : 3;
-    out.node = field_constant(requester.node);
+    out.node = field_node(from);
     out.id = id_text(id);
     out.qos = m->qos;
     out.from = field_text(from->id);

@@ -21,6 +21,8 @@ extern struct requester requester;
 char *field_text(struct bytes b); /* a NUL-terminated copy; "" if b.p is NULL */
 char *field_constant(const char *s);
 MSG(RequestMeta) * field_meta(void);
+/* The name of the node that the client is connected to. */
+char *field_node(const struct plugin_client *c);
 /* password.p is NULL if there is no password. */
 MSG(ClientInfo) * field_client(const struct plugin_client *c, struct bytes password);
 MSG(Message) * field_message(const struct plugin_message *m, uint64_t id, const struct plugin_client *from);

@@ -76,7 +76,7 @@ void plugin_put_message(struct plugin_buf *b, const struct plugin_message *m)
 
 /* The fixed-size part of a request, in memory layout, since both sides are the same program. The strings
  * follow in the order of text_n; the length NONE marks an absent string. */
-enum { TEXTS_N = 9 };
+enum { TEXTS_N = 10 };
 struct request_head {
     uint64_t id, message_id;
     uint32_t events, reason, subs_n;
@@ -97,6 +97,7 @@ static void texts_of(struct plugin_request *q, struct bytes *v[TEXTS_N])
     v[6] = &q->m.payload;
     v[7] = &q->m.props;
     v[8] = &q->client.certificate;
+    v[9] = &q->client.edge;
 }
 
 void plugin_put_request(struct plugin_buf *b, enum plugin_frame kind, const struct plugin_request *request)

@@ -81,6 +81,7 @@ struct plugin_client {
     struct bytes address;
     struct bytes cert_name;   /* common name of the client's certificate; n 0: none */
     struct bytes certificate; /* DER; p NULL: none, or no plugin wants certificates */
+    struct bytes edge;        /* the node that it is connected to; n 0: this one */
     uint16_t port;
     uint16_t sockport; /* the listener's port; 0: none */
     uint16_t keep_alive_s;

@@ -35,6 +35,7 @@ void plugin_put_hook_event(struct plugin_buf *b, const struct plugin_hook_event 
     plugin_put_bytes(b, t->from.id);
     plugin_put_bytes(b, t->from.username);
     plugin_put_bytes(b, t->from.address);
+    plugin_put_bytes(b, t->from.edge);
     plugin_put_request(b, PLUGIN_FRAME_EVENT,
                        &(struct plugin_request){.client = t->client, .m = t->m, .message_id = t->message_id});
     plugin_frame_end(b, begin);
@@ -48,7 +49,8 @@ bool plugin_get_hook_event(struct cursor *c, struct plugin_hook_event *t)
     *t = (struct plugin_hook_event){0};
     if (!plugin_get(c, &hook) || !plugin_get_bytes(c, &t->text) || !plugin_get_bytes(c, &t->from.id) ||
         !plugin_get_bytes(c, &t->from.username) || !plugin_get_bytes(c, &t->from.address) ||
-        !cursor_bytes(c, PLUGIN_FRAME_HEADER_N, &header) || !plugin_get_request(c, &q))
+        !plugin_get_bytes(c, &t->from.edge) || !cursor_bytes(c, PLUGIN_FRAME_HEADER_N, &header) ||
+        !plugin_get_request(c, &q))
         return false;
     t->hook = (enum plugin_hook)hook;
     t->client = q.client;

@@ -75,6 +75,13 @@ static void on_disconnected(struct shard *sh, const struct told_disconnected *t)
                                          .text = bytes_str(conn_end_word((enum conn_end)t->conn->end))});
 }
 
+static void on_connection_lost(struct shard *sh, const struct told_connection_lost *t)
+{
+    emit(sh, &(struct plugin_hook_event){.hook = PLUGIN_ON_DISCONNECTED,
+                                         .client = client_of(t->session),
+                                         .text = bytes_str(CONN_LOST_WORD)});
+}
+
 /* ---- sessions -------------------------------------------------------------------------------------- */
 
 static void on_taken_over(struct shard *sh, const struct told_session_taken_over *t)
@@ -185,6 +192,7 @@ void plugin_hooks_set(struct shard *sh, uint32_t hooks)
     LISTEN(connected, on_connected,
            BIT(CONNECTED) | BIT(CONNACK) | BIT(SESSION_CREATED) | BIT(SESSION_RESUMED));
     LISTEN(disconnected, on_disconnected, BIT(DISCONNECTED));
+    LISTEN(connection_lost, on_connection_lost, BIT(DISCONNECTED));
     LISTEN(session_taken_over, on_taken_over, BIT(SESSION_TAKENOVER));
     LISTEN(session_ended, on_ended, BIT(SESSION_TERMINATED) | BIT(SESSION_DISCARDED));
     LISTEN(subscribed, on_subscribed, BIT(SUBSCRIBE) | BIT(SESSION_SUBSCRIBED));

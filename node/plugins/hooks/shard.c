@@ -22,6 +22,7 @@ struct plugin_client plugin_client_of(const struct conn *c)
         .address = bytes_str(c->peer.address),
         .cert_name = known ? known->cert_name : bytes_of("", 0),
         .certificate = known ? known->certificate : bytes_of(NULL, 0),
+        .edge = bytes_str(c->settings->edge),
         .port = c->peer.port,
         .sockport = c->settings->port,
         .is_superuser = c->is_superuser,

@@ -4,11 +4,13 @@
 #include "cluster/raft/rows_view.h"
 #include "node/io/io.h"
 #include "node/mail/latch.h"
+#include "proto/base/check.h"
 #include "proto/base/mem.h"
 
+#include <event2/event.h>
 #include <stdlib.h>
 
-enum { ENTRY_BYTES_MAX = MULTIRAFT_BATCH_BYTES_MAX / 2 };
+enum { ENTRY_BYTES_MAX = MULTIRAFT_BATCH_BYTES_MAX / 2, ROUND_MS_MAX = 50 };
 _Static_assert(PARTITION_MESSAGE_BYTES_MAX + (512 << 10) < MULTIRAFT_BATCH_BYTES_MAX,
                "a chunk fits into an entry");
 
@@ -17,7 +19,24 @@ struct order {
     struct leadership lead;
     struct store *rows;
     bool has_room;
+    const struct leads *leads; /* a shard reads only the fields that never change */
 };
+
+static void order_send(struct order *o, void (*fn)(struct shard *sh, void *arg))
+{
+    struct io *io = o->leads->io;
+    io_call(io, o->lead.partition % io_workers(io), fn, o);
+}
+
+/* On the shard's thread, in the turn after ORDER_STORED. A shard submits at the end of a turn, so the round
+ * ends behind the partition's next batch. Otherwise that batch would just miss the next round. */
+static void order_answer(struct shard *sh, void *arg)
+{
+    struct order *o = arg;
+    (void)sh;
+    o->leads->post_answered(o->leads->ctx, o->lead.partition);
+    free(o);
+}
 
 /* On the shard's thread. */
 static void order_run(struct shard *sh, void *arg)
@@ -32,7 +51,10 @@ static void order_run(struct shard *sh, void *arg)
         break;
     case ORDER_STORED:
         partition_on_stored(sh, &o->lead);
-        break;
+        if (!o->leads->has_rounds)
+            break;
+        order_send(o, order_answer);
+        return;
     case ORDER_ROOM:
         partition_set_room(sh, &o->lead, o->has_room);
         break;
@@ -42,13 +64,16 @@ static void order_run(struct shard *sh, void *arg)
 
 static void order_post(struct leads *l, const struct order *o)
 {
-    io_call(l->io, o->lead.partition % io_workers(l->io), order_run, mem_dup(o, sizeof *o));
+    struct order *own = mem_dup(o, sizeof *o);
+    own->leads = l;
+    order_send(own, order_run);
 }
 
 static void lead_close(struct leads *l, struct lead_slot *slot)
 {
     if (slot->lead.epoch)
         order_post(l, &(struct order){.what = ORDER_CLOSE, .lead = slot->lead});
+    rounds_on_close(&l->rounds, (uint32_t)(slot - l->of));
     entries_fini(&slot->entries);
     if (slot->rows)
         store_close(slot->rows);
@@ -141,7 +166,48 @@ void leads_submit(struct leads *l, const struct leadership *lead, struct store_b
     if (!slot)
         return;
     entries_of_batch(&slot->entries, batch, ENTRY_BYTES_MAX);
-    entries_go_on(l, slot);
+    if (l->has_rounds)
+        rounds_on_batch(&l->rounds, lead->partition);
+    else
+        entries_go_on(l, slot);
+}
+
+void leads_on_answered(struct leads *l, uint32_t partition)
+{
+    if (!l->of[partition].index) /* after a timeout, the partition may be in a later round already */
+        rounds_on_applied(&l->rounds, partition);
+}
+
+/* When a round ends because a leadership does, the timer begins the next one. */
+void leads_flush(struct leads *l)
+{
+    const uint64_t due = rounds_begin(&l->rounds);
+    if (due)
+        event_add(l->round_timer, &(struct timeval){.tv_usec = ROUND_MS_MAX * 1000L});
+    else if (!l->rounds.running)
+        event_del(l->round_timer);
+    for (uint32_t i = 0; i < PARTITIONS_MAX; i++)
+        if (due >> i & 1)
+            entries_go_on(l, &l->of[i]);
+}
+
+static void on_round_timeout(evutil_socket_t fd, short what, void *arg)
+{
+    struct leads *l = arg;
+    (void)fd, (void)what;
+    rounds_on_timeout(&l->rounds);
+    leads_flush(l);
+}
+
+void leads_init(struct leads *l, struct event_base *base)
+{
+    l->round_timer = evtimer_new(base, on_round_timeout, l);
+    CHECK(l->round_timer);
+}
+
+void leads_fini(struct leads *l)
+{
+    event_free(l->round_timer);
 }
 
 void leads_tell_room(struct leads *l)

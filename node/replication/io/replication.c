@@ -6,12 +6,12 @@
 #include "node/io/io.h"
 #include "node/mail/latch.h"
 #include "node/mail/mailbox.h"
+#include "node/replication/io/file_loan.h"
 #include "node/replication/io/leads.h"
-#include "node/replication/survey.h"
+#include "node/replication/io/survey_input.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
-#include "proto/rpc/version.h"
 
 #include <event2/event.h>
 #include <sodium.h>
@@ -25,6 +25,7 @@ struct replication {
     struct replication_conf conf;
     struct log_sink *log;
     struct cluster_io *cluster;
+    const struct peers *peers;
     struct replicator replicator;
     struct replication_ops ops;
     struct secret secret; /* a copy of the cluster thread's */
@@ -40,6 +41,8 @@ struct replication {
     struct partition_outage outage; /* as the shards were last told */
     pthread_mutex_t status_lock;
     struct replication_status status;
+    bool gives_copies; /* under status_lock */
+    struct file_loan loan;
     bool has_thread;
     pthread_t thread;
     struct mailbox *mailbox;
@@ -56,6 +59,7 @@ struct request {
     uintptr_t mail;
     enum {
         REQUEST_SUBMIT,
+        REQUEST_ANSWERED,
         REQUEST_RESIGN,
         REQUEST_NEWS,
         REQUEST_ACCEPT,
@@ -97,6 +101,11 @@ static void on_submit(void *ctx, const struct leadership *lead, struct store_bat
     request_post(ctx, &(struct request){.what = REQUEST_SUBMIT, .lead = *lead, .batch = batch});
 }
 
+static void on_answered(void *ctx, uint32_t partition)
+{
+    request_post(ctx, &(struct request){.what = REQUEST_ANSWERED, .lead.partition = partition});
+}
+
 static void on_resign(void *ctx, const struct leadership *lead, enum err cause)
 {
     request_post(ctx, &(struct request){.what = REQUEST_RESIGN, .lead = *lead, .cause = cause});
@@ -120,6 +129,24 @@ static void on_status(void *ctx, struct replication_status *out)
     pthread_mutex_unlock(&r->status_lock);
 }
 
+static void on_give_copies(void *ctx, bool is_on)
+{
+    struct replication *r = ctx;
+    pthread_mutex_lock(&r->status_lock);
+    r->gives_copies = r->status.is_needed = is_on;
+    pthread_mutex_unlock(&r->status_lock);
+}
+
+static struct store *on_file_begin(void *ctx)
+{
+    return file_loan_begin(&((struct replication *)ctx)->loan);
+}
+
+static void on_file_end(void *ctx)
+{
+    file_loan_end(&((struct replication *)ctx)->loan);
+}
+
 /* ---- members and groups ---- */
 
 /* On the cluster thread. */
@@ -130,52 +157,6 @@ static void news_tell(struct mesh *m, void *replication)
     mesh_info(m, &news->mesh);
     news->secret = *cluster_io_secret(r->cluster);
     request_post(r, &(struct request){.what = REQUEST_NEWS, .news = news});
-}
-
-static struct survey_member member_of(const struct replication *r, const struct mesh_peer_info *p)
-{
-    const uint64_t since_ms = p->member.since_ms > r->started_ms ? p->member.since_ms : r->started_ms;
-    const bool is_dead = p->member.state > MEMBER_SUSPECT;
-    return (struct survey_member){.name = p->member.name,
-                                  .key = host_name_key(p->member.name),
-                                  .is_linked = p->is_linked,
-                                  .is_dead = is_dead,
-                                  .is_old = p->version && !(p->features & RPC_FEATURE_PARTITIONS),
-                                  .away_ms = is_dead ? mono_ms() - since_ms : 0};
-}
-
-/* A node that has come back with an empty disk is known twice, and the one that is linked counts. A node of
- * an older release would take Raft's connections for attacks, and is not dialled. */
-static void members_take(struct replication *r, const struct mesh_info *info, struct survey *s)
-{
-    struct host_member all[REPLICATION_NODES_MAX] = {{info->self.name, info->self.addr}};
-    s->members[0] =
-        (struct survey_member){info->self.name, host_name_key(info->self.name), .is_linked = true};
-    s->members_n = 1;
-    for (const struct mesh_peer_info *p = info->peers; p < info->peers + info->peers_n; p++) {
-        uint32_t at = 0;
-        while (at < s->members_n && strcmp(all[at].name, p->member.name) != 0)
-            at++;
-        if (!p->member.name[0] || at == 0 || (at < s->members_n && !p->is_linked) || at == array_len(all))
-            continue;
-        s->members[at] = member_of(r, p);
-        all[at] = (struct host_member){.name = p->member.name};
-        if (p->features & RPC_FEATURE_PARTITIONS)
-            all[at].address = p->member.addr;
-        s->members_n += at == s->members_n;
-    }
-    host_set_members(r->leads.host, all, s->members_n);
-}
-
-static void groups_take(struct multiraft *node, struct survey *s)
-{
-    struct multiraft_loss loss;
-    s->is_founded = !node || multiraft_is_founded(node);
-    s->groups_n = PARTITIONS;
-    for (uint32_t i = 0; node && i < PARTITIONS; i++) {
-        multiraft_health(node, i, &s->groups[i]);
-        s->lost |= (uint64_t)(multiraft_loss_find(node, i, &loss) == OK) << i;
-    }
 }
 
 static void outage_tell(struct replication *r, const struct partition_outage *o)
@@ -191,21 +172,31 @@ static void outage_tell(struct replication *r, const struct partition_outage *o)
         io_call(r->leads.io, i, partitions_on_outage, mem_dup(o, sizeof *o));
 }
 
+/* The other nodes that run and do not drain. */
+static uint32_t staying_count(const struct mesh_info *info)
+{
+    uint32_t n = 0;
+    for (const struct mesh_peer_info *p = info->peers; p < info->peers + info->peers_n; p++)
+        n += p->is_linked && p->member.state != MEMBER_LEFT && !p->member.is_draining;
+    return n;
+}
+
 static void news_take(struct replication *r, const struct cluster_news *news)
 {
     const struct mesh_info *info = &news->mesh;
     const bool is_leaving = r->is_stopping || info->is_draining || info->self.state == MEMBER_LEFT;
     struct survey s = {.expect = r->conf.expect ? r->conf.expect : info->seeds_n,
                        .serves = r->conf.serves_without_majority,
-                       .up_ms = mono_ms() - r->started_ms};
+                       .up_ms = mono_ms() - r->started_ms,
+                       .groups_n = PARTITIONS,
+                       .unknown = peers_get(&r->peers->partitions_unknown)};
     if (!s.expect && (r->conf.cluster.seeds_n || r->conf.cluster.dns_name))
         s.expect = 2; /* there are others, whose names have not been resolved yet */
     r->is_asking = false;
     r->secret = news->secret;
-    members_take(r, info, &s);
-    groups_take(host_node(r->leads.host), &s);
+    survey_members_take(&s, info, r->leads.host);
+    survey_groups_take(&s, host_node(r->leads.host));
     host_set_expect(r->leads.host, survey_may_found(&s) ? s.expect : MULTIRAFT_NO_FOUNDING);
-    host_set_mode(r->leads.host, is_leaving ? MULTIRAFT_STOPPING : MULTIRAFT_SERVING);
     const struct partition_outage outage = survey_outage(&s);
     outage_tell(r, &outage);
     pthread_mutex_lock(&r->status_lock);
@@ -213,7 +204,15 @@ static void news_take(struct replication *r, const struct cluster_news *news)
     survey_status(&s, &r->status);
     r->status.awaits_leaders =
         has_waited && r->status.state > REPLICATION_DEGRADED && !outage.is_local && !outage.is_upgrading;
+    const uint32_t staying = r->gives_copies && !r->is_stopping ? staying_count(info) : 0;
+    const bool gives = staying >= REPLICATION_COPIES;
+    /* With no room for its copies elsewhere, the node is needed until the two others have theirs. */
+    r->status.is_needed = s.is_founded && (gives ? r->status.nodes[0].copies > 0
+                                                 : staying == 2 && r->status.state != REPLICATION_SAFE);
     pthread_mutex_unlock(&r->status_lock);
+    host_set_mode(r->leads.host, !is_leaving ? MULTIRAFT_SERVING
+                                 : gives     ? MULTIRAFT_LEAVING
+                                             : MULTIRAFT_STOPPING);
 }
 
 static void groups_recover(struct multiraft *node)
@@ -235,6 +234,7 @@ static void on_look(evutil_socket_t fd, short what, void *arg)
         cluster_io_call(r->cluster, news_tell, r);
     r->is_asking = true;
     leads_tell_room(&r->leads);
+    file_loan_offer(&r->loan, node ? host_store(r->leads.host) : NULL);
     if (r->handed_over && (!node || multiraft_is_handed_over(node) || mono_ms() >= r->hand_over_until_ms)) {
         latch_done(r->handed_over);
         r->handed_over = NULL;
@@ -246,6 +246,9 @@ static void request_run(struct replication *r, struct request *q)
     switch (q->what) {
     case REQUEST_SUBMIT:
         leads_submit(&r->leads, &q->lead, q->batch);
+        break;
+    case REQUEST_ANSWERED:
+        leads_on_answered(&r->leads, q->lead.partition);
         break;
     case REQUEST_RESIGN:
         leads_resign(&r->leads, &q->lead, q->cause);
@@ -281,13 +284,17 @@ static void on_mail(evutil_socket_t fd, short what, void *arg)
     struct mailbox_chain chain = mailbox_take(r->mailbox);
     for (struct request *q; (q = mailbox_next(&chain, &kind)); request_free(q))
         request_run(r, q);
+    leads_flush(&r->leads);
     if (!mailbox_sleep(r->mailbox))
         event_active(r->mail_event, EV_READ, 0);
 }
 
 static void on_event(void *ctx, const struct multiraft_event *event)
 {
-    leads_on_event(&((struct replication *)ctx)->leads, event);
+    struct replication *r = ctx;
+    if (event->kind == MULTIRAFT_SET_ASIDE)
+        file_loan_offer(&r->loan, NULL);
+    leads_on_event(&r->leads, event);
 }
 
 static void *thread_main(void *arg)
@@ -310,7 +317,9 @@ enum err replication_new(struct replication **out, struct partition_conf *partit
     r->conf = *conf;
     r->log = cluster->log;
     r->replicator = (struct replicator){r, on_submit, on_resign};
-    r->ops = (struct replication_ops){r, on_status, on_recover};
+    r->ops = (struct replication_ops){
+        r, on_status, on_recover, on_give_copies, on_file_begin, on_file_end, file_rows_begin, file_rows_end};
+    file_loan_init(&r->loan);
     r->status.state = REPLICATION_UNAVAILABLE;
     r->status.awaits_leaders = !conf->serves_without_majority;
     pthread_mutex_init(&r->status_lock, NULL);
@@ -320,6 +329,8 @@ enum err replication_new(struct replication **out, struct partition_conf *partit
                                           .barrier_ms = cluster->mesh.barrier_ms,
                                           .claim_ms = cluster->mesh.claim_ms,
                                           .forward_ms = cluster->mesh.forward_ms,
+                                          .gather_ms = conf->gather_ms,
+                                          .takeover_ms = conf->takeover_ms,
                                           .takes_clean = getenv("REPLICATE_CLEAN_SESSIONS") != NULL,
                                           .replicator = &r->replicator};
     crypto_generichash(partitions->key, sizeof partitions->key, (const uint8_t *)cluster->mesh.cluster,
@@ -367,16 +378,20 @@ static enum err host_start(struct replication *r)
     return host_new(&r->leads.host, &conf);
 }
 
-enum err replication_start(struct replication *r, struct io *io, struct cluster_io *cluster)
+enum err replication_start(struct replication *r, struct io *io, struct cluster_io *cluster,
+                           const struct peers *peers)
 {
     if (!r)
         return OK;
     r->cluster = cluster;
+    r->peers = peers;
     r->started_ms = mono_ms();
-    r->leads = (struct leads){.io = io, .log = r->log};
+    r->leads = (struct leads){
+        .io = io, .log = r->log, .post_answered = on_answered, .ctx = r, .has_rounds = r->conf.has_rounds};
     r->base = event_base_new();
     if (!r->base)
         return ERR_LIMIT;
+    leads_init(&r->leads, r->base);
     r->mail_event = event_new(r->base, r->mailbox->eventfd, EV_READ | EV_ET | EV_PERSIST, on_mail, r);
     r->look_event = event_new(r->base, -1, EV_PERSIST, on_look, r);
     CHECK(r->mail_event && r->look_event);
@@ -423,6 +438,7 @@ void replication_free(struct replication *r)
     if (r->base) {
         event_free(r->mail_event);
         event_free(r->look_event);
+        leads_fini(&r->leads);
         event_base_free(r->base);
     }
     if (r->mailbox) {
@@ -433,6 +449,7 @@ void replication_free(struct replication *r)
     }
     secret_fini(&r->secret);
     pthread_mutex_destroy(&r->status_lock);
+    file_loan_fini(&r->loan);
     free(r->mailbox);
     free(r->dir);
     free(r);

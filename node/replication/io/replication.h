@@ -20,7 +20,10 @@ struct replication_conf {
     const char *data_dir;
     uint64_t map_bytes_max;
     const char *zone;
-    uint32_t expect; /* 0: as many as there are seeds */
+    uint32_t expect;      /* 0: as many as there are seeds */
+    uint32_t gather_ms;   /* see struct partition_conf */
+    uint64_t takeover_ms; /* see struct partition_conf */
+    bool has_rounds;      /* see rounds.h */
     bool serves_without_majority;
 };
 
@@ -32,7 +35,8 @@ bool replication_is_new(const struct replication *r);
 /* Has the cluster's port pass on Raft's connections. Before cluster_io_new(). */
 void replication_share_port(struct replication *r, struct cluster_io_conf *cluster);
 /* The workers and the cluster thread run. */
-MUST_USE enum err replication_start(struct replication *r, struct io *io, struct cluster_io *cluster);
+MUST_USE enum err replication_start(struct replication *r, struct io *io, struct cluster_io *cluster,
+                                    const struct peers *peers);
 const struct replication_ops *replication_ops(const struct replication *r);
 /* Gives this node's leads to other nodes. Returns when that is done, or after wait_ms. */
 void replication_hand_over(struct replication *r, uint32_t wait_ms);

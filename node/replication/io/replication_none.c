@@ -31,9 +31,10 @@ const struct replication_ops *replication_ops(const struct replication *r)
     return NULL;
 }
 
-enum err replication_start(struct replication *r, struct io *io, struct cluster_io *cluster)
+enum err replication_start(struct replication *r, struct io *io, struct cluster_io *cluster,
+                           const struct peers *peers)
 {
-    (void)r, (void)io, (void)cluster;
+    (void)r, (void)io, (void)cluster, (void)peers;
     return OK;
 }
 

@@ -24,8 +24,8 @@ covey_library(NAME node_rules_connectors SOURCES
   stored_queue.c
   types.c
   window.c
-  DEPS proto_mqtt proto_topic node_rules_engine node_schema node_core storage proto_base
-  LIBS PkgConfig::CURL PkgConfig::JANSSON OpenSSL::SSL Threads::Threads ${CMAKE_DL_LIBS})
+  DEPS node_libcurl proto_mqtt proto_topic node_rules_engine node_schema node_core storage proto_base
+  LIBS PkgConfig::JANSSON OpenSSL::SSL Threads::Threads ${CMAKE_DL_LIBS})
 
 # Adds the sources of a connector type if its build switch is on (cmake/CoveyFeatures.cmake), and tells types.c.
 function(connector_type name)
@@ -50,8 +50,10 @@ if(NOT COVEY_HAS_MQTT)
   target_sources(node_rules_connectors PRIVATE mqtt/mqtt_source_none.c)
 endif()
 if(COVEY_HAS_PGSQL)
-  target_link_libraries(node_rules_connectors PRIVATE PkgConfig::PQ)
+  target_include_directories(node_rules_connectors SYSTEM PRIVATE ${PQ_INCLUDE_DIRS})
+endif()
+if(COVEY_HAS_REDIS)
+  target_link_libraries(node_rules_connectors PRIVATE ${HIREDIS_LIBRARY})
 endif()
 set_property(SOURCE kafka.c PROPERTY COMPILE_DEFINITIONS SONAME_KAFKA="${RDKAFKA_SONAME}")
 set_property(SOURCE mysql.c PROPERTY COMPILE_DEFINITIONS SONAME_MARIADB="${MARIADB_SONAME}")
-set_property(SOURCE redis.c PROPERTY COMPILE_DEFINITIONS SONAME_HIREDIS="${HIREDIS_SONAME}")

@@ -266,11 +266,20 @@ static enum send_result response_classify(struct transfer *t, CURLcode code, cha
                : SEND_SUSPECT;
 }
 
+/* Returns true if the status of a refusal is about the path, and not about the body. */
+static bool is_path_denied(const struct transfer *t)
+{
+    long status = 0;
+    curl_easy_getinfo(t->easy, CURLINFO_RESPONSE_CODE, &status);
+    return status == 403 || status == 405 || status / 100 == 3;
+}
+
 static void transfer_end(struct http *h, struct transfer *t, CURLcode code)
 {
     char error[CONNECTOR_ERROR_MAX] = "";
     const enum send_result verdict = response_classify(t, code, error);
     const enum send_result result = batch_finish(t->jobs, t->jobs_n, verdict, error);
+    t->jobs[0]->denied_part = result == SEND_SUSPECT && is_path_denied(t) ? "path" : NULL;
     if (result == SEND_PENDING)
         ready_set_init(&h->ready_set, h->ready_set.jobs, h->ready_set.n);
     for (uint32_t i = 0; i < t->jobs_n && send_is_final(result); i++)

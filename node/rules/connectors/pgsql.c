@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/rules/connectors/address.h"
+#include "node/rules/connectors/library.h"
 #include "node/rules/connectors/statement.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
@@ -17,6 +18,39 @@
 
 /* The PostgreSQL connector. It runs one statement per request, and passes values as parameters, never as
  * SQL. */
+
+#define FUNCTIONS(X)          \
+    X(PQcancel)               \
+    X(PQclear)                \
+    X(PQconnectPoll)          \
+    X(PQconnectStartParams)   \
+    X(PQconsumeInput)         \
+    X(PQenterPipelineMode)    \
+    X(PQerrorMessage)         \
+    X(PQexitPipelineMode)     \
+    X(PQfinish)               \
+    X(PQflush)                \
+    X(PQfreeCancel)           \
+    X(PQgetCancel)            \
+    X(PQgetResult)            \
+    X(PQisBusy)               \
+    X(PQnparams)              \
+    X(PQparamtype)            \
+    X(PQpipelineStatus)       \
+    X(PQpipelineSync)         \
+    X(PQresultErrorField)     \
+    X(PQresultStatus)         \
+    X(PQsendDescribePrepared) \
+    X(PQsendPrepare)          \
+    X(PQsendQueryParams)      \
+    X(PQsetnonblocking)       \
+    X(PQsocket)               \
+    X(PQstatus)
+static struct {
+    FUNCTIONS(LIBRARY_FIELD)
+} lib;
+static const char *const functions[] = {FUNCTIONS(LIBRARY_NAME)};
+static struct library library = LIBRARY("libpq.so.5", "libpq5", functions, lib);
 
 enum { BYTEA_OID = 17 };
 
@@ -47,27 +81,29 @@ static void description_drop(struct pgsql *p)
 static void disconnect(struct pgsql *p)
 {
     description_drop(p);
-    PQfinish(p->conn);
+    if (p->conn)
+        lib.PQfinish(p->conn);
     p->conn = NULL;
 }
 
 /* Waits for the socket until the deadline. Returns false on a timeout or when the connector is stopping. */
 static bool await(const struct pgsql *p, short events)
 {
-    return connector_poll(&p->conf, PQsocket(p->conn), events, p->until_ms) != 0;
+    return connector_poll(&p->conf, lib.PQsocket(p->conn), events, p->until_ms) != 0;
 }
 
 /* Sets *has_answered once the server has taken the TCP connection. */
 static bool handshake(struct pgsql *p, bool *has_answered)
 {
     PostgresPollingStatusType next = PGRES_POLLING_WRITING;
-    while (PQstatus(p->conn) != CONNECTION_BAD &&
+    while (lib.PQstatus(p->conn) != CONNECTION_BAD &&
            (next == PGRES_POLLING_READING || next == PGRES_POLLING_WRITING) &&
            await(p, next == PGRES_POLLING_READING ? POLLIN : POLLOUT)) {
-        next = PQconnectPoll(p->conn);
-        *has_answered |= PQstatus(p->conn) != CONNECTION_BAD && PQstatus(p->conn) != CONNECTION_STARTED;
+        next = lib.PQconnectPoll(p->conn);
+        *has_answered |=
+            lib.PQstatus(p->conn) != CONNECTION_BAD && lib.PQstatus(p->conn) != CONNECTION_STARTED;
     }
-    return next == PGRES_POLLING_OK && PQsetnonblocking(p->conn, 1) == 0;
+    return next == PGRES_POLLING_OK && lib.PQsetnonblocking(p->conn, 1) == 0;
 }
 
 /* Copies the first line of a libpq message. An empty message means a timeout. */
@@ -132,7 +168,7 @@ static void connect_start(struct pgsql *p, const char *host, const char *address
         values[i] = options[i].value;
     }
     p->until_ms = mono_ms() + option_connect_ms(c);
-    p->conn = PQconnectStartParams(names, values, 0);
+    p->conn = lib.PQconnectStartParams(names, values, 0);
 }
 
 /* Like libpq, tries each address of the name until a server answers. */
@@ -142,11 +178,12 @@ static bool ensure_connected(struct pgsql *p, char error[CONNECTOR_ERROR_MAX])
     struct addresses all;
     uint16_t port;
     bool has_answered = false;
-    if (p->conn && PQstatus(p->conn) == CONNECTION_OK)
+    if (p->conn && lib.PQstatus(p->conn) == CONNECTION_OK)
         return true;
     disconnect(p);
     option_server_split(p->conf.connector, 5432, host, &port);
-    if (!address_resolve(host, p->conf.allows_link_local, &all, error, CONNECTOR_ERROR_MAX))
+    if (!library_load(&library, error) ||
+        !address_resolve(host, p->conf.allows_link_local, &all, error, CONNECTOR_ERROR_MAX))
         return false;
     for (size_t i = 0; i < all.n && !has_answered; i++) {
         connect_start(p, host, all.text[i], port);
@@ -154,7 +191,7 @@ static bool ensure_connected(struct pgsql *p, char error[CONNECTOR_ERROR_MAX])
             error[0] = 0;
             return true;
         }
-        first_line_copy(error, PQerrorMessage(p->conn));
+        first_line_copy(error, lib.PQerrorMessage(p->conn));
         disconnect(p);
     }
     return false;
@@ -165,8 +202,8 @@ static bool ensure_connected(struct pgsql *p, char error[CONNECTOR_ERROR_MAX])
 static bool flush(struct pgsql *p)
 {
     int left;
-    while ((left = PQflush(p->conn)) == 1)
-        if (!await(p, POLLIN | POLLOUT) || !PQconsumeInput(p->conn))
+    while ((left = lib.PQflush(p->conn)) == 1)
+        if (!await(p, POLLIN | POLLOUT) || !lib.PQconsumeInput(p->conn))
             return false;
     return left == 0;
 }
@@ -176,16 +213,16 @@ static PGresult *result_wait(struct pgsql *p)
 {
     PGresult *last = NULL, *next;
     for (;;) {
-        while (PQisBusy(p->conn)) {
-            if (await(p, POLLIN) && PQconsumeInput(p->conn))
+        while (lib.PQisBusy(p->conn)) {
+            if (await(p, POLLIN) && lib.PQconsumeInput(p->conn))
                 continue;
-            PQclear(last);
+            lib.PQclear(last);
             return NULL;
         }
-        next = PQgetResult(p->conn);
+        next = lib.PQgetResult(p->conn);
         if (!next)
             return last;
-        PQclear(last);
+        lib.PQclear(last);
         last = next;
     }
 }
@@ -193,8 +230,8 @@ static PGresult *result_wait(struct pgsql *p)
 static void *cancel_run(void *cancel)
 {
     char error[CONNECTOR_ERROR_MAX];
-    (void)PQcancel(cancel, error, sizeof error);
-    PQfreeCancel(cancel);
+    (void)lib.PQcancel(cancel, error, sizeof error);
+    lib.PQfreeCancel(cancel);
     return NULL;
 }
 
@@ -202,25 +239,25 @@ static void *cancel_run(void *cancel)
  * its row once for each retry. PQcancel() blocks without a timeout, so it gets a thread. */
 static void statement_cancel(struct pgsql *p)
 {
-    PGcancel *cancel = PQgetCancel(p->conn);
+    PGcancel *cancel = lib.PQgetCancel(p->conn);
     pthread_t thread;
     if (cancel && pthread_create(&thread, NULL, cancel_run, cancel) == 0)
         pthread_detach(thread);
     else
-        PQfreeCancel(cancel);
+        lib.PQfreeCancel(cancel);
 }
 
 static bool is_success(const PGresult *r)
 {
-    return r && (PQresultStatus(r) == PGRES_COMMAND_OK || PQresultStatus(r) == PGRES_TUPLES_OK);
+    return r && (lib.PQresultStatus(r) == PGRES_COMMAND_OK || lib.PQresultStatus(r) == PGRES_TUPLES_OK);
 }
 
 /* An error without a SQLSTATE is a connection failure, and therefore transient. Row security has the SQLSTATE
  * of a missing permission, but refuses single rows. */
 static bool is_transient(const struct pgsql *p, const PGresult *r, const struct statement *st)
 {
-    const char *state = r ? PQresultErrorField(r, PG_DIAG_SQLSTATE) : NULL;
-    const char *source = r ? PQresultErrorField(r, PG_DIAG_SOURCE_FUNCTION) : NULL;
+    const char *state = r ? lib.PQresultErrorField(r, PG_DIAG_SQLSTATE) : NULL;
+    const char *source = r ? lib.PQresultErrorField(r, PG_DIAG_SOURCE_FUNCTION) : NULL;
     if (source && strcmp(source, "ExecWithCheckOptions") == 0)
         return false;
     return !state || statement_error_is_transient(state, strcmp(st->sql, p->sql) == 0);
@@ -230,20 +267,20 @@ static bool is_transient(const struct pgsql *p, const PGresult *r, const struct 
  * The statement may then still succeed before the cancellation reaches it. */
 static void job_finish(struct pgsql *p, struct send_job *job, const struct statement *st, PGresult *r)
 {
-    const char *message = r ? PQresultErrorField(r, PG_DIAG_MESSAGE_PRIMARY) : NULL;
+    const char *message = r ? lib.PQresultErrorField(r, PG_DIAG_MESSAGE_PRIMARY) : NULL;
     job->result = is_success(r) ? SEND_OK : is_transient(p, r, st) ? SEND_RETRY : SEND_SUSPECT;
     if (job->result != SEND_OK) {
-        first_line_copy(job->error, message ? message : PQerrorMessage(p->conn));
+        first_line_copy(job->error, message ? message : lib.PQerrorMessage(p->conn));
         description_drop(p);
     }
-    if (!r && PQstatus(p->conn) == CONNECTION_OK) {
+    if (!r && lib.PQstatus(p->conn) == CONNECTION_OK) {
         statement_cancel(p);
         p->until_ms = mono_ms() + option_request_ms(p->conf.connector);
-        r = PQpipelineStatus(p->conn) == PQ_PIPELINE_OFF ? result_wait(p) : NULL;
+        r = lib.PQpipelineStatus(p->conn) == PQ_PIPELINE_OFF ? result_wait(p) : NULL;
         job->result = is_success(r) ? SEND_OK : SEND_RETRY;
         disconnect(p); /* a late cancellation must not hit the next statement */
     }
-    PQclear(r);
+    lib.PQclear(r);
 }
 
 /* Returns true if a value would change as the text of a bytea parameter. */
@@ -263,15 +300,17 @@ static bool statement_describe(struct pgsql *p, struct send_job *job, const stru
     if (p->described && strcmp(p->described, st->sql) == 0)
         return true;
     description_drop(p);
-    const bool is_sent = PQenterPipelineMode(p->conn) && PQsendPrepare(p->conn, "", st->sql, 0, NULL) &&
-                         PQsendDescribePrepared(p->conn, "") && PQpipelineSync(p->conn) && flush(p);
+    const bool is_sent = lib.PQenterPipelineMode(p->conn) &&
+                         lib.PQsendPrepare(p->conn, "", st->sql, 0, NULL) &&
+                         lib.PQsendDescribePrepared(p->conn, "") && lib.PQpipelineSync(p->conn) && flush(p);
     PGresult *prepared = is_sent ? result_wait(p) : NULL, *described = prepared ? result_wait(p) : NULL;
     PGresult *sync = described ? result_wait(p) : NULL;
-    const bool is_complete = sync && PQexitPipelineMode(p->conn);
-    PQclear(sync);
+    const bool is_complete = sync && lib.PQexitPipelineMode(p->conn);
+    lib.PQclear(sync);
     if (is_complete && is_success(described)) {
         for (int i = 0; i < STATEMENT_VALUES_MAX; i++)
-            p->types[i] = i < PQnparams(described) && PQparamtype(described, i) == BYTEA_OID ? BYTEA_OID : 0;
+            p->types[i] =
+                i < lib.PQnparams(described) && lib.PQparamtype(described, i) == BYTEA_OID ? BYTEA_OID : 0;
         p->described = mem_text(st->sql);
     } else if (is_complete && !is_success(prepared)) {
         job_finish(p, job, st, prepared);
@@ -279,8 +318,8 @@ static bool statement_describe(struct pgsql *p, struct send_job *job, const stru
     } else {
         job_finish(p, job, st, NULL);
     }
-    PQclear(prepared);
-    PQclear(described);
+    lib.PQclear(prepared);
+    lib.PQclear(described);
     return p->described != NULL;
 }
 
@@ -299,8 +338,8 @@ static void statement_execute(struct pgsql *p, struct send_job *job, const struc
             return;
         }
     }
-    const bool is_sent = PQsendQueryParams(p->conn, st->sql, (int)st->n, types,
-                                           (const char *const *)st->values, sizes, formats, 0) &&
+    const bool is_sent = lib.PQsendQueryParams(p->conn, st->sql, (int)st->n, types,
+                                               (const char *const *)st->values, sizes, formats, 0) &&
                          flush(p);
     job_finish(p, job, st, is_sent ? result_wait(p) : NULL);
 }
@@ -321,7 +360,7 @@ static void pgsql_send(void *instance, struct send_job *const *jobs, uint32_t n)
 {
     struct pgsql *p = instance;
     char error[CONNECTOR_ERROR_MAX] = "";
-    if (p->conn && connector_is_stale(PQsocket(p->conn)))
+    if (p->conn && connector_is_stale(lib.PQsocket(p->conn)))
         disconnect(p);
     for (uint32_t i = 0; i < n && !__atomic_load_n(p->conf.is_stopping, __ATOMIC_RELAXED); i++) {
         if (ensure_connected(p, error))

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/rules/connectors/client.h"
-#include "node/rules/connectors/library.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -15,21 +14,6 @@
  * decodes the protocol; the connection, and with it TLS, is libcurl's. */
 
 enum { READ_BYTES = 16384, ARGS_MAX = ACTION_PARTS_MAX };
-
-#define FUNCTIONS(X)          \
-    X(redisFormatCommandArgv) \
-    X(redisFreeCommand)       \
-    X(redisReaderCreate)      \
-    X(redisReaderFree)        \
-    X(redisReaderFeed)        \
-    X(redisReaderGetReply)    \
-    X(freeReplyObject)
-
-static struct {
-    FUNCTIONS(LIBRARY_FIELD)
-} lib;
-static const char *const names[] = {FUNCTIONS(LIBRARY_NAME)};
-static struct library library = LIBRARY(SONAME_HIREDIS, "libhiredis0.14", names, lib);
 
 struct redis {
     struct connector_conf conf;
@@ -81,7 +65,7 @@ static void disconnect(struct redis *r)
     if (r->easy)
         curl_easy_cleanup(r->easy);
     if (r->reader)
-        lib.redisReaderFree(r->reader);
+        redisReaderFree(r->reader);
     r->easy = NULL;
     r->reader = NULL;
 }
@@ -95,7 +79,7 @@ struct commands {
 static void command_put(struct commands *c, int n, const char **args, const size_t *sizes)
 {
     char *text = NULL;
-    int text_n = lib.redisFormatCommandArgv(&text, n, args, sizes);
+    int text_n = redisFormatCommandArgv(&text, n, args, sizes);
     CHECK(text_n > 0);
     if (c->cap - c->n < (size_t)text_n) {
         c->cap = c->cap * 2 + (size_t)text_n;
@@ -103,7 +87,7 @@ static void command_put(struct commands *c, int n, const char **args, const size
     }
     memcpy(c->p + c->n, text, (size_t)text_n);
     c->n += (size_t)text_n;
-    lib.redisFreeCommand(text);
+    redisFreeCommand(text);
 }
 
 static void words_put(struct commands *c, const char *const *words)
@@ -134,14 +118,14 @@ static redisReply *reply_read(struct redis *r)
     uint8_t buf[READ_BYTES];
     void *reply = NULL;
     for (;;) {
-        if (lib.redisReaderGetReply(r->reader, &reply) != REDIS_OK) {
+        if (redisReaderGetReply(r->reader, &reply) != REDIS_OK) {
             option_fail(r->error, "the server does not answer as Redis");
             return NULL;
         }
         if (reply)
             return reply;
         size_t n = client_read(r->easy, &r->conf, buf, sizeof buf, option_request_ms(r->conf.connector));
-        if (!n || lib.redisReaderFeed(r->reader, (const char *)buf, n) != REDIS_OK) {
+        if (!n || redisReaderFeed(r->reader, (const char *)buf, n) != REDIS_OK) {
             option_fail(r->error, "no answer, or the connection has ended");
             return NULL;
         }
@@ -158,7 +142,7 @@ static bool command_run(struct redis *r, const char *const *words)
     if (reply && !is_ok)
         option_fail(r->error, "%.150s", reply->str);
     if (reply)
-        lib.freeReplyObject(reply);
+        freeReplyObject(reply);
     return is_ok;
 }
 
@@ -184,7 +168,7 @@ static bool connection_open(struct redis *r)
 {
     disconnect(r);
     r->easy = client_connect_server(&r->conf, 6379, 6379, r->error);
-    r->reader = r->easy ? lib.redisReaderCreate() : NULL;
+    r->reader = r->easy ? redisReaderCreate() : NULL;
     return r->reader && log_in(r);
 }
 
@@ -201,7 +185,7 @@ static bool ensure_connected(struct redis *r)
 {
     if (r->easy && !client_is_stale(r->easy))
         return true;
-    if (library_load(&library, r->error) && connection_open(r) && multi_try(r))
+    if (connection_open(r) && multi_try(r))
         return true;
     disconnect(r);
     return false;
@@ -270,7 +254,7 @@ static bool queued_replies_read(struct redis *r, struct send_job *const *jobs, u
             r->has_multi = reply->type != REDIS_REPLY_ERROR;
         else if (reply->type == REDIS_REPLY_ERROR || !r->has_multi)
             reply_classify(jobs[i - 1], reply);
-        lib.freeReplyObject(reply);
+        freeReplyObject(reply);
     }
     return true;
 }
@@ -298,7 +282,7 @@ static bool exec_reply_read(struct redis *r, struct send_job *const *jobs, uint3
     if (begins(error, "CROSSSLOT")) /* a cluster, whose transactions are limited to one slot */
         r->has_multi = false;
     bool is_ok = is_done || !r->has_multi || is_explained(jobs, n) || option_fail(r->error, "%.150s", error);
-    lib.freeReplyObject(reply);
+    freeReplyObject(reply);
     return is_ok;
 }
 
@@ -327,7 +311,7 @@ static bool commands_run(struct redis *r, struct send_job *const *jobs, uint32_t
         if (!reply)
             return false;
         reply_classify(jobs[i], reply);
-        lib.freeReplyObject(reply);
+        freeReplyObject(reply);
     }
     return true;
 }

@@ -3,7 +3,11 @@
 
 #include "node/rules/engine/action.h"
 #include "node/rules/sql/json_read.h"
+#include "proto/base/log.h"
+#include "proto/base/utf8.h"
 #include "proto/mqtt/props.h"
+
+#include <stdio.h>
 
 /* Renders an effect from a rule's result: the message to republish, the console line, or the request. */
 
@@ -150,6 +154,23 @@ static bool republish_make(struct eval *e, const struct effect *f, const struct 
 
 /* ---- all kinds ------------------------------------------------------------------------------------ */
 
+/* Writes the characters of JSON that would change how a line of the log reads, such as U+202E, as escapes. */
+static struct bytes json_for_log(struct arena *a, struct bytes json)
+{
+    struct writer w = {.arena = a};
+    char text[LOG_ESCAPED_MAX];
+    for (uint32_t at = 0, n; at < json.n; at += n) {
+        uint32_t cp = 0;
+        n = utf8_char(json.p + at, json.n - at, &cp);
+        n += !n;
+        if (cp >= 0x7f && *log_escape(text, bytes_of(json.p + at, n)) == '\\')
+            write_bytes(&w, bytes_of(text, (size_t)snprintf(text, sizeof text, "\\u%04x", cp)));
+        else
+            write_bytes(&w, bytes_of(json.p + at, n));
+    }
+    return writer_bytes(&w);
+}
+
 /* Renders the console line: a JSON object with "rule", "result" and "event". */
 static struct bytes console_text(struct eval *e, const struct rule *rule, const struct value *result)
 {
@@ -161,7 +182,7 @@ static struct bytes console_text(struct eval *e, const struct rule *rule, const 
     };
     struct value all = value_object(fields, 3);
     write_json(&w, &all);
-    return writer_bytes(&w);
+    return json_for_log(e->arena, writer_bytes(&w));
 }
 
 bool effect_make(struct eval *e, struct effect *f, const struct value *result, uint32_t order)

@@ -6,6 +6,8 @@
 
 #include <string.h>
 
+enum { NODE_FIELD = 2 }; /* its index, in the order of fields_begin() */
+
 void fields_begin(struct event_fields *e, struct arena *a, const char *name, const char *node,
                   uint64_t wall_ms)
 {
@@ -39,6 +41,8 @@ static struct bytes peer_name(struct arena *a, struct bytes address, uint16_t po
 
 void fields_add_client(struct event_fields *e, const struct event_client *c, unsigned wants)
 {
+    if (c->edge)
+        e->fields[NODE_FIELD].value = value_text(bytes_str(c->edge));
     fields_add_text(e, "clientid", c->id);
     fields_add_text(e, "username", c->username);
     if (c->address && *c->address) {

@@ -16,6 +16,7 @@ struct event_client {
     struct bytes id;
     struct bytes username; /* p is NULL if the client has none */
     const char *address;   /* NULL or "" if unknown */
+    const char *edge;      /* the node that it is connected to; NULL: this one */
     uint16_t port;
 };
 

@@ -107,6 +107,7 @@ struct rule_counters {
     } rate;
     struct rule_failures failures;
     uint64_t failures_logged, next_log_ms, reset_ms; /* owned by the admin thread */
+    uint64_t carried[RULE_COUNTERS];                 /* likewise: the counts of the node's earlier runs */
     struct counter_row {
         uint64_t v[RULE_COUNTERS];
         uint64_t padding[4]; /* against false sharing between shards */

@@ -95,6 +95,23 @@ struct ruleset *ruleset_new(struct rule *const *rules, uint32_t n, uint64_t seed
     return s;
 }
 
+static struct action *action_or_fallback(struct action *o, uint64_t key)
+{
+    for (uint32_t i = 0; o && i < o->fallbacks_n; i++)
+        if (o->fallbacks[i]->backlog->key == key)
+            return o->fallbacks[i];
+    return o && o->backlog->key == key ? o : NULL;
+}
+
+struct action *ruleset_action(const struct ruleset *s, uint64_t key)
+{
+    struct action *found = NULL;
+    for (uint32_t i = 0; i < s->n && !found; i++)
+        for (uint32_t k = 0; k < s->rules[i]->actions_n && !found; k++)
+            found = action_or_fallback(s->targets[i][k], key);
+    return found;
+}
+
 struct ruleset *ruleset_ref(struct ruleset *s)
 {
     __atomic_add_fetch(&s->refs, 1, __ATOMIC_RELAXED);

@@ -57,6 +57,8 @@ struct ruleset {
 struct ruleset *ruleset_new(struct rule *const *rules, uint32_t n, uint64_t seed,
                             const struct rule_host *host, struct action *(*find)(void *ctx, struct bytes id),
                             void *ctx);
+/* Returns the action of a rule, or a fallback of one, whose queue has this key; or NULL. */
+struct action *ruleset_action(const struct ruleset *s, uint64_t key);
 struct ruleset *ruleset_ref(struct ruleset *s);
 void ruleset_unref(struct ruleset *s); /* on any thread; accepts NULL */
 

@@ -4,6 +4,7 @@
 #include "node/rules/engine/shard_rules_i.h"
 
 #include "node/core/access/gate_i.h"
+#include "node/core/mirror/mirror.h"
 #include "node/core/mount.h"
 #include "node/core/own_time.h"
 #include "node/core/publication.h"
@@ -97,7 +98,7 @@ enum { REQUEST_KEY_N = 17 };
 /* A request that is in a store batch and not yet committed. */
 struct unstored_request {
     struct backlog *backlog;
-    struct rule *rule;
+    struct rule *rule; /* NULL: the request was taken over, and its copy stays until it is stored */
     uint32_t bytes;
 };
 
@@ -105,7 +106,8 @@ static void unstored_request_free(void *arg)
 {
     struct unstored_request *t = arg;
     backlog_unref(t->backlog);
-    rule_unref(t->rule);
+    if (t->rule)
+        rule_unref(t->rule);
     free(t);
 }
 
@@ -113,7 +115,9 @@ static void on_request_stored(struct shard *sh, void *arg, enum reason code)
 {
     struct unstored_request *t = arg;
     struct backlog *b = t->backlog;
-    if (code >= RC_UNSPECIFIED_ERROR) {
+    if (code >= RC_UNSPECIFIED_ERROR && !t->rule) {
+        backlog_release(b, 1, t->bytes);
+    } else if (code >= RC_UNSPECIFIED_ERROR) {
         rule_count(t->rule, sh->number, RULE_COUNT_FAILED, 1);
         rule_failures_add(&t->rule->counters->failures, &(struct failure_origin){.at_ms = own_time_clock(sh)},
                           "the request of an action could not be written to disk");
@@ -140,12 +144,37 @@ queue_full_report(struct shard *sh, struct publication *trigger, const struct ef
             (const char *)o->id.p, (unsigned long long)n);
 }
 
+/* The request has its room in the queue. The publisher of `trigger` waits for it. */
+static void request_put(struct shard *sh, struct publication *trigger, const struct action *o,
+                        struct rule *rule, struct bytes request)
+{
+    uint8_t key[REQUEST_KEY_N];
+    be64_put(key, o->backlog->key);
+    key[8] = (uint8_t)sh->number;
+    be64_put(key + 9, node_stamp(sh->node, sh->wall_ms));
+    struct unstored_request *t = mem_alloc(sizeof *t);
+    *t = (struct unstored_request){backlog_ref(o->backlog), rule ? rule_ref(rule) : NULL, request.n};
+    persist_await(sh, pending_new_call(on_request_stored, unstored_request_free, t));
+    mirror_put(sh, trigger, STORE_REQUESTS, bytes_of(key, REQUEST_KEY_N), request);
+}
+
+enum answer rules_on_request(struct shard *sh, struct told_request *t)
+{
+    const struct ruleset *set = rules_engine(sh)->set;
+    struct action *o = set ? ruleset_action(set, t->action) : NULL;
+    struct publication nobody = {0};
+    if (!o || !action_reserve(o, t->record.n))
+        return ANSWER_GO_ON;
+    backlog_count(o->backlog, ACTION_MATCHED, 1);
+    request_put(sh, &nobody, o, NULL, t->record);
+    return ANSWER_CHANGED;
+}
+
 /* Queues a request in the store. The action counts as a persistent subscriber: the publisher is
  * acknowledged only after the commit. */
 static bool request_store(struct shard *sh, struct publication *trigger, const struct effect *f)
 {
     struct action *o = f->target;
-    uint8_t key[REQUEST_KEY_N];
     backlog_count(o->backlog, ACTION_MATCHED, 1);
     if (!action_reserve(o, f->text.n)) {
         backlog_count(o->backlog, ACTION_QUEUE_FULL, 1);
@@ -153,19 +182,7 @@ static bool request_store(struct shard *sh, struct publication *trigger, const s
         trigger->refused++;
         return effect_fail(sh, trigger, f, "the queue of the action is full");
     }
-    be64_put(key, o->backlog->key);
-    key[8] = (uint8_t)sh->number;
-    be64_put(key + 9, node_stamp(sh->node, sh->wall_ms));
-    store_batch_put(&sh->persist.ops, STORE_REQUESTS, bytes_of(key, REQUEST_KEY_N), f->text);
-    struct unstored_request *t = mem_alloc(sizeof *t);
-    *t = (struct unstored_request){backlog_ref(o->backlog), rule_ref(f->rule), f->text.n};
-    struct pending *stored = pending_new_call(on_request_stored, unstored_request_free, t);
-    struct pending *publisher = publication_wait(trigger);
-    persist_await(sh, stored);
-    if (publisher) {
-        persist_await(sh, publisher);
-        persist_hurry(sh);
-    }
+    request_put(sh, trigger, o, f->rule, f->text);
     trigger->receivers++;
     return true;
 }

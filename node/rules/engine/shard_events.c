@@ -50,14 +50,19 @@ static void add_reason(struct event_fields *f, const char *name, enum reason cod
 
 /* ---- clients -------------------------------------------------------------------------------------- */
 
+static void add_protocol(struct event_fields *f, uint8_t version)
+{
+    if (!version)
+        return;
+    add_text(f, "proto_name", version == MQTT_V31 ? "MQIsdp" : "MQTT");
+    fields_add(f, "proto_ver", value_int(version));
+}
+
 static void add_conn(struct event_fields *f, const struct conn *c)
 {
     if (c->settings->listener)
         add_text(f, "listener", c->settings->listener);
-    if (!c->version)
-        return;
-    add_text(f, "proto_name", c->version == MQTT_V31 ? "MQIsdp" : "MQTT");
-    fields_add(f, "proto_ver", value_int(c->version));
+    add_protocol(f, c->version);
 }
 
 static void add_session(struct event_fields *f, const struct session *s, const struct conn *c)
@@ -112,6 +117,17 @@ static void on_disconnected(struct shard *sh, const struct told_disconnected *t)
     add_conn(&f, t->conn);
     add_text(&f, "reason", conn_end_word((enum conn_end)t->conn->end));
     fields_add(&f, "connected_at", value_int((int64_t)own_time_shown(sh->node, t->connected_ms)));
+    fields_add(&f, "disconnected_at", value_int((int64_t)own_time_clock(sh)));
+    emit(sh, ON_CLIENT_DISCONNECTED, &f, 0);
+}
+
+static void on_connection_lost(struct shard *sh, const struct told_connection_lost *t)
+{
+    struct event_fields f = begin(sh, ON_CLIENT_DISCONNECTED);
+    struct event_client who = rules_client(t->session, NULL);
+    fields_add_client(&f, &who, RULE_WANTS_ALL);
+    add_protocol(&f, t->session->version);
+    add_text(&f, "reason", CONN_LOST_WORD);
     fields_add(&f, "disconnected_at", value_int((int64_t)own_time_clock(sh)));
     emit(sh, ON_CLIENT_DISCONNECTED, &f, 0);
 }
@@ -250,6 +266,8 @@ void rules_listen(struct shard *sh, uint32_t events)
     LISTEN(connected, on_connected, BIT(CLIENT_CONNECTED) | BIT(CLIENT_CONNACK));
     LISTEN(refused, on_refused, BIT(CLIENT_CONNACK));
     LISTEN(disconnected, on_disconnected, BIT(CLIENT_DISCONNECTED));
+    LISTEN(connection_lost, on_connection_lost, BIT(CLIENT_DISCONNECTED));
+    sh->reports_losses = events & BIT(CLIENT_DISCONNECTED);
     LISTEN(authenticated, on_authenticated, BIT(CLIENT_CHECK_AUTHN_COMPLETE));
     LISTEN(subscribed, on_subscribed, BIT(SESSION_SUBSCRIBED));
     LISTEN(unsubscribed, on_unsubscribed, BIT(SESSION_UNSUBSCRIBED));

@@ -65,6 +65,7 @@ struct event_client rules_client(const struct session *s, const struct conn *c)
     if (c) {
         who.address = c->peer.address;
         who.port = c->peer.port;
+        who.edge = c->settings->edge;
     }
     return who;
 }
@@ -132,6 +133,7 @@ void rules_set(struct shard *sh, struct ruleset *set)
         points_state_set(sh, FEATURE_RULES, e);
         points_on_end(sh, FEATURE_RULES, on_end);
         points_on_watched(sh, FEATURE_RULES, on_watched);
+        points_on_request(sh, FEATURE_RULES, rules_on_request);
     }
     if (e->is_open)
         rules_run(sh, NULL);

@@ -18,6 +18,8 @@ static inline struct engine *rules_engine(const struct shard *sh)
     return points_state(sh, FEATURE_RULES);
 }
 
+/* Queues a request that a lost node has left, if a rule here has its action and the queue has room. */
+enum answer rules_on_request(struct shard *sh, struct told_request *t);
 /* Carries out an effect and counts the outcome. `trigger` is the message that caused the effect; its
  * publisher's acknowledgement waits for the effect. */
 void rules_effect_run(struct shard *sh, struct publication *trigger, const struct effect *f);

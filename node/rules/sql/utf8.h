@@ -85,8 +85,9 @@ static inline uint32_t utf8_same_bytes(const uint8_t *a, const uint8_t *b)
     return (uint32_t)__builtin_ctz(~(unsigned)_mm_movemask_epi8(_mm_cmpeq_epi8(x, y)));
 }
 #else
-enum { UTF8_STEP = 8, UTF8_BLOCK = 8 };
-static inline uint32_t utf8_plain_bytes(const uint8_t *p)
+/* The step is that of SSE2, because it also limits the digits of a number in a JSON shape. */
+enum { UTF8_STEP = 16, UTF8_BLOCK = 16 };
+static inline uint32_t utf8_plain_bytes_of_8(const uint8_t *p)
 {
     const uint64_t ones = 0x0101010101010101, high = 0x8080808080808080;
     uint64_t x, quote, slash;
@@ -99,6 +100,11 @@ static inline uint32_t utf8_plain_bytes(const uint8_t *p)
     const uint64_t special =
         (((quote - ones) & ~quote) | ((slash - ones) & ~slash) | ((x - ones * 0x20) & ~x) | x) & high;
     return special ? (uint32_t)__builtin_ctzll(special) / 8 : 8;
+}
+static inline uint32_t utf8_plain_bytes(const uint8_t *p)
+{
+    const uint32_t n = utf8_plain_bytes_of_8(p);
+    return n < 8 ? n : 8 + utf8_plain_bytes_of_8(p + 8);
 }
 static inline bool utf8_is_plain_block(const uint8_t *p)
 {

@@ -1,5 +1,7 @@
-add_executable(sim_partitions clients.c judge.c main.c)
+add_executable(sim_partitions clients.c judge.c main.c requests.c)
 target_link_libraries(sim_partitions PRIVATE sim_world)
 set_target_properties(sim_partitions PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests OUTPUT_NAME covey-sim-partitions)
 covey_series(partitions 200 sim_partitions --seeds)
+covey_series(breaks 20 sim_partitions --breaks --seeds)
+covey_series(mirrors 40 sim_partitions --mirrors --seeds)
 covey_series(imports 60 sim_partitions --imports --seeds)

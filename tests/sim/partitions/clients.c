@@ -12,7 +12,7 @@
 #include <stdlib.h>
 
 enum { CONNACK = 2, PUBLISH, PUBACK, PUBREC, PUBREL, PUBCOMP, SUBACK = 9, DISCONNECT = 14 };
-enum { RECEIVE_MAX = 4, IDS = 8, ALL_TOPICS = (1 << TOPICS) - 1 };
+enum { RECEIVE_MAX = 4, IDS = 8, HANG_MS_MAX = 5000, DELAY_S_MAX = 5, ALL_TOPICS = (1 << TOPICS) - 1 };
 
 /* A message of the client's that is in flight. */
 struct flight {
@@ -20,12 +20,14 @@ struct flight {
     uint8_t awaits; /* PUBACK, PUBREC or PUBCOMP */
     bool is_repeated;
     uint32_t message, topic;
+    uint32_t delay_s;
 };
 
 /* A message to the client that it has not finished on this connection. */
 struct incoming {
     uint16_t id;
     uint8_t owes; /* PUBACK, PUBREC or PUBCOMP; 0: it waits for PUBREL */
+    uint32_t message;
 };
 
 struct client {
@@ -38,6 +40,7 @@ struct client {
     bool is_online, is_leaving, has_session, is_subscribed, awaits_suback;
     bool is_local; /* the connection began before the partitions */
     uint64_t subscribe_ms;
+    uint64_t hangs_until_ms; /* a worker acknowledges nothing until then */
     uint32_t session, will;
     uint16_t last_id;
     struct flight flights[WINDOW];
@@ -52,15 +55,22 @@ static bool is_publishing;
 
 enum role client_role(uint32_t client)
 {
-    static const enum role roles[CLIENTS] = {PUBLISHER,  PUBLISHER,  PUBLISHER,       CLEAN_PUBLISHER,
-                                             SUBSCRIBER, SUBSCRIBER, LATE_SUBSCRIBER, CLEAN_SUBSCRIBER,
-                                             WORKER,     WORKER,     WILL_WATCHER,    SUBSCRIBER};
+    static const enum role roles[CLIENTS] = {
+        PUBLISHER,        PUBLISHER, PUBLISHER, CLEAN_PUBLISHER, SUBSCRIBER,   SUBSCRIBER, LATE_SUBSCRIBER,
+        CLEAN_SUBSCRIBER, WORKER,    WORKER,    WILL_WATCHER,    CLEAN_WORKER, SUBSCRIBER};
     return roles[client];
 }
 
 static bool is_clean(const struct client *c)
 {
-    return client_role(c->number) == CLEAN_PUBLISHER || client_role(c->number) == CLEAN_SUBSCRIBER;
+    return client_role(c->number) == CLEAN_PUBLISHER || client_role(c->number) == CLEAN_SUBSCRIBER ||
+           client_role(c->number) == CLEAN_WORKER;
+}
+
+/* A QoS 2 job would end with the session of a clean worker [MQTT-4.8.2-5]. */
+static unsigned qos_of(const struct client *c)
+{
+    return client_role(c->number) == CLEAN_WORKER ? 1 : 2;
 }
 
 static bool has_will(const struct client *c)
@@ -103,8 +113,9 @@ void clients_start_publishing(void)
 
 static void flight_send(struct client *c, const struct flight *f)
 {
-    char topic[16], payload[16];
-    snprintf(topic, sizeof topic, "t/%u", f->topic);
+    char topic[40], payload[16];
+    const int at = f->delay_s ? snprintf(topic, sizeof topic, "$delayed/%u/", f->delay_s) : 0;
+    snprintf(topic + at, sizeof topic - (size_t)at, "t/%u", f->topic);
     snprintf(payload, sizeof payload, "%u", f->message);
     unsigned qos = !f->awaits ? 0 : f->awaits == PUBACK ? 1 : 2;
     world_trace(run.world, "client %u sends %s %u, id %u, QoS %u", c->number,
@@ -132,7 +143,15 @@ static void publish(struct client *c)
     do
         f.id = c->last_id = (uint16_t)(c->last_id % IDS + 1);
     while (flight_find(c, f.id));
-    f.message = judge_published(c->number, c->session, f.topic, !f.awaits ? 0 : f.awaits == PUBACK ? 1 : 2);
+    f.message = judge_published(c->number, c->session, f.topic,
+                                !f.awaits            ? 0
+                                : f.awaits == PUBACK ? 1
+                                                     : 2,
+                                c->is_local);
+    if (run.has_mirrors && f.awaits && world_chance(run.world, 30)) {
+        f.delay_s = 1 + (uint32_t)world_random(run.world, DELAY_S_MAX);
+        judge_delayed(f.message, f.delay_s * 1000);
+    }
     flight_send(c, &f);
     if (f.awaits)
         c->flights[c->flights_n++] = f;
@@ -146,11 +165,11 @@ static uint32_t topics_of(const struct client *c)
 static void subscribe(struct client *c)
 {
     const char *filter = client_role(c->number) == WILL_WATCHER ? "will"
-                         : client_role(c->number) == WORKER     ? "$share/g/t/#"
+                         : client_is_worker(c->number)          ? "$share/g/t/#"
                          : topics_of(c) == ALL_TOPICS           ? "t/#"
                                                                 : "t/0";
     world_trace(run.world, "client %u subscribes", c->number);
-    wire_subscribe(&c->pipe->up, c->version, 100, filter, 2);
+    wire_subscribe(&c->pipe->up, c->version, 100, filter, qos_of(c));
     c->awaits_suback = true;
     c->subscribe_ms = run.world->now_ms;
 }
@@ -159,7 +178,7 @@ static bool wants_subscription(const struct client *c)
 {
     enum role role = client_role(c->number);
     return !c->is_subscribed && role != PUBLISHER && role != CLEAN_PUBLISHER &&
-           (role != LATE_SUBSCRIBER || is_publishing);
+           (role != CLEAN_WORKER || !run.has_imports) && (role != LATE_SUBSCRIBER || is_publishing);
 }
 
 /* Acknowledgements of each kind leave in the order of their messages. */
@@ -170,6 +189,8 @@ static void acknowledge(struct client *c)
         struct incoming in = c->incoming[i];
         if (in.owes)
             wire_ack(&c->pipe->up, in.owes, in.id);
+        if (client_is_worker(c->number) && (in.owes == PUBACK || in.owes == PUBREC))
+            judge_done(in.message);
         if (!in.owes || in.owes == PUBREC)
             c->incoming[kept++] = (struct incoming){.id = in.id};
     }
@@ -186,11 +207,11 @@ static struct incoming *incoming_find(struct client *c, uint16_t id)
     return NULL;
 }
 
-static void incoming_add(struct client *c, uint16_t id, uint8_t owes)
+static void incoming_add(struct client *c, uint16_t id, uint8_t owes, uint32_t message)
 {
     if (c->incoming_n == array_len(c->incoming))
         finding("client %u has more messages in flight than the broker's own limit", c->number);
-    c->incoming[c->incoming_n++] = (struct incoming){id, owes};
+    c->incoming[c->incoming_n++] = (struct incoming){id, owes, message};
 }
 
 static void on_publish(struct client *c, const struct wire_packet *p)
@@ -202,12 +223,12 @@ static void on_publish(struct client *c, const struct wire_packet *p)
     if (p->qos && c->version == 5 && c->incoming_n >= RECEIVE_MAX)
         finding("client %u has more messages in flight than its Receive Maximum", c->number);
     if (p->qos)
-        incoming_add(c, p->id, p->qos == 1 ? PUBACK : PUBREC);
+        incoming_add(c, p->id, p->qos == 1 ? PUBACK : PUBREC, number);
     c->received[p->id / 8] |= (uint8_t)((p->qos == 2) << p->id % 8);
     if (client_role(c->number) == WILL_WATCHER)
         judge_will_received(number, p->id);
     else if (!is_repeated)
-        judge_received(c->number, number);
+        judge_received(c->number, number, p->qos);
 }
 
 static void on_pubrel(struct client *c, uint16_t id)
@@ -219,7 +240,7 @@ static void on_pubrel(struct client *c, uint16_t id)
     if (in)
         in->owes = PUBCOMP;
     else /* its message came on an earlier connection */
-        incoming_add(c, id, PUBCOMP);
+        incoming_add(c, id, PUBCOMP, 0);
 }
 
 static void on_answer(struct client *c, const struct wire_packet *p)
@@ -254,19 +275,20 @@ static void on_connack(struct client *c, const struct wire_packet *p)
     c->is_online = true;
     for (uint32_t i = 0; i < c->flights_n; i++) {
         c->flights[i].is_repeated = true;
+        judge_repeated(c->flights[i].message);
         flight_send(c, &c->flights[i]);
     }
 }
 
 static void on_suback(struct client *c, const struct wire_packet *p)
 {
-    if (!c->awaits_suback || p->code != 2)
+    if (!c->awaits_suback || p->code != qos_of(c))
         finding("client %u has got a SUBACK with code %u that is not due", c->number, p->code);
     c->awaits_suback = false;
     c->is_subscribed = true;
     /* A node that the SUBACK has not reached in time may not know the subscription. */
     bool is_known = run.troubled_ms < c->subscribe_ms;
-    if (is_known && (!is_clean(c) || run.faults == FAULTS_LEADERS))
+    if (is_known && (!is_clean(c) || (run.faults <= FAULTS_LINKS && !client_is_worker(c->number))))
         judge_subscribed(c->number, topics_of(c));
     else if (!is_publishing && !is_clean(c))
         c->is_subscribed = false;
@@ -355,7 +377,8 @@ static void act(struct client *c)
     struct world *w = run.world;
     const enum role role = client_role(c->number);
     /* In the local stage some are slow, so that they have a backlog and messages in flight. */
-    if (world_chance(w, run.stage == STAGE_LOCAL && is_publishing && c->number % 2 ? 2 : 40))
+    if (w->now_ms >= c->hangs_until_ms &&
+        world_chance(w, run.stage == STAGE_LOCAL && is_publishing && c->number % 2 ? 2 : 40))
         acknowledge(c);
     if (wants_subscription(c) && !c->awaits_suback && world_chance(w, role == LATE_SUBSCRIBER ? 1 : 100))
         subscribe(c);
@@ -363,6 +386,8 @@ static void act(struct client *c)
         return;
     if ((role == PUBLISHER || role == CLEAN_PUBLISHER) && c->flights_n < WINDOW && world_chance(w, 10))
         publish(c);
+    if (client_is_worker(c->number) && !world_random(w, 800))
+        c->hangs_until_ms = w->now_ms + world_random(w, HANG_MS_MAX);
     if (role == CLEAN_SUBSCRIBER || world_random(w, 600))
         return;
     if (world_chance(w, 50)) {

@@ -1,21 +1,30 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The promises about messages and wills. No fault excuses any of them:
  *
- * - an acknowledged message reaches each persistent subscriber, and one member of the shared subscription
+ * - an acknowledged message reaches each persistent subscriber; and a member of the shared subscription
+ *   acknowledges it, though members hang and leave
  * - a QoS 2 message reaches none of them twice
  * - the messages of one publisher and QoS first arrive in their order
  * - a will is published once if its connection was lost, and never after a DISCONNECT that was answered
- * - at rest, no outbox and no queue has a row
- * - a message that is published while sessions are imported may come twice or out of order, but is not lost
+ * - at rest, no outbox and no queue has a row, and no queue counts a message
+ * - a link that only breaks doubles no QoS 1 message either
+ * - an acknowledged delayed message comes, and not early; with QoS 2 once
+ * - the request of an acknowledged message reaches the server, and at rest no mirror has a row
+ * - a session that is being imported may get or send a message twice or out of order, but loses none
  *
- * A clean subscriber is owed messages of persistent publishers, as long as its node stays linked. */
+ * A clean subscriber is owed messages, and a delayed one only once, as long as no node ends or counts as
+ * dead. */
 #include "tests/sim/partitions/sim.h"
 
 #include <stdio.h>
 
 struct message {
     uint8_t client, topic, qos;
-    bool is_acked, is_exact;
+    bool is_acked, is_exact, is_repeated;
+    bool is_done, has_worker; /* as a job: a worker has acknowledged it; one has got it with QoS 2 */
+    bool is_local;            /* its publisher had a local session */
+    bool is_requested;
+    uint64_t due_ms; /* 0: it is not delayed */
     uint32_t session;
     uint32_t owed, received; /* clients, a bit each */
 };
@@ -39,24 +48,49 @@ void judge_init(void)
     memset(&judge, 0, sizeof judge);
 }
 
-static uint32_t clients_of(enum role role)
+static uint32_t workers(void)
 {
     uint32_t bits = 0;
     for (uint32_t i = 0; i < CLIENTS; i++)
-        bits |= (uint32_t)(client_role(i) == role) << i;
+        bits |= (uint32_t)client_is_worker(i) << i;
     return bits;
 }
 
-uint32_t judge_published(uint32_t client, uint32_t session, uint32_t topic, unsigned qos)
+uint32_t judge_published(uint32_t client, uint32_t session, uint32_t topic, unsigned qos, bool is_local)
 {
     CHECK(judge.messages_n < MESSAGES_MAX);
     struct message *m = &judge.messages[judge.messages_n];
     *m = (struct message){
         .client = (uint8_t)client, .topic = (uint8_t)topic, .qos = (uint8_t)qos, .session = session};
+    m->is_local = is_local;
     m->is_exact = run.stage != STAGE_IMPORTING;
     for (uint32_t i = 0; i < CLIENTS; i++)
         m->owed |= (judge.topics[i] >> topic & 1) << i;
     return judge.messages_n++;
+}
+
+void judge_delayed(uint32_t message, uint32_t ms)
+{
+    judge.messages[message].due_ms = run.world->now_ms + ms;
+}
+
+void judge_requested(uint32_t message)
+{
+    if (message >= judge.messages_n)
+        finding("the server has got message %u, which nobody has published", message);
+    struct message *m = &judge.messages[message];
+    if (m->is_requested && client_role(m->client) == CLEAN_PUBLISHER && run.faults < FAULTS_NODES)
+        finding("the server has got message %u twice", message);
+    m->is_requested = true;
+}
+
+static void delayed_received(uint32_t client, uint32_t message, bool is_first)
+{
+    const struct message *m = &judge.messages[message];
+    if (run.world->now_ms < m->due_ms)
+        finding("client %u has got the delayed message %u too early", client, message);
+    if (!is_first && m->qos == 2 && (client_role(client) != CLEAN_SUBSCRIBER || run.faults < FAULTS_NODES))
+        finding("client %u has got the delayed message %u twice", client, message);
 }
 
 void judge_on_founding(void)
@@ -70,6 +104,11 @@ bool judge_is_exact(uint32_t message)
     return judge.messages[message].is_exact;
 }
 
+void judge_repeated(uint32_t message)
+{
+    judge.messages[message].is_repeated = true;
+}
+
 void judge_acked(uint32_t message)
 {
     judge.messages[message].is_acked = true;
@@ -81,23 +120,36 @@ void judge_subscribed(uint32_t client, uint32_t topics)
     judge.topics[client] |= topics;
 }
 
-void judge_received(uint32_t client, uint32_t message)
+void judge_done(uint32_t message)
+{
+    judge.messages[message].is_done = true;
+}
+
+void judge_received(uint32_t client, uint32_t message, unsigned qos)
 {
     if (message >= judge.messages_n)
         finding("client %u has got message %u, which nobody has published", client, message);
     struct message *m = &judge.messages[message];
-    uint32_t same = client_role(client) == WORKER ? clients_of(WORKER) : 1u << client;
-    bool is_first = !(m->received & same);
+    bool is_first = !(m->received >> client & 1);
+    if (client_is_worker(client)) { /* the clean one gets QoS 2 jobs with QoS 1, so at least once */
+        is_first = m->qos ? qos < 2 || !m->has_worker : !(m->received & workers());
+        m->has_worker |= qos == 2;
+    }
     m->received |= 1u << client;
     run.totals.delivered++;
+    if (m->due_ms) {
+        delayed_received(client, message, is_first);
+        return;
+    }
     if (client_role(client) == CLEAN_SUBSCRIBER && client_role(m->client) == CLEAN_PUBLISHER)
         return; /* no partition has a part in it */
-    if (!m->is_exact)
+    if (!m->is_exact && (m->is_local || client_role(client) != CLEAN_SUBSCRIBER))
         return;
-    if (!is_first && m->qos != 1)
+    const bool stays = run.has_only_breaks && client_role(client) == CLEAN_SUBSCRIBER;
+    if (!is_first && (m->qos != 1 || (stays && !m->is_repeated)))
         finding("client %u has got message %u twice, with QoS %u", client, message, m->qos);
     uint32_t *newest = &judge.newest[client][m->client][m->qos];
-    bool is_owed = m->owed >> client & 1 && client_role(client) != WORKER && m->qos;
+    bool is_owed = m->owed >> client & 1 && !client_is_worker(client) && m->qos;
     if (is_first && is_owed && *newest > message && judge.messages[*newest - 1].session == m->session)
         finding("client %u has got message %u behind message %u", client, message, *newest - 1);
     if (is_owed && *newest <= message)
@@ -128,13 +180,17 @@ void judge_will_received(uint32_t will, uint16_t packet_id)
 const char *judge_missing(void)
 {
     static char text[80];
-    const uint32_t workers = clients_of(WORKER);
+    const uint32_t members = workers();
     for (uint32_t i = 0; i < judge.messages_n; i++) {
         const struct message *m = &judge.messages[i];
-        uint32_t missing = m->owed & ~m->received & (m->received & workers ? ~workers : ~0u);
+        uint32_t missing = m->owed & ~((m->received & ~members) | (m->is_done ? members : 0));
         if (m->is_acked && missing) {
             snprintf(text, sizeof text, "message %u (QoS %u) has not reached client %d", i, m->qos,
                      __builtin_ctz(missing));
+            return text;
+        }
+        if (run.has_mirrors && m->is_acked && !m->due_ms && !m->is_requested) {
+            snprintf(text, sizeof text, "message %u (QoS %u) has not reached the server", i, m->qos);
             return text;
         }
     }
@@ -147,7 +203,11 @@ const char *judge_missing(void)
     }
     if (world_rows(run.world, STORE_HANDOFF))
         return "an outbox has a row";
+    if (world_rows(run.world, STORE_DELAYED) || world_rows(run.world, STORE_REQUESTS))
+        return "a mirror has a row";
     if (run.stage == STAGE_IMPORTING || world_rows(run.world, STORE_PARCELS))
         return "an import has not ended";
+    if (world_queued(run.world))
+        return "a queue counts a message that it does not have";
     return world_rows(run.world, STORE_QUEUE) ? "a queue has a row" : NULL;
 }

@@ -9,11 +9,13 @@
 #include <unistd.h>
 
 static const char usage[] =
-    "covey-sim-partitions [--from SEED] [--seeds N] [--imports] [--trace]\n"
+    "covey-sim-partitions [--from SEED] [--seeds N] [--imports | --breaks | --mirrors] [--trace]\n"
     "\n"
     "Replicated sessions under random faults. The seed chooses which kinds: changes of\n"
     "leaders; links too; nodes and their disks too; long outages too. Stops at the first\n"
-    "finding. With --imports the sessions are local at first, and are imported under faults.\n";
+    "finding. With --imports the sessions are local at first, and are imported under faults.\n"
+    "With --breaks the only faults are broken connections between nodes, which double nothing.\n"
+    "With --mirrors there are delayed messages, and requests for a server that comes and goes.\n";
 
 enum {
     LOCAL_MS = 4000,
@@ -84,7 +86,7 @@ static void trouble_begin(void)
     trouble.until_ms = w->now_ms + ms;
     if (is_long)
         run.outage_until_ms = trouble.until_ms + 15000; /* the nodes take their time to meet again */
-    uint64_t what = world_random(w, run.faults >= FAULTS_NODES ? 6 : 4);
+    uint64_t what = run.has_only_breaks ? 0 : world_random(w, run.faults >= FAULTS_NODES ? 6 : 4);
     if (what == 0) {
         world_break(w, node, other);
     } else if (what == 1) {
@@ -111,7 +113,7 @@ static void faults_step(void)
     }
     if (run.is_ending)
         return;
-    if (!world_random(w, run.stage == STAGE_IMPORTING ? 15 : 150))
+    if (!run.has_only_breaks && !world_random(w, run.stage == STAGE_IMPORTING ? 15 : 150))
         world_depose(w, (uint32_t)world_random(w, WORLD_PARTITIONS));
     /* A fault begins when all nodes have been linked for a while, so that short ones do not add up. */
     if (trouble.until_ms || !world_is_linked(w))
@@ -138,6 +140,8 @@ static void step(void)
     }
     if (trouble.until_ms || !world_is_linked(run.world))
         run.troubled_ms = run.world->now_ms;
+    if (run.has_mirrors)
+        requests_step();
     world_step(run.world);
     clients_step();
 }
@@ -173,13 +177,16 @@ static void local_run(void)
     trouble.next_ms = w->now_ms + world_random(w, 400);
 }
 
-static void seed_run(uint64_t seed, bool has_imports, bool is_tracing)
+static void seed_run(uint64_t seed, const char *mode, bool is_tracing)
 {
+    const bool has_imports = strcmp(mode, "--imports") == 0, has_only_breaks = strcmp(mode, "--breaks") == 0;
     fflush(stdout);
     abort_text_n =
         (size_t)snprintf(abort_text, sizeof abort_text, "seed %" PRIu64 ": an assertion has failed\n", seed);
     run = (struct run){.seed = seed,
-                       .faults = (enum faults)(seed % FAULT_KINDS),
+                       .faults = has_only_breaks ? FAULTS_LINKS : (enum faults)(seed % FAULT_KINDS),
+                       .has_only_breaks = has_only_breaks,
+                       .has_mirrors = strcmp(mode, "--mirrors") == 0,
                        .totals = run.totals,
                        .has_imports = has_imports,
                        .stage = has_imports ? STAGE_LOCAL : STAGE_REPLICATED};
@@ -187,8 +194,15 @@ static void seed_run(uint64_t seed, bool has_imports, bool is_tracing)
     run.world = world_new(seed, seed / 4 % 4 ? 3 : 5, 1 + (uint32_t)(seed / 16 % 3));
     if (is_tracing)
         world_trace_live(run.world);
+    for (uint32_t i = 0; seed % 3 == 0 && i < run.world->nodes_n; i++) {
+        static const struct group_settings impatient = {
+            .name = "g", .ack_timeout_ms = 1000, .dead_letter_topic = ""};
+        run.world->nodes[i].settings.backlogs.groups = &impatient;
+        run.world->nodes[i].settings.backlogs.groups_n = 1;
+    }
     judge_init();
     clients_init();
+    requests_init();
     if (has_imports)
         world_set_founded(run.world, false);
     settle();
@@ -214,15 +228,17 @@ static bool number_read(const char *text, uint64_t *out)
 int main(int argc, char **argv)
 {
     uint64_t from = 1, seeds = 1;
-    bool has_imports = false, is_tracing = false;
+    const char *mode = "";
+    bool is_tracing = false;
     for (int i = 1; i < argc; i++) {
         uint64_t *number = strcmp(argv[i], "--from") == 0    ? &from
                            : strcmp(argv[i], "--seeds") == 0 ? &seeds
                                                              : NULL;
         if (strcmp(argv[i], "--trace") == 0) {
             is_tracing = true;
-        } else if (strcmp(argv[i], "--imports") == 0) {
-            has_imports = true;
+        } else if (!strcmp(argv[i], "--imports") || !strcmp(argv[i], "--breaks") ||
+                   !strcmp(argv[i], "--mirrors")) {
+            mode = argv[i];
         } else if (!number || !number_read(argv[++i], number)) {
             fputs(usage, stderr);
             return 2;
@@ -230,7 +246,7 @@ int main(int argc, char **argv)
     }
     signal(SIGABRT, on_abort);
     for (uint64_t seed = from; seed < from + seeds; seed++)
-        seed_run(seed, has_imports, is_tracing);
+        seed_run(seed, mode, is_tracing);
     const struct totals *t = &run.totals;
     printf("%" PRIu64 " seeds, no finding: %" PRIu64 " messages acknowledged, %" PRIu64 " delivered, %" PRIu64
            " wills, %" PRIu64 " connections, %" PRIu64 " leaders, %" PRIu64 " lost disks\n",

@@ -9,7 +9,7 @@
 #include "proto/base/check.h"
 #include "tests/sim/world_i.h"
 
-enum { TOPICS = 3, CLIENTS = 12, MESSAGES_MAX = 20000, CONNECTIONS_MAX = 4000, WINDOW = 6 };
+enum { TOPICS = 3, CLIENTS = 13, MESSAGES_MAX = 20000, CONNECTIONS_MAX = 4000, WINDOW = 6 };
 
 /* Each kind of run has the faults of the kinds before it. */
 enum faults { FAULTS_LEADERS, FAULTS_LINKS, FAULTS_NODES, FAULTS_OUTAGES, FAULT_KINDS };
@@ -24,6 +24,8 @@ struct run {
     enum faults faults;
     /* With --imports the run begins without partitions, and founds them amid the traffic. */
     bool has_imports;
+    bool has_only_breaks; /* with --breaks no leader changes, and links break for a moment */
+    bool has_mirrors;     /* with --mirrors some messages are delayed, and the others make requests */
     enum { STAGE_LOCAL, STAGE_IMPORTING, STAGE_REPLICATED } stage;
     bool is_ending;           /* no faults and no new messages any more */
     uint64_t troubled_ms;     /* the last time that a node or a link was in trouble */
@@ -38,9 +40,22 @@ _Noreturn void finding(const char *fmt, ...) __attribute__((format(printf, 1, 2)
 
 /* ---- clients.c ---- */
 
-enum role { PUBLISHER, CLEAN_PUBLISHER, SUBSCRIBER, LATE_SUBSCRIBER, CLEAN_SUBSCRIBER, WORKER, WILL_WATCHER };
+enum role {
+    PUBLISHER,
+    CLEAN_PUBLISHER,
+    SUBSCRIBER,
+    LATE_SUBSCRIBER,
+    CLEAN_SUBSCRIBER,
+    WORKER,
+    CLEAN_WORKER,
+    WILL_WATCHER
+};
 
 enum role client_role(uint32_t client);
+static inline bool client_is_worker(uint32_t client)
+{
+    return client_role(client) == WORKER || client_role(client) == CLEAN_WORKER;
+}
 void clients_init(void);
 void clients_fini(void);
 void clients_step(void);
@@ -50,19 +65,32 @@ void clients_start_publishing(void);
 /* Whether the node has a local session of a persistent client. */
 bool clients_have_local_session(uint32_t node);
 
+/* ---- requests.c ---- */
+
+void requests_init(void);
+void requests_step(void);
+
 /* ---- judge.c ---- */
 
 void judge_init(void);
 /* The order of a publisher's messages counts within one session. Returns the message's number. */
-uint32_t judge_published(uint32_t client, uint32_t session, uint32_t topic, unsigned qos);
+uint32_t judge_published(uint32_t client, uint32_t session, uint32_t topic, unsigned qos, bool is_local);
+/* The message is published to $delayed, for so long. */
+void judge_delayed(uint32_t message, uint32_t ms);
+/* The server has got the message's request. */
+void judge_requested(uint32_t message);
 /* The imports begin: what is not acknowledged yet may come twice. */
 void judge_on_founding(void);
 /* Whether the message was published wholly before or after the imports. */
 bool judge_is_exact(uint32_t message);
+/* Its publisher has sent it again. */
+void judge_repeated(uint32_t message);
 void judge_acked(uint32_t message);
 /* From now on the client is owed the messages that are published to these topics, a bit each. */
 void judge_subscribed(uint32_t client, uint32_t topics);
-void judge_received(uint32_t client, uint32_t message);
+void judge_received(uint32_t client, uint32_t message, unsigned qos);
+/* A worker has acknowledged the job. */
+void judge_done(uint32_t message);
 
 enum will_fate { WILL_OPEN, WILL_DUE, WILL_FORBIDDEN };
 /* A connection with a will begins; returns its number. Its fate is open until it is told. */

@@ -70,7 +70,7 @@ static void methods_of_a_path(void **state)
 static bool is_hidden_from_viewers(const char *path)
 {
     return strcmp(path, "/topic_tree") == 0 || strcmp(path, "/clients/{clientid}/queue") == 0 ||
-           strcmp(path, "/events") == 0;
+           strcmp(path, "/shared_groups/{topic}/backlog") == 0 || strcmp(path, "/events") == 0;
 }
 
 /* Each row is complete, is found by its path, and is the only one. */
@@ -85,7 +85,8 @@ static void the_table(void **state)
             assert_true(r->answer == API_NOTHING || r->answer == API_LIST /* of texts */ || r->shape);
             assert_true(r->body_form != API_ONE || r->body);
             assert_true(r->scope != API_NODE || strstr(r->path, "/{node}"));
-            assert_int_equal(r->method == API_GET && r->role == API_ADMIN, is_hidden_from_viewers(r->path));
+            if (r->method == API_GET || is_hidden_from_viewers(r->path))
+                assert_int_equal(r->role == API_ADMIN, is_hidden_from_viewers(r->path));
             assert_ptr_equal(api_route_find(r->method, r->path, &params, &allowed), r);
             api_params_fini(&params);
         }

@@ -328,7 +328,7 @@ static void draining_has_a_rate_and_an_end(void **state)
     SAYS(0, "ok\n", "drain", "--stop");
     assert_int_equal(fake.drain_rate, 0);
     static const char usage[] =
-        "Usage: cluster drain [--rate CLIENTS_PER_SECOND] [--wait SECONDS] | --stop\n";
+        "Usage: cluster drain [--rate CLIENTS_PER_SECOND] [--wait SECONDS] [--copies] | --stop\n";
     SAYS(1, usage, "drain", "--rate", "0");
     SAYS(1, usage, "drain", "--rate", "-1");
     SAYS(1, usage, "drain", "--rate", "7x");

@@ -169,7 +169,7 @@ static void a_connection_is_shown_with_its_session(void **state)
     assert_int_equal(s->version, 5);
     assert_string_equal(s->address, "127.0.0.1");
     assert_int_equal(s->port, 4711);
-    assert_string_equal(s->listener, "tcp:default");
+    assert_string_equal(inspect_session_listener(s), "tcp:default");
     assert_int_equal(s->created_ms, WALL_MS);
     assert_int_equal(s->recv_packets, 1);
     assert_null(inspect_next(&b, &at));

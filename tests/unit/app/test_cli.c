@@ -10,7 +10,7 @@ static void a_node_starts_and_stops(void **state)
 {
     struct place *p = *state;
     char log[8192], path[128], pid[32];
-    covey_says(p, "start", 0, "Covey 0.1.0 is started successfully!\n", "");
+    covey_says(p, "start", 0, "Covey " COVEY_VERSION " is started successfully!\n", "");
     covey_says(p, "start", 1, "", "Node is already running!\n");
     covey_says(p, "foreground", 1, "", "Node is already running!\n");
     covey_says(p, "ping", 0, "", "");
@@ -50,9 +50,9 @@ static void a_daemon_has_left_its_terminal(void **state)
 static void a_node_restarts(void **state)
 {
     struct place *p = *state;
-    covey_says(p, "restart", 0, "Covey 0.1.0 is started successfully!\n", "");
+    covey_says(p, "restart", 0, "Covey " COVEY_VERSION " is started successfully!\n", "");
     struct run before = covey(p, "pid");
-    covey_says(p, "restart", 0, "ok\nCovey 0.1.0 is started successfully!\n", "");
+    covey_says(p, "restart", 0, "ok\nCovey " COVEY_VERSION " is started successfully!\n", "");
     struct run after = covey(p, "pid");
     assert_string_not_equal(before.out, after.out);
     p->more = "COVEY_MQTT__MAX_INFLIGHT=many";
@@ -70,7 +70,7 @@ static void a_node_that_dies_shows_its_log(void **state)
     struct run r = covey(p, "start");
     assert_int_equal(r.status, 1);
     assert_string_equal(r.out, "");
-    assert_ptr_equal(strstr(r.err, "Covey 0.1.0 failed to start. The end of "), r.err);
+    assert_ptr_equal(strstr(r.err, "Covey " COVEY_VERSION " failed to start. The end of "), r.err);
     assert_non_null(strstr(r.err, "Z error node died reason=told\n"));
     covey_says(p, "ping", 1, "", NOT_RESPONDING);
 }
@@ -81,8 +81,8 @@ static void a_node_that_is_late_is_told_of(void **state)
     p->node = "COVEY_TEST_NODE=mute";
     struct run r = covey(p, "start --wait 1");
     assert_int_equal(r.status, 1);
-    assert_ptr_equal(strstr(r.err, "Covey 0.1.0 failed to start within 1 seconds\nIt is still trying"),
-                     r.err);
+    assert_ptr_equal(
+        strstr(r.err, "Covey " COVEY_VERSION " failed to start within 1 seconds\nIt is still trying"), r.err);
     covey_says(p, "ping", 1, "", NOT_RESPONDING);
     covey_says(p, "stop", 0, "ok\n", "");
 }
@@ -118,7 +118,7 @@ static void a_stale_pid_file_is_no_node(void **state)
     file_write(p, "a/data/covey.pid", text);
     covey_says(p, "stop", 1, "", NOT_RESPONDING);
     covey_says(p, "ping", 1, "", NOT_RESPONDING);
-    covey_says(p, "start", 0, "Covey 0.1.0 is started successfully!\n", "");
+    covey_says(p, "start", 0, "Covey " COVEY_VERSION " is started successfully!\n", "");
     covey_says(p, "stop", 0, "ok\n", "");
 }
 
@@ -240,8 +240,8 @@ static void configuration_is_explained(void **state)
 static void words_are_understood(void **state)
 {
     struct place *p = *state;
-    covey_says(p, "version", 0, "Covey 0.1.0\n", "");
-    covey_says(p, "--version", 0, "Covey 0.1.0\n", "");
+    covey_says(p, "version", 0, "Covey " COVEY_VERSION "\n", "");
+    covey_says(p, "--version", 0, "Covey " COVEY_VERSION "\n", "");
     covey_says(p, "strat", 1, "", "covey: unknown command \"strat\"; did you mean start?\n");
     covey_says(p, "clients", 1, "", "covey: unknown command \"clients\"; did you mean covey ctl clients?\n");
     covey_says(p, "frobnicate", 1, "", "covey: unknown command \"frobnicate\"; \"covey help\" lists them\n");

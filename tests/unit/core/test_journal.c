@@ -20,7 +20,7 @@ static struct broker *broker_with(uint64_t bytes)
 static void read_all(struct broker *b, const char *client, const char *topic, struct inspect_buf *out)
 {
     struct journal_place place = {{0}};
-    struct journal_want want = {bytes_str(client), bytes_str(topic), false};
+    struct journal_want want = {.client = bytes_str(client), .topic = bytes_str(topic)};
     while (journal_read(b->sh, &place, &want, out) == INSPECT_MORE)
         ;
 }

@@ -191,6 +191,17 @@ static void a_suback_waits_for_a_limited_time(void **state)
     assert_true(packet_was_sent(PACKET_SUBACK));
 }
 
+/* The node behind it would otherwise lack the route until the commit after the link's return. */
+static void a_link_that_is_down_for_a_moment_keeps_new_routes(void **state)
+{
+    const struct peer_link down = {.peer = PEER, .state = PEER_LINK_DOWN, .member = 1, .generation = 1};
+    (void)state;
+    partitions_on_link(t.b->sh, mem_dup(&down, sizeof down));
+    peer_packet("\x82\6\0\1\0\1t\1");
+    commit();
+    assert_int_not_equal(sent_take(MESSAGE_ROUTE_CHANGES, 0).id, 0);
+}
+
 /* The peer announces that it leads partition 1, which has a subscriber of u. */
 static void peer_lead(void)
 {
@@ -258,6 +269,23 @@ static void nothing_behind_a_fence_is_sent_before_a_commit(void **state)
     commit();
     assert_true(packet_was_sent(PACKET_PUBLISH));
     assert_true(is_sent_at_once(5, "t", false));
+}
+
+/* The source deletes what is answered, and the original may still be lost with its batch. */
+static void a_duplicate_is_answered_after_the_commit_of_its_original(void **state)
+{
+    uint8_t body[64] = {0};
+    const struct publish_entry e = {.topic = bytes_str("t"), .qos = 2, .once = true};
+    const uint8_t *end = publish_entry_put(body + 12, &e);
+    (void)state;
+    peer_send(MESSAGE_ROUTES_ACK, 0, lead.epoch, subscribe(), bytes_str(""));
+    for (uint64_t epoch = 1; epoch <= 2; epoch++) {
+        peer_request(&lead, MESSAGE_STREAM_OPEN, STREAM + epoch, epoch, bytes_of((const uint8_t[16]){1}, 16));
+        peer_send(MESSAGE_PUBLISH, 0, STREAM + epoch, 1, bytes_of(body, (size_t)(end - body)));
+    }
+    assert_int_equal(sent_take(MESSAGE_ANSWER, 0).id, 0);
+    commit();
+    assert_int_equal(sent_take(MESSAGE_ANSWER, 0).id, STREAM + 2);
 }
 
 /* Whether the leader goes on with the client's connection in a new tunnel. */
@@ -385,6 +413,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_suback_waits_until_the_peer_has_the_route, setup, teardown),
         cmocka_unit_test_setup_teardown(a_suback_waits_for_a_limited_time, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_link_that_is_down_for_a_moment_keeps_new_routes, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_duplicate_is_answered_after_the_commit_of_its_original, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(a_message_waits_until_all_routes_are_known, setup, teardown),
         cmocka_unit_test_setup_teardown(a_new_tunnel_puts_a_fence_into_the_stream, setup, teardown),
         cmocka_unit_test_setup_teardown(nothing_behind_a_fence_is_sent_before_a_commit, setup, teardown),

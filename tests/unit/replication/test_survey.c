@@ -59,6 +59,15 @@ static void the_state_says_whether_another_loss_is_survived(void **state)
     assert_int_equal(state_now(), REPLICATION_LOST);
 }
 
+static void a_partition_is_unavailable_until_its_routes_are_known(void **state)
+{
+    (void)state;
+    s.unknown = 1;
+    assert_int_equal(state_now(), REPLICATION_UNAVAILABLE);
+    s.unknown = 2; /* another group */
+    assert_int_equal(state_now(), REPLICATION_SAFE);
+}
+
 static void a_node_spills_when_cut_off_and_serves_when_the_others_are_dead(void **state)
 {
     (void)state;
@@ -119,6 +128,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(the_state_says_whether_another_loss_is_survived, setup),
+        cmocka_unit_test_setup(a_partition_is_unavailable_until_its_routes_are_known, setup),
         cmocka_unit_test_setup(a_node_spills_when_cut_off_and_serves_when_the_others_are_dead, setup),
         cmocka_unit_test_setup(voters_that_have_lost_their_disks_count_as_dead, setup),
         cmocka_unit_test_setup(an_old_member_puts_off_the_founding, setup),

@@ -1,0 +1,150 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/backlog/backlogs.h"
+
+#include "node/admin/kit/ask.h"
+#include "node/admin/kit/json.h"
+#include "node/admin/metrics/exposition.h"
+#include "node/core/backlog/backlog_info.h"
+#include "proto/base/check.h"
+
+#include <stdio.h>
+
+enum { FULL_PERCENT = 80, METRICS_ROWS_MAX = 1000 };
+
+static json_t *row_add(json_t *rows, struct group_name name)
+{
+    struct text t = {0};
+    json_t *o = json_object();
+    text_add(&t, "$share/");
+    text_append(&t, name.group);
+    text_add(&t, "/");
+    text_append(&t, name.filter);
+    json_put(o, "topic", json_of_bytes(bytes_of(t.p, t.n)));
+    json_push(rows, o);
+    text_fini(&t);
+    return o;
+}
+
+static uint64_t percent_of(uint64_t n, uint64_t max)
+{
+    return max ? n * 100 / max : 0;
+}
+
+static void on_backlog(void *rows, const struct backlog_info *b)
+{
+    const uint64_t by_len = percent_of(b->waiting, b->len_max),
+                   by_bytes = percent_of(b->waiting_bytes, b->bytes_max);
+    json_t *o = row_add(rows, b->name);
+    json_put(o, "group", json_of_bytes(b->name.group));
+    json_put(o, "filter", json_of_bytes(b->name.filter));
+    json_put(o, "backlog", json_of_u64(b->waiting));
+    json_put(o, "backlog_bytes", json_of_u64(b->waiting_bytes));
+    json_put(o, "backlog_percent", json_of_u64(by_len > by_bytes ? by_len : by_bytes));
+    json_put(o, "inflight", json_of_u64(b->in_flight));
+    json_put(o, "oldest_age", json_of_u64(b->oldest_ms / 1000));
+}
+
+static void backlogs_call(struct shard *sh, void *rows)
+{
+    backlogs_each(sh, on_backlog, rows);
+}
+
+json_t *backlog_rows(const struct admin_env *env)
+{
+    json_t *rows = json_array();
+    for (uint32_t i = 0; i < io_workers(env->conf.io); i++)
+        if (backlogs_exist(env->conf.node, i))
+            shard_ask(env->conf.io, i, backlogs_call, rows);
+    return rows;
+}
+
+static void on_member(void *rows, const struct group_member_info *m)
+{
+    json_t *o = row_add(rows, m->name);
+    json_put(o, "clientid", json_of_bytes(m->client_id));
+    json_put(o, "deliveries", json_of_u64(m->deliveries));
+    json_put(o, "inflight", json_of_u64(m->leases));
+    json_put(o, "stalled", json_boolean(m->is_stalled));
+}
+
+static void members_call(struct shard *sh, void *rows)
+{
+    group_members_each(sh, on_member, rows);
+}
+
+json_t *group_member_rows(const struct admin_env *env)
+{
+    json_t *rows = json_array();
+    for (uint32_t i = 0; i < io_workers(env->conf.io); i++)
+        shard_ask(env->conf.io, i, members_call, rows);
+    return rows;
+}
+
+/* ---- metrics ---- */
+
+struct metric {
+    const char *field, *name, *type, *help;
+};
+
+static void metric_put(struct text *out, const struct metric *m, const json_t *rows)
+{
+    for (size_t i = 0; i < json_array_size(rows) && i < METRICS_ROWS_MAX; i++) {
+        const json_t *row = json_array_get(rows, i);
+        if (!i)
+            exposition_head(out, m->name, m->type, m->help);
+        text_printf(out, "%s{subscription=\"", m->name);
+        exposition_label(out, json_str(row, "topic"));
+        if (json_str(row, "clientid")) {
+            text_add(out, "\",client=\"");
+            exposition_label(out, json_str(row, "clientid"));
+        }
+        text_printf(out, "\"} %lld\n", (long long)json_int(row, m->field, 0));
+    }
+}
+
+void backlogs_metrics_put(struct text *out, const struct admin_env *env)
+{
+    static const struct metric of_backlogs[] = {
+        {"backlog", "covey_backlog_waiting_messages", "gauge",
+         "Jobs of a shared subscription that no worker has."},
+        {"backlog_bytes", "covey_backlog_waiting_bytes", "gauge",
+         "Bytes of the jobs that no worker has had."},
+        {"inflight", "covey_backlog_inflight_messages", "gauge", "Jobs that workers have not acknowledged."},
+        {"oldest_age", "covey_backlog_oldest_age_seconds", "gauge",
+         "Age of the oldest job that is not done."},
+    };
+    static const struct metric of_members = {
+        "deliveries", "covey_shared_member_deliveries_total", "counter",
+        "Messages for a member of a shared subscription, on its connection."};
+    json_t *backlogs = backlog_rows(env), *members = group_member_rows(env);
+    for (size_t i = 0; i < array_len(of_backlogs); i++)
+        metric_put(out, &of_backlogs[i], backlogs);
+    metric_put(out, &of_members, members);
+    json_decref(backlogs);
+    json_decref(members);
+}
+
+/* ---- alarms ---- */
+
+void backlogs_alarms_check(struct admin_env *env, uint64_t wall_ms)
+{
+    const uint64_t age_max_ms = node_settings(env->conf.node)->backlogs.alarm_ms;
+    json_t *rows = backlog_rows(env), *row;
+    char name[ALARM_NAME_MAX];
+    size_t i;
+    json_array_foreach (rows, i, row) {
+        const long long jobs = json_int(row, "backlog", 0), age_s = json_int(row, "oldest_age", 0);
+        if (json_int(row, "backlog_percent", 0) >= FULL_PERCENT) {
+            snprintf(name, sizeof name, "backlog_full/%s", json_str(row, "topic"));
+            alarm_on(&env->alarms, wall_ms, name,
+                     "%lld jobs wait, and a full backlog refuses new ones: add workers, or raise its limit",
+                     jobs);
+        }
+        if (age_max_ms && (uint64_t)age_s * 1000 >= age_max_ms) {
+            snprintf(name, sizeof name, "backlog_old/%s", json_str(row, "topic"));
+            alarm_on(&env->alarms, wall_ms, name, "A job is not done after %lld s: look at the workers",
+                     age_s);
+        }
+    }
+    json_decref(rows);
+}

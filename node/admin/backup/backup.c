@@ -1,0 +1,365 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/backup/backup.h"
+
+#include "node/admin/api/bare_api.h"
+#include "node/admin/api_parts.h"
+#include "node/admin/backup/piece.h"
+#include "node/admin/backup/shared.h"
+#include "node/admin/command.h"
+#include "node/admin/command/dump.h"
+#include "node/admin/peers.h"
+#include "node/admin/rules/export_secrets.h"
+#include "node/core/partition/status.h"
+#include "node/core/retain/retained.h"
+#include "node/mesh/mesh.h"
+#include "proto/base/mem.h"
+
+#include <stdlib.h>
+
+enum { POLL_MS = 1, RETRY_MS = 5, PROGRESS_MS = 1000, PATIENCE_MS = 30000, NODE_NAME_MAX = 256 };
+
+struct backup {
+    struct call *call; /* NULL: it has ended while a node was asked */
+    /* This node is the last, so that it has what the others have told it before their answers. */
+    char nodes[REPLICATION_NODES_MAX][NODE_NAME_MAX];
+    uint32_t nodes_n, partitions_n;
+    struct replication_status status;
+
+    enum piece_step step; /* PIECE_STEPS: the shared data is being read */
+    uint32_t unit;        /* a node, or nodes_n plus a partition */
+    struct piece_cursor cursor;
+    bool is_asked;
+    uint64_t asked_ms, next_ms; /* of the last request, and the earliest time for the next */
+    uint64_t stuck_ms;          /* since when there has been no progress; 0: there has */
+    uint64_t told_ms;           /* of the last notice of progress */
+
+    struct retained_fence fence;
+    struct shared_scan shared;
+    struct export_secrets secrets;
+    struct text entries; /* that are not passed on yet */
+    bool is_over, has_failed;
+};
+
+static void free_now(struct backup *b)
+{
+    export_secrets_fini(&b->secrets);
+    text_fini(&b->entries);
+    free(b);
+}
+
+void backup_free(struct backup *b)
+{
+    if (b && b->is_asked)
+        b->call = NULL;
+    else if (b)
+        free_now(b);
+}
+
+/* ---- notices ---- */
+
+/* Takes the text. */
+static void notice_add(struct backup *b, enum backup_notice notice, struct text *text)
+{
+    dump_entry_add(&b->entries, (uint8_t)notice, bytes_of(text->p, text->n), bytes_of(NULL, 0));
+    text_fini(text);
+    b->is_over |= notice != BACKUP_PROGRESS;
+    b->has_failed |= notice == BACKUP_FAILED;
+}
+
+static void unit_name(const struct backup *b, struct text *out)
+{
+    if (b->unit >= b->nodes_n) {
+        text_printf(out, "partition %u", b->unit - b->nodes_n);
+        return;
+    }
+    text_add(out, "node ");
+    text_escaped(out, bytes_str(b->nodes[b->unit]), "");
+}
+
+static void fail(struct backup *b, struct bytes why)
+{
+    struct text text = {0};
+    unit_name(b, &text);
+    text_add(&text, " cannot be copied: ");
+    text_shown(&text, why);
+    notice_add(b, BACKUP_FAILED, &text);
+}
+
+static void progress_tell(struct backup *b)
+{
+    static const char *const doing[] = {[PIECE_READY] = "waiting for",
+                                        [PIECE_DELAYED] = "delayed messages of",
+                                        [PIECE_DRAIN] = "waiting for the outbox of",
+                                        [PIECE_REQUESTS] = "requests of",
+                                        [PIECE_SESSIONS] = "sessions of",
+                                        [PIECE_STEPS] = "retained messages and users of"};
+    struct text text = {0};
+    text_printf(&text, "%s ", doing[b->step]);
+    unit_name(b, &text);
+    if (b->step == PIECE_SESSIONS && b->unit >= b->nodes_n)
+        text_printf(&text, " (%u to go)", b->nodes_n + b->partitions_n - b->unit - 1);
+    notice_add(b, BACKUP_PROGRESS, &text);
+    b->told_ms = mono_ms();
+}
+
+static void whole_tell(struct backup *b)
+{
+    struct text text = {0};
+    export_secrets_report_left_out(&b->secrets, "backup", &text);
+    notice_add(b, BACKUP_WHOLE, &text);
+}
+
+/* ---- the order of the steps ---- */
+
+static void status_read(struct backup *b)
+{
+    const struct replication_ops *ops = b->call->env->conf.replication;
+    if (ops)
+        ops->status(ops->ctx, &b->status);
+}
+
+static void unit_begin(struct backup *b, enum piece_step step, uint32_t unit)
+{
+    b->step = step;
+    b->unit = unit;
+    b->cursor = (struct piece_cursor){0};
+    b->stuck_ms = 0;
+}
+
+static void unit_end(struct backup *b)
+{
+    const enum piece_step step = b->step;
+    const bool has_partitions = step == PIECE_DRAIN || step == PIECE_SESSIONS;
+    if (b->unit + 1 < b->nodes_n + (has_partitions ? b->partitions_n : 0)) {
+        unit_begin(b, step, b->unit + 1);
+    } else if (step == PIECE_SESSIONS) {
+        unit_begin(b, PIECE_STEPS, b->nodes_n - 1);
+        retained_fence_set(b->call->env->conf.node, &b->fence);
+    } else {
+        unit_begin(b, step + 1, 0);
+    }
+    if (step != PIECE_READY)
+        return;
+    status_read(b);
+    b->partitions_n = b->status.partitions_n;
+}
+
+static void wait_on(struct backup *b, struct bytes obstacle)
+{
+    b->next_ms = mono_ms() + RETRY_MS;
+    b->stuck_ms = b->stuck_ms ? b->stuck_ms : b->asked_ms;
+    if (mono_ms() - b->stuck_ms >= PATIENCE_MS)
+        fail(b, obstacle);
+}
+
+/* Pauses for as long as the piece took, so that the nodes have most of their time for messages. */
+static void piece_end(struct backup *b)
+{
+    const uint64_t now_ms = mono_ms();
+    b->stuck_ms = 0;
+    b->next_ms = now_ms + (now_ms - b->asked_ms);
+}
+
+/* ---- pieces of nodes and partitions ---- */
+
+static bool is_entries(struct bytes body)
+{
+    struct cursor c = cursor_of(body);
+    struct bytes entry;
+    uint8_t type;
+    while (dump_entry_take(&c, &type, &entry))
+        if (type == DUMP_END || type >= DUMP_TYPES)
+            return false;
+    return !cursor_left(&c);
+}
+
+static void piece_take(struct backup *b, const struct piece_answer *a)
+{
+    if (b->step == PIECE_READY && a->body.n && !b->call->env->api) {
+        fail(b, bytes_str("it has users and rules, which a node without HTTP lacks: make the backup there"));
+        return;
+    }
+    if (b->step != PIECE_READY && !is_entries(a->body)) {
+        fail(b, bytes_str("its answer is malformed"));
+        return;
+    }
+    if (b->step != PIECE_READY)
+        text_append(&b->entries, a->body);
+    piece_end(b);
+    if (a->result == PIECE_DONE)
+        unit_end(b);
+}
+
+static void answer_take(struct backup *b, enum err e, struct bytes answer)
+{
+    struct piece_answer a;
+    if (e == ERR_INVALID) {
+        fail(b, bytes_str("it has a message that is too large for the link: make the backup there"));
+    } else if (e != OK) {
+        wait_on(b, bytes_str(b->unit < b->nodes_n ? "it does not answer" : "its leader does not answer"));
+    } else if (!piece_answer_read(&a, answer)) {
+        wait_on(b, bytes_str("it is starting, or runs a release without backups"));
+    } else if (a.result == PIECE_FAILED) {
+        fail(b, a.body);
+    } else {
+        b->cursor = a.cursor;
+        if (a.result == PIECE_WAIT)
+            wait_on(b, a.body);
+        else
+            piece_take(b, &a);
+    }
+}
+
+static void on_answer(void *arg, enum err e, struct bytes answer)
+{
+    struct backup *b = arg;
+    b->is_asked = false;
+    if (b->call)
+        answer_take(b, e, answer);
+    else
+        free_now(b);
+}
+
+static void on_own_answer(void *arg, struct bytes answer)
+{
+    answer_take(arg, OK, answer);
+}
+
+/* NULL: the partition has no leader. */
+static const char *node_to_ask(struct backup *b)
+{
+    if (b->unit < b->nodes_n)
+        return b->nodes[b->unit];
+    status_read(b);
+    const uint8_t leader = b->status.partitions[b->unit - b->nodes_n].leader;
+    return b->status.partitions_n && leader < b->status.nodes_n ? b->status.nodes[leader].name : NULL;
+}
+
+static void piece_ask(struct backup *b)
+{
+    struct admin_env *env = b->call->env;
+    const bool is_node = b->unit < b->nodes_n;
+    const struct piece_request r = {.step = (uint8_t)b->step,
+                                    .partition = is_node ? PIECE_OF_NODE : (uint8_t)(b->unit - b->nodes_n),
+                                    .lane = is_node && b->nodes_n > 1 ? (uint8_t)(b->unit + 1) : 0,
+                                    .cursor = b->cursor};
+    const char *node = node_to_ask(b);
+    struct text request = {0};
+    if (!node) {
+        wait_on(b, bytes_str("it has no leader"));
+        return;
+    }
+    piece_request_put(&request, &r);
+    b->is_asked = strcmp(node, b->nodes[b->nodes_n - 1]) != 0;
+    if (b->is_asked)
+        peers_ask(admin_api(env)->peers, node, bytes_of(request.p, request.n), PEERS_REPEATABLE, on_answer,
+                  b);
+    else if (!piece_serve(env, bytes_of(request.p, request.n), on_own_answer, b))
+        answer_take(b, OK, bytes_of(NULL, 0));
+    text_fini(&request);
+}
+
+/* ---- the shared data ---- */
+
+static void shared_read(struct backup *b)
+{
+    struct text piece = {0};
+    if (!retained_fence_is_passed(b->call->env->conf.node, &b->fence)) {
+        wait_on(b, bytes_str("it does not store its retained messages"));
+        return;
+    }
+    const enum err e = shared_scan_piece(&b->shared, b->call->env, &piece);
+    text_append(&b->entries, bytes_of(piece.p, piece.n));
+    text_fini(&piece);
+    if (b->shared.damaged)
+        fail(b, bytes_str("its store is damaged"));
+    else if (e == ERR_NOTFOUND)
+        whole_tell(b);
+    else if (e != OK)
+        wait_on(b, bytes_str("its store cannot be read"));
+    else
+        piece_end(b);
+}
+
+/* ---- the call ---- */
+
+static bool produce(struct call *c)
+{
+    struct backup *b = c->backup;
+    if (!b->is_over && !b->is_asked && mono_ms() >= b->next_ms) {
+        b->asked_ms = mono_ms();
+        if (b->step == PIECE_STEPS)
+            shared_read(b);
+        else
+            piece_ask(b);
+    }
+    const uint64_t now_ms = mono_ms();
+    if (!b->is_over && now_ms - b->told_ms >= PROGRESS_MS)
+        progress_tell(b);
+    text_append(&c->out, bytes_of(b->entries.p, b->entries.n));
+    b->entries.n = 0;
+    c->wait_ms = b->is_over ? 0 : b->next_ms > now_ms ? (uint32_t)(b->next_ms - now_ms) : POLL_MS;
+    c->status = !b->is_over || b->has_failed; /* a backup that its reader abandons has failed too */
+    return !b->is_over;
+}
+
+static void node_add(struct backup *b, const char *name)
+{
+    for (uint32_t i = 0; i < b->nodes_n; i++)
+        if (strcmp(b->nodes[i], name) == 0)
+            return;
+    snprintf(b->nodes[b->nodes_n++], NODE_NAME_MAX, "%s", name);
+}
+
+/* A member that is dead would not answer for a long time, so the backup fails at once. */
+static void nodes_find(struct backup *b)
+{
+    const struct admin_env *env = b->call->env;
+    const char *own = node_conf(env->conf.node)->name;
+    struct mesh_info info = {0};
+    cluster_view_info(env->conf.cluster, &info);
+    for (const struct mesh_peer_info *p = info.peers; p && p < info.peers + info.peers_n && !b->is_over;
+         p++) {
+        if (p->is_replaced || strcmp(p->member.name, own) == 0)
+            continue;
+        node_add(b, p->member.name);
+        b->unit = b->nodes_n - 1;
+        if (p->member.state > MEMBER_SUSPECT && !p->is_linked)
+            fail(b, bytes_str("it is down. Start it, or remove it by covey ctl cluster forget"));
+    }
+    free(info.peers);
+    node_add(b, own);
+}
+
+static void origin_add(struct backup *b)
+{
+    const struct admin_conf *conf = &b->call->env->conf;
+    uint8_t head[8 + 4];
+    be32_put(be64_put(head, wall_ms()), b->nodes_n);
+    dump_entry_add(&b->entries, DUMP_ORIGIN, bytes_of(head, sizeof head),
+                   bytes_str(b->nodes_n > 1 ? conf->cluster_name : node_conf(conf->node)->name));
+}
+
+void backup_start(struct call *c)
+{
+    struct file_fault fault = {""};
+    if (strcmp(c->args[0], BACKUP_STREAM_WORD) != 0) {
+        call_fail(c, "Type this in a shell: covey ctl backup <file>");
+        return;
+    }
+    struct backup *b = c->backup = mem_zalloc(sizeof *b);
+    if (c->args_n > 1 && !export_secrets_load(&b->secrets, c->args[1], &fault)) {
+        text_escaped(&c->out, bytes_str(fault.text), "");
+        call_fail(c, ".");
+        return;
+    }
+    b->call = c;
+    b->shared =
+        (struct shared_scan){.secrets = &b->secrets, .ahead_ms = piece_ahead_ms(c->env->conf.node, 0)};
+    nodes_find(b);
+    if (!b->is_over)
+        origin_add(b);
+    unit_begin(b, PIECE_READY, 0);
+    c->produce = produce;
+    c->may_stall = true;
+}

@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/backup/check.h"
+
+#include "node/core/session/queue_chunk.h"
+#include "node/core/session/queue_state.h"
+#include "node/core/settings.h"
+#include "node/rules/connectors/window.h"
+#include "proto/record/record.h"
+
+static struct bytes behind(struct bytes entry, uint32_t n)
+{
+    return bytes_of(entry.p + n, entry.n - n);
+}
+
+static bool session_check(struct backup_tally *t, struct bytes entry)
+{
+    struct record_session r;
+    if (!record_session_read(&r, entry))
+        return false;
+    const bool has_id = r.client_id.n && r.client_id.n <= UINT16_MAX;
+    t->backlogs += bytes_starts(r.client_id, bytes_str(BACKLOG_ID_PREFIX));
+    record_session_fini(&r);
+    t->low = t->end = t->queued = t->queued_bytes = t->states_n = 0;
+    t->is_in_session = true;
+    return has_id;
+}
+
+static bool subscription_check(struct bytes entry)
+{
+    struct record_sub r;
+    if (entry.n < DUMP_SUBSCRIPTION_KEY_N || !record_sub_read(&r, behind(entry, DUMP_SUBSCRIPTION_KEY_N)))
+        return false;
+    record_sub_fini(&r);
+    return true;
+}
+
+static bool state_check(struct backup_tally *t, struct bytes entry)
+{
+    struct queue_state s;
+    if (t->low || t->end || !queue_state_read(&s, entry))
+        return false;
+    t->low = s.low;
+    t->states_n = s.states.n;
+    bytes_put(t->states, s.states);
+    return true;
+}
+
+static bool message_count(struct backup_tally *t, const struct chunk_entry *e)
+{
+    if (e->seq >= UINT64_MAX / 2 || !e->qos || e->qos > 2)
+        return false;
+    const bool is_new = e->seq >= t->end && e->seq >= t->low;
+    const uint8_t state = is_new && e->seq - t->low < t->states_n ? t->states[e->seq - t->low] : SLOT_READY;
+    t->end = e->seq >= t->end ? e->seq + 1 : t->end;
+    t->messages += is_new && state < SLOT_RELEASED;
+    if (is_new && state == SLOT_READY) {
+        t->queued++;
+        t->queued_bytes += msg_size(e->msg);
+    }
+    return true;
+}
+
+static bool chunk_check(struct backup_tally *t, struct bytes entry)
+{
+    struct chunk_entry e;
+    struct cursor c;
+    bool is_sound = entry.n > 8 && chunk_open(&c, behind(entry, 8));
+    while (is_sound && cursor_left(&c)) {
+        if (!chunk_entry_take(&c, 0, &e))
+            return false;
+        is_sound = e.seq >= be64_get(entry.p) && message_count(t, &e);
+        msg_unref(e.msg);
+    }
+    return is_sound;
+}
+
+static bool request_check(struct bytes entry)
+{
+    struct request r;
+    return entry.n > REQUEST_KEY_N && entry.p[8] < WINDOW_SHARDS_MAX &&
+           request_read(&r, behind(entry, REQUEST_KEY_N));
+}
+
+bool backup_check(struct backup_tally *t, enum dump_type type, struct bytes entry)
+{
+    t->is_in_session &= dump_is_of_session(type);
+    switch ((int)type) {
+    case DUMP_ORIGIN:
+        return entry.n >= 8 + 4;
+    case DUMP_SESSION:
+        return session_check(t, entry);
+    case DUMP_SUBSCRIPTION:
+        return t->is_in_session && subscription_check(entry);
+    case DUMP_QUEUE_STATE:
+        return t->is_in_session && state_check(t, entry);
+    case DUMP_QUEUE_CHUNK:
+        return t->is_in_session && chunk_check(t, entry);
+    case DUMP_REQUEST:
+        return request_check(entry);
+    default:
+        return true;
+    }
+}

@@ -1,0 +1,138 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/backup/restore.h"
+
+#include "node/core/access/bans_change.h"
+#include "node/core/retain/retained_meta.h"
+#include "node/core/retain/state.h"
+#include "node/core/session/queue_state.h"
+#include "node/kit/hlc.h"
+#include "node/rules/connectors/connector.h"
+#include "proto/base/check.h"
+
+enum { COMMIT_BYTES = 4 << 20, NUMBER_N = 8, NODE_TAG = 2 /* stands for the node that has made a record */ };
+
+static enum err commit(struct restore *r)
+{
+    const struct store_batch *batch = &r->batch;
+    const enum err e = !r->store || store_batch_is_empty(batch) ? OK : store_commit(r->store, &batch, 1);
+    store_batch_reset(&r->batch);
+    return e;
+}
+
+/* Puts an entry whose first key_n bytes are its key. */
+static void keyed_put(struct restore *r, enum store_table table, struct bytes entry, uint32_t key_n)
+{
+    store_batch_put(&r->batch, table, bytes_of(entry.p, key_n), bytes_of(entry.p + key_n, entry.n - key_n));
+}
+
+/* Puts a row of the last session. Its key is the number of the session and the first key_n bytes of the
+ * entry. */
+static void row_put(struct restore *r, enum store_table table, struct bytes entry, uint32_t key_n)
+{
+    uint8_t key[NUMBER_N + DUMP_SUBSCRIPTION_KEY_N];
+    bytes_put(be64_put(key, r->session), bytes_of(entry.p, key_n));
+    store_batch_put(&r->batch, table, bytes_of(key, NUMBER_N + key_n),
+                    bytes_of(entry.p + key_n, entry.n - key_n));
+}
+
+/* The queue went on while it was copied: chunks may have gone or come since its state was read. */
+static void session_end(struct restore *r)
+{
+    const struct backup_tally *t = &r->counts.tally;
+    struct queue_state s;
+    if (!r->state.n)
+        return;
+    CHECK(queue_state_read(&s, bytes_of(r->state.p, r->state.n)));
+    s.reserved = t->end > s.reserved ? t->end : s.reserved;
+    s.queued = t->queued;
+    s.queued_bytes = t->queued_bytes;
+    queue_state_update((uint8_t *)r->state.p, &s);
+    row_put(r, STORE_STATE, bytes_of(r->state.p, r->state.n), 0);
+    r->state.n = 0;
+}
+
+static void retained_put(struct restore *r, struct bytes record)
+{
+    uint8_t key[RETAINED_KEY_MAX];
+    struct bytes topic;
+    CHECK(msg_record_topic(record, &topic));
+    store_batch_put(&r->batch, STORE_RETAINED, retained_key(key, topic), record);
+}
+
+static enum err bans_restore(struct restore *r, struct bytes entry)
+{
+    struct rpc_arena *arena = rpc_arena_new();
+    struct rpc_bans m;
+    char text[IP_TEXT_N], why[160];
+    bool is_sound = rpc_bans_read(&m, entry, arena);
+    for (uint32_t i = 0; is_sound && i < m.n; i++) {
+        is_sound = ban_validate(&m.items[i], text, why, sizeof why);
+        if (is_sound)
+            ban_store(&r->batch, &m.items[i]);
+    }
+    rpc_arena_free(arena);
+    return is_sound ? OK : ERR_CORRUPT;
+}
+
+static enum err entry_put(struct restore *r, enum dump_type type, struct bytes entry)
+{
+    switch ((int)type) {
+    case DUMP_SESSION:
+        r->session = r->counts.of[DUMP_SESSION];
+        row_put(r, STORE_SESSIONS, entry, 0);
+        break;
+    case DUMP_SUBSCRIPTION:
+        row_put(r, STORE_SUBS, entry, DUMP_SUBSCRIPTION_KEY_N);
+        break;
+    case DUMP_QUEUE_STATE:
+        text_append(&r->state, entry);
+        break;
+    case DUMP_QUEUE_CHUNK:
+        row_put(r, STORE_QUEUE, entry, NUMBER_N);
+        break;
+    case DUMP_REQUEST:
+        keyed_put(r, STORE_REQUESTS, entry, REQUEST_KEY_N);
+        break;
+    case DUMP_DELAYED:
+        keyed_put(r, STORE_DELAYED, entry, DELAYED_KEY_N);
+        break;
+    case DUMP_RETAINED:
+        retained_put(r, entry);
+        break;
+    case DUMP_BANS:
+        return bans_restore(r, entry);
+    default:
+        transfer_record_put(&r->batch, type, entry, r->now_ms << HLC_SHIFT, NODE_TAG);
+    }
+    return r->batch.n >= COMMIT_BYTES ? commit(r) : OK;
+}
+
+enum err restore_put(struct restore *r, enum dump_type type, struct bytes entry)
+{
+    struct text opened = {0};
+    if (!dump_is_of_session(type))
+        session_end(r);
+    if (!transfer_check(type, entry, &r->counts))
+        return ERR_CORRUPT;
+    enum err e = OK;
+    if (r->secrets && transfer_has_secrets(type)) {
+        e = transfer_secrets_open(r->secrets, type, entry, NULL, &opened) ? OK : ERR_DENIED;
+        entry = bytes_of(opened.p, opened.n);
+    }
+    if (e == OK)
+        e = entry_put(r, type, entry);
+    text_fini(&opened);
+    return e;
+}
+
+enum err restore_finish(struct restore *r)
+{
+    session_end(r);
+    return commit(r);
+}
+
+void restore_fini(struct restore *r)
+{
+    store_batch_fini(&r->batch);
+    text_fini(&r->state);
+}

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_ADMIN_BACKUP_RESTORE_H
+#define COVEY_ADMIN_BACKUP_RESTORE_H
+
+/* Checks a backup or an export entry by entry, and writes it into an empty store. That becomes the store of a
+ * single node, whatever the backup was made of. When such a node is part of a cluster, it imports its
+ * sessions into the partitions, and the other nodes take its retained messages, users and rules. */
+
+#include "node/admin/command/transfer.h"
+#include "node/admin/rules/export_secrets.h"
+#include "storage/store.h"
+
+/* Begins as zeros but for the first three. */
+struct restore {
+    struct store *store;            /* NULL: the entries are only checked */
+    struct export_secrets *secrets; /* NULL, without a store only: sealed passwords are not opened */
+    uint64_t now_ms;                /* wall clock */
+    struct transfer_counts counts;
+    struct store_batch batch;
+    uint64_t session;  /* the number of the last one */
+    struct text state; /* its state record, until its chunks are counted */
+};
+
+/* ERR_CORRUPT: the entry is malformed. ERR_DENIED: its passwords are sealed with another passphrase. Other
+ * errors are those of store_commit(). */
+MUST_USE enum err restore_put(struct restore *r, enum dump_type type, struct bytes entry);
+/* Commits the rest, after the last entry. */
+MUST_USE enum err restore_finish(struct restore *r);
+void restore_fini(struct restore *r);
+
+#endif

@@ -1,0 +1,282 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/backup/scan.h"
+
+#include "node/admin/command/dump.h"
+#include "node/admin/kit/account_table.h"
+#include "node/admin/rules/export_secrets.h"
+#include "node/core/retain/state.h"
+#include "node/core/session/queue_chunk.h"
+#include "node/core/session/queue_state.h"
+#include "node/io/devices/registry.h"
+#include "node/kit/hlc.h"
+#include "node/rules/connectors/connector.h"
+#include "proto/base/mem.h"
+#include "proto/record/record.h"
+#include "storage/walk.h"
+
+#include <stdlib.h>
+
+enum { STEPS_MAX = 1000, IN_FLIGHT_BYTES_MAX = 16 << 20, NUMBER_N = 8 };
+
+static const struct bytes nothing = {NULL, 0};
+
+static bool is_full(const struct scan *s)
+{
+    return s->steps >= STEPS_MAX || s->out->n >= SCAN_PIECE_BYTES;
+}
+
+/* Appends an entry of two parts, and returns the place of the second one. */
+static uint8_t *entry_add(struct scan *s, enum dump_type type, struct bytes a, struct bytes b)
+{
+    dump_entry_add(s->out, type, a, b);
+    return (uint8_t *)s->out->p + s->out->n - b.n;
+}
+
+/* Appends an entry that ends in a message record. False: that record is malformed. */
+static bool message_add(struct scan *s, enum dump_type type, struct bytes head, struct bytes record)
+{
+    struct bytes topic;
+    if (!msg_record_topic(record, &topic))
+        return false;
+    msg_record_shift(entry_add(s, type, head, record), s->ahead_ms);
+    return true;
+}
+
+static struct store_walk walk_of(const struct scan *s, enum store_table table, struct bytes prefix)
+{
+    return (struct store_walk){
+        .reader = s->reader, .table = table, .prefix = prefix, .behind = bytes_of(s->at->key, s->at->key_n)};
+}
+
+static void position_move(struct scan *s, struct bytes key)
+{
+    memmove(s->at->key, key.p, key.n);
+    s->at->key_n = (uint16_t)key.n;
+    s->steps++;
+}
+
+/* Calls fn, which returns false for a malformed record, until the piece is full. True: there are more. */
+static bool table_scan(struct scan *s, enum store_table table, struct bytes prefix,
+                       bool (*fn)(struct scan *s, const struct store_walk *w))
+{
+    struct store_walk w = walk_of(s, table, prefix);
+    while (store_walk_next(&w)) {
+        if (is_full(s))
+            return true;
+        position_move(s, w.key);
+        s->damaged += w.result != OK || !fn(s, &w);
+    }
+    s->damaged += w.result != ERR_NOTFOUND;
+    s->at->key_n = 0;
+    return false;
+}
+
+static struct bytes behind_prefix(const struct store_walk *w)
+{
+    return bytes_of(w->key.p + w->prefix.n, w->key.n - w->prefix.n);
+}
+
+/* ---- messages outside sessions ---- */
+
+/* The node's own messages stay behind. */
+static bool retained_add(struct scan *s, const struct store_walk *w)
+{
+    return bytes_starts(w->key, bytes_str("$SYS/")) || message_add(s, DUMP_RETAINED, nothing, w->value);
+}
+
+static bool delayed_add(struct scan *s, const struct store_walk *w)
+{
+    uint8_t key[DELAYED_KEY_N];
+    if (w->key.n != sizeof key)
+        return false;
+    memcpy(key, w->key.p, sizeof key);
+    be64_put(key, be64_get(key) - s->ahead_ms);
+    return message_add(s, DUMP_DELAYED, bytes_of(key, sizeof key), w->value);
+}
+
+/* Without the bound, a slow reader might never reach the end of a busy queue. */
+static bool request_add(struct scan *s, const struct store_walk *w)
+{
+    uint8_t key[REQUEST_KEY_N];
+    if (w->key.n != sizeof key)
+        return false;
+    memcpy(key, w->key.p, sizeof key);
+    key[8] = s->lane ? (uint8_t)(s->lane - 1) : key[8];
+    if (be64_get(key + 9) <= s->stamp)
+        entry_add(s, DUMP_REQUEST, bytes_of(key, sizeof key), w->value);
+    return true;
+}
+
+/* ---- users, rules and their like ---- */
+
+static void named_add(struct scan *s, enum dump_type type, const struct store_walk *w, struct bytes value)
+{
+    uint8_t name[STORE_KEY_MAX + 1];
+    *bytes_put(name, behind_prefix(w)) = 0;
+    entry_add(s, type, bytes_of(name, behind_prefix(w).n + 1), value);
+}
+
+static bool account_add(struct scan *s, const struct store_walk *w)
+{
+    enum account_kind kind = 0;
+    struct text sealed = {0};
+    while (!bytes_eq(w->prefix, bytes_str(account_prefix(kind))))
+        kind++;
+    if (kind == ACCOUNT_CONNECTOR || kind == ACCOUNT_ACTION)
+        export_secrets_seal(s->secrets, w->value, &sealed);
+    named_add(s, (enum dump_type)(DUMP_USER + kind), w, sealed.n ? bytes_of(sealed.p, sealed.n) : w->value);
+    text_fini(&sealed);
+    return true;
+}
+
+static bool device_add(struct scan *s, const struct store_walk *w)
+{
+    if (!registry_entry_is_gone(w->value))
+        named_add(s, DUMP_DEVICE, w, w->value);
+    return true;
+}
+
+/* ---- sessions ---- */
+
+/* A restored session is a local one. Such a record needs a stamp for its offline time to count, and must not
+ * name a connection. */
+static bool session_add(struct scan *s, struct bytes value)
+{
+    struct record_session r;
+    if (!record_session_read(&r, value))
+        return false;
+    record_session_shift(&r, s->ahead_ms);
+    r.stamp = s->is_partition ? r.created_ms << HLC_SHIFT : r.stamp;
+    r.connection = 0;
+    const uint32_t n = record_session_size(&r);
+    uint8_t *record = mem_alloc(n + 1);
+    record_session_put(record, &r);
+    entry_add(s, DUMP_SESSION, nothing, bytes_of(record, n));
+    free(record);
+    record_session_fini(&r);
+    return true;
+}
+
+/* False: there are no more sessions. */
+static bool session_begin(struct scan *s)
+{
+    uint8_t number[NUMBER_N];
+    be64_put(number, s->at->session);
+    struct store_walk w = {
+        .reader = s->reader, .table = STORE_SESSIONS, .behind = bytes_of(number, NUMBER_N)};
+    while (store_walk_next(&w)) {
+        s->steps++;
+        if (w.result == OK && w.key.n == NUMBER_N && session_add(s, w.value)) {
+            *s->at = (struct scan_position){.session = be64_get(w.key.p), .table = STORE_SUBS};
+            return true;
+        }
+        s->damaged++;
+    }
+    s->damaged += w.result != ERR_NOTFOUND;
+    return false;
+}
+
+static bool subscription_add(struct scan *s, const struct store_walk *w)
+{
+    entry_add(s, DUMP_SUBSCRIPTION, behind_prefix(w), w->value);
+    return behind_prefix(w).n == DUMP_SUBSCRIPTION_KEY_N;
+}
+
+/* Returns the sequence number behind the messages that are in flight. */
+static uint64_t state_add(struct scan *s, struct bytes number)
+{
+    struct queue_state state;
+    struct bytes value;
+    const enum err e = store_get(s->reader, STORE_STATE, number, &value);
+    s->at->table = STORE_QUEUE;
+    s->at->queue_end = UINT64_MAX;
+    if (e != OK || !queue_state_read(&state, value)) {
+        s->damaged += e != ERR_NOTFOUND;
+        return 0;
+    }
+    entry_add(s, DUMP_QUEUE_STATE, nothing, value);
+    s->at->queue_end = state.reserved;
+    return state.low + state.states.n;
+}
+
+static bool chunk_add(struct scan *s, const struct store_walk *w)
+{
+    uint8_t *copy = entry_add(s, DUMP_QUEUE_CHUNK, behind_prefix(w), w->value);
+    struct chunk_entry e;
+    struct cursor c;
+    if (!chunk_open(&c, w->value))
+        return false;
+    while (s->ahead_ms && cursor_left(&c)) {
+        if (!chunk_entry_take(&c, 0, &e))
+            return false;
+        msg_record_shift(copy + (c.p - w->value.p) - msg_record_size(e.msg), s->ahead_ms);
+        msg_unref(e.msg);
+    }
+    return true;
+}
+
+/* A chunk never changes, and is deleted when its messages are delivered. So later snapshots have all that the
+ * state's has and that is still needed. The chunks in flight come with the state, which refers to them. */
+static bool chunks_scan(struct scan *s, struct bytes number, uint64_t in_flight_end)
+{
+    struct store_walk w = walk_of(s, STORE_QUEUE, number);
+    while (store_walk_next(&w)) {
+        const uint64_t first = w.key.n == 2 * NUMBER_N ? be64_get(w.key.p + NUMBER_N) : 0;
+        if (first >= s->at->queue_end)
+            return false;
+        if (is_full(s) && (first >= in_flight_end || s->out->n >= IN_FLIGHT_BYTES_MAX))
+            return true;
+        position_move(s, w.key);
+        s->damaged += w.result != OK || !first || !chunk_add(s, &w);
+    }
+    s->damaged += w.result != ERR_NOTFOUND;
+    return false;
+}
+
+/* True: the piece is full before the session's end. */
+static bool session_scan(struct scan *s)
+{
+    uint8_t key[NUMBER_N];
+    be64_put(key, s->at->session);
+    const struct bytes number = bytes_of(key, NUMBER_N);
+    uint64_t in_flight_end = 0;
+    if (s->at->table == STORE_SUBS && table_scan(s, STORE_SUBS, number, subscription_add))
+        return true;
+    if (s->at->table == STORE_SUBS)
+        in_flight_end = state_add(s, number);
+    if (chunks_scan(s, number, in_flight_end))
+        return true;
+    s->at->table = STORE_SESSIONS;
+    return false;
+}
+
+static bool sessions_scan(struct scan *s)
+{
+    while (!is_full(s)) {
+        if (s->at->table != STORE_SUBS && s->at->table != STORE_QUEUE && !session_begin(s))
+            return false;
+        if (session_scan(s))
+            break;
+    }
+    return true;
+}
+
+bool scan_piece(struct scan *s, unsigned subject)
+{
+    switch (subject) {
+    case SCAN_DELAYED:
+        return table_scan(s, STORE_DELAYED, nothing, delayed_add);
+    case SCAN_REQUESTS:
+        return table_scan(s, STORE_REQUESTS, nothing, request_add);
+    case SCAN_SESSIONS:
+        return sessions_scan(s);
+    case SCAN_RETAINED:
+        return table_scan(s, STORE_RETAINED, nothing, retained_add);
+    case SCAN_DEVICES:
+        return table_scan(s, STORE_META, registry_prefix(), device_add);
+    default:
+        return table_scan(s, STORE_META,
+                          bytes_str(account_prefix((enum account_kind)(subject - SCAN_ACCOUNTS))),
+                          account_add);
+    }
+}

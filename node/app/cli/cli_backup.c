@@ -1,0 +1,227 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `covey ctl backup`: takes the entries that the node sends (node/admin/backup/backup.h), checks each as a
+ * restore would, and writes the file. The file gets its name, and its end, only when the node has said that
+ * it is whole. */
+#include "node/app/cli/cli_command.h"
+
+#include "node/admin/backup/backup.h"
+#include "node/app/cli/ctl.h"
+#include "node/app/cli/ctl_rows.h"
+#include "node/app/cli/progress.h"
+#include "node/file/file_replace.h"
+#include "proto/base/check.h"
+#include "proto/base/mem.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { FLUSH_BYTES = 1 << 20, NICENESS = 10 };
+
+/* The name of the file while it is written; empty for a pipe. The signal handler reads it. */
+static char partial[PATH_MAX];
+
+struct run {
+    const char *path;
+    FILE *answer;
+    struct dump_writer out;
+    struct transfer_counts counts;
+    struct progress progress;
+    uint8_t *entry;
+    size_t entry_size;
+    uint64_t bytes, flushed;
+    char doing[200];
+};
+
+static bool fail(struct run *r, const char *subject, struct bytes why)
+{
+    progress_end(&r->progress);
+    fprintf(stderr, "The backup has failed: %s%s%.*s.\n", subject, *subject ? ": " : "", (int)why.n, why.p);
+    return false;
+}
+
+static bool file_fail(struct run *r)
+{
+    return fail(r, strcmp(r->path, "-") == 0 ? "standard output" : r->path, bytes_str(strerror(errno)));
+}
+
+/* ---- the file ---- */
+
+static void on_signal(int number)
+{
+    unlink(partial);
+    signal(number, SIG_DFL);
+    raise(number);
+}
+
+static int partial_open(const char *path)
+{
+    if (snprintf(partial, sizeof partial, "%s.partial-XXXXXX", path) >= (int)sizeof partial) {
+        partial[0] = 0;
+        errno = ENAMETOOLONG;
+        return -1;
+    }
+    const int fd = mkostemp(partial, O_CLOEXEC); /* mode 0600 */
+    if (fd < 0)
+        partial[0] = 0;
+    static const int ending[] = {SIGINT, SIGTERM, SIGHUP};
+    for (size_t i = 0; i < array_len(ending); i++)
+        if (signal(ending[i], on_signal) == SIG_IGN)
+            signal(ending[i], SIG_IGN);
+    return fd;
+}
+
+/* A file that the shell has opened is made private too. Returns -1 with errno. */
+static int output_open(const char *path)
+{
+    struct stat st;
+    if (strcmp(path, "-") == 0) {
+        const bool is_file = fstat(STDOUT_FILENO, &st) == 0 && S_ISREG(st.st_mode);
+        return is_file && st.st_mode & 077 && fchmod(STDOUT_FILENO, 0600) != 0 ? -1 : dup(STDOUT_FILENO);
+    }
+    if (lstat(path, &st) != 0)
+        return partial_open(path);
+    if (stat(path, &st) == 0 && (S_ISFIFO(st.st_mode) || S_ISCHR(st.st_mode)))
+        return open(path, O_WRONLY | O_NOCTTY | O_CLOEXEC);
+    errno = EEXIST;
+    return -1;
+}
+
+static bool output_begin(struct run *r)
+{
+    const int fd = output_open(r->path);
+    FILE *file = fd < 0 ? NULL : fdopen(fd, "w");
+    if (!file)
+        return file_fail(r);
+    if (isatty(fd)) {
+        fclose(file);
+        return fail(r, "", bytes_str("it is not written to a terminal; name a file, or use a pipe"));
+    }
+    dump_begin(&r->out, file, DUMP_BACKUP);
+    return true;
+}
+
+/* Pages that pile up until the last sync would delay the commits of a node on the same disk. */
+static void output_flush(struct run *r)
+{
+    if (r->bytes - r->flushed < FLUSH_BYTES || fflush(r->out.file) != 0)
+        return;
+    sync_file_range(fileno(r->out.file), 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE);
+    posix_fadvise(fileno(r->out.file), 0, (off_t)r->flushed, POSIX_FADV_DONTNEED);
+    r->flushed = r->bytes;
+}
+
+static bool output_finish(struct run *r)
+{
+    if (ferror(r->out.file) || dump_finish(&r->out) != OK)
+        return file_fail(r);
+    if (!partial[0])
+        return true;
+    int rc = renameat2(AT_FDCWD, partial, AT_FDCWD, r->path, RENAME_NOREPLACE);
+    if (rc != 0 && errno == EINVAL) /* the file system lacks the flag */
+        rc = rename(partial, r->path);
+    return (rc == 0 && file_folder_sync(r->path)) || file_fail(r);
+}
+
+/* ---- the node's answer ---- */
+
+static bool entry_read(struct run *r, uint8_t *type, struct bytes *entry)
+{
+    uint8_t head[DUMP_ENTRY_HEAD_N];
+    if (fread(head, 1, sizeof head, r->answer) != sizeof head || be32_get(head + 1) > DUMP_ENTRY_MAX)
+        return false;
+    const uint32_t n = be32_get(head + 1);
+    if (n >= r->entry_size)
+        r->entry = mem_realloc(r->entry, r->entry_size = (size_t)n + 1);
+    *type = head[0];
+    *entry = bytes_of(r->entry, n);
+    return fread(r->entry, 1, n, r->answer) == n;
+}
+
+static bool entry_write(struct run *r, uint8_t type, struct bytes entry)
+{
+    if (type >= DUMP_TYPES || !transfer_check((enum dump_type)type, entry, &r->counts))
+        return fail(r, r->doing, bytes_str("a record is malformed"));
+    dump_put(&r->out, (enum dump_type)type, entry, bytes_of(NULL, 0));
+    r->bytes += DUMP_ENTRY_HEAD_N + entry.n;
+    output_flush(r);
+    return (r->out.failed == OK && !ferror(r->out.file)) || file_fail(r);
+}
+
+static bool whole_report(struct run *r, struct bytes warnings)
+{
+    if (!output_finish(r))
+        return false;
+    progress_end(&r->progress);
+    progress_summary(partial[0] ? stdout : stderr, "Backed up", r->bytes, &r->counts);
+    fflush(stdout);
+    fwrite(warnings.p, 1, warnings.n, stderr);
+    return true;
+}
+
+static bool entries_copy(struct run *r)
+{
+    struct bytes entry;
+    for (uint8_t type; entry_read(r, &type, &entry);) {
+        if (type == BACKUP_WHOLE)
+            return whole_report(r, entry);
+        if (type == BACKUP_FAILED)
+            return fail(r, "", entry);
+        if (type == BACKUP_PROGRESS)
+            snprintf(r->doing, sizeof r->doing, "%.*s", (int)entry.n, entry.p);
+        else if (!entry_write(r, type, entry))
+            return false;
+        progress_show(&r->progress, r->bytes, &r->counts, r->doing);
+    }
+    return fail(r, "", bytes_str("the node broke off its answer"));
+}
+
+/* A refusal is a text, as for any command. */
+static bool status_read(struct run *r)
+{
+    char line[8] = "";
+    if (!fgets(line, sizeof line, r->answer))
+        return fail(r, "", bytes_str("the node broke off its answer"));
+    if (strcmp(line, "0\n") == 0)
+        return true;
+    for (int c; (c = fgetc(r->answer)) > 0;)
+        fputc(c, stderr);
+    return false;
+}
+
+static bool node_ask(struct run *r, const struct config *conf, const char *passphrase_file)
+{
+    char absolute[PATH_MAX];
+    const char *const words[] = {"backup", BACKUP_STREAM_WORD, absolute};
+    if (passphrase_file && !realpath(passphrase_file, absolute))
+        return fail(r, passphrase_file, bytes_str(strerror(errno)));
+    const enum err e =
+        ctl_open(conf->node.ctl_socket, words, passphrase_file ? 3 : 2, CTL_SILENCE_MAX_MS, &r->answer);
+    if (e != OK)
+        cli_ctl_fail(conf, e);
+    return e == OK && status_read(r);
+}
+
+int cli_backup(const struct config *conf, const char *path, const char *passphrase_file)
+{
+    struct run r = {.path = path};
+    CHECK(sodium_init() >= 0);
+    signal(SIGPIPE, SIG_IGN);
+    signal(SIGXFSZ, SIG_IGN);
+    progress_init(&r.progress);
+    if (getpriority(PRIO_PROCESS, 0) < NICENESS) /* the node's clients go first */
+        setpriority(PRIO_PROCESS, 0, NICENESS);
+    const bool is_whole = output_begin(&r) && node_ask(&r, conf, passphrase_file) && entries_copy(&r);
+    dump_abandon(&r.out);
+    if (!is_whole && partial[0])
+        unlink(partial);
+    if (r.answer)
+        fclose(r.answer);
+    free(r.entry);
+    return !is_whole;
+}

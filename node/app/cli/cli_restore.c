@@ -1,0 +1,208 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `covey restore` and `covey verify-backup`. A restore builds its store in a folder of its own, in one pass,
+ * and moves it into the data directory when the whole file has proved sound. */
+#include "node/app/cli/cli_command.h"
+
+#include "node/admin/backup/restore.h"
+#include "node/app/cli/progress.h"
+#include "node/app/config/folder.h"
+#include "proto/base/check.h"
+#include "proto/base/clock.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <limits.h>
+#include <signal.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+struct run {
+    const char *name; /* of the file, for messages */
+    bool has_passphrase;
+    struct dump_reader in;
+    struct export_secrets secrets;
+    struct restore restore;
+    struct progress progress;
+    struct text origin; /* a line about it; empty for an export */
+};
+
+static bool fail(const char *subject, const char *why)
+{
+    fprintf(stderr, "%s: %s.\n", subject, why);
+    return false;
+}
+
+/* ---- reading ---- */
+
+static bool input_open(struct run *r, const struct cli *cli)
+{
+    struct file_fault fault = {""};
+    struct stat st;
+    if (!cli->args_n)
+        return fail("covey", "name the file of the backup, or - for standard input");
+    CHECK(sodium_init() >= 0);
+    r->has_passphrase = cli->args_n > 1;
+    if (r->has_passphrase && !export_secrets_load(&r->secrets, cli->args[1], &fault))
+        return fail("covey", fault.text);
+    const bool is_stdin = strcmp(cli->args[0], "-") == 0;
+    r->name = is_stdin ? "standard input" : cli->args[0];
+    FILE *file = is_stdin ? stdin : fopen(r->name, "re");
+    if (!file)
+        return fail(r->name, strerror(errno));
+    const bool has_size = fstat(fileno(file), &st) == 0 && S_ISREG(st.st_mode);
+    const enum err e = dump_open(&r->in, file, has_size ? (uint64_t)st.st_size : UINT64_MAX);
+    if (e == ERR_VERSION)
+        return fail(r->name, "it was written by a version of Covey that this one does not read");
+    return e == OK || fail(r->name, e == ERR_IO ? strerror(errno) : "this is no backup or export of Covey");
+}
+
+static void origin_note(struct run *r, struct bytes entry)
+{
+    char time[TEXT_TIME_N];
+    const uint32_t nodes = be32_get(entry.p + 8);
+    r->origin.n = 0;
+    text_add(&r->origin, nodes > 1 ? "Backup of the cluster " : "Backup of the node ");
+    text_escaped(&r->origin, bytes_of(entry.p + 12, entry.n - 12), "");
+    if (nodes > 1)
+        text_printf(&r->origin, " with %u nodes", nodes);
+    text_printf(&r->origin, ", begun at %s\n", text_time(time, be64_get(entry.p)));
+}
+
+/* is_at_end: all entries were sound, and the checksum was compared. */
+static bool read_fail(struct run *r, enum err e, bool is_at_end)
+{
+    char why[160];
+    if (ferror(r->in.file))
+        return fail(r->name, strerror(errno));
+    if (e == ERR_DENIED)
+        return fail(r->name, r->has_passphrase ? "its passwords are sealed with another passphrase"
+                                               : "its passwords are sealed: name the passphrase file too");
+    if (e != ERR_CORRUPT)
+        return fail("The new store cannot be written",
+                    e == ERR_NOSPC ? "the disk is full, or storage.map_size is too small" : err_name(e));
+    if (is_at_end && !r->in.is_cut)
+        return fail(r->name, "it is damaged: its checksum is wrong, or bytes follow its end");
+    snprintf(why, sizeof why, "it is %s the record at byte %llu", r->in.is_cut ? "cut off in" : "damaged in",
+             (unsigned long long)r->in.offset);
+    return fail(r->name, why);
+}
+
+static bool entries_take(struct run *r)
+{
+    enum dump_type type = DUMP_TYPES;
+    struct bytes entry;
+    enum err e;
+    progress_init(&r->progress);
+    while ((e = dump_next(&r->in, &type, &entry)) == OK &&
+           (e = restore_put(&r->restore, type, entry)) == OK) {
+        if (type == DUMP_ORIGIN)
+            origin_note(r, entry);
+        progress_show(&r->progress, r->in.taken, &r->restore.counts, "");
+    }
+    progress_end(&r->progress);
+    if (e == ERR_NOTFOUND)
+        e = restore_finish(&r->restore);
+    return e == OK || read_fail(r, e, type == DUMP_END);
+}
+
+static void report(const struct run *r, const char *verb)
+{
+    if (r->origin.n)
+        fwrite(r->origin.p, 1, r->origin.n, stdout);
+    progress_summary(stdout, verb, r->in.taken, &r->restore.counts);
+    struct text lacking = {0};
+    export_secrets_report_lacking(&r->secrets, &lacking);
+    if (lacking.n)
+        fwrite(lacking.p, 1, lacking.n, stdout);
+    text_fini(&lacking);
+}
+
+static void run_fini(struct run *r)
+{
+    dump_close(&r->in);
+    restore_fini(&r->restore);
+    export_secrets_fini(&r->secrets);
+    text_fini(&r->origin);
+}
+
+int cli_verify_backup(const struct cli *cli)
+{
+    struct run r = {0};
+    r.restore.secrets = cli->args_n > 1 ? &r.secrets : NULL;
+    const bool is_sound = input_open(&r, cli) && entries_take(&r);
+    if (is_sound)
+        report(&r, "Verified");
+    run_fini(&r);
+    return !is_sound;
+}
+
+/* ---- the data directory ---- */
+
+/* Root goes on as the directory's owner, so that the node can open the new files. The descriptor holds a lock
+ * against a second restore until the process ends. */
+static bool folder_take(const char *dir, int *fd)
+{
+    struct stat st;
+    char replicated[PATH_MAX];
+    if (folder_make(dir) != OK || (*fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0 ||
+        fstat(*fd, &st) != 0)
+        return fail(dir, strerror(errno));
+    if (geteuid() == 0 && st.st_uid != 0 &&
+        (setgroups(0, NULL) != 0 || setgid(st.st_gid) != 0 || setuid(st.st_uid) != 0))
+        return fail(dir, "its owner cannot be taken on: run the command as that user");
+    if (flock(*fd, LOCK_EX | LOCK_NB) != 0)
+        return fail(dir, errno == EWOULDBLOCK ? "another restore is under way" : strerror(errno));
+    snprintf(replicated, sizeof replicated, "%s/replicated", dir);
+    if (store_lmdb_exists(dir) || store_lmdb_exists(replicated))
+        return fail(dir, "it has a store. Stop the node, and move the contents of this directory elsewhere");
+    return true;
+}
+
+static bool store_build(struct run *r, const struct config *conf, const char *dir)
+{
+    const struct store_conf sc = {
+        .dir = dir, .sync = STORE_SYNC_OFF, .map_bytes_max = conf->storage.map_size};
+    /* Without passwords, servers would refuse the waiting requests, and those would be dropped. */
+    r->secrets.disables = true;
+    r->restore = (struct restore){.secrets = &r->secrets, .now_ms = wall_ms()};
+    enum err e = store_open_lmdb(&r->restore.store, &sc);
+    if (e != OK)
+        return fail(dir, err_name(e));
+    const bool is_whole = entries_take(r);
+    e = is_whole ? store_sync_now(r->restore.store) : OK;
+    store_close(r->restore.store);
+    return e == OK ? is_whole : fail(dir, err_name(e));
+}
+
+static bool folder_fill(struct run *r, const struct config *conf)
+{
+    const char *dir = conf->node.data_dir;
+    char scratch[PATH_MAX];
+    snprintf(scratch, sizeof scratch, "%s/restoring", dir);
+    store_lmdb_remove(scratch); /* of a restore that was killed */
+    const bool is_done =
+        store_build(r, conf, scratch) && (store_lmdb_move(scratch, dir) || fail(dir, strerror(errno)));
+    store_lmdb_remove(scratch);
+    return is_done;
+}
+
+int cli_restore(const struct cli *cli)
+{
+    struct run r = {0};
+    struct config *conf = cli_config_load(cli, CONFIG_FILES_IGNORED);
+    int folder = -1;
+    signal(SIGXFSZ, SIG_IGN);
+    const bool is_done =
+        conf && input_open(&r, cli) && folder_take(conf->node.data_dir, &folder) && folder_fill(&r, conf);
+    if (is_done)
+        report(&r, "Restored");
+    else
+        fprintf(stderr, "Nothing was restored.\n");
+    if (folder >= 0)
+        close(folder);
+    run_fini(&r);
+    config_free(conf);
+    return !is_done;
+}

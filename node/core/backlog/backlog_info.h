@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_CORE_BACKLOG_INFO_H
+#define COVEY_CORE_BACKLOG_INFO_H
+
+/* Backlogs and members, for operators. All functions run on the shard's thread, and the views last while the
+ * callback does. A backlog is in one shard of one node. Its members are where their sessions are. */
+
+#include "node/core/backlog/backlog_id.h"
+
+struct msg;
+struct node;
+struct shard;
+
+struct backlog_info {
+    struct group_name name;
+    uint64_t waiting;       /* jobs that no member has */
+    uint64_t waiting_bytes; /* of those that no member has had yet */
+    uint64_t in_flight;     /* jobs that members have, and have not acknowledged */
+    uint64_t oldest_ms;     /* the age of the oldest job that is not done; 0: there is none */
+    uint32_t len_max;       /* 0: no limit */
+    uint64_t bytes_max;     /* 0: no limit */
+};
+
+struct group_member_info {
+    struct group_name name;
+    struct bytes client_id;
+    uint64_t deliveries; /* on this connection */
+    uint32_t leases;     /* jobs of the backlog that it holds */
+    bool is_stalled;     /* it holds jobs, and has acknowledged none for a second */
+};
+
+/* Whether backlogs_each() would find one. Any thread. */
+bool backlogs_exist(const struct node *n, uint32_t shard);
+/* The backlogs that have had a job. */
+void backlogs_each(struct shard *sh, void (*fn)(void *ctx, const struct backlog_info *info), void *ctx);
+/* The members with a connection. */
+void group_members_each(struct shard *sh, void (*fn)(void *ctx, const struct group_member_info *info),
+                        void *ctx);
+
+enum { BACKLOG_PEEK_MAX = 1000 };
+/* The oldest jobs that are not done, `max` at most. False, also from the next: the shard does not have the
+ * backlog. */
+bool backlog_peek(struct shard *sh, struct group_name name, uint32_t max,
+                  void (*fn)(void *ctx, const struct msg *job, bool was_sent), void *ctx);
+/* Deletes all jobs with the next commit, and says how many. */
+bool backlog_purge(struct shard *sh, struct group_name name, uint64_t *count);
+
+#endif

@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/core/backlog/groups.h"
+
+#include <stdlib.h>
+
+#include "node/core/backlog/backlog.h"
+#include "node/core/backlog/lease.h"
+#include "node/core/backlog/member.h"
+#include "proto/base/mem.h"
+
+enum { LOOK_MS = 1000 };
+
+struct groups *groups_get(struct shard *sh)
+{
+    if (sh->groups)
+        return sh->groups;
+    struct groups *all = sh->groups = mem_zalloc(sizeof *all);
+    all->member_number = 1;
+    ptrtab_init(&all->by_id, offsetof(struct group_backlog, hash), NULL);
+    list_init(&all->backlogs);
+    list_init(&all->backlogs_due);
+    list_init(&all->members);
+    list_init(&all->members_due);
+    endpoints_init(&all->consumers);
+    endpoints_init(&all->joined);
+    return all;
+}
+
+void groups_fini(struct shard *sh)
+{
+    struct groups *all = sh->groups;
+    list_each_safe (l, &all->backlogs)
+        backlog_free(container_of(l, struct group_backlog, link));
+    ptrtab_fini(&all->by_id);
+    endpoints_fini(&all->consumers);
+    endpoints_fini(&all->joined);
+    free(all);
+    sh->groups = NULL;
+}
+
+void groups_drop(struct partition *p)
+{
+    list_each_safe (l, &p->shard->groups->backlogs) {
+        struct group_backlog *b = container_of(l, struct group_backlog, link);
+        if (b->partition == p)
+            backlog_free(b);
+    }
+}
+
+void groups_on_break(struct shard *sh, uint32_t peer)
+{
+    consumers_on_break(sh, peer);
+    members_on_break(sh, peer);
+}
+
+static bool is_running(const struct group_backlog *b)
+{
+    return !b->partition || b->partition->failure == OK;
+}
+
+void groups_tick(struct shard *sh)
+{
+    struct groups *all = sh->groups;
+    const bool is_look_due = sh->now_ms >= all->look_ms;
+    list_each_safe (l, &all->backlogs) {
+        struct group_backlog *b = container_of(l, struct group_backlog, link);
+        leases_tick(b);
+        if (is_look_due && is_running(b))
+            backlog_look(b);
+    }
+    if (!is_look_due)
+        return;
+    all->look_ms = sh->now_ms + LOOK_MS;
+    list_each_safe (l, &all->members)
+        member_look(container_of(l, struct group_member, link));
+}
+
+void groups_end_turn(struct shard *sh)
+{
+    for (struct list *l; (l = list_pop(&sh->groups->members_due));)
+        member_update(container_of(l, struct group_member, due_link));
+    for (struct list *l; (l = list_pop(&sh->groups->backlogs_due));) {
+        struct group_backlog *b = container_of(l, struct group_backlog, due_link);
+        if (is_running(b))
+            leases_dispatch(b);
+    }
+}

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_CORE_BACKLOG_JOB_H
+#define COVEY_CORE_BACKLOG_JOB_H
+
+/* Jobs on their way to a backlog, and QoS 2 jobs on their way from it to a member. In a cluster they go by
+ * streams. On a single node they go by mail, and with a handoff where a crash must not lose or double them:
+ *
+ *     STORE_HANDOFF  value  be32 HANDOFF_TO_BACKLOG | be32 pick | be16 length, filter | be16 length, group |
+ *                           a message record */
+
+#include "node/core/backlog/backlog_id.h"
+#include "node/core/partition/outbox.h"
+
+struct consumer;
+struct node;
+struct publication;
+
+/* Whether the route can have a backlog at all. */
+bool route_takes_backlog(const struct route *r);
+/* Whether a job can be sent to the group's backlog now; and whether all jobs of the group go there. */
+bool backlog_is_reachable(struct shard *sh, struct group_name name);
+bool backlog_is_wanted(struct shard *sh, const struct route *r);
+
+/* Names this node for the strategy `local`. */
+uint32_t job_node(const struct shard *sh);
+
+/* Sends a new job to the backlog. Its publisher waits for that. */
+void job_submit(struct shard *sh, struct publication *p, struct group_name name);
+/* Sends a job that has been acknowledged to the backlog, also to a full one. It is in the next batch of the
+ * partition, or of the shard if that is NULL. */
+void job_requeue(struct shard *sh, struct partition *from, struct publication *p, struct group_name name);
+/* Moves a QoS 2 job from a backlog to one of its members, with the backlog's next batch. */
+void job_hand_over(const struct consumer *to, struct publication *p);
+
+/* A job whose pick is not PICK_MEMBER has reached a partition, or with NULL this node. */
+void job_arrive(struct shard *sh, struct partition *at, struct publication *p, const struct pick *pick);
+
+/* Puts the handoffs that a start finds into their backlogs. handoff_load() follows, and commits that. */
+MUST_USE enum err jobs_load(struct node *n);
+
+#endif

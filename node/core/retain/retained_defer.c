@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/core/retain/retained_defer.h"
+
+#include "node/core/retain/retained.h"
+#include "node/core/session/persist_defer.h"
+#include "node/core/shard_i.h"
+#include "proto/base/hash.h"
+#include "proto/mqtt/msg.h"
+
+enum stored { STORED_NOTHING, STORED_OTHER, STORED_SAME };
+
+static enum stored stored_compare(struct shard *sh, struct bytes key, const struct message_in *m)
+{
+    struct bytes record;
+    struct message_in old;
+    uint64_t origin;
+    enum stored found = STORED_NOTHING;
+    if (!sh->reader || store_read_begin(sh->reader) != OK)
+        return found;
+    if (store_get(sh->reader, STORE_RETAINED, key, &record) == OK &&
+        msg_record_view(record, sh->wall_ms, &old, &origin)) {
+        const bool is_same = !old.has_expiry && !m->has_expiry && old.qos == m->qos &&
+                             bytes_eq(old.payload, m->payload) && bytes_eq(old.props, m->props) &&
+                             bytes_eq(old.topic, m->topic);
+        found = is_same ? STORED_SAME : STORED_OTHER;
+    }
+    store_read_end(sh->reader);
+    return found;
+}
+
+/* May some shard have a change of a topic in this slot on its way to the store? */
+static bool is_changing(const struct node *n, uint32_t slot)
+{
+    for (uint32_t i = 0; i < n->conf.shards; i++) {
+        if (__atomic_load_n(&n->shards[i]->retained_changed[slot], __ATOMIC_ACQUIRE) >
+            __atomic_load_n(&n->retained_done[i], __ATOMIC_ACQUIRE))
+            return true;
+    }
+    return false;
+}
+
+static uint32_t slot_of(const struct node *n, struct bytes key)
+{
+    return (uint32_t)(hash_bytes(key.p, key.n, n->conf.seed) % RETAINED_CHANGED_SLOTS);
+}
+
+void retained_note_change(struct shard *sh, struct bytes key)
+{
+    const struct node *n = sh->node;
+    __atomic_store_n(&sh->retained_changed[slot_of(n, key)], n->retained_given[sh->number] + 1,
+                     __ATOMIC_RELEASE);
+}
+
+/* In a cluster an unchanged message still has a new stamp, which must not get lost. */
+static bool is_unchanged(struct shard *sh, struct bytes key, const struct message_in *m)
+{
+    const struct node *n = sh->node;
+    return !n->conf.is_clustered && !is_changing(n, slot_of(n, key)) &&
+           stored_compare(sh, key, m) == STORED_SAME;
+}
+
+bool retained_defer(struct shard *sh, struct bytes key, const struct message_in *m, uint32_t ops_before)
+{
+    if (!persist_may_defer(sh) || (m->qos && !is_unchanged(sh, key, m)))
+        return false;
+    if (m->qos) {
+        persist_defer_ops(sh, ops_before, DEFER_LONG);
+        return true;
+    }
+    /* Messages are counted in the store, for the metrics and for the limit. */
+    const bool is_new = stored_compare(sh, key, m) == STORED_NOTHING;
+    if (is_new && sh->settings->retained_count_max)
+        return false;
+    retained_note_change(sh, key);
+    persist_defer_ops(sh, ops_before, is_new ? DEFER_SHORT : DEFER_LONG);
+    return true;
+}
