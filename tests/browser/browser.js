@@ -7,6 +7,7 @@ import { chromium, selectors } from "playwright-core";
 selectors.setTestIdAttribute("data-test");
 export const env = process.env;
 export const isMock = env.DASHBOARD_API !== "broker";
+export const isLong = Boolean(env.COVEY_TEST_LONG);
 export const PASSWORD = "a-password-of-my-own";
 const PROGRAM = ["/usr/bin/chromium", "/usr/bin/chromium-browser", "/usr/bin/google-chrome"].find(existsSync);
 
@@ -70,6 +71,9 @@ export async function openAsAdmin(browser, url, allowed = []) {
   await page.getByRole("heading", { name: "Overview", exact: true }).waitFor();
   return page;
 }
+
+// Returns how many pixels of the page's tables are out of sight.
+export const hiddenWidth = (page) => page.locator(".table-frame").evaluateAll((all) => all.reduce((sum, e) => sum + e.scrollWidth - e.clientWidth, 0));
 
 export async function picture(page, name) {
   await page.screenshot({ path: join(env.PICTURES, `${name}.png`), fullPage: true });

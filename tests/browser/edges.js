@@ -167,8 +167,8 @@ export function edges({ browser, url, state, serve }) {
       const row = page.locator("tr[data-row='$share/workers/orders/#']");
       await row.getByText("in turn").waitFor();
       await row.getByTestId("members").click();
-      const dialog = page.getByRole("dialog");
-      await dialog.getByRole("link", { name: "sensor-0005" }).click();
+      for (const text of ["backlog nearly full", "does not acknowledge"]) await page.getByText(text).waitFor();
+      await page.getByTestId("workers").getByRole("link", { name: "sensor-0005" }).click();
       await page.getByRole("heading", { name: "sensor-0005" }).waitFor();
       clean(page);
       await page.context().close();
@@ -200,6 +200,9 @@ export function edges({ browser, url, state, serve }) {
       const row = page.locator("tr[data-row='a/b']");
       await row.waitFor();
       await until(async () => /^(1[0-9]|\d\.\d)/.test(await row.locator("td").nth(1).innerText()), "there is a rate");
+      await page.getByTestId("sort-in").click();
+      await page.getByTestId("sort-in").click();
+      await page.locator("tbody tr:first-child[data-row='a/b']").waitFor();
       await row.getByTestId("reset").click();
       await page.getByText("a/b is counted from zero.").waitFor();
       await row.getByTestId("delete").click();
@@ -474,7 +477,7 @@ export function edges({ browser, url, state, serve }) {
     ["edge_everything_has_a_name", async () => {
       const page = await asAdmin();
       await page.setViewportSize({ width: 390, height: 800 });
-      for (const path of ["", "nodes", "nodes/covey%4010.0.0.1", "clients", "clients/kickme", "subscriptions", "topics", "retained", "groups", "delayed", "topic-metrics", "slow", "why?topic=plant/1", "rules", "rules/hot_units", "rules/+", "connectors", "traces", "traces/old", "banned", "devices/users", "devices/rules", "plugins", "listeners", "alarms", "settings/users", "settings/keys", "settings/configuration", "tools/websocket", "tools/http"]) {
+      for (const path of ["", "nodes", "nodes/covey%4010.0.0.1", "clients", "clients/kickme", "subscriptions", "topics", "retained", "groups", "groups/%24share%2Fworkers%2Forders%2F%23", "delayed", "topic-metrics", "slow", "why?topic=plant/1", "rules", "rules/hot_units", "rules/+", "connectors", "traces", "traces/old", "banned", "devices/users", "devices/rules", "plugins", "listeners", "alarms", "settings/users", "settings/keys", "settings/configuration", "tools/websocket", "tools/http"]) {
         await page.goto(`${url}#/${path}`);
         await page.locator("main > *").first().waitFor();
         // innerText: what a narrow screen hides names nothing.

@@ -295,8 +295,7 @@ export function flow({ browser, url }) {
         await page.getByText("No delayed messages.").waitFor();
         await go("groups");
         await page.locator("tr[data-row='$share/g/jobs/#']").getByTestId("members").click();
-        await page.getByRole("dialog").getByRole("link", { name: "member" }).waitFor();
-        await page.keyboard.press("Escape");
+        await page.getByTestId("workers").locator("tr", { hasText: "member" }).getByText("connected").waitFor();
         await go("topicMetrics");
         await page.getByPlaceholder("Topic").fill("jobs/1");
         await page.getByTestId("metric-add").click();

@@ -1,19 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 // Pictures of the pages for people to look at; and that no page is wider than the screen.
-import { PASSWORD, open, logIn, picture, same, settled } from "./browser.js";
+import { PASSWORD, hiddenWidth, isLong, open, logIn, picture, same, settled } from "./browser.js";
 
 const PAGES = {
   overview: "", nodes: "nodes", node: "nodes/covey%4010.0.0.1", clients: "clients", client: "clients/sensor-0005", subscriptions: "subscriptions",
-  refused: "refused", timeline: "timeline", tree: "topic-tree", topics: "topics", retained: "retained", groups: "groups", delayed: "delayed", topicmetrics: "topic-metrics", slow: "slow",
+  refused: "refused", timeline: "timeline", tree: "topic-tree", topics: "topics", retained: "retained", groups: "groups", group: "groups/%24share%2Fworkers%2Forders%2F%23", delayed: "delayed", topicmetrics: "topic-metrics", slow: "slow",
   why: "why?clientid=kickme&topic=plant/1/temperature",
   rules: "rules", rule: "rules/hot_units", newrule: "rules/+", connectors: "connectors",
   traces: "traces", trace: "traces/late-orders", banned: "banned", devices: "devices", devicerules: "devices/rules", listeners: "listeners", plugins: "plugins", alarms: "alarms", users: "settings/users", keys: "settings/keys",
   configuration: "settings/configuration", websocket: "tools/websocket", http: "tools/http",
 };
+// A column sorts unless it is listed here, or is empty in all rows, as the topics of the mock client's events are.
+const MAP = ["As seen by", "covey@10.0.0.1", "covey@10.0.0.2", "covey@10.0.0.3"];
+const UNSORTED = { overview: MAP, nodes: MAP, client: ["Topic or filter"], groups: ["Members on nodes"], group: ["Payload"], rules: ["When"], devicerules: ["ACL"], tree: ["Last value", "Messages", "Last message"] };
 const LOOKS = [
   ["light", { colorScheme: "light" }, Object.keys(PAGES)],
   ["dark", { colorScheme: "dark" }, ["overview", "clients", "client", "websocket", "users", "topicmetrics", "trace", "banned", "rules", "rule"]],
-  ["zh", { colorScheme: "light", locale: "zh-CN" }, ["overview", "clients", "client", "websocket", "listeners", "plugins", "keys", "groups", "delayed", "topicmetrics", "slow", "why", "rules", "rule", "connectors", "traces", "banned", "configuration"]],
+  ["zh", { colorScheme: "light", locale: "zh-CN" }, Object.keys(PAGES)],
   ["phone", { colorScheme: "light", viewport: { width: 390, height: 800 }, hasTouch: true }, Object.keys(PAGES)],
 ];
 
@@ -25,18 +28,26 @@ export function looks({ browser, url, state }) {
     await picture(page, `${look}-login`);
     await logIn(page, "admin", PASSWORD);
     await page.locator(".chart canvas").first().waitFor();
+    const unsorted = [];
     for (const name of pages) {
       await page.goto(`${url}#/${PAGES[name]}`);
       await settled(page); // before it, what is seen may be the page before
       await page.locator("main > *").first().waitFor();
       if (name === "websocket") await page.locator("#client-id").waitFor();
+      if (name === "rule") await page.getByTestId("sql").waitFor();
+      if (look !== "phone") same(await hiddenWidth(page), 0, `a table of ${name} is cut off by`);
+      if (look === "light" && name !== "http") {
+        const labels = await page.locator("thead th:not(.sorts):not(:has(.hidden))").allInnerTexts();
+        unsorted.push(...labels.filter((label) => !UNSORTED[name]?.includes(label)).map((label) => `${name}: ${label}`));
+      }
       const wide = await page.evaluate(() => document.documentElement.scrollWidth - document.documentElement.clientWidth);
       same(wide, 0, `${name} is wider than the screen by`);
       const cut = await page.locator("#page-head").evaluate((head) => [...head.querySelectorAll("button")]
         .filter((b) => b.getBoundingClientRect().right > head.getBoundingClientRect().right).map((b) => b.innerText).join());
       same(cut, "", `buttons of ${name} are cut off`);
-      await picture(page, `${look}-${name}`);
+      if (isLong) await picture(page, `${look}-${name}`);
     }
+    same(unsorted.join(", "), "", "columns that do not sort");
     if (look === "phone") {
       await page.getByTestId("menu").click();
       await page.getByTestId("nav-clients").waitFor();

@@ -2,7 +2,7 @@
 // Runs the tests one after the other, each as [name, what it does]; started by `run`.
 import { join } from "node:path";
 import { spawnSync } from "node:child_process";
-import { env, isMock, launch } from "./browser.js";
+import { env, isLong, isMock, launch } from "./browser.js";
 import { devices } from "./devices.js";
 import { edges } from "./edges.js";
 import { flow } from "./flow.js";
@@ -21,14 +21,15 @@ async function test(name, run, isNeeded = false) {
   if (!isNeeded && !wanted.split(",").some((part) => name.includes(part))) return true;
   const started = Date.now();
   let problem = "";
+  let note;
   try {
-    await run();
+    note = (await run())?.note;
     passed++;
   } catch (e) {
     problem = e.stack ?? String(e);
     failed++;
   }
-  console.log(`${problem ? "FAIL" : "ok  "} ${name} (${((Date.now() - started) / 1000).toFixed(1)} s)`);
+  console.log(`${problem ? "FAIL" : "ok  "} ${name} (${((Date.now() - started) / 1000).toFixed(1)} s)${note ? `: ${note}` : ""}`);
   if (problem) console.log(problem.replace(/^/gm, "     "));
   return !problem;
 }
@@ -52,7 +53,8 @@ if (isBuilt) {
   const browser = await launch();
   try {
     const context = { browser, serve };
-    for (const part of isMock ? [flow, edges, tabs, rules, ruleEditor, devices, looks] : [flow, rules, ruleEditor, devices, operate]) {
+    // The flow checks more with the broker. With the mock server it shows only that the mock is true to it.
+    for (const part of isMock ? [...(isLong ? [flow] : []), edges, tabs, rules, ruleEditor, devices, looks] : [flow, rules, ruleEditor, devices, operate]) {
       const mock = isMock ? await serve({ wsPort: Number(env.BROKER_WS_PORT) }) : undefined;
       context.url = mock?.url ?? env.BROKER_URL;
       context.state = mock?.state;

@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 // An operator's tasks against a real node. Each counts its steps: a step is a click or a filled field.
-import { readFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { readFileSync, renameSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
-import { check, env, openAsAdmin, picture, same, until } from "./browser.js";
+import { connect as tlsConnect } from "node:tls";
+import { check, env, hiddenWidth, openAsAdmin, picture, same, until } from "./browser.js";
 import { passwordSet } from "./rules.js";
 
 const mqtt = createRequire(join(env.DASHBOARD, "package.json"))("mqtt");
 const STEPS_MAX = 3;
+const BANNED = 0x8a;
 const SERVER_BUSY = 0x89; // on a busy machine, the check of a password may not get its turn
 
 // Runs a task with the page of an administrator, and ends its clients afterwards.
@@ -16,7 +19,7 @@ function task(browser, url, run, allowed = []) {
     await passwordSet(url);
     const page = await openAsAdmin(browser, url, allowed);
     const clients = [];
-    let steps = 0;
+    let steps = 0, counted = 0;
     const tools = {
       page,
       click: (locator) => (steps++, locator.click()),
@@ -25,7 +28,8 @@ function task(browser, url, run, allowed = []) {
         await page.getByRole("search").getByRole("textbox").first().fill(text);
         await page.keyboard.press("Enter");
       },
-      done: (most = STEPS_MAX) => check(steps <= most, `${steps} steps`),
+      fill: (locator, text) => (steps++, locator.fill(text)),
+      done: (most = STEPS_MAX) => check((counted = steps) <= most, `${steps} steps`),
       connect: async (clientId, { port = env.BROKER_PORT, ...options } = {}) => {
         const client = await mqtt.connectAsync(`mqtt://127.0.0.1:${port}`, { clientId, protocolVersion: 5, reconnectPeriod: 0, ...options }, false);
         clients.push(client);
@@ -43,6 +47,7 @@ function task(browser, url, run, allowed = []) {
     try {
       await run(tools);
       same(page.problems.join("\n"), "", "the browser complains");
+      return { note: counted && `${counted} ${counted === 1 ? "step" : "steps"}` };
     } finally {
       for (const client of clients) client.end(true);
       await page.context().close();
@@ -194,6 +199,140 @@ export function operate({ browser, url }) {
       await page.getByTestId("received").locator("h2").getByText("510").waitFor();
       await page.getByTestId("received").getByText("\\u{202e}509").waitFor();
       await pictures("websocket");
+      await page.getByTestId("socket-state").getByText("connected", { exact: true }).waitFor();
+    })],
+    ["operate_ban_a_subnet", task(browser, env.PAIR_URL, async ({ page, click, fill, done, connect, pictures }) => {
+      const port = Number(env.PAIR_PORT), inside = await connect("inside", { port });
+      await click(page.getByTestId("nav-banned"));
+      await click(page.getByTestId("ban-add"));
+      await click(page.getByRole("dialog").locator(".el-select").first());
+      await click(page.getByRole("option", { name: "Network" }));
+      await fill(page.locator("#ban-who"), "127.0.0.0/8");
+      await click(page.getByTestId("ban-save"));
+      await page.getByText("Connected clients that this hits: 1 (inside).").waitFor();
+      check(inside.connected, "nobody is banned before the answer");
+      await click(page.locator(".el-message-box").getByRole("button", { name: "Ban" }));
+      await until(() => !inside.connected, "the client of the other node is disconnected");
+      done(7);
+      same(await connect("again", { port }).then(() => 0, (e) => e.code), BANNED);
+      await page.getByRole("cell", { name: "127.0.0.0/8" }).waitFor();
+      await pictures("banned");
+      await page.getByTestId("lift").click();
+      await page.locator(".el-message-box").getByRole("button", { name: "Lift" }).click();
+      await until(() => connect("again", { port }).then(() => true, () => false), "the ban is lifted");
+    })],
+    ["operate_rotate_a_certificate", task(browser, env.PAIR_URL, async ({ page, click, done, pictures }) => {
+      const file = (name) => join(env.PAIR_CERTS, name);
+      const served = () => new Promise((resolve, reject) => {
+        const socket = tlsConnect({ host: "127.0.0.1", port: Number(env.PAIR_TLS_PORT), rejectUnauthorized: false }, () => {
+          resolve(socket.getPeerCertificate().subject.CN);
+          socket.destroy();
+        }).on("error", reject);
+      });
+      execFileSync("openssl", ["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "10",
+        "-subj", "/CN=rotated", "-keyout", file("new.key"), "-out", file("new.pem")], { stdio: "ignore" });
+      await click(page.getByTestId("nav-listeners"));
+      await page.locator("tr[data-row='ssl:default']").getByText(/\d{3} days left/).waitFor();
+      for (const kind of ["key", "pem"]) renameSync(file(`new.${kind}`), file(`server.${kind}`));
+      await page.locator("tr[data-row='ssl:default']").getByText(/^9 days left/).waitFor();
+      done();
+      same(await served(), "rotated");
+      await pictures("listeners");
+    })],
+    ["operate_make_an_api_key", task(browser, url, async ({ page, click, fill, done, pictures }) => {
+      await page.context().grantPermissions(["clipboard-read", "clipboard-write"]);
+      await click(page.getByTestId("nav-settings"));
+      await click(page.getByRole("link", { name: "API keys" }));
+      await click(page.getByTestId("key-add"));
+      await fill(page.locator("#key-name"), "monitoring");
+      await click(page.getByRole("dialog").getByRole("button", { name: "Create" }));
+      await click(page.getByRole("button", { name: "Copy key and secret" }));
+      await page.getByText("Copied.").waitFor();
+      done(6);
+      const pair = await page.evaluate(() => navigator.clipboard.readText());
+      same((await fetch(`${url}api/v5/clients`, { headers: { Authorization: `Basic ${btoa(pair)}` } })).status, 200);
+      await pictures("key");
+    })],
+    ["operate_compare_two_nodes", task(browser, env.PAIR_URL, async ({ page, click, done, connect, pictures }) => {
+      const busy = await connect("busy", { port: Number(env.PAIR_PORT), clean: false, properties: { sessionExpiryInterval: 60 } });
+      const load = setInterval(() => busy.publish("load", "x"), 20);
+      const figure = async (node, label) => Number(await page.locator(`tr[data-row='${node}'] td[data-label='${label}']`).innerText());
+      try {
+        await click(page.getByTestId("nav-nodes"));
+        await until(async () => (await figure("covey@n1", "In /s")) + (await figure("covey@n2", "In /s")) > 0, "the rates are shown");
+        done();
+        same(`${await figure("covey@n1", "Connections")} ${await figure("covey@n2", "Connections")}`, "0 1");
+        same(await hiddenWidth(page), 0, "the table of nodes is cut off by");
+        await pictures("nodes");
+      } finally {
+        clearInterval(load);
+      }
+    })],
+    ["operate_look_into_a_backlog_and_purge_it", task(browser, env.PAIR_URL, async ({ page, click, done, connect, pictures }) => {
+      const port = Number(env.PAIR_PORT), group = "$share/jobs/orders/#";
+      const worker = async (id) => {
+        const client = await connect(id, { port, clean: false, properties: { sessionExpiryInterval: 600, receiveMaximum: 2 } });
+        await client.subscribeAsync(group, { qos: 1 });
+        return client;
+      };
+      const cells = (row, ...labels) => Promise.all(labels.map((label) => row.locator(`td[data-label='${label}']`).innerText())).then(String);
+      await (await worker("away")).endAsync();
+      (await worker("hung")).handleMessage = () => undefined; // never calls back, so nothing is acknowledged
+      const office = await connect("office", { port });
+      for (let i = 0; i < 7; i++) await office.publishAsync(`orders/${i}`, `crate ${i}`, { qos: 1 });
+
+      await click(page.getByTestId("nav-groups"));
+      const row = page.locator(`tr[data-row='${group}']`);
+      await until(async () => /^5,2,\d+ s$/.test(await cells(row, "Waiting jobs", "With members", "Oldest job")), "depth and age are listed", 60);
+      await pictures("groups");
+      await click(row.getByTestId("members"));
+      const member = (id) => cells(page.getByTestId("workers").locator("tr", { hasText: id }), "State", "Deliveries", "Jobs it holds");
+      await until(async () => (await member("hung")) === "does not acknowledge,2,2", "the hung worker shows its jobs", 60);
+      same(await member("away"), "offline,–,–");
+      await page.getByTestId("queue").getByText("crate 6").waitFor();
+      done();
+      await pictures("group");
+
+      await page.getByTestId("nav-alarms").click();
+      await page.getByText(/^A job is not done after \d+ s/).waitFor();
+      await page.getByTestId("language").click();
+      await page.getByText(/^有任务在 \d+ 秒后仍未完成/).waitFor();
+      await page.getByTestId("language").click();
+      await page.getByRole("link", { name: `backlog_old/${group}` }).click();
+
+      const answer = async (button) => {
+        await page.getByTestId("purge").click();
+        await page.getByText("Jobs that this hits: 7.").waitFor();
+        await page.locator(".el-message-box").getByRole("button", { name: button }).click();
+        await page.locator(".el-message-box").waitFor({ state: "detached" });
+      };
+      await answer("Cancel");
+      await answer("Purge");
+      await page.getByText("Jobs deleted: 7.").waitFor();
+      await page.getByTestId("queue").waitFor({ state: "detached" });
+    })],
+    ["operate_errors_and_the_name_of_a_rule_in_chinese", task(browser, url, async ({ page, pictures }) => {
+      const write = async (text) => {
+        await page.getByTestId("sql").focus();
+        await page.keyboard.press("Control+A");
+        await page.keyboard.insertText(text);
+      };
+      await page.getByTestId("language").click();
+      await page.goto(`${url}#/rules/+`);
+      await page.locator("#rule-id").fill("named");
+      await page.locator("#rule-name").fill("温度过高");
+      await page.locator("#rule-about").fill("a\u202eb");
+      await write('SELECT lenght(topic) FROM "t"');
+      await page.getByTestId("sql-problem").getByText("没有函数 lenght()，是否想写 length()？").waitFor();
+      await write('SELECT topic FROM "t"');
+      await page.getByTestId("sql-problem").waitFor({ state: "hidden" });
+      await page.getByTestId("rule-save").click();
+      await page.waitForURL(/rules\/named$/);
+      await page.getByTestId("nav-rules").click();
+      const row = page.locator("tr[data-row='named']");
+      for (const text of ["温度过高", "a\\u{202e}b"]) await row.getByText(text).waitFor();
+      await page.getByTestId("language").click();
+      await pictures("rules");
     })],
     ["operate_passwords_and_one_topic_by_mouse", task(browser, env.PLAIN_URL, async ({ page, connect, pictures }) => {
       const port = Number(env.PLAIN_PORT), login = { port, username: "press", password: "secret" };

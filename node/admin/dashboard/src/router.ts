@@ -28,6 +28,7 @@ export const router = createRouter({
     { path: "/topics", name: "topics", component: () => import("./pages/Topics.vue"), ...title("topics") },
     { path: "/retained", name: "retained", component: () => import("./pages/Retained.vue"), ...title("retained") },
     { path: "/groups", name: "groups", component: () => import("./pages/SharedGroups.vue"), ...title("groups") },
+    { path: "/groups/:name", name: "group", component: () => import("./pages/GroupDetail.vue"), ...title("groups") },
     { path: "/delayed", name: "delayed", component: () => import("./pages/Delayed.vue"), ...title("delayed") },
     { path: "/topic-metrics", name: "topicMetrics", component: () => import("./pages/TopicMetrics.vue"), ...title("topicMetrics") },
     { path: "/slow", name: "slow", component: () => import("./pages/SlowSubscribers.vue"), ...title("slow") },

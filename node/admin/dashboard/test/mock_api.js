@@ -53,7 +53,7 @@ export function world(wsPort) {
     topicMetrics: new Map([["plant/1/orders", ago(3000)], ["plant/2/orders", ago(1000)]]),
     traces: [trace("late-orders", "clientid", "sensor-0003", 300), { ...trace("old", "topic", "plant/#", 9000), end_at: ago(8000), status: "stopped" }],
     alarms: [
-      { node: NODES[2], name: "storage_failing", message: "what clients send cannot be stored: No space left on device", activate_at: ago(340) },
+      { node: NODES[2], name: "storage_failing", message: "Some of what clients send cannot be stored; 3 commits have failed, the log says why", activate_at: ago(340) },
       { node: NODES[0], name: "peer_lost", message: "covey@10.0.0.2 does not answer", activate_at: ago(9000), deactivate_at: ago(8700), duration: 300000 },
     ],
   };
@@ -89,7 +89,7 @@ function peers(self, isDead) {
     link_ended: "the connection was lost", routes: 0, routes_complete: false, ring_bytes: 0, forwarded: 120431, received: 99310,
   } : {
     name, address: "10.0.0.2:7946", state: name === NODES[2] && self === NODES[0] ? "suspect" : "alive", since: ago(4000 + i), link: "up", link_since: ago(3990),
-    why: name === NODES[2] && self === NODES[0] ? "no answer to a probe, three nodes were asked" : "", routes: 41, routes_complete: true, ring_bytes: 1300 * i, forwarded: 120431, received: 99310,
+    why: name === NODES[2] && self === NODES[0] ? "probe failed" : "", routes: 41, routes_complete: true, ring_bytes: 1300 * i, forwarded: 120431, received: 99310,
   }));
 }
 
@@ -203,11 +203,16 @@ function banDelete(state, [as, who]) {
   return removed(state.bans.length < before);
 }
 
+const BACKLOG = { backlog: 8412, backlog_bytes: 1093560, backlog_percent: 84, inflight: 2, oldest_age: 754 };
+const job = (i) => ({ topic: `orders/${i}`, qos: 1, inflight: i < 2, publish_at: ago(754 - i), payload_size: 13, payload: btoa(`{"crates": ${i}}`) });
+const groupMembers = (state, [topic]) => [200, state.subscriptions.filter((s) => s.topic === topic && state.clients.get(s.clientid)?.connected)
+  .map(({ clientid }, i) => ({ topic, clientid, deliveries: i * 1204, inflight: i ? 0 : 2, stalled: !i }))];
+
 function groups(state, _parts, q) {
   const all = new Map();
   for (const s of state.subscriptions.filter((one) => one.topic.startsWith("$share/"))) {
     const [, group, ...filter] = s.topic.split("/");
-    const row = all.get(s.topic) ?? { topic: s.topic, group, filter: filter.join("/"), strategy: "round_robin", members: 0, connected: 0, nodes: [] };
+    const row = all.get(s.topic) ?? { topic: s.topic, group, filter: filter.join("/"), strategy: "round_robin", ...BACKLOG, members: 0, connected: 0, nodes: [] };
     let at = row.nodes.find((n) => n.node === s.node);
     if (!at) row.nodes.push((at = { node: s.node, members: 0, connected: 0 }));
     for (const one of [row, at]) {
@@ -216,7 +221,7 @@ function groups(state, _parts, q) {
     }
     all.set(s.topic, row);
   }
-  return page([...all.values()].filter((g) => (!q.group || g.group === q.group) && (!q.like_topic || g.filter.includes(q.like_topic))), q);
+  return page([...all.values()].filter((g) => (!q.topic || g.topic === q.topic) && (!q.group || g.group === q.group) && (!q.like_topic || g.filter.includes(q.like_topic))), q);
 }
 
 function topicMetric(state, topic) {
@@ -334,6 +339,8 @@ export const routes = [
   ["GET", at(`/mqtt/retainer/message/${one}`), (s, [topic]) => found(s.retained.get(topic))],
   ["DELETE", at(`/mqtt/retainer/message/${one}`), (s, [topic]) => removed(s.retained.delete(topic))],
   ["GET", at("/shared_groups"), groups],
+  ["GET", at(`/shared_groups/${one}/members`), groupMembers],
+  ["GET", at(`/shared_groups/${one}/backlog`), () => [200, [0, 1, 2, 3].map(job)]],
   ["GET", at("/mqtt/delayed/messages"), (s, _p, q) => page(s.delayed.filter((m) => !q.topic || m.topic === q.topic).map((m) => ({ ...m, payload: undefined })), q)],
   ["GET", at(`/mqtt/delayed/messages/${one}/${one}`), (s, [n, id]) => found(s.delayed.find((m) => m.node === n && m.msgid === id))],
   ["DELETE", at(`/mqtt/delayed/messages/${one}/${one}`), (s, [n, id]) => [204, void (s.delayed = s.delayed.filter((m) => m.node !== n || m.msgid !== id))]],

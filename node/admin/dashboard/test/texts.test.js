@@ -5,6 +5,7 @@ import { readFileSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
+import { load } from "./load.js";
 
 const src = join(dirname(fileURLToPath(import.meta.url)), "..", "src");
 const flat = (o, at = "") => Object.entries(o).flatMap(([k, v]) => (typeof v === "object" ? flat(v, `${at}${k}.`) : [[at + k, v]]));
@@ -46,13 +47,19 @@ test("texts that are there are asked for", () => {
   assert.deepEqual([...en.keys()].filter((k) => !isUsed(k)), []);
 });
 
-test("the node still says the sentences that have a translation", () => {
-  const node = join(src, "..", "..", "..");
-  const read = (folder) => readdirSync(folder, { withFileTypes: true }).flatMap((e) =>
-    e.name === "dashboard" ? [] : e.isDirectory() ? read(join(folder, e.name)) : /\.[ch]$/.test(e.name) ? [readFileSync(join(folder, e.name), "utf8")] : []);
-  const literals = read(node).join("\n").replace(/"\s*\\?\n\s*"/g, "");
-  const said = Object.entries(JSON.parse(readFileSync(join(src, "i18n", "zh-said.json"), "utf8")));
-  const pieces = (text) => text.split(/%(?:s|d|u|ll[du])/);
-  assert.deepEqual(said.filter(([english]) => !pieces(english).every((piece) => literals.includes(piece))).map(([english]) => english), []);
-  assert.deepEqual(said.filter(([english, chinese]) => pieces(english).length !== pieces(chinese).length), []);
+test("sentences of the node are translated with their values, and names stay", async () => {
+  const table = Object.assign({}, ...["zh-said", "zh-joined"].map((file) => JSON.parse(readFileSync(join(src, "i18n", `${file}.json`), "utf8"))));
+  const said = (await load("translate.ts")).translator(table);
+  for (const [english, chinese] of [
+    ["who: not an IP address, or network as 10.0.0.0/8", "who：不是 IP 地址，也不是 10.0.0.0/8 这样的网段"],
+    ["sql: line 1, column 8: expected a value or FROM, found WHERE", "sql：第 1 行第 8 列：应为值 或 FROM，实际为 WHERE"],
+    ["there is no function lenght(); did you mean length()?", "没有函数 lenght()，是否想写 length()？"],
+    ["The user has too many connections (limits.user.max_connections)", "该用户的连接数过多（limits.user.max_connections）"],
+    ["Denied: no entry of the ACL allows it", "拒绝：访问控制中没有允许该操作的条目"],
+    ["3 of 16 partitions have no leader: start the nodes that are down", "16 个分区中有 3 个没有领导者：请启动已宕机的节点"],
+    ["The plugin rule does not run: its process has ended with status 1.", "插件 rule 未运行：其进程已退出，状态码 1"],
+    ['relation "haet" does not exist', 'relation "haet" does not exist'],
+  ]) assert.equal(said(english), chinese);
+  const left = Object.keys(table).filter((english) => !/[\u4e00-\u9fff]/.test(said(english.replaceAll("%s", "7"))));
+  assert.deepEqual(left, []);
 });

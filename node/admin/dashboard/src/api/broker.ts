@@ -4,7 +4,7 @@ import { http } from "./http";
 import type {
   Alarm, ApiKey, Ban, Client, Cluster, Delayed, DeviceRule, DeviceRules, DeviceRulesOf, DeviceSwitch, DeviceUser, Listener, Login, Monitor, Node, Page, Query, Retained, Sample, Setting, SharedGroup,
   SlowSettings, SlowSubscription, SubscribeOptions, Subscription, Topic, TopicMetric, Trace, TracePiece, User, Why, Plugin,
-  QueuedMessage, RefusedClient, TimelineEvent, TopicBranch,
+  GroupMember, QueuedMessage, RefusedClient, TimelineEvent, TopicBranch,
 } from "./types";
 
 // A browser would resolve "." and ".." as parts of the path: the API takes them behind %FF.
@@ -59,6 +59,9 @@ export const api = {
   retainedDelete: (topic: string) => http.delete<void>(`mqtt/retainer/message/${part(topic)}`),
 
   groups: (query: Query) => pageOf<SharedGroup>("shared_groups", query),
+  groupMembers: (topic: string) => listOf<GroupMember>(`shared_groups/${part(topic)}/members`),
+  groupBacklog: (topic: string) => listOf<QueuedMessage>(`shared_groups/${part(topic)}/backlog`),
+  groupPurge: (topic: string) => http.delete<{ deleted: number }>(`shared_groups/${part(topic)}/backlog`),
   delayed: (query: Query) => pageOf<Delayed>("mqtt/delayed/messages", query),
   delayedGet: (node: string, id: string) => http.get<Delayed>(`mqtt/delayed/messages/${part(node)}/${part(id)}`),
   delayedDelete: (node: string, id: string) => http.delete<void>(`mqtt/delayed/messages/${part(node)}/${part(id)}`),

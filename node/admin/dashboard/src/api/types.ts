@@ -107,6 +107,7 @@ export interface Client {
   disconnected_at?: string;
   created_at?: string;
   node?: string;
+  session_node?: string;
   listener?: string;
   ip_address?: string;
   port?: number;
@@ -298,7 +299,19 @@ export interface SharedGroup {
   strategy?: string;
   members: number;
   connected: number;
+  backlog?: number; // jobs that wait for a member
+  backlog_bytes?: number;
+  backlog_percent?: number;
+  inflight?: number; // jobs of the backlog that members hold
+  oldest_age?: number; // seconds
   nodes?: { node: string; members: number; connected: number }[];
+}
+
+export interface GroupMember {
+  clientid: string;
+  deliveries: number;
+  inflight: number;
+  stalled: boolean;
 }
 
 export interface Delayed {

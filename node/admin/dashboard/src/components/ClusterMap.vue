@@ -4,6 +4,7 @@
 import { computed } from "vue";
 import { useI18n } from "vue-i18n";
 import type { Cluster, Node, Peer } from "../api/types";
+import { said } from "../i18n/said";
 import { time } from "../lib/format";
 import { nodeKind } from "../lib/nodes";
 import StateTag from "./StateTag.vue";
@@ -43,7 +44,7 @@ function word(p: Peer): string {
 
 // Why it is so: what ended the link counts only while it is down.
 function more(from: string, p: Peer): string {
-  const why = [p.state === "alive" ? "" : p.why, p.link === "up" ? "" : p.link_ended].filter(Boolean).join(", ");
+  const why = [p.state === "alive" ? "" : p.why, p.link === "up" ? "" : p.link_ended].filter(Boolean).map((text) => said(text)).join(", ");
   const says = t("peer.says", { from, to: p.name, state: word(p) });
   const since = p.since ? `, ${t("peer.since", { time: time(p.since) })}` : "";
   return why ? `${says}${since}. ${t("peer.because", { why })}` : `${says}${since}.`;

@@ -19,6 +19,7 @@ export interface Column {
   isCode?: boolean;
   isWhole?: boolean; // however long
   sort?: string | false; // the field to sort by, if it is not the key; false: the column does not sort
+  value?: (row: never) => unknown; // what to sort by, if the table sorts itself and no field has it
 }
 const props = defineProps<{
   list?: List<T>;
@@ -34,9 +35,10 @@ const props = defineProps<{
 const { t } = useI18n();
 
 const order = props.list?.order ?? reactive({ ...UNSORTED });
-const shown = computed(() => (props.list ? props.rows : sorted(props.rows, order)));
 const fieldOf = (c: Column) => c.sort ?? c.key;
-const sorts = (c: Column) => c.sort !== false && (props.list || props.rows.some((row) => String(fieldOf(c)) in row));
+const valueOf = computed(() => props.columns.find((c) => fieldOf(c) === order.sort)?.value as ((row: T) => unknown) | undefined);
+const shown = computed(() => (props.list ? props.rows : sorted(props.rows, order, valueOf.value)));
+const sorts = (c: Column) => c.sort !== false && (props.list || c.value || props.rows.some((row) => String(fieldOf(c)) in row));
 const direction = (c: Column) => (order.sort !== fieldOf(c) ? undefined : order.order === "asc" ? "ascending" : "descending");
 // Numbers begin with the largest. The third click ends the sorting.
 function sortBy(c: Column) {

@@ -26,12 +26,13 @@ export async function isSure(title: string, text: string, button: string): Promi
   }
 }
 
-export async function act(done: string, run: () => Promise<unknown>): Promise<boolean> {
+// done: the message of success, or a function that returns it afterwards.
+export async function act(done: string | (() => string), run: () => Promise<unknown>): Promise<boolean> {
   try {
     await run();
     ElMessage.closeAll("error");
     ElMessage.closeAll("success"); // the newest counts: beyond the most that are shown, a new one would not be
-    if (done) ElMessage({ message: plain(done), type: "success" });
+    if (done) ElMessage({ message: plain(typeof done === "string" ? done : done()), type: "success" });
     return true;
   } catch (e) {
     if (!(e instanceof ApiError)) throw e;

@@ -34,11 +34,15 @@ export function bytes(n: number | null | undefined): string {
 }
 
 // The API tells sizes as "512.00M" or as a number of bytes.
-export function size(value: string | number | null | undefined): string {
-  if (typeof value === "number") return bytes(value);
+export function bytesOf(value: string | number | null | undefined): number | undefined {
+  if (typeof value === "number") return value;
   const found = /^([\d.]+)\s*([KMGT]?)i?B?$/i.exec(value ?? "");
-  if (!found) return value || NONE;
-  return bytes(Number(found[1]) * 1024 ** " KMGT".indexOf(found[2].toUpperCase() || " "));
+  return found ? Number(found[1]) * 1024 ** " KMGT".indexOf(found[2].toUpperCase() || " ") : undefined;
+}
+
+export function size(value: string | number | null | undefined): string {
+  const n = bytesOf(value);
+  return n === undefined ? String(value || NONE) : bytes(n);
 }
 
 export function duration(ms: number | null | undefined): string {

@@ -4,13 +4,14 @@ import { api } from "../api/broker";
 import type { Page, Query } from "../api/types";
 import { t } from "../i18n";
 import { count } from "./format";
+import { jobsOf } from "./groups";
 import { name } from "./names";
 
 const EXAMPLES = 3;
 
-function sentence(key: "act.hitsClients" | "act.hitsMessages", { meta }: Page<unknown>, names: string[]): string {
+function sentence(key: "act.hitsClients" | "act.hitsMessages" | "act.hitsJobs", { meta }: Page<unknown>, names: string[]): string {
   const n = meta.count ?? 0;
-  const examples = n ? ` (${names.map((one) => name(one, 40)).join(", ")}${n > names.length ? ", …" : ""})` : "";
+  const examples = names.length ? ` (${names.map((one) => name(one, 40)).join(", ")}${n > names.length ? ", …" : ""})` : "";
   return `${t(key, { n: count(n), examples })}${meta.missing?.length ? ` ${t("list.missing", { nodes: meta.missing.join(", ") })}` : ""}`;
 }
 
@@ -23,4 +24,9 @@ export async function clientsHit(query: Query): Promise<string> {
 export async function retainedHit(query: Query): Promise<string> {
   const page = await api.retained({ ...query, sort: "topic", limit: EXAMPLES });
   return sentence("act.hitsMessages", page, page.data.map((m) => m.topic));
+}
+
+export async function jobsHit(topic: string): Promise<string> {
+  const page = await api.groups({ topic });
+  return sentence("act.hitsJobs", { ...page, meta: { ...page.meta, count: page.data.reduce((n, g) => n + jobsOf(g), 0) } }, []);
 }

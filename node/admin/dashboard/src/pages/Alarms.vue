@@ -6,8 +6,9 @@ import { api } from "../api/broker";
 import type { Alarm } from "../api/types";
 import { act, isSure } from "../lib/act";
 import { dateOf, duration, time } from "../lib/format";
+import { groupPath } from "../lib/groups";
 import { useList } from "../lib/list";
-import { plain } from "../lib/names";
+import { name } from "../lib/names";
 import { said } from "../i18n/said";
 import { mayAct } from "../lib/session";
 import DataTable from "../components/DataTable.vue";
@@ -31,6 +32,7 @@ const lasts = (a: Alarm) => {
   const until = part.value === "active" ? new Date() : dateOf(a.deactivate_at);
   return duration(from && until ? Math.max(0, until.getTime() - from.getTime()) : a.duration);
 };
+const groupOf = (a: Alarm) => /^backlog_(?:full|old)\/(.+)$/s.exec(a.name)?.[1];
 async function clear() {
   if (!(await isSure(t("alarm.clear"), t("alarm.clearSure"), t("alarm.clear")))) return;
   await act(t("alarm.cleared"), api.alarmsClear);
@@ -51,7 +53,8 @@ async function clear() {
   <section class="card flush">
     <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="(a) => `${a.node} ${a.name} ${a.activate_at}`" :caption="t('nav.alarms')"
       :is-loading="list.isLoading.value" :error="list.error.value" :empty="t(part === 'active' ? 'alarm.none' : 'alarm.nonePast')">
-      <template #message="{ row }">{{ plain(said(row.message)) }}</template>
+      <template #name="{ row }"><router-link v-if="groupOf(row)" :to="groupPath(groupOf(row)!)">{{ name(row.name) }}</router-link><template v-else>{{ name(row.name) }}</template></template>
+      <template #message="{ row }">{{ said(row.message) }}</template>
       <template #activate_at="{ row }">{{ time(row.activate_at) }}</template>
       <template #deactivate_at="{ row }">{{ time(row.deactivate_at) }}</template>
       <template #duration="{ row }">{{ lasts(row) }}</template>

@@ -11,11 +11,11 @@ import { NONE, bytes, count, duration, expiry, short, time } from "../lib/format
 import { usePoll } from "../lib/poll";
 import { mayAct } from "../lib/session";
 import BanDialog from "../components/BanDialog.vue";
-import ClientQueue from "../components/ClientQueue.vue";
 import DataTable from "../components/DataTable.vue";
 import Facts from "../components/Facts.vue";
 import PageHead from "../components/PageHead.vue";
 import Problem from "../components/Problem.vue";
+import QueuedMessages from "../components/QueuedMessages.vue";
 import StateTag from "../components/StateTag.vue";
 import SubscribeForm from "../components/SubscribeForm.vue";
 import WhyEvents from "../components/WhyEvents.vue";
@@ -61,6 +61,7 @@ const sessionFacts = computed(() => {
   const c = client.value;
   if (!c) return [];
   return [
+    ...(c.session_node && c.session_node !== c.node ? [{ label: t("client.sessionNode"), value: c.session_node, isCode: true }] : []),
     { label: t("client.cleanStart"), value: yes(c.clean_start) },
     { label: t("client.expiry"), value: expiry(c.expiry_interval) },
     { label: t("client.createdAt"), value: time(c.created_at) },
@@ -148,7 +149,7 @@ async function remove(s: Subscription) {
       </template>
     </data-table>
   </section>
-  <client-queue v-if="waiting && mayAct() && !poll.error.value" :id="id" :length="waiting" />
+  <queued-messages v-if="waiting && mayAct() && !poll.error.value" :title="t('client.waiting')" :fetch="() => api.clientQueue(id)" :length="waiting" />
   <why-events v-if="why" :events="why.events" of-client />
   <el-dialog v-if="isAdding" model-value :title="t('subscription.add')" width="min(440px, 92vw)" @close="isAdding = false">
     <subscribe-form is5 @subscribe="add" />

@@ -3,6 +3,7 @@
 <script setup lang="ts">
 import { computed, ref, shallowRef } from "vue";
 import { useI18n } from "vue-i18n";
+import { said } from "../i18n/said";
 import { act, isSure } from "../lib/act";
 import { plain } from "../lib/names";
 import { usePoll } from "../lib/poll";
@@ -24,7 +25,7 @@ const poll = usePoll(async () => {
 const columns = computed(() => [
   { key: "name", label: t("connector.name"), isCode: true },
   { key: "type", label: t("connector.type") },
-  { key: "url", label: t("connector.url"), isCode: true },
+  { key: "url", label: t("connector.url"), isCode: true, value: addressOf },
   { key: "status", label: t("cluster.state") },
 ]);
 const isOpen = ref(false);
@@ -65,8 +66,8 @@ async function remove(c: Connector) {
       <template #url="{ row }"><code>{{ addressOf(row) }}</code></template>
       <template #status="{ row }">
         <div>
-          <state-tag :kind="refused(row).length ? 'bad' : kind(row)" :title="row.status_reason">{{ word(row) }}</state-tag><span v-if="row.status_reason" class="faint">&ensp;{{ row.status_reason }}</span>
-          <p v-for="a in refused(row)" :key="a.name" class="bad" data-test="refused">{{ plain(t("connector.refuses", { action: a.name, why: a.status_reason })) }}</p>
+          <state-tag :kind="refused(row).length ? 'bad' : kind(row)" :title="said(row.status_reason)">{{ word(row) }}</state-tag><span v-if="row.status_reason" class="faint">&ensp;{{ said(row.status_reason) }}</span>
+          <p v-for="a in refused(row)" :key="a.name" class="bad" data-test="refused">{{ plain(t("connector.refuses", { action: a.name, why: said(a.status_reason) })) }}</p>
         </div>
       </template>
       <template v-if="mayAct()" #actions="{ row }">

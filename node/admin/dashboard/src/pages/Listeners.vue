@@ -21,10 +21,10 @@ const columns = computed(() => [
   { key: "id", label: t("listener.id"), isCode: true },
   { key: "type", label: t("listener.type") },
   { key: "bind", label: t("listener.bind"), isCode: true },
-  { key: "running", label: t("cluster.state") },
-  { key: "certificate", label: t("listener.certificate") },
-  { key: "current", label: t("overview.connections"), isNumber: true },
-  { key: "max", label: t("listener.most"), isNumber: true },
+  { key: "running", label: t("cluster.state"), value: isRunning },
+  { key: "certificate", label: t("listener.certificate"), value: daysLeft },
+  { key: "current", label: t("overview.connections"), isNumber: true, value: (l: Listener) => l.status?.current_connections },
+  { key: "max", label: t("listener.most"), isNumber: true, value: (l: Listener) => l.status?.max_connections },
 ]);
 const isRunning = (l: Listener) => l.status?.running ?? l.node_status?.some((n) => n.status?.running) ?? l.enable ?? false;
 const runsOn = (l: Listener) => (l.node_status?.length ?? 0) > 1 && isRunning(l)

@@ -5,6 +5,7 @@ import { useI18n } from "vue-i18n";
 import { useRoute } from "vue-router";
 import { api } from "../api/broker";
 import type { Node, Peer } from "../api/types";
+import { said } from "../i18n/said";
 import { NONE, bytes, count, duration, size, time } from "../lib/format";
 import { nodeState } from "../lib/nodes";
 import { usePoll } from "../lib/poll";
@@ -94,6 +95,7 @@ const stateKind = (p: Peer) => (p.state === "alive" ? "good" : p.state === "susp
       <template #state="{ row }"><state-tag :kind="stateKind(row)">{{ te(`peer.${row.state}`) ? t(`peer.${row.state}`) : row.state }}</state-tag></template>
       <template #since="{ row }">{{ time(row.since) }}</template>
       <template #link="{ row }"><state-tag v-if="row.link" :kind="row.link === 'up' ? 'good' : 'warn'">{{ t(row.link === "up" ? "peer.up" : "peer.down") }}</state-tag></template>
+      <template #why="{ row }">{{ said(row.why) || NONE }}</template>
       <template #routes="{ row }">{{ count(row.routes) }}</template>
       <template #ring_bytes="{ row }">{{ bytes(row.ring_bytes) }}</template>
       <template #forwarded="{ row }">{{ count(row.forwarded) }}</template>

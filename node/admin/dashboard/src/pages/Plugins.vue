@@ -1,9 +1,11 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
 <script setup lang="ts">
-import { computed, ref, shallowRef, watch } from "vue";
+import { computed, ref, shallowRef } from "vue";
 import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
 import type { Plugin, PluginNode } from "../api/types";
+import { said } from "../i18n/said";
+import { plain } from "../lib/names";
 import { act, isSure } from "../lib/act";
 import { confFile, confFileFind } from "../lib/confFile";
 import { bytes, count, time } from "../lib/format";
@@ -33,8 +35,8 @@ const columns = computed(() => [
   { key: "name", label: t("plugin.name"), isCode: true },
   { key: "description", label: t("plugin.description") },
   { key: "rel_vsn", label: t("plugin.version") },
-  { key: "does", label: t("plugin.does") },
-  { key: "state", label: t("cluster.state") },
+  { key: "does", label: t("plugin.does"), value: does },
+  { key: "state", label: t("cluster.state"), value: state },
 ]);
 const does = (p: Plugin) => DOES.filter((e) => p.events.includes(e)).map((e) => t(`plugin.events.${e}`)).join(", ");
 const faulty = (p: Plugin) => p.running_status.find((n) => n.state === "failed");
@@ -42,7 +44,7 @@ const warned = (p: Plugin) => p.running_status.find((n) => n.warning);
 const kind = (p: Plugin) => (faulty(p) ? "bad" : warned(p) ? "warn" : running(p) ? "good" : "none");
 // Where one is named, for who has none.
 const example = "plugins:\n  mosquitto:\n    my_plugin: {file: /path/to/my_plugin.so}";
-watch(() => !poll.isLoading.value && !plugins.value.length, (isNone) => isNone && confFileFind());
+confFileFind();
 const state = (p: Plugin) => {
   const states = new Set(p.running_status.map((n) => n.state));
   if (states.size === 1) return t(`plugin.states.${[...states][0]}`);
@@ -87,12 +89,12 @@ async function change(p: Plugin, verb: "start" | "stop" | "restart") {
         <el-button link type="primary" :aria-expanded="openName === row.name" :data-test="`open-${row.name}`"
           @click="openName = openName === row.name ? '' : row.name">{{ row.name }}</el-button>
       </template>
-      <template #description="{ row }"><span v-if="row.description">{{ row.description }}</span><span v-else class="code faint">{{ row.file.replace(/.*\//, "") }}</span></template>
+      <template #description="{ row }"><span v-if="row.description">{{ plain(row.description) }}</span><span v-else class="code faint">{{ row.file.replace(/.*\//, "") }}</span></template>
       <template #does="{ row }">{{ does(row) || "–" }}</template>
       <template #state="{ row }">
         <state-tag :kind="kind(row)">{{ state(row) }}</state-tag>
-        <div v-if="faulty(row)" class="hint" data-test="fault">{{ faulty(row)!.error }}</div>
-        <div v-else-if="warned(row)" class="hint" data-test="warning">{{ warned(row)!.warning }}</div>
+        <div v-if="faulty(row)" class="hint" data-test="fault">{{ said(faulty(row)!.error) }}</div>
+        <div v-else-if="warned(row)" class="hint" data-test="warning">{{ said(warned(row)!.warning) }}</div>
       </template>
       <template v-if="!plugins.length" #empty>
         <pre class="payload example" data-test="plugin-example">{{ example }}</pre>
@@ -105,9 +107,14 @@ async function change(p: Plugin, verb: "start" | "stop" | "restart") {
       </template>
     </data-table>
   </section>
+  <details v-if="plugins.length" class="card">
+    <summary>{{ t("plugin.add") }}</summary>
+    <p class="hint">{{ t("plugin.noneHint", { file: confFile }) }}</p>
+    <pre class="payload example">{{ example }}</pre>
+  </details>
   <template v-if="open">
     <facts v-for="n in open.running_status" :key="n.node" :title="`${open.name} · ${n.node}`" :facts="factsOf(n)">
-      <p v-if="n.error" class="hint">{{ n.error }}</p>
+      <p v-if="n.error" class="hint">{{ said(n.error) }}</p>
       <pre v-if="n.lines.length" class="payload small" tabindex="0" :aria-label="t('plugin.lines')">{{ n.lines.join("\n") }}</pre>
     </facts>
   </template>

@@ -6,7 +6,7 @@ import { api } from "../api/broker";
 import { said } from "../i18n/said";
 import { count, time } from "../lib/format";
 import { useList } from "../lib/list";
-import { name, plain } from "../lib/names";
+import { name } from "../lib/names";
 import { NEWEST_FIRST } from "../lib/order";
 import { clientTabs } from "../lib/tabs";
 import DataTable from "../components/DataTable.vue";
@@ -38,7 +38,7 @@ const columns = computed(() => [
     <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="(c) => `${c.clientid} ${c.node}`" :caption="t('refused.title')"
       :is-loading="list.isLoading.value" :error="list.error.value" :empty="t(list.isFiltered.value ? 'list.noMatch' : 'refused.none')">
       <template #clientid="{ row }"><router-link :to="`/clients/${encodeURIComponent(row.clientid)}`">{{ name(row.clientid) }}</router-link></template>
-      <template #reason="{ row }">{{ plain(said(row.reason)) }}</template>
+      <template #reason="{ row }">{{ said(row.reason) }}</template>
       <template #count="{ row }">{{ count(row.count) }}</template>
       <template #at="{ row }">{{ time(row.at) }}</template>
     </data-table>

@@ -5,6 +5,7 @@ import { computed, onMounted, reactive, ref, shallowRef, watch } from "vue";
 import { useI18n } from "vue-i18n";
 import { onBeforeRouteLeave, useRoute, useRouter } from "vue-router";
 import { ApiError } from "../api/http";
+import { said } from "../i18n/said";
 import { act, isSure } from "../lib/act";
 import { count } from "../lib/format";
 import { usePoll } from "../lib/poll";
@@ -49,7 +50,7 @@ const saved = ref(""); // what the node has, to tell whether there is something 
 const PARTLY_SAVED = "?"; // a save has failed, perhaps after it had stored an action
 let storedActions: RuleAction[] = [];
 
-const content = computed(() => JSON.stringify([rule.description, rule.enable, editor.sql.value.trim(), deeds.map(({ known, saved: _, server, n, ...d }) => [d, known])]));
+const content = computed(() => JSON.stringify([rule.name, rule.description, rule.enable, editor.sql.value.trim(), deeds.map(({ known, saved: _, server, n, ...d }) => [d, known])]));
 const isChanged = computed(() => (isNew || saved.value !== "") && saved.value !== content.value);
 
 const index = computed(() => {
@@ -147,6 +148,10 @@ onBeforeRouteLeave(() => isFixed.value || !isChanged.value || (isNew && !deeds.l
         <label for="rule-id">{{ t("rule.id") }}</label>
         <el-input id="rule-id" v-model="rule.id" class="code" spellcheck="false" autocapitalize="none" />
       </div>
+      <div class="line">
+        <label for="rule-name">{{ t("rule.name") }}</label>
+        <el-input id="rule-name" v-model="rule.name" :disabled="isFixed" />
+      </div>
       <div class="line grow">
         <label for="rule-about">{{ t("rule.about") }}</label>
         <el-input id="rule-about" v-model="rule.description" :disabled="isFixed" />
@@ -155,7 +160,7 @@ onBeforeRouteLeave(() => isFixed.value || !isChanged.value || (isNew && !deeds.l
       <el-button v-if="!isNew" size="small" :title="t('rule.yamlAbout')" data-test="rule-yaml" @click="download">YAML</el-button>
       <p v-if="!isIdName" class="form-note bad" role="alert">{{ t("rule.idRule") }}</p>
       <p v-if="isConfig" class="hint small">{{ t("rule.config") }}</p>
-      <p v-if="fault" class="problem" role="alert">{{ fault }}</p>
+      <p v-if="fault" class="problem" role="alert">{{ said(fault) }}</p>
       <p v-if="metrics && !metrics.matched && rule.enable" class="hint small">{{ t("rule.never") }}</p>
       <p v-else-if="metrics" class="hint small">{{ t("rule.figures", {
         passed: count(figure("passed")), failed: count(figure("failed.exception")), done: count(figure("actions.success")), undone: count(figure("actions.failed")), waiting: count(figure("actions.queuing")) }) }}</p>

@@ -3,6 +3,7 @@
 import { computed, reactive, shallowReactive } from "vue";
 import { useI18n } from "vue-i18n";
 import type { Page, Query } from "../api/types";
+import { said } from "../i18n/said";
 import { act, isSure } from "../lib/act";
 import { count, short, time } from "../lib/format";
 import { useList } from "../lib/list";
@@ -85,12 +86,13 @@ async function remove(r: Rule) {
         <el-switch :model-value="row.enable" size="small" :disabled="!mayAct() || row.origin === 'config'" :aria-label="t('rule.onOf', { name: row.id })" data-test="rule-switch" @change="turn(row, Boolean($event))" />
       </template>
       <template #id="{ row }">
-        <div><router-link :to="path(row)">{{ row.id }}</router-link><p v-if="row.description" class="faint">{{ row.description }}</p><p v-if="row.fault" class="bad">{{ row.fault }}</p>
+        <div><router-link :to="path(row)">{{ row.id }}</router-link><p v-if="row.name && row.name !== row.id">{{ plain(row.name) }}</p>
+          <p v-if="row.description" class="faint">{{ plain(row.description) }}</p><p v-if="row.fault" class="bad">{{ said(row.fault) }}</p>
           <p v-for="why in stalls(row)" :key="why" class="bad rule-reason" data-test="stalled">{{ why }}</p>
-          <p v-if="!stalls(row).length && lastFailure(row)" class="faint rule-reason" data-test="last-failure">{{ plain(t("rule.lastFailure", { at: time(lastFailure(row)?.at), why: lastFailure(row)?.reason })) }}</p>
+          <p v-if="!stalls(row).length && lastFailure(row)" class="faint rule-reason" data-test="last-failure">{{ plain(t("rule.lastFailure", { at: time(lastFailure(row)?.at), why: said(lastFailure(row)?.reason) })) }}</p>
         </div>
       </template>
-      <template #from="{ row }">{{ (row.from ?? []).join(", ") }}</template>
+      <template #from="{ row }">{{ plain((row.from ?? []).join(", ")) }}</template>
       <template #matched="{ row }">{{ count(figure(row, "matched")) }}</template>
       <template #rate="{ row }">{{ short(figure(row, "matched.rate")) }}</template>
       <template #filtered="{ row }">{{ count(figure(row, "failed.no_result")) }}</template>

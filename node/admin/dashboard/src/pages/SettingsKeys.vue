@@ -22,7 +22,7 @@ const form = reactive({ name: "", desc: "", days: 0, role: "administrator" });
 const columns = computed(() => [
   { key: "name", label: t("key.name"), isCode: true },
   { key: "api_key", label: t("key.key"), isCode: true },
-  { key: "state", label: t("cluster.state") },
+  { key: "state", label: t("cluster.state"), value: state },
   { key: "desc", label: t("user.description") },
   { key: "created_at", label: t("key.created") },
   { key: "expired_at", label: t("key.expires") },

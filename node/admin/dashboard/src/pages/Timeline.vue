@@ -51,7 +51,7 @@ const keyOf = (e: TimelineEvent) => `${e.event} ${e.at} ${e.node} ${e.subject ??
       <template #at="{ row }"><span class="one-line">{{ time(row.at) }}</span></template>
       <template #event="{ row }"><state-tag :kind="isTrouble(row) ? 'warn' : 'none'">{{ eventName(row) }}</state-tag></template>
       <template #subject="{ row }">
-        <div><span class="code">{{ plain(row.subject ?? (row.text ? "" : NONE)) }}</span><p v-if="row.text" class="faint">{{ plain(said(row.text)) }}</p></div>
+        <div><span class="code">{{ plain(row.subject ?? (row.text ? "" : NONE)) }}</span><p v-if="row.text" class="faint">{{ said(row.text) }}</p></div>
       </template>
       <template #by="{ row }"><span class="one-line">{{ name(row.by) || (row.address ? "" : NONE) }} <span class="faint">{{ row.address }}</span></span></template>
       <template #node="{ row }"><span class="one-line">{{ row.node }}</span></template>

@@ -38,11 +38,11 @@ const poll = usePoll(async () => {
 }, 3000);
 const columns = computed(() => [
   { key: "topic", label: t("metric.topic"), isCode: true },
-  { key: "inRate", label: t("metric.inRate"), isNumber: true },
-  { key: "outRate", label: t("metric.outRate"), isNumber: true },
-  { key: "in", label: t("metric.in"), isNumber: true },
-  { key: "out", label: t("metric.out"), isNumber: true },
-  { key: "dropped", label: t("metric.dropped"), isNumber: true },
+  { key: "inRate", label: t("metric.inRate"), isNumber: true, value: (m: TopicMetric) => rates.value.get(m.topic)?.received },
+  { key: "outRate", label: t("metric.outRate"), isNumber: true, value: (m: TopicMetric) => rates.value.get(m.topic)?.sent },
+  { key: "in", label: t("metric.in"), isNumber: true, value: received },
+  { key: "out", label: t("metric.out"), isNumber: true, value: sent },
+  { key: "dropped", label: t("metric.dropped"), isNumber: true, value: (m: TopicMetric) => m.metrics["messages.dropped.count"] },
   { key: "create_time", label: t("metric.since") },
 ]);
 const rate = (n: number | undefined) => (n === undefined ? NONE : short(n));

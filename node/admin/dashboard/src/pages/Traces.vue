@@ -26,11 +26,11 @@ const poll = usePoll(async () => {
 const columns = computed(() => [
   { key: "name", label: t("trace.name"), isCode: true },
   { key: "type", label: t("trace.what") },
-  { key: "value", label: t("trace.value"), isCode: true },
-  { key: "state", label: t("cluster.state") },
+  { key: "value", label: t("trace.value"), isCode: true, value: traceWhat },
+  { key: "state", label: t("cluster.state"), value: traceState },
   { key: "start_at", label: t("trace.from") },
   { key: "end_at", label: t("trace.until") },
-  { key: "size", label: t("trace.size"), isNumber: true },
+  { key: "size", label: t("trace.size"), isNumber: true, value: traceBytes },
 ]);
 const isName = computed(() => /^[A-Za-z0-9][A-Za-z0-9_-]{0,255}$/.test(form.name));
 

@@ -3,8 +3,9 @@
 <script setup lang="ts">
 import { computed } from "vue";
 import { useI18n } from "vue-i18n";
+import { said } from "../i18n/said";
 import { count, time } from "../lib/format";
-import { name, plain } from "../lib/names";
+import { name } from "../lib/names";
 import DataTable from "../components/DataTable.vue";
 import type { Failure } from "./types";
 
@@ -12,7 +13,7 @@ const props = defineProps<{ failures: Failure[] }>();
 const { t } = useI18n();
 const columns = computed(() => [
   { key: "at", label: t("why.at") },
-  { key: "action", label: t("rule.failedStep"), isCode: true },
+  { key: "action", label: t("rule.failedStep"), isCode: true, value: (f: Failure) => f.action ?? "SQL" },
   { key: "reason", label: t("why.reason") },
   { key: "count", label: t("why.count"), isNumber: true },
   { key: "topic", label: t("rule.toTopic"), isCode: true },
@@ -27,7 +28,7 @@ const columns = computed(() => [
     <data-table :columns="columns" :rows="failures" :row-key="(f) => String(props.failures.indexOf(f))" :caption="t('rule.lastFailures')" :is-loading="false" :error="null" empty="">
       <template #at="{ row }">{{ time(row.at) }}</template>
       <template #action="{ row }">{{ row.action ?? "SQL" }}</template>
-      <template #reason="{ row }"><span class="bad">{{ plain(row.reason) }}</span></template>
+      <template #reason="{ row }"><span class="bad">{{ said(row.reason) }}</span></template>
       <template #count="{ row }">{{ count(row.count) }}</template>
       <template #topic="{ row }">{{ name(row.topic) }}</template>
       <template #clientid="{ row }">{{ name(row.clientid) }}</template>

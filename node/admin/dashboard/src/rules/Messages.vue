@@ -4,6 +4,8 @@
 import { computed } from "vue";
 import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
+import { said } from "../i18n/said";
+import { plain } from "../lib/names";
 import { act } from "../lib/act";
 import { clock } from "../lib/format";
 import { mayAct } from "../lib/session";
@@ -24,7 +26,7 @@ function sayOf(o: Outcome | undefined): string {
   if (!o) return "";
   const off = o.conditions.find((c) => !c.is_true);
   const value = off?.values[0];
-  if (o.outcome === "failed") return o.why ?? "";
+  if (o.outcome === "failed") return said(o.why);
   if (o.outcome !== "filtered" || !off || !props.editor.read.value) return "";
   const text = props.editor.read.value.sql.slice(off.from, off.to);
   return value ? `${text}: ${"value" in value ? JSON.stringify(value.value) : t("rule.missing")}` : text;
@@ -53,10 +55,10 @@ const publish = () => act(t("rule.published", { topic: own.value.topic }), () =>
     <ul class="heard" :aria-label="t('rule.messages')">
       <li v-for="r in rows" :key="r.n" :class="{ 'is-chosen': r.n === chosen }">
         <button type="button" class="plain" :aria-pressed="r.n === chosen" :data-test="r.n ? 'heard' : 'own'" @click="chosen = r.n">
-          <span class="faint">{{ r.time }}</span><b class="code">{{ r.topic }}</b><span class="code cut">{{ r.payload }}</span>
+          <span class="faint">{{ r.time }}</span><b class="code">{{ plain(r.topic) }}</b><span class="code cut">{{ plain(r.payload.replace(/\s+/g, " ")) }}</span>
           <state-tag v-if="r.outcome" :kind="KINDS[r.outcome.outcome]">{{ t(`rule.outcome.${r.outcome.outcome}`) }}</state-tag>
         </button>
-        <p v-if="sayOf(r.outcome)" class="why code">{{ sayOf(r.outcome) }}</p>
+        <p v-if="sayOf(r.outcome)" class="why code">{{ plain(sayOf(r.outcome)) }}</p>
         <div v-if="!r.n && !isEvent" class="line own">
           <el-input v-model="s.own.topic" class="code" :placeholder="own.topic ?? ''" :aria-label="t('socket.topic')" spellcheck="false" autocapitalize="none" @focus="chosen = 0" />
           <el-input v-model="s.own.payload" type="textarea" autosize class="code" :aria-label="t('retained.payload')" spellcheck="false" data-test="own-payload" @focus="chosen = 0" />

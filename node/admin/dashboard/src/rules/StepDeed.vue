@@ -3,6 +3,7 @@
 <script setup lang="ts">
 import { computed, ref } from "vue";
 import { useI18n } from "vue-i18n";
+import { plainLines } from "../lib/names";
 import { act } from "../lib/act";
 import { fieldsOf, isWhole, urlParts, type Deed } from "./actions";
 import { rulesApi } from "./api";
@@ -26,7 +27,7 @@ const title = computed(() => (d.value.kind === "other" ? otherName(d.value) : t(
 const otherName = (o: Deed) => (typeof o.known === "string" ? o.known : o.known?.function ?? "");
 // A placeholder that is neither in the result nor in the event.
 const isEmpty = computed(() => props.texts.some((all) => hasGap(d.value, all)));
-const previews = computed(() => props.texts.slice(0, 3).map((one) => previewOf(d.value, one)).filter((p) => p.head || p.lines.length));
+const previews = computed(() => props.texts.slice(0, 3).map((one) => previewOf(d.value, one.map((text) => text && plainLines(text)))).filter((p) => p.head || p.lines.length));
 const isBody = computed(() => d.value.kind === "republish" || !["get", "delete"].includes(d.value.method));
 
 const titleOf = (at: string) => `${at.slice(at.indexOf(":") + 1)} (${KINDS[at.split(":")[0]].title})`;

@@ -3,6 +3,7 @@
 <script setup lang="ts">
 import { computed, nextTick, ref } from "vue";
 import { useI18n } from "vue-i18n";
+import { said } from "../i18n/said";
 import { count } from "../lib/format";
 import { OPS, type Row } from "./draft";
 import type { Editor } from "./editor";
@@ -23,7 +24,7 @@ const state = computed(() => {
 const says = computed(() => {
   const o = props.outcome;
   if (!o || o.outcome === "source") return "";
-  if (o.outcome === "failed") return t("rule.fails", { why: o.why });
+  if (o.outcome === "failed") return t("rule.fails", { why: said(o.why) });
   return e.draft.rows.length ? t(o.outcome === "matched" ? "rule.passes" : "rule.stops") : "";
 });
 

@@ -3,6 +3,7 @@
 // and what each step makes of the messages that are there.
 import { computed, onBeforeUnmount, reactive, ref, shallowRef, watch } from "vue";
 import { ApiError, errorText } from "../api/http";
+import { said } from "../i18n/said";
 import type { Deed } from "./actions";
 import { rulesApi } from "./api";
 import { aliasesOf, draftOf, inUnits, rewritten, type Draft } from "./draft";
@@ -65,7 +66,7 @@ export function useEditor(deeds: Deed[], isNew: boolean) {
       const answer = await rulesApi.explain(text, [...messages, ...back], templates.value.flat());
       if (mine !== turn) return;
       const found = inUnits(text, answer);
-      problem.value = found.problem ? { from: found.problem.from, to: found.problem.to, message: found.problem.message } : null;
+      problem.value = found.problem ? { from: found.problem.from, to: found.problem.to, message: said(found.problem.message) } : null;
       isOpen.value ||= wantsExample;
       if (!found.tree) return;
       read.value = { sql: text, tree: found.tree };
@@ -74,6 +75,8 @@ export function useEditor(deeds: Deed[], isNew: boolean) {
       if (wantsExample && !samples.isCarried) samples.own.payload = exampleOf(found.tree);
       wantsExample = false;
       if (!base || (!isDrawing.value && !isUnfinished())) draw();
+      // The drawing has given the typed message another topic: its outcome comes with the next check.
+      if (ownSample.value.topic !== messages[messages.length - 1].topic) outcomes.value = outcomes.value.slice(0, -1);
     } catch (e) {
       if (!(e instanceof ApiError)) throw e;
       if (mine === turn) problem.value = { message: errorText(e) };

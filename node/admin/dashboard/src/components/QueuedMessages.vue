@@ -1,9 +1,8 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
-<!-- The first messages that wait for a client. length: how many there are in all. -->
+<!-- The first messages of a client's queue, or of a backlog. length: how many there are in all. The slot goes beside the title. -->
 <script setup lang="ts">
 import { computed, shallowRef } from "vue";
 import { useI18n } from "vue-i18n";
-import { api } from "../api/broker";
 import type { QueuedMessage } from "../api/types";
 import { count, time } from "../lib/format";
 import { plain } from "../lib/names";
@@ -11,11 +10,11 @@ import { previewOf } from "../lib/payload";
 import { usePoll } from "../lib/poll";
 import DataTable from "./DataTable.vue";
 
-const props = defineProps<{ id: string; length: number }>();
+const props = defineProps<{ title: string; fetch: () => Promise<QueuedMessage[]>; length: number }>();
 const { t } = useI18n();
 const rows = shallowRef<(QueuedMessage & { n: number })[]>([]);
 const poll = usePoll(async () => {
-  rows.value = (await api.clientQueue(props.id)).map((m, i) => ({ ...m, n: i + 1 }));
+  rows.value = (await props.fetch()).map((m, i) => ({ ...m, n: i + 1 }));
 }, 5000);
 const columns = computed(() => [
   { key: "publish_at", label: t("retained.at") },
@@ -28,9 +27,9 @@ const columns = computed(() => [
 
 <template>
   <section class="card flush" data-test="queue">
-    <h2>{{ t("client.waiting") }}<span class="aside">{{ t("client.waitingOf", { n: count(rows.length), all: count(Math.max(length, rows.length)) }) }}</span></h2>
+    <h2>{{ title }}<span class="aside">{{ t("client.waitingOf", { n: count(rows.length), all: count(Math.max(length, rows.length)) }) }}</span><slot /></h2>
     <div class="bounded">
-      <data-table :columns="columns" :rows="rows" :row-key="(m) => String(m.n)" :caption="t('client.waiting')" :is-loading="poll.isLoading.value"
+      <data-table :columns="columns" :rows="rows" :row-key="(m) => String(m.n)" :caption="title" :is-loading="poll.isLoading.value"
         :error="poll.error.value" :empty="t('client.waitingOnDisk')">
         <template #publish_at="{ row }">{{ time(row.publish_at) }}</template>
         <template #inflight="{ row }">{{ t(row.inflight ? "yes" : "no") }}</template>
