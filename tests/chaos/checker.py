@@ -4,11 +4,12 @@
 rules.py has the breaches and the exceptions, each rules_*.py one part of the promises.
 """
 from facts import Facts
-from history import Event, Fault, Serving, Unrest
+from history import Event, Unrest
 from rules import BREACHES, EXCEPTIONS, Breach, Judgement
 from rules_clean import CleanSessions
 from rules_retained import RetainedMessages
 from rules_sessions import Sessions
+from rules_stored import StoredMessages
 from rules_wills import Wills
 
 __all__ = ["BREACHES", "EXCEPTIONS", "Breach", "Judgement", "judge"]
@@ -16,13 +17,12 @@ __all__ = ["BREACHES", "EXCEPTIONS", "Breach", "Judgement", "judge"]
 
 def judge(events: list[Event]) -> Judgement:
     facts, result = Facts(events), Judgement()
-    Sessions(facts, result).judge()
+    sessions = Sessions(facts, result)
+    sessions.judge()
+    StoredMessages(facts, result, sessions.had_local).judge()
     CleanSessions(facts, result).judge()
-    # Retained messages, and the wills of clean sessions, are on single disks. A watcher of wills may have had a local session.
-    if not any(isinstance(e, Fault) and e.kind == "wipe" for e in events):
-        RetainedMessages(facts, result).judge()
-        if not any(isinstance(e, Serving) for e in events):
-            Wills(facts, result).judge()
+    RetainedMessages(facts, result).judge()
+    Wills(facts, result).judge(sessions.had_local)
     result.breaches += [Breach("unrest", e.time, f"node{e.node}" if e.node else "", e.text) for e in facts.events if isinstance(e, Unrest)]
     result.breaches.sort(key=lambda b: b.time)
     return result

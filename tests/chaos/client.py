@@ -10,7 +10,7 @@ from typing import Callable
 
 import world  # noqa: F401  (finds wire.py)
 import wire
-from history import (Answered, Connected, Connecting, Ended, Event, GivenUp, Got, Sent, Subscribed, Subscribing,
+from history import (DELAY_SECONDS, DELAYED, Answered, Connected, Connecting, Ended, Event, GivenUp, Got, Sent, Subscribed, Subscribing,
                      Unread, Willing)
 
 CONNACK_SECONDS_MAX = 3.0
@@ -39,6 +39,7 @@ class Plan:
     ack_delay: float = 0.0
     will: str | None = None
     payload_bytes: int = 20
+    hangs: bool = False     # it reads its messages, and never acknowledges one
 
 
 def message_of(packet: wire.Packet) -> tuple[str, int]:
@@ -209,7 +210,8 @@ class Client:
         self.record(Sent(self.now(), self.plan.name, link.node, message.topic, message.number, message.qos,
                          message.retain, again))
         payload = f"{message.number} ".ljust(self.plan.payload_bytes, ".")
-        link.send(wire.publish(message.topic, payload, message.qos, pid, message.retain, again,
+        topic = f"$delayed/{DELAY_SECONDS}/{message.topic}" if message.topic.startswith(DELAYED) else message.topic
+        link.send(wire.publish(topic, payload, message.qos, pid, message.retain, again,
                                version=self.plan.version))
 
     # ------------------------------------------------------------ what it is sent
@@ -223,7 +225,7 @@ class Client:
                     self._start(link, bool(packet.session_present))
         elif packet.type == wire.DISCONNECT:
             link.reason = packet.reason or 0
-        elif link is not self.connection:
+        elif link is not self.connection or (self.plan.hangs and packet.type == wire.PUBLISH):
             if packet.type == wire.PUBLISH:
                 self.record(Unread(self.now(), self.plan.name, link.node, link.number, *message_of(packet)))
         elif packet.type == wire.PUBLISH:

@@ -4,6 +4,8 @@
     c/PUBLISHER/QOS     numbered messages of one publisher
     r/QOS/N             retained ones, a new topic every few messages, so that the last one of each is of another moment
     w/CLIENT            wills
+    d/PUBLISHER/QOS     delayed ones
+    q/PUBLISHER/QOS     ones that a rule sends to a server
 """
 import asyncio
 import random
@@ -12,7 +14,7 @@ from typing import Callable
 
 import wire
 from client import Client, Plan
-from history import Event
+from history import DELAYED, REQUESTED, Event
 
 TICK_SECONDS = 0.02
 RETRY_SECONDS = 0.15
@@ -50,6 +52,10 @@ def roles() -> list[Role]:
     publisher("pub-clean", every, v5, clean=True)
     some.append(Role(Plan("pub-retained", every, v5), (1.0, 3.0), rate=3.0,
                      topics={"r/1/{}": (1, True), "r/2/{}": (2, True)}))
+    some += [Role(Plan(name, every, v5, clean=clean), (1.0, 3.0), rate=3.0,
+                  topics={f"{kind}{name}/{qos}": (qos, False) for kind in (DELAYED, REQUESTED) for qos in (1, 2)})
+             for name, clean in (("pub-stored", False), ("pub-stored-clean", True))]
+    some.append(Role(Plan("sub-delayed", every, v5, filters={DELAYED + "#": 2}), (1.0, 3.0)))
 
     some += [Role(Plan(f"sub{node}", (node,), version, filters={**all_streams, "w/#": 1}, ack_delay=delay))
              for node, version, delay in ((1, v5, 0.0), (2, v3, 0.03), (3, v5, 0.01))]
@@ -72,9 +78,13 @@ def roles() -> list[Role]:
 
 
 def workers() -> list[Role]:
-    """The members of one shared subscription."""
-    return [Role(Plan(f"worker{n}", (1, 2, 3), version, filters={"$share/g/c/#": 2}), (1.0, 3.0), (0.0, 1.0))
-            for n, version in enumerate((wire.V5, wire.V311, wire.V5))]
+    """The members of two shared subscriptions. In the second, one hangs all the time, and one hangs until it dies."""
+    every, jobs = (1, 2, 3), {"$share/h/c/+/1": 1}
+    return [Role(Plan(f"worker{n}", every, version, filters={"$share/g/c/#": 2}), (1.0, 3.0), (0.0, 1.0))
+            for n, version in enumerate((wire.V5, wire.V311, wire.V5))] + [
+        Role(Plan("worker-works", every, filters=jobs), (1.0, 3.0), (0.0, 1.0)),
+        Role(Plan("worker-hangs", every, wire.V311, filters=jobs, hangs=True)),
+        Role(Plan("worker-dies", every, clean=True, filters=jobs, hangs=True), (0.3, 1.0))]
 
 
 class Actor:
@@ -84,7 +94,7 @@ class Actor:
         self.role, self.client, self.random = role, client, random.Random(f"{seed} {role.plan.name}")
         self.numbers = dict.fromkeys(role.topics, 0)
         self.due = {topic: 0.0 for topic in role.topics}
-        self.is_publishing = self.is_settled = False
+        self.is_publishing = self.is_settled = self.has_come = False
         self.tasks = [asyncio.ensure_future(self._live()), asyncio.ensure_future(self._tick())]
 
     async def _live(self) -> None:
@@ -100,6 +110,7 @@ class Actor:
             started = asyncio.get_running_loop().time()
             while self.client.is_up():
                 now = asyncio.get_running_loop().time()
+                self.has_come |= self.has_subscribed()
                 if stays is not None and now > started + stays and self.has_subscribed() and not self.is_settled:
                     self.client.leave(way)
                     break
@@ -154,9 +165,13 @@ class Crowd:
         for actor in self.actors:
             actor.is_settled = True
 
+    def have_come(self) -> bool:
+        """Each has been there. Clients that come and go are seldom there at the same moment."""
+        return all(a.has_come for a in self.actors)
+
     def are_there(self) -> bool:
         """All are connected and have what they subscribe."""
-        return all(a.has_subscribed() and (a.client.is_up() or a.role.away_seconds[0] and not a.is_settled) for a in self.actors)
+        return all(a.has_subscribed() and a.client.is_up() for a in self.actors)
 
     def are_answered(self) -> bool:
         return not any(a.client.outgoing for a in self.actors)

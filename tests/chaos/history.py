@@ -8,6 +8,9 @@ import json
 from dataclasses import dataclass
 from typing import Any, Iterable
 
+DELAYED, DELAY_SECONDS = "d/", 2    # messages to these topics are delayed for so long
+REQUESTED = "q/"                    # a rule sends the messages of these topics to a server
+
 
 @dataclass(frozen=True, slots=True)
 class Event:
@@ -107,10 +110,18 @@ class Got(Event):
 
 @dataclass(frozen=True, slots=True)
 class Unread(Event):
-    """A PUBLISH on a connection that its client has forgotten: it is in flight, and the application never sees it."""
+    """A PUBLISH to a client that hangs, or on a connection that it has forgotten: it is in flight, and the application never
+    sees it."""
     client: str
     node: int
     connection: int
+    topic: str
+    number: int
+
+
+@dataclass(frozen=True, slots=True)
+class Requested(Event):
+    """The server of a rule has taken the request for a message."""
     topic: str
     number: int
 

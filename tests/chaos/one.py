@@ -14,9 +14,12 @@ from typing import Any, Callable
 
 import faults
 import history
+import server
 import wire
 from client import Client, Plan
 from crowd import Crowd
+from facts import Facts
+from rules_stored import arrivals, is_stored
 from world import World, each
 
 START_SECONDS_MAX, HEAL_SECONDS_MAX, REST_SECONDS_MAX = 20.0, 40.0, 30.0
@@ -45,6 +48,7 @@ class Run:
         self.events: list[history.Event] = []
         self.left: list[str] = []
         self.started_at = time.monotonic()
+        self.server = server.Server(seed, lambda topic, number: self.events.append(history.Requested(self.now(), topic, number)))
 
     def now(self) -> float:
         return round(time.monotonic() - self.started_at, 4)
@@ -90,12 +94,12 @@ class Run:
 
     async def go(self) -> None:
         each(self.world.nodes, lambda node: node.start())
-        helpers = [asyncio.ensure_future(self.read_logs()), asyncio.ensure_future(self.watch_itself())]
+        helpers = [asyncio.ensure_future(task) for task in (self.read_logs(), self.watch_itself(), self.server.live())]
         if not await self.until(self.world.are_linked, START_SECONDS_MAX, "all nodes linked at the start"):
             return
         crowd = Crowd({n.number: n.address for n in self.world.nodes}, self.seed, self.events.append, self.started_at,
                       self.payload_bytes)
-        if not await self.until(crowd.are_there, START_SECONDS_MAX, "all clients there at the start"):
+        if not await self.until(crowd.have_come, START_SECONDS_MAX, "all clients there at the start"):
             return
         crowd.publish(True)
         await faults.Faults(self.world, self.note_fault).carry_out(self.steps)
@@ -112,14 +116,25 @@ class Run:
         """All nodes see each other, all clients come and stay, and what waits for them comes until nothing does."""
         await self.until(self.world.are_linked, HEAL_SECONDS_MAX, "all nodes linked after the last fault")
         crowd.settle()
+        self.server.stays = True
         await self.until(crowd.are_there, HEAL_SECONDS_MAX, "all clients there after the last fault")
         crowd.publish(False)
         await self.until(crowd.are_answered, REST_SECONDS_MAX, "all messages answered after the last fault")
         self.events.append(history.Healed(self.now()))
         crowd.publish_last()
+        await self.await_stored(crowd)
         await self.until(lambda: crowd.are_answered() and crowd.quiet_seconds() > QUIET_SECONDS, REST_SECONDS_MAX,
                          "quiet after the last message")
         await self.until(self.is_nothing_left, 5, lambda: "nothing that waits any more: " + ", ".join(self.left))
+
+    async def await_stored(self, crowd: Crowd) -> None:
+        """Delayed messages and requests take their time. The checker names those that do not come."""
+        for _ in range(int(REST_SECONDS_MAX * 2)):
+            await asyncio.sleep(0.5)
+            facts = Facts(self.events)
+            came = arrivals(facts)
+            if crowd.are_answered() and all(came[key] for key, m in facts.messages.items() if is_stored(m.topic) and m.is_accepted):
+                return
 
     async def restart_at_rest(self, crowd: Crowd) -> None:
         """Power fails when there is nothing left to do: nothing may come again."""
@@ -161,7 +176,7 @@ def main() -> int:
     args = parser.parse_args()
     may_be_full = "full" in args.faults
     world = World(args.folder, args.program, disk_mb=DISK_MB if may_be_full else 0, clocks="clock" in args.faults,
-                  settings={"log.level": args.log_level, "cluster.without_majority": args.without_majority})
+                  settings={**server.SETTINGS, "log.level": args.log_level, "cluster.without_majority": args.without_majority})
     run = Run(world, args.seed, faults.plan(args.seed, args.faults, args.seconds), PAYLOAD_BYTES_FULL if may_be_full else PAYLOAD_BYTES)
     try:
         asyncio.run(run.go())

@@ -22,6 +22,7 @@ BREACHES = {
     "lost": "an acknowledged message did not come",
     "double": "a QoS 2 message came twice",
     "again": "what a client had acknowledged came again after a restart",
+    "early": "a delayed message came before its time",
     "order": "messages of one publisher on one topic came in another order",
     "alien": "a message came that nobody sent, or that was not subscribed",
     "absent": "a session was there, and CONNACK said that it was not",

@@ -4,13 +4,15 @@
 No fault excuses a loss, a second QoS 2 message, a wrong order or a missing session. Of the three exceptions of docs/operations/guarantees.md, two
 can show here: a subscription that was made while nodes were apart, and a client that had a local session.
 """
+import re
 from collections import defaultdict
 
 from facts import FOREVER, LOG_SECONDS, Facts, Grant, Message, Session, Visit, matches
 from history import Ended, Got, Rested, Serving, Willing
 from rules import TOLD_SECONDS, Judgement, Rules
+from rules_stored import is_stored
 
-SHARED = "$share/g/"
+SHARED = re.compile(r"\$share/[^/]+/")
 GRACE_SECONDS = 10.0        # for which an edge and a leader wait for each other
 ELECTION_SECONDS = 3.0      # within which all partitions have a leader when a fault is over
 TAKEN_OVER = 0x8E
@@ -24,14 +26,13 @@ class Sessions(Rules):
         self.had_local = {session.client for session in facts.sessions.values() if self._had_local_session(session)}
 
     def judge(self) -> None:
-        workers = [s for s in self.facts.sessions.values() if any(name.startswith(SHARED) for name in s.asked)]
+        groups: dict[str, list[Session]] = defaultdict(list)
         for session in self.facts.sessions.values():
-            if session not in workers:
-                self._deliveries([session])
+            groups[next((name for name in session.asked if SHARED.match(name)), session.client)].append(session)
             if not session.clean and session.client not in self.had_local:
                 self._connections(session)
-        if workers:
-            self._deliveries(workers)
+        for members in groups.values():
+            self._deliveries(members)
         self._answers()
         self._wills()
 
@@ -66,13 +67,13 @@ class Sessions(Rules):
     def _deliveries(self, members: list[Session]) -> None:
         """For one subscriber, or for the members of a shared subscription together."""
         is_exact = not any(member.client in self.had_local for member in members)
-        gots = sorted((got for member in members for got in self.facts.got[member.client] if not got.topic.startswith("w/")),
-                      key=lambda got: got.time)
+        gots = sorted((got for member in members for got in self.facts.got[member.client]
+                       if not got.topic.startswith("w/") and not is_stored(got.topic)), key=lambda got: got.time)
         first: dict[tuple[int, str, int], Got] = {}
         newest: dict[tuple[str, int, str, int], Got] = {}
         for got in gots:
             message = self.facts.messages.get((got.topic, got.number))
-            if not message or not any(matches(name.removeprefix(SHARED), got.topic) for name in self.facts.sessions[got.client].asked):
+            if not message or not any(matches(SHARED.sub("", name), got.topic) for name in self.facts.sessions[got.client].asked):
                 self._breach("alien", got.time, got.client, "which was not sent, or not subscribed", got.topic, got.number)
                 continue
             publisher = self.facts.sessions[message.publisher]
@@ -95,13 +96,14 @@ class Sessions(Rules):
         came = {(got.topic, got.number) for got in gots}
         for key, message in self.facts.messages.items():
             if is_exact and key not in came and message.is_accepted and message.publisher not in self.had_local and \
-                    self._is_owed(members, message):
+                    not is_stored(message.topic) and self._is_owed(members, message):
                 self._breach("lost", message.ends, members[0].client, "did not get what was acknowledged", *key)
 
     def _is_owed(self, members: list[Session], message: Message) -> bool:
-        """The session that lives to the end had subscribed before the message was sent."""
-        return all(not member.clean and any(self._covers(grant, message) for visit in self.lives[member.client][-1] for grant in visit.grants)
-                   for member in members)
+        """Of each persistent member, the session that lives to the end had subscribed before the message was sent."""
+        stored = [member for member in members if not member.clean]
+        return bool(stored) and all(any(self._covers(grant, message) for visit in self.lives[member.client][-1] for grant in visit.grants)
+                                    for member in stored)
 
     def _was_asked(self, got: Got, message: Message) -> bool:
         """A clean subscriber had subscribed on this connection before the message was sent."""
@@ -111,7 +113,7 @@ class Sessions(Rules):
 
     def _covers(self, grant: Grant, message: Message) -> bool:
         sent = message.sent[0][0]
-        if grant.came >= sent or not matches(grant.topic_filter.removeprefix(SHARED), message.topic):
+        if grant.came >= sent or not matches(SHARED.sub("", grant.topic_filter), message.topic):
             return False
         return self._is_calm(grant.asked, grant.came) or self.facts.were_together(self.facts.nodes, grant.came, sent, TOLD_SECONDS)
 
@@ -119,7 +121,7 @@ class Sessions(Rules):
         """A persistent publisher gets no error."""
         for message in self.facts.messages.values():
             if message.answered and not message.is_accepted and not self.facts.sessions[message.publisher].clean and \
-                    message.publisher not in self.had_local:
+                    message.publisher not in self.had_local and not is_stored(message.topic):
                 self._breach("refused", message.ends, message.publisher, f"had the answer 0x{message.answered.reason:02x}",
                              message.topic, message.number)
 

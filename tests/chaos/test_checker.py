@@ -8,8 +8,8 @@ from dataclasses import replace
 from unittest import mock
 
 from checker import EXCEPTIONS, judge
-from history import (Answered, Connected, Connecting, Ended, Event, Got, Healed, Rested, Retained, Sent, Serving, Subscribed,
-                     Subscribing, Verdict, Willing)
+from history import (Answered, Connected, Connecting, Ended, Event, Got, Healed, Requested, Rested, Retained, Sent, Serving,
+                     Subscribed, Subscribing, Verdict, Willing)
 from test_checker_clean import Clean
 from test_checker_wills import WillNotStored
 from trials import came, fault
@@ -110,6 +110,20 @@ class Checker(unittest.TestCase):
         kept = self.the(Retained, node=2)
         self.assertEqual(self.altered({kept: []}), {"retained"})
         self.assertEqual(self.altered({kept: [replace(kept, number=9)]}), {"retained"})
+        self.assertEqual(self.altered({kept: []}, fault("wipe", (2,), 2.4, 4.4)), {"retained"})
+
+    def test_delayed_messages_and_requests(self) -> None:
+        wipe = fault("wipe", (2,), 2.4, 4.4)
+        for topic, arrival in (("d/pub/2", Got(3.1, "sub", 2, 2, "d/pub/2", 1, 2, False, False)), ("q/pub/2", Requested(3.1, "q/pub/2", 1))):
+            sent, answered = Sent(1, "pub", 3, topic, 1, 2, False, False), Answered(1.1, "pub", 3, topic, 1, 0)
+            self.assertEqual(self.altered({}, [sent, answered, arrival]), set())
+            self.assertEqual(self.altered({}, [sent, answered], wipe), {"lost"})
+            self.assertEqual(self.altered({}, [arrival]), {"alien"})
+            self.assertEqual(self.altered({}, [sent, replace(answered, reason=0x80)], wipe), {"refused"})
+        sent, got = Sent(1, "pub", 3, "d/x", 1, 2, False, False), Got(3.1, "sub", 2, 2, "d/x", 1, 2, False, False)
+        self.assertEqual(self.altered({}, [sent, replace(got, time=2.9)], wipe), {"early"})
+        self.assertEqual(self.altered({}, [sent, got, got]), {"double"})
+        self.assertEqual(self.altered({}, [sent, got, got], wipe), {"double"})
 
     def test_wills(self) -> None:
         will, end, connecting = self.the(Got, topic="w/willing"), self.the(Ended, client="willing"), self.the(Connecting, client="willing")
@@ -118,6 +132,7 @@ class Checker(unittest.TestCase):
             again = came(5.5, "willing", 1, 2, not clean, clean)
             self.assertEqual(self.altered(kind, again), set())
             self.assertEqual(self.altered({**kind, will: []}, again), {"will"})
+            self.assertEqual(self.altered({**kind, will: []}, again, fault("wipe", (3,), 9, 10)), {"will"})
             self.assertEqual(self.altered({**kind, end: [replace(end, by="client")]}, again), {"will"})
 
     def test_a_goodbye_that_nobody_heard(self) -> None:

@@ -25,7 +25,7 @@ SUBNET = "10.77.0"
 MQTT_PORT, CLUSTER_PORT = 1883, 7946
 KILL_SECONDS_MAX = 120     # the kernel of a busy machine takes its time
 COPIES_SECONDS_MAX = 60
-WAITING = ("records.queue", "records.handoff")      # of `covey ctl storage`
+WAITING = ("records.queue", "records.handoff", "records.delayed", "records.requests")      # of `covey ctl storage`
 FAKETIME = "/usr/lib/{}/faketime/libfaketimeMT.so.1"
 _CLONE_NEWNET, _PR_SET_PDEATHSIG = 0x40000000, 1
 _libc = ctypes.CDLL(None, use_errno=True)
@@ -37,7 +37,7 @@ SETTINGS: dict[str, Any] = {
     "listeners.ws.default.enable": False, "dashboard.listeners.http.enable": False,
     "cluster.probe_interval": "250ms", "cluster.probe_timeout": "120ms", "cluster.gossip_interval": "100ms",
     "cluster.ping_interval": "250ms", "cluster.silence": "700ms", "cluster.push_pull_interval": "2s",
-    "cluster.forward_timeout": "2s",
+    "cluster.forward_timeout": "2s", "cluster.takeover_delay": "2s", "shared_groups": {"h": {"ack_timeout": "1s"}},
 }
 
 
@@ -263,6 +263,11 @@ class World:
                      for m in (status["members"] if status else []) if m.get("ring_bytes")]
             store = dict(re.findall(r"^(\S+) +: (\d+)$", await node.ctl("storage") or "", re.M))
             left += [f"node {node.number}: {name} is {store[name]}" for name in WAITING if int(store.get(name, 0))]
+        for listing, field in ((("clients", "list", "--sort", "mqueue_len", "--desc", "--limit", "3"), "mqueue_len"),
+                               (("shared_groups", "list"), "backlog"), (("shared_groups", "list"), "inflight")):
+            rows = await self.nodes[0].ctl(*listing, "--json")
+            left += [f"no answer to {listing[0]} list"] if rows is None else [
+                f"{row.get('clientid') or row['topic']}: {field} is {row[field]}" for row in map(json.loads, rows.splitlines()) if row[field]]
         return left
 
     def remove(self) -> None:

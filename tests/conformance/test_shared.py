@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """MQTT 5.0 chapter 4.8: shared subscriptions."""
+import time
 from collections import Counter
 
 from mqttlib import *
@@ -19,6 +20,21 @@ class Group(Case):
     def got(self, member, pub, qos=1):
         """The payloads that a member has received of what pub published so far."""
         return [p.payload for p in member.drain_from(pub, qos, ack=True) if p.type == PUBLISH]
+
+    def gather(self, members, count):
+        """The PUBLISH packets of each member, when they have so many together. The standard does not order them against the
+        messages of other subscriptions, nor against PINGRESP."""
+        found, deadline = [[] for _ in members], time.monotonic() + TIMEOUT
+        while sum(map(len, found)) < count:
+            self.assertLess(time.monotonic(), deadline, found)
+            for member, packets in zip(members, found):
+                packets += [p for p in member.barrier() if p.type == PUBLISH]
+        return found
+
+    def gather_payloads(self, members, pub, count):
+        """Those of so many messages with QoS 1, which are acknowledged, and of any beyond them."""
+        got = [m.accept(p).payload for m, packets in zip(members, self.gather(members, count)) for p in packets]
+        return sorted(got + [payload for m in members for payload in self.got(m, pub)])
 
     def publish_numbers(self, pub, topic, count, qos=1):
         for n in range(count):
@@ -160,17 +176,12 @@ class Delivery(Group):
         a, b = self.members(2, topic, session=True)
         a.disconnect()
         self.publish_numbers(pub, topic, 10)
-        got = self.got(b, pub)
         a = self.session(a.id)
-        got += [a.accept(p).payload for p in a.barrier() if p.type == PUBLISH]
-        self.assertEqual(sorted(got), sorted(b"%d" % n for n in range(10)))
+        self.assertEqual(self.gather_payloads([a, b], pub, 10), sorted(b"%d" % n for n in range(10)))
         a.disconnect(), b.disconnect()
         self.publish_numbers(pub, topic, 10)
-        got = []
-        for ident in (a.id, b.id):
-            member = self.session(ident)
-            got += [member.accept(p).payload for p in member.barrier() if p.type == PUBLISH]
-        self.assertEqual(sorted(got), sorted(b"%d" % n for n in range(10)))
+        members = [self.session(ident) for ident in (a.id, b.id)]
+        self.assertEqual(self.gather_payloads(members, pub, 10), sorted(b"%d" % n for n in range(10)))
 
     @statement("MQTT-4.8.2-1")
     def test_versions_share_a_group(self):
@@ -191,7 +202,8 @@ class InFlight(Group):
         members = self.members(2, topic, qos, session=True)
         for n in range(count):
             pub.publish(topic, b"%d" % n, qos=qos)
-        found = [(m, [p for p in m.drain_from(pub, qos) if p.type == PUBLISH]) for m in members]
+        found = [(m, packets + [p for p in m.drain_from(pub, qos) if p.type == PUBLISH])
+                 for m, packets in zip(members, self.gather(members, count))]
         self.assertEqual(sum(len(p) for _, p in found), count)
         found.sort(key=lambda pair: -len(pair[1]))
         return pub, topic, found
@@ -247,9 +259,7 @@ class InFlight(Group):
         a.close()
         for pkt in others:
             b.accept(pkt)
-        got = [b.accept(p).payload for p in b.drain_from(pub, 1) if p.type == PUBLISH]
-        a = self.session(a.id)
-        got += [a.accept(p).payload for p in a.barrier() if p.type == PUBLISH]
+        got = self.gather_payloads([self.session(a.id), b], pub, len(mine))
         self.assertEqual(set(got), {p.payload for p in mine})
 
 
@@ -266,7 +276,10 @@ class Strategy(Group):
         pubs = [self.client() for _ in range(publishers)]
         for n in range(count):
             pubs[n % publishers].publish(topics[n % len(topics)], b"%d" % n, qos=1)
-        self.found = [[p for pub in pubs for p in m.drain_from(pub, 1, ack=True) if p.type == PUBLISH] for m in group]
+        self.found, deadline = [[] for _ in group], time.monotonic() + TIMEOUT
+        while sum(map(len, self.found)) < count and time.monotonic() < deadline:    # some may wait until a member has room
+            for m, part in zip(group, self.found):
+                part += [p for pub in pubs for p in m.drain_from(pub, 1, ack=True) if p.type == PUBLISH]
         self.assertEqual(sorted(int(p.payload) for part in self.found for p in part), list(range(count)))
         return [len(part) for part in self.found]
 

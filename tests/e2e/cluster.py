@@ -102,7 +102,9 @@ class Cluster:
 
     def sessions(self, i, client_id):
         """How many sessions of the client node i has: 0 or 1."""
-        return self.nodes[i].ask("clients", "show", client_id).count(f"Client({client_id},")
+        if self.nodes[i].program:       # a release without HTTP asks no other node
+            return self.nodes[i].ask("clients", "show", client_id).count(f"Client({client_id},")
+        return self.nodes[i].ask("api", "/clients", f"clientid={client_id}").count(f'"session_node":"{self.name(i)}"')
 
     def told(self, among=None):
         return "\n".join(self.nodes[i].cli("ctl", "cluster", "status").stdout for i in among or range(len(self)))

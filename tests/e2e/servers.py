@@ -266,7 +266,7 @@ class InfluxDb(Process):
 class Kafka:
     """The cluster that librdkafka brings for tests: it speaks Kafka's protocol, has a broker, and faults on request. Debian
     has no Kafka."""
-    PRODUCE = 0
+    PRODUCE, FETCH, LIST_OFFSETS = 0, 1, 2
 
     def __init__(self, case):
         try:
@@ -291,6 +291,10 @@ class Kafka:
 
     def topic(self, name, partitions=1):
         self.lib.rd_kafka_mock_topic_create(self.cluster, name.encode(), partitions, 1)
+
+    def versions(self, api: int, oldest: int, newest: int) -> None:
+        """Offers these versions of a request, and closes the connection of a client that sends another one."""
+        assert self.lib.rd_kafka_mock_set_apiversion(self.cluster, api, oldest, newest) == 0
 
     def go_away(self):
         self.lib.rd_kafka_mock_broker_set_down(self.cluster, 1)

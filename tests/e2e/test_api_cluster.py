@@ -203,10 +203,11 @@ class Everywhere(ClusterCase, ApiCase):
         self.nodes[2].kill()
         until(lambda: self.nodes.links(0)[self.nodes.name(2)]["state"] == "dead", 2 * WAIT, self.nodes.told)
         answer = self.api.get("/clients")
-        self.assertEqual({c["clientid"] for c in self.good(answer)["data"]}, set(names[:2]))
+        self.assertEqual({c["clientid"] for c in self.good(answer)["data"]}, set(names[:4]))
+        self.assertEqual(answer.data["meta"]["missing_why"], {self.nodes.name(2): "down"})
+        answer = self.api.get("/monitor_current")
         why = dict(zip(answer.headers.get("Covey-Missing").split(", "), answer.headers.get("Covey-Missing-Why").split(", ")))
         self.assertEqual(why, {self.nodes.name(1): "no_http", self.nodes.name(2): "down"})
-        self.assertEqual(answer.data["meta"]["missing_why"], why)
         told = {n["node"]: (n["node_status"], n.get("reason")) for n in self.good(self.api.get("/nodes"))}
         self.assertEqual(told[self.nodes.name(0)], ("running", None))
         self.assertEqual(told[self.nodes.name(1)], ("running", "no_http"))

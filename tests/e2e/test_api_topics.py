@@ -115,7 +115,8 @@ class TopicCalls(ApiCase):
         rows = {r["topic"]: r for r in page["data"]}
         self.assertEqual((page["meta"]["count"], sorted(rows)), (2, ["$share/g/a/#", "$share/h/a/#"]))
         self.assertEqual(rows["$share/g/a/#"], {"topic": "$share/g/a/#", "group": "g", "filter": "a/#", "strategy": "sticky", "members": 4,
-                                                "connected": 3, "nodes": [{"node": name, "members": 4, "connected": 3}]})
+                                                "connected": 3, "nodes": [{"node": name, "members": 4, "connected": 3}],
+                                                "backlog": 0, "backlog_bytes": 0, "backlog_percent": 0, "inflight": 0, "oldest_age": 0})
         self.assertEqual([r["group"] for r in self.good(api.get("/shared_groups", group="h"))["data"]], ["h"])
         self.assertEqual(self.good(api.get("/shared_groups", like_topic="b"))["data"], [])
         self.assertEqual(len(self.good(api.get("/shared_groups", limit=1, page=2))["data"]), 1)

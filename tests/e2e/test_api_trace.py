@@ -95,10 +95,18 @@ class TraceOfACluster(ApiClusterCase):
         self.assertEqual(api.delete("/trace/all").status, 204)
         self.assertEqual(api.get("/trace").data, [])
 
-    def test_a_node_without_http_is_named_as_missing(self):
+    def test_a_node_without_http_is_listed_until_it_is_down(self):
         nodes, api = self.api_cluster((0,))
-        answer = api.get("/clients")
-        self.assertEqual((answer.status, sorted(answer.data["meta"]["missing"])), (200, [nodes.name(1), nodes.name(2)]), answer)
+        for i in (1, 2):
+            self.connected(nodes[i], f"on{i}")
+
+        def listed():
+            answer = api.get("/clients").data
+            return {c["clientid"]: c["node"] for c in answer["data"]}, answer["meta"].get("missing")
+
+        self.assertEqual(listed(), ({"on1": nodes.name(1), "on2": nodes.name(2)}, None))
+        nodes[2].kill()
+        self.assertEqual(listed(), ({"on1": nodes.name(1)}, [nodes.name(2)]))
 
 
 if __name__ == "__main__":

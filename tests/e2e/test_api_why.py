@@ -143,11 +143,14 @@ class WhyOfACluster(ApiClusterCase):
         self.await_code(api, "WOULD_ARRIVE", clientid="c", topic="d/1")
         nodes[2].kill()
         answer = self.await_code(api, "NOT_FOUND_SOME_MISSING", clientid="c", topic="d/1")
-        self.assertEqual((answer.data["verdict"], sorted(answer.data["missing"])), ("unknown", [nodes.name(1), nodes.name(2)]), answer)
+        self.assertEqual((answer.data["verdict"], sorted(answer.data["missing"])), ("unknown", [nodes.name(2)]), answer)
         self.assertIn("NODE_MISSING", codes(answer))
         until(lambda: "Unknown: " in nodes[0].cli("ctl", "why", "client", "c", "topic", "d/1").stdout, WAIT, "ctl says so")
         done = nodes[1].cli("ctl", "why", "client", "c")
-        self.assertIn(f"! The node {nodes.name(0)} has not answered", done.stdout, "without HTTP a node asks nobody")
+        self.assertNotIn(" link_", done.stdout, "links between nodes say nothing about a client")
+        self.assertRegex(nodes[0].ask("why", "client", "c", "topic", "d/1"), r"Links between nodes:\n(  .* (link_|node_given_up).*\n)+[A-Z]")
+        self.assertIn(f"! The node {nodes.name(2)} has not answered", done.stdout)
+        self.assertNotIn(f"{nodes.name(0)} has not answered", done.stdout, "a node without HTTP asks the others too")
 
 
 if __name__ == "__main__":

@@ -142,8 +142,18 @@ class Minimal(ApiClusterCase):
     def test_it_links_without_the_optional_libraries(self) -> None:
         def needed(path: str) -> set[str]:
             return set(re.findall(r"Shared library: \[(libpq|libnghttp2|libcurl)\.", run("readelf", "-d", path)[1]))
-        self.assertEqual(needed(program()), {"libpq", "libnghttp2", "libcurl"})
-        self.assertEqual(needed(minimal()), {"libcurl"})
+        self.assertEqual(needed(program()), {"libnghttp2"}, "libcurl and libpq would double the time of each command")
+        self.assertEqual(needed(minimal()), set())
+
+    def test_a_node_does_not_start_without_libcurl(self) -> None:
+        node = self.node(start=False)
+        with open(os.path.join(node.dir, "libcurl.so.4"), "wb") as file:
+            file.write(b"no library")
+        env = environment({"LD_LIBRARY_PATH": node.dir})
+        status, output = run(program(), "--config", node.conf, "foreground", env=env)
+        self.assertEqual(status, 1, output)
+        self.assertRegex(output, "libcurl cannot be loaded.*libcurl.so.4")
+        self.assertEqual(run(program(), "--config", node.conf, "check-config", env=env)[0], 0)
 
     def test_the_configuration_names_a_connector(self) -> None:
         for kind in TYPES:

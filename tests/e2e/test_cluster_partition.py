@@ -49,27 +49,41 @@ class Partition(ClusterCase):
         client.close()
         return found
 
-    def test_a_short_cut_loses_nothing(self):
-        """Less than it takes to be declared dead: all arrives in order. A partition may change its leader, which
-        repeats QoS 1 messages."""
-        nodes = self.partable()
-        for qos in (1, 2):
-            topic, numbers = unique(), Numbers()
-            sub = self.connected(nodes[2])
-            sub.subscribe(topic, qos)
-            pub = self.connected(nodes[0], unique("p"), LONG)
-            stream = Stream(pub, topic, qos, pace=0.01)      # what waits fits into the queue
-            self.addCleanup(stream.ends.set)
-            until(lambda: numbers.take(sub, 0.05) or len(numbers.got) > 50, WAIT, "it does not flow")
-            nodes.cut(2)
-            until(lambda: nodes.links(0)[nodes.name(2)]["link"] == "down", WAIT, nodes.told)
-            nodes.mend(2)
-            nodes.await_linked()
-            count = len(numbers.got)
-            until(lambda: numbers.take(sub, 0.05) or len(numbers.got) > count + 50, WAIT, "it does not flow again")
-            numbers.await_all(sub, stream.end().promised)
-            self.assertEqual(numbers.got if qos == 2 else numbers.firsts(), sorted(set(numbers.got)))
+    def publisher_led_by(self, nodes, among):
+        """A node that is cut off stops leading, and a new leader repeats QoS 1 messages."""
+        for _ in range(200):
+            client_id = unique("p")
+            pub = self.connected(nodes[0], client_id, LONG)
+            if any(nodes.sessions(i, client_id) for i in among):
+                return pub
+            pub.close()
+        raise AssertionError(f"the nodes {among} lead no partition")
+
+    def across_a_short_cut(self, nodes, pub, qos):
+        """The numbers that a clean subscriber at node 2 gets, while that node is cut off for a moment."""
+        topic, numbers = unique(), Numbers()
+        sub = self.connected(nodes[2])
+        sub.subscribe(topic, qos)
+        stream = Stream(pub, topic, qos, pace=0.01)      # what waits fits into the queue
+        self.addCleanup(stream.ends.set)
+        until(lambda: numbers.take(sub, 0.05) or len(numbers.got) > 50, WAIT, "it does not flow")
+        nodes.cut(2)
+        until(lambda: nodes.links(0)[nodes.name(2)]["link"] == "down", WAIT, nodes.told)
+        nodes.mend(2)
+        nodes.await_linked()
+        count = len(numbers.got)
+        until(lambda: numbers.take(sub, 0.05) or len(numbers.got) > count + 50, WAIT, "it does not flow again")
+        numbers.await_all(sub, stream.end().promised)
         self.assertNotIn("member down", nodes[0].log())
+        return numbers
+
+    def test_a_short_cut_loses_nothing(self):
+        """Less than it takes to be declared dead: the link goes on where it was, for QoS 1 and 2 and their order."""
+        nodes = self.partable()
+        until(lambda: nodes.state(0) == "safe", 3 * WAIT, nodes.told)
+        for qos, among in ((2, range(3)), (1, (0, 1))):
+            numbers = self.across_a_short_cut(nodes, self.publisher_led_by(nodes, among), qos)
+            self.assertEqual(numbers.got, sorted(set(numbers.got)))
 
     def test_both_sides_go_on_and_heal(self):
         nodes, topic, client_id = self.partable(), unique(), unique("c")

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Retained messages and shared subscriptions in a cluster of real processes."""
+import shutil
 import unittest
 
 from cluster import Cluster, ClusterCase
@@ -28,6 +29,21 @@ class Retained(ClusterCase):
         for n, (i, payload) in enumerate(((0, b"one"), (1, b"two"), (2, b""), (1, b"four"))):
             self.connected(nodes[i]).publish(f"{topic}/x", payload, n % 3, retain=True)
             self.agree(nodes, f"{topic}/#", {f"{topic}/x": payload} if payload else {})
+
+    def test_acknowledged_and_wiped(self) -> None:
+        """The other nodes die too, so that only what is on their disks counts."""
+        nodes, topic = self.cluster(3), unique()
+        clients = [self.connected(nodes[0], timeout=WAIT)]
+        clients += [self.connected(nodes[0], f"pub{n}", LONG, clean=False, timeout=WAIT) for n in range(4)]
+        wanted = {}
+        for n, client in enumerate(clients * 2):
+            client.publish(f"{topic}/{n}", b"kept", 1 + n % 2, retain=True)
+            wanted[f"{topic}/{n}"] = b"kept"
+        for node in nodes:
+            node.kill()
+        shutil.rmtree(nodes[0].data)
+        nodes.start()
+        self.agree(nodes, f"{topic}/#", wanted)
 
     def test_a_node_that_was_away(self):
         nodes, topic = self.cluster(3), unique()

@@ -25,16 +25,22 @@ class Everywhere(ApiClusterCase):
         return done.stdout
 
     def test_from_any_node(self):
-        without = f"Not asked, or no answer: {self.nodes.name(2)}."
+        """The third node has no HTTP."""
         for kind, sign in (("clients", "Client"), ("sessions", "Session")):
             lines = self.ctl(0, kind, "list").splitlines()
-            self.assertEqual([re.match(rf"{sign}\((\w+),", line)[1] for line in lines[:-1]], self.ids[:2])
-            self.assertEqual(lines[-1], without)
-        self.assertEqual(self.ctl(0, "subscriptions", "list").splitlines(), [f"{self.ids[1]} -> topic:a/b qos:1 nl:0 rh:0 rap:0", without])
-        self.assertIn(f"Client({self.ids[1]},", self.ctl(0, "clients", "show", self.ids[1]))
-        self.assertEqual(self.ctl(0, "clients", "show", self.ids[2], code=1), f"Not Found.\n{without}\n")
+            self.assertEqual([re.match(rf"{sign}\((\w+),", line)[1] for line in lines], self.ids)
+        self.assertEqual(self.ctl(0, "subscriptions", "list").splitlines(), [f"{self.ids[1]} -> topic:a/b qos:1 nl:0 rh:0 rap:0"])
+        others = f"Not asked, or no answer: {self.nodes.name(0)}, {self.nodes.name(1)}."
         alone = self.ctl(2, "clients", "list").splitlines()
-        self.assertEqual((len(alone), alone[-1]), (2, f"Not asked, or no answer: {self.nodes.name(0)}, {self.nodes.name(1)}."))
+        self.assertEqual((alone[0].split(",")[0], alone[1:]), (f"Client({self.ids[2]}", [others]))
+        self.assertEqual(self.ctl(2, "subscriptions", "list").splitlines(), [others])
+        self.assertEqual(len(self.ctl(2, "clients", "list", "--json").splitlines()), 3)
+        for i in (0, 2):
+            for client_id in self.ids:
+                self.assertIn(f"Client({client_id},", self.ctl(i, "clients", "show", client_id))
+        self.nodes[2].kill()
+        without = f"Not asked, or no answer: {self.nodes.name(2)}."
+        self.assertEqual(self.ctl(0, "clients", "list").splitlines()[2:], [without])
         self.assertEqual(self.ctl(0, "subscriptions", "add", self.ids[1], "new", "2"), "ok\n")
         self.assertIn("topic:new", self.ctl(0, "subscriptions", "show", self.ids[1]))
         self.assertEqual(self.ctl(0, "clients", "kick", self.ids[1]), "ok\n")

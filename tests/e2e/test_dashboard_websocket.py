@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """MQTT over WebSocket through the dashboard's port, with the dashboard's login."""
 import os
+import socket
 import unittest
 from typing import Any
 
@@ -49,6 +50,17 @@ class ThroughTheDashboard(ApiCase):
         self.assertNotIn(node.api.token, node.log())
         self.assertEqual(node.api.post("/logout", {}).status, 204)
         tool.expect_closed()
+
+    def test_a_silent_connection_outlasts_the_limit_of_http(self) -> None:
+        """The node ends an HTTP connection after 5 s of silence. One that began later shows when that time is over."""
+        node = self.api_node()
+        tool = self.opened(node, node.api.token)
+        tool.connect("tool")
+        tool.subscribe("t")
+        with socket.create_connection(("127.0.0.1", node.http_port), timeout=30) as silent:
+            self.assertEqual(silent.recv(1), b"")
+        self.connected(node).publish("t", b"late", 1)
+        self.assertEqual(tool.recv_publish().payload, b"late")
 
     def test_everybody_else_is_refused(self) -> None:
         node = self.api_node()

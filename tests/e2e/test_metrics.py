@@ -87,7 +87,7 @@ class Metrics(ClusterCase, ApiCase):
         self.assertEqual(after["covey_workers"], 2)
         self.assertGreater(after["process_resident_memory_bytes"], 1 << 20)
         self.assertEqual([n for n in after if n.startswith("covey_node_info{")],
-                         ['covey_node_info{node="covey@127.0.0.1",version="0.1.0"}'])
+                         ['covey_node_info{node="covey@127.0.0.1",version="%s"}' % harness.covey("version").stdout.split()[1]])
 
     def test_how_long_things_take(self):
         """A worker times one turn in 17, and an acknowledgement only if its PUBLISH came in such a turn."""
@@ -152,8 +152,11 @@ class Metrics(ClusterCase, ApiCase):
                                           "plugins.mosquitto": {"none": {"file": "/nowhere/none.so"}},
                                           "bridges": {"up": {"enable": False, "server": "127.0.0.1", "out": ["a"]}},
                                           **with_rule(self.http_port())}})
+        single = self.api_node(change=False)
+        self.connected(single, "worker", [(wire.SESSION_EXPIRY, 60)]).subscribe("$share/g/jobs", qos=1)
+        self.connected(single).publish("jobs", b"", 1)
         there = {re.sub(r"_(bucket|sum|count)(?=\{|$)", r"", n).split("{")[0] if "_seconds" in n else n.split("{")[0]
-                 for n in self.scrape(port)} | {"covey_alarm", "covey_certificate_days"}
+                 for n in [*self.scrape(port), *self.scrape(single.http_port)]} | {"covey_alarm", "covey_certificate_days"}
         with open(os.path.join(harness.ROOT, "docs", "reference", "metrics.md"), encoding="utf-8") as file:
             told = set(re.findall(r"`((?:covey|process)_[a-z0-9_*]+)`", file.read()))
 

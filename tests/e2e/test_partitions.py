@@ -113,6 +113,55 @@ class TestLargeBatches(PartitionCase):
             self.assertEqual(self.stored(nodes[1], name).recv_publish("firmware", timeout=60).payload, payload)
 
 
+class TestFullStores(PartitionCase):
+    def test_clients_that_take_their_messages_free_the_stores(self) -> None:
+        nodes = self.replicated({"storage.map_size": "32MB", "mqtt.max_mqueue_len": 0, "mqtt.max_mqueue_bytes": 0,
+                                 "cluster.forward_timeout": "1s"})
+        readers = [Device(f"reader{n}", 0) for n in range(8)]
+        for n, reader in enumerate(readers):
+            self.addCleanup(reader.leave)
+            reader.connect(nodes[n % 3])
+            assert reader.client
+            reader.client.subscribe("big", 1)
+            reader.leave()
+        publisher = self.connected(nodes[0], timeout=60)
+
+        def is_taken(number: int) -> bool:
+            return bool(publisher.publish("big", b"%-50000d" % number, 1, expect=range(256)).reason == 0)
+        count = next(number for number in range(2000) if not is_taken(number))
+        self.assertGreater(count, 20)
+        for n, reader in enumerate(readers):
+            reader.connect(nodes[(n + 1) % 3])
+        run(readers, lambda: all(set(range(count)) <= set(reader.got["big"]) for reader in readers))
+        until(lambda: is_taken(2000), 60, nodes.log)
+        run(readers, lambda: all(2000 in reader.got["big"] for reader in readers))
+        self.await_state(nodes, "safe")
+
+
+class TestRepeats(PartitionCase):
+    def test_what_a_clean_subscriber_has_missed_does_not_come_behind_newer_messages(self) -> None:
+        nodes = self.replicated(QUICK_DEATHS)
+        subscriber = self.connected(nodes[2], timeout=60)
+        subscriber.subscribe("t", qos=1)
+        nodes[2].freeze()
+        until(lambda: all(nodes.links(i)[nodes.name(2)]["state"] == "dead" and nodes.state(i) == "degraded" for i in (0, 1)), 60, nodes.told)
+        publisher = self.stored(nodes[0], "repeats")
+
+        def publish(number: int, dup: bool) -> None:
+            publisher.send(wire.publish("t", b"%d" % number, 1, number, dup=dup))
+            publisher.recv(wire.PUBACK, timeout=60)
+        publish(1, False)
+        nodes[2].thaw()
+        nodes.await_linked()
+        publish(2, False)
+        self.assertEqual(subscriber.recv_publish().payload, b"2")
+        publisher.close()
+        publisher = self.stored(nodes[1], "repeats")
+        publish(1, True)
+        publish(3, True)    # its original was lost with the connection
+        self.assertEqual(subscriber.recv_publish().payload, b"3")
+
+
 class TestWithoutMajority(PartitionCase):
     def test_persistent_clients_are_refused_and_clean_ones_are_served(self) -> None:
         nodes = self.replicated()

@@ -64,7 +64,7 @@ class TestOperator(PartitionCase):
             lamp.subscribe("room/+", qos=1)
             lamp.publish(f"room/{n}", b"on", qos=1)
             lamp.recv_publish(f"room/{n}")
-            self.assertIn("lamp -> topic:room/+", leader.cli("ctl", "subscriptions", "list").stdout)
+            self.assertIn("lamp -> topic:room/+", node.cli("ctl", "subscriptions", "list").stdout)
             self.assertRegex(leader.cli("ctl", "why", "client", "lamp", "topic", f"room/{n}").stdout,
                              rf"^Yes: .* to room/{n} .* sent to lamp")
             self.assertEqual(leader.cli("ctl", "clients", "kick", "lamp").stdout, "ok\n")

@@ -28,6 +28,10 @@ class Quickstart(Case):
                 os.makedirs(os.path.dirname(os.path.join(cls.clone, name)), exist_ok=True)
                 shutil.copy2(os.path.join(ROOT, name), os.path.join(cls.clone, name))
         cls.lend_npm_packages()
+        # A developer's build folder keeps its options, so the compiler's cache serves. tests/release builds without one.
+        os.makedirs(f"{cls.clone}/build/release")
+        with open(f"{cls.clone}/build/release/CMakeCache.txt", "w", encoding="ascii") as file:
+            file.write("COVEY_ONE_BUILD:BOOL=OFF\n")
         cls.offset = cls.free_offset()
         cls.addClassCleanup(cls.run_it, "--stop")
 
@@ -70,6 +74,7 @@ class Quickstart(Case):
             done = self.run_it("--port-offset", str(self.offset))
             self.assertEqual(done.returncode, 1, done)
             self.assertIn(f"Port {8083 + self.offset} is taken", done.stderr)
+            self.assertRegex(done.stdout, r"(?ms)^Building Covey on .*^Built in \d+ s")
 
         first = self.run_it("--port-offset", str(self.offset))
         self.assertEqual(first.returncode, 0, first)
@@ -150,6 +155,36 @@ class Quickstart(Case):
                                str(8883 + self.offset), "-t", "test", "-m", "x", "-q", "1"], capture_output=True, text=True,
                               timeout=20, check=False)
         self.assertEqual((done.returncode, done.stderr), (0, ""))
+
+
+class OtherDistribution(Case):
+    """A machine without apt, and a program that only pretends to be built."""
+
+    def quickstart(self, programs: dict[str, str]) -> subprocess.CompletedProcess[str]:
+        """Runs it with nothing in PATH but basic tools and these shell scripts."""
+        clone, tools = harness.scratch(), harness.scratch()
+        shutil.copytree(f"{ROOT}/deploy", f"{clone}/deploy")
+        shutil.copy(f"{ROOT}/CMakeLists.txt", clone)
+        for name in "bash cat dirname grep mkdir nproc sed sort tail tr".split():
+            os.symlink(shutil.which(name), f"{tools}/{name}")
+        for name, text in programs.items():
+            with open(f"{tools}/{name}", "w", encoding="ascii") as file:
+                file.write(f"#!/bin/sh\n{text}\n")
+            os.chmod(f"{tools}/{name}", 0o755)
+        return subprocess.run([f"{clone}/deploy/quickstart"], env={"PATH": tools}, capture_output=True, text=True, timeout=60, check=False)
+
+    def test_all_that_is_missing_is_named_before_the_build(self) -> None:
+        done = self.quickstart({"cmake": "echo cmake version 3.22.1", "ninja": ""})
+        self.assertEqual((done.returncode, done.stdout), (1, ""))
+        for text in ("cc (Debian's package: gcc)", "bison", "openssl", "cmake 3.25 or later; this is 3.22.1"):
+            self.assertIn(text, done.stderr)
+        self.assertNotIn("ninja", done.stderr)
+
+    def test_a_dashboard_that_cannot_be_built_is_named(self) -> None:
+        cmake = """echo cmake version 4.0.0
+            [ "$1" != --preset ] || { mkdir -p build/release; echo "$4" | sed "s/-D//; s/=/:STRING=/" >build/release/CMakeCache.txt; }"""
+        done = self.quickstart({"cmake": cmake, **dict.fromkeys("cc ninja pkg-config protoc-c re2c bison openssl".split(), "")})
+        self.assertRegex(done.stdout, r"This covey has no dashboard.*\n  There is no npm\.\n")
 
 
 class Certificates(Case):

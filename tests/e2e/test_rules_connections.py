@@ -63,6 +63,23 @@ class Connections(ActionCase):
                 self.assertEqual(target, f"http://{server}{path}")
                 self.assertEqual(headers["Proxy-Authorization"], "Basic " + base64.b64encode(b"plant:hush").decode())
 
+    def test_the_request_versions_that_kafka_4_has_left(self) -> None:
+        """Kafka 4 has removed Produce 0 to 2 with their old record formats, Fetch 0 to 3 and ListOffsets 0. The library picks the
+        record format by the versions that a server offers."""
+        self.kind = "kafka"
+        server = Kafka(self)
+        server.topic("heat")
+        for api, oldest, newest in ((Kafka.PRODUCE, 3, 7), (Kafka.FETCH, 4, 11), (Kafka.LIST_OFFSETS, 1, 5)):
+            server.versions(api, oldest, newest)
+        ways = {"plain": {}, "leader": {"required_acks": "leader_only"}, **{c: {"compression": c} for c in ("gzip", "snappy", "lz4", "zstd")}}
+        node = self.node_to({"bootstrap_hosts": server.hosts},
+                            **{name: {"topic": "heat", "value": "${payload.v}", "headers": {"a": "b"}, **way} for name, way in ways.items()})
+        sender = self.connected(node, "a")
+        for name in ways:
+            self.send(sender, name, [name * 100])
+            self.shows(node, name, "queuing=0 success=1 failed=0 retried=0")
+        self.assertEqual([value for _, value in server.messages("heat", 1)], [name.encode() * 100 for name in ways])
+
     def test_a_scram_login_that_fails_names_an_old_librdkafka(self) -> None:
         self.kind = "kafka"
         server = Kafka(self)

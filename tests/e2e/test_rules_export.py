@@ -56,7 +56,9 @@ class Passwords(ApiCase):
         self.assertIn("Left out: 2 passwords", self.ctl(first, "export", self.path))
         with open(self.path, "rb") as file:
             self.assertNotIn(b"hush", file.read())
-        self.assertIn("Lacking: 2 passwords", self.ctl(second, "import", self.path))
+        said = self.ctl(second, "import", self.path)
+        self.assertIn("Lacking: 2 passwords", said)
+        self.assertEqual(said.splitlines()[-2:], ["  connector http:srv", "  action http:hook"])
         self.connected(second, "a").publish("t", b"1", qos=1, expect=(0,))
         until(lambda: receiver.taken, 20, second.log)
         self.assertNotIn("Authorization", receiver.server.asked[-1][2])

@@ -49,6 +49,29 @@ class Http(ActionCase):
         self.shows(node, "out", "on queuing=0 success=2 failed=257")
         self.assertEqual([body for *_, body in server.asked if body != b"bad"], [b"1", b"2"])
 
+    def test_no_message_is_sent_past_a_forbidden_one_of_its_path(self) -> None:
+        """The permission comes right after a retry of the first message, while the second one waits."""
+        is_second_queued, is_permitted = threading.Event(), threading.Event()
+        taken: list[bytes] = []
+
+        def answer(path: str, _headers: Any, body: bytes) -> tuple[int, bytes]:
+            if path == "/open" or (path == "/later" and is_permitted.is_set()):
+                taken.append(body)
+                return 200, b""
+            if is_second_queued.is_set():
+                is_permitted.set()
+            return 403, b""
+
+        node = self.node_at(self.served(answer), path="/${payload.to}")
+        sender = self.connected(node, "a")
+        self.send(sender, "out", [b'{"to": "later", "v": 0}', b'{"to": "later", "v": 1}'])
+        is_second_queued.set()
+        self.shows(node, "out", "queuing=0 success=2 failed=0")
+        self.assertEqual(taken, [b"0", b"1"])
+        with self.subTest("another path decides about one that stays forbidden"):
+            self.send(sender, "out", [b'{"to": "never", "v": 2}'] * 3 + [b'{"to": "open", "v": 3}'])
+            self.shows(node, "out", "queuing=0 success=3 failed=3")
+
     def test_a_key_stands_for_one_body(self) -> None:
         """The server stores the first request and answers 504, after more messages have come. It drops what has a known key."""
         stored: dict[str, bytes] = {}
@@ -318,3 +341,18 @@ class ToKafka(ActionCase):
         server.come_back()
         node.start()
         self.shows(node, "out", "queuing=0 success=20 failed=0")
+
+    def test_messages_stay_in_order_while_their_topic_is_denied(self) -> None:
+        """The permission comes after one, two or three refusals, so once right after a retry of the first message."""
+        topic_authorization_failed = 29
+        server = Kafka(self)
+        server.topic("heat")
+        node = self.node_to({"bootstrap_hosts": server.hosts}, out={"topic": "${payload.to}", "value": "${payload.v}"})
+        sender = self.connected(node, "a")
+        for refusals in (1, 2, 3):
+            server.refuse(*[topic_authorization_failed] * refusals)
+            self.send(sender, "out", [b'{"to": "heat", "v": %d}' % (2 * refusals - 2)])
+            self.shows(node, "out", f"(waits queuing=1 .*uthorization failed|success={2 * refusals - 1} )")
+            self.send(sender, "out", [b'{"to": "heat", "v": %d}' % (2 * refusals - 1)])
+            self.shows(node, "out", f"queuing=0 success={2 * refusals} failed=0")
+        self.assertEqual([value for _, value in server.messages("heat", 1)], [b"%d" % n for n in range(6)])

@@ -47,6 +47,28 @@ class Tls(Case):
                 client.connect()
 
 
+class Records(Tls):
+    def test_the_records_of_a_message_share_a_tcp_segment(self) -> None:
+        node = self.node(tls=True)
+        client = self.talks(node)
+
+        def segments() -> int:
+            """tcpi_data_segs_in of Linux's struct tcp_info."""
+            return int(struct.unpack_from("I", client.sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 156), 152)[0])
+
+        messages, before = 20, segments()
+        for _ in range(messages):
+            client.publish("t", b"x" * 17000)
+            self.assertEqual(len(client.take(lambda p: p.type == wire.PUBLISH).payload), 17000)
+        self.assertLess(segments() - before, 1.5 * messages)
+
+    def test_a_packet_that_fills_its_last_record_is_answered(self) -> None:
+        client = self.talks(self.node(tls=True), version=wire.V311)
+        for payload in (b"x" * (16384 - 6), b"x" * (32768 - 7)):     # without fixed header and topic
+            client.publish("t", payload)
+            self.assertEqual(client.take(lambda p: p.type == wire.PUBLISH).payload, payload)
+
+
 class Versions(Tls):
     def test_tls_1_2_and_1_3(self):
         node = self.node(tls=True)

@@ -1,0 +1,96 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Reads the records of stores, and reads and writes backup files, without Covey's own code."""
+import hashlib
+import struct
+from collections.abc import Iterable, Iterator
+
+from store_pages import NO_ROOT, PAGE
+
+Tables = dict[str, dict[bytes, bytes]]
+END, RETAINED, ORIGIN, SESSION, SUBSCRIPTION, QUEUE_STATE, QUEUE_CHUNK = 0, 1, *range(12, 17)
+ROW_TABLES = {1: "sessions", 2: "subs", 3: "queue", 4: "state"}
+
+
+def records(path: str) -> Tables:
+    """The records of an LMDB file that no node has open, without their checksums."""
+    with open(path, "rb") as file:
+        data = file.read()
+
+    def number(at: int) -> int:
+        return int(struct.unpack_from("=Q", data, at)[0])
+
+    def walk(page: int) -> Iterator[tuple[bytes, bytes]]:
+        if page == NO_ROOT:
+            return
+        start = page * PAGE
+        page_flags, lower = struct.unpack_from("=HH", data, start + 10)
+        for (offset,) in struct.iter_unpack("=H", data[start + 16:start + lower]):
+            size, flags, key_bytes = struct.unpack_from("=IHH", data, start + offset)
+            at = start + offset + 8 + key_bytes
+            if page_flags & 1:      # a branch, whose nodes have a page number in place of a size
+                yield from walk(size)
+            else:
+                value = number(at) * PAGE + 16 if flags & 1 else at     # on overflow pages
+                yield data[at - key_bytes:at], data[value:value + size]
+
+    meta = max((0, PAGE), key=lambda start: number(start + 144))
+    return {name.decode(): {key: value[:-4] for key, value in walk(struct.unpack_from("=Q", table, 40)[0])}
+            for name, table in walk(number(meta + 128))}
+
+
+def partition_records(path: str) -> Tables:
+    """The rows of all partitions in a replicated store. The number of the copy goes into that of the session."""
+    found: Tables = {name: {} for name in ROW_TABLES.values()}
+    for key, value in records(path)["state"].items():
+        if key[4] in ROW_TABLES:
+            found[ROW_TABLES[key[4]]][key[2:4] + key[7:]] = value
+    return found
+
+
+def fields(message: bytes) -> dict[int, bytes | int]:
+    """The fields of a protobuf message."""
+    found: dict[int, bytes | int] = {}
+    at = 0
+
+    def varint() -> int:
+        nonlocal at
+        value = shift = 0
+        while message[at] & 0x80:
+            value, shift, at = value | (message[at] & 0x7F) << shift, shift + 7, at + 1
+        at += 1
+        return value | message[at - 1] << shift
+
+    while at < len(message):
+        tag = varint()
+        if tag & 7 == 0:
+            found[tag >> 3] = varint()
+        else:
+            size = 8 if tag & 7 == 1 else varint()
+            found[tag >> 3], at = message[at:at + size], at + size
+    return found
+
+
+def sessions(tables: Tables, without: Iterable[int] = ()) -> dict[bytes | int, dict[str, object]]:
+    """Each client id with all records of its session, apart from the session's number and the fields named."""
+    found: dict[bytes | int, dict[str, object]] = {}
+    for number, record in tables["sessions"].items():
+        own = {name: value for name, value in fields(record).items() if name not in without}
+        rows = {table: {key[8:]: value for key, value in tables[table].items() if key[:8] == number}
+                for table in ("subs", "state", "queue")}
+        found[own[1]] = {"record": own, **rows}
+    return found
+
+
+def entries(backup: bytes) -> list[tuple[int, bytes]]:
+    found, at = [], 12
+    while backup[at] != END:
+        size = int.from_bytes(backup[at + 1:at + 5], "big")
+        found.append((backup[at], backup[at + 5:at + 5 + size]))
+        at += 5 + size
+    return found
+
+
+def backup_of(some: list[tuple[int, bytes]]) -> bytes:
+    body = b"COVEYDMP" + struct.pack(">I", 2) + b"".join(
+        struct.pack(">BI", kind, len(entry)) + entry for kind, entry in [*some, (END, struct.pack(">Q", len(some)))])
+    return body + hashlib.blake2b(body, digest_size=32).digest()

@@ -1,0 +1,103 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Members of a shared subscription that work, hang or fail, and the publisher of their jobs."""
+import select
+import time
+from collections.abc import Callable, Iterable
+
+from harness import Node, Raw, until, wire
+
+GROUP = "$share/jobs/orders/#"
+STORED = [(wire.SESSION_EXPIRY, 3600)]
+TRY_AGAIN = (0x88, 0x9C)
+
+
+def connect(node: Node, name: str, props: list[tuple[int, int]], clean: bool) -> Raw:
+    """A CONNECT that meets a change of leader is refused with "try again"."""
+    def attempt() -> Raw | None:
+        client: Raw = node.client(timeout=30)
+        client.send(wire.connect(name, clean=clean, props_=props))
+        connack = client.recv(timeout=30)
+        assert not connack.reason or connack.reason in TRY_AGAIN, connack
+        if connack.reason:
+            client.close()
+        return None if connack.reason else client
+    client: Raw = until(attempt, 60, node.log)
+    return client
+
+
+class Worker:
+    """Notes the jobs that it gets, and those that it acknowledges. `takes` says which it acknowledges."""
+
+    def __init__(self, node: Node, name: str, is_persistent: bool = False, qos: int = 1, window: int = 8,
+                 takes: Callable[[int], bool] = lambda job: True, subscription: str = GROUP) -> None:
+        self.name, self.takes = name, takes
+        self.props = [(wire.RECEIVE_MAX, window)] + STORED * is_persistent
+        self.got: list[int] = []
+        self.done: list[int] = []
+        self.topics: set[str] = set()
+        self.unreleased: set[int] = set()
+        self.client = connect(node, name, self.props, clean=not is_persistent)
+        self.client.subscribe(subscription, qos=qos)
+
+    def reconnect(self, node: Node) -> None:
+        self.client.close()
+        self.client = connect(node, self.name, self.props, clean=False)
+
+    def step(self) -> None:
+        for pkt in self.client.poll(0.0005):
+            if pkt.type == wire.PUBREL:
+                self.unreleased.discard(pkt.pid)
+                self.client.send(wire.ack(wire.PUBCOMP, pkt.pid))
+            elif pkt.type == wire.PUBLISH:
+                self._take(pkt)
+
+    def _take(self, pkt: wire.Packet) -> None:
+        job = int(pkt.payload)
+        if pkt.pid not in self.unreleased:
+            self.got.append(job)
+            self.topics.add(pkt.topic)
+            if not self.takes(job):
+                return
+            self.done.append(job)
+        if pkt.qos == 2:
+            self.unreleased.add(pkt.pid)
+        self.client.send(wire.ack(wire.PUBREC if pkt.qos == 2 else wire.PUBACK, pkt.pid))
+
+
+def never(job: int) -> bool:
+    return False
+
+
+def work(workers: Iterable[Worker], is_done: Callable[[], object], seconds: float = 60) -> None:
+    workers, deadline = list(workers), time.monotonic() + seconds
+    while not is_done():
+        assert time.monotonic() < deadline, {w.name: (len(w.got), len(w.done), w.client.eof) for w in workers}
+        ready, _, _ = select.select([w.client.sock for w in workers if not w.client.eof], [], [], 0.02)
+        for worker in workers:
+            if worker.client.sock in ready or worker.client.inbox:
+                worker.step()
+
+
+def done(*workers: Worker) -> list[int]:
+    return sorted(job for worker in workers for job in worker.done)
+
+
+def submit(publisher: Raw, jobs: Iterable[int], qos: int = 1, workers: Iterable[Worker] = ()) -> list[int]:
+    """Publishes in rounds of 20 while the workers go on. Returns the jobs that were acknowledged without an error."""
+    jobs, workers, accepted = list(jobs), list(workers), []
+    for at in range(0, len(jobs), 20):
+        open_jobs = dict(enumerate(jobs[at:at + 20], 1))
+        publisher.send(*(wire.publish(f"orders/{job % 3}", b"%d" % job, qos, pid) for pid, job in open_jobs.items()))
+        deadline = time.monotonic() + 60
+        while open_jobs:
+            assert time.monotonic() < deadline and not publisher.eof, open_jobs
+            for pkt in publisher.poll(0.002):
+                if pkt.type != wire.PUBCOMP and pkt.reason < 0x80:
+                    accepted.append(open_jobs[pkt.pid])
+                if pkt.type == wire.PUBREC and pkt.reason < 0x80:
+                    publisher.send(wire.ack(wire.PUBREL, pkt.pid))
+                else:
+                    del open_jobs[pkt.pid]
+            for worker in workers:
+                worker.step()
+    return accepted
