@@ -13,6 +13,7 @@ add_executable(covey-bench
   load/run_fleet.c
   load/run_store.c
   load/run_traffic.c
+  load/syncs.c
   load/tls.c
   load/traffic.c
   load/traffic_run.c
@@ -30,9 +31,17 @@ if(COVEY_TESTS)
 endif()
 
 # covey-floor: the least a libevent relay can cost; what stands above it is the broker's own.
-add_executable(covey-floor floor/floor.c floor/topics.c)
+add_executable(covey-floor floor/floor.c floor/relay.c floor/topics.c)
 target_include_directories(covey-floor PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(covey-floor PRIVATE PkgConfig::EVENT)
+
+# covey-floor-uring: the same relay on io_uring. An experiment, built only when it is named.
+pkg_check_modules(URING QUIET IMPORTED_TARGET liburing>=2.3)
+if(URING_FOUND)
+  add_executable(covey-floor-uring EXCLUDE_FROM_ALL floor/uring.c floor/relay.c floor/topics.c)
+  target_include_directories(covey-floor-uring PRIVATE ${CMAKE_SOURCE_DIR})
+  target_link_libraries(covey-floor-uring PRIVATE PkgConfig::URING)
+endif()
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/micro/CMakeLists.txt)
   add_subdirectory(micro)

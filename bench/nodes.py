@@ -182,6 +182,28 @@ def cluster(count: int, start: int | None = None, **options: Any) -> Iterator[li
         shutil.rmtree(folder, ignore_errors=True)
 
 
+def replication(node: Node) -> dict[str, Any]:
+    found: dict[str, Any] = json.loads(node.ctl("cluster", "status", "--json") or "{}").get("replication", {})
+    return found
+
+
+@contextlib.contextmanager
+def nodes_of(program: str, count: int = 3, **options: Any) -> Iterator[list[Node]]:
+    """With partitions, all their copies are there."""
+    with cluster(count, program=program, **options) as nodes:
+        if program == COVEY and count > 1:
+            until(lambda: all(replication(node).get("state") == "safe" for node in nodes), 120)
+        yield nodes
+
+
+def anonymous_bytes(nodes: list[Node]) -> int:
+    total = 0
+    for node in nodes:
+        with open(f"/proc/{node.pid}/smaps_rollup", encoding="utf-8") as file:
+            total += next(int(line.split()[1]) * 1024 for line in file if line.startswith("Anonymous:"))
+    return total
+
+
 def start_load(scenario: str, node: Node, *words: str) -> subprocess.Popen[str]:
     """covey-bench on core 1, with a report for figures()."""
     return subprocess.Popen([BENCH, scenario, "--port", str(node.port), "--pid", str(node.pid), "--cpu", "1", "--json", *words],

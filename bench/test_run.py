@@ -41,6 +41,7 @@ class Run(unittest.TestCase):
             self.assertTrue(run["ok"], run)
             self.assertGreater(run["figures"]["checked"], 0)
             self.assertTrue(run["seconds"]["all"] > run["seconds"]["measured"] > 0.02, run["seconds"])
+        self.assertRegex(done.stdout, r"One to one: 64 B +\| +16 \|")       # messages a write
         self.assertRegex(done.stdout, r"The runs took \d+\.\d minutes; \d+ % of it was measured\.")
         with open(glob.glob(self.folder + "/*.html")[0], encoding="utf-8") as file:
             html = file.read()
@@ -57,10 +58,24 @@ class Run(unittest.TestCase):
             cases = [case for scenario in json.load(file)["scenarios"] for case in scenario["cases"]]
         self.assertEqual([len(case["runs"].get("floor", [])) for case in cases], [2, 1, 0, 0])     # it has neither TLS nor sessions
 
+    def test_a_case_has_its_own_brokers_and_settings(self) -> None:
+        done = bench("--rounds", "1", "--ms", "20", "--brokers", "covey,floor", "--output", self.folder, "latency/20,000 a second, no")
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertRegex(done.stdout, r"no gathering, p50 +\| +1 \| +[\d.,]+ [µm]s \| +– \|")
+        case = scenarios.read_scenario("x", {"title": "T", "purpose": "P", "load": "pairs", "settings": {"node.gather_interval": "soon"}}).cases[0]
+        setting = brokers.Setting(BUILD, *brokers.make_certificate(self.folder))
+        self.assertIn("gather_interval", runs.run(brokers.known()["covey"], setting, case, (), 0)["error"].lower())
+
+    def test_few_publishers_store_into_all_queues(self) -> None:
+        case = scenarios.read_scenario("x", {"title": "T", "purpose": "P", "load": "queue --pubs 2 --subs 7 --count 400"}).cases[0]
+        done = runs.run(brokers.known()["covey"], brokers.Setting(BUILD, *brokers.make_certificate(self.folder)), case, (), 0)
+        self.assertTrue(done["ok"], done)
+        self.assertEqual(done["figures"]["queues"], 7)
+
     def test_a_scenario_that_is_not_there_is_said_in_a_line(self) -> None:
         done = bench("nothing")
         self.assertEqual(done.returncode, 1)
-        self.assertRegex(done.stderr, r"^bench/run: no scenario `nothing`; there are pairs, .*\n$")
+        self.assertRegex(done.stderr, r"^bench/run: no scenario `nothing`; there are devices, pairs, .*\n$")
 
 
 class Files(unittest.TestCase):
@@ -130,6 +145,15 @@ class Reports(unittest.TestCase):
         for made in (text.report(short), page.page(short)):
             self.assertIn("Left out, the time was over: runs of late, last.", made)
             self.assertNotIn("Later", made)
+
+    def test_several_runs_make_one_report(self) -> None:
+        first, second = document([report(100.0)], [report(50.0)]), document([report(300.0), report(900.0)], [report(50.0)])
+        both = results.merged([first, second])
+        self.assertEqual(results.lines(both["scenarios"][0])[0].cells["covey"].values, (100.0, 300.0, 900.0))
+        self.assertIn("2 to 3 rounds", text.report(both))
+        second["options"]["workers"] = 2
+        with self.assertRaisesRegex(Problem, "different options"):
+            results.merged([first, second])
 
     def test_names_stay_text(self) -> None:
         named = document([report(1.0)], [report(1.0)], name="<b>|x</b>")

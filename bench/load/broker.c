@@ -3,6 +3,7 @@
 
 #include "bench/load/clock.h"
 #include "bench/load/die.h"
+#include "bench/load/syncs.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -93,10 +94,45 @@ static uint64_t broker_switches_get(pid_t pid)
     return sum;
 }
 
+/* -1: the kernel does not tell. */
+static int64_t broker_written_get(pid_t pid)
+{
+    char path[64], line[128];
+    int64_t bytes = -1;
+    snprintf(path, sizeof(path), "/proc/%d/io", (int)pid);
+    FILE *f = fopen(path, "r");
+    if (!f)
+        return bytes;
+    while (fgets(line, sizeof(line), f))
+        if (!strncmp(line, "write_bytes:", 12))
+            bytes = strtoll(line + 12, NULL, 10);
+    fclose(f);
+    return bytes;
+}
+
+static void broker_disk_get(pid_t pid, struct broker_usage *u)
+{
+    uint64_t syncs;
+    u->syncs = syncs_get(&syncs) ? (int64_t)syncs : -1;
+    u->written_bytes = broker_written_get(pid);
+    for (unsigned i = 0; i < others_n && u->written_bytes >= 0; i++) {
+        int64_t more = broker_written_get(others[i]);
+        u->written_bytes = more < 0 ? -1 : u->written_bytes + more;
+    }
+}
+
+void broker_syncs_watch(pid_t pid)
+{
+    syncs_watch(pid);
+    for (unsigned i = 0; i < others_n; i++)
+        syncs_watch(others[i]);
+}
+
 void broker_usage_get(pid_t pid, struct broker_usage *u)
 {
     memset(u, 0, sizeof(*u));
     if (pid) {
+        broker_disk_get(pid, u);
         broker_stat_get(pid, u);
         u->switches = broker_switches_get(pid);
         u->cpu_ns = broker_cpu_ns(pid);
@@ -123,6 +159,8 @@ void broker_usage_add_trailing(pid_t pid, struct broker_usage *u)
     u->stat_user_ns = last.stat_user_ns;
     u->stat_sys_ns = last.stat_sys_ns;
     u->switches = last.switches;
+    u->written_bytes = last.written_bytes;
+    u->syncs = last.syncs;
 }
 
 void broker_memory_get(pid_t pid, struct broker_memory *m)

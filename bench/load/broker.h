@@ -18,7 +18,9 @@ struct broker_usage {
     uint64_t cpu_ns;       /* user + system of the broker; 0 without a pid */
     uint64_t stat_user_ns; /* the same from /proc/PID/stat */
     uint64_t stat_sys_ns;
-    uint64_t switches; /* context switches of its main thread */
+    uint64_t switches;     /* context switches of its main thread */
+    int64_t written_bytes; /* to disks, in whole pages; -1: not known */
+    int64_t syncs;         /* -1: not counted */
 };
 
 struct broker_memory {
@@ -39,6 +41,9 @@ void broker_usage_add_trailing(pid_t pid, struct broker_usage *u);
 /* CPU of these processes, numbers with commas between, counts in broker_usage_get() too, when that has a pid.
  */
 void broker_others_set(const char *pids);
+
+/* Counts the syncs of `pid` and of the other processes from now on, if the system allows it. */
+void broker_syncs_watch(pid_t pid);
 
 /* Sums from /proc/PID/smaps_rollup; zeros with pid 0. */
 void broker_memory_get(pid_t pid, struct broker_memory *m);

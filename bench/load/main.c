@@ -127,6 +127,8 @@ int main(int argc, char **argv)
     if (b->net.is_tls)
         tls_init(b->opts.resume != 0);
     broker_others_set(b->opts.pids ? b->opts.pids : "");
+    if (b->opts.syncs && b->opts.pid)
+        broker_syncs_watch((pid_t)b->opts.pid);
     s->run(b);
     if (b->opts.resume)
         report_resumed(&b->report);

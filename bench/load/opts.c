@@ -64,6 +64,7 @@ static const struct opts_row opts_table[] = {
     FLAG("tls", tls, "TLS 1.3; the certificate is not checked"),
     FLAG("resume", resume, "with --tls: each connection resumes the one before"),
     FLAG("ws", ws, "WebSocket, at the path /mqtt; each packet is a frame"),
+    FLAG("syncs", syncs, "count the broker's calls of fsync() and fdatasync() (root)"),
     FLAG("spin", spin, "poll instead of sleeping in epoll_wait"),
     NUMBER("hold-ms", hold_ms, 0, 0, 600000, "idle: keep the connections this long afterwards"),
     NUMBER("cpu", cpu, -1, -1, 1023, "pin the generator to this core"),

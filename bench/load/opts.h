@@ -32,6 +32,7 @@ struct opts {
     int64_t tls, resume; /* resume: with tickets */
     int64_t ws;
     int64_t spin;    /* 1: poll instead of sleeping */
+    int64_t syncs;   /* 1: count the syncs of the broker */
     int64_t hold_ms; /* idle: how long the connections stay after the measurement */
     int64_t cpu;     /* core to pin the generator to; -1: none */
     int64_t seed;

@@ -43,6 +43,11 @@ void report_usage(struct report *r, const char *prefix, uint64_t count, const st
     report_put(r, prefix, "cpu_us_each", count ? cpu_s * 1e6 / (double)count : 0);
     report_put(r, prefix, "switches_each",
                count ? (double)(to->switches - from->switches) / (double)count : 0);
+    if (count && from->written_bytes >= 0 && to->written_bytes >= 0)
+        report_put(r, prefix, "written_bytes_each",
+                   (double)(to->written_bytes - from->written_bytes) / (double)count);
+    if (count && from->syncs >= 0 && to->syncs >= 0)
+        report_put(r, prefix, "syncs_each", (double)(to->syncs - from->syncs) / (double)count);
 }
 
 void report_memory(struct report *r, uint64_t count, const struct broker_memory *from,

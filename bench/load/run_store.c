@@ -177,6 +177,19 @@ static void queue_prepare(struct traffic *t)
         client_close(&t->subscribers[i].client);
 }
 
+/* How many queues have got a message. */
+static uint32_t queues_used(const struct traffic *t)
+{
+    uint32_t used = 0;
+    for (uint32_t queue = 0; queue < t->subscriber_count; queue++) {
+        uint64_t sent = 0;
+        for (uint32_t s = queue; s < t->stream_count; s += t->subscriber_count)
+            sent += t->streams[s].sent;
+        used += sent > 0;
+    }
+    return used;
+}
+
 void run_queue(struct bench *b)
 {
     struct traffic t;
@@ -192,7 +205,8 @@ void run_queue(struct bench *b)
         .topic = queue_topic,
     };
     uint64_t each = opts_or(b->opts.count, 100000) / spec.publishers;
-    spec.streams = spec.publishers;
+    /* Each queue has a stream. A publisher with several streams picks one at random for each message. */
+    spec.streams = (spec.subscribers + spec.publishers - 1) / spec.publishers * spec.publishers;
     spec.window = opts_or(b->opts.window, spec.batch);
     spec.arg = &spec.subscribers;
     traffic_init(&t, b, &spec);
@@ -206,6 +220,7 @@ void run_queue(struct bench *b)
     broker_memory_get(pid, &after);
     report_usage(&b->report, "store_", each * spec.publishers, &from, &to);
     report_memory(&b->report, each * spec.publishers, &before, &after);
+    report_add(&b->report, "queues", queues_used(&t));
     broker_usage_get(pid, &from);
     queue_drain(&t, each * spec.publishers);
     broker_usage_get(pid, &to);

@@ -140,20 +140,30 @@ void publisher_send(struct publisher *p, uint32_t count)
     }
 }
 
+static bool publisher_has_room(const struct publisher *p)
+{
+    const struct traffic *t = p->traffic;
+    return t->is_open && publisher_outstanding(p) + t->batch <= t->window && p->client.conn.fd >= 0;
+}
+
+/* One batch of each publisher in a turn, so that a write never carries more than a batch. */
 static void traffic_refill(struct traffic *t)
 {
-    struct publisher *p;
-    while ((p = t->ready)) {
-        t->ready = p->ready_next;
+    struct publisher *p = t->ready;
+    t->ready = NULL;
+    for (struct publisher *next; p; p = next) {
+        next = p->ready_next;
         p->is_ready = false;
-        while (t->is_open && publisher_outstanding(p) + t->batch <= t->window && p->client.conn.fd >= 0)
+        if (publisher_has_room(p))
             publisher_send(p, t->batch);
+        if (publisher_has_room(p))
+            publisher_mark_ready(p);
     }
 }
 
 void traffic_turn(struct traffic *t, uint64_t timeout_ns)
 {
-    net_wait(&t->bench->net, t->bench->opts.spin ? 0 : timeout_ns);
+    net_wait(&t->bench->net, t->bench->opts.spin || t->ready ? 0 : timeout_ns);
     traffic_refill(t);
     net_flush(&t->bench->net);
 }

@@ -41,6 +41,7 @@ static void traffic_report(struct traffic *t, uint64_t deliveries, const struct 
 {
     struct report *r = &t->bench->report;
     report_usage(r, "", deliveries, from, to);
+    report_add(r, "batch", t->bench->opts.rate ? 1 : t->batch);
     report_latency(r, &t->bench->latency);
     traffic_drain(t);
     report_add(r, "checked", (double)t->deliveries);

@@ -53,4 +53,5 @@ void traffic_store(struct traffic *t, uint64_t each)
     for (uint32_t i = 0; i < t->publisher_count; i++)
         b->verdict.missing += each - t->publishers[i].sent + publisher_outstanding(&t->publishers[i]);
     t->is_storing = false;
+    report_add(&b->report, "store_batch", t->batch);
 }

@@ -53,6 +53,12 @@ class Setting:
     pin: tuple[str, ...] = ()
     workers: int = 1
     realtime: tuple[str, ...] = ()      # words in front of broker and load where times are measured
+    core: int | None = None             # of a broker with one worker
+
+    @property
+    def prefix(self) -> tuple[str, ...]:
+        """Words in front of the broker's command. Several workers take all cores."""
+        return (*(("taskset", "-c", str(self.core)) if self.core is not None and self.workers == 1 else ()), *self.pin)
 
 
 def read_kind(key: str, table: dict) -> Kind:
@@ -231,7 +237,7 @@ def started(kind: Kind, setting: Setting, count: int = 1) -> Iterator[list[Node]
         if kind.helper:
             helper = subprocess.Popen(nodes[0].command(kind.helper), env=nodes[0].env, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         for node in nodes:
-            node.start(setting.pin)
+            node.start(setting.prefix)
         for node in nodes:
             node.wait()
         if count > 1:

@@ -12,10 +12,10 @@ PAGES = ["README.md", "bench/README.md"]
 BLOCK = re.compile(r"(<!-- bench/run --docs: (\w+) -->\n).*?(<!-- end -->)", re.S)
 # (scenario, beginning of the case, of the figure's title): what the README says of it
 HEADLINES = {
+    ("devices", "QoS 0", ""): "10,000 devices, 20,000 messages a second, QoS 0",
+    ("devices", "QoS 1", ""): "10,000 devices, 20,000 messages a second, QoS 1",
     ("pairs", "64 B", ""): "One publisher to one subscriber, QoS 0, 64 B",
-    ("acknowledged", "QoS 1", ""): "The same, QoS 1",
     ("fanout", "1 KB", ""): "One publisher to 1,000 subscribers, 1 KB",
-    ("telemetry", "QoS 0", ""): "1,000 devices to one service, 200 B",
     ("forward", "", "stored"): "Stored for a client that is away, QoS 1",
 }
 
@@ -31,15 +31,17 @@ def headlines(document: Document) -> list[tuple[str, Line]]:
 def headline_table(document: Document) -> str:
     """Without the floor, which wants an explanation."""
     keys = [key for key in document["brokers"] if key != results.FLOOR]
-    rows = [["Messages per second of broker CPU"] + [results.label(document, key) for key in keys]]
-    rows += [[words] + [text.cell_text(line.cells.get(key), line.figure) for key in keys] for words, line in headlines(document)]
+    rows = [["Messages per second of broker CPU", results.BATCH_HEAD] + [results.label(document, key) for key in keys]]
+    rows += [[words, text.batch_text(line)] + [text.cell_text(line.cells.get(key), line.figure) for key in keys]
+             for words, line in headlines(document)]
     return text.table(rows)
 
 
 def write(document: Document) -> list[str]:
     """The files that have changed."""
     without_floor = {**document, "brokers": {key: broker for key, broker in document["brokers"].items() if key != results.FLOOR}}
-    new = {PICTURE: charts.chart(without_floor, headlines(document), "Messages per second of broker CPU")}
+    groups = [(f"{words}; {line.batch} a write", line) for words, line in headlines(document)]
+    new = {PICTURE: charts.chart(without_floor, groups, "Messages per second of broker CPU")}
     scenarios = text.table([["Scenario", "What it is for"]] + [[f"`{s['name']}`", s["purpose"]] for s in document["scenarios"]])
     blocks = {"headlines": headline_table(document), "scenarios": scenarios, "all": text.report(document)}
     for page in PAGES:

@@ -28,7 +28,7 @@ def show(setting: brokers.Setting, core: int, baseline: str | None) -> None:
     rows = [["instructions", *kinds]]
     with tempfile.TemporaryDirectory(prefix="covey-profile-") as folder:
         for title, load in LOADS.items():
-            case = Case("limits", title, (load,), None, {}, None, 1, 1)
+            case = Case("limits", title, (load,), quick=None, figures={}, aim=None, nodes=1, rounds=1, workers=0, settings={}, brokers=())
             counts = [profile.instructions_each(setting, kind, case, core, folder) for kind in kinds.values()]
             totals = [sum(found.values()) for found in counts]
             rows.append([title, f"{totals[0]:,.0f}",

@@ -40,7 +40,8 @@ def bars(document: Document, line: Line) -> str:
     better = "" if results.is_rate(line.figure) else ' <span class="soft">(less is better)</span>'
     rows = "".join(f'<span>{escape(document["brokers"][key]["name"])}</span><div><i style="--part:{value / max(values.values()):.3f};'
                    f'background:{charts.colour(document, key)}"></i>{escape(results.show(value, line.figure))}</div>' for key, value in values.items())
-    heading = f"<h3>{escape(line.name)}{better}</h3>" if line.name or better else ""
+    batch = f' <span class="soft">{line.batch} a write</span>' if line.batch else ""
+    heading = f"<h3>{escape(line.name)}{batch}{better}</h3>" if line.name or batch or better else ""
     return f'{heading}<div class="bars">{rows}</div>'
 
 

@@ -2,7 +2,7 @@
 """What a run of bench/run found, as it stands in its JSON file, and the lines that reports make of it.
 
     {"machine": {...}, "options": {...}, "brokers": {KEY: {"name", "version"}}, "absent": [NAME], "left_out": [TEXT],
-     "scenarios": [{"name", "title", "purpose", "cases": [{"title", "loads", "figures", "aim", "runs": {KEY: [REPORT]}}]}]}
+     "scenarios": [{"name", "place", "title", "purpose", "cases": [{"title", "loads", "figures", "aim", "runs": {KEY: [REPORT]}}]}]}
 
 REPORT is what covey-bench prints with --json; bench/README.md says what its figures mean."""
 import re
@@ -10,8 +10,11 @@ import statistics
 from dataclasses import dataclass
 from typing import Any
 
+from suite import Problem
+
 Document = dict[str, Any]
 OURS, FLOOR = "covey", "floor"
+BATCH_HEAD = "Messages a write"
 
 
 @dataclass(frozen=True)
@@ -37,6 +40,7 @@ class Line:
     figure: str         # its name in the reports
     aim: float | None
     cells: dict[str, Cell]
+    batch: int | None = None    # messages in each write of a publisher; None: nothing is published
 
     @property
     def name(self) -> str:
@@ -65,6 +69,8 @@ def show(value: float | None, figure: str) -> str:
         return "–"
     if figure.endswith("bytes_each"):
         return f"{value:,.0f} B"
+    if figure.endswith("syncs_each"):
+        return f"{value:.2g}"
     if figure == "cpu_busy":
         return f"{value * 100:.1f} %"
     if figure.endswith(("_us", "_us_each")):
@@ -89,26 +95,53 @@ def cell(runs: list[dict[str, Any]], figure: str) -> Cell:
                 lost=sum(run["broken"].get("missing", 0) for run in runs), fault=why(bad[0]) if bad else "")
 
 
+def batch_of(case: dict[str, Any], figure: str) -> int | None:
+    """A figure of one phase of a load, such as store_rate_cpu, has the batch of that phase."""
+    name = figure.partition("rate_")[0] + "batch" if is_rate(figure) else "batch"
+    return next((int(run["figures"][name]) for runs in case["runs"].values() for run in runs if name in run["figures"]), None)
+
+
 def lines(scenario: dict[str, Any]) -> list[Line]:
     """Without cases that no broker has run."""
     found = []
     for case in filter(lambda case: case["runs"], scenario["cases"]):
         for number, (title, figure) in enumerate(case["figures"].items()):
             found.append(Line(scenario["title"], case["title"], title, figure, None if number else case["aim"],
-                              {key: cell(runs, figure) for key, runs in case["runs"].items()}))
+                              {key: cell(runs, figure) for key, runs in case["runs"].items()}, batch_of(case, figure)))
     return found
 
 
 def tables(document: Document) -> list[tuple[str, list[Line]]]:
     """(heading, lines): rates, and what is better when it is less. Without those that have no lines."""
     everything = [line for scenario in document["scenarios"] for line in lines(scenario)]
-    found = [("Messages, or connections, for each second of the broker's processor time", [x for x in everything if is_rate(x.figure)]),
-             ("Time and memory: less is better", [x for x in everything if not is_rate(x.figure)])]
+    found = [("Messages, or connections, for each second of the broker's processor time", [x for x in everything if x.figure.endswith("rate_cpu")]),
+             ("Messages for each second on the clock", [x for x in everything if x.figure.endswith("rate_wall")]),
+             ("Time, memory and disk: less is better", [x for x in everything if not is_rate(x.figure)])]
     return [(heading, some) for heading, some in found if some]
 
 
 def all_runs(document: Document) -> list[dict[str, Any]]:
     return [run for scenario in document["scenarios"] for case in scenario["cases"] for runs in case["runs"].values() for run in runs]
+
+
+def merged(documents: list[Document]) -> Document:
+    """One document with the runs of all. Date and commit are those of the first."""
+    first = documents[0]
+    scenarios: dict[str, dict[str, Any]] = {}
+    for document in documents:
+        if {**document["options"], "rounds": 0} != {**first["options"], "rounds": 0}:
+            raise Problem(f"runs with different options make no common report: {first['options']} and {document['options']}")
+        for scenario in document["scenarios"]:
+            cases = scenarios.setdefault(scenario["name"], {**scenario, "cases": []})["cases"]
+            for case in scenario["cases"]:
+                known = next((c for c in cases if c["title"] == case["title"]), None)
+                if not known:
+                    cases.append(known := {**case, "runs": {}})
+                for key, runs in case["runs"].items():
+                    known["runs"].setdefault(key, []).extend(runs)
+    return {**first, "scenarios": sorted(scenarios.values(), key=lambda s: s.get("place", 0)),
+            "brokers": {key: broker for d in documents for key, broker in d["brokers"].items()},
+            "left_out": [text for d in documents for text in d["left_out"]]}
 
 
 def failures(document: Document) -> list[str]:
@@ -136,6 +169,7 @@ def others(document: Document) -> list[str]:
 def explained(document: Document) -> list[str]:
     """What the figures are, a sentence each, for somebody who has never seen them."""
     found = ["A rate is how many messages, or connections, a broker handles in one second of its processor time."]
+    found.append(f"\"{BATCH_HEAD}\" says how many messages a publisher hands to its socket at once. Devices send one.")
     if others(document):
         found.append("\"Covey : other\" says how many times as good Covey is, with a higher rate or with less time or memory.")
     if FLOOR in document["brokers"]:
@@ -146,9 +180,11 @@ def explained(document: Document) -> list[str]:
 def conditions(document: Document) -> list[str]:
     """Machine and method, a sentence each."""
     machine, options, runs = document["machine"], document["options"], all_runs(document)
+    counts = {len(each) for scenario in document["scenarios"] for case in scenario["cases"] for each in case["runs"].values()} or {0}
+    rounds = f"{min(counts)} to {max(counts)}" if len(counts) > 1 else str(max(counts))
     found = [f"{machine['when']}, commit {machine['commit'] or 'unknown'}.",
              f"{machine['processor']}, {machine['cores']} cores, {machine['memory']}; {machine['system']}, Linux {machine['kernel']}.",
-             f"{options['rounds']} round{'s' if options['rounds'] > 1 else ''} of {options['ms']} ms, median; broker with "
+             f"{rounds} round{'' if rounds == '1' else 's'} of {options['ms']} ms, median; broker with "
              f"{options['workers']} worker{'s' if options['workers'] > 1 else ''} on one core, generator on another."]
     if options["workers"] > 1:
         found[-1] = found[-1].replace("on one core, generator on another", "on the cores of the machine, generator on one of them")

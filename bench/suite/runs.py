@@ -57,7 +57,7 @@ def joined(reports: list[Report]) -> Report:
 
 
 def load(setting: brokers.Setting, nodes: list[brokers.Node], case: Case, more: tuple[str, ...], core: int) -> list[Report]:
-    """All loads of a case at the same time. more: further words for covey-bench."""
+    """All loads of a case at the same time. more: further words for covey-bench, which override those of the case."""
     processes: list[subprocess.Popen[str]] = []
     try:
         for number, words in enumerate(case.loads):
@@ -76,7 +76,9 @@ def run(kind: brokers.Kind, setting: brokers.Setting, case: Case, more: tuple[st
     """A broker of its own, and the case against it. seconds: from start to stop, and those of them that were measured."""
     began = time.monotonic()
     setting = replace(setting, pin=setting.realtime + setting.pin) if case.is_timed else replace(setting, realtime=())
-    report = run_load(kind, setting, case, more, core)
+    variables = {"COVEY_" + key.upper().replace(".", "__"): value for key, value in case.settings.items()}
+    report = run_load(replace(kind, environment={**kind.environment, **variables}),
+                      replace(setting, workers=case.workers or setting.workers), case, more, core)
     measured = sum(value for name, value in report["figures"].items() if name.endswith("wall_s"))
     return {**report, "seconds": {"all": time.monotonic() - began, "measured": measured}}
 

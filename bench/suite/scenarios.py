@@ -25,6 +25,9 @@ class Case:
     aim: float | None                       # of the first figure
     nodes: int
     rounds: int                             # at most; 0: as many as there are
+    workers: int                            # 0: as many as the run has
+    settings: dict[str, str]                # of Covey, by key
+    brokers: tuple[str, ...]                # only these take part; (): all
 
     @property
     def name(self) -> str:
@@ -69,7 +72,9 @@ def read_case(name: str, title: str, table: dict[str, Any], load: str | list[str
     quick = toml_files.take(where, table, "quick", (str, bool), "")
     case = Case(name, title, loads, None if quick is False else split(where, quick or ""),
                 toml_files.texts(where, table, "figures") or {"": "rate_cpu"}, table.pop("aim", None),
-                toml_files.take(where, table, "nodes", int, 1), toml_files.take(where, table, "rounds", int, 0))
+                toml_files.take(where, table, "nodes", int, 1), toml_files.take(where, table, "rounds", int, 0),
+                toml_files.take(where, table, "workers", int, 0), toml_files.texts(where, table, "settings"),
+                tuple(toml_files.words(where, table, "brokers", [])))
     toml_files.nothing_left(where, table)
     return case
 

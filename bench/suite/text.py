@@ -40,15 +40,19 @@ def times_text(line: Line, other: str) -> str:
     return "–" if times is None else f"{times:.2g}" if times < 10 else f"{times:.0f}"
 
 
+def batch_text(line: Line) -> str:
+    return str(line.batch or "–")
+
+
 def rows_of(document: Document, lines: list[Line]) -> list[list[str]]:
     """All brokers beside each other, and how many times as good Covey is. The first row is the head."""
     keys, others = list(document["brokers"]), results.others(document)
     has_aim = any(line.aim for line in lines)
-    head = ["", *(results.label(document, key) for key in keys), *(f"Covey : {document['brokers'][key]['name']}" for key in others)]
+    head = ["", results.BATCH_HEAD, *(results.label(document, key) for key in keys), *(f"Covey : {document['brokers'][key]['name']}" for key in others)]
     rows = [head + ["aim"] * has_aim]
     for line in lines:
-        row = [": ".join(filter(None, (line.scenario, line.name))), *(cell_text(line.cells.get(key), line.figure) for key in keys),
-               *(times_text(line, key) for key in others)]
+        row = [": ".join(filter(None, (line.scenario, line.name))), batch_text(line),
+               *(cell_text(line.cells.get(key), line.figure) for key in keys), *(times_text(line, key) for key in others)]
         rows.append(row + ([results.show(line.aim, line.figure) if line.aim else ""] if has_aim else []))
     return rows
 
