@@ -8,7 +8,7 @@
 # The dashboard is built from npm's registry. --build-arg DASHBOARD=none leaves it out; DASHBOARD=IMAGE takes
 # /dashboard/static_files.c of an image, which node/admin/dashboard/scripts/build has written elsewhere.
 #
-# --build-arg OPTIMIZE=-O0 compiles in a third of the time, and makes a slower program.
+# deploy/image/build runs only the last stage, around a program that is built already.
 ARG BASE=debian:bookworm-slim
 ARG DASHBOARD=npm
 
@@ -30,14 +30,12 @@ RUN /src/deploy/packages/install build features raft
 COPY . /src
 COPY --from=dashboard /dashboard /dashboard
 WORKDIR /src
-ARG OPTIMIZE=-O2
-# No compiler cache and no debug information: neither would be kept.
-ENV CCACHE_DISABLE=1
 RUN file=/dashboard/static_files.c; [ -e "$file" ] || file=OFF \
     && cmake --preset release -DCOVEY_BENCH=OFF -DCOVEY_PACKAGE=OFF -DCOVEY_DASHBOARD="$file" \
-             -DCOVEY_REQUIRE_FEATURES=ON -DCMAKE_C_FLAGS_RELWITHDEBINFO="$OPTIMIZE -DNDEBUG" \
+             -DCOVEY_REQUIRE_FEATURES=ON -DCOVEY_ONE_BUILD=ON \
     && cmake --build --preset release --target covey \
-    && strip -o /covey build/release/covey
+    && strip -o /covey build/release/covey \
+    && cc -shared -fPIC -O2 -s -o /stamp.so sdk/stamp.c
 
 FROM ${BASE}
 LABEL org.opencontainers.image.title="Covey" \
@@ -53,6 +51,7 @@ RUN /tmp/packages/install runtime sinks \
     && useradd --uid 10001 --gid 10001 --no-create-home --home-dir /var/lib/covey --shell /usr/sbin/nologin covey \
     && install -d -o 10001 -g 10001 -m 0700 /var/lib/covey /run/covey /run/covey-cluster
 COPY --from=build /covey /usr/local/bin/covey
+COPY --from=build /stamp.so /usr/lib/covey/plugins/stamp.so
 COPY LICENSE /usr/share/doc/covey/LICENSE
 COPY deploy/image/covey.yaml /etc/covey/covey.yaml
 # A library that is missing from deploy/packages/runtime.txt fails the build, not the first start.

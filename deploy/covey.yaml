@@ -31,6 +31,13 @@ node:
   # Example: 4
   #workers: auto
 
+  # A busy worker reads its connections once in this time, which saves processor time; a worker with
+  # little to do answers at once. Set it to 0 for the lowest latency under load. Raise it to save
+  # more processor time.
+  # Value: a duration from 0s to 10ms such as 500ms, 15s, 2h
+  # Example: 500us
+  #gather_interval: 200us
+
   # Unix socket through which covey ctl reaches the node; auto is ctl.sock in node.data_dir. Change
   # it when the path of the data folder is too long for a socket: 107 bytes are possible.
   # Value: the path of a file or folder, or auto
@@ -508,6 +515,24 @@ mqtt:
   # Example: 256MB
   #max_mqueue_bytes: 64MB
 
+  # Jobs that may wait for one shared subscription; Covey refuses new ones while there are so many.
+  # Raise it when workers may be away for longer.
+  # Value: a number from 1 to 1000000000, or 0 or infinity for no limit (reload)
+  # Example: 10000000
+  #max_backlog_len: 1000000
+
+  # Bytes of jobs that may wait for one shared subscription; Covey refuses new ones while there are
+  # so many. Raise it together with mqtt.max_backlog_len.
+  # Value: a size from 1B to 1TB such as 64KB, 1MB, or 0 or infinity for no limit (reload)
+  # Example: 2GB
+  #max_backlog_bytes: 256MB
+
+  # The age of a shared subscription's oldest job at which an alarm begins. Lower it when jobs are
+  # urgent.
+  # Value: a duration from 1s to 49710d such as 500ms, 15s, 2h, or infinity (reload)
+  # Example: 1m
+  #backlog_alarm_age: 10m
+
   # Messages that may wait for one bridge; Covey drops new ones while there are so many. Raise it
   # when a bridge must outlast longer outages.
   # Value: a number from 1 to 1000000000, or 0 or infinity for no limit (reload)
@@ -884,6 +909,12 @@ auto_subscribe:
 # Example: {office: {server: "192.0.2.20:1883", out: ["plant/#"], in: ["cmd/#"]}}
 #bridges: ""
 
+# Settings of shared subscriptions by their share names, see docs/guide/work-queues.md; empty: none.
+# Name a group here when its workers may hang, or its jobs may fail.
+# Value: maps and lists, or the same as JSON in one line (reload)
+# Example: {jobs: {ack_timeout: 30s, max_attempts: 5, dead_letter_topic: dead}}
+#shared_groups: ""
+
 rule_engine:
   # Rules by their ids, each with sql and actions, see docs/guide/rules.md; empty: none. Use it to
   # make other messages of messages, or to send them to servers.
@@ -1158,8 +1189,8 @@ sys_topics:
 storage:
   # When the disk must keep what was written: before Covey acknowledges it (always), every
   # storage.sync_interval (interval), or when the system likes (off). Use interval on a slow disk
-  # when a power cut may cost the last moments. The end of the process costs nothing in any mode;
-  # with off a power cut may cost the whole store.
+  # when a power cut may cost the last moments. The end of the process costs nothing that was
+  # acknowledged in any mode; with off a power cut may cost the whole store.
   # Value: one of always, interval, off
   # Example: interval
   #sync: always
@@ -1187,6 +1218,19 @@ storage:
   # Value: a duration from 0s to 1s such as 500ms, 15s, 2h
   # Example: 5ms
   #commit_interval: 2ms
+
+  # Time between two commits under steady load; a node with little to store commits at once. Set it
+  # to 0 for the fastest acknowledgements under load. Raise it for fewer writes.
+  # Value: a duration from 0s to 1s such as 500ms, 15s, 2h
+  # Example: 20ms
+  #commit_spacing: 8ms
+
+  # Longest time for which changes that nobody waits for stay in memory, such as retained messages
+  # with QoS 0; a crash loses them. Raise it to spare flash memory. With 0, Covey writes every
+  # change at once.
+  # Value: a duration from 0s to 1h such as 500ms, 15s, 2h
+  # Example: 5m
+  #flush_interval: 30s
 
 cluster:
   # Form a cluster with other nodes; auto: if there are seeds, a DNS name or cluster.bind. Set it to
@@ -1385,6 +1429,12 @@ cluster:
   # Value: a duration from 100ms to 10m such as 500ms, 15s, 2h
   # Example: 2s
   #forward_timeout: 5s
+
+  # How long a node is away before others go on with its delayed messages and requests of rules.
+  # Keep it above the time that a restart takes: requests may be sent twice otherwise.
+  # Value: a duration from 1s to 7d such as 500ms, 15s, 2h
+  # Example: 10m
+  #takeover_delay: 1m
 
   # Clients that covey ctl cluster drain moves away in a second. Raise it to be done sooner: N
   # clients take N / this seconds.

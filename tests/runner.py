@@ -47,27 +47,32 @@ SCRIPTS = {
     "edge": ("release", ["--edge", "few"], "some of the conformance tests through the edge of replicated sessions"),
     "chaos": ("release", [], "three nodes and all kinds of clients while nodes, links, disks and clocks fail"),
     "browser": ("release", [], "the dashboard in a browser"),
-    "mutants": ("sim", [], "deliberate bugs that the simulator has to find"),
+    "mutants": ("sim", ["--some"], "deliberate bugs that the simulators have to find: one for each, or those of -k"),
     "model": ("release", [], "the models of replicated sessions, checked by spin"),
-    "deploy": ("release", [], "the image, three containers, the Debian package, the manifests for Kubernetes, pods that move"),
+    "deploy": ("release", [], "the image, three containers, the Debian package, the manifests for Kubernetes"),
     "lint": ("asan", [], "clang-tidy on files with new code, flake8, ESLint, types"),
 }
-# Parts of `quick` and `long` only.
+# Parts of `quick` and `long`, and those that run only by name.
 MORE_SCRIPTS = {
     "smoke": ("quick", ["test_smoke"], "a real node: publish and subscribe, ctl, HTTP, a restart"),
     "kills": ("release", ["test_crash", "--kills", "200"], "kill -9 under load, 200 times"),
-    "image": ("release", ["--optimized", "-k", "test_image"], "the image with its program optimised, as it is shipped"),
+    "image": ("release", ["--from-source", "-k", "test_image"], "the image with all stages of its Dockerfile"),
+    "kubernetes": ("release", [], "the chart and the manifests on a real Kubernetes; in no other run"),
+    "platforms": (None, [], "bare Debians 12 and 13, and arm64 under emulation; in no other run"),
     "edges": ("release", ["--edge", "all"], "all conformance tests through an edge, over TCP, TLS and WebSocket"),
     "sizes": ("release", ["--long"], "the end-to-end tests that have a full size, with that size"),
+    "all-mutants": ("sim", [], "all deliberate bugs"),
+    "pictures": ("release", ["--long"], "the dashboard in a browser, with a picture of every page"),
     "models": ("release", ["--long"], "the models with all their variants"),
 }
 SUITES = {"quick": "unit tests, tidy and a smoke test: one build, no root",
           "long": "the long series, of which a run without PART has only the first seeds or rounds"}
 # Directory of a part's `run` where it is not the part's name.
 SCRIPT_PATH = {"races": "conformance/run", "mutants": "sim/mutants/run", "smoke": "e2e/run", "kills": "e2e/run", "sizes": "e2e/run",
-               "image": "deploy/run", "models": "model/run", "edge": "conformance/run", "edges": "conformance/run"}
+               "image": "deploy/run", "models": "model/run", "edge": "conformance/run", "edges": "conformance/run",
+               "all-mutants": "sim/mutants/run", "pictures": "browser/run"}
 # Rows of parts that wait more than they compute: all others run beside them.
-WAITING = (("e2e", "chaos", "edge"), ("deploy", "browser"))
+WAITING = (("e2e", "chaos", "edge", "conformance", "races"), ("deploy", "browser"))
 # Linux weighs processes by session before it looks at each one's niceness.
 STEP_BACK = ["sh", "-c", '{ echo 5 >/proc/self/autogroup; } 2>/dev/null; exec nice -n 5 "$@"', "sh"]
 # C tests that have threads run under ThreadSanitizer as well.
@@ -189,6 +194,7 @@ class Runner:
         self.args, self.prefix = args, []
         self.total = Counts()
         self.built = {}
+        self.build_locks = {}       # by preset: two rows may need the same one
         self.jobs = []      # those that are reported
 
     def beside(self):
@@ -209,11 +215,12 @@ class Runner:
 
     def build(self, preset):
         """Configures and builds a preset once; its folder. One that does not build counts as a failed test."""
-        if preset not in self.built:
-            job = Job(f"build-{preset}", self.prefix)
-            code = job.run(["cmake", "--preset", preset]) or job.run(["cmake", "--build", "--preset", preset])
-            self.built[preset] = None if code else os.path.join(ROOT, "build", preset)
-            self.report(job, Counts(0, 1) if code else Counts(1, 0))
+        with self.build_locks.setdefault(preset, threading.Lock()):
+            if preset not in self.built:
+                job = Job(f"build-{preset}", self.prefix)
+                code = job.run(["cmake", "--preset", preset]) or job.run(["cmake", "--build", "--preset", preset])
+                self.built[preset] = None if code else os.path.join(ROOT, "build", preset)
+                self.report(job, Counts(0, 1) if code else Counts(1, 0))
         if self.built[preset] is None:
             raise Failed(f"preset {preset} does not build")
         return self.built[preset]
@@ -255,7 +262,7 @@ class Runner:
     def script(self, name, other_preset=None):
         preset, extra, _ = {**SCRIPTS, **MORE_SCRIPTS}[name]
         preset = other_preset or preset
-        binary = os.path.join(self.build(preset), "covey")
+        binary = preset and os.path.join(self.build(preset), "covey")
         job = Job(name, self.prefix)
         command = [script_path(name), *extra] + (["-k", self.args.k] if self.args.k else []) + self.args.rest
         prefix = sanitizer_prefix() if preset in ("asan", "tsan") else []
@@ -317,7 +324,8 @@ class Runner:
                 [lambda: self.script("smoke"), lambda: self.script("tidy", "quick")]]
 
     def long_rows(self):
-        return [[lambda: self.ctest("long", "asan", "^long/", LONG), *self.steps(["kills", "sizes", "image", "models", "edges"])]]
+        return [[lambda: self.ctest("long", "asan", "^long/", LONG),
+                 *self.steps(["kills", "sizes", "image", "models", "edges", "all-mutants", "pictures"])]]
 
     def run(self):
         suites = {(): self.whole_rows, ("quick",): self.quick_rows, ("long",): self.long_rows}

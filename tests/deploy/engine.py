@@ -9,7 +9,6 @@ import ctypes
 import fcntl
 import functools
 import os
-import re
 import shutil
 import signal
 import subprocess
@@ -103,7 +102,7 @@ class Engine:
     # ------------------------------------------------------------ images
 
     def _make_base(self):
-        """Debian as its slim image has it, from this machine's mirror: registries of images cannot be had everywhere."""
+        """Debian as its slim image has it, from a mirror of Debian: registries of images cannot be had everywhere."""
         if not self.docker("image", "inspect", BASE, check=False).returncode:
             return
         tar = os.path.join(CACHE, "base.tar")
@@ -126,48 +125,22 @@ class Engine:
         return True
 
     def build(self, tag):
-        """The image, as docs/guide/install.md tells to build it, with what this machine can have."""
-        network = ["--network", "host"] if self.daemon else []
-        self.has_dashboard = self._make_dashboard()
-        optimize = [] if os.environ.get("COVEY_OPTIMIZED_IMAGE") else ["--build-arg", "OPTIMIZE=-O0"]
-        return self.docker("build", *network, *optimize, "--build-arg", f"BASE={BASE}", "--build-arg",
-                           f"DASHBOARD={DASHBOARD if self.has_dashboard else 'none'}", "-t", tag,
-                           "-f", "deploy/Dockerfile", ".", cwd=ROOT, timeout=1500)
+        """The image around the program of the build, with what this machine can have. With COVEY_IMAGE_FROM_SOURCE, as
+        docs/guide/install.md tells to build it, which compiles the program once more."""
+        options = [*(["--network", "host"] if self.daemon else []), "--build-arg", f"BASE={BASE}", "-t", tag]
+        if os.environ.get("COVEY_IMAGE_FROM_SOURCE"):
+            self.has_dashboard = self._make_dashboard()
+            return self.docker("build", *options, "--build-arg", f"DASHBOARD={DASHBOARD if self.has_dashboard else 'none'}",
+                               "-f", "deploy/Dockerfile", ".", cwd=ROOT, timeout=1500)
+        self.has_dashboard = os.path.exists(DASHBOARD_FILE)
+        with tempfile.TemporaryDirectory(prefix="program-", dir=CACHE) as folder:
+            run("strip", "-o", f"{folder}/covey", os.path.join(ROOT, "build/release/covey"))
+            return run(os.path.join(ROOT, "deploy/image/build"), f"{folder}/covey", os.path.join(ROOT, "build/release/stamp.so"), *options,
+                       env=self.env, timeout=1500)
 
 
-def apt_sources():
-    """The files in /etc/apt with which this machine reaches Debian: other vendors' are not for a container."""
-    folder = "/etc/apt/sources.list.d"
-    paths = [os.path.join(folder, n) for n in os.listdir(folder)] if os.path.isdir(folder) else []
-    found = {}
-    for path in ["/etc/apt/sources.list", *sorted(paths)]:
-        if os.path.exists(path):
-            with open(path, encoding="utf-8") as file:
-                text = file.read()
-            if re.search(r"^(deb |URIs:).*/debian\b", text, re.M) and "bookworm" in text:
-                found[path] = text
-    return found
-
-
-def make_base_tar(tar):
-    sources = apt_sources()
-    mirror = re.search(r"^(?:URIs: *|deb (?:\[[^]]*\] )?)(\S+)", "\n".join(sources.values()), re.M)
-    with tempfile.TemporaryDirectory(prefix="base-", dir=CACHE) as folder:
-        run("debootstrap", "--variant=minbase", "bookworm", folder, *([mirror.group(1)] if mirror else []))
-        for path in ("usr/share/doc", "usr/share/man", "usr/share/info", "usr/share/locale", "var/cache/apt",
-                     "var/lib/apt/lists", "var/log"):
-            for entry in os.scandir(os.path.join(folder, path)):
-                shutil.rmtree(entry.path) if entry.is_dir(follow_symlinks=False) else os.remove(entry.path)
-        # As in Debian's image: dpkg does not wait for the disk after each file.
-        with open(os.path.join(folder, "etc/dpkg/dpkg.cfg.d/unsafe-io"), "w", encoding="utf-8") as file:
-            file.write("force-unsafe-io\n")
-        # What this machine has to know to reach its mirror, a container has to know as well.
-        if sources:
-            os.remove(os.path.join(folder, "etc/apt/sources.list"))
-        for path in [*sources, *(e.path for e in os.scandir("/etc/apt/apt.conf.d"))]:
-            shutil.copy(path, folder + path)
-        run("tar", "-C", folder, "-cf", tar + ".new", ".")
-    os.rename(tar + ".new", tar)
+def make_base_tar(tar, suite="bookworm", arch=None):
+    run(os.path.join(ROOT, "deploy/image/base"), suite, arch or run("dpkg", "--print-architecture").stdout.strip(), tar)
 
 
 @functools.lru_cache(None)

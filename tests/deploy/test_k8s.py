@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""deploy/k8s as kustomize renders it: every object against the schemas of Kubernetes, strictly; what must hold between
-the objects; the configuration files with the broker itself. Each check is shown a mistake that it has to find."""
+"""deploy/k8s as kustomize renders it: what must hold between the objects, and the configuration files with the broker
+itself. Each check is shown a mistake that it has to find. tests/kubernetes gives the objects to a real Kubernetes."""
 import copy
 import functools
 import json
@@ -14,7 +14,6 @@ import unittest
 import yaml
 from harness import ROOT, certs, covey
 
-HERE = os.path.dirname(os.path.abspath(__file__))
 OVERLAYS = ("trial", "production")
 LABELS = {"app.kubernetes.io/name": "covey"}
 KUSTOMIZE_MIN = 4
@@ -39,15 +38,6 @@ def render(name):
         if done.returncode or done.stderr:
             raise AssertionError(f"kustomize {name}: {done.stderr}")
         return list(yaml.safe_load_all(done.stdout))
-
-
-def schema_mistakes(objects):
-    """For each object, the list of what Kubernetes would not take."""
-    done = subprocess.run(["node", os.path.join(HERE, "schemas", "check.mjs")], input=json.dumps(objects),
-                          capture_output=True, text=True, check=False)
-    if done.returncode:
-        raise AssertionError(done.stderr)
-    return json.loads(done.stdout)
 
 
 def of(objects, kind, name="covey"):
@@ -228,16 +218,8 @@ def container_of(objects):
     return pod_of(objects)["containers"][0]
 
 
-# A mistake that somebody could make, and the rule that has to find it (None: the schemas).
+# A mistake that somebody could make, and the rule that has to find it.
 BROKEN = {
-    "a field that does not exist": (None, lambda o: of(o, "StatefulSet")["spec"].update(serviceNam="x")),
-    "a field inside of a list": (None, lambda o: container_of(o)["ports"][0].update(hostport=1)),
-    "a word for a number": (None, lambda o: of(o, "StatefulSet")["spec"].update(replicas="3")),
-    "a word that is none of the choices": (None, lambda o: of(o, "StatefulSet")["spec"].update(
-        podManagementPolicy="Serial")),
-    "something is missing": (None, lambda o: of(o, "StatefulSet")["spec"].pop("selector")),
-    "a kind that does not exist": (None, lambda o: of(o, "StatefulSet").update(apiVersion="apps/v1beta9")),
-    "a size that is none": (None, lambda o: container_of(o)["resources"]["limits"].update(memory="1 Gigabyte")),
     "another port": (ports_fit, lambda o: container_of(o)["ports"][0].update(containerPort=1884)),
     "a long name": (ports_fit, lambda o: container_of(o)["ports"][0].update(name="mqtt-without-tls")),
     "a probe of no port": (probes_fit, lambda o: container_of(o)["readinessProbe"]["httpGet"].update(port="admin")),
@@ -260,28 +242,23 @@ BROKEN = {
 
 
 class TestManifests(unittest.TestCase):
-    def test_schemas(self):
-        objects = [(name, o) for name in ("base", *OVERLAYS) for o in render(name)]
-        for (name, o), mistakes in zip(objects, schema_mistakes([o for _, o in objects])):
-            self.assertEqual(mistakes, [], f"{name}: {o['kind']} {o['metadata']['name']}")
-
     def test_what_must_hold(self):
         for name in ("base", *OVERLAYS):
             with self.subTest(name):
                 self.assertEqual(problems(render(name)), [])
 
     def test_mistakes_are_found(self):
-        broken, wanted = [], []
         for name, (rule, spoil) in BROKEN.items():
             objects = copy.deepcopy(render("base"))
             spoil(objects)
-            if rule is None:
-                broken.append(of(objects, "StatefulSet"))
-                wanted.append(name)
-            else:
-                self.assertTrue(list(rule(objects)), name)
-        for name, mistakes in zip(wanted, schema_mistakes(broken), strict=True):
-            self.assertTrue(mistakes, name)
+            self.assertTrue(list(rule(objects)), name)
+
+    def test_the_chart_and_the_manifests_have_the_version_of_the_program(self):
+        version = covey("version").stdout.split()[1]
+        with open(os.path.join(ROOT, "deploy", "helm", "covey", "Chart.yaml"), encoding="utf-8") as file:
+            chart = yaml.safe_load(file)
+        self.assertEqual((chart["version"], chart["appVersion"], container_of(render("base"))["image"]),
+                         (version, version, f"covey:{version}"))
 
     def test_base_has_no_secret(self):
         self.assertEqual([o for o in render("base") if o["kind"] == "Secret"], [])
@@ -355,6 +332,12 @@ class TestConfiguration(unittest.TestCase):
             offered = {p["name"] for p in of(render(name), "Service")["spec"]["ports"]}
             if name != "base":
                 self.assertLessEqual(offered, set(binds), name)
+
+    def test_a_listener_that_demands_certificates_is_not_called_open(self):
+        for name, is_open in (("trial", True), ("production", False)):
+            path, env = self.conf_and_env(name)
+            done = covey("check-config", path, env=env)
+            self.assertEqual("anybody who can reach" in done.stdout + done.stderr, is_open, name)
 
     def test_a_misspelt_variable_is_found(self):
         path, env = self.conf_and_env("base")

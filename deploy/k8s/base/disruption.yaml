@@ -1,3 +1,4 @@
+# Written by deploy/k8s/render from deploy/helm/covey: change the chart, not this file.
 # Drains of machines take one node at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget

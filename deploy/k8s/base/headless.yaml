@@ -1,3 +1,4 @@
+# Written by deploy/k8s/render from deploy/helm/covey: change the chart, not this file.
 # How the nodes find each other. A node is in here before it is ready: to become ready it has to find the others.
 apiVersion: v1
 kind: Service
@@ -5,6 +6,7 @@ metadata:
   name: covey-headless
   labels:
     app.kubernetes.io/name: covey
+    app.kubernetes.io/component: headless
 spec:
   clusterIP: None
   publishNotReadyAddresses: true

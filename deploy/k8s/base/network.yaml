@@ -1,5 +1,6 @@
-# Clients may come from anywhere, the cluster's port is for the nodes only. The port for health is in neither: a kubelet
-# always reaches the pods of its own machine, and nobody else needs it.
+# Written by deploy/k8s/render from deploy/helm/covey: change the chart, not this file.
+# Clients may come from anywhere, and the cluster's port is for the nodes only. A kubelet always reaches the pods of its
+# own machine, so the probes need no rule.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -1,4 +1,5 @@
-# Where clients connect: any node that is ready. 8883 and 8084 answer once their listeners have a certificate.
+# Written by deploy/k8s/render from deploy/helm/covey: change the chart, not this file.
+# Where clients connect: any node that is ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -6,6 +7,7 @@ metadata:
   labels:
     app.kubernetes.io/name: covey
 spec:
+  type: ClusterIP
   selector:
     app.kubernetes.io/name: covey
   ports:

@@ -1,3 +1,4 @@
+# Written by deploy/k8s/render from deploy/helm/covey: change the chart, not this file.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -7,13 +8,13 @@ metadata:
 spec:
   replicas: 3
   serviceName: covey-headless
-  # A node needs no other one to start, so they start together; an update still takes one at a time.
+  # A node needs the others to become ready, so they start together; an update still takes one at a time.
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate
   minReadySeconds: 5
   revisionHistoryLimit: 5
-  # A node that is scaled away and back again is the same one, with its sessions.
+  # A pod whose drain was cut off may have data that no other node has.
   persistentVolumeClaimRetentionPolicy:
     whenDeleted: Retain
     whenScaled: Retain
@@ -24,12 +25,14 @@ spec:
     metadata:
       labels:
         app.kubernetes.io/name: covey
+      annotations:
+        kubectl.kubernetes.io/default-container: covey
     spec:
       automountServiceAccountToken: false
       # No variables COVEY_SERVICE_HOST and the like for the Service covey.
       enableServiceLinks: false
-      # 40 s of preStop, then up to 30 s of the node's own shutdown, and what the kubelet needs between them.
-      terminationGracePeriodSeconds: 90
+      # The drain of preStop, then up to 30 s of the node's own shutdown, and what the kubelet needs between them.
+      terminationGracePeriodSeconds: 170
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -60,9 +63,10 @@ spec:
         # the kubelet open it to the group (0400 becomes 0440): without fsGroup the node could not read it, with it
         # others in the group could. So a copy of the node's own, in memory, 0600, is what it gets.
         - name: secret
-          image: covey
+          image: "covey:0.2.0"
+          imagePullPolicy: IfNotPresent
           command: ["install", "-m", "0600", "/run/covey-secret/secret", "/run/covey-cluster/secret"]
-          securityContext: &restricted
+          securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities:
@@ -75,8 +79,13 @@ spec:
             - { name: secret-copy, mountPath: /run/covey-cluster }
       containers:
         - name: covey
-          image: covey
-          securityContext: *restricted
+          image: "covey:0.2.0"
+          imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
@@ -86,10 +95,12 @@ spec:
               value: covey@$(POD_NAME)
             - name: COVEY_NODE__SHUTDOWN_TIMEOUT
               value: 30s
-            # The domain of the cluster is cluster.local nearly everywhere; change it here where it is not. The dot at the
-            # end keeps the name servers of the machines' own domains out of it.
+            # The dot at the end keeps the name servers of the machines' own domains out of it.
             - name: COVEY_CLUSTER__DNS__NAME
               value: covey-headless.$(POD_NAMESPACE).svc.cluster.local.
+            # Empty where Kubernetes does not copy this label from the machine to its pods.
+            - name: COVEY_CLUSTER__ZONE
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
           ports:
             - { name: mqtt, containerPort: 1883 }
             - { name: mqtts, containerPort: 8883 }
@@ -115,13 +126,17 @@ spec:
             timeoutSeconds: 2
             failureThreshold: 2
           lifecycle:
-            # Clients are sent to the other nodes little by little, before the node stops with those that are left.
+            # A pod cannot tell a restart from scaling down, where several pods go at once and for good. So it always
+            # moves its copies of sessions too, if three other nodes stay.
             preStop:
               exec:
-                command: ["covey", "ctl", "cluster", "drain", "--wait", "40"]
+                command: ["covey", "ctl", "cluster", "drain", "--copies", "--wait", "120"]
           resources:
-            requests: { cpu: 500m, memory: 256Mi }
-            limits: { memory: 1Gi }
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 500m
+              memory: 256Mi
           volumeMounts:
             - { name: data, mountPath: /var/lib/covey }
             - { name: config, mountPath: /etc/covey, readOnly: true }
@@ -133,8 +148,8 @@ spec:
           configMap: { name: covey }
         - name: secret
           secret:
-            secretName: covey-cluster
-            defaultMode: 0400
+            secretName: "covey-cluster"
+            defaultMode: 256 # 0400
             items: [{ key: secret, path: secret }]
         - name: secret-copy
           emptyDir: { medium: Memory, sizeLimit: 1Mi }
@@ -151,4 +166,4 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests:
-            storage: 4Gi
+            storage: "4Gi"

@@ -1,0 +1,131 @@
+{{/* SPDX-License-Identifier: Apache-2.0 */}}
+
+{{/* The name of the StatefulSet. Kubernetes adds 11 characters to it in a label of at most 63. */}}
+{{- define "covey.name" -}}
+{{- contains "covey" .Release.Name | ternary .Release.Name (printf "%s-covey" .Release.Name) | trunc 52 | trimSuffix "-" -}}
+{{- end }}
+
+{{/* The plain manifests have no label of a release: a selector cannot change, and theirs has none. */}}
+{{- define "covey.selector" -}}
+app.kubernetes.io/name: covey
+{{- if not .Values.forKustomize }}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+{{- end }}
+
+{{- define "covey.labels" -}}
+{{ include "covey.selector" . }}
+{{- if not .Values.forKustomize }}
+app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- end }}
+{{- end }}
+
+{{- define "covey.image" -}}
+{{- printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote -}}
+{{- end }}
+
+{{- define "covey.restricted" -}}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities:
+    drop: [ALL]
+{{- end }}
+
+{{- define "covey.initResources" -}}
+resources:
+  requests: { cpu: 10m, memory: 16Mi }
+  limits: { memory: 32Mi }
+{{- end }}
+
+{{/* The name of the Secret with the password file; empty if there is none. */}}
+{{- define "covey.usersSecret" -}}
+{{- if .Values.users.passwordFile }}{{ include "covey.name" . }}-users{{ else }}{{ .Values.users.existingSecret }}{{ end -}}
+{{- end }}
+
+{{/* covey.yaml. It is the same for any number of pods from three on, so that scaling restarts none. */}}
+{{- define "covey.config" -}}
+{{- mergeOverwrite (include "covey.defaults" . | fromYaml) (deepCopy .Values.config) | toYaml -}}
+{{- end }}
+
+{{- define "covey.defaults" -}}
+{{- $v := .Values -}}
+node:
+  data_dir: /var/lib/covey/node
+  ctl_socket: /run/covey/ctl.sock
+  pid_file: /run/covey/covey.pid
+listeners:
+  {{- range $kind, $port := dict "tcp" 1883 "ws" 8083 }}
+  {{ $kind }}:
+    default: {{ $v.tls.only | ternary "{ enable: false }" (printf "{ bind: \"0.0.0.0:%d\" }" $port) }}
+  {{- end }}
+  {{- range $kind, $port := $v.tls.existingSecret | empty | ternary (dict) (dict "ssl" 8883 "wss" 8084) }}
+  {{ $kind }}:
+    default:
+      bind: "0.0.0.0:{{ $port }}"
+      {{- if and $v.tls.requireClientCertificate (not (include "covey.usersSecret" $)) }}
+      allow_anonymous: true
+      {{- end }}
+      ssl_options:
+        certfile: /etc/covey-tls/tls.crt
+        keyfile: /etc/covey-tls/tls.key
+        {{- if $v.tls.requireClientCertificate }}
+        cacertfile: /etc/covey-tls/ca.crt
+        verify: verify_peer
+        fail_if_no_peer_cert: true
+        {{- end }}
+  {{- end }}
+{{- if $v.users.allowAnonymous }}
+mqtt:
+  allow_anonymous: true
+{{- end }}
+{{- if include "covey.usersSecret" . }}
+authentication:
+  password_file: /etc/covey-users/passwords
+{{- end }}
+{{- if $v.acl }}
+authorization:
+  file: /etc/covey/acl
+{{- end }}
+{{- if $v.plugins.image }}
+plugins:
+  dir: /opt/covey/plugins
+{{- end }}
+cluster:
+  name: covey
+  bind: "0.0.0.0:7946"
+  discovery_strategy: dns
+  dns:
+    record_type: a
+  secret_file: /run/covey-cluster/secret
+  expect: {{ min $v.replicas 3 }}
+  without_majority: {{ ge (int $v.replicas) 3 | ternary "refuse" "serve" }}
+  autoclean: 1h
+dashboard:
+  listeners:
+    http:
+      bind: "0.0.0.0:18083"
+log:
+  to: stderr
+  format: json
+{{- end }}
+
+{{/* Refuses values that contradict each other, or that would lose sessions. */}}
+{{- define "covey.validate" -}}
+{{- $v := .Values -}}
+{{- if and (or $v.tls.only $v.tls.requireClientCertificate) (not $v.tls.existingSecret) -}}
+{{- fail "tls.only and tls.requireClientCertificate need tls.existingSecret" -}}
+{{- end -}}
+{{- if and $v.users.passwordFile $v.users.existingSecret -}}
+{{- fail "give users.passwordFile or users.existingSecret, not both" -}}
+{{- end -}}
+{{- if and $v.serviceMonitor.enabled $v.networkPolicy.enabled (not $v.networkPolicy.httpFrom) -}}
+{{- fail "the network policy would keep Prometheus out: name it in networkPolicy.httpFrom" -}}
+{{- end -}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "covey.name" .) -}}
+{{- if lt (int $v.replicas) (min .spec.replicas 3) -}}
+{{- fail (printf "scaling from %v to %v pods would leave sessions with too few copies" .spec.replicas $v.replicas) -}}
+{{- end -}}
+{{- end -}}
+{{- end }}
