@@ -101,8 +101,17 @@ static socklen_t addr_len(const struct sockaddr_storage *a)
     return a->ss_family == AF_INET6 ? sizeof(struct sockaddr_in6) : sizeof(struct sockaddr_in);
 }
 
-/* A socket that listens at addr, or -1 with errno. */
-static int listen_at(const struct listener *l, const struct sockaddr_storage *addr, bool reuse_port)
+static int close_failed(int fd)
+{
+    int error = errno;
+
+    close(fd);
+    errno = error;
+    return -1;
+}
+
+/* A socket that is bound to addr, or -1 with errno. */
+static int bind_at(const struct listener *l, const struct sockaddr_storage *addr, bool reuse_port)
 {
     int on = 1, off = 0, no_delay = !listener_conf(l)->c.has_nagle;
     int fd = socket(addr->ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -114,14 +123,17 @@ static int listen_at(const struct listener *l, const struct sockaddr_storage *ad
         (reuse_port && setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on) != 0) ||
         setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &no_delay, sizeof no_delay) != 0 ||
         (addr->ss_family == AF_INET6 && setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off) != 0) ||
-        bind(fd, (const struct sockaddr *)addr, addr_len(addr)) != 0 ||
-        listen(fd, listener_conf(l)->c.backlog) != 0) {
-        int error = errno;
-        close(fd);
-        errno = error;
-        return -1;
-    }
+        bind(fd, (const struct sockaddr *)addr, addr_len(addr)) != 0)
+        return close_failed(fd);
     return fd;
+}
+
+/* A socket that listens at addr, or -1 with errno. */
+static int listen_at(const struct listener *l, const struct sockaddr_storage *addr, bool reuse_port)
+{
+    int fd = bind_at(l, addr, reuse_port);
+
+    return fd < 0 || listen(fd, listener_conf(l)->c.backlog) == 0 ? fd : close_failed(fd);
 }
 
 /* The text form of an address, with its port. */
@@ -142,13 +154,19 @@ static void bind_format(struct listener *l, const struct sockaddr_storage *addr)
     }
 }
 
-/* Says where it really listens; keeps a port that the system has chosen. */
-static void note_bind(struct listener *l, int fd, struct sockaddr_storage *addr)
+/* Tries addr without SO_REUSEPORT, with which a second broker of the same user would share the port
+ * unnoticed. The socket does not listen: closing it would reset the clients in its backlog. Returns 0 or
+ * errno, and keeps a port that the system has chosen in addr. */
+static int address_probe(const struct listener *l, struct sockaddr_storage *addr)
 {
     socklen_t n = sizeof *addr;
+    int fd = bind_at(l, addr, false);
 
+    if (fd < 0)
+        return errno;
     CHECK(getsockname(fd, (struct sockaddr *)addr, &n) == 0);
-    bind_format(l, addr);
+    close(fd);
+    return 0;
 }
 
 void doors_close(struct doors *d)
@@ -188,10 +206,7 @@ static void localhost_open(const struct listener *l, struct doors *doors, uint32
     in6->sin6_family = AF_INET6;
     in6->sin6_port = htons(l->port);
     in6->sin6_addr = in6addr_loopback;
-    int alone = listen_at(l, &addr, false);
-    int error = alone < 0 ? errno : 0;
-    if (alone >= 0)
-        close(alone);
+    int error = address_probe(l, &addr);
     if (!error)
         error = door_open(l, &addr, doors, n, 1);
     if (error)
@@ -248,19 +263,12 @@ enum err listener_bind(struct listener *l, struct doors *doors, uint32_t n)
         doors[i] = (struct doors){{-1, -1}};
     if (l->kind == IO_UNIX)
         return bind_unix(l, doors, n);
-    /* The first socket is alone on the address: with SO_REUSEPORT a second broker of the same user would
-     * share the port without either noticing. When that works, it makes room for those that share. */
-    int alone = listen_at(l, &addr, false);
-    if (alone < 0)
-        return bind_failed(l, errno);
-    note_bind(l, alone, &addr);
-    if (n == 1)
-        doors[0].fds[0] = alone;
-    else
-        close(alone);
-    int error = n > 1 ? door_open(l, &addr, doors, n, 0) : 0;
+    int error = address_probe(l, &addr);
+    if (!error)
+        error = door_open(l, &addr, doors, n, 0);
     if (error)
         return bind_failed(l, error);
+    bind_format(l, &addr);
     if (listener_conf(l)->c.is_localhost)
         localhost_open(l, doors, n);
     return OK;

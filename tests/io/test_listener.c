@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 static struct loop l;
@@ -56,6 +57,40 @@ static void localhost_is_both_addresses(void **state)
     assert_int_equal(io_listener_stop(l.io, "tcp:default"), OK);
     assert_int_equal(io_listener_start(l.io, "tcp:default"), OK);
     hello_by_ipv6(loop_port(&l, 0));
+}
+
+static struct client early[8];
+static int early_n = -1; /* -1: no client comes early */
+
+/* Replaces the C library's, so that a client connects at the first moment at which it can. */
+int listen(int fd, int n)
+{
+    struct sockaddr_storage addr;
+    socklen_t addr_n = sizeof addr;
+    const int result = (int)syscall(SYS_listen, fd, n);
+
+    if (early_n < 0)
+        return result;
+    assert_int_equal(getsockname(fd, (struct sockaddr *)&addr, &addr_n), 0);
+    struct client *c = &early[early_n++];
+    *c = (struct client){.fd = socket(addr.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0)};
+    assert_int_equal(connect(c->fd, (struct sockaddr *)&addr, addr_n), 0);
+    return result;
+}
+
+static void the_earliest_clients_are_served(void **state)
+{
+    (void)state;
+    l.listeners[0].is_localhost = true;
+    early_n = 0;
+    loop_start(&l, 2, 1);
+    const int n = early_n;
+    early_n = -1;
+    assert_true(n >= 4); /* two workers at two addresses */
+    for (int i = 0; i < n; i++) {
+        client_hello(&early[i], "early");
+        client_close(&early[i]);
+    }
 }
 
 /* ---- before CONNECT -------------------------------------------------------------------------------- */
@@ -362,6 +397,7 @@ int main(void)
         T(an_address_in_use_is_refused),
         T(ipv6_takes_both),
         T(localhost_is_both_addresses),
+        T(the_earliest_clients_are_served),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
