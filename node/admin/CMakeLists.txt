@@ -120,6 +120,7 @@ covey_library(NAME node_admin SOURCES
   list/columns.c
   list/order.c
   list/search.c
+  list/top_k.c
   list/row_window.c
   logins.c
   metrics/expiries.c

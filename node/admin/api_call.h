@@ -20,7 +20,7 @@ struct api_window {
     uint32_t take;
     /* A later page of a sorted list takes two rounds, because most of the rows that are merged are not shown.
      */
-    bool is_brief; /* the first round: a row needs only its id and the field to sort by */
+    bool is_brief; /* the first round: no rows, but the columns for order_merge() */
     json_t *ids;   /* the second round: only the rows with these ids; the call has a reference. Else NULL */
 };
 

@@ -164,6 +164,12 @@ static const char *sort_field(const struct fan *f)
     return json_str(f->head->query, "sort");
 }
 
+/* Whether several nodes give their first rows, any of which may be on the page. */
+static bool is_merged(const struct fan *f)
+{
+    return sort_field(f) && json_array_size(f->nodes) > 1;
+}
+
 static void meta_missing_put(json_t *meta, const json_t *missing_why)
 {
     json_t *names = json_array(), *why;
@@ -205,9 +211,17 @@ static void page_answer(struct fan *f)
     json_t *meta = json_object();
     if (f->is_counted)
         json_put(meta, "count", json_of_u64(f->count));
-    if (sort_field(f))
-        order_rows(f->rows, sort_field(f), order_direction_of(f->head->query));
-    api_reply(f->head, 200, page_new(f->head, f->rows, sort_field(f) ? page_first(f->head) : 0, meta));
+    const enum order_direction d = order_direction_of(f->head->query);
+    const size_t first = is_merged(f) ? page_first(f->head) : 0;
+    if (f->window.is_brief) {
+        json_t *ids = order_merge(f->at_once, first, (size_t)page_limit(f->head) + 1, d);
+        api_reply(f->head, 200, page_new(f->head, ids, 0, meta));
+        json_decref(ids);
+        return;
+    }
+    if (is_merged(f))
+        order_rows(f->rows, sort_field(f), d);
+    api_reply(f->head, 200, page_new(f->head, f->rows, first, meta));
 }
 
 /* What a part of a listing answers: {"rows", "skipped", "count" (of all that match; null: not counted)}. */
@@ -221,7 +235,7 @@ static void page_take(struct fan *f, const json_t *answer)
         if (i < f->window.take)
             json_push(f->rows, json_incref(row));
     f->window.skip -= skipped < f->window.skip ? skipped : f->window.skip;
-    if (!sort_field(f)) /* else any node may have all rows of the page */
+    if (!is_merged(f))
         f->window.take -=
             json_array_size(rows) < f->window.take ? (uint32_t)json_array_size(rows) : f->window.take;
     if (json_is_integer(count))
@@ -361,19 +375,15 @@ static void on_details(void *arg, const json_t *missing)
     fan_end(f);
 }
 
-/* Replaces the brief rows of the head's answer with whole ones: the first page of a list of their ids. */
+/* Replaces the ids in the head's answer with their rows: the first page of a list of these ids. */
 static void details_ask(struct fan *f)
 {
     struct api_call *c = f->details = api_call_copy(f->head);
-    size_t i;
-    json_t *row;
     json_decref(c->query);
     c->query = json_copy(f->head->query);
     json_object_del(c->query, "page");
     c->missing_why = json_object();
-    c->window.ids = json_array();
-    json_array_foreach (json_object_get(f->head->answer, "data"), i, row)
-        json_array_append(c->window.ids, json_object_get(row, c->route->row_id));
+    c->window.ids = json_incref(json_object_get(f->head->answer, "data"));
     fan_run(c, on_details, f);
 }
 
@@ -428,17 +438,18 @@ static void page_begin(struct fan *f)
     uint64_t page = (uint64_t)page_number(f->head), limit = (uint64_t)page_limit(f->head);
     f->rows = json_array();
     f->is_counted = true;
-    f->window = (struct api_window){.skip = (page - 1) * limit, .take = (uint32_t)limit + 1};
+    f->window = (struct api_window){
+        .skip = (page - 1) * limit, .take = (uint32_t)limit + 1, .ids = f->head->window.ids};
     if (sort_field(f) && page * limit > ORDER_DEPTH_MAX) {
         api_fail(f->head, 400, "BAD_REQUEST",
                  "page: a sorted list ends at row %d; filter it, or leave out sort", ORDER_DEPTH_MAX);
         fan_end(f);
         return;
     }
-    if (sort_field(f)) {
-        f->window = (struct api_window){.take = (uint32_t)(page * limit) + 1,
-                                        .is_brief = page > 1 && f->head->route->row_id,
-                                        .ids = f->head->window.ids};
+    if (is_merged(f)) {
+        f->window.take += (uint32_t)f->window.skip;
+        f->window.skip = 0;
+        f->window.is_brief = page > 1 && f->head->route->has_row_ids;
     } else if (page > 1) {
         page_next(f);
         return;

@@ -17,6 +17,7 @@
 #include "node/kit/hlc.h"
 #include "node/kit/outbuf.h"
 #include "node/kit/ptrtab.h"
+#include "node/kit/slotmap.h"
 #include "node/kit/wheel.h"
 #include "node/rights/bans.h"
 #include "node/route/subs.h"
@@ -103,6 +104,7 @@ struct shard {
     bool reports_losses;     /* a feature needs `connection_lost` after a crash, so connections are stored */
     uint64_t loss_report_ms; /* wall clock: when the connections from before the start are reported */
     struct ptrtab sessions;  /* by client id */
+    struct slotmap session_slots; /* the same, for listings */
     uint64_t session_next;
     struct subs subs;
     struct persist persist;

@@ -79,6 +79,7 @@ static void sessions_free(struct shard *sh)
     while ((s = ptrtab_next(&sh->sessions, &at)))
         session_free(s);
     ptrtab_fini(&sh->sessions);
+    slotmap_fini(&sh->session_slots);
 }
 
 void shard_free(struct shard *sh)

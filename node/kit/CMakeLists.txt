@@ -11,6 +11,7 @@ covey_library(NAME node_kit SOURCES
   recall.c
   sendq.c
   skew.c
+  slotmap.c
   uidset.c
   wheel.c
   DEPS proto_mqtt proto_base LIBS PkgConfig::PCRE2 PkgConfig::SODIUM)

@@ -117,22 +117,6 @@ static void put_session(struct inspect_buf *out, const struct session *s)
     bytes_put(bytes_put(at, node), listener);
 }
 
-static uint32_t bits_reverse(uint32_t v)
-{
-    v = (v >> 1 & 0x55555555u) | (v & 0x55555555u) << 1;
-    v = (v >> 2 & 0x33333333u) | (v & 0x33333333u) << 2;
-    v = (v >> 4 & 0x0f0f0f0fu) | (v & 0x0f0f0f0fu) << 4;
-    return __builtin_bswap32(v);
-}
-
-/* Blocks are visited in the order of their reversed bits: so those of a doubled table that stem from one
- * block follow each other, and a table that was resized meanwhile is gone on with where the old one was left.
- * 0 after the last. */
-static uint32_t block_after(uint32_t block, uint32_t mask)
-{
-    return bits_reverse(bits_reverse(block | ~mask) + 1);
-}
-
 static bool has_part(struct bytes text, struct bytes part)
 {
     return !part.n || (text.n && memmem(text.p, text.n, part.p, part.n));
@@ -146,35 +130,8 @@ static bool is_wanted(const struct session *s, const struct inspect_want *want)
     return !want->like_username.n || has_part(username_of(s), want->like_username);
 }
 
-/* A piece of a listing under way. */
-struct sessions_walk {
-    const struct ptrslots *slots;
-    struct inspect_want *want;
-    struct inspect_buf *out;
-    uint32_t items, passed, steps;
-};
-
-static bool walk_is_full(const struct sessions_walk *w)
-{
-    return w->steps >= INSPECT_STEPS_MAX || w->passed >= INSPECT_PASSED_MAX || is_full(w->out, w->items);
-}
-
-static void walk_session(struct sessions_walk *w, const struct session *s)
-{
-    w->passed++;
-    if (!is_wanted(s, w->want))
-        return;
-    if (w->want->skip) {
-        w->want->skip--;
-        return;
-    }
-    put_session(w->out, s);
-    w->items++;
-}
-
-/* The table is walked in blocks of neighbouring home slots, so that a run of slots is read only once. Several
- * blocks are fetched from memory together, and then what their sessions point to. */
-enum { BLOCK_HOMES = 16, BLOCKS_AHEAD = 4, CACHE_LINE = 64 };
+/* A session is fetched from memory some steps before its turn, and half way there what it points to. */
+enum { FETCH_AHEAD = 8, CACHE_LINE = 64 };
 
 static void object_prefetch(const void *p, size_t n)
 {
@@ -182,56 +139,36 @@ static void object_prefetch(const void *p, size_t n)
         __builtin_prefetch((const char *)p + (at < n ? at : n - 1));
 }
 
-static const struct session *session_at(const struct ptrslots *slots, uint32_t at)
+static void sessions_prefetch(const struct slotmap *slots, uint32_t at)
 {
-    const void *p = slots->v[at & slots->mask];
-    return p == PTRTAB_GONE ? NULL : p;
-}
-
-static void blocks_prefetch(const struct ptrslots *slots, const uint32_t *blocks, uint32_t n)
-{
-    for (uint32_t i = 0; i < n * BLOCK_HOMES; i++)
-        object_prefetch(session_at(slots, blocks[i / BLOCK_HOMES] * BLOCK_HOMES + i % BLOCK_HOMES),
-                        sizeof(struct session) + 16);
-    for (uint32_t i = 0; i < n * BLOCK_HOMES; i++) {
-        const struct session *s = session_at(slots, blocks[i / BLOCK_HOMES] * BLOCK_HOMES + i % BLOCK_HOMES);
-        if (!s)
-            continue;
-        object_prefetch(s->conn, sizeof *s->conn);
-        object_prefetch(s->q, sizeof *s->q);
-        object_prefetch(s->username, 1);
-    }
-}
-
-/* A session is in its home slot or behind it, before the next free slot. */
-static void walk_block(struct sessions_walk *w, uint32_t block)
-{
-    const struct ptrslots *slots = w->slots;
-    for (uint32_t i = 0, at = block * BLOCK_HOMES;
-         i <= slots->mask && (i < BLOCK_HOMES || slots->v[at & slots->mask]); i++, at++) {
-        const struct session *s = session_at(slots, at);
-        w->steps++;
-        if (s && (s->hash & slots->mask) / BLOCK_HOMES == block)
-            walk_session(w, s);
-    }
+    const struct session *s = slotmap_at(slots, at + FETCH_AHEAD / 2);
+    object_prefetch(slotmap_at(slots, at + FETCH_AHEAD), sizeof *s + 16);
+    if (!s)
+        return;
+    object_prefetch(s->conn, sizeof *s->conn);
+    object_prefetch(s->q, sizeof *s->q);
+    object_prefetch(s->username, 1);
 }
 
 enum inspect inspect_sessions(struct shard *sh, uint32_t *place, struct inspect_want *want,
                               struct inspect_buf *out)
 {
-    struct sessions_walk w = {.slots = ptrtab_slots(&sh->sessions), .want = want, .out = out};
-    const uint32_t mask = w.slots->mask / BLOCK_HOMES;
-    do {
-        uint32_t blocks[BLOCKS_AHEAD + 1] = {*place & mask}, n = 0, i = 0;
-        do
-            blocks[n + 1] = block_after(blocks[n], mask);
-        while (blocks[++n] && n < BLOCKS_AHEAD);
-        blocks_prefetch(w.slots, blocks, n);
-        while (i < n && !walk_is_full(&w))
-            walk_block(&w, blocks[i++]);
-        *place = blocks[i];
-    } while (*place && !walk_is_full(&w));
-    return *place ? INSPECT_MORE : INSPECT_END;
+    const struct slotmap *slots = &sh->session_slots;
+    for (uint32_t items = 0, steps = 0; *place < slots->n; ++*place) {
+        if (++steps > INSPECT_PASSED_MAX || is_full(out, items))
+            return INSPECT_MORE;
+        sessions_prefetch(slots, *place);
+        const struct session *s = slotmap_at(slots, *place);
+        if (!s || !is_wanted(s, want))
+            continue;
+        if (want->skip) {
+            want->skip--;
+            continue;
+        }
+        put_session(out, s);
+        items++;
+    }
+    return INSPECT_END;
 }
 
 enum inspect inspect_session(struct shard *sh, struct bytes client_id, struct inspect_buf *out)

@@ -13,7 +13,7 @@
 struct shard;
 
 enum {
-    INSPECT_ITEMS_MAX = 500, /* a piece; a little more when several share a place */
+    INSPECT_ITEMS_MAX = 500, /* a piece */
     INSPECT_STEPS_MAX = 8000,
     INSPECT_PASSED_MAX = 1500,      /* sessions that are only looked at: under a millisecond */
     INSPECT_BYTES_MAX = 128 * 1024, /* and what the last item adds */

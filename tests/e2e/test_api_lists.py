@@ -46,6 +46,13 @@ class Lists(ApiClusterCase):
                     wanted = sorted(values, key=natural, reverse=order == "desc")       # type: ignore[arg-type]
                     self.assertEqual([row.get(column) for row in rows], wanted + [None] * (count - len(values)))
 
+    def test_sorted_on_a_single_node(self) -> None:
+        node = self.api_node()
+        for i in range(20):
+            self.connected(node, f"sensor-{i * 7 % 20}", connect={"username": f"user{i % 3}"} if i % 2 else None).subscribe(f"t/{i}", i % 3)
+        self.check_every_column(node.api, "/clients", 20)
+        self.check_every_column(node.api, "/subscriptions", 20)
+
     def test_sorted_and_searched_over_all_nodes(self) -> None:
         nodes, api = self.api_cluster()
         ids = ["sensor-10", "Sensor-2", "sensor-01", "Ärger", "zebra", "sensor-100", "a", "pump/7"]

@@ -240,7 +240,7 @@ static void walk_all(struct api_call *c)
                                     .node = json_bytes(c->query, "node"),
                                     .is_connected = state && state_is(state, true),
                                     .is_offline = state && state_is(state, false)};
-    if (!has_filter(c->query, of_shard) && c->window.take)
+    if (!has_filter(c->query, of_shard) && c->window.take && !w->window.is_sorted)
         w->want.skip = c->window.skip;
 }
 
@@ -251,7 +251,7 @@ static void list(struct api_call *c)
     struct inspect_buf buf = {0};
     if (!times_are_good(c))
         return;
-    if (!id || json_str(c->query, "ban_as") || json_str(c->query, "ban_who") ||
+    if (!id || c->window.is_brief || json_str(c->query, "ban_as") || json_str(c->query, "ban_who") ||
         json_str(c->query, "shut_out_by")) {
         walk_all(c);
         return;
@@ -343,7 +343,7 @@ const struct api_route api_routes_clients[] = {
      .run = list,
      .query = clients_query,
      .has_rows_of_others = true,
-     .row_id = "clientid",
+     .has_row_ids = true,
      .answer = API_PAGE,
      .shape = &subject_client_shape,
      .tag = "Clients",

@@ -71,9 +71,8 @@ struct api_route {
     /* API_PAGE: a node may have rows whose "node" is another one. So the query's `node` goes to all nodes,
      * and run() filters by it. */
     bool has_rows_of_others;
-    /* API_PAGE: the field that identifies a row, if run() knows `is_brief` and `ids` of its window; or NULL.
-     */
-    const char *row_id;
+    /* API_PAGE: run() knows `is_brief` and `ids` of its window. */
+    bool has_row_ids;
     const char *tag;
     const char *summary;
     const char *refusals; /* "404 CLIENTID_NOT_FOUND, 503 ..." besides those of all calls; NULL: none */

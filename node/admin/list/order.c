@@ -35,6 +35,8 @@ static struct bytes digits_take(struct bytes text, uint32_t *at)
 static int text_compare(struct bytes a, struct bytes b)
 {
     uint32_t i = 0;
+    while (i + 8 <= a.n && i + 8 <= b.n && memcmp(a.p + i, b.p + i, 8) == 0)
+        i += 8;
     while (i < a.n && i < b.n && a.p[i] == b.p[i])
         i++;
     while (i && is_digit(a.p[i - 1]))
@@ -100,4 +102,43 @@ void order_rows(json_t *rows, const char *field, enum order_direction d)
     for (size_t i = 0; i < n; i++)
         CHECK(json_array_set_new(rows, i, v[i].row) == 0);
     free(v);
+}
+
+/* ---- lists of keys -------------------------------------------------------------------------------- */
+
+struct merge_cursor {
+    const json_t *ids, *keys;
+    size_t at;
+};
+
+/* The cursor with the first key; NULL: all are at their end. */
+static struct merge_cursor *cursor_first(struct merge_cursor *v, size_t n, enum order_direction d)
+{
+    struct merge_cursor *first = NULL;
+    struct sort_key first_key = {0};
+    for (struct merge_cursor *c = v; c < v + n; c++) {
+        const struct sort_key key = key_of(json_array_get(c->keys, c->at));
+        if (c->at < json_array_size(c->ids) && (!first || order_compare(&key, &first_key, d) < 0)) {
+            first = c;
+            first_key = key;
+        }
+    }
+    return first;
+}
+
+json_t *order_merge(const json_t *lists, size_t rank, size_t n, enum order_direction d)
+{
+    const size_t lists_n = json_array_size(lists);
+    struct merge_cursor *v = mem_alloc((lists_n + 1) * sizeof *v), *first;
+    json_t *merged = json_array();
+    for (size_t i = 0; i < lists_n; i++) {
+        const json_t *list = json_array_get(lists, i);
+        const json_t *ids = json_object_get(list, "ids"), *keys = json_object_get(list, "keys");
+        v[i] = (struct merge_cursor){.ids = ids, .keys = keys ? keys : ids};
+    }
+    for (size_t i = 0; i < rank + n && (first = cursor_first(v, lists_n, d)); i++, first->at++)
+        if (i >= rank)
+            json_push(merged, json_incref(json_array_get(first->ids, first->at)));
+    free(v);
+    return merged;
 }

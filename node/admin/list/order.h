@@ -32,6 +32,9 @@ enum order_direction order_direction_of(const json_t *query);
 int order_compare(const struct sort_key *a, const struct sort_key *b, enum order_direction d);
 /* Sorts an array of objects by a field. Rows with equal values keep their order. */
 void order_rows(json_t *rows, const char *field, enum order_direction d);
+/* Merges sorted lists, each {"ids": [...], "keys": [...]}; without keys the ids are sorted. Returns at most n
+ * ids, from this rank on. Of equal keys, those of the earlier list come first. */
+json_t *order_merge(const json_t *lists, size_t rank, size_t n, enum order_direction d);
 
 /* The query parameters of a list that can be sorted by `columns`, as "a|b|c", and searched in `texts`. */
 #define ORDER_FIELDS(columns, texts)                                                                     \

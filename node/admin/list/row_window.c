@@ -4,7 +4,25 @@
 #include "node/admin/list/search.h"
 #include "proto/base/mem.h"
 
-#include <stdlib.h>
+#include <sodium.h>
+
+static int column_compare(struct row_window *w, const struct window_column *m, const void *a, const void *b,
+                          enum order_direction d)
+{
+    w->scratch[0].n = w->scratch[1].n = 0;
+    const struct sort_key x = m->key(a, &w->scratch[0]), y = m->key(b, &w->scratch[1]);
+    return order_compare(&x, &y, d);
+}
+
+static int record_compare(const void *a, const void *b, void *window)
+{
+    struct row_window *w = window;
+    const struct window_column *columns = w->kind->columns;
+    int by = w->column ? column_compare(w, w->column, a, b, w->direction) : 0;
+    for (int i = 0; !by && i < 2 && columns[i].name; i++)
+        by = column_compare(w, &columns[i], a, b, ORDER_ASCENDING);
+    return by;
+}
 
 void row_window_init(struct row_window *w, struct api_call *c, const struct window_kind *kind)
 {
@@ -18,88 +36,37 @@ void row_window_init(struct row_window *w, struct api_call *c, const struct wind
         w->column = strcmp(m->name, sort) == 0 ? m : w->column;
     if (c->window.take > ORDER_DEPTH_MAX + 1) /* another node has asked */
         c->window.take = ORDER_DEPTH_MAX + 1;
+    if (w->is_sorted && c->window.skip > ORDER_DEPTH_MAX)
+        c->window.skip = ORDER_DEPTH_MAX;
     if (w->is_sorted)
-        w->heap = mem_alloc(c->window.take * sizeof *w->heap);
+        top_k_init(&w->first, (uint32_t)c->window.skip + c->window.take, record_compare, w,
+                   randombytes_random());
 }
 
 void row_window_fini(struct row_window *w)
 {
-    for (uint32_t i = 0; i < w->heap_n; i++)
-        free(w->heap[i]);
-    free(w->heap);
+    top_k_fini(&w->first);
     json_decref(w->rows);
     text_fini(&w->scratch[0]);
     text_fini(&w->scratch[1]);
 }
 
-static int column_compare(struct row_window *w, const struct window_column *m, const void *a, const void *b,
-                          enum order_direction d)
-{
-    w->scratch[0].n = w->scratch[1].n = 0;
-    const struct sort_key x = m->key(a, &w->scratch[0]), y = m->key(b, &w->scratch[1]);
-    return order_compare(&x, &y, d);
-}
-
-static int record_compare(struct row_window *w, const void *a, const void *b)
-{
-    const struct window_column *columns = w->kind->columns;
-    int by = w->column ? column_compare(w, w->column, a, b, w->direction) : 0;
-    for (int i = 0; !by && i < 2 && columns[i].name; i++)
-        by = column_compare(w, &columns[i], a, b, ORDER_ASCENDING);
-    return by;
-}
-
-static void heap_push(struct row_window *w, void *record)
-{
-    uint32_t at = w->heap_n++;
-    for (; at && record_compare(w, w->heap[(at - 1) / 2], record) < 0; at = (at - 1) / 2)
-        w->heap[at] = w->heap[(at - 1) / 2];
-    w->heap[at] = record;
-}
-
-/* Puts `record` in the place of the root, which the caller has taken. */
-static void heap_replace_root(struct row_window *w, void *record)
-{
-    uint32_t at = 0;
-    for (uint32_t child; (child = 2 * at + 1) < w->heap_n; at = child) {
-        child += child + 1 < w->heap_n && record_compare(w, w->heap[child], w->heap[child + 1]) < 0;
-        if (record_compare(w, record, w->heap[child]) >= 0)
-            break;
-        w->heap[at] = w->heap[child];
-    }
-    w->heap[at] = record;
-}
-
-static void *record_copy(const void *record)
-{
-    return mem_dup(record, *(const uint64_t *)record);
-}
-
 void row_window_offer(struct row_window *w, const void *record)
 {
-    const struct api_window *wanted = &w->call->window;
     w->matched++;
-    if (!w->is_sorted && w->skipped < wanted->skip) {
+    if (w->is_sorted) {
+        if (top_k_admits(&w->first, record))
+            top_k_add(&w->first, mem_dup(record, *(const uint64_t *)record));
+    } else if (w->skipped < w->call->window.skip) {
         w->skipped++;
-    } else if (!w->is_sorted) {
-        if (!row_window_is_full(w))
-            json_push(w->rows, w->kind->row(w->call, record));
-    } else if (w->heap_n < wanted->take) {
-        heap_push(w, record_copy(record));
-    } else if (record_compare(w, record, w->heap[0]) < 0) {
-        free(w->heap[0]);
-        heap_replace_root(w, record_copy(record));
+    } else if (!row_window_is_full(w)) {
+        json_push(w->rows, w->kind->row(w->call, record));
     }
 }
 
 bool row_window_is_full(const struct row_window *w)
 {
     return !w->is_sorted && json_array_size(w->rows) >= w->call->window.take;
-}
-
-static int pointed_compare(const void *a, const void *b, void *window)
-{
-    return record_compare(window, *(void *const *)a, *(void *const *)b);
 }
 
 static json_t *key_json(struct row_window *w, const struct window_column *m, const void *record)
@@ -111,24 +78,33 @@ static json_t *key_json(struct row_window *w, const struct window_column *m, con
                                    : json_null();
 }
 
-/* The fields hold the keys, whose order is that of the fields in whole rows. */
-static json_t *brief_row(struct row_window *w, const void *record)
+static json_t *column_json(struct row_window *w, const struct window_column *m)
 {
-    json_t *o = json_object();
-    json_put(o, w->kind->columns->name, key_json(w, w->kind->columns, record));
-    if (w->column && w->column != w->kind->columns)
-        json_put(o, w->column->name, key_json(w, w->column, record));
-    return o;
+    json_t *keys = json_array();
+    for (uint32_t i = 0; i < w->first.n; i++)
+        json_push(keys, key_json(w, m, w->first.v[i]));
+    return keys;
+}
+
+static void sorted_put(struct row_window *w, json_t *answer)
+{
+    const struct api_window *wanted = &w->call->window;
+    top_k_sort(&w->first, (uint32_t)wanted->skip);
+    if (wanted->is_brief) {
+        json_put(answer, "ids", column_json(w, w->kind->columns));
+        if (w->column && w->column != w->kind->columns)
+            json_put(answer, "keys", column_json(w, w->column));
+        return;
+    }
+    for (uint64_t i = wanted->skip; i < w->first.n; i++)
+        json_push(w->rows, w->kind->row(w->call, w->first.v[i]));
 }
 
 void row_window_answer(struct row_window *w, json_t *count)
 {
     json_t *o = json_object();
-    if (w->heap_n)
-        qsort_r(w->heap, w->heap_n, sizeof *w->heap, pointed_compare, w);
-    for (uint32_t i = 0; i < w->heap_n; i++)
-        json_push(w->rows,
-                  w->call->window.is_brief ? brief_row(w, w->heap[i]) : w->kind->row(w->call, w->heap[i]));
+    if (w->is_sorted)
+        sorted_put(w, o);
     json_put(o, "rows", json_incref(w->rows));
     json_put(o, "skipped", json_of_u64(w->skipped));
     json_put(o, "count", count ? count : row_window_is_full(w) ? json_null() : json_of_u64(w->matched));

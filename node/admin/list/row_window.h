@@ -3,11 +3,12 @@
 #define COVEY_ADMIN_LIST_ROW_WINDOW_H
 
 /* Selects the rows of a call's window from the records that a listing offers. Unsorted, the window is full
- * after its last row. Sorted, every record is offered and a heap keeps copies of the first ones, so JSON is
+ * after its last row. Sorted, every record is offered and copies of the first ones are kept, so JSON is
  * made only for the rows that are sent. A record begins with its size as a uint64_t, as in inspect.h. */
 
 #include "node/admin/api_call.h"
 #include "node/admin/list/order.h"
+#include "node/admin/list/top_k.h"
 
 /* The key must order records as order_rows() orders the field of this name in their rows. It may point into
  * `scratch`, which is empty. */
@@ -40,11 +41,11 @@ struct row_window {
     bool is_sorted;
     const struct window_column *column;
     enum order_direction direction;
-    void **heap; /* the record that comes last is the root */
-    uint32_t heap_n;
+    struct top_k first; /* copies of records, up to the window's last row */
     struct text scratch[2];
 };
 
+/* w must not move afterwards. */
 void row_window_init(struct row_window *w, struct api_call *c, const struct window_kind *kind);
 void row_window_fini(struct row_window *w);
 void row_window_offer(struct row_window *w, const void *record);

@@ -33,20 +33,13 @@ static struct bytes number_key(void)
 static void sessions_drop(struct partition *p)
 {
     struct shard *sh = p->shard;
-    struct session *s, **all = NULL;
-    uint32_t n = 0, cap = 0;
-    for (uint32_t at = 0; (s = ptrtab_next(&sh->sessions, &at));) {
-        if (session_partition(s) != p)
+    for (uint32_t i = 0; i < sh->session_slots.n; i++) {
+        struct session *s = slotmap_at(&sh->session_slots, i);
+        if (!s || session_partition(s) != p)
             continue;
-        all = mem_room(all, n, &cap, sizeof(struct session *));
-        all[n++] = s;
+        TELL(sh, session_suspended, .session = s);
+        session_remove(s);
     }
-    for (uint32_t i = 0; i < n; i++) {
-        TELL(sh, session_suspended, .session = all[i]);
-        ptrtab_del(&sh->sessions, all[i]);
-        session_free(all[i]);
-    }
-    free(all);
 }
 
 void partition_free(struct partition *p)

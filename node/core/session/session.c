@@ -59,6 +59,7 @@ struct session *session_new_in(struct shard *sh, struct partition *p, struct byt
     s->partition = p ? (uint8_t)(p->lead.partition + 1) : 0;
     s->number = number ? number : p ? ++p->source.number : sh->session_next++ * NODE_SHARDS_MAX + sh->number;
     ptrtab_add(&sh->sessions, s);
+    s->slot = slotmap_add(&sh->session_slots, s);
     s->is_backlog = client_id_is_backlog(id);
     return s;
 }

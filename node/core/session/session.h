@@ -55,6 +55,7 @@ struct session {
     uint32_t subs_n;       /* there is room for the next power of two */
     uint32_t expiry_s;     /* after the connection's end; SECONDS_FOREVER: never */
     uint32_t hash;
+    uint32_t slot;         /* in the shard's session_slots */
     uint32_t collected_at; /* see deliver.c */
     uint32_t dropped;      /* messages that its bounds refused */
     uint32_t wave;         /* the last one that it was served by, see wave.c */
@@ -144,6 +145,8 @@ void session_end(struct session *s);
 void session_end_imported(struct session *s);
 /* Frees the memory only (at shutdown). */
 void session_free(struct session *s);
+/* Takes it out of the shard's tables, and frees it. */
+void session_remove(struct session *s);
 
 /* A shard's tables of subscriptions: 0 is that of its local sessions, and n that of partition n - 1. NULL: it
  * does not lead that partition. */

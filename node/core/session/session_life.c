@@ -46,6 +46,13 @@ void session_free(struct session *s)
     free(s);
 }
 
+void session_remove(struct session *s)
+{
+    ptrtab_del(&s->shard->sessions, s);
+    slotmap_del(&s->shard->session_slots, s->slot);
+    session_free(s);
+}
+
 /* Who waits for messages of a queue that goes away: there is nobody left to keep them for. Answers how many
  * messages are lost. */
 static uint32_t pendings_release(struct session *s, struct ring *r)
@@ -118,8 +125,7 @@ void session_end(struct session *s)
     const uint32_t lost = session_clear(s);
     COUNT(s->shard, SESSION_TERMINATED);
     end_note(s, lost);
-    ptrtab_del(&s->shard->sessions, s);
-    session_free(s);
+    session_remove(s);
 }
 
 void session_end_imported(struct session *s)
@@ -128,8 +134,7 @@ void session_end_imported(struct session *s)
     session_clear(s);
     COUNT(s->shard, SESSION_HANDED_OVER);
     TELL(s->shard, session_suspended, .session = s);
-    ptrtab_del(&s->shard->sessions, s);
-    session_free(s);
+    session_remove(s);
 }
 
 static void members_set(struct session *s, enum subs_member state)

@@ -104,7 +104,7 @@ static void a_table_that_shrinks_meanwhile_hides_none(void **state)
         session_end(sessions[i]);
     list_rest(&n, &place, seen);
     for (unsigned i = 0; i < 300; i++)
-        assert_in_range(seen[i], 1, 16);
+        assert_int_equal(seen[i], 1);
     one_node_fini(&n);
 }
 
