@@ -73,10 +73,7 @@ bool share_pick_here(const struct node *n, const struct route *r, uint64_t rando
                      uint32_t *pick);
 /* To member `pick` of the shared route on this shard. */
 void share_deliver_here(struct shard *sh, struct publication *p, uint32_t route_id, uint32_t pick);
-
-/* The same among these members, and among the local sessions of all shards of this node. */
-void share_deliver_among(struct shard *sh, struct publication *p, const struct sublist *members,
-                         uint32_t pick);
+/* The same among the local sessions of all shards of this node. */
 void share_deliver_on_node(struct shard *sh, struct publication *p, struct route *r, uint32_t pick);
 /* The shared route of this filter and group in a match (may be NULL), or NULL. */
 struct route *share_route_of(const struct match *match, struct bytes filter, struct bytes group);

@@ -73,10 +73,44 @@ static uint32_t choose(struct shard *sh, const struct publication *p, struct rou
     return (uint32_t)(shard_random(sh) % n);
 }
 
+static bool has_room(const struct subscription *sub)
+{
+    const struct sendq *q = sub->session->q;
+    return !q || (uint64_t)q->inflight + q->queued < sub->session->inflight_max;
+}
+
+/* The picked member, or if its window is full one of the next whose window is not. */
+static struct subscription *member_pick(const struct shard *sh, const struct sublist *l, uint32_t pick)
+{
+    struct subscription *const *v = sublist_items(l), *picked = v[pick % (l->online ? l->online : l->n)];
+    if (likely(has_room(picked)) || strategy_has_affinity(sh->settings->share_strategy))
+        return picked;
+    for (uint32_t i = 1; i < l->online && i < ROOM_LOOKS_MAX; i++)
+        if (has_room(v[(pick + i) % l->online]))
+            return v[(pick + i) % l->online];
+    return picked;
+}
+
+static void to_member(struct shard *sh, struct publication *p, const struct subs *table,
+                      const struct route *r, uint32_t pick)
+{
+    const struct sublist *l = subs_list(table, r->id);
+    struct subscription *sub = l->n ? member_pick(sh, l, pick) : NULL;
+    if (!sub || sub->route != r)
+        return;
+    if (sub->no_local && p->origin &&
+        p->origin == sub->session->number) { /* an exclusive one; others cannot */
+        COUNT(sh, DROPPED_NO_LOCAL);
+        note_drop(sub->session, p, JOURNAL_NO_LOCAL);
+        return;
+    }
+    member_deliver(sh, p, sub);
+}
+
 static void to_shard(struct shard *sh, struct publication *p, struct route *r, uint32_t shard, uint32_t pick)
 {
     if (shard == sh->number) {
-        share_deliver_here(sh, p, r->id, pick);
+        to_member(sh, p, &sh->subs, r, pick);
         return;
     }
     struct msg *m = publication_msg(sh, p);
@@ -209,18 +243,17 @@ static void deliver(struct shard *sh, struct publication *p, struct route *r, ui
         job_submit(sh, p, route_name(r));
         return;
     }
+    const uint32_t here = online_here(sh->node, r), mine = online_at(r, sh->number);
+    const bool is_local = sh->settings->share_strategy == SHARE_LOCAL;
+    const bool are_all_mine = mine == here && !route_peers(r) && !route_partitions(r);
+    if (mine && (is_local || are_all_mine) && !(p->by && p->by->partition)) {
+        to_member(sh, p, &sh->subs, r, choose(sh, p, r, mine));
+        return;
+    }
     uint64_t slots = slots_among(sh, r, peers_get(&sh->node->peers.slots_live), not_peer);
     uint64_t reached = slots_reached(sh, slots), partitions = has_backlog ? 0 : route_partitions(r);
-    uint32_t here = online_here(sh->node, r);
-    if (sh->settings->share_strategy == SHARE_LOCAL) {
-        uint32_t mine = online_at(r, sh->number);
-        if (mine && !(p->by && p->by->partition)) {
-            share_deliver_here(sh, p, r->id, choose(sh, p, r, mine));
-            return;
-        }
-        if (here)
-            reached = partitions = 0;
-    }
+    if (is_local && here)
+        reached = partitions = 0;
     const uint32_t total = here + online_far(r, reached, partitions);
     if (total)
         to_online(sh, p, r, here, reached, choose(sh, p, r, total));
@@ -235,41 +268,11 @@ void share_deliver(struct shard *sh, struct publication *p, struct route *r)
 
 void share_deliver_here(struct shard *sh, struct publication *p, uint32_t route_id, uint32_t pick)
 {
-    share_deliver_among(sh, p, subs_list(&sh->subs, route_id), pick);
-}
-
-static bool has_room(const struct subscription *sub)
-{
-    const struct sendq *q = sub->session->q;
-    return !q || (uint64_t)q->inflight + q->queued < sub->session->inflight_max;
-}
-
-/* The picked member, or if its window is full one of the next whose window is not. */
-static struct subscription *member_pick(const struct shard *sh, const struct sublist *l, uint32_t pick)
-{
-    struct subscription *const *v = sublist_items(l), *picked = v[pick % (l->online ? l->online : l->n)];
-    if (likely(has_room(picked)) || strategy_has_affinity(sh->settings->share_strategy))
-        return picked;
-    for (uint32_t i = 1; i < l->online && i < ROOM_LOOKS_MAX; i++)
-        if (has_room(v[(pick + i) % l->online]))
-            return v[(pick + i) % l->online];
-    return picked;
-}
-
-void share_deliver_among(struct shard *sh, struct publication *p, const struct sublist *l, uint32_t pick)
-{
-    if (l->n == 0)
-        return;
-    struct subscription *sub = member_pick(sh, l, pick);
-    if (sub->no_local && p->origin &&
-        p->origin == sub->session->number) { /* an exclusive one; others cannot */
-        COUNT(sh, DROPPED_NO_LOCAL);
-        note_drop(sub->session, p, JOURNAL_NO_LOCAL);
-        return;
-    }
+    const struct sublist *l = subs_list(&sh->subs, route_id);
+    const struct route *r = l->n ? sublist_items(l)[0]->route : NULL;
     /* While the message was on its way the group may have gone and its id be another route's. */
-    if (route_is_shared(sub->route) && topic_match(route_filter(sub->route), p->m.topic))
-        member_deliver(sh, p, sub);
+    if (r && route_is_shared(r) && topic_match(route_filter(r), p->m.topic))
+        to_member(sh, p, &sh->subs, r, pick);
 }
 
 /* ---- with other nodes ----------------------------------------------------------------------------- */
@@ -314,7 +317,7 @@ void share_arrive(struct shard *sh, struct partition *at, struct publication *p,
     if (pick->kind != PICK_MEMBER)
         job_arrive(sh, at, p, pick);
     else if (r && at)
-        share_deliver_among(sh, p, subs_list(&at->subs, r->id), pick->member);
+        to_member(sh, p, &at->subs, r, pick->member);
     else if (r)
         share_deliver_on_node(sh, p, r, pick->member);
 }

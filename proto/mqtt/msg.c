@@ -50,8 +50,9 @@ struct msg *msg_ref(struct msg *m)
 void msg_unref(struct msg *m)
 {
     /* Release, so that no use of m moves behind the drop; acquire, so that the one who frees sees them all.
-     */
-    if (m && __atomic_sub_fetch(&m->refs, 1, __ATOMIC_ACQ_REL) == 0)
+     * The last holder needs no locked instruction: nobody else can take a reference. */
+    if (m && (__atomic_load_n(&m->refs, __ATOMIC_ACQUIRE) == 1 ||
+              __atomic_sub_fetch(&m->refs, 1, __ATOMIC_ACQ_REL) == 0))
         free(m);
 }
 
