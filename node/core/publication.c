@@ -8,7 +8,7 @@
 struct msg *publication_msg(struct shard *sh, struct publication *p)
 {
     if (!p->msg) {
-        p->msg = msg_new(&p->m, sh->wall_ms, p->origin);
+        p->msg = msg_pool_new(&sh->msg_pool, &p->m, sh->wall_ms, p->origin);
         if (!p->msg) {
             p->failed = RC_IMPLEMENTATION_SPECIFIC;
             return NULL;
@@ -45,7 +45,7 @@ void publication_fini(struct shard *sh, struct publication *p)
 {
     if (p->pending)
         pending_release(sh, p->pending, p->failed);
-    msg_unref(p->msg);
+    msg_pool_unref(&sh->msg_pool, p->msg);
     p->pending = NULL;
     p->msg = NULL;
 }

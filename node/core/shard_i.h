@@ -21,6 +21,7 @@
 #include "node/kit/wheel.h"
 #include "node/rights/bans.h"
 #include "node/route/subs.h"
+#include "proto/mqtt/msg.h"
 
 struct exclusive_wait;
 struct fchunk;
@@ -93,6 +94,7 @@ struct shard {
     struct wheel wheel;         /* of connections */
     struct wheel session_wheel; /* of sessions */
     struct outpool outpool;
+    struct msg_pool msg_pool;
     struct list dirty;         /* connections */
     struct list replays;       /* that wait for retained messages to be stored */
     struct list replays_tired; /* that go on in the next turn */

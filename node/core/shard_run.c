@@ -47,6 +47,7 @@ struct shard *shard_new(struct node *node, uint32_t number)
     wheel_init(&sh->wheel, 0);
     wheel_init(&sh->session_wheel, 0);
     outpool_init(&sh->outpool);
+    msg_pool_init(&sh->msg_pool);
     list_init(&sh->dirty);
     list_init(&sh->replays);
     list_init(&sh->replays_tired);
@@ -102,6 +103,7 @@ void shard_free(struct shard *sh)
     handoffs_fini(&sh->handoffs_sealed);
     store_reader_free(sh->reader);
     outpool_fini(&sh->outpool);
+    msg_pool_fini(&sh->msg_pool);
     for (unsigned i = 0; i < FORMS; i++)
         free(sh->encoder.buf[i]);
     forward_fini(sh);

@@ -18,7 +18,8 @@ struct sendq *sendq_new(uint64_t first_seq)
 
 void slot_clear(struct slot *s)
 {
-    msg_unref(s->msg);
+    if (s->msg)
+        msg_unref(s->msg);
     s->msg = NULL;
     if (s->ids_n > 1)
         free(s->ids.many);

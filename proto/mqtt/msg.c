@@ -9,9 +9,52 @@
 
 enum { MS_PER_S = 1000 };
 
-static struct msg *msg_alloc(uint32_t topic_n, uint32_t props_n, uint32_t payload_n)
+/* Blocks have 16 n + 8 bytes, to which malloc() would round them anyway. n is the size class. */
+static size_t class_of(size_t bytes)
 {
-    struct msg *m = malloc(sizeof *m + (size_t)topic_n + props_n + payload_n);
+    return (bytes + 7) / 16;
+}
+
+void msg_pool_init(struct msg_pool *pool)
+{
+    *pool = (struct msg_pool){0};
+#ifndef __SANITIZE_ADDRESS__ /* which has to see each free() */
+    pool->free_max = 128;
+#endif
+}
+
+static void *block_get(struct msg_pool *pool, size_t k)
+{
+    void *block = pool && k < MSG_POOL_CLASSES ? pool->free[k] : NULL;
+
+    if (!block)
+        return malloc(16 * k + 8);
+    memcpy(&pool->free[k], block, sizeof block);
+    pool->free_n[k]--;
+    return block;
+}
+
+static void block_put(struct msg_pool *pool, void *block, size_t k)
+{
+    if (!pool || k >= MSG_POOL_CLASSES || pool->free_n[k] == pool->free_max) {
+        free(block);
+        return;
+    }
+    memcpy(block, &pool->free[k], sizeof block);
+    pool->free[k] = block;
+    pool->free_n[k]++;
+}
+
+void msg_pool_fini(struct msg_pool *pool)
+{
+    for (size_t k = 0; k < MSG_POOL_CLASSES; k++)
+        while (pool->free[k])
+            free(block_get(pool, k));
+}
+
+static struct msg *msg_alloc(struct msg_pool *pool, uint32_t topic_n, uint32_t props_n, uint32_t payload_n)
+{
+    struct msg *m = block_get(pool, class_of(sizeof *m + (size_t)topic_n + props_n + payload_n));
 
     CHECK(topic_n <= UINT16_MAX);
     if (m)
@@ -25,9 +68,10 @@ static void msg_fill(struct msg *m, struct bytes topic, struct bytes props, stru
     bytes_put(bytes_put(bytes_put(m->data, topic), props), payload);
 }
 
-struct msg *msg_new(const struct message_in *in, uint64_t now_wall_ms, uint64_t origin)
+struct msg *msg_pool_new(struct msg_pool *pool, const struct message_in *in, uint64_t now_wall_ms,
+                         uint64_t origin)
 {
-    struct msg *m = msg_alloc(in->topic.n, in->props.n, in->payload.n);
+    struct msg *m = msg_alloc(pool, in->topic.n, in->props.n, in->payload.n);
 
     if (!m)
         return NULL;
@@ -41,19 +85,29 @@ struct msg *msg_new(const struct message_in *in, uint64_t now_wall_ms, uint64_t 
     return m;
 }
 
+struct msg *msg_new(const struct message_in *in, uint64_t now_wall_ms, uint64_t origin)
+{
+    return msg_pool_new(NULL, in, now_wall_ms, origin);
+}
+
 struct msg *msg_ref(struct msg *m)
 {
     __atomic_add_fetch(&m->refs, 1, __ATOMIC_RELAXED);
     return m;
 }
 
-void msg_unref(struct msg *m)
+void msg_pool_unref(struct msg_pool *pool, struct msg *m)
 {
     /* Release, so that no use of m moves behind the drop; acquire, so that the one who frees sees them all.
      * The last holder needs no locked instruction: nobody else can take a reference. */
     if (m && (__atomic_load_n(&m->refs, __ATOMIC_ACQUIRE) == 1 ||
               __atomic_sub_fetch(&m->refs, 1, __ATOMIC_ACQ_REL) == 0))
-        free(m);
+        block_put(pool, m, class_of(msg_size(m)));
+}
+
+void msg_unref(struct msg *m)
+{
+    msg_pool_unref(NULL, m);
 }
 
 /* Rounded up; never more than the publisher asked for, should the clock have been set back. */
@@ -222,7 +276,7 @@ struct msg *msg_record_take(struct cursor *c)
     if (!record_parse(&at, &r) || topic_name_check(r.topic, 0) != TOPIC_OK || !props_is_message(r.props))
         return NULL;
 
-    struct msg *m = msg_alloc(r.topic.n, r.props.n, r.payload.n);
+    struct msg *m = msg_alloc(NULL, r.topic.n, r.props.n, r.payload.n);
     if (!m)
         return NULL;
     m->qos = r.flags & RECORD_QOS;

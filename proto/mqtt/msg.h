@@ -30,6 +30,21 @@ struct msg *msg_new(const struct message_in *m, uint64_t now_wall_ms, uint64_t o
 struct msg *msg_ref(struct msg *m);
 void msg_unref(struct msg *m); /* NULL is fine */
 
+/* One thread's free lists of small messages. The cache of malloc() holds seven blocks of a size, and a burst
+ * has more messages under way. Any message may end with or without a pool, however it was made. */
+enum { MSG_POOL_CLASSES = 32 };
+struct msg_pool {
+    void *free[MSG_POOL_CLASSES];
+    uint8_t free_n[MSG_POOL_CLASSES];
+    uint8_t free_max; /* of each class */
+};
+void msg_pool_init(struct msg_pool *pool);
+void msg_pool_fini(struct msg_pool *pool);
+/* As msg_new() and msg_unref(); pool may be NULL. */
+struct msg *msg_pool_new(struct msg_pool *pool, const struct message_in *m, uint64_t now_wall_ms,
+                         uint64_t origin);
+void msg_pool_unref(struct msg_pool *pool, struct msg *m);
+
 static inline struct bytes msg_topic(const struct msg *m)
 {
     return bytes_of(m->data, m->topic_n);

@@ -59,6 +59,9 @@ static inline void slot_end(struct session *s, uint64_t seq, enum acked_by by)
     struct slot *slot = sendq_find(q, seq);
     struct pending *p = slot->pending;
     slot->pending = NULL;
+    if (slot->msg)
+        msg_pool_unref(&s->shard->msg_pool, slot->msg);
+    slot->msg = NULL;
     q->inflight--;
     sendq_done(q, seq);
     if (session_is_persistent(s) && by == ACKED_BY_CLIENT)

@@ -42,6 +42,31 @@ static void a_copy_of_what_came(void **state)
     msg_unref(m);
 }
 
+/* AddressSanitizer finds a block that is too small for its next message, or is lost. */
+static void a_pool_keeps_a_few_blocks_of_each_size(void **state)
+{
+    static const uint8_t payload[600];
+    struct msg_pool pool = {.free_max = 2};
+    struct msg *v[3];
+    (void)state;
+    for (uint32_t n = 0; n < sizeof payload; n++) {
+        const struct message_in in = {.topic = bytes_str("t"), .payload = bytes_of(payload, n)};
+        for (int i = 0; i < 3; i++)
+            v[i] = i ? msg_pool_new(&pool, &in, NOW, 0) : msg_new(&in, NOW, 0);
+        msg_pool_unref(&pool, msg_ref(v[0]));
+        assert_int_equal(msg_payload(v[0]).n, n);
+        const uintptr_t second = (uintptr_t)v[1];
+        for (int i = 0; i < 3; i++)
+            msg_pool_unref(&pool, v[i]);
+        v[0] = msg_pool_new(&pool, &in, NOW, 0);
+        assert_true((uintptr_t)v[0] == second || n > 400);
+        msg_unref(v[0]);
+    }
+    for (int k = 0; k < MSG_POOL_CLASSES; k++)
+        assert_in_range(pool.free_n[k], 0, 2);
+    msg_pool_fini(&pool);
+}
+
 static void the_last_reference_frees(void **state)
 {
     (void)state;
@@ -397,12 +422,19 @@ static void far_expiry_is_bounded(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_copy_of_what_came),     cmocka_unit_test(the_last_reference_frees),
-        cmocka_unit_test(counted_by_many_threads), cmocka_unit_test(expiry_counts_down),
-        cmocka_unit_test(a_view_of_all_of_it),     cmocka_unit_test(record_bytes),
-        cmocka_unit_test(records_round_trip),      cmocka_unit_test(records_one_behind_the_other),
-        cmocka_unit_test(nonsense_is_refused),     cmocka_unit_test(cut_records_are_refused),
-        cmocka_unit_test(records_are_viewed),      cmocka_unit_test(far_expiry_is_bounded),
+        cmocka_unit_test(a_copy_of_what_came),
+        cmocka_unit_test(the_last_reference_frees),
+        cmocka_unit_test(a_pool_keeps_a_few_blocks_of_each_size),
+        cmocka_unit_test(counted_by_many_threads),
+        cmocka_unit_test(expiry_counts_down),
+        cmocka_unit_test(a_view_of_all_of_it),
+        cmocka_unit_test(record_bytes),
+        cmocka_unit_test(records_round_trip),
+        cmocka_unit_test(records_one_behind_the_other),
+        cmocka_unit_test(nonsense_is_refused),
+        cmocka_unit_test(cut_records_are_refused),
+        cmocka_unit_test(records_are_viewed),
+        cmocka_unit_test(far_expiry_is_bounded),
         cmocka_unit_test(the_longest_topic),
     };
 
