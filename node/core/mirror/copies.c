@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/core/mirror/piece.h"
+#include "node/core/partition/clock.h"
 #include "node/core/partition/message.h"
 #include "node/core/retain/state.h"
 #include "node/core/session/pending.h"
@@ -132,7 +133,7 @@ void copies_on_piece(struct shard *sh, const struct shard_message *m)
         message_reply(sh, m, MESSAGE_MIRRORED, MIRRORED_AGAIN, 0);
         return;
     }
-    a.shift_ms = sh->wall_ms + p->time_offset - owner_ms;
+    a.shift_ms = partition_time_ms(p) - owner_ms;
     for (struct piece_entry e; a.result != MIRRORED_AGAIN && piece_entry_take(&c, &e);)
         entry_apply(&a, &e);
     store_read_end(p->reader);

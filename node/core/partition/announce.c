@@ -143,7 +143,7 @@ static void announce(struct partition *p, uint32_t peer, enum message_kind kind,
                                     .number = p->announcer.stored,
                                     .n = 16 + routes->n};
     uint8_t *body = message_add(p->shard, peer, p->lead.partition, &m);
-    body = be64_put(be64_put(body, p->lead.group_id), p->shard->wall_ms + p->time_offset);
+    body = be64_put(be64_put(body, p->lead.group_id), partition_time_ms(p));
     bytes_put(body, rpc_buf_bytes(routes));
     p->announcer.of[peer].state = HAS_SNAPSHOT;
 }

@@ -64,7 +64,12 @@ enum err partition_clock_open(struct partition *p, struct store_reader *reader)
     return OK;
 }
 
+uint64_t partition_time_ms(const struct partition *p)
+{
+    return p->shard->wall_ms + p->time_offset;
+}
+
 void partition_clock_seal(const struct partition *p, struct store_batch *b)
 {
-    be64_put(store_batch_reserve(b, STORE_META, time_key(), 8), p->shard->wall_ms + p->time_offset);
+    be64_put(store_batch_reserve(b, STORE_META, time_key(), 8), partition_time_ms(p));
 }

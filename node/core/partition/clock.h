@@ -18,6 +18,7 @@ struct store_batch;
 void clocks_load(struct shard *sh, struct store_reader *reader);
 void partition_clock_hear(struct shard *sh, const struct leadership *lead, uint64_t time_ms);
 
+uint64_t partition_time_ms(const struct partition *p);
 /* Sets time_offset of a partition that opens. */
 MUST_USE enum err partition_clock_open(struct partition *p, struct store_reader *reader);
 void partition_clock_seal(const struct partition *p, struct store_batch *b);

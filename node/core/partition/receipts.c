@@ -3,6 +3,7 @@
 
 #include <sodium.h>
 
+#include "node/core/partition/clock.h"
 #include "node/core/shard_i.h"
 #include "storage/walk.h"
 
@@ -14,11 +15,6 @@ static struct bytes key_of(uint8_t key[KEY_N], uint64_t receipt)
 {
     be64_put(bytes_put(key, bytes_str(PREFIX)), receipt);
     return bytes_of(key, KEY_N);
-}
-
-static uint64_t partition_now(const struct partition *p)
-{
-    return p->shard->wall_ms + p->time_offset;
 }
 
 static enum err row_find(struct partition *p, struct bytes key)
@@ -54,7 +50,7 @@ bool receipt_add(struct partition *p, uint64_t delayed_id, const struct pick *pi
     }
     uidset_add(&r->unstored, receipt);
     r->batch = p->batches_sealed + 1;
-    be64_put(store_batch_reserve(&p->persist.ops, STORE_META, key, 8), partition_now(p));
+    be64_put(store_batch_reserve(&p->persist.ops, STORE_META, key, 8), partition_time_ms(p));
     return true;
 }
 
@@ -70,7 +66,7 @@ static bool sweep_step(struct partition *p)
     uint32_t n = 0;
     for (; n < SWEEP_ROWS && store_walk_next(&w) && w.key.n == KEY_N; n++) {
         r->swept = be64_get(w.key.p + w.prefix.n);
-        if (w.value.n != 8 || be64_get(w.value.p) + RECEIPT_KEEP_MS <= partition_now(p))
+        if (w.value.n != 8 || be64_get(w.value.p) + RECEIPT_KEEP_MS <= partition_time_ms(p))
             store_batch_del(&p->persist.ops, STORE_META, w.key);
     }
     return n < SWEEP_ROWS;
