@@ -103,6 +103,8 @@ static void routes_await(struct shard *sh)
 
 void partitions_tick(struct shard *sh)
 {
+    if (!sh->partitions->all_linked_ms || peers_get(&sh->node->peers.absent))
+        sh->partitions->all_linked_ms = sh->now_ms;
     routes_await(sh);
     edges_tick(sh);
     importer_tick(sh);

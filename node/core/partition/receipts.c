@@ -78,11 +78,12 @@ void receipts_tick(struct partition *p)
     const struct shard *sh = p->shard;
     if (p->batches_stored >= r->batch)
         uidset_fini(&r->unstored);
-    if (!r->sweep_ms || peers_get(&sh->node->peers.absent))
-        r->sweep_ms = sh->now_ms + RECEIPT_KEEP_MS;
-    if (sh->now_ms < r->sweep_ms || store_read_begin(p->reader) != OK)
+    if (sh->now_ms < r->sweep_ms || sh->now_ms < sh->partitions->all_linked_ms + RECEIPT_KEEP_MS ||
+        store_read_begin(p->reader) != OK)
         return;
-    if (sweep_step(p))
-        r->sweep_ms = r->swept = 0;
+    if (sweep_step(p)) {
+        r->sweep_ms = sh->now_ms + RECEIPT_KEEP_MS;
+        r->swept = 0;
+    }
     store_read_end(p->reader);
 }

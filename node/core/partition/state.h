@@ -71,7 +71,7 @@ struct marks {
 struct receipts {
     struct uidset unstored; /* those that the rows may lack; the windows of the sources bound their number */
     uint64_t batch;         /* the last one with a receipt */
-    uint64_t sweep_ms;      /* when the old ones are deleted; 0: not set yet */
+    uint64_t sweep_ms;      /* the old ones are not deleted before this */
     uint64_t swept;         /* the last one that this sweep has looked at */
 };
 
@@ -193,6 +193,7 @@ struct partitions {
     struct partition_clock clocks[PARTITIONS_MAX];
     struct peer_link links[LINKS];
     uint64_t linked_ms[LINKS]; /* of one that is not up: when it last was */
+    uint64_t all_linked_ms;    /* since when all members have had a link; 0: not looked at yet */
     struct source local;       /* for what is not published by a replicated session */
     struct marks marks;        /* of this node as a destination */
     uint64_t *forgotten;       /* members, since this node has started */

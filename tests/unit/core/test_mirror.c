@@ -274,6 +274,13 @@ static void keeper_subscribe(void)
     run(500);
 }
 
+static void partition_reopen(void)
+{
+    t.rows = store_mem_clone(t.rows);
+    lead.epoch++;
+    partition_open(t.b->sh, &lead, t.rows);
+}
+
 static void a_delayed_message_that_is_published_again_is_queued_once(void **state)
 {
     struct client c;
@@ -282,9 +289,7 @@ static void a_delayed_message_that_is_published_again_is_queued_once(void **stat
     due_put(1, 1, "one");
     due_put(1, 2, "one"); /* in the same batch */
     run(500);
-    t.rows = store_mem_clone(t.rows);
-    lead.epoch++;
-    partition_open(t.b->sh, &lead, t.rows);
+    partition_reopen();
     due_put(1, 1, "one");
     due_put(2, 1, "two");
     run(500);
@@ -309,6 +314,7 @@ static void receipts_stay_while_a_member_is_away(void **state)
     run(RECEIPT_KEEP_MS + 1000);
     node_peers(t.b->node)->absent = 0;
     run(RECEIPT_KEEP_MS - 1000);
+    partition_reopen(); /* a new leader does not begin the hour anew */
     assert_int_equal(store_count(t.rows, STORE_META), rows + 1);
     run(2000);
     assert_int_equal(store_count(t.rows, STORE_META), rows);
