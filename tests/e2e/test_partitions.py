@@ -142,7 +142,9 @@ class TestRepeats(PartitionCase):
     def test_what_a_clean_subscriber_has_missed_does_not_come_behind_newer_messages(self) -> None:
         nodes = self.replicated(QUICK_DEATHS)
         subscriber = self.connected(nodes[2], timeout=60)
-        subscriber.subscribe("t", qos=1)
+        others = [self.connected(node, timeout=60) for node in (nodes[0], nodes[1])]
+        for client in (subscriber, *others):
+            client.subscribe("t", qos=1)
         nodes[2].freeze()
         until(lambda: all(nodes.links(i)[nodes.name(2)]["state"] == "dead" and nodes.state(i) == "degraded" for i in (0, 1)), 60, nodes.told)
         publisher = self.stored(nodes[0], "repeats")
@@ -160,6 +162,8 @@ class TestRepeats(PartitionCase):
         publish(1, True)
         publish(3, True)    # its original was lost with the connection
         self.assertEqual(subscriber.recv_publish().payload, b"3")
+        for client in others:   # they missed nothing, and the second "1" could have been a new message
+            self.assertEqual([client.recv_publish().payload for _ in range(4)], [b"1", b"2", b"1", b"3"])
 
 
 class TestWithoutMajority(PartitionCase):

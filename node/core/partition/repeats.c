@@ -16,15 +16,19 @@ static uint64_t message_hash(const struct shard *sh, const struct publication *p
 void repeats_add(struct partition *home, const struct publication *p)
 {
     const struct shard *sh = home->shard;
-    if (p->failed || !peers_get(&sh->node->peers.absent))
+    const uint64_t absent = peers_get(&sh->node->peers.absent);
+    if (p->failed || !absent)
         return;
+    home->repeats.absent |= absent;
     uidset_add(&home->repeats.originals, message_hash(sh, p));
     home->repeats.until_ms = sh->now_ms + REPEATS_KEEP_MS;
 }
 
-bool repeats_has(const struct partition *home, const struct publication *p)
+uint64_t repeats_missed_by(const struct partition *home, const struct publication *p)
 {
-    return p->is_dup && uidset_has(&home->repeats.originals, message_hash(home->shard, p));
+    return p->is_dup && uidset_has(&home->repeats.originals, message_hash(home->shard, p))
+               ? home->repeats.absent
+               : 0;
 }
 
 void repeats_tick(struct partition *home)
@@ -33,5 +37,5 @@ void repeats_tick(struct partition *home)
     if (home->shard->now_ms < r->until_ms)
         return;
     uidset_fini(&r->originals);
-    r->until_ms = 0;
+    r->until_ms = r->absent = 0;
 }

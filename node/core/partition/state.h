@@ -78,6 +78,7 @@ struct receipts {
 /* The QoS 1 messages that a partition has taken while a member had no link, see repeats.h. */
 struct repeats {
     struct uidset originals; /* their hashes */
+    uint64_t absent;         /* the peers that had no link, a bit each */
     uint64_t until_ms;       /* when they are forgotten; 0: there are none */
 };
 

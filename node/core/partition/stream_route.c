@@ -98,9 +98,8 @@ void stream_route(struct shard *sh, struct publication *p, const struct match *m
         to.partitions |= unknown;
     if (is_replicated) {
         to.partitions |= 1ull << (p->by->partition - 1); /* its newest routes are not announced yet */
-        const bool is_repeat = repeats_has(session_partition(p->by), p);
-        to.peers = is_repeat ? 0 : peers_of_slots(peers, match->peers);
-        to.is_here = !is_repeat && (match->local_n || match->remote);
+        to.peers = peers_of_slots(peers, match->peers) & ~repeats_missed_by(session_partition(p->by), p);
+        to.is_here = match->local_n || match->remote;
     }
     if (to.partitions)
         stream_publish(sh, p, &to, &(struct pick){0});
