@@ -263,11 +263,12 @@ class World:
                      for m in (status["members"] if status else []) if m.get("ring_bytes")]
             store = dict(re.findall(r"^(\S+) +: (\d+)$", await node.ctl("storage") or "", re.M))
             left += [f"node {node.number}: {name} is {store[name]}" for name in WAITING if int(store.get(name, 0))]
-        for listing, field in ((("clients", "list", "--sort", "mqueue_len", "--desc", "--limit", "3"), "mqueue_len"),
-                               (("shared_groups", "list"), "backlog"), (("shared_groups", "list"), "inflight")):
+        for listing, fields in ((("clients", "list", "--sort", "mqueue_len", "--desc", "--limit", "3"), ("mqueue_len",)),
+                                (("shared_groups", "list"), ("backlog", "inflight"))):
             rows = await self.nodes[0].ctl(*listing, "--json")
             left += [f"no answer to {listing[0]} list"] if rows is None else [
-                f"{row.get('clientid') or row['topic']}: {field} is {row[field]}" for row in map(json.loads, rows.splitlines()) if row[field]]
+                f"{row.get('clientid') or row['topic']}: {field} is {row[field]}"
+                for row in map(json.loads, rows.splitlines()) for field in fields if row[field]]
         return left
 
     def remove(self) -> None:
