@@ -257,6 +257,22 @@ class TestNode(BackupCase):
         backup.terminate()
         self.assertEqual((backup.wait(60), os.listdir(self.folder)), (-signal.SIGTERM, []))
 
+    def test_a_backup_goes_on_after_ctrl_z(self) -> None:
+        node = self.node()
+        node.freeze()
+        backup = self.spawned(node, "ctl", "backup", self.path)
+
+        def waits_for_the_node() -> bool:
+            with open(f"/proc/{backup.pid}/stat", encoding="ascii") as file:
+                return bool(os.listdir(self.folder)) and file.read().rpartition(") ")[2].startswith("S")
+        until(waits_for_the_node, 30, "no file is begun")
+        backup.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, backup.pid, os.WSTOPPED)
+        backup.send_signal(signal.SIGCONT)
+        node.thaw()
+        self.assertEqual(backup.wait(60), 0)
+        self.ok(node, "verify-backup", self.path)
+
     def test_a_damaged_store_is_not_backed_up(self) -> None:
         node = self.node()
         self.away(node, "reader", "t/#")

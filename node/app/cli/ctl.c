@@ -2,9 +2,9 @@
 #include "node/app/cli/ctl.h"
 
 #include "proto/base/check.h"
+#include "proto/base/mem.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <stdbool.h>
 #include <stdlib.h>
@@ -130,23 +130,30 @@ static enum err answer_feed(struct answer *a, const char *p, size_t n)
     return nul ? last_status_feed(a, nul, n - text_n) : OK;
 }
 
+/* Reads up to *n bytes, and sets *n; 0 at the end. */
+static enum err fd_read(int fd, char *buf, size_t *n, int timeout_ms)
+{
+    enum err e = OK;
+    ssize_t got = 0;
+    while (!e && (got = read(fd, buf, *n)) < 0)
+        e = errno == EAGAIN ? fd_wait(fd, POLLIN, timeout_ms) : errno == EINTR ? OK : ERR_IO;
+    *n = e ? 0 : (size_t)got;
+    return e;
+}
+
 static enum err answer_read(int fd, struct answer *a, int timeout_ms)
 {
     char buf[4096];
-    for (;;) {
-        ssize_t n = read(fd, buf, sizeof buf);
-        enum err e = OK;
-        if (n == 0)
+    enum err e = OK;
+    while (!e) {
+        size_t n = sizeof buf;
+        e = fd_read(fd, buf, &n, timeout_ms);
+        if (!e && !n)
             return a->has_status ? OK : ERR_IO;
-        if (n > 0)
-            e = answer_feed(a, buf, (size_t)n);
-        else if (errno == EAGAIN)
-            e = fd_wait(fd, POLLIN, timeout_ms);
-        else if (errno != EINTR)
-            e = ERR_IO;
-        if (e)
-            return e;
+        if (!e)
+            e = answer_feed(a, buf, n);
     }
+    return e;
 }
 
 /* Bytes of the request in buf, or 0 when it is none. */
@@ -183,20 +190,38 @@ static enum err call_on(int fd, const char *const *words, size_t n, int timeout_
     return e ? e : answer_read(fd, a, timeout_ms);
 }
 
+/* A socket with SO_RCVTIMEO would not do as a FILE: its read() fails after Ctrl-Z and fg. */
+struct stream {
+    int fd;
+    int timeout_ms;
+};
+
+static ssize_t stream_read(void *stream, char *buf, size_t n)
+{
+    const struct stream *s = stream;
+    return fd_read(s->fd, buf, &n, s->timeout_ms) == OK ? (ssize_t)n : -1;
+}
+
+static int stream_close(void *stream)
+{
+    const int fd = ((struct stream *)stream)->fd;
+    free(stream);
+    return close(fd);
+}
+
 enum err ctl_open(const char *socket_path, const char *const *words, size_t n, int timeout_ms, FILE **answer)
 {
-    const struct timeval silence = {.tv_sec = timeout_ms / 1000};
     int fd;
     enum err e = socket_open(socket_path, &fd);
     if (e)
         return e;
+    struct stream *s = mem_dup(&(struct stream){fd, timeout_ms}, sizeof *s);
     e = words_send(fd, words, n, timeout_ms);
-    if (!e && (fcntl(fd, F_SETFL, 0) != 0 ||
-               setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &silence, sizeof silence) != 0 ||
-               !(*answer = fdopen(fd, "r"))))
+    if (!e &&
+        !(*answer = fopencookie(s, "r", (cookie_io_functions_t){.read = stream_read, .close = stream_close})))
         e = ERR_IO;
     if (e)
-        close(fd);
+        stream_close(s);
     return e;
 }
 
