@@ -9,6 +9,13 @@
 
 enum { MS_PER_S = 1000 };
 
+/* The free blocks that a pool keeps of each size class. AddressSanitizer has to see each free(). */
+#ifdef __SANITIZE_ADDRESS__
+enum { POOL_FREE_MAX = 0 };
+#else
+enum { POOL_FREE_MAX = 128 };
+#endif
+
 /* Blocks have 16 n + 8 bytes, to which malloc() would round them anyway. n is the size class. */
 static size_t class_of(size_t bytes)
 {
@@ -17,10 +24,7 @@ static size_t class_of(size_t bytes)
 
 void msg_pool_init(struct msg_pool *pool)
 {
-    *pool = (struct msg_pool){0};
-#ifndef __SANITIZE_ADDRESS__ /* which has to see each free() */
-    pool->free_max = 128;
-#endif
+    *pool = (struct msg_pool){.free_max = POOL_FREE_MAX};
 }
 
 static void *block_get(struct msg_pool *pool, size_t k)
