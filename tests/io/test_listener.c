@@ -65,7 +65,7 @@ static int early_n = -1; /* -1: no client comes early */
 /* Replaces the C library's, so that a client connects at the first moment at which it can. */
 int listen(int fd, int n)
 {
-    struct sockaddr_storage addr;
+    struct sockaddr_storage addr = {0};
     socklen_t addr_n = sizeof addr;
     const int result = (int)syscall(SYS_listen, fd, n);
 
