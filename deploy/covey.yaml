@@ -31,9 +31,9 @@ node:
   # Example: 4
   #workers: auto
 
-  # A busy worker reads its connections once in this time, which saves processor time; a worker with
-  # little to do answers at once. Set it to 0 for the lowest latency under load. Raise it to save
-  # more processor time.
+  # A busy worker waits this long before it reads its connections again, which saves processor time;
+  # a worker with little to do answers at once. Set it to 0 for the lowest latency under load. Raise
+  # it to save more processor time.
   # Value: a duration from 0s to 10ms such as 500ms, 15s, 2h
   # Example: 500us
   #gather_interval: 200us

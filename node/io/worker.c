@@ -33,8 +33,7 @@ void worker_begin_turn(struct worker *w)
      * under a tick of the wheel. */
     w->now_ms = clock_ms(CLOCK_MONOTONIC_COARSE);
     shard_set_time(w->shard, w->now_ms, own_ms_at(w->now_ms));
-    if (w->gather.is_on)
-        w->gather.turn_us = clock_us(CLOCK_MONOTONIC);
+    w->gather.turn_us = clock_us(CLOCK_MONOTONIC);
     worker_times_begin(w);
 }
 

@@ -18,7 +18,7 @@
         "threads that serve clients; auto or 0 is one for each processor that the node may use",             \
         "Lower it when other programs need the processors.", "4"),                                           \
     KEY("node.gather_interval", DURATION, MICROS, node.gather_interval_us, "200us", 0, 10000, NULL,          \
-        "a busy worker reads its connections once in this time, which saves processor time; a worker with little to do answers at once", \
+        "a busy worker waits this long before it reads its connections again, which saves processor time; a worker with little to do answers at once", \
         "Set it to 0 for the lowest latency under load. Raise it to save more processor time.", "500us"),    \
     KEY("node.ctl_socket", PATH, AUTO, node.ctl_socket, "auto", 0, 0, NULL,                                  \
         "Unix socket through which covey ctl reaches the node; auto is ctl.sock in node.data_dir",           \

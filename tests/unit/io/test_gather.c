@@ -15,10 +15,10 @@ struct model {
     uint64_t turns, pauses, waited_us; /* waited_us: by all packets together */
 };
 
-static void turn_end(struct model *m)
+static void turn_of(struct model *m, uint64_t turn_us)
 {
     m->gather.turn_us = m->now.us;
-    m->now.us += TURN_US;
+    m->now.us += turn_us;
     m->turns++;
     uint32_t pause_us = gather_pause_us(&m->gather, m->now);
     assert_true(pause_us <= INTERVAL_US);
@@ -36,7 +36,7 @@ static void run_open_loop(struct model *m, uint64_t period_us, uint64_t for_us)
             m->now.arrivals++;
             m->waited_us += m->now.us - due_us;
         }
-        turn_end(m);
+        turn_of(m, TURN_US);
     }
 }
 
@@ -46,7 +46,17 @@ static void run_closed_loop(struct model *m, uint64_t for_us)
     for (uint64_t end_us = m->now.us + for_us; m->now.us < end_us;) {
         m->now.us += TURN_US;
         m->now.arrivals++;
-        turn_end(m);
+        turn_of(m, TURN_US);
+    }
+}
+
+/* A worker that has no time left: each turn takes `turn_us`, and finds what has come since the one before.
+ * With a period of 0, each turn finds 50 packets, whose senders wait for it. */
+static void run_saturated(struct model *m, uint64_t turn_us, uint64_t period_us, uint64_t for_us)
+{
+    for (uint64_t end_us = m->now.us + for_us; m->now.us < end_us;) {
+        m->now.arrivals = period_us ? m->now.us / period_us : m->now.arrivals + 50;
+        turn_of(m, turn_us);
     }
 }
 
@@ -56,7 +66,7 @@ static void a_busy_worker_serves_several_packets_a_turn(void **state)
     (void)state;
     run_open_loop(&m, 50, 5 * SECOND_US);
     assert_true(m.now.arrivals > 7 * m.turns / 2);
-    assert_true(m.waited_us / m.now.arrivals <= INTERVAL_US / 2);
+    assert_true(m.waited_us / m.now.arrivals <= (INTERVAL_US + TURN_US) / 2);
 }
 
 static void a_worker_with_little_to_do_never_pauses(void **state)
@@ -90,6 +100,25 @@ static void a_client_that_waits_for_answers_keeps_its_rate(void **state)
     assert_true(m.gather.is_on);
 }
 
+static void a_worker_that_only_keeps_pace_pauses_too(void **state)
+{
+    struct model m = {.gather.interval_us = INTERVAL_US};
+    (void)state;
+    run_saturated(&m, 3 * INTERVAL_US / 2, 6, 5 * SECOND_US);
+    assert_true(m.pauses > m.turns * 8 / 10);
+}
+
+static void a_worker_that_holds_its_clients_up_keeps_its_rate(void **state)
+{
+    (void)state;
+    for (uint64_t turn_us = INTERVAL_US / 4; turn_us <= 32 * INTERVAL_US; turn_us *= 2) {
+        struct model m = {.gather.interval_us = INTERVAL_US}, plain = {0};
+        run_saturated(&m, turn_us, 0, 10 * SECOND_US);
+        run_saturated(&plain, turn_us, 0, 10 * SECOND_US);
+        assert_true(m.now.arrivals > plain.now.arrivals * 98 / 100);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -97,6 +126,8 @@ int main(void)
         cmocka_unit_test(a_worker_with_little_to_do_never_pauses),
         cmocka_unit_test(the_first_packet_after_a_busy_time_ends_the_pauses),
         cmocka_unit_test(a_client_that_waits_for_answers_keeps_its_rate),
+        cmocka_unit_test(a_worker_that_only_keeps_pace_pauses_too),
+        cmocka_unit_test(a_worker_that_holds_its_clients_up_keeps_its_rate),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
