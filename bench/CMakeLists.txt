@@ -31,16 +31,16 @@ if(COVEY_TESTS)
 endif()
 
 # covey-floor: the least a libevent relay can cost; what stands above it is the broker's own.
-add_executable(covey-floor floor/floor.c floor/relay.c floor/topics.c)
-target_include_directories(covey-floor PRIVATE ${CMAKE_SOURCE_DIR})
-target_link_libraries(covey-floor PRIVATE PkgConfig::EVENT)
+add_library(bench_relay OBJECT floor/relay.c floor/topics.c ${CMAKE_SOURCE_DIR}/node/io/gather.c)
+target_include_directories(bench_relay PUBLIC ${CMAKE_SOURCE_DIR})
+add_executable(covey-floor floor/floor.c floor/tls_server.c)
+target_link_libraries(covey-floor PRIVATE bench_relay PkgConfig::EVENT OpenSSL::SSL)
 
 # covey-floor-uring: the same relay on io_uring. An experiment, built only when it is named.
 pkg_check_modules(URING QUIET IMPORTED_TARGET liburing>=2.3)
 if(URING_FOUND)
-  add_executable(covey-floor-uring EXCLUDE_FROM_ALL floor/uring.c floor/relay.c floor/topics.c)
-  target_include_directories(covey-floor-uring PRIVATE ${CMAKE_SOURCE_DIR})
-  target_link_libraries(covey-floor-uring PRIVATE PkgConfig::URING)
+  add_executable(covey-floor-uring EXCLUDE_FROM_ALL floor/uring.c)
+  target_link_libraries(covey-floor-uring PRIVATE bench_relay PkgConfig::URING)
 endif()
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/micro/CMakeLists.txt)

@@ -36,7 +36,7 @@ class Run(unittest.TestCase):
             document = json.load(file)
         plain, acknowledged = (s["cases"][0]["runs"] for s in document["scenarios"])
         self.assertEqual(set(plain), set(names))
-        self.assertEqual(set(acknowledged), set(names) - {"floor"})     # it knows QoS 0 only
+        self.assertEqual(set(acknowledged), set(names))
         for run in results.all_runs(document):
             self.assertTrue(run["ok"], run)
             self.assertGreater(run["figures"]["checked"], 0)
@@ -56,7 +56,7 @@ class Run(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         with open(glob.glob(self.folder + "/*.json")[0], encoding="utf-8") as file:
             cases = [case for scenario in json.load(file)["scenarios"] for case in scenario["cases"]]
-        self.assertEqual([len(case["runs"].get("floor", [])) for case in cases], [2, 1, 0, 0])     # it has neither TLS nor sessions
+        self.assertEqual([len(case["runs"].get("floor", [])) for case in cases], [2, 1, 1, 0])     # it has no sessions
 
     def test_a_case_has_its_own_brokers_and_settings(self) -> None:
         done = bench("--rounds", "1", "--ms", "20", "--brokers", "covey,floor", "--output", self.folder, "latency/20,000 a second, no")

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "bench/floor/relay.h"
 
+#include "proto/base/clock.h"
+
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/tcp.h>
@@ -10,6 +12,7 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <time.h>
 
 void *relay_alloc(void *old, size_t size)
 {
@@ -48,19 +51,32 @@ void conn_kill(struct relay_conn *c)
     conn_mark(c);
 }
 
+/* Writes the connection's next packet id `back` bytes before the end of its output. */
+static void conn_renumber(struct relay_conn *c, size_t back)
+{
+    c->packet_id = (uint16_t)(c->packet_id % 65535 + 1);
+    c->out[c->out_len - back] = (uint8_t)(c->packet_id >> 8);
+    c->out[c->out_len - back + 1] = (uint8_t)c->packet_id;
+}
+
 static void conn_on_publish(struct relay_conn *c, const uint8_t *frame, size_t len, const uint8_t *body,
                             size_t n)
 {
     size_t topic_len = n < 2 ? SIZE_MAX : (size_t)body[0] << 8 | body[1];
-    if (topic_len > n - 2 || n < 2) {
+    const size_t id_len = frame[0] & 6; /* 2 with QoS 1 */
+    if (id_len > 2 || n < 2 + id_len || topic_len > n - 2 - id_len) {
         conn_kill(c);
         return;
     }
+    const uint8_t *id = body + 2 + topic_len;
     const struct topic *t = topics_find(&c->relay->topics, body + 2, topic_len);
-    if (!t)
-        return;
-    for (uint32_t i = 0; i < t->listener_count; i++)
+    for (uint32_t i = 0; t && i < t->listener_count; i++) {
         conn_append(t->listeners[i], frame, len);
+        if (id_len)
+            conn_renumber(t->listeners[i], (size_t)(frame + len - id));
+    }
+    if (id_len)
+        conn_append(c, (const uint8_t[]){0x40, 2, id[0], id[1]}, 4);
 }
 
 static void conn_on_subscribe(struct relay_conn *c, const uint8_t *body, size_t n)
@@ -70,7 +86,7 @@ static void conn_on_subscribe(struct relay_conn *c, const uint8_t *body, size_t 
         conn_kill(c);
         return;
     }
-    const uint8_t suback[] = {0x90, 3, body[0], body[1], 0};
+    const uint8_t suback[] = {0x90, 3, body[0], body[1], body[n - 1] ? 1 : 0};
     topics_add(&c->relay->topics, body + 4, filter_len, c);
     c->is_subscriber = true;
     conn_append(c, suback, sizeof(suback));
@@ -81,12 +97,17 @@ static void conn_on_frame(struct relay_conn *c, const uint8_t *frame, size_t len
 {
     static const uint8_t connack[] = {0x20, 2, 0, 0};
     static const uint8_t pong[] = {0xd0, 0};
+    struct relay *r = c->relay;
+    if (r->packets++ == r->turn_packets)
+        r->gather.turn_us = clock_us(CLOCK_MONOTONIC);
     switch (frame[0] >> 4) {
     case 1:
         conn_append(c, connack, sizeof(connack));
         break;
     case 3:
         conn_on_publish(c, frame, len, body, n);
+        break;
+    case 4: /* PUBACK */
         break;
     case 8:
         conn_on_subscribe(c, body, n);
@@ -164,42 +185,50 @@ struct relay_conn *relay_dirty_take(struct relay *r)
 
 void relay_gather(struct relay *r)
 {
-    if (!r->gather_us)
+    if (r->packets == r->turn_packets)
         return;
-    const long ns = r->turn_began.tv_nsec + 1000 * r->gather_us;
-    const struct timespec due = {r->turn_began.tv_sec + ns / 1000000000, ns % 1000000000};
-    clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &due, NULL);
-    clock_gettime(CLOCK_MONOTONIC, &r->turn_began);
+    const struct gather_mark now = {clock_us(CLOCK_MONOTONIC), r->packets};
+    const struct timespec pause = {.tv_nsec = 1000L * gather_pause_us(&r->gather, now)};
+
+    r->turn_packets = r->packets;
+    if (pause.tv_nsec)
+        nanosleep(&pause, NULL);
 }
 
-static int relay_listen(uint16_t port)
+static long number_of(const char *word, long min, long max)
+{
+    char *end;
+    const long number = strtol(word, &end, 10);
+    if (end == word || *end || number < min || number > max) {
+        fprintf(stderr, "covey-floor: %s is no number from %ld to %ld\n", word, min, max);
+        exit(1);
+    }
+    return number;
+}
+
+int relay_listen(const char *port)
 {
     int one = 1;
-    struct sockaddr_in a = {.sin_family = AF_INET, .sin_port = htons(port)};
+    struct sockaddr_in a = {.sin_family = AF_INET, .sin_port = htons((uint16_t)number_of(port, 1, 65535))};
     a.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one)); /* accepted sockets inherit it */
     if (fd < 0 || bind(fd, (struct sockaddr *)&a, sizeof(a)) || listen(fd, 4096)) {
-        fprintf(stderr, "covey-floor: port %u: %s\n", port, strerror(errno));
+        fprintf(stderr, "covey-floor: port %s: %s\n", port, strerror(errno));
         exit(1);
     }
     return fd;
 }
 
-void relay_init(struct relay *r, int argc, char **argv)
+void relay_init(struct relay *r, const char *port, const char *interval_us)
 {
-    const long port = argc == 2 || argc == 3 ? strtol(argv[1], NULL, 10) : 0;
     struct rlimit files;
-    r->gather_us = argc == 3 ? strtol(argv[2], NULL, 10) : 0;
-    if (port < 1 || port > 65535 || r->gather_us < 0 || r->gather_us > 1000000) {
-        fprintf(stderr, "usage: %s PORT [MICROSECONDS_BETWEEN_TURNS]\n", argv[0]);
-        exit(1);
-    }
+    r->gather.interval_us = interval_us ? (uint32_t)number_of(interval_us, 0, 999999) : 0;
     if (!getrlimit(RLIMIT_NOFILE, &files)) {
         files.rlim_cur = files.rlim_max;
         setrlimit(RLIMIT_NOFILE, &files);
     }
     prctl(PR_SET_TIMERSLACK, 1000ul);
-    r->listener = relay_listen((uint16_t)port);
+    r->listener = relay_listen(port);
 }

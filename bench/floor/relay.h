@@ -2,14 +2,14 @@
 #ifndef COVEY_BENCH_RELAY_H
 #define COVEY_BENCH_RELAY_H
 
-/* What the floors on libevent and on io_uring share: packets in, bytes out, and the command line. */
+/* What the floors on libevent and on io_uring share: packets in, bytes out, pauses between turns. */
 
 #include "bench/floor/topics.h"
+#include "node/io/gather.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-#include <time.h>
 
 #define SCRATCH_BYTES (256u * 1024)
 
@@ -17,8 +17,8 @@ struct relay {
     struct relay_conn *dirty; /* connections that have something to send, or are dead */
     struct topics topics;
     int listener;
-    long gather_us;             /* between the beginnings of two turns; 0: no pauses */
-    struct timespec turn_began; /* only with gather_us */
+    struct gather gather;           /* pauses as a worker of Covey does */
+    uint64_t packets, turn_packets; /* all so far, and those before this turn */
     uint8_t scratch[SCRATCH_BYTES];
 };
 
@@ -27,12 +27,14 @@ struct relay_conn {
     struct relay_conn *dirty_next;
     uint8_t *out, *tail;
     uint32_t out_len, out_off, out_cap, tail_len;
+    uint16_t packet_id; /* the last one that was sent */
     bool is_dirty, is_dead, is_subscriber;
 };
 
-/* Reads `PORT [MICROSECONDS]` and listens. Ends the program on an error. */
-void relay_init(struct relay *r, int argc, char **argv);
-/* Sleeps until gather_us after the last turn began. */
+/* Both take words of the command line, and end the program on an error. A NULL interval is 0: no pauses. */
+void relay_init(struct relay *r, const char *port, const char *interval_us);
+int relay_listen(const char *port);
+/* Call after each turn. A busy relay sleeps here. */
 void relay_gather(struct relay *r);
 /* NULL: no connection is dirty. */
 struct relay_conn *relay_dirty_take(struct relay *r);

@@ -150,7 +150,11 @@ static int ring_init(void)
 
 int main(int argc, char **argv)
 {
-    relay_init(&relay, argc, argv);
+    if (argc != 2 && argc != 3) {
+        fprintf(stderr, "usage: %s PORT [MICROSECONDS_BETWEEN_TURNS]\n", argv[0]);
+        return 1;
+    }
+    relay_init(&relay, argv[1], argv[2]);
     const int error = ring_init();
     if (error) {
         fprintf(stderr, "%s: no io_uring: %s\n", argv[0], strerror(-error));
@@ -160,7 +164,7 @@ int main(int argc, char **argv)
         buffer_give_back(id);
     accept_submit();
     for (;;) {
-        if (relay.gather_us)
+        if (relay.gather.is_on)
             io_uring_submit(&ring);
         relay_gather(&relay);
         io_uring_submit_and_wait(&ring, 1);
