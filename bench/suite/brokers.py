@@ -222,7 +222,7 @@ def connect_nodes(kind: Kind, nodes: list[Node]) -> None:
 def started(kind: Kind, setting: Setting, count: int = 1) -> Iterator[list[Node]]:
     """Nodes that take clients; several are one broker."""
     folder = tempfile.mkdtemp(prefix="covey-bench-")
-    ports = {name: Port() for name in ["common"] + [f"{what}{i}" for what in PORTS for i in range(NODES_MAX)]}
+    ports = {name: Port(is_unused=True) for name in ["common"] + [f"{what}{i}" for what in PORTS for i in range(NODES_MAX)]}
     names = {name: str(port.number) for name, port in ports.items()}
     names |= {"build": setting.build, "program": program(kind, setting.build) or kind.program, "cert": setting.cert,
               "key": setting.key, "workers": str(setting.workers), "user": getpass.getuser()}

@@ -21,6 +21,8 @@ SIZED_BY_COUNT = {"queue", "retained", "idle", "subs", "fleet"}     # the others
 CALLS = ["read", "write", "readv", "writev", "recvfrom", "sendto", "recvmsg", "sendmsg", "epoll_wait", "epoll_pwait", "epoll_ctl",
          "accept4", "close", "futex", "mmap", "munmap", "madvise", "brk", "mprotect", "pread64", "pwrite64", "pwritev", "fdatasync",
          "fsync", "fallocate", "msync"]
+# Under callgrind, a thousand handshakes take longer than the default limits.
+PATIENT = {"listeners.ssl.default.ssl_options.handshake_timeout": "5m", "mqtt.idle_timeout": "5m"}
 Counts = dict[str, float]
 
 
@@ -127,7 +129,8 @@ def show(setting: brokers.Setting, chosen: list[Scenario], core: int) -> None:
         raise Problem(f"--profile wants one case, as in `--profile {cases[0].name.split(' ')[0]}`")
     if cases[0].nodes > 1:
         raise Problem("--profile looks at one node only")
-    kind = brokers.known()["covey"]
+    kind = runs.with_settings(brokers.known()["covey"], {**PATIENT, **cases[0].settings})
+    setting = replace(setting, workers=cases[0].workers or setting.workers)
     with tempfile.TemporaryDirectory(prefix="covey-profile-") as folder:
         for needed, part in (("perf", time_by_function), ("perf", system_calls), ("callgrind_annotate", instructions)):
             if shutil.which(needed):

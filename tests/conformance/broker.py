@@ -86,9 +86,10 @@ def open_lock(path):
 
 class Port:
     """A free port that no other test process takes before it is given back (brokers use SO_REUSEPORT, so
-    binding it twice would not fail)."""
+    binding it twice would not fail). With is_unused it has no connections in TIME_WAIT either, which a server
+    without SO_REUSEADDR needs."""
 
-    def __init__(self):
+    def __init__(self, is_unused=False):
         low, high = (int(p) for p in PORTS.split("-"))
         candidates = list(range(low, high + 1))
         random.shuffle(candidates)
@@ -100,7 +101,7 @@ class Port:
             try:
                 fcntl.flock(self.lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
                 with socket.socket() as probe:
-                    probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+                    probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, not is_unused)
                     probe.bind(("127.0.0.1", number))
             except OSError:
                 self.lock.close()
