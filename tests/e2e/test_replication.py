@@ -146,14 +146,21 @@ class Replication(unittest.TestCase):
     def test_full_stores_take_deletions_and_go_on(self):
         cluster = self.cluster(3, "-m", "16")
         cluster.write(20000)
-        cluster.until(lambda: cluster.is_settled() and all("room_low" in open_text(node.log) for node in cluster.nodes),
-                      "the stores do not fill up")
+
+        def are_refusing():
+            """One full voter stops the leaders of its groups, so the other stores may stay just below their limit."""
+            return not any(group["has_room"] for status in cluster.tell_all("status") for group in status["groups"])
+
+        def logged(word):
+            return {node.name for node in cluster.nodes if word in open_text(node.log)}
+        cluster.until(lambda: cluster.is_settled() and logged("room_low") and are_refusing(), "the stores do not fill up")
         cluster.write(0)
 
         def is_cleared():
             cluster.tell_all("clear")
             return not any(node.ask(f"rows {group} numbered")["numbered"] for node in cluster.nodes for group in range(GROUPS))
         cluster.until(is_cleared, "the rows are not deleted")
+        cluster.until(lambda: logged("room_again") == logged("room_low"), "a store gets no room back")
         cluster.applied.clear()
         cluster.write(200, PAUSE_MS)
         cluster.await_commits()
