@@ -60,6 +60,7 @@ void walk_begin(struct api_call *c, const struct walk_kind *kind, enum walk_filt
 {
     struct walk *w = mem_zalloc(sizeof *w);
     w->kind = kind;
+    w->buf = inspect_buf_prefaulted();
     row_window_init(&w->window, c, &kind->rows);
     w->has_filter = filter == WALK_SOME;
     w->search = json_bytes(c->query, "search");

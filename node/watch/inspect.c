@@ -14,6 +14,12 @@
 
 /* ---- records -------------------------------------------------------------------------------------- */
 
+struct inspect_buf inspect_buf_prefaulted(void)
+{
+    const size_t cap = INSPECT_SESSIONS_BYTES_MAX + 4096;
+    return (struct inspect_buf){.p = memset(mem_alloc(cap), 0xff, cap), .cap = cap};
+}
+
 void inspect_buf_fini(struct inspect_buf *b)
 {
     free(b->p);
@@ -130,16 +136,17 @@ static bool is_wanted(const struct session *s, const struct inspect_want *want)
     return !want->like_username.n || has_part(username_of(s), want->like_username);
 }
 
-/* A session is fetched from memory some steps before its turn, and half way there what it points to. */
+/* A session is fetched from memory some steps before its turn, and half way there what it points to. gcc
+ * removes the call of a function that only prefetches, unless it inlines it first. */
 enum { FETCH_AHEAD = 8, CACHE_LINE = 64 };
 
-static void object_prefetch(const void *p, size_t n)
+__attribute__((always_inline)) static inline void object_prefetch(const void *p, size_t n)
 {
     for (size_t at = 0; p && at < n + CACHE_LINE - 1; at += CACHE_LINE)
         __builtin_prefetch((const char *)p + (at < n ? at : n - 1));
 }
 
-static void sessions_prefetch(const struct slotmap *slots, uint32_t at)
+__attribute__((always_inline)) static inline void sessions_prefetch(const struct slotmap *slots, uint32_t at)
 {
     const struct session *s = slotmap_at(slots, at + FETCH_AHEAD / 2);
     object_prefetch(slotmap_at(slots, at + FETCH_AHEAD), sizeof *s + 16);
@@ -154,19 +161,17 @@ enum inspect inspect_sessions(struct shard *sh, uint32_t *place, struct inspect_
                               struct inspect_buf *out)
 {
     const struct slotmap *slots = &sh->session_slots;
-    for (uint32_t items = 0, steps = 0; *place < slots->n; ++*place) {
-        if (++steps > INSPECT_PASSED_MAX || is_full(out, items))
+    for (uint32_t steps = 0; *place < slots->n; ++*place) {
+        if (++steps > INSPECT_SESSIONS_MAX || out->n >= INSPECT_SESSIONS_BYTES_MAX)
             return INSPECT_MORE;
         sessions_prefetch(slots, *place);
         const struct session *s = slotmap_at(slots, *place);
         if (!s || !is_wanted(s, want))
             continue;
-        if (want->skip) {
+        if (want->skip)
             want->skip--;
-            continue;
-        }
-        put_session(out, s);
-        items++;
+        else
+            put_session(out, s);
     }
     return INSPECT_END;
 }

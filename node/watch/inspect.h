@@ -15,8 +15,9 @@ struct shard;
 enum {
     INSPECT_ITEMS_MAX = 500, /* a piece */
     INSPECT_STEPS_MAX = 8000,
-    INSPECT_PASSED_MAX = 1500,      /* sessions that are only looked at: under a millisecond */
+    INSPECT_SESSIONS_MAX = 1500, /* a piece of sessions, wanted or not; they are prefetched, and so cheaper */
     INSPECT_BYTES_MAX = 128 * 1024, /* and what the last item adds */
+    INSPECT_SESSIONS_BYTES_MAX = 3 * INSPECT_BYTES_MAX,
 };
 
 enum inspect { INSPECT_END, INSPECT_MORE, INSPECT_NONE /* there is no such thing */ };
@@ -27,6 +28,8 @@ struct inspect_buf {
     size_t n;
     size_t cap;
 };
+/* With room for a piece of any kind. Its pages are touched, so that the shard takes no page faults. */
+struct inspect_buf inspect_buf_prefaulted(void);
 void inspect_buf_fini(struct inspect_buf *b);
 /* Room for a record of `fixed` bytes and `text` bytes behind it, cleared; its size is filled in. */
 void *inspect_record(struct inspect_buf *b, size_t fixed, size_t text);

@@ -19,7 +19,7 @@ void text_fini(struct text *t)
     *t = (struct text){0};
 }
 
-static char *text_room(struct text *t, size_t n)
+char *text_room(struct text *t, size_t n)
 {
     if (t->cap - t->n < n) {
         t->cap = (t->cap + n) * 2;

@@ -13,6 +13,8 @@ struct text {
 };
 
 void text_fini(struct text *t);
+/* Room for n more bytes. The caller adds to t->n what it has written there. */
+char *text_room(struct text *t, size_t n);
 void text_add(struct text *t, const char *s);
 void text_append(struct text *t, struct bytes b); /* as they are */
 void text_printf(struct text *t, const char *fmt, ...) __attribute__((format(printf, 2, 3)));

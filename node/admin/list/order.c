@@ -16,62 +16,80 @@ static bool is_digit(uint8_t c)
     return c >= '0' && c <= '9';
 }
 
-static int lower(uint8_t c)
+static uint8_t lower(uint8_t c)
 {
-    return c >= 'A' && c <= 'Z' ? c + ('a' - 'A') : c;
+    return c >= 'A' && c <= 'Z' ? (uint8_t)(c + ('a' - 'A')) : c;
 }
 
-/* Returns the number that begins at *at, without leading zeros, and moves *at behind it. */
-static struct bytes digits_take(struct bytes text, uint32_t *at)
+/* Writes the number that begins at *at, and moves *at behind it. It ranks among other characters as a digit
+ * does, and among numbers by its count of digits without leading zeros. */
+static uint8_t *digits_put(uint8_t *out, struct bytes text, uint32_t *at)
 {
-    while (*at < text.n && text.p[*at] == '0')
-        ++*at;
-    const uint32_t from = *at;
-    while (*at < text.n && is_digit(text.p[*at]))
-        ++*at;
-    return bytes_of(text.p + from, *at - from);
+    uint32_t from = *at, end;
+    while (from < text.n && text.p[from] == '0')
+        from++;
+    for (end = from; end < text.n && is_digit(text.p[end]);)
+        end++;
+    *out++ = '0';
+    *out++ = end - from < UINT8_MAX ? (uint8_t)(end - from) : UINT8_MAX;
+    if (end - from >= UINT8_MAX)
+        out = be32_put(out, end - from);
+    while (from < end)
+        *out++ = text.p[from++];
+    *at = end;
+    return out;
 }
 
-static int text_compare(struct bytes a, struct bytes b)
+/* The text in lower case, and then as it is. A zero ends each, so the bytes 0 and 1 are escaped in the first.
+ * Writes at most 4n + 2 bytes. */
+static uint8_t *text_put(uint8_t *out, struct bytes text)
 {
-    uint32_t i = 0;
-    while (i + 8 <= a.n && i + 8 <= b.n && memcmp(a.p + i, b.p + i, 8) == 0)
-        i += 8;
-    while (i < a.n && i < b.n && a.p[i] == b.p[i])
-        i++;
-    while (i && is_digit(a.p[i - 1]))
-        i--;
-    uint32_t j = i;
-    while (i < a.n && j < b.n) {
-        int by;
-        if (is_digit(a.p[i]) && is_digit(b.p[j])) {
-            struct bytes x = digits_take(a, &i), y = digits_take(b, &j);
-            by = x.n != y.n ? (x.n > y.n) - (x.n < y.n) : bytes_cmp(x, y);
-        } else {
-            by = lower(a.p[i++]) - lower(b.p[j++]);
+    for (uint32_t at = 0; at < text.n;) {
+        if (is_digit(text.p[at])) {
+            out = digits_put(out, text, &at);
+            continue;
         }
-        if (by)
-            return by;
+        if (text.p[at] <= 1)
+            *out++ = 1;
+        *out++ = lower(text.p[at++]);
     }
-    return i < a.n || j < b.n ? (i < a.n) - (j < b.n) : bytes_cmp(a, b);
+    *out++ = 0;
+    out = bytes_put(out, text);
+    *out++ = 0;
+    return out;
 }
 
-int order_compare(const struct sort_key *a, const struct sort_key *b, enum order_direction d)
+static uint8_t *number_put(uint8_t *out, double number)
 {
-    if (a->kind != b->kind)
-        return a->kind > b->kind ? -1 : 1;
-    int by = a->kind == SORT_TEXT ? text_compare(a->text, b->text)
-                                  : (a->number > b->number) - (a->number < b->number);
-    return d * ((by > 0) - (by < 0));
+    uint64_t bits;
+    memcpy(&bits, &number, sizeof bits);
+    return be64_put(out, number < 0 ? ~bits : bits | 1ull << 63);
+}
+
+void order_key_add(struct text *out, const struct sort_key *key, enum order_direction d)
+{
+    uint8_t *begin = (uint8_t *)text_room(out, 1 + sizeof key->number + 4 * (size_t)key->text.n),
+            *end = begin;
+    *end++ = (uint8_t)(SORT_TEXT - key->kind);
+    if (key->kind != SORT_MISSING)
+        end = key->kind == SORT_TEXT ? text_put(end, key->text) : number_put(end, key->number);
+    for (uint8_t *p = begin + 1; d == ORDER_DESCENDING && p < end; p++)
+        *p = (uint8_t) ~*p;
+    out->n += (size_t)(end - begin);
 }
 
 /* ---- JSON rows ------------------------------------------------------------------------------------ */
 
 struct keyed_row {
-    struct sort_key key;
+    struct text key;
     json_t *row;
     size_t index;
 };
+
+static int keys_compare(const struct text *a, const struct text *b)
+{
+    return bytes_cmp(bytes_of(a->p, a->n), bytes_of(b->p, b->n));
+}
 
 static struct sort_key key_of(const json_t *v)
 {
@@ -83,10 +101,16 @@ static struct sort_key key_of(const json_t *v)
                              .number = json_number_value(v)};
 }
 
-static int keyed_compare(const void *x, const void *y, void *direction)
+static void value_key_add(struct text *out, const json_t *v, enum order_direction d)
+{
+    const struct sort_key key = key_of(v);
+    order_key_add(out, &key, d);
+}
+
+static int keyed_compare(const void *x, const void *y)
 {
     const struct keyed_row *a = x, *b = y;
-    int by = order_compare(&a->key, &b->key, *(const enum order_direction *)direction);
+    int by = keys_compare(&a->key, &b->key);
     return by ? by : (a->index > b->index) - (a->index < b->index);
 }
 
@@ -96,11 +120,14 @@ void order_rows(json_t *rows, const char *field, enum order_direction d)
     struct keyed_row *v = mem_alloc((n + 1) * sizeof *v);
     for (size_t i = 0; i < n; i++) {
         json_t *row = json_incref(json_array_get(rows, i));
-        v[i] = (struct keyed_row){key_of(json_object_get(row, field)), row, i};
+        v[i] = (struct keyed_row){.row = row, .index = i};
+        value_key_add(&v[i].key, json_object_get(row, field), d);
     }
-    qsort_r(v, n, sizeof *v, keyed_compare, &d);
-    for (size_t i = 0; i < n; i++)
+    qsort(v, n, sizeof *v, keyed_compare);
+    for (size_t i = 0; i < n; i++) {
         CHECK(json_array_set_new(rows, i, v[i].row) == 0);
+        text_fini(&v[i].key);
+    }
     free(v);
 }
 
@@ -109,20 +136,23 @@ void order_rows(json_t *rows, const char *field, enum order_direction d)
 struct merge_cursor {
     const json_t *ids, *keys;
     size_t at;
+    struct text key; /* of the id at `at` */
 };
 
+static void cursor_move(struct merge_cursor *c, size_t to, enum order_direction d)
+{
+    c->at = to;
+    c->key.n = 0;
+    value_key_add(&c->key, json_array_get(c->keys, to), d);
+}
+
 /* The cursor with the first key; NULL: all are at their end. */
-static struct merge_cursor *cursor_first(struct merge_cursor *v, size_t n, enum order_direction d)
+static struct merge_cursor *cursor_first(struct merge_cursor *v, size_t n)
 {
     struct merge_cursor *first = NULL;
-    struct sort_key first_key = {0};
-    for (struct merge_cursor *c = v; c < v + n; c++) {
-        const struct sort_key key = key_of(json_array_get(c->keys, c->at));
-        if (c->at < json_array_size(c->ids) && (!first || order_compare(&key, &first_key, d) < 0)) {
+    for (struct merge_cursor *c = v; c < v + n; c++)
+        if (c->at < json_array_size(c->ids) && (!first || keys_compare(&c->key, &first->key) < 0))
             first = c;
-            first_key = key;
-        }
-    }
     return first;
 }
 
@@ -135,10 +165,15 @@ json_t *order_merge(const json_t *lists, size_t rank, size_t n, enum order_direc
         const json_t *list = json_array_get(lists, i);
         const json_t *ids = json_object_get(list, "ids"), *keys = json_object_get(list, "keys");
         v[i] = (struct merge_cursor){.ids = ids, .keys = keys ? keys : ids};
+        cursor_move(&v[i], 0, d);
     }
-    for (size_t i = 0; i < rank + n && (first = cursor_first(v, lists_n, d)); i++, first->at++)
+    for (size_t i = 0; i < rank + n && (first = cursor_first(v, lists_n)); i++) {
         if (i >= rank)
             json_push(merged, json_incref(json_array_get(first->ids, first->at)));
+        cursor_move(first, first->at + 1, d);
+    }
+    for (size_t i = 0; i < lists_n; i++)
+        text_fini(&v[i].key);
     free(v);
     return merged;
 }

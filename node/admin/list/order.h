@@ -6,6 +6,7 @@
  * the node that was asked merges their JSON rows, so both use this one comparison. */
 
 #include "node/admin/kit/json.h"
+#include "node/admin/kit/text.h"
 
 /* A sorted list of all nodes is served up to this row: each node sends all rows before it. */
 enum { ORDER_DEPTH_MAX = 10000 };
@@ -28,8 +29,10 @@ static inline struct sort_key sort_text(struct bytes text)
 enum order_direction { ORDER_ASCENDING = 1, ORDER_DESCENDING = -1 };
 enum order_direction order_direction_of(const json_t *query);
 
-/* Texts are in natural order: "Sensor-2" comes before "sensor-10". Only equal texts compare as 0. */
-int order_compare(const struct sort_key *a, const struct sort_key *b, enum order_direction d);
+/* Appends the key in its normalized form, which bytes_cmp() orders. No form begins with another one, so a
+ * second key that is appended decides between equal first ones. Texts are in natural order: "Sensor-2" comes
+ * before "sensor-10". Only equal texts have the same form. */
+void order_key_add(struct text *out, const struct sort_key *key, enum order_direction d);
 /* Sorts an array of objects by a field. Rows with equal values keep their order. */
 void order_rows(json_t *rows, const char *field, enum order_direction d);
 /* Merges sorted lists, each {"ids": [...], "keys": [...]}; without keys the ids are sorted. Returns at most n

@@ -6,22 +6,103 @@
 
 #include <sodium.h>
 
-static int column_compare(struct row_window *w, const struct window_column *m, const void *a, const void *b,
-                          enum order_direction d)
+/* An item of w->first: the normalized keys of a record, and behind them a copy of it or of its brief. */
+struct item {
+    size_t keys_n;
+    uint8_t keys[];
+};
+
+/* What a brief answer needs of a record. A late page keeps thousands, which should fit into the cache. */
+struct brief {
+    uint64_t size;
+    double number;
+    uint32_t text_n, id_n;
+    uint8_t kind;
+    uint8_t text[]; /* of the key, and the id */
+};
+
+static int item_compare(const void *x, const void *y, void *unused)
 {
-    w->scratch[0].n = w->scratch[1].n = 0;
-    const struct sort_key x = m->key(a, &w->scratch[0]), y = m->key(b, &w->scratch[1]);
-    return order_compare(&x, &y, d);
+    const struct item *a = x, *b = y;
+    (void)unused;
+    return bytes_cmp(bytes_of(a->keys, a->keys_n), bytes_of(b->keys, b->keys_n));
 }
 
-static int record_compare(const void *a, const void *b, void *window)
+static size_t record_offset(const struct item *item)
 {
-    struct row_window *w = window;
+    return (sizeof *item + item->keys_n + 7) & ~(size_t)7;
+}
+
+static const void *record_at(const struct row_window *w, size_t i)
+{
+    return (const uint8_t *)w->first.v[i] + record_offset(w->first.v[i]);
+}
+
+static struct sort_key column_key(struct row_window *w, const struct window_column *m, const void *record)
+{
+    w->scratch.n = 0;
+    return m->key(record, &w->scratch);
+}
+
+static void column_add(struct row_window *w, const struct window_column *m, const void *record,
+                       enum order_direction d)
+{
+    const struct sort_key key = column_key(w, m, record);
+    order_key_add(&w->keys, &key, d);
+}
+
+/* Whether the list is sorted by another column than its ids. */
+static bool has_keys(const struct row_window *w)
+{
+    return w->column && w->column != w->kind->columns;
+}
+
+/* An item that lacks the copy. It is valid until the next call. */
+static const struct item *keys_of(struct row_window *w, const void *record)
+{
     const struct window_column *columns = w->kind->columns;
-    int by = w->column ? column_compare(w, w->column, a, b, w->direction) : 0;
-    for (int i = 0; !by && i < 2 && columns[i].name; i++)
-        by = column_compare(w, &columns[i], a, b, ORDER_ASCENDING);
-    return by;
+    w->keys.n = 0;
+    text_room(&w->keys, sizeof(struct item));
+    w->keys.n = sizeof(struct item);
+    if (w->column)
+        column_add(w, w->column, record, w->direction);
+    for (const struct window_column *m = columns; m < columns + 2 && m->name; m++)
+        if (m != w->column)
+            column_add(w, m, record, ORDER_ASCENDING);
+    struct item *item = (void *)w->keys.p;
+    item->keys_n = w->keys.n - sizeof *item;
+    return item;
+}
+
+/* Valid until the next call. */
+static const struct brief *brief_of(struct row_window *w, const void *record)
+{
+    const struct sort_key key = has_keys(w) ? column_key(w, w->column, record) : (struct sort_key){0};
+    struct brief head = {.number = key.number, .text_n = key.text.n, .kind = (uint8_t)key.kind};
+    w->brief.n = 0;
+    text_append(&w->brief, bytes_of(&head, sizeof head));
+    w->brief.n = offsetof(struct brief, text);
+    text_append(&w->brief, key.text);
+    const struct bytes id = column_key(w, w->kind->columns, record).text;
+    text_append(&w->brief, id);
+    struct brief *b = (void *)w->brief.p;
+    b->id_n = id.n;
+    b->size = w->brief.n;
+    return b;
+}
+
+static void sorted_offer(struct row_window *w, const void *record)
+{
+    const struct item *keys = keys_of(w, record);
+    if (!top_k_admits(&w->first, keys))
+        return;
+    if (w->call->window.is_brief)
+        record = brief_of(w, record);
+    const uint64_t size = *(const uint64_t *)record;
+    uint8_t *item = mem_alloc(record_offset(keys) + size);
+    memcpy(item, keys, w->keys.n);
+    memcpy(item + record_offset(keys), record, size);
+    top_k_add(&w->first, item);
 }
 
 void row_window_init(struct row_window *w, struct api_call *c, const struct window_kind *kind)
@@ -39,7 +120,7 @@ void row_window_init(struct row_window *w, struct api_call *c, const struct wind
     if (w->is_sorted && c->window.skip > ORDER_DEPTH_MAX)
         c->window.skip = ORDER_DEPTH_MAX;
     if (w->is_sorted)
-        top_k_init(&w->first, (uint32_t)c->window.skip + c->window.take, record_compare, w,
+        top_k_init(&w->first, (uint32_t)c->window.skip + c->window.take, item_compare, NULL,
                    randombytes_random());
 }
 
@@ -47,16 +128,16 @@ void row_window_fini(struct row_window *w)
 {
     top_k_fini(&w->first);
     json_decref(w->rows);
-    text_fini(&w->scratch[0]);
-    text_fini(&w->scratch[1]);
+    text_fini(&w->scratch);
+    text_fini(&w->keys);
+    text_fini(&w->brief);
 }
 
 void row_window_offer(struct row_window *w, const void *record)
 {
     w->matched++;
     if (w->is_sorted) {
-        if (top_k_admits(&w->first, record))
-            top_k_add(&w->first, mem_dup(record, *(const uint64_t *)record));
+        sorted_offer(w, record);
     } else if (w->skipped < w->call->window.skip) {
         w->skipped++;
     } else if (!row_window_is_full(w)) {
@@ -69,21 +150,25 @@ bool row_window_is_full(const struct row_window *w)
     return !w->is_sorted && json_array_size(w->rows) >= w->call->window.take;
 }
 
-static json_t *key_json(struct row_window *w, const struct window_column *m, const void *record)
+static json_t *key_json(const struct brief *b)
 {
-    w->scratch[0].n = 0;
-    const struct sort_key k = m->key(record, &w->scratch[0]);
-    return k.kind == SORT_TEXT     ? json_of_bytes(k.text)
-           : k.kind == SORT_NUMBER ? json_of_u64((uint64_t)k.number)
-                                   : json_null();
+    return b->kind == SORT_TEXT     ? json_of_bytes(bytes_of(b->text, b->text_n))
+           : b->kind == SORT_NUMBER ? json_of_u64((uint64_t)b->number)
+                                    : json_null();
 }
 
-static json_t *column_json(struct row_window *w, const struct window_column *m)
+static void briefs_put(const struct row_window *w, json_t *answer)
 {
-    json_t *keys = json_array();
-    for (uint32_t i = 0; i < w->first.n; i++)
-        json_push(keys, key_json(w, m, w->first.v[i]));
-    return keys;
+    json_t *ids = json_array(), *keys = has_keys(w) ? json_array() : NULL;
+    for (uint32_t i = 0; i < w->first.n; i++) {
+        const struct brief *b = record_at(w, i);
+        json_push(ids, json_of_bytes(bytes_of(b->text + b->text_n, b->id_n)));
+        if (keys)
+            json_push(keys, key_json(b));
+    }
+    json_put(answer, "ids", ids);
+    if (keys)
+        json_put(answer, "keys", keys);
 }
 
 static void sorted_put(struct row_window *w, json_t *answer)
@@ -91,13 +176,11 @@ static void sorted_put(struct row_window *w, json_t *answer)
     const struct api_window *wanted = &w->call->window;
     top_k_sort(&w->first, (uint32_t)wanted->skip);
     if (wanted->is_brief) {
-        json_put(answer, "ids", column_json(w, w->kind->columns));
-        if (w->column && w->column != w->kind->columns)
-            json_put(answer, "keys", column_json(w, w->column));
+        briefs_put(w, answer);
         return;
     }
     for (uint64_t i = wanted->skip; i < w->first.n; i++)
-        json_push(w->rows, w->kind->row(w->call, w->first.v[i]));
+        json_push(w->rows, w->kind->row(w->call, record_at(w, i)));
 }
 
 void row_window_answer(struct row_window *w, json_t *count)

@@ -42,7 +42,7 @@ struct row_window {
     const struct window_column *column;
     enum order_direction direction;
     struct top_k first; /* copies of records, up to the window's last row */
-    struct text scratch[2];
+    struct text scratch, keys, brief;
 };
 
 /* w must not move afterwards. */

@@ -6,6 +6,8 @@
 
 #include <stdlib.h>
 
+enum { FETCH_AHEAD = 8 };
+
 void top_k_init(struct top_k *t, uint32_t k, int (*compare)(const void *a, const void *b, void *ctx),
                 void *ctx, uint64_t seed)
 {
@@ -25,6 +27,15 @@ void top_k_fini(struct top_k *t)
     free(t->v);
 }
 
+/* Compares v[at] with the pivot, and prefetches the item that this scan reaches some steps later. */
+static int scan_compare(const struct top_k *t, int64_t at, int64_t step, const void *pivot)
+{
+    const int64_t ahead = at + step * FETCH_AHEAD;
+    if (ahead >= 0 && ahead < t->n)
+        __builtin_prefetch(t->v[ahead]);
+    return t->compare(t->v[at], pivot, t->ctx);
+}
+
 /* Puts the item of this rank at v[rank], with no later item before it and no earlier one behind it. */
 static void quickselect(struct top_k *t, int64_t rank)
 {
@@ -33,9 +44,9 @@ static void quickselect(struct top_k *t, int64_t rank)
         const void *pivot = v[low + (int64_t)(hash_u64(t->random++, 0) % (uint64_t)(high - low + 1))];
         int64_t i = low, j = high;
         while (i <= j) {
-            while (t->compare(v[i], pivot, t->ctx) < 0)
+            while (scan_compare(t, i, 1, pivot) < 0)
                 i++;
-            while (t->compare(v[j], pivot, t->ctx) > 0)
+            while (scan_compare(t, j, -1, pivot) > 0)
                 j--;
             if (i <= j) {
                 void *item = v[i];

@@ -3,7 +3,7 @@
 
 #include "tests/unit/admin/one_node.h"
 
-enum { MANY = 6000 };
+enum { MANY = 18000 };
 
 static struct session *sessions[MANY];
 
@@ -22,7 +22,7 @@ static void note(const struct inspect_buf *b, uint8_t seen[MANY])
     const struct inspect_session *s;
     char id[16] = {0};
     for (size_t at = 0; (s = inspect_next(b, &at));) {
-        assert_in_range(s->id_n, 2, 5);
+        assert_in_range(s->id_n, 2, 6);
         memcpy(id, inspect_session_id(s).p, s->id_n);
         id[s->id_n] = 0;
         seen[strtoul(id + 1, NULL, 10)]++;
@@ -66,7 +66,7 @@ static void every_session_is_listed_once_in_pieces(void **state)
     assert_int_equal(list_rest(&n, &place, seen), 1);
     make_sessions(&n, 0, MANY);
     place = 0;
-    assert_in_range(list_rest(&n, &place, seen), MANY / (INSPECT_ITEMS_MAX + 50), 40);
+    assert_in_range(list_rest(&n, &place, seen), MANY / INSPECT_SESSIONS_MAX, 40);
     for (unsigned i = 0; i < MANY; i++)
         assert_int_equal(seen[i], 1);
     one_node_fini(&n);
@@ -79,13 +79,13 @@ static void a_table_that_grows_meanwhile_hides_none(void **state)
     uint8_t seen[MANY] = {0};
     (void)state;
     one_node_init(&n, 1);
-    make_sessions(&n, 0, 1200);
+    make_sessions(&n, 0, 3600);
     list_piece(&n, &place, seen);
-    make_sessions(&n, 1200, MANY);
+    make_sessions(&n, 3600, MANY);
     list_rest(&n, &place, seen);
-    for (unsigned i = 0; i < 1200; i++)
+    for (unsigned i = 0; i < 3600; i++)
         assert_int_equal(seen[i], 1);
-    for (unsigned i = 1200; i < MANY; i++)
+    for (unsigned i = 3600; i < MANY; i++)
         assert_in_range(seen[i], 0, 1);
     one_node_fini(&n);
 }

@@ -7,6 +7,7 @@
 
 #include "node/admin/list/order.h"
 #include "node/admin/list/top_k.h"
+#include "proto/base/check.h"
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
 
@@ -67,6 +68,78 @@ static void an_item_takes_few_comparisons_in_any_order(void **state)
             assert_in_range(top_k_check(a, ITEMS, k, k / 2), 1, 10 * ITEMS);
 }
 
+static int keys_compare(struct sort_key a, struct sort_key b, enum order_direction d)
+{
+    struct text x = {0}, y = {0};
+    order_key_add(&x, &a, d);
+    order_key_add(&y, &b, d);
+    const int by = memcmp(x.p, y.p, x.n < y.n ? x.n : y.n);
+    assert_true(by || x.n == y.n); /* neither begins with the other */
+    text_fini(&x);
+    text_fini(&y);
+    return (by > 0) - (by < 0);
+}
+
+static void ascending_check(const struct sort_key *keys, int n)
+{
+    for (int i = 0; i < n; i++) {
+        for (int j = 0; j < n; j++) {
+            assert_int_equal(keys_compare(keys[i], keys[j], ORDER_ASCENDING), (i > j) - (i < j));
+            assert_int_equal(keys_compare(keys[i], keys[j], ORDER_DESCENDING), (i < j) - (i > j));
+        }
+        assert_int_equal(keys_compare(keys[i], (struct sort_key){0}, ORDER_ASCENDING), -1);
+        assert_int_equal(keys_compare(keys[i], (struct sort_key){0}, ORDER_DESCENDING), -1);
+    }
+}
+
+#define TEXT(literal) sort_text(bytes_of(literal, sizeof literal - 1))
+
+static void texts_are_in_natural_order(void **state)
+{
+    char digits[300];
+    (void)state;
+    memset(digits, '1', sizeof digits);
+    const struct sort_key keys[] = {TEXT(""),
+                                    TEXT("\0"),
+                                    TEXT("\0\0"),
+                                    TEXT("\1"),
+                                    TEXT("\2"),
+                                    TEXT("-"),
+                                    TEXT("0"),
+                                    TEXT("00"),
+                                    TEXT("0a"),
+                                    TEXT("02"),
+                                    TEXT("2"),
+                                    TEXT("2a1"),
+                                    TEXT("10"),
+                                    sort_text(bytes_of(digits, 254)),
+                                    sort_text(bytes_of(digits, 255)),
+                                    sort_text(bytes_of(digits, 256)),
+                                    TEXT("_"),
+                                    TEXT("A"),
+                                    TEXT("a"),
+                                    TEXT("a\0"),
+                                    TEXT("Sensor-2"),
+                                    TEXT("sensor-2"),
+                                    TEXT("SENSOR-2a"),
+                                    TEXT("sensor-10"),
+                                    TEXT("Z"),
+                                    TEXT("\xff")};
+    ascending_check(keys, array_len(keys));
+}
+
+static void numbers_are_in_order(void **state)
+{
+    const double numbers[] = {-1e300, -2, -0.5, 0, 0.5, 1, 255, 256, 1e300};
+    struct sort_key keys[array_len(numbers)];
+    (void)state;
+    for (size_t i = 0; i < array_len(numbers); i++)
+        keys[i] = (struct sort_key){.kind = SORT_NUMBER, .number = numbers[i]};
+    ascending_check(keys, array_len(keys));
+    assert_int_equal(
+        keys_compare(keys[3], (struct sort_key){.kind = SORT_NUMBER, .number = -0.0}, ORDER_ASCENDING), 0);
+}
+
 static void merge_check(const char *lists, size_t rank, size_t n, enum order_direction d, const char *wanted)
 {
     json_t *in = json_loads(lists, 0, NULL), *out = order_merge(in, rank, n, d);
@@ -93,6 +166,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_first_are_those_of_a_whole_sort),
         cmocka_unit_test(an_item_takes_few_comparisons_in_any_order),
+        cmocka_unit_test(texts_are_in_natural_order),
+        cmocka_unit_test(numbers_are_in_order),
         cmocka_unit_test(lists_are_merged_from_a_rank_on),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
