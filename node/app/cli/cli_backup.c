@@ -15,13 +15,15 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
-enum { FLUSH_BYTES = 1 << 20, NICENESS = 10 };
+enum { FLUSH_BYTES = 1 << 20, NICENESS = 10, SLICE_NS = 20 * 1000 * 1000 };
 
 /* The name of the file while it is written; empty for a pipe. The signal handler reads it. */
 static char partial[PATH_MAX];
@@ -207,6 +209,24 @@ static bool node_ask(struct run *r, const struct config *conf, const char *passp
     return e == OK && status_read(r);
 }
 
+/* The node's clients go first. Since Linux 6.12 a thread that wakes up preempts one with a longer time slice;
+ * niceness alone would let this process finish its slice. Earlier kernels ignore the slice. */
+static void priority_lower(void)
+{
+    struct { /* struct sched_attr, which glibc lacks before 2.41 */
+        uint32_t size, policy;
+        uint64_t flags;
+        int32_t nice;
+        uint32_t priority;
+        uint64_t runtime_ns, deadline_ns, period_ns;
+    } attr = {.size = sizeof attr, .policy = SCHED_OTHER, .runtime_ns = SLICE_NS};
+    if (getpriority(PRIO_PROCESS, 0) < NICENESS)
+        setpriority(PRIO_PROCESS, 0, NICENESS);
+    attr.nice = getpriority(PRIO_PROCESS, 0);
+    if (sched_getscheduler(0) == SCHED_OTHER)
+        syscall(SYS_sched_setattr, 0, &attr, 0);
+}
+
 int cli_backup(const struct config *conf, const char *path, const char *passphrase_file)
 {
     struct run r = {.path = path};
@@ -214,8 +234,7 @@ int cli_backup(const struct config *conf, const char *path, const char *passphra
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN);
     progress_init(&r.progress);
-    if (getpriority(PRIO_PROCESS, 0) < NICENESS) /* the node's clients go first */
-        setpriority(PRIO_PROCESS, 0, NICENESS);
+    priority_lower();
     const bool is_whole = output_begin(&r) && node_ask(&r, conf, passphrase_file) && entries_copy(&r);
     dump_abandon(&r.out);
     if (!is_whole && partial[0])
