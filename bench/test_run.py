@@ -66,6 +66,11 @@ class Run(unittest.TestCase):
         setting = brokers.Setting(BUILD, *brokers.make_certificate(self.folder))
         self.assertIn("gather_interval", runs.run(brokers.known()["covey"], setting, case, (), 0)["error"].lower())
 
+    def test_a_case_adds_a_section_to_the_file(self) -> None:
+        case = scenarios.read_scenario("x", {"title": "T", "purpose": "P", "load": "pairs", "config": "no_such_section: {a: 1}"}).cases[0]
+        setting = brokers.Setting(BUILD, *brokers.make_certificate(self.folder))
+        self.assertIn("no_such_section", runs.run(brokers.known()["covey"], setting, case, (), 0)["error"])
+
     def test_few_publishers_store_into_all_queues(self) -> None:
         case = scenarios.read_scenario("x", {"title": "T", "purpose": "P", "load": "queue --pubs 2 --subs 7 --count 400"}).cases[0]
         done = runs.run(brokers.known()["covey"], brokers.Setting(BUILD, *brokers.make_certificate(self.folder)), case, (), 0)

@@ -129,7 +129,7 @@ def show(setting: brokers.Setting, chosen: list[Scenario], core: int) -> None:
         raise Problem(f"--profile wants one case, as in `--profile {cases[0].name.split(' ')[0]}`")
     if cases[0].nodes > 1:
         raise Problem("--profile looks at one node only")
-    kind = runs.with_settings(brokers.known()["covey"], {**PATIENT, **cases[0].settings})
+    kind = runs.with_settings(brokers.known()["covey"], {**PATIENT, **cases[0].settings}, cases[0].config)
     setting = replace(setting, workers=cases[0].workers or setting.workers)
     with tempfile.TemporaryDirectory(prefix="covey-profile-") as folder:
         for needed, part in (("perf", time_by_function), ("perf", system_calls), ("callgrind_annotate", instructions)):

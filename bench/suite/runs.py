@@ -72,16 +72,18 @@ def load(setting: brokers.Setting, nodes: list[brokers.Node], case: Case, more: 
                 process.kill()
 
 
-def with_settings(kind: brokers.Kind, settings: dict[str, str]) -> brokers.Kind:
+def with_settings(kind: brokers.Kind, settings: dict[str, str], config: str) -> brokers.Kind:
     variables = {"COVEY_" + key.upper().replace(".", "__"): value for key, value in settings.items()}
-    return replace(kind, environment={**kind.environment, **variables})
+    files = {name: f"{text}\n{config}\n" if name == "covey.yaml" else text for name, text in kind.files.items()}
+    return replace(kind, files=files, environment={**kind.environment, **variables})
 
 
 def run(kind: brokers.Kind, setting: brokers.Setting, case: Case, more: tuple[str, ...], core: int) -> Report:
     """A broker of its own, and the case against it. seconds: from start to stop, and those of them that were measured."""
     began = time.monotonic()
     setting = replace(setting, pin=setting.realtime + setting.pin) if case.is_timed else replace(setting, realtime=())
-    report = run_load(with_settings(kind, case.settings), replace(setting, workers=case.workers or setting.workers), case, more, core)
+    kind = with_settings(kind, case.settings, case.config)
+    report = run_load(kind, replace(setting, workers=case.workers or setting.workers), case, more, core)
     measured = sum(value for name, value in report["figures"].items() if name.endswith("wall_s"))
     return {**report, "seconds": {"all": time.monotonic() - began, "measured": measured}}
 

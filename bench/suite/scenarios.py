@@ -28,6 +28,7 @@ class Case:
     workers: int                            # 0: as many as the run has
     settings: dict[str, str]                # of Covey, by key
     brokers: tuple[str, ...]                # only these take part; (): all
+    config: str = ""                        # a further section of covey.yaml
 
     @property
     def name(self) -> str:
@@ -74,7 +75,7 @@ def read_case(name: str, title: str, table: dict[str, Any], load: str | list[str
                 toml_files.texts(where, table, "figures") or {"": "rate_cpu"}, table.pop("aim", None),
                 toml_files.take(where, table, "nodes", int, 1), toml_files.take(where, table, "rounds", int, 0),
                 toml_files.take(where, table, "workers", int, 0), toml_files.texts(where, table, "settings"),
-                tuple(toml_files.words(where, table, "brokers", [])))
+                tuple(toml_files.words(where, table, "brokers", [])), toml_files.take(where, table, "config", str, ""))
     toml_files.nothing_left(where, table)
     return case
 
