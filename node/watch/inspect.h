@@ -28,7 +28,7 @@ struct inspect_buf {
     size_t n;
     size_t cap;
 };
-/* With room for a piece of any kind. Its pages are touched, so that the shard takes no page faults. */
+/* A buffer with room for any piece. Its pages are touched, so that the shard takes no page faults. */
 struct inspect_buf inspect_buf_prefaulted(void);
 void inspect_buf_fini(struct inspect_buf *b);
 /* Room for a record of `fixed` bytes and `text` bytes behind it, cleared; its size is filled in. */

@@ -12,7 +12,8 @@ struct item {
     uint8_t keys[];
 };
 
-/* What a brief answer needs of a record. A late page keeps thousands, which should fit into the cache. */
+/* A record's id and sort key, for the first round of a late page (api_window.is_brief). That round keeps
+ * thousands of records, and these are small enough for the cache. */
 struct brief {
     uint64_t size;
     double number;
@@ -57,7 +58,7 @@ static bool has_keys(const struct row_window *w)
     return w->column && w->column != w->kind->columns;
 }
 
-/* An item that lacks the copy. It is valid until the next call. */
+/* Builds the record's item without the copy, in w->keys. The next call overwrites it. */
 static const struct item *keys_of(struct row_window *w, const void *record)
 {
     const struct window_column *columns = w->kind->columns;
@@ -74,7 +75,7 @@ static const struct item *keys_of(struct row_window *w, const void *record)
     return item;
 }
 
-/* Valid until the next call. */
+/* Builds the record's brief in w->brief. The next call overwrites it. */
 static const struct brief *brief_of(struct row_window *w, const void *record)
 {
     const struct sort_key key = has_keys(w) ? column_key(w, w->column, record) : (struct sort_key){0};

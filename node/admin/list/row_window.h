@@ -45,7 +45,6 @@ struct row_window {
     struct text scratch, keys, brief;
 };
 
-/* w must not move afterwards. */
 void row_window_init(struct row_window *w, struct api_call *c, const struct window_kind *kind);
 void row_window_fini(struct row_window *w);
 void row_window_offer(struct row_window *w, const void *record);
