@@ -44,10 +44,7 @@ if (isMock) {
   await test("texts", () => command("node", "--test", "test/texts.test.js"));
   await test("names", () => command("node", "--test", "test/names.test.js"));
 }
-const isBuilt = !isMock || env.DASHBOARD_DIST || (await test("build", () => {
-  command("node", "node_modules/vite/bin/vite.js", "build", "--logLevel", "warn");
-  command("node", "scripts/size.js");
-}, true));
+const isBuilt = !isMock || env.DASHBOARD_DIST || (await test("build", () => command("node", "scripts/bundle.js"), true));
 
 if (isBuilt) {
   const browser = await launch();

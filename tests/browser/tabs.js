@@ -34,5 +34,13 @@ export function tabs({ browser, url, state }) {
       await tab.getByRole("heading", { name: "Clients", exact: true }).waitFor();
       await tab.context().close();
     }],
+    ["tabs_one_from_before_an_upgrade_reloads", async () => {
+      const page = await openAsAdmin(browser, url);
+      await page.route(/\/Alarms-[^/]*\.js$/, (route) => route.fulfill({ status: 404 }), { times: 1 });
+      await Promise.all([page.waitForEvent("load"), page.getByTestId("nav-alarms").click()]);
+      await page.getByTestId("nav-alarms").click();
+      await page.getByRole("heading", { name: "Alarms", exact: true }).waitFor();
+      await page.context().close();
+    }],
   ];
 }

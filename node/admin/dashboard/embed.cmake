@@ -1,4 +1,4 @@
-# The dashboard as a C file: installed with npm, built with Vite, written as a table of compressed files. It needs npm
+# The dashboard as a C file: installed with npm, built with esbuild, written as a table of compressed files. It needs npm
 # and, the first time, its registry; without npm the program is built without the dashboard.
 set(COVEY_DASHBOARD AUTO CACHE STRING "build the dashboard into the program: ON, OFF, AUTO: when npm is there, or the path \
 of a static_files.c that scripts/build has written elsewhere")
@@ -39,7 +39,7 @@ if(with_dashboard)
       list(APPEND inputs ${entry})
     endif()
   endforeach()
-  list(APPEND inputs ${here}/index.html ${here}/vite.config.ts ${here}/package.json ${here}/package-lock.json)
+  list(APPEND inputs ${here}/index.html ${here}/tsconfig.json ${here}/package.json ${here}/package-lock.json)
   add_custom_command(OUTPUT ${out}/static_files.c
     COMMAND ${here}/scripts/build ${out} ${COVEY_NPM} ${COVEY_NODE}
     DEPENDS ${inputs} WORKING_DIRECTORY ${here} COMMENT "Building the dashboard" VERBATIM)

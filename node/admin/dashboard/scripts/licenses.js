@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// A plugin for Vite: writes licenses.txt, the licences of all packages of which code is in the bundle.
-import { existsSync, readFileSync, readdirSync } from "node:fs";
+// The text of licenses.txt: the licences of all packages of which code is in the bundle.
+import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 
-function packageOf(id) {
-  const found = /^(.*\/node_modules\/(?:@[^/]+\/)?[^/]+)\//.exec(id.replace(/^\0/, "").replace(/\?.*$/, ""));
-  return found && existsSync(join(found[1], "package.json")) ? found[1] : null;
-}
+const packageOf = (path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0];
 
 function entry(folder) {
   const { name, version, license, author } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
@@ -16,13 +13,8 @@ function entry(folder) {
   return `${name} ${version}, ${license}\n\n${text}\n`;
 }
 
-export function licenses() {
-  return {
-    name: "licenses",
-    generateBundle() {
-      const folders = new Set([...this.getModuleIds()].map(packageOf).filter(Boolean));
-      const texts = [...folders].map(entry).sort();
-      this.emitFile({ type: "asset", fileName: "licenses.txt", source: texts.join(`\n${"-".repeat(78)}\n\n`) });
-    },
-  };
+// inputs: the paths of the bundled modules, relative to root.
+export function licenses(root, inputs) {
+  const folders = new Set(inputs.map(packageOf).filter(Boolean));
+  return [...folders].map((folder) => entry(join(root, folder))).sort().join(`\n${"-".repeat(78)}\n\n`);
 }

@@ -5,8 +5,9 @@ import { useI18n } from "vue-i18n";
 import { useRoute } from "vue-router";
 import en from "element-plus/es/locale/lang/en.mjs";
 import zh from "element-plus/es/locale/lang/zh-cn.mjs";
+import { lazy } from "./lib/lazy";
 import { name } from "./lib/names";
-const AppShell = defineAsyncComponent(() => import("./components/AppShell.vue"));
+const AppShell = defineAsyncComponent(lazy(() => import("./components/AppShell.vue")));
 
 const { t, locale } = useI18n();
 const route = useRoute();

@@ -5,11 +5,11 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { dirname, extname, join, normalize } from "node:path";
 import { fileURLToPath } from "node:url";
+import { CONTENT_TYPES } from "../scripts/content_types.js";
 import { routes, world } from "./mock_api.js";
 
 const HERE = dirname(fileURLToPath(import.meta.url));
 const DIST = process.env.DASHBOARD_DIST ?? join(HERE, "..", "dist");
-const TYPES = { ".html": "text/html; charset=utf-8", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml", ".txt": "text/plain; charset=utf-8" };
 // The policy that the broker sends: what breaks it must break here too.
 const POLICY = /"(default-src [^"]*)"((?:\s*"[^"]*")*)/.exec(readFileSync(join(HERE, "..", "..", "kit", "http_static.c"), "utf8"))
   .slice(1, 3).join("").replace(/"\s*"/g, "").replace(/\s*"/g, "").trim();
@@ -18,7 +18,7 @@ function file(path, response) {
   const name = normalize(path === "/" ? "/index.html" : path);
   try {
     const body = readFileSync(join(DIST, name));
-    response.writeHead(200, { "Content-Type": TYPES[extname(name)] ?? "application/octet-stream", "Content-Security-Policy": POLICY });
+    response.writeHead(200, { "Content-Type": CONTENT_TYPES[extname(name)] ?? "application/octet-stream", "Content-Security-Policy": POLICY });
     response.end(body);
   } catch {
     response.writeHead(404).end("There is nothing at this path.\n");

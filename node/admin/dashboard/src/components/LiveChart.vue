@@ -2,7 +2,6 @@
 <!-- Lines over time. It is given history once and then points, one by one; what has left the window is dropped. -->
 <script setup lang="ts">
 import uPlot from "uplot";
-import "uplot/dist/uPlot.min.css";
 import { computed, onBeforeUnmount, onMounted, ref, shallowRef, watch } from "vue";
 import { useI18n } from "vue-i18n";
 import { NONE, clock, day, short, spanOf, time } from "../lib/format";
