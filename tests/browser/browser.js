@@ -9,12 +9,16 @@ export const env = process.env;
 export const isMock = env.DASHBOARD_API !== "broker";
 export const isLong = Boolean(env.COVEY_TEST_LONG);
 export const PASSWORD = "a-password-of-my-own";
-const PROGRAM = ["/usr/bin/chromium", "/usr/bin/chromium-browser", "/usr/bin/google-chrome"].find(existsSync);
+// The headless shell is Chromium without its user interface, which would be built for every context.
+const PROGRAM = ["/usr/lib/chromium/chromium-headless-shell", "/usr/bin/chromium", "/usr/bin/chromium-browser", "/usr/bin/google-chrome"].find(existsSync);
+const VIEWPORT = { width: 1440, height: 900 };
+let spareTab;
 
-export async function launch() {
+export async function launch(args = []) {
   if (!PROGRAM) throw new Error("there is no chromium: tests/install-deps");
   // The sandbox needs user namespaces, which containers and root do not have; the pages are our own.
-  return chromium.launch({ executablePath: PROGRAM, args: ["--no-sandbox", "--disable-dev-shm-usage"] });
+  // With slight hinting, text is as wide in the headless shell as in the full browser.
+  return chromium.launch({ executablePath: PROGRAM, args: ["--no-sandbox", "--disable-dev-shm-usage", "--font-render-hinting=slight", ...args] });
 }
 
 // Whatever the browser complains about fails the test: errors of scripts, what the policy blocked, files not found.
@@ -49,10 +53,39 @@ export async function reload(page) {
   await page.reload();
 }
 
-export async function open(browser, url, options = {}, allowed = []) {
-  const context = await browser.newContext({ viewport: { width: 1440, height: 900 }, locale: "en-GB", timezoneId: "Asia/Shanghai", ...options });
+// Runs in the page. Without a GPU, every frame of an animation is drawn by the processor.
+function stopAnimations() {
+  const sheet = new CSSStyleSheet();
+  sheet.replaceSync("*, ::before, ::after { transition: none !important; animation: none !important; caret-animation: manual }");
+  document.adoptedStyleSheets.push(sheet);
+}
+
+async function newTab(browser, options) {
+  const context = await browser.newContext({ viewport: VIEWPORT, locale: "en-GB", timezoneId: "Asia/Shanghai", ...options });
   context.setDefaultTimeout(30000);
-  const page = await context.newPage();
+  if (!isLong) await context.addInitScript(stopAnimations);
+  return context.newPage();
+}
+
+// Ends a test's use of a page. The tab is reset and kept for the next open(): its process has compiled the scripts and
+// loaded the fonts.
+export async function release(page) {
+  const context = page.context();
+  if (!page.isReusable || spareTab || context.pages().length > 1) return context.close();
+  for (const event of ["console", "pageerror", "request", "requestfinished", "requestfailed"]) page.removeAllListeners(event);
+  await page.unrouteAll({ behavior: "ignoreErrors" });
+  await page.goto(new URL("covey.svg", page.url()).href); // has the origin's storage, and no script that writes to it
+  await page.evaluate(() => [localStorage, sessionStorage].forEach((storage) => storage.clear()));
+  await Promise.all([context.clearPermissions(), page.setViewportSize(VIEWPORT), page.mouse.move(0, 0)]);
+  spareTab = page;
+}
+
+// Loads the dashboard with empty storage. With options, the page gets a context of its own.
+export async function open(browser, url, options = {}, allowed = []) {
+  const isReusable = Object.keys(options).length === 0;
+  const page = (isReusable && spareTab) || (await newTab(browser, options));
+  if (page === spareTab) spareTab = undefined;
+  page.isReusable = isReusable;
   page.problems = watch(page, allowed);
   page.loading = count(page);
   await page.goto(url);
@@ -75,8 +108,9 @@ export async function openAsAdmin(browser, url, allowed = []) {
 // Returns how many pixels of the page's tables are out of sight.
 export const hiddenWidth = (page) => page.locator(".table-frame").evaluateAll((all) => all.reduce((sum, e) => sum + e.scrollWidth - e.clientWidth, 0));
 
+// Pictures are for people, and no test reads them: only --long takes them.
 export async function picture(page, name) {
-  await page.screenshot({ path: join(env.PICTURES, `${name}.png`), fullPage: true });
+  if (isLong) await page.screenshot({ path: join(env.PICTURES, `${name}.png`), fullPage: true });
 }
 
 export function same(found, wanted, what = "") {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Users of devices and their rules, with the keyboard alone.
-import { PASSWORD, isMock, logIn, open, picture, same } from "./browser.js";
+import { PASSWORD, isMock, logIn, open, picture, release, same } from "./browser.js";
 import { passwordSet } from "./rules.js";
 
 export function devices({ browser, url, state }) {
@@ -39,7 +39,7 @@ export function devices({ browser, url, state }) {
     await page.getByText("allow publish and subscribe press/${username}/#").waitFor();
     await picture(page, "devices-rules");
     same(page.problems.join("\n"), "", "the browser complains");
-    await page.context().close();
+    await release(page);
   }], ["devices_that_are_not_asked_about", async () => {
     if (!isMock) return; // it has a password file
     Object.assign(state, { plugins: [], devices: { ...state.devices, isAsked: false } });
@@ -54,6 +54,6 @@ export function devices({ browser, url, state }) {
     await page.getByText("Name yours in /etc/covey/covey.yaml as below").waitFor();
     await picture(page, "plugins-none");
     same(page.problems.join("\n"), "", "the browser complains");
-    await page.context().close();
+    await release(page);
   }]];
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What is not the usual day: a viewer, an API that refuses, fails or is away, another path, no mouse.
 import { readFileSync } from "node:fs";
-import { PASSWORD, check, env, logIn, open, openAsAdmin, reload, same, settled, until } from "./browser.js";
+import { PASSWORD, check, env, logIn, open, openAsAdmin, release, reload, same, settled, until } from "./browser.js";
 
 export function edges({ browser, url, state, serve }) {
   Object.assign(state.users.get("admin"), { password: PASSWORD, mustChange: false });
@@ -22,7 +22,7 @@ export function edges({ browser, url, state, serve }) {
       }
       same(await page.getByRole("link", { name: "API keys" }).count(), 0, "keys are not for viewers");
       clean(page);
-      await page.context().close();
+      await release(page);
     }],
     ["edge_one_thing_has_its_facts", async () => {
       const page = await asAdmin();
@@ -31,7 +31,7 @@ export function edges({ browser, url, state, serve }) {
         await page.locator("main .facts dd", { hasText: fact }).first().waitFor();
       }
       clean(page);
-      await page.context().close();
+      await release(page);
     }],
     ["edge_password_cannot_be_put_off", async () => {
       state.users.set("fresh", { username: "fresh", password: "public", role: "administrator", mustChange: true });
@@ -50,7 +50,7 @@ export function edges({ browser, url, state, serve }) {
       await dialog.waitFor({ state: "hidden" });
       await page.locator(".tile .value", { hasText: /\d/ }).first().waitFor();
       same(state.users.get("fresh").password, PASSWORD, "it is changed");
-      await page.context().close();
+      await release(page);
     }],
     ["edge_names_that_look_alike", async () => {
       const page = await asAdmin();
@@ -64,7 +64,7 @@ export function edges({ browser, url, state, serve }) {
       state.clients.clear();
       for (const [id, client] of old) state.clients.set(id, client);
       clean(page);
-      await page.context().close();
+      await release(page);
     }],
     ["edge_lists_page_and_filter", async () => {
       const page = await asAdmin();
@@ -79,7 +79,7 @@ export function edges({ browser, url, state, serve }) {
       await page.keyboard.press("Enter");
       await page.getByText("Nothing matches.").waitFor();
       clean(page);
-      await page.context().close();
+      await release(page);
     }],
     ["edge_subscription_added_and_removed", async () => {
       const page = await asAdmin();
@@ -93,7 +93,7 @@ export function edges({ browser, url, state, serve }) {
       await page.getByRole("dialog").getByRole("button", { name: "Remove" }).click();
       await row.waitFor({ state: "detached" });
       clean(page);
-      await page.context().close();
+      await release(page);
     }],
     ["edge_retained_viewed_and_deleted", async () => {
       const page = await asAdmin();
@@ -107,7 +107,7 @@ export function edges({ browser, url, state, serve }) {
       await row.waitFor({ state: "detached" });
       check(!state.retained.has("plant/0/unit-0/state"), "it is gone");
       clean(page);
-      await page.context().close();
+      await release(page);
     }],
     ["edge_ban_added_and_lifted", async () => {
       const page = await asAdmin();
@@ -128,7 +128,7 @@ export function edges({ browser, url, state, serve }) {
       await row.waitFor({ state: "detached" });
       check(!state.bans.some((b) => b.who === "bad/one"), "it is gone");
       clean(page);
-      await page.context().close();
+      await release(page);
     }],
     ["edge_ban_of_many_is_asked_for", async () => {
       const page = await asAdmin();
@@ -142,7 +142,7 @@ export function edges({ browser, url, state, serve }) {
       await page.getByRole("button", { name: "Cancel" }).click();
       check(!state.bans.some((b) => b.who === "."), "nobody was banned");
       clean(page);
-      await page.context().close();
+      await release(page);
     }],
     ["edge_ban_of_a_client_until_a_time", async () => {
       const page = await asAdmin(url, ["status of 404"]);
@@ -159,7 +159,7 @@ export function edges({ browser, url, state, serve }) {
       await page.getByText("No client of this id is connected").waitFor();
       same(state.bans.find((b) => b.who === "sensor-0100").until, "2999-01-01T00:00:00.000Z");
       clean(page);
-      await page.context().close();
+      await release(page);
     }],
     ["edge_group_members_shown", async () => {
       const page = await asAdmin();
@@ -171,7 +171,7 @@ export function edges({ browser, url, state, serve }) {
       await page.getByTestId("workers").getByRole("link", { name: "sensor-0005" }).click();
       await page.getByRole("heading", { name: "sensor-0005" }).waitFor();
       clean(page);
-      await page.context().close();
+      await release(page);
     }],
     ["edge_delayed_viewed_and_deleted", async () => {
       const page = await asAdmin();
@@ -186,7 +186,7 @@ export function edges({ browser, url, state, serve }) {
       await row.waitFor({ state: "detached" });
       check(!state.delayed.some((m) => m.msgid === msgid), "it is gone");
       clean(page);
-      await page.context().close();
+      await release(page);
     }],
     ["edge_topic_metric_added_and_removed", async () => {
       const page = await asAdmin(url, ["status of 400"]);
@@ -209,7 +209,7 @@ export function edges({ browser, url, state, serve }) {
       await page.getByRole("dialog").getByRole("button", { name: "Remove" }).click();
       await row.waitFor({ state: "detached" });
       clean(page);
-      await page.context().close();
+      await release(page);
     }],
     ["edge_slow_list_begun_anew", async () => {
       const page = await asAdmin();
@@ -220,7 +220,7 @@ export function edges({ browser, url, state, serve }) {
       await page.getByRole("dialog").getByRole("button", { name: "Begin anew" }).click();
       await page.getByText("Nobody is slow.").waitFor();
       clean(page);
-      await page.context().close();
+      await release(page);
     }],
     ["edge_why_in_both_languages", async () => {
       const page = await asAdmin();
@@ -251,7 +251,7 @@ export function edges({ browser, url, state, serve }) {
       await says("nobody is not connected and has no session");
       await page.getByText("The journal has nothing about it.").waitFor();
       clean(page);
-      await page.context().close();
+      await release(page);
     }],
     ["edge_trace_made_followed_and_saved", async () => {
       const page = await asAdmin();
@@ -279,7 +279,7 @@ export function edges({ browser, url, state, serve }) {
       await page.getByRole("heading", { name: "Traces" }).waitFor();
       await page.locator("tr[data-row='mine']").waitFor({ state: "detached" });
       clean(page);
-      await page.context().close();
+      await release(page);
     }],
     ["edge_configuration_says_from_where", async () => {
       const page = await asAdmin();
@@ -291,7 +291,7 @@ export function edges({ browser, url, state, serve }) {
       await page.getByPlaceholder("Key or value contains").fill("COVEY_MQTT");
       await until(async () => (await page.locator("tbody tr").count()) === 1, "the place is searched too");
       clean(page);
-      await page.context().close();
+      await release(page);
     }],
     ["edge_listener_stopped_and_started", async () => {
       const page = await asAdmin();
@@ -303,7 +303,7 @@ export function edges({ browser, url, state, serve }) {
       await row.getByTestId("toggle").click();
       await row.getByText("running").waitFor();
       clean(page);
-      await page.context().close();
+      await release(page);
     }],
     ["edge_plugin_stopped_and_started", async () => {
       const page = await asAdmin();
@@ -322,7 +322,7 @@ export function edges({ browser, url, state, serve }) {
       state.plugins.find((p) => p.name === "dynsec").running_status[1].warning = "File is not readable"; // it runs, and complains
       await row.getByTestId("warning").getByText("File is not readable").waitFor();
       clean(page);
-      await page.context().close();
+      await release(page);
     }],
     ["edge_key_is_shown_once", async () => {
       const page = await asAdmin();
@@ -337,7 +337,7 @@ export function edges({ browser, url, state, serve }) {
       await page.locator("tr[data-row='robot']").waitFor();
       check(!(await page.content()).includes(secret), "it is not in the page any more");
       clean(page);
-      await page.context().close();
+      await release(page);
     }],
     ["edge_refused_and_failing_calls_are_told", async () => {
       const page = await asAdmin(url, ["status of 4", "status of 5"]);
@@ -356,7 +356,7 @@ export function edges({ browser, url, state, serve }) {
       await page.getByText("Your login has ended").waitFor();
       await logIn(page, "admin", PASSWORD);
       await page.getByRole("heading", { name: "Clients" }).waitFor();
-      await page.context().close();
+      await release(page);
     }],
     ["edge_login_too_often_says_how_long", async () => {
       const page = await open(browser, url, {}, ["status of 429"]);
@@ -367,7 +367,7 @@ export function edges({ browser, url, state, serve }) {
       await page.keyboard.press("Enter");
       await page.getByRole("heading", { name: "Overview", exact: true }).waitFor();
       clean(page);
-      await page.context().close();
+      await release(page);
     }],
     ["edge_change_that_a_node_lacks", async () => {
       const page = await asAdmin(url);
@@ -377,7 +377,7 @@ export function edges({ browser, url, state, serve }) {
       await page.getByText("The change has not reached covey@10.0.0.3 yet.").waitFor();
       state.pending = "";
       clean(page);
-      await page.context().close();
+      await release(page);
     }],
     ["edge_dead_node_and_why", async () => {
       state.isNodeDead = true;
@@ -398,7 +398,7 @@ export function edges({ browser, url, state, serve }) {
       state.isNodeDead = false;
       await troubles.getByText("认为 covey@10.0.0.3：离线").first().waitFor({ state: "detached" });
       clean(page);
-      await page.context().close();
+      await release(page);
     }],
     ["edge_laptop_shows_the_whole_navigation", async () => {
       const page = await asAdmin();
@@ -410,7 +410,7 @@ export function edges({ browser, url, state, serve }) {
       const top = (id) => page.locator(id).evaluate((e) => e.getBoundingClientRect().top);
       same(await top("#path"), await top("#host"), "host, port and path stand in one line");
       clean(page);
-      await page.context().close();
+      await release(page);
     }],
     ["edge_node_goes_away_and_comes_back", async () => {
       const own = await serve({ wsPort: Number(env.BROKER_WS_PORT) });
@@ -422,7 +422,7 @@ export function edges({ browser, url, state, serve }) {
       const again = await serve({ port: Number(new URL(own.url).port) });
       Object.assign(again.state.users.get("admin"), { password: PASSWORD, mustChange: false });
       await page.getByText("Your login has ended").waitFor();
-      await page.context().close();
+      await release(page);
       await again.stop();
     }],
     ["edge_under_another_path", async () => {
@@ -432,7 +432,7 @@ export function edges({ browser, url, state, serve }) {
       await reload(page);
       await page.locator(".chart canvas").first().waitFor();
       clean(page);
-      await page.context().close();
+      await release(page);
       await own.stop();
     }],
     ["edge_socket_cannot_connect", async () => {
@@ -442,7 +442,7 @@ export function edges({ browser, url, state, serve }) {
       await page.locator("#port").fill("9");
       await page.getByTestId("connect").click();
       await page.getByText("No connection to ws://127.0.0.1:9/mqtt").waitFor();
-      await page.context().close();
+      await release(page);
     }],
     ["edge_keyboard_alone", async () => {
       const page = await open(browser, url);
@@ -464,7 +464,7 @@ export function edges({ browser, url, state, serve }) {
       await page.getByRole("heading", { name: "Clients" }).waitFor();
       same(await page.evaluate(() => document.activeElement.id), "main", "the focus goes to the content");
       clean(page);
-      await page.context().close();
+      await release(page);
     }],
     ["edge_pages_of_the_broker", async () => {
       const page = await open(browser, env.BROKER_URL);
@@ -472,7 +472,7 @@ export function edges({ browser, url, state, serve }) {
       await page.getByTestId("theme").click();
       check(await page.evaluate(() => document.documentElement.classList.contains("dark")), "it is dark");
       clean(page);
-      await page.context().close();
+      await release(page);
     }],
     ["edge_everything_has_a_name", async () => {
       const page = await asAdmin();
@@ -487,7 +487,7 @@ export function edges({ browser, url, state, serve }) {
         same(nameless.join("\n"), "", `names on ${path}`);
       }
       clean(page);
-      await page.context().close();
+      await release(page);
     }],
   ];
 }

@@ -2,7 +2,7 @@
 // The first ten minutes of an operator, in one browser tab; each test goes on where the one before has ended.
 import { spawn, spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { PASSWORD, check, env, isMock, logIn, open, picture, same, settled, until } from "./browser.js";
+import { PASSWORD, check, env, isMock, logIn, open, picture, release, same, settled, until } from "./browser.js";
 
 const USER = env.DASHBOARD_USER ?? "admin";
 const FIRST_PASSWORD = env.DASHBOARD_PASSWORD ?? "public";
@@ -238,7 +238,7 @@ export function flow({ browser, url }) {
       await other.getByTestId("connect").click();
       await problem.getByText("This broker wants a user name and a password.").waitFor();
       same(other.problems.join("\n"), "", "the browser complains");
-      await other.context().close();
+      await release(other);
     }],
     ["flow_websocket_stays_while_one_looks_elsewhere", async () => {
       const id = await page.locator("#client-id").inputValue();
@@ -428,7 +428,7 @@ export function flow({ browser, url }) {
       await other.getByTestId("as-device").click();
       same(await other.locator("#port").inputValue(), "8084", "over TLS too");
       same(other.problems.join("\n"), "", "the browser complains");
-      await other.context().close();
+      await release(other);
     }],
     ["flow_log_out", async () => {
       await page.getByTestId("user").click();
@@ -450,7 +450,7 @@ export function flow({ browser, url }) {
       }
       await page.goto(`${url}#/clients`);
       await page.getByRole("heading", { name: "Log in" }).waitFor();
-      await page.context().close();
+      await release(page);
     }],
   ];
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Pictures of the pages for people to look at; and that no page is wider than the screen.
-import { PASSWORD, hiddenWidth, isLong, open, logIn, picture, same, settled } from "./browser.js";
+import { PASSWORD, hiddenWidth, open, logIn, picture, same, settled } from "./browser.js";
 
 const PAGES = {
   overview: "", nodes: "nodes", node: "nodes/covey%4010.0.0.1", clients: "clients", client: "clients/sensor-0005", subscriptions: "subscriptions",
@@ -45,7 +45,7 @@ export function looks({ browser, url, state }) {
       const cut = await page.locator("#page-head").evaluate((head) => [...head.querySelectorAll("button")]
         .filter((b) => b.getBoundingClientRect().right > head.getBoundingClientRect().right).map((b) => b.innerText).join());
       same(cut, "", `buttons of ${name} are cut off`);
-      if (isLong) await picture(page, `${look}-${name}`);
+      await picture(page, `${look}-${name}`);
     }
     same(unsorted.join(", "), "", "columns that do not sort");
     if (look === "phone") {

@@ -12,6 +12,8 @@ import { ruleEditor } from "./rule_editor.js";
 import { rules } from "./rules.js";
 import { tabs } from "./tabs.js";
 
+// No GPU is emulated, and no script runs long enough to repay the optimizing compilers.
+const CHROMIUM_FLAGS = ["--disable-gpu", "--disable-software-rasterizer", "--js-flags=--no-opt --no-maglev --min-semi-space-size=16"];
 const { serve } = await import(join(env.DASHBOARD, "test", "mock.js"));
 const wanted = process.argv[2] ?? "";
 let passed = 0;
@@ -47,7 +49,7 @@ if (isMock) {
 const isBuilt = !isMock || env.DASHBOARD_DIST || (await test("build", () => command("node", "scripts/bundle.js"), true));
 
 if (isBuilt) {
-  const browser = await launch();
+  const browser = await launch(CHROMIUM_FLAGS);
   try {
     const context = { browser, serve };
     // The flow checks more with the broker. With the mock server it shows only that the mock is true to it.

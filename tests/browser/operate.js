@@ -5,7 +5,7 @@ import { readFileSync, renameSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { connect as tlsConnect } from "node:tls";
-import { check, env, hiddenWidth, openAsAdmin, picture, same, until } from "./browser.js";
+import { check, env, hiddenWidth, openAsAdmin, picture, release, same, until } from "./browser.js";
 import { passwordSet } from "./rules.js";
 
 const mqtt = createRequire(join(env.DASHBOARD, "package.json"))("mqtt");
@@ -50,7 +50,7 @@ function task(browser, url, run, allowed = []) {
       return { note: counted && `${counted} ${counted === 1 ? "step" : "steps"}` };
     } finally {
       for (const client of clients) client.end(true);
-      await page.context().close();
+      await release(page);
     }
   };
 }

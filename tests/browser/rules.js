@@ -4,7 +4,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
-import { PASSWORD, check, env, isMock, logIn, open, picture, same, until } from "./browser.js";
+import { PASSWORD, check, env, isMock, logIn, open, picture, release, same, until } from "./browser.js";
 
 const mosquitto = ["-h", "127.0.0.1", "-p", env.BROKER_PORT];
 export const publish = (topic, text, ...more) => {
@@ -299,7 +299,7 @@ export function rules({ browser, url, state }) {
       await page.getByRole("dialog").getByRole("button", { name: "Delete" }).click();
       await row.waitFor({ state: "detached" });
       clean();
-      await page.context().close();
+      await release(page);
     }],
   ];
 }

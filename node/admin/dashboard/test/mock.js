@@ -18,6 +18,7 @@ function file(path, response) {
   const name = normalize(path === "/" ? "/index.html" : path);
   try {
     const body = readFileSync(join(DIST, name));
+    if (name.startsWith("/assets/")) response.setHeader("Cache-Control", "public, max-age=31536000, immutable");
     response.writeHead(200, { "Content-Type": CONTENT_TYPES[extname(name)] ?? "application/octet-stream", "Content-Security-Policy": POLICY });
     response.end(body);
   } catch {
