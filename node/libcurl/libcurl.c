@@ -46,9 +46,12 @@
     X(void, curl_easy_reset, (CURL *c), (c)) \
     X(void, curl_slist_free_all, (struct curl_slist *list), (list)) \
     X(void, curl_url_cleanup, (CURLU *u), (u))
+#define VARIADIC(X) \
+    X(CURLcode, curl_easy_setopt, (), ()) \
+    X(CURLcode, curl_easy_getinfo, (), ()) \
+    X(CURLMcode, curl_multi_setopt, (), ())
 /* clang-format on */
-#define VARIADIC(X) X(CURLcode, curl_easy_setopt, (), ()) X(CURLcode, curl_easy_getinfo, (), ())
-#define ALL(X)      WITH_RESULT(X) WITHOUT_RESULT(X) VARIADIC(X)
+#define ALL(X) WITH_RESULT(X) WITHOUT_RESULT(X) VARIADIC(X)
 
 #define FIELD(type, name, parameters, arguments) __typeof__(name) *name;
 #define NAME(type, name, parameters, arguments)  #name,
@@ -113,6 +116,18 @@ CURLcode(curl_easy_setopt)(CURL *c, CURLoption option, ...)
     const CURLcode code = option < CURLOPTTYPE_OBJECTPOINT ? set(c, option, va_arg(rest, long))
                           : is_offset                      ? set(c, option, va_arg(rest, curl_off_t))
                                                            : set(c, option, va_arg(rest, void *));
+    va_end(rest);
+    return code;
+}
+
+/* No option of a multi handle that is still in use takes a curl_off_t. */
+CURLMcode(curl_multi_setopt)(CURLM *m, CURLMoption option, ...)
+{
+    __typeof__(functions.curl_multi_setopt) set = loaded()->curl_multi_setopt;
+    va_list rest;
+    va_start(rest, option);
+    const CURLMcode code = option < CURLOPTTYPE_OBJECTPOINT ? set(m, option, va_arg(rest, long))
+                                                            : set(m, option, va_arg(rest, void *));
     va_end(rest);
     return code;
 }

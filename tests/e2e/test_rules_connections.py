@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Connectors reach their servers as the servers' manuals have it: TLS, all addresses of a name, proxies."""
 import base64
+import http.server
+import threading
 from typing import Any
 
 from actions import ActionCase, node_with_mount
@@ -9,6 +11,18 @@ from servers import Database, Kafka, MariaDb
 from test_rules import Receiver
 
 ROW = {"sql": "INSERT INTO came VALUES (${payload.v})"}
+
+
+class HeldRequest(http.server.BaseHTTPRequestHandler):
+    """Notes the client's port, and answers once the server's gate is open."""
+    protocol_version = "HTTP/1.1"
+    server: Any
+
+    def do_POST(self) -> None:
+        self.rfile.read(int(self.headers["Content-Length"]))
+        self.server.ports.append(self.client_address[1])
+        self.server.gate.wait(60)
+        self.wfile.write(b"HTTP/1.1 204 No Content\r\n\r\n")
 
 
 class Connections(ActionCase):
@@ -45,6 +59,26 @@ class Connections(ActionCase):
             self.assertEqual(db.ask("SELECT n FROM plant.came"), [])
         with self.subTest("the second address"):
             self.arrives(self.node_with_two_addresses({"server": f"db.test:{db.port}", "database": "plant"}))
+
+    def test_the_http_pool_stays_open_between_bursts(self) -> None:
+        self.kind = "http"
+        server: Any = http.server.ThreadingHTTPServer(("127.0.0.1", 0), HeldRequest)
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        node = self.node_to({"url": f"http://127.0.0.1:{server.server_port}", "pool_size": 8, "request_timeout": "60s"}, out={})
+        clients, bursts = [self.connected(node, f"c{i}") for i in range(12)], []
+        for sent in (12, 25):
+            server.ports, server.gate = [], threading.Event()
+            for client in clients:
+                self.send(client, "out", [1])
+            until(lambda: len(server.ports) == 8, self.patience_s, node.log)
+            server.gate.set()
+            self.shows(node, "out", f"queuing=0 success={sent} ")
+            self.send(clients[0], "out", [1])       # a single transfer, for which libcurl would keep four connections
+            self.shows(node, "out", f"queuing=0 success={sent + 1} ")
+            bursts.append(set(server.ports))
+        self.assertEqual(bursts[0], bursts[1])
 
     def test_a_proxy(self) -> None:
         """Nothing listens at the server's port, and the environment's no_proxy has no effect."""

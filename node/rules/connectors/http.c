@@ -55,6 +55,8 @@ static void *http_open(const struct connector_conf *conf)
     h->conf = *conf;
     h->multi = curl_multi_init();
     h->slots_n = (uint32_t)option_int(conf->connector, "pool_size");
+    /* By default libcurl keeps only four connections for each running transfer. */
+    curl_multi_setopt(h->multi, CURLMOPT_MAXCONNECTS, (long)h->slots_n);
     h->batch_n = (uint32_t)option_int(conf->parameters, "batch_size");
     h->is_list = http_body_is_list(conf->parameters, conf->connector);
     h->key_seed = conf->from ? hash_bytes(conf->from, strlen(conf->from), h->is_list) : 0;
