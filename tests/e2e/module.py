@@ -8,7 +8,11 @@ import sys
 import time
 import unittest
 
-import harness  # noqa: F401  (sets the paths and ports before the tests are imported)
+# Compiling the shared modules anew would take longer than many a module's tests.
+sys.pycache_prefix = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "build", "pycache")
+sys.dont_write_bytecode = False
+
+import harness  # noqa: E402,F401  (sets the paths and ports before the tests are imported)
 
 
 class Result(unittest.TextTestResult):
