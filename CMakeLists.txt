@@ -8,6 +8,9 @@ include(CoveyLibrary)      # covey_library(): one folder, one library, one row o
 include(CoveyDependencies) # libevent, LMDB, libsodium, ...
 include(CoveyFeatures)     # connectors and ExHook: each has a switch, and may have a library
 include(CoveyRaft)         # libraft, in a version that is safe
+if(COVEY_UNITY)
+  include(CoveyUnity)
+endif()
 
 # From the bottom up: a folder may only use what stands above it here.
 add_subdirectory(proto)

@@ -1,7 +1,8 @@
 option(COVEY_TESTS "build the tests" ON)
 option(COVEY_BENCH "build covey-bench and the micro benchmarks" ON)
 option(COVEY_PACKAGE "build the manual and completions; have the target package" ON)
-option(COVEY_ONE_BUILD "for a build that nobody edits or debugs: compile in half the time, to the same code" OFF)
+option(COVEY_ONE_BUILD "for a build that nobody edits or debugs: no debug information, warnings or compiler cache" OFF)
+option(COVEY_UNITY "compile sources in batches: a whole build is quicker, and one after a small change slower" ${COVEY_ONE_BUILD})
 option(COVEY_FUZZ "build the libFuzzer targets (clang)" OFF)
 set(COVEY_SANITIZE "" CACHE STRING "sanitizers to build with, e.g. address,undefined or thread")
 
@@ -31,7 +32,7 @@ endif()
 if(COVEY_SANITIZE)
   add_compile_options(-fsanitize=${COVEY_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
   # With sanitizers gcc omits --as-needed, and every test program would load all 50 libraries of the broker.
-  add_link_options(-fsanitize=${COVEY_SANITIZE} -Wl,--as-needed)
+  add_link_options(-fsanitize=${COVEY_SANITIZE} -Wl,--as-needed -Wl,--build-id=none)
 endif()
 # For code that takes longer to compile than to run in the tests: the rest of the calling folder. AddressSanitizer makes
 # the same checks there by calls instead of inline code, which compiles in 70 % of the time.
@@ -46,11 +47,20 @@ function(covey_leave_unoptimised)
     add_compile_options(-O0)
   endif()
 endfunction()
+# For libraries that no message passes: in an optimised build they get -O1, which compiles in little more than half the time.
+function(covey_optimise_less)
+  set_property(TARGET ${ARGN} APPEND PROPERTY COMPILE_OPTIONS $<$<CONFIG:Release,RelWithDebInfo>:-O1>)
+endfunction()
 if(COVEY_TESTS OR COVEY_SANITIZE)
   find_program(COVEY_MOLD mold) # links some 300 tests in a quarter of the time
   if(COVEY_MOLD AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
     add_link_options(-fuse-ld=mold)
   endif()
+endif()
+# Plain ar and ranlib load the plugins of all installed compilers, which takes far longer than their work.
+if(CMAKE_C_COMPILER_AR AND CMAKE_C_COMPILER_RANLIB)
+  set(CMAKE_AR ${CMAKE_C_COMPILER_AR})
+  set(CMAKE_RANLIB ${CMAKE_C_COMPILER_RANLIB})
 endif()
 find_program(COVEY_CCACHE ccache)
 if(COVEY_CCACHE AND NOT COVEY_ONE_BUILD) # filling the cache adds a third to the time

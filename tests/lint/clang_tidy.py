@@ -13,6 +13,10 @@ import subprocess
 import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+sys.path.append(os.path.join(ROOT, "tests", "tidy"))
+
+import compile_commands  # noqa: E402
+
 BUILDS = [os.path.join(ROOT, "build", preset) for preset in ("asan", "dev")]
 BUILD = os.environ.get("COVEY_BUILD") or next((b for b in BUILDS if os.path.exists(os.path.join(b, "compile_commands.json"))), "")
 FOLDERS = ("proto", "storage", "cluster", "node", "bench", "tests")
@@ -54,7 +58,7 @@ def lint(entry):
         return ""
     is_unit_test = re.match(r"tests/(unit|io)/(.*/)?test_", os.path.relpath(entry["file"], ROOT))
     more = ["--extra-arg=-include" + ASSERTS] if is_unit_test else []
-    result = subprocess.run(["clang-tidy", "-p", BUILD, "--quiet", GCC_OPTIONS_IGNORED, *more, entry["file"]],
+    result = subprocess.run(["clang-tidy", "-p", KNOWN, "--quiet", GCC_OPTIONS_IGNORED, *more, entry["file"]],
                             capture_output=True, text=True, check=False)
     found = findings(result.stdout)
     if result.returncode == 0 or (found and found <= read_wrong()):
@@ -75,8 +79,9 @@ def main():
     if not BUILD:
         sys.exit("clang-tidy needs a build: cmake --preset dev")
     os.makedirs(KNOWN, exist_ok=True)
-    with open(os.path.join(BUILD, "compile_commands.json"), encoding="utf-8") as file:
-        entries = {e["file"]: e for e in json.load(file)}   # a file that is built twice is looked at once
+    entries = {e["file"]: e for e in compile_commands.entries(ROOT, BUILD)}   # a file that is built twice is looked at once
+    with open(os.path.join(KNOWN, "compile_commands.json"), "w", encoding="utf-8") as file:
+        json.dump([{key: e[key] for key in ("file", "directory", "command")} for e in entries.values()], file)
     entries = [e for path, e in sorted(entries.items()) if args.k in os.path.relpath(path, ROOT)
                and os.path.relpath(path, ROOT).split("/")[0] in FOLDERS
                and (only is None or os.path.relpath(path, ROOT) in only)]

@@ -5,7 +5,6 @@ import contextlib
 import functools
 import glob
 import hashlib
-import json
 import os
 import re
 import shlex
@@ -13,6 +12,7 @@ import shutil
 import subprocess
 import tempfile
 
+import compile_commands
 from tree import blank
 
 BUILDS = ("release", "dev", "asan")
@@ -107,11 +107,10 @@ def compile_flags(tree):
     flags = [f"-I{tree.root}", "-D_GNU_SOURCE"]
     folder = build_folder(tree)
     if folder:
-        with open(os.path.join(folder, "compile_commands.json"), encoding="utf-8") as file:
-            for entry in json.load(file):
-                found = re.findall(r"(-isystem \S+|-I\S+|-DCOVEY_VERSION=\S+)", entry["command"])
-                for flag in (f.replace("\\", "") for f in found):
-                    flags += [p for p in flag.split() if flag not in flags] if flag.startswith("-I") else flag.split()
+        for entry in compile_commands.entries(tree.root, folder):
+            found = re.findall(r"(-isystem \S+|-I\S+|-DCOVEY_VERSION=\S+)", entry["command"])
+            for flag in (f.replace("\\", "") for f in found):
+                flags += [p for p in flag.split() if flag not in flags] if flag.startswith("-I") else flag.split()
     return list(dict.fromkeys(flags)) if "-isystem" not in flags else _unique_pairs(flags)
 
 
@@ -156,12 +155,21 @@ def in_batches(check, names, size):
         return {name: problem for problems in found for name, problem in problems.items()}
 
 
-def with_includes(tree, name):
-    """The text of a header and of all files that it includes from the tree."""
+def included(tree, name):
+    """The name of a file, and those of all files that it includes from the tree."""
     names = [name]
     for known in names:
         names += [path for _, path in tree.includes(known) if path not in names and os.path.isfile(tree.path(path))]
-    return "\0".join(map(tree.text, names))
+    return names
+
+
+def with_includes(tree, name):
+    """The text of a file and of all files that it includes from the tree."""
+    return "\0".join(map(tree.text, included(tree, name)))
+
+
+def first_error(output: str) -> str:
+    return next((line for line in output.split("\n") if "error:" in line), output[:300])
 
 
 def compile_alone(command, scratch, names):
@@ -179,16 +187,15 @@ def compile_alone(command, scratch, names):
         return {}
     if len(names) > 1:
         return {name: error for one in names for name, error in compile_alone(command, scratch, [one]).items()}
-    return {names[0]: next((line for line in result.stderr.split("\n") if "error:" in line), result.stderr[:300])}
+    return {names[0]: first_error(result.stderr)}
 
 
 def leading_headers(tree):
-    """The headers with which a source file of the build begins: the build has compiled them alone."""
+    """The headers with which a source file of the build begins: they are compiled alone when that source is."""
     folder = build_folder(tree)
     if not folder:
         return set()
-    with open(os.path.join(folder, "compile_commands.json"), encoding="utf-8") as file:
-        built = {os.path.relpath(entry["file"], tree.root) for entry in json.load(file)}
+    built = {os.path.relpath(entry["file"], tree.root) for entry in compile_commands.entries(tree.root, folder)}
     firsts = (re.match(r'\s*#include "([^"]+)"', blank(tree.text(name), keep_strings=True)) for name in built & set(tree.c_files))
     return {first[1] for first in firsts if first}
 
@@ -208,6 +215,25 @@ def headers_compile_alone(tree):
             errors = in_batches(functools.partial(compile_alone, [compiler, *flags], scratch), passed.unknown(inputs), 30)
         passed.save(errors)
         yield from (f"{name} with {compiler}: {error}" for name, error in errors.items())
+
+
+def sources_compile_alone(tree):
+    """In a unity build a source may use what only its neighbour includes, and -Wshadow is off. The preset dev would then
+    fail. A source is left out while it and its headers are as in the commit of tests/lint/base."""
+    folder = build_folder(tree)
+    entries = {os.path.relpath(entry["file"], tree.root): entry
+               for entry in (compile_commands.entries(tree.root, folder) if folder else ()) if "batch" in entry}
+
+    def check(names):
+        entry = entries[names[0]]
+        words = [word for word in shlex.split(entry["command"]) if word != "-w"]
+        result = subprocess.run([*words, "-fsyntax-only", "-Werror"], cwd=entry["directory"], capture_output=True, text=True, check=False)
+        return {names[0]: first_error(result.stderr)} if result.returncode else {}
+    passed = Passed(tree, "cc")
+    inputs = {name: entries[name]["command"] + with_includes(tree, name) for name in entries if tree.changed.intersection(included(tree, name))}
+    errors = in_batches(check, passed.unknown(inputs), 1)
+    passed.save(errors)
+    yield from (f"{name}: {error}" for name, error in errors.items())
 
 
 def formatted(tree):

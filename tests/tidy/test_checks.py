@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The checks checked: each finds the violation that is put into a small tree, and nothing in the tree without it."""
+import json
 import os
 import shutil
 import subprocess
@@ -88,6 +89,8 @@ BAD = {
     "headers_compile_alone": [("proto/base/b.h", SPDX + "size_t b(void);\n", "b.h with gcc"),
                               ("proto/base/b.h", SPDX + "int b(void);\n", "c.h with clang"),
                               ("proto/base/b.h", SPDX + "static int b = 1;\nstruct b {\n    int b;\n};\n", "b.h with clang")],
+    "sources_compile_alone": [("proto/mqtt/m.c", SPDX + "int m(void)\n{\n    return a(2);\n}\n", "m.c:4:12: error: implicit"),
+                              ("proto/base/a.h", SPDX + "extern int x;\nint a(int);\n", "shadows a global")],
     "formatted": [("proto/base/b.c", SPDX + "int  b;\n", "b.c:2: not formatted")],
 }
 
@@ -112,6 +115,14 @@ def build(root):
         file.write("[]\n")
 
 
+def unity_build(root: str) -> None:
+    """A build that has both sources of the good tree in one batch, and that tree as the commit of tests/lint/base."""
+    batch = os.path.join(root, "build/release/unity/batch.c")
+    entry = {"file": batch, "directory": root, "command": f"cc -I. -Wshadow -Wno-shadow -c {batch}"}
+    write(root, {**GOOD, batch: '#include "proto/base/a.c"\n#include "proto/mqtt/m.c"\n', "build/release/compile_commands.json": json.dumps([entry])})
+    subprocess.run("git init -q && git add . && mkdir tests/lint && git write-tree >tests/lint/base", shell=True, cwd=root, check=True)
+
+
 def write(root, files):
     for name, text in files.items():
         os.makedirs(os.path.dirname(os.path.join(root, name)), exist_ok=True)
@@ -128,6 +139,8 @@ def run(check, files):
             for earlier in ({**GOOD, **REMEMBERING[check.__name__]}, files):
                 write(root, earlier)
                 list(check(Tree(root)))
+        if check.__name__ == "sources_compile_alone":
+            unity_build(root)
         write(root, files)
         if check.__name__ == "pure_cores":
             build(root)

@@ -7,6 +7,7 @@ covey_library(NAME node_plugins_exhook SOURCES
   url.c
   ${CMAKE_CURRENT_BINARY_DIR}/exhook.pb-c.h
   DEPS node_libcurl node_plugins_hooks proto_topic proto_base)
+set_property(SOURCE url.c PROPERTY SKIP_UNITY_BUILD_INCLUSION ON) # covey-minimal links no other source
 if(COVEY_HAS_EXHOOK)
   target_sources(node_plugins_exhook PRIVATE
     client_queue.c

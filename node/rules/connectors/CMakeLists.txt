@@ -33,6 +33,7 @@ function(connector_type name)
   set(address NULL)
   if(COVEY_HAS_${feature})
     target_sources(node_rules_connectors PRIVATE ${ARGN})
+    set_property(SOURCE ${ARGN} PROPERTY SKIP_UNITY_BUILD_INCLUSION ON) # covey-minimal links without them
     set(address &connector_${name})
   endif()
   set_property(SOURCE types.c APPEND PROPERTY COMPILE_DEFINITIONS TYPE_${feature}=${address})
