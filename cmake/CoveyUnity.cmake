@@ -59,7 +59,7 @@ function(covey_unity_batch target)
       string(APPEND text "#undef ${word}\n")
     endif()
   endforeach()
-  string(REPLACE / - name ${ARGV1})
+  string(REPLACE / - name batch/${ARGV1})
   set(batch ${CMAKE_BINARY_DIR}/unity/${target}/${name})
   file(CONFIGURE OUTPUT ${batch} CONTENT "${text}")
   # A local name may shadow a static one of another source. tests/tidy compiles each source alone, with this warning.
