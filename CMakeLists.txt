@@ -12,6 +12,8 @@ if(COVEY_UNITY)
   include(CoveyUnity)
 endif()
 
+add_subdirectory(node/admin/dashboard) # first, so that npm runs beside the compiler and nothing waits for it
+
 # From the bottom up: a folder may only use what stands above it here.
 add_subdirectory(proto)
 add_subdirectory(storage)

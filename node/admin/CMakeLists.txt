@@ -1,4 +1,3 @@
-include(dashboard/embed.cmake) # gives DASHBOARD_SOURCE
 covey_library(NAME node_admin SOURCES
   accounts.c
   admin.c
@@ -184,6 +183,5 @@ covey_library(NAME node_admin SOURCES
   why/why_judge.c
   why/why_part.c
   why/why_rules.c
-  ${DASHBOARD_SOURCE}
-  DEPS node_plugins_supervisor node_rules_editor node_rules_engine node_rules_host node_bridge node_rules_connectors node_change node_io cluster_io node_mesh LIBS ${EVENT_OPENSSL_LIBRARY} PkgConfig::EVENT PkgConfig::EVENT_HTTP OpenSSL::SSL PkgConfig::JANSSON PkgConfig::SODIUM
+  DEPS node_plugins_supervisor node_rules_editor node_rules_engine node_rules_host node_bridge node_rules_connectors node_change node_io cluster_io node_mesh LIBS dashboard ${EVENT_OPENSSL_LIBRARY} PkgConfig::EVENT PkgConfig::EVENT_HTTP OpenSSL::SSL PkgConfig::JANSSON PkgConfig::SODIUM
   Threads::Threads)

@@ -75,7 +75,7 @@ class Files(Case):
         self.assertEqual(int(answer.headers["Content-Length"]), len(self.start.bytes))
 
     def test_only_files_that_are_there(self):
-        for path in ("/assets/", "/assets", "/assets/../index.html", "/.vite/manifest.json", "/%69ndex.html", "/index.html/"):
+        for path in ("/assets/", "/assets", "/assets/../index.html", "/src/main.ts", "/%69ndex.html", "/index.html/"):
             self.assertEqual(self.ask(path).status, 404, path)
         self.assertIn(self.ask("/", "POST").status, (404, 405))
 

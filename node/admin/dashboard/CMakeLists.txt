@@ -26,7 +26,7 @@ if(IS_ABSOLUTE "${COVEY_DASHBOARD}")
 endif()
 if(with_dashboard)
   set(here ${CMAKE_CURRENT_LIST_DIR})
-  set(out ${CMAKE_CURRENT_BINARY_DIR}/dashboard)
+  set(out ${CMAKE_CURRENT_BINARY_DIR})
   set(DASHBOARD_SOURCE ${out}/static_files.c)
   # A folder changes when a file comes or goes. CONFIGURE_DEPENDS would look at every build, and none would find that
   # there is nothing to do.
@@ -44,3 +44,5 @@ if(with_dashboard)
     COMMAND ${here}/scripts/build ${out} ${COVEY_NPM} ${COVEY_NODE}
     DEPENDS ${inputs} WORKING_DIRECTORY ${here} COMMENT "Building the dashboard" VERBATIM)
 endif()
+add_library(dashboard STATIC ${DASHBOARD_SOURCE})
+target_include_directories(dashboard PRIVATE ${CMAKE_SOURCE_DIR})
