@@ -338,6 +338,13 @@ class Runner:
                 Job.is_cancelled = True
 
 
+def machine_cpu_seconds() -> float:
+    """The busy time of all processors. Unlike a job's own time it includes containers and orphans, such as Chromium's renderers."""
+    with open("/proc/stat", encoding="ascii") as file:
+        user, nice, system, _idle, _iowait, irq, softirq = map(int, file.readline().split()[1:8])
+    return (user + nice + system + irq + softirq) / os.sysconf("SC_CLK_TCK")
+
+
 def script_path(name):
     return os.path.join(HERE, SCRIPT_PATH.get(name, f"{name}/run"))
 
@@ -408,12 +415,13 @@ def main():
         tempfile.TemporaryFile(dir=LOGS).close()
     except OSError as error:
         sys.exit(f"tests/run cannot write to {LOGS}: {error.strerror}. Does the folder belong to another user?")
-    started, runner = time.monotonic(), Runner(args)
+    started, machine_before, runner = time.monotonic(), machine_cpu_seconds(), Runner(args)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     runner.run()
     cpu_seconds = sum(job.cpu_seconds for job in runner.jobs)
     print("".join(job.failures_text() for job in runner.jobs), end="")
-    print(f"{'all':<14} {'':<32} {time.monotonic() - started:6.1f} s, {cpu_seconds:6.1f} s of processors")
+    print(f"{'all':<14} {'':<32} {time.monotonic() - started:6.1f} s, {cpu_seconds:6.1f} s of processors"
+          f" ({machine_cpu_seconds() - machine_before:.0f} s on the whole machine)")
     if args.parts != ["build"] and not runner.total.failed and all(job.name.startswith("build-") for job in runner.jobs):
         print("no test ran")
         runner.total.failed = 1
