@@ -6,6 +6,7 @@ from collections.abc import Callable
 from cluster import Cluster
 from harness import released, until
 from partitions import Device, PartitionCase, local_sessions, run
+from wire import CONNACK, SESSION_EXPIRY, connect
 
 BACKLOG = 300
 OUT_OF_SERVICE_SECONDS_MAX = 60
@@ -45,6 +46,24 @@ class TestRollingUpgrade(PartitionCase):
         node.program = None
         node.spawn()
         self.work(nodes, devices, lambda: node.has_ctl() and all(nodes.is_linked(i) for i in range(3)))
+
+    def test_a_client_comes_before_its_node_has_met_the_old_ones(self) -> None:
+        nodes, props = self.old_cluster(), [(SESSION_EXPIRY, 3600)]
+        device = self.connected(nodes[1], "early", props)
+        device.subscribe("t", qos=1)
+        device.disconnect()
+        self.connected(nodes[1]).publish("t", b"kept", qos=1)
+        nodes[0].stop()
+        nodes[0].program = None
+        nodes[0].env["COVEY_CLUSTER__WITHOUT_MAJORITY"] = "refuse"
+        for n in (1, 2):
+            nodes[n].freeze()
+        with nodes[0].start().client() as client:
+            client.send(connect("early", version=client.version, props_=props, clean=False))
+            for n in (1, 2):
+                nodes[n].thaw()
+            self.assertEqual(client.recv(CONNACK).reason, 0x9C)
+        self.assertEqual(self.connected(nodes[1], "early", props, clean=False).recv_publish().payload, b"kept")
 
     def test_node_by_node_under_traffic(self) -> None:
         nodes = self.old_cluster()

@@ -128,10 +128,11 @@ static void tunnel_lose(struct edge *e, bool is_unused)
     }
 }
 
-/* Whether the clients of a partition get local sessions now. */
-static bool is_served_here(struct shard *sh, uint32_t partition)
+/* Whether a client of a partition gets a local session now, without a leader's answer. */
+static bool is_served_here(struct shard *sh, uint32_t partition, enum wish wish)
 {
-    return sh->partitions->outage.is_local >> partition & 1;
+    const struct partition_outage *o = &sh->partitions->outage;
+    return o->is_local >> partition & 1 || (o->has_no_groups && wish == WISH_DISCARD);
 }
 
 bool edge_admits(struct conn *c, const struct connect *k)
@@ -150,9 +151,7 @@ bool edge_begin(struct conn *c, const struct connect *k, struct bytes body, uint
         return false;
     struct bytes assigned_id = k->client_id.n ? bytes_of(NULL, 0) : connect_id_assign(sh, assigned);
     struct bytes id = k->client_id.n ? k->client_id : assigned_id;
-    if (sh->partitions->outage.has_no_groups && wish == WISH_DISCARD)
-        return false;
-    if (is_served_here(sh, node_partition(sh->node, id)))
+    if (is_served_here(sh, node_partition(sh->node, id), wish))
         return false;
     struct edge *e = mem_alloc(sizeof *e);
     uint32_t wait_ms = wish == WISH_DISCARD ? sh->node->conf.partitions.claim_ms : CONNACK_WAIT_MS;
@@ -315,6 +314,18 @@ static void on_deadline(struct edge *e)
         refuse(e);
 }
 
+/* Treats a CONNECT that waits for a leader like one that comes now. False: the edge is gone. */
+static bool outage_apply(struct edge *e)
+{
+    const struct connect k = connect_of(e);
+    if (!edge_admits(e->conn, &k))
+        return false;
+    if (!is_served_here(e->shard, e->partition, wish_of(e->conn, &k)))
+        return true;
+    go_local(e);
+    return false;
+}
+
 void edges_tick(struct shard *sh)
 {
     struct list due, *l;
@@ -323,9 +334,9 @@ void edges_tick(struct shard *sh)
     while ((l = list_pop(&due))) {
         struct edge *e = container_of(l, struct edge, wait_link);
         edge_wait(e);
-        if (e->state == EDGE_ASKING && is_served_here(sh, e->partition))
-            go_local(e);
-        else if (e->deadline_ms && sh->now_ms >= e->deadline_ms && sh->now_ms >= sh->patience_ms)
+        if (e->state == EDGE_ASKING && !outage_apply(e))
+            continue;
+        if (e->deadline_ms && sh->now_ms >= e->deadline_ms && sh->now_ms >= sh->patience_ms)
             on_deadline(e);
     }
     edges_try(sh);
