@@ -63,6 +63,8 @@ MORE_SCRIPTS = {
     "sizes": ("release", ["--long"], "the end-to-end tests that have a full size, with that size"),
     "all-mutants": ("sim", [], "all deliberate bugs"),
     "pictures": ("release", ["--long"], "the dashboard in a browser, with a picture of every page"),
+    "all-tidy": ("release", ["--all"], "tidy, also on the files that have not changed"),
+    "all-lint": ("asan", ["--all"], "lint, also on the files that have not changed"),
     "models": ("release", ["--long"], "the models with all their variants"),
 }
 SUITES = {"quick": "unit tests, tidy and a smoke test: one build, no root",
@@ -70,7 +72,7 @@ SUITES = {"quick": "unit tests, tidy and a smoke test: one build, no root",
 # Directory of a part's `run` where it is not the part's name.
 SCRIPT_PATH = {"races": "conformance/run", "mutants": "sim/mutants/run", "smoke": "e2e/run", "kills": "e2e/run", "sizes": "e2e/run",
                "image": "deploy/run", "models": "model/run", "edge": "conformance/run", "edges": "conformance/run",
-               "all-mutants": "sim/mutants/run", "pictures": "browser/run"}
+               "all-mutants": "sim/mutants/run", "pictures": "browser/run", "all-tidy": "tidy/run", "all-lint": "lint/run"}
 # Rows of parts that wait more than they compute: all others run beside them.
 WAITING = (("e2e", "chaos", "edge", "conformance", "races"), ("deploy", "browser"))
 # Linux weighs processes by session before it looks at each one's niceness.
@@ -325,7 +327,7 @@ class Runner:
 
     def long_rows(self):
         return [[lambda: self.ctest("long", "asan", "^long/", LONG),
-                 *self.steps(["kills", "sizes", "image", "models", "edges", "all-mutants", "pictures"])]]
+                 *self.steps(["kills", "sizes", "image", "models", "edges", "all-mutants", "pictures", "all-tidy", "all-lint"])]]
 
     def run(self):
         suites = {(): self.whole_rows, ("quick",): self.quick_rows, ("long",): self.long_rows}

@@ -163,9 +163,10 @@ def included(tree, name):
     return names
 
 
-def with_includes(tree, name):
-    """The text of a file and of all files that it includes from the tree."""
-    return "\0".join(map(tree.text, included(tree, name)))
+def changed_inputs(tree, names):
+    """{name: its text and that of all files that it includes}, where one of these has changed (Tree.changed)."""
+    files = {name: included(tree, name) for name in names}
+    return {name: "\0".join(map(tree.text, parts)) for name, parts in files.items() if tree.changed.intersection(parts)}
 
 
 def first_error(output: str) -> str:
@@ -209,7 +210,7 @@ def headers_compile_alone(tree):
         yield "gcc and clang are needed"
     for compiler in compilers:
         skipped = leading_headers(tree) if compiler == "gcc" else ()
-        inputs = {name: with_includes(tree, name) for name in tree.headers if name not in skipped}
+        inputs = changed_inputs(tree, [name for name in tree.headers if name not in skipped])
         passed = Passed(tree, compiler, flags)
         with tempfile.TemporaryDirectory() as scratch:
             errors = in_batches(functools.partial(compile_alone, [compiler, *flags], scratch), passed.unknown(inputs), 30)
@@ -218,8 +219,7 @@ def headers_compile_alone(tree):
 
 
 def sources_compile_alone(tree):
-    """In a unity build a source may use what only its neighbour includes, and -Wshadow is off. The preset dev would then
-    fail. A source is left out while it and its headers are as in the commit of tests/lint/base."""
+    """In a unity build a source may use what only its neighbour includes, and -Wshadow is off. The preset dev would then fail."""
     folder = build_folder(tree)
     entries = {os.path.relpath(entry["file"], tree.root): entry
                for entry in (compile_commands.entries(tree.root, folder) if folder else ()) if "batch" in entry}
@@ -230,7 +230,7 @@ def sources_compile_alone(tree):
         result = subprocess.run([*words, "-fsyntax-only", "-Werror"], cwd=entry["directory"], capture_output=True, text=True, check=False)
         return {names[0]: first_error(result.stderr)} if result.returncode else {}
     passed = Passed(tree, "cc")
-    inputs = {name: entries[name]["command"] + with_includes(tree, name) for name in entries if tree.changed.intersection(included(tree, name))}
+    inputs = {name: entries[name]["command"] + text for name, text in changed_inputs(tree, entries).items()}
     errors = in_batches(check, passed.unknown(inputs), 1)
     passed.save(errors)
     yield from (f"{name}: {error}" for name, error in errors.items())
@@ -251,6 +251,7 @@ def formatted(tree):
         found = {name: f"{name}:{line}: not formatted (clang-format -i {name})" for name, line in places}
         return found or dict.fromkeys(names if result.returncode else [], result.stderr[:300])
     passed = Passed(tree, program, [tree.text(name) for name in tree.named(".clang-format")])
-    problems = in_batches(check, passed.unknown({name: tree.text(name) for name in tree.c_files}), 50)
+    names = tree.to_check(tree.c_files, *tree.named(".clang-format"))
+    problems = in_batches(check, passed.unknown({name: tree.text(name) for name in names}), 50)
     passed.save(problems)
     yield from sorted(set(problems.values()))
