@@ -54,7 +54,7 @@ endfunction()
 if(COVEY_TESTS OR COVEY_SANITIZE)
   find_program(COVEY_MOLD mold) # links some 300 tests in a quarter of the time
   if(COVEY_MOLD AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
-    add_link_options(-fuse-ld=mold)
+    add_link_options(-fuse-ld=mold -Wl,--no-threads) # ninja keeps the cores busy
   endif()
 endif()
 # Plain ar and ranlib load the plugins of all installed compilers, which takes far longer than their work.
