@@ -74,6 +74,14 @@ static bool names_judge(const char *template, const struct expand_names *k, enum
     return true;
 }
 
+/* The shard's scratch space for mounted topics. A loaded session needs it too, without any CONNECT. */
+static uint8_t *scratch_get(struct shard *sh)
+{
+    if (unlikely(!sh->mounted))
+        sh->mounted = mem_alloc(MOUNTED_BYTES_MAX);
+    return sh->mounted;
+}
+
 struct mount *mount_new(struct shard *sh, const char *template, const struct conn *c, struct bytes client_id,
                         struct bytes username, enum reason *code, const char **why)
 {
@@ -82,11 +90,9 @@ struct mount *mount_new(struct shard *sh, const char *template, const struct con
     uint32_t n;
     if (!template || !*template)
         return NULL;
-    if (!sh->mounted)
-        sh->mounted = mem_alloc(MOUNTED_BYTES_MAX);
     if (!names_judge(template, &k, code, why))
         return NULL;
-    if (!topic_expand(bytes_str(template), &k, sh->mounted, &n) || n == EXPAND_BYTES_MAX) {
+    if (!topic_expand(bytes_str(template), &k, scratch_get(sh), &n) || n == EXPAND_BYTES_MAX) {
         refuse(RC_CLIENT_ID_NOT_VALID, "The client's names make a mountpoint that is too long", code, why);
         return NULL;
     }
@@ -112,7 +118,7 @@ static struct bytes put_between(struct shard *sh, const struct mount *m, struct 
 {
     if (m->n > MOUNTED_BYTES_MAX - whole.n)
         return whole; /* no topic is so long */
-    uint8_t *end = bytes_put(sh->mounted, bytes_of(whole.p, lead));
+    uint8_t *end = bytes_put(scratch_get(sh), bytes_of(whole.p, lead));
     end = bytes_put(end, bytes_of(m->p, m->n));
     end = bytes_put(end, bytes_of(whole.p + lead, whole.n - lead));
     return bytes_of(sh->mounted, (size_t)(end - sh->mounted));

@@ -81,6 +81,23 @@ class TestLosses(TrafficCase):
         self.assert_all_arrives(publishers, subscribers)
         print(f"    {sum(p.published for p in publishers)} messages have reached all {len(subscribers)} subscribers")
 
+    def test_clients_behind_a_mountpoint_go_on_at_a_leader_that_has_had_no_connect(self) -> None:
+        nodes = self.replicated({"listeners.tcp.default.mountpoint": "tenant/"})
+        publisher, subscriber = (Device(name, 2) for name in in_one_partition(2))
+        for lost in range(3):       # one of them is the leader
+            for device in (publisher, subscriber):
+                self.addCleanup(device.leave)
+                device.leave()
+                device.connect(nodes[lost - 1])
+            assert subscriber.client
+            if not lost:
+                subscriber.client.subscribe("t/#", qos=2)
+            self.begin_round([publisher], [publisher, subscriber])
+            nodes[lost].stop()
+            self.assert_all_arrives([publisher], [subscriber])
+            nodes.start([lost])
+            self.await_state(nodes, "safe")
+
     def test_a_rolling_restart_closes_only_the_clients_of_the_node_that_stops(self) -> None:
         nodes = self.replicated()
         publishers, subscribers = self.devices(nodes)
