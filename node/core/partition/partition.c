@@ -197,6 +197,8 @@ static void batch_submit(struct partition *p)
                                  .arg = mem_dup(&p->lead, sizeof p->lead)});
     p->queued_bytes = 0;
     persist_seal_replicated(&p->persist, &b);
+    /* The next leader would drop a message below a stored mark as a duplicate, so none may stay behind. */
+    CHECK(!p->marks.is_raised || list_is_empty(&p->persist.sessions));
     stream_marks_seal(&p->marks, &b);
     const bool must_commit = announcer_seal(p) || p->must_commit;
     p->must_commit = false;

@@ -65,6 +65,7 @@ struct marks {
     struct mark **v;
     uint32_t n, cap;
     bool is_dirty;
+    bool is_raised; /* the next batch raises a mark, and so has to store all messages below that mark */
 };
 
 /* Which delayed messages a partition has had, see receipts.h. */

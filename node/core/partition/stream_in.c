@@ -155,7 +155,7 @@ void stream_marks_seal(struct marks *all, struct store_batch *b)
         be64_put(be64_put(value, mark->incarnation), mark->highest);
         mark->is_dirty = false;
     }
-    all->is_dirty = false;
+    all->is_dirty = all->is_raised = false;
 }
 
 void stream_marks_forget(struct partition *p, uint64_t member)
@@ -251,8 +251,10 @@ static bool mark_raise(struct inlet *in, struct publication *p, uint64_t number)
     bool is_new = number > in->mark->highest;
     if (is_new)
         in->mark->highest = number;
-    if (in->partition)
+    if (in->partition) {
+        in->partition->marks.is_raised |= is_new;
         mark_commit(in, p);
+    }
     return is_new;
 }
 

@@ -89,7 +89,7 @@ bool queue_may_wait(const struct session *s)
 {
     const struct sendq *q = s->q;
     return s->partition && s->conn && q && !q->must_store && q->sent == q->next && q->sealed < q->next &&
-           s->shard->node->conf.partitions.gather_ms;
+           s->shard->node->conf.partitions.gather_ms && !session_partition(s)->marks.is_raised;
 }
 
 /* One chunk from `seq` on; answers where the next begins. */

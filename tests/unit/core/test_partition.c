@@ -288,6 +288,26 @@ static void a_duplicate_is_answered_after_the_commit_of_its_original(void **stat
     assert_int_equal(sent_take(MESSAGE_ANSWER, 0).id, STREAM + 2);
 }
 
+/* The source may spill message 2, and the next leader would then drop it as a duplicate. */
+static void a_mark_is_stored_only_with_all_messages_below_it(void **state)
+{
+    uint8_t body[64] = {0};
+    const struct publish_entry e = {.topic = bytes_str("other"), .qos = 2, .once = true};
+    const uint8_t *end = publish_entry_put(body + 12, &e);
+    (void)state;
+    peer_send(MESSAGE_ROUTES_ACK, 0, lead.epoch, subscribe(), bytes_str(""));
+    peer_request(&lead, MESSAGE_STREAM_OPEN, STREAM, 1, bytes_of((const uint8_t[16]){1}, 16));
+    is_sent_at_once(1, "t", false);
+    commit();
+    t.b->node->conf.partitions.gather_ms = 8;
+    assert_true(is_sent_at_once(2, "t", false));
+    commit();
+    assert_int_equal(store_count(t.rows, STORE_QUEUE), 1);
+    peer_send(MESSAGE_PUBLISH, 0, STREAM, 3, bytes_of(body, (size_t)(end - body)));
+    commit();
+    assert_int_equal(store_count(t.rows, STORE_QUEUE), 2);
+}
+
 /* Whether the leader goes on with the client's connection in a new tunnel. */
 static bool is_reopened(const struct leadership *to, uint64_t tunnel)
 {
@@ -416,6 +436,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_link_that_is_down_for_a_moment_keeps_new_routes, setup, teardown),
         cmocka_unit_test_setup_teardown(a_duplicate_is_answered_after_the_commit_of_its_original, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(a_mark_is_stored_only_with_all_messages_below_it, setup, teardown),
         cmocka_unit_test_setup_teardown(a_message_waits_until_all_routes_are_known, setup, teardown),
         cmocka_unit_test_setup_teardown(a_new_tunnel_puts_a_fence_into_the_stream, setup, teardown),
         cmocka_unit_test_setup_teardown(nothing_behind_a_fence_is_sent_before_a_commit, setup, teardown),
