@@ -39,8 +39,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 enum { CLUSTER_STOP_MS = 2000 };
+
+/* The partition key decides which worker serves a client id. So a node that adopts the key of its cluster
+ * starts all its parts again. */
+#define SIGNAL_RESTART SIGRTMIN
+struct key_change {
+    struct partition_key from, to;
+    bool is_due;
+};
 
 /* The parts of a running node, in the order in which they start; they end in the opposite one. */
 struct parts {
@@ -69,6 +78,9 @@ struct parts {
     uint64_t boot_wall_ms;
     struct boot boot;
     bool may_lack_switches;
+    struct key_change key_change;      /* that has caused this start */
+    struct key_change next_key_change; /* written by the cluster thread, and read after its end */
+    bool is_key_stored, restarts;
 };
 
 static enum err store_start(struct parts *p)
@@ -121,7 +133,10 @@ static enum err replication_make(struct parts *p, struct node_conf *nc)
         return OK;
     cluster_conf_of(&rc.cluster, p->conf);
     rc.cluster.log = p->log;
+    rc.key = p->key_change.is_due ? p->key_change.to : partition_key_of_name(c->name);
+    p->is_key_stored = partition_key_load(&rc.key, p->store) == OK;
     enum err e = replication_new(&p->replication, &nc->partitions, &rc);
+    nc->partitions.key_before = p->key_change.is_due ? &p->key_change.from : NULL;
     nc->had_no_partitions = replication_is_new(p->replication);
     return e;
 }
@@ -217,6 +232,15 @@ static void to_worker(void *ctx, uint32_t shard, struct mailbag *bag)
     io_post(p->io, shard, bag);
 }
 
+static void on_partition_key(void *parts, const struct partition_key *key)
+{
+    struct parts *p = parts;
+    if (p->next_key_change.is_due)
+        return;
+    p->next_key_change = (struct key_change){node_conf(p->node)->partitions.key, *key, true};
+    kill(getpid(), SIGNAL_RESTART);
+}
+
 /* Its thread starts later, when there are workers to send to. */
 static enum err cluster_make(struct parts *p)
 {
@@ -227,6 +251,9 @@ static enum err cluster_make(struct parts *p)
     cc.mesh.node = p->node;
     cc.mesh.id = p->boot.id;
     cc.mesh.epoch = p->boot.epoch;
+    cc.mesh.on_partition_key = on_partition_key;
+    cc.mesh.key_ctx = p;
+    node_peers(p->node)->is_key_stored = p->is_key_stored;
     randombytes_buf(&cc.mesh.seed, sizeof cc.mesh.seed);
     cc.mesh.log = cc.log = p->log;
     cc.shards = (uint32_t)p->conf->node.workers;
@@ -395,7 +422,10 @@ static void leave(struct mesh *m, void *arg)
  * the end still goes over the links. Until they have heard it they send messages, which want an answer. */
 static void parts_stop(struct parts *p)
 {
-    notify_free(p->notify);
+    if (p->restarts)
+        notify_free_silently(p->notify);
+    else
+        notify_free(p->notify);
     admin_free(p->admin);
     bridge_manager_free(p->bridges);
     replication_hand_over(p->replication, CLUSTER_STOP_MS);
@@ -440,6 +470,7 @@ static void signals_block(sigset_t *set)
     sigaddset(set, SIGTERM);
     sigaddset(set, SIGINT);
     sigaddset(set, SIGHUP);
+    sigaddset(set, SIGNAL_RESTART);
     pthread_sigmask(SIG_BLOCK, set, NULL);
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN); /* a file size limit is a full disk, not a crash */
@@ -460,11 +491,30 @@ static int signals_await(struct parts *p, const sigset_t *set)
     }
 }
 
-int node_run(const struct config *conf, const char *const *env, struct log_sink *log)
+static enum err parts_run(struct parts *p, const sigset_t *set)
 {
     static enum err (*const steps[])(struct parts * p) = {
         rights_make, store_start, core_start, cluster_make, io_part_start, bridges_start, admin_start};
-    struct parts p = {.conf = conf, .log = log, .boot_wall_ms = wall_ms()};
+    enum err e = OK;
+    for (size_t i = 0; i < array_len(steps) && e == OK; i++)
+        e = steps[i](p);
+    if (e == OK) {
+        LOG(p->log, LOG_NOTICE, "node started name=%s version=%s workers=%llu boot=%llu", p->conf->node.name,
+            COVEY_VERSION, (unsigned long long)p->conf->node.workers, (unsigned long long)p->boot.epoch);
+        notify_start(p->notify);
+        int number = signals_await(p, set);
+        p->restarts = number == SIGNAL_RESTART;
+        LOG(p->log, LOG_NOTICE, "node stopping signal=%d", number);
+    } else {
+        LOG(p->log, LOG_ERROR, "node did not start error=\"%s\"", err_name(e));
+    }
+    parts_stop(p);
+    return e;
+}
+
+int node_run(const struct config *conf, const char *const *env, struct log_sink *log)
+{
+    struct parts p = {0};
     sigset_t set;
     if (sodium_init() < 0) {
         LOG(log, LOG_ERROR, "node no random numbers from the system");
@@ -480,20 +530,13 @@ int node_run(const struct config *conf, const char *const *env, struct log_sink 
     }
     signals_block(&set);
     descriptors_raise(log);
-    p.reload = reload_new(conf, env, log);
-    enum err e = OK;
-    for (size_t i = 0; i < array_len(steps) && e == OK; i++)
-        e = steps[i](&p);
-    if (e == OK) {
-        LOG(log, LOG_NOTICE, "node started name=%s version=%s workers=%llu boot=%llu", conf->node.name,
-            COVEY_VERSION, (unsigned long long)conf->node.workers, (unsigned long long)p.boot.epoch);
-        notify_start(p.notify);
-        int number = signals_await(&p, &set);
-        LOG(log, LOG_NOTICE, "node stopping signal=%d", number);
-    } else {
-        LOG(log, LOG_ERROR, "node did not start error=\"%s\"", err_name(e));
-    }
-    parts_stop(&p);
+    enum err e;
+    do {
+        p = (struct parts){
+            .conf = conf, .log = log, .boot_wall_ms = wall_ms(), .key_change = p.next_key_change};
+        p.reload = reload_new(conf, env, log);
+        e = parts_run(&p, &set);
+    } while (p.restarts);
     LOG(log, LOG_NOTICE, "node stopped");
     return e == OK ? 0 : 1;
 }

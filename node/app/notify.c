@@ -211,7 +211,7 @@ void notify_reload_ends(const struct notify *n)
         tell(n, ready);
 }
 
-void notify_free(struct notify *n)
+static void notify_end(struct notify *n, const char *state)
 {
     if (!n)
         return;
@@ -221,6 +221,17 @@ void notify_free(struct notify *n)
     pthread_mutex_unlock(&n->lock);
     if (n->has_thread)
         pthread_join(n->thread, NULL);
-    tell(n, "STOPPING=1\nSTATUS=Saying goodbye to clients");
+    if (state)
+        tell(n, state);
     notify_drop(n);
+}
+
+void notify_free_silently(struct notify *n)
+{
+    notify_end(n, NULL);
+}
+
+void notify_free(struct notify *n)
+{
+    notify_end(n, "STOPPING=1\nSTATUS=Saying goodbye to clients");
 }

@@ -24,6 +24,8 @@ void notify_start(struct notify *n);
 /* Any thread. */
 void notify_reload_begins(const struct notify *n);
 void notify_reload_ends(const struct notify *n);
+/* Ends the thread and tells nothing, because the node starts again in this process. NULL is fine. */
+void notify_free_silently(struct notify *n);
 /* Tells that the node stops; ends the thread. NULL is fine. */
 void notify_free(struct notify *n);
 

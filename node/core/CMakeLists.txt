@@ -60,6 +60,7 @@ covey_library(NAME node_core SOURCES
   partition/import_in.c
   partition/import_out.c
   partition/import_piece.c
+  partition/key.c
   partition/message.c
   partition/outbox.c
   partition/partition.c

@@ -96,9 +96,7 @@ struct shard *node_shard(struct node *n, uint32_t number)
 
 uint32_t node_partition(const struct node *n, struct bytes client_id)
 {
-    uint8_t h[crypto_shorthash_BYTES];
-    crypto_shorthash(h, client_id.p, client_id.n, n->conf.partitions.key);
-    return be32_get(h) % n->conf.partitions.count;
+    return partition_of_id(&n->conf.partitions.key, n->conf.partitions.count, client_id);
 }
 
 /* With partitions, a client id's home is the shard that runs its partition whenever this node leads it. */
@@ -125,6 +123,9 @@ uint32_t node_home(const struct node *n, struct bytes client_id)
 
 uint32_t node_home_before(const struct node *n, struct bytes client_id)
 {
+    if (n->conf.partitions.key_before)
+        return partition_of_id(n->conf.partitions.key_before, n->conf.partitions.count, client_id) %
+               n->conf.shards;
     return home_of(n, client_id, n->conf.shards_before ? n->conf.shards_before : n->conf.shards,
                    n->conf.partitions.count && !n->conf.had_no_partitions);
 }

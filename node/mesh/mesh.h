@@ -15,6 +15,7 @@
 
 #include "cluster/core/member.h"
 #include "node/core/node.h"
+#include "node/core/partition/key.h"
 #include "node/kit/skew.h"
 #include "proto/base/list.h"
 #include "proto/rpc/net_addr.h"
@@ -33,6 +34,10 @@ struct mesh_conf {
     uint64_t epoch; /* grows with each start of the node */
     const char *name;
     const char *cluster;
+    /* A peer has stored another partition key, and this node has stored none. The node has to start again
+     * with that key. May be NULL. */
+    void (*on_partition_key)(void *ctx, const struct partition_key *key);
+    void *key_ctx;
     struct net_addr advertise; /* where others reach us, UDP and TCP */
     const char *mqtt_address;  /* host:port for Server Reference; "": none */
     bool has_seeds;            /* there are others, perhaps: see mesh_seeds_set() */

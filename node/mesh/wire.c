@@ -88,6 +88,9 @@ static void hello_send(struct wire *w)
                           .cluster = bytes_str(m->conf.cluster),
                           .name = bytes_str(m->conf.name),
                           .mqtt_address = bytes_str(m->conf.mqtt_address),
+                          .partition_key =
+                              bytes_of(node_conf(m->node)->partitions.key.b, sizeof(struct partition_key)),
+                          .is_key_stored = peers_get(&node_peers(m->node)->is_key_stored),
                           .address = self->addr,
                           .is_draining = self->is_draining,
                           .time_ms = m->wall_ms,
@@ -140,6 +143,24 @@ static void resume_send(struct wire *w)
     early_push(w, RPC_RESUME, rpc_buf_bytes(&m->scratch));
 }
 
+/* Returns why the peer's partitions cannot be this node's, or NULL. */
+static const char *partitions_conflict(struct mesh *m, const struct rpc_hello *h)
+{
+    struct partition_key key = partition_key_of_name(m->conf.cluster);
+    if (h->partition_key.n == sizeof key.b)
+        bytes_put(key.b, h->partition_key);
+    if (!(h->features & own_features(m) & RPC_FEATURE_PARTITIONS) ||
+        !memcmp(&key, &node_conf(m->node)->partitions.key, sizeof key))
+        return NULL;
+    if (!h->is_key_stored)
+        return "it has yet to adopt the partition key, which release 0.2.0 cannot do after a change of "
+               "cluster.name";
+    if (peers_get(&node_peers(m->node)->is_key_stored) || !m->conf.on_partition_key)
+        return "its sessions were stored by another cluster";
+    m->conf.on_partition_key(m->conf.key_ctx, &key);
+    return "this node starts again with its partition key";
+}
+
 /* Who is there. */
 static void on_hello(struct wire *w, struct bytes body)
 {
@@ -154,9 +175,11 @@ static void on_hello(struct wire *w, struct bytes body)
         wire_close(w, "it is this node itself");
         return;
     }
-    if (!bytes_eq(h.cluster, bytes_str(m->conf.cluster))) {
+    const char *conflict = bytes_eq(h.cluster, bytes_str(m->conf.cluster)) ? partitions_conflict(m, &h)
+                                                                           : "it belongs to another cluster";
+    if (conflict) {
         MESH_COUNT(m, PEERS_FOREIGN);
-        refuse(w, "it belongs to another cluster");
+        refuse(w, conflict);
         return;
     }
     w->version = h.version < RPC_VERSION ? h.version : RPC_VERSION;

@@ -23,6 +23,8 @@ void rpc_hello_put(struct rpc_buf *b, const struct rpc_hello *m)
     p.is_draining = m->is_draining;
     p.time_ms = m->time_ms;
     p.stamp = m->stamp;
+    p.partition_key = rpc_data(m->partition_key);
+    p.is_key_stored = m->is_key_stored;
     rpc_pack(b, &p.base);
     free(p.cluster);
     free(p.name);
@@ -42,6 +44,8 @@ bool rpc_hello_read(struct rpc_hello *m, struct bytes body, struct rpc_arena *a)
                             .cluster = bytes_str(p->cluster),
                             .name = bytes_str(p->name),
                             .mqtt_address = bytes_str(p->mqtt_address),
+                            .partition_key = rpc_view(p->partition_key),
+                            .is_key_stored = p->is_key_stored,
                             .is_draining = p->is_draining,
                             .time_ms = p->time_ms,
                             .stamp = p->stamp};

@@ -45,6 +45,8 @@ struct rpc_hello {
     bool is_draining;
     uint64_t time_ms;
     uint64_t stamp;
+    struct bytes partition_key;
+    bool is_key_stored;
 };
 void rpc_hello_put(struct rpc_buf *b, const struct rpc_hello *m);
 bool rpc_hello_read(struct rpc_hello *m, struct bytes body, struct rpc_arena *a);

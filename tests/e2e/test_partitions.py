@@ -114,6 +114,26 @@ class TestLosses(TrafficCase):
             self.assert_all_arrives(publishers, subscribers)
 
 
+class TestNames(PartitionCase):
+    def test_sessions_outlive_a_new_cluster_name_also_at_a_node_that_joins_empty(self) -> None:
+        nodes = self.replicated({"node.workers": 2})
+        for n in range(48):
+            client = self.stored(nodes[n % 3], f"device{n}")
+            client.subscribe("news", qos=1)
+            client.disconnect()
+        self.stored(nodes[0], "publisher").publish("news", b"kept", qos=1)
+        for node in nodes:
+            node.kill()
+            node.configure({**node.settings, "cluster.name": "plant"})
+        shutil.rmtree(nodes[2].data)
+        nodes.start([0, 1])
+        nodes[2].spawn()
+        until(lambda: "boot=2" in nodes[2].log(), 30, nodes[2].log)
+        self.await_state(nodes, "safe")
+        for n in range(48):
+            self.assertEqual(self.stored(nodes[n % 3], f"device{n}").recv().payload, b"kept")
+
+
 class TestLargeBatches(PartitionCase):
     def test_a_message_whose_copies_fill_more_than_one_entry_of_the_log(self) -> None:
         nodes = self.replicated({"mqtt.max_packet_size": "20MB"}, count=2)

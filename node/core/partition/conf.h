@@ -11,6 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "node/core/partition/key.h"
 #include "proto/base/bytes.h"
 #include "proto/base/err.h"
 #include "proto/rpc/node_id.h"
@@ -42,8 +43,9 @@ struct replicator {
 };
 
 struct partition_conf {
-    uint32_t count;  /* 0: sessions are not replicated */
-    uint8_t key[16]; /* of the hash that names a client id's partition; the same on all nodes */
+    uint32_t count;                         /* 0: sessions are not replicated */
+    struct partition_key key;               /* the same on all nodes */
+    const struct partition_key *key_before; /* when the store was last used; NULL: the same key */
 
     uint32_t barrier_ms, claim_ms, forward_ms; /* as in struct mesh_conf */
     uint64_t takeover_ms;                      /* see mirror/takeover.h */

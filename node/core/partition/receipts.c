@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/partition/receipts.h"
 
-#include <sodium.h>
-
 #include "node/core/partition/clock.h"
 #include "node/core/shard_i.h"
 #include "storage/walk.h"
@@ -30,9 +28,7 @@ static enum err row_find(struct partition *p, struct bytes key)
 
 static uint64_t name_hash(const struct partition *p, struct bytes name)
 {
-    uint8_t hash[crypto_shorthash_BYTES];
-    crypto_shorthash(hash, name.p, name.n, p->shard->node->conf.partitions.key);
-    return be64_get(hash);
+    return partition_key_hash(&p->shard->node->conf.partitions.key, name);
 }
 
 /* A message comes once for the plain subscribers of a partition, and once for each shared subscription. */

@@ -18,6 +18,7 @@ struct peers {
     uint64_t partitions_unknown; /* replicated partitions whose routes are not known; written by the shards */
     uint64_t shards_importing;   /* shards that may have local persistent sessions; written by the shards */
     uint64_t sessions_merged;    /* by imports; written by the shards */
+    uint64_t is_key_stored;      /* not 0: the node has stored its key, see partition/key.h */
     uint8_t slot_peer[PEER_SLOTS]; /* the number of the peer that a slot belongs to */
     uint64_t live;                 /* peers that are not dead */
     struct node_id ids[PEERS_MAX]; /* by number; set before the peer lives, for good */

@@ -17,7 +17,7 @@ struct session *session_find_in(struct shard *sh, const struct partition *p, str
     struct ptrslots *slots = ptrtab_slots(&sh->sessions);
     struct session *s;
     while ((s = ptrslots_probe(slots, h, &at))) {
-        if (bytes_eq(session_id(s), id) && !s->partition == !p)
+        if (bytes_eq(session_id(s), id) && s->partition == (p ? p->lead.partition + 1 : 0))
             return s;
     }
     return NULL;

@@ -38,6 +38,7 @@ struct replication {
     uint64_t hand_over_until_ms;
     bool is_asking; /* the cluster thread, for the members */
     bool is_stopping;
+    bool is_key_checked;
     struct partition_outage outage; /* as the shards were last told */
     pthread_mutex_t status_lock;
     struct replication_status status;
@@ -181,6 +182,27 @@ static uint32_t staying_count(const struct mesh_info *info)
     return n;
 }
 
+/* Stores the partition key, unless the sessions show that cluster.name has changed since 0.2.0 stored them.
+ */
+static void key_check(struct replication *r, struct store *file)
+{
+    struct partition_key_sample sample = {0};
+    struct store_reader *rows;
+    r->is_key_checked = true;
+    for (uint32_t i = 0; i < PARTITIONS; i++) {
+        if (file_rows_begin(&rows, file, i) != OK)
+            continue;
+        partition_key_sample_add(&sample, &r->conf.key, PARTITIONS, i, rows);
+        file_rows_end(rows);
+    }
+    if (2 * sample.misplaced <= sample.sessions)
+        io_call(r->leads.io, 0, partition_key_store, NULL);
+    else
+        LOG(r->log, LOG_ERROR,
+            "partitions sessions hidden what=\"they were stored under another cluster.name: start all nodes "
+            "once with that name\"");
+}
+
 static void news_take(struct replication *r, const struct cluster_news *news)
 {
     const struct mesh_info *info = &news->mesh;
@@ -197,6 +219,9 @@ static void news_take(struct replication *r, const struct cluster_news *news)
     survey_members_take(&s, info, r->leads.host);
     survey_groups_take(&s, host_node(r->leads.host));
     host_set_expect(r->leads.host, survey_may_found(&s) ? s.expect : MULTIRAFT_NO_FOUNDING);
+    if (s.is_founded && !r->is_key_checked && !peers_get(&r->peers->is_key_stored) &&
+        host_store(r->leads.host))
+        key_check(r, host_store(r->leads.host));
     const struct partition_outage outage = survey_outage(&s);
     outage_tell(r, &outage);
     pthread_mutex_lock(&r->status_lock);
@@ -326,6 +351,7 @@ enum err replication_new(struct replication **out, struct partition_conf *partit
     r->dir = mem_alloc(dir_n);
     snprintf(r->dir, dir_n, "%s/replicated", conf->data_dir);
     *partitions = (struct partition_conf){.count = PARTITIONS,
+                                          .key = conf->key,
                                           .barrier_ms = cluster->mesh.barrier_ms,
                                           .claim_ms = cluster->mesh.claim_ms,
                                           .forward_ms = cluster->mesh.forward_ms,
@@ -333,8 +359,6 @@ enum err replication_new(struct replication **out, struct partition_conf *partit
                                           .takeover_ms = conf->takeover_ms,
                                           .takes_clean = getenv("REPLICATE_CLEAN_SESSIONS") != NULL,
                                           .replicator = &r->replicator};
-    crypto_generichash(partitions->key, sizeof partitions->key, (const uint8_t *)cluster->mesh.cluster,
-                       strlen(cluster->mesh.cluster), NULL, 0);
     struct mailbox *mailbox = aligned_alloc(_Alignof(struct mailbox), sizeof *mailbox);
     CHECK(mailbox);
     if (mailbox_init(mailbox) != OK) {

@@ -20,6 +20,7 @@ struct replication_conf {
     const char *data_dir;
     uint64_t map_bytes_max;
     const char *zone;
+    struct partition_key key;
     uint32_t expect;      /* 0: as many as there are seeds */
     uint32_t gather_ms;   /* see struct partition_conf */
     uint64_t takeover_ms; /* see struct partition_conf */
