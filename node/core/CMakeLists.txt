@@ -65,7 +65,6 @@ covey_library(NAME node_core SOURCES
   partition/outbox.c
   partition/partition.c
   partition/receipts.c
-  partition/repeats.c
   partition/stream_in.c
   partition/stream_out.c
   partition/stream_route.c

@@ -49,7 +49,6 @@ struct publication {
     uint32_t refused;     /* sessions whose queue is full */
     uint32_t member;      /* of a job that its member would give back: group_member.number; else 0 */
     uint16_t packet_id;
-    uint8_t is_dup;      /* its publisher repeats it with QoS 1 */
     uint8_t is_leased;   /* the job is in a backlog, and `pending` waits for its acknowledgement */
     uint8_t raw_form;    /* FORM_* of raw */
     uint8_t hold;        /* not to be sent by persistent sessions before it is stored */

@@ -278,7 +278,6 @@ static bool publish_acked(struct conn *c, struct publication *pub, const struct 
         if (receive_is_full(c)) /* [MQTT-3.3.4-7] */
             return conn_fail(c, RC_RECEIVE_MAXIMUM_EXCEEDED,
                              "More unacknowledged PUBLISH than Receive Maximum");
-        pub->is_dup = is_again;
         publish_answer(c, pub, PACKET_PUBACK, code_for(c, publish_route(c, pub, match)));
         return true;
     }

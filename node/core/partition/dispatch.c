@@ -19,7 +19,6 @@
 #include "node/core/partition/import_out.h"
 #include "node/core/partition/partition.h"
 #include "node/core/partition/receipts.h"
-#include "node/core/partition/repeats.h"
 #include "node/core/partition/stream_in.h"
 #include "node/core/partition/stream_out.h"
 #include "node/core/partition/tunnel.h"
@@ -119,7 +118,6 @@ void partitions_tick(struct shard *sh)
         imports_tick_first(p);
         takeover_tick(p);
         receipts_tick(p);
-        repeats_tick(p);
     }
 }
 

@@ -48,7 +48,6 @@ void partition_free(struct partition *p)
     streams_drop_held(p);
     stream_marks_fini(sh, &p->marks);
     uidset_fini(&p->receipts.unstored);
-    uidset_fini(&p->repeats.originals);
     tunnels_drop(p);
     source_fini(&p->source);
     announcer_fini(p);

@@ -76,13 +76,6 @@ struct receipts {
     uint64_t swept;         /* the last one that this sweep has looked at */
 };
 
-/* The QoS 1 messages that a partition has taken while a member had no link, see repeats.h. */
-struct repeats {
-    struct uidset originals; /* their hashes */
-    uint64_t absent;         /* the peers that had no link, a bit each */
-    uint64_t until_ms;       /* when they are forgotten; 0: there are none */
-};
-
 /* The routes of a partition on their way to the nodes, see announce.h. */
 struct announcer {
     uint64_t sealed, stored; /* the numbers of the last announcements in a batch, and in a commit */
@@ -107,7 +100,6 @@ struct partition {
     struct source source;
     struct marks marks;
     struct receipts receipts;
-    struct repeats repeats;
     struct announcer announcer;
     uint64_t batches_sealed, batches_stored;
     uint64_t queued_bytes; /* about what messages add to the next batch */

@@ -4,7 +4,6 @@
 
 #include "node/core/conn.h"
 #include "node/core/deliver.h"
-#include "node/core/partition/repeats.h"
 #include "node/core/publication.h"
 #include "node/core/shard_i.h"
 
@@ -98,7 +97,7 @@ void stream_route(struct shard *sh, struct publication *p, const struct match *m
         to.partitions |= unknown;
     if (is_replicated) {
         to.partitions |= 1ull << (p->by->partition - 1); /* its newest routes are not announced yet */
-        to.peers = peers_of_slots(peers, match->peers) & ~repeats_missed_by(session_partition(p->by), p);
+        to.peers = peers_of_slots(peers, match->peers);
         to.is_here = match->local_n || match->remote;
     }
     if (to.partitions)
@@ -107,8 +106,6 @@ void stream_route(struct shard *sh, struct publication *p, const struct match *m
         deliver_match(sh, p, match);
         return;
     }
-    if (p->m.qos == 1 && p->conn)
-        repeats_add(session_partition(p->by), p);
     for (uint32_t i = 0; i < match->shared_n; i++)
         share_deliver(sh, p, match->shared[i]);
     deliver_finish(sh, p, match);
