@@ -9,7 +9,7 @@
  * No operation depends on what is stored. Applying a stretch of the log to rows that already reflect a part
  * of it therefore gives the same result, which a fill relies on. */
 
-#include "cluster/raft/buffer.h"
+#include "proto/base/buffer.h"
 #include "cluster/raft/records.h"
 
 enum { OPS_HEAD_BYTES = 8, OPS_KEY_MAX = STORE_KEY_MAX - COPY_PREFIX_BYTES - 1 };

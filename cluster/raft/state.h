@@ -14,7 +14,7 @@
  *     garbage.c, inbox.c           deleting dropped copies; frames from peers
  *     multiraft.c                  the phases of a node, and its turn */
 
-#include "cluster/raft/buffer.h"
+#include "proto/base/buffer.h"
 #include "cluster/raft/consensus.h"
 #include "cluster/raft/multiraft.h"
 

@@ -118,6 +118,6 @@ covey_library(NAME node_core SOURCES
   subscribe_packet.c
   wave.c
   ${generated}
-  DEPS node_rights node_route node_kit node_auth cluster_core proto_rpc proto_record proto_mqtt storage LIBS PkgConfig::SODIUM PkgConfig::PCRE2
+  DEPS node_rights node_route node_kit node_auth cluster_core proto_shard proto_rpc proto_record proto_mqtt storage LIBS PkgConfig::SODIUM PkgConfig::PCRE2
     PkgConfig::PROTOBUFC)
 target_include_directories(node_core SYSTEM PRIVATE ${CMAKE_BINARY_DIR})

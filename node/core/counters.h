@@ -148,6 +148,7 @@
     X(SESSION_HANDED_OVER, "session.handed_over")                        \
     X(SESSION_TAKEN_IN, "session.taken_in")                              \
     X(SESSION_MERGED, "session.merged")                                  \
+    X(SHARD_MALFORMED, "partitions.messages.malformed")                  \
     X(WILL_PUBLISHED, "messages.will.published")                         \
     X(STORE_FAILURES, "storage.commit_failures")
 

@@ -29,6 +29,7 @@ static void link_tell(struct mesh *m, const struct peer *p)
     const struct peer_link link = {.peer = p->number,
                                    .state = link_state(p),
                                    .member = partition_member(&p->id),
+                                   .features = p->features,
                                    .generation = p->generation,
                                    .is_forgotten = p->is_forgotten};
     for (uint32_t i = 0; i < m->shards_n; i++)

@@ -41,6 +41,7 @@ PURE = (
     "proto/mqtt",
     "proto/record",
     "proto/rpc",
+    "proto/shard",
     "proto/topic",
 )
 # What they may not call: sockets and files, clocks, randomness, threads, and the libraries that have these.

@@ -90,8 +90,7 @@ static void job_send(struct consumer *c, const struct lease *l, const struct slo
 {
     struct shard *sh = c->backlog->shard;
     const struct message_in m = msg_view(job->msg, sh->wall_ms);
-    const struct publish_entry e = publish_entry_of(&m);
-    publish_entry_put(endpoint_send(sh, &c->end, MESSAGE_JOB, 0, l->seq, publish_entry_size(&e)), &e);
+    SEND(sh, &c->end, job, .job = l->seq, .envelope = publish_entry_of(&m));
 }
 
 static void lease_give(struct consumer *c, struct lease *l)
@@ -253,7 +252,7 @@ void consumers_free(struct group_backlog *b)
 void consumers_reset(struct group_backlog *b)
 {
     for (uint32_t i = 0; i < b->consumers_n; i++)
-        endpoint_send(b->shard, &b->consumers[i]->end, MESSAGE_BACKLOG_RESET, 0, 0, 0);
+        SEND(b->shard, &b->consumers[i]->end, backlog_reset, 0);
     consumers_free(b);
 }
 
@@ -269,13 +268,12 @@ void consumers_on_break(struct shard *sh, uint32_t peer)
 /* False: the request is malformed, or this shard does not have the backlog. */
 static bool on_join(struct shard *sh, const struct shard_message *m)
 {
-    struct bytes body = message_body(m), id, client_id;
-    struct partition *p = sh->partitions ? request_take(sh, m, &body) : NULL;
-    struct consumer c = {.allowed = m->number};
-    struct cursor at = cursor_of(body);
-    if ((sh->partitions && !p) || !cursor_u8(&at, &c.qos) || !cursor_u8(&at, &c.partition) ||
-        !cursor_u32(&at, &c.node) || !cursor_lenbytes(&at, &id) || !cursor_lenbytes(&at, &client_id) ||
-        !client_id_is_backlog(id) || (p && !partition_has_id(p, id)) ||
+    const struct message_join *join = &m->join;
+    const struct bytes id = join->backlog_id, client_id = join->client_id;
+    struct partition *p = sh->partitions ? partition_led(sh->partitions, &join->to) : NULL;
+    struct consumer c = {
+        .allowed = join->allowed, .qos = join->qos, .partition = join->partition, .node = join->node};
+    if ((sh->partitions && !p) || !client_id_is_backlog(id) || (p && !partition_has_id(p, id)) ||
         c.partition > sh->node->conf.partitions.count)
         return false;
     c.rank = (uint32_t)hash_bytes(client_id.p, client_id.n, 0);
@@ -299,17 +297,17 @@ static struct lease *lease_find_anywhere(const struct group_backlog *b, uint64_t
     return l;
 }
 
-static void on_done(struct consumer *c, const struct shard_message *m)
+static void on_done(struct consumer *c, const struct message_job_done *m)
 {
     struct group_backlog *b = c->backlog;
-    struct lease *l = m->number ? lease_find(&c->leases, m->number) : NULL;
-    c->allowed = be64_get(m->body);
-    if (m->code == JOB_RETURNED && l) {
+    struct lease *l = m->job ? lease_find(&c->leases, m->job) : NULL;
+    c->allowed = m->allowed;
+    if (m->result == JOB_RETURNED && l) {
         l->attempts--;
         lease_retry(b, l);
-    } else if (m->code == JOB_DONE && m->number) {
+    } else if (m->result == JOB_DONE && m->job) {
         c->hung_until_ms = 0;
-        l = l ? l : lease_find_anywhere(b, m->number);
+        l = l ? l : lease_find_anywhere(b, m->job);
         if (l)
             lease_end(b, l);
     }
@@ -322,10 +320,10 @@ void consumer_on_message(struct shard *sh, const struct shard_message *m)
     struct consumer *c = end ? container_of(end, struct consumer, end) : NULL;
     if (!c) {
         if (m->kind != MESSAGE_LEAVE && (m->kind != MESSAGE_JOIN || !on_join(sh, m)))
-            message_reply(sh, m, MESSAGE_BACKLOG_RESET, 0, 0);
-    } else if (m->kind == MESSAGE_JOB_DONE && m->n == 8) {
-        on_done(c, m);
-    } else if (m->kind == MESSAGE_LEAVE && m->code) {
+            REPLY(sh, m, backlog_reset, 0);
+    } else if (m->kind == MESSAGE_JOB_DONE) {
+        on_done(c, &m->job_done);
+    } else if (m->kind == MESSAGE_LEAVE && m->leave.finishes_jobs) {
         c->is_retired = true;
         leases_retry(c->backlog, &c->parked);
     } else if (m->kind == MESSAGE_LEAVE) {

@@ -65,7 +65,7 @@ static void member_answer(struct group_member *m, uint64_t seq, enum job_result 
 {
     const uint64_t allowed = m->received + member_room(m);
     m->allowed = allowed > m->allowed ? allowed : m->allowed;
-    be64_put(endpoint_send(m->session->shard, &m->end, MESSAGE_JOB_DONE, result, seq, 8), m->allowed);
+    SEND(m->session->shard, &m->end, job_done, .result = result, .job = seq, .allowed = m->allowed);
 }
 
 static void member_join(struct group_member *m)
@@ -74,25 +74,22 @@ static void member_join(struct group_member *m)
     struct shard *sh = s->shard;
     const uint32_t to = backlog_id_place(sh, member_id(m));
     const uint32_t peer = sh->partitions ? leader_link(sh, to) : LINK_SELF;
-    const size_t n = 1 + 1 + 4 + 2 + (size_t)m->id_n + 2 + s->id_n;
     if (peer == LINKS)
         return;
     endpoint_connect(sh, &sh->groups->joined, &m->end, peer, to);
     m->received = m->leases = 0;
     m->allowed = member_room(m);
-    uint8_t *at = sh->partitions ? request_send(sh, &m->end, to, MESSAGE_JOIN, m->allowed, n)
-                                 : endpoint_send(sh, &m->end, MESSAGE_JOIN, 0, m->allowed, n);
-    *at++ = m->qos = m->sub->qos;
-    *at++ = s->partition;
-    at = bytes_put(be16_put(be32_put(at, job_node(sh)), m->id_n), member_id(m));
-    bytes_put(be16_put(at, s->id_n), session_id(s));
+    m->qos = m->sub->qos;
+    SEND(sh, &m->end, join, .to = sh->partitions ? leadership_known(sh, to) : (struct leadership){0},
+         .allowed = m->allowed, .qos = m->qos, .partition = s->partition, .node = job_node(sh),
+         .backlog_id = member_id(m), .client_id = session_id(s));
 }
 
 static void member_leave(struct group_member *m)
 {
     struct shard *sh = m->session->shard;
     if (m->end.id)
-        endpoint_send(sh, &m->end, MESSAGE_LEAVE, 0, 0, 0);
+        SEND(sh, &m->end, leave, .finishes_jobs = false);
     endpoint_close(&sh->groups->joined, &m->end);
 }
 
@@ -142,18 +139,16 @@ static void job_deliver(struct group_member *m, struct publication *p)
     deliver_sub(sh, p, m->sub, m->sub->retain_as_published && p->m.retain);
 }
 
-static void on_job(struct group_member *m, const struct shard_message *job)
+static void on_job(struct group_member *m, const struct message_job *job)
 {
-    struct cursor c = cursor_of(message_body(job));
-    struct publish_entry e;
-    const bool is_taken = publish_entry_take(&c, &e) && member_room(m) && m->qos == m->sub->qos;
+    const bool is_taken = member_room(m) && m->qos == m->sub->qos;
     m->received++;
     if (!is_taken) {
-        member_answer(m, job->number, JOB_RETURNED);
+        member_answer(m, job->job, JOB_RETURNED);
         return;
     }
-    const struct job_claim claim = {m->end.id, job->number, m->end.peer};
-    struct publication p = {.m = publish_entry_message(&e), .member = m->number, .is_leased = 1};
+    const struct job_claim claim = {m->end.id, job->job, m->end.peer};
+    struct publication p = {.m = publish_entry_message(&job->envelope), .member = m->number, .is_leased = 1};
     p.m.qos = 1;
     p.pending = pending_new_call(on_job_over, free, mem_dup(&claim, sizeof claim));
     m->leases++;
@@ -165,11 +160,11 @@ void member_on_message(struct shard *sh, const struct shard_message *m)
 {
     struct group_member *member = member_find(sh, m);
     if (member && m->kind == MESSAGE_JOB)
-        on_job(member, m);
+        on_job(member, &m->job);
     else if (member) /* the next look joins again */
         endpoint_close(&sh->groups->joined, &member->end);
     else if (m->kind == MESSAGE_JOB)
-        message_reply(sh, m, MESSAGE_LEAVE, 0, 0);
+        REPLY(sh, m, leave, .finishes_jobs = false);
 }
 
 bool member_take_over(struct shard *sh, const struct partition *at, struct publication *p, uint32_t address,
@@ -359,7 +354,7 @@ void member_retire(const struct subscription *sub)
         return;
     m->sub = NULL;
     if (m->end.id)
-        endpoint_send(m->session->shard, &m->end, MESSAGE_LEAVE, 1, 0, 0);
+        SEND(m->session->shard, &m->end, leave, .finishes_jobs = true);
 }
 
 static void member_rejoin(struct group_member *m)

@@ -36,14 +36,14 @@ uint64_t changes_puts(struct changes *c)
     return puts;
 }
 
-bool changes_take(struct changes *c, struct rpc_buf *out, uint64_t *puts)
+bool changes_take(struct changes *c, struct buffer *out, uint64_t *puts)
 {
-    rpc_buf_fini(out);
+    buffer_fini(out);
     spin_lock(&c->lock);
     const bool is_whole = !c->has_overflowed;
     *out = c->entries;
     *puts = c->puts;
-    c->entries = (struct rpc_buf){0};
+    c->entries = (struct buffer){0};
     c->has_overflowed = false;
     spin_unlock(&c->lock);
     return is_whole;

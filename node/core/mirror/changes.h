@@ -6,22 +6,22 @@
  * adds them, whoever made the batch, and shard 0 takes them. */
 
 #include "node/kit/spin.h"
-#include "proto/rpc/messages.h"
+#include "proto/base/buffer.h"
 
 struct store_batch;
 
 /* Begins as zeros. */
 struct changes {
     uint32_t lock;
-    struct rpc_buf entries; /* of piece.h: PIECE_PUT and PIECE_DELETE, without values */
-    uint64_t puts;          /* so far */
-    bool has_overflowed;    /* entries were dropped, since nobody took them */
+    struct buffer entries; /* of piece.h: PIECE_PUT and PIECE_DELETE, without values */
+    uint64_t puts;         /* so far */
+    bool has_overflowed;   /* entries were dropped, since nobody took them */
 };
 
 /* For store_watch(). */
 void changes_add(void *changes, const struct store_batch *b);
 uint64_t changes_puts(struct changes *c);
 /* Replaces *out by the entries so far. Returns false if some were dropped. */
-bool changes_take(struct changes *c, struct rpc_buf *out, uint64_t *puts);
+bool changes_take(struct changes *c, struct buffer *out, uint64_t *puts);
 
 #endif

@@ -94,7 +94,7 @@ struct answer_wait {
 };
 
 /* False: the rows cannot be read. */
-static bool tombstones_list(struct partition *p, uint64_t owner, struct rpc_buf *out)
+static bool tombstones_list(struct partition *p, uint64_t owner, struct buffer *out)
 {
     struct copy_key prefix;
     struct store_walk w = {
@@ -112,36 +112,31 @@ static void on_committed(struct shard *sh, void *arg, enum reason code)
 {
     struct answer_wait *w = arg;
     struct partition *p = partition_led(sh->partitions, &w->lead);
-    struct rpc_buf keys = {0};
+    struct buffer keys = {0};
     const bool is_done = p && code == RC_SUCCESS && tombstones_list(p, w->owner, &keys);
-    bytes_put(endpoint_send(sh, &w->end, MESSAGE_MIRRORED, is_done ? w->result : MIRRORED_AGAIN, 0, keys.n),
-              rpc_buf_bytes(&keys));
-    rpc_buf_fini(&keys);
+    SEND(sh, &w->end, mirrored, .result = is_done ? w->result : MIRRORED_AGAIN,
+         .tombstones = buffer_bytes(&keys));
+    buffer_fini(&keys);
     free(w);
 }
 
 void copies_on_piece(struct shard *sh, const struct shard_message *m)
 {
-    struct bytes body = {0};
-    struct partition *p = request_take(sh, m, &body);
+    struct partition *p = partition_led(sh->partitions, &m->mirror.to);
     struct applying a = {.p = p, .owner = owner_of_member(sh->partitions->links[m->peer].member)};
-    struct cursor c = cursor_of(body);
-    uint64_t owner_ms;
+    struct cursor c = cursor_of(m->mirror.entries);
     /* A takeover that is under way has not left its tombstones yet. */
-    if (!p || p->takeover.owner == a.owner || !cursor_u64(&c, &owner_ms) ||
-        store_read_begin(p->reader) != OK) {
-        message_reply(sh, m, MESSAGE_MIRRORED, MIRRORED_AGAIN, 0);
+    if (!p || p->takeover.owner == a.owner || store_read_begin(p->reader) != OK) {
+        REPLY(sh, m, mirrored, .result = MIRRORED_AGAIN);
         return;
     }
-    a.shift_ms = partition_time_ms(p) - owner_ms;
+    a.shift_ms = partition_time_ms(p) - m->mirror.owner_ms;
     for (struct piece_entry e; a.result != MIRRORED_AGAIN && piece_entry_take(&c, &e);)
         entry_apply(&a, &e);
     store_read_end(p->reader);
-    const struct answer_wait w = {p->lead,
-                                  a.owner,
-                                  {.id = m->id, .peer = m->peer, .to = m->from},
+    const struct answer_wait w = {p->lead, a.owner, SENDER_OF(m),
                                   cursor_left(&c) ? MIRRORED_AGAIN : a.result};
     /* An empty piece asks for the tombstones, of which a deposed leader may lack some. */
-    p->must_commit |= body.n == sizeof owner_ms;
+    p->must_commit |= !m->mirror.entries.n;
     persist_wait(&p->persist, pending_new_call(on_committed, free, mem_dup(&w, sizeof w)));
 }

@@ -125,7 +125,7 @@ void interim_put(struct partition *home, struct pending *publisher, const struct
 static void release_send(struct shard *sh, struct interim *c)
 {
     const uint32_t partition = c->lead.partition, peer = leader_link(sh, partition);
-    struct rpc_buf entry = {0};
+    struct buffer entry = {0};
     if (peer == LINKS || sh->partitions->leaders[partition].lead.epoch == c->lead.epoch ||
         sh->now_ms < c->release_ms)
         return;
@@ -134,9 +134,9 @@ static void release_send(struct shard *sh, struct interim *c)
     piece_entry_add(&entry,
                     &(struct piece_entry){.op = PIECE_DELETE, .table = c->row.table, .key = c->row.key});
     const struct endpoint to = {.id = 1, .peer = (uint8_t)peer, .to = (uint8_t)partition};
-    uint8_t *at = request_send(sh, &to, partition, MESSAGE_RELEASE, 0, OWNER_N + entry.n);
-    bytes_put(be64_put(at, c->owner), rpc_buf_bytes(&entry));
-    rpc_buf_fini(&entry);
+    SEND(sh, &to, release, .to = leadership_known(sh, partition), .owner = c->owner,
+         .entry = buffer_bytes(&entry));
+    buffer_fini(&entry);
 }
 
 void interims_tick(struct shard *sh)
@@ -159,11 +159,9 @@ void interims_fini(struct shard *sh)
 
 void interim_on_release(struct shard *sh, const struct shard_message *m)
 {
-    struct bytes body = {0};
-    struct partition *p = request_take(sh, m, &body);
-    struct cursor c = cursor_of(body);
+    struct partition *p = partition_led(sh->partitions, &m->release.to);
+    struct cursor c = cursor_of(m->release.entry);
     struct piece_entry row;
-    uint64_t owner;
-    if (p && cursor_u64(&c, &owner) && piece_entry_take(&c, &row))
-        copy_delete(p, owner, &row);
+    if (p && piece_entry_take(&c, &row))
+        copy_delete(p, m->release.owner, &row);
 }

@@ -5,8 +5,7 @@
 /* Once a partition has committed the packet id of a QoS 2 message, or the end of a will, no leader publishes
  * that message again. So a row that it makes gets an interim copy in the same batch, whose owner is the
  * leadership. The copy is deleted when the node's mirror has the row. If the leader has changed by then, the
- * node tells the new one by MESSAGE_RELEASE: be64 owner | an entry of piece.h. Else that one takes the copy
- * over.
+ * node tells the new one by MESSAGE_RELEASE. Otherwise the new leader takes the copy over.
  *
  * A delayed message goes into the node's store only after the partition's commit: until then a new leader
  * might get it again from its publisher. */

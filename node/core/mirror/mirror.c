@@ -19,8 +19,8 @@ enum { NO_ROOM_PAUSE_MS = 1000 };
 struct mirror {
     struct mirror_scan scan;
     uint32_t partition;
-    uint64_t group_id;    /* of the leader that was last sent a piece */
-    struct rpc_buf piece; /* that is not answered; it is sent again unchanged */
+    uint64_t group_id;   /* of the leader that was last sent a piece */
+    struct buffer piece; /* that is not answered; it is sent again unchanged */
     bool has_piece;
     struct endpoint end; /* id 0: the piece is not on its way */
     uint64_t pause_until_ms;
@@ -165,8 +165,8 @@ static void piece_send(struct shard *sh)
     }
     m->end =
         (struct endpoint){.id = shard_random(sh) | 1, .peer = (uint8_t)peer, .to = (uint8_t)m->partition};
-    uint8_t *at = request_send(sh, &m->end, m->partition, MESSAGE_MIRROR, 0, 8 + m->piece.n);
-    bytes_put(be64_put(at, sh->wall_ms), rpc_buf_bytes(&m->piece));
+    SEND(sh, &m->end, mirror, .to = leadership_known(sh, m->partition), .owner_ms = sh->wall_ms,
+         .entries = buffer_bytes(&m->piece));
 }
 
 /* The next pieces have these deletions, which remove the tombstones. */
@@ -185,15 +185,15 @@ void mirror_on_answer(struct shard *sh, const struct shard_message *answer)
     if (!m || answer->id != m->end.id || answer->peer != m->end.peer)
         return;
     m->end.id = 0;
-    if (answer->code == MIRRORED_AGAIN) {
+    if (answer->mirrored.result == MIRRORED_AGAIN) {
         m->pause_until_ms = sh->now_ms + WHEEL_TICK_MS;
         return;
     }
     m->has_piece = false;
-    rpc_buf_reset(&m->piece);
-    m->is_in_doubt = answer->n > 0;
-    taken_delete(sh, message_body(answer));
-    if (answer->code == MIRRORED_NO_ROOM) {
+    buffer_reset(&m->piece);
+    m->is_in_doubt = answer->mirrored.tombstones.n > 0;
+    taken_delete(sh, answer->mirrored.tombstones);
+    if (answer->mirrored.result == MIRRORED_NO_ROOM) {
         m->pause_until_ms = sh->now_ms + NO_ROOM_PAUSE_MS;
         mirror_scan_restart(&m->scan);
         return;
@@ -286,6 +286,6 @@ void mirror_fini(struct shard *sh)
     list_each_safe (l, &m->waiters)
         waiter_drop(container_of(l, struct waiter, link));
     mirror_scan_fini(&m->scan);
-    rpc_buf_fini(&m->piece);
+    buffer_fini(&m->piece);
     free(m);
 }

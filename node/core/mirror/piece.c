@@ -3,7 +3,7 @@
 
 #include "node/core/partition/message.h"
 
-void piece_entry_add(struct rpc_buf *b, const struct piece_entry *e)
+void piece_entry_add(struct buffer *b, const struct piece_entry *e)
 {
     uint8_t *at = buffer_add(b, 3 + e->key.n + 4 + e->value.n);
     *at++ = (uint8_t)e->op;

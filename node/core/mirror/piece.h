@@ -4,9 +4,7 @@
 
 /* The formats of mirrors. docs/internals/mirrors.md has the design.
  *
- *     MESSAGE_MIRROR    be64 the owner's time | entries
- *     entry             u8 enum piece_op | u8 table | u8 length, key | be32 length, value
- *     MESSAGE_MIRRORED  the keys of delayed messages that another node has taken over
+ *     an entry of a piece  u8 enum piece_op | u8 table | u8 length, key | be32 length, value
  *
  * A partition keeps the copies in the tables of the originals:
  *
@@ -43,7 +41,7 @@ struct piece_entry {
     struct bytes key, value;
 };
 
-void piece_entry_add(struct rpc_buf *b, const struct piece_entry *e);
+void piece_entry_add(struct buffer *b, const struct piece_entry *e);
 /* False: no sound entry follows. The cursor then stays where it is. */
 bool piece_entry_take(struct cursor *c, struct piece_entry *out);
 

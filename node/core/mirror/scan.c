@@ -7,8 +7,8 @@ enum { PART_BYTES = 256 << 10, PART_STEPS = 4096 };
 
 void mirror_scan_fini(struct mirror_scan *s)
 {
-    rpc_buf_fini(&s->changes.entries);
-    rpc_buf_fini(&s->taken);
+    buffer_fini(&s->changes.entries);
+    buffer_fini(&s->taken);
 }
 
 void mirror_scan_restart(struct mirror_scan *s)
@@ -25,9 +25,9 @@ static bool is_copyable(struct bytes key, struct bytes value)
     return key.n <= MIRROR_KEY_MAX && value.n <= PARTITION_MESSAGE_BYTES_MAX;
 }
 
-static void changes_read(struct mirror_scan *s, struct store_reader *reader, struct rpc_buf *out)
+static void changes_read(struct mirror_scan *s, struct store_reader *reader, struct buffer *out)
 {
-    struct cursor c = cursor_of(rpc_buf_bytes(&s->taken));
+    struct cursor c = cursor_of(buffer_bytes(&s->taken));
     struct piece_entry e;
     c.p += s->taken_at;
     for (uint32_t steps = 0; steps < PART_STEPS && out->n < PART_BYTES && piece_entry_take(&c, &e); steps++)
@@ -40,7 +40,7 @@ static void changes_read(struct mirror_scan *s, struct store_reader *reader, str
 }
 
 /* Returns true at the end of the table. The copies of rows that cannot be read any more are left alone. */
-static bool table_compare(struct mirror_scan *s, struct store_reader *reader, struct rpc_buf *out)
+static bool table_compare(struct mirror_scan *s, struct store_reader *reader, struct buffer *out)
 {
     struct store_walk w = {.reader = reader, .table = s->table, .behind = bytes_of(s->key, s->key_n)};
     piece_entry_add(out, &(struct piece_entry){.op = PIECE_FROM, .table = w.table, .key = w.behind});
@@ -58,7 +58,7 @@ static bool table_compare(struct mirror_scan *s, struct store_reader *reader, st
     return false;
 }
 
-void mirror_scan_piece(struct mirror_scan *s, struct store_reader *reader, struct rpc_buf *out)
+void mirror_scan_piece(struct mirror_scan *s, struct store_reader *reader, struct buffer *out)
 {
     if (s->taken_at == s->taken.n) {
         s->taken_at = 0;

@@ -14,7 +14,7 @@ struct store_reader;
 /* A position counts the puts of struct changes. Begins as zeros. */
 struct mirror_scan {
     struct changes changes;
-    struct rpc_buf taken; /* from the changes */
+    struct buffer taken; /* from the changes */
     size_t taken_at;
     uint64_t taken_end; /* the position behind `taken` */
     uint64_t position;  /* all puts up to here are in pieces, unless they were lost */
@@ -28,7 +28,7 @@ void mirror_scan_fini(struct mirror_scan *s);
 /* Begins a comparison, because the partition may lack any row so far. */
 void mirror_scan_restart(struct mirror_scan *s);
 /* Appends entries, perhaps none. The reader has no snapshot. */
-void mirror_scan_piece(struct mirror_scan *s, struct store_reader *reader, struct rpc_buf *out);
+void mirror_scan_piece(struct mirror_scan *s, struct store_reader *reader, struct buffer *out);
 
 static inline bool mirror_scan_has_more(const struct mirror_scan *s)
 {

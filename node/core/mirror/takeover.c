@@ -27,7 +27,7 @@ enum fate { OWNER_LIVES, OWNER_AWAY, OWNER_GONE };
 struct step {
     struct leadership lead;
     uint64_t owner;
-    struct rpc_buf keys; /* entries of piece.h */
+    struct buffer keys; /* entries of piece.h */
     uint32_t rows;
     uint64_t bytes;
 };
@@ -120,7 +120,7 @@ static void table_take(struct partition *p, enum store_table table, struct step 
 static void step_free(void *arg)
 {
     struct step *s = arg;
-    rpc_buf_fini(&s->keys);
+    buffer_fini(&s->keys);
     free(s);
 }
 
@@ -129,7 +129,7 @@ static void copies_delete(struct partition *p, const struct step *s)
     const bool may_return = fate_of(p, s->owner) != OWNER_GONE;
     struct copy_key key;
     struct piece_entry e;
-    for (struct cursor c = cursor_of(rpc_buf_bytes(&s->keys)); piece_entry_take(&c, &e);) {
+    for (struct cursor c = cursor_of(buffer_bytes(&s->keys)); piece_entry_take(&c, &e);) {
         store_batch_del(&p->persist.ops, e.table, copy_key(&key, s->owner, e.key));
         if (may_return && e.table == STORE_DELAYED)
             store_batch_put(&p->persist.ops, STORE_META, tombstone_key(&key, s->owner, e.key),
@@ -140,7 +140,7 @@ static void copies_delete(struct partition *p, const struct step *s)
 static void interims_release(struct shard *sh, const struct step *s)
 {
     struct piece_entry e;
-    for (struct cursor c = cursor_of(rpc_buf_bytes(&s->keys)); piece_entry_take(&c, &e);)
+    for (struct cursor c = cursor_of(buffer_bytes(&s->keys)); piece_entry_take(&c, &e);)
         interim_release(sh, &s->lead, s->owner, &e);
 }
 

@@ -30,8 +30,8 @@ void announcer_fini(struct partition *p)
         pending_drop(b->pending);
         free(b);
     }
-    rpc_buf_fini(&p->announcer.changes);
-    rpc_buf_fini(&p->announcer.snapshot);
+    buffer_fini(&p->announcer.changes);
+    buffer_fini(&p->announcer.snapshot);
 }
 
 static bool is_linked(const struct partition *p, uint32_t peer)
@@ -84,13 +84,13 @@ void announcer_tick(struct partition *p)
 
 void announcer_on_ack(struct partition *p, const struct shard_message *m)
 {
-    p->announcer.of[m->peer].acked = m->number;
+    p->announcer.of[m->peer].acked = m->routes_ack.announcement;
     barriers_release(p);
 }
 
 /* ---- the leader ---- */
 
-static void route_put(struct rpc_buf *b, const struct route_change *c)
+static void route_put(struct buffer *b, const struct route_change *c)
 {
     uint8_t *at = buffer_add(b, 1 + 4 + 2 + 2 + (size_t)c->filter.n + c->group.n);
     *at++ = c->is_gone;
@@ -135,16 +135,16 @@ bool announcer_seal(struct partition *p)
     return true;
 }
 
-static void announce(struct partition *p, uint32_t peer, enum message_kind kind, const struct rpc_buf *routes)
+static void announce(struct partition *p, uint32_t peer, enum message_kind kind, const struct buffer *routes)
 {
-    const struct shard_message m = {.kind = kind,
-                                    .code = (uint8_t)p->lead.partition,
-                                    .id = p->lead.epoch,
-                                    .number = p->announcer.stored,
-                                    .n = 16 + routes->n};
-    uint8_t *body = message_add(p->shard, peer, p->lead.partition, &m);
-    body = be64_put(be64_put(body, p->lead.group_id), partition_time_ms(p));
-    bytes_put(body, rpc_buf_bytes(routes));
+    const struct endpoint to = {.id = p->lead.epoch, .peer = (uint8_t)peer, .to = (uint8_t)p->lead.partition};
+    const struct message_routes m = {.partition = p->lead.partition,
+                                     .announcement = p->announcer.stored,
+                                     .group_id = p->lead.group_id,
+                                     .time_ms = partition_time_ms(p),
+                                     .routes = buffer_bytes(routes)};
+    (kind == MESSAGE_ROUTES ? message_routes_put : message_route_changes_put)(endpoint_frame(p->shard, &to),
+                                                                              to.id, &m);
     p->announcer.of[peer].state = HAS_SNAPSHOT;
 }
 
@@ -160,9 +160,8 @@ void announcer_on_stored(struct partition *p)
         else if (a->of[peer].state == HAS_SNAPSHOT)
             announce(p, peer, MESSAGE_ROUTE_CHANGES, &a->changes);
     }
-    rpc_buf_fini(&a->changes);
-    rpc_buf_fini(&a->snapshot);
-    a->changes = a->snapshot = (struct rpc_buf){0};
+    buffer_fini(&a->changes);
+    buffer_fini(&a->snapshot);
     barriers_release(p);
 }
 
@@ -188,37 +187,36 @@ static bool route_take(struct cursor *c, struct route_change *out)
     return is_whole && out->filter.n && (size_t)out->filter.n + out->group.n <= UINT16_MAX;
 }
 
-static void routes_take(struct node *n, const struct shard_message *m, struct cursor c)
+static void routes_take(struct node *n, const struct shard_message *m)
 {
-    const uint64_t bit = 1ull << m->code;
+    struct cursor c = cursor_of(m->routes.routes);
+    const uint64_t bit = 1ull << m->routes.partition;
     const bool is_snapshot = m->kind == MESSAGE_ROUTES;
     const bool has_old = is_snapshot && !(peers_get(&n->peers.partitions_unknown) & bit);
     struct route_change r;
     while (route_take(&c, &r))
-        routes_partition_change(n->routes, m->code, &r, has_old);
+        routes_partition_change(n->routes, m->routes.partition, &r, has_old);
     if (has_old)
-        routes_partition_sweep(n->routes, m->code);
+        routes_partition_sweep(n->routes, m->routes.partition);
     if (__atomic_fetch_and(&n->peers.partitions_unknown, ~bit, __ATOMIC_RELEASE) == bit)
         LOG(n->conf.log, LOG_NOTICE, "partitions all known count=%u", n->conf.partitions.count);
 }
 
 bool announcement_take(struct shard *sh, const struct shard_message *m, struct leader *out)
 {
-    struct cursor c = cursor_of(message_body(m));
-    uint64_t time_ms;
-    *out = (struct leader){.lead = {.partition = m->code, .epoch = m->id}, .peer = m->peer};
-    if (m->code >= sh->node->conf.partitions.count || m->code % sh->node->conf.shards != sh->number ||
-        !cursor_u64(&c, &out->lead.group_id) || !cursor_u64(&c, &time_ms))
+    const uint32_t partition = m->routes.partition;
+    *out = (struct leader){.lead = {partition, m->routes.group_id, m->id}, .peer = m->peer};
+    if (partition >= sh->node->conf.partitions.count || partition % sh->node->conf.shards != sh->number)
         return false;
-    struct leader *known = &sh->partitions->leaders[m->code];
+    struct leader *known = &sh->partitions->leaders[partition];
     bool is_same_group = known->lead.group_id == out->lead.group_id;
     bool is_known = is_same_group && known->lead.epoch == m->id;
     bool is_newer = m->kind == MESSAGE_ROUTES && (!is_same_group || known->lead.epoch < m->id);
     if (!is_known && !is_newer)
         return false;
-    partition_clock_hear(sh, &out->lead, time_ms);
-    routes_take(sh->node, m, c);
-    known->announced = out->announced = m->number;
-    message_reply(sh, m, MESSAGE_ROUTES_ACK, m->code, m->number);
+    partition_clock_hear(sh, &out->lead, m->routes.time_ms);
+    routes_take(sh->node, m);
+    known->announced = out->announced = m->routes.announcement;
+    REPLY(sh, m, routes_ack, .partition = partition, .announcement = m->routes.announcement);
     return is_newer;
 }

@@ -15,22 +15,15 @@
 #include "proto/base/bytes.h"
 #include "proto/base/err.h"
 #include "proto/rpc/node_id.h"
+#include "proto/shard/messages.h"
 
 struct store_batch;
 
 enum {
-    PARTITIONS_MAX = 64,
     PARTITION_MESSAGE_BYTES_MAX = 15 << 20, /* larger ones fit into no entry of the log, and are refused */
     /* New partitions wait so long for a member that is away. It may be restarting with sessions to import. */
     PARTITIONS_RESTART_MS = 60000,
     LINK_RESUME_MS = 3000, /* tunnels and streams outlive a link that is down for a shorter time */
-};
-
-/* One leadership of one partition. */
-struct leadership {
-    uint32_t partition;
-    uint64_t group_id; /* changes when the partition's history is cut by a forced recovery */
-    uint64_t epoch;    /* higher than that of all earlier leaderships with this group id */
 };
 
 /* What the replicated store does for the shards. Called on a shard's thread; no function may block. */
@@ -77,6 +70,7 @@ struct peer_link {
     uint32_t peer; /* its number, see roam/peers.h */
     enum peer_link_state state;
     uint64_t member;
+    uint64_t features;   /* RPC_FEATURE_* bits that both nodes have */
     uint64_t generation; /* grows when frames may be lost; both nodes learn of that */
     bool is_forgotten;   /* the member will never come back */
 };
@@ -91,7 +85,5 @@ struct shard_frame {
     uint32_t n;
     uint8_t body[];
 };
-/* Whether a frame's body is a sequence of whole messages. */
-bool shard_frame_is_whole(struct bytes body);
 
 #endif

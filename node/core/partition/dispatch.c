@@ -22,9 +22,11 @@
 #include "node/core/partition/stream_in.h"
 #include "node/core/partition/stream_out.h"
 #include "node/core/partition/tunnel.h"
+#include "node/core/refusals.h"
 #include "node/core/roam/forward.h"
 #include "node/core/shard_i.h"
 #include "proto/base/mem.h"
+#include "proto/rpc/version.h"
 
 #define each_led(p, sh)                                                        \
     for (uint32_t at_ = (sh)->number; at_ < (sh)->node->conf.partitions.count; \
@@ -34,8 +36,10 @@
 void partitions_init(struct shard *sh)
 {
     struct partitions *all = sh->partitions = mem_zalloc(sizeof *all);
-    all->links[LINK_SELF] = (struct peer_link){
-        .peer = LINK_SELF, .state = PEER_LINK_UP, .member = partition_member(&sh->node->conf.id)};
+    all->links[LINK_SELF] = (struct peer_link){.peer = LINK_SELF,
+                                               .state = PEER_LINK_UP,
+                                               .features = RPC_FEATURES,
+                                               .member = partition_member(&sh->node->conf.id)};
     source_init_local(&all->local, sh);
     all->awaits_routes = all->holds_tunnels = true;
     list_init(&all->inlets_due);
@@ -246,9 +250,19 @@ static void on_announcement(struct shard *sh, const struct shard_message *m)
 
 static void on_routes_ack(struct shard *sh, const struct shard_message *m)
 {
-    struct partition *p = m->code < PARTITIONS_MAX ? sh->partitions->led[m->code] : NULL;
+    struct partition *p = sh->partitions->led[m->routes_ack.partition];
     if (p && p->lead.epoch == m->id)
         announcer_on_ack(p, m);
+}
+
+/* A stream ends at such a message, because the answer to a later one would acknowledge it too. */
+static void on_malformed(struct shard *sh, const struct shard_message *m)
+{
+    if (refusal_is_told(++sh->counters.v[C_SHARD_MALFORMED]))
+        LOG(sh->node->conf.log, LOG_WARNING, "partition message not understood kind=%u peer=%u",
+            (unsigned)m->kind, m->peer);
+    if (m->kind == MESSAGE_PUBLISH)
+        stream_refuse(sh, m);
 }
 
 void partitions_on_frame(struct shard *sh, struct shard_frame *frame)
@@ -273,8 +287,13 @@ void partitions_on_frame(struct shard *sh, struct shard_frame *frame)
         [MESSAGE_JOB] = member_on_message,        [MESSAGE_BACKLOG_RESET] = member_on_message,
     };
     struct shard_message m = {.peer = (uint8_t)frame->peer, .from = frame->from};
-    for (struct cursor c = cursor_of(bytes_of(frame->body, frame->n)); message_take(&c, &m);)
-        if (sh->partitions || (m.kind >= MESSAGE_JOIN && m.peer == LINK_SELF))
+    for (struct cursor c = cursor_of(bytes_of(frame->body, frame->n)); message_take(&c, &m);) {
+        if (!sh->partitions && (m.kind < MESSAGE_JOIN || m.peer != LINK_SELF))
+            continue;
+        if (message_decode(&m))
             handlers[m.kind](sh, &m);
+        else
+            on_malformed(sh, &m);
+    }
     free(frame);
 }

@@ -75,7 +75,7 @@ static void edge_wait(struct edge *e)
 
 static void end_send(struct edge *e)
 {
-    endpoint_send(e->shard, &e->end, MESSAGE_END, e->conn_end, 0, 0);
+    SEND(e->shard, &e->end, end, .conn_end = e->conn_end);
 }
 
 static void tunnel_try(struct edge *e)
@@ -88,7 +88,7 @@ static void tunnel_try(struct edge *e)
     e->credit = TUNNEL_WINDOW_BYTES;
     e->consumed = 0;
     if (e->state == EDGE_ASKING) {
-        bytes_put(request_send(sh, &e->end, e->partition, MESSAGE_ASK, 0, e->id.n), e->id);
+        SEND(sh, &e->end, ask, .to = leadership_known(sh, e->partition), .client_id = e->id);
         return;
     }
     edge_hand_over(e);
@@ -192,7 +192,7 @@ static void on_named(struct edge *e, const struct shard_message *m)
 {
     struct connect k = connect_of(e);
     enum wish wish = wish_of(e->conn, &k);
-    if (wish != WISH_OPEN && !m->code) {
+    if (wish != WISH_OPEN && !m->named.has_session) {
         go_local(e);
         return;
     }
@@ -205,8 +205,10 @@ static void on_named(struct edge *e, const struct shard_message *m)
     e->state = wish == WISH_DISCARD ? EDGE_DISCARDING : EDGE_OPENING;
     if (wish == WISH_DISCARD) /* the leader has answered, so the commit is worth waiting for */
         e->deadline_ms = e->shard->now_ms + CONNACK_WAIT_MS;
-    enum message_kind kind = wish == WISH_DISCARD ? MESSAGE_DISCARD : MESSAGE_OPEN;
-    bytes_put(request_send(e->shard, &e->end, e->partition, kind, m->number, e->hello.n), e->hello);
+    const struct message_open request = {leadership_known(e->shard, e->partition), m->named.last_connection,
+                                         e->hello};
+    (wish == WISH_DISCARD ? message_discard_put : message_open_put)(endpoint_frame(e->shard, &e->end),
+                                                                    e->end.id, &request);
 }
 
 static void on_packets(struct edge *e, const struct shard_message *m)
@@ -222,29 +224,30 @@ static void on_packets(struct edge *e, const struct shard_message *m)
     e->state = EDGE_OPEN;
     e->deadline_ms = 0;
     list_del(&e->wait_link);
-    edge_relay(e, m);
+    edge_relay(e, &m->packets);
 }
 
 static void on_close(struct edge *e, const struct shard_message *m)
 {
-    edge_relay(e, m);
+    edge_relay(e, &(struct message_packets){.packets = m->close.packets});
     struct conn *c = conn_release(e);
-    enum conn_end end = m->number && m->number < CONN_ENDS ? (enum conn_end)m->number : CONN_END_LOST;
+    enum conn_end end =
+        m->close.conn_end && m->close.conn_end < CONN_ENDS ? (enum conn_end)m->close.conn_end : CONN_END_LOST;
     edge_free(e);
     if (!c)
         return;
     c->is_edge = 1;
     /* The I/O layer writes nothing more to a connection that it is told was lost. */
     end = end == CONN_END_LOST || end == CONN_END_TRANSPORT ? CONN_END_CUT_OFF : end;
-    if (m->code)
-        conn_close(c, (enum reason)m->code, NULL, end);
+    if (m->close.reason)
+        conn_close(c, (enum reason)m->close.reason, NULL, end);
     else
         conn_on_lost(c, end);
 }
 
 static void on_reset(struct edge *e, const struct shard_message *m)
 {
-    bool is_unused = m->code != 0;
+    bool is_unused = m->leader_reset.is_unused;
     if (is_unused && e->state == EDGE_OPENING && !e->conn)
         edge_free(e);
     else
@@ -257,7 +260,7 @@ void edge_on_message(struct shard *sh, const struct shard_message *m)
     struct edge *e = end ? container_of(end, struct edge, end) : NULL;
     if (!e) {
         if (m->kind == MESSAGE_PACKETS)
-            message_reply(sh, m, MESSAGE_EDGE_RESET, 0, 0);
+            REPLY(sh, m, edge_reset, 0);
     } else if (m->kind == MESSAGE_LEADER_RESET) {
         on_reset(e, m);
     } else if (m->kind == MESSAGE_NAMED && e->state == EDGE_ASKING) {
@@ -269,7 +272,7 @@ void edge_on_message(struct shard *sh, const struct shard_message *m)
     } else if (m->kind == MESSAGE_CLOSE && e->state != EDGE_ASKING) {
         on_close(e, m);
     } else if (m->kind == MESSAGE_LEADER_CREDIT) {
-        e->credit += (uint32_t)m->number;
+        e->credit += (uint32_t)m->leader_credit.bytes;
         edge_pace(e);
     }
 }

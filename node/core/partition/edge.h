@@ -46,7 +46,7 @@ bool edge_relays(const struct edge *e, const struct frame *f);
 /* Such a packet. False: the connection is closing. */
 bool edge_on_packet(struct conn *c, uint8_t *packet, const struct frame *f);
 /* The leader's packets go to the client. */
-void edge_relay(struct edge *e, const struct shard_message *m);
+void edge_relay(struct edge *e, const struct message_packets *m);
 /* Gives the leader credit if the client keeps up, and stops or resumes reading as the window demands. */
 void edge_pace(struct edge *e);
 /* Sends MESSAGE_REOPEN, and the packets that are kept, into a new tunnel. */

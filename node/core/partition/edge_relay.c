@@ -30,7 +30,7 @@ void edge_relay_fini(struct edge *e)
 {
     list_each_safe (l, &e->kept)
         kept_free(e, container_of(l, struct kept, link));
-    rpc_buf_fini(&e->subscribes);
+    buffer_fini(&e->subscribes);
     pidset_free(e->open);
 }
 
@@ -38,7 +38,7 @@ void edge_pace(struct edge *e)
 {
     struct conn *c = e->conn;
     if (e->end.id && e->consumed >= TUNNEL_CREDIT_BYTES && (!c || !c->write_blocked)) {
-        endpoint_send(e->shard, &e->end, MESSAGE_EDGE_CREDIT, 0, e->consumed, 0);
+        SEND(e->shard, &e->end, edge_credit, .bytes = e->consumed);
         e->consumed = 0;
     }
     bool is_full =
@@ -54,7 +54,7 @@ void edge_pace(struct edge *e)
 
 static void packet_send(struct edge *e, struct bytes packet, uint64_t stamp, bool is_replay)
 {
-    bytes_put(endpoint_send(e->shard, &e->end, MESSAGE_PACKET, is_replay, stamp, packet.n), packet);
+    SEND(e->shard, &e->end, packet, .is_replay = is_replay, .stamp = stamp, .packet = packet);
     e->credit -= packet.n;
     e->has_relayed = packet.p[0] >> 4 != PACKET_PINGREQ;
     e->pings += !e->has_relayed;
@@ -186,14 +186,13 @@ bool edge_on_packet(struct conn *c, uint8_t *packet, const struct frame *f)
 
 void edge_hand_over(struct edge *e)
 {
-    uint32_t count = e->open ? e->open->n : 0;
-    uint8_t *at = request_send(e->shard, &e->end, e->partition, MESSAGE_REOPEN, e->passed,
-                               4 + (size_t)e->hello.n + 4 + 2 * (size_t)count + e->subscribes.n);
-    at = be32_put(bytes_put(be32_put(at, e->hello.n), e->hello), count);
-    for (uint32_t i = 0; count && i <= e->open->mask; i++)
+    struct buffer ids = {0};
+    for (uint32_t i = 0; e->open && e->open->n && i <= e->open->mask; i++)
         if (e->open->v[i].id)
-            at = be16_put(at, e->open->v[i].id);
-    bytes_put(at, rpc_buf_bytes(&e->subscribes));
+            be16_put(buffer_add(&ids, 2), e->open->v[i].id);
+    SEND(e->shard, &e->end, reopen, .to = leadership_known(e->shard, e->partition), .passed = e->passed,
+         .hello = e->hello, .open_ids = buffer_bytes(&ids), .subscribes = buffer_bytes(&e->subscribes));
+    buffer_fini(&ids);
     list_each_safe (l, &e->kept) {
         struct kept *k = container_of(l, struct kept, link);
         kept_send(e, k);
@@ -236,25 +235,22 @@ static void on_leader_packet(struct edge *e, uint8_t first, struct cursor body)
         on_answer(e, type, packet_id);
 }
 
-void edge_relay(struct edge *e, const struct shard_message *m)
+void edge_relay(struct edge *e, const struct message_packets *m)
 {
-    struct cursor at = cursor_of(message_body(m));
+    struct cursor at = cursor_of(m->packets);
     struct conn *c = e->conn;
     struct bytes packet;
     struct frame f;
     while (frame_peek(at.p, cursor_left(&at), &f) == FRAME_OK &&
            cursor_bytes(&at, f.header_n + f.body_n, &packet))
         on_leader_packet(e, f.first, cursor_of(bytes_of(packet.p + f.header_n, f.body_n)));
-    if (m->kind == MESSAGE_PACKETS) {
-        e->passed = m->number;
-        e->consumed += m->n;
-    }
-    if (!m->code && e->subscribes.n) {
-        rpc_buf_fini(&e->subscribes);
-        e->subscribes = (struct rpc_buf){0};
-    }
-    if (c && m->n) {
-        outbuf_commit(&c->out, bytes_put(outbuf_reserve(&c->out, &e->shard->outpool, m->n), message_body(m)));
+    e->passed = m->passed;
+    e->consumed += m->packets.n;
+    if (!m->has_more_retained && e->subscribes.n)
+        buffer_fini(&e->subscribes);
+    if (c && m->packets.n) {
+        outbuf_commit(&c->out,
+                      bytes_put(outbuf_reserve(&c->out, &e->shard->outpool, m->packets.n), m->packets));
         conn_mark_dirty(c);
     }
     edge_pace(e);

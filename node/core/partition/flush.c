@@ -10,7 +10,8 @@
 
 struct flush {
     struct list link;
-    struct shard_message asked;
+    struct endpoint asked;
+    uint32_t partition;
     uint64_t since_ms;
 };
 
@@ -38,7 +39,7 @@ static void flush_try(struct shard *sh, struct flush *f)
     if (!is_through(sh, f))
         return;
     forward_flush(sh);
-    message_reply(sh, &f->asked, MESSAGE_FLUSHED, f->asked.code, sh->node->conf.shards);
+    SEND(sh, &f->asked, flushed, .partition = f->partition, .shards = sh->node->conf.shards);
     flush_free(f);
 }
 
@@ -58,12 +59,14 @@ static void flush_add(struct shard *sh, void *arg)
 
 void flush_on_ask(struct shard *sh, const struct shard_message *m)
 {
-    const struct leader *known = &sh->partitions->leaders[m->code % PARTITIONS_MAX];
-    if (m->n != 16 || known->lead.group_id != be64_get(m->body) ||
-        known->lead.epoch != be64_get(m->body + 8) || known->announced < m->number)
+    const struct leadership *lead = &m->flush.lead;
+    const struct leader *known = &sh->partitions->leaders[lead->partition];
+    if (known->lead.group_id != lead->group_id || known->lead.epoch != lead->epoch ||
+        known->announced < m->flush.announcement)
         return;
     for (uint32_t i = 0; i < sh->node->conf.shards; i++) {
-        struct flush *f = mem_dup(&(struct flush){.asked = *m}, sizeof *f);
+        struct flush *f =
+            mem_dup(&(struct flush){.asked = SENDER_OF(m), .partition = lead->partition}, sizeof *f);
         if (i == sh->number)
             flush_add(sh, f);
         else

@@ -233,7 +233,7 @@ static enum import_result piece_take(struct intake *t)
 
 /* An answer that waits for its commit. */
 struct import_answer {
-    struct shard_message asked;
+    struct endpoint asked;
     uint64_t generation;
     const struct partition *partition;
     enum import_result result;
@@ -244,22 +244,23 @@ static void on_stored(struct shard *sh, void *arg, enum reason code)
     struct import_answer *a = arg;
     (void)code;
     if (sh->partitions->links[a->asked.peer].generation == a->generation)
-        message_reply(sh, &a->asked, MESSAGE_IMPORTED, (uint8_t)a->result, a->partition->announcer.sealed);
+        SEND(sh, &a->asked, imported, .result = (uint8_t)a->result,
+             .announcement = a->partition->announcer.sealed);
     free(a);
 }
 
 /* A refusal waits too: the importer deletes its session, and a deposed leader must not decide that. */
 static void answer_when_stored(struct partition *p, const struct shard_message *m, enum import_result result)
 {
-    const struct import_answer a = {*m, p->shard->partitions->links[m->peer].generation, p, result};
+    const struct import_answer a = {SENDER_OF(m), p->shard->partitions->links[m->peer].generation, p, result};
     persist_wait(&p->persist, pending_new_call(on_stored, free, mem_dup(&a, sizeof a)));
     p->must_commit = true;
 }
 
 void imports_on_piece(struct shard *sh, const struct shard_message *m)
 {
-    struct bytes body;
-    struct intake t = {.partition = request_take(sh, m, &body)};
+    const struct bytes body = m->import.piece;
+    struct intake t = {.partition = partition_led(sh->partitions, &m->import.to)};
     struct partition *p = t.partition;
     enum import_result result = IMPORT_AGAIN;
     const bool is_ready = p && p->failure == OK && p->has_room && p->batches_stored >= p->imports.fence;
@@ -277,7 +278,7 @@ void imports_on_piece(struct shard *sh, const struct shard_message *m)
     if (piece)
         covey__tunnel__import_piece__free_unpacked(piece, NULL);
     if (result == IMPORT_AGAIN)
-        message_reply(sh, m, MESSAGE_IMPORTED, IMPORT_AGAIN, 0);
+        REPLY(sh, m, imported, .result = IMPORT_AGAIN);
     else
         answer_when_stored(p, m, result);
 }
@@ -320,8 +321,7 @@ void imports_forget(struct partition *p, uint64_t member)
 
 void imports_on_done(struct shard *sh, const struct shard_message *m)
 {
-    struct bytes rest;
-    struct partition *p = request_take(sh, m, &rest);
+    struct partition *p = partition_led(sh->partitions, &m->imports_done.to);
     if (!p)
         return;
     imports_forget(p, sh->partitions->links[m->peer].member);

@@ -138,7 +138,7 @@ static void piece_send(struct shard *sh, struct import *im, const struct session
     }
     list_del(&im->link);
     endpoint_connect(sh, &sh->partitions->importer->pieces, &im->end, peer, im->partition);
-    bytes_put(request_send(sh, &im->end, im->partition, MESSAGE_IMPORT, 0, piece.n), piece);
+    SEND(sh, &im->end, import, .to = leadership_known(sh, im->partition), .piece = piece);
     im->piece_bytes = piece.n;
     set->pieces++;
     set->bytes += piece.n;
@@ -208,11 +208,11 @@ void importer_on_answer(struct shard *sh, const struct shard_message *m)
     const uint32_t partition = im->partition;
     struct import_set *set = set_of(sh, partition);
     piece_end(sh, im);
-    if (m->code <= IMPORT_STORED_FIRST) {
-        set->patience_ms = m->code == IMPORT_STORED_FIRST ? sh->now_ms + PARTITIONS_RESTART_MS : 0;
+    if (m->imported.result <= IMPORT_STORED_FIRST) {
+        set->patience_ms = m->imported.result == IMPORT_STORED_FIRST ? sh->now_ms + PARTITIONS_RESTART_MS : 0;
         im->stored = im->sent;
-        set->announcement = m->number;
-    } else if (m->code == IMPORT_REFUSED) {
+        set->announcement = m->imported.announcement;
+    } else if (m->imported.result == IMPORT_REFUSED) {
         import_refused(sh, im);
     } else {
         import_move(im, &set->paused);
@@ -225,17 +225,12 @@ void importer_on_answer(struct shard *sh, const struct shard_message *m)
 
 static void flush_ask(struct shard *sh, uint32_t partition)
 {
-    const struct leadership *lead = &sh->partitions->leaders[partition].lead;
     struct import_set *set = set_of(sh, partition);
-    const struct shard_message m = {.kind = MESSAGE_FLUSH,
-                                    .code = (uint8_t)partition,
-                                    .id = set->flush_id,
-                                    .number = set->flush_announcement,
-                                    .n = 16};
     set->flush_ms = sh->now_ms;
-    for (uint32_t peer = 0; peer < LINKS; peer++)
-        if (sh->partitions->links[peer].state == PEER_LINK_UP && !set->is_flushed[peer])
-            be64_put(be64_put(message_add(sh, peer, partition, &m), lead->group_id), lead->epoch);
+    for (struct endpoint to = {.id = set->flush_id, .to = (uint8_t)partition}; to.peer < LINKS; to.peer++)
+        if (sh->partitions->links[to.peer].state == PEER_LINK_UP && !set->is_flushed[to.peer])
+            SEND(sh, &to, flush, .lead = leadership_known(sh, partition),
+                 .announcement = set->flush_announcement);
 }
 
 static void flush_begin(struct shard *sh, uint32_t partition)
@@ -267,12 +262,13 @@ static void flush_end(struct shard *sh, struct import_set *set)
 
 void importer_on_flushed(struct shard *sh, const struct shard_message *m)
 {
-    struct import_set *set = m->code < PARTITIONS_MAX ? set_of(sh, m->code) : NULL;
+    struct import_set *set = set_of(sh, m->flushed.partition);
     if (!set || set->flush_id != m->id || list_is_empty(&set->flushing))
         return;
     set->flushed_shards[m->peer] |= 1ull << m->from % NODE_SHARDS_MAX;
-    set->is_flushed[m->peer] = (uint64_t)__builtin_popcountll(set->flushed_shards[m->peer]) >= m->number;
-    set_pump(sh, m->code);
+    set->is_flushed[m->peer] =
+        (uint64_t)__builtin_popcountll(set->flushed_shards[m->peer]) >= m->flushed.shards;
+    set_pump(sh, m->flushed.partition);
 }
 
 /* ---- the imports into a partition ---- */
@@ -316,8 +312,8 @@ static void set_pump(struct shard *sh, uint32_t partition)
     if (set->has_told_done || !is_node_done(sh))
         return;
     set->has_told_done = true;
-    request_send(sh, &(struct endpoint){.id = 1, .peer = (uint8_t)peer, .to = (uint8_t)partition}, partition,
-                 MESSAGE_IMPORTS_DONE, 0, 0);
+    const struct endpoint leader = {.id = 1, .peer = (uint8_t)peer, .to = (uint8_t)partition};
+    SEND(sh, &leader, imports_done, .to = leadership_known(sh, partition));
 }
 
 void importer_tick(struct shard *sh)

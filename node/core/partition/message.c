@@ -7,36 +7,24 @@
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
-enum { HEAD_BYTES = 22, LEADERSHIP_BYTES = 17, FRAME_FULL_BYTES = 56 << 10 };
+enum { FRAME_FULL_BYTES = 56 << 10 };
 
 struct open_frame {
     struct list link;
     uint32_t peer, to;
-    struct rpc_buf buffer; /* begins with room for a struct shard_frame */
+    struct buffer buffer; /* begins with room for a struct shard_frame */
 };
-
-uint8_t *buffer_add(struct rpc_buf *b, size_t n)
-{
-    size_t end = b->n + n;
-    CHECK(end < UINT32_MAX / 2);
-    if (end > b->cap) {
-        b->cap = (uint32_t)(end > FRAME_FULL_BYTES && n > b->n ? end : 2 * end);
-        b->b = mem_realloc(b->b, b->cap);
-    }
-    b->n = (uint32_t)end;
-    return b->b + end - n;
-}
 
 /* ---- frames ---- */
 
 static void frame_post(struct shard *sh, struct open_frame *f)
 {
-    struct shard_frame *whole = (struct shard_frame *)(void *)f->buffer.b;
+    struct shard_frame *whole = (struct shard_frame *)(void *)f->buffer.p;
     whole->peer = f->peer;
     whole->generation = f->peer == LINK_SELF ? 0 : sh->partitions->links[f->peer].generation;
     whole->to = (uint8_t)f->to;
     whole->from = (uint8_t)sh->number;
-    whole->n = f->buffer.n - (uint32_t)offsetof(struct shard_frame, body);
+    whole->n = (uint32_t)(f->buffer.n - offsetof(struct shard_frame, body));
     mail_push(sh, f->peer == LINK_SELF ? f->to : MAIL_TO_CLUSTER,
               &(struct mail){.kind = MAIL_FRAME, .arg = whole});
     list_del(&f->link);
@@ -65,47 +53,6 @@ static struct open_frame *frame_get(struct shard *sh, uint32_t peer, uint32_t to
     buffer_add(&f->buffer, offsetof(struct shard_frame, body));
     list_push_front(&sh->frames, &f->link);
     return f;
-}
-
-/* ---- messages ---- */
-
-uint8_t *message_add(struct shard *sh, uint32_t peer, uint32_t to, const struct shard_message *m)
-{
-    struct open_frame *f = frame_get(sh, peer, peer == LINK_SELF ? to % sh->node->conf.shards : to);
-    uint8_t *p = buffer_add(&f->buffer, HEAD_BYTES + (size_t)m->n);
-    *p++ = (uint8_t)m->kind;
-    *p++ = m->code;
-    return be32_put(be64_put(be64_put(p, m->id), m->number), m->n);
-}
-
-void message_reply(struct shard *sh, const struct shard_message *asked, enum message_kind kind, uint8_t code,
-                   uint64_t number)
-{
-    message_add(sh, asked->peer, asked->from,
-                &(struct shard_message){.kind = kind, .code = code, .id = asked->id, .number = number});
-}
-
-bool message_take(struct cursor *c, struct shard_message *m)
-{
-    struct bytes head, body;
-    if (!cursor_bytes(c, HEAD_BYTES, &head) || !cursor_bytes(c, be32_get(head.p + 18), &body))
-        return false;
-    m->kind = (enum message_kind)head.p[0];
-    m->code = head.p[1];
-    m->id = be64_get(head.p + 2);
-    m->number = be64_get(head.p + 10);
-    m->body = (uint8_t *)(uintptr_t)body.p;
-    m->n = body.n;
-    return m->kind && m->kind < MESSAGE_KINDS && m->id;
-}
-
-bool shard_frame_is_whole(struct bytes body)
-{
-    struct shard_message m;
-    for (struct cursor c = cursor_of(body); cursor_left(&c);)
-        if (!message_take(&c, &m))
-            return false;
-    return true;
 }
 
 /* ---- endpoints ---- */
@@ -159,33 +106,18 @@ struct endpoint *endpoint_find(const struct endpoints *all, const struct shard_m
     return NULL;
 }
 
-uint8_t *endpoint_send(struct shard *sh, const struct endpoint *e, enum message_kind kind, uint8_t code,
-                       uint64_t number, size_t n)
+struct buffer *endpoint_frame(struct shard *sh, const struct endpoint *e)
 {
     CHECK(e->id);
-    return message_add(
-        sh, e->peer, e->to,
-        &(struct shard_message){.kind = kind, .code = code, .id = e->id, .number = number, .n = (uint32_t)n});
+    return &frame_get(sh, e->peer, e->peer == LINK_SELF ? e->to % sh->node->conf.shards : e->to)->buffer;
 }
 
 /* ---- leaders ---- */
 
-uint8_t *request_send(struct shard *sh, const struct endpoint *e, uint32_t partition, enum message_kind kind,
-                      uint64_t number, size_t n)
+struct leadership leadership_known(const struct shard *sh, uint32_t partition)
 {
-    const struct leadership *lead = &sh->partitions->leaders[partition].lead;
-    uint8_t *at = endpoint_send(sh, e, kind, 0, number, LEADERSHIP_BYTES + n);
-    *at++ = (uint8_t)partition;
-    return be64_put(be64_put(at, lead->group_id), lead->epoch);
-}
-
-struct partition *request_take(const struct shard *sh, const struct shard_message *m, struct bytes *rest)
-{
-    if (m->n < LEADERSHIP_BYTES || m->body[0] >= PARTITIONS_MAX)
-        return NULL;
-    *rest = bytes_of(m->body + LEADERSHIP_BYTES, m->n - LEADERSHIP_BYTES);
-    return partition_led(sh->partitions,
-                         &(struct leadership){m->body[0], be64_get(m->body + 1), be64_get(m->body + 9)});
+    CHECK(sh->partitions->leaders[partition].lead.epoch);
+    return sh->partitions->leaders[partition].lead;
 }
 
 bool partition_has_id(const struct partition *p, struct bytes client_id)

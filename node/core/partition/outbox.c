@@ -79,7 +79,7 @@ struct outbox_record *outbox_put(struct source *s, const struct stream_message *
     const struct peer_link *links = s->shard->partitions->links;
     struct outbox_record *r = record_new(m->number, ++s->number, p ? p->batches_sealed + 1 : 1);
     uint32_t members = (uint32_t)__builtin_popcountll(to->peers) + to->is_here;
-    size_t n = 8 + 1 + 8 * members + pick_size(&m->pick) + msg_record_size(m->msg) + delayed_id_size(m);
+    size_t n = 8 + 1 + 8 * members + pick_size(&m->pick) + msg_record_size(m->msg) + (m->delayed_id ? 8 : 0);
     uint8_t key[KEY_BYTES_MAX];
     uint8_t *value = p ? store_batch_reserve(&p->persist.ops, STORE_HANDOFF, key_of(key, s, r), (uint32_t)n)
                        : mem_alloc(n);
@@ -89,7 +89,9 @@ struct outbox_record *outbox_put(struct source *s, const struct stream_message *
         at = be64_put(at, links[__builtin_ctzll(left)].member);
     if (to->is_here)
         at = be64_put(at, links[LINK_SELF].member);
-    delayed_id_put(msg_record_put_ahead(pick_put(at, &m->pick), m->msg, p ? p->time_offset : 0), m);
+    at = msg_record_put_ahead(pick_put(at, &m->pick), m->msg, p ? p->time_offset : 0);
+    if (m->delayed_id)
+        be64_put(at, m->delayed_id);
     if (!p) {
         persist_put(s->shard, STORE_META, key_of(key, s, r), bytes_of(value, n));
         free(value);
@@ -136,7 +138,7 @@ static bool record_load(struct source *s, const uint8_t *numbers, struct bytes v
     for (uint32_t at = 0; s->partition && at < members.n; at += 8)
         member_add(s->shard->partitions, &to, be64_get(members.p + at));
     struct stream_message *m = stream_message_new(numbers ? be64_get(numbers) : ++s->number, msg, &pick);
-    m->delayed_id = delayed_id_take(&c);
+    m->delayed_id = cursor_left(&c) >= 8 ? be64_get(c.p) : 0;
     struct outbox_record *r =
         numbers ? record_new(m->number, be64_get(numbers + 8), 0) : outbox_put(s, m, &to);
     s->number = r->own > s->number ? r->own : s->number;

@@ -73,22 +73,6 @@ struct outbox_record {
     uint64_t batch; /* of a partition: the one that puts it; 0: it was loaded */
 };
 
-/* The id of a delayed message ends a record and a MESSAGE_PUBLISH, if there is one. */
-static inline size_t delayed_id_size(const struct stream_message *m)
-{
-    return m->delayed_id ? 8 : 0;
-}
-static inline void delayed_id_put(uint8_t *at, const struct stream_message *m)
-{
-    if (m->delayed_id)
-        be64_put(at, m->delayed_id);
-}
-static inline uint64_t delayed_id_take(struct cursor *c)
-{
-    uint64_t id;
-    return cursor_u64(c, &id) ? id : 0;
-}
-
 /* Takes a reference of msg. The caller holds the only reference of the result. */
 struct stream_message *stream_message_new(uint64_t number, struct msg *msg, const struct pick *pick);
 void stream_message_unref(struct stream_message *m);

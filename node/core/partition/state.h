@@ -13,7 +13,7 @@
 #include "node/kit/uidset.h"
 #include "node/route/subs.h"
 #include "proto/base/check.h"
-#include "proto/rpc/messages.h"
+#include "proto/base/buffer.h"
 
 struct line;
 struct importer;
@@ -79,7 +79,7 @@ struct receipts {
 /* The routes of a partition on their way to the nodes, see announce.h. */
 struct announcer {
     uint64_t sealed, stored; /* the numbers of the last announcements in a batch, and in a commit */
-    struct rpc_buf changes, snapshot;
+    struct buffer changes, snapshot;
     struct {
         uint8_t state;
         uint64_t acked;
@@ -135,12 +135,12 @@ struct edge {
     struct bytes id;    /* the client's; owned */
     uint8_t *connect;   /* the body of the CONNECT, until the CONNACK */
     uint32_t connect_n;
-    uint64_t stamp;            /* of the claim, for a local session */
-    uint64_t deadline_ms;      /* of the CONNACK, or of the wait for a leader; 0: none */
-    uint64_t passed;           /* the highest queue number that the client has been sent */
-    struct pidset *open;       /* packet ids of those that it has not finished */
-    struct list kept;          /* the client's packets without an answer, oldest first */
-    struct rpc_buf subscribes; /* answered SUBSCRIBE packets whose retained messages are not through */
+    uint64_t stamp;           /* of the claim, for a local session */
+    uint64_t deadline_ms;     /* of the CONNACK, or of the wait for a leader; 0: none */
+    uint64_t passed;          /* the highest queue number that the client has been sent */
+    struct pidset *open;      /* packet ids of those that it has not finished */
+    struct list kept;         /* the client's packets without an answer, oldest first */
+    struct buffer subscribes; /* answered SUBSCRIBE packets whose retained messages are not through */
     uint64_t kept_bytes;
     int64_t credit;    /* bytes that may be sent to the leader */
     uint32_t consumed; /* bytes from the leader for which it has no credit yet */
@@ -163,7 +163,7 @@ struct tunnel {
     uint32_t consumed;  /* bytes that were read, and for which the edge has no credit yet */
     uint8_t close_code; /* enum reason for a DISCONNECT that the edge is to make; 0: none */
     bool is_replay;     /* the packet that is being read may have been read by an earlier leader */
-    bool has_ended;     /* the end of the connection is in `input` */
+    uint8_t conn_end;   /* enum conn_end: the connection ends so behind `input` */
     bool has_dropped;   /* a message that waited for room was dropped at the end of the connection */
     bool is_closing;    /* the end waits for its commit */
     bool told_retained; /* the edge believes that retained messages are under way */

@@ -76,12 +76,12 @@ static void inlet_answer(struct inlet *in)
             break;
         number = w->code ? 0 : w->number;
         if (w->code)
-            endpoint_send(in->shard, &in->end, MESSAGE_ANSWER, w->code, w->number, 0);
+            SEND(in->shard, &in->end, answer, .number = w->number, .reason = w->code);
         list_del(&w->link);
         free(w);
     }
     if (number)
-        endpoint_send(in->shard, &in->end, MESSAGE_ANSWER, RC_SUCCESS, number, 0);
+        SEND(in->shard, &in->end, answer, .number = number, .reason = RC_SUCCESS);
 }
 
 void inlets_answer(struct shard *sh)
@@ -188,18 +188,18 @@ void stream_marks_fini(struct shard *sh, struct marks *all)
 void stream_on_open(struct shard *sh, const struct shard_message *m)
 {
     struct partitions *all = sh->partitions;
-    struct bytes source = message_body(m);
-    struct partition *p = m->code ? NULL : request_take(sh, m, &source);
-    if ((!p && !m->code) || source.n != 16 || endpoint_find(&all->inlets, m))
+    const struct message_stream_open *open = &m->stream_open;
+    struct partition *p = open->is_for_node ? NULL : partition_led(all, &open->to);
+    if ((!p && !open->is_for_node) || endpoint_find(&all->inlets, m))
         return; /* its first message is answered by a reset */
-    struct mark *mark = mark_get(p ? &p->marks : &all->marks, be64_get(source.p));
-    if (mark->incarnation != be64_get(source.p + 8)) {
-        mark->incarnation = be64_get(source.p + 8);
+    struct mark *mark = mark_get(p ? &p->marks : &all->marks, open->source);
+    if (mark->incarnation != open->incarnation) {
+        mark->incarnation = open->incarnation;
         mark->highest = mark->epoch = 0;
     }
-    if (m->number < mark->epoch) /* a deposed leader */
+    if (open->source_epoch < mark->epoch) /* a deposed leader */
         return;
-    mark->epoch = m->number;
+    mark->epoch = open->source_epoch;
     inlet_free(sh, mark->inlet);
     struct inlet *in = mark->inlet = mem_alloc(sizeof *in);
     *in = (struct inlet){.shard = sh, .partition = p, .mark = mark};
@@ -264,30 +264,32 @@ static struct inlet *inlet_find(const struct shard *sh, const struct shard_messa
     return end ? container_of(end, struct inlet, end) : NULL;
 }
 
-static void publish_take(struct shard *sh, struct inlet *in, const struct shard_message *m)
+void stream_refuse(struct shard *sh, const struct shard_message *m)
 {
-    struct cursor c = cursor_of(message_body(m));
-    struct publication p = {0};
-    struct publish_entry e;
-    uint32_t pick;
-    if (!in || !cursor_u64(&c, &p.origin) || !cursor_u32(&c, &pick) || !publish_entry_take(&c, &e) ||
-        (in->partition && !in->partition->has_room && (e.qos || e.once))) {
-        inlet_free(sh, in);
-        message_reply(sh, m, MESSAGE_STREAM_RESET, 0, 0);
+    inlet_free(sh, inlet_find(sh, m));
+    REPLY(sh, m, stream_reset, 0);
+}
+
+static void publish_take(struct shard *sh, struct inlet *in, const struct shard_message *message)
+{
+    const struct message_publish *m = &message->publish;
+    const struct publish_entry *e = &m->envelope;
+    if (!in || (in->partition && !in->partition->has_room && (e->qos || e->once))) {
+        stream_refuse(sh, message);
         return;
     }
-    const uint64_t delayed_id = in->partition ? delayed_id_take(&c) : 0;
-    p.m = publish_entry_message(&e);
-    p.look = m->code & PUBLISH_IS_REPEAT ? DELIVER_REPEAT : 0;
+    const uint64_t delayed_id = in->partition ? m->delayed_id : 0;
+    struct publication p = {.m = publish_entry_message(e), .origin = m->origin};
+    p.look = m->is_repeat ? DELIVER_REPEAT : 0;
     struct arrival_wait *w = mem_alloc(sizeof *w);
     *w = (struct arrival_wait){.inlet = in, .number = m->number};
     list_push(&in->arrivals, &w->link);
     p.pending = pending_new_call(on_safe, arrival_drop, w);
     if (in->partition)
-        fence_apply(in, &p, m->code & PUBLISH_IS_FENCE);
-    bool is_expired = e.has_expiry && !e.expiry_s && e.once;
-    const struct pick chosen = pick_of(e.filter, e.group, pick);
-    if ((!e.once || mark_raise(in, &p, m->number)) && !is_expired &&
+        fence_apply(in, &p, m->is_fence);
+    bool is_expired = e->has_expiry && !e->expiry_s && e->once;
+    const struct pick chosen = pick_of(e->filter, e->group, m->pick);
+    if ((!e->once || mark_raise(in, &p, m->number)) && !is_expired &&
         (!delayed_id || receipt_add(in->partition, delayed_id, &chosen)))
         deliver(in, &p, &chosen);
     publication_fini(sh, &p);
@@ -308,10 +310,11 @@ void stream_on_publish(struct shard *sh, const struct shard_message *m)
         publish_take(sh, in, m);
         return;
     }
-    struct held_message *h = mem_alloc(sizeof *h + m->n);
+    struct held_message *h = mem_alloc(sizeof *h + m->encoded.n);
+    uint8_t *at = h->body;
     h->m = *m;
-    h->m.body = h->body;
-    bytes_put(h->body, message_body(m));
+    h->m.encoded = bytes_keep(&at, m->encoded);
+    CHECK(message_decode(&h->m)); /* the same bytes were decoded before */
     list_push(&p->held, &h->link);
 }
 

@@ -91,11 +91,8 @@ static void entry_send(struct line *l, struct entry *e)
     bool is_fence = p && l->fenced != l->source->tunnels + 1;
     l->fenced = l->source->tunnels + 1;
     const bool is_repeat = m.qos == 1 && (e->m->is_repeat || e->was_sent);
-    const uint8_t code = (is_fence ? PUBLISH_IS_FENCE : 0) | (is_repeat ? PUBLISH_IS_REPEAT : 0);
-    const size_t n = 8 + 4 + publish_entry_size(&out);
-    uint8_t *at = endpoint_send(sh, &l->end, MESSAGE_PUBLISH, code, e->m->number, n + delayed_id_size(e->m));
-    publish_entry_put(be32_put(be64_put(at, origin), pick_word(&e->m->pick)), &out);
-    delayed_id_put(at + n, e->m);
+    SEND(sh, &l->end, publish, .number = e->m->number, .is_fence = is_fence, .is_repeat = is_repeat,
+         .origin = origin, .pick = pick_word(&e->m->pick), .envelope = out, .delayed_id = e->m->delayed_id);
     e->was_sent |= !out.once;
 }
 
@@ -149,10 +146,9 @@ static void line_open(struct line *l)
                      is_to_node ? p->lead.partition : l->destination);
     uint64_t source =
         p ? p->lead.partition : source_of_shard(partition_member(&sh->node->conf.id), sh->number);
-    uint64_t epoch = p ? p->lead.epoch : 0;
-    uint8_t *at = is_to_node ? endpoint_send(sh, &l->end, MESSAGE_STREAM_OPEN, 1, epoch, 16)
-                             : request_send(sh, &l->end, l->destination, MESSAGE_STREAM_OPEN, epoch, 16);
-    be64_put(be64_put(at, source), l->source->incarnation);
+    SEND(sh, &l->end, stream_open, .is_for_node = is_to_node,
+         .to = is_to_node ? (struct leadership){0} : leadership_known(sh, l->destination), .source = source,
+         .source_epoch = p ? p->lead.epoch : 0, .incarnation = l->source->incarnation);
     line_pump(l);
 }
 
@@ -419,10 +415,10 @@ void stream_on_answer(struct shard *sh, const struct shard_message *m)
         return;
     list_each_safe (at, &l->sent) {
         struct entry *e = container_of(at, struct entry, link);
-        if (e->m->number > m->number)
+        if (e->m->number > m->answer.number)
             break;
         l->sent_bytes -= msg_size(e->m->msg);
-        entry_finish(l, e, e->m->number == m->number ? (enum reason)m->code : RC_SUCCESS);
+        entry_finish(l, e, e->m->number == m->answer.number ? (enum reason)m->answer.reason : RC_SUCCESS);
     }
     line_pump(l);
     line_relieve(l);

@@ -15,12 +15,10 @@
 
 enum { IOV_COUNT = 16 };
 
-/* A packet that waits, or with n 0 the end of the connection behind the packets. */
+/* A packet that waits. */
 struct tunnel_input {
     struct list link;
-    uint64_t stamp;
-    uint8_t code; /* as in its message */
-    uint32_t n;
+    struct message_packet m;
     uint8_t packet[];
 };
 
@@ -69,12 +67,18 @@ void tunnels_drop(struct partition *p)
 
 /* ---- towards the client ---- */
 
-static void out_send(struct tunnel *t, enum message_kind kind, uint8_t code, uint64_t number)
+/* The length of the connection's output, for a message whose bytes out_move() fills in. */
+static struct bytes out_space(const struct tunnel *t)
+{
+    return bytes_of(NULL, outbuf_bytes(&t->conn.out));
+}
+
+static void out_move(struct tunnel *t, uint8_t *message_end)
 {
     struct conn *c = &t->conn;
     struct iovec iov[IOV_COUNT];
     uint64_t n = outbuf_bytes(&c->out);
-    uint8_t *at = endpoint_send(c->shard, &t->end, kind, code, number, n);
+    uint8_t *at = message_end - n;
     t->credit -= (int64_t)n;
     for (int count; (count = outbuf_iov(&c->out, iov, IOV_COUNT)) > 0;) {
         uint8_t *begin = at;
@@ -102,7 +106,8 @@ static void out_flush(struct tunnel *t)
         outbuf_own(&c->out, &c->shard->outpool);
         return;
     }
-    out_send(t, MESSAGE_PACKETS, has_retained, queue_passed(c->session->q));
+    out_move(t, SEND(c->shard, &t->end, packets, .has_more_retained = has_retained,
+                     .passed = queue_passed(c->session->q), .packets = out_space(t)));
     t->told_retained = has_retained;
     if (!c->write_blocked && !c->out_waits)
         return;
@@ -120,9 +125,10 @@ static void on_drop(void *tunnel)
 static void on_close_stored(struct shard *sh, void *tunnel, enum reason code)
 {
     struct tunnel *t = tunnel;
-    (void)sh, (void)code;
+    (void)code;
     if (t->end.id)
-        out_send(t, MESSAGE_CLOSE, t->close_code, t->conn.end);
+        out_move(t, SEND(sh, &t->end, close, .reason = t->close_code, .conn_end = t->conn.end,
+                         .packets = out_space(t)));
     tunnel_drop(t);
 }
 
@@ -131,7 +137,7 @@ static void on_discard_stored(struct shard *sh, void *tunnel, enum reason code)
     struct tunnel *t = tunnel;
     (void)code;
     if (t->end.id)
-        endpoint_send(sh, &t->end, MESSAGE_DISCARDED, 0, 0, 0);
+        SEND(sh, &t->end, discarded, 0);
     tunnel_drop(t);
 }
 
@@ -161,38 +167,36 @@ static bool lacks_room(const struct tunnel *t, uint8_t first_byte)
 }
 
 /* Acknowledgements for the client's own queue free room, so they pass a message that waits for it. */
-static bool may_pass(const struct tunnel *t, const struct shard_message *m, uint32_t n)
+static bool may_pass(const struct tunnel *t, const struct message_packet *m)
 {
-    const unsigned type = n ? m->body[0] >> 4u : 0;
+    const unsigned type = m->packet.p[0] >> 4u;
     return t->partition->is_room_awaited &&
            (type == PACKET_PUBACK || type == PACKET_PUBREC || type == PACKET_PUBCOMP);
 }
 
 /* False: the packet waits, and is to be fed again. */
-static bool packet_feed(struct tunnel *t, uint8_t *packet, uint32_t n, uint8_t code, uint64_t stamp)
+static bool packet_feed(struct tunnel *t, const struct message_packet *m)
 {
     struct conn *c = &t->conn;
-    if (!n) {
-        conn_on_lost(c, code && code < CONN_ENDS ? (enum conn_end)code : CONN_END_LOST);
-        return true;
-    }
+    uint8_t *packet = (uint8_t *)(uintptr_t)m->packet.p; /* the shard owns the frame */
+    const uint32_t n = m->packet.n;
     if (waits_for_suback(c, packet[0] >> 4) ||
         (packet[0] >> 4 == PACKET_PUBLISH &&
          (c->shard->partitions->holds_tunnels || partition_is_full(t->partition))))
         return false;
     if (lacks_room(t, packet[0])) { /* it is not acknowledged, so the end and its will need not wait for it */
         t->partition->is_room_awaited = true;
-        t->has_dropped = t->has_ended;
-        return t->has_ended;
+        t->has_dropped = t->conn_end != CONN_END_NONE;
+        return t->has_dropped;
     }
-    t->stamp = stamp < HLC_STAMP_MAX ? stamp : 0;
-    t->is_replay = code != 0;
+    t->stamp = m->stamp < HLC_STAMP_MAX ? m->stamp : 0;
+    t->is_replay = m->is_replay;
     bool is_used = conn_feed(c, packet, n) > 0 || !conn_extra(c)->late;
     t->stamp = 0;
     t->is_replay = false;
     t->consumed += is_used ? n : 0;
     if (t->consumed >= TUNNEL_CREDIT_BYTES) {
-        endpoint_send(c->shard, &t->end, MESSAGE_LEADER_CREDIT, 0, t->consumed, 0);
+        SEND(c->shard, &t->end, leader_credit, .bytes = t->consumed);
         t->consumed = 0;
     }
     return is_used;
@@ -202,11 +206,13 @@ static void input_feed(struct tunnel *t)
 {
     list_each_safe (l, &t->input) {
         struct tunnel_input *in = container_of(l, struct tunnel_input, link);
-        if (t->conn.read_paused || !packet_feed(t, in->packet, in->n, in->code, in->stamp))
+        if (t->conn.read_paused || !packet_feed(t, &in->m))
             return;
         list_del(&in->link);
         free(in);
     }
+    if (t->conn_end && !t->conn.read_paused)
+        conn_on_lost(&t->conn, (enum conn_end)t->conn_end);
 }
 
 void tunnels_resume(struct shard *sh)
@@ -223,21 +229,23 @@ void tunnels_on_room(struct partition *p)
     tunnels_resume(p->shard);
 }
 
-static void input_take(struct tunnel *t, const struct shard_message *m, uint32_t n)
+static void input_take(struct tunnel *t, const struct message_packet *m)
 {
-    if (t->conn.state == CONN_CLOSING)
+    if (t->conn.state == CONN_CLOSING || t->conn_end || !m->packet.n)
         return;
-    if ((list_is_empty(&t->input) || may_pass(t, m, n)) && !t->conn.read_paused &&
-        packet_feed(t, m->body, n, m->code, m->number))
+    if ((list_is_empty(&t->input) || may_pass(t, m)) && !t->conn.read_paused && packet_feed(t, m))
         return;
-    if (!n) {
-        t->has_ended = true;
-        conn_mark_dirty(&t->conn);
-    }
-    struct tunnel_input *in = mem_alloc(sizeof *in + n);
-    *in = (struct tunnel_input){.stamp = m->number, .code = m->code, .n = n};
-    bytes_put(in->packet, bytes_of(m->body, n));
+    struct tunnel_input *in = mem_alloc(sizeof *in + m->packet.n);
+    uint8_t *at = in->packet;
+    in->m = *m;
+    in->m.packet = bytes_keep(&at, m->packet);
     list_push(&t->input, &in->link);
+}
+
+static void end_take(struct tunnel *t, uint8_t conn_end)
+{
+    t->conn_end = conn_end && conn_end < CONN_ENDS ? conn_end : CONN_END_LOST;
+    input_feed(t);
 }
 
 void tunnel_on_message(struct shard *sh, const struct shard_message *m)
@@ -246,14 +254,16 @@ void tunnel_on_message(struct shard *sh, const struct shard_message *m)
     struct tunnel *t = e ? container_of(e, struct tunnel, end) : NULL;
     if (!t) {
         if (m->kind != MESSAGE_EDGE_RESET)
-            message_reply(sh, m, MESSAGE_LEADER_RESET, 0, 0);
+            REPLY(sh, m, leader_reset, .is_unused = false);
     } else if (m->kind == MESSAGE_EDGE_RESET) {
         tunnel_break(t);
     } else if (m->kind == MESSAGE_EDGE_CREDIT) {
-        t->credit += (uint32_t)m->number;
+        t->credit += (uint32_t)m->edge_credit.bytes;
         conn_mark_dirty(&t->conn);
+    } else if (m->kind == MESSAGE_END) {
+        end_take(t, m->end.conn_end);
     } else {
-        input_take(t, m, m->kind == MESSAGE_PACKET ? m->n : 0);
+        input_take(t, &m->packet);
     }
 }
 

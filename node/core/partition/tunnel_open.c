@@ -15,25 +15,18 @@
 #include "node/core/shard_i.h"
 #include "proto/base/mem.h"
 
-/* What an edge hands over with MESSAGE_REOPEN. */
-struct handover {
-    uint64_t passed;
-    struct bytes open;       /* be16 packet ids */
-    struct bytes subscribes; /* packets */
-};
-
 /* A session whose end is not committed yet counts as there, so that a clean start waits for the commit. */
 void tunnel_on_ask(struct shard *sh, const struct shard_message *m)
 {
-    struct bytes id;
-    struct partition *p = request_take(sh, m, &id);
+    const struct bytes id = m->ask.client_id;
+    struct partition *p = partition_led(sh->partitions, &m->ask.to);
     if (!p || !partition_has_id(p, id) || p->imports.is_first) {
-        message_reply(sh, m, MESSAGE_LEADER_RESET, 1, 0);
+        REPLY(sh, m, leader_reset, .is_unused = true);
         return;
     }
     const struct session *s = session_find_in(sh, p, id);
     bool is_there = s || persist_may_be_ending(&p->persist, session_id_hash(sh, id));
-    message_reply(sh, m, MESSAGE_NAMED, is_there, s ? s->connection : 0);
+    REPLY(sh, m, named, .has_session = is_there, .last_connection = s ? s->connection : 0);
 }
 
 /* ---- going on with a connection ---- */
@@ -57,13 +50,13 @@ static void slot_hand_over(struct session *s, bool is_open)
         slot->state = SLOT_SENT;
 }
 
-static void queue_hand_over(struct session *s, const struct handover *h)
+static void queue_hand_over(struct session *s, const struct message_reopen *h)
 {
     struct sendq *q = s->q;
     struct pidset *open = pidset_new();
-    for (uint32_t at = 0; at < h->open.n; at += 2)
-        if (be16_get(h->open.p + at))
-            pidset_add(open, be16_get(h->open.p + at), 0);
+    for (uint32_t at = 0; at < h->open_ids.n; at += 2)
+        if (be16_get(h->open_ids.p + at))
+            pidset_add(open, be16_get(h->open_ids.p + at), 0);
     while (q->sent <= h->passed && sendq_is_waiting(q) && queue_fetch(s, q->sent))
         slot_hand_over(s, h->passed - q->sent < UINT16_MAX && pidset_has(open, sendq_packet_id(q->sent)));
     pidset_free(open);
@@ -96,7 +89,8 @@ static void retained_hand_over(struct conn *c, struct bytes packets)
             filter_replay(c, &item);
 }
 
-static void reopen(struct tunnel *t, struct session *s, const struct hello *hello, const struct handover *h)
+static void reopen(struct tunnel *t, struct session *s, const struct hello *hello,
+                   const struct message_reopen *h)
 {
     struct conn *c = &t->conn;
     if (!s || s->connection != hello->connection || (!s->conn && !s->awaits_edge)) {
@@ -136,16 +130,6 @@ static void connect(struct tunnel *t, const struct session *s, struct hello *hel
         connect_accept(&t->conn, &hello->connect, &hello->connack, hello->connection);
 }
 
-/* *hello is the request's body before, and its Hello afterwards. */
-static bool handover_read(struct handover *h, struct bytes *hello)
-{
-    struct cursor c = cursor_of(*hello);
-    uint32_t n, count;
-    return cursor_u32(&c, &n) && cursor_bytes(&c, n, hello) && cursor_u32(&c, &count) &&
-           count <= UINT16_MAX && cursor_bytes(&c, 2 * count, &h->open) &&
-           cursor_bytes(&c, cursor_left(&c), &h->subscribes);
-}
-
 static struct tunnel *tunnel_new(struct partition *p, const struct hello *hello,
                                  const struct shard_message *m)
 {
@@ -165,25 +149,24 @@ static struct tunnel *tunnel_new(struct partition *p, const struct hello *hello,
 
 void tunnel_on_open(struct shard *sh, const struct shard_message *m)
 {
-    struct handover handover = {.passed = m->number};
-    struct bytes encoded;
+    const bool is_reopen = m->kind == MESSAGE_REOPEN;
     struct hello hello;
-    struct partition *p = request_take(sh, m, &encoded);
+    struct partition *p = partition_led(sh->partitions, is_reopen ? &m->reopen.to : &m->open.to);
     if (!p) {
-        message_reply(sh, m, MESSAGE_LEADER_RESET, 1, 0);
+        REPLY(sh, m, leader_reset, .is_unused = true);
         return;
     }
     if (endpoint_find(&sh->partitions->tunnels, m) ||
-        (m->kind == MESSAGE_REOPEN && !handover_read(&handover, &encoded)) || !hello_read(&hello, encoded))
+        !hello_read(&hello, is_reopen ? m->reopen.hello : m->open.hello))
         return;
     struct session *s = session_find_in(sh, p, hello.client_id);
     /* A request that is late must not end a newer connection. */
-    bool is_late = m->kind != MESSAGE_REOPEN && m->number != (s ? s->connection : 0);
+    bool is_late = !is_reopen && m->open.last_connection != (s ? s->connection : 0);
     struct tunnel *t = partition_has_id(p, hello.client_id) && !is_late ? tunnel_new(p, &hello, m) : NULL;
     if (!t)
-        message_reply(sh, m, MESSAGE_LEADER_RESET, 1, 0);
-    else if (m->kind == MESSAGE_REOPEN)
-        reopen(t, s, &hello, &handover);
+        REPLY(sh, m, leader_reset, .is_unused = true);
+    else if (is_reopen)
+        reopen(t, s, &hello, &m->reopen);
     else if (m->kind == MESSAGE_DISCARD)
         discard(t, &hello);
     else

@@ -54,7 +54,8 @@ static void frame_note(const struct shard_frame *f)
 {
     struct shard_message m;
     for (struct cursor c = cursor_of(bytes_of(f->body, f->n)); message_take(&c, &m);)
-        t.tombstones = m.kind == MESSAGE_MIRRORED ? m.n / 16 : t.tombstones;
+        t.tombstones =
+            m.kind == MESSAGE_MIRRORED && message_decode(&m) ? m.mirrored.tombstones.n / 16 : t.tombstones;
 }
 
 /* Runs the shard and both stores until they rest. */
@@ -199,7 +200,7 @@ static void peer_piece(enum piece_op op, uint64_t due_ms)
                                                  .expiry_s = 5},
                             due_ms, 0);
     uint8_t key[16] = {0}, record[128];
-    struct rpc_buf body = {0};
+    struct buffer body = {0};
     be64_put(key, due_ms);
     uint8_t *head = buffer_add(&body, 22 + 17 + 8);
     memset(head, 0, body.n);
@@ -209,13 +210,13 @@ static void peer_piece(enum piece_op op, uint64_t due_ms)
     piece_entry_add(&body,
                     &(struct piece_entry){op, STORE_DELAYED, bytes_of(key, sizeof key),
                                           bytes_of(record, (size_t)(msg_record_put(record, m) - record))});
-    be32_put(body.b + 18, (uint32_t)body.n - 22);
+    be32_put(body.p + 18, (uint32_t)body.n - 22);
     struct shard_frame *f = mem_zalloc(sizeof *f + body.n);
     f->n = (uint32_t)body.n;
-    bytes_put(f->body, rpc_buf_bytes(&body));
+    bytes_put(f->body, buffer_bytes(&body));
     partitions_on_frame(t.b->sh, f);
     turn();
-    rpc_buf_fini(&body);
+    buffer_fini(&body);
     msg_unref(m);
 }
 

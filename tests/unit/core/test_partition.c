@@ -19,8 +19,11 @@ static struct {
     struct broker *b;
     struct store *rows;
     struct store_batch *batch; /* under way */
-    struct shard_message
-        sent[SENT_MAX]; /* to the peer, and not looked at yet; of packets, n is the first type */
+    struct sent {
+        struct shard_message m; /* its views have ended */
+        unsigned packet_type;   /* of its first packet */
+    } sent[SENT_MAX];           /* to the peer, and not looked at yet */
+    struct buffer frame;        /* that the peer is writing */
     unsigned sent_n;
 } t;
 
@@ -35,8 +38,9 @@ static void frame_note(const struct shard_frame *f)
     struct shard_message m;
     for (struct cursor c = cursor_of(bytes_of(f->body, f->n)); message_take(&c, &m);) {
         assert_true(t.sent_n < SENT_MAX);
-        m.n = m.kind == MESSAGE_PACKETS && m.n ? m.body[0] >> 4u : 0;
-        t.sent[t.sent_n++] = m;
+        assert_true(message_decode(&m));
+        const bool has_packet = m.kind == MESSAGE_PACKETS && m.packets.packets.n;
+        t.sent[t.sent_n++] = (struct sent){m, has_packet ? m.packets.packets.p[0] >> 4u : 0};
     }
 }
 
@@ -72,9 +76,9 @@ static void commit(void)
 /* Takes the oldest message of a kind out of those that were sent. Its id is 0 if there is none. */
 static struct shard_message sent_take(enum message_kind kind, unsigned packet_type)
 {
-    for (struct shard_message *m = t.sent; m < t.sent + t.sent_n; m++) {
-        const struct shard_message found = *m;
-        if (m->kind != kind || m->n != packet_type)
+    for (struct sent *m = t.sent; m < t.sent + t.sent_n; m++) {
+        const struct shard_message found = m->m;
+        if (found.kind != kind || m->packet_type != packet_type)
             continue;
         memmove(m, m + 1, (size_t)(t.sent + --t.sent_n - m) * sizeof *m);
         return found;
@@ -87,27 +91,37 @@ static bool packet_was_sent(enum packet_type type)
     return sent_take(MESSAGE_PACKETS, type).id != 0;
 }
 
-static void peer_send(enum message_kind kind, uint8_t code, uint64_t id, uint64_t number, struct bytes body)
+static void frame_send(void)
 {
-    struct shard_frame *f = mem_zalloc(sizeof *f + 22 + body.n);
-    f->body[0] = (uint8_t)kind;
-    f->body[1] = code;
-    uint8_t *end = bytes_put(be32_put(be64_put(be64_put(f->body + 2, id), number), body.n), body);
-    f->n = (uint32_t)(end - f->body);
+    struct shard_frame *f = mem_zalloc(sizeof *f + t.frame.n);
+    f->n = (uint32_t)t.frame.n;
+    bytes_put(f->body, buffer_bytes(&t.frame));
+    buffer_fini(&t.frame);
     partitions_on_frame(t.b->sh, f);
     turn();
 }
 
-static void peer_request(const struct leadership *to, enum message_kind kind, uint64_t id, uint64_t number,
-                         struct bytes rest)
+#define PEER_SEND(name, id, ...) \
+    (message_##name##_put(&t.frame, id, &(MESSAGE_TYPE(name)){__VA_ARGS__}), frame_send())
+
+/* The client's packets have topics of one letter, and the packet id 1. */
+static void tunnel_subscribe(char topic, uint8_t qos)
 {
-    uint8_t body[1024] = {(uint8_t)to->partition};
-    assert_true(rest.n < sizeof body - 17);
-    const uint8_t *end = bytes_put(be64_put(be64_put(body + 1, to->group_id), to->epoch), rest);
-    peer_send(kind, 0, id, number, bytes_of(body, (size_t)(end - body)));
+    const uint8_t packet[] = {PACKET_SUBSCRIBE << 4 | 2, 6, 0, 1, 0, 1, (uint8_t)topic, qos};
+    PEER_SEND(packet, TUNNEL, .packet = bytes_of(packet, sizeof packet));
 }
 
-#define peer_packet(text) peer_send(MESSAGE_PACKET, 0, TUNNEL, 0, bytes_of(text, sizeof(text) - 1))
+static void tunnel_publish(char topic, uint8_t qos)
+{
+    const uint8_t packet[] = {PACKET_PUBLISH << 4 | qos << 1, qos ? 5 : 3, 0, 1, (uint8_t)topic, 0, 1};
+    PEER_SEND(packet, TUNNEL, .packet = bytes_of(packet, 2u + packet[1]));
+}
+
+static void tunnel_pubrec(void)
+{
+    const uint8_t packet[] = {PACKET_PUBREC << 4, 2, 0, 1};
+    PEER_SEND(packet, TUNNEL, .packet = bytes_of(packet, sizeof packet));
+}
 
 /* The Hello of a client of partition 0, with MQTT 3.1.1 and a persistent session; from malloc(). */
 static struct bytes hello_of(uint64_t id)
@@ -127,7 +141,7 @@ static struct bytes hello_of(uint64_t id)
 static void tunnel_open(uint64_t id)
 {
     const struct bytes hello = hello_of(id);
-    peer_request(&lead, MESSAGE_OPEN, id, 0, hello);
+    PEER_SEND(open, id, .to = lead, .hello = hello);
     free((void *)(uintptr_t)hello.p);
     assert_false(packet_was_sent(PACKET_CONNACK));
     commit();
@@ -165,20 +179,20 @@ static int teardown(void **state)
 /* The client subscribes to t with QoS 1. Returns the number of the announcement. */
 static uint64_t subscribe(void)
 {
-    peer_packet("\x82\6\0\1\0\1t\1");
+    tunnel_subscribe('t', 1);
     assert_int_equal(sent_take(MESSAGE_ROUTE_CHANGES, 0).id, 0);
     commit();
     assert_false(packet_was_sent(PACKET_SUBACK));
-    return sent_take(MESSAGE_ROUTE_CHANGES, 0).number;
+    return sent_take(MESSAGE_ROUTE_CHANGES, 0).routes.announcement;
 }
 
 static void a_suback_waits_until_the_peer_has_the_route(void **state)
 {
     (void)state;
     const uint64_t number = subscribe();
-    peer_send(MESSAGE_ROUTES_ACK, 0, lead.epoch, number - 1, bytes_str(""));
+    PEER_SEND(routes_ack, lead.epoch, .announcement = number - 1);
     assert_false(packet_was_sent(PACKET_SUBACK));
-    peer_send(MESSAGE_ROUTES_ACK, 0, lead.epoch, number, bytes_str(""));
+    PEER_SEND(routes_ack, lead.epoch, .announcement = number);
     assert_true(packet_was_sent(PACKET_SUBACK));
 }
 
@@ -197,7 +211,7 @@ static void a_link_that_is_down_for_a_moment_keeps_new_routes(void **state)
     const struct peer_link down = {.peer = PEER, .state = PEER_LINK_DOWN, .member = 1, .generation = 1};
     (void)state;
     partitions_on_link(t.b->sh, mem_dup(&down, sizeof down));
-    peer_packet("\x82\6\0\1\0\1t\1");
+    tunnel_subscribe('t', 1);
     commit();
     assert_int_not_equal(sent_take(MESSAGE_ROUTE_CHANGES, 0).id, 0);
 }
@@ -205,33 +219,32 @@ static void a_link_that_is_down_for_a_moment_keeps_new_routes(void **state)
 /* The peer announces that it leads partition 1, which has a subscriber of u. */
 static void peer_lead(void)
 {
-    static const char routes[] = "\0\0\0\0\0\0\0\1"
-                                 "\0\0\0\0\0\0\0\0"
-                                 "\0\0\0\0\0\0\1u\0\0";
-    peer_send(MESSAGE_ROUTES, 1, 1, 1, bytes_of(routes, sizeof routes - 1));
+    static const char route[] = "\0\0\0\0\0\0\1u\0\0";
+    PEER_SEND(routes, 1, .partition = 1, .announcement = 1, .group_id = 1,
+              .routes = bytes_of(route, sizeof route - 1));
 }
 
 /* Partition 1 might have a member of a shared subscription, and the message would have to pick one. */
 static void a_message_waits_until_all_routes_are_known(void **state)
 {
     (void)state;
-    peer_packet("\x32\5\0\1u\0\1");
+    tunnel_publish('u', 1);
     commit();
     assert_false(packet_was_sent(PACKET_PUBACK));
     assert_int_equal(t.b->sh->counters.v[C_PUBLISH_RECEIVED], 0);
     peer_lead();
     const struct shard_message m = sent_take(MESSAGE_PUBLISH, 0);
     assert_int_not_equal(m.id, 0);
-    peer_send(MESSAGE_ANSWER, 0, m.id, m.number, bytes_str(""));
+    PEER_SEND(answer, m.id, .number = m.publish.number);
     assert_true(packet_was_sent(PACKET_PUBACK));
 }
 
 static bool next_message_is_a_fence(void)
 {
-    peer_packet("\x30\3\0\1u");
+    tunnel_publish('u', 0);
     const struct shard_message m = sent_take(MESSAGE_PUBLISH, 0);
     assert_int_not_equal(m.id, 0);
-    return m.code;
+    return m.publish.is_fence;
 }
 
 static void a_new_tunnel_puts_a_fence_into_the_stream(void **state)
@@ -248,17 +261,16 @@ static void a_new_tunnel_puts_a_fence_into_the_stream(void **state)
 /* Whether the client gets a QoS 1 message of the peer's stream at once. */
 static bool is_sent_at_once(uint64_t number, const char *topic, bool is_fence)
 {
-    uint8_t body[64] = {0};
-    uint8_t *end = publish_entry_put(body + 12, &(struct publish_entry){.topic = bytes_str(topic), .qos = 1});
-    peer_send(MESSAGE_PUBLISH, is_fence, STREAM, number, bytes_of(body, (size_t)(end - body)));
+    PEER_SEND(publish, STREAM, .number = number, .is_fence = is_fence,
+              .envelope = {.topic = bytes_str(topic), .qos = 1});
     return packet_was_sent(PACKET_PUBLISH);
 }
 
 static void nothing_behind_a_fence_is_sent_before_a_commit(void **state)
 {
     (void)state;
-    peer_send(MESSAGE_ROUTES_ACK, 0, lead.epoch, subscribe(), bytes_str(""));
-    peer_request(&lead, MESSAGE_STREAM_OPEN, STREAM, 1, bytes_of((const uint8_t[16]){1}, 16));
+    PEER_SEND(routes_ack, lead.epoch, .announcement = subscribe());
+    PEER_SEND(stream_open, STREAM, .to = lead, .source = 1, .source_epoch = 1);
     is_sent_at_once(1, "t", false); /* the first one waits until packet ids are reserved */
     commit();
     t.sent_n = 0;
@@ -274,14 +286,12 @@ static void nothing_behind_a_fence_is_sent_before_a_commit(void **state)
 /* The source deletes what is answered, and the original may still be lost with its batch. */
 static void a_duplicate_is_answered_after_the_commit_of_its_original(void **state)
 {
-    uint8_t body[64] = {0};
     const struct publish_entry e = {.topic = bytes_str("t"), .qos = 2, .once = true};
-    const uint8_t *end = publish_entry_put(body + 12, &e);
     (void)state;
-    peer_send(MESSAGE_ROUTES_ACK, 0, lead.epoch, subscribe(), bytes_str(""));
+    PEER_SEND(routes_ack, lead.epoch, .announcement = subscribe());
     for (uint64_t epoch = 1; epoch <= 2; epoch++) {
-        peer_request(&lead, MESSAGE_STREAM_OPEN, STREAM + epoch, epoch, bytes_of((const uint8_t[16]){1}, 16));
-        peer_send(MESSAGE_PUBLISH, 0, STREAM + epoch, 1, bytes_of(body, (size_t)(end - body)));
+        PEER_SEND(stream_open, STREAM + epoch, .to = lead, .source = 1, .source_epoch = epoch);
+        PEER_SEND(publish, STREAM + epoch, .number = 1, .envelope = e);
     }
     assert_int_equal(sent_take(MESSAGE_ANSWER, 0).id, 0);
     commit();
@@ -291,31 +301,39 @@ static void a_duplicate_is_answered_after_the_commit_of_its_original(void **stat
 /* The source may spill message 2, and the next leader would then drop it as a duplicate. */
 static void a_mark_is_stored_only_with_all_messages_below_it(void **state)
 {
-    uint8_t body[64] = {0};
     const struct publish_entry e = {.topic = bytes_str("other"), .qos = 2, .once = true};
-    const uint8_t *end = publish_entry_put(body + 12, &e);
     (void)state;
-    peer_send(MESSAGE_ROUTES_ACK, 0, lead.epoch, subscribe(), bytes_str(""));
-    peer_request(&lead, MESSAGE_STREAM_OPEN, STREAM, 1, bytes_of((const uint8_t[16]){1}, 16));
+    PEER_SEND(routes_ack, lead.epoch, .announcement = subscribe());
+    PEER_SEND(stream_open, STREAM, .to = lead, .source = 1, .source_epoch = 1);
     is_sent_at_once(1, "t", false);
     commit();
     t.b->node->conf.partitions.gather_ms = 8;
     assert_true(is_sent_at_once(2, "t", false));
     commit();
     assert_int_equal(store_count(t.rows, STORE_QUEUE), 1);
-    peer_send(MESSAGE_PUBLISH, 0, STREAM, 3, bytes_of(body, (size_t)(end - body)));
+    PEER_SEND(publish, STREAM, .number = 3, .envelope = e);
     commit();
     assert_int_equal(store_count(t.rows, STORE_QUEUE), 2);
+}
+
+static void a_malformed_message_resets_its_stream(void **state)
+{
+    (void)state;
+    PEER_SEND(stream_open, STREAM, .to = lead, .source = 1);
+    PEER_SEND(publish, STREAM, .number = 1, .envelope = {.qos = 1}); /* without a topic */
+    is_sent_at_once(2, "t", false);
+    commit();
+    assert_int_equal(sent_take(MESSAGE_STREAM_RESET, 0).id, STREAM);
+    assert_int_equal(sent_take(MESSAGE_ANSWER, 0).id, 0);
+    assert_int_equal(broker_count(t.b, C_SHARD_MALFORMED), 1);
 }
 
 /* Whether the leader goes on with the client's connection in a new tunnel. */
 static bool is_reopened(const struct leadership *to, uint64_t tunnel)
 {
-    uint8_t body[512] = {0};
     const struct bytes hello = hello_of(TUNNEL);
-    const uint8_t *end = be32_put(bytes_put(be32_put(body, hello.n), hello), 0);
+    PEER_SEND(reopen, tunnel, .to = *to, .hello = hello);
     free((void *)(uintptr_t)hello.p);
-    peer_request(to, MESSAGE_REOPEN, tunnel, 0, bytes_of(body, (size_t)(end - body)));
     return sent_take(MESSAGE_PACKETS, 0).id == tunnel;
 }
 
@@ -333,7 +351,7 @@ static void a_late_request_ends_no_newer_connection(void **state)
 {
     (void)state;
     const struct bytes hello = hello_of(TUNNEL);
-    peer_request(&lead, MESSAGE_OPEN, 21, 0, hello);
+    PEER_SEND(open, 21, .to = lead, .hello = hello);
     free((void *)(uintptr_t)hello.p);
     commit();
     assert_int_equal(sent_take(MESSAGE_LEADER_RESET, 0).id, 21);
@@ -343,15 +361,14 @@ static void a_late_request_ends_no_newer_connection(void **state)
 /* The client leaves. 100 s later another node leads, whose clock is so far ahead. */
 static void fail_over(int64_t ahead_ms)
 {
-    uint8_t announcement[16];
-    peer_send(MESSAGE_END, CONN_END_LOST, TUNNEL, 0, bytes_str(""));
+    PEER_SEND(end, TUNNEL, .conn_end = CONN_END_LOST);
     commit();
     struct store *rows = store_mem_clone(t.rows);
-    be64_put(be64_put(announcement, lead.group_id), t.b->wall_ms + 100000);
+    const uint64_t time_ms = t.b->wall_ms + 100000;
     node_free(t.b->node);
     t.b->wall_ms += (uint64_t)(100000 + ahead_ms);
     broker_boot(t.b);
-    peer_send(MESSAGE_ROUTES, 0, lead.epoch + 1, 1, bytes_of(announcement, sizeof announcement));
+    PEER_SEND(routes, lead.epoch + 1, .announcement = 1, .group_id = lead.group_id, .time_ms = time_ms);
     partition_open(t.b->sh, &lead, t.rows = rows);
     turn();
     commit();
@@ -381,16 +398,15 @@ static void a_leader_whose_clock_is_behind_ends_sessions_in_time(void **state)
 /* Each message is for the queue of one client, and five of them fill a batch. */
 static void a_full_batch_makes_streams_wait(void **state)
 {
-    static uint8_t payload[900 << 10], body[sizeof payload + 64];
+    static uint8_t payload[900 << 10];
     const struct publish_entry e = {
         .topic = bytes_str("t"), .payload = bytes_of(payload, sizeof payload), .qos = 1};
-    const uint8_t *end = publish_entry_put(body + 12, &e);
     (void)state;
-    peer_send(MESSAGE_ROUTES_ACK, 0, lead.epoch, subscribe(), bytes_str(""));
-    peer_send(MESSAGE_END, CONN_END_LOST, TUNNEL, 0, bytes_str(""));
-    peer_request(&lead, MESSAGE_STREAM_OPEN, STREAM, 1, bytes_of((const uint8_t[16]){1}, 16));
+    PEER_SEND(routes_ack, lead.epoch, .announcement = subscribe());
+    PEER_SEND(end, TUNNEL, .conn_end = CONN_END_LOST);
+    PEER_SEND(stream_open, STREAM, .to = lead, .source = 1, .source_epoch = 1);
     for (uint64_t number = 1; number <= 12; number++)
-        peer_send(MESSAGE_PUBLISH, 0, STREAM, number, bytes_of(body, (size_t)(end - body)));
+        PEER_SEND(publish, STREAM, .number = number, .envelope = e);
     const struct session *s = ptrtab_next(&t.b->sh->sessions, &(uint32_t){0});
     assert_int_equal(s->q->queued, 5);
     commit();
@@ -403,9 +419,9 @@ static void messages_wait_for_room_and_acknowledgements_pass(void **state)
     (void)state;
     peer_lead();
     partition_set_room(t.b->sh, &lead, false);
-    peer_packet("\x32\5\0\1u\0\1");
-    peer_packet("\x30\3\0\1u");
-    peer_packet("\x50\2\0\7");
+    tunnel_publish('u', 1);
+    tunnel_publish('u', 0);
+    tunnel_pubrec();
     commit();
     assert_true(packet_was_sent(PACKET_PUBREL));
     assert_false(packet_was_sent(PACKET_PUBACK));
@@ -421,8 +437,8 @@ static void the_end_of_a_connection_does_not_wait_for_room(void **state)
     (void)state;
     peer_lead();
     partition_set_room(t.b->sh, &lead, false);
-    peer_packet("\x32\5\0\1u\0\1");
-    peer_send(MESSAGE_END, CONN_END_LOST, TUNNEL, 0, bytes_str(""));
+    tunnel_publish('u', 1);
+    PEER_SEND(end, TUNNEL, .conn_end = CONN_END_LOST);
     commit();
     assert_int_equal(sent_take(MESSAGE_CLOSE, 0).id, TUNNEL);
     assert_int_equal(t.b->sh->counters.v[C_PUBLISH_RECEIVED], 0);
@@ -437,6 +453,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_duplicate_is_answered_after_the_commit_of_its_original, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(a_mark_is_stored_only_with_all_messages_below_it, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_malformed_message_resets_its_stream, setup, teardown),
         cmocka_unit_test_setup_teardown(a_message_waits_until_all_routes_are_known, setup, teardown),
         cmocka_unit_test_setup_teardown(a_new_tunnel_puts_a_fence_into_the_stream, setup, teardown),
         cmocka_unit_test_setup_teardown(nothing_behind_a_fence_is_sent_before_a_commit, setup, teardown),

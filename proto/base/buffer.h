@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef COVEY_CLUSTER_RAFT_BUFFER_H
-#define COVEY_CLUSTER_RAFT_BUFFER_H
+#ifndef COVEY_BASE_BUFFER_H
+#define COVEY_BASE_BUFFER_H
 
 /* A growing array of bytes. A zeroed struct is an empty buffer. */
 

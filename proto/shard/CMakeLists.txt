@@ -1,0 +1,1 @@
+covey_library(NAME proto_shard SOURCES codecs.c DEPS proto_rpc)

@@ -1,0 +1,261 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The layout of each message between shards. fields.h says how a codec works. */
+#include "proto/base/buffer.h"
+#include "proto/shard/fields.h"
+
+CODEC empty_codec(struct codec *c, struct message_empty *m)
+{
+    (void)c, (void)m;
+}
+
+CODEC routes_codec(struct codec *c, struct message_routes *m)
+{
+    code_partition(c, &m->partition);
+    number_u64(c, &m->announcement);
+    body_u64(c, &m->group_id);
+    body_u64(c, &m->time_ms);
+    body_rest(c, &m->routes);
+}
+
+CODEC routes_ack_codec(struct codec *c, struct message_routes_ack *m)
+{
+    code_partition(c, &m->partition);
+    number_u64(c, &m->announcement);
+}
+
+CODEC stream_open_codec(struct codec *c, struct message_stream_open *m)
+{
+    code_flag(c, 1, &m->is_for_node);
+    number_u64(c, &m->source_epoch);
+    if (!m->is_for_node)
+        body_leadership(c, &m->to);
+    body_u64(c, &m->source);
+    body_u64(c, &m->incarnation);
+}
+
+CODEC publish_codec(struct codec *c, struct message_publish *m)
+{
+    code_flag(c, 1, &m->is_fence);
+    code_flag(c, 2, &m->is_repeat);
+    number_u64(c, &m->number);
+    body_u64(c, &m->origin);
+    body_u32(c, &m->pick);
+    body_envelope(c, &m->envelope);
+    body_optional_u64(c, &m->delayed_id);
+}
+
+CODEC answer_codec(struct codec *c, struct message_answer *m)
+{
+    code_u8(c, &m->reason);
+    number_u64(c, &m->number);
+}
+
+CODEC ask_codec(struct codec *c, struct message_ask *m)
+{
+    body_leadership(c, &m->to);
+    body_rest(c, &m->client_id);
+}
+
+CODEC open_codec(struct codec *c, struct message_open *m)
+{
+    number_u64(c, &m->last_connection);
+    body_leadership(c, &m->to);
+    body_rest(c, &m->hello);
+}
+
+CODEC reopen_codec(struct codec *c, struct message_reopen *m)
+{
+    number_u64(c, &m->passed);
+    body_leadership(c, &m->to);
+    body_array(c, &m->hello, 1);
+    body_array(c, &m->open_ids, 2);
+    body_rest(c, &m->subscribes);
+}
+
+CODEC packet_codec(struct codec *c, struct message_packet *m)
+{
+    code_flag(c, 1, &m->is_replay);
+    number_u64(c, &m->stamp);
+    body_rest(c, &m->packet);
+}
+
+CODEC end_codec(struct codec *c, struct message_end *m)
+{
+    code_u8(c, &m->conn_end);
+}
+
+CODEC credit_codec(struct codec *c, struct message_credit *m)
+{
+    number_u64(c, &m->bytes);
+}
+
+CODEC named_codec(struct codec *c, struct message_named *m)
+{
+    code_flag(c, 1, &m->has_session);
+    number_u64(c, &m->last_connection);
+}
+
+CODEC packets_codec(struct codec *c, struct message_packets *m)
+{
+    code_flag(c, 1, &m->has_more_retained);
+    number_u64(c, &m->passed);
+    body_rest(c, &m->packets);
+}
+
+CODEC close_codec(struct codec *c, struct message_close *m)
+{
+    code_u8(c, &m->reason);
+    number_u64(c, &m->conn_end);
+    body_rest(c, &m->packets);
+}
+
+CODEC leader_reset_codec(struct codec *c, struct message_leader_reset *m)
+{
+    code_flag(c, 1, &m->is_unused);
+}
+
+CODEC import_codec(struct codec *c, struct message_import *m)
+{
+    body_leadership(c, &m->to);
+    body_rest(c, &m->piece);
+}
+
+CODEC imports_done_codec(struct codec *c, struct message_imports_done *m)
+{
+    body_leadership(c, &m->to);
+}
+
+CODEC imported_codec(struct codec *c, struct message_imported *m)
+{
+    code_u8(c, &m->result);
+    number_u64(c, &m->announcement);
+}
+
+CODEC flush_codec(struct codec *c, struct message_flush *m)
+{
+    code_partition(c, &m->lead.partition);
+    number_u64(c, &m->announcement);
+    body_u64(c, &m->lead.group_id);
+    body_u64(c, &m->lead.epoch);
+}
+
+CODEC flushed_codec(struct codec *c, struct message_flushed *m)
+{
+    code_partition(c, &m->partition);
+    number_u64(c, &m->shards);
+}
+
+CODEC mirror_codec(struct codec *c, struct message_mirror *m)
+{
+    body_leadership(c, &m->to);
+    body_u64(c, &m->owner_ms);
+    body_rest(c, &m->entries);
+}
+
+CODEC mirrored_codec(struct codec *c, struct message_mirrored *m)
+{
+    code_u8(c, &m->result);
+    body_rest(c, &m->tombstones);
+}
+
+CODEC release_codec(struct codec *c, struct message_release *m)
+{
+    body_leadership(c, &m->to);
+    body_u64(c, &m->owner);
+    body_rest(c, &m->entry);
+}
+
+CODEC join_codec(struct codec *c, struct message_join *m)
+{
+    number_u64(c, &m->allowed);
+    body_leadership(c, &m->to);
+    body_u8(c, &m->qos);
+    body_u8(c, &m->partition);
+    body_u32(c, &m->node);
+    body_string(c, &m->backlog_id);
+    body_string(c, &m->client_id);
+}
+
+CODEC job_done_codec(struct codec *c, struct message_job_done *m)
+{
+    code_u8(c, &m->result);
+    number_u64(c, &m->job);
+    body_u64(c, &m->allowed);
+}
+
+CODEC leave_codec(struct codec *c, struct message_leave *m)
+{
+    code_flag(c, 1, &m->finishes_jobs);
+}
+
+CODEC job_codec(struct codec *c, struct message_job *m)
+{
+    number_u64(c, &m->job);
+    body_envelope(c, &m->envelope);
+}
+
+/* ---- frames ---- */
+
+/* Appends the head of a message that is measured, and returns the place of its body. */
+static inline uint8_t *head_add(struct buffer *frame, enum message_kind kind, uint64_t id,
+                                struct codec measured)
+{
+    uint8_t *at = buffer_add(frame, MESSAGE_HEAD_BYTES + measured.size);
+    *at++ = (uint8_t)kind;
+    *at++ = measured.code;
+    return be32_put(be64_put(be64_put(at, id), measured.number), (uint32_t)measured.size);
+}
+
+/* Only the reading pass changes the struct. */
+#define X(number, KIND, name, type)                                                                  \
+    uint8_t *message_##name##_put(struct buffer *frame, uint64_t id, const struct message_##type *m) \
+    {                                                                                                \
+        struct codec c = {.pass = CODEC_MEASURE};                                                    \
+        type##_codec(&c, (struct message_##type *)(uintptr_t)m);                                     \
+        c = (struct codec){.pass = CODEC_WRITE, .out = head_add(frame, MESSAGE_##KIND, id, c)};      \
+        type##_codec(&c, (struct message_##type *)(uintptr_t)m);                                     \
+        return c.out;                                                                                \
+    }
+SHARD_MESSAGES(X)
+#undef X
+
+bool message_take(struct cursor *frame, struct shard_message *m)
+{
+    struct bytes head, body;
+    if (!cursor_bytes(frame, MESSAGE_HEAD_BYTES, &head) ||
+        !cursor_bytes(frame, be32_get(head.p + HEAD_LENGTH_AT), &body))
+        return false;
+    m->kind = (enum message_kind)head.p[0];
+    m->id = be64_get(head.p + HEAD_ID_AT);
+    m->encoded = bytes_of(head.p, (size_t)head.n + body.n);
+    return m->kind && m->id;
+}
+
+#define DECODE_CASE(number, KIND, name, type) \
+    case MESSAGE_##KIND:                      \
+        memset(&m->name, 0, sizeof m->name);  \
+        type##_codec(&c, &m->name);           \
+        return !c.is_malformed;
+
+bool message_decode(struct shard_message *m)
+{
+    const uint8_t *head = m->encoded.p;
+    struct codec c = {.pass = CODEC_READ,
+                      .code = head[HEAD_CODE_AT],
+                      .number = be64_get(head + HEAD_NUMBER_AT),
+                      .in =
+                          cursor_of(bytes_of(head + MESSAGE_HEAD_BYTES, m->encoded.n - MESSAGE_HEAD_BYTES))};
+    switch ((unsigned)m->kind) {
+        SHARD_MESSAGES(DECODE_CASE)
+    }
+    return false;
+}
+
+bool shard_frame_is_whole(struct bytes body)
+{
+    struct shard_message m;
+    for (struct cursor c = cursor_of(body); cursor_left(&c);)
+        if (!message_take(&c, &m))
+            return false;
+    return true;
+}

@@ -1,0 +1,259 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_PROTO_SHARD_MESSAGES_H
+#define COVEY_PROTO_SHARD_MESSAGES_H
+
+/* The messages between shards, of one node or of two. codecs.c has their layouts.
+ *
+ * To add a message, write its struct and its row in SHARD_MESSAGES here, its codec in codecs.c, and its
+ * handler in node/core/partition/dispatch.c. Release 0.2.0 closes a link at an unknown kind, so send a new
+ * kind only where peer_link.features allows it. tests/unit/shard/test_messages.c pins the released bytes.
+ *
+ * A message with a field `to` is a request: only that leadership takes it. A request may be held up on a link
+ * while its sender goes on with another leader, and must not reach a later leadership of the same node.
+ *
+ * The bytes of a decoded message are views of its frame. */
+
+#include "proto/base/bytes.h"
+#include "proto/base/err.h"
+#include "proto/rpc/publish_entry.h"
+
+enum { PARTITIONS_MAX = 64 };
+
+/* One leadership of one partition. */
+struct leadership {
+    uint32_t partition;
+    uint64_t group_id; /* changes when the partition's history is cut by a forced recovery */
+    uint64_t epoch;    /* higher than that of all earlier leaderships with this group id */
+};
+
+/* A message whose kind and id say everything. */
+struct message_empty {
+    char unused;
+};
+
+/* ---- routes: from a leader to each node. The id is the leader's epoch. ---- */
+
+struct message_routes {
+    uint32_t partition;
+    uint64_t announcement; /* counts the announcements of a leadership */
+    uint64_t group_id;
+    uint64_t time_ms;    /* the partition's time */
+    struct bytes routes; /* see node/core/partition/announce.h */
+};
+struct message_routes_ack {
+    uint32_t partition;
+    uint64_t announcement;
+};
+
+/* ---- streams. The id names the stream. ---- */
+
+struct message_stream_open {
+    bool is_for_node; /* the destination is the node's local sessions, and `to` is not sent */
+    struct leadership to;
+    uint64_t source, source_epoch, incarnation;
+};
+struct message_publish {
+    uint64_t number;
+    bool is_fence;   /* the destination commits once before it sends an unstored message again */
+    bool is_repeat;  /* QoS 1 that the destination may have had before */
+    uint64_t origin; /* as in struct msg */
+    uint32_t pick;   /* the member of a shared subscription, see pick_word() */
+    struct publish_entry envelope;
+    uint64_t delayed_id; /* of a delayed message with QoS 2; 0: none */
+};
+/* All messages up to `number` are safe at the destination. */
+struct message_answer {
+    uint64_t number;
+    uint8_t reason; /* enum reason: the result of message `number` alone */
+};
+
+/* ---- tunnels: from an edge to a leader. The id names the tunnel. ---- */
+
+struct message_ask {
+    struct leadership to;
+    struct bytes client_id;
+};
+struct message_open {
+    struct leadership to;
+    uint64_t last_connection; /* as the leader has named it */
+    struct bytes hello;       /* a Hello of tunnel.proto */
+};
+struct message_reopen {
+    struct leadership to;
+    uint64_t passed; /* the highest queue number that the client was sent */
+    struct bytes hello;
+    struct bytes open_ids;   /* be16 packet ids that the client has not finished */
+    struct bytes subscribes; /* SUBSCRIBE packets whose retained messages are not all sent */
+};
+struct message_packet {
+    bool is_replay; /* an earlier tunnel had the packet too */
+    uint64_t stamp; /* of a retained message; else 0 */
+    struct bytes packet;
+};
+struct message_end {
+    uint8_t conn_end; /* enum conn_end */
+};
+struct message_credit {
+    uint64_t bytes;
+};
+
+/* ---- tunnels: from a leader to an edge ---- */
+
+struct message_named {
+    bool has_session;
+    uint64_t last_connection;
+};
+struct message_packets {
+    bool has_more_retained;
+    uint64_t passed; /* the highest queue number among the packets so far */
+    struct bytes packets;
+};
+struct message_close {
+    uint8_t reason;    /* enum reason of a DISCONNECT that the edge is to send; 0: none */
+    uint64_t conn_end; /* enum conn_end */
+    struct bytes packets;
+};
+/* The leader's shard does not have the tunnel. */
+struct message_leader_reset {
+    bool is_unused; /* the shard has done nothing for the tunnel */
+};
+
+/* ---- imports of local sessions ---- */
+
+struct message_import {
+    struct leadership to;
+    struct bytes piece; /* an ImportPiece of tunnel.proto */
+};
+/* The node has no local persistent session left, also on its disk. */
+struct message_imports_done {
+    struct leadership to;
+};
+struct message_imported {
+    uint8_t result;        /* enum import_result */
+    uint64_t announcement; /* the first one with the session's routes */
+};
+struct message_flush {
+    struct leadership lead;
+    uint64_t announcement; /* the receiver answers only when it has had this one */
+};
+struct message_flushed {
+    uint32_t partition;
+    uint64_t shards; /* how many shards of the node answer */
+};
+
+/* ---- mirrors; node/core/partition/mirror/piece.h has the entries ---- */
+
+struct message_mirror {
+    struct leadership to;
+    uint64_t owner_ms; /* the sender's time */
+    struct bytes entries;
+};
+struct message_mirrored {
+    uint8_t result;          /* enum piece_result_code */
+    struct bytes tombstones; /* keys of delayed messages that another node has taken over */
+};
+struct message_release {
+    struct leadership to;
+    uint64_t owner;
+    struct bytes entry;
+};
+
+/* ---- between a member of a shared subscription and its backlog, also on a single node ---- */
+
+struct message_join {
+    struct leadership to; /* zeros on a single node */
+    uint64_t allowed;     /* jobs that the member can take */
+    uint8_t qos;
+    uint8_t partition; /* as in struct session */
+    uint32_t node;
+    struct bytes backlog_id, client_id;
+};
+enum job_result { JOB_DONE = 0, JOB_RETURNED = 1 /* the client has not seen the job */ };
+struct message_job_done {
+    uint8_t result;   /* enum job_result */
+    uint64_t job;     /* 0: only `allowed` is told */
+    uint64_t allowed; /* jobs that the member can take, counted since its join */
+};
+struct message_leave {
+    bool finishes_jobs; /* the member takes no more jobs, but finishes those that it has */
+};
+struct message_job {
+    uint64_t job;
+    struct publish_entry envelope;
+};
+
+/* X(number on the wire, KIND, name, struct and codec). A released number is never used for anything else. */
+#define SHARD_MESSAGES(X)                           \
+    X(1, ROUTES, routes, routes)                    \
+    X(2, ROUTE_CHANGES, route_changes, routes)      \
+    X(3, ROUTES_ACK, routes_ack, routes_ack)        \
+    X(4, STREAM_OPEN, stream_open, stream_open)     \
+    X(5, PUBLISH, publish, publish)                 \
+    X(6, ANSWER, answer, answer)                    \
+    X(7, STREAM_RESET, stream_reset, empty)         \
+    X(8, ASK, ask, ask)                             \
+    X(9, OPEN, open, open)                          \
+    X(10, DISCARD, discard, open)                   \
+    X(11, REOPEN, reopen, reopen)                   \
+    X(12, PACKET, packet, packet)                   \
+    X(13, END, end, end)                            \
+    X(14, EDGE_CREDIT, edge_credit, credit)         \
+    X(15, EDGE_RESET, edge_reset, empty)            \
+    X(16, NAMED, named, named)                      \
+    X(17, DISCARDED, discarded, empty)              \
+    X(18, PACKETS, packets, packets)                \
+    X(19, CLOSE, close, close)                      \
+    X(20, LEADER_CREDIT, leader_credit, credit)     \
+    X(21, LEADER_RESET, leader_reset, leader_reset) \
+    X(22, IMPORT, import, import)                   \
+    X(23, IMPORTS_DONE, imports_done, imports_done) \
+    X(24, IMPORTED, imported, imported)             \
+    X(25, FLUSH, flush, flush)                      \
+    X(26, FLUSHED, flushed, flushed)                \
+    X(27, MIRROR, mirror, mirror)                   \
+    X(28, MIRRORED, mirrored, mirrored)             \
+    X(29, RELEASE, release, release)                \
+    X(30, JOIN, join, join)                         \
+    X(31, JOB_DONE, job_done, job_done)             \
+    X(32, LEAVE, leave, leave)                      \
+    X(33, JOB, job, job)                            \
+    X(34, BACKLOG_RESET, backlog_reset, empty)
+
+enum message_kind {
+#define X(number, KIND, name, type) MESSAGE_##KIND = (number),
+    SHARD_MESSAGES(X)
+#undef X
+        MESSAGE_KINDS
+};
+
+/* A message that has arrived. Kinds with the same struct may be read by either name. */
+struct shard_message {
+    enum message_kind kind;
+    uint8_t peer, from; /* set by the receiver: the link, and the sender's shard */
+    uint64_t id;        /* never 0 */
+    struct bytes encoded;
+    union {
+#define X(number, KIND, name, type) struct message_##type name;
+        SHARD_MESSAGES(X)
+#undef X
+    };
+};
+/* The struct of the kind with this name. */
+#define MESSAGE_TYPE(name) __typeof__(((struct shard_message *)0)->name)
+
+/* message_NAME_put() appends a message to a frame, and returns its end. If the last field has a length but no
+ * pointer, the caller writes those bytes before that end. */
+struct buffer;
+#define X(number, KIND, name, type) \
+    uint8_t *message_##name##_put(struct buffer *frame, uint64_t id, const struct message_##type *m);
+SHARD_MESSAGES(X)
+#undef X
+
+/* Takes the kind, id and bytes of a frame's next message. False: no whole message follows. */
+bool message_take(struct cursor *frame, struct shard_message *m);
+/* Fills the struct of its kind. False: the kind is unknown, or the message is malformed. */
+MUST_USE bool message_decode(struct shard_message *m);
+/* Whether a frame's body is a sequence of whole messages. */
+bool shard_frame_is_whole(struct bytes body);
+
+#endif

@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The bytes of each message between shards, as they are released. A line here never changes: nodes of the
+ * last release read and write these bytes during an upgrade. A new kind needs a new line. */
+#include "proto/base/buffer.h"
+#include "proto/shard/messages.h"
+
+#include <setjmp.h>
+#include <sodium.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#define U64(byte)                        "00000000000000" byte
+#define HEAD(kind, code, number, length) kind code U64("1d") U64(number) "000000" length
+#define LEAD                             "05" U64("06") U64("07")
+#define ENVELOPE                         "0a080a01741201701801"
+
+enum { ID = 0x1d };
+static const struct leadership lead = {.partition = 5, .group_id = 6, .epoch = 7};
+static const struct bytes a = {(const uint8_t *)"a", 1}, bc = {(const uint8_t *)"bc", 2};
+static const struct publish_entry envelope = {
+    .topic = {(const uint8_t *)"t", 1}, .payload = {(const uint8_t *)"p", 1}, .qos = 1};
+static struct buffer frame;
+static bool is_pinned[MESSAGE_KINDS];
+
+#define PUT_CASE(number, KIND, name, type)          \
+    case MESSAGE_##KIND:                            \
+        message_##name##_put(out, m->id, &m->name); \
+        break;
+
+static void put_again(struct buffer *out, const struct shard_message *m)
+{
+    switch ((unsigned)m->kind) {
+        SHARD_MESSAGES(PUT_CASE)
+    }
+}
+
+/* The frame has these bytes, and decoding them loses nothing. */
+static void bytes_check(const char *released)
+{
+    char hex[256];
+    struct shard_message m;
+    struct buffer again = {0};
+    struct cursor c = cursor_of(buffer_bytes(&frame));
+    assert_string_equal(sodium_bin2hex(hex, sizeof hex, frame.p, frame.n), released);
+    assert_false(shard_frame_is_whole(bytes_of(frame.p, frame.n - 1)));
+    assert_true(message_take(&c, &m));
+    assert_true(message_decode(&m));
+    put_again(&again, &m);
+    assert_string_equal(sodium_bin2hex(hex, sizeof hex, again.p, again.n), released);
+    is_pinned[m.kind] = true;
+    buffer_fini(&again);
+    buffer_fini(&frame);
+}
+
+#define PIN(released, name, ...) \
+    (message_##name##_put(&frame, ID, &(MESSAGE_TYPE(name)){__VA_ARGS__}), bytes_check(released))
+
+static void routes_and_streams_pin(void)
+{
+    PIN(HEAD("01", "05", "02", "11") U64("03") U64("04") "61", routes, .partition = 5, .announcement = 2,
+        .group_id = 3, .time_ms = 4, .routes = a);
+    PIN(HEAD("02", "05", "02", "10") U64("03") U64("04"), route_changes, .partition = 5, .announcement = 2,
+        .group_id = 3, .time_ms = 4);
+    PIN(HEAD("03", "05", "02", "00"), routes_ack, .partition = 5, .announcement = 2);
+    PIN(HEAD("04", "00", "02", "21") LEAD U64("03") U64("04"), stream_open, .to = lead, .source_epoch = 2,
+        .source = 3, .incarnation = 4);
+    PIN(HEAD("04", "01", "02", "10") U64("03") U64("04"), stream_open, .is_for_node = true, .source_epoch = 2,
+        .source = 3, .incarnation = 4);
+    PIN(HEAD("05", "01", "02", "16") U64("03") "00000004" ENVELOPE, publish, .is_fence = true, .number = 2,
+        .origin = 3, .pick = 4, .envelope = envelope);
+    PIN(HEAD("05", "02", "02", "1e") U64("00") "00000000" ENVELOPE U64("09"), publish, .is_repeat = true,
+        .number = 2, .envelope = envelope, .delayed_id = 9);
+    PIN(HEAD("06", "97", "02", "00"), answer, .number = 2, .reason = 0x97);
+    PIN(HEAD("07", "00", "00", "00"), stream_reset, 0);
+}
+
+static void tunnels_pin(void)
+{
+    PIN(HEAD("08", "00", "00", "12") LEAD "61", ask, .to = lead, .client_id = a);
+    PIN(HEAD("09", "00", "02", "12") LEAD "61", open, .to = lead, .last_connection = 2, .hello = a);
+    PIN(HEAD("0a", "00", "02", "12") LEAD "61", discard, .to = lead, .last_connection = 2, .hello = a);
+    PIN(HEAD("0b", "00", "02", "1d") LEAD "000000016100000001626361", reopen, .to = lead, .passed = 2,
+        .hello = a, .open_ids = bc, .subscribes = a);
+    PIN(HEAD("0c", "01", "02", "01") "61", packet, .is_replay = true, .stamp = 2, .packet = a);
+    PIN(HEAD("0d", "03", "00", "00"), end, .conn_end = 3);
+    PIN(HEAD("0e", "00", "02", "00"), edge_credit, .bytes = 2);
+    PIN(HEAD("0f", "00", "00", "00"), edge_reset, 0);
+    PIN(HEAD("10", "01", "02", "00"), named, .has_session = true, .last_connection = 2);
+    PIN(HEAD("11", "00", "00", "00"), discarded, 0);
+    PIN(HEAD("12", "01", "02", "01") "61", packets, .has_more_retained = true, .passed = 2, .packets = a);
+    PIN(HEAD("13", "8e", "07", "01") "61", close, .reason = 0x8e, .conn_end = 7, .packets = a);
+    PIN(HEAD("14", "00", "02", "00"), leader_credit, .bytes = 2);
+    PIN(HEAD("15", "01", "00", "00"), leader_reset, .is_unused = true);
+}
+
+static void imports_and_mirrors_pin(void)
+{
+    PIN(HEAD("16", "00", "00", "12") LEAD "61", import, .to = lead, .piece = a);
+    PIN(HEAD("17", "00", "00", "11") LEAD, imports_done, .to = lead);
+    PIN(HEAD("18", "03", "02", "00"), imported, .result = 3, .announcement = 2);
+    PIN(HEAD("19", "05", "02", "10") U64("06") U64("07"), flush, .lead = lead, .announcement = 2);
+    PIN(HEAD("1a", "05", "02", "00"), flushed, .partition = 5, .shards = 2);
+    PIN(HEAD("1b", "00", "00", "1a") LEAD U64("02") "61", mirror, .to = lead, .owner_ms = 2, .entries = a);
+    PIN(HEAD("1c", "02", "00", "01") "61", mirrored, .result = 2, .tombstones = a);
+    PIN(HEAD("1d", "00", "00", "1a") LEAD U64("02") "61", release, .to = lead, .owner = 2, .entry = a);
+}
+
+static void backlogs_pin(void)
+{
+    PIN(HEAD("1e", "00", "02", "1e") LEAD "01030000000400016100026263", join, .to = lead, .allowed = 2,
+        .qos = 1, .partition = 3, .node = 4, .backlog_id = a, .client_id = bc);
+    PIN(HEAD("1f", "01", "02", "08") U64("03"), job_done, .result = JOB_RETURNED, .job = 2, .allowed = 3);
+    PIN(HEAD("20", "01", "00", "00"), leave, .finishes_jobs = true);
+    PIN(HEAD("21", "00", "02", "0a") ENVELOPE, job, .job = 2, .envelope = envelope);
+    PIN(HEAD("22", "00", "00", "00"), backlog_reset, 0);
+}
+
+static void each_kind_has_its_released_bytes(void **state)
+{
+    (void)state;
+    routes_and_streams_pin();
+    tunnels_pin();
+    imports_and_mirrors_pin();
+    backlogs_pin();
+    for (unsigned kind = 1; kind < MESSAGE_KINDS; kind++)
+        if (!is_pinned[kind])
+            fail_msg("kind %u has no line in this test", kind);
+}
+
+static bool is_decoded(void)
+{
+    struct shard_message m;
+    struct cursor c = cursor_of(buffer_bytes(&frame));
+    assert_true(message_take(&c, &m));
+    return message_decode(&m);
+}
+
+static void a_message_that_is_not_understood_leaves_its_frame_whole(void **state)
+{
+    (void)state;
+    message_routes_ack_put(&frame, ID, &(struct message_routes_ack){.partition = PARTITIONS_MAX});
+    assert_false(is_decoded());
+    frame.p[0] = MESSAGE_ASK; /* without a body */
+    assert_false(is_decoded());
+    frame.p[0] = UINT8_MAX;
+    assert_false(is_decoded());
+    buffer_fini(&frame);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_kind_has_its_released_bytes),
+        cmocka_unit_test(a_message_that_is_not_understood_leaves_its_frame_whole),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
