@@ -34,13 +34,13 @@ covey_library(NAME node_core SOURCES
   exclusive.c
   mail.c
   mail_take.c
-  mirror/changes.c
-  mirror/copies.c
-  mirror/interim.c
-  mirror/mirror.c
-  mirror/piece.c
-  mirror/scan.c
-  mirror/takeover.c
+  partition/mirror/changes.c
+  partition/mirror/copies.c
+  partition/mirror/interim.c
+  partition/mirror/mirror.c
+  partition/mirror/piece.c
+  partition/mirror/scan.c
+  partition/mirror/takeover.c
   mount.c
   node.c
   node_load.c
@@ -52,24 +52,24 @@ covey_library(NAME node_core SOURCES
   partition/announce.c
   partition/clock.c
   partition/dispatch.c
-  partition/edge.c
-  partition/edge_relay.c
-  partition/flush.c
+  partition/tunnel/edge.c
+  partition/tunnel/edge_relay.c
+  partition/import/flush.c
   partition/gather.c
-  partition/hello.c
-  partition/import_in.c
-  partition/import_out.c
-  partition/import_piece.c
+  partition/tunnel/hello.c
+  partition/import/import_in.c
+  partition/import/import_out.c
+  partition/import/import_piece.c
   partition/key.c
   partition/message.c
-  partition/outbox.c
+  partition/stream/outbox.c
   partition/partition.c
-  partition/receipts.c
-  partition/stream_in.c
-  partition/stream_out.c
-  partition/stream_route.c
-  partition/tunnel.c
-  partition/tunnel_open.c
+  partition/stream/receipts.c
+  partition/stream/receiver.c
+  partition/stream/sender.c
+  partition/stream/route.c
+  partition/tunnel/tunnel.c
+  partition/tunnel/tunnel_open.c
   points.c
   publication.c
   publication_route.c

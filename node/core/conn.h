@@ -36,7 +36,7 @@ struct acl;
 struct late;
 struct edge;
 
-/* CONN_EDGE: as OPEN, but the session is at the leader of its partition, see partition/edge.h. */
+/* CONN_EDGE: as OPEN, but the session is at the leader of its partition, see partition/tunnel/edge.h. */
 enum conn_state { CONN_NEW, CONN_OPEN, CONN_CLOSING, CONN_EDGE };
 
 /* Why a connection ended; counted, logged, and told in ctl and $SYS. */

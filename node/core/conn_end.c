@@ -6,7 +6,7 @@
 #include "node/core/conn_i.h"
 #include "node/core/note.h"
 #include "node/core/pace.h"
-#include "node/core/partition/edge.h"
+#include "node/core/partition/tunnel/edge.h"
 #include "node/core/publish_out.h"
 #include "node/core/refusals.h"
 #include "node/core/retain/retained.h"

@@ -6,7 +6,7 @@
 #include "node/core/conn_i.h"
 #include "node/core/deliver.h"
 #include "node/core/pace.h"
-#include "node/core/partition/edge.h"
+#include "node/core/partition/tunnel/edge.h"
 #include "node/core/retain/retained.h"
 #include "node/core/shard_i.h"
 #include "proto/base/check.h"

@@ -45,7 +45,7 @@ bool connect_will_asked(struct conn *c, struct connect *k, const uint8_t *body, 
 bool connect_asked(struct conn *c, struct connect *k, const uint8_t *body, uint32_t n);
 /* 4: that the cluster grants the client id (claim.h). stamp: of the claim. */
 void connect_resume(struct conn *c, uint8_t *body, uint32_t n, uint64_t stamp);
-/* 5: where the session is, if sessions are replicated (partition/edge.h). Here it is local. */
+/* 5: where the session is, if sessions are replicated (partition/tunnel/edge.h). Here it is local. */
 void connect_local(struct conn *c, uint8_t *body, uint32_t n, uint64_t stamp);
 /* The last step. decided: what has been decided of the CONNACK elsewhere. stamp: of the claim that was
  * granted, 0 if none was asked for; of a tunnel, the id of the connection. */

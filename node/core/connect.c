@@ -8,7 +8,7 @@
 #include "node/core/mount.h"
 #include "node/core/access/owner.h"
 #include "node/core/pace.h"
-#include "node/core/partition/edge.h"
+#include "node/core/partition/tunnel/edge.h"
 #include "node/core/publication.h"
 #include "node/core/roam/claim.h"
 #include "node/core/roam/claim_tell.h"

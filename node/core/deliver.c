@@ -6,7 +6,7 @@
 #include "node/core/roam/forward.h"
 #include "node/core/roam/handoff.h"
 #include "node/core/note.h"
-#include "node/core/partition/outbox.h"
+#include "node/core/partition/stream/outbox.h"
 #include "node/core/publish_out.h"
 #include "node/core/refusals.h"
 #include "node/core/retain/retained.h"

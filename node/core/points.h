@@ -355,7 +355,7 @@ struct told_session_suspended {
     struct session *session;
 };
 
-/* A connection whose CONNECT another shard has read goes on here, see partition/tunnel.h. */
+/* A connection whose CONNECT another shard has read goes on here, see partition/tunnel/tunnel.h. */
 struct told_tunnel_opened {
     struct conn *conn;
     struct bytes client_id;

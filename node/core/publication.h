@@ -40,7 +40,7 @@ struct publication {
     struct pending *pending; /* once somebody waits; the publication's ref */
     uint64_t origin;         /* session number of the publisher; 0: none; see publication_origin() */
     uint64_t uid;            /* of the message in the cluster; 0: none was needed yet */
-    uint64_t delayed_id;     /* of a delayed message with QoS 2, see partition/receipts.h; else 0 */
+    uint64_t delayed_id;     /* of a delayed message with QoS 2, see partition/stream/receipts.h; else 0 */
     struct rxframe *rx;      /* came from a peer by this frame, and an answer is wanted */
     uint32_t rx_index;
     uint32_t id_age; /* plugins know the message by the uid that is so much older; msg has it, once made */

@@ -6,7 +6,7 @@
  * here. */
 
 #include "node/core/deliver.h"
-#include "node/core/partition/stream_out.h"
+#include "node/core/partition/stream/sender.h"
 #include "node/core/publication.h"
 #include "node/core/shard_i.h"
 

@@ -10,7 +10,7 @@
 #include "node/core/pace.h"
 #include "node/core/partition/dispatch.h"
 #include "node/core/partition/message.h"
-#include "node/core/partition/tunnel.h"
+#include "node/core/partition/tunnel/tunnel.h"
 #include "node/core/publication.h"
 #include "node/core/retain/delayed.h"
 #include "node/core/retain/retained.h"

@@ -5,7 +5,7 @@
 #include "node/core/backlog/member.h"
 #include "node/core/deliver.h"
 #include "node/core/note.h"
-#include "node/core/partition/stream_out.h"
+#include "node/core/partition/stream/sender.h"
 #include "node/core/roam/forward.h"
 #include "node/core/shard_i.h"
 #include "proto/base/check.h"

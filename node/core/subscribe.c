@@ -4,6 +4,7 @@
 #include "node/core/backlog/member.h"
 #include "node/core/conn.h"
 #include "node/core/exclusive.h"
+#include "node/core/partition/tunnel/state.h"
 #include "node/core/retain/retained.h"
 #include "node/core/session/persist.h"
 #include "node/core/shard_i.h"

@@ -7,6 +7,7 @@
 #include "node/core/mount.h"
 #include "node/core/note.h"
 #include "node/core/partition/announce.h"
+#include "node/core/partition/tunnel/state.h"
 #include "node/core/refusals.h"
 #include "node/core/retain/retained.h"
 #include "node/core/session/persist.h"

@@ -5,7 +5,7 @@
 #include "node/admin/kit/ask.h"
 #include "node/core/own_time.h"
 #include "node/core/partition/status.h"
-#include "node/core/partition/stream_out.h"
+#include "node/core/partition/stream/sender.h"
 #include "node/core/session/pending.h"
 #include "node/core/session/persist.h"
 #include "node/core/shard_i.h"

@@ -2,6 +2,7 @@
 #include "node/core/access/enhanced.h"
 
 #include "node/core/conn_i.h"
+#include "node/core/partition/tunnel/state.h"
 #include "node/core/points.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"

@@ -6,7 +6,7 @@
 #include "node/core/backlog/lease.h"
 #include "node/core/deliver.h"
 #include "node/core/partition/message.h"
-#include "node/core/partition/outbox.h"
+#include "node/core/partition/stream/outbox.h"
 #include "node/core/publish_out.h"
 #include "node/core/session/persist.h"
 #include "proto/base/mem.h"

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/core/backlog/backlog.h"
+#include "node/core/partition/state.h"
 #include "node/core/session/queue_disk.h"
 #include "proto/base/mem.h"
 

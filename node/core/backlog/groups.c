@@ -6,6 +6,7 @@
 #include "node/core/backlog/backlog.h"
 #include "node/core/backlog/lease.h"
 #include "node/core/backlog/member.h"
+#include "node/core/partition/state.h"
 #include "proto/base/mem.h"
 
 enum { LOOK_MS = 1000 };

@@ -5,7 +5,7 @@
 
 #include "node/core/backlog/backlog.h"
 #include "node/core/backlog/member.h"
-#include "node/core/partition/stream_out.h"
+#include "node/core/partition/stream/sender.h"
 #include "node/core/publication.h"
 #include "node/core/roam/handoff.h"
 #include "node/core/session/pending.h"

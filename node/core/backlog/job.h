@@ -9,7 +9,7 @@
  *                           a message record */
 
 #include "node/core/backlog/backlog_id.h"
-#include "node/core/partition/outbox.h"
+#include "node/core/partition/stream/outbox.h"
 
 struct consumer;
 struct node;

@@ -8,6 +8,7 @@
 #include "node/core/backlog/job.h"
 #include "node/core/conn_i.h"
 #include "node/core/deliver.h"
+#include "node/core/partition/state.h"
 #include "node/core/publish_out.h"
 #include "proto/base/mem.h"
 #include "proto/rpc/publish_entry.h"

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/partition/clock.h"
 
+#include "node/core/partition/state.h"
 #include "node/core/session/persist.h"
 #include "node/core/shard_i.h"
 #include "storage/walk.h"

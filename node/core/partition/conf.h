@@ -26,6 +26,9 @@ enum {
     LINK_RESUME_MS = 3000, /* tunnels and streams outlive a link that is down for a shorter time */
 };
 
+/* An edge waits so long for a leader, and a leader for an edge, before it ends the connection. */
+enum { TUNNEL_GRACE_MS = 10000 };
+
 /* What the replicated store does for the shards. Called on a shard's thread; no function may block. */
 struct replicator {
     void *ctx;

@@ -7,21 +7,21 @@
 #include "node/core/backlog/groups.h"
 #include "node/core/backlog/lease.h"
 #include "node/core/backlog/member.h"
-#include "node/core/mirror/copies.h"
-#include "node/core/mirror/interim.h"
-#include "node/core/mirror/mirror.h"
-#include "node/core/mirror/takeover.h"
+#include "node/core/partition/mirror/copies.h"
+#include "node/core/partition/mirror/interim.h"
+#include "node/core/partition/mirror/mirror.h"
+#include "node/core/partition/mirror/takeover.h"
 #include "node/core/partition/announce.h"
 #include "node/core/partition/clock.h"
-#include "node/core/partition/edge.h"
-#include "node/core/partition/flush.h"
-#include "node/core/partition/import_in.h"
-#include "node/core/partition/import_out.h"
+#include "node/core/partition/tunnel/edge.h"
+#include "node/core/partition/import/flush.h"
+#include "node/core/partition/import/import_in.h"
+#include "node/core/partition/import/import_out.h"
 #include "node/core/partition/partition.h"
-#include "node/core/partition/receipts.h"
-#include "node/core/partition/stream_in.h"
-#include "node/core/partition/stream_out.h"
-#include "node/core/partition/tunnel.h"
+#include "node/core/partition/stream/receipts.h"
+#include "node/core/partition/stream/receiver.h"
+#include "node/core/partition/stream/sender.h"
+#include "node/core/partition/tunnel/tunnel.h"
 #include "node/core/refusals.h"
 #include "node/core/roam/forward.h"
 #include "node/core/shard_i.h"
@@ -42,11 +42,11 @@ void partitions_init(struct shard *sh)
                                                .member = partition_member(&sh->node->conf.id)};
     source_init_local(&all->local, sh);
     all->awaits_routes = all->holds_tunnels = true;
-    list_init(&all->inlets_due);
+    list_init(&all->receivers_due);
     list_init(&all->edges_waiting);
     list_init(&all->listeners);
-    endpoints_init(&all->lines);
-    endpoints_init(&all->inlets);
+    endpoints_init(&all->send_queues);
+    endpoints_init(&all->receivers);
     endpoints_init(&all->edges);
     endpoints_init(&all->tunnels);
     list_init(&all->flushes);
@@ -79,8 +79,8 @@ void partitions_fini(struct shard *sh)
     source_fini(&all->local);
     stream_marks_fini(sh, &all->marks);
     frames_post(sh);
-    endpoints_fini(&all->lines);
-    endpoints_fini(&all->inlets);
+    endpoints_fini(&all->send_queues);
+    endpoints_fini(&all->receivers);
     endpoints_fini(&all->edges);
     endpoints_fini(&all->tunnels);
     free(all->forgotten);
@@ -131,7 +131,7 @@ void partitions_end_turn(struct shard *sh)
         partition_end_turn(p);
     if (!list_is_empty(&sh->dirty))
         return;
-    inlets_answer(sh);
+    stream_receivers_answer(sh);
     mirror_end_turn(sh);
     frames_post(sh);
 }
@@ -140,7 +140,8 @@ uint64_t partitions_due_ms(const struct shard *sh)
 {
     uint64_t due_ms = UINT64_MAX;
     each_led (p, sh)
-        due_ms = p->look_ms && p->look_ms < due_ms && !p->persist.in_flight ? p->look_ms : due_ms;
+        due_ms = p->next_check_ms && p->next_check_ms < due_ms && !p->persist.in_flight ? p->next_check_ms
+                                                                                        : due_ms;
     return due_ms;
 }
 
@@ -165,7 +166,7 @@ static void member_remember(struct partitions *all, uint64_t member)
 static void endpoints_break(struct shard *sh, uint32_t peer)
 {
     tunnels_on_break(sh, peer);
-    inlets_on_break(sh, peer);
+    stream_receivers_on_break(sh, peer);
     edges_on_break(sh, peer);
     source_on_break(&sh->partitions->local, peer);
     if (sh->groups)

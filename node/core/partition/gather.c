@@ -17,7 +17,8 @@ static bool is_wanted_now(const struct partition *p)
 static bool sessions_look(struct partition *p)
 {
     const uint64_t now_ms = p->shard->now_ms, step_ms = p->shard->node->conf.partitions.gather_ms;
-    const bool are_states_due = p->look_ms && now_ms / STATE_GATHER_MS != p->looked_ms / STATE_GATHER_MS;
+    const bool are_states_due =
+        p->next_check_ms && now_ms / STATE_GATHER_MS != p->last_check_ms / STATE_GATHER_MS;
     bool is_due = false;
     uint64_t n = 0;
     list_each_safe (l, &p->persist.sessions) {
@@ -29,8 +30,8 @@ static bool sessions_look(struct partition *p)
             list_del(l);
     }
     const uint64_t more_ms = step_ms * (n / SESSIONS_A_STEP);
-    p->looked_ms = now_ms;
-    p->look_ms = n ? now_ms + step_ms + (more_ms < GATHER_MS_MAX ? more_ms : GATHER_MS_MAX) : 0;
+    p->last_check_ms = now_ms;
+    p->next_check_ms = n ? now_ms + step_ms + (more_ms < GATHER_MS_MAX ? more_ms : GATHER_MS_MAX) : 0;
     return is_due;
 }
 
@@ -38,5 +39,5 @@ bool partition_batch_is_due(struct partition *p)
 {
     if (!p->shard->node->conf.partitions.gather_ms)
         return is_wanted_now(p) || !list_is_empty(&p->persist.sessions);
-    return (p->shard->now_ms >= p->look_ms && sessions_look(p)) || is_wanted_now(p);
+    return (p->shard->now_ms >= p->next_check_ms && sessions_look(p)) || is_wanted_now(p);
 }

@@ -11,7 +11,7 @@
 #include "node/core/partition/state.h"
 
 /* Asked at the end of each turn, while no batch is under way. Leaves the time of the next look in
- * partition.look_ms. */
+ * partition.next_check_ms. */
 bool partition_batch_is_due(struct partition *p);
 
 #endif

@@ -6,14 +6,14 @@
 #include <stdlib.h>
 
 #include "node/core/backlog/groups.h"
-#include "node/core/mirror/takeover.h"
+#include "node/core/partition/mirror/takeover.h"
 #include "node/core/partition/announce.h"
 #include "node/core/partition/clock.h"
 #include "node/core/partition/gather.h"
-#include "node/core/partition/import_in.h"
-#include "node/core/partition/stream_in.h"
-#include "node/core/partition/stream_out.h"
-#include "node/core/partition/tunnel.h"
+#include "node/core/partition/import/import_in.h"
+#include "node/core/partition/stream/receiver.h"
+#include "node/core/partition/stream/sender.h"
+#include "node/core/partition/tunnel/tunnel.h"
 #include "node/core/retain/retained_rows.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
@@ -26,6 +26,26 @@
 static struct bytes number_key(void)
 {
     return bytes_str("number");
+}
+
+struct partition *partition_get(const struct shard *sh, uint32_t number)
+{
+    return sh->partitions->led[number];
+}
+
+struct persist *partition_persist(struct partition *p)
+{
+    return &p->persist;
+}
+
+struct subs *partition_subs(struct partition *p)
+{
+    return &p->subs;
+}
+
+uint64_t partition_time_offset(const struct partition *p)
+{
+    return p->time_offset;
 }
 
 /* ---- closing ---- */

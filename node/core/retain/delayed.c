@@ -4,9 +4,9 @@
 #include "node/core/own_time.h"
 
 #include "node/core/publication.h"
-#include "node/core/mirror/mirror.h"
+#include "node/core/partition/mirror/mirror.h"
 #include "node/core/mount.h"
-#include "node/core/partition/stream_out.h"
+#include "node/core/partition/stream/sender.h"
 #include "node/core/publication_route.h"
 #include "node/core/retain/delayed_pace.h"
 #include "node/core/retain/delayed_topic.h"

@@ -11,7 +11,7 @@
  * deletes. A message of QoS 2 goes with one commit from here to the queues and handoffs, so once; of QoS 1 it
  * is deleted when everybody has it, and comes again when the node dies before; of QoS 0 it is published once.
  * With partitions, QoS 2 too is deleted when everybody has it, since its mirror (mirror/mirror.h) ends then;
- * the partitions drop a second one (partition/receipts.h).
+ * the partitions drop a second one (partition/stream/receipts.h).
  * What a store could not take is tried again, DELAYED_TRIES_MAX times within an hour.
  *
  * Many may be due at once, so they go out as fast as their subscribers take them: a connected one whose queue

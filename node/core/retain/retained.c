@@ -3,6 +3,7 @@
 
 #include "node/core/note.h"
 #include "node/core/partition/state.h"
+#include "node/core/partition/tunnel/state.h"
 #include "node/core/publication.h"
 #include "node/core/retain/retained_defer.h"
 #include "node/core/retain/retained_rows.h"

@@ -2,7 +2,7 @@
 #include "node/core/roam/drain.h"
 
 #include "node/core/conn.h"
-#include "node/core/mirror/mirror.h"
+#include "node/core/partition/mirror/mirror.h"
 #include "node/core/partition/state.h"
 #include "node/core/shard_i.h"
 

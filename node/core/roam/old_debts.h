@@ -4,7 +4,7 @@
 
 /* Releases without partitions kept messages on disk for the sessions of other nodes: *debts*. Shard 0 sends
  * those that it finds in the store to their nodes, and deletes each when it is answered. Such a node finishes
- * its imports only after that (partition/flush.h). No new debts are made.
+ * its imports only after that (partition/import/flush.h). No new debts are made.
  *
  *     STORE_HANDOFF  key    8 bytes, in the order of publishing for each worker
  *                    value  be32 HANDOFF_TO_PEER | node id | be64 uid | a message record |

@@ -2,7 +2,7 @@
 #include "node/core/roam/release.h"
 
 #include "node/core/conn_i.h"
-#include "node/core/partition/stream_out.h"
+#include "node/core/partition/stream/sender.h"
 #include "node/core/roam/claim_tell.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"

@@ -2,6 +2,7 @@
 #include "node/core/backlog/member.h"
 #include "node/core/conn_i.h"
 #include "node/core/deliver.h"
+#include "node/core/partition/tunnel/state.h"
 #include "node/core/publish_out.h"
 #include "node/core/retain/retained.h"
 #include "node/core/session/pending.h"

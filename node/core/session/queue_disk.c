@@ -3,6 +3,7 @@
 
 #include "node/core/deliver.h"
 #include "node/core/note.h"
+#include "node/core/partition/state.h"
 #include "node/core/session/queue_chunk.h"
 #include "node/core/session/queue_state.h"
 #include "node/core/shard_i.h"

@@ -2,6 +2,7 @@
 #include "node/core/session/session.h"
 
 #include "node/core/conn.h"
+#include "node/core/partition/state.h"
 #include "node/core/shard_i.h"
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"

@@ -7,7 +7,8 @@
  * expiry_s seconds. A session with expiry_s > 0 is persistent: what it is promised is in the store. */
 
 #include "node/kit/pidset.h"
-#include "node/core/partition/state.h"
+#include "node/core/conn.h"
+#include "node/core/partition/partition.h"
 #include "node/core/shard_i.h"
 #include "node/kit/ptrtab.h"
 #include "node/kit/sendq.h"
@@ -99,24 +100,24 @@ static inline bool session_is_persistent(const struct session *s)
 /* NULL: it is local. */
 static inline struct partition *session_partition(const struct session *s)
 {
-    return unlikely(s->partition) ? s->shard->partitions->led[s->partition - 1] : NULL;
+    return unlikely(s->partition) ? partition_get(s->shard, s->partition - 1u) : NULL;
 }
 
 /* How far the clock of its stored times is ahead of the node's own. */
 static inline uint64_t session_time_offset(const struct session *s)
 {
-    return unlikely(s->partition) ? session_partition(s)->time_offset : 0;
+    return unlikely(s->partition) ? partition_time_offset(session_partition(s)) : 0;
 }
 
 /* Where its changes gather, and where its subscriptions are. */
 static inline struct persist *session_persist(const struct session *s)
 {
-    return unlikely(s->partition) ? &session_partition(s)->persist : &s->shard->persist;
+    return unlikely(s->partition) ? partition_persist(session_partition(s)) : &s->shard->persist;
 }
 
 static inline struct subs *session_subs(const struct session *s)
 {
-    return unlikely(s->partition) ? &session_partition(s)->subs : &s->shard->subs;
+    return unlikely(s->partition) ? partition_subs(session_partition(s)) : &s->shard->subs;
 }
 
 /* So many messages of a queue are held ready to be sent: those in flight, and as many again that take their

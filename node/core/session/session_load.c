@@ -2,6 +2,7 @@
 #include "node/core/session/session_load.h"
 
 #include "node/core/backlog/backlog.h"
+#include "node/core/partition/state.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/queue_disk.h"
 #include "node/core/session/session_record.h"

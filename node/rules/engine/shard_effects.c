@@ -4,7 +4,7 @@
 #include "node/rules/engine/shard_rules_i.h"
 
 #include "node/core/access/gate_i.h"
-#include "node/core/mirror/mirror.h"
+#include "node/core/partition/mirror/mirror.h"
 #include "node/core/mount.h"
 #include "node/core/own_time.h"
 #include "node/core/publication.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* In place of the rule engine: each message that is not delayed makes a request, which is its payload. A
  * server that comes and goes takes the requests out of the nodes' stores, not always in their order. */
-#include "node/core/mirror/mirror.h"
+#include "node/core/partition/mirror/mirror.h"
 #include "node/core/publication.h"
 #include "node/core/shard_i.h"
 #include "storage/walk.h"

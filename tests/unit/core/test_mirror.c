@@ -3,12 +3,12 @@
  * mirror and that of one peer. */
 #include "tests/unit/core/broker.h"
 
-#include "node/core/mirror/mirror.h"
-#include "node/core/mirror/piece.h"
+#include "node/core/partition/mirror/mirror.h"
+#include "node/core/partition/mirror/piece.h"
 #include "node/core/partition/dispatch.h"
 #include "node/core/partition/message.h"
 #include "node/core/partition/partition.h"
-#include "node/core/partition/receipts.h"
+#include "node/core/partition/stream/receipts.h"
 #include "node/core/retain/delayed.h"
 #include "proto/base/mem.h"
 #include "proto/mqtt/msg.h"

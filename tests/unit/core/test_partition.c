@@ -3,7 +3,7 @@
  * which is the edge of all clients and the leader of partition 1. */
 #include "tests/unit/core/broker.h"
 
-#include "node/core/partition/hello.h"
+#include "node/core/partition/tunnel/hello.h"
 #include "node/core/partition/message.h"
 #include "node/core/partition/dispatch.h"
 #include "node/core/partition/partition.h"

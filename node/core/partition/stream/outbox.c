@@ -1,0 +1,187 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/core/partition/stream/outbox.h"
+
+#include <stdlib.h>
+
+#include "node/core/session/persist.h"
+#include "node/core/shard_i.h"
+#include "proto/base/mem.h"
+#include "proto/mqtt/msg.h"
+#include "storage/walk.h"
+
+#define LOCAL_PREFIX "outbox/"
+
+enum {
+    NUMBERS_BYTES = 16,
+    LOCAL_HEAD_BYTES = sizeof LOCAL_PREFIX - 1 + 1 + 8,
+    KEY_BYTES_MAX = LOCAL_HEAD_BYTES + NUMBERS_BYTES,
+};
+
+size_t pick_size(const struct pick *pick)
+{
+    return 4 + 2 + (size_t)pick->filter.n + 2 + pick->group.n;
+}
+
+uint8_t *pick_put(uint8_t *at, const struct pick *pick)
+{
+    at = bytes_put(be16_put(be32_put(at, pick_word(pick)), (uint16_t)pick->filter.n), pick->filter);
+    return bytes_put(be16_put(at, (uint16_t)pick->group.n), pick->group);
+}
+
+bool pick_take(struct cursor *c, struct pick *out)
+{
+    struct bytes filter, group;
+    uint32_t word;
+    if (!cursor_u32(c, &word) || !cursor_lenbytes(c, &filter) || !cursor_lenbytes(c, &group))
+        return false;
+    *out = pick_of(filter, group, word);
+    return true;
+}
+
+struct stream_message *stream_message_new(uint64_t number, struct msg *msg, const struct pick *pick)
+{
+    struct stream_message *m = mem_alloc(sizeof *m + pick->filter.n + pick->group.n);
+    uint8_t *at = m->text;
+    *m = (struct stream_message){.refs = 1, .number = number, .msg = msg_ref(msg), .pick = *pick};
+    m->pick.filter = bytes_keep(&at, pick->filter);
+    m->pick.group = bytes_keep(&at, pick->group);
+    return m;
+}
+
+void stream_message_unref(struct stream_message *m)
+{
+    if (--m->refs)
+        return;
+    msg_unref(m->msg);
+    free(m);
+}
+
+static struct bytes key_of(uint8_t key[KEY_BYTES_MAX], const struct source *s, const struct outbox_record *r)
+{
+    uint8_t *at = key;
+    if (!s->partition) {
+        at = bytes_put(at, bytes_str(LOCAL_PREFIX));
+        *at++ = (uint8_t)s->shard->number;
+        at = be64_put(at, s->incarnation);
+    }
+    return bytes_of(key, (size_t)(be64_put(be64_put(at, r->number), r->own) - key));
+}
+
+static struct outbox_record *record_new(uint64_t number, uint64_t own, uint64_t batch)
+{
+    return mem_dup(&(struct outbox_record){1, number, own, batch}, sizeof(struct outbox_record));
+}
+
+struct outbox_record *outbox_put(struct source *s, const struct stream_message *m,
+                                 const struct destinations *to)
+{
+    struct partition *p = s->partition;
+    const struct peer_link *links = s->shard->partitions->links;
+    struct outbox_record *r = record_new(m->number, ++s->number, p ? p->batches_sealed + 1 : 1);
+    uint32_t members = (uint32_t)__builtin_popcountll(to->peers) + to->is_here;
+    size_t n = 8 + 1 + 8 * members + pick_size(&m->pick) + msg_record_size(m->msg) + (m->delayed_id ? 8 : 0);
+    uint8_t key[KEY_BYTES_MAX];
+    uint8_t *value = p ? store_batch_reserve(&p->persist.ops, STORE_HANDOFF, key_of(key, s, r), (uint32_t)n)
+                       : mem_alloc(n);
+    uint8_t *at = be64_put(value, to->partitions);
+    *at++ = (uint8_t)members;
+    for (uint64_t left = to->peers; left; left &= left - 1)
+        at = be64_put(at, links[__builtin_ctzll(left)].member);
+    if (to->is_here)
+        at = be64_put(at, links[LINK_SELF].member);
+    at = msg_record_put_ahead(pick_put(at, &m->pick), m->msg, p ? p->time_offset : 0);
+    if (m->delayed_id)
+        be64_put(at, m->delayed_id);
+    if (!p) {
+        persist_put(s->shard, STORE_META, key_of(key, s, r), bytes_of(value, n));
+        free(value);
+    }
+    return r;
+}
+
+void outbox_unref(struct source *s, struct outbox_record *r)
+{
+    uint8_t key[KEY_BYTES_MAX];
+    if (!r || --r->refs)
+        return;
+    if (s && s->partition)
+        store_batch_del(&s->partition->persist.ops, STORE_HANDOFF, key_of(key, s, r));
+    else if (s)
+        persist_del(s->shard, STORE_META, key_of(key, s, r));
+    free(r);
+}
+
+static void member_add(const struct partitions *all, struct destinations *to, uint64_t member)
+{
+    to->is_here |= all->links[LINK_SELF].member == member;
+    for (uint32_t peer = 0; peer < PEERS_MAX; peer++)
+        if (all->links[peer].member == member && all->links[peer].state != PEER_LINK_DEAD)
+            to->peers |= 1ull << peer;
+}
+
+/* numbers NULL: the record was of another source, and is put again with a new number. */
+static bool record_load(struct source *s, const uint8_t *numbers, struct bytes value, outbox_fn *fn)
+{
+    struct cursor c = cursor_of(value);
+    struct destinations to = {0};
+    struct pick pick;
+    struct bytes members;
+    uint8_t count;
+    if (!cursor_u64(&c, &to.partitions) || !cursor_u8(&c, &count) ||
+        !cursor_bytes(&c, 8u * count, &members) || !pick_take(&c, &pick))
+        return false;
+    struct msg *msg = msg_record_take(&c);
+    if (!msg)
+        return false;
+    if (s->partition)
+        msg_shift(msg, s->partition->time_offset);
+    for (uint32_t at = 0; s->partition && at < members.n; at += 8)
+        member_add(s->shard->partitions, &to, be64_get(members.p + at));
+    struct stream_message *m = stream_message_new(numbers ? be64_get(numbers) : ++s->number, msg, &pick);
+    m->delayed_id = cursor_left(&c) >= 8 ? be64_get(c.p) : 0;
+    struct outbox_record *r =
+        numbers ? record_new(m->number, be64_get(numbers + 8), 0) : outbox_put(s, m, &to);
+    s->number = r->own > s->number ? r->own : s->number;
+    fn(s, m, &to, r);
+    outbox_unref(s, r);
+    stream_message_unref(m);
+    msg_unref(msg);
+    return true;
+}
+
+static enum err partition_load(struct source *s, struct store_reader *reader, outbox_fn *fn)
+{
+    struct store_walk w = {.reader = reader, .table = STORE_HANDOFF};
+    while (store_walk_next(&w))
+        if (w.result != OK || w.key.n != NUMBERS_BYTES || !record_load(s, w.key.p, w.value, fn))
+            return ERR_CORRUPT;
+    return w.result == ERR_NOTFOUND ? OK : w.result;
+}
+
+/* A source with records goes on with their incarnation, so that destinations know which they have had. After
+ * a change of the number of workers it also takes the records of shards that are gone. */
+static enum err local_load(struct source *s, struct store_reader *reader, outbox_fn *fn)
+{
+    struct store_walk w = {.reader = reader, .table = STORE_META, .prefix = bytes_str(LOCAL_PREFIX)};
+    struct shard *sh = s->shard;
+    for (bool is_first = true; store_walk_next(&w);) {
+        const uint8_t *head = w.key.p + w.prefix.n;
+        if (w.key.n != KEY_BYTES_MAX || head[0] % sh->node->conf.shards != sh->number)
+            continue;
+        if (is_first && head[0] == sh->number)
+            s->incarnation = be64_get(head + 1);
+        is_first = false;
+        const bool is_own = head[0] == sh->number && be64_get(head + 1) == s->incarnation;
+        const bool is_whole = record_load(s, is_own ? w.key.p + LOCAL_HEAD_BYTES : NULL, w.value, fn);
+        if (!is_whole)
+            LOG(sh->node->conf.log, LOG_ERROR, "store damaged message of the outbox skipped");
+        if (!is_whole || !is_own)
+            persist_del(sh, STORE_META, w.key);
+    }
+    return w.result == ERR_NOTFOUND ? OK : w.result;
+}
+
+enum err outbox_load(struct source *s, struct store_reader *reader, outbox_fn *fn)
+{
+    return s->partition ? partition_load(s, reader, fn) : local_load(s, reader, fn);
+}

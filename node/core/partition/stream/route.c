@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Chooses a message's source and destinations, and whether it goes by the outbox. */
+#include "node/core/partition/stream/sender.h"
+
+#include "node/core/conn.h"
+#include "node/core/deliver.h"
+#include "node/core/partition/tunnel/state.h"
+#include "node/core/publication.h"
+#include "node/core/shard_i.h"
+
+bool source_has_room(const struct source *s)
+{
+    const uint64_t max = s->shard->node->conf.outbox_bytes_max;
+    return (!max || s->bytes < max) && (!s->partition || s->partition->has_room);
+}
+
+/* A will is not refused for a lack of room: nobody would send it again. Such a lack passes, so MQTT 3 must
+ * not get the code by which a message is acknowledged and dropped (refusal_lasts()). */
+static enum reason refusal_of(const struct source *s, const struct publication *p)
+{
+    const struct settings *set = s->shard->settings;
+    if ((p->m.qos || set->upgrade_qos || set->queue_qos0) &&
+        (size_t)p->m.topic.n + p->m.props.n + p->m.payload.n > PARTITION_MESSAGE_BYTES_MAX)
+        return RC_QUOTA_EXCEEDED;
+    if ((p->by && !p->conn) || !p->m.qos || source_has_room(s))
+        return RC_SUCCESS;
+    return p->conn && p->conn->version != MQTT_V5 ? RC_IMPLEMENTATION_SPECIFIC : RC_QUOTA_EXCEEDED;
+}
+
+/* The publisher's own partition needs no stream: its queues are in the batch that has the packet id, or the
+ * will's deletion. So the message is there before the publisher's next packet is read. A will with QoS 0 has
+ * no place in a queue, and goes by the outbox, so that no later leader publishes it again. */
+static void deliver_at_home(struct partition *home, struct publication *p, struct destinations *to,
+                            const struct pick *pick)
+{
+    const uint64_t bit = 1ull << home->lead.partition;
+    if (!(to->partitions & bit) || (!p->conn && !p->m.qos))
+        return;
+    to->partitions &= ~bit;
+    p->hold |= !p->conn;
+    p->look |= p->m.qos == 1 && p->conn && conn_is_replaying(p->conn) ? DELIVER_REPEAT : 0;
+    deliver_to_partition(home, p, pick);
+}
+
+static bool needs_outbox(const struct source *s, const struct publication *p, const struct destinations *to)
+{
+    if (s->partition)
+        return p->m.qos == 2 || !p->conn;
+    return publication_is_will(p) || (p->m.qos == 2 && p->by && session_is_persistent(p->by)) ||
+           (p->m.qos && to->partitions & s->shard->partitions->outage.is_local);
+}
+
+void stream_publish(struct shard *sh, struct publication *p, const struct destinations *to,
+                    const struct pick *pick)
+{
+    struct partition *from = p->by ? session_partition(p->by) : NULL;
+    struct source *s = from ? &from->source : &sh->partitions->local;
+    struct destinations left = *to;
+    for (uint64_t peers = to->peers; peers; peers &= peers - 1)
+        if (sh->partitions->links[__builtin_ctzll(peers)].state == PEER_LINK_DEAD)
+            left.peers &= ~(peers & -peers);
+    if (!left.partitions && !left.peers && !left.is_here)
+        return;
+    const enum reason refusal = refusal_of(s, p);
+    if (refusal != RC_SUCCESS) {
+        p->refused++;
+        p->failed = (uint8_t)refusal;
+        return;
+    }
+    if (from)
+        deliver_at_home(from, p, &left, pick);
+    if (!left.partitions && !left.peers && !left.is_here)
+        return;
+    source_publish(s, p, &left, pick, needs_outbox(s, p, &left));
+}
+
+void stream_move(struct source *s, struct publication *p, const struct destinations *to,
+                 const struct pick *pick)
+{
+    struct destinations left = *to;
+    if (s->partition)
+        deliver_at_home(s->partition, p, &left, pick);
+    if (left.partitions || left.peers || left.is_here)
+        source_publish(s, p, &left, pick, true);
+}
+
+void stream_route(struct shard *sh, struct publication *p, const struct match *match)
+{
+    const struct peers *peers = &sh->node->peers;
+    const bool is_replicated = p->by && p->by->partition;
+    struct destinations to = {.partitions = match->partitions};
+    const uint64_t unknown = p->m.qos ? partitions_unknown(sh->partitions, peers) : 0;
+    /* Nobody would repeat what a rule republishes. */
+    if (unlikely(unknown & ~sh->partitions->was_local) && !is_replicated && (p->conn || p->pending) &&
+        !publication_hops(p->origin))
+        p->failed = RC_UNSPECIFIED_ERROR;
+    else
+        to.partitions |= unknown;
+    if (is_replicated) {
+        to.partitions |= 1ull << (p->by->partition - 1); /* its newest routes are not announced yet */
+        to.peers = peers_of_slots(peers, match->peers);
+        to.is_here = match->local_n || match->remote;
+    }
+    if (to.partitions)
+        stream_publish(sh, p, &to, &(struct pick){0});
+    if (!is_replicated) {
+        deliver_match(sh, p, match);
+        return;
+    }
+    for (uint32_t i = 0; i < match->shared_n; i++)
+        share_deliver(sh, p, match->shared[i]);
+    deliver_finish(sh, p, match);
+}

@@ -1,0 +1,354 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/core/partition/tunnel/edge.h"
+
+#include <sodium.h>
+#include <stdlib.h>
+
+#include "node/core/access/enhanced.h"
+#include "node/core/conn_i.h"
+#include "node/core/partition/tunnel/hello.h"
+#include "node/core/partition/import/import_out.h"
+#include "node/core/roam/claim_tell.h"
+#include "node/core/session/session.h"
+#include "node/core/shard_i.h"
+#include "proto/base/mem.h"
+
+enum { CONNACK_WAIT_MS = 5000 };
+
+static const char no_leader[] = "The nodes that store this session do not answer";
+
+/* What a CONNECT wants of the stored session. */
+enum connect_intent { INTENT_OPEN, INTENT_RESUME_ONLY, INTENT_DISCARD };
+
+static enum connect_intent intent_of(const struct conn *c, const struct connect *k)
+{
+    if (connect_expiry_s(c->settings, k) > 0 || c->shard->node->conf.partitions.takes_clean)
+        return INTENT_OPEN;
+    return k->clean_start ? INTENT_DISCARD : INTENT_RESUME_ONLY;
+}
+
+static struct connect connect_of(struct edge *e)
+{
+    return connect_again(e->shard, e->connect, e->connect_n);
+}
+
+static void connect_forget(struct edge *e)
+{
+    if (e->connect)
+        sodium_memzero(e->connect, e->connect_n);
+    free(e->connect);
+    e->connect = NULL;
+    e->shard->connecting = bytes_of(NULL, 0);
+}
+
+/* Returns the connection, which the edge no longer knows. */
+static struct conn *conn_release(struct edge *e)
+{
+    struct conn *c = e->conn;
+    e->conn = NULL;
+    if (!c)
+        return NULL;
+    c->extra->edge = NULL;
+    c->extra->is_edge_full = false;
+    conn_extra_trim(c);
+    return c;
+}
+
+static void edge_free(struct edge *e)
+{
+    endpoint_close(&e->shard->partitions->edges, &e->end);
+    list_del(&e->wait_link);
+    edge_relay_fini(e);
+    connect_forget(e);
+    free((void *)(uintptr_t)e->hello.p);
+    free((void *)(uintptr_t)e->id.p);
+    free(e);
+}
+
+static void edge_wait(struct edge *e)
+{
+    if (list_is_empty(&e->wait_link))
+        list_push(&e->shard->partitions->edges_waiting, &e->wait_link);
+}
+
+/* ---- opening a tunnel ---- */
+
+static void end_send(struct edge *e)
+{
+    SEND(e->shard, &e->end, end, .conn_end = e->conn_end);
+}
+
+static void tunnel_try(struct edge *e)
+{
+    struct shard *sh = e->shard;
+    uint32_t peer = leader_link(sh, e->partition);
+    if (e->end.id || peer == LINKS || (e->state == EDGE_ASKING && importer_holds_back(sh, e->id)))
+        return;
+    endpoint_connect(sh, &sh->partitions->edges, &e->end, peer, e->partition);
+    e->credit = TUNNEL_WINDOW_BYTES;
+    e->consumed = 0;
+    if (e->state == EDGE_ASKING) {
+        SEND(sh, &e->end, ask, .to = leadership_known(sh, e->partition), .client_id = e->id);
+        return;
+    }
+    edge_hand_over(e);
+    if (!e->conn)
+        end_send(e);
+}
+
+static void refuse(struct edge *e)
+{
+    connect_of(e);
+    connect_refuse(e->conn, RC_SERVER_UNAVAILABLE, no_leader);
+}
+
+static void go_local(struct edge *e)
+{
+    struct conn *c = conn_release(e);
+    conn_pace(c);
+    connect_local(c, e->connect, e->connect_n, e->stamp);
+    edge_free(e);
+}
+
+/* is_unused: the leader has done nothing for the tunnel. */
+static void tunnel_lose(struct edge *e, bool is_unused)
+{
+    endpoint_close(&e->shard->partitions->edges, &e->end);
+    edge_wait(e);
+    if (e->state == EDGE_OPENING && e->conn && !is_unused) {
+        refuse(e); /* to ask again could repeat a CONNECT that has had its effect */
+    } else if (e->state != EDGE_OPEN && e->conn) {
+        e->state = EDGE_ASKING;
+    } else if (e->conn) {
+        for (; e->pings; e->pings--)
+            conn_pingresp(e->conn);
+        if (!e->deadline_ms)
+            e->deadline_ms = tunnel_grace_end(e->shard->partitions, e->end.peer, e->shard->now_ms);
+        edge_pace(e);
+    }
+}
+
+/* Whether a client of a partition gets a local session now, without a leader's answer. */
+static bool is_served_here(struct shard *sh, uint32_t partition, enum connect_intent intent)
+{
+    const struct partition_outage *o = &sh->partitions->outage;
+    return o->is_local >> partition & 1 || (o->has_no_groups && intent == INTENT_DISCARD);
+}
+
+bool edge_admits(struct conn *c, const struct connect *k)
+{
+    return !c->shard->partitions->outage.is_upgrading || intent_of(c, k) == INTENT_DISCARD ||
+           connect_refuse(c, RC_USE_ANOTHER_SERVER,
+                          "The cluster is being upgraded: use another node, or try again");
+}
+
+bool edge_begin(struct conn *c, const struct connect *k, struct bytes body, uint64_t stamp)
+{
+    struct shard *sh = c->shard;
+    const enum connect_intent intent = intent_of(c, k);
+    char assigned[CONNECT_ASSIGNED_MAX];
+    if (!k->client_id.n && intent != INTENT_OPEN)
+        return false;
+    struct bytes assigned_id = k->client_id.n ? bytes_of(NULL, 0) : connect_id_assign(sh, assigned);
+    struct bytes id = k->client_id.n ? k->client_id : assigned_id;
+    if (is_served_here(sh, node_partition(sh->node, id), intent))
+        return false;
+    struct edge *e = mem_alloc(sizeof *e);
+    uint32_t wait_ms = intent == INTENT_DISCARD ? sh->node->conf.partitions.claim_ms : CONNACK_WAIT_MS;
+    *e = (struct edge){.shard = sh,
+                       .conn = c,
+                       .hello = hello_new(c, k, body, assigned_id, (shard_random(sh) ^ sh->node->tag) | 1),
+                       .id = bytes_of(mem_dup(id.p, id.n), id.n),
+                       .connect = mem_dup(body.p, body.n),
+                       .connect_n = body.n,
+                       .stamp = stamp,
+                       .deadline_ms = sh->now_ms + wait_ms,
+                       .partition = (uint8_t)node_partition(sh->node, id)};
+    list_init(&e->wait_link);
+    list_init(&e->kept);
+    conn_extra_get(c)->edge = e;
+    wheel_stop(&c->timer);
+    edge_pace(e);
+    edge_wait(e);
+    tunnel_try(e);
+    return true;
+}
+
+void edge_on_end(struct conn *c, enum conn_end end)
+{
+    struct edge *e = c->extra->edge;
+    conn_release(e);
+    e->conn_end = (uint8_t)end;
+    e->deadline_ms = 0;
+    if (e->state < EDGE_OPENING)
+        edge_free(e);
+    else if (e->end.id)
+        end_send(e);
+}
+
+/* ---- from the leader ---- */
+
+static void on_named(struct edge *e, const struct shard_message *m)
+{
+    struct connect k = connect_of(e);
+    enum connect_intent intent = intent_of(e->conn, &k);
+    if (intent != INTENT_OPEN && !m->named.has_session) {
+        go_local(e);
+        return;
+    }
+    const struct session *local = session_find(e->shard, e->id);
+    const bool is_importing = local && session_is_persistent(local) && !k.clean_start;
+    if (intent != INTENT_DISCARD && !is_importing && !connect_end_local(e->conn, &k))
+        return;
+    if (intent != INTENT_DISCARD)
+        claim_tell_unused(e->shard, e->id, e->stamp);
+    e->state = intent == INTENT_DISCARD ? EDGE_DISCARDING : EDGE_OPENING;
+    if (intent == INTENT_DISCARD) /* the leader has answered, so the commit is worth waiting for */
+        e->deadline_ms = e->shard->now_ms + CONNACK_WAIT_MS;
+    const struct message_open request = {leadership_known(e->shard, e->partition), m->named.last_connection,
+                                         e->hello};
+    (intent == INTENT_DISCARD ? message_discard_put : message_open_put)(endpoint_frame(e->shard, &e->end),
+                                                                        e->end.id, &request);
+}
+
+static void on_packets(struct edge *e, const struct shard_message *m)
+{
+    if (e->state == EDGE_OPENING && e->conn) {
+        struct connect k = connect_of(e);
+        connect_open_edge(e->conn, &k);
+        enhanced_end(e->conn);
+        TELL(e->shard, edge_opened, .client_id = e->id);
+    }
+    if (e->state == EDGE_OPENING)
+        connect_forget(e);
+    e->state = EDGE_OPEN;
+    e->deadline_ms = 0;
+    list_del(&e->wait_link);
+    edge_relay(e, &m->packets);
+}
+
+static void on_close(struct edge *e, const struct shard_message *m)
+{
+    edge_relay(e, &(struct message_packets){.packets = m->close.packets});
+    struct conn *c = conn_release(e);
+    enum conn_end end =
+        m->close.conn_end && m->close.conn_end < CONN_ENDS ? (enum conn_end)m->close.conn_end : CONN_END_LOST;
+    edge_free(e);
+    if (!c)
+        return;
+    c->is_edge = 1;
+    /* The I/O layer writes nothing more to a connection that it is told was lost. */
+    end = end == CONN_END_LOST || end == CONN_END_TRANSPORT ? CONN_END_CUT_OFF : end;
+    if (m->close.reason)
+        conn_close(c, (enum reason)m->close.reason, NULL, end);
+    else
+        conn_on_lost(c, end);
+}
+
+static void on_reset(struct edge *e, const struct shard_message *m)
+{
+    bool is_unused = m->leader_reset.is_unused;
+    if (is_unused && e->state == EDGE_OPENING && !e->conn)
+        edge_free(e);
+    else
+        tunnel_lose(e, is_unused);
+}
+
+void edge_on_message(struct shard *sh, const struct shard_message *m)
+{
+    struct endpoint *end = endpoint_find(&sh->partitions->edges, m);
+    struct edge *e = end ? container_of(end, struct edge, end) : NULL;
+    if (!e) {
+        if (m->kind == MESSAGE_PACKETS)
+            REPLY(sh, m, edge_reset, 0);
+    } else if (m->kind == MESSAGE_LEADER_RESET) {
+        on_reset(e, m);
+    } else if (m->kind == MESSAGE_NAMED && e->state == EDGE_ASKING) {
+        on_named(e, m);
+    } else if (m->kind == MESSAGE_DISCARDED && e->state == EDGE_DISCARDING) {
+        go_local(e);
+    } else if (m->kind == MESSAGE_PACKETS && e->state >= EDGE_OPENING) {
+        on_packets(e, m);
+    } else if (m->kind == MESSAGE_CLOSE && e->state != EDGE_ASKING) {
+        on_close(e, m);
+    } else if (m->kind == MESSAGE_LEADER_CREDIT) {
+        e->credit += (uint32_t)m->leader_credit.bytes;
+        edge_pace(e);
+    }
+}
+
+/* ---- all edges of a shard ---- */
+
+void edges_try(struct shard *sh)
+{
+    list_each (l, &sh->partitions->edges_waiting)
+        tunnel_try(container_of(l, struct edge, wait_link));
+}
+
+void edges_on_leader(struct shard *sh, uint32_t partition)
+{
+    list_each_safe (l, &sh->partitions->edges.all) {
+        struct edge *e = container_of(l, struct edge, end.link);
+        if (e->partition == partition)
+            tunnel_lose(e, false);
+    }
+    edges_try(sh);
+}
+
+void edges_on_break(struct shard *sh, uint32_t peer)
+{
+    list_each_safe (l, &sh->partitions->edges.all) {
+        struct edge *e = container_of(l, struct edge, end.link);
+        if (e->end.peer == peer)
+            tunnel_lose(e, false);
+    }
+}
+
+static void on_deadline(struct edge *e)
+{
+    if (e->state == EDGE_OPEN) {
+        conn_close(e->conn, RC_SERVER_BUSY, no_leader, CONN_END_CUT_OFF);
+        return;
+    }
+    struct connect k = connect_of(e);
+    if (intent_of(e->conn, &k) == INTENT_DISCARD)
+        go_local(e);
+    else
+        refuse(e);
+}
+
+/* Treats a CONNECT that waits for a leader like one that comes now. False: the edge is gone. */
+static bool outage_apply(struct edge *e)
+{
+    const struct connect k = connect_of(e);
+    if (!edge_admits(e->conn, &k))
+        return false;
+    if (!is_served_here(e->shard, e->partition, intent_of(e->conn, &k)))
+        return true;
+    go_local(e);
+    return false;
+}
+
+void edges_tick(struct shard *sh)
+{
+    struct list due, *l;
+    list_init(&due);
+    list_splice(&due, &sh->partitions->edges_waiting); /* a deadline may end other edges too */
+    while ((l = list_pop(&due))) {
+        struct edge *e = container_of(l, struct edge, wait_link);
+        edge_wait(e);
+        if (e->state == EDGE_ASKING && !outage_apply(e))
+            continue;
+        if (e->deadline_ms && sh->now_ms >= e->deadline_ms && sh->now_ms >= sh->patience_ms)
+            on_deadline(e);
+    }
+    edges_try(sh);
+}
+
+void edges_fini(struct shard *sh)
+{
+    list_each_safe (l, &sh->partitions->edges_waiting)
+        edge_free(container_of(l, struct edge, wait_link));
+    list_each_safe (l, &sh->partitions->edges.all)
+        edge_free(container_of(l, struct edge, end.link));
+}

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_CORE_PARTITION_EDGE_H
+#define COVEY_CORE_PARTITION_EDGE_H
+
+/* The edge: the node that a client is connected to. It keeps the transport, authentication, the keep-alive
+ * and the client's topic aliases, and tunnels all other packets to the leader of the session's partition
+ * (tunnel.h).
+ *
+ *     ASKING --no stored session concerns it--------------------> a local session
+ *        |---a clean start--> DISCARDING ---------------------->
+ *        \---> OPENING --CONNACK--> OPEN --MESSAGE_CLOSE--> gone
+ *
+ * While it is OPEN the tunnel may break any number of times. The edge keeps what it needs to open another
+ * one: the client's packets that have no answer, and which messages the client has got. It outlives its
+ * connection until a leader has stored the end. */
+
+#include "node/core/partition/message.h"
+#include "node/core/partition/tunnel/state.h"
+
+struct connect;
+struct frame;
+
+/* ---- edge.c ---- */
+
+/* False: the CONNECT is refused, because it would take a session from a node of an older release. */
+bool edge_admits(struct conn *c, const struct connect *k);
+/* Takes over a CONNECT whose client id the cluster has granted. False: its session is local in any case. */
+bool edge_begin(struct conn *c, const struct connect *k, struct bytes body, uint64_t stamp);
+/* The connection ends. */
+void edge_on_end(struct conn *c, enum conn_end end);
+void edge_on_message(struct shard *sh, const struct shard_message *m);
+
+void edges_on_leader(struct shard *sh, uint32_t partition);
+void edges_on_break(struct shard *sh, uint32_t peer);
+/* Opens the tunnels that can be opened now. */
+void edges_try(struct shard *sh);
+void edges_tick(struct shard *sh);
+/* All connections have ended. */
+void edges_fini(struct shard *sh);
+
+/* ---- edge_relay.c ---- */
+
+/* Whether a packet of the client is for the leader. AUTH never is. PINGREQ is when other packets have gone
+ * there since the last one, so that PINGRESP says that they were read, and an idle client costs the leader
+ * nothing. */
+bool edge_relays(const struct edge *e, const struct frame *f);
+/* Such a packet. False: the connection is closing. */
+bool edge_on_packet(struct conn *c, uint8_t *packet, const struct frame *f);
+/* The leader's packets go to the client. */
+void edge_relay(struct edge *e, const struct message_packets *m);
+/* Gives the leader credit if the client keeps up, and stops or resumes reading as the window demands. */
+void edge_pace(struct edge *e);
+/* Sends MESSAGE_REOPEN, and the packets that are kept, into a new tunnel. */
+void edge_hand_over(struct edge *e);
+void edge_relay_fini(struct edge *e);
+
+#endif

@@ -1,0 +1,231 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/core/partition/tunnel/hello.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/core/access/enhanced.h"
+#include "node/core/partition/proto_bytes.h"
+#include "node/core/partition/tunnel.pb-c.h"
+#include "node/core/shard_i.h"
+#include "node/rights/acl.h"
+#include "node/rights/identity.h"
+#include "proto/base/mem.h"
+
+/* The settings of a listener that count at the leader. New ones go at the end. */
+#define LISTENER_VALUES(X)      \
+    X(port)                     \
+    X(vet.n)                    \
+    X(packet_size_max)          \
+    X(topic_levels_max)         \
+    X(qos_max)                  \
+    X(topic_alias_max)          \
+    X(topic_alias_out_max)      \
+    X(retain_available)         \
+    X(wildcard_available)       \
+    X(shared_available)         \
+    X(exclusive_available)      \
+    X(messages_rate_max)        \
+    X(bytes_rate_max)           \
+    X(inflight_max)             \
+    X(receive_max)              \
+    X(awaiting_rel_max)         \
+    X(await_rel_timeout_s)      \
+    X(session_expiry_default_s) \
+    X(session_expiry_max_s)     \
+    X(subscriptions_max)        \
+    X(keep_alive_percent)       \
+    X(server_keep_alive_s)      \
+    X(outbuf_bytes_max)
+
+/* The settings of a listener of some node, which all tunnels from that listener share. */
+struct listener_copy {
+    struct list link;
+    uint32_t refs;
+    struct settings settings;
+    Covey__Tunnel__Listener *texts;
+    uint32_t encoded_n;
+    uint8_t encoded[];
+};
+
+static char *text_of(const char *text)
+{
+    return (char *)(uintptr_t)(text ? text : "");
+}
+
+/* ---- at the edge ---- */
+
+static struct bytes listener_pack(const struct settings *set, const char *node)
+{
+#define X(field) set->field,
+    uint64_t values[] = {LISTENER_VALUES(X)};
+#undef X
+    Covey__Tunnel__Listener m = COVEY__TUNNEL__LISTENER__INIT;
+    m.name = text_of(set->listener);
+    m.node = text_of(node);
+    m.mountpoint = text_of(set->mountpoint);
+    m.response_info = text_of(set->response_info);
+    m.n_values = array_len(values);
+    m.values = values;
+    return proto_pack(&m.base);
+}
+
+static void rights_put(Covey__Tunnel__Hello *m, Covey__Tunnel__Identity *identity, const struct conn *c)
+{
+    const struct conn_extra *x = conn_extra(c);
+    m->username = c->username;
+    m->has_is_superuser = m->is_superuser = c->is_superuser;
+    m->has_is_address_counted = m->is_address_counted = c->is_address_counted;
+    m->has_will_asked = c->will_asked != 0;
+    m->will_asked = c->will_asked;
+    m->has_acl = m->has_acl_is_whole = x->acl != NULL;
+    m->acl = data_of(acl_text(x->acl));
+    m->acl_is_whole = x->acl && acl_decides(x->acl, acl_rules(x->acl));
+    if (!x->identity)
+        return;
+    identity->cert_name = data_of(x->identity->cert_name);
+    identity->user = data_of(x->identity->user);
+    identity->certificate = data_of(x->identity->certificate);
+    identity->is_psk = x->identity->is_psk;
+    m->identity = identity;
+}
+
+struct bytes hello_new(const struct conn *c, const struct connect *k, struct bytes body,
+                       struct bytes assigned_id, uint64_t connection)
+{
+    Covey__Tunnel__Hello m = COVEY__TUNNEL__HELLO__INIT;
+    Covey__Tunnel__Identity identity = COVEY__TUNNEL__IDENTITY__INIT;
+    struct connack a = {0};
+    uint32_t n = body.n - (k->has_password ? k->password.n : 0); /* the password is the last field */
+    uint8_t *connect = mem_dup(body.p, n);
+    if (k->has_password)
+        be16_put(connect + n - 2, 0);
+    enhanced_connack(c, &a);
+    m.connection = connection;
+    m.connect = data_of(bytes_of(connect, n));
+    m.listener = data_of(listener_pack(c->settings, c->shard->node->conf.name));
+    m.address = text_of(c->peer.address);
+    m.port = c->peer.port;
+    m.has_assigned_id = assigned_id.n > 0;
+    m.assigned_id = data_of(assigned_id);
+    m.has_auth_method = a.auth_method.p != NULL;
+    m.auth_method = data_of(a.auth_method);
+    m.has_auth_data = a.auth_data.p != NULL;
+    m.auth_data = data_of(a.auth_data);
+    rights_put(&m, &identity, c);
+    struct bytes encoded = proto_pack(&m.base);
+    free(m.listener.data);
+    free(connect);
+    return encoded;
+}
+
+/* ---- at the leader ---- */
+
+static struct bytes optional_bytes(protobuf_c_boolean is_there, ProtobufCBinaryData d)
+{
+    return is_there && !d.len ? bytes_str("") : bytes_from(d);
+}
+
+bool hello_read(struct hello *h, struct bytes encoded)
+{
+    Covey__Tunnel__Hello *m = covey__tunnel__hello__unpack(NULL, encoded.n, encoded.p);
+    struct fault fault;
+    if (!m)
+        return false;
+    *h = (struct hello){.connection = m->connection,
+                        .connack = {.assigned_client_id = bytes_from(m->assigned_id),
+                                    .auth_method = optional_bytes(m->has_auth_method, m->auth_method),
+                                    .auth_data = optional_bytes(m->has_auth_data, m->auth_data)},
+                        .held = m};
+    if (m->connect.len && decode_connect(m->connect.data, (uint32_t)m->connect.len, &h->connect, &fault))
+        h->client_id = h->connect.client_id.n ? h->connect.client_id : h->connack.assigned_client_id;
+    if (h->connection && h->client_id.n && h->client_id.n <= UINT16_MAX)
+        return true;
+    hello_fini(h);
+    return false;
+}
+
+void hello_fini(struct hello *h)
+{
+    covey__tunnel__hello__free_unpacked(h->held, NULL);
+}
+
+static bool settings_read(struct settings *set, const Covey__Tunnel__Listener *m)
+{
+    size_t at = 0;
+    *set = (struct settings){
+        .listener = m->name, .edge = m->node, .mountpoint = m->mountpoint, .response_info = m->response_info};
+#define X(field)           \
+    if (at == m->n_values) \
+        return false;      \
+    set->field = (__typeof__(set->field))m->values[at++];
+    LISTENER_VALUES(X)
+#undef X
+    return set->keep_alive_percent > 0 && set->qos_max <= 2;
+}
+
+static struct listener_copy *listener_copy_get(struct shard *sh, struct bytes encoded)
+{
+    list_each (at, &sh->partitions->listeners) {
+        struct listener_copy *l = container_of(at, struct listener_copy, link);
+        if (bytes_eq(bytes_of(l->encoded, l->encoded_n), encoded)) {
+            l->refs++;
+            return l;
+        }
+    }
+    struct listener_copy *l = mem_alloc(sizeof *l + encoded.n);
+    l->refs = 1;
+    l->texts = covey__tunnel__listener__unpack(NULL, encoded.n, encoded.p);
+    l->encoded_n = encoded.n;
+    bytes_put(l->encoded, encoded);
+    list_push(&sh->partitions->listeners, &l->link);
+    if (l->texts && settings_read(&l->settings, l->texts))
+        return l;
+    listener_copy_release(l);
+    return NULL;
+}
+
+void listener_copy_release(struct listener_copy *l)
+{
+    if (--l->refs)
+        return;
+    list_del(&l->link);
+    if (l->texts)
+        covey__tunnel__listener__free_unpacked(l->texts, NULL);
+    free(l);
+}
+
+static struct identity *identity_of(const Covey__Tunnel__Identity *m)
+{
+    const struct identity names = {
+        .cert_name = bytes_from(m->cert_name), .user = bytes_from(m->user), .is_psk = m->is_psk};
+    return identity_copy(&names, bytes_from(m->certificate));
+}
+
+bool hello_conn_init(struct shard *sh, const struct hello *h, struct tunnel *t)
+{
+    const Covey__Tunnel__Hello *m = h->held;
+    struct conn_peer peer = {.port = (uint16_t)m->port};
+    struct acl_fault fault;
+    struct acl *acl =
+        m->has_acl ? acl_parse_own(optional_bytes(true, m->acl), m->acl_is_whole, &fault) : NULL;
+    struct listener_copy *l = acl || !m->has_acl ? listener_copy_get(sh, bytes_from(m->listener)) : NULL;
+    if (!l) {
+        acl_unref(acl);
+        return false;
+    }
+    struct conn *c = &t->conn;
+    t->listener = l;
+    snprintf(peer.address, sizeof peer.address, "%s", m->address);
+    conn_init_tunnel(c, sh, &l->settings, &peer);
+    c->version = (uint8_t)h->connect.version;
+    c->packet_size_max = h->connect.packet_size_max;
+    c->username = m->username ? mem_text(m->username) : NULL;
+    c->is_superuser = m->is_superuser != 0;
+    c->is_address_counted = m->is_address_counted != 0;
+    c->will_asked = (uint8_t)m->will_asked;
+    conn_set_identity(c, m->identity ? identity_of(m->identity) : NULL);
+    if (acl)
+        conn_extra_get(c)->acl = acl;
+    return true;
+}

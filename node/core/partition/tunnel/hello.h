@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_CORE_PARTITION_HELLO_H
+#define COVEY_CORE_PARTITION_HELLO_H
+
+/* The Hello of tunnel.proto: a CONNECT that its edge has authenticated, with all that the leader needs to go
+ * on with it. */
+
+#include "node/core/partition/state.h"
+#include "node/core/partition/tunnel/state.h"
+#include "proto/mqtt/packet.h"
+
+/* Encodes the Hello of c, whose CONNECT is k, decoded from body. The result is from malloc(). */
+struct bytes hello_new(const struct conn *c, const struct connect *k, struct bytes body,
+                       struct bytes assigned_id, uint64_t connection);
+
+struct hello {
+    uint64_t connection;
+    struct bytes client_id;
+    struct connect connect;
+    struct connack connack; /* the parts that the edge has decided */
+    void *held;
+};
+
+/* False: it is malformed. On true, end with hello_fini(). */
+bool hello_read(struct hello *h, struct bytes encoded);
+void hello_fini(struct hello *h);
+
+/* Initializes t->conn as the edge's connection was after authentication. False: its settings or its rights
+ * are not understood, and t is untouched. */
+bool hello_conn_init(struct shard *sh, const struct hello *h, struct tunnel *t);
+/* The tunnel's connection is finished. */
+void listener_copy_release(struct listener_copy *l);
+
+#endif

@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_CORE_PARTITION_TUNNEL_STATE_H
+#define COVEY_CORE_PARTITION_TUNNEL_STATE_H
+
+/* The two ends of a tunnel. */
+
+#include "node/core/conn.h"
+#include "node/core/partition/state.h"
+
+struct listener_copy;
+struct pidset;
+
+/* Bytes that either end of a tunnel may send before the other one has given credit for them. */
+enum { TUNNEL_WINDOW_BYTES = 256 << 10, TUNNEL_CREDIT_BYTES = TUNNEL_WINDOW_BYTES / 4 };
+
+enum edge_state { EDGE_ASKING, EDGE_DISCARDING, EDGE_OPENING, EDGE_OPEN };
+
+/* The client's end of a tunnel, see edge.h. */
+struct edge {
+    struct endpoint end;
+    struct list wait_link; /* in edges_waiting: it has a deadline or no tunnel */
+    struct shard *shard;
+    struct conn *conn;  /* NULL: it has ended */
+    struct bytes hello; /* owned */
+    struct bytes id;    /* the client's; owned */
+    uint8_t *connect;   /* the body of the CONNECT, until the CONNACK */
+    uint32_t connect_n;
+    uint64_t stamp;           /* of the claim, for a local session */
+    uint64_t deadline_ms;     /* of the CONNACK, or of the wait for a leader; 0: none */
+    uint64_t passed;          /* the highest queue number that the client has been sent */
+    struct pidset *open;      /* packet ids of those that it has not finished */
+    struct list kept;         /* the client's packets without an answer, oldest first */
+    struct buffer subscribes; /* answered SUBSCRIBE packets whose retained messages are not through */
+    uint64_t kept_bytes;
+    int64_t credit;    /* bytes that may be sent to the leader */
+    uint32_t consumed; /* bytes from the leader for which it has no credit yet */
+    uint32_t pings;    /* that the leader has yet to answer */
+    bool has_relayed;  /* a packet, since the last of them */
+    uint8_t partition;
+    uint8_t state;    /* enum edge_state */
+    uint8_t conn_end; /* enum conn_end, once conn is NULL */
+};
+
+/* The leader's end of a tunnel: a connection without a socket. */
+struct tunnel {
+    struct conn conn;
+    struct endpoint end;
+    struct partition *partition;
+    struct listener_copy *listener;
+    struct list input;  /* packets that wait while reading is paused */
+    uint64_t stamp;     /* of the retained message that is being read */
+    int64_t credit;     /* bytes that may be sent */
+    uint32_t consumed;  /* bytes that were read, and for which the edge has no credit yet */
+    uint8_t close_code; /* enum reason for a DISCONNECT that the edge is to make; 0: none */
+    bool is_replay;     /* the packet that is being read may have been read by an earlier leader */
+    uint8_t conn_end;   /* enum conn_end: the connection ends so behind `input` */
+    bool has_dropped;   /* a message that waited for room was dropped at the end of the connection */
+    bool is_closing;    /* the end waits for its commit */
+    bool told_retained; /* the edge believes that retained messages are under way */
+};
+
+static inline struct tunnel *tunnel_of(struct conn *c)
+{
+    return container_of(c, struct tunnel, conn);
+}
+
+/* Whether an earlier leader may have acted on the packet that is being read. */
+static inline bool conn_is_replaying(struct conn *c)
+{
+    return c->is_tunnel && tunnel_of(c)->is_replay;
+}
+
+/* When the other end of a tunnel over this link is given up, if it is not heard of again. */
+static inline uint64_t tunnel_grace_end(const struct partitions *all, uint32_t peer, uint64_t now_ms)
+{
+    return (all->links[peer].state == PEER_LINK_UP ? now_ms : all->linked_ms[peer]) + TUNNEL_GRACE_MS;
+}
+
+#endif

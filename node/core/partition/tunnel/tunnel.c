@@ -1,0 +1,282 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/core/partition/tunnel/tunnel.h"
+
+#include <stdlib.h>
+#include <sys/uio.h>
+
+#include "node/core/partition/tunnel/hello.h"
+#include "node/core/partition/stream/sender.h"
+#include "node/core/session/pending.h"
+#include "node/core/session/persist.h"
+#include "node/core/session/session.h"
+#include "node/core/shard_i.h"
+#include "proto/mqtt/packet.h"
+#include "proto/base/mem.h"
+
+enum { IOV_COUNT = 16 };
+
+/* A packet that waits. */
+struct tunnel_input {
+    struct list link;
+    struct message_packet m;
+    uint8_t packet[];
+};
+
+void tunnel_drop(struct tunnel *t)
+{
+    struct shard *sh = t->conn.shard;
+    conn_suspend(&t->conn);
+    conn_fini(&t->conn);
+    list_each_safe (l, &t->input)
+        free(container_of(l, struct tunnel_input, link));
+    endpoint_close(&sh->partitions->tunnels, &t->end);
+    listener_copy_release(t->listener);
+    free(t);
+}
+
+/* A tunnel whose end waits for its commit is freed then. */
+static void tunnel_break(struct tunnel *t)
+{
+    if (t->is_closing)
+        endpoint_close(&t->conn.shard->partitions->tunnels, &t->end);
+    else
+        tunnel_drop(t);
+}
+
+void tunnels_on_break(struct shard *sh, uint32_t peer)
+{
+    list_each_safe (l, &sh->partitions->tunnels.all) {
+        struct tunnel *t = container_of(l, struct tunnel, end.link);
+        struct session *s = t->conn.session;
+        if (t->end.peer != peer)
+            continue;
+        tunnel_break(t);
+        if (s && s->awaits_edge)
+            wheel_set(&sh->session_wheel, &s->timer, tunnel_grace_end(sh->partitions, peer, sh->now_ms));
+    }
+}
+
+void tunnels_drop(struct partition *p)
+{
+    list_each_safe (l, &p->shard->partitions->tunnels.all) {
+        struct tunnel *t = container_of(l, struct tunnel, end.link);
+        if (t->partition == p)
+            tunnel_break(t);
+    }
+}
+
+/* ---- towards the client ---- */
+
+/* The length of the connection's output, for a message whose bytes out_move() fills in. */
+static struct bytes out_space(const struct tunnel *t)
+{
+    return bytes_of(NULL, outbuf_bytes(&t->conn.out));
+}
+
+static void out_move(struct tunnel *t, uint8_t *message_end)
+{
+    struct conn *c = &t->conn;
+    struct iovec iov[IOV_COUNT];
+    uint64_t n = outbuf_bytes(&c->out);
+    uint8_t *at = message_end - n;
+    t->credit -= (int64_t)n;
+    for (int count; (count = outbuf_iov(&c->out, iov, IOV_COUNT)) > 0;) {
+        uint8_t *begin = at;
+        for (int i = 0; i < count; i++)
+            at = bytes_put(at, bytes_of(iov[i].iov_base, iov[i].iov_len));
+        outbuf_consume(&c->out, &c->shard->outpool, (size_t)(at - begin));
+    }
+}
+
+/* The next leader gives new messages the numbers from `reserved` on, so none of these may count as passed. */
+static uint64_t queue_passed(const struct sendq *q)
+{
+    uint64_t end = !q ? 0 : q->sent < q->reserved ? q->sent : q->reserved;
+    return end ? end - 1 : 0;
+}
+
+static void out_flush(struct tunnel *t)
+{
+    struct conn *c = &t->conn;
+    bool has_retained = c->replay != NULL;
+    if (outbuf_is_empty(&c->out) && has_retained == t->told_retained && !c->out_waits)
+        return;
+    if (t->credit <= 0) {
+        c->write_blocked = 1;
+        outbuf_own(&c->out, &c->shard->outpool);
+        return;
+    }
+    out_move(t, SEND(c->shard, &t->end, packets, .has_more_retained = has_retained,
+                     .passed = queue_passed(c->session->q), .packets = out_space(t)));
+    t->told_retained = has_retained;
+    if (!c->write_blocked && !c->out_waits)
+        return;
+    c->write_blocked = 0;
+    conn_on_writable(c);
+    /* What still waits, waits for an acknowledgement or a commit; either one goes on with it. */
+    c->out_waits = c->out_waits && !outbuf_is_empty(&c->out);
+}
+
+static void on_drop(void *tunnel)
+{
+    tunnel_drop(tunnel);
+}
+
+static void on_close_stored(struct shard *sh, void *tunnel, enum reason code)
+{
+    struct tunnel *t = tunnel;
+    (void)code;
+    if (t->end.id)
+        out_move(t, SEND(sh, &t->end, close, .reason = t->close_code, .conn_end = t->conn.end,
+                         .packets = out_space(t)));
+    tunnel_drop(t);
+}
+
+static void on_discard_stored(struct shard *sh, void *tunnel, enum reason code)
+{
+    struct tunnel *t = tunnel;
+    (void)code;
+    if (t->end.id)
+        SEND(sh, &t->end, discarded, 0);
+    tunnel_drop(t);
+}
+
+void tunnel_finish(struct tunnel *t, enum message_kind kind)
+{
+    t->is_closing = true;
+    persist_wait(&t->partition->persist,
+                 pending_new_call(kind == MESSAGE_CLOSE ? on_close_stored : on_discard_stored, on_drop, t));
+}
+
+/* ---- from the client ---- */
+
+/* A packet waits behind a SUBSCRIBE until all nodes know its routes. So the response to a request that a
+ * client sends right behind its SUBSCRIBE finds the way. Further subscriptions share the wait, and
+ * acknowledgements pass. */
+static bool waits_for_suback(const struct conn *c, unsigned type)
+{
+    return c->ackq && c->ackq->subacks && (type == PACKET_PUBLISH || type >= PACKET_UNSUBSCRIBE);
+}
+
+/* Without room a message waits, and is not refused: a client that had not heard of the refusal would send it
+ * again behind later ones. */
+static bool lacks_room(const struct tunnel *t, uint8_t first_byte)
+{
+    return first_byte >> 4 == PACKET_PUBLISH && first_byte & 0x06 &&
+           (t->has_dropped || !source_has_room(&t->partition->source));
+}
+
+/* Acknowledgements for the client's own queue free room, so they pass a message that waits for it. */
+static bool may_pass(const struct tunnel *t, const struct message_packet *m)
+{
+    const unsigned type = m->packet.p[0] >> 4u;
+    return t->partition->is_room_awaited &&
+           (type == PACKET_PUBACK || type == PACKET_PUBREC || type == PACKET_PUBCOMP);
+}
+
+/* False: the packet waits, and is to be fed again. */
+static bool packet_feed(struct tunnel *t, const struct message_packet *m)
+{
+    struct conn *c = &t->conn;
+    uint8_t *packet = (uint8_t *)(uintptr_t)m->packet.p; /* the shard owns the frame */
+    const uint32_t n = m->packet.n;
+    if (waits_for_suback(c, packet[0] >> 4) ||
+        (packet[0] >> 4 == PACKET_PUBLISH &&
+         (c->shard->partitions->holds_tunnels || partition_is_full(t->partition))))
+        return false;
+    if (lacks_room(t, packet[0])) { /* it is not acknowledged, so the end and its will need not wait for it */
+        t->partition->is_room_awaited = true;
+        t->has_dropped = t->conn_end != CONN_END_NONE;
+        return t->has_dropped;
+    }
+    t->stamp = m->stamp < HLC_STAMP_MAX ? m->stamp : 0;
+    t->is_replay = m->is_replay;
+    bool is_used = conn_feed(c, packet, n) > 0 || !conn_extra(c)->late;
+    t->stamp = 0;
+    t->is_replay = false;
+    t->consumed += is_used ? n : 0;
+    if (t->consumed >= TUNNEL_CREDIT_BYTES) {
+        SEND(c->shard, &t->end, leader_credit, .bytes = t->consumed);
+        t->consumed = 0;
+    }
+    return is_used;
+}
+
+static void input_feed(struct tunnel *t)
+{
+    list_each_safe (l, &t->input) {
+        struct tunnel_input *in = container_of(l, struct tunnel_input, link);
+        if (t->conn.read_paused || !packet_feed(t, &in->m))
+            return;
+        list_del(&in->link);
+        free(in);
+    }
+    if (t->conn_end && !t->conn.read_paused)
+        conn_on_lost(&t->conn, (enum conn_end)t->conn_end);
+}
+
+void tunnels_resume(struct shard *sh)
+{
+    list_each (l, &sh->partitions->tunnels.all)
+        conn_mark_dirty(&container_of(l, struct tunnel, end.link)->conn);
+}
+
+void tunnels_on_room(struct partition *p)
+{
+    if (!p->is_room_awaited || !source_has_room(&p->source))
+        return;
+    p->is_room_awaited = false;
+    tunnels_resume(p->shard);
+}
+
+static void input_take(struct tunnel *t, const struct message_packet *m)
+{
+    if (t->conn.state == CONN_CLOSING || t->conn_end || !m->packet.n)
+        return;
+    if ((list_is_empty(&t->input) || may_pass(t, m)) && !t->conn.read_paused && packet_feed(t, m))
+        return;
+    struct tunnel_input *in = mem_alloc(sizeof *in + m->packet.n);
+    uint8_t *at = in->packet;
+    in->m = *m;
+    in->m.packet = bytes_keep(&at, m->packet);
+    list_push(&t->input, &in->link);
+}
+
+static void end_take(struct tunnel *t, uint8_t conn_end)
+{
+    t->conn_end = conn_end && conn_end < CONN_ENDS ? conn_end : CONN_END_LOST;
+    input_feed(t);
+}
+
+void tunnel_on_message(struct shard *sh, const struct shard_message *m)
+{
+    struct endpoint *e = endpoint_find(&sh->partitions->tunnels, m);
+    struct tunnel *t = e ? container_of(e, struct tunnel, end) : NULL;
+    if (!t) {
+        if (m->kind != MESSAGE_EDGE_RESET)
+            REPLY(sh, m, leader_reset, .is_unused = false);
+    } else if (m->kind == MESSAGE_EDGE_RESET) {
+        tunnel_break(t);
+    } else if (m->kind == MESSAGE_EDGE_CREDIT) {
+        t->credit += (uint32_t)m->edge_credit.bytes;
+        conn_mark_dirty(&t->conn);
+    } else if (m->kind == MESSAGE_END) {
+        end_take(t, m->end.conn_end);
+    } else {
+        input_take(t, &m->packet);
+    }
+}
+
+void tunnel_on_dirty(struct tunnel *t)
+{
+    struct conn *c = &t->conn;
+    if (t->is_closing || t->partition->failure != OK)
+        return;
+    input_feed(t);
+    if (t->partition->failure != OK)
+        return;
+    if (c->state == CONN_CLOSING)
+        tunnel_finish(t, MESSAGE_CLOSE);
+    else if (!c->out_held)
+        out_flush(t);
+}

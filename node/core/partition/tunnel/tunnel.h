@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_CORE_PARTITION_TUNNEL_H
+#define COVEY_CORE_PARTITION_TUNNEL_H
+
+/* The leader's end of tunnels. A tunnel's connection is served like any other, but has no socket: its packets
+ * come from the edge (edge.h), and what it writes goes there.
+ *
+ * The CONNACK waits for the commit that stores the connection's id, and the end of the connection waits for
+ * its commit too. When a tunnel breaks, the connection goes on: its session waits for the edge to open
+ * another one. */
+
+#include "node/core/partition/message.h"
+#include "node/core/partition/tunnel/state.h"
+
+void tunnel_on_ask(struct shard *sh, const struct shard_message *m);
+/* MESSAGE_OPEN, MESSAGE_DISCARD and MESSAGE_REOPEN. */
+void tunnel_on_open(struct shard *sh, const struct shard_message *m);
+/* All other messages from an edge. */
+void tunnel_on_message(struct shard *sh, const struct shard_message *m);
+
+/* Does for a dirty connection what the I/O layer does for one with a socket. */
+void tunnel_on_dirty(struct tunnel *t);
+
+/* Goes on with the packets that wait. */
+void tunnels_resume(struct shard *sh);
+/* The same if messages wait for room in the partition, and it has room again. */
+void tunnels_on_room(struct partition *p);
+
+/* Drops the tunnels over a link, or into a partition. Their connections do not end, and nobody is told. */
+void tunnels_on_break(struct shard *sh, uint32_t peer);
+void tunnels_drop(struct partition *p);
+
+/* For tunnel_open.c. */
+void tunnel_drop(struct tunnel *t);
+/* Sends MESSAGE_CLOSE or MESSAGE_DISCARDED after the next commit, and then frees the tunnel. */
+void tunnel_finish(struct tunnel *t, enum message_kind kind);
+
+#endif

@@ -1,0 +1,176 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* How a tunnel begins at the leader: for a CONNECT, or for the connection of an earlier tunnel. */
+#include <stdlib.h>
+
+#include "node/core/conn_i.h"
+#include "node/core/deliver.h"
+#include "node/core/mount.h"
+#include "node/core/partition/tunnel/hello.h"
+#include "node/core/partition/tunnel/tunnel.h"
+#include "node/core/publish_out.h"
+#include "node/core/retain/retained.h"
+#include "node/core/session/persist.h"
+#include "node/core/session/queue_disk.h"
+#include "node/core/session/session.h"
+#include "node/core/shard_i.h"
+#include "proto/base/mem.h"
+
+/* A session whose end is not committed yet counts as there, so that a clean start waits for the commit. */
+void tunnel_on_ask(struct shard *sh, const struct shard_message *m)
+{
+    const struct bytes id = m->ask.client_id;
+    struct partition *p = partition_led(sh->partitions, &m->ask.to);
+    if (!p || !partition_has_id(p, id) || p->imports.is_first) {
+        REPLY(sh, m, leader_reset, .is_unused = true);
+        return;
+    }
+    const struct session *s = session_find_in(sh, p, id);
+    bool is_there = s || persist_may_be_ending(&p->persist, session_id_hash(sh, id));
+    REPLY(sh, m, named, .has_session = is_there, .last_connection = s ? s->connection : 0);
+}
+
+/* ---- going on with a connection ---- */
+
+/* Takes the message at q->sent, which the client has got, as in flight or as finished. */
+static void slot_hand_over(struct session *s, bool is_open)
+{
+    struct sendq *q = s->q;
+    uint64_t seq = q->sent++;
+    struct slot *slot = ring_at(&q->win, seq);
+    q->inflight++;
+    if (slot->state == SLOT_READY)
+        sendq_count_out(q, slot);
+    if (!is_open) {
+        session_acked(s, seq);
+        return;
+    }
+    if (slot->state == SLOT_DONE) /* it was never stored, which happens to QoS 1 only */
+        slot->qos = 1;
+    if (slot->state != SLOT_RELEASED)
+        slot->state = SLOT_SENT;
+}
+
+static void queue_hand_over(struct session *s, const struct message_reopen *h)
+{
+    struct sendq *q = s->q;
+    struct pidset *open = pidset_new();
+    for (uint32_t at = 0; at < h->open_ids.n; at += 2)
+        if (be16_get(h->open_ids.p + at))
+            pidset_add(open, be16_get(h->open_ids.p + at), 0);
+    while (q->sent <= h->passed && sendq_is_waiting(q) && queue_fetch(s, q->sent))
+        slot_hand_over(s, h->passed - q->sent < UINT16_MAX && pidset_has(open, sendq_packet_id(q->sent)));
+    pidset_free(open);
+}
+
+static void filter_replay(struct conn *c, const struct subscribe_item *item)
+{
+    struct session *s = c->session;
+    struct bytes text = session_filter(s, item->filter);
+    struct topic_filter f;
+    if (c->is_mounted)
+        text = mount_filter(c->shard, s->mount, text);
+    struct subscription *sub = topic_filter_parse(text, 0, &f) == TOPIC_OK ? session_sub_of(s, &f) : NULL;
+    if (sub && item->retain_handling != 2 && (!f.group.n || topic_group_is_exclusive(f.group)))
+        replay_add(c, sub);
+}
+
+static void retained_hand_over(struct conn *c, struct bytes packets)
+{
+    struct cursor at = cursor_of(packets);
+    struct subscribe_item item;
+    struct subscribe sub;
+    struct bytes packet;
+    struct fault fault;
+    struct frame f;
+    while (c->settings->retain_available && frame_peek(at.p, cursor_left(&at), &f) == FRAME_OK &&
+           cursor_bytes(&at, f.header_n + f.body_n, &packet) &&
+           decode_subscribe(packet.p + f.header_n, f.body_n, c->version, &sub, &fault))
+        while (subscribe_next(&sub, c->version, &item))
+            filter_replay(c, &item);
+}
+
+static void reopen(struct tunnel *t, struct session *s, const struct hello *hello,
+                   const struct message_reopen *h)
+{
+    struct conn *c = &t->conn;
+    if (!s || s->connection != hello->connection || (!s->conn && !s->awaits_edge)) {
+        bool is_taken_over = s && s->connection != hello->connection;
+        conn_suspend(c);
+        c->end = is_taken_over ? CONN_END_TAKEN_OVER : CONN_END_LOST;
+        t->close_code = is_taken_over ? RC_SESSION_TAKEN_OVER : RC_UNSPECIFIED_ERROR;
+        tunnel_finish(t, MESSAGE_CLOSE);
+        return;
+    }
+    if (s->conn)
+        tunnel_drop(tunnel_of(s->conn));
+    connect_reopen(c, &hello->connect, s);
+    if (s->q)
+        queue_hand_over(s, h);
+    retained_hand_over(c, h->subscribes);
+    conn_on_writable(c);
+    c->out_waits = 1; /* the edge hears at once that the tunnel is open */
+    conn_mark_dirty(c);
+}
+
+/* ---- a CONNECT ---- */
+
+static void discard(struct tunnel *t, struct hello *hello)
+{
+    if (!connect_discard(&t->conn, &hello->connect))
+        return;
+    conn_suspend(&t->conn);
+    tunnel_finish(t, MESSAGE_DISCARDED);
+}
+
+static void connect(struct tunnel *t, const struct session *s, struct hello *hello)
+{
+    if (!s && !t->partition->has_room)
+        connect_refuse(&t->conn, RC_QUOTA_EXCEEDED, "The cluster has no room for another session");
+    else
+        connect_accept(&t->conn, &hello->connect, &hello->connack, hello->connection);
+}
+
+static struct tunnel *tunnel_new(struct partition *p, const struct hello *hello,
+                                 const struct shard_message *m)
+{
+    struct tunnel *t = mem_alloc(sizeof *t);
+    *t = (struct tunnel){.partition = p, .credit = TUNNEL_WINDOW_BYTES};
+    list_init(&t->input);
+    if (!hello_conn_init(p->shard, hello, t)) {
+        free(t);
+        return NULL;
+    }
+    p->source.tunnels++;
+    endpoint_accept(&p->shard->partitions->tunnels, &t->end, m);
+    p->shard->connecting = hello->client_id;
+    TELL(p->shard, tunnel_opened, .conn = &t->conn, .client_id = hello->client_id);
+    return t;
+}
+
+void tunnel_on_open(struct shard *sh, const struct shard_message *m)
+{
+    const bool is_reopen = m->kind == MESSAGE_REOPEN;
+    struct hello hello;
+    struct partition *p = partition_led(sh->partitions, is_reopen ? &m->reopen.to : &m->open.to);
+    if (!p) {
+        REPLY(sh, m, leader_reset, .is_unused = true);
+        return;
+    }
+    if (endpoint_find(&sh->partitions->tunnels, m) ||
+        !hello_read(&hello, is_reopen ? m->reopen.hello : m->open.hello))
+        return;
+    struct session *s = session_find_in(sh, p, hello.client_id);
+    /* A request that is late must not end a newer connection. */
+    bool is_late = !is_reopen && m->open.last_connection != (s ? s->connection : 0);
+    struct tunnel *t = partition_has_id(p, hello.client_id) && !is_late ? tunnel_new(p, &hello, m) : NULL;
+    if (!t)
+        REPLY(sh, m, leader_reset, .is_unused = true);
+    else if (is_reopen)
+        reopen(t, s, &hello, &m->reopen);
+    else if (m->kind == MESSAGE_DISCARD)
+        discard(t, &hello);
+    else
+        connect(t, s, &hello);
+    sh->connecting = bytes_of(NULL, 0);
+    hello_fini(&hello);
+}
