@@ -176,7 +176,7 @@ class TestFullStores(PartitionCase):
 
 
 class TestRepeats(PartitionCase):
-    def test_what_a_clean_subscriber_has_missed_does_not_come_behind_newer_messages(self) -> None:
+    def test_a_message_that_looks_like_a_repeat_reaches_a_node_that_was_cut_off(self) -> None:
         nodes = self.replicated(QUICK_DEATHS)
         subscriber = self.connected(nodes[2], timeout=60)
         others = [self.connected(node, timeout=60) for node in (nodes[0], nodes[1])]
@@ -198,7 +198,7 @@ class TestRepeats(PartitionCase):
         publisher = self.stored(nodes[1], "repeats")
         publish(1, True)
         publish(3, True)    # its original was lost with the connection
-        self.assertEqual(subscriber.recv_publish().payload, b"3")
+        self.assertEqual([subscriber.recv_publish().payload for _ in range(2)], [b"1", b"3"])
         for client in others:   # they missed nothing, and the second "1" could have been a new message
             self.assertEqual([client.recv_publish().payload for _ in range(4)], [b"1", b"2", b"1", b"3"])
 
