@@ -35,11 +35,9 @@ static void mail_drop(struct mail *m)
     switch (m->kind) {
     case MAIL_PUBLISH:
     case MAIL_SHARED:
-        msg_unref(m->msg);
-        pending_drop(m->pending);
-        break;
     case MAIL_HANDOFF:
         msg_unref(m->msg);
+        pending_drop(m->pending);
         break;
     case MAIL_RESOLVED:
     case MAIL_BARRIER:
@@ -90,20 +88,18 @@ static void on_mail_message(struct shard *sh, uint32_t from, struct mail *m)
     enum topic_verdict verdict;
     p.m = msg_view(m->msg, sh->wall_ms);
     p.look = m->msg->look;
+    if (m->kind == MAIL_HANDOFF) /* the message is stored, so the publisher waits for no commit here */
+        handoff_take(sh, &p, m->u.code);
     if (m->pending)
         p.pending = pending_new_proxy(from, m->pending);
-    if (m->kind == MAIL_HANDOFF) {
-        handoff_take(sh, &p, m->u.code);
-    } else if (m->kind == MAIL_SHARED) {
+    if (m->kind == MAIL_SHARED) {
         share_deliver_here(sh, &p, m->u.route_id, m->pick);
-    } else {
+    } else if (m->kind == MAIL_PUBLISH) {
         const struct match *match = subs_match(&sh->subs, p.m.topic, &verdict);
         if (match)
             deliver_local(sh, &p, match);
     }
-    if (p.refused && !p.receivers && !p.failed)
-        p.failed = RC_QUOTA_EXCEEDED;
-    publication_fini(sh, &p);
+    publication_answer(sh, &p);
 }
 
 static void on_mail(struct shard *sh, uint32_t from, struct mail *m)
@@ -115,7 +111,7 @@ static void on_mail(struct shard *sh, uint32_t from, struct mail *m)
         on_mail_message(sh, from, m);
         break;
     case MAIL_RESOLVED:
-        pending_release(sh, m->pending, (enum reason)m->u.code);
+        pending_answer(sh, m->pending, (enum reason)m->u.code);
         break;
     case MAIL_DELAYED:
         delayed_go_on(sh);

@@ -41,11 +41,39 @@ struct pending *publication_wait(struct publication *p)
     return pending_ref(p->pending);
 }
 
+struct pending *publication_wait_for_result(struct publication *p)
+{
+    return p->conn && p->conn->version == MQTT_V5 ? publication_wait(p) : NULL;
+}
+
+void publication_release(struct shard *sh, struct publication *p, enum reason code)
+{
+    struct pending *pending = p->pending;
+    p->pending = NULL;
+    pending->keepers += (int32_t)p->receivers;
+    if (unlikely(p->refused))
+        pending_decline(pending, RC_QUOTA_EXCEEDED);
+    pending_release(sh, pending, code);
+}
+
+void publication_answer(struct shard *sh, struct publication *p)
+{
+    if (p->pending && !p->receivers)
+        pending_decline(p->pending, RC_NO_MATCHING_SUBSCRIBERS);
+    publication_fini(sh, p);
+}
+
+void publication_answer_late(struct shard *sh, struct publication *p)
+{
+    if (p->pending)
+        p->pending->keepers--;
+    publication_fini(sh, p);
+}
+
 void publication_fini(struct shard *sh, struct publication *p)
 {
     if (p->pending)
-        pending_release(sh, p->pending, p->failed);
+        publication_release(sh, p, p->failed);
     msg_pool_unref(&sh->msg_pool, p->msg);
-    p->pending = NULL;
     p->msg = NULL;
 }

@@ -142,11 +142,27 @@ static inline enum reason publication_told(const struct publication *p)
     return p->receivers ? RC_SUCCESS : RC_NO_MATCHING_SUBSCRIBERS;
 }
 
+/* The result of the delivery on this shard, see result.h. */
+static inline enum reason publication_result(const struct publication *p)
+{
+    return p->refused && !p->receivers && !p->failed ? RC_QUOTA_EXCEEDED : publication_told(p);
+}
+
 /* The counted copy, made when first asked for; NULL: no memory. A borrowed view. */
 struct msg *publication_msg(struct shard *sh, struct publication *p);
 /* The publisher's acknowledgement has to wait: a new reference to its pending; NULL when nobody is to be
  * told. */
 struct pending *publication_wait(struct publication *p);
+/* As publication_wait(), for a message that is safe without its destination. NULL also if the destination's
+ * result cannot change what the publisher hears. */
+struct pending *publication_wait_for_result(struct publication *p);
 void publication_fini(struct shard *sh, struct publication *p);
+/* As publication_fini(), at a destination: the sender also hears if no subscriber was there. */
+void publication_answer(struct shard *sh, struct publication *p);
+/* As publication_fini(), for a delivery that has gone on later with the publisher's own pending, as one of
+ * its receivers. */
+void publication_answer_late(struct shard *sh, struct publication *p);
+/* Adds the receivers and refusals on this shard to p->pending, and releases that with the code. */
+void publication_release(struct shard *sh, struct publication *p, enum reason code);
 
 #endif

@@ -220,8 +220,7 @@ static void publish_answer(struct conn *c, struct publication *pub, enum packet_
         p->counted = 1;
         c->receive_used++;
     }
-    pub->pending = NULL;
-    pending_release(sh, p, code);
+    publication_release(sh, pub, code);
 }
 
 static void qos2_remember(struct conn *c, uint16_t packet_id)

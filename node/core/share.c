@@ -346,8 +346,6 @@ void share_redispatch(struct shard *sh, void *arg)
         note_message(sh, &p, JOURNAL_NO_SUBSCRIBERS, NULL);
         p.failed = p.failed ? p.failed : d->otherwise;
     }
-    if (p.refused && !p.receivers && !p.failed)
-        p.failed = RC_QUOTA_EXCEEDED;
-    publication_fini(sh, &p);
+    publication_answer_late(sh, &p);
     free(d);
 }

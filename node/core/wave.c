@@ -116,11 +116,9 @@ static bool is_behind(const struct shard *sh, uint64_t hash)
 
 static void wave_free(struct shard *sh, struct wave *w)
 {
-    if (w->p.refused && !w->p.receivers && !w->p.failed)
-        w->p.failed = RC_QUOTA_EXCEEDED;
     list_del(&w->link);
     sh->waves.messages_n--;
-    publication_fini(sh, &w->p);
+    publication_answer_late(sh, &w->p);
     free(w->lists);
     free(w->served);
     free(w);

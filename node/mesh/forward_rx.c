@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/core/result.h"
 #include "node/mesh/mesh_i.h"
 
 #include "node/core/deliver.h"
@@ -49,12 +50,11 @@ void forward_results_send(struct mesh *m, struct peer *p)
     p->runs_n = 0;
 }
 
-/* One more shard has done its part of an entry; the worst that any of them says is the answer. */
+/* One more shard has done its part of an entry; their combined result is the answer. */
 static void entry_done(struct mesh *m, struct rxframe *rx, uint32_t index, enum reason code)
 {
     CHECK(rx->left[index] > 0);
-    if (code > rx->codes[index])
-        rx->codes[index] = (uint8_t)code;
+    rx->codes[index] = (uint8_t)delivery_combine((enum reason)rx->codes[index], code);
     if (--rx->left[index])
         return;
     answer(m, rx, index, (enum reason)rx->codes[index]);
@@ -160,7 +160,8 @@ static struct rxframe *rxframe_new(struct mesh *m, struct peer *p, struct bytes 
     memcpy(rx->body, body.p, body.n);
     rx->left = rx->body + body.n;
     rx->codes = rx->left + count;
-    memset(rx->left, 0, 2 * (size_t)count);
+    memset(rx->left, 0, count);
+    memset(rx->codes, RC_NO_MATCHING_SUBSCRIBERS, count);
     list_push(&m->rxframes, &rx->link);
     return rx;
 }

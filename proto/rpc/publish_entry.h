@@ -35,17 +35,6 @@ bool publish_entry_skip(struct cursor *c);
  * the characters of the topic. */
 bool publish_entry_take(struct cursor *c, struct publish_entry *e);
 
-static inline struct publish_entry publish_entry_of(const struct message_in *m)
-{
-    return (struct publish_entry){.topic = m->topic,
-                                  .payload = m->payload,
-                                  .props = m->props,
-                                  .expiry_s = m->expiry_s,
-                                  .qos = m->qos,
-                                  .retain = m->retain,
-                                  .has_expiry = m->has_expiry};
-}
-
 static inline struct message_in publish_entry_message(const struct publish_entry *e)
 {
     return (struct message_in){.topic = e->topic,

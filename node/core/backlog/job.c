@@ -90,9 +90,7 @@ static void on_mail(struct shard *sh, void *arg)
         handoff_forget(sh, m->handoff);
         persist_hurry(sh);
     }
-    if (p.refused && !p.receivers && !p.failed)
-        p.failed = RC_QUOTA_EXCEEDED;
-    publication_fini(sh, &p);
+    publication_answer(sh, &p);
     m->origin = NULL;
     mail_drop(m);
 }

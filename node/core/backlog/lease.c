@@ -7,6 +7,7 @@
 #include "node/core/backlog/choose.h"
 #include "node/core/backlog/dead_letter.h"
 #include "node/core/backlog/job.h"
+#include "node/core/envelope.h"
 #include "node/core/note.h"
 #include "node/core/publication.h"
 #include "node/core/publish_out.h"
@@ -89,8 +90,7 @@ static void leases_retry(struct group_backlog *b, struct list *leases)
 static void job_send(struct consumer *c, const struct lease *l, const struct slot *job)
 {
     struct shard *sh = c->backlog->shard;
-    const struct message_in m = msg_view(job->msg, sh->wall_ms);
-    SEND(sh, &c->end, job, .job = l->seq, .envelope = publish_entry_of(&m));
+    SEND(sh, &c->end, job, .job = l->seq, .envelope = envelope_of_msg(job->msg, sh->wall_ms));
 }
 
 static void lease_give(struct consumer *c, struct lease *l)

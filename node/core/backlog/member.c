@@ -8,6 +8,7 @@
 #include "node/core/backlog/job.h"
 #include "node/core/conn_i.h"
 #include "node/core/deliver.h"
+#include "node/core/envelope.h"
 #include "node/core/partition/state.h"
 #include "node/core/publish_out.h"
 #include "proto/base/mem.h"
@@ -149,7 +150,9 @@ static void on_job(struct group_member *m, const struct message_job *job)
         return;
     }
     const struct job_claim claim = {m->end.id, job->job, m->end.peer};
-    struct publication p = {.m = publish_entry_message(&job->envelope), .member = m->number, .is_leased = 1};
+    struct publication p = publication_of_envelope(&job->envelope);
+    p.member = m->number;
+    p.is_leased = 1;
     p.m.qos = 1;
     p.pending = pending_new_call(on_job_over, free, mem_dup(&claim, sizeof claim));
     m->leases++;

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/deliver.h"
+#include "node/core/envelope.h"
+#include "node/core/partition/state.h"
 #include "node/core/publication.h"
 #include "node/core/roam/forward.h"
 
@@ -23,14 +25,13 @@ void arrivals_free(struct arrivals *a)
 }
 
 /* What the entry's publisher is told, when everything that this shard has to do is done. */
-static enum reason verdict_of(const struct publication *p, const struct arrival *a)
+static enum reason verdict_of(const struct shard *sh, const struct publication *p, const struct arrival *a)
 {
-    if (p->refused && !p->receivers)
-        return RC_QUOTA_EXCEEDED;
-    if (p->failed)
-        return p->failed;
-    /* The member that the sender picked is gone: it may pick another one. */
-    return a->route_id != ARRIVAL_PLAIN && !p->receivers ? RC_NO_MATCHING_SUBSCRIBERS : RC_SUCCESS;
+    const enum reason code = publication_result(p);
+    /* Release 0.1.0 takes 0x10 to mean that the member it has picked is gone. */
+    const bool is_misread = code == RC_NO_MATCHING_SUBSCRIBERS && a->route_id == ARRIVAL_PLAIN &&
+                            (!sh->partitions || sh->partitions->outage.is_upgrading);
+    return is_misread ? RC_SUCCESS : code;
 }
 
 static void arrive_one(struct shard *sh, struct rxframe *rx, struct arrival *a)
@@ -39,12 +40,9 @@ static void arrive_one(struct shard *sh, struct rxframe *rx, struct arrival *a)
     struct publish_entry e;
     enum topic_verdict verdict;
     CHECK(publish_entry_take(&at, &e)); /* the cluster thread has read it before */
-    struct publication p = {.m = publish_entry_message(&e),
-                            .uid = e.uid,
-                            .id_age = e.id_age,
-                            .origin = publication_origin(e.hops),
-                            .rx = a->wants ? rx : NULL,
-                            .rx_index = a->index};
+    struct publication p = publication_of_envelope(&e);
+    p.rx = a->wants ? rx : NULL;
+    p.rx_index = a->index;
     if (a->route_id != ARRIVAL_PLAIN) {
         share_deliver_here(sh, &p, a->route_id, a->pick);
     } else {
@@ -52,10 +50,7 @@ static void arrive_one(struct shard *sh, struct rxframe *rx, struct arrival *a)
         if (match)
             deliver_local(sh, &p, match);
     }
-    enum reason code = verdict_of(&p, a);
-    if (p.pending && code >= RC_UNSPECIFIED_ERROR && !p.failed)
-        p.failed = (uint8_t)code;
-    a->code = p.pending ? ARRIVAL_WAITS : (uint8_t)code;
+    a->code = p.pending ? ARRIVAL_WAITS : (uint8_t)verdict_of(sh, &p, a);
     publication_fini(sh, &p);
 }
 

@@ -2,6 +2,7 @@
 #include "node/core/roam/forward.h"
 
 #include "node/core/conn_i.h"
+#include "node/core/envelope.h"
 #include "node/core/note.h"
 #include "node/core/publication.h"
 #include "node/core/session/pending.h"
@@ -99,17 +100,8 @@ static void entry_of(struct shard *sh, struct publication *p, struct publish_ent
     /* QoS 0 is not looked for doubles, unless it may be delivered with more. */
     if (!p->uid && (p->m.qos || sh->settings->upgrade_qos))
         p->uid = shard_uid(sh, p->hold);
-    *e = (struct publish_entry){.topic = p->m.topic,
-                                .payload = p->m.payload,
-                                .props = p->m.props,
-                                .uid = p->uid,
-                                .id_age = p->msg ? p->msg->id_age : p->id_age,
-                                .hops = (uint8_t)publication_hops(p->origin),
-                                .expiry_s = p->m.expiry_s,
-                                .has_expiry = p->m.has_expiry,
-                                .qos = p->m.qos,
-                                .retain = p->m.retain,
-                                .wants_answer = p->m.qos > 0};
+    *e = envelope_of(&p->m, p->origin, p->uid, p->msg ? p->msg->id_age : p->id_age);
+    e->wants_answer = p->m.qos > 0;
 }
 
 static void nobody_told(struct shard *sh, void *arg, enum reason code)

@@ -31,8 +31,10 @@ static void handoffs_add(struct handoffs *h, const struct handoff *item)
 
 void handoffs_fini(struct handoffs *h)
 {
-    for (uint32_t i = 0; i < h->n; i++)
+    for (uint32_t i = 0; i < h->n; i++) {
         msg_unref(h->v[i].msg);
+        pending_drop(h->v[i].pending);
+    }
     free(h->v);
     *h = (struct handoffs){0};
 }
@@ -57,7 +59,9 @@ void handoff_give(struct shard *sh, struct publication *p, uint64_t shards)
     if (!m)
         return;
     for (; shards; shards &= shards - 1) {
-        struct handoff h = {.msg = msg_ref(m), .to = (uint32_t)__builtin_ctzll(shards)};
+        struct handoff h = {.msg = msg_ref(m),
+                            .pending = publication_wait_for_result(p),
+                            .to = (uint32_t)__builtin_ctzll(shards)};
         msg_record_put(be64_put(record_begin(sh, &h, (uint32_t)(8 + msg_record_size(m))), m->uid), m);
         handoffs_add(&sh->handoffs, &h);
         p->receivers++;
@@ -77,11 +81,14 @@ void handoffs_on_stored(struct shard *sh, bool stored)
 {
     struct handoffs *h = &sh->handoffs_sealed;
     for (uint32_t i = 0; i < h->n; i++) {
-        struct mail m = {.kind = MAIL_HANDOFF, .msg = h->v[i].msg, .u.code = h->v[i].number};
-        if (stored)
+        struct mail m = {
+            .kind = MAIL_HANDOFF, .msg = h->v[i].msg, .pending = h->v[i].pending, .u.code = h->v[i].number};
+        if (stored) {
             mail_push(sh, h->v[i].to, &m);
-        else
-            msg_unref(m.msg);
+            continue;
+        }
+        msg_unref(m.msg);
+        pending_release(sh, m.pending, RC_SUCCESS); /* the commit tells the failure */
     }
     h->n = 0;
 }

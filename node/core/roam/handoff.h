@@ -6,9 +6,9 @@
  *
  * Two shards store in two batches, so the received id (here) and the queued message (there) cannot be in one
  * transaction. Instead the publisher's shard stores the id together with a handoff: the message and the shard
- * that it is for. After that commit PUBREC may leave, and the message is mailed; the other shard queues it
- * and deletes the handoff in one batch. Handoffs that are found at start are carried out before any client is
- * served.
+ * that it is for. After that commit the message is mailed, and PUBREC needs only the result; the other shard
+ * queues it and deletes the handoff in one batch. Handoffs that are found at start are carried out before any
+ * client is served.
  *
  * Table HANDOFF: key: handoff number; value: be32 shard, be64 uid, a message record;
  * for one session, which only releases without partitions wrote: key: handoff number, be64 session number;
@@ -40,7 +40,8 @@ enum {
 
 /* One that waits for its commit. */
 struct handoff {
-    struct msg *msg; /* owned */
+    struct msg *msg;         /* owned */
+    struct pending *pending; /* the publisher's, which waits for the result; may be NULL */
     uint64_t number;
     uint32_t to; /* shard */
 };

@@ -3,6 +3,7 @@
 
 #include "node/core/conn_i.h"
 #include "node/core/refusals.h"
+#include "node/core/result.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
@@ -250,7 +251,7 @@ static void pending_fail(struct shard *sh, struct pending *p, enum reason code)
 /* Whoever it stands for is told. */
 static void pending_tell(struct shard *sh, struct pending *p)
 {
-    struct mail m = {.u.code = p->failed};
+    struct mail m = {.u.code = p->failed ? p->failed : p->code};
     switch ((enum pending_role)p->role) {
     case PENDING_CLIENT:
         break;
@@ -260,8 +261,8 @@ static void pending_tell(struct shard *sh, struct pending *p)
         mail_push(sh, p->from, &m);
         break;
     case PENDING_ARRIVAL:
-        /* Only a store can fail who waited; 0x97 would say that a queue is full, for good. */
-        m.u.code = p->failed ? RC_IMPLEMENTATION_SPECIFIC : RC_SUCCESS;
+        if (delivery_result_of((enum reason)m.u.code) == DELIVERY_FAILED) /* RC_STORE_FULL is not sent */
+            m.u.code = RC_IMPLEMENTATION_SPECIFIC;
         m.kind = MAIL_ARRIVED_ONE;
         m.arg = p->u.rx;
         m.pick = p->rx_index;
@@ -282,6 +283,41 @@ static bool is_unsaid(const struct pending *p, enum reason code)
     return p->is_v3 && refusal_lasts(code) && (p->type == PACKET_PUBACK || p->type == PACKET_PUBREC);
 }
 
+void pending_decline(struct pending *p, enum reason code)
+{
+    p->declined = (uint8_t)(p->declined ? delivery_combine((enum reason)p->declined, code) : code);
+}
+
+/* Nobody has kept the message. Returns true if the acknowledgement waits once more: a refused QoS 2 id has to
+ * leave the store before its client may use it for another message. A client whose connection has ended may
+ * have had its PUBREC for a repeat, so its id stays. */
+static bool __attribute__((cold, noinline)) decline_apply(struct shard *sh, struct pending *p)
+{
+    const enum reason code = (enum reason)p->declined;
+    p->declined = 0;
+    if (p->failed || is_unsaid(p, code) || (p->role == PENDING_CLIENT && !p->conn))
+        return false;
+    if (code == RC_NO_MATCHING_SUBSCRIBERS) {
+        p->code = (uint8_t)code;
+        return false;
+    }
+    pending_fail(sh, p, code);
+    if (p->type != PACKET_PUBREC || !p->conn || !session_is_persistent(p->conn->session))
+        return false;
+    session_await_store(p->conn->session, pending_ref(p));
+    return true;
+}
+
+void pending_answer(struct shard *sh, struct pending *p, enum reason code)
+{
+    if (p && unlikely(delivery_result_of(code) < DELIVERY_KEPT)) {
+        p->keepers--;
+        pending_decline(p, code);
+        code = RC_SUCCESS;
+    }
+    pending_release(sh, p, code);
+}
+
 void pending_release(struct shard *sh, struct pending *p, enum reason code)
 {
     if (!p)
@@ -291,9 +327,7 @@ void pending_release(struct shard *sh, struct pending *p, enum reason code)
         code = RC_STORE_FULL;
     if (code >= RC_UNSPECIFIED_ERROR && !p->failed && !is_unsaid(p, code))
         pending_fail(sh, p, code);
-    if (p->role == PENDING_HANDOFF && code == RC_NO_MATCHING_SUBSCRIBERS)
-        p->code = (uint8_t)code; /* no member of the shared subscription is there */
-    if (--p->refs > 0)
+    if (--p->refs > 0 || (unlikely(p->declined) && p->keepers <= 0 && decline_apply(sh, p)))
         return;
     if (p->role != PENDING_CLIENT) {
         pending_tell(sh, p);

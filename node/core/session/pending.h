@@ -42,6 +42,8 @@ struct pending {
     uint32_t from;    /* of a proxy: the shard, and its pending; or MAIL_TO_CLUSTER, and the frame's entry */
     uint8_t role;     /* enum pending_role */
     uint8_t is_late;  /* see struct ackq */
+    uint8_t declined; /* the combined result of the destinations that have not kept the message; 0: none */
+    int32_t keepers;  /* sessions that have the message, and destinations that have not declined it */
     uint32_t rx_index;
     union {
         struct pending *origin;
@@ -96,6 +98,11 @@ struct pending *pending_ref(struct pending *p);
 /* Drops one reference; e: how what it waited for ended. NULL is fine. */
 void pending_release(struct shard *sh, struct pending *p, enum reason code);
 
+/* Releases the reference of a destination, which its sender has counted as a receiver. code: its result
+ * (result.h). */
+void pending_answer(struct shard *sh, struct pending *p, enum reason code);
+/* Notes that a session or a destination has not kept the message. The code counts if nobody keeps it. */
+void pending_decline(struct pending *p, enum reason code);
 /* Drops one reference of a node that ends: nobody is told. NULL is fine. If p still has its connection, it
  * is freed with that. */
 void pending_drop(struct pending *p);

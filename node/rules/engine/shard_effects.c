@@ -86,7 +86,7 @@ static bool republish(struct shard *sh, struct publication *trigger, const struc
         publication_route(sh, &p, match);
     if (unlikely(ok && (p.failed || (!p.receivers && p.refused))))
         ok = effect_fail(sh, trigger, f, "there was no room to queue or to store the message");
-    p.failed = 0; /* the rule counts the failure; the triggering message is not affected */
+    p.refused = p.failed = 0; /* the rule counts the failure; the triggering message is not affected */
     publication_fini(sh, &p);
     return ok;
 }

@@ -316,6 +316,22 @@ static void a_mark_is_stored_only_with_all_messages_below_it(void **state)
     assert_int_equal(store_count(t.rows, STORE_QUEUE), 2);
 }
 
+/* Plugins on all nodes know a message by its uid. */
+static void a_message_keeps_its_uid_in_a_stream(void **state)
+{
+    (void)state;
+    peer_lead();
+    tunnel_publish('u', 1);
+    assert_int_not_equal(sent_take(MESSAGE_PUBLISH, 0).publish.envelope.uid, 0);
+    PEER_SEND(routes_ack, lead.epoch, .announcement = subscribe());
+    PEER_SEND(stream_open, STREAM, .to = lead, .source = 1);
+    PEER_SEND(publish, STREAM, .number = 1,
+              .envelope = {.topic = bytes_str("t"), .qos = 1, .uid = 77, .id_age = 3});
+    const struct session *s = ptrtab_next(&t.b->sh->sessions, &(uint32_t){0});
+    assert_int_equal(sendq_find(s->q, 1)->msg->uid, 77);
+    assert_int_equal(sendq_find(s->q, 1)->msg->id_age, 3);
+}
+
 static void a_malformed_message_resets_its_stream(void **state)
 {
     (void)state;
@@ -454,6 +470,7 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(a_mark_is_stored_only_with_all_messages_below_it, setup, teardown),
         cmocka_unit_test_setup_teardown(a_malformed_message_resets_its_stream, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_message_keeps_its_uid_in_a_stream, setup, teardown),
         cmocka_unit_test_setup_teardown(a_message_waits_until_all_routes_are_known, setup, teardown),
         cmocka_unit_test_setup_teardown(a_new_tunnel_puts_a_fence_into_the_stream, setup, teardown),
         cmocka_unit_test_setup_teardown(nothing_behind_a_fence_is_sent_before_a_commit, setup, teardown),

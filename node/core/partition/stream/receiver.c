@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/core/deliver.h"
+#include "node/core/envelope.h"
 #include "node/core/partition/stream/receipts.h"
 #include "node/core/publication.h"
 #include "node/core/session/pending.h"
@@ -107,7 +108,7 @@ static void on_safe(struct shard *sh, void *arg, enum reason code)
         return;
     }
     w->is_done = true;
-    w->code = (uint8_t)(code >= RC_UNSPECIFIED_ERROR ? code : RC_SUCCESS);
+    w->code = (uint8_t)code;
     if (list_is_empty(&w->receiver->due_link))
         list_push(&sh->partitions->receivers_due, &w->receiver->due_link);
 }
@@ -224,8 +225,6 @@ static void deliver(struct stream_receiver *in, struct publication *p, const str
         deliver_to_partition(in->partition, p, pick);
     else
         deliver_to_local(in->shard, p, pick);
-    if (p->refused && !p->receivers && !p->failed)
-        p->failed = RC_QUOTA_EXCEEDED;
 }
 
 /* The message is sent and answered after the next commit, which has the mark. */
@@ -279,7 +278,8 @@ static void publish_take(struct shard *sh, struct stream_receiver *in, const str
         return;
     }
     const uint64_t delayed_id = in->partition ? m->delayed_id : 0;
-    struct publication p = {.m = publish_entry_message(e), .origin = m->origin};
+    struct publication p = publication_of_envelope(e);
+    p.origin = m->origin;
     p.look = m->is_repeat ? DELIVER_REPEAT : 0;
     struct arrival_wait *w = mem_alloc(sizeof *w);
     *w = (struct arrival_wait){.receiver = in, .number = m->number};
@@ -287,11 +287,13 @@ static void publish_take(struct shard *sh, struct stream_receiver *in, const str
     p.pending = pending_new_call(on_safe, arrival_drop, w);
     if (in->partition)
         fence_apply(in, &p, m->is_fence);
-    bool is_expired = e->has_expiry && !e->expiry_s && e->once;
     const struct pick chosen = pick_of(e->filter, e->group, m->pick);
-    if ((!e->once || mark_raise(in, &p, m->number)) && !is_expired &&
-        (!delayed_id || receipt_add(in->partition, delayed_id, &chosen)))
+    if ((!e->once || mark_raise(in, &p, m->number)) &&
+        (!delayed_id || receipt_add(in->partition, delayed_id, &chosen))) {
         deliver(in, &p, &chosen);
+        publication_answer(sh, &p);
+        return;
+    }
     publication_fini(sh, &p);
 }
 

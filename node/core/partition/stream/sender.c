@@ -5,6 +5,7 @@
 
 #include "node/core/conn_i.h"
 #include "node/core/deliver.h"
+#include "node/core/envelope.h"
 #include "node/core/note.h"
 #include "node/core/partition/message.h"
 #include "node/core/partition/tunnel/state.h"
@@ -20,6 +21,9 @@ enum {
     WINDOW_BYTES = 256 << 10, /* of one stream: sent and not answered */
     /* Of one send queue: its publishers are not read, and without a stream QoS 0 is dropped. */
     CONGESTED_BYTES = 4 << 20,
+    /* A connected subscriber gets a message with a Message Expiry Interval of 0, as on a single node. So a
+       message expires here only when it has waited for the interval's unit. */
+    EXPIRY_UNIT_MS = 1000,
 };
 
 struct entry {
@@ -29,8 +33,7 @@ struct entry {
     struct outbox_record *record; /* NULL: it is in memory only */
     uint64_t since_ms;
     bool was_sent;     /* and the destination keeps no mark of that */
-    bool is_unsettled; /* it has QoS 1 or 2, is in memory only, and send_queue_settle() has not dealt with it
-                        */
+    bool is_unsettled; /* QoS 1 or 2 in memory only, or its publisher waits: see entry_settle() */
 };
 
 struct send_queue {
@@ -74,7 +77,7 @@ static void entry_finish(struct send_queue *q, struct entry *e, enum reason code
     struct pending *pending = e->pending;
     q->unsettled -= e->is_unsettled;
     entry_free(q, e, q->source);
-    pending_release(q->source->shard, pending, code);
+    pending_answer(q->source->shard, pending, code);
 }
 
 static void entry_send(struct send_queue *q, struct entry *e)
@@ -82,17 +85,16 @@ static void entry_send(struct send_queue *q, struct entry *e)
     struct shard *sh = q->source->shard;
     const struct partition *p = q->source->partition;
     const struct msg *msg = e->m->msg;
-    const struct message_in m = msg_view(msg, sh->wall_ms);
-    struct publish_entry out = publish_entry_of(&m);
+    struct publish_entry out = envelope_of_msg(msg, sh->wall_ms);
     out.filter = e->m->pick.filter;
     out.group = e->m->pick.group;
-    out.once = m.qos == 2 || e->record;
+    out.once = out.qos == 2 || e->record;
     /* The number of the publisher's session means something in its own partition only. */
     bool is_own = p && p->lead.partition == q->destination;
     uint64_t origin = is_own ? msg->origin : publication_origin(publication_hops(msg->origin));
     bool is_fence = p && q->fenced != q->source->tunnels + 1;
     q->fenced = q->source->tunnels + 1;
-    const bool is_repeat = m.qos == 1 && (e->m->is_repeat || e->was_sent);
+    const bool is_repeat = out.qos == 1 && (e->m->is_repeat || e->was_sent);
     SEND(sh, &q->end, publish, .number = e->m->number, .is_fence = is_fence, .is_repeat = is_repeat,
          .origin = origin, .pick = pick_word(&e->m->pick), .envelope = out, .delayed_id = e->m->delayed_id);
     e->was_sent |= !out.once;
@@ -108,13 +110,21 @@ static void send_queue_relieve(struct send_queue *q)
     forward_resume(q->source->shard);
 }
 
+static bool entry_is_expired(const struct shard *sh, const struct entry *e)
+{
+    return msg_is_expired(e->m->msg, sh->wall_ms) &&
+           (e->m->is_repeat || sh->now_ms - e->since_ms >= EXPIRY_UNIT_MS);
+}
+
 static void send_queue_pump(struct send_queue *q)
 {
     struct entry *e;
     while (q->end.id && q->sent_bytes < WINDOW_BYTES && (e = first_of(&q->unsent))) {
         if (e->record && !outbox_is_committed(q->source, e->record))
             return;
-        if (e->was_sent && !e->m->msg->qos) { /* at most once */
+        const bool is_expired = entry_is_expired(q->source->shard, e); /* [MQTT-3.3.2-5] */
+        if (is_expired || (e->was_sent && !e->m->msg->qos)) {          /* QoS 0 is sent at most once */
+            q->source->shard->counters.v[C_DROPPED_EXPIRED] += is_expired;
             entry_finish(q, e, RC_SUCCESS);
             continue;
         }
@@ -205,8 +215,8 @@ static void entry_settle(struct send_queue *q, struct entry *e)
     q->unsettled--;
     e->is_unsettled = false;
     e->pending = NULL;
-    if (!send_queue_may_spill(q)) {
-        pending_release(q->source->shard, pending, RC_UNSPECIFIED_ERROR);
+    if (e->record || !send_queue_may_spill(q)) {
+        pending_release(q->source->shard, pending, e->record ? RC_SUCCESS : RC_UNSPECIFIED_ERROR);
         return;
     }
     const struct destinations to = destinations_of(q->destination);
@@ -246,7 +256,7 @@ static void send_queue_push(struct send_queue *q, struct stream_message *m, stru
     list_push(&q->unsent, &e->link);
     q->bytes += msg_size(m->msg);
     q->source->bytes += msg_size(m->msg);
-    e->is_unsettled = m->msg->qos && !record;
+    e->is_unsettled = m->msg->qos && (!record || pending);
     q->unsettled += e->is_unsettled;
 }
 
@@ -266,6 +276,17 @@ static uint32_t destination_take(struct destinations *to)
     return is_here ? DESTINATION_NODE + LINK_SELF : DESTINATIONS;
 }
 
+/* A message in the outbox is safe, so its publisher does not wait for a destination that has no leader. */
+static struct pending *publisher_wait(const struct send_queue *q, struct publication *p,
+                                      const struct outbox_record *record)
+{
+    if (!record)
+        return p->m.qos ? publication_wait(p) : NULL;
+    const bool is_reachable =
+        q->destination >= DESTINATION_NODE || leader_link(q->source->shard, q->destination) != LINKS;
+    return is_reachable ? publication_wait_for_result(p) : NULL;
+}
+
 static void send_queue_publish(struct send_queue *q, struct publication *p, struct stream_message *m,
                                struct outbox_record *record)
 {
@@ -283,7 +304,7 @@ static void send_queue_publish(struct send_queue *q, struct publication *p, stru
         p->failed = RC_UNSPECIFIED_ERROR;
         return;
     }
-    send_queue_push(q, m, record, record || !p->m.qos ? NULL : publication_wait(p));
+    send_queue_push(q, m, record, publisher_wait(q, p, record));
     p->receivers++;
     if (is_overdue) {
         send_queue_settle(q);
