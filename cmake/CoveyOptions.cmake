@@ -6,6 +6,10 @@ option(COVEY_UNITY "compile sources in batches: a whole build is quicker, and on
 option(COVEY_FUZZ "build the libFuzzer targets (clang)" OFF)
 set(COVEY_SANITIZE "" CACHE STRING "sanitizers to build with, e.g. address,undefined or thread")
 
+if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
+  set(CMAKE_BUILD_TYPE RelWithDebInfo CACHE STRING "Debug, Release, RelWithDebInfo or None" FORCE)
+endif()
+
 set(CMAKE_C_STANDARD 11)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
@@ -46,10 +50,6 @@ function(covey_leave_unoptimised)
   if(COVEY_SANITIZE AND NOT COVEY_FUZZ)
     add_compile_options(-O0)
   endif()
-endfunction()
-# For libraries that no message passes: in an optimised build they get -O1, which compiles in little more than half the time.
-function(covey_optimise_less)
-  set_property(TARGET ${ARGN} APPEND PROPERTY COMPILE_OPTIONS $<$<CONFIG:Release,RelWithDebInfo>:-O1>)
 endfunction()
 if(COVEY_TESTS OR COVEY_SANITIZE)
   find_program(COVEY_MOLD mold) # links some 300 tests in a quarter of the time

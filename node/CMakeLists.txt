@@ -22,7 +22,6 @@ add_subdirectory(replication)
 add_subdirectory(bridge)
 add_subdirectory(admin)
 add_subdirectory(app)
-covey_optimise_less(node_admin node_app node_import node_rules_editor node_schema)
 
 # All libraries of the product, for tests that link what they need of them.
 add_library(covey_all INTERFACE)
