@@ -28,7 +28,17 @@ endforeach()
 list(JOIN raft_version . raft_version)
 if(NOT raft_header MATCHES "raft_step\\(" OR NOT raft_version VERSION_GREATER_EQUAL 0.22.1)
   message(FATAL_ERROR "${RAFT_INCLUDE}/raft.h is of a libraft that is not safe to use (version ${raft_version}). "
-    "Covey needs that of cowsql, 0.22.1 or later: ${raft_help}. -DCOVEY_RAFT=OFF builds without it.")
+    "Covey needs that of cowsql, release 0.22.1: ${raft_help}. -DCOVEY_RAFT=OFF builds without it.")
+endif()
+
+# The version number does not tell release 0.22.1 from the development branch, so a small program does.
+if(NOT CMAKE_CROSSCOMPILING OR CMAKE_CROSSCOMPILING_EMULATOR)
+  try_run(raft_probe_status raft_probe_builds SOURCES ${CMAKE_CURRENT_LIST_DIR}/raft_probe.c NO_CACHE
+    CMAKE_FLAGS -DINCLUDE_DIRECTORIES=${RAFT_INCLUDE} LINK_LIBRARIES ${RAFT_ARCHIVE})
+  if(NOT raft_probe_builds OR NOT raft_probe_status EQUAL 0)
+    message(FATAL_ERROR "${RAFT_ARCHIVE} does not behave like release 0.22.1 of libraft, and Covey would crash with it. "
+      "Is it built from the development branch? ${raft_help}. -DCOVEY_RAFT=OFF builds without it.")
+  endif()
 endif()
 
 add_library(Raft::Raft STATIC IMPORTED)

@@ -28,6 +28,6 @@ covey_library(NAME cluster_raft SOURCES
   status.c
   witness.c
   ${generated}
-  DEPS storage proto_base LIBS Raft::Raft PkgConfig::PROTOBUFC)
+  DEPS storage proto_base LIBS Raft::Raft PkgConfig::PROTOBUFC PkgConfig::SODIUM)
 target_include_directories(cluster_raft SYSTEM PUBLIC ${CMAKE_BINARY_DIR})
 add_subdirectory(io)

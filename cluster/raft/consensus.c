@@ -20,8 +20,8 @@ struct consensus {
 
 /* The input of the step under way, which the library's update refers to. */
 struct input {
-    const struct raft_entry *entries;
-    RaftEntry *const *originals; /* of the entries */
+    uint64_t first_index;        /* of its entries */
+    RaftEntry *const *originals; /* of the entries; NULL: it has none */
     bool is_outdated;            /* a request of a lower term */
 };
 
@@ -116,7 +116,7 @@ static void message_send(struct consensus *c, const struct raft_message *m, cons
 
 static void entries_store(struct consensus *c, const struct raft_update *update, const struct input *in)
 {
-    if (update->entries.batch == &c->raft.barrier) {
+    if (!in->originals) { /* the library's only entry of its own is the barrier of a new leader */
         RaftEntry barrier = RAFT_ENTRY__INIT;
         barrier.term = c->raft.barrier.term;
         barrier.kind = ENTRY_BARRIER;
@@ -124,8 +124,8 @@ static void entries_store(struct consensus *c, const struct raft_update *update,
         c->conf.owner->on_entry(c->conf.ctx, update->entries.index, &barrier);
         return;
     }
-    CHECK(in->originals);
-    RaftEntry *const *originals = in->originals + (update->entries.batch - in->entries);
+    CHECK(update->entries.index >= in->first_index);
+    RaftEntry *const *originals = in->originals + (update->entries.index - in->first_index);
     for (unsigned i = 0; i < update->entries.n; i++)
         c->conf.owner->on_entry(c->conf.ctx, update->entries.index + i, originals[i]);
 }
@@ -336,7 +336,7 @@ static bool on_append(struct consensus *c, uint64_t from, uint64_t term, const R
     }
     unsigned n = skip < a->n_entries ? (unsigned)(a->n_entries - skip) : 0;
     struct raft_entry *entries = mem_alloc((n + 1) * sizeof *entries);
-    struct input in = {entries, n ? a->entries + skip : NULL, term < c->raft.current_term};
+    struct input in = {args->prev_log_index + 1, n ? a->entries + skip : NULL, term < c->raft.current_term};
     void *batch = n ? raft_malloc(1) : NULL; /* the library frees it unless it takes an entry */
     for (unsigned i = 0; i < n; i++) {
         entries[i] =
@@ -454,7 +454,7 @@ void consensus_submit(struct consensus *c, enum entry_kind kind, struct bytes da
     struct raft_entry entry = entry_of(original.term, kind, data);
     entry.batch = &entry; /* the library only checks that it is set */
     struct raft_event event = {.type = RAFT_SUBMIT, .submit = {&entry, 1}};
-    struct input in = {&entry, &originals, false};
+    struct input in = {group_log_last(c->conf.log) + 1, &originals, false};
     struct raft_update update;
     /* While entries are uncommitted, their acknowledgements end the probing state soon enough. */
     if (c->raft.commit_index == group_log_last(c->conf.log))
