@@ -3,6 +3,7 @@
 
 #include "proto/base/mem.h"
 
+#include <sodium.h>
 #include <stdlib.h>
 
 /* The finalizer of SplitMix64. */
@@ -11,6 +12,15 @@ static uint64_t mix(uint64_t x)
     x = (x ^ x >> 30) * 0xbf58476d1ce4e5b9ull;
     x = (x ^ x >> 27) * 0x94d049bb133111ebull;
     return x ^ x >> 31;
+}
+
+uint64_t placement_key(const char *name)
+{
+    uint8_t digest[crypto_generichash_BYTES_MIN];
+    if (!name || !*name)
+        return 0;
+    crypto_generichash(digest, sizeof digest, (const uint8_t *)name, strlen(name), NULL, 0);
+    return be64_get(digest) | 1;
 }
 
 uint64_t placement_score(uint32_t group, uint64_t member)

@@ -17,6 +17,8 @@ struct candidate {
     bool is_unavailable; /* not chosen for this group; the other groups count on it */
 };
 
+/* The key of a member's or a zone's name; 0 for an empty name. */
+uint64_t placement_key(const char *name);
 /* The rank of a member in a group: the highest comes first. All nodes and versions must agree on it. */
 uint64_t placement_score(uint32_t group, uint64_t member);
 

@@ -13,7 +13,8 @@ enum { SURVEY_MEET_MS = 3000 };
 
 struct survey_member {
     const char *name;
-    uint64_t key; /* among Raft's members */
+    uint64_t key;            /* among Raft's members */
+    struct net_addr address; /* port 0: it is not to be dialled */
     bool is_linked, is_dead;
     bool is_old;      /* when it was last linked, it ran a release without partitions */
     uint64_t away_ms; /* how long it has had no link, at most since this node's start */

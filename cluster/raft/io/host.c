@@ -3,6 +3,7 @@
 
 #include "cluster/raft/io/links.h"
 #include "cluster/raft/io/volume.h"
+#include "cluster/raft/placement.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
@@ -27,15 +28,6 @@ struct host {
     uint32_t members_n;
     enum multiraft_mode mode;
 };
-
-uint64_t host_name_key(const char *name)
-{
-    uint8_t digest[crypto_generichash_BYTES_MIN];
-    if (!name || !*name)
-        return 0;
-    crypto_generichash(digest, sizeof digest, (const uint8_t *)name, strlen(name), NULL, 0);
-    return be64_get(digest) | 1;
-}
 
 struct multiraft *host_node(struct host *h)
 {
@@ -146,8 +138,8 @@ static enum err node_open(struct host *h)
     conf.host = &functions;
     conf.ctx = h;
     conf.store = volume_store(h->volume);
-    conf.member = host_name_key(h->conf.name);
-    conf.zone = host_name_key(h->conf.zone);
+    conf.member = placement_key(h->conf.name);
+    conf.zone = placement_key(h->conf.zone);
     conf.wall_ms = wall_ms();
     randombytes_buf(&conf.seed, sizeof conf.seed);
     sizes_fit(&conf, volume_capacity(h->volume));
@@ -222,7 +214,7 @@ enum err host_new(struct host **out, const struct host_conf *conf)
     struct links_conf links = {.base = conf->base,
                                .secret = conf->secret,
                                .log = conf->raft.log,
-                               .self = host_name_key(conf->name),
+                               .self = placement_key(conf->name),
                                .frame_bytes_max = MULTIRAFT_FRAME_BYTES_MAX,
                                .on_link = on_link,
                                .on_frame = on_frame,
@@ -266,7 +258,7 @@ void host_set_members(struct host *h, const struct host_member *members, uint32_
     h->members = mem_realloc(h->members, (n + 1) * sizeof *h->members);
     h->members_n = n;
     for (uint32_t i = 0; i < n; i++) {
-        h->members[i] = host_name_key(members[i].name);
+        h->members[i] = placement_key(members[i].name);
         targets[i] = (struct link_target){h->members[i], members[i].address};
     }
     if (host_node(h))

@@ -50,7 +50,4 @@ void host_set_mode(struct host *h, enum multiraft_mode mode);
 struct multiraft *host_node(struct host *h);
 struct store *host_store(const struct host *h); /* NULL: the same */
 
-/* The key of a member's or a zone's name; 0 for an empty name. */
-uint64_t host_name_key(const char *name);
-
 #endif

@@ -59,6 +59,12 @@ struct partition_outage {
     bool is_upgrading;  /* nodes of an older release are members: persistent clients are refused */
 };
 
+static inline bool partition_outage_eq(const struct partition_outage *a, const struct partition_outage *b)
+{
+    return a->spills == b->spills && a->is_local == b->is_local && a->has_no_groups == b->has_no_groups &&
+           a->is_upgrading == b->is_upgrading;
+}
+
 /* ---- links ---- */
 
 enum peer_link_state { PEER_LINK_DEAD, PEER_LINK_DOWN, PEER_LINK_UP };

@@ -2,13 +2,15 @@
 #include "node/replication/io/replication.h"
 
 #include "cluster/io/secret.h"
+#include "cluster/raft/io/host.h"
 #include "node/core/partition/dispatch.h"
 #include "node/io/io.h"
 #include "node/mail/latch.h"
 #include "node/mail/mailbox.h"
 #include "node/replication/io/file_loan.h"
-#include "node/replication/io/leads.h"
-#include "node/replication/io/survey_input.h"
+#include "node/replication/io/key_check.h"
+#include "node/replication/leads.h"
+#include "node/replication/survey_input.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
@@ -24,6 +26,7 @@ enum { PARTITIONS = 16, LOOK_MS = 100 };
 struct replication {
     struct replication_conf conf;
     struct log_sink *log;
+    struct io *io;
     struct cluster_io *cluster;
     const struct peers *peers;
     struct replicator replicator;
@@ -32,7 +35,8 @@ struct replication {
     char *dir;
     uint64_t started_ms;
     struct event_base *base;
-    struct event *mail_event, *look_event;
+    struct event *mail_event, *look_event, *round_event;
+    struct host *host;
     struct leads leads;
     struct latch *handed_over; /* who waits for that, until hand_over_until_ms; NULL: nobody */
     uint64_t hand_over_until_ms;
@@ -107,6 +111,22 @@ static void on_answered(void *ctx, uint32_t partition)
     request_post(ctx, &(struct request){.what = REQUEST_ANSWERED, .lead.partition = partition});
 }
 
+static struct multiraft *on_raft(void *ctx)
+{
+    return host_node(((struct replication *)ctx)->host);
+}
+
+static struct store *on_file(void *ctx)
+{
+    return host_store(((struct replication *)ctx)->host);
+}
+
+static void on_call(void *ctx, uint32_t partition, void (*fn)(struct shard *sh, void *arg), void *arg)
+{
+    struct io *io = ((struct replication *)ctx)->io;
+    io_call(io, partition % io_workers(io), fn, arg);
+}
+
 static void on_resign(void *ctx, const struct leadership *lead, enum err cause)
 {
     request_post(ctx, &(struct request){.what = REQUEST_RESIGN, .lead = *lead, .cause = cause});
@@ -163,14 +183,13 @@ static void news_tell(struct mesh *m, void *replication)
 static void outage_tell(struct replication *r, const struct partition_outage *o)
 {
     const struct partition_outage *told = &r->outage;
-    if (o->spills == told->spills && o->is_local == told->is_local &&
-        o->has_no_groups == told->has_no_groups && o->is_upgrading == told->is_upgrading)
+    if (partition_outage_eq(o, told))
         return;
     if (!o->is_local != !told->is_local)
         LOG(r->log, LOG_NOTICE, "partitions local sessions %s", o->is_local ? "begin" : "end");
     r->outage = *o;
-    for (uint32_t i = 0; i < io_workers(r->leads.io); i++)
-        io_call(r->leads.io, i, partitions_on_outage, mem_dup(o, sizeof *o));
+    for (uint32_t i = 0; i < io_workers(r->io); i++)
+        io_call(r->io, i, partitions_on_outage, mem_dup(o, sizeof *o));
 }
 
 /* The other nodes that run and do not drain. */
@@ -182,25 +201,12 @@ static uint32_t staying_count(const struct mesh_info *info)
     return n;
 }
 
-/* Stores the partition key, unless the sessions show that cluster.name has changed since 0.2.0 stored them.
- */
-static void key_check(struct replication *r, struct store *file)
+static void members_tell(struct host *host, const struct survey *s)
 {
-    struct partition_key_sample sample = {0};
-    struct store_reader *rows;
-    r->is_key_checked = true;
-    for (uint32_t i = 0; i < PARTITIONS; i++) {
-        if (file_rows_begin(&rows, file, i) != OK)
-            continue;
-        partition_key_sample_add(&sample, &r->conf.key, PARTITIONS, i, rows);
-        file_rows_end(rows);
-    }
-    if (2 * sample.misplaced <= sample.sessions)
-        io_call(r->leads.io, 0, partition_key_store, NULL);
-    else
-        LOG(r->log, LOG_ERROR,
-            "partitions sessions hidden what=\"they were stored under another cluster.name: start all nodes "
-            "once with that name\"");
+    struct host_member all[REPLICATION_NODES_MAX];
+    for (uint32_t i = 0; i < s->members_n; i++)
+        all[i] = (struct host_member){s->members[i].name, s->members[i].address};
+    host_set_members(host, all, s->members_n);
 }
 
 static void news_take(struct replication *r, const struct cluster_news *news)
@@ -216,12 +222,15 @@ static void news_take(struct replication *r, const struct cluster_news *news)
         s.expect = 2; /* there are others, whose names have not been resolved yet */
     r->is_asking = false;
     r->secret = news->secret;
-    survey_members_take(&s, info, r->leads.host);
-    survey_groups_take(&s, host_node(r->leads.host));
-    host_set_expect(r->leads.host, survey_may_found(&s) ? s.expect : MULTIRAFT_NO_FOUNDING);
-    if (s.is_founded && !r->is_key_checked && !peers_get(&r->peers->is_key_stored) &&
-        host_store(r->leads.host))
-        key_check(r, host_store(r->leads.host));
+    survey_members_take(&s, info, mono_ms());
+    members_tell(r->host, &s);
+    survey_groups_take(&s, host_node(r->host));
+    host_set_expect(r->host, survey_may_found(&s) ? s.expect : MULTIRAFT_NO_FOUNDING);
+    if (s.is_founded && !r->is_key_checked && !peers_get(&r->peers->is_key_stored) && host_store(r->host)) {
+        r->is_key_checked = true;
+        if (key_check(&r->conf.key, PARTITIONS, host_store(r->host), r->log))
+            io_call(r->io, 0, partition_key_store, NULL);
+    }
     const struct partition_outage outage = survey_outage(&s);
     outage_tell(r, &outage);
     pthread_mutex_lock(&r->status_lock);
@@ -235,9 +244,7 @@ static void news_take(struct replication *r, const struct cluster_news *news)
     r->status.is_needed = s.is_founded && (gives ? r->status.nodes[0].copies > 0
                                                  : staying == 2 && r->status.state != REPLICATION_SAFE);
     pthread_mutex_unlock(&r->status_lock);
-    host_set_mode(r->leads.host, !is_leaving ? MULTIRAFT_SERVING
-                                 : gives     ? MULTIRAFT_LEAVING
-                                             : MULTIRAFT_STOPPING);
+    host_set_mode(r->host, !is_leaving ? MULTIRAFT_SERVING : gives ? MULTIRAFT_LEAVING : MULTIRAFT_STOPPING);
 }
 
 static void groups_recover(struct multiraft *node)
@@ -253,13 +260,13 @@ static void groups_recover(struct multiraft *node)
 static void on_look(evutil_socket_t fd, short what, void *arg)
 {
     struct replication *r = arg;
-    struct multiraft *node = host_node(r->leads.host);
+    struct multiraft *node = host_node(r->host);
     (void)fd, (void)what;
     if (!r->is_asking)
         cluster_io_call(r->cluster, news_tell, r);
     r->is_asking = true;
     leads_tell_room(&r->leads);
-    file_loan_offer(&r->loan, node ? host_store(r->leads.host) : NULL);
+    file_loan_offer(&r->loan, node ? host_store(r->host) : NULL);
     if (r->handed_over && (!node || multiraft_is_handed_over(node) || mono_ms() >= r->hand_over_until_ms)) {
         latch_done(r->handed_over);
         r->handed_over = NULL;
@@ -282,15 +289,15 @@ static void request_run(struct replication *r, struct request *q)
         news_take(r, q->news);
         break;
     case REQUEST_ACCEPT:
-        host_accept(r->leads.host, q->fd);
+        host_accept(r->host, q->fd);
         q->fd = -1;
         break;
     case REQUEST_RECOVER:
-        groups_recover(host_node(r->leads.host));
+        groups_recover(host_node(r->host));
         break;
     case REQUEST_HAND_OVER:
         r->is_stopping = true;
-        host_set_mode(r->leads.host, MULTIRAFT_STOPPING);
+        host_set_mode(r->host, MULTIRAFT_STOPPING);
         r->handed_over = q->done;
         r->hand_over_until_ms = mono_ms() + q->wait_ms;
         break;
@@ -298,6 +305,19 @@ static void request_run(struct replication *r, struct request *q)
         event_base_loopbreak(r->base);
         break;
     }
+}
+
+static void on_round(evutil_socket_t fd, short what, void *arg)
+{
+    struct replication *r = arg;
+    const uint64_t now_ms = mono_ms(), before_ms = r->leads.round_until_ms;
+    (void)fd;
+    leads_flush(&r->leads, now_ms);
+    const uint64_t until_ms = r->leads.round_until_ms;
+    if (!until_ms)
+        event_del(r->round_event);
+    else if (until_ms != before_ms || what == EV_TIMEOUT)
+        event_add(r->round_event, &(struct timeval){.tv_usec = (long)(until_ms - now_ms) * 1000});
 }
 
 static void on_mail(evutil_socket_t fd, short what, void *arg)
@@ -309,25 +329,44 @@ static void on_mail(evutil_socket_t fd, short what, void *arg)
     struct mailbox_chain chain = mailbox_take(r->mailbox);
     for (struct request *q; (q = mailbox_next(&chain, &kind)); request_free(q))
         request_run(r, q);
-    leads_flush(&r->leads);
+    on_round(-1, 0, r);
     if (!mailbox_sleep(r->mailbox))
         event_active(r->mail_event, EV_READ, 0);
+}
+
+static void on_closed(struct shard *sh, void *latch)
+{
+    (void)sh;
+    latch_done(latch);
+}
+
+/* Returns when no shard has a partition open, and so none reads the store. */
+static void partitions_close(struct replication *r)
+{
+    struct latch closed;
+    leads_close(&r->leads);
+    latch_init(&closed, io_workers(r->io));
+    for (uint32_t i = 0; i < io_workers(r->io); i++)
+        io_call(r->io, i, on_closed, &closed);
+    latch_wait(&closed);
 }
 
 static void on_event(void *ctx, const struct multiraft_event *event)
 {
     struct replication *r = ctx;
-    if (event->kind == MULTIRAFT_SET_ASIDE)
-        file_loan_offer(&r->loan, NULL);
     leads_on_event(&r->leads, event);
+    if (event->kind != MULTIRAFT_SET_ASIDE)
+        return;
+    file_loan_offer(&r->loan, NULL);
+    partitions_close(r);
 }
 
 static void *thread_main(void *arg)
 {
     struct replication *r = arg;
     event_base_dispatch(r->base);
-    leads_close(&r->leads);
-    host_free(r->leads.host);
+    partitions_close(r);
+    host_free(r->host);
     return NULL;
 }
 
@@ -357,7 +396,6 @@ enum err replication_new(struct replication **out, struct partition_conf *partit
                                           .forward_ms = cluster->mesh.forward_ms,
                                           .gather_ms = conf->gather_ms,
                                           .takeover_ms = conf->takeover_ms,
-                                          .takes_clean = getenv("REPLICATE_CLEAN_SESSIONS") != NULL,
                                           .replicator = &r->replicator};
     struct mailbox *mailbox = aligned_alloc(_Alignof(struct mailbox), sizeof *mailbox);
     CHECK(mailbox);
@@ -399,26 +437,27 @@ static enum err host_start(struct replication *r)
     conf.raft.log = r->log;
     conf.raft.groups = PARTITIONS;
     conf.raft.expect = MULTIRAFT_NO_FOUNDING;
-    return host_new(&r->leads.host, &conf);
+    return host_new(&r->host, &conf);
 }
 
 enum err replication_start(struct replication *r, struct io *io, struct cluster_io *cluster,
                            const struct peers *peers)
 {
+    static const struct leads_host host = {on_raft, on_file, on_call, on_answered};
     if (!r)
         return OK;
     r->cluster = cluster;
     r->peers = peers;
     r->started_ms = mono_ms();
-    r->leads = (struct leads){
-        .io = io, .log = r->log, .post_answered = on_answered, .ctx = r, .has_rounds = r->conf.has_rounds};
+    r->io = io;
+    r->leads = (struct leads){.host = &host, .ctx = r, .log = r->log, .has_rounds = r->conf.has_rounds};
     r->base = event_base_new();
     if (!r->base)
         return ERR_LIMIT;
-    leads_init(&r->leads, r->base);
+    r->round_event = evtimer_new(r->base, on_round, r);
     r->mail_event = event_new(r->base, r->mailbox->eventfd, EV_READ | EV_ET | EV_PERSIST, on_mail, r);
     r->look_event = event_new(r->base, -1, EV_PERSIST, on_look, r);
-    CHECK(r->mail_event && r->look_event);
+    CHECK(r->mail_event && r->look_event && r->round_event);
     event_add(r->mail_event, NULL);
     event_active(r->mail_event, EV_READ, 0);
     event_add(r->look_event, &(struct timeval){.tv_usec = LOOK_MS * 1000});
@@ -428,7 +467,7 @@ enum err replication_start(struct replication *r, struct io *io, struct cluster_
     on_look(-1, 0, r);
     r->has_thread = pthread_create(&r->thread, NULL, thread_main, r) == 0;
     if (!r->has_thread) {
-        host_free(r->leads.host);
+        host_free(r->host);
         return ERR_LIMIT;
     }
     pthread_setname_np(r->thread, "replication");
@@ -462,7 +501,7 @@ void replication_free(struct replication *r)
     if (r->base) {
         event_free(r->mail_event);
         event_free(r->look_event);
-        leads_fini(&r->leads);
+        event_free(r->round_event);
         event_base_free(r->base);
     }
     if (r->mailbox) {

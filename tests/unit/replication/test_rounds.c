@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/replication/io/rounds.h"
+#include "node/replication/rounds.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

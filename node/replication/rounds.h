@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef COVEY_REPLICATION_IO_ROUNDS_H
-#define COVEY_REPLICATION_IO_ROUNDS_H
+#ifndef COVEY_REPLICATION_ROUNDS_H
+#define COVEY_REPLICATION_ROUNDS_H
 
 /* Group commit across the partitions that a node leads. Batches are submitted in rounds: a batch that comes
  * during a round waits for the next one. So the batches of a round share their frames and their commits on

@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/replication/io/leads.h"
+#include "node/replication/leads.h"
 
 #include "cluster/raft/rows_view.h"
-#include "node/io/io.h"
-#include "node/mail/latch.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
-#include <event2/event.h>
 #include <stdlib.h>
 
 enum { ENTRY_BYTES_MAX = MULTIRAFT_BATCH_BYTES_MAX / 2, ROUND_MS_MAX = 50 };
@@ -24,8 +21,20 @@ struct order {
 
 static void order_send(struct order *o, void (*fn)(struct shard *sh, void *arg))
 {
-    struct io *io = o->leads->io;
-    io_call(io, o->lead.partition % io_workers(io), fn, o);
+    o->leads->host->call(o->leads->ctx, o->lead.partition, fn, o);
+}
+
+void leads_call_drop(void *arg)
+{
+    struct order *o = arg;
+    if (o->rows)
+        store_close(o->rows);
+    free(o);
+}
+
+static struct multiraft *raft_of(const struct leads *l)
+{
+    return l->host->raft(l->ctx);
 }
 
 /* On the shard's thread, in the turn after ORDER_STORED. A shard submits at the end of a turn, so the round
@@ -34,7 +43,7 @@ static void order_answer(struct shard *sh, void *arg)
 {
     struct order *o = arg;
     (void)sh;
-    o->leads->post_answered(o->leads->ctx, o->lead.partition);
+    o->leads->host->answered(o->leads->ctx, o->lead.partition);
     free(o);
 }
 
@@ -93,9 +102,9 @@ void leads_resign(struct leads *l, const struct leadership *lead, enum err cause
         return;
     lead_close(l, slot);
     if (cause == ERR_CORRUPT)
-        multiraft_on_damage(host_node(l->host));
+        multiraft_on_damage(raft_of(l));
     else
-        multiraft_resign(host_node(l->host), lead->partition, lead->epoch);
+        multiraft_resign(raft_of(l), lead->partition, lead->epoch);
 }
 
 /* Submits the next entry, or tells the shard that all are applied. */
@@ -112,7 +121,7 @@ static void entries_go_on(struct leads *l, struct lead_slot *slot)
         return;
     }
     struct store_batch *entry = &slot->entries.v[slot->submitted++];
-    enum err e = multiraft_submit(host_node(l->host), lead.partition, lead.epoch, entry, &slot->index);
+    enum err e = multiraft_submit(raft_of(l), lead.partition, lead.epoch, entry, &slot->index);
     if (e == OK || e == ERR_CLOSED) { /* MULTIRAFT_STEP_DOWN follows */
         store_batch_reset(entry);
         return;
@@ -128,7 +137,7 @@ static void lead_open(struct leads *l, const struct multiraft_event *event)
     struct lead_slot *slot = &l->of[event->group];
     lead_close(l, slot);
     *slot = (struct lead_slot){.lead = lead, .has_room = true};
-    enum err e = rows_view_new(&slot->rows, host_store(l->host), event->group);
+    enum err e = rows_view_new(&slot->rows, l->host->file(l->ctx), event->group);
     e = e == OK ? entries_of_rows(&slot->entries, slot->rows, ENTRY_BYTES_MAX) : e;
     if (e == OK)
         entries_go_on(l, slot);
@@ -165,6 +174,7 @@ void leads_submit(struct leads *l, const struct leadership *lead, struct store_b
     struct lead_slot *slot = slot_find(l, lead);
     if (!slot)
         return;
+    CHECK(!slot->entries.n && !slot->index); /* a partition has one batch in flight */
     entries_of_batch(&slot->entries, batch, ENTRY_BYTES_MAX);
     if (l->has_rounds)
         rounds_on_batch(&l->rounds, lead->partition);
@@ -178,62 +188,32 @@ void leads_on_answered(struct leads *l, uint32_t partition)
         rounds_on_applied(&l->rounds, partition);
 }
 
-/* When a round ends because a leadership does, the timer begins the next one. */
-void leads_flush(struct leads *l)
+/* When a round ends because a leadership does, its deadline begins the next one. */
+void leads_flush(struct leads *l, uint64_t now_ms)
 {
+    if (now_ms >= l->round_until_ms)
+        rounds_on_timeout(&l->rounds);
     const uint64_t due = rounds_begin(&l->rounds);
-    if (due)
-        event_add(l->round_timer, &(struct timeval){.tv_usec = ROUND_MS_MAX * 1000L});
-    else if (!l->rounds.running)
-        event_del(l->round_timer);
+    if (due || !l->rounds.running)
+        l->round_until_ms = due ? now_ms + ROUND_MS_MAX : 0;
     for (uint32_t i = 0; i < PARTITIONS_MAX; i++)
         if (due >> i & 1)
             entries_go_on(l, &l->of[i]);
-}
-
-static void on_round_timeout(evutil_socket_t fd, short what, void *arg)
-{
-    struct leads *l = arg;
-    (void)fd, (void)what;
-    rounds_on_timeout(&l->rounds);
-    leads_flush(l);
-}
-
-void leads_init(struct leads *l, struct event_base *base)
-{
-    l->round_timer = evtimer_new(base, on_round_timeout, l);
-    CHECK(l->round_timer);
-}
-
-void leads_fini(struct leads *l)
-{
-    event_free(l->round_timer);
 }
 
 void leads_tell_room(struct leads *l)
 {
     for (struct lead_slot *slot = l->of; slot < l->of + PARTITIONS_MAX; slot++) {
         if (!slot->lead.epoch || slot->rows ||
-            slot->has_room == multiraft_has_room(host_node(l->host), slot->lead.partition))
+            slot->has_room == multiraft_has_room(raft_of(l), slot->lead.partition))
             continue;
         slot->has_room = !slot->has_room;
         order_post(l, &(struct order){.what = ORDER_ROOM, .lead = slot->lead, .has_room = slot->has_room});
     }
 }
 
-static void on_closed(struct shard *sh, void *latch)
-{
-    (void)sh;
-    latch_done(latch);
-}
-
 void leads_close(struct leads *l)
 {
-    struct latch closed;
     for (uint32_t i = 0; i < PARTITIONS_MAX; i++)
         lead_close(l, &l->of[i]);
-    latch_init(&closed, io_workers(l->io));
-    for (uint32_t i = 0; i < io_workers(l->io); i++)
-        io_call(l->io, i, on_closed, &closed);
-    latch_wait(&closed);
 }

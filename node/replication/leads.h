@@ -1,29 +1,33 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef COVEY_REPLICATION_IO_LEADS_H
-#define COVEY_REPLICATION_IO_LEADS_H
+#ifndef COVEY_REPLICATION_LEADS_H
+#define COVEY_REPLICATION_LEADS_H
 
-/* The groups that this node leads, between the replicated store and the shards that run their partitions. On
- * the replication thread. */
+/* The groups that this node leads, between the replicated store and the shards that run their partitions.
+ * There is no I/O, clock or thread here. The host calls in from the thread of the replicated store. */
 
-#include "cluster/raft/io/host.h"
+#include "cluster/raft/multiraft.h"
 #include "node/core/partition/partition.h"
 #include "node/replication/entries.h"
-#include "node/replication/io/rounds.h"
+#include "node/replication/rounds.h"
 
-struct event;
-struct event_base;
-struct io;
+struct leads_host {
+    struct multiraft *(*raft)(void *ctx);
+    struct store *(*file)(void *ctx); /* the store of that node */
+    /* Has fn called on the partition's shard, in the order of these calls. Any thread. If the node ends
+     * first, leads_call_drop() frees arg. */
+    void (*call)(void *ctx, uint32_t partition, void (*fn)(struct shard *sh, void *arg), void *arg);
+    /* Has leads_on_answered() called. On a shard's thread. */
+    void (*answered)(void *ctx, uint32_t partition);
+};
 
+/* The host sets the fields up to has_rounds, and all others to zero. */
 struct leads {
-    struct host *host;
-    struct io *io;
-    struct log_sink *log;
-    /* Called on a shard's thread; has leads_on_answered() called on the replication thread. */
-    void (*post_answered)(void *ctx, uint32_t partition);
+    const struct leads_host *host;
     void *ctx;
+    struct log_sink *log;
     bool has_rounds; /* false: each batch is submitted at once */
     struct rounds rounds;
-    struct event *round_timer;
+    uint64_t round_until_ms; /* later rounds wait no longer for the current one; 0: there is none */
     struct lead_slot {
         struct leadership lead; /* epoch 0: the node does not lead the group */
         uint64_t index;         /* of the entry that is under way; 0: none is */
@@ -35,22 +39,20 @@ struct leads {
     } of[PARTITIONS_MAX];
 };
 
-/* The caller has set the fields from `io` to `has_rounds`, and all others to zero. */
-void leads_init(struct leads *l, struct event_base *base);
-void leads_fini(struct leads *l);
-
 void leads_on_event(struct leads *l, const struct multiraft_event *event);
 /* Takes what is in the batch, for the next round. */
 void leads_submit(struct leads *l, const struct leadership *lead, struct store_batch *batch);
 /* The shard has learnt that the partition's batch is stored, and has submitted the next one if it had any. */
 void leads_on_answered(struct leads *l, uint32_t partition);
-/* Begins the next round if it is due. Call after the requests that have arrived together. */
-void leads_flush(struct leads *l);
+/* Begins the next round if it is due. Call it after the requests that have arrived together, and at
+ * round_until_ms. */
+void leads_flush(struct leads *l, uint64_t now_ms);
 /* The shard has closed the partition; the group starts another leadership. */
 void leads_resign(struct leads *l, const struct leadership *lead, enum err cause);
 /* Tells the shards where the room of a group has changed. */
 void leads_tell_room(struct leads *l);
-/* Returns when no shard has a partition open, and so none reads the store. */
+/* Tells the shards to close all partitions. The host closes the store only after they have done so. */
 void leads_close(struct leads *l);
+void leads_call_drop(void *arg);
 
 #endif
