@@ -14,13 +14,15 @@ covey_library(NAME sim_world SOURCES
   wire.c
   world.c
   world_faults.c
-  world_leaders.c
   world_net.c
   world_node.c
+  world_partitions.c
   world_pipe.c
+  world_raft.c
+  world_raft_net.c
   world_rest.c
   world_retained.c
-  DEPS store_in_memory node_mesh node_features node_core LIBS PkgConfig::SODIUM)
+  DEPS store_in_memory node_replication node_mesh node_features node_core LIBS PkgConfig::SODIUM)
 add_executable(sim sim_main.c client.c client_act.c client_read.c client_session.c judge.c plan.c trouble.c)
 target_link_libraries(sim PRIVATE sim_world)
 set_target_properties(sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests OUTPUT_NAME covey-sim)
@@ -77,6 +79,4 @@ covey_series(swim_100 3 swim_sim --nodes 100 --known-max 13000 --false-max 0 --s
 covey_series(swim_loss 20 swim_sim --nodes 10 --loss 5 --known-max 13000 --false-max 0 --seeds)
 
 add_subdirectory(partitions)
-if(TARGET cluster_raft)
-  add_subdirectory(raft)
-endif()
+add_subdirectory(raft)

@@ -39,6 +39,7 @@ struct stage {
     char verdict[200];
 };
 
+enum { UNFOUNDED = 0x100 }; /* added to a number of nodes: they do not found their partitions */
 struct stage *stage_new(uint64_t seed, uint32_t nodes);
 void stage_free(struct stage *s);
 __attribute__((format(printf, 2, 3))) void stage_fail(struct stage *s, const char *fmt, ...);

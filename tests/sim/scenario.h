@@ -12,7 +12,7 @@ enum { SCENARIO_SEEDS = 20, PUB_WINDOW = 15, FEW = 5 };
 struct scenario {
     const char *name;
     void (*run)(struct stage *s);
-    uint32_t nodes_n;
+    uint32_t nodes_n; /* with UNFOUNDED, the nodes have no partitions and give local sessions */
 };
 
 /* Without arguments all of them; else NAME [SEED [trace]], or NAME --seeds N. A scenario ends with the first

@@ -219,7 +219,6 @@ static void nothing_is_acknowledged_for_a_dead_nodes_own_session(struct stage *s
 {
     const unsigned qos = 1 + (unsigned)world_random(s->world, 2);
     uint32_t next = 0;
-    world_set_founded(s->world, false);
     struct actor *sub = away_at(s, 1, qos), *pub = publisher_at(s, 0);
     publish_every(100, pub, &next, qos, 500);
     world_down(s->world, 1);
@@ -233,7 +232,6 @@ static void nothing_is_acknowledged_for_a_dead_nodes_own_session(struct stage *s
 static void a_dead_nodes_own_session_is_given_up(struct stage *s)
 {
     uint32_t next = 0;
-    world_set_founded(s->world, false);
     away_at(s, 1, 1);
     struct actor *pub = publisher_at(s, 0);
     world_down(s->world, 1);
@@ -268,8 +266,8 @@ static const struct scenario scenarios[] = {
     {"a_cut_link_costs_clean_clients_nothing", a_cut_link_costs_clean_clients_nothing, 3},
     {"a_lost_clean_subscriber_holds_nobody_up", a_lost_clean_subscriber_holds_nobody_up, 3},
     {"nothing_is_acknowledged_for_a_dead_nodes_own_session",
-     nothing_is_acknowledged_for_a_dead_nodes_own_session, 3},
-    {"a_dead_nodes_own_session_is_given_up", a_dead_nodes_own_session_is_given_up, 3},
+     nothing_is_acknowledged_for_a_dead_nodes_own_session, 3 + UNFOUNDED},
+    {"a_dead_nodes_own_session_is_given_up", a_dead_nodes_own_session_is_given_up, 3 + UNFOUNDED},
 };
 
 int main(int argc, char **argv)

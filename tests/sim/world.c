@@ -81,14 +81,27 @@ void world_trace_live(struct world *w)
 
 struct world *world_new(uint64_t seed, uint32_t nodes, uint32_t shards)
 {
+    static const struct world_timers usual = {.forward_ms = 5000,
+                                              .gather_ms = 8,
+                                              .election_ms = 800,
+                                              .lead_back_ms = 60000,
+                                              .log_bytes = 32 << 20,
+                                              .has_rounds = true};
+    return world_new_timed(seed, nodes, shards, &usual);
+}
+
+struct world *world_new_timed(uint64_t seed, uint32_t nodes, uint32_t shards,
+                              const struct world_timers *timers)
+{
     CHECK(sodium_init() >= 0 && shards >= 1 && shards <= SIM_SHARDS_MAX && nodes >= 1 &&
           nodes <= SIM_NODES_MAX);
     struct world *w = mem_zalloc(sizeof *w);
     w->random = seed * 0x9E3779B97F4A7C15ull | 1;
     w->now_ms = 1000;
     w->nodes_n = nodes;
-    if (nodes > 1)
-        leaders_init(w);
+    w->timers = *timers;
+    w->raft_commit_ms = 6;
+    w->raft_break_percent = 50;
     w->delay_ms = 3;
     w->step_ms = 10;
     w->commit_ms = 30;
@@ -97,6 +110,8 @@ struct world *world_new(uint64_t seed, uint32_t nodes, uint32_t shards)
     w->trace->hash = 0xcbf29ce484222325ull;
     for (uint32_t i = 0; i < nodes; i++)
         world_node_init(&w->nodes[i], w, i, shards);
+    if (nodes > 1)
+        replicas_init(w);
     for (uint32_t i = 0; i < nodes; i++)
         world_node_start(&w->nodes[i], 0);
     return w;
@@ -107,8 +122,8 @@ void world_free(struct world *w)
     for (uint32_t i = 0; i < w->nodes_n; i++)
         world_node_fini(&w->nodes[i]);
     net_free(w);
-    if (w->leaders)
-        leaders_fini(w);
+    if (w->raft)
+        replicas_fini(w);
     free(w->trace);
     free(w);
 }
@@ -127,8 +142,8 @@ void world_step(struct world *w)
         world_node_turn(&w->nodes[(first + i) % w->nodes_n]);
     faults_turn(w);
     net_look_whole(w);
-    if (w->leaders)
-        leaders_step(w);
+    if (w->raft)
+        raft_net_step(w);
 }
 
 void world_explain(const struct world *w)
@@ -149,7 +164,7 @@ bool world_is_busy(const struct world *w)
         if (p && (p->down.n || (p->is_open && (p->up.n || !outbuf_is_empty(&p->core.out)))))
             return true;
     }
-    return net_is_busy(w) || (w->leaders && leaders_are_busy(w));
+    return net_is_busy(w) || (w->raft && replicas_is_busy(w));
 }
 
 uint64_t world_counter(const struct world *w, const char *name)
@@ -202,6 +217,7 @@ void world_wipe(struct world *w, uint32_t node)
     world_trace(w, "node %u LOSES ITS DISK", node);
     store_close(n->store);
     n->store = store_new_mem();
+    replicas_wipe(n);
     n->epoch = 0;
     n->wipes++;
 }

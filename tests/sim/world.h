@@ -5,8 +5,8 @@
 /* Whole nodes without any I/O: shards that take their turns in a random order, mail that takes its time,
  * commits that take theirs and sometimes fail, connections as byte pipes that deliver in pieces, crashes that
  * leave only what was committed. With more than one node they form a cluster over a network that delays,
- * loses, doubles and reorders datagrams, breaks connections and splits. In place of Raft a cluster has a
- * model (world_leaders.c). Time is virtual; everything follows from the seed. */
+ * loses, doubles and reorders datagrams, breaks connections and splits. A cluster keeps its partitions in the
+ * real replicated store (world_raft.h). Time is virtual; everything follows from the seed. */
 
 #include "node/core/conn.h"
 #include "node/core/node.h"
@@ -31,7 +31,17 @@ struct pipe_end {
     struct wbuf down;  /* on the way to the client */
 };
 
+/* The settings of a cluster that decide how its mechanisms meet. */
+struct world_timers {
+    uint32_t forward_ms, gather_ms;                /* see struct partition_conf */
+    uint32_t election_ms, lead_back_ms, log_bytes; /* see struct multiraft_conf */
+    bool has_rounds;
+};
+
+/* A world with the product's default timers. */
 struct world *world_new(uint64_t seed, uint32_t nodes, uint32_t shards);
+struct world *world_new_timed(uint64_t seed, uint32_t nodes, uint32_t shards,
+                              const struct world_timers *timers);
 void world_free(struct world *w);
 
 uint64_t world_random(struct world *w, uint64_t below);
@@ -61,10 +71,16 @@ struct session *world_session(const struct world *w, uint32_t node, const char *
 
 /* ---- a cluster's partitions ----------------------------------------------------------------------- */
 
-/* Until they are founded, nodes give their clients local sessions. A new world has founded them. */
+/* Holds back the founding of a new world's partitions, or lets it begin. Until then, nodes give their clients
+ * local sessions. */
 void world_set_founded(struct world *w, bool is_founded);
-/* The partition's leader, if it has one, loses the lead. It may not hear of that for a while. */
+/* The partition's leader, if it has one, hands its lead to another voter, or begins a new leadership. */
 void world_depose(struct world *w, uint32_t partition);
+/* Nothing passes on the node's Raft links for so long. Its other links work, so its deposed leaders run on.
+ */
+void world_hold_raft(struct world *w, uint32_t node, uint32_t ms);
+/* Each partition has a leader and all its replicas, on nodes that are up. */
+bool world_is_safe(const struct world *w);
 uint64_t world_elections(const struct world *w);
 /* The rows of a table that all partitions have committed. */
 uint64_t world_rows(const struct world *w, enum store_table table);

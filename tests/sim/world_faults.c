@@ -31,6 +31,8 @@ void world_heal(struct world *w)
 void world_break(struct world *w, uint32_t a, uint32_t b)
 {
     world_trace(w, "BREAK %u - %u", a, b);
+    if (world_chance(w, w->raft_break_percent))
+        raft_net_break(w, a, b);
     for (unsigned i = 0; i < STREAMS_MAX; i++) {
         struct stream *s = w->streams[i];
         if (!s || !((s->ends[0].node == a && s->ends[1].node == b) ||
@@ -85,8 +87,10 @@ void world_stop(struct world *w, uint32_t node)
     struct world_node *n = &w->nodes[node];
     world_trace(w, "node %u STOPS", node);
     n->stop_ms = w->now_ms + STOP_MS;
-    if (n->mesh)
+    if (n->mesh) {
+        replicas_stop(n);
         mesh_leave(n->mesh);
+    }
     for (uint32_t i = 0; i < n->shards; i++)
         shard_shutdown(node_shard(n->node, i));
 }

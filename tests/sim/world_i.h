@@ -25,6 +25,8 @@ struct world_node {
     struct mesh *mesh; /* NULL: down, or the only node */
     struct log_sink log;
     char name[16];
+    uint64_t member;                     /* its key among Raft's members */
+    const struct replicator *replicator; /* NULL: it is the only node */
     uint64_t epoch;
     uint64_t starts; /* with all its disks */
     uint32_t wipes;
@@ -83,8 +85,11 @@ struct world {
     uint32_t step_ms, commit_ms;            /* take so long at most */
     uint32_t flush_ms;                      /* storage.flush_interval */
     void (*mesh_tune)(struct mesh_conf *c); /* NULL: the defaults */
-    struct partition_conf partitions;
-    struct leaders *leaders; /* NULL: there is one node */
+    struct world_timers timers;
+    struct raft_world *raft;     /* NULL: there is one node */
+    uint32_t raft_commit_ms;     /* nearly all commits of the replicated store take less */
+    unsigned raft_break_percent; /* of world_break(): Raft's link breaks too */
+    bool serves;                 /* cluster.without_majority: serve */
     bool is_unfounded;
     bool is_whole;
     uint64_t breaches;
@@ -121,6 +126,8 @@ void net_mesh_start(struct world_node *n);
 void net_mesh_drop(struct world_node *n);
 void net_turn(struct world_node *n);
 void net_deliver(struct world *w);
+/* When bytes that one node writes to a connection now arrive at the other. */
+uint64_t net_due_ms(struct world *w, uint32_t from, uint32_t to);
 void net_free(struct world *w);
 void net_look_whole(struct world *w);
 void net_explain(const struct world *w);
@@ -130,16 +137,22 @@ bool net_is_busy(const struct world *w);
 /* Nodes that have done all for their orderly end are down. */
 void faults_turn(struct world *w);
 
-/* ---- world_leaders.c ------------------------------------------------------------------------------ */
+/* ---- the replicated store, see world_raft.h ------------------------------------------------------- */
 
-void leaders_init(struct world *w);
-void leaders_fini(struct world *w);
-void leaders_step(struct world *w);
-/* Tells a node whether the partitions are founded. */
-void leaders_tell_outage(const struct world_node *n);
-bool leaders_are_busy(const struct world *w);
-/* Every node is up, and has the routes of all partitions. */
-bool leaders_are_known(const struct world *w);
+void replicas_init(struct world *w);
+void replicas_fini(struct world *w);
+void replicas_start(struct world_node *n);
+void replicas_stop(struct world_node *n); /* an orderly end begins */
+void replicas_drop(struct world_node *n); /* after the node's shards, which read the store */
+void replicas_commit_some(struct world_node *n);
+void replicas_wipe(struct world_node *n);
+void replicas_turn(struct world_node *n);
+void replicas_shard_turn(struct world_node *n, uint32_t shard);
+void raft_net_step(struct world *w);
+void raft_net_break(struct world *w, uint32_t a, uint32_t b);
+bool replicas_is_busy(const struct world *w);
+/* Every node is up and has the routes of all partitions, and these have their replicas. */
+bool replicas_has_leaders(const struct world *w);
 
 /* ---- world_retained.c ----------------------------------------------------------------------------- */
 /* NULL: all nodes have the same. Otherwise what differs. */

@@ -162,11 +162,10 @@ static void dial(struct world_node *n, const struct net_addr *to)
     wire_init(&s->ends[1].wire, other->mesh, WIRE_ACCEPTED, &n->addr);
 }
 
-/* When what is on its way to an end arrives. */
-static uint64_t due_ms(struct world *w, const struct stream_end *to, const struct stream_end *from)
+uint64_t net_due_ms(struct world *w, uint32_t from, uint32_t to)
 {
     enum { RESEND_MS = 200, RESEND_MAX_MS = 1600 };
-    uint64_t due = w->now_ms + world_random(w, w->delay_ms + 1) + w->slow_ms[from->node][to->node];
+    uint64_t due = w->now_ms + world_random(w, w->delay_ms + 1) + w->slow_ms[from][to];
     for (uint32_t ms = RESEND_MS; w->resend_percent && ms <= RESEND_MAX_MS; ms *= 2) {
         if (!world_chance(w, w->resend_percent))
             break;
@@ -185,7 +184,7 @@ static void end_write(struct world *w, struct stream *s, unsigned k)
             break;
         uint32_t n = world_chance(w, 20) ? 1 + (uint32_t)world_random(w, b.n) : b.n;
         if (!other->in.n)
-            other->in_due_ms = due_ms(w, other, e);
+            other->in_due_ms = net_due_ms(w, e->node, other->node);
         wbuf_add(&other->in, b.p, n);
         wire_out_done(&e->wire, n);
     }
@@ -207,7 +206,7 @@ static void end_turn(struct world *w, struct stream *s, unsigned k)
         n = per_s && n > per_s / 5 ? per_s / 5 : n;
         wbuf_add(&piece, e->in.p, n);
         wbuf_drop(&e->in, n);
-        e->in_due_ms = due_ms(w, e, &s->ends[!k]) + (per_s ? n * 1000 / per_s : 0);
+        e->in_due_ms = net_due_ms(w, s->ends[!k].node, e->node) + (per_s ? n * 1000 / per_s : 0);
         wire_feed(&e->wire, bytes_of(piece.p, piece.n));
         wbuf_free(&piece);
     }
@@ -360,7 +359,7 @@ void net_look_whole(struct world *w)
         w->breaches++;
         w->is_whole = false;
         world_trace(w, "no longer whole");
-    } else if (!w->is_whole && linked && pairs_all(w, is_confirmed) && leaders_are_known(w)) {
+    } else if (!w->is_whole && linked && pairs_all(w, is_confirmed) && replicas_has_leaders(w)) {
         w->is_whole = true;
         world_trace(w, "whole");
     }

@@ -84,6 +84,17 @@ static int64_t own_time_start(struct world_node *n)
     return ahead_ms;
 }
 
+static struct partition_conf partitions_of(const struct world_node *n)
+{
+    return (struct partition_conf){.count = n->replicator ? WORLD_PARTITIONS : 0,
+                                   .barrier_ms = 250,
+                                   .claim_ms = 500,
+                                   .forward_ms = n->world->timers.forward_ms,
+                                   .gather_ms = n->world->timers.gather_ms,
+                                   .takeover_ms = 20000,
+                                   .replicator = n->replicator};
+}
+
 void world_node_start(struct world_node *n, uint32_t shards_before)
 {
     struct world *w = n->world;
@@ -95,7 +106,7 @@ void world_node_start(struct world_node *n, uint32_t shards_before)
                            .shards_before = shards_before,
                            .boot_wall_ms = world_node_own_ms(n),
                            .id = id_of(n->number + n->wipes * SIM_NODES_MAX),
-                           .partitions = w->partitions,
+                           .partitions = partitions_of(n),
                            .epoch = ++n->epoch,
                            .is_clustered = w->nodes_n > 1,
                            .flush_interval_ms = w->flush_ms,
@@ -109,10 +120,10 @@ void world_node_start(struct world_node *n, uint32_t shards_before)
     for (uint32_t i = 0; i < n->shards; i++)
         shard_set_time(node_shard(n->node, i), w->now_ms, world_node_own_ms(n));
     CHECK(node_load(n->node) == OK);
-    if (nc.is_clustered)
-        net_mesh_start(n);
-    if (w->is_unfounded)
-        leaders_tell_outage(n);
+    if (!nc.is_clustered)
+        return;
+    net_mesh_start(n);
+    replicas_start(n);
 }
 
 static void mail_drop(struct world_node *n)
@@ -143,6 +154,8 @@ void world_node_drop(struct world_node *n)
     net_mesh_drop(n);
     node_free(n->node);
     n->node = NULL;
+    if (n->replicator)
+        replicas_drop(n);
 }
 
 void world_node_fini(struct world_node *n)
@@ -219,6 +232,8 @@ static void store_step(struct world_node *n, uint32_t i)
 
 void world_node_commit_some(struct world_node *n)
 {
+    if (n->replicator)
+        replicas_commit_some(n);
     for (uint32_t i = 0; i < n->shards && !n->disk_full; i++) {
         const struct store_batch *b = &n->commits[i].batch;
         if (n->commits[i].under_way && world_chance(n->world, 50)) {
@@ -264,7 +279,7 @@ static struct mailbag *mail_take(struct world_node *n, uint32_t from, uint32_t t
 /* With partitions a bag leaves in nearly every turn, so one a turn would fall behind without end. */
 static unsigned bags_a_turn(const struct world_node *n)
 {
-    return n->world->partitions.count ? 8 : 1;
+    return n->replicator ? 8 : 1;
 }
 
 static void mail_in(struct world_node *n, uint32_t i, uint32_t from)
@@ -282,6 +297,8 @@ static void shard_turn(struct world_node *n, uint32_t i)
     for (uint32_t from = 0; from < n->shards; from++)
         mail_in(n, i, from);
     mail_in(n, i, SIM_SHARDS_MAX);
+    if (n->replicator)
+        replicas_shard_turn(n, i);
     if (i == 0)
         own_time_look(sh, world_node_clock_ms(n));
     shard_tick(sh);
@@ -311,8 +328,10 @@ void world_node_turn(struct world_node *n)
         return;
     for (uint32_t i = 0; i < n->shards; i++)
         shard_turn(n, (first + i) % n->shards);
-    if (n->mesh)
-        mesh_turn(n);
+    if (!n->mesh)
+        return;
+    mesh_turn(n);
+    replicas_turn(n);
 }
 
 bool world_node_is_busy(const struct world_node *n)

@@ -35,7 +35,7 @@ static void owner_put(char *out, size_t n, struct store *store)
 
 const char *world_left_over(struct world *w)
 {
-    if (w->leaders && (world_rows(w, STORE_QUEUE) || world_rows(w, STORE_HANDOFF)))
+    if (world_rows(w, STORE_QUEUE) || world_rows(w, STORE_HANDOFF))
         return "at rest a partition still has rows of a queue or of its outbox";
     for (uint32_t i = 0; i < w->nodes_n; i++) {
         for (size_t t = 0; t < sizeof passing / sizeof passing[0]; t++) {

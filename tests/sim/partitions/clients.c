@@ -12,7 +12,14 @@
 #include <stdlib.h>
 
 enum { CONNACK = 2, PUBLISH, PUBACK, PUBREC, PUBREL, PUBCOMP, SUBACK = 9, DISCONNECT = 14 };
-enum { RECEIVE_MAX = 4, IDS = 8, HANG_MS_MAX = 5000, DELAY_S_MAX = 5, ALL_TOPICS = (1 << TOPICS) - 1 };
+enum {
+    RECEIVE_MAX = 4,
+    IDS = 8,
+    HANG_MS_MAX = 5000,
+    MEETING_MS = 500,
+    DELAY_S_MAX = 5,
+    ALL_TOPICS = (1 << TOPICS) - 1
+};
 
 /* A message of the client's that is in flight. */
 struct flight {
@@ -38,7 +45,8 @@ struct client {
     uint64_t start;    /* of the pipe's node */
     uint64_t again_ms; /* of the next CONNECT */
     bool is_online, is_leaving, has_session, is_subscribed, awaits_suback;
-    bool is_local; /* the connection began before the partitions */
+    bool awaits_meeting; /* it has subscribed during a fault, and is owed messages when all nodes have met */
+    bool is_local;       /* the connection began before the partitions */
     uint64_t subscribe_ms;
     uint64_t hangs_until_ms; /* a worker acknowledges nothing until then */
     uint32_t session, will;
@@ -250,8 +258,9 @@ static void on_answer(struct client *c, const struct wire_packet *p)
         finding("client %u has got an answer of type %u for id %u that is not due", c->number, p->type,
                 p->id);
     bool may_fail = p->type == PUBCOMP ? f->is_repeated
-                    : c->is_local      ? !judge_is_exact(f->message) || is_clean(c)
-                                       : is_clean(c) && run.faults > FAULTS_LEADERS;
+                    : c->is_local
+                        ? !judge_is_exact(f->message) || is_clean(c)
+                        : (is_clean(c) && run.faults > FAULTS_LEADERS) || judge_has_forked(c->number);
     if (p->code >= 0x80 && !may_fail)
         finding("client %u has got code 0x%02x for message %u", c->number, p->code, f->message);
     if (p->type != PUBCOMP && p->code < 0x80)
@@ -265,11 +274,21 @@ static void on_answer(struct client *c, const struct wire_packet *p)
     memmove(f, f + 1, (size_t)(c->flights + --c->flights_n - f) * sizeof *f);
 }
 
+static void session_forget(struct client *c)
+{
+    c->session++;
+    c->flights_n = 0;
+    c->is_subscribed = c->awaits_meeting = false;
+    memset(c->received, 0, sizeof c->received);
+}
+
 static void on_connack(struct client *c, const struct wire_packet *p)
 {
     if (p->code) /* the broker closes the connection */
         return;
-    if (c->has_session && !p->session_present)
+    if (judge_has_forked(c->number) && !p->session_present)
+        session_forget(c);
+    else if (c->has_session && !p->session_present)
         finding("client %u has not found its session", c->number);
     c->has_session = !is_clean(c);
     c->is_online = true;
@@ -288,10 +307,16 @@ static void on_suback(struct client *c, const struct wire_packet *p)
     c->is_subscribed = true;
     /* A node that the SUBACK has not reached in time may not know the subscription. */
     bool is_known = run.troubled_ms < c->subscribe_ms;
-    if (is_known && (!is_clean(c) || (run.faults <= FAULTS_LINKS && !client_is_worker(c->number))))
+    if (is_clean(c) && (run.faults > FAULTS_LINKS || client_is_worker(c->number)))
+        judge_not_owed(c->number, client_is_worker(c->number) ? 0 : topics_of(c), UNJUDGED_CLEAN);
+    else if (is_known)
         judge_subscribed(c->number, topics_of(c));
     else if (!is_publishing && !is_clean(c))
         c->is_subscribed = false;
+    else
+        c->awaits_meeting = true;
+    if (c->awaits_meeting)
+        judge_not_owed(c->number, topics_of(c), UNJUDGED_SUBSCRIPTION);
 }
 
 static void on_packet(struct client *c, const struct wire_packet *p)
@@ -324,7 +349,7 @@ static void connect(struct client *c)
     node = c->is_local ? c->number % w->nodes_n : node; /* a local session does not follow its client */
     if (!world_is_up(w, node) || w->now_ms < w->nodes[node].stalled_until_ms)
         return;
-    c->will = has_will(c) ? judge_will_new() : 0;
+    c->will = has_will(c) ? judge_will_new(c->number) : 0;
     snprintf(will, sizeof will, "%u", c->will);
     world_trace(w, "client %u CONNECTS to node %u, will %s, partition %u", c->number, node, will,
                 node_partition(w->nodes[node].node, bytes_str(c->id)));
@@ -350,21 +375,17 @@ static void hang_up(struct client *c)
     c->is_online = c->is_leaving = c->awaits_suback = false;
     c->incoming_n = 0;
     c->again_ms = run.world->now_ms + world_random(run.world, world_chance(run.world, 20) ? 3000 : 30);
-    if (!is_clean(c))
-        return;
-    c->session++;
-    c->flights_n = 0;
-    c->is_subscribed = false;
-    memset(c->received, 0, sizeof c->received);
+    if (is_clean(c))
+        session_forget(c);
 }
 
 static void on_closed(struct client *c)
 {
     const struct world *w = run.world;
     const uint32_t node = c->pipe->node;
-    bool is_excused = !world_is_up(w, node) || w->nodes[node].starts != c->start ||
-                      w->now_ms < run.outage_until_ms ||
-                      (c->is_local && !is_clean(c) && run.stage != STAGE_LOCAL);
+    bool is_excused =
+        !world_is_up(w, node) || w->nodes[node].starts != c->start || w->now_ms < run.outage_until_ms ||
+        (c->is_local && !is_clean(c) && run.stage != STAGE_LOCAL) || judge_has_forked(c->number);
     if (c->is_leaving && !is_excused && has_will(c))
         judge_will_fate(c->will, WILL_FORBIDDEN);
     if (c->is_online && !c->is_leaving && !is_excused)
@@ -380,6 +401,10 @@ static void act(struct client *c)
     if (w->now_ms >= c->hangs_until_ms &&
         world_chance(w, run.stage == STAGE_LOCAL && is_publishing && c->number % 2 ? 2 : 40))
         acknowledge(c);
+    if (c->awaits_meeting && world_is_whole(w) && w->now_ms >= run.troubled_ms + MEETING_MS) {
+        c->awaits_meeting = false;
+        judge_subscribed(c->number, topics_of(c));
+    }
     if (wants_subscription(c) && !c->awaits_suback && world_chance(w, role == LATE_SUBSCRIBER ? 1 : 100))
         subscribe(c);
     if (!is_publishing || run.is_ending)
@@ -407,6 +432,9 @@ void clients_step(void)
             connect(c);
         if (!c->pipe)
             continue;
+        if (run.world->serves && !is_clean(c) && !judge_has_forked(c->number) &&
+            world_session(run.world, c->pipe->node, c->id))
+            judge_forked(c->number);
         while (wire_take(&c->pipe->down, c->version, &p))
             if (!c->is_leaving)
                 on_packet(c, &p);

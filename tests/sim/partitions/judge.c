@@ -13,7 +13,8 @@
  * - a session that is being imported may get or send a message twice or out of order, but loses none
  *
  * A clean subscriber is owed messages, and a delayed one only once, as long as no node ends or counts as
- * dead. */
+ * dead. With `serve`, nothing is owed to or by a client after it has had a local session. All that is not
+ * judged is counted. */
 #include "tests/sim/partitions/sim.h"
 
 #include <stdio.h>
@@ -23,14 +24,17 @@ struct message {
     bool is_acked, is_exact, is_repeated;
     bool is_done, has_worker; /* as a job: a worker has acknowledged it; one has got it with QoS 2 */
     bool is_local;            /* its publisher had a local session */
+    bool is_forked;           /* its publisher has had a local session beside its stored one */
     bool is_requested;
     uint64_t due_ms; /* 0: it is not delayed */
     uint32_t session;
-    uint32_t owed, received; /* clients, a bit each */
+    uint32_t owed, received;           /* clients, a bit each */
+    uint32_t unjudged[UNJUDGED_KINDS]; /* likewise */
 };
 
 struct will {
     enum will_fate fate;
+    uint8_t client;
     uint16_t packet_id; /* with which it has come; 0: it has not */
 };
 
@@ -38,6 +42,8 @@ static struct {
     struct message messages[MESSAGES_MAX];
     uint32_t messages_n;
     uint32_t topics[CLIENTS];
+    uint32_t topics_unjudged[UNJUDGED_KINDS][CLIENTS];
+    uint32_t forked;                      /* clients, a bit each */
     uint32_t newest[CLIENTS][CLIENTS][3]; /* by subscriber, publisher and QoS: number + 1 */
     struct will wills[CONNECTIONS_MAX];
     uint32_t wills_n;
@@ -56,6 +62,30 @@ static uint32_t workers(void)
     return bits;
 }
 
+/* A shared subscription is judged as a whole, so one member with a local session excuses it. */
+static void fork_apply(struct message *m)
+{
+    const uint32_t subscribers = judge.forked | (judge.forked & workers() ? workers() : 0);
+    const uint32_t excused =
+        m->owed & (judge_has_forked(m->client) && !m->is_acked ? UINT32_MAX : subscribers & ~m->received);
+    m->unjudged[UNJUDGED_LOCAL] |= excused;
+    m->owed &= ~excused;
+    m->is_forked |= judge_has_forked(m->client) && !m->is_acked;
+}
+
+bool judge_has_forked(uint32_t client)
+{
+    return judge.forked >> client & 1;
+}
+
+void judge_forked(uint32_t client)
+{
+    world_trace(run.world, "client %u has a LOCAL session", client);
+    judge.forked |= 1u << client;
+    for (uint32_t i = 0; i < judge.messages_n; i++)
+        fork_apply(&judge.messages[i]);
+}
+
 uint32_t judge_published(uint32_t client, uint32_t session, uint32_t topic, unsigned qos, bool is_local)
 {
     CHECK(judge.messages_n < MESSAGES_MAX);
@@ -64,8 +94,12 @@ uint32_t judge_published(uint32_t client, uint32_t session, uint32_t topic, unsi
         .client = (uint8_t)client, .topic = (uint8_t)topic, .qos = (uint8_t)qos, .session = session};
     m->is_local = is_local;
     m->is_exact = run.stage != STAGE_IMPORTING;
-    for (uint32_t i = 0; i < CLIENTS; i++)
+    for (uint32_t i = 0; i < CLIENTS; i++) {
         m->owed |= (judge.topics[i] >> topic & 1) << i;
+        for (unsigned why = 0; why < UNJUDGED_KINDS; why++)
+            m->unjudged[why] |= ((judge.topics_unjudged[why][i] & ~judge.topics[i]) >> topic & 1) << i;
+    }
+    fork_apply(m);
     return judge.messages_n++;
 }
 
@@ -120,6 +154,11 @@ void judge_subscribed(uint32_t client, uint32_t topics)
     judge.topics[client] |= topics;
 }
 
+void judge_not_owed(uint32_t client, uint32_t topics, enum unjudged why)
+{
+    judge.topics_unjudged[why][client] |= topics;
+}
+
 void judge_done(uint32_t message)
 {
     judge.messages[message].is_done = true;
@@ -137,14 +176,16 @@ void judge_received(uint32_t client, uint32_t message, unsigned qos)
     }
     m->received |= 1u << client;
     run.totals.delivered++;
+    if (m->is_forked || judge_has_forked(client) || (client_is_worker(client) && judge.forked & workers()))
+        return;
     if (m->due_ms) {
         delayed_received(client, message, is_first);
         return;
     }
-    if (client_role(client) == CLEAN_SUBSCRIBER && client_role(m->client) == CLEAN_PUBLISHER)
-        return; /* no partition has a part in it */
-    if (!m->is_exact && (m->is_local || client_role(client) != CLEAN_SUBSCRIBER))
+    if (!m->is_exact && (m->is_local || client_role(client) != CLEAN_SUBSCRIBER)) {
+        m->unjudged[UNJUDGED_IMPORT] |= 1u << client;
         return;
+    }
     const bool stays = run.has_only_breaks && client_role(client) == CLEAN_SUBSCRIBER;
     if (!is_first && (m->qos != 1 || (stays && !m->is_repeated)))
         finding("client %u has got message %u twice, with QoS %u", client, message, m->qos);
@@ -156,9 +197,18 @@ void judge_received(uint32_t client, uint32_t message, unsigned qos)
         *newest = message + 1;
 }
 
-uint32_t judge_will_new(void)
+static bool is_will_judged(const struct will *w)
+{
+    for (uint32_t i = 0; i < CLIENTS; i++)
+        if (judge_has_forked(i) && (i == w->client || client_role(i) == WILL_WATCHER))
+            return false;
+    return true;
+}
+
+uint32_t judge_will_new(uint32_t client)
 {
     CHECK(judge.wills_n < CONNECTIONS_MAX);
+    judge.wills[judge.wills_n].client = (uint8_t)client;
     return judge.wills_n++;
 }
 
@@ -171,7 +221,7 @@ void judge_will_fate(uint32_t will, enum will_fate fate)
 void judge_will_received(uint32_t will, uint16_t packet_id)
 {
     struct will *w = &judge.wills[will];
-    if (w->packet_id && w->packet_id != packet_id)
+    if (w->packet_id && w->packet_id != packet_id && is_will_judged(w))
         finding("will %u was published twice", will);
     run.totals.wills += !w->packet_id;
     w->packet_id = packet_id;
@@ -189,14 +239,14 @@ const char *judge_missing(void)
                      __builtin_ctz(missing));
             return text;
         }
-        if (run.has_mirrors && m->is_acked && !m->due_ms && !m->is_requested) {
+        if (run.has_mirrors && m->is_acked && !m->is_forked && !m->due_ms && !m->is_requested) {
             snprintf(text, sizeof text, "message %u (QoS %u) has not reached the server", i, m->qos);
             return text;
         }
     }
     for (uint32_t i = 0; i < judge.wills_n; i++) {
         const struct will *w = &judge.wills[i];
-        if (w->fate == (w->packet_id ? WILL_FORBIDDEN : WILL_DUE)) {
+        if (w->fate == (w->packet_id ? WILL_FORBIDDEN : WILL_DUE) && is_will_judged(w)) {
             snprintf(text, sizeof text, "will %u was %s", i, w->packet_id ? "published" : "not published");
             return text;
         }
@@ -210,4 +260,13 @@ const char *judge_missing(void)
     if (world_queued(run.world))
         return "a queue counts a message that it does not have";
     return world_rows(run.world, STORE_QUEUE) ? "a queue has a row" : NULL;
+}
+
+void judge_count(void)
+{
+    for (const struct message *m = judge.messages; m < judge.messages + judge.messages_n; m++) {
+        run.totals.judged += m->is_acked ? (uint64_t)__builtin_popcount(m->owed) : 0;
+        for (unsigned why = 0; m->is_acked && why < UNJUDGED_KINDS; why++)
+            run.totals.unjudged[why] += (uint64_t)__builtin_popcount(m->unjudged[why]);
+    }
 }

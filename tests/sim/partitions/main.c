@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "proto/base/hash.h"
 #include "tests/sim/partitions/sim.h"
 
 #include <inttypes.h>
@@ -11,9 +12,10 @@
 static const char usage[] =
     "covey-sim-partitions [--from SEED] [--seeds N] [--imports | --breaks | --mirrors] [--trace]\n"
     "\n"
-    "Replicated sessions under random faults. The seed chooses which kinds: changes of\n"
-    "leaders; links too; nodes and their disks too; long outages too. Stops at the first\n"
-    "finding. With --imports the sessions are local at first, and are imported under faults.\n"
+    "Replicated sessions on Raft under random faults. The seed chooses the number of nodes, the\n"
+    "timers, cluster.without_majority, and which kinds of faults there are: changes of leaders;\n"
+    "links too; nodes and their disks too; long outages too. Stops at the first finding.\n"
+    "With --imports the sessions are local at first, and are imported under faults.\n"
     "With --breaks the only faults are broken connections between nodes, which double nothing.\n"
     "With --mirrors there are delayed messages, and requests for a server that comes and goes.\n";
 
@@ -23,14 +25,14 @@ enum {
     SETTLE_MS = 60000,
     QUIET_MS = 300,
     SHORT_MS_MAX = 3000,
-    OUTAGE_MS_MAX = 14000
+    OUTAGE_MS_MAX = 14000,
+    SERVED_OUTAGE_MS_MAX = 30000, /* long enough to count as dead */
 };
 
 struct run run;
 
-/* One node is in trouble at a time, so that a majority runs. */
+/* One node is in trouble at a time, or two of five. */
 static struct {
-    uint32_t node;
     uint64_t until_ms; /* 0: none is */
     uint64_t next_ms;
 } trouble;
@@ -60,9 +62,11 @@ static void on_abort(int number)
 
 /* ---- faults ---- */
 
-static void node_trouble(uint32_t node)
+static void node_trouble(uint32_t node, uint32_t other)
 {
     struct world *w = run.world;
+    /* Local sessions and local outboxes have one disk. */
+    const bool may_wipe = run.stage == STAGE_REPLICATED && !w->serves && world_is_safe(w);
     uint64_t what = world_random(w, 3);
     if (what == 0) {
         world_stop(w, node);
@@ -70,7 +74,9 @@ static void node_trouble(uint32_t node)
         return;
     }
     world_kill(w, node);
-    if (what == 1 || run.stage != STAGE_REPLICATED) /* local sessions have one disk */
+    if (what == 1 && w->nodes_n == SIM_NODES_MAX && world_chance(w, 50))
+        world_kill(w, other);
+    if (what == 1 || !may_wipe)
         return;
     world_wipe(w, node);
     run.totals.disks_lost++;
@@ -79,14 +85,17 @@ static void node_trouble(uint32_t node)
 static void trouble_begin(void)
 {
     struct world *w = run.world;
-    uint32_t node = trouble.node = (uint32_t)world_random(w, w->nodes_n);
+    uint32_t node = (uint32_t)world_random(w, w->nodes_n);
     uint32_t other = (node + 1 + (uint32_t)world_random(w, w->nodes_n - 1)) % w->nodes_n;
     bool is_long = run.faults == FAULTS_OUTAGES && world_chance(w, 50);
-    uint32_t ms = 1 + (uint32_t)world_random(w, is_long ? OUTAGE_MS_MAX : SHORT_MS_MAX);
+    uint32_t ms = 1 + (uint32_t)world_random(w, !is_long    ? SHORT_MS_MAX
+                                                : w->serves ? SERVED_OUTAGE_MS_MAX
+                                                            : OUTAGE_MS_MAX);
     trouble.until_ms = w->now_ms + ms;
     if (is_long)
         run.outage_until_ms = trouble.until_ms + 15000; /* the nodes take their time to meet again */
-    uint64_t what = run.has_only_breaks ? 0 : world_random(w, run.faults >= FAULTS_NODES ? 6 : 4);
+    uint64_t what = run.has_only_breaks ? 0 : world_random(w, run.faults >= FAULTS_NODES ? 8 : 5);
+    what = is_long && w->serves && world_chance(w, 50) ? 3 : what;
     if (what == 0) {
         world_break(w, node, other);
     } else if (what == 1) {
@@ -97,8 +106,10 @@ static void trouble_begin(void)
         for (other = 0; other < w->nodes_n; other++)
             if (other != node)
                 world_cut_link(w, node, other);
+    } else if (what == 4) {
+        world_hold_raft(w, node, ms);
     } else {
-        node_trouble(node);
+        node_trouble(node, other);
     }
 }
 
@@ -107,8 +118,9 @@ static void faults_step(void)
     struct world *w = run.world;
     if (trouble.until_ms && w->now_ms >= trouble.until_ms) {
         world_heal(w);
-        if (!world_is_up(w, trouble.node))
-            world_up(w, trouble.node, WORLD_SAME_ADDRESS);
+        for (uint32_t i = 0; i < w->nodes_n; i++)
+            if (!world_is_up(w, i))
+                world_up(w, i, WORLD_SAME_ADDRESS);
         trouble.until_ms = 0;
     }
     if (run.is_ending)
@@ -152,7 +164,9 @@ static void settle(void)
     for (uint64_t since_ms = run.world->now_ms; run.world->now_ms < since_ms + QUIET_MS;) {
         const char *missing = !clients_are_settled() ? "a client waits"
                               : trouble.until_ms     ? "trouble"
-                                                     : judge_missing();
+                              : !run.world->is_unfounded && !world_is_safe(run.world)
+                                  ? "a partition lacks a replica"
+                                  : judge_missing();
         if (missing && run.world->now_ms > until_ms)
             finding("%s", missing);
         since_ms = missing ? run.world->now_ms : since_ms;
@@ -177,6 +191,41 @@ static void local_run(void)
     trouble.next_ms = w->now_ms + world_random(w, 400);
 }
 
+static uint32_t one_of(uint64_t *dice, const uint32_t choices[4])
+{
+    *dice = hash_u64(*dice, 1);
+    return choices[*dice >> 62];
+}
+
+/* Clean publishers get errors after forward_ms, so that is short only in runs in which they may get some. */
+static struct world_timers timers_draw(uint64_t dice)
+{
+    struct world_timers t = {.forward_ms = 5000};
+    if (run.faults > FAULTS_LEADERS && !run.has_only_breaks)
+        t.forward_ms = one_of(&dice, (const uint32_t[]){100, 300, 1000, 5000});
+    t.gather_ms = one_of(&dice, (const uint32_t[]){0, 8, 50, 200});
+    t.election_ms = one_of(&dice, (const uint32_t[]){500, 800, 800, 1000});
+    t.lead_back_ms =
+        run.has_only_breaks ? UINT32_MAX : one_of(&dice, (const uint32_t[]){1000, 5000, 60000, 60000});
+    t.log_bytes = one_of(&dice, (const uint32_t[]){2 << 10, 32 << 10, 32 << 20, 32 << 20});
+    t.has_rounds = one_of(&dice, (const uint32_t[]){0, 1, 1, 1});
+    return t;
+}
+
+static void world_make(uint64_t seed)
+{
+    static const struct group_settings impatient = {
+        .name = "g", .ack_timeout_ms = 1000, .dead_letter_topic = ""};
+    const struct world_timers timers = timers_draw(seed);
+    struct world *w = run.world =
+        world_new_timed(seed, seed / 4 % 4 ? 3 : 5, 1 + (uint32_t)(seed / 16 % 3), &timers);
+    w->raft_break_percent = run.has_only_breaks ? 0 : w->raft_break_percent;
+    for (uint32_t i = 0; seed % 3 == 0 && i < w->nodes_n; i++) {
+        w->nodes[i].settings.backlogs.groups = &impatient;
+        w->nodes[i].settings.backlogs.groups_n = 1;
+    }
+}
+
 static void seed_run(uint64_t seed, const char *mode, bool is_tracing)
 {
     const bool has_imports = strcmp(mode, "--imports") == 0, has_only_breaks = strcmp(mode, "--breaks") == 0;
@@ -191,21 +240,16 @@ static void seed_run(uint64_t seed, const char *mode, bool is_tracing)
                        .has_imports = has_imports,
                        .stage = has_imports ? STAGE_LOCAL : STAGE_REPLICATED};
     memset(&trouble, 0, sizeof trouble);
-    run.world = world_new(seed, seed / 4 % 4 ? 3 : 5, 1 + (uint32_t)(seed / 16 % 3));
+    world_make(seed);
     if (is_tracing)
         world_trace_live(run.world);
-    for (uint32_t i = 0; seed % 3 == 0 && i < run.world->nodes_n; i++) {
-        static const struct group_settings impatient = {
-            .name = "g", .ack_timeout_ms = 1000, .dead_letter_topic = ""};
-        run.world->nodes[i].settings.backlogs.groups = &impatient;
-        run.world->nodes[i].settings.backlogs.groups_n = 1;
-    }
     judge_init();
     clients_init();
     requests_init();
     if (has_imports)
         world_set_founded(run.world, false);
     settle();
+    run.world->serves = seed % 5 < 2 && !has_imports;
     clients_start_publishing();
     if (has_imports)
         local_run();
@@ -213,6 +257,7 @@ static void seed_run(uint64_t seed, const char *mode, bool is_tracing)
         faults_step();
     run.is_ending = true;
     settle();
+    judge_count();
     clients_fini();
     run.totals.leaders += world_elections(run.world);
     world_free(run.world);
@@ -251,5 +296,11 @@ int main(int argc, char **argv)
     printf("%" PRIu64 " seeds, no finding: %" PRIu64 " messages acknowledged, %" PRIu64 " delivered, %" PRIu64
            " wills, %" PRIu64 " connections, %" PRIu64 " leaders, %" PRIu64 " lost disks\n",
            seeds, t->acked, t->delivered, t->wills, t->connections, t->leaders, t->disks_lost);
+    printf("%" PRIu64 " deliveries judged. Not judged: %" PRIu64
+           " for subscriptions made during a fault, %" PRIu64
+           " for clean subscribers while nodes end, %" PRIu64 " after a local session; the order of %" PRIu64
+           " during imports\n",
+           t->judged, t->unjudged[UNJUDGED_SUBSCRIPTION], t->unjudged[UNJUDGED_CLEAN],
+           t->unjudged[UNJUDGED_LOCAL], t->unjudged[UNJUDGED_IMPORT]);
     return 0;
 }

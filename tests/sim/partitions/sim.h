@@ -2,9 +2,8 @@
 #ifndef COVEY_SIM_PARTITIONS_SIM_H
 #define COVEY_SIM_PARTITIONS_SIM_H
 
-/* Replicated sessions in the simulated world: real shards and meshes, MQTT clients that go from node to node,
- * and in place of Raft a model of what cluster/raft/multiraft.h promises, with all the freedom that it
- * leaves. */
+/* The whole stack of replicated sessions in the simulated world: real shards, meshes and Raft, and MQTT
+ * clients that go from node to node. */
 
 #include "proto/base/check.h"
 #include "tests/sim/world_i.h"
@@ -14,7 +13,17 @@ enum { TOPICS = 3, CLIENTS = 13, MESSAGES_MAX = 20000, CONNECTIONS_MAX = 4000, W
 /* Each kind of run has the faults of the kinds before it. */
 enum faults { FAULTS_LEADERS, FAULTS_LINKS, FAULTS_NODES, FAULTS_OUTAGES, FAULT_KINDS };
 
+/* Why the judge says nothing about a message and one of its subscribers. */
+enum unjudged {
+    UNJUDGED_SUBSCRIPTION, /* the SUBACK came while a node was out of reach */
+    UNJUDGED_CLEAN,        /* the subscriber is clean, and nodes end or count as dead in this run */
+    UNJUDGED_LOCAL,  /* the publisher or the subscriber has had a local session for want of a majority */
+    UNJUDGED_IMPORT, /* order and duplicates, while sessions are imported */
+    UNJUDGED_KINDS,
+};
+
 struct totals {
+    uint64_t judged, unjudged[UNJUDGED_KINDS]; /* pairs of an acknowledged message and a subscriber */
     uint64_t acked, delivered, leaders, connections, wills, disks_lost;
 };
 
@@ -88,17 +97,24 @@ void judge_repeated(uint32_t message);
 void judge_acked(uint32_t message);
 /* From now on the client is owed the messages that are published to these topics, a bit each. */
 void judge_subscribed(uint32_t client, uint32_t topics);
+/* The client has subscribed to these topics, and is not owed their messages. */
+void judge_not_owed(uint32_t client, uint32_t topics, enum unjudged why);
+/* The client has been given a local session beside its stored one. */
+void judge_forked(uint32_t client);
+bool judge_has_forked(uint32_t client);
 void judge_received(uint32_t client, uint32_t message, unsigned qos);
 /* A worker has acknowledged the job. */
 void judge_done(uint32_t message);
 
 enum will_fate { WILL_OPEN, WILL_DUE, WILL_FORBIDDEN };
 /* A connection with a will begins; returns its number. Its fate is open until it is told. */
-uint32_t judge_will_new(void);
+uint32_t judge_will_new(uint32_t client);
 void judge_will_fate(uint32_t will, enum will_fate fate);
 void judge_will_received(uint32_t will, uint16_t packet_id);
 
 /* What is still missing or left over; NULL: nothing. */
 const char *judge_missing(void);
+/* Adds what was judged, and what was not, to the totals. */
+void judge_count(void);
 
 #endif
