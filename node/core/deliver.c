@@ -156,7 +156,7 @@ static inline bool deliver_queued(struct shard *sh, struct publication *p, struc
             session_await_store(s, NULL);
     }
     if (!now) {
-        sendq_count_in(q, deliver_queued_size(p));
+        sendq_count_slot_in(q, slot);
         TELL(sh, queued, .session = s, .message = p, .qos = how->qos);
         return true;
     }

@@ -85,6 +85,8 @@ struct sendq {
     uint32_t inflight;
     uint32_t queued; /* not yet sent, wherever they are */
     uint64_t queued_bytes;
+    uint32_t transient; /* of those, the ones that are never stored */
+    uint64_t transient_bytes;
     bool must_store;    /* a message cannot wait for its acknowledgement, see queue_may_wait() */
     bool is_damaged;    /* some of it could not be read back */
     bool is_waited_for; /* others hold back until there is room, see delayed.h */
@@ -100,10 +102,26 @@ static inline void sendq_count_in(struct sendq *q, size_t bytes)
     q->queued++;
     q->queued_bytes += bytes;
 }
+/* A leased job stays in its backlog, and QoS 0 is kept in memory only. */
+static inline bool slot_is_transient(const struct slot *slot)
+{
+    return slot->msg && (slot->is_leased || !slot->qos);
+}
+/* As sendq_count_in(), for the message of a slot. */
+static inline void sendq_count_slot_in(struct sendq *q, const struct slot *slot)
+{
+    sendq_count_in(q, msg_size(slot->msg));
+    q->transient += slot_is_transient(slot);
+    q->transient_bytes += slot_is_transient(slot) ? msg_size(slot->msg) : 0;
+}
 /* The one of this slot is sent, or goes. What a damaged store has said of a queue may be too little. */
 static inline void sendq_count_out(struct sendq *q, const struct slot *slot)
 {
     size_t bytes = slot->msg ? msg_size(slot->msg) : 0;
+    if (slot_is_transient(slot) && q->transient) {
+        q->transient--;
+        q->transient_bytes -= bytes;
+    }
     q->queued -= q->queued > 0;
     q->queued_bytes -= q->queued_bytes > bytes ? bytes : q->queued_bytes;
 }

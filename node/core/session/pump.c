@@ -138,6 +138,7 @@ void session_pump(struct session *s)
             return; /* whoever was asked will call again */
         send_slot(s, slot, seq, said, &m);
     }
+    /* Release 0.2.0 has stored counts that include messages which it did not store. */
     if (q && s->conn && !sendq_is_waiting(q) && (q->queued || q->is_damaged))
         queue_on_drained(s);
 }

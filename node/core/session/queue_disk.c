@@ -158,7 +158,11 @@ static uint32_t states_count(const struct sendq *q, uint64_t soon)
 static void state_seal(struct session *s, struct store_batch *b, uint64_t reserved)
 {
     struct sendq *q = s->q;
-    uint64_t soon = q ? sent_soon(s) : 0, queued = q ? q->queued : 0, queued_bytes = q ? q->queued_bytes : 0;
+    /* The record counts the messages that the store has, and that wait when it is loaded. */
+    uint64_t soon = q ? sent_soon(s) : 0,
+             queued = q && q->queued > q->transient ? q->queued - q->transient : 0;
+    uint64_t queued_bytes =
+        queued && q->queued_bytes > q->transient_bytes ? q->queued_bytes - q->transient_bytes : 0;
     uint32_t states = q ? states_count(q, soon) : 0;
     uint32_t ids = s->rx2 ? s->rx2->n : 0;
     uint8_t key[8];
@@ -231,6 +235,8 @@ void queue_on_stored(struct session *s, const struct sealed *sealed)
             if (slot->msg)
                 note_drop_queued(s, slot->msg, JOURNAL_OFFLINE_QOS0);
         }
+        if (slot_is_transient(slot))
+            sendq_count_out(q, slot);
         slot_clear(slot);
     }
     /* Chunks that are on disk only become known again when they are read back. */
@@ -472,6 +478,6 @@ void queue_on_drained(struct session *s)
     if (q->is_damaged && q->queued)
         lost_tell(s, q->queued);
     q->is_damaged = false;
-    q->queued = 0;
-    q->queued_bytes = 0;
+    q->queued = q->transient = 0;
+    q->queued_bytes = q->transient_bytes = 0;
 }

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The rules of partitions that random runs seldom reach. The node leads partition 0. The test plays one peer,
  * which is the edge of all clients and the leader of partition 1. */
+#include "node/core/session/queue_state.h"
+#include "storage/walk.h"
 #include "tests/unit/core/broker.h"
 
 #include "node/core/partition/tunnel/hello.h"
@@ -316,6 +318,46 @@ static void a_mark_is_stored_only_with_all_messages_below_it(void **state)
     assert_int_equal(store_count(t.rows, STORE_QUEUE), 2);
 }
 
+/* The next leader would count a message that it does not have, and refuse a new one for it. */
+static void a_stored_queue_counts_only_its_stored_messages(void **state)
+{
+    struct store_walk states = {.table = STORE_STATE};
+    struct queue_state stored;
+    (void)state;
+    t.b->settings.queue_qos0 = true;
+    PEER_SEND(routes_ack, lead.epoch, .announcement = subscribe());
+    PEER_SEND(end, TUNNEL, .conn_end = CONN_END_LOST);
+    PEER_SEND(stream_open, STREAM, .to = lead, .source = 1, .source_epoch = 1);
+    PEER_SEND(publish, STREAM, .number = 1, .envelope = {.topic = bytes_str("t")});
+    PEER_SEND(publish, STREAM, .number = 2, .envelope = {.topic = bytes_str("t"), .qos = 1});
+    commit();
+    const struct session *s = ptrtab_next(&t.b->sh->sessions, &(uint32_t){0});
+    assert_int_equal(s->q->queued, 2);
+    assert_int_equal(store_look_begin(&states.reader, t.rows), OK);
+    assert_true(store_walk_next(&states) && queue_state_read(&stored, states.value));
+    store_look_end(states.reader);
+    assert_int_equal(stored.queued, 1);
+    assert_int_equal(2 * stored.queued_bytes, s->q->queued_bytes);
+}
+
+static void decisions_about_streams_are_counted(void **state)
+{
+    const struct publish_entry once = {.topic = bytes_str("other"), .qos = 2, .once = true};
+    const uint64_t *counters = t.b->sh->counters.v;
+    (void)state;
+    PEER_SEND(stream_open, STREAM, .to = lead, .source = 1, .source_epoch = 1);
+    PEER_SEND(publish, STREAM, .number = 1, .envelope = once);
+    PEER_SEND(publish, STREAM, .number = 1, .envelope = once);
+    assert_int_equal(counters[C_STREAM_DUPLICATES], 1);
+    peer_lead();
+    tunnel_publish('u', 1);
+    PEER_SEND(stream_reset, sent_take(MESSAGE_PUBLISH, 0).id, 0);
+    assert_int_equal(counters[C_STREAM_RESETS], 1);
+    broker_wait(t.b, FORWARD_MS + 2 * WHEEL_TICK_MS);
+    assert_int_equal(counters[C_STREAM_SPILLED], 1);
+    assert_int_equal(partitions_outbox_count(t.b->sh), 1);
+}
+
 /* Plugins on all nodes know a message by its uid. */
 static void a_message_keeps_its_uid_in_a_stream(void **state)
 {
@@ -470,6 +512,8 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(a_mark_is_stored_only_with_all_messages_below_it, setup, teardown),
         cmocka_unit_test_setup_teardown(a_malformed_message_resets_its_stream, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_stored_queue_counts_only_its_stored_messages, setup, teardown),
+        cmocka_unit_test_setup_teardown(decisions_about_streams_are_counted, setup, teardown),
         cmocka_unit_test_setup_teardown(a_message_keeps_its_uid_in_a_stream, setup, teardown),
         cmocka_unit_test_setup_teardown(a_message_waits_until_all_routes_are_known, setup, teardown),
         cmocka_unit_test_setup_teardown(a_new_tunnel_puts_a_fence_into_the_stream, setup, teardown),
