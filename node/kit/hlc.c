@@ -42,8 +42,3 @@ bool hlc_has_met(const struct hlc *h)
 {
     return __atomic_load_n(&h->has_met, __ATOMIC_RELAXED);
 }
-
-uint64_t hlc_own_ms(const struct hlc *h, uint64_t stamp)
-{
-    return hlc_ms(stamp) - (uint64_t)hlc_lead_ms(h);
-}

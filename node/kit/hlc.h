@@ -42,9 +42,6 @@ void hlc_meet(struct hlc *h, uint64_t stamp, uint64_t own_ms);
  * what another node has would depend on whether that one has heard of it. */
 bool hlc_has_met(const struct hlc *h);
 
-/* The moment of a stamp by the node's own time. */
-uint64_t hlc_own_ms(const struct hlc *h, uint64_t stamp);
-
 static inline uint64_t hlc_ms(uint64_t stamp)
 {
     return stamp >> HLC_SHIFT;

@@ -122,12 +122,6 @@ static bool aside_hurry(struct shard *sh, struct replay *r)
     return is_any;
 }
 
-void replay_hurry(struct conn *c)
-{
-    if (c->replay && !c->replay->is_started)
-        aside_hurry(c->shard, c->replay);
-}
-
 /* Other subscriptions of the session go on as ever. */
 static bool is_awaited(const struct shard *sh, struct replay *r, struct bytes topic)
 {

@@ -54,8 +54,6 @@ struct pending *replay_barrier(struct conn *c);
  */
 bool replay_on_live(struct shard *sh, struct publication *p, struct session *s,
                     const struct publish_how *how);
-/* Those that are held aside go to the session now. */
-void replay_hurry(struct conn *c);
 /* The batch of shard sh is done that has its changes up to n: replays here and elsewhere that waited may
  * start.
  */
