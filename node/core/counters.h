@@ -148,6 +148,13 @@
     X(SESSION_HANDED_OVER, "session.handed_over")                        \
     X(SESSION_TAKEN_IN, "session.taken_in")                              \
     X(SESSION_MERGED, "session.merged")                                  \
+    X(STREAM_SPILLED, "partitions.messages.spilled")                     \
+    X(STREAM_DUPLICATES, "partitions.messages.duplicates")               \
+    X(STREAM_OVERDUE, "partitions.messages.overdue")                     \
+    X(STREAM_RESETS, "partitions.streams.reset")                         \
+    X(TUNNELS_REOPENED, "partitions.tunnels.reopened")                   \
+    X(TUNNELS_GIVEN_UP, "partitions.tunnels.given_up")                   \
+    X(PARTITIONS_OPENED, "partitions.opened")                            \
     X(SHARD_MALFORMED, "partitions.messages.malformed")                  \
     X(WILL_PUBLISHED, "messages.will.published")                         \
     X(STORE_FAILURES, "storage.commit_failures")

@@ -4,6 +4,7 @@
 
 #include "node/auth/jwt.h"
 #include "node/core/mount.h"
+#include "node/core/partition/dispatch.h"
 #include "node/core/partition/message.h"
 #include "node/core/session/session.h"
 #include "node/route/routes_i.h"
@@ -397,6 +398,7 @@ void inspect_totals_add(struct shard *sh, struct inspect_totals *t)
     t->sessions += sh->sessions.n - sh->backlogs_n;
     for (uint32_t table = 0; table < SHARD_SUBS_TABLES; table++)
         t->subscriptions += shard_subs(sh, table) ? shard_subs(sh, table)->count : 0;
+    t->outbox += sh->partitions ? partitions_outbox_count(sh) : 0;
     if (sh->overload.level > t->load_level)
         t->load_level = sh->overload.level;
 }

@@ -145,6 +145,14 @@ uint64_t partitions_due_ms(const struct shard *sh)
     return due_ms;
 }
 
+uint64_t partitions_outbox_count(const struct shard *sh)
+{
+    uint64_t n = sh->partitions->local.records;
+    each_led (p, sh)
+        n += p->source.records;
+    return n;
+}
+
 static void member_forget(struct shard *sh, uint64_t member)
 {
     struct partitions *all = sh->partitions;

@@ -22,6 +22,8 @@ void partitions_on_frame(struct shard *sh, struct shard_frame *frame);
 void partitions_end_turn(struct shard *sh);
 /* When a turn has to end again at the latest; UINT64_MAX: the next tick is soon enough. */
 uint64_t partitions_due_ms(const struct shard *sh);
+/* The messages in the outboxes of the shard and its partitions. */
+uint64_t partitions_outbox_count(const struct shard *sh);
 /* By MAIL_CALL, with a struct partition_outage that is freed. */
 void partitions_on_outage(struct shard *sh, void *outage);
 

@@ -65,6 +65,7 @@ static void sessions_drop(struct partition *p)
 void partition_free(struct partition *p)
 {
     struct shard *sh = p->shard;
+    CHECK(sh->partitions->led[p->lead.partition] == p);
     streams_drop_held(p);
     stream_marks_fini(sh, &p->marks);
     uidset_fini(&p->receipts.unstored);
@@ -161,6 +162,9 @@ void partition_open(struct shard *sh, const struct leadership *lead, struct stor
         resign(p);
         return;
     }
+    COUNT(sh, PARTITIONS_OPENED);
+    LOG(sh->node->conf.log, LOG_DEBUG, "partition opened partition=%u epoch=%llu outbox=%llu",
+        lead->partition, (unsigned long long)lead->epoch, (unsigned long long)p->source.records);
     routes_journal_enable(p->routes);
     for (uint32_t i = 0; i < sh->partitions->forgotten_n; i++)
         partition_forget(p, sh->partitions->forgotten[i]);
@@ -189,6 +193,7 @@ static void on_batch_sealed(struct shard *sh, void *lead)
 
 static void batch_end(struct partition *p)
 {
+    CHECK(p->batches_stored + 1 == p->batches_sealed); /* one batch is in flight at a time */
     p->batches_stored = p->batches_sealed;
     persist_on_replicated(p->shard, &p->persist);
     announcer_on_stored(p);

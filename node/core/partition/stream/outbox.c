@@ -67,8 +67,9 @@ static struct bytes key_of(uint8_t key[KEY_BYTES_MAX], const struct source *s, c
     return bytes_of(key, (size_t)(be64_put(be64_put(at, r->number), r->own) - key));
 }
 
-static struct outbox_record *record_new(uint64_t number, uint64_t own, uint64_t batch)
+static struct outbox_record *record_new(struct source *s, uint64_t number, uint64_t own, uint64_t batch)
 {
+    s->records++;
     return mem_dup(&(struct outbox_record){1, number, own, batch}, sizeof(struct outbox_record));
 }
 
@@ -77,7 +78,7 @@ struct outbox_record *outbox_put(struct source *s, const struct stream_message *
 {
     struct partition *p = s->partition;
     const struct peer_link *links = s->shard->partitions->links;
-    struct outbox_record *r = record_new(m->number, ++s->number, p ? p->batches_sealed + 1 : 1);
+    struct outbox_record *r = record_new(s, m->number, ++s->number, p ? p->batches_sealed + 1 : 1);
     uint32_t members = (uint32_t)__builtin_popcountll(to->peers) + to->is_here;
     size_t n = 8 + 1 + 8 * members + pick_size(&m->pick) + msg_record_size(m->msg) + (m->delayed_id ? 8 : 0);
     uint8_t key[KEY_BYTES_MAX];
@@ -99,16 +100,28 @@ struct outbox_record *outbox_put(struct source *s, const struct stream_message *
     return r;
 }
 
+bool outbox_forget(struct source *s, struct outbox_record *r)
+{
+    if (!r)
+        return false;
+    CHECK(r->refs && s->records);
+    if (--r->refs)
+        return false;
+    s->records--;
+    free(r);
+    return true;
+}
+
 void outbox_unref(struct source *s, struct outbox_record *r)
 {
-    uint8_t key[KEY_BYTES_MAX];
-    if (!r || --r->refs)
+    uint8_t buf[KEY_BYTES_MAX];
+    const struct bytes key = r && r->refs == 1 ? key_of(buf, s, r) : bytes_of(NULL, 0);
+    if (!outbox_forget(s, r))
         return;
-    if (s && s->partition)
-        store_batch_del(&s->partition->persist.ops, STORE_HANDOFF, key_of(key, s, r));
-    else if (s)
-        persist_del(s->shard, STORE_META, key_of(key, s, r));
-    free(r);
+    if (s->partition)
+        store_batch_del(&s->partition->persist.ops, STORE_HANDOFF, key);
+    else
+        persist_del(s->shard, STORE_META, key);
 }
 
 static void member_add(const struct partitions *all, struct destinations *to, uint64_t member)
@@ -140,7 +153,7 @@ static bool record_load(struct source *s, const uint8_t *numbers, struct bytes v
     struct stream_message *m = stream_message_new(numbers ? be64_get(numbers) : ++s->number, msg, &pick);
     m->delayed_id = cursor_left(&c) >= 8 ? be64_get(c.p) : 0;
     struct outbox_record *r =
-        numbers ? record_new(m->number, be64_get(numbers + 8), 0) : outbox_put(s, m, &to);
+        numbers ? record_new(s, m->number, be64_get(numbers + 8), 0) : outbox_put(s, m, &to);
     s->number = r->own > s->number ? r->own : s->number;
     fn(s, m, &to, r);
     outbox_unref(s, r);

@@ -80,9 +80,10 @@ void stream_message_unref(struct stream_message *m);
 /* Puts a record into the next batch. The caller holds its only reference. */
 struct outbox_record *outbox_put(struct source *s, const struct stream_message *m,
                                  const struct destinations *to);
-/* With the last reference the record is deleted from the outbox of s; s NULL: only its memory is freed. */
+/* With the last reference the record is deleted from the outbox. r may be NULL. */
 void outbox_unref(struct source *s, struct outbox_record *r);
-
+/* As outbox_unref(), but the record stays in the store. True: this was the last reference. */
+bool outbox_forget(struct source *s, struct outbox_record *r);
 static inline bool outbox_is_committed(const struct source *s, const struct outbox_record *r)
 {
     return s->partition ? r->batch <= s->partition->batches_stored : !r->batch || r->own <= s->stored;

@@ -53,6 +53,7 @@ static void receiver_free(struct shard *sh, struct stream_receiver *in)
         if (w->is_done)
             free(w);
     }
+    CHECK(in->mark->receiver == in); /* a source has one stream at a time */
     in->mark->receiver = NULL;
     list_del(&in->due_link);
     endpoint_close(&sh->partitions->receivers, &in->end);
@@ -107,6 +108,7 @@ static void on_safe(struct shard *sh, void *arg, enum reason code)
         free(w);
         return;
     }
+    CHECK(!w->is_done);
     w->is_done = true;
     w->code = (uint8_t)code;
     if (list_is_empty(&w->receiver->due_link))
@@ -248,8 +250,13 @@ static void fence_apply(struct stream_receiver *in, struct publication *p, bool 
 static bool mark_raise(struct stream_receiver *in, struct publication *p, uint64_t number)
 {
     bool is_new = number > in->mark->highest;
-    if (is_new)
+    if (is_new) {
         in->mark->highest = number;
+    } else {
+        COUNT(in->shard, STREAM_DUPLICATES);
+        LOG(in->shard->node->conf.log, LOG_DEBUG, "partition duplicate dropped source=%llx number=%llu",
+            (unsigned long long)in->mark->source, (unsigned long long)number);
+    }
     if (in->partition) {
         in->partition->marks.is_raised |= is_new;
         mark_commit(in, p);

@@ -62,12 +62,12 @@ static struct destinations destinations_of(uint32_t destination)
 
 /* ---- entries ---- */
 
-static void entry_free(struct send_queue *q, struct entry *e, struct source *deleting)
+static void entry_free(struct send_queue *q, struct entry *e)
 {
+    CHECK(q->bytes >= msg_size(e->m->msg) && q->source->bytes >= q->bytes);
     q->bytes -= msg_size(e->m->msg);
     q->source->bytes -= msg_size(e->m->msg);
     list_del(&e->link);
-    outbox_unref(deleting, e->record);
     stream_message_unref(e->m);
     free(e);
 }
@@ -75,8 +75,10 @@ static void entry_free(struct send_queue *q, struct entry *e, struct source *del
 static void entry_finish(struct send_queue *q, struct entry *e, enum reason code)
 {
     struct pending *pending = e->pending;
+    CHECK(q->unsettled >= e->is_unsettled);
     q->unsettled -= e->is_unsettled;
-    entry_free(q, e, q->source);
+    outbox_unref(q->source, e->record);
+    entry_free(q, e);
     pending_answer(q->source->shard, pending, code);
 }
 
@@ -85,6 +87,7 @@ static void entry_send(struct send_queue *q, struct entry *e)
     struct shard *sh = q->source->shard;
     const struct partition *p = q->source->partition;
     const struct msg *msg = e->m->msg;
+    CHECK(!e->record || outbox_is_committed(q->source, e->record));
     struct publish_entry out = envelope_of_msg(msg, sh->wall_ms);
     out.filter = e->m->pick.filter;
     out.group = e->m->pick.group;
@@ -100,7 +103,16 @@ static void entry_send(struct send_queue *q, struct entry *e)
     e->was_sent |= !out.once;
 }
 
-/* ---- lines ---- */
+/* ---- send queues ---- */
+
+static void send_queue_log(const struct send_queue *q, const char *event)
+{
+    const struct partition *p = q->source->partition;
+    const bool is_to_node = q->destination >= DESTINATION_NODE;
+    LOG(q->source->shard->node->conf.log, LOG_DEBUG, "partition stream %s from=%d to_%s=%u bytes=%llu", event,
+        p ? (int)p->lead.partition : -1, is_to_node ? "peer" : "partition",
+        q->destination - (is_to_node ? DESTINATION_NODE : 0), (unsigned long long)q->bytes);
+}
 
 static void send_queue_relieve(struct send_queue *q)
 {
@@ -142,6 +154,16 @@ static void send_queue_close(struct send_queue *q)
     list_splice(&q->unsent, &q->sent);
     q->sent_bytes = q->fenced = 0;
     send_queue_relieve(q);
+}
+
+/* Closes the stream. The next one has its unanswered messages again. */
+static void send_queue_reset(struct send_queue *q)
+{
+    if (!list_is_empty(&q->sent)) {
+        COUNT(q->source->shard, STREAM_RESETS);
+        send_queue_log(q, "reset");
+    }
+    send_queue_close(q);
 }
 
 static void send_queue_open(struct send_queue *q)
@@ -216,10 +238,12 @@ static void entry_settle(struct send_queue *q, struct entry *e)
     e->is_unsettled = false;
     e->pending = NULL;
     if (e->record || !send_queue_may_spill(q)) {
+        q->source->shard->counters.v[C_STREAM_OVERDUE] += !e->record;
         pending_release(q->source->shard, pending, e->record ? RC_SUCCESS : RC_UNSPECIFIED_ERROR);
         return;
     }
     const struct destinations to = destinations_of(q->destination);
+    COUNT(q->source->shard, STREAM_SPILLED);
     e->record = outbox_put(q->source, e->m, &to);
     outbox_await(q->source, pending);
 }
@@ -227,9 +251,12 @@ static void entry_settle(struct send_queue *q, struct entry *e)
 static void send_queue_settle(struct send_queue *q)
 {
     const struct list *const newest_first[] = {&q->unsent, &q->sent};
+    const uint32_t before = q->unsettled;
     for (unsigned i = 0; i < array_len(newest_first); i++)
         for (struct list *at = newest_first[i]->prev; q->unsettled && at != newest_first[i]; at = at->prev)
             entry_settle(q, container_of(at, struct entry, link));
+    if (q->unsettled < before)
+        send_queue_log(q, send_queue_may_spill(q) ? "spilled" : "overdue");
 }
 
 static struct send_queue *send_queue_get(struct source *s, uint32_t destination)
@@ -301,9 +328,13 @@ static void send_queue_publish(struct send_queue *q, struct publication *p, stru
     if (is_overdue && !record && !send_queue_may_spill(q) && p->m.qos && (p->conn || p->pending) &&
         !m->is_patient) {
         send_queue_settle(q);
+        COUNT(sh, STREAM_OVERDUE);
         p->failed = RC_UNSPECIFIED_ERROR;
         return;
     }
+    /* A destination drops what is not above its high-water mark, so numbers have to ascend. */
+    CHECK(list_is_empty(&q->unsent) ||
+          container_of(q->unsent.prev, struct entry, link)->m->number < m->number);
     send_queue_push(q, m, record, publisher_wait(q, p, record));
     p->receivers++;
     if (is_overdue) {
@@ -379,10 +410,13 @@ void source_fini(struct source *s)
         list_each_safe (at, &q->unsent) {
             struct entry *e = container_of(at, struct entry, link);
             pending_drop(e->pending);
-            entry_free(q, e, NULL);
+            outbox_forget(s, e->record);
+            entry_free(q, e);
         }
+        CHECK(!q->bytes);
         free(q);
     }
+    CHECK(!s->bytes && !s->records);
 }
 
 void source_pump(struct source *s)
@@ -408,7 +442,7 @@ void source_on_leader(struct source *s, uint32_t partition)
     struct send_queue *q = s->send_queues[partition];
     if (!q)
         return;
-    send_queue_close(q);
+    send_queue_reset(q);
     send_queue_open(q);
 }
 
@@ -417,7 +451,7 @@ void source_on_break(struct source *s, uint32_t peer)
     struct send_queue *to_node = s->send_queues[DESTINATION_NODE + peer];
     for (uint32_t i = 0; i < DESTINATIONS; i++)
         if (s->send_queues[i] && s->send_queues[i]->end.id && s->send_queues[i]->end.peer == peer)
-            send_queue_close(s->send_queues[i]);
+            send_queue_reset(s->send_queues[i]);
     /* The local sessions of a dead node have ended with it. */
     if (to_node && s->shard->partitions->links[peer].state == PEER_LINK_DEAD)
         list_each_safe (at, &to_node->unsent)
@@ -444,6 +478,7 @@ void stream_on_answer(struct shard *sh, const struct shard_message *m)
         q->sent_bytes -= msg_size(e->m->msg);
         entry_finish(q, e, e->m->number == m->answer.number ? (enum reason)m->answer.reason : RC_SUCCESS);
     }
+    CHECK(list_is_empty(&q->sent) == (q->sent_bytes == 0));
     send_queue_pump(q);
     send_queue_relieve(q);
 }
@@ -453,5 +488,5 @@ void stream_on_reset(struct shard *sh, const struct shard_message *m)
 {
     struct send_queue *q = send_queue_find(sh, m);
     if (q)
-        send_queue_close(q);
+        send_queue_reset(q);
 }

@@ -22,6 +22,7 @@ struct source {
     uint64_t incarnation;        /* numbers of different incarnations have nothing to do with each other */
     uint64_t stored;             /* of a local one: its outbox records up to this number are committed */
     uint64_t bytes;              /* of the messages in its send queues */
+    uint64_t records;            /* in its outbox */
     uint64_t tunnels;            /* that the partition has had, see stream/receiver.h */
     struct send_queue *send_queues[DESTINATIONS];
 };

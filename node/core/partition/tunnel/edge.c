@@ -306,7 +306,9 @@ void edges_on_break(struct shard *sh, uint32_t peer)
 
 static void on_deadline(struct edge *e)
 {
+    CHECK(e->conn); /* an edge without a connection has no deadline */
     if (e->state == EDGE_OPEN) {
+        COUNT(e->shard, TUNNELS_GIVEN_UP);
         conn_close(e->conn, RC_SERVER_BUSY, no_leader, CONN_END_CUT_OFF);
         return;
     }

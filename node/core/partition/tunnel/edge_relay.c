@@ -30,6 +30,7 @@ void edge_relay_fini(struct edge *e)
 {
     list_each_safe (l, &e->kept)
         kept_free(e, container_of(l, struct kept, link));
+    CHECK(!e->kept_bytes);
     buffer_fini(&e->subscribes);
     pidset_free(e->open);
 }
@@ -54,6 +55,7 @@ void edge_pace(struct edge *e)
 
 static void packet_send(struct edge *e, struct bytes packet, uint64_t stamp, bool is_replay)
 {
+    CHECK(packet.p && e->state >= EDGE_OPENING);
     SEND(e->shard, &e->end, packet, .is_replay = is_replay, .stamp = stamp, .packet = packet);
     e->credit -= packet.n;
     e->has_relayed = packet.p[0] >> 4 != PACKET_PINGREQ;

@@ -101,6 +101,7 @@ static void out_flush(struct tunnel *t)
     bool has_retained = c->replay != NULL;
     if (outbuf_is_empty(&c->out) && has_retained == t->told_retained && !c->out_waits)
         return;
+    CHECK(!c->out_held && c->session); /* nothing leaves before the connection's id is committed */
     if (t->credit <= 0) {
         c->write_blocked = 1;
         outbuf_own(&c->out, &c->shard->outpool);
@@ -143,6 +144,7 @@ static void on_discard_stored(struct shard *sh, void *tunnel, enum reason code)
 
 void tunnel_finish(struct tunnel *t, enum message_kind kind)
 {
+    CHECK(!t->is_closing && !t->conn.session); /* the end of the connection is in the next batch */
     t->is_closing = true;
     persist_wait(&t->partition->persist,
                  pending_new_call(kind == MESSAGE_CLOSE ? on_close_stored : on_discard_stored, on_drop, t));

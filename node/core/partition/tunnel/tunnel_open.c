@@ -103,6 +103,10 @@ static void reopen(struct tunnel *t, struct session *s, const struct hello *hell
     }
     if (s->conn)
         tunnel_drop(tunnel_of(s->conn));
+    char id[LOG_ESCAPED_MAX];
+    COUNT(c->shard, TUNNELS_REOPENED);
+    LOG(c->shard->node->conf.log, LOG_DEBUG, "partition tunnel reopened client_id=\"%s\" passed=%llu",
+        log_escape(id, session_id(s)), (unsigned long long)h->passed);
     connect_reopen(c, &hello->connect, s);
     if (s->q)
         queue_hand_over(s, h);
