@@ -232,7 +232,7 @@ static bool has_takers(struct group_member *m, uint32_t online_min)
     const struct route *r = routes_find(sh->node->routes, name.filter, name.group);
     const bool is_there = r && (share_online(sh, r) >= online_min || backlog_is_wanted(sh, r));
     routes_unlock(sh->node->routes);
-    return is_there && backlog_is_reachable(sh, name);
+    return is_there;
 }
 
 static void slot_give_back(struct group_member *m, struct slot *slot)
@@ -284,6 +284,7 @@ static void member_free(struct group_member *m, struct conn *c)
     conn_extra_trim(c);
 }
 
+/* Jobs for a backlog that is out of reach wait in the node's outbox. */
 void members_end(struct session *s, struct conn *c)
 {
     s->is_stalled = 0;
@@ -312,7 +313,8 @@ void member_look(struct group_member *m)
     const uint64_t sent = s->q && sendq_is_waiting(s->q) ? s->q->sent : 0;
     if (sent && sent == m->sent_at_look) {
         s->is_stalled = 1;
-        m->is_passed_over = !strategy_has_affinity(s->shard->settings->share_strategy) && has_takers(m, 2);
+        m->is_passed_over = !strategy_has_affinity(s->shard->settings->share_strategy) && has_takers(m, 2) &&
+                            backlog_is_reachable(s->shard, backlog_id_read(member_id(m)));
         jobs_give_back(m, sent, m->is_passed_over);
         session_pump(s);
     }
