@@ -1,43 +1,59 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Which C files have code that is new since a commit. A file has none when a file of that commit, at any path, differs
-from it only in comments, layout, the paths of its includes and the names that it uses."""
+"""Which C files clang-tidy has to read: those that a change since the last release can give a finding.
+
+- a source that has changed in any way
+- for a header that has changed, a source that includes it
+- the sources below a CMake file whose definitions or compiler flags have changed; for the top one and cmake/, all
+- all, when the checks have changed"""
 import os
 import re
 import subprocess
 
-TOKEN = re.compile(r'''/\*.*?\*/|//[^\n]*|^[ \t]*\#[ \t]*include[ \t]*"[^"\n]*"'''
-                   r'''|("(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|\w+|[-+*/%&|^<>=!]=|&&|\|\||->|\+\+|--|<<|>>|\S)''', re.S | re.M)
-# Words of the language and its library. Another one in their place is other code, not another name.
-FIXED = re.compile(r"""(auto|break|case|char|const|continue|default|do|double|else|enum|extern|float|for|goto|if|inline|int|long|
-    register|restrict|return|short|signed|sizeof|static|struct|switch|typedef|union|unsigned|void|volatile|while|
-    bool|true|false|NULL|_[A-Z]\w*|\w+_t)$""", re.X)
-CALL = re.compile(r"\b(\w+)\(")
+INCLUDE = re.compile(r'^\s*#\s*include\s+"([^"]+)"', re.M)
+FLAGS = re.compile(r"\b(?:(?:add|target)_compile_(?:definitions|options)|(?:target_)?include_directories)\([^)]*\)")
+CHECKS = (".clang-tidy", "tests/lint/asserts.h")
+BASE = "tests/lint/base"
 
 
-def shape(text: str, functions: set[str]) -> tuple[str | int, ...]:
-    """The tokens of the text. A name becomes the number of its first use, unless it is a call of one of the functions."""
-    tokens = [token for token in TOKEN.findall(text) if token]
-    numbers: dict[str, int] = {}
-
-    def is_free(token: str, after: str) -> bool:
-        return token.isidentifier() and not FIXED.match(token) and not (after == "(" and token in functions)
-    return tuple(numbers.setdefault(token, len(numbers)) if is_free(token, after) else token
-                 for token, after in zip(tokens, [*tokens[1:], ""]))
+def is_cmake(name: str) -> bool:
+    return name.endswith((".cmake", "CMakeLists.txt"))
 
 
-def with_new_code(before: dict[str, str], now: dict[str, str]) -> list[str]:
-    """The names of those in `now` that have new code; both map names to texts. A function that is called in both has not
-    been renamed, so a call of it in place of another one is new code."""
-    called = [{name for text in files.values() for name in CALL.findall(text)} for files in (before, now)]
-    functions = called[0] & called[1]
-    known = {shape(text, functions) for name, text in before.items() if now.get(name) != text}
-    return sorted(name for name, text in now.items() if before.get(name) != text and shape(text, functions) not in known)
+def is_input(name: str) -> bool:
+    return name.endswith((".c", ".h")) or name in CHECKS or is_cmake(name)
 
 
-def sources_at(root: str, commit: str) -> dict[str, str]:
-    """The C files of a commit; none in a clone that lacks the commit."""
+def flags(text: str) -> set[str]:
+    return set(FLAGS.findall(" ".join(re.sub(r"#.*", "", text).split())))
+
+
+def reached(name: str, now: dict[str, str]) -> set[str]:
+    """The files that a source includes, directly or not."""
+    names = [name]
+    for known in names:
+        names += [path for path in INCLUDE.findall(now[known]) if path in now and path not in names]
+    return set(names)
+
+
+def to_lint(before: dict[str, str], now: dict[str, str]) -> list[str]:
+    """Both map the names of files to their texts."""
+    sources = sorted(name for name in now if name.endswith(".c"))
+    changed = {name for name, text in now.items() if before.get(name) != text}
+    folders = tuple("" if name in CHECKS or name.startswith("cmake/") else name.removesuffix("CMakeLists.txt") for name in changed
+                    if name in CHECKS or is_cmake(name) and flags(before.get(name, "")) != flags(now[name]))
+    chosen = {name for name in sources if name in changed or name.startswith(folders)}
+    unread = {name for name in changed if name.endswith(".h")}.difference(*(reached(name, now) for name in chosen))
+    for name in sources:
+        if unread and (headers := unread & reached(name, now)):
+            chosen.add(name)
+            unread -= headers
+    return sorted(chosen)
+
+
+def inputs_at(root: str, commit: str) -> dict[str, str]:
+    """The files of a commit that clang-tidy depends on; none in a clone that lacks the commit."""
     listing = subprocess.run(["git", "-C", root, "ls-tree", "-r", "--name-only", commit], capture_output=True, text=True, check=False)
-    names = [name for name in listing.stdout.splitlines() if name.endswith(".c")]
+    names = list(filter(is_input, listing.stdout.splitlines()))
     rest = memoryview(subprocess.run(["git", "-C", root, "cat-file", "--batch=%(objectsize)"], capture_output=True, check=True,
                                      input="".join(f"{commit}:{name}\n" for name in names).encode()).stdout)
     found = {}
@@ -48,11 +64,10 @@ def sources_at(root: str, commit: str) -> dict[str, str]:
     return found
 
 
-def since(root: str, commit: str, names: list[str]) -> list[str]:
-    """Of the named files of the working tree, the C files that have new code."""
+def since_release(root: str, names: list[str]) -> list[str]:
+    """Of the named files of the working tree, the sources to read."""
     now = {}
-    for name in names:
-        if name.endswith(".c"):
-            with open(os.path.join(root, name), encoding="utf-8", errors="replace") as file:
-                now[name] = file.read()
-    return with_new_code(sources_at(root, commit), now)
+    for name in [*filter(is_input, names), BASE]:
+        with open(os.path.join(root, name), encoding="utf-8", errors="replace") as file:
+            now[name] = file.read()
+    return to_lint(inputs_at(root, now.pop(BASE).strip()), now)

@@ -4,23 +4,23 @@ from collections.abc import Iterator
 
 import changed
 
-OLD = '#include "a/b.h"\n/* Copies. */\nint copy(char *to, char *from, size_t n)\n{\n    memcpy(to, from, n);\n    return n <= 1 && puts("/* x */");\n}\n'
-OTHER = "void other(void)\n{\n    memcpy(a, b, 1);\n    memmove(a, b, 1);\n}\n"
-# (text of OLD, what takes its place, whether that is new code)
+TREE = {"a/a.c": '#include "a/a.h"\nint a(void) { return LIMIT; }\n', "a/a.h": '#include "a/deep.h"\n', "a/deep.h": "enum { LIMIT, OTHER };\n",
+        "b/b.c": "int b;\n", "b/CMakeLists.txt": "add_library(b b.c)\n", "cmake/Options.cmake": "add_compile_options(-Wall)\n",
+        "CMakeLists.txt": "", ".clang-tidy": "Checks: a\n"}
+ALL = ["a/a.c", "b/b.c"]
+# (file, what is appended to it, the sources that have to be read)
 EDITS = [
-    ("a/b.h", "c/d/e.h", False), ("Copies.", "Copies\n * bytes.", False), ("\n    ", "\n", False),
-    ("copy(", "bytes_copy(", False), ("from", "source", False),
-    ("(to, from, n)", "(from, to, n)", True), ("memcpy", "memmove", True), ("size_t", "int8_t", True), ("char", "short", True),
-    ("<=", "<", True), ("&&", "& &", True), (" 1 ", " 2 ", True), ("/* x */", "/* y */", True), ("    return", "    n++;\n    return", True),
+    ("a/a.c", "", []), ("a/a.c", "/* a comment */", ["a/a.c"]), ("c/new.c", TREE["b/b.c"], ["c/new.c"]), ("a/deep.h", "int x;", ["a/a.c"]),
+    ("b/CMakeLists.txt", "add_test(NAME b)", []), ("b/CMakeLists.txt", "target_compile_definitions(b PRIVATE X)", ["b/b.c"]),
+    ("cmake/Options.cmake", "add_compile_options(-funsigned-char)", ALL), ("CMakeLists.txt", "add_compile_definitions(X)", ALL),
+    (".clang-tidy", "Checks: b", ALL),
 ]
 
 
 def problems() -> Iterator[str]:
-    before = {"a.c": OLD, "other.c": OTHER}
-    for old, new, is_new in EDITS:
-        for name in ("a.c", "moved/b.c"):
-            found = changed.with_new_code(before, {name: OLD.replace(old, new), "other.c": OTHER})
-            if found != ([name] if is_new else []):
-                yield f"{old!r} becomes {new!r} in {name}: new code is found in {found}"
-    if changed.with_new_code({}, before) != sorted(before):
-        yield "without a base, not all files are new"
+    for name, more, expected in EDITS:
+        found = changed.to_lint(TREE, {**TREE, name: TREE.get(name, "") + more})
+        if found != expected:
+            yield f"{more!r} is added to {name}: {found} are read"
+    if changed.to_lint({}, TREE) != ALL:
+        yield "without a base, not all files are read"

@@ -164,10 +164,9 @@ def included(tree, name):
     return names
 
 
-def changed_inputs(tree, names):
-    """{name: its text and that of all files that it includes}, where one of these has changed (Tree.changed)."""
-    files = {name: included(tree, name) for name in names}
-    return {name: "\0".join(map(tree.text, parts)) for name, parts in files.items() if tree.changed.intersection(parts)}
+def inputs_of(tree, names):
+    """{name: its text and that of all files that it includes}"""
+    return {name: "\0".join(map(tree.text, included(tree, name))) for name in names}
 
 
 def first_error(output: str) -> str:
@@ -211,7 +210,7 @@ def headers_compile_alone(tree):
         yield "gcc and clang are needed"
     for compiler in compilers:
         skipped = leading_headers(tree) if compiler == "gcc" else ()
-        inputs = changed_inputs(tree, [name for name in tree.headers if name not in skipped])
+        inputs = inputs_of(tree, [name for name in tree.headers if name not in skipped])
         passed = Passed(tree, compiler, flags)
         with tempfile.TemporaryDirectory() as scratch:
             errors = in_batches(functools.partial(compile_alone, [compiler, *flags], scratch), passed.unknown(inputs), 30)
@@ -231,7 +230,7 @@ def sources_compile_alone(tree):
         result = subprocess.run([*words, "-fsyntax-only", "-Werror"], cwd=entry["directory"], capture_output=True, text=True, check=False)
         return {names[0]: first_error(result.stderr)} if result.returncode else {}
     passed = Passed(tree, "cc")
-    inputs = {name: entries[name]["command"] + text for name, text in changed_inputs(tree, entries).items()}
+    inputs = {name: entries[name]["command"] + text for name, text in inputs_of(tree, entries).items()}
     errors = in_batches(check, passed.unknown(inputs), 1)
     passed.save(errors)
     yield from (f"{name}: {error}" for name, error in errors.items())
@@ -252,7 +251,6 @@ def formatted(tree):
         found = {name: f"{name}:{line}: not formatted (clang-format -i {name})" for name, line in places}
         return found or dict.fromkeys(names if result.returncode else [], result.stderr[:300])
     passed = Passed(tree, program, [tree.text(name) for name in tree.named(".clang-format")])
-    names = tree.to_check(tree.c_files, *tree.named(".clang-format"))
-    problems = in_batches(check, passed.unknown({name: tree.text(name) for name in names}), 50)
+    problems = in_batches(check, passed.unknown({name: tree.text(name) for name in tree.c_files}), 50)
     passed.save(problems)
     yield from sorted(set(problems.values()))

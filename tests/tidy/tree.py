@@ -9,7 +9,6 @@ import subprocess
 Function = collections.namedtuple("Function", "name first last body_first body")
 SKIPPED_FOLDERS = {".git", "build", "node_modules", "__pycache__", "data", "results"}
 CODE_FOLDERS = ("proto", "storage", "cluster", "node", "tests", "bench")
-BASE = "tests/lint/base"
 _TOKENS = re.compile(r'/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\'', re.S)
 
 
@@ -24,8 +23,8 @@ def blank(text, keep_strings=False):
 
 
 class Tree:
-    def __init__(self, root, is_all_changed=False):
-        self.root, self.is_all_changed = root, is_all_changed
+    def __init__(self, root):
+        self.root = root
 
     @functools.cached_property
     def files(self):
@@ -40,19 +39,6 @@ class Tree:
                 below[:] = [d for d in below if d not in SKIPPED_FOLDERS]
                 found += [os.path.relpath(os.path.join(folder, n), self.root) for n in names]
         return sorted(p for p in set(found) if os.path.isfile(self.path(p)))
-
-    @functools.cached_property
-    def changed(self) -> set[str]:
-        """The files that differ from the commit in tests/lint/base. All files, if the tree lacks that commit."""
-        base = self.text(BASE).strip() if BASE in self.files and not self.is_all_changed else ""
-        before, different = (subprocess.run(["git", "-C", self.root, *words, "--name-only", "-z", base, "--"], capture_output=True, check=False)
-                             for words in (["ls-tree", "-r"], ["diff", "--no-renames"]))
-        same = set(before.stdout.decode().split("\0")) - set(different.stdout.decode().split("\0"))
-        return set(self.files) - (set() if different.returncode else same)
-
-    def to_check(self, names: list[str], *settings: str) -> list[str]:
-        """The files that a linter of single files has to read: those that have changed, or all if one of its settings has."""
-        return names if self.changed.intersection(settings) else [name for name in names if name in self.changed]
 
     def path(self, name):
         return os.path.join(self.root, name)
