@@ -5,24 +5,24 @@ rules.py has the breaches and the exceptions, each rules_*.py one part of the pr
 """
 from facts import Facts
 from history import Event, Unrest
-from rules import BREACHES, EXCEPTIONS, Breach, Judgement
+from rules import BREACHES, EXCEPTIONS, UNJUDGED, Breach, Judgement
 from rules_clean import CleanSessions
 from rules_retained import RetainedMessages
 from rules_sessions import Sessions
 from rules_stored import StoredMessages
 from rules_wills import Wills
 
-__all__ = ["BREACHES", "EXCEPTIONS", "Breach", "Judgement", "judge"]
+__all__ = ["BREACHES", "EXCEPTIONS", "UNJUDGED", "Breach", "Judgement", "judge"]
 
 
 def judge(events: list[Event]) -> Judgement:
     facts, result = Facts(events), Judgement()
     sessions = Sessions(facts, result)
     sessions.judge()
-    StoredMessages(facts, result, sessions.had_local).judge()
+    StoredMessages(facts, result, sessions.was_local).judge()
     CleanSessions(facts, result).judge()
     RetainedMessages(facts, result).judge()
-    Wills(facts, result).judge(sessions.had_local)
+    Wills(facts, result).judge(sessions.was_local)
     result.breaches += [Breach("unrest", e.time, f"node{e.node}" if e.node else "", e.text) for e in facts.events if isinstance(e, Unrest)]
     result.breaches.sort(key=lambda b: b.time)
     return result

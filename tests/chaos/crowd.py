@@ -33,9 +33,9 @@ class Role:
     rate: float = 6.0
 
 
-def roles() -> list[Role]:
+def roles(every: tuple[int, ...]) -> list[Role]:
     """The same in every run; what differs is where they go and when."""
-    v5, v3, every = wire.V5, wire.V311, (1, 2, 3)
+    v5, v3 = wire.V5, wire.V311
     streams, all_streams = {1: "c/{}/1", 2: "c/{}/2"}, {"c/#": 2}
     some: list[Role] = []
 
@@ -77,9 +77,9 @@ def roles() -> list[Role]:
     return some
 
 
-def workers() -> list[Role]:
+def workers(every: tuple[int, ...]) -> list[Role]:
     """The members of two shared subscriptions. In the second, one hangs all the time, and one hangs until it dies."""
-    every, jobs = (1, 2, 3), {"$share/h/c/+/1": 1}
+    jobs = {"$share/h/c/+/1": 1}
     return [Role(Plan(f"worker{n}", every, version, filters={"$share/g/c/#": 2}), (1.0, 3.0), (0.0, 1.0))
             for n, version in enumerate((wire.V5, wire.V311, wire.V5))] + [
         Role(Plan("worker-works", every, filters=jobs), (1.0, 3.0), (0.0, 1.0)),
@@ -149,7 +149,7 @@ class Crowd:
     def __init__(self, addresses: dict[int, str], seed: int, record: Callable[[Event], None], started_at: float,
                  payload_bytes: int) -> None:
         self.actors = []
-        for role in roles() + workers():
+        for role in roles(tuple(addresses)) + workers(tuple(addresses)):
             role.plan.payload_bytes = payload_bytes
             client = Client(role.plan, addresses, record)
             client.started_at = started_at

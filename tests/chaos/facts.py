@@ -98,6 +98,9 @@ class Intervals:
         first = bisect.bisect_right(self.changes, (start, True)) - 1
         return any(value for time, value in self.changes[max(first, 0):] if time <= end)
 
+    def always(self, start: float, end: float) -> bool:
+        return self.over(start) > end
+
     def beginnings(self, start: float, end: float) -> list[float]:
         """When it came to be so, from start to end."""
         return [time for time, value in self.changes if value and start <= time <= end]
@@ -207,6 +210,16 @@ class Facts:
         """Somewhere between start and end all these nodes could reach each other for so long without a break."""
         while start + seconds <= end:
             if all(self.can_reach(one, other, start, start + seconds) for one in nodes for other in nodes if one <= other):
+                return True
+            start += STEP_SECONDS
+        return False
+
+    def had_majority(self, with_nodes: set[int], start: float, end: float, seconds: float) -> bool:
+        """As were_together(), but one node that is not among `with_nodes` may be down or stand still for that time. Every partition
+        has two of its three copies then."""
+        while start + seconds <= end:
+            away = [node for node in self.nodes - with_nodes if self.hurt[node].always(start, start + seconds)]
+            if self.were_together(self.nodes - set(away[:1]), start, start + seconds, seconds):
                 return True
             start += STEP_SECONDS
         return False

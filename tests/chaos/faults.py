@@ -43,16 +43,17 @@ class Step:
         return f"{self.kind}({where}, {'/'.join(f'{s:.1f}' for s in self.lengths)} s{f', {self.amount}' if self.amount else ''})"
 
 
-def plan(seed: int, kinds: list[str], seconds: float) -> list[Step]:
-    """Steps of these kinds that take about so long together."""
+def plan(seed: int, kinds: list[str], seconds: float, nodes_n: int = 3, longest: float = 0) -> list[Step]:
+    """Steps of these kinds that take about so long together. With `longest`, each fault of one part lasts nearly so long."""
     dice, steps, total = random.Random(f"faults {seed}"), [], 0.0
     pairs = random.Random(f"together {seed}")
     while total < seconds or not steps:
         kind = dice.choice(kinds)
-        count = {"kill": 1, "wipe": 1, "stall": 1, "isolate": 1, "full": 1, "clock": 1, "calm": 0, "kill2": 2, "cut": 2, "oneway": 2}.get(kind, 3)
-        nodes = tuple(dice.sample((1, 2, 3), count))
+        count = {"kill": 1, "wipe": 1, "stall": 1, "isolate": 1, "full": 1, "clock": 1, "calm": 0, "kill2": 2, "cut": 2, "oneway": 2}.get(kind, nodes_n)
+        nodes = tuple(dice.sample(range(1, nodes_n + 1), count))
         parts = count if kind in ("power", "rolling") else 1
         lengths = tuple(dice.uniform(*(SHORT if dice.random() < 0.5 or kind == "rolling" else LONG)) for _ in range(parts))
+        lengths = (longest * dice.uniform(0.9, 1),) if longest and parts == 1 else lengths
         amount = {"loss": dice.randint(5, 40), "clock": dice.choice((-7200, -60, 60, 7200))}.get(kind, 0)
         # One fault of the network and one of the nodes may be at work at once.
         together = bool(steps) and not steps[-1].together and (kind in NETWORK) != (steps[-1].kind in NETWORK) and \
@@ -133,10 +134,11 @@ class Faults:
         if not nodes:
             return
         a, b = step.nodes[0], step.nodes[-1]
-        others = [n for n in (1, 2, 3) if n != a]
+        every = [node.number for node in self.world.nodes]
+        others = [n for n in every if n != a]
         pairs = {"cut": [(a, b), (b, a)], "oneway": [(a, b)],
                  "isolate": [(a, n) for n in others] + [(n, a) for n in others],
-                 "loss": [(x, y) for x in (1, 2, 3) for y in (1, 2, 3) if x != y]}
+                 "loss": [(x, y) for x in every for y in every if x != y]}
         for source, target in pairs.get(step.kind, []):
             self.world.lose(source, target, step.amount or 100)
         if step.kind == "stall":

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Three nodes of a cluster in network namespaces, clients of every kind, and faults from a seed; then everything heals, and
+"""The nodes of a cluster in network namespaces, clients of every kind, and faults from a seed; then everything heals, and
 what the clients saw is held against what the documents promise.
 
 Without --runs, --seed or --faults a short set with chosen seeds runs, and the tests of the checker. A seed gives the same faults and
@@ -44,15 +44,22 @@ class Scenario:
     seconds: float
     log_level: str = "info"
     without_majority: str = "refuse"
+    nodes: int = 3
+    longest: float = 0
 
     def __str__(self) -> str:
         faults = "" if self.faults == ",".join(kinds_of(self.without_majority)) else f" --faults {self.faults}"
         mode = "--serve " if self.without_majority == "serve" else ""
-        return f"{mode}--seed {self.seed}{faults} --seconds {self.seconds:g}"
+        more = f" --nodes {self.nodes}" * (self.nodes != 3) + f" --longest {self.longest:g}" * bool(self.longest)
+        return f"{mode}--seed {self.seed}{faults} --seconds {self.seconds:g}{more}"
 
 
 # What runs without options: at most a minute on two cores, and clean.
 SHORT_SET = [Scenario(1, "calm", 2), Scenario(17, "stall", 2.5), Scenario(3, "wipe", 1)]
+# With --long. Faults of a minute outlast the grace of tunnels, and the time after which a node counts as dead.
+LONG_SET = [*(Scenario(seed, ",".join(kinds_of("refuse")), 5, nodes=nodes) for nodes in (3, 5) for seed in range(1, 5)),
+            *(Scenario(seed, ",".join(kinds_of("serve")), 5, without_majority="serve") for seed in (1, 2)),
+            *(Scenario(1, kind, 1, nodes=nodes, longest=60) for kind, nodes in (("kill", 3), ("isolate", 3), ("stall", 3), ("kill2", 5)))]
 
 
 def isolation() -> list[str] | None:
@@ -70,6 +77,7 @@ class Result:
     late_seconds: float     # the longest time in which the test itself stood still
     is_proven: bool = False     # some of it has nothing to do with the time
     excused: Counter[str] = field(default_factory=Counter)      # by the names of checker.EXCEPTIONS
+    unjudged: Counter[str] = field(default_factory=Counter)     # by the names of checker.UNJUDGED
 
     def says_nothing(self) -> bool:
         """The test did not get to run, and that may be why it failed."""
@@ -91,12 +99,14 @@ def try_one(scenario: Scenario, prefix: list[str], program: str, keep: bool) -> 
     started = time.monotonic()
     folder = tempfile.mkdtemp(prefix="covey-chaos-")
     command = [*prefix, "/usr/bin/python3", "-B", os.path.join(HERE, "one.py"), folder, program, str(scenario.seed),
-               scenario.faults, str(scenario.seconds), scenario.log_level, scenario.without_majority]
+               scenario.faults, str(scenario.seconds), scenario.log_level, scenario.without_majority, str(scenario.nodes),
+               str(scenario.longest)]
+    seconds_max = RUN_SECONDS_MAX + 2 * (scenario.seconds + scenario.longest)
     try:
-        done = subprocess.run(command, capture_output=True, text=True, timeout=RUN_SECONDS_MAX, check=False)
+        done = subprocess.run(command, capture_output=True, text=True, timeout=seconds_max, check=False)
         trouble = done.stderr if done.returncode else ""
     except subprocess.TimeoutExpired:
-        trouble = f"over its time of {RUN_SECONDS_MAX} s"
+        trouble = f"over its time of {seconds_max:g} s"
     path = os.path.join(folder, "history")
     result = result_of(scenario, history.load(path) if os.path.exists(path) else [], trouble, started)
     if keep and result.failed:
@@ -114,12 +124,13 @@ def result_of(scenario: Scenario, events: list[history.Event], trouble: str, sta
     verdict = "broken" if trouble else ", ".join(f"{n} {k}" for k, n in kinds.items()) or "clean"
     lines = [f"{'FAIL' if failed else 'ok  '} seed {scenario.seed}: {steps}; "
              f"{sum(isinstance(e, history.Sent) for e in events)} messages, {sum(isinstance(e, history.Got) for e in events)} came, "
-             f"{sum(judgement.excused.values())} excused; {verdict} ({time.monotonic() - started:.0f} s)"]
+             f"{sum(judgement.excused.values())} excused, {sum(judgement.unjudged.values())} not judged; "
+             f"{verdict} ({time.monotonic() - started:.0f} s)"]
     if failed:
         lines += [f"     {line}" for line in [*trouble.splitlines()[-12:], *story.tell(events, judgement)]]
         lines.append(f"     again: tests/chaos/run {scenario}")
     late = max((e.seconds for e in events if isinstance(e, history.Late)), default=0.0)
-    return Result(scenario, lines, failed, late, bool(set(kinds) - LATE_KINDS), judgement.excused)
+    return Result(scenario, lines, failed, late, bool(set(kinds) - LATE_KINDS), judgement.excused, judgement.unjudged)
 
 
 def check_checker() -> bool:
@@ -135,6 +146,9 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--seed", type=int, metavar="S", help="the first seed (1)")
     parser.add_argument("--faults", metavar="A,B", help="what may happen (all)")
     parser.add_argument("--seconds", type=float, default=5, metavar="N", help="how long faults go on in a run (5)")
+    parser.add_argument("--nodes", type=int, default=3, choices=range(3, 8), metavar="N", help="in the cluster (3)")
+    parser.add_argument("--longest", type=float, default=0, metavar="N", help="each fault lasts about so many seconds, instead of up to 5")
+    parser.add_argument("--long", action="store_true", help="the set of `tests/run long` instead of the short one")
     parser.add_argument("--jobs", type=int, default=1, metavar="N", help="runs side by side (1)")
     parser.add_argument("--serve", action="store_const", const="serve", default="refuse", dest="without_majority",
                         help="the nodes have cluster.without_majority: serve, instead of refuse")
@@ -149,10 +163,10 @@ def arguments() -> argparse.Namespace:
 
 
 def scenarios_of(args: argparse.Namespace) -> list[Scenario]:
-    if not (args.runs or args.seed or args.faults or args.without_majority == "serve"):
-        return [s for s in SHORT_SET if args.k in s.faults]
+    if not (args.runs or args.seed or args.faults or args.without_majority == "serve" or args.nodes != 3 or args.longest):
+        return [s for s in (LONG_SET if args.long else SHORT_SET) if args.k in s.faults]
     return [Scenario((args.seed or 1) + i, args.faults or ",".join(kinds_of(args.without_majority)), args.seconds, args.log,
-                     args.without_majority) for i in range(args.runs or 1)]
+                     args.without_majority, args.nodes, args.longest) for i in range(args.runs or 1)]
 
 
 def runner_of(args: argparse.Namespace) -> Callable[[Scenario], Result] | None:
@@ -171,14 +185,18 @@ def main() -> int:
         print(f"no namespaces here\n{passed} passed, {failed} failed, {len(scenarios)} skipped")
         return 1 if failed else 0
     excused: Counter[str] = Counter()
+    unjudged: Counter[str] = Counter()
     with concurrent.futures.ProcessPoolExecutor(args.jobs) as pool:
         jobs = [pool.submit(runner, scenario) for scenario in scenarios]
         for job in concurrent.futures.as_completed(jobs):
             result = job.result()
             failed, passed = failed + result.failed, passed + (not result.failed)
             excused += result.excused
+            unjudged += result.unjudged
             print("\n".join(result.lines), flush=True)
     for name, count in excused.most_common():
         print(f"{count:6} excused: {checker.EXCEPTIONS[name][1]}")
+    for name, count in unjudged.most_common():
+        print(f"{count:6} not judged: {checker.UNJUDGED[name]}")
     print(f"{passed} passed, {failed} failed")
     return 1 if failed else 0

@@ -173,11 +173,14 @@ def main() -> int:
     parser.add_argument("seconds", type=float)
     parser.add_argument("log_level")
     parser.add_argument("without_majority")
+    parser.add_argument("nodes", type=int)
+    parser.add_argument("longest", type=float)
     args = parser.parse_args()
     may_be_full = "full" in args.faults
-    world = World(args.folder, args.program, disk_mb=DISK_MB if may_be_full else 0, clocks="clock" in args.faults,
+    world = World(args.folder, args.program, args.nodes, disk_mb=DISK_MB if may_be_full else 0, clocks="clock" in args.faults,
                   settings={**server.SETTINGS, "log.level": args.log_level, "cluster.without_majority": args.without_majority})
-    run = Run(world, args.seed, faults.plan(args.seed, args.faults, args.seconds), PAYLOAD_BYTES_FULL if may_be_full else PAYLOAD_BYTES)
+    run = Run(world, args.seed, faults.plan(args.seed, args.faults, args.seconds, args.nodes, args.longest),
+              PAYLOAD_BYTES_FULL if may_be_full else PAYLOAD_BYTES)
     try:
         asyncio.run(run.go())
     finally:

@@ -18,6 +18,11 @@ EXCEPTIONS = {
     "will-unstored": (CLUSTER, "A node that dies before it has stored that a will is over publishes that will at its next start, perhaps "
                                "a second time. Storing takes a moment. A node whose disk was full tries again within 400 ms."),
 }
+UNJUDGED = {
+    "subscription": "deliveries for a subscription that a node may not have known",
+    "local": "deliveries to or from a client while it had a local session",
+    "outage": "connections that a node closed when it had no majority",
+}
 BREACHES = {
     "lost": "an acknowledged message did not come",
     "double": "a QoS 2 message came twice",
@@ -48,6 +53,7 @@ class Breach:
 class Judgement:
     breaches: list[Breach] = field(default_factory=list)
     excused: Counter[str] = field(default_factory=Counter)      # by the names of EXCEPTIONS
+    unjudged: Counter[str] = field(default_factory=Counter)     # by the names of UNJUDGED
 
 
 class Rules:

@@ -2,8 +2,9 @@
 """Delayed messages and the requests of rules: none that was acknowledged is lost, and no delayed one is early. A
 delayed message with QoS 2 comes once. QoS 1 and requests come at least once, and their order is not judged. No I/O."""
 from collections import defaultdict
+from collections.abc import Callable
 
-from facts import Facts, Message
+from facts import FOREVER, Facts, Message
 from history import DELAY_SECONDS, DELAYED, REQUESTED, Got, Requested
 from rules import STORE_SECONDS, Judgement, Rules
 
@@ -23,19 +24,25 @@ def arrivals(facts: Facts) -> dict[tuple[str, int], list[float]]:
 
 
 class StoredMessages(Rules):
-    """had_local: the clients that had a local session."""
+    """was_local: whether a client had a local session at some time from a start to an end."""
 
-    def __init__(self, facts: Facts, result: Judgement, had_local: set[str]) -> None:
+    def __init__(self, facts: Facts, result: Judgement, was_local: Callable[[str, float, float], bool]) -> None:
         super().__init__(facts, result)
-        self.had_local = had_local
+        self.was_local = was_local
 
     def judge(self) -> None:
         came = arrivals(self.facts)
         for key in came.keys() - self.facts.messages.keys():
             self._breach("alien", came[key][0], "", "which was not sent", *key)
-        is_watched = not any(DELAYED + "#" in self.facts.sessions[client].asked for client in self.had_local)
+        watchers = [session.client for session in self.facts.sessions.values() if DELAYED + "#" in session.asked]
         for key, message in self.facts.messages.items():
-            if is_stored(message.topic) and message.publisher not in self.had_local and (is_watched or key[0].startswith(REQUESTED)):
+            if not is_stored(message.topic):
+                continue
+            sent = message.sent[0][0]
+            if self.was_local(message.publisher, sent, message.ends) or \
+                    key[0].startswith(DELAYED) and any(self.was_local(client, sent, FOREVER) for client in watchers):
+                self.result.unjudged["local"] += 1
+            else:
                 self._judge(message, came[key])
 
     def _judge(self, message: Message, times: list[float]) -> None:

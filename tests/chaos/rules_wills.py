@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The will of a clean session comes when it is due, and only then. No I/O."""
+from collections.abc import Callable
+
 from facts import FOREVER, LOG_SECONDS, Session
 from history import Connecting, Ended, Got, Willing
 from rules import KEPT_SECONDS, STORE_SECONDS, Rules
@@ -18,8 +20,8 @@ def client_of(will: tuple[str, int]) -> tuple[str, int]:
 
 
 class Wills(Rules):
-    def judge(self, had_local: set[str]) -> None:
-        """had_local: the clients that had a local session, and so may miss a will."""
+    def judge(self, was_local: Callable[[str, float, float], bool]) -> None:
+        """was_local: whether a client had a local session at some time from a start to an end, and so may miss a will."""
         due: dict[tuple[str, int], Ended] = {}
         tried = {(f"w/{e.client}", e.connection) for e in self.facts.events if isinstance(e, Connecting)}
         willing = {(e.client, e.connection): e for e in self.facts.events if isinstance(e, Willing)}
@@ -43,7 +45,8 @@ class Wills(Rules):
                 elif key not in tried - said_goodbye:
                     self._breach("will", found.time, client, "got a will that is not due", *key)
             for key, end in due.items():
-                if key not in got and client not in had_local and end.time + WILL_SECONDS < self.facts.end and self._is_will_owed(end):
+                if key not in got and not was_local(client, end.time, FOREVER) and end.time + WILL_SECONDS < self.facts.end and \
+                        self._is_will_owed(end):
                     self._breach("will", end.time, client, f"did not get the will of {end.client}", *key)
 
     def _is_goodbye_unheard(self, end: Ended, found: Got) -> bool:

@@ -75,6 +75,29 @@ class Checker(unittest.TestCase):
             self.assertEqual(self.altered(change, [Serving(2.55, 2, True), Serving(2.8, 2, False)]), set())
             self.assertEqual(self.altered(change, [Serving(3.5, 2, True), Serving(3.8, 2, False)]), {kind})
 
+    @staticmethod
+    def unanswered(time: float) -> list[Event]:
+        """A message that is acknowledged, and never comes."""
+        return [Sent(time, "pub", 1, "c/pub/2", 9, 2, False, False), Answered(time + 0.1, "pub", 1, "c/pub/2", 9, 0)]
+
+    def test_a_local_session_excuses_nothing_after_its_import(self) -> None:
+        local = [Serving(0, 3, True), Serving(3, 3, False)]
+        self.assertEqual(self.altered({}, local, self.unanswered(30)), {"lost"})
+        judgement = judge(clean_history() + local + self.unanswered(6))
+        self.assertEqual((judgement.breaches, judgement.unjudged["local"]), ([], 11))
+
+    def test_a_node_that_is_down_excuses_no_loss(self) -> None:
+        late = [*came(11, "late", 1, 1, False), Subscribing(11.1, "late", 1, "c/#", 2), Subscribed(11.2, "late", 1, "c/#", 2),
+                *self.unanswered(26), Got(26.1, "sub", 1, 3, "c/pub/2", 9, 2, False, False)]
+        self.assertEqual(self.altered({}, late, fault("kill", (3,), 10, 40)), {"lost"})
+        judgement = judge(clean_history() + late + fault("isolate", (3,), 10, 40))
+        self.assertEqual((judgement.breaches, judgement.unjudged["subscription"]), ([], 1))
+
+    def test_a_node_that_is_down_excuses_no_closed_connection(self) -> None:
+        closed: list[Event] = [Ended(20, "sub", 1, 3, "server", 0x89)]
+        self.assertEqual(self.altered({}, closed, fault("kill", (3,), 12, 40)), {"refused"})
+        self.assertEqual(self.altered({}, closed, fault("kill2", (2, 3), 12, 40)), set())
+
     def test_qos_1(self) -> None:
         got, newer = (self.the(Got, topic="c/pub/1", number=n) for n in (3, 4))
         self.assertEqual(self.altered({got: []}), {"lost"})

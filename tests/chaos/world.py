@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Three nodes, each in a network namespace of its own, on one bridge, with a folder, a disk and a clock of their own.
+"""The nodes, each in a network namespace of its own, on one bridge, with a folder, a disk and a clock of their own.
 
 The process that makes a World is the hub: it must already be alone in a network and a mount namespace (`unshare --net
 --mount`, see main.py). No namespace has a name, so all of them end with the processes, however these end.
