@@ -50,7 +50,7 @@ SCRIPTS = {
     "mutants": ("sim", ["--some"], "deliberate bugs that the simulators have to find: one for each, or those of -k"),
     "model": ("release", [], "the models of replicated sessions, checked by spin"),
     "deploy": ("release", [], "the image, three containers, the Debian package, the manifests for Kubernetes"),
-    "lint": ("asan", [], "clang-tidy on files with new code, flake8, ESLint, types"),
+    "lint": ("asan", [], "clang-tidy on the files that have changed since the last release, flake8, ESLint, types"),
 }
 # Parts of `quick` and `long`, and those that run only by name.
 MORE_SCRIPTS = {
@@ -63,8 +63,9 @@ MORE_SCRIPTS = {
     "sizes": ("release", ["--long"], "the end-to-end tests that have a full size, with that size"),
     "all-mutants": ("sim", [], "all deliberate bugs"),
     "pictures": ("release", ["--long"], "the dashboard in a browser, with a picture of every page"),
-    "all-tidy": ("release", ["--all"], "tidy, also on the files that have not changed"),
     "all-lint": ("asan", ["--all"], "lint, also on the files that have not changed"),
+    "fuzzing": ("fuzz", [], "every fuzz target under libFuzzer, for half a minute"),
+    "chaos-series": ("release", ["--long"], "chaos runs with all faults, with five nodes, and with faults of a minute"),
     "models": ("release", ["--long"], "the models with all their variants"),
 }
 SUITES = {"quick": "unit tests, tidy and a smoke test: one build, no root",
@@ -72,7 +73,8 @@ SUITES = {"quick": "unit tests, tidy and a smoke test: one build, no root",
 # Directory of a part's `run` where it is not the part's name.
 SCRIPT_PATH = {"races": "conformance/run", "mutants": "sim/mutants/run", "smoke": "e2e/run", "kills": "e2e/run", "sizes": "e2e/run",
                "image": "deploy/run", "models": "model/run", "edge": "conformance/run", "edges": "conformance/run",
-               "all-mutants": "sim/mutants/run", "pictures": "browser/run", "all-tidy": "tidy/run", "all-lint": "lint/run"}
+               "all-mutants": "sim/mutants/run", "pictures": "browser/run", "all-lint": "lint/run",
+               "fuzzing": "fuzz/run", "chaos-series": "chaos/run"}
 # Rows of parts that wait more than they compute: all others run beside them.
 WAITING = (("e2e", "chaos", "edge", "conformance", "races"), ("deploy", "browser"))
 # Linux weighs processes by session before it looks at each one's niceness.
@@ -267,7 +269,7 @@ class Runner:
         binary = preset and os.path.join(self.build(preset), "covey")
         job = Job(name, self.prefix)
         command = [script_path(name), *extra] + (["-k", self.args.k] if self.args.k else []) + self.args.rest
-        prefix = sanitizer_prefix() if preset in ("asan", "tsan") else []
+        prefix = sanitizer_prefix() if preset in ("asan", "tsan", "fuzz") else []
         code = job.run(prefix + command, environment(binary))
         counts = last_line_counts(job.log)
         if self.args.k and counts and not (counts.passed or counts.failed or counts.skipped):
@@ -327,7 +329,7 @@ class Runner:
 
     def long_rows(self):
         return [[lambda: self.ctest("long", "asan", "^long/", LONG),
-                 *self.steps(["kills", "sizes", "image", "models", "edges", "all-mutants", "pictures", "all-tidy", "all-lint"])]]
+                 *self.steps(["kills", "sizes", "image", "models", "edges", "chaos-series", "all-mutants", "fuzzing", "pictures", "all-lint"])]]
 
     def run(self):
         suites = {(): self.whole_rows, ("quick",): self.quick_rows, ("long",): self.long_rows}
