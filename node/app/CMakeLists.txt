@@ -82,6 +82,12 @@ foreach(version 1 3)
   target_link_libraries(covey-rpc${version} PRIVATE node_app)
 endforeach()
 
+# The same node for tests through tunnels: built when asked for.
+if(TARGET cluster_raft)
+  add_executable(covey-edge EXCLUDE_FROM_ALL cli/main.c ${CMAKE_SOURCE_DIR}/tests/conformance/edge_node.c)
+  target_link_libraries(covey-edge PRIVATE node_app -Wl,--wrap=replication_new,--wrap=host_set_mode)
+endif()
+
 # The same node without any connector and without ExHook, for tests: built when asked for. These three files are all that
 # differs. They take the place of their counterparts in the libraries, and the linker then has no use for the features.
 get_property(left_out GLOBAL PROPERTY COVEY_CONNECTOR_TYPES)

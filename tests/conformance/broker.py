@@ -5,8 +5,8 @@ COVEY_BIN names the program: by default build/dev/covey, then build/release/cove
 "mosquitto" takes /usr/sbin/mosquitto, which shows whether a test itself is right. Settings have names of their
 own here (the keys of SETTINGS), so that tests do not depend on one broker's configuration words.
 
-With COVEY_EDGE each broker is one node of three that replicate sessions, even the
-clean ones, so that every client goes through a tunnel. COVEY_TRANSPORT is "tcp", "tls" or "ws", for all clients
+With COVEY_EDGE each broker is one node of three that replicate sessions, even the clean ones, so that every client goes
+through a tunnel to another node. With COVEY_EDGE=moving the leaders change every second. COVEY_TRANSPORT is "tcp", "tls" or "ws", for all clients
 that do not ask for WebSocket themselves.
 """
 import atexit
@@ -72,8 +72,26 @@ def is_mosquitto():
 
 def environment():
     """COVEY_* variables of the caller are configuration to the broker: it gets none of them."""
-    own = {"REPLICATE_CLEAN_SESSIONS": "1"} if EDGE else {}
-    return {key: value for key, value in os.environ.items() if not key.startswith("COVEY_")} | own
+    return {key: value for key, value in os.environ.items() if not key.startswith("COVEY_")}
+
+
+def variant(binary, target):
+    """Builds another executable of the build folder of a broker, such as covey-minimal; its path."""
+    folder = os.path.dirname(binary)
+    if not os.path.exists(os.path.join(folder, "CMakeCache.txt")):
+        raise unittest.SkipTest(f"not in a build folder: {binary}")
+    # One at a time: tests of the package build in this folder too, and another test would link the program anew
+    # while this one starts it.
+    done = subprocess.run(["flock", os.path.join(folder, "build.lock"), "cmake", "--build", folder, "--target", target],
+                          capture_output=True, text=True, check=False)
+    if done.returncode:
+        raise AssertionError(done.stdout + done.stderr)
+    return os.path.join(folder, target)
+
+
+def edge_leads(number, is_moving):
+    """The environment of a covey-edge (edge_node.c): the first node never leads, and the two others may take turns."""
+    return {"EDGE_LEADS": "never"} if not number else {"EDGE_LEADS": str(number % 2)} if is_moving else {}
 
 
 def open_lock(path):
@@ -151,7 +169,7 @@ class Broker:
         self.process, self.starts = None, 0
         try:
             for number in (1, 2) if EDGE else ():
-                self.peers.append(self._spawn(self._command(number)))
+                self.peers.append(self._spawn(self._command(number), number))
             self.start()
         except BaseException:
             self.remove()
@@ -204,9 +222,10 @@ class Broker:
                 "cluster.static.seeds": seeds, "cluster.without_majority": "refuse"}
         return conf | {f"listeners.{kind}.default.enable": False for kind in ("tcp", "ws", "ssl") if number}
 
-    def _spawn(self, command):
+    def _spawn(self, command, number=0):
+        env = environment() | (edge_leads(number, EDGE == "moving") if EDGE else {})
         with open(self.log_path, "ab") as log:
-            return subprocess.Popen(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL, cwd=self.dir, env=environment())
+            return subprocess.Popen(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL, cwd=self.dir, env=env)
 
     def _users_file(self, user):
         path = os.path.join(self.dir, "users")

@@ -37,10 +37,12 @@ import netns  # noqa: E402
 import mqttlib  # noqa: E402
 import wire  # noqa: E402
 from broker import Port, is_mosquitto, to_yaml  # noqa: E402,F401
+from broker import variant as variant_of  # noqa: E402
 
 START_SECONDS_MAX = 20      # generous: a sanitizer build on a busy machine
 FULL_HASH_COST = {"LD_PRELOAD": ""}     # the environment of a broker without cheap_hashes.c
-RELEASE = "53528f7a"
+RELEASE = "53528f7a"        # 0.1.0, the last one without replicated sessions
+LAST_RELEASE = "67ffc49d"   # 0.2.0
 
 
 def program():
@@ -53,26 +55,17 @@ def program():
 @functools.lru_cache(None)
 def variant(target: str) -> str:
     """Builds another executable of the build folder of program(), such as covey-minimal; its path."""
-    folder = os.path.dirname(program())
-    if not os.path.exists(os.path.join(folder, "CMakeCache.txt")):
-        raise unittest.SkipTest(f"not in a build folder: {program()}")
-    # One at a time: tests of the package build in this folder too, and another test would link the program anew
-    # while this one starts it.
-    done = subprocess.run(["flock", os.path.join(folder, "build.lock"), "cmake", "--build", folder, "--target", target],
-                          capture_output=True, text=True, check=False)
-    if done.returncode:
-        raise AssertionError(done.stdout + done.stderr)
-    return os.path.join(folder, target)
+    return variant_of(program(), target)
 
 
 @functools.lru_cache(None)
-def released() -> str:
-    """The program of the last release: the one that COVEY_RELEASED names, or a build of its commit in build/released."""
+def released(commit: str = RELEASE) -> str:
+    """The program of a release: the one that COVEY_RELEASED names, or a build of its commit in build/released."""
     if os.environ.get("COVEY_RELEASED"):
         return os.environ["COVEY_RELEASED"]
-    if subprocess.run(["git", "cat-file", "-e", RELEASE], cwd=ROOT, capture_output=True, check=False).returncode:
-        raise unittest.SkipTest(f"no commit {RELEASE} in this tree")
-    done = subprocess.run([os.path.join(ROOT, "tests", "e2e", "build-released"), RELEASE], capture_output=True, text=True, check=False)
+    if subprocess.run(["git", "cat-file", "-e", commit], cwd=ROOT, capture_output=True, check=False).returncode:
+        raise unittest.SkipTest(f"no commit {commit} in this tree")
+    done = subprocess.run([os.path.join(ROOT, "tests", "e2e", "build-released"), commit], capture_output=True, text=True, check=False)
     if done.returncode:
         raise AssertionError(done.stdout + done.stderr)
     return done.stdout.strip()
