@@ -120,8 +120,23 @@ static void lmdb_close(struct store *base)
     free(s);
 }
 
+/* The library that is loaded may be another one than at the build. The development branch of 1.0, which has
+ * another file format, calls itself 0.9.90. */
+static bool library_fits(struct log_sink *log)
+{
+    int major, minor, patch;
+    mdb_version(&major, &minor, &patch);
+    const bool fits = major == 0 && minor == 9 && patch < 90;
+    if (!fits)
+        LOG(log, LOG_ERROR, "store needs LMDB 0.9 found=%d.%d.%d what=\"this LMDB has another file format\"",
+            major, minor, patch);
+    return fits;
+}
+
 enum err store_open_lmdb(struct store **out, const struct store_conf *conf)
 {
+    if (!library_fits(conf->log))
+        return ERR_VERSION;
     struct lmdb_store *s = mem_zalloc(sizeof(*s));
     s->base.ops = &lmdb_ops;
     s->log = conf->log;
