@@ -106,7 +106,7 @@ def sys_topics(node: Node) -> Iterator[str]:
 
 def messages() -> Iterator[str]:
     """Fields of protobuf messages between nodes and on disk, by their numbers."""
-    for path in sorted(glob.glob(os.path.join(ROOT, "proto", "*", "*.proto"))):
+    for path in (path for top in ("proto", "cluster", "node") for path in glob.glob(os.path.join(ROOT, top, "**", "*.proto"), recursive=True)):
         with open(path, encoding="utf-8") as file:
             text = re.sub(r"//[^\n]*", "", file.read())
         for message, body in re.findall(r"message (\w+) \{(.*?)\}", text, re.S):

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Sessions that the last release has stored are imported into the partitions."""
+"""Clusters of both releases are upgraded node by node. The sessions of 0.1.0 are imported into the partitions."""
 import signal
 from collections.abc import Callable
 
 from cluster import Cluster
-from harness import released, until
+from harness import LAST_RELEASE, RELEASE, released, until
 from partitions import Device, PartitionCase, local_sessions, run
 from wire import CONNACK, SESSION_EXPIRY, connect
 
@@ -13,11 +13,11 @@ OUT_OF_SERVICE_SECONDS_MAX = 60
 
 
 class TestRollingUpgrade(PartitionCase):
-    def old_cluster(self) -> Cluster:
+    def old_cluster(self, release: str = RELEASE, **settings: object) -> Cluster:
         self.needs_covey()
-        nodes: Cluster = self.cluster(3, {"mqtt.max_mqueue_len": 0}, start=False)
+        nodes: Cluster = self.cluster(3, {"mqtt.max_mqueue_len": 0, **settings}, start=False)
         for node in nodes:
-            node.program = released()
+            node.program = released(release)
         return nodes.start()
 
     @staticmethod
@@ -65,8 +65,15 @@ class TestRollingUpgrade(PartitionCase):
             self.assertEqual(client.recv(CONNACK).reason, 0x9C)
         self.assertEqual(self.connected(nodes[1], "early", props, clean=False).recv_publish().payload, b"kept")
 
-    def test_node_by_node_under_traffic(self) -> None:
-        nodes = self.old_cluster()
+    def test_node_by_node_from_0_1_0(self) -> None:
+        self.upgrade_under_traffic(self.old_cluster(), "upgrading")
+
+    def test_node_by_node_from_0_2_0(self) -> None:
+        nodes = self.old_cluster(LAST_RELEASE, **{"cluster.without_majority": "refuse"})
+        self.await_state(nodes, "safe")
+        self.upgrade_under_traffic(nodes, "safe")
+
+    def upgrade_under_traffic(self, nodes: Cluster, mixed_state: str) -> None:
         publishers = [Device(f"pub{n}", 1 + n % 2) for n in range(4)]
         subscribers = [Device(f"sub{n}", 0) for n in range(6)]
         for n, device in enumerate(publishers + subscribers):
@@ -83,7 +90,7 @@ class TestRollingUpgrade(PartitionCase):
         for n in range(3):
             self.upgrade(nodes, n, working)
             if n < 2:
-                self.work(nodes, working, lambda: nodes.state(0) == "upgrading")
+                self.work(nodes, working, lambda: nodes.state(0) == mixed_state)
         self.work(nodes, working, lambda: all(d.client for d in working) and nodes.state(0) == "safe")
         longest = max(d.longest_outage for d in working)
         self.is_publishing = False

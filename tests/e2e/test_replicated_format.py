@@ -1,0 +1,70 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What a cluster of 0.2.0 stored opens whole, and all of it is delivered."""
+import os
+import shutil
+import tarfile
+
+import replicated_format_1 as old
+from cluster import Cluster
+from harness import Node, Raw, preloadable, scratch, wire
+from partitions import PartitionCase
+
+
+class TestReplicatedFormat1(PartitionCase):
+    def setUp(self) -> None:
+        self.needs_covey()
+        self.folder = scratch("covey-0.2.0-")
+        with tarfile.open(old.ARCHIVE) as archive:
+            archive.extractall(self.folder)
+
+    def resumed(self, node: Node, client_id: str) -> Raw:
+        client: Raw = node.client(timeout=30)
+        self.addCleanup(client.close)
+        self.assertTrue(client.connect(client_id, old.ENDLESS, clean=False).session_present, client_id)
+        return client
+
+    def assert_retained(self, node: Node) -> None:
+        client = self.connected(node)
+        client.subscribe("state")
+        self.assertEqual(client.recv_publish(timeout=30).payload, b"retained")
+
+    def assert_whole(self, nodes: Cluster) -> None:
+        self.await_state(nodes, "safe")
+        writer = self.resumed(nodes[0], "writer")
+        writer.send(wire.publish("t/x", old.OPEN, 2, old.OPEN_PID, dup=True))
+        writer.expect_ack(wire.PUBREC, old.OPEN_PID, 0)
+        writer.publish("t/x", b"new", 1)
+        expected = [*old.QUEUED, (old.OPEN, 2), (b"new", 1)]
+        for n, name in enumerate(old.READERS):
+            reader = self.resumed(nodes[(n + 1) % 3], name)
+            self.assertEqual([(p.payload, p.qos) for p in (reader.recv_publish(timeout=30) for _ in expected)], expected, name)
+        worker = self.resumed(nodes[2], "worker")
+        self.assertEqual([worker.recv_publish(timeout=30).payload for _ in old.JOBS], old.JOBS)
+        self.assertEqual(self.resumed(nodes[2], "patient").recv_publish(timeout=30).payload, b"delayed")
+        self.assert_retained(nodes[2])
+
+    def test_the_data_directories_of_three_nodes(self) -> None:
+        nodes = self.cluster(3, old.SETTINGS, start=False)
+        for n, node in enumerate(nodes):
+            shutil.copytree(os.path.join(self.folder, f"n{n + 1}"), node.data, dirs_exist_ok=True)
+        self.assert_whole(nodes.start())
+
+    def test_a_backup(self) -> None:
+        nodes = self.cluster(3, old.SETTINGS, start=False)
+        nodes[1].cli("restore", os.path.join(self.folder, "backup")).check_returncode()
+        self.assert_whole(nodes.start())
+
+    def test_an_export(self) -> None:
+        node = self.node()
+        node.cli("ctl", "import", os.path.join(self.folder, "export")).check_returncode()
+        self.assert_retained(node)
+
+
+class TestLibraries(PartitionCase):
+    def test_an_lmdb_with_another_format_is_refused(self) -> None:
+        self.needs_covey()
+        node = self.node(env={"LD_PRELOAD": preloadable("tests/e2e/other_lmdb.c"), "ASAN_OPTIONS": "verify_asan_link_order=0"}, start=False)
+        node.spawn()
+        self.assertNotEqual(node.process.wait(30), 0)
+        self.assertIn("store needs LMDB 0.9 found=1.0.0", node.log())
+        self.assertFalse(os.path.exists(os.path.join(node.data, "store")))
