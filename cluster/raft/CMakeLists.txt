@@ -8,7 +8,7 @@ covey_library(NAME cluster_raft SOURCES
   consensus.c
   fill_receive.c
   fill_send.c
-  founding.c
+  fitness.c founding.c
   garbage.c
   group.c
   group_log.c

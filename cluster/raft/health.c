@@ -26,23 +26,35 @@ static const struct copy_status *newest_copy(const struct group *g)
     return newest;
 }
 
+static bool is_said_behind(const struct copy_status *leader, uint64_t id)
+{
+    const struct server *s = group_config_find(&leader->config, id);
+    return s && leader->behind >> (s - leader->config.servers) & 1;
+}
+
+/* A node may have another name than when it became a voter. */
 void multiraft_health(const struct multiraft *m, uint32_t group, struct multiraft_health *out)
 {
     CHECK(group < m->conf.groups);
     const struct group *g = &m->groups[group];
     const struct copy_status *newest = newest_copy(g);
-    uint64_t leader_term = 0;
+    const struct copy_status *leader = NULL;
+    uint64_t ids[CONFIG_SERVERS_MAX];
     *out = (struct multiraft_health){0};
     for (uint32_t i = 0; newest && i < newest->config.n; i++) {
         const struct server *s = &newest->config.servers[i];
         const struct peer *p = peer_of_server(m, s);
         const struct copy_status *c = p && (p->is_linked || p == multiraft_self(m)) ? peer_copy(g, p) : NULL;
         const bool has_copy = c && c->identity.id == newest->identity.id;
+        ids[out->voters_n] = s->id;
         if (s->is_voter)
-            out->voters[out->voters_n++] = (struct multiraft_voter){s->member, !p, has_copy};
-        if (has_copy && c->is_serving && c->term > leader_term) {
-            out->leader = s->member;
-            leader_term = c->term;
+            out->voters[out->voters_n++] =
+                (struct multiraft_voter){p ? p->member : s->member, !p, has_copy, false};
+        if (has_copy && c->is_serving && (!leader || c->term > leader->term)) {
+            out->leader = p->member;
+            leader = c;
         }
     }
+    for (uint32_t i = 0; leader && i < out->voters_n; i++)
+        out->voters[i].is_behind = is_said_behind(leader, ids[i]);
 }

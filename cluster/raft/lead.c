@@ -94,6 +94,7 @@ void lead_update(struct group *g)
             move(g, has_rival(g) ? LEAD_SUPERSEDED : LEAD_SERVING);
         else if (l->state != LEAD_FOUNDING)
             move(g, LEAD_FOUNDING);
+        l->has_founded |= l->state == LEAD_FOUNDING;
         break;
     case LEAD_SERVING:
         if (g->applied_synced > l->reported)
@@ -176,12 +177,12 @@ bool multiraft_has_room(const struct multiraft *m, uint32_t group)
     const struct group *g = &m->groups[group];
     if (g->lead.state != LEAD_SERVING || !m->has_room)
         return false;
+    uint32_t roomy = 1, full = 0;
     for (const struct server *s = g->config.servers; s < g->config.servers + g->config.n; s++) {
-        if (s->is_voter && s->id != m->record.id && lead_is_keeping_up(g, s) &&
-            !peer_by_id(m, s->id)->status.has_room)
-            return false;
+        if (s->is_voter && s->id != m->record.id && lead_is_keeping_up(g, s))
+            *(peer_by_id(m, s->id)->status.has_room ? &roomy : &full) += 1;
     }
-    return true;
+    return !full || 2 * roomy > group_config_voters(&g->config);
 }
 
 void multiraft_resign(struct multiraft *m, uint32_t group, uint64_t epoch)

@@ -2,6 +2,7 @@
 #include "cluster/raft/multiraft.h"
 
 #include "cluster/raft/fill.h"
+#include "cluster/raft/fitness.h"
 #include "cluster/raft/founding.h"
 #include "cluster/raft/garbage.h"
 #include "cluster/raft/group.h"
@@ -273,6 +274,7 @@ void multiraft_on_commit(struct multiraft *m, enum err result, uint64_t now_ms)
     CHECK(m->is_committing);
     m->now_ms = now_ms;
     m->is_committing = false;
+    fitness_on_commit(m);
     store_batch_reset(&m->committing);
     multiraft_read_end(m);
     if (result != OK)
@@ -295,6 +297,7 @@ void multiraft_on_commit(struct multiraft *m, enum err result, uint64_t now_ms)
 static void tick(struct multiraft *m)
 {
     m->tick_due_ms = m->now_ms + m->conf.tick_ms;
+    fitness_tick(m);
     own_status_refresh(m);
     founding_tick(m);
     for (struct group *g = m->groups; g < m->groups + m->conf.groups; g++) {
@@ -324,7 +327,7 @@ void multiraft_flush(struct multiraft *m, uint64_t now_ms)
     m->now_ms = now_ms;
     if (!m->has_members)
         return;
-    if (m->phase == PHASE_RUNNING && m->is_committing && now_ms - m->commit_began_ms >= m->conf.hang_ms)
+    if (m->phase == PHASE_RUNNING && m->is_committing && commit_is_late(m, m->conf.hang_ms))
         multiraft_fail(m, ERR_AGAIN, "a commit hangs");
     fault_handle(m);
     if (m->phase == PHASE_SUSPENDED && !m->is_committing && now_ms >= m->resume_ms)
@@ -398,6 +401,11 @@ void multiraft_group_info(const struct multiraft *m, uint32_t group, struct mult
                                          .last_index = group_log_last(&g->log),
                                          .config = g->config,
                                          .is_config_committed = g->config_index <= g->commit};
+}
+
+bool multiraft_is_slow(const struct multiraft *m)
+{
+    return m->is_slow;
 }
 
 bool multiraft_is_founded(const struct multiraft *m)

@@ -52,7 +52,8 @@ struct multiraft_conf {
 
     uint32_t tick_ms;     /* 100: between heartbeats */
     uint32_t election_ms; /* 800: a silent leader is replaced after this to twice this */
-    uint32_t hang_ms;     /* 2000: a commit that takes longer makes the node give up its leads */
+    uint32_t hang_ms; /* 2000: a commit that takes so much longer than its size explains makes the node fall
+                         silent */
     uint32_t dead_ms; /* 600000: a voter that is silent for so long is replaced, if there is a spare node */
     uint32_t lead_back_ms; /* 60000: the preferred leader gets the lead when it has kept up for so long */
     uint32_t log_bytes;    /* 32 MiB: of one group, kept for a server that is behind; beyond it is filled */
@@ -123,8 +124,8 @@ bool multiraft_event_take(struct multiraft *m, struct multiraft_event *out);
  * ERR_LIMIT: more than MULTIRAFT_BATCH_BYTES_MAX. ERR_INVALID: a condition, or a key over OPS_KEY_MAX. */
 MUST_USE enum err multiraft_submit(struct multiraft *m, uint32_t group, uint64_t epoch,
                                    const struct store_batch *batch, uint64_t *index);
-/* Whether this node leads the group, and all voters that keep up have room. If not, the caller submits only
- * batches that free room or need next to none. */
+/* Whether this node leads the group, has room, and is not among a majority of voters without room. If not,
+ * the caller submits only batches that free room or need next to none. */
 bool multiraft_has_room(const struct multiraft *m, uint32_t group);
 /* Ends the leadership of this epoch, if it lasts. While the node leads the group, another one begins. */
 void multiraft_resign(struct multiraft *m, uint32_t group, uint64_t epoch);
@@ -174,11 +175,13 @@ struct multiraft_health {
     uint32_t voters_n; /* 0: no copy is known */
     struct multiraft_voter {
         uint64_t member;
-        bool is_lost;  /* its member is forgotten, or has another disk */
-        bool has_copy; /* it is heard, and has the group */
+        bool is_lost;   /* its member is forgotten, or has another disk */
+        bool has_copy;  /* it is heard, and has the group */
+        bool is_behind; /* the leader says that its copy lacks older entries */
     } voters[CONFIG_SERVERS_MAX];
 };
 void multiraft_health(const struct multiraft *m, uint32_t group, struct multiraft_health *out);
+bool multiraft_is_slow(const struct multiraft *m); /* see fitness.h */
 /* Whether this node has ever heard of groups. */
 bool multiraft_is_founded(const struct multiraft *m);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cluster/raft/reconfigure.h"
 
+#include "cluster/raft/fitness.h"
 #include "cluster/raft/group.h"
 #include "cluster/raft/lead.h"
 #include "cluster/raft/placement.h"
@@ -184,13 +185,40 @@ static bool may_lead(const struct group *g, const struct server *s)
            peer_by_id(g->m, s->id)->status.mode == MULTIRAFT_SERVING;
 }
 
+/* Above 0: the server, which may lead, is fitter than this node. */
+static int fitness_of(const struct group *g, const struct server *s)
+{
+    return fitness_compare(&peer_by_id(g->m, s->id)->status, &multiraft_self(g->m)->status);
+}
+
+/* The fittest voter, once it has been fitter than this node for a while; else 0. Nodes notice a change at
+ * different times. Each group begins its search at another voter, so that the leads are spread. */
+static uint64_t fitter_choose(struct group *g)
+{
+    struct lead *l = &g->lead;
+    const struct node_status *best = &multiraft_self(g->m)->status;
+    uint64_t id = 0;
+    for (uint32_t i = 0; i < g->config.n; i++) {
+        const struct server *s = &g->config.servers[(i + g->number / CONFIG_VOTERS) % g->config.n];
+        if (!may_lead(g, s) || fitness_compare(&peer_by_id(g->m, s->id)->status, best) <= 0)
+            continue;
+        best = &peer_by_id(g->m, s->id)->status;
+        id = s->id;
+    }
+    if (!id != !l->fitter)
+        l->fitter_since_ms = g->m->now_ms;
+    l->fitter = id;
+    return g->m->now_ms - l->fitter_since_ms >= PEER_ALIVE_MS ? id : 0;
+}
+
 /* The first choice, once it has kept up for long enough; else 0. Its disk has to be quick all that time: one
- * that takes an election timeout to store a vote would depose this leader and then lose the election. */
+ * that takes an election timeout to store a vote would depose this leader and then lose the election. A
+ * founder leads all groups, and does not wait. */
 static uint64_t preferred_choose(struct group *g, const struct server *first)
 {
     struct multiraft *m = g->m;
     struct lead *l = &g->lead;
-    uint64_t id = may_lead(g, first) ? first->id : 0;
+    uint64_t id = may_lead(g, first) && fitness_of(g, first) >= 0 ? first->id : 0;
     bool is_probe_due = m->now_ms >= l->probe_due_ms;
     if (id != l->preferred || (is_probe_due && consensus_match(g->consensus, id) < l->probe_index)) {
         l->preferred = id;
@@ -200,7 +228,10 @@ static uint64_t preferred_choose(struct group *g, const struct server *first)
         l->probe_index = group_log_last(&g->log);
         l->probe_due_ms = m->now_ms + m->conf.election_ms / 2;
     }
-    return m->now_ms - l->preferred_since_ms >= m->conf.lead_back_ms ? id : 0;
+    return m->now_ms - l->preferred_since_ms >=
+                   (l->has_founded && l->state == LEAD_SERVING ? 0 : m->conf.lead_back_ms)
+               ? id
+               : 0;
 }
 
 /* The voter that should have the lead in this node's place now; 0: none. */
@@ -219,7 +250,8 @@ static uint64_t successor_choose(struct group *g, const struct target *t)
                 return g->config.servers[i].id;
         }
     }
-    return preferred_choose(g, t->servers[0]);
+    const uint64_t fitter = fitter_choose(g);
+    return fitter ? fitter : preferred_choose(g, t->servers[0]);
 }
 
 void reconfigure_tick(struct group *g)

@@ -8,6 +8,7 @@
  *     outbox.c, witness.c          frames to peers; the check of their disks
  *     group.c                      one copy: log, votes, applying, cutting
  *     status.c, health.c           what nodes say about themselves, and what follows for a group
+ *     fitness.c                    which nodes would lead well
  *     lead.c, reconfigure.c        a leadership; the moves of its group
  *     fill_send.c, fill_receive.c  the filling of a copy
  *     founding.c, recovery.c       where groups come from
@@ -27,6 +28,7 @@ struct copy_status {
     uint64_t last_index, last_term;
     struct group_config config;
     bool is_config_committed, has_served, is_leader, is_serving;
+    uint32_t behind;
 };
 
 struct node_status {
@@ -35,6 +37,8 @@ struct node_status {
     bool has_room, is_founded;
     uint64_t founder;
     struct copy_status *copies; /* one for each group */
+    bool is_slow;
+    uint32_t reached;
 };
 
 /* The fill that this node is sending to a peer. */
@@ -92,10 +96,12 @@ struct lead {
     uint64_t reported; /* by MULTIRAFT_APPLIED */
     uint64_t successor, hand_over_until_ms;
     bool is_transfer_sent;
+    bool has_founded; /* this leadership has founded the group */
     /* A server keeps up if it has `mark`: the commit index of one to two seconds ago. */
     uint64_t mark, next_mark, mark_ms;
     uint64_t preferred, preferred_since_ms; /* the preferred leader, while it keeps up */
     uint64_t probe_index, probe_due_ms;     /* it has to have this entry by then */
+    uint64_t fitter, fitter_since_ms;       /* a voter that would lead better, see fitness.h */
     uint64_t log_lost;                      /* a server that has to be removed, and added again */
 };
 
@@ -161,7 +167,9 @@ struct multiraft {
     struct store_batch pending, committing;
     bool is_committing;
     uint64_t commit_began_ms;
-    uint64_t garbage_until; /* there may be garbage until the count of commits has passed this */
+    bool is_slow;              /* see fitness.h */
+    uint32_t contrary_commits; /* in a row that speak against is_slow as it is */
+    uint64_t garbage_until;    /* there may be garbage until the count of commits has passed this */
     uint64_t garbage_due_ms;
 
     struct group *groups;

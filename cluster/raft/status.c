@@ -2,6 +2,7 @@
 #include "cluster/raft/status.h"
 
 #include "cluster/raft/group.h"
+#include "cluster/raft/lead.h"
 #include "cluster/raft/outbox.h"
 
 bool group_identity_outranks(const struct group_identity *a, const struct group_identity *b)
@@ -21,6 +22,16 @@ const struct copy_status *peer_copy(const struct group *g, const struct peer *p)
 
 /* ---- this node's status ---- */
 
+static uint32_t servers_behind(const struct group *g)
+{
+    uint32_t bits = 0;
+    for (uint32_t i = 0; g->lead.state == LEAD_SERVING && i < g->config.n; i++)
+        bits |= (uint32_t)(g->config.servers[i].id != g->m->record.id &&
+                           !lead_is_keeping_up(g, &g->config.servers[i]))
+                << i;
+    return bits;
+}
+
 static struct copy_status copy_describe(const struct group *g)
 {
     uint64_t last = group_log_last(&g->log);
@@ -34,7 +45,8 @@ static struct copy_status copy_describe(const struct group *g)
                                 .is_config_committed = g->config_index <= g->commit,
                                 .has_served = !g->record.config.is_new,
                                 .is_leader = g->lead.state > LEAD_STARTING,
-                                .is_serving = g->lead.state == LEAD_SERVING};
+                                .is_serving = g->lead.state == LEAD_SERVING,
+                                .behind = servers_behind(g)};
 }
 
 static RaftCopy copy_encode(uint32_t group, const struct copy_status *c, uint8_t config[CONFIG_BYTES_MAX])
@@ -52,6 +64,7 @@ static RaftCopy copy_encode(uint32_t group, const struct copy_status *c, uint8_t
     w.has_served = c->has_served;
     w.is_leader = c->is_leader;
     w.is_serving = c->is_serving;
+    w.behind = c->behind;
     return w;
 }
 
@@ -78,6 +91,10 @@ void own_status_refresh(struct multiraft *m)
     w.has_room = s->has_room = m->has_room;
     w.is_founded = s->is_founded = m->record.is_founded;
     w.founder = s->founder = m->record.is_founded ? 0 : founder_choose(m);
+    w.is_slow = s->is_slow = m->is_slow;
+    for (const struct peer *p = m->peers; p < m->peers + m->peers_n; p++)
+        w.reached += peer_is_heard(m, p, PEER_ALIVE_MS);
+    s->reached = w.reached;
     w.copies = pointers;
     for (uint32_t i = 0; i < m->conf.groups; i++) {
         s->copies[i] = copy_describe(&m->groups[i]);
@@ -109,7 +126,8 @@ static bool copy_decode(struct copy_status *c, const RaftCopy *w)
                               .is_config_committed = w->is_config_committed,
                               .has_served = w->has_served,
                               .is_leader = w->is_leader,
-                              .is_serving = w->is_serving};
+                              .is_serving = w->is_serving,
+                              .behind = w->behind};
     return w->group_id && w->term < UINT64_MAX / 2 && group_config_decode(&c->config, wire_bytes(w->config));
 }
 
@@ -166,8 +184,10 @@ bool peer_status_receive(struct multiraft *m, struct peer *p, const RaftStatus *
     }
     if (w->mode > MULTIRAFT_LEAVING)
         return false;
-    *s = (struct node_status){w->zone,  (enum multiraft_mode)w->mode, w->has_room, w->is_founded, w->founder,
-                              s->copies};
+    *s = (struct node_status){w->zone,     (enum multiraft_mode)w->mode,
+                              w->has_room, w->is_founded,
+                              w->founder,  s->copies,
+                              w->is_slow,  w->reached};
     for (uint32_t i = 0; i < m->conf.groups; i++)
         s->copies[i].identity.id = 0;
     for (size_t i = 0; i < w->n_copies; i++) {

@@ -117,6 +117,16 @@ static void room_update(struct host *h, uint64_t now_ms)
     h->room_due_ms = now_ms + ROOM_INTERVAL_MS;
 }
 
+void host_usage(const struct host *h, uint64_t *used, uint64_t *usable, bool *is_full,
+                struct writer_stats *commits)
+{
+    *used = h->volume ? volume_used(h->volume) : 0;
+    *usable = h->capacity - reserve_bytes(h->capacity);
+    *is_full = h->is_full;
+    if (h->volume)
+        volume_commits(h->volume, commits);
+}
+
 /* ---- the node's life ---- */
 
 static void node_close(struct host *h)

@@ -49,5 +49,10 @@ void host_set_mode(struct host *h, enum multiraft_mode mode);
  * aside and no new one can be made yet. */
 struct multiraft *host_node(struct host *h);
 struct store *host_store(const struct host *h); /* NULL: the same */
+/* The store's bytes, the most that it may have before it is full, and its commits. Zeros while it is closed.
+ */
+struct writer_stats;
+void host_usage(const struct host *h, uint64_t *used, uint64_t *usable, bool *is_full,
+                struct writer_stats *commits);
 
 #endif

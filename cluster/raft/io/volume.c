@@ -127,3 +127,8 @@ uint64_t volume_used(const struct volume *v)
     store_usage(v->store, &used, &max);
     return used;
 }
+
+void volume_commits(const struct volume *v, struct writer_stats *out)
+{
+    writer_stats(v->writer, out);
+}

@@ -33,5 +33,7 @@ void volume_commit(struct volume *v, struct store_batch *batch);
 /* The most that the store could hold now: its limit, or its file and the free space of the disk. */
 uint64_t volume_capacity(const struct volume *v);
 uint64_t volume_used(const struct volume *v);
+struct writer_stats;
+void volume_commits(const struct volume *v, struct writer_stats *out);
 
 #endif

@@ -97,6 +97,45 @@ static void a_slow_disk_does_not_get_the_lead_back(uint64_t seed)
     EXPECT(world.elections == elections);
 }
 
+/* The sick node leads nothing within seconds, nobody is elected while it stays so, and it leads again
+ * afterwards. */
+static void steps_aside(struct node *sick, uint64_t *sick_until_ms)
+{
+    *sick_until_ms = UINT64_MAX;
+    world_run(10000);
+    const uint64_t elections = world.elections;
+    for (int i = 0; i < 30; i++) {
+        commits_await(300);
+        EXPECT(rest_leader(0) != sick && multiraft_has_room(rest_leader(0)->raft, 0));
+        world_run(1000);
+    }
+    EXPECT(world.elections == elections);
+    *sick_until_ms = 0;
+    world_run(world.conf.lead_back_ms + 10000);
+    EXPECT(rest_leader(0) == sick);
+}
+
+static struct node *first_leader(uint64_t seed)
+{
+    world_init(seed, 3, 1);
+    world.conf.lead_back_ms = 10000;
+    settle();
+    return rest_leader(0);
+}
+
+static void a_full_node_steps_aside_and_has_no_veto(uint64_t seed)
+{
+    struct node *n = first_leader(seed);
+    steps_aside(n, &n->tight_until_ms);
+}
+
+static void a_slow_node_steps_aside(uint64_t seed)
+{
+    struct node *n = first_leader(seed);
+    n->slow_ms = 500;
+    steps_aside(n, &n->slow_until_ms);
+}
+
 static void a_node_that_returns_deposes_nobody(uint64_t seed)
 {
     cluster(seed, 3, 1);
@@ -274,6 +313,8 @@ const struct scenario scenarios_leaders[] = {
     SCENARIO(a_leader_with_a_hung_disk_steps_down),
     SCENARIO(slow_disks_elect_a_leader),
     SCENARIO(a_slow_disk_does_not_get_the_lead_back),
+    SCENARIO(a_full_node_steps_aside_and_has_no_veto),
+    SCENARIO(a_slow_node_steps_aside),
     SCENARIO(a_node_that_returns_deposes_nobody),
     SCENARIO(the_first_choice_leads_again_when_it_has_kept_up),
     SCENARIO(a_node_that_stops_hands_over_its_leads),

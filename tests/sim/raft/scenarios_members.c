@@ -219,14 +219,14 @@ static void a_backup_is_noticed_after_a_power_cut(uint64_t seed)
     rest_verify();
 }
 
-static void the_smallest_disk_never_fills_up(uint64_t seed)
+static void a_majority_of_small_disks_never_fills_up(uint64_t seed)
 {
     world_init(seed, 3, 2);
     world.conf.window_bytes = 1000;
     world.conf.log_bytes = 1000;
     settle();
     world.value_bytes = 1000;
-    follower(0)->disk->capacity = 24000;
+    NODE(0)->disk->capacity = NODE(1)->disk->capacity = 24000;
     world.write_ms = 40;
     for (int i = 0; i < 30; i++)
         commits_await(3000);
@@ -276,7 +276,7 @@ const struct scenario scenarios_members[] = {
     SCENARIO(the_loss_of_a_zone_stops_no_group),
     SCENARIO(a_backup_is_set_aside_however_often_it_starts),
     SCENARIO(a_backup_is_noticed_after_a_power_cut),
-    SCENARIO(the_smallest_disk_never_fills_up),
+    SCENARIO(a_majority_of_small_disks_never_fills_up),
     SCENARIO(the_longest_copy_is_recovered_on_order_only),
     {0},
 };
