@@ -13,7 +13,9 @@ covey_library(NAME node_core SOURCES
   access/owner.c
   access/parked.c
   access/ruling.c
+  access/verdicts.c
   access/vet.c
+  alias_in.c
   backlog/backlog.c
   backlog/backlog_info.c
   backlog/choose.c
@@ -27,6 +29,7 @@ covey_library(NAME node_core SOURCES
   conn_feed.c
   connack.c
   connect.c
+  connect_steps.c
   counters.c
   deliver.c
   disconnect.c
@@ -49,10 +52,12 @@ covey_library(NAME node_core SOURCES
   own_time.c
   own_time_look.c
   pace.c
+  partition/acl_digests.c
   partition/announce.c
   partition/clock.c
   partition/dispatch.c
   partition/tunnel/edge.c
+  partition/tunnel/edge_deliver.c
   partition/tunnel/edge_relay.c
   partition/import/flush.c
   partition/gather.c

@@ -135,8 +135,10 @@ void conn_sent(struct conn *c, uint32_t n)
     struct shard *sh = c->shard;
     c->send_packets++;
     c->send_bytes += n;
-    sh->counters.v[C_BYTES_SENT] += n;
-    COUNT(sh, PACKETS_SENT);
+    if (likely(!c->is_delegated)) {
+        sh->counters.v[C_BYTES_SENT] += n;
+        COUNT(sh, PACKETS_SENT);
+    }
     TELL(sh, packet_out, .conn = c, .n = n);
     conn_mark_dirty(c);
 }

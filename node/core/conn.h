@@ -105,7 +105,7 @@ struct conn_extra {
 
 struct conn {
     struct shard *shard;
-    struct session *session; /* while OPEN */
+    struct session *session; /* while OPEN; a proxy while EDGE */
     const struct settings *settings;
     struct outbuf out;
     struct list dirty_link;
@@ -143,9 +143,10 @@ struct conn {
     uint8_t is_relayed : 1; /* set by the I/O layer: it comes through a proxy, from anywhere */
     uint8_t is_address_counted : 1; /* set by the I/O layer: it counts for the limits of its address */
     uint8_t is_tunnel : 1;          /* it is the one of a struct tunnel, and has no socket */
-    uint8_t is_edge : 1;    /* a leader has its session: events and counters of its end are the leader's */
-    uint16_t receive_used;  /* QoS 1 and 2 from the client not yet acknowledged [MQTT-3.3.4-7] */
-    uint16_t alias_out_max; /* the client's Topic Alias Maximum */
+    uint8_t is_edge : 1;            /* a leader has its session */
+    uint8_t is_delegated : 1; /* of a tunnel: its edge authorizes and counts its packets and deliveries */
+    uint16_t receive_used;    /* QoS 1 and 2 from the client not yet acknowledged [MQTT-3.3.4-7] */
+    uint16_t alias_out_max;   /* the client's Topic Alias Maximum */
     struct conn_peer peer;
 };
 
@@ -184,6 +185,8 @@ void conn_fini(struct conn *c);
  * early, with whole packets left, when the connection is closing or reading is paused. */
 size_t conn_feed(struct conn *c, uint8_t *buf, size_t n);
 
+/* The same for one packet of a tunnel, which its edge has authorized. */
+size_t conn_feed_judged(struct conn *c, uint8_t *packet, size_t n);
 /* How many bytes from p on the caller should gather before calling conn_feed() again; at least n + 1. Never
  * asks for more than the packet size that is allowed; grow buffers as bytes come, not to this size at once.
  */
@@ -202,6 +205,8 @@ void conn_on_writable(struct conn *c);
 /* Ends the connection from our side: v5 clients get DISCONNECT with the code and text (may be NULL). */
 void conn_close(struct conn *c, enum reason code, const char *text, enum conn_end end);
 
+/* The connection is about to be closed, and its will is not to be published. */
+void conn_drop_will(struct conn *c);
 /* Tells the client to use another server (5.0, 0x9C) and closes; reference ("": none) says which. */
 void conn_redirect(struct conn *c, const char *reference);
 

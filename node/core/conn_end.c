@@ -12,6 +12,7 @@
 #include "node/core/retain/retained.h"
 #include "node/core/session/pending.h"
 #include "node/core/session/session.h"
+#include "node/core/session/will.h"
 #include "node/core/shard_i.h"
 #include "node/rights/acl.h"
 
@@ -107,15 +108,17 @@ static void conn_end(struct conn *c, enum conn_end end)
     struct shard *sh = c->shard;
     if (c->state == CONN_CLOSING)
         return;
-    if (!c->is_edge) {
-        TELL(sh, closed, .conn = c, .end = end);
+    const struct edge *edge = conn_extra(c)->edge;
+    if (edge && edge->has_disconnect && end == CONN_END_LOST) /* the leader has yet to answer it */
+        end = CONN_END_CLIENT;
+    TELL(sh, closed, .conn = c, .end = end);
+    if (c->is_edge ? edge->decides : !c->is_delegated) {
         count_end(sh, end);
+        sh->counters.v[C_CLIENT_DISCONNECTED] += c->session != NULL;
     }
-    if (c->session)
-        COUNT(sh, CLIENT_DISCONNECTED);
-    if (conn_extra(c)->edge)
-        edge_on_end(c, end);
     c->end = (uint8_t)end;
+    if (edge)
+        edge_on_end(c, end);
     struct session *s = conn_stop(c);
     if (s)
         session_detach(s, c);
@@ -138,10 +141,18 @@ void conn_on_lost(struct conn *c, enum conn_end end)
     conn_end(c, end);
 }
 
+bool refusal_is_silent(const struct conn *c, enum reason code)
+{
+    return c->shard->settings->closes_for_now &&
+           (code == RC_SERVER_UNAVAILABLE || code == RC_SERVER_BUSY || code == RC_SERVER_SHUTTING_DOWN ||
+            code == RC_USE_ANOTHER_SERVER || code == RC_CONNECTION_RATE_EXCEEDED ||
+            (code == RC_QUOTA_EXCEEDED && c->state == CONN_NEW));
+}
+
 /* DISCONNECT, for those who understand it [MQTT-3.14.0-1]. */
 static void disconnect_send(struct conn *c, enum reason code, const char *text, struct bytes reference)
 {
-    if (c->state == CONN_NEW || c->version != MQTT_V5)
+    if (c->state == CONN_NEW || c->version != MQTT_V5 || refusal_is_silent(c, code))
         return;
     uint8_t *b = outbuf_reserve(&c->out, &c->shard->outpool, ENCODE_SMALL_MAX + reference.n);
     uint8_t *e = encode_disconnect(b, code, text, reference, c->packet_size_max);
@@ -156,6 +167,14 @@ void conn_close(struct conn *c, enum reason code, const char *text, enum conn_en
         return;
     disconnect_send(c, code, text, bytes_of(NULL, 0));
     conn_end(c, end);
+}
+
+void conn_drop_will(struct conn *c)
+{
+    if (c->state == CONN_EDGE)
+        c->extra->edge->drops_will = true;
+    else
+        will_drop(c->session);
 }
 
 void conn_redirect(struct conn *c, const char *reference)

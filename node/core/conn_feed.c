@@ -13,18 +13,19 @@
 
 /* What comes in: packets are told apart, and each goes to its handler. */
 
-static bool dispatch(struct conn *c, uint8_t *p, const struct frame *f)
+static inline __attribute__((always_inline)) bool dispatch(struct conn *c, uint8_t *p, const struct frame *f,
+                                                           bool is_judged)
 {
     struct shard *sh = c->shard;
     uint8_t *body = p + f->header_n;
     struct fault fault;
     if (likely(f->first >> 4 == PACKET_PUBLISH && c->state == CONN_OPEN))
-        return on_publish(c, p, f);
-    if (unlikely(c->state == CONN_EDGE) && edge_relays(c->extra->edge, f))
-        return edge_on_packet(c, p, f);
+        return is_judged ? on_publish_judged(c, p, f) : on_publish(c, p, f);
     bool is_new = !late_is_again(c); /* else it has waited, and was told of before */
     if (is_new)
         TELL(sh, packet_in, .conn = c, .first = f->first, .body = bytes_of(body, f->body_n));
+    if (unlikely(c->state == CONN_EDGE) && edge_relays(c->extra->edge, f))
+        return edge_on_packet(c, p, f);
     if (c->state == CONN_NEW)
         sh->connecting = bytes_of(NULL, 0); /* that of another connection is of no use any more */
     if (c->state == CONN_NEW && conn_extra(c)->enhanced)
@@ -48,19 +49,19 @@ static bool dispatch(struct conn *c, uint8_t *p, const struct frame *f)
     case PACKET_PUBCOMP:
         return on_pubcomp(c, body, f->body_n);
     case PACKET_SUBSCRIBE:
-        sh->counters.v[C_SUBSCRIBE_RECEIVED] += is_new;
+        sh->counters.v[C_SUBSCRIBE_RECEIVED] += is_new && !is_judged;
         return on_subscribe(c, body, f->body_n);
     case PACKET_UNSUBSCRIBE:
-        sh->counters.v[C_UNSUBSCRIBE_RECEIVED] += is_new;
+        sh->counters.v[C_UNSUBSCRIBE_RECEIVED] += is_new && !is_judged;
         return on_unsubscribe(c, body, f->body_n);
     case PACKET_PINGREQ:
-        COUNT(sh, PINGREQ_RECEIVED);
+        sh->counters.v[C_PINGREQ_RECEIVED] += !c->is_delegated;
         if (!decode_pingreq(f->body_n, &fault))
             return conn_fault(c, &fault);
         conn_pingresp(c);
         return true;
     case PACKET_DISCONNECT:
-        COUNT(sh, DISCONNECT_RECEIVED);
+        sh->counters.v[C_DISCONNECT_RECEIVED] += !c->is_delegated;
         return on_disconnect(c, body, f->body_n);
     case PACKET_AUTH:
         COUNT(sh, AUTH_RECEIVED);
@@ -78,7 +79,8 @@ static bool dispatch(struct conn *c, uint8_t *p, const struct frame *f)
 }
 
 /* The frame at p, if its header is good. */
-static enum frame_status next_frame(struct conn *c, const uint8_t *p, size_t n, struct frame *f)
+static inline __attribute__((always_inline)) enum frame_status next_frame(struct conn *c, const uint8_t *p,
+                                                                          size_t n, struct frame *f)
 {
     enum frame_status st = frame_peek(p, n, f);
     if (st == FRAME_MALFORMED) {
@@ -93,7 +95,8 @@ static enum frame_status next_frame(struct conn *c, const uint8_t *p, size_t n, 
     return st;
 }
 
-size_t conn_feed(struct conn *c, uint8_t *buf, size_t n)
+static inline __attribute__((always_inline)) size_t feed(struct conn *c, uint8_t *buf, size_t n,
+                                                         bool is_judged)
 {
     struct shard *sh = c->shard;
     size_t at = 0;
@@ -106,7 +109,7 @@ size_t conn_feed(struct conn *c, uint8_t *buf, size_t n)
             break;
         packets++;
         size_t size = (size_t)f.header_n + f.body_n;
-        bool go_on = dispatch(c, buf + at, &f);
+        bool go_on = dispatch(c, buf + at, &f, is_judged);
         if (unlikely(!go_on) && conn_extra(c)->late) { /* it waits, and is fed again */
             packets--;
             if (f.first >> 4 == PACKET_PUBLISH)
@@ -130,6 +133,16 @@ size_t conn_feed(struct conn *c, uint8_t *buf, size_t n)
     sh->counters.v[C_PACKETS_RECEIVED] += packets;
     sh->counters.v[C_BYTES_RECEIVED] += at;
     return at;
+}
+
+size_t conn_feed(struct conn *c, uint8_t *buf, size_t n)
+{
+    return feed(c, buf, n, false);
+}
+
+size_t conn_feed_judged(struct conn *c, uint8_t *packet, size_t n)
+{
+    return feed(c, packet, n, true);
 }
 
 size_t conn_need(const uint8_t *p, size_t n)

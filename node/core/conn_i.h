@@ -33,9 +33,15 @@ bool on_connect(struct conn *c, uint8_t *body, uint32_t n);
 /* A CONNECT that was good goes on after it has waited: reads it again, and notes whose it is for a refusal.
  * Views of body. */
 struct connect connect_again(struct shard *sh, uint8_t *body, uint32_t n);
+/* Whether a client is not told this reason for the end of its connection, because the reason will pass, and
+ * many clients never connect again after a CONNACK or DISCONNECT that refuses. */
+bool refusal_is_silent(const struct conn *c, enum reason code);
 /* A CONNACK that refuses, and the end. Answers false. */
 bool connect_refuse(struct conn *c, enum reason code, const char *text);
 bool connect_refuse_banned(struct conn *c);
+extern const char will_reserved[]; /* the reason string for a will with a topic of the server */
+/* Whose rights the client has; n 0: nobody's. */
+struct bytes connect_username(const struct conn *c, const struct connect *k);
 /* The steps of a CONNECT behind on_connect(), each taken when something is known, at once or later.
  * 1: who the client is (vet.h). */
 bool connect_vetted(struct conn *c, struct connect *k, const uint8_t *body, uint32_t n);
@@ -59,8 +65,10 @@ uint32_t connect_expiry_s(const struct settings *set, const struct connect *k);
 bool connect_end_local(struct conn *c, const struct connect *k);
 /* Ends the replicated session of the client id, which is about to have a local one. */
 bool connect_discard(struct conn *c, struct connect *k);
+/* Rewrites the topic of the CONNECT's will, and authorizes it. *is_granted: as of gate_will(). */
+bool connect_will_decide(struct conn *c, struct connect *k, struct bytes id, bool *is_granted);
 /* The leader has accepted the CONNECT of an edge's connection. */
-void connect_open_edge(struct conn *c, const struct connect *k);
+void connect_open_edge(struct conn *c, const struct connect *k, struct session *proxy);
 /* Attaches a new tunnel's connection to its session, and sends nothing. */
 void connect_reopen(struct conn *c, const struct connect *k, struct session *s);
 
@@ -69,6 +77,8 @@ bool alias_resolve(struct conn *c, struct publish *p);
 bool on_publish(struct conn *c, uint8_t *packet, const struct frame *f);
 /* A PUBLISH waits for features: they are asked about those that stand behind it at p, too. */
 void publish_ahead(struct conn *c, uint8_t *p, size_t n);
+/* Puts the mountpoint of the connection before the topics of a message. */
+void publish_mount(struct conn *c, struct message_in *m);
 bool on_subscribe(struct conn *c, const uint8_t *body, uint32_t n);
 bool on_unsubscribe(struct conn *c, const uint8_t *body, uint32_t n);
 bool on_puback(struct conn *c, const uint8_t *body, uint32_t n);
@@ -79,5 +89,15 @@ bool on_disconnect(struct conn *c, const uint8_t *body, uint32_t n);
 bool on_auth(struct conn *c, const uint8_t *body, uint32_t n);
 
 void alias_in_free(struct alias_in *a);
+
+/* A packet in two steps. An edge authorizes it, and appends the verdict of access/verdicts.h. These return
+ * false also when the packet waits. The leader does the rest. */
+struct buffer;
+bool publish_decide(struct conn *c, struct publish *p, struct buffer *verdict);
+bool on_publish_judged(struct conn *c, uint8_t *packet, const struct frame *f);
+bool subscribe_decide(struct conn *c, const uint8_t *body, uint32_t n, struct buffer *verdict);
+bool unsubscribe_decide(struct conn *c, const uint8_t *body, uint32_t n, struct buffer *verdict);
+/* The edge has not passed on the message with this packet id. */
+void on_withheld(struct conn *c, uint16_t packet_id);
 
 #endif

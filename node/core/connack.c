@@ -32,6 +32,8 @@ bool connack_send(struct conn *c, const struct connack *a)
 {
     struct shard *sh = c->shard;
     uint8_t *b, *end = connack_put(c, a, &b);
+    if (unlikely(a->code != RC_SUCCESS) && refusal_is_silent(c, a->code))
+        end = b;
     outbuf_commit(&c->out, end);
     if (end > b)
         conn_sent(c, (uint32_t)(end - b));

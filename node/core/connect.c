@@ -1,16 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/core/access/bans_change.h"
 #include "node/core/access/gate.h"
 #include "node/core/access/gate_ask.h"
 #include "node/core/conn_i.h"
 #include "node/core/connack.h"
-#include "node/core/access/enhanced.h"
 #include "node/core/mount.h"
 #include "node/core/access/owner.h"
 #include "node/core/pace.h"
 #include "node/core/partition/tunnel/edge.h"
 #include "node/core/publication.h"
-#include "node/core/roam/claim.h"
 #include "node/core/roam/claim_tell.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
@@ -22,50 +19,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static const char will_reserved[] = "The Will Topic is reserved for the server";
+/* The last step of a CONNECT: the connection gets its session. connect_steps.c has those before it. */
 
-/* What a listener's settings and the standard say against this CONNECT; RC_SUCCESS: nothing. */
-static enum reason connect_judge(const struct conn *c, const struct connect *k, const char **text)
-{
-    const struct settings *set = c->settings;
-    if (k->client_id.n > set->client_id_bytes_max) {
-        *text = "The Client Identifier is too long";
-        return RC_CLIENT_ID_NOT_VALID;
-    }
-    if (client_id_is_bridge(k->client_id) && !set->is_for_bridges) {
-        *text = "Client Identifiers that begin with " BRIDGE_ID_PREFIX " are reserved for bridges";
-        return RC_CLIENT_ID_NOT_VALID;
-    }
-    if (client_id_is_backlog(k->client_id)) {
-        *text =
-            "Client Identifiers that begin with " BACKLOG_ID_PREFIX " are reserved for shared subscriptions";
-        return RC_CLIENT_ID_NOT_VALID;
-    }
-    if (k->client_id.n == 0 && (k->version == MQTT_V31 || (k->version == MQTT_V311 && !k->clean_start))) {
-        *text = "An empty Client Identifier needs Clean Session"; /* [MQTT-3.1.3-8] of 3.1.1 */
-        return RC_CLIENT_ID_NOT_VALID;
-    }
-    if (__atomic_load_n(&c->shard->node->peers.is_draining, __ATOMIC_RELAXED) &&
-        peers_any(&c->shard->node->peers)) {
-        *text = "This node is being drained: use another one";
-        return RC_USE_ANOTHER_SERVER;
-    }
-    if (k->auth_method.p && !enhanced_is_offered(c, k->auth_method)) {
-        *text = "This Authentication Method is not configured"; /* [MQTT-4.12.0-1] */
-        return RC_BAD_AUTHENTICATION_METHOD;
-    }
-    if (!k->has_will)
-        return RC_SUCCESS;
-    enum reason code =
-        publication_judge(set, &k->will, topic_name_check(k->will.topic, set->topic_levels_max), text);
-    if (code == RC_QOS_NOT_SUPPORTED)
-        *text = "The Will QoS is above the Maximum QoS";
-    if (code == RC_SUCCESS && topic_special_of(k->will.topic) == TOPIC_RESERVED) {
-        *text = will_reserved;
-        return RC_TOPIC_NAME_INVALID;
-    }
-    return code;
-}
+const char will_reserved[] = "The Will Topic is reserved for the server";
 
 /* An id of our own, whose home is this shard [MQTT-3.1.3-6]. */
 struct bytes connect_id_assign(struct shard *sh, char buf[CONNECT_ASSIGNED_MAX])
@@ -93,8 +49,22 @@ static struct partition *partition_of(struct conn *c)
     return c->is_tunnel ? tunnel_of(c)->partition : NULL;
 }
 
-/* What an edge's connection has in common with one that has its session here. */
-static void conn_begin(struct conn *c, const struct connect *k)
+struct bytes connect_username(const struct conn *c, const struct connect *k)
+{
+    if (c->username)
+        return bytes_str(c->username);
+    return k->has_username ? k->username : bytes_of(NULL, 0);
+}
+
+/* As in struct gate_ident. */
+static uint64_t edge_of(struct conn *c)
+{
+    return c->is_tunnel ? tunnel_of(c)->edge : 0;
+}
+
+/* What an edge's connection has in common with one that has its session here. The edge gives the topic
+ * aliases of a tunnel, because it may withhold a message that defines one. */
+static void conn_begin(struct conn *c, const struct connect *k, const struct mount *mount)
 {
     const struct settings *set = c->settings;
     bool by_server = set->server_keep_alive_s && k->version == MQTT_V5;     /* others could not be told */
@@ -105,26 +75,39 @@ static void conn_begin(struct conn *c, const struct connect *k)
     if (k->has_username && !c->username) /* else whoever checked it has given it another one */
         c->username = mem_dup(k->username.p, k->username.n);
     conn_timer_set(c, c->keep_alive_ms ? c->shard->now_ms + c->keep_alive_ms : 0);
+    if (!c->is_delegated)
+        c->alias_out_max =
+            k->topic_alias_max < set->topic_alias_out_max ? k->topic_alias_max : set->topic_alias_out_max;
+    c->is_mounted = mount != NULL;
+    c->own_form = c->is_mounted || c->alias_out_max || c->is_delegated;
 }
 
-void connect_open_edge(struct conn *c, const struct connect *k)
+/* A server or a plugin may have allowed any of the session's subscriptions, which only the leader knows. */
+void connect_open_edge(struct conn *c, const struct connect *k, struct session *proxy)
 {
+    enum reason code;
+    const char *why;
+    proxy->mount = mount_new(c->shard, c->settings->mountpoint, c, session_id(proxy), connect_username(c, k),
+                             &code, &why);
     c->state = CONN_EDGE;
     c->is_edge = 1;
     c->shard->clients_n++;
-    conn_begin(c, k);
+    conn_begin(c, k, proxy->mount);
+    c->session = proxy;
+    proxy->conn = c;
+    proxy->username = c->username ? mem_text(c->username) : NULL;
+    proxy->expiry_s = connect_expiry_s(c->settings, k);
+    proxy->version = (uint8_t)k->version;
+    proxy->clean_start = k->clean_start;
+    proxy->has_granted = 1;
+    gate_on_attach(proxy, c, 0);
 }
 
 static void conn_open(struct conn *c, const struct connect *k, const struct mount *mount)
 {
-    const struct settings *set = c->settings;
     c->state = CONN_OPEN;
-    conn_begin(c, k);
-    c->alias_out_max =
-        k->topic_alias_max < set->topic_alias_out_max ? k->topic_alias_max : set->topic_alias_out_max;
+    conn_begin(c, k, mount);
     c->is_bridge = k->is_bridge;
-    c->is_mounted = mount != NULL;
-    c->own_form = c->is_mounted || c->alias_out_max;
     pace_init(c);
     if (c->shard->partitions && c->shard->partitions->awaits_routes && !c->is_tunnel)
         conn_congest(c);
@@ -141,8 +124,13 @@ void connect_reopen(struct conn *c, const struct connect *k, struct session *s)
 {
     conn_open(c, k, s->mount);
     session_take_flow(s, c, k);
+    const bool is_stored = s->ident && !s->ident->is_partial && s->ident->edge == edge_of(c);
     s->will_granted |= c->will_asked == HOOK_SAID_ALLOW || c->will_asked == HOOK_RECALLED;
+    gate_on_attach(s, c, edge_of(c));
     session_link(s, c);
+    if (!is_stored) /* a leader of an older release has had the session */
+        persist_session(s);
+    TELL(c->shard, session_reopened, .session = s);
 }
 
 /* The will of this connection, in place of one whose delay is still running [MQTT-3.1.3-9]. One whose delay
@@ -211,9 +199,16 @@ static struct session *session_get(struct conn *c, const struct connect *k, stru
     return s;
 }
 
+/* An edge repeats a CONNECT whose CONNACK it has not got. The first one has made or taken the session. */
+static void session_take_again(struct session *s, bool *present)
+{
+    will_drop(s);
+    *present = !s->is_fresh;
+}
+
 /* Takes mount. */
 static void session_take_settings(struct session *s, struct conn *c, const struct connect *k,
-                                  struct mount *mount)
+                                  struct mount *mount, bool is_will_granted)
 {
     const struct settings *set = c->settings;
     bool was_persistent = session_is_persistent(s);
@@ -225,6 +220,8 @@ static void session_take_settings(struct session *s, struct conn *c, const struc
     free(s->mount);
     s->mount = mount;
     will_renew(s, k);
+    s->will_granted = is_will_granted;
+    gate_on_attach(s, c, edge_of(c));
     s->since_ms = 0; /* its record says that it is online */
     s->reports_loss = c->shard->reports_losses && !s->partition;
     will_tell(s);
@@ -244,11 +241,13 @@ static void session_take_settings(struct session *s, struct conn *c, const struc
     }
 }
 
-static struct bytes username_of(const struct conn *c, const struct connect *k)
+bool connect_will_decide(struct conn *c, struct connect *k, struct bytes id, bool *is_granted)
 {
-    if (c->username)
-        return bytes_str(c->username);
-    return k->has_username ? k->username : bytes_of(NULL, 0);
+    struct bytes username = connect_username(c, k);
+    k->will.topic = points_topic(
+        c->shard, (struct told_topic){.topic = k->will.topic, .client_id = id, .username = username});
+    const char *denied = gate_will(c, id, username, k->will.topic, is_granted);
+    return !denied || connect_refuse(c, RC_NOT_AUTHORIZED, denied);
 }
 
 /* What the will's topic stands for takes its place: what becomes of the rules for it, and of the client's
@@ -257,12 +256,10 @@ static bool will_take(struct conn *c, struct connect *k, struct bytes id, const 
                       bool *is_granted)
 {
     struct shard *sh = c->shard;
-    struct bytes username = username_of(c, k);
-    k->will.topic =
-        points_topic(sh, (struct told_topic){.topic = k->will.topic, .client_id = id, .username = username});
-    const char *denied = gate_will(c, id, username, k->will.topic, is_granted);
-    if (denied)
-        return connect_refuse(c, RC_NOT_AUTHORIZED, denied);
+    if (c->is_delegated)
+        *is_granted = tunnel_of(c)->is_will_granted;
+    else if (!connect_will_decide(c, k, id, is_granted))
+        return false;
     if (!mount)
         return true;
     k->will.props = mount_props(sh, mount, k->will.props);
@@ -285,7 +282,7 @@ static bool owner_check(struct conn *c, const struct session *s, const struct ow
 static bool __attribute__((noinline))
 features_admit(struct conn *c, const struct connect *k, struct bytes id, struct session *s)
 {
-    struct told_admit t = {.conn = c, .client_id = id, .username = username_of(c, k), .session = s};
+    struct told_admit t = {.conn = c, .client_id = id, .username = connect_username(c, k), .session = s};
     return points_ask_admit(c->shard, &t) != ANSWER_REFUSED || connect_refuse(c, t.code, t.text);
 }
 
@@ -298,7 +295,7 @@ static bool session_replace(struct conn *c, const struct connect *k, struct part
     if (!s)
         return true;
     struct mount *mount =
-        mount_new(c->shard, c->settings->mountpoint, c, k->client_id, username_of(c, k), &code, &why);
+        mount_new(c->shard, c->settings->mountpoint, c, k->client_id, connect_username(c, k), &code, &why);
     const struct owner who = owner_of_client(c, k, mount);
     bool is_allowed = code == RC_SUCCESS ? owner_check(c, s, &who) : connect_refuse(c, code, why);
     free(mount);
@@ -346,7 +343,7 @@ bool connect_accept(struct conn *c, struct connect *k, const struct connack *dec
     }
     const char *why;
     bool will_granted = false;
-    struct mount *mount = mount_new(c->shard, set->mountpoint, c, id, username_of(c, k), &a.code, &why);
+    struct mount *mount = mount_new(c->shard, set->mountpoint, c, id, connect_username(c, k), &a.code, &why);
     if (a.code != RC_SUCCESS)
         return connect_refuse(c, a.code, why);
     if (!connack_fill(c, k, &a)) {
@@ -364,18 +361,21 @@ bool connect_accept(struct conn *c, struct connect *k, const struct connack *dec
         free(mount);
         return false;
     }
-    s = session_get(c, k, id, s, &a.session_present);
+    if (c->is_tunnel && s && s->connection == stamp && s->awaits_edge)
+        session_take_again(s, &a.session_present);
+    else
+        s = session_get(c, k, id, s, &a.session_present);
     bool is_resumed = a.session_present;
     owner_set(s, &who);
     conn_open(c, k, mount);
     if (c->is_tunnel) {
         s->connection = stamp;
+        s->is_fresh = !is_resumed;
         c->out_held = 1; /* until that is committed, which a deposed leader cannot do */
     } else {
         session_claim(s, stamp);
     }
-    session_take_settings(s, c, k, mount);
-    s->will_granted = will_granted;
+    session_take_settings(s, c, k, mount, will_granted);
     if (is_resumed)
         TELL(c->shard, session_resumed, .session = s);
     else
@@ -388,107 +388,4 @@ bool connect_accept(struct conn *c, struct connect *k, const struct connack *dec
     if (c->state == CONN_OPEN)
         TELL(c->shard, connected, .conn = c, .is_resumed = is_resumed);
     return c->state == CONN_OPEN;
-}
-
-bool on_connect(struct conn *c, uint8_t *body, uint32_t n)
-{
-    struct connect k;
-    struct fault f;
-    const char *text = NULL;
-    COUNT(c->shard, CONNECT_RECEIVED);
-    if (!decode_connect(body, n, &k, &f)) {
-        c->version = (uint8_t)k.version;
-        if (f.code == RC_UNSUPPORTED_PROTOCOL_VERSION && k.version)
-            return connect_refuse(c, f.code, f.text); /* [MQTT-3.1.2-2] */
-        if (k.version == MQTT_V5)
-            return connect_refuse(c, f.code, f.text);
-        return conn_fault(c, &f);
-    }
-    c->version = (uint8_t)k.version;
-    c->packet_size_max = k.packet_size_max;
-    c->shard->connecting = k.client_id;
-    TELL(c->shard, connect, .conn = c, .connect = &k);
-    if (ban_stops(c, &k))
-        return connect_refuse_banned(c);
-    if (POINT_IS_ON(c->shard, screen)) {
-        struct told_screen t = {.conn = c, .client_id = k.client_id};
-        if (points_ask_screen(c->shard, &t) == ANSWER_REFUSED)
-            return connect_refuse(c, RC_BANNED, t.text);
-    }
-    if (unlikely(c->shard->overload.level != LOAD_NORMAL))
-        return connect_refuse(c, RC_SERVER_BUSY,
-                              "This node has more to do than it can: try again later, or another one");
-    enum reason code = connect_judge(c, &k, &text);
-    if (code != RC_SUCCESS)
-        return connect_refuse(c, code, text);
-    if (k.auth_method.p)
-        return enhanced_begin(c, &k, body, n);
-    return vet_begin(c, &k, body, n);
-}
-
-struct connect connect_again(struct shard *sh, uint8_t *body, uint32_t n)
-{
-    struct connect k;
-    struct fault f;
-    CHECK(decode_connect(body, n, &k, &f));
-    sh->connecting = k.client_id;
-    return k;
-}
-
-bool connect_vetted(struct conn *c, struct connect *k, const uint8_t *body, uint32_t n)
-{
-    const struct ask_ops *server = c->shard->gate.asks.ops;
-    if (k->has_will && server && gate_ask_will(c, server, k, username_of(c, k), body, n))
-        return true;
-    return connect_will_asked(c, k, body, n);
-}
-
-bool connect_will_asked(struct conn *c, struct connect *k, const uint8_t *body, uint32_t n)
-{
-    const struct ask_ops *feature = c->shard->gate.asks.wills;
-    if (k->has_will && unlikely(feature != NULL) && gate_will_is_open(c) &&
-        gate_ask_will(c, feature, k, username_of(c, k), body, n))
-        return true;
-    return connect_asked(c, k, body, n);
-}
-
-static bool connect_granted(struct conn *c, struct connect *k, const uint8_t *body, uint32_t n,
-                            uint64_t stamp)
-{
-    if (c->shard->partitions && edge_begin(c, k, bytes_of(body, n), stamp))
-        return true;
-    return connect_accept(c, k, &(struct connack){0}, stamp);
-}
-
-bool connect_asked(struct conn *c, struct connect *k, const uint8_t *body, uint32_t n)
-{
-    if (c->shard->partitions && !edge_admits(c, k))
-        return false;
-    if (k->client_id.n && claim_is_needed(c->shard, k->client_id)) {
-        claim_begin(c, k, body, n);
-        return true;
-    }
-    return connect_granted(c, k, body, n, 0);
-}
-
-void connect_resume(struct conn *c, uint8_t *body, uint32_t n, uint64_t stamp)
-{
-    struct connect k = connect_again(c->shard, body, n);
-    if (ban_stops(c, &k)) {
-        connect_refuse_banned(c);
-        return;
-    }
-    connect_granted(c, &k, body, n, stamp);
-    if (c->state != CONN_NEW)
-        enhanced_end(c);
-}
-
-void connect_local(struct conn *c, uint8_t *body, uint32_t n, uint64_t stamp)
-{
-    struct connect k = connect_again(c->shard, body, n);
-    if (ban_stops(c, &k))
-        connect_refuse_banned(c);
-    else
-        connect_accept(c, &k, &(struct connack){0}, stamp);
-    enhanced_end(c);
 }

@@ -193,8 +193,9 @@ static bool is_asked_about(struct shard *sh, struct publication *p, struct sessi
     struct message_in m = p->m;
     m.qos = how->qos;
     m.retain = how->retain;
-    enum answer answer =
-        s->conn ? points_ask_reach(sh, &(struct told_reach){.session = s, .m = &m}) : ANSWER_GO_ON;
+    enum answer answer = s->conn && !s->conn->is_delegated
+                             ? points_ask_reach(sh, &(struct told_reach){.session = s, .m = &m})
+                             : ANSWER_GO_ON;
     if (answer == ANSWER_REFUSED) {
         COUNT(sh, ACL_DENIED_DELIVERY);
         return true;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/points.h"
 
+#include "node/core/conn.h"
 #include "node/core/shard_i.h"
 #include "proto/base/mem.h"
 
@@ -55,7 +56,12 @@ static void (*next(const struct points *p, enum point at, uint32_t *left))(void)
     return NULL;
 }
 
-#define X(id)                                                                 \
+static inline uint32_t features_of(const struct conn *c)
+{
+    return c->is_delegated ? ~(uint32_t)FEATURES_AT_EDGE : c->is_edge ? FEATURES_AT_EDGE : UINT32_MAX;
+}
+
+#define TOLD(id, features)                                                    \
     void points_on_##id(struct shard *sh, enum feature who,                   \
                         void (*fn)(struct shard *, const struct told_##id *)) \
     {                                                                         \
@@ -64,9 +70,9 @@ static void (*next(const struct points *p, enum point at, uint32_t *left))(void)
     void points_tell_##id(struct shard *sh, const struct told_##id *t)        \
     {                                                                         \
         const struct points_table *all = sh->points.table;                    \
-        uint32_t left = all->who[POINT_##id];                                 \
+        uint32_t left = all->who[POINT_##id] & (features);                    \
         void (*fn)(void);                                                     \
-        if (likely(!(left & (left - 1)))) { /* one listens */                 \
+        if (likely(left && !(left & (left - 1)))) { /* one listens */         \
             fn = all->fn[POINT_##id][__builtin_ctz(left)];                    \
             ((void (*)(struct shard *, const struct told_##id *))fn)(sh, t);  \
             return;                                                           \
@@ -74,8 +80,12 @@ static void (*next(const struct points *p, enum point at, uint32_t *left))(void)
         while ((fn = next(&sh->points, POINT_##id, &left)))                   \
             ((void (*)(struct shard *, const struct told_##id *))fn)(sh, t);  \
     }
+#define X(id) TOLD(id, UINT32_MAX)
 POINTS_WITHIN(X)
 POINTS_TOLD(X)
+#undef X
+#define X(id) TOLD(id, features_of(t->conn))
+POINTS_OF_CONN(X)
 #undef X
 
 #define X(id)                                                                                  \

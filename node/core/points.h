@@ -48,6 +48,7 @@ enum feature {
     FEATURE_LIMITS, /* last: what it has counted, no other feature refuses */
     FEATURES,
 };
+enum { FEATURES_AT_EDGE = 1 << FEATURE_TRACE | 1 << FEATURE_FLAPPING | 1 << FEATURE_PLUGINS };
 
 /* Of several answers the last in this list counts. */
 enum answer {
@@ -126,7 +127,7 @@ struct told_connected {
     struct conn *conn;
     bool is_resumed; /* the client has its session again */
 };
-/* At an edge: the leader has accepted the client. `connected` is told there. */
+/* At an edge: the leader has accepted the client. */
 struct told_edge_opened {
     struct bytes client_id;
 };
@@ -355,6 +356,10 @@ struct told_session_suspended {
     struct session *session;
 };
 
+/* A replicated session has a tunnel again, for the connection that it had. */
+struct told_session_reopened {
+    struct session *session;
+};
 /* A connection whose CONNECT another shard has read goes on here, see partition/tunnel/tunnel.h. */
 struct told_tunnel_opened {
     struct conn *conn;
@@ -408,47 +413,24 @@ struct told_end {
     X(permit_filter)    \
     X(reach)            \
     X(publish)
-#define POINTS_WITHIN(X) \
-    X(packet_out)        \
-    X(routed)            \
-    X(delivered)         \
-    X(queued)            \
-    X(acknowledged)      \
-    X(dropped)           \
-    X(noted)             \
-    X(retained)
-#define POINTS_TOLD(X)    \
-    X(watched)            \
-    X(delay_over)         \
-    X(packet_in)          \
-    X(publish_in)         \
-    X(publish_taken)      \
-    X(connect)            \
-    X(authenticated)      \
-    X(refused)            \
-    X(connected)          \
-    X(edge_opened)        \
-    X(disconnected)       \
-    X(connection_lost)    \
-    X(closed)             \
-    X(authorized)         \
-    X(subscribed)         \
-    X(unsubscribed)       \
-    X(session_created)    \
-    X(session_resumed)    \
-    X(session_taken_over) \
-    X(session_suspended)  \
-    X(tunnel_opened)      \
-    X(session_ended)      \
-    X(command)            \
-    X(turn)               \
-    X(tick)               \
-    X(settings)           \
-    X(end)
+#define POINTS_WITHIN(X) X(routed) X(queued) X(acknowledged) X(dropped) X(noted) X(retained)
+/* These are about one connection. Through a tunnel, FEATURES_AT_EDGE hear of them at the client's node, and
+ * the other features at the leader. packet_out and delivered are told amid a delivery. */
+#define POINTS_OF_CONN(X) \
+    X(packet_in) X(packet_out) X(publish_in) X(delivered) X(connected) X(disconnected) X(closed)
+#define POINTS_TOLD(X)                                                                                   \
+    X(watched)                                                                                           \
+    X(delay_over)                                                                                        \
+    X(publish_taken)                                                                                     \
+    X(connect)                                                                                           \
+    X(authenticated) X(refused) X(edge_opened) X(connection_lost) X(authorized) X(subscribed)            \
+        X(unsubscribed) X(session_created) X(session_resumed) X(session_taken_over) X(session_suspended) \
+            X(session_reopened) X(tunnel_opened) X(session_ended) X(command) X(turn) X(tick) X(settings) \
+                X(end)
 
 enum point {
 #define X(id) POINT_##id,
-    POINTS_ASKED(X) POINTS_WITHIN(X) POINTS_TOLD(X)
+    POINTS_ASKED(X) POINTS_WITHIN(X) POINTS_OF_CONN(X) POINTS_TOLD(X)
 #undef X
         POINTS
 };
@@ -473,6 +455,7 @@ void points_state_set(struct shard *sh, enum feature who, void *state);
                         void (*fn)(struct shard * sh, const struct told_##id *t)); \
     void points_tell_##id(struct shard *sh, const struct told_##id *t);
 POINTS_WITHIN(X)
+POINTS_OF_CONN(X)
 POINTS_TOLD(X)
 #undef X
 

@@ -1,14 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/access/gate.h"
 #include "node/core/access/gate_ask.h"
+#include "node/core/access/verdicts.h"
 #include "node/core/conn_i.h"
 #include "node/core/access/late.h"
 #include "node/core/access/ruling.h"
 #include "node/core/mount.h"
 #include "node/core/note.h"
+#include "node/core/own_time.h"
+#include "node/core/partition/tunnel/state.h"
 #include "node/core/publication.h"
 #include "node/core/publication_route.h"
 #include "node/core/refusals.h"
+#include "node/core/retain/delayed_topic.h"
 #include "node/core/retain/retained.h"
 #include "node/core/session/persist.h"
 #include "node/core/shard_i.h"
@@ -16,62 +20,6 @@
 #include "proto/base/mem.h"
 
 #include <stdlib.h>
-
-/* Topics that a client has numbered [MQTT-3.3.2-12]. Aliases are granted up to a number, and their topics up
- * to a total of bytes, so that a client cannot make the server remember 65,535 long topics. */
-struct alias_in {
-    uint32_t n;
-    uint32_t bytes;
-    struct bytes *v; /* by alias - 1; owned */
-};
-
-enum { ALIAS_BYTES_MAX = 256 << 10 };
-
-void alias_in_free(struct alias_in *a)
-{
-    if (!a)
-        return;
-    for (uint32_t i = 0; i < a->n; i++)
-        free((void *)(uintptr_t)a->v[i].p);
-    free(a->v);
-    free(a);
-}
-
-static bool alias_learn(struct conn *c, uint16_t alias, struct bytes topic)
-{
-    if (!c->alias_in)
-        c->alias_in = mem_zalloc(sizeof *c->alias_in);
-    struct alias_in *a = c->alias_in;
-    if (alias > a->n) {
-        uint32_t n = a->n ? a->n : 8;
-        while (n < alias)
-            n *= 2;
-        a->v = mem_realloc(a->v, sizeof *a->v * n);
-        memset(a->v + a->n, 0, sizeof *a->v * (n - a->n));
-        a->n = n;
-    }
-    struct bytes *slot = &a->v[alias - 1];
-    if (bytes_eq(*slot, topic))
-        return true;
-    if (a->bytes - slot->n + topic.n > ALIAS_BYTES_MAX)
-        return conn_fail(c, RC_QUOTA_EXCEEDED, "The topics behind Topic Aliases take too much memory");
-    a->bytes = a->bytes - slot->n + topic.n;
-    free((void *)(uintptr_t)slot->p);
-    *slot = bytes_of(mem_dup(topic.p, topic.n), topic.n);
-    return true;
-}
-
-bool alias_resolve(struct conn *c, struct publish *p)
-{
-    if (p->alias > c->settings->topic_alias_max) /* [MQTT-3.2.2-17, MQTT-3.3.2-9] */
-        return conn_fail(c, RC_TOPIC_ALIAS_INVALID, "The Topic Alias is above the Topic Alias Maximum");
-    if (p->m.topic.n)
-        return alias_learn(c, p->alias, p->m.topic);
-    if (!c->alias_in || p->alias > c->alias_in->n || !c->alias_in->v[p->alias - 1].p)
-        return conn_fail(c, RC_PROTOCOL_ERROR, "The Topic Alias stands for no topic yet");
-    p->m.topic = c->alias_in->v[p->alias - 1];
-    return true;
-}
 
 /* What is wrong with publishing this, beyond its form; closes the connection where the standard says so. */
 static bool publish_judge(struct conn *c, const struct publish *p, const struct match *match,
@@ -85,8 +33,8 @@ static bool publish_judge(struct conn *c, const struct publish *p, const struct 
     return conn_fail(c, !match && verdict == TOPIC_BAD_UTF8 ? RC_MALFORMED_PACKET : code, why);
 }
 
-static void publication_of(struct publication *pub, struct conn *c, const struct publish *p, uint8_t *packet,
-                           uint32_t packet_n)
+static void publication_of(struct publication *pub, struct conn *c, const struct publish *p,
+                           struct bytes packet)
 {
     struct session *s = c->session;
     publication_clear(pub);
@@ -98,58 +46,67 @@ static void publication_of(struct publication *pub, struct conn *c, const struct
     pub->packet_id = p->packet_id;
     pub->hold = p->m.qos == 2 && session_is_persistent(s);
     if (c->version != MQTT_V5 || (p->props_verbatim && !p->alias)) {
-        pub->raw = bytes_of(packet, packet_n);
+        pub->raw = packet;
         pub->raw_form = (uint8_t)((c->version == MQTT_V5 ? FORM_V5 : 0) | (p->m.qos ? FORM_QOS : 0));
     }
 }
 
-static inline enum reason plain_route(struct conn *c, struct publication *pub, const struct match *match)
+/* The functions that authorize return RC_SUCCESS, or the code of the refusal. */
+static inline enum reason acl_authorize(struct conn *c, struct publication *pub, const struct match *match)
 {
     struct shard *sh = c->shard;
-    if (unlikely(sh->gate.acl != NULL)) {
-        pub->denied = gate_publish(sh, c->session, match, pub->m.qos, pub->m.retain);
-        TELL(sh, authorized, .session = c->session, .topic = pub->m.topic, .is_publish = true,
-             .denied = pub->denied);
-    }
-    if (unlikely(pub->denied != NULL)) {
-        pub->failed = RC_NOT_AUTHORIZED;
-        note_conn(c, JOURNAL_PUBLISH_DENIED, pub->m.topic, RC_NOT_AUTHORIZED, pub->denied);
-        return RC_NOT_AUTHORIZED;
-    }
-    return publication_route(sh, pub, match);
+    if (likely(sh->gate.acl == NULL))
+        return RC_SUCCESS;
+    pub->denied = gate_publish(sh, c->session, match, pub->m.qos, pub->m.retain);
+    TELL(sh, authorized, .session = c->session, .topic = pub->m.topic, .is_publish = true,
+         .denied = pub->denied);
+    if (likely(pub->denied == NULL))
+        return RC_SUCCESS;
+    pub->failed = RC_NOT_AUTHORIZED;
+    note_conn(c, JOURNAL_PUBLISH_DENIED, pub->m.topic, RC_NOT_AUTHORIZED, pub->denied);
+    return RC_NOT_AUTHORIZED;
 }
 
-/* Features have decided, see access/ruling.h. */
-static enum reason ruled_route(struct conn *c, struct publication *pub, const struct match *match)
+static enum reason ruling_deny(struct publication *pub, const struct gate_ruling *said)
+{
+    pub->denied = said->code == RC_NOT_AUTHORIZED ? said->text : NULL;
+    pub->failed = (uint8_t)said->code;
+    return said->code;
+}
+
+/* Features have allowed or denied it, see access/ruling.h. */
+static enum reason ruled_authorize(struct conn *c, struct publication *pub)
 {
     const struct gate_ruling *said = &c->shard->gate.ruling;
-    if (pub->ruling == RULING_TAKEN)
-        return RC_SUCCESS;
     bool is_denied = pub->ruling == RULING_DENIED;
     TELL(c->shard, authorized, .session = c->session, .topic = pub->m.topic, .is_publish = true,
          .denied = is_denied ? said->text : NULL);
     if (!is_denied)
-        return publication_route(c->shard, pub, match);
+        return RC_SUCCESS;
     COUNT(c->shard, ACL_DENIED_PUBLISH);
-    pub->denied = said->code == RC_NOT_AUTHORIZED ? said->text : NULL;
-    pub->failed = (uint8_t)said->code;
     note_conn(c, JOURNAL_PUBLISH_DENIED, pub->m.topic, said->code, said->text);
-    return said->code;
+    return ruling_deny(pub, said);
 }
 
-static enum reason special_route(struct conn *c, struct publication *pub, const struct match *match)
+static enum reason topic_refuse(struct conn *c, struct publication *pub)
 {
-    if (pub->ruling)
-        return ruled_route(c, pub, match);
-    if (match->special == TOPIC_DELAYED)
-        return publication_route(c->shard, pub, match);
-    if (!match_is_reserved(match, c))
-        return plain_route(c, pub, match);
     COUNT(c->shard, REFUSED_TOPIC);
     note_conn(c, JOURNAL_PUBLISH_REFUSED, pub->m.topic, RC_TOPIC_NAME_INVALID,
               "This topic is reserved for the server");
     pub->failed = RC_TOPIC_NAME_INVALID;
     return RC_TOPIC_NAME_INVALID;
+}
+
+/* delayed_publish() authorizes a delayed message. */
+static enum reason special_authorize(struct conn *c, struct publication *pub, const struct match *match)
+{
+    if (pub->ruling == RULING_ALLOWED || pub->ruling == RULING_DENIED)
+        return ruled_authorize(c, pub);
+    if (pub->ruling == RULING_EDGE_DENIED)
+        return ruling_deny(pub, &c->shard->gate.ruling);
+    if (match_is_reserved(match, c))
+        return topic_refuse(c, pub);
+    return pub->ruling || match->special == TOPIC_DELAYED ? RC_SUCCESS : acl_authorize(c, pub, match);
 }
 
 /* A limit of the node, or the queue of an action: nobody else says it. */
@@ -172,8 +129,15 @@ static void __attribute__((cold, noinline)) limit_tell(struct conn *c, const str
 /* Routes and stores; answers the code for the acknowledgement. */
 static enum reason publish_route(struct conn *c, struct publication *pub, const struct match *match)
 {
-    enum reason code =
-        unlikely(match->special | pub->ruling) ? special_route(c, pub, match) : plain_route(c, pub, match);
+    enum reason code;
+    if (likely(!(match->special | pub->ruling)))
+        code = acl_authorize(c, pub, match);
+    else if (pub->ruling == RULING_TAKEN)
+        return RC_SUCCESS;
+    else
+        code = special_authorize(c, pub, match);
+    if (likely(code == RC_SUCCESS))
+        code = publication_route(c->shard, pub, match);
     if (unlikely(code == RC_QUOTA_EXCEEDED))
         limit_tell(c, pub);
     return code;
@@ -199,11 +163,17 @@ static inline enum reason code_for(const struct conn *c, enum reason code)
     return c->version != MQTT_V5 && refusal_lasts(code) ? RC_SUCCESS : code;
 }
 
+static inline bool denial_disconnects(const struct shard *sh, const struct publication *pub)
+{
+    return unlikely(pub->denied != NULL) && sh->settings->acl_disconnects &&
+           pub->ruling != RULING_EDGE_DENIED;
+}
+
 /* Acknowledges now, or when everybody who has to store it has done so. */
 static void publish_answer(struct conn *c, struct publication *pub, enum packet_type type, enum reason code)
 {
     struct shard *sh = c->shard;
-    if (pub->denied && sh->settings->acl_disconnects)
+    if (denial_disconnects(sh, pub))
         return; /* DISCONNECT says it */
     if (!pub->pending) {
         if (code >= RC_UNSPECIFIED_ERROR && c->version != MQTT_V5) {
@@ -331,61 +301,151 @@ static bool publish_hold(struct conn *c, const struct publish *p, bool is_rewrit
     return false;
 }
 
-static void publish_mount(struct conn *c, struct publish *p)
+void publish_mount(struct conn *c, struct message_in *m)
 {
-    const struct mount *m = c->session->mount;
-    p->m.props = mount_props(c->shard, m, p->m.props);
-    p->m.topic = mount_topic(c->shard, m, p->m.topic);
+    m->props = mount_props(c->shard, c->session->mount, m->props);
+    m->topic = mount_topic(c->shard, c->session->mount, m->topic);
+}
+
+/* A PUBLISH on its way from its decoding to its routing. */
+struct admission {
+    const struct match *match;
+    enum ruling ruling;
+    bool is_changed; /* the message is not the one in the packet */
+};
+
+/* All that may change a PUBLISH or make it wait. False: it waits, or the connection is closing. */
+static inline __attribute__((always_inline)) bool publish_admit(struct conn *c, struct publish *p,
+                                                                struct admission *a)
+{
+    struct shard *sh = c->shard;
+    enum topic_verdict verdict = TOPIC_OK;
+    c->traffic.current[TRAFFIC_IN]++;
+    COUNT(sh, PUBLISH_RECEIVED);
+    COUNT(sh, MESSAGES_RECEIVED);
+    sh->counters.v[C_MESSAGES_QOS0_RECEIVED + p->m.qos]++;
+    if (unlikely(p->alias) && !alias_resolve(c, p))
+        return false;
+    a->is_changed = POINT_IS_ON(sh, topic) && topic_rewrite(c, p);
+    if (unlikely(c->is_mounted))
+        publish_mount(c, &p->m);
+    if (POINT_IS_ON(sh, publish_in) && !late_is_again(c)) /* else it was told before it waited */
+        TELL(sh, publish_in, .conn = c, .publish = p);
+    const struct match *match = subs_match(&sh->subs, p->m.topic, &verdict);
+    if (!publish_judge(c, p, match, verdict))
+        return false;
+    if (unlikely(sh->gate.asks.ops != NULL) && !late_is_past_server(c) && gate_ask_publish(c, p, &match))
+        return publish_hold(c, p, a->is_changed);
+    a->ruling = POINT_IS_ON(sh, permit) ? ruling_publish(c, p, &match) : RULING_NONE;
+    a->match = match;
+    if (unlikely(a->ruling >= RULING_LATER))
+        return a->ruling == RULING_LATER && publish_hold(c, p, a->is_changed);
+    return true;
+}
+
+static inline __attribute__((always_inline)) bool publish_take(struct conn *c, const struct publish *p,
+                                                               const struct admission *a, struct bytes packet)
+{
+    struct shard *sh = c->shard;
+    TELL(sh, publish_taken, .conn = c, .publish = p);
+    struct publication pub;
+    publication_of(&pub, c, p, packet);
+    if (unlikely(a->is_changed | c->is_mounted | a->ruling)) {
+        pub.raw = bytes_of(NULL, 0);
+        pub.ruling = (uint8_t)a->ruling;
+    }
+    bool go_on = true;
+    if (p->m.qos == 0 && unlikely(sh->overload.level == LOAD_CRITICAL)) {
+        COUNT(sh, DROPPED_OVERLOAD);
+        note_conn(c, JOURNAL_OVERLOAD, p->m.topic, 0, NULL);
+    } else if (p->m.qos == 0) {
+        publish_route(c, &pub, a->match);
+    } else {
+        go_on = publish_acked(c, &pub, a->match, p->dup);
+    }
+    publication_fini(sh, &pub);
+    if (denial_disconnects(sh, &pub) && c->state == CONN_OPEN)
+        return conn_fail(c, RC_NOT_AUTHORIZED, pub.denied);
+    return go_on && c->state == CONN_OPEN;
 }
 
 bool on_publish(struct conn *c, uint8_t *packet, const struct frame *f)
 {
-    struct shard *sh = c->shard;
     struct publish p;
+    struct admission a;
     struct fault fault;
-    enum topic_verdict verdict = TOPIC_OK;
-    uint32_t packet_n = f->header_n + f->body_n;
     if (!decode_publish(f->first, packet + f->header_n, f->body_n, c->version, TOPIC_LATER, &p, &fault))
         return conn_fault(c, &fault);
-    c->traffic.current[TRAFFIC_IN]++;
-    COUNT(sh, PUBLISH_RECEIVED);
-    COUNT(sh, MESSAGES_RECEIVED);
-    sh->counters.v[C_MESSAGES_QOS0_RECEIVED + p.m.qos]++;
-    if (unlikely(p.alias) && !alias_resolve(c, &p))
+    return publish_admit(c, &p, &a) && publish_take(c, &p, &a, bytes_of(packet, f->header_n + f->body_n));
+}
+
+/* ---- through a tunnel ---- */
+
+/* A topic that the edge cannot authorize is refused there, whatever the leader would make of it. */
+static enum reason delayed_authorize(struct conn *c, struct publication *pub)
+{
+    enum topic_verdict verdict;
+    const struct match *then =
+        subs_match(&c->shard->subs, delayed_topic(pub->m.topic, own_time_clock(c->shard)), &verdict);
+    if (!then || then->special == TOPIC_DELAYED || match_is_reserved(then, c))
+        return topic_refuse(c, pub);
+    return acl_authorize(c, pub, then);
+}
+
+bool publish_decide(struct conn *c, struct publish *p, struct buffer *verdict)
+{
+    struct shard *sh = c->shard;
+    struct admission a;
+    if (!publish_admit(c, p, &a))
         return false;
-    bool is_rewritten = POINT_IS_ON(sh, topic) && topic_rewrite(c, &p);
-    if (unlikely(c->is_mounted))
-        publish_mount(c, &p);
-    if (POINT_IS_ON(sh, publish_in) && !late_is_again(c)) /* else it was told before it waited */
-        TELL(sh, publish_in, .conn = c, .publish = &p);
-    const struct match *match = subs_match(&sh->subs, p.m.topic, &verdict);
-    if (!publish_judge(c, &p, match, verdict))
+    if (a.ruling == RULING_TAKEN) {
+        *buffer_add(verdict, 1) = VERDICT_TAKEN;
+        return true;
+    }
+    if (sh->gate.acl || a.ruling) {
+        struct publication pub = {.m = p->m, .ruling = (uint8_t)a.ruling};
+        const enum reason code = !a.ruling && a.match->special == TOPIC_DELAYED
+                                     ? delayed_authorize(c, &pub)
+                                     : special_authorize(c, &pub, a.match);
+        if (denial_disconnects(sh, &pub))
+            return conn_fail(c, RC_NOT_AUTHORIZED, pub.denied);
+        if (code != RC_SUCCESS) {
+            verdict_put_denied(verdict, &(struct gate_ruling){code, pub.denied});
+            return true;
+        }
+    }
+    return (!a.is_changed && !a.ruling) || verdict_put_changed(verdict, p) ||
+           conn_fail(c, RC_PACKET_TOO_LARGE, "With its new topic the packet is too large");
+}
+
+bool on_publish_judged(struct conn *c, uint8_t *packet, const struct frame *f)
+{
+    struct shard *sh = c->shard;
+    const enum publish_verdict said = verdict_read(*tunnel_of(c)->verdict, &sh->gate.ruling);
+    struct admission a = {.ruling = said == VERDICT_DENIED  ? RULING_EDGE_DENIED
+                                    : said == VERDICT_TAKEN ? RULING_TAKEN
+                                                            : RULING_EDGE_ALLOWED,
+                          .is_changed = said == VERDICT_CHANGED};
+    enum topic_verdict verdict = TOPIC_OK;
+    struct publish p;
+    struct fault fault;
+    if (!decode_publish(f->first, packet + f->header_n, f->body_n, a.is_changed ? MQTT_V5 : c->version,
+                        TOPIC_LATER, &p, &fault))
+        return conn_fault(c, &fault);
+    c->traffic.current[TRAFFIC_IN] += !late_is_again(c);
+    if (c->is_mounted && !a.is_changed)
+        publish_mount(c, &p.m);
+    a.match = subs_match(&sh->subs, p.m.topic, &verdict);
+    if (!publish_judge(c, &p, a.match, verdict))
         return false;
-    if (unlikely(sh->gate.asks.ops != NULL) && !late_is_past_server(c) && gate_ask_publish(c, &p, &match))
-        return publish_hold(c, &p, is_rewritten);
-    enum ruling ruling = POINT_IS_ON(sh, permit) ? ruling_publish(c, &p, &match) : RULING_NONE;
-    if (unlikely(ruling >= RULING_LATER))
-        return ruling == RULING_LATER && publish_hold(c, &p, is_rewritten);
-    TELL(sh, publish_taken, .conn = c, .publish = &p);
-    struct publication pub;
-    publication_of(&pub, c, &p, packet, packet_n);
-    if (unlikely(is_rewritten | c->is_mounted | ruling)) {
-        pub.raw = bytes_of(NULL, 0);
-        pub.ruling = (uint8_t)ruling;
-    }
-    bool go_on = true;
-    if (p.m.qos == 0 && unlikely(sh->overload.level == LOAD_CRITICAL)) {
-        COUNT(sh, DROPPED_OVERLOAD);
-        note_conn(c, JOURNAL_OVERLOAD, p.m.topic, 0, NULL);
-    } else if (p.m.qos == 0) {
-        publish_route(c, &pub, match);
-    } else {
-        go_on = publish_acked(c, &pub, match, p.dup);
-    }
-    publication_fini(sh, &pub);
-    if (unlikely(pub.denied != NULL) && sh->settings->acl_disconnects && c->state == CONN_OPEN)
-        return conn_fail(c, RC_NOT_AUTHORIZED, pub.denied);
-    return go_on && c->state == CONN_OPEN;
+    const enum ruling ruling = POINT_IS_ON(sh, permit) && a.ruling == RULING_EDGE_ALLOWED
+                                   ? ruling_publish(c, &p, &a.match)
+                                   : RULING_NONE;
+    if (ruling >= RULING_LATER)
+        return false;
+    if (ruling && ruling != RULING_ALLOWED)
+        a.ruling = ruling;
+    return publish_take(c, &p, &a, bytes_of(NULL, 0));
 }
 
 void publish_ahead(struct conn *c, uint8_t *p, size_t n)
@@ -406,7 +466,7 @@ void publish_ahead(struct conn *c, uint8_t *p, size_t n)
             return;
         pub.m.topic = session_topic(c->session, pub.m.topic);
         if (c->is_mounted)
-            publish_mount(c, &pub);
+            publish_mount(c, &pub.m);
         const struct match *match = subs_match(&sh->subs, pub.m.topic, &verdict);
         if (publication_judge(c->settings, &pub.m, publication_topic(c->settings, match, verdict), &why) !=
             RC_SUCCESS)

@@ -123,23 +123,28 @@ static inline const uint8_t *form_get(struct shard *sh, struct publication *p, u
     return p->raw.p;
 }
 
-static inline void count_out(struct shard *sh, struct conn *c, const struct publication *p, uint32_t n,
-                             const struct publish_how *how)
+static inline void count_for_conn(struct shard *sh, struct conn *c, const struct publication *p, uint32_t n,
+                                  const struct publish_how *how)
 {
-    unsigned qos = how->qos;
-    TELL(sh, delivered, .conn = c, .message = p, .qos = qos, .packet_id = how->packet_id);
+    TELL(sh, delivered, .conn = c, .message = p, .qos = how->qos, .packet_id = how->packet_id);
     c->send_packets++;
     c->send_bytes += n;
-    sh->counters.v[C_BYTES_SENT] += n;
-    COUNT(sh, PACKETS_SENT);
-    COUNT(sh, PUBLISH_SENT);
-    COUNT(sh, MESSAGES_SENT);
-    sh->counters.v[C_MESSAGES_QOS0_SENT + qos]++;
     if (list_is_empty(&c->dirty_link)) {
         list_push(&sh->dirty, &c->dirty_link);
         traffic_advance(&c->traffic, sh->now_ms);
     }
     c->traffic.current[TRAFFIC_OUT]++;
+}
+
+static inline void count_out(struct shard *sh, struct conn *c, const struct publication *p, uint32_t n,
+                             const struct publish_how *how)
+{
+    count_for_conn(sh, c, p, n, how);
+    sh->counters.v[C_BYTES_SENT] += n;
+    COUNT(sh, PACKETS_SENT);
+    COUNT(sh, PUBLISH_SENT);
+    COUNT(sh, MESSAGES_SENT);
+    sh->counters.v[C_MESSAGES_QOS0_SENT + how->qos]++;
 }
 
 static void __attribute__((cold, noinline))
@@ -197,7 +202,10 @@ static bool publish_own(struct shard *sh, struct conn *c, struct publication *p,
         outbuf_push_input(&c->out, &sh->outpool, o.payload);
     else if (m)
         outbuf_push_payload(&c->out, m);
-    count_out(sh, c, p, size, how);
+    if (unlikely(c->is_delegated))
+        count_for_conn(sh, c, p, size, how);
+    else
+        count_out(sh, c, p, size, how);
     return true;
 }
 

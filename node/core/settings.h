@@ -154,6 +154,7 @@ struct settings {
     uint32_t flapping_window_ms;
     uint64_t flapping_ban_ms;
     uint32_t acl_ttl_ms;     /* how long a verdict is remembered, the node's */
+    bool closes_for_now;     /* see refusal_is_silent(), the node's */
     bool acl_disconnects;    /* a refused publish ends the connection, the node's */
     bool acl_lets_subscribe; /* every subscription is granted, and what it brings in is held against the rules
                               */

@@ -105,6 +105,7 @@ struct shard {
     uint32_t clients_n;      /* accepted clients with a socket here, wherever their sessions are */
     bool reports_losses;     /* a feature needs `connection_lost` after a crash, so connections are stored */
     uint64_t loss_report_ms; /* wall clock: when the connections from before the start are reported */
+    struct ptrtab proxies;   /* sessions with is_proxy, by client id */
     struct ptrtab sessions;  /* by client id */
     struct slotmap session_slots; /* the same, for listings */
     uint64_t session_next;

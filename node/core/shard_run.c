@@ -60,6 +60,7 @@ struct shard *shard_new(struct node *node, uint32_t number)
     gate_init(&sh->gate, node->conf.acl, node->conf.acl_slots, node->conf.asks);
     list_init(&sh->releases);
     ptrtab_init(&sh->sessions, offsetof(struct session, hash), NULL);
+    ptrtab_init(&sh->proxies, offsetof(struct session, hash), NULL);
     subs_init(&sh->subs, node->routes, number);
     persist_init(&sh->persist);
     waves_init(&sh->waves);
@@ -80,6 +81,7 @@ static void sessions_free(struct shard *sh)
     while ((s = ptrtab_next(&sh->sessions, &at)))
         session_free(s);
     ptrtab_fini(&sh->sessions);
+    ptrtab_fini(&sh->proxies);
     slotmap_fini(&sh->session_slots);
 }
 
@@ -153,8 +155,9 @@ static void conn_on_timer(struct conn *c)
     }
     uint64_t deadline = c->rx_ms + c->keep_alive_ms;
     const struct conn_extra *x = c->extra;
-    bool is_unread =
-        late_waits(c) || (x && (x->exchange || x->is_edge_full || !list_is_empty(&x->congested_link)));
+    bool is_unread = late_waits(c) ||
+                     (x && (x->exchange || x->is_edge_full || !list_is_empty(&x->congested_link))) ||
+                     (x && x->edge && x->edge->pings); /* the client waits for a leader that does not read */
     if (is_unread && sh->now_ms >= deadline)
         deadline = sh->now_ms + c->keep_alive_ms;
     if (c->pace && c->pace->until_ms) /* nobody listens to it */

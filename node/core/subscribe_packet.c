@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/access/gate_ask.h"
+#include "node/core/access/verdicts.h"
 #include "node/core/conn_i.h"
 #include "node/core/access/late.h"
 #include "node/core/access/ruling.h"
@@ -125,39 +126,114 @@ static void denied_note(struct suback *b, const char *denied)
     b->text = b->why;
 }
 
+static void refusal_note(struct conn *c, struct bytes filter, enum reason code, enum journal_what what, const char *text)
+{
+    refusal_count(&c->shard->counters, REFUSAL_SUBSCRIBE, code);
+    note_conn(c, what, filter, code, text);
+}
+
 /* False: the connection is closing. */
 static bool filter_refuse(struct conn *c, struct bytes filter, struct suback *b, enum reason code,
                           enum journal_what what)
 {
-    refusal_count(&c->shard->counters, REFUSAL_SUBSCRIBE, code);
-    note_conn(c, what, filter, code, b->text);
+    if (what != JOURNAL_SUBSCRIBE_DENIED || !conn_verdict(c)) /* else the edge has */
+        refusal_note(c, filter, code, what, b->text);
     if (c->version == MQTT_V31) /* its SUBACK has no code for a failure */
         return conn_fail(c, code, b->text);
     b->codes[b->n++] = (uint8_t)code;
     return true;
 }
 
+/* Rewrites and authorizes a filter. */
+static struct filter_verdict filter_decide(struct conn *c, struct subscribe_item *item)
+{
+    struct filter_verdict v = {0};
+    item->filter = session_filter(c->session, item->filter);
+    v.denied = ruling_filter(c, item, &v.is_granted);
+    if (c->shard->gate.acl)
+        TELL(c->shard, authorized, .session = c->session, .topic = item->filter, .denied = v.denied);
+    return v;
+}
+
+static struct filter_verdict unsubscribe_filter_decide(struct conn *c, struct bytes *filter)
+{
+    *filter = session_filter(c->session, *filter);
+    return (struct filter_verdict){
+        .denied = POINT_IS_ON(c->shard, permit_filter) ? ruling_unsubscribe_filter(c, filter) : NULL};
+}
+
+/* These two return false when the packet waits for a server or a plugin, or the connection is closing. */
+static bool subscribe_read(struct conn *c, const uint8_t *body, uint32_t n, struct subscribe *sub)
+{
+    struct fault f;
+    if (!decode_subscribe(body, n, c->version, sub, &f))
+        return conn_fault(c, &f);
+    if (conn_verdict(c))
+        return true;
+    if (unlikely(c->shard->gate.asks.ops != NULL) && !late_is_past_server(c) && gate_ask_subscribe(c, sub))
+        return false;
+    return !POINT_IS_ON(c->shard, permit_filters) || !ruling_subscribe(c, sub);
+}
+
+static bool unsubscribe_read(struct conn *c, const uint8_t *body, uint32_t n, struct subscribe *sub)
+{
+    struct fault f;
+    if (!decode_unsubscribe(body, n, c->version, sub, &f))
+        return conn_fault(c, &f);
+    return conn_verdict(c) || !POINT_IS_ON(c->shard, permit_filters) || !ruling_unsubscribe(c, sub);
+}
+
+bool subscribe_decide(struct conn *c, const uint8_t *body, uint32_t n, struct buffer *verdict)
+{
+    struct subscribe sub;
+    struct subscribe_item item;
+    if (!subscribe_read(c, body, n, &sub))
+        return false;
+    while (subscribe_next(&sub, c->version, &item)) {
+        const struct filter_verdict v = filter_decide(c, &item);
+        verdict_put_filter(verdict, &item, v);
+        if (v.denied)
+            refusal_note(c, c->is_mounted ? mount_filter(c->shard, c->session->mount, item.filter) : item.filter, RC_NOT_AUTHORIZED,
+                         JOURNAL_SUBSCRIBE_DENIED, v.denied);
+    }
+    return true;
+}
+
+bool unsubscribe_decide(struct conn *c, const uint8_t *body, uint32_t n, struct buffer *verdict)
+{
+    struct subscribe sub;
+    struct subscribe_item item = {.qos = 0};
+    if (!unsubscribe_read(c, body, n, &sub))
+        return false;
+    while (unsubscribe_next(&sub, &item.filter))
+        verdict_put_filter(verdict, &item, unsubscribe_filter_decide(c, &item.filter));
+    return true;
+}
+
+static struct cursor verdicts_of(struct conn *c)
+{
+    return cursor_of(conn_verdict(c) ? *conn_verdict(c) : bytes_str(""));
+}
+
 /* One filter of a SUBSCRIBE. False: the connection is closing. */
-static bool filter_take(struct conn *c, struct subscribe_item *item, uint32_t id, struct suback *b)
+static bool filter_take(struct conn *c, struct subscribe_item *item, uint32_t id, struct cursor *verdicts,
+                        struct suback *b)
 {
     struct session *s = c->session;
-    bool is_granted = false;
     if (item->no_local && bytes_starts(item->filter, bytes_of("$share/", 7))) /* [MQTT-3.8.3-4] */
         return conn_fail(c, RC_PROTOCOL_ERROR, "No Local on a shared subscription");
-    item->filter = session_filter(s, item->filter);
-    const char *denied = ruling_filter(c, item, &is_granted);
-    if (c->shard->gate.acl)
-        TELL(c->shard, authorized, .session = s, .topic = item->filter, .denied = denied);
+    const struct filter_verdict v =
+        conn_verdict(c) ? verdict_take_filter(verdicts, item) : filter_decide(c, item);
     if (unlikely(c->is_mounted))
         item->filter = mount_filter(c->shard, s->mount, item->filter);
-    denied_note(b, denied);
-    if (denied)
+    denied_note(b, v.denied);
+    if (v.denied)
         return filter_refuse(c, item->filter, b, RC_NOT_AUTHORIZED, JOURNAL_SUBSCRIBE_DENIED);
     bool is_open =
         unlikely(item->filter.n && item->filter.p[0] == '$') && is_fresh_exclusive(s, item->filter);
     uint32_t put = session_persist(s)->subs_put;
     enum reason code =
-        session_subscribe(s, item, id, is_granted ? GRANTED_BY_OTHERS : GRANTED_BY_RULES, &b->text);
+        session_subscribe(s, item, id, v.is_granted ? GRANTED_BY_OTHERS : GRANTED_BY_RULES, &b->text);
     if (code >= RC_UNSPECIFIED_ERROR)
         return filter_refuse(c, item->filter, b, code, JOURNAL_SUBSCRIBE_REFUSED);
     if (is_open)
@@ -175,16 +251,12 @@ bool on_subscribe(struct conn *c, const uint8_t *body, uint32_t n)
 {
     struct subscribe sub;
     struct subscribe_item item;
-    struct fault f;
-    if (!decode_subscribe(body, n, c->version, &sub, &f))
-        return conn_fault(c, &f);
-    if (unlikely(c->shard->gate.asks.ops != NULL) && !late_is_past_server(c) && gate_ask_subscribe(c, &sub))
-        return false;
-    if (POINT_IS_ON(c->shard, permit_filters) && ruling_subscribe(c, &sub))
+    struct cursor verdicts = verdicts_of(c);
+    if (!subscribe_read(c, body, n, &sub))
         return false;
     struct suback *b = suback_new(sub.count);
     while (subscribe_next(&sub, c->version, &item)) {
-        if (!filter_take(c, &item, sub.subscription_id, b)) {
+        if (!filter_take(c, &item, sub.subscription_id, &verdicts, b)) {
             suback_free(b);
             return false;
         }
@@ -198,20 +270,18 @@ bool on_subscribe(struct conn *c, const uint8_t *body, uint32_t n)
 bool on_unsubscribe(struct conn *c, const uint8_t *body, uint32_t n)
 {
     struct subscribe sub;
-    struct bytes filter;
-    struct fault f;
+    struct subscribe_item item = {.qos = 0};
+    struct cursor verdicts = verdicts_of(c);
     struct session *s = c->session;
-    if (!decode_unsubscribe(body, n, c->version, &sub, &f))
-        return conn_fault(c, &f);
-    if (POINT_IS_ON(c->shard, permit_filters) && ruling_unsubscribe(c, &sub))
+    if (!unsubscribe_read(c, body, n, &sub))
         return false;
     struct suback *b = suback_new(sub.count);
-    while (unsubscribe_next(&sub, &filter)) {
-        filter = session_filter(s, filter);
-        const char *denied =
-            POINT_IS_ON(c->shard, permit_filter) ? ruling_unsubscribe_filter(c, &filter) : NULL;
-        if (unlikely(c->is_mounted))
-            filter = mount_filter(c->shard, s->mount, filter);
+    while (unsubscribe_next(&sub, &item.filter)) {
+        const char *denied = (conn_verdict(c) ? verdict_take_filter(&verdicts, &item)
+                                              : unsubscribe_filter_decide(c, &item.filter))
+                                 .denied;
+        const struct bytes filter =
+            c->is_mounted ? mount_filter(c->shard, s->mount, item.filter) : item.filter;
         denied_note(b, denied);
         enum reason code = denied ? RC_NOT_AUTHORIZED : session_unsubscribe(s, filter, &b->text);
         if (code == RC_NO_SUBSCRIPTION_EXISTED && conn_is_replaying(c))

@@ -208,6 +208,13 @@ static void on_session_suspended(struct shard *sh, const struct told_session_sus
     usage_drop(sh, t->session);
 }
 
+/* While it had no tunnel, the session counted as one without a connection. */
+static void on_session_reopened(struct shard *sh, const struct told_session_reopened *t)
+{
+    usage_drop(sh, t->session);
+    usage_get(t->session);
+}
+
 /* ---- subscriptions and queues --------------------------------------------------------------------- */
 
 static enum answer on_subscribe(struct shard *sh, struct told_subscribe *t)
@@ -300,6 +307,7 @@ void limits_sessions_listen(struct shard *sh)
     points_on_disconnected(sh, me, was_on ? on_disconnected : NULL);
     points_on_session_ended(sh, me, was_on ? on_session_ended : NULL);
     points_on_session_suspended(sh, me, was_on ? on_session_suspended : NULL);
+    points_on_session_reopened(sh, me, is_on ? on_session_reopened : NULL);
     points_on_subscribe(sh, me, has_subscriptions ? on_subscribe : NULL);
     points_on_unsubscribed(sh, me, has_subscriptions ? on_unsubscribed : NULL);
     points_on_enqueue(sh, me, limits_has(sh, LIMIT_QUEUED_BYTES) ? on_enqueue : NULL);

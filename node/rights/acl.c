@@ -47,6 +47,11 @@ bool acl_is_incomplete(const struct acl *a)
     return a->is_incomplete;
 }
 
+uint64_t acl_digest(const struct acl *a)
+{
+    return a->digest;
+}
+
 uint32_t acl_rules(const struct acl *a)
 {
     return a->n;

@@ -101,6 +101,8 @@ void acl_unref(struct acl *a);      /* the same */
 void acl_mark_incomplete(struct acl *a);
 bool acl_is_incomplete(const struct acl *a);
 
+/* Equal for ACLs of the same text and default, on all nodes. */
+uint64_t acl_digest(const struct acl *a);
 uint32_t acl_rules(const struct acl *a);
 const struct acl_rule *acl_rule(const struct acl *a, uint32_t i); /* in the order of the file */
 /* How often a rule has refused; i == acl_rules(a): no rule fitted. */

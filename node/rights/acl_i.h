@@ -17,6 +17,7 @@ struct acl {
     char *text;      /* what the rules' views look into */
     uint32_t made_n; /* bytes of it that are not the file's */
     uint32_t text_n;
+    uint64_t digest;
     char *unquoted; /* words without their quotes */
     struct acl_rule *rules;
     uint32_t n;

@@ -2,6 +2,7 @@
 #include "node/rights/acl_i.h"
 
 #include "node/kit/pattern.h"
+#include "proto/base/hash.h"
 #include "proto/base/mem.h"
 #include "proto/base/placeholder.h"
 #include "proto/base/textfile.h"
@@ -353,6 +354,7 @@ static struct acl *parse(struct acl *a, struct bytes made, struct bytes text, st
     bytes_put(bytes_put((uint8_t *)a->text, made), text);
     a->made_n = made.n;
     a->text_n = n;
+    a->digest = hash_bytes(a->text, n, a->no_match);
     a->unquoted = mem_alloc(n + 1u);
     struct parser p = {.acl = a, .fault = fault, .is_made = true, .free = a->unquoted};
     bool is_good = lines_parse(&p, bytes_of(a->text, made.n));

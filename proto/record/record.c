@@ -16,8 +16,41 @@ static struct bytes bytes_from(ProtobufCBinaryData d)
     return bytes_of(d.data, d.len);
 }
 
-/* The message for r; the will's record is in *will, the caller's to free. */
-static Covey__Record__Session session_message(const struct record_session *r, uint8_t **will)
+/* What the message of a session points to. */
+struct session_parts {
+    uint8_t *will; /* the caller's to free */
+    Covey__Record__Identity identity;
+};
+
+static void identity_message(Covey__Record__Identity *m, const struct record_identity *r)
+{
+    covey__record__identity__init(m);
+    m->address = data_of(r->address);
+    m->cert_name = data_of(r->cert_name);
+    m->listener = data_of(r->listener);
+    m->is_superuser = r->is_superuser;
+    m->has_acl = r->has_acl;
+    m->is_acl_whole = r->is_acl_whole;
+    m->acl = data_of(r->acl);
+    m->edge = r->edge;
+}
+
+static struct record_identity identity_from(const Covey__Record__Identity *m)
+{
+    if (!m)
+        return (struct record_identity){0};
+    return (struct record_identity){.is_known = true,
+                                    .is_superuser = m->is_superuser,
+                                    .has_acl = m->has_acl,
+                                    .is_acl_whole = m->is_acl_whole,
+                                    .address = bytes_from(m->address),
+                                    .cert_name = bytes_from(m->cert_name),
+                                    .listener = bytes_from(m->listener),
+                                    .acl = bytes_from(m->acl),
+                                    .edge = m->edge};
+}
+
+static Covey__Record__Session session_message(const struct record_session *r, struct session_parts *parts)
 {
     Covey__Record__Session m = COVEY__RECORD__SESSION__INIT;
     m.client_id = data_of(r->client_id);
@@ -33,29 +66,31 @@ static Covey__Record__Session session_message(const struct record_session *r, ui
     m.reports_loss = r->reports_loss;
     m.owner_proof = r->owner_proof;
     m.cert_name = data_of(r->cert_name);
-    *will = NULL;
-    if (r->will) {
-        *will = mem_alloc(msg_record_size(r->will));
-        m.will = data_of(bytes_of(*will, (size_t)(msg_record_put(*will, r->will) - *will)));
-    }
+    m.is_will_granted = r->is_will_granted;
+    m.is_fresh = r->is_fresh;
+    if (r->identity.is_known)
+        identity_message(m.identity = &parts->identity, &r->identity);
+    parts->will = r->will ? mem_alloc(msg_record_size(r->will)) : NULL;
+    if (r->will)
+        m.will = data_of(bytes_of(parts->will, (size_t)(msg_record_put(parts->will, r->will) - parts->will)));
     return m;
 }
 
 uint32_t record_session_size(const struct record_session *r)
 {
-    uint8_t *will;
-    Covey__Record__Session m = session_message(r, &will);
+    struct session_parts parts;
+    Covey__Record__Session m = session_message(r, &parts);
     uint32_t n = (uint32_t)covey__record__session__get_packed_size(&m);
-    free(will);
+    free(parts.will);
     return n;
 }
 
 void record_session_put(uint8_t *p, const struct record_session *r)
 {
-    uint8_t *will;
-    Covey__Record__Session m = session_message(r, &will);
+    struct session_parts parts;
+    Covey__Record__Session m = session_message(r, &parts);
     covey__record__session__pack(&m, p);
-    free(will);
+    free(parts.will);
 }
 
 bool record_session_read(struct record_session *r, struct bytes b)
@@ -77,6 +112,9 @@ bool record_session_read(struct record_session *r, struct bytes b)
         .reports_loss = m->reports_loss,
         .owner_proof = m->owner_proof,
         .cert_name = bytes_from(m->cert_name),
+        .is_will_granted = m->is_will_granted,
+        .is_fresh = m->is_fresh,
+        .identity = identity_from(m->identity),
         .held = m,
     };
     struct cursor c = cursor_of(bytes_from(m->will));

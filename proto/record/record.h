@@ -16,6 +16,14 @@ enum owner_proof {
     OWNER_PROOFS,
 };
 
+/* The fields are those of Identity in record.proto. */
+struct record_identity {
+    bool is_known;
+    bool is_superuser, has_acl, is_acl_whole;
+    struct bytes address, cert_name, listener, acl;
+    uint64_t edge;
+};
+
 struct record_session {
     struct bytes client_id;
     struct bytes username; /* n 0: none */
@@ -25,13 +33,15 @@ struct record_session {
     uint64_t offline_since_ms; /* 0: was online or leaving; may be too old where there is no stamp */
     struct msg *will;          /* NULL: none */
     uint32_t will_delay_s;
-    struct bytes mountpoint; /* n 0: none */
-    uint64_t stamp;          /* of the claim, see node/core/roam/claim.h; 0: none */
-    uint64_t connection;     /* of a replicated session: the id of its last connection */
-    uint32_t owner_proof;    /* enum owner_proof, or one of a later version */
-    struct bytes cert_name;  /* n 0: none */
-    bool reports_loss;       /* see session_report_loss() */
-    void *held;              /* when read: what the views are in */
+    struct bytes mountpoint;        /* n 0: none */
+    uint64_t stamp;                 /* of the claim, see node/core/roam/claim.h; 0: none */
+    uint64_t connection;            /* of a replicated session: the id of its last connection */
+    uint32_t owner_proof;           /* enum owner_proof, or one of a later version */
+    struct bytes cert_name;         /* n 0: none */
+    bool reports_loss;              /* see session_report_loss() */
+    bool is_will_granted, is_fresh; /* as in struct session */
+    struct record_identity identity;
+    void *held; /* when read: what the views are in */
 };
 
 struct record_sub {

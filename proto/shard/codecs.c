@@ -79,9 +79,37 @@ CODEC packet_codec(struct codec *c, struct message_packet *m)
     body_rest(c, &m->packet);
 }
 
+CODEC judged_codec(struct codec *c, struct message_judged *m)
+{
+    body_array(c, &m->verdict, 1);
+    packet_codec(c, &m->packet);
+}
+
+CODEC withheld_codec(struct codec *c, struct message_withheld *m)
+{
+    number_u64(c, &m->packet_id);
+}
+
+CODEC acl_digest_codec(struct codec *c, struct message_acl_digest *m)
+{
+    number_u64(c, &m->digest);
+}
+
+CODEC resigned_codec(struct codec *c, struct message_resigned *m)
+{
+    code_partition(c, &m->partition);
+    number_u64(c, &m->group_id);
+}
+
+CODEC clock_codec(struct codec *c, struct message_clock *m)
+{
+    number_u64(c, &m->wall_ms);
+}
+
 CODEC end_codec(struct codec *c, struct message_end *m)
 {
     code_u8(c, &m->conn_end);
+    number_u64(c, &m->drops_will);
 }
 
 CODEC credit_codec(struct codec *c, struct message_credit *m)

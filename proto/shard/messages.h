@@ -45,6 +45,17 @@ struct message_routes_ack {
     uint64_t announcement;
 };
 
+/* The leadership is over, and no successor is known. */
+struct message_resigned {
+    uint32_t partition;
+    uint64_t group_id;
+};
+
+/* From each node to each partition's shard, when their link comes up. */
+struct message_clock {
+    uint64_t wall_ms;
+};
+
 /* ---- streams. The id names the stream. ---- */
 
 struct message_stream_open {
@@ -90,8 +101,25 @@ struct message_packet {
     uint64_t stamp; /* of a retained message; else 0 */
     struct bytes packet;
 };
+/* A PUBLISH, SUBSCRIBE or UNSUBSCRIBE that the edge has authorized. */
+struct message_judged {
+    struct message_packet packet;
+    struct bytes verdict; /* see node/core/access/verdicts.h */
+};
+
+/* The edge has not passed a message on, because the client may not have it. */
+struct message_withheld {
+    uint64_t packet_id;
+};
+
+/* Of the sender's ACL, to each partition's shard; see node/core/partition/acl_digests.h. */
+struct message_acl_digest {
+    uint64_t digest;
+};
+
 struct message_end {
-    uint8_t conn_end; /* enum conn_end */
+    uint8_t conn_end;    /* enum conn_end */
+    uint64_t drops_will; /* not 0: the edge's ACL denies the will by now */
 };
 struct message_credit {
     uint64_t bytes;
@@ -217,7 +245,12 @@ struct message_job {
     X(31, JOB_DONE, job_done, job_done)             \
     X(32, LEAVE, leave, leave)                      \
     X(33, JOB, job, job)                            \
-    X(34, BACKLOG_RESET, backlog_reset, empty)
+    X(34, BACKLOG_RESET, backlog_reset, empty)      \
+    X(35, JUDGED, judged, judged)                   \
+    X(36, WITHHELD, withheld, withheld)             \
+    X(37, ACL_DIGEST, acl_digest, acl_digest)       \
+    X(38, RESIGNED, resigned, resigned)             \
+    X(39, CLOCK, clock, clock)
 
 enum message_kind {
 #define X(number, KIND, name, type) MESSAGE_##KIND = (number),

@@ -33,6 +33,7 @@ enum config_log_to { LOG_TO_AUTO, LOG_TO_STDERR, LOG_TO_FILE }; /* auto: a file 
 enum config_log_format { LOG_FORMAT_TEXT, LOG_FORMAT_JSON };
 enum config_discovery { DISCOVERY_STATIC, DISCOVERY_DNS };
 enum config_dns_record { DNS_RECORD_A, DNS_RECORD_AAAA, DNS_RECORD_SRV };
+enum config_refusal { CONFIG_REFUSAL_ANSWER, CONFIG_REFUSAL_CLOSE };
 enum config_deny { CONFIG_DENY_IGNORE, CONFIG_DENY_DISCONNECT };
 enum config_subscriptions { SUBSCRIPTIONS_ALLOWED, SUBSCRIPTIONS_ALL };
 enum config_piggyback { PIGGYBACK_MULTIPLE, PIGGYBACK_SINGLE };
@@ -82,6 +83,7 @@ struct config_mqtt {
     enum share_strategy shared_subscription_strategy;
     bool ignore_loop_deliver;
     enum config_auto allow_anonymous;
+    enum config_refusal temporary_refusal;
     uint64_t idle_timeout_ms; /* from accept to a whole CONNECT */
     uint64_t max_inflight;    /* unacknowledged QoS 1 and 2 messages towards a client */
     uint64_t receive_maximum; /* the same from a client, announced in CONNACK */
@@ -268,6 +270,7 @@ struct config_cluster {
     uint64_t claim_timeout_ms;
     uint64_t forward_timeout_ms;
     uint64_t takeover_delay_ms;
+    uint64_t drain_delay_ms;
     uint64_t drain_rate; /* clients a second */
     uint64_t expect;     /* 0: auto */
     const char *zone;

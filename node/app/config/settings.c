@@ -131,6 +131,7 @@ struct settings settings_of(const struct config *conf)
         .flapping_window_ms = clamp32(conf->flapping.window_time_ms),
         .flapping_ban_ms = conf->flapping.ban_time_ms,
         .acl_ttl_ms = clamp32(conf->authorization.cache_ttl_ms),
+        .closes_for_now = conf->mqtt.temporary_refusal == CONFIG_REFUSAL_CLOSE,
         .acl_disconnects = conf->authorization.deny_action == CONFIG_DENY_DISCONNECT,
         .acl_lets_subscribe = conf->authorization.subscriptions == SUBSCRIPTIONS_ALL,
         .acl_lets_unmatched = conf->authorization.no_match == ACL_ALLOW,

@@ -53,6 +53,10 @@
     KEY("mqtt.idle_timeout", DURATION, RELOAD | SECONDS, mqtt.idle_timeout_ms, "15s", 100, MS_H, NULL,       \
         "time for a new connection to send its CONNECT packet, and for a client to finish a re-authentication (AUTH) that it has begun", \
         "Raise it for devices on slow lines.", "30s"),                                                       \
+    KEY("mqtt.temporary_refusal", ENUM, RELOAD, mqtt.temporary_refusal, "answer", 0, 0,                      \
+        ((const char *const[]){"answer", "close", NULL}),                                                    \
+        "whether a node that cannot serve a client for now says so in a CONNACK or DISCONNECT (answer), or only closes the connection (close)", \
+        "Use close for clients that give up after a refusal, such as MQTT.js and mosquitto_sub.", "close"),  \
     KEY("mqtt.max_inflight", INT, RELOAD, mqtt.max_inflight, "32", 1, 65535, NULL,                           \
         "QoS 1 and 2 messages that may be on their way to one client at a time; the client may ask for fewer (Receive Maximum)", \
         "Raise it when messages reach a distant client too slowly.", "100"),                                 \

@@ -25,7 +25,7 @@ struct enhanced {
 /* The client id of a connection that is OPEN or EDGE. */
 static struct bytes conn_client_id(const struct conn *c)
 {
-    return c->session ? session_id(c->session) : c->extra->edge->id;
+    return session_id(c->session);
 }
 
 /* Does the server have the method itself? */

@@ -380,7 +380,8 @@ bool gate_lets_will(struct shard *sh, struct session *s, struct bytes topic)
         return true;
     topic = mount_off(s->mount, delayed_topic(topic, own_time_clock(sh)));
     struct verdict verdict = gate_judge_topic(sh, s, ACL_PUBLISH, topic);
-    if (verdict.allows || gate_is_undecided(sh, s) ||
+    /* The will was allowed at its CONNECT, perhaps by entries that this node does not have. */
+    if (verdict.allows || gate_is_foreign(sh, s) || (s->ident->is_partial && sh->settings->acl_by_client) ||
         (verdict.is_open && (sh->gate.asks.ops || sh->gate.asks.wills) && s->will_granted))
         return true;
     COUNT(sh, ACL_DENIED_WILL);
@@ -394,7 +395,9 @@ static bool lets_reach(struct shard *sh, struct session *s, struct bytes topic, 
 {
     struct bytes seen = mount_off(s->mount, topic);
     struct verdict verdict = verdict_on(sh, s, ACL_SUBSCRIBE, gate_topic_hash(sh, seen), seen);
-    if (likely(verdict.allows) || (verdict.is_open && is_granted) || gate_is_undecided(sh, s))
+    if (likely(verdict.allows) || (verdict.is_open && is_granted))
+        return true;
+    if (s->ident->is_partial || gate_is_foreign(sh, s)) /* the node that passes it to the client decides */
         return true;
     COUNT(sh, ACL_DENIED_DELIVERY); /* not logged: nobody did wrong */
     struct acl *acl = verdict.by == VERDICT_OWN ? s->ident->own : sh->gate.acl;

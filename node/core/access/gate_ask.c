@@ -278,7 +278,7 @@ const char *gate_explain(struct shard *sh, struct session *s, enum acl_action ac
     if (!sh->gate.acl)
         return NULL;
     struct verdict verdict = gate_judge_topic(sh, s, action, mount_off(s->mount, topic));
-    if (verdict.allows || (action == ACL_SUBSCRIBE && gate_is_undecided(sh, s)))
+    if (verdict.allows || (action == ACL_SUBSCRIBE && s->ident->is_partial))
         return NULL;
     if (verdict.is_open && sh->gate.asks.ops && (action == ACL_PUBLISH || s->has_granted))
         return NULL; /* the server decides, or has decided */

@@ -56,8 +56,8 @@ struct verdict gate_judge_will(const struct conn *c, struct bytes client_id, str
 
 /* Why not, for the client. own: its rules, NULL: it has none. */
 const char *gate_why(const struct shard *sh, const struct acl *own, struct verdict verdict);
-/* What the session may is not known while its client is not there. */
-bool gate_is_undecided(const struct shard *sh, const struct session *s);
+/* Whether another node, whose ACL may be another one, authorizes the session's client. */
+bool gate_is_foreign(const struct shard *sh, const struct session *s);
 
 /* v is open: what the server has said of it. *until_ms: how long that holds, 0: only for this packet. */
 struct verdict gate_asked_verdict(struct shard *sh, const struct session *s, uint8_t kind, struct bytes topic,

@@ -2,6 +2,7 @@
 #include "node/core/conn.h"
 #include "node/core/own_time.h"
 #include "node/core/access/gate_i.h"
+#include "node/core/partition/acl_digests.h"
 #include "node/core/retain/delayed_topic.h"
 #include "node/core/session/session.h"
 #include "node/rights/identity.h"
@@ -27,22 +28,36 @@ static struct bytes listener_of(const struct conn *c)
     return name ? bytes_str(name) : bytes_of("", 0);
 }
 
-static void ident_set(struct shard *sh, struct session *s)
+/* Takes the reference to `own`, which may be NULL. */
+static void ident_set(struct session *s, const struct record_identity *r, struct acl *own)
 {
-    struct bytes cert_name = cert_name_of(s->conn), listener = listener_of(s->conn);
+    struct gate_ident *i = mem_alloc(sizeof *i + r->cert_name.n + r->listener.n);
+    *i = (struct gate_ident){.number = ++s->shard->gate.ident_next,
+                             .edge = r->edge,
+                             .has_address = r->address.n == ACL_ADDRESS_N,
+                             .is_superuser = r->is_superuser,
+                             .cert_name_n = (uint16_t)r->cert_name.n,
+                             .listener_n = (uint16_t)r->listener.n,
+                             .is_partial = !r->is_known,
+                             .own = own};
+    if (i->has_address)
+        bytes_put(i->address, r->address);
+    bytes_put(bytes_put(i->text, r->cert_name), r->listener);
     gate_ident_free(s->ident);
-    s->ident = mem_zalloc(sizeof *s->ident + cert_name.n + listener.n);
-    s->ident->number = ++sh->gate.ident_next;
-    s->ident->is_partial = !s->conn;
-    s->ident->cert_name_n = (uint16_t)cert_name.n;
-    s->ident->listener_n = (uint16_t)listener.n;
-    bytes_put(bytes_put(s->ident->text, cert_name), listener);
-    s->ident->is_superuser = client_id_is_bridge(session_id(s)); /* also while it is offline */
-    if (s->conn) {
-        s->ident->is_superuser = s->conn->is_superuser;
-        s->ident->has_address = acl_address(s->conn->peer.address, s->ident->address);
-        s->ident->own = acl_ref(conn_extra(s->conn)->acl);
-    }
+    s->ident = i;
+}
+
+static void ident_set_of_conn(struct session *s, const struct conn *c, uint64_t edge)
+{
+    uint8_t address[ACL_ADDRESS_N];
+    const struct record_identity r = {
+        .is_known = true,
+        .is_superuser = c->is_superuser,
+        .address = bytes_of(address, acl_address(c->peer.address, address) ? sizeof address : 0),
+        .cert_name = cert_name_of(c),
+        .listener = listener_of(c),
+        .edge = edge};
+    ident_set(s, &r, acl_ref(conn_extra(c)->acl));
 }
 
 void gate_ident_free(struct gate_ident *i)
@@ -52,24 +67,72 @@ void gate_ident_free(struct gate_ident *i)
     free(i);
 }
 
-void gate_on_attach(struct shard *sh, struct session *s)
+/* A persistent session needs its identity also without an ACL: there may be one before its client is back. */
+void gate_on_attach(struct session *s, const struct conn *c, uint64_t edge)
 {
-    if (conn_extra(s->conn)->acl)
+    struct shard *sh = s->shard;
+    if (conn_extra(c)->acl)
         gate_owner_note(sh);
-    if (!sh->gate.acl) { /* what the connection before was does not count when there are rules again */
+    if (!sh->gate.acl && (!session_is_persistent(s) || s->is_proxy)) {
         gate_ident_free(s->ident);
         s->ident = NULL;
         return;
     }
-    ident_set(sh, s);
-    for (uint32_t i = 0; i < s->subs_n; i++)
+    ident_set_of_conn(s, c, edge);
+    for (uint32_t i = 0; sh->gate.acl && i < s->subs_n; i++)
         s->subs[i]->pass = 0;
+}
+
+struct record_identity gate_ident_record(const struct gate_ident *i)
+{
+    if (!i || i->is_partial)
+        return (struct record_identity){0};
+    return (struct record_identity){.is_known = true,
+                                    .is_superuser = i->is_superuser,
+                                    .has_acl = i->own != NULL,
+                                    .is_acl_whole = i->own && acl_decides(i->own, acl_rules(i->own)),
+                                    .address = bytes_of(i->address, i->has_address ? ACL_ADDRESS_N : 0),
+                                    .cert_name = bytes_of(i->text, i->cert_name_n),
+                                    .listener = bytes_of(i->text + i->cert_name_n, i->listener_n),
+                                    .acl = acl_text(i->own),
+                                    .edge = i->edge};
+}
+
+/* An identity that is not understood is as good as none: its messages wait until its client is there. */
+void gate_ident_restore(struct session *s, const struct record_identity *r)
+{
+    struct acl_fault fault;
+    struct acl *own =
+        r->has_acl ? acl_parse_own(r->acl.n ? r->acl : bytes_str(""), r->is_acl_whole, &fault) : NULL;
+    if (!r->is_known || (r->has_acl && !own) || (r->cert_name.n | r->listener.n) > UINT16_MAX) {
+        acl_unref(own);
+        return;
+    }
+    if (own)
+        gate_owner_note(s->shard);
+    ident_set(s, r, own);
+}
+
+struct session *gate_find_reached(struct shard *sh, struct bytes client_id, const void *reached)
+{
+    const struct ptrtab *tables[] = {&sh->sessions, &sh->proxies};
+    const uint32_t hash = session_id_hash(sh, client_id);
+    for (unsigned i = 0; i < array_len(tables); i++) {
+        struct session *s;
+        for (uint32_t at = 0; (s = ptrslots_probe(ptrtab_slots(tables[i]), hash, &at));)
+            if (s->ident && s->ident->reached == reached)
+                return s;
+    }
+    return NULL;
 }
 
 struct acl_client gate_client(struct shard *sh, struct session *s)
 {
-    if (!s->ident)
-        ident_set(sh, s);
+    (void)sh;
+    if (!s->ident && s->conn)
+        ident_set_of_conn(s, s->conn, 0);
+    else if (!s->ident)
+        ident_set(s, &(struct record_identity){.is_superuser = client_id_is_bridge(session_id(s))}, NULL);
     return (struct acl_client){
         .client_id = session_id(s),
         .username = bytes_str(s->username),
@@ -142,11 +205,16 @@ struct verdict gate_judge_filter(struct shard *sh, struct session *s, struct byt
     return s->ident->is_superuser ? of_superuser : judge_filter(sh, &c, s->ident->own, filter, is_whole);
 }
 
-/* A client that is not there yet may have been allowed by rules of its own, which are not known. What waits
- * for it is looked at when it is there. */
-bool gate_is_undecided(const struct shard *sh, const struct session *s)
+uint64_t gate_digest(const struct shard *sh)
 {
-    return s->ident->is_partial && sh->settings->acl_by_client;
+    const struct gate *g = &sh->gate;
+    return (g->acl && !g->is_stand_in ? acl_digest(g->acl) : 0) << 3 | (uint64_t)(g->asks.ops != NULL) << 2 |
+           (uint64_t)sh->settings->acl_lets_unmatched << 1 | 1;
+}
+
+bool gate_is_foreign(const struct shard *sh, const struct session *s)
+{
+    return s->partition && s->ident->edge && !acl_is_shared_with(sh, s->ident->edge);
 }
 
 /* ---- of wills ------------------------------------------------------------------------------------- */

@@ -13,12 +13,14 @@ struct subscribe_item;
 
 /* What features have decided about a PUBLISH, in publication.ruling. */
 enum ruling {
-    RULING_NONE,    /* nothing: the rules count */
-    RULING_ALLOWED, /* the rules need not be asked any more; the message may be another one */
-    RULING_DENIED,  /* struct gate's ruling says why */
-    RULING_TAKEN,   /* it was for the feature, and goes nowhere */
-    RULING_LATER,   /* the packet waits */
-    RULING_FAULT,   /* the connection is closing */
+    RULING_NONE,         /* nothing: the rules count */
+    RULING_ALLOWED,      /* the rules need not be asked any more; the message may be another one */
+    RULING_DENIED,       /* struct gate's ruling says why */
+    RULING_TAKEN,        /* it was for the feature, and goes nowhere */
+    RULING_EDGE_ALLOWED, /* the edge of a tunnel has decided, and has counted and noted that */
+    RULING_EDGE_DENIED,  /* likewise; struct gate's ruling says why */
+    RULING_LATER,        /* the packet waits */
+    RULING_FAULT,        /* the connection is closing */
 };
 /* match: of its topic, before and afterwards. */
 enum ruling ruling_publish(struct conn *c, struct publish *p, const struct match **match);

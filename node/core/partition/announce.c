@@ -166,6 +166,16 @@ void announcer_on_stored(struct partition *p)
     barriers_release(p);
 }
 
+void announcer_resign(struct partition *p)
+{
+    for (uint32_t peer = 0; peer < LINKS; peer++) {
+        const struct endpoint to = {
+            .id = p->lead.epoch, .peer = (uint8_t)peer, .to = (uint8_t)p->lead.partition};
+        if (link_has_verdicts(p->shard->partitions, peer))
+            SEND(p->shard, &to, resigned, .partition = p->lead.partition, .group_id = p->lead.group_id);
+    }
+}
+
 void announcer_on_break(struct partition *p, uint32_t peer)
 {
     p->announcer.of[peer].state = WANTS_SNAPSHOT;
@@ -220,4 +230,11 @@ bool announcement_take(struct shard *sh, const struct shard_message *m, struct l
     known->announced = out->announced = m->routes.announcement;
     REPLY(sh, m, routes_ack, .partition = partition, .announcement = m->routes.announcement);
     return is_newer;
+}
+
+bool resignation_take(struct shard *sh, const struct shard_message *m, struct leader *out)
+{
+    *out = sh->partitions->leaders[m->resigned.partition];
+    out->has_resigned = true;
+    return out->lead.epoch == m->id && out->lead.group_id == m->resigned.group_id && out->peer == m->peer;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/partition/clock.h"
 
-#include "node/core/partition/state.h"
+#include "node/core/partition/message.h"
 #include "node/core/session/persist.h"
 #include "node/core/shard_i.h"
 #include "storage/walk.h"
@@ -47,6 +47,35 @@ void partition_clock_hear(struct shard *sh, const struct leadership *lead, uint6
         clock_store(sh, lead->partition);
 }
 
+void clocks_on_link(struct shard *sh, uint32_t peer)
+{
+    if (sh->number == 0 && link_has_verdicts(sh->partitions, peer))
+        SEND_TO_NODE(sh, peer, clock, .wall_ms = sh->wall_ms);
+}
+
+void clocks_on_message(struct shard *sh, const struct shard_message *m)
+{
+    sh->partitions->skews[m->peer].ahead_ms = (int64_t)(sh->wall_ms - m->clock.wall_ms % (INT64_MAX / 4));
+    sh->partitions->skews[m->peer].is_known = true;
+}
+
+/* The most that this node's clock is ahead of half of the linked nodes, itself among them. */
+static int64_t ahead_of_median(const struct partitions *all)
+{
+    int64_t ahead[LINKS] = {0}, median = 0;
+    uint32_t n = 1;
+    for (uint32_t peer = 0; peer < PEERS_MAX; peer++)
+        if (all->skews[peer].is_known && all->links[peer].state == PEER_LINK_UP)
+            ahead[n++] = all->skews[peer].ahead_ms;
+    for (uint32_t i = 0; i < n; i++) {
+        uint32_t at_least = 0;
+        for (uint32_t k = 0; k < n; k++)
+            at_least += ahead[k] >= ahead[i];
+        median = 2 * at_least >= n && ahead[i] > median ? ahead[i] : median;
+    }
+    return median > SLACK_MS ? median : 0;
+}
+
 static struct bytes time_key(void)
 {
     return bytes_str("time");
@@ -61,7 +90,12 @@ enum err partition_clock_open(struct partition *p, struct store_reader *reader)
     if (e != OK || value.n != 8)
         return e == ERR_NOTFOUND ? OK : e == OK ? ERR_CORRUPT : e;
     const int64_t of_rows = (int64_t)(be64_get(value.p) - p->shard->wall_ms);
-    p->time_offset = (uint64_t)(c->group_id == p->lead.group_id && c->offset > of_rows ? c->offset : of_rows);
+    const int64_t ahead = c->epoch ? 0 : ahead_of_median(p->shard->partitions), heard = c->offset - ahead;
+    if (ahead)
+        LOG(p->shard->node->conf.log, LOG_WARNING,
+            "partition clock ahead of the other nodes partition=%u seconds=%lld", p->lead.partition,
+            (long long)(ahead / 1000));
+    p->time_offset = (uint64_t)(c->group_id == p->lead.group_id && heard > of_rows ? heard : of_rows);
     return OK;
 }
 

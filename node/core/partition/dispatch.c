@@ -7,6 +7,7 @@
 #include "node/core/backlog/groups.h"
 #include "node/core/backlog/lease.h"
 #include "node/core/backlog/member.h"
+#include "node/core/partition/acl_digests.h"
 #include "node/core/partition/mirror/copies.h"
 #include "node/core/partition/mirror/interim.h"
 #include "node/core/partition/mirror/mirror.h"
@@ -109,6 +110,7 @@ void partitions_tick(struct shard *sh)
     if (!sh->partitions->all_linked_ms || peers_get(&sh->node->peers.absent))
         sh->partitions->all_linked_ms = sh->now_ms;
     routes_await(sh);
+    acl_digests_tick(sh);
     edges_tick(sh);
     importer_tick(sh);
     mirror_tick(sh);
@@ -203,8 +205,11 @@ void partitions_on_link(struct shard *sh, void *link)
     member_remember(all, now.member);
     if (now.is_forgotten)
         member_forget(sh, now.member);
+    if (now.generation != before.generation || now.member != before.member)
+        acl_digests_on_break(sh, peer, now.member != before.member);
     if (now.generation != before.generation)
         endpoints_break(sh, peer);
+    clocks_on_link(sh, peer);
     edges_try(sh);
     source_pump(&all->local);
     each_led (p, sh) {
@@ -245,7 +250,7 @@ static void on_leader_mail(struct shard *sh, void *leader)
 static void on_announcement(struct shard *sh, const struct shard_message *m)
 {
     struct leader leader;
-    if (!announcement_take(sh, m, &leader))
+    if (!(m->kind == MESSAGE_RESIGNED ? resignation_take : announcement_take)(sh, m, &leader))
         return;
     on_leader(sh, &leader);
     for (uint32_t i = 0; i < sh->node->conf.shards; i++)
@@ -277,23 +282,45 @@ static void on_malformed(struct shard *sh, const struct shard_message *m)
 void partitions_on_frame(struct shard *sh, struct shard_frame *frame)
 {
     static void (*const handlers[MESSAGE_KINDS])(struct shard * sh, const struct shard_message *m) = {
-        [MESSAGE_ROUTES] = on_announcement,       [MESSAGE_ROUTE_CHANGES] = on_announcement,
-        [MESSAGE_ROUTES_ACK] = on_routes_ack,     [MESSAGE_STREAM_OPEN] = stream_on_open,
-        [MESSAGE_PUBLISH] = stream_on_publish,    [MESSAGE_ANSWER] = stream_on_answer,
-        [MESSAGE_STREAM_RESET] = stream_on_reset, [MESSAGE_ASK] = tunnel_on_ask,
-        [MESSAGE_OPEN] = tunnel_on_open,          [MESSAGE_DISCARD] = tunnel_on_open,
-        [MESSAGE_REOPEN] = tunnel_on_open,        [MESSAGE_PACKET] = tunnel_on_message,
-        [MESSAGE_END] = tunnel_on_message,        [MESSAGE_EDGE_CREDIT] = tunnel_on_message,
-        [MESSAGE_EDGE_RESET] = tunnel_on_message, [MESSAGE_NAMED] = edge_on_message,
-        [MESSAGE_DISCARDED] = edge_on_message,    [MESSAGE_PACKETS] = edge_on_message,
-        [MESSAGE_CLOSE] = edge_on_message,        [MESSAGE_LEADER_CREDIT] = edge_on_message,
-        [MESSAGE_LEADER_RESET] = edge_on_message, [MESSAGE_IMPORT] = imports_on_piece,
-        [MESSAGE_IMPORTS_DONE] = imports_on_done, [MESSAGE_IMPORTED] = importer_on_answer,
-        [MESSAGE_FLUSH] = flush_on_ask,           [MESSAGE_FLUSHED] = importer_on_flushed,
-        [MESSAGE_MIRROR] = copies_on_piece,       [MESSAGE_MIRRORED] = mirror_on_answer,
-        [MESSAGE_RELEASE] = interim_on_release,   [MESSAGE_JOIN] = consumer_on_message,
-        [MESSAGE_JOB_DONE] = consumer_on_message, [MESSAGE_LEAVE] = consumer_on_message,
-        [MESSAGE_JOB] = member_on_message,        [MESSAGE_BACKLOG_RESET] = member_on_message,
+        [MESSAGE_ROUTES] = on_announcement,
+        [MESSAGE_ROUTE_CHANGES] = on_announcement,
+        [MESSAGE_ROUTES_ACK] = on_routes_ack,
+        [MESSAGE_STREAM_OPEN] = stream_on_open,
+        [MESSAGE_PUBLISH] = stream_on_publish,
+        [MESSAGE_ANSWER] = stream_on_answer,
+        [MESSAGE_STREAM_RESET] = stream_on_reset,
+        [MESSAGE_ASK] = tunnel_on_ask,
+        [MESSAGE_OPEN] = tunnel_on_open,
+        [MESSAGE_DISCARD] = tunnel_on_open,
+        [MESSAGE_REOPEN] = tunnel_on_open,
+        [MESSAGE_PACKET] = tunnel_on_message,
+        [MESSAGE_END] = tunnel_on_message,
+        [MESSAGE_EDGE_CREDIT] = tunnel_on_message,
+        [MESSAGE_EDGE_RESET] = tunnel_on_message,
+        [MESSAGE_NAMED] = edge_on_message,
+        [MESSAGE_DISCARDED] = edge_on_message,
+        [MESSAGE_PACKETS] = edge_on_message,
+        [MESSAGE_CLOSE] = edge_on_message,
+        [MESSAGE_LEADER_CREDIT] = edge_on_message,
+        [MESSAGE_LEADER_RESET] = edge_on_message,
+        [MESSAGE_IMPORT] = imports_on_piece,
+        [MESSAGE_IMPORTS_DONE] = imports_on_done,
+        [MESSAGE_IMPORTED] = importer_on_answer,
+        [MESSAGE_FLUSH] = flush_on_ask,
+        [MESSAGE_FLUSHED] = importer_on_flushed,
+        [MESSAGE_MIRROR] = copies_on_piece,
+        [MESSAGE_MIRRORED] = mirror_on_answer,
+        [MESSAGE_RELEASE] = interim_on_release,
+        [MESSAGE_JOIN] = consumer_on_message,
+        [MESSAGE_JOB_DONE] = consumer_on_message,
+        [MESSAGE_LEAVE] = consumer_on_message,
+        [MESSAGE_JOB] = member_on_message,
+        [MESSAGE_BACKLOG_RESET] = member_on_message,
+        [MESSAGE_JUDGED] = tunnel_on_message,
+        [MESSAGE_WITHHELD] = tunnel_on_message,
+        [MESSAGE_ACL_DIGEST] = acl_digests_on_message,
+        [MESSAGE_RESIGNED] = on_announcement,
+        [MESSAGE_CLOCK] = clocks_on_message,
     };
     struct shard_message m = {.peer = (uint8_t)frame->peer, .from = frame->from};
     for (struct cursor c = cursor_of(bytes_of(frame->body, frame->n)); message_take(&c, &m);) {

@@ -14,6 +14,11 @@ struct buffer *endpoint_frame(struct shard *sh, const struct endpoint *e);
 /* The sender of a message, as an endpoint that is in no table. */
 #define SENDER_OF(m)            ((struct endpoint){.id = (m)->id, .peer = (m)->peer, .to = (m)->from})
 #define REPLY(sh, m, name, ...) SEND(sh, &SENDER_OF(m), name, __VA_ARGS__)
+/* Sends a message about this node to all shards of another one that may lead a partition. */
+#define SEND_TO_NODE(sh, link, name, ...)                          \
+    for (struct endpoint to_ = {.id = 1, .peer = (uint8_t)(link)}; \
+         to_.to < (sh)->node->conf.partitions.count; to_.to++)     \
+    SEND(sh, &to_, name, __VA_ARGS__)
 /* Mails the frames of this turn. */
 void frames_post(struct shard *sh);
 

@@ -71,6 +71,7 @@ void partition_free(struct partition *p)
     uidset_fini(&p->receipts.unstored);
     tunnels_drop(p);
     source_fini(&p->source);
+    announcer_resign(p);
     announcer_fini(p);
     if (sh->groups)
         groups_drop(p);

@@ -15,6 +15,7 @@
 #include "node/route/subs.h"
 #include "proto/base/check.h"
 #include "proto/base/buffer.h"
+#include "proto/rpc/version.h"
 
 struct importer;
 struct mirror;
@@ -70,6 +71,7 @@ struct leader {
     struct leadership lead; /* epoch 0: none has been heard of */
     uint64_t announced;     /* the last announcement; known to the partition's shard only */
     uint8_t peer;
+    bool has_resigned;
 };
 
 /* A node's estimate of a partition's time, see clock.h. */
@@ -83,8 +85,15 @@ struct partitions {
     struct leader leaders[PARTITIONS_MAX];
     struct partition_clock clocks[PARTITIONS_MAX];
     struct peer_link links[LINKS];
-    uint64_t linked_ms[LINKS];     /* of one that is not up: when it last was */
-    uint64_t all_linked_ms;        /* since when all members have had a link; 0: not looked at yet */
+    uint64_t linked_ms[LINKS]; /* of one that is not up: when it last was */
+    uint64_t all_linked_ms;    /* since when all members have had a link; 0: not looked at yet */
+    struct {
+        uint64_t told, heard; /* 0: none */
+    } acl_digests[LINKS];
+    struct {
+        int64_t ahead_ms; /* of this node's clock */
+        bool is_known;
+    } skews[LINKS];
     struct source local;           /* for what is not published by a replicated session */
     struct high_water_marks marks; /* of this node as a destination */
     uint64_t *forgotten;           /* members, since this node has started */
@@ -112,6 +121,12 @@ static inline bool partition_is_full(const struct partition *p)
     return p->queued_bytes > 4 << 20;
 }
 
+/* Whether the link is up, and its node is of 0.3.0 or later. */
+static inline bool link_has_verdicts(const struct partitions *all, uint32_t peer)
+{
+    return all->links[peer].state == PEER_LINK_UP && all->links[peer].features & RPC_FEATURE_VERDICTS;
+}
+
 /* NULL: the shard does not have this leadership. */
 static inline struct partition *partition_led(const struct partitions *all, const struct leadership *lead)
 {
@@ -130,7 +145,9 @@ static inline uint64_t partitions_led_here(const struct partitions *all)
 {
     uint64_t bits = 0;
     for (uint32_t i = 0; all && i < PARTITIONS_MAX; i++)
-        bits |= (uint64_t)(all->leaders[i].lead.epoch && all->leaders[i].peer == LINK_SELF) << i;
+        bits |= (uint64_t)(all->leaders[i].lead.epoch && all->leaders[i].peer == LINK_SELF &&
+                           !all->leaders[i].has_resigned)
+                << i;
     return bits;
 }
 

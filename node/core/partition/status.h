@@ -7,6 +7,7 @@
 #include "cluster/core/member.h"
 #include "node/core/partition/conf.h"
 #include "node/core/roam/peers.h"
+#include "storage/writer.h"
 
 /* The first four are in the order of their gravity. */
 enum replication_state {
@@ -20,11 +21,22 @@ enum replication_state {
 
 enum { REPLICATION_COPIES = 3, REPLICATION_NODES_MAX = PEERS_MAX + 1 };
 
+/* This node's file of the replicated store. */
+struct replicated_file {
+    uint64_t used_bytes;
+    uint64_t usable_bytes; /* what the disk and storage.map_size allow, less a reserve */
+    bool is_full, is_slow;
+    struct writer_stats commits;
+};
+
 struct replication_status {
     enum replication_state state; /* the gravest of the partitions, if there are any */
     uint32_t expect;              /* the size of the cluster */
     bool awaits_leaders;          /* it refuses without a majority, and has reached none since its start */
-    bool is_needed;               /* after give_copies(true): the sessions still need this node's copies */
+    bool refuses;                 /* cluster.without_majority */
+    bool lacks_quorum; /* for a few seconds now, most partitions have had no leader that it reaches */
+    bool is_needed;    /* the sessions need this node's copies; after give_copies(true): until it has none */
+    struct replicated_file file;
     uint32_t nodes_n, partitions_n;
     struct replication_node {
         char name[MEMBER_NAME_MAX];

@@ -106,6 +106,16 @@ bool on_puback(struct conn *c, const uint8_t *body, uint32_t n)
     return go_on(c);
 }
 
+void on_withheld(struct conn *c, uint16_t packet_id)
+{
+    uint64_t seq;
+    if (!slot_of(c->session, packet_id, 1, SLOT_SENT, &seq) &&
+        !slot_of(c->session, packet_id, 2, SLOT_SENT, &seq))
+        return;
+    session_acked(c->session, seq);
+    go_on(c);
+}
+
 void session_pubrel(struct session *s, uint16_t packet_id)
 {
     struct conn *c = s->conn;

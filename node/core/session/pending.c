@@ -229,6 +229,13 @@ static void repeats_fail(struct conn *c, uint16_t packet_id, enum reason code)
     }
 }
 
+/* The session of a PUBREC whose connection has ended; NULL: none. A later session has ids of its own. */
+static struct session *orphan_session(struct shard *sh, const struct pending *p)
+{
+    struct session *s = p->session_id ? session_find_any(sh, bytes_str(p->session_id)) : NULL;
+    return s && s->number == p->u.session_number ? s : NULL;
+}
+
 /* What a failure changes before the acknowledgement says so. */
 static void pending_fail(struct shard *sh, struct pending *p, enum reason code)
 {
@@ -237,11 +244,7 @@ static void pending_fail(struct shard *sh, struct pending *p, enum reason code)
     if (p->type != PACKET_PUBREC || p->keeps_id)
         return;
     /* A QoS 2 message that was refused may come again under the same id [MQTT-4.3.3-9]. */
-    struct session *s = p->conn ? p->conn->session : NULL;
-    if (!s && p->session_id) {
-        s = session_find_any(sh, bytes_str(p->session_id));
-        s = s && s->number == p->u.session_number ? s : NULL; /* a later session has ids of its own */
-    }
+    struct session *s = p->conn ? p->conn->session : orphan_session(sh, p);
     if (s && pidset_del(s->rx2, p->packet_id) && session_is_persistent(s))
         persist_touch(s);
     if (s && s->conn)
@@ -337,6 +340,9 @@ void pending_release(struct shard *sh, struct pending *p, enum reason code)
             sh->acked_from_us = p->sample_us;
         acks_flush(p->conn, p->is_late ? &p->conn->ackq->late : &p->conn->ackq->next);
     } else {
+        struct session *s = orphan_session(sh, p);
+        if (s && s->open_publishes)
+            s->open_publishes--;
         pending_free(p);
     }
 }
@@ -378,6 +384,7 @@ static void acks_drop(const struct conn *c, const struct acks *acks)
         if (p->refs && p->type == PACKET_PUBREC && c->session) {
             p->session_id = mem_dup(c->session->id, c->session->id_n);
             p->u.session_number = c->session->number;
+            c->session->open_publishes++;
         }
         if (p->refs == 0)
             pending_free(p);

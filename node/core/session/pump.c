@@ -3,6 +3,7 @@
 #include "node/core/backlog/backlog.h"
 #include "node/core/deliver.h"
 #include "node/core/note.h"
+#include "node/core/partition/tunnel/edge.h"
 #include "node/core/publication.h"
 #include "node/core/publish_out.h"
 #include "node/core/retain/delayed_pace.h"
@@ -97,7 +98,7 @@ static enum answer reach_ask(struct session *s, const struct slot *slot, struct 
 {
     struct shard *sh = s->shard;
     bool is_again = slot->state == SLOT_RESEND;
-    if (!slot->msg || (!is_again && msg_is_expired(slot->msg, sh->wall_ms)))
+    if (!slot->msg || s->conn->is_delegated || (!is_again && msg_is_expired(slot->msg, sh->wall_ms)))
         return ANSWER_GO_ON;
     *m = msg_view(slot->msg, sh->wall_ms);
     m->qos = slot->qos;
@@ -112,6 +113,10 @@ void session_pump(struct session *s)
     struct message_in m = {.qos = 0};
     if (unlikely(s->is_backlog))
         backlog_on_pump(s);
+    if (unlikely(s->is_proxy)) {
+        edge_pump(s->conn->extra->edge);
+        return;
+    }
     if (s->conn && unlikely(s->conn->out_held) && session_is_persistent(s))
         return; /* its client may be refused yet, and then nothing was in flight */
     while (q && s->conn && sendq_is_waiting(q)) {

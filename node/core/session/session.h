@@ -40,7 +40,7 @@ struct session {
     struct subscription **subs;
     char *username;              /* NULL: none */
     char *cert_name;             /* of the owner's certificate; NULL: none, see owner.h */
-    struct gate_ident *ident;    /* NULL: no rule has looked at it yet */
+    struct gate_ident *ident;    /* NULL: it is not stored, and no rule has looked at it yet */
     struct mount *mount;         /* of its last connection; NULL: none */
     struct session_usage *usage; /* owned by node/limits; NULL: it counts for no limit yet */
     struct wheel_timer timer;    /* will delay, then expiry; ids that wait for PUBREL */
@@ -61,6 +61,8 @@ struct session {
     uint32_t dropped;      /* messages that its bounds refused */
     uint32_t wave;         /* the last one that it was served by, see wave.c */
     uint16_t inflight_max;
+    uint16_t
+        open_publishes; /* QoS 2 messages of ended connections that may yet fail, which frees their ids */
     uint16_t id_n;
     uint8_t version;
     uint8_t owner_proof;     /* enum owner_proof */
@@ -79,6 +81,9 @@ struct session {
     uint8_t has_granted : 1;      /* likewise one of its subscriptions, or it had one */
     uint8_t is_unheard : 1;       /* its client was never told of it */
     uint8_t reports_loss : 1;     /* its record says that it is connected, see session_report_loss() */
+    uint8_t is_fresh : 1;         /* of a replicated one: its last connection has made it */
+    uint8_t is_proxy : 1;         /* it stands in for a replicated one at its client's node, see
+                                     partition/tunnel/edge.h */
     char id[];
 };
 

@@ -186,7 +186,6 @@ void session_link(struct session *s, struct conn *c)
     c->session = s;
     s->shard->online_n++;
     s->shard->clients_n += !c->is_tunnel;
-    gate_on_attach(s->shard, s);
     members_set(s, SUBS_ONLINE);
     session_timer_start(s);
     if (s->q)
@@ -196,7 +195,7 @@ void session_link(struct session *s, struct conn *c)
 void session_attach(struct session *s, struct conn *c)
 {
     s->since_ms = s->shard->wall_ms;
-    COUNT(s->shard, CLIENT_CONNECTED);
+    s->shard->counters.v[C_CLIENT_CONNECTED] += !c->is_delegated;
     session_link(s, c);
     if (s->q) {
         session_pump(s);

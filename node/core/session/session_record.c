@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/session/session_record.h"
 
+#include "node/core/access/gate.h"
 #include "node/core/mount.h"
 #include "node/core/session/session.h"
 #include "proto/base/mem.h"
@@ -28,6 +29,9 @@ struct record_session session_record(const struct session *s)
         .reports_loss = s->reports_loss,
         .owner_proof = s->owner_proof,
         .cert_name = bytes_str(s->cert_name),
+        .is_will_granted = s->will_granted,
+        .is_fresh = s->is_fresh,
+        .identity = gate_ident_record(s->ident),
     };
 }
 
@@ -40,6 +44,9 @@ void session_restore(struct session *s, const struct record_session *r)
     s->cert_name = text_new(r->cert_name);
     s->mount = mount_of(r->mountpoint);
     s->owner_proof = r->owner_proof < OWNER_PROOFS ? (uint8_t)r->owner_proof : OWNER_UNKNOWN;
+    s->will_granted = r->is_will_granted;
+    s->is_fresh = r->is_fresh;
+    gate_ident_restore(s, &r->identity);
     if (!r->will)
         return;
     s->will = mem_alloc(sizeof *s->will);

@@ -123,7 +123,7 @@ void plugin_kick(struct shard *sh, void *arg)
         if (!c->session || !kick_matches(k, c->session))
             continue;
         if (!k->has_will)
-            will_drop(c->session);
+            conn_drop_will(c);
         conn_close(c, RC_ADMINISTRATIVE_ACTION, "Ended by a plugin", CONN_END_KICKED);
     }
     free(k);

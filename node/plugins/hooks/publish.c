@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/access/gate.h"
+#include "node/core/partition/tunnel/state.h"
 #include "node/core/retain/delayed_topic.h"
 #include "node/core/session/session.h"
 #include "node/plugins/hooks/plugins_i.h"
@@ -36,10 +37,18 @@ static uint32_t publish_events(struct shard *sh, const struct told_permit *t, st
     if (m->qos == 2 && pidset_has(s->rx2, t->publish->packet_id))
         return 0; /* a duplicate: the plugins have seen the original */
     const struct plugin_registration *registration = plugins_state(sh)->registration;
+    /* ExHook servers see a message where it gets its id, which is at the leader of a tunnel. */
+    const uint32_t at_leader = registration->sees_wills ? PLUGIN_BIT(PLUGIN_EVT_MESSAGE) : 0;
     if (!plugin_topics_match(bytes_of(registration->topics, registration->topics_n), visible))
         events &= ~PLUGIN_BIT(PLUGIN_EVT_MESSAGE);
     if (!bytes_starts(visible, bytes_str("$CONTROL/")))
         events &= ~PLUGIN_BIT(PLUGIN_EVT_CONTROL);
+    if (conn_verdict(t->conn)) {
+        *allows = true;
+        return events & at_leader;
+    }
+    if (s->is_proxy)
+        events &= ~at_leader;
     struct gate_standing stands = gate_stands(sh, s, ACL_PUBLISH, m->qos, m->retain, visible);
     if (!stands.is_open)
         events &= ~PLUGIN_BIT(PLUGIN_EVT_ACL);

@@ -61,10 +61,10 @@ enum answer plugins_on_read(struct shard *sh, struct told_reach *t)
 void read_acl_on_response(struct shard *sh, struct plugin_call *call)
 {
     struct plugins_state *state = plugins_state(sh);
-    struct session *s = session_find_any(sh, call->q.client.id);
+    struct session *s = gate_find_reached(sh, call->q.client.id, call);
     struct bytes topic = call->q.m.topic;
     bool is_allowed = call->verdict == PLUGIN_IGNORE || call->verdict == PLUGIN_ALLOW;
-    if (!s || !s->ident || s->ident->reached != call)
+    if (!s)
         return; /* the client has reconnected, and is checked anew */
     s->ident->reached = NULL;
     if (state->registration->read_cache_ms)

@@ -136,8 +136,8 @@ static struct bytes hello_of(uint64_t id)
     struct connect k;
     struct fault fault;
     assert_true(decode_connect(body, whole.n, &k, &fault));
-    return hello_new(&(struct conn){.shard = t.b->sh, .settings = &t.b->settings}, &k, whole, bytes_str(""),
-                     id);
+    return hello_new(&(struct conn){.shard = t.b->sh, .settings = &t.b->settings}, &k, whole,
+                     &(struct hello_decided){.connection = id});
 }
 
 static void tunnel_open(uint64_t id)

@@ -84,6 +84,11 @@ static void tunnels_pin(void)
     PIN(HEAD("0b", "00", "02", "1d") LEAD "000000016100000001626361", reopen, .to = lead, .passed = 2,
         .hello = a, .open_ids = bc, .subscribes = a);
     PIN(HEAD("0c", "01", "02", "01") "61", packet, .is_replay = true, .stamp = 2, .packet = a);
+    PIN(HEAD("23", "01", "02", "06") "000000016161", judged, .packet = {true, 2, a}, .verdict = a);
+    PIN(HEAD("24", "00", "02", "00"), withheld, .packet_id = 2);
+    PIN(HEAD("25", "00", "02", "00"), acl_digest, .digest = 2);
+    PIN(HEAD("26", "03", "02", "00"), resigned, .partition = 3, .group_id = 2);
+    PIN(HEAD("27", "00", "02", "00"), clock, .wall_ms = 2);
     PIN(HEAD("0d", "03", "00", "00"), end, .conn_end = 3);
     PIN(HEAD("0e", "00", "02", "00"), edge_credit, .bytes = 2);
     PIN(HEAD("0f", "00", "00", "00"), edge_reset, 0);

@@ -172,7 +172,9 @@ static void import_step(struct shard *sh, struct import *im, uint32_t peer)
         im->stamp = s->stamp;
         im->stored.has_subscriptions = im->is_flushed = false;
     }
-    if (im->stored.has_subscriptions && !im->is_flushed) {
+    if (s->open_publishes) { /* the leader would acknowledge the repeat of a message that was not kept */
+        import_move(im, &set->paused);
+    } else if (im->stored.has_subscriptions && !im->is_flushed) {
         import_move(im, &set->unflushed);
     } else if (im->is_flushed && im->stored.end >= im->last_end) {
         session_end_imported(s);

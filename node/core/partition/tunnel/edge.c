@@ -5,9 +5,11 @@
 #include <stdlib.h>
 
 #include "node/core/access/enhanced.h"
+#include "node/core/access/gate.h"
 #include "node/core/conn_i.h"
 #include "node/core/partition/tunnel/hello.h"
 #include "node/core/partition/import/import_out.h"
+#include "node/core/publish_out.h"
 #include "node/core/roam/claim_tell.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
@@ -48,6 +50,10 @@ static struct conn *conn_release(struct edge *e)
     e->conn = NULL;
     if (!c)
         return NULL;
+    c->session = NULL;
+    e->proxy->conn = NULL;
+    gate_ident_free(e->proxy->ident); /* no plugin's answer finds the proxy any more */
+    e->proxy->ident = NULL;
     c->extra->edge = NULL;
     c->extra->is_edge_full = false;
     conn_extra_trim(c);
@@ -61,7 +67,8 @@ static void edge_free(struct edge *e)
     edge_relay_fini(e);
     connect_forget(e);
     free((void *)(uintptr_t)e->hello.p);
-    free((void *)(uintptr_t)e->id.p);
+    ptrtab_del(&e->shard->proxies, e->proxy);
+    session_free(e->proxy);
     free(e);
 }
 
@@ -75,21 +82,27 @@ static void edge_wait(struct edge *e)
 
 static void end_send(struct edge *e)
 {
-    SEND(e->shard, &e->end, end, .conn_end = e->conn_end);
+    SEND(e->shard, &e->end, end, .conn_end = e->conn_end, .drops_will = e->drops_will);
 }
 
 static void tunnel_try(struct edge *e)
 {
     struct shard *sh = e->shard;
     uint32_t peer = leader_link(sh, e->partition);
-    if (e->end.id || peer == LINKS || (e->state == EDGE_ASKING && importer_holds_back(sh, e->id)))
+    if (e->end.id || peer == LINKS ||
+        (e->state == EDGE_ASKING && importer_holds_back(sh, session_id(e->proxy))))
         return;
+    e->decides = link_has_verdicts(sh->partitions, peer);
     endpoint_connect(sh, &sh->partitions->edges, &e->end, peer, e->partition);
     e->credit = TUNNEL_WINDOW_BYTES;
     e->consumed = 0;
     if (e->state == EDGE_ASKING) {
-        SEND(sh, &e->end, ask, .to = leadership_known(sh, e->partition), .client_id = e->id);
+        SEND(sh, &e->end, ask, .to = leadership_known(sh, e->partition), .client_id = session_id(e->proxy));
         return;
+    }
+    if (e->conn) { /* a leader of 0.2.0 gives topic aliases of its own */
+        alias_out_free(e->conn->alias_out);
+        e->conn->alias_out = NULL;
     }
     edge_hand_over(e);
     if (!e->conn)
@@ -110,14 +123,11 @@ static void go_local(struct edge *e)
     edge_free(e);
 }
 
-/* is_unused: the leader has done nothing for the tunnel. */
-static void tunnel_lose(struct edge *e, bool is_unused)
+static void tunnel_lose(struct edge *e)
 {
     endpoint_close(&e->shard->partitions->edges, &e->end);
     edge_wait(e);
-    if (e->state == EDGE_OPENING && e->conn && !is_unused) {
-        refuse(e); /* to ask again could repeat a CONNECT that has had its effect */
-    } else if (e->state != EDGE_OPEN && e->conn) {
+    if (e->state != EDGE_OPEN && e->conn) {
         e->state = EDGE_ASKING;
     } else if (e->conn) {
         for (; e->pings; e->pings--)
@@ -153,17 +163,28 @@ bool edge_begin(struct conn *c, const struct connect *k, struct bytes body, uint
     struct bytes id = k->client_id.n ? k->client_id : assigned_id;
     if (is_served_here(sh, node_partition(sh->node, id), intent))
         return false;
+    struct hello_decided decided = {.connection = (shard_random(sh) ^ sh->node->tag) | 1,
+                                    .edge = sh->partitions->links[LINK_SELF].member,
+                                    .assigned_id = assigned_id};
+    struct connect own = *k;
+    if (k->has_will && intent != INTENT_DISCARD &&
+        !connect_will_decide(c, &own, id, &decided.is_will_granted))
+        return true;
     struct edge *e = mem_alloc(sizeof *e);
     uint32_t wait_ms = intent == INTENT_DISCARD ? sh->node->conf.partitions.claim_ms : CONNACK_WAIT_MS;
     *e = (struct edge){.shard = sh,
                        .conn = c,
-                       .hello = hello_new(c, k, body, assigned_id, (shard_random(sh) ^ sh->node->tag) | 1),
-                       .id = bytes_of(mem_dup(id.p, id.n), id.n),
+                       .hello = hello_new(c, &own, body, &decided),
+                       .proxy = session_new_apart(sh, id),
+                       .connection = decided.connection,
                        .connect = mem_dup(body.p, body.n),
                        .connect_n = body.n,
                        .stamp = stamp,
                        .deadline_ms = sh->now_ms + wait_ms,
                        .partition = (uint8_t)node_partition(sh->node, id)};
+    e->proxy->is_proxy = 1;
+    e->proxy->will_granted = decided.is_will_granted;
+    ptrtab_add(&sh->proxies, e->proxy);
     list_init(&e->wait_link);
     list_init(&e->kept);
     conn_extra_get(c)->edge = e;
@@ -174,34 +195,69 @@ bool edge_begin(struct conn *c, const struct connect *k, struct bytes body, uint
     return true;
 }
 
+/* The ACL may have changed since the CONNECT. */
+static bool is_will_denied(struct edge *e)
+{
+    struct hello h;
+    if (!e->shard->gate.acl || e->has_disconnect || !hello_read(&h, e->hello))
+        return false;
+    if (h.connect.has_will && e->conn->is_mounted)
+        publish_mount(e->conn, &h.connect.will);
+    const bool is_denied = h.connect.has_will && !gate_lets_will(e->shard, e->proxy, h.connect.will.topic);
+    hello_fini(&h);
+    return is_denied;
+}
+
 void edge_on_end(struct conn *c, enum conn_end end)
 {
     struct edge *e = c->extra->edge;
+    e->drops_will |= e->state == EDGE_OPEN && e->decides && is_will_denied(e);
+    if (c->session)
+        TELL(c->shard, disconnected, .session = e->proxy, .conn = c, .connected_ms = e->proxy->since_ms);
     conn_release(e);
     e->conn_end = (uint8_t)end;
     e->deadline_ms = 0;
-    if (e->state < EDGE_OPENING)
+    if (e->state == EDGE_CLOSED || !e->was_opened) {
         edge_free(e);
-    else if (e->end.id)
+    } else if (e->state < EDGE_OPENING) { /* the next tunnel ends what an earlier one may have begun */
+        e->state = EDGE_OPENING;
+        tunnel_lose(e);
+    } else if (e->end.id) {
         end_send(e);
+    }
 }
 
 /* ---- from the leader ---- */
 
+/* Whether a CONNECT may be sent once more. A leader of 0.2.0 would take it for a new one, and a connection
+ * that has come in between is newer. */
+static bool may_repeat(const struct edge *e, const struct message_named *m)
+{
+    return m->last_connection == e->connection ? e->decides
+                                               : m->last_connection == e->replaced || !m->last_connection;
+}
+
 static void on_named(struct edge *e, const struct shard_message *m)
 {
+    if (e->was_opened && !may_repeat(e, &m->named)) {
+        refuse(e);
+        return;
+    }
     struct connect k = connect_of(e);
     enum connect_intent intent = intent_of(e->conn, &k);
     if (intent != INTENT_OPEN && !m->named.has_session) {
         go_local(e);
         return;
     }
-    const struct session *local = session_find(e->shard, e->id);
+    const struct session *local = session_find(e->shard, session_id(e->proxy));
     const bool is_importing = local && session_is_persistent(local) && !k.clean_start;
     if (intent != INTENT_DISCARD && !is_importing && !connect_end_local(e->conn, &k))
         return;
-    if (intent != INTENT_DISCARD)
-        claim_tell_unused(e->shard, e->id, e->stamp);
+    if (intent != INTENT_DISCARD && !e->was_opened) {
+        claim_tell_unused(e->shard, session_id(e->proxy), e->stamp);
+        e->replaced = m->named.last_connection;
+        e->was_opened = true;
+    }
     e->state = intent == INTENT_DISCARD ? EDGE_DISCARDING : EDGE_OPENING;
     if (intent == INTENT_DISCARD) /* the leader has answered, so the commit is worth waiting for */
         e->deadline_ms = e->shard->now_ms + CONNACK_WAIT_MS;
@@ -211,31 +267,55 @@ static void on_named(struct edge *e, const struct shard_message *m)
                                                                         e->end.id, &request);
 }
 
+/* The first packet of a tunnel that was asked to open is a CONNACK. */
+static bool is_accepted(struct bytes packets)
+{
+    struct frame f;
+    return frame_peek(packets.p, packets.n, &f) == FRAME_OK && f.first >> 4 == PACKET_CONNACK &&
+           packets.n >= f.header_n + 2u && packets.p[f.header_n + 1] == RC_SUCCESS;
+}
+
+static void packets_take(struct edge *e, const struct message_packets *m)
+{
+    struct conn *c = e->conn;
+    const bool opens = e->state == EDGE_OPENING && c && is_accepted(m->packets);
+    if (opens) {
+        struct connect k = connect_of(e);
+        connect_open_edge(c, &k, e->proxy);
+        enhanced_end(c);
+        e->state = EDGE_OPEN;
+        e->shard->counters.v[C_CLIENT_CONNECTED] += e->decides;
+        TELL(e->shard, edge_opened, .client_id = session_id(e->proxy));
+        TELL(e->shard, connected, .conn = c);
+    }
+    if (opens || !c)
+        connect_forget(e);
+    edge_deliver(e, m);
+}
+
 static void on_packets(struct edge *e, const struct shard_message *m)
 {
-    if (e->state == EDGE_OPENING && e->conn) {
-        struct connect k = connect_of(e);
-        connect_open_edge(e->conn, &k);
-        enhanced_end(e->conn);
-        TELL(e->shard, edge_opened, .client_id = e->id);
-    }
-    if (e->state == EDGE_OPENING)
-        connect_forget(e);
-    e->state = EDGE_OPEN;
+    if (e->conn && e->state == EDGE_OPENING && !is_accepted(m->packets.packets))
+        return;
     e->deadline_ms = 0;
     list_del(&e->wait_link);
-    edge_relay(e, &m->packets);
+    if (e->conn && !e->decides && edge_has_waiting(e)) /* its messages would overtake those that wait */
+        conn_close(e->conn, RC_SERVER_BUSY, no_leader, CONN_END_CUT_OFF);
+    else
+        packets_take(e, &m->packets);
 }
 
 static void on_close(struct edge *e, const struct shard_message *m)
 {
-    edge_relay(e, &(struct message_packets){.packets = m->close.packets});
-    struct conn *c = conn_release(e);
+    packets_take(e, &(struct message_packets){.packets = m->close.packets});
+    struct conn *c = e->conn;
     enum conn_end end =
         m->close.conn_end && m->close.conn_end < CONN_ENDS ? (enum conn_end)m->close.conn_end : CONN_END_LOST;
-    edge_free(e);
-    if (!c)
+    if (!c) {
+        edge_free(e);
         return;
+    }
+    e->state = EDGE_CLOSED;
     c->is_edge = 1;
     /* The I/O layer writes nothing more to a connection that it is told was lost. */
     end = end == CONN_END_LOST || end == CONN_END_TRANSPORT ? CONN_END_CUT_OFF : end;
@@ -243,15 +323,6 @@ static void on_close(struct edge *e, const struct shard_message *m)
         conn_close(c, (enum reason)m->close.reason, NULL, end);
     else
         conn_on_lost(c, end);
-}
-
-static void on_reset(struct edge *e, const struct shard_message *m)
-{
-    bool is_unused = m->leader_reset.is_unused;
-    if (is_unused && e->state == EDGE_OPENING && !e->conn)
-        edge_free(e);
-    else
-        tunnel_lose(e, is_unused);
 }
 
 void edge_on_message(struct shard *sh, const struct shard_message *m)
@@ -262,7 +333,7 @@ void edge_on_message(struct shard *sh, const struct shard_message *m)
         if (m->kind == MESSAGE_PACKETS)
             REPLY(sh, m, edge_reset, 0);
     } else if (m->kind == MESSAGE_LEADER_RESET) {
-        on_reset(e, m);
+        tunnel_lose(e);
     } else if (m->kind == MESSAGE_NAMED && e->state == EDGE_ASKING) {
         on_named(e, m);
     } else if (m->kind == MESSAGE_DISCARDED && e->state == EDGE_DISCARDING) {
@@ -290,7 +361,7 @@ void edges_on_leader(struct shard *sh, uint32_t partition)
     list_each_safe (l, &sh->partitions->edges.all) {
         struct edge *e = container_of(l, struct edge, end.link);
         if (e->partition == partition)
-            tunnel_lose(e, false);
+            tunnel_lose(e);
     }
     edges_try(sh);
 }
@@ -300,7 +371,7 @@ void edges_on_break(struct shard *sh, uint32_t peer)
     list_each_safe (l, &sh->partitions->edges.all) {
         struct edge *e = container_of(l, struct edge, end.link);
         if (e->end.peer == peer)
-            tunnel_lose(e, false);
+            tunnel_lose(e);
     }
 }
 

@@ -3,19 +3,23 @@
 #define COVEY_CORE_PARTITION_EDGE_H
 
 /* The edge: the node that a client is connected to. It keeps the transport, authentication, the keep-alive
- * and the client's topic aliases, and tunnels all other packets to the leader of the session's partition
- * (tunnel.h).
+ * and topic aliases, and it authorizes, traces and counts, by the code that serves local sessions. For that
+ * the connection has a proxy: a session with the client's identity, and without subscriptions. The packets go
+ * on with their verdicts to the leader of the session's partition (tunnel.h). A leader of 0.2.0 takes no
+ * verdicts, and decides by itself.
  *
  *     ASKING --no stored session concerns it--------------------> a local session
  *        |---a clean start--> DISCARDING ---------------------->
  *        \---> OPENING --CONNACK--> OPEN --MESSAGE_CLOSE--> gone
  *
- * While it is OPEN the tunnel may break any number of times. The edge keeps what it needs to open another
- * one: the client's packets that have no answer, and which messages the client has got. It outlives its
- * connection until a leader has stored the end. */
+ * When the tunnel breaks while it is OPENING, the edge asks again. While it is OPEN the tunnel may break any
+ * number of times. The edge keeps what it needs to open another one: the client's packets that have no
+ * answer, and which messages the client has got. It outlives its connection until a leader has stored the
+ * end. */
 
 #include "node/core/partition/message.h"
 #include "node/core/partition/tunnel/state.h"
+#include "node/core/session/session.h"
 
 struct connect;
 struct frame;
@@ -46,12 +50,24 @@ void edges_fini(struct shard *sh);
 bool edge_relays(const struct edge *e, const struct frame *f);
 /* Such a packet. False: the connection is closing. */
 bool edge_on_packet(struct conn *c, uint8_t *packet, const struct frame *f);
-/* The leader's packets go to the client. */
-void edge_relay(struct edge *e, const struct message_packets *m);
+/* The leader has sent this packet, other than a PUBLISH, for one that the edge keeps. */
+void edge_on_answer(struct edge *e, unsigned type, uint16_t packet_id);
 /* Gives the leader credit if the client keeps up, and stops or resumes reading as the window demands. */
 void edge_pace(struct edge *e);
 /* Sends MESSAGE_REOPEN, and the packets that are kept, into a new tunnel. */
 void edge_hand_over(struct edge *e);
 void edge_relay_fini(struct edge *e);
+
+/* ---- edge_deliver.c ---- */
+
+/* The leader's packets go to the client. */
+void edge_deliver(struct edge *e, const struct message_packets *m);
+/* Goes on with the messages that wait for a plugin, in the proxy's queue. */
+void edge_pump(struct edge *e);
+
+static inline bool edge_has_waiting(const struct edge *e)
+{
+    return e->proxy->q && sendq_is_waiting(e->proxy->q);
+}
 
 #endif

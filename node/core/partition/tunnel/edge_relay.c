@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The packets that pass an edge, and what it keeps of them for the next tunnel. */
+/* A client's packets on their way through its edge, and what the edge keeps of them for the next tunnel. */
 #include <stdlib.h>
 
+#include "node/core/access/late.h"
+#include "node/core/access/verdicts.h"
 #include "node/core/conn_i.h"
 #include "node/core/partition/tunnel/edge.h"
-#include "node/core/publish_out.h"
 #include "node/core/shard_i.h"
 #include "node/kit/pidset.h"
 #include "proto/base/mem.h"
@@ -15,13 +16,14 @@ struct kept {
     uint16_t packet_id;
     uint8_t answer; /* the type of the packet that answers it; 0: only the end of the connection does */
     bool was_sent;
-    uint32_t n;
-    uint8_t packet[];
+    bool is_judged;
+    uint32_t n, verdict_n;
+    uint8_t packet[]; /* as the client has sent it, for a leader that takes no verdicts; then the verdict */
 };
 
 static void kept_free(struct edge *e, struct kept *k)
 {
-    e->kept_bytes -= k->n;
+    e->kept_bytes -= k->n + k->verdict_n;
     list_del(&k->link);
     free(k);
 }
@@ -38,7 +40,8 @@ void edge_relay_fini(struct edge *e)
 void edge_pace(struct edge *e)
 {
     struct conn *c = e->conn;
-    if (e->end.id && e->consumed >= TUNNEL_CREDIT_BYTES && (!c || !c->write_blocked)) {
+    if (e->end.id && e->consumed >= TUNNEL_CREDIT_BYTES &&
+        (!c || (!c->write_blocked && !edge_has_waiting(e)))) {
         SEND(e->shard, &e->end, edge_credit, .bytes = e->consumed);
         e->consumed = 0;
     }
@@ -51,87 +54,119 @@ void edge_pace(struct edge *e)
     conn_pace(c);
 }
 
-/* ---- from the client ---- */
-
-static void packet_send(struct edge *e, struct bytes packet, uint64_t stamp, bool is_replay)
+/* verdict.p NULL: there is none. */
+static void packet_send(struct edge *e, struct message_judged m)
 {
-    CHECK(packet.p && e->state >= EDGE_OPENING);
-    SEND(e->shard, &e->end, packet, .is_replay = is_replay, .stamp = stamp, .packet = packet);
-    e->credit -= packet.n;
-    e->has_relayed = packet.p[0] >> 4 != PACKET_PINGREQ;
+    CHECK(m.packet.packet.p && e->state >= EDGE_OPENING);
+    const unsigned type = m.packet.packet.p[0] >> 4u;
+    struct buffer *frame = endpoint_frame(e->shard, &e->end);
+    if (m.verdict.p && e->decides && type == PACKET_PUBLISH)
+        verdict_split(&m.verdict, &m.packet.packet);
+    if (m.verdict.p && e->decides)
+        message_judged_put(frame, e->end.id, &m);
+    else
+        message_packet_put(frame, e->end.id, &m.packet);
+    e->credit -= m.packet.packet.n;
+    e->has_relayed = type != PACKET_PINGREQ;
     e->pings += !e->has_relayed;
+}
+
+static struct message_judged unjudged(struct bytes packet)
+{
+    return (struct message_judged){.packet.packet = packet};
+}
+
+static struct bytes verdict_of(const struct buffer *b)
+{
+    return b->n ? buffer_bytes(b) : bytes_str("");
 }
 
 static void kept_send(struct edge *e, struct kept *k)
 {
-    packet_send(e, bytes_of(k->packet, k->n), k->stamp, k->was_sent);
+    packet_send(e, (struct message_judged){{k->was_sent, k->stamp, bytes_of(k->packet, k->n)},
+                                           bytes_of(k->is_judged ? k->packet + k->n : NULL, k->verdict_n)});
     k->was_sent = true;
 }
 
 /* Sends a packet that this leader or the next one has to answer. Without a tunnel it only waits. */
-static void packet_keep(struct edge *e, struct bytes packet, uint8_t answer, uint16_t packet_id,
-                        uint64_t stamp)
+static void packet_keep(struct edge *e, struct message_judged m, uint8_t answer, uint16_t packet_id)
 {
-    struct kept *k = mem_alloc(sizeof *k + packet.n);
-    *k = (struct kept){.stamp = stamp, .packet_id = packet_id, .answer = answer, .n = packet.n};
-    bytes_put(k->packet, packet);
+    struct kept *k = mem_alloc(sizeof *k + m.packet.packet.n + m.verdict.n);
+    *k = (struct kept){.stamp = m.packet.stamp,
+                       .packet_id = packet_id,
+                       .answer = answer,
+                       .is_judged = m.verdict.p != NULL,
+                       .n = m.packet.packet.n,
+                       .verdict_n = m.verdict.n};
+    bytes_put(bytes_put(k->packet, m.packet.packet), m.verdict);
     list_push(&e->kept, &k->link);
-    e->kept_bytes += k->n;
+    e->kept_bytes += k->n + k->verdict_n;
     if (e->end.id)
         kept_send(e, k);
 }
 
 enum { ANSWER_NONE = 16 /* in kept.answer: the packet is not repeated, and only waits for a tunnel */ };
 
-static void packet_pass(struct edge *e, struct bytes packet, uint64_t stamp)
+static void publish_send(struct edge *e, const struct publish *p, struct message_judged m)
 {
-    if (e->end.id)
-        packet_send(e, packet, stamp, false);
+    /* The stamp is given once, so that a replay brings no older retained message back. */
+    m.packet.stamp = p->m.retain ? node_stamp(e->shard->node, e->shard->wall_ms) : 0;
+    if (p->m.qos)
+        packet_keep(e, m, p->m.qos == 1 ? PACKET_PUBACK : PACKET_PUBREC, p->packet_id);
+    else if (m.verdict.n && m.verdict.p[0] != VERDICT_CHANGED)
+        return; /* it goes nowhere, and has no acknowledgement */
+    else if (e->end.id)
+        packet_send(e, m);
     else
-        packet_keep(e, packet, ANSWER_NONE, 0, stamp);
+        packet_keep(e, m, ANSWER_NONE, 0);
 }
 
-/* The packet with its topic in place of its alias, from malloc(); empty if no packet can be so long. */
-static struct bytes publish_without_alias(const struct conn *c, const struct publish *p)
+/* A packet that has waited for a server or a plugin is judged also if the leader is an older one by now. */
+static bool judges(const struct edge *e)
 {
-    const struct publish_out o = {.topic = p->m.topic,
-                                  .props = p->m.props,
-                                  .payload = p->m.payload,
-                                  .expiry_s = p->m.expiry_s,
-                                  .has_expiry = p->m.has_expiry,
-                                  .packet_id = p->packet_id,
-                                  .qos = p->m.qos,
-                                  .dup = p->dup,
-                                  .retain = p->m.retain};
-    uint32_t n = publish_size(c->version, &o);
-    uint8_t *packet = n ? mem_alloc(n) : NULL;
-    if (packet)
-        bytes_put(encode_publish_head(packet, c->version, &o), o.payload);
-    return bytes_of(packet, n);
+    return e->decides || conn_extra(e->conn)->late;
 }
 
 static bool on_client_publish(struct edge *e, uint8_t *packet, const struct frame *f)
 {
     struct conn *c = e->conn;
-    struct bytes whole = bytes_of(packet, f->header_n + f->body_n);
+    struct buffer without_alias = {0}, verdict = {0};
     struct publish p;
     struct fault fault;
     if (!decode_publish(f->first, packet + f->header_n, f->body_n, c->version, TOPIC_LATER, &p, &fault))
         return conn_fault(c, &fault);
     if (p.alias && !alias_resolve(c, &p))
         return false;
-    if (p.alias)
-        whole = publish_without_alias(c, &p);
-    if (!whole.n)
+    if (p.alias && !publish_put_whole(&without_alias, c->version, &p))
         return conn_fail(c, RC_PACKET_TOO_LARGE, "With the topic of its alias the packet is too large");
-    /* The stamp is given once, so that a replay brings no older retained message back. */
-    uint64_t stamp = p.m.retain ? node_stamp(e->shard->node, e->shard->wall_ms) : 0;
-    if (p.m.qos)
-        packet_keep(e, whole, p.m.qos == 1 ? PACKET_PUBACK : PACKET_PUBREC, p.packet_id, stamp);
-    else
-        packet_pass(e, whole, stamp);
-    if (p.alias)
-        free((void *)(uintptr_t)whole.p);
+    const struct bytes whole =
+        p.alias ? buffer_bytes(&without_alias) : bytes_of(packet, f->header_n + f->body_n);
+    const bool is_judged = judges(e);
+    p.alias = 0;
+    const bool goes_on = !is_judged || publish_decide(c, &p, &verdict);
+    if (goes_on)
+        publish_send(e, &p,
+                     is_judged ? (struct message_judged){{.packet = whole}, verdict_of(&verdict)}
+                               : unjudged(whole));
+    buffer_fini(&without_alias);
+    buffer_fini(&verdict);
+    return goes_on;
+}
+
+static bool on_client_subscribe(struct edge *e, struct bytes packet, const struct frame *f)
+{
+    const bool is_subscribe = f->first >> 4 == PACKET_SUBSCRIBE, is_judged = judges(e);
+    const uint8_t *body = packet.p + f->header_n;
+    struct buffer verdict = {0};
+    e->shard->counters.v[is_subscribe ? C_SUBSCRIBE_RECEIVED : C_UNSUBSCRIBE_RECEIVED] +=
+        is_judged && !late_is_again(e->conn);
+    if (is_judged &&
+        !(is_subscribe ? subscribe_decide : unsubscribe_decide)(e->conn, body, f->body_n, &verdict))
+        return false;
+    packet_keep(
+        e, is_judged ? (struct message_judged){{.packet = packet}, verdict_of(&verdict)} : unjudged(packet),
+        is_subscribe ? PACKET_SUBACK : PACKET_UNSUBACK, be16_get(body));
+    buffer_fini(&verdict);
     return true;
 }
 
@@ -143,13 +178,13 @@ static bool on_client_ack(struct edge *e, struct bytes packet, const struct fram
     if (!decode_ack(type, packet.p + f->header_n, f->body_n, e->conn->version, &a, &fault))
         return conn_fault(e->conn, &fault);
     if (type == PACKET_PUBREL) {
-        packet_keep(e, packet, PACKET_PUBCOMP, a.packet_id, 0);
+        packet_keep(e, unjudged(packet), PACKET_PUBCOMP, a.packet_id);
     } else if (type == PACKET_PUBREC && a.code < RC_UNSPECIFIED_ERROR) {
-        packet_keep(e, packet, PACKET_PUBREL, a.packet_id, 0);
+        packet_keep(e, unjudged(packet), PACKET_PUBREL, a.packet_id);
     } else { /* the next leader learns of it by what is no longer open */
         pidset_del(e->open, a.packet_id);
         if (e->end.id)
-            packet_send(e, packet, 0, false);
+            packet_send(e, unjudged(packet));
     }
     return true;
 }
@@ -170,17 +205,20 @@ bool edge_on_packet(struct conn *c, uint8_t *packet, const struct frame *f)
     struct fault fault;
     if (type != PACKET_PUBLISH && !frame_check(f->first, c->version, &fault))
         return conn_fault(c, &fault);
+    e->has_disconnect |= type == PACKET_DISCONNECT;
+    if (type == PACKET_PINGREQ || type == PACKET_DISCONNECT)
+        c->shard->counters.v[type == PACKET_PINGREQ ? C_PINGREQ_RECEIVED : C_DISCONNECT_RECEIVED] +=
+            e->decides;
     if (type == PACKET_PUBLISH)
         goes_on = on_client_publish(e, packet, f);
     else if (type == PACKET_PINGREQ)
-        packet_send(e, whole, 0, false);
+        packet_send(e, unjudged(whole));
     else if (type >= PACKET_PUBACK && type <= PACKET_PUBCOMP)
         goes_on = on_client_ack(e, whole, f);
     else if ((type == PACKET_SUBSCRIBE || type == PACKET_UNSUBSCRIBE) && f->body_n >= 2)
-        packet_keep(e, whole, type == PACKET_SUBSCRIBE ? PACKET_SUBACK : PACKET_UNSUBACK,
-                    be16_get(packet + f->header_n), 0);
+        goes_on = on_client_subscribe(e, whole, f);
     else /* DISCONNECT, or a fault: either ends the connection */
-        packet_keep(e, whole, 0, 0, 0);
+        packet_keep(e, unjudged(whole), 0, 0);
     if (goes_on)
         edge_pace(e);
     return goes_on;
@@ -204,9 +242,7 @@ void edge_hand_over(struct edge *e)
     edge_pace(e);
 }
 
-/* ---- to the client ---- */
-
-static void on_answer(struct edge *e, unsigned type, uint16_t packet_id)
+void edge_on_answer(struct edge *e, unsigned type, uint16_t packet_id)
 {
     list_each (l, &e->kept) {
         struct kept *k = container_of(l, struct kept, link);
@@ -217,43 +253,4 @@ static void on_answer(struct edge *e, unsigned type, uint16_t packet_id)
         kept_free(e, k);
         return;
     }
-}
-
-static void on_leader_packet(struct edge *e, uint8_t first, struct cursor body)
-{
-    const unsigned type = first >> 4;
-    struct bytes topic;
-    uint16_t packet_id;
-    e->pings -= type == PACKET_PINGRESP && e->pings;
-    if (type == PACKET_PUBLISH && (!(first & 6) || !cursor_lenbytes(&body, &topic)))
-        return;
-    if (type < PACKET_PUBLISH || type > PACKET_UNSUBACK || !cursor_u16(&body, &packet_id) || !packet_id)
-        return;
-    if (type == PACKET_PUBLISH || type == PACKET_PUBREL) {
-        e->open = e->open ? e->open : pidset_new();
-        pidset_add(e->open, packet_id, 0);
-    }
-    if (type != PACKET_PUBLISH)
-        on_answer(e, type, packet_id);
-}
-
-void edge_relay(struct edge *e, const struct message_packets *m)
-{
-    struct cursor at = cursor_of(m->packets);
-    struct conn *c = e->conn;
-    struct bytes packet;
-    struct frame f;
-    while (frame_peek(at.p, cursor_left(&at), &f) == FRAME_OK &&
-           cursor_bytes(&at, f.header_n + f.body_n, &packet))
-        on_leader_packet(e, f.first, cursor_of(bytes_of(packet.p + f.header_n, f.body_n)));
-    e->passed = m->passed;
-    e->consumed += m->packets.n;
-    if (!m->has_more_retained && e->subscribes.n)
-        buffer_fini(&e->subscribes);
-    if (c && m->packets.n) {
-        outbuf_commit(&c->out,
-                      bytes_put(outbuf_reserve(&c->out, &e->shard->outpool, m->packets.n), m->packets));
-        conn_mark_dirty(c);
-    }
-    edge_pace(e);
 }

@@ -91,7 +91,7 @@ static void rights_put(Covey__Tunnel__Hello *m, Covey__Tunnel__Identity *identit
 }
 
 struct bytes hello_new(const struct conn *c, const struct connect *k, struct bytes body,
-                       struct bytes assigned_id, uint64_t connection)
+                       const struct hello_decided *d)
 {
     Covey__Tunnel__Hello m = COVEY__TUNNEL__HELLO__INIT;
     Covey__Tunnel__Identity identity = COVEY__TUNNEL__IDENTITY__INIT;
@@ -101,13 +101,18 @@ struct bytes hello_new(const struct conn *c, const struct connect *k, struct byt
     if (k->has_password)
         be16_put(connect + n - 2, 0);
     enhanced_connack(c, &a);
-    m.connection = connection;
+    m.connection = d->connection;
+    m.has_edge = d->edge != 0;
+    m.edge = d->edge;
+    m.has_will_topic = k->has_will;
+    m.will_topic = data_of(k->will.topic);
+    m.has_is_will_granted = m.is_will_granted = d->is_will_granted;
     m.connect = data_of(bytes_of(connect, n));
     m.listener = data_of(listener_pack(c->settings, c->shard->node->conf.name));
     m.address = text_of(c->peer.address);
     m.port = c->peer.port;
-    m.has_assigned_id = assigned_id.n > 0;
-    m.assigned_id = data_of(assigned_id);
+    m.has_assigned_id = d->assigned_id.n > 0;
+    m.assigned_id = data_of(d->assigned_id);
     m.has_auth_method = a.auth_method.p != NULL;
     m.auth_method = data_of(a.auth_method);
     m.has_auth_data = a.auth_data.p != NULL;
@@ -139,7 +144,10 @@ bool hello_read(struct hello *h, struct bytes encoded)
                         .held = m};
     if (m->connect.len && decode_connect(m->connect.data, (uint32_t)m->connect.len, &h->connect, &fault))
         h->client_id = h->connect.client_id.n ? h->connect.client_id : h->connack.assigned_client_id;
-    if (h->connection && h->client_id.n && h->client_id.n <= UINT16_MAX)
+    if (m->edge && h->connect.has_will)
+        h->connect.will.topic = bytes_from(m->will_topic);
+    const bool has_good_will = !h->connect.has_will || topic_name_check(h->connect.will.topic, 0) == TOPIC_OK;
+    if (h->connection && h->client_id.n && h->client_id.n <= UINT16_MAX && has_good_will)
         return true;
     hello_fini(h);
     return false;
@@ -218,6 +226,9 @@ bool hello_conn_init(struct shard *sh, const struct hello *h, struct tunnel *t)
     t->listener = l;
     snprintf(peer.address, sizeof peer.address, "%s", m->address);
     conn_init_tunnel(c, sh, &l->settings, &peer);
+    t->edge = m->edge;
+    t->is_will_granted = m->is_will_granted;
+    c->is_delegated = m->edge != 0;
     c->version = (uint8_t)h->connect.version;
     c->packet_size_max = h->connect.packet_size_max;
     c->username = m->username ? mem_text(m->username) : NULL;

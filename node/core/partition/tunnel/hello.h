@@ -9,9 +9,18 @@
 #include "node/core/partition/tunnel/state.h"
 #include "proto/mqtt/packet.h"
 
-/* Encodes the Hello of c, whose CONNECT is k, decoded from body. The result is from malloc(). */
+/* What an edge has decided about a CONNECT. */
+struct hello_decided {
+    uint64_t connection;
+    uint64_t edge; /* its member; 0: it leaves authorization to the leader */
+    struct bytes assigned_id;
+    bool is_will_granted;
+};
+
+/* Encodes the Hello of c, whose CONNECT is k, decoded from body. k has the will's topic after rewriting. The
+ * result is from malloc(). */
 struct bytes hello_new(const struct conn *c, const struct connect *k, struct bytes body,
-                       struct bytes assigned_id, uint64_t connection);
+                       const struct hello_decided *d);
 
 struct hello {
     uint64_t connection;

@@ -13,17 +13,19 @@ struct pidset;
 /* Bytes that either end of a tunnel may send before the other one has given credit for them. */
 enum { TUNNEL_WINDOW_BYTES = 256 << 10, TUNNEL_CREDIT_BYTES = TUNNEL_WINDOW_BYTES / 4 };
 
-enum edge_state { EDGE_ASKING, EDGE_DISCARDING, EDGE_OPENING, EDGE_OPEN };
+enum edge_state { EDGE_ASKING, EDGE_DISCARDING, EDGE_OPENING, EDGE_OPEN, EDGE_CLOSED };
 
 /* The client's end of a tunnel, see edge.h. */
 struct edge {
     struct endpoint end;
     struct list wait_link; /* in edges_waiting: it has a deadline or no tunnel */
     struct shard *shard;
-    struct conn *conn;  /* NULL: it has ended */
-    struct bytes hello; /* owned */
-    struct bytes id;    /* the client's; owned */
-    uint8_t *connect;   /* the body of the CONNECT, until the CONNACK */
+    struct conn *conn;     /* NULL: it has ended */
+    struct bytes hello;    /* owned */
+    struct session *proxy; /* has the client's id; the connection's session from the CONNACK on */
+    uint64_t connection;   /* its id, as in the Hello */
+    uint64_t replaced;     /* if was_opened: the connection that the session had before */
+    uint8_t *connect;      /* the body of the CONNECT, until the CONNACK */
     uint32_t connect_n;
     uint64_t stamp;           /* of the claim, for a local session */
     uint64_t deadline_ms;     /* of the CONNACK, or of the wait for a leader; 0: none */
@@ -36,6 +38,10 @@ struct edge {
     uint32_t consumed; /* bytes from the leader for which it has no credit yet */
     uint32_t pings;    /* that the leader has yet to answer */
     bool has_relayed;  /* a packet, since the last of them */
+    bool decides;      /* the leader of the last tunnel takes verdicts */
+    bool drops_will;
+    bool has_disconnect; /* the client has sent one */
+    bool was_opened;   /* a leader may have acted on the CONNECT */
     uint8_t partition;
     uint8_t state;    /* enum edge_state */
     uint8_t conn_end; /* enum conn_end, once conn is NULL */
@@ -47,16 +53,19 @@ struct tunnel {
     struct endpoint end;
     struct partition *partition;
     struct listener_copy *listener;
-    struct list input;  /* packets that wait while reading is paused */
-    uint64_t stamp;     /* of the retained message that is being read */
-    int64_t credit;     /* bytes that may be sent */
-    uint32_t consumed;  /* bytes that were read, and for which the edge has no credit yet */
-    uint8_t close_code; /* enum reason for a DISCONNECT that the edge is to make; 0: none */
-    bool is_replay;     /* the packet that is being read may have been read by an earlier leader */
-    uint8_t conn_end;   /* enum conn_end: the connection ends so behind `input` */
-    bool has_dropped;   /* a message that waited for room was dropped at the end of the connection */
-    bool is_closing;    /* the end waits for its commit */
-    bool told_retained; /* the edge believes that retained messages are under way */
+    struct list input;           /* packets that wait while reading is paused */
+    const struct bytes *verdict; /* on the packet that is being read; NULL: the edge has made none */
+    uint64_t edge;               /* as in struct gate_ident */
+    uint64_t stamp;              /* of the retained message that is being read */
+    int64_t credit;              /* bytes that may be sent */
+    uint32_t consumed;           /* bytes that were read, and for which the edge has no credit yet */
+    uint8_t close_code;          /* enum reason for a DISCONNECT that the edge is to make; 0: none */
+    bool is_replay;              /* the packet that is being read may have been read by an earlier leader */
+    uint8_t conn_end;            /* enum conn_end: the connection ends so behind `input` */
+    bool is_will_granted;        /* as the edge says */
+    bool has_dropped;            /* a message that waited for room was dropped at the end of the connection */
+    bool is_closing;             /* the end waits for its commit */
+    bool told_retained;          /* the edge believes that retained messages are under way */
 };
 
 static inline struct tunnel *tunnel_of(struct conn *c)
@@ -68,6 +77,12 @@ static inline struct tunnel *tunnel_of(struct conn *c)
 static inline bool conn_is_replaying(struct conn *c)
 {
     return c->is_tunnel && tunnel_of(c)->is_replay;
+}
+
+/* What an edge has decided about the packet that is being read; NULL: this node decides. */
+static inline const struct bytes *conn_verdict(struct conn *c)
+{
+    return c->is_tunnel ? tunnel_of(c)->verdict : NULL;
 }
 
 /* When the other end of a tunnel over this link is given up, if it is not heard of again. */

@@ -4,11 +4,13 @@
 #include <stdlib.h>
 #include <sys/uio.h>
 
+#include "node/core/conn_i.h"
 #include "node/core/partition/tunnel/hello.h"
 #include "node/core/partition/stream/sender.h"
 #include "node/core/session/pending.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
+#include "node/core/session/will.h"
 #include "node/core/shard_i.h"
 #include "proto/mqtt/packet.h"
 #include "proto/base/mem.h"
@@ -18,8 +20,8 @@ enum { IOV_COUNT = 16 };
 /* A packet that waits. */
 struct tunnel_input {
     struct list link;
-    struct message_packet m;
-    uint8_t packet[];
+    struct message_judged m; /* verdict.p NULL: the edge has made none */
+    uint8_t bytes[];
 };
 
 void tunnel_drop(struct tunnel *t)
@@ -177,8 +179,9 @@ static bool may_pass(const struct tunnel *t, const struct message_packet *m)
 }
 
 /* False: the packet waits, and is to be fed again. */
-static bool packet_feed(struct tunnel *t, const struct message_packet *m)
+static bool packet_feed(struct tunnel *t, const struct message_judged *judged)
 {
+    const struct message_packet *m = &judged->packet;
     struct conn *c = &t->conn;
     uint8_t *packet = (uint8_t *)(uintptr_t)m->packet.p; /* the shard owns the frame */
     const uint32_t n = m->packet.n;
@@ -193,7 +196,9 @@ static bool packet_feed(struct tunnel *t, const struct message_packet *m)
     }
     t->stamp = m->stamp < HLC_STAMP_MAX ? m->stamp : 0;
     t->is_replay = m->is_replay;
-    bool is_used = conn_feed(c, packet, n) > 0 || !conn_extra(c)->late;
+    t->verdict = judged->verdict.p ? &judged->verdict : NULL;
+    bool is_used = (t->verdict ? conn_feed_judged : conn_feed)(c, packet, n) > 0 || !conn_extra(c)->late;
+    t->verdict = NULL;
     t->stamp = 0;
     t->is_replay = false;
     t->consumed += is_used ? n : 0;
@@ -231,21 +236,27 @@ void tunnels_on_room(struct partition *p)
     tunnels_resume(p->shard);
 }
 
-static void input_take(struct tunnel *t, const struct message_packet *m)
+static void input_take(struct tunnel *t, const struct message_judged *m)
 {
-    if (t->conn.state == CONN_CLOSING || t->conn_end || !m->packet.n)
+    if (t->conn.state == CONN_CLOSING || t->conn_end || !m->packet.packet.n)
         return;
-    if ((list_is_empty(&t->input) || may_pass(t, m)) && !t->conn.read_paused && packet_feed(t, m))
+    if ((list_is_empty(&t->input) || may_pass(t, &m->packet)) && !t->conn.read_paused && packet_feed(t, m))
         return;
-    struct tunnel_input *in = mem_alloc(sizeof *in + m->packet.n);
-    uint8_t *at = in->packet;
+    struct tunnel_input *in = mem_alloc(sizeof *in + m->packet.packet.n + m->verdict.n);
+    uint8_t *at = in->bytes;
     in->m = *m;
-    in->m.packet = bytes_keep(&at, m->packet);
+    in->m.packet.packet = bytes_keep(&at, m->packet.packet);
+    if (m->verdict.p)
+        bytes_put(at, m->verdict);
+    in->m.verdict.p = m->verdict.p ? at : NULL;
     list_push(&t->input, &in->link);
 }
 
-static void end_take(struct tunnel *t, uint8_t conn_end)
+static void end_take(struct tunnel *t, const struct message_end *m)
 {
+    const uint8_t conn_end = m->conn_end;
+    if (m->drops_will && t->conn.session)
+        will_drop(t->conn.session);
     t->conn_end = conn_end && conn_end < CONN_ENDS ? conn_end : CONN_END_LOST;
     input_feed(t);
 }
@@ -263,9 +274,12 @@ void tunnel_on_message(struct shard *sh, const struct shard_message *m)
         t->credit += (uint32_t)m->edge_credit.bytes;
         conn_mark_dirty(&t->conn);
     } else if (m->kind == MESSAGE_END) {
-        end_take(t, m->end.conn_end);
+        end_take(t, &m->end);
+    } else if (m->kind == MESSAGE_WITHHELD) {
+        if (t->conn.state == CONN_OPEN)
+            on_withheld(&t->conn, (uint16_t)m->withheld.packet_id);
     } else {
-        input_take(t, &m->packet);
+        input_take(t, m->kind == MESSAGE_JUDGED ? &m->judged : &(struct message_judged){.packet = m->packet});
     }
 }
 

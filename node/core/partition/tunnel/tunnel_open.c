@@ -128,6 +128,9 @@ static void discard(struct tunnel *t, struct hello *hello)
 
 static void connect(struct tunnel *t, const struct session *s, struct hello *hello)
 {
+    if (s && s->conn &&
+        s->connection == hello->connection) /* the edge has lost this tunnel, and asks again */
+        tunnel_drop(tunnel_of(s->conn));
     if (!s && !t->partition->has_room)
         connect_refuse(&t->conn, RC_QUOTA_EXCEEDED, "The cluster has no room for another session");
     else

@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The steps of a CONNECT until it is known where its session is. conn_i.h lists them. */
+#include "node/core/access/bans_change.h"
+#include "node/core/access/enhanced.h"
+#include "node/core/access/gate_ask.h"
+#include "node/core/conn_i.h"
+#include "node/core/partition/tunnel/edge.h"
+#include "node/core/publication.h"
+#include "node/core/roam/claim.h"
+#include "node/core/session/session.h"
+#include "node/core/shard_i.h"
+
+/* What a listener's settings and the standard say against this CONNECT; RC_SUCCESS: nothing. */
+static enum reason connect_judge(const struct conn *c, const struct connect *k, const char **text)
+{
+    const struct settings *set = c->settings;
+    if (k->client_id.n > set->client_id_bytes_max) {
+        *text = "The Client Identifier is too long";
+        return RC_CLIENT_ID_NOT_VALID;
+    }
+    if (client_id_is_bridge(k->client_id) && !set->is_for_bridges) {
+        *text = "Client Identifiers that begin with " BRIDGE_ID_PREFIX " are reserved for bridges";
+        return RC_CLIENT_ID_NOT_VALID;
+    }
+    if (client_id_is_backlog(k->client_id)) {
+        *text =
+            "Client Identifiers that begin with " BACKLOG_ID_PREFIX " are reserved for shared subscriptions";
+        return RC_CLIENT_ID_NOT_VALID;
+    }
+    if (k->client_id.n == 0 && (k->version == MQTT_V31 || (k->version == MQTT_V311 && !k->clean_start))) {
+        *text = "An empty Client Identifier needs Clean Session"; /* [MQTT-3.1.3-8] of 3.1.1 */
+        return RC_CLIENT_ID_NOT_VALID;
+    }
+    if (__atomic_load_n(&c->shard->node->peers.is_draining, __ATOMIC_RELAXED) &&
+        peers_any(&c->shard->node->peers)) {
+        *text = "This node is being drained: use another one";
+        return RC_USE_ANOTHER_SERVER;
+    }
+    if (k->auth_method.p && !enhanced_is_offered(c, k->auth_method)) {
+        *text = "This Authentication Method is not configured"; /* [MQTT-4.12.0-1] */
+        return RC_BAD_AUTHENTICATION_METHOD;
+    }
+    if (!k->has_will)
+        return RC_SUCCESS;
+    enum reason code =
+        publication_judge(set, &k->will, topic_name_check(k->will.topic, set->topic_levels_max), text);
+    if (code == RC_QOS_NOT_SUPPORTED)
+        *text = "The Will QoS is above the Maximum QoS";
+    if (code == RC_SUCCESS && topic_special_of(k->will.topic) == TOPIC_RESERVED) {
+        *text = will_reserved;
+        return RC_TOPIC_NAME_INVALID;
+    }
+    return code;
+}
+
+bool on_connect(struct conn *c, uint8_t *body, uint32_t n)
+{
+    struct connect k;
+    struct fault f;
+    const char *text = NULL;
+    COUNT(c->shard, CONNECT_RECEIVED);
+    if (!decode_connect(body, n, &k, &f)) {
+        c->version = (uint8_t)k.version;
+        if (f.code == RC_UNSUPPORTED_PROTOCOL_VERSION && k.version)
+            return connect_refuse(c, f.code, f.text); /* [MQTT-3.1.2-2] */
+        if (k.version == MQTT_V5)
+            return connect_refuse(c, f.code, f.text);
+        return conn_fault(c, &f);
+    }
+    c->version = (uint8_t)k.version;
+    c->packet_size_max = k.packet_size_max;
+    c->shard->connecting = k.client_id;
+    TELL(c->shard, connect, .conn = c, .connect = &k);
+    if (ban_stops(c, &k))
+        return connect_refuse_banned(c);
+    if (POINT_IS_ON(c->shard, screen)) {
+        struct told_screen t = {.conn = c, .client_id = k.client_id};
+        if (points_ask_screen(c->shard, &t) == ANSWER_REFUSED)
+            return connect_refuse(c, RC_BANNED, t.text);
+    }
+    if (unlikely(c->shard->overload.level != LOAD_NORMAL))
+        return connect_refuse(c, RC_SERVER_BUSY,
+                              "This node has more to do than it can: try again later, or another one");
+    enum reason code = connect_judge(c, &k, &text);
+    if (code != RC_SUCCESS)
+        return connect_refuse(c, code, text);
+    if (k.auth_method.p)
+        return enhanced_begin(c, &k, body, n);
+    return vet_begin(c, &k, body, n);
+}
+
+struct connect connect_again(struct shard *sh, uint8_t *body, uint32_t n)
+{
+    struct connect k;
+    struct fault f;
+    CHECK(decode_connect(body, n, &k, &f));
+    sh->connecting = k.client_id;
+    return k;
+}
+
+bool connect_vetted(struct conn *c, struct connect *k, const uint8_t *body, uint32_t n)
+{
+    const struct ask_ops *server = c->shard->gate.asks.ops;
+    if (k->has_will && server && gate_ask_will(c, server, k, connect_username(c, k), body, n))
+        return true;
+    return connect_will_asked(c, k, body, n);
+}
+
+bool connect_will_asked(struct conn *c, struct connect *k, const uint8_t *body, uint32_t n)
+{
+    const struct ask_ops *feature = c->shard->gate.asks.wills;
+    if (k->has_will && unlikely(feature != NULL) && gate_will_is_open(c) &&
+        gate_ask_will(c, feature, k, connect_username(c, k), body, n))
+        return true;
+    return connect_asked(c, k, body, n);
+}
+
+static bool connect_granted(struct conn *c, struct connect *k, const uint8_t *body, uint32_t n,
+                            uint64_t stamp)
+{
+    if (c->shard->partitions && edge_begin(c, k, bytes_of(body, n), stamp))
+        return true;
+    return connect_accept(c, k, &(struct connack){0}, stamp);
+}
+
+bool connect_asked(struct conn *c, struct connect *k, const uint8_t *body, uint32_t n)
+{
+    if (c->shard->partitions && !edge_admits(c, k))
+        return false;
+    if (k->client_id.n && claim_is_needed(c->shard, k->client_id)) {
+        claim_begin(c, k, body, n);
+        return true;
+    }
+    return connect_granted(c, k, body, n, 0);
+}
+
+void connect_resume(struct conn *c, uint8_t *body, uint32_t n, uint64_t stamp)
+{
+    struct connect k = connect_again(c->shard, body, n);
+    if (ban_stops(c, &k)) {
+        connect_refuse_banned(c);
+        return;
+    }
+    connect_granted(c, &k, body, n, stamp);
+    if (c->state != CONN_NEW)
+        enhanced_end(c);
+}
+
+void connect_local(struct conn *c, uint8_t *body, uint32_t n, uint64_t stamp)
+{
+    struct connect k = connect_again(c->shard, body, n);
+    if (ban_stops(c, &k))
+        connect_refuse_banned(c);
+    else
+        connect_accept(c, &k, &(struct connack){0}, stamp);
+    enhanced_end(c);
+}

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_CORE_PARTITION_ACL_DIGESTS_H
+#define COVEY_CORE_PARTITION_ACL_DIGESTS_H
+
+/* Whether another node has the same ACL as this one. A leader may drop a message for a client only by an ACL
+ * that the client's node has too, so each node tells the others a digest of its own. */
+
+#include "node/core/partition/message.h"
+
+/* Tells the digest to the nodes that do not have it. */
+void acl_digests_tick(struct shard *sh);
+void acl_digests_on_message(struct shard *sh, const struct shard_message *m);
+/* Frames of this link may be lost, or another node has it now. */
+void acl_digests_on_break(struct shard *sh, uint32_t peer, bool is_other_member);
+/* As far as this node has last heard. False: it has heard nothing. */
+bool acl_is_shared_with(const struct shard *sh, uint64_t member);
+
+#endif

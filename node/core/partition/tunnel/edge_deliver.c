@@ -1,0 +1,186 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A leader's packets on their way through the edge, which has the last word on each message. */
+#include "node/core/access/gate.h"
+#include "node/core/conn_i.h"
+#include "node/core/partition/tunnel/edge.h"
+#include "node/core/publication.h"
+#include "node/core/publish_out.h"
+#include "node/core/shard_i.h"
+#include "proto/mqtt/props.h"
+
+/* A PUBLISH of the leader. */
+struct delivery {
+    struct publication p;
+    struct publish_how how;
+};
+
+/* A leader writes the expiry and the Subscription Identifiers before all other properties. `ids` gets their
+ * memory. */
+static bool props_read(struct cursor *body, struct delivery *d, struct buffer *ids)
+{
+    uint32_t n, id;
+    uint8_t kind;
+    struct bytes all;
+    if (!cursor_varint(body, &n) || !cursor_bytes(body, n, &all))
+        return false;
+    struct cursor at = cursor_of(all);
+    d->p.m.has_expiry = cursor_left(&at) && *at.p == PROP_MESSAGE_EXPIRY;
+    if (d->p.m.has_expiry && !(cursor_u8(&at, &kind) && cursor_u32(&at, &d->p.m.expiry_s)))
+        return false;
+    for (ids->n = 0; cursor_left(&at) && *at.p == PROP_SUBSCRIPTION_ID; d->how.ids_n++) {
+        if (!cursor_u8(&at, &kind) || !cursor_varint(&at, &id) || !id)
+            return false;
+        memcpy(buffer_add(ids, sizeof id), &id, sizeof id);
+    }
+    d->how.ids = (const void *)ids->p;
+    d->p.m.props = bytes_of(at.p, cursor_left(&at));
+    return true;
+}
+
+/* Gives the client a message, or tells the leader that the client does not get it. */
+static void delivery_end(struct edge *e, struct delivery *d, bool is_allowed)
+{
+    const bool is_sent = is_allowed && conn_publish(e->shard, e->conn, &d->p, &d->how);
+    publication_fini(e->shard, &d->p);
+    if (is_sent || !d->how.qos)
+        return;
+    pidset_del(e->open, d->how.packet_id); /* so the next leader takes it as finished */
+    if (e->end.id && e->decides)
+        SEND(e->shard, &e->end, withheld, .packet_id = d->how.packet_id);
+}
+
+/* A slot keeps the leader's packet id in place of the time of sending. */
+static void delivery_queue(struct edge *e, struct delivery *d)
+{
+    struct session *s = e->proxy;
+    struct msg *m = msg_new(&d->p.m, e->shard->wall_ms, 0);
+    if (!m) {
+        delivery_end(e, d, false);
+        return;
+    }
+    s->q = s->q ? s->q : sendq_new(1);
+    struct slot *slot = sendq_push(s->q, UINT32_MAX);
+    slot->msg = m;
+    slot->state = d->how.dup ? SLOT_RESEND : SLOT_READY;
+    slot->qos = d->how.qos & 3;
+    slot->retain = d->how.retain;
+    slot->sent_at = d->how.packet_id;
+    slot_ids_set(slot, d->how.ids, d->how.ids_n);
+}
+
+/* A message that comes again may never have passed an edge, so plugins are asked about it like about a new
+ * one. */
+void edge_pump(struct edge *e)
+{
+    struct shard *sh = e->shard;
+    struct sendq *q = e->proxy->q;
+    while (edge_has_waiting(e)) {
+        const struct slot *slot = ring_at(&q->win, q->sent);
+        struct delivery d = {.p.m = msg_view(slot->msg, sh->wall_ms),
+                             .how = {.ids = slot->ids_n ? slot_ids(slot) : NULL,
+                                     .ids_n = slot->ids_n,
+                                     .packet_id = (uint16_t)slot->sent_at,
+                                     .qos = slot->qos,
+                                     .dup = slot->state == SLOT_RESEND}};
+        struct told_reach t = {.session = e->proxy, .m = &d.p.m, .is_queued = true};
+        const enum answer said = POINT_IS_ON(sh, reach) ? points_ask_reach(sh, &t) : ANSWER_GO_ON;
+        if (said == ANSWER_LATER)
+            return;
+        sh->counters.v[C_ACL_DENIED_DELIVERY] += said == ANSWER_REFUSED;
+        d.how.retain = d.p.m.retain;
+        delivery_end(e, &d, said != ANSWER_REFUSED);
+        sendq_done(q, q->sent++);
+    }
+    edge_pace(e);
+}
+
+static void id_open(struct edge *e, uint16_t packet_id)
+{
+    e->open = e->open ? e->open : pidset_new();
+    pidset_add(e->open, packet_id, 0);
+}
+
+/* False: the packet goes to the client as it is. */
+static bool on_leader_publish(struct edge *e, struct bytes packet, struct cursor body, struct buffer *ids)
+{
+    struct conn *c = e->conn;
+    struct delivery d = {
+        .how = {.qos = packet.p[0] >> 1 & 3, .retain = packet.p[0] & 1, .dup = packet.p[0] & 8}};
+    struct message_in *m = &d.p.m;
+    if (d.how.qos > 2 || !cursor_lenbytes(&body, &m->topic) ||
+        (d.how.qos && (!cursor_u16(&body, &d.how.packet_id) || !d.how.packet_id)))
+        return true;
+    if (d.how.qos)
+        id_open(e, d.how.packet_id);
+    if (!c || !c->session || !e->decides)
+        return e->decides;
+    const bool is_good =
+        (c->version != MQTT_V5 || props_read(&body, &d, ids)) &&
+        (!(e->shard->gate.acl || c->is_mounted) || topic_name_check(m->topic, 0) == TOPIC_OK);
+    m->payload = bytes_of(body.p, cursor_left(&body));
+    m->qos = d.how.qos;
+    m->retain = d.how.retain;
+    d.p.raw = packet;
+    d.p.raw_form = (uint8_t)((c->version == MQTT_V5 ? FORM_V5 : 0) | (d.how.qos ? FORM_QOS : 0));
+    if (is_good && c->is_mounted) /* the leader has taken the mountpoint off */
+        publish_mount(c, m);
+    if (!is_good || !gate_lets_reach(e->shard, e->proxy, m->topic))
+        delivery_end(e, &d, false);
+    else if (POINT_IS_ON(e->shard, reach) || edge_has_waiting(e))
+        delivery_queue(e, &d);
+    else
+        delivery_end(e, &d, true);
+    return true;
+}
+
+static void on_leader_packet(struct edge *e, unsigned type, struct cursor body)
+{
+    uint16_t packet_id;
+    if (type == PACKET_PINGRESP && e->pings) {
+        e->pings--;
+        if (e->conn)
+            e->conn->rx_ms = e->shard->now_ms; /* it was silent because it waited for this */
+    }
+    if (type < PACKET_PUBACK || type > PACKET_UNSUBACK || !cursor_u16(&body, &packet_id) || !packet_id)
+        return;
+    if (type == PACKET_PUBREL)
+        id_open(e, packet_id);
+    edge_on_answer(e, type, packet_id);
+}
+
+static void packet_write(struct edge *e, struct bytes packet)
+{
+    struct conn *c = e->conn;
+    outbuf_commit(&c->out, bytes_put(outbuf_reserve(&c->out, &e->shard->outpool, packet.n), packet));
+    if (e->decides)
+        conn_sent(c, packet.n);
+    else
+        conn_mark_dirty(c);
+}
+
+void edge_deliver(struct edge *e, const struct message_packets *m)
+{
+    struct cursor at = cursor_of(m->packets);
+    struct buffer ids = {0};
+    struct bytes packet;
+    struct frame f;
+    while (frame_peek(at.p, cursor_left(&at), &f) == FRAME_OK &&
+           cursor_bytes(&at, f.header_n + f.body_n, &packet)) {
+        const struct cursor body = cursor_of(bytes_of(packet.p + f.header_n, f.body_n));
+        if (f.first >> 4 != PACKET_PUBLISH)
+            on_leader_packet(e, f.first >> 4u, body);
+        else if (on_leader_publish(e, packet, body, &ids))
+            continue;
+        if (e->conn)
+            packet_write(e, packet);
+    }
+    buffer_fini(&ids);
+    e->passed = m->passed;
+    e->consumed += m->packets.n;
+    if (!m->has_more_retained && e->subscribes.n)
+        buffer_fini(&e->subscribes);
+    if (e->conn && edge_has_waiting(e))
+        edge_pump(e);
+    else
+        edge_pace(e);
+}
