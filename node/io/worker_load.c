@@ -5,7 +5,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* Bytes that the process holds, from an open /proc/self/statm; 0: not known. */
+/* Bytes that the process holds, without the pages of files such as the store, which are only a cache. From an
+ * open /proc/self/statm; 0: not known. */
 static uint64_t memory_resident(int statm_fd)
 {
     char line[128], *behind;
@@ -14,7 +15,8 @@ static uint64_t memory_resident(int statm_fd)
         return 0;
     line[n] = 0;
     strtoull(line, &behind, 10); /* the whole size comes first */
-    return strtoull(behind, NULL, 10) * (uint64_t)sysconf(_SC_PAGESIZE);
+    const uint64_t resident = strtoull(behind, &behind, 10), of_files = strtoull(behind, NULL, 10);
+    return (resident > of_files ? resident - of_files : 0) * (uint64_t)sysconf(_SC_PAGESIZE);
 }
 
 /* How late this tick is says how long an event waits. */
