@@ -75,7 +75,7 @@ void cconn_cut(struct cconn *cc)
     list_del(&cc->link);
     if (is_dial) {
         counter_add(&c->counters.dials_failed, 1);
-        mesh_on_dial_failed(c->mesh, &cc->addr);
+        mesh_on_dial_failed(c->mesh, &cc->addr, cc->state == CCONN_SHAKING);
     }
     handshake_fini(&cc->hs);
     seal_fini(&cc->tx);

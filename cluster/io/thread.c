@@ -110,7 +110,7 @@ static void thread_dial(struct cluster_io *c)
         counter_add(&c->counters.dials, 1);
         if (c->is_closing || !cconn_dial(c, &to)) {
             counter_add(&c->counters.dials_failed, 1);
-            mesh_on_dial_failed(c->mesh, &to);
+            mesh_on_dial_failed(c->mesh, &to, false);
         }
     }
 }

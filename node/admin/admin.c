@@ -121,7 +121,8 @@ enum err admin_new(struct admin **out, const struct admin_conf *conf)
                                       .writer = conf->writer,
                                       .store = conf->store,
                                       .cluster = conf->cluster,
-                                      .replication = conf->replication};
+                                      .replication = conf->replication,
+                                      .data_dir = conf->data_dir};
     a->env.started_ms = mono_ms() - (now_ms > conf->boot_wall_ms ? now_ms - conf->boot_wall_ms : 0);
     enum err e = admin_open(a);
     if (e != OK) {

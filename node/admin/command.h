@@ -116,6 +116,7 @@ enum command_flags {
     COMMAND_NODES = 16,      /* with --all-nodes it runs on every node, one after the other */
     COMMAND_REPLICATES = 32, /* changes a table that all nodes have */
     COMMAND_JSON = 64,       /* may end in the two words "--json --all-nodes", and then writes a row a line */
+    COMMAND_JUDGES = 128,    /* runs on every node, and fails if one of them fails or does not answer */
     COMMAND_ROWS = COMMAND_NODES | COMMAND_JSON,
 };
 

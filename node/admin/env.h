@@ -64,7 +64,8 @@ struct admin_conf {
     bool had_members;        /* the store knew other nodes at the start */
     bool may_lack_switches;  /* see replica/first_contact.h */
     const char *secret_file; /* of the cluster; NULL or "": none */
-    uint32_t drain_rate;     /* clients a second where the command names none */
+    uint32_t drain_delay_ms;
+    uint32_t drain_rate; /* clients a second where the command names none */
     const char *ctl_socket;
     struct authn *authn;
     struct authz *authz;
@@ -95,6 +96,7 @@ struct admin_env {
     struct admin_conf conf;
     struct event_base *base; /* its loop */
     struct figures figures;
+    uint64_t probed_ms; /* when /readyz was last asked, monotonic; 0: never */
     struct alarms alarms;
     struct conflicts conflicts;
     uint64_t started_ms;           /* monotonic, of the node's start */

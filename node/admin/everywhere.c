@@ -52,7 +52,8 @@ static void answer_take(struct everywhere *e, const json_t *answer)
     bool is_found = json_bool(answer, "is_found", true);
     if (is_found) {
         text_append(&e->call->out, json_bytes(answer, "text"));
-        e->call->status = (int)json_int(answer, "status", 1);
+        const int status = (int)json_int(answer, "status", 1);
+        e->call->status = e->call->command->flags & COMMAND_JUDGES && !status ? e->call->status : status;
         e->is_found = true;
     }
     if (is_found && place) {
@@ -140,13 +141,15 @@ static bool produce(struct call *c)
     if ((c->command->flags & COMMAND_FINDS) && !e->is_found)
         call_not_found(c);
     put_missing(c, e);
+    if (c->command->flags & COMMAND_JUDGES && json_array_size(e->missing))
+        c->status = 1;
     return false;
 }
 
 void everywhere_follow(struct call *c)
 {
     bool is_one = c->command->flags & COMMAND_FINDS;
-    bool is_list = c->command->flags & COMMAND_LISTS ||
+    bool is_list = c->command->flags & (COMMAND_LISTS | COMMAND_JUDGES) ||
                    (c->command->flags & COMMAND_NODES && call_has(c, "--all-nodes"));
     if (c->is_remote || (c->status && c->command->flags & COMMAND_LISTS) ||
         (!is_list && !(is_one && c->is_not_found)))

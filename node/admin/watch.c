@@ -3,8 +3,8 @@
 
 #include "node/admin/backlog/backlogs.h"
 #include "node/admin/bridges.h"
+#include "node/admin/health.h"
 #include "node/admin/kit/process.h"
-#include "node/admin/kit/replication_view.h"
 #include "node/admin/metrics/expiries.h"
 #include "node/admin/plugins/watch_plugins.h"
 #include "node/admin/rules/action_alarms.h"
@@ -38,19 +38,13 @@ static bool is_nearly(uint64_t used, uint64_t max)
     return max && used / NEARLY_PERCENT >= max / 100;
 }
 
-static void store_look(struct admin_env *env, uint64_t wall_ms)
+static void health_look(struct admin_env *env, uint64_t wall_ms)
 {
-    struct writer_stats w = {0};
-    uint64_t used, max;
-    figures_writer(&env->figures, &w);
-    if (w.failed_lately)
-        alarm_on(&env->alarms, wall_ms, "store_failing",
-                 "Some of what clients send cannot be stored; %llu commits have failed, the log says why",
-                 (unsigned long long)w.failed_lately);
-    store_usage(env->conf.store, &used, &max);
-    if (is_nearly(used, max))
-        alarm_on(&env->alarms, wall_ms, "store_nearly_full", "The store has %llu of at most %llu MB",
-                 (unsigned long long)(used >> 20), (unsigned long long)(max >> 20));
+    struct health h;
+    health_judge(env, &h);
+    for (const struct health_finding *f = h.findings; f < h.findings + h.n; f++)
+        if (f->alarm)
+            alarm_on(&env->alarms, wall_ms, f->alarm, "%s", f->message);
 }
 
 static void process_look(struct admin_env *env, uint64_t wall_ms)
@@ -212,14 +206,13 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     (void)fd;
     (void)what;
     alarms_begin(&env->alarms);
-    store_look(env, now_ms);
+    health_look(env, now_ms);
     process_look(env, now_ms);
     config_look(env, now_ms);
     log_look(env, now_ms);
     acl_look(env, now_ms);
     secrets_look(env, now_ms);
     cluster_look(env, now_ms);
-    replication_alarms(&env->alarms, env->conf.replication, now_ms);
     conflicts_alarms(&env->conflicts, &env->alarms, bans_conflicts(env->conf.node), now_ms);
     action_alarms_check(&env->alarms, env->conf.rule_registry, now_ms);
     bridges_alarms_check(&env->alarms, env->conf.bridges, now_ms);

@@ -129,10 +129,11 @@ static enum err replication_make(struct parts *p, struct node_conf *nc)
                                   .takeover_ms = c->takeover_delay_ms,
                                   .has_rounds = p->conf->storage.commit_spacing_us > 0,
                                   .serves_without_majority = c->without_majority == WITHOUT_MAJORITY_SERVE};
-    if (!c->enable)
-        return OK;
-    cluster_conf_of(&rc.cluster, p->conf);
+    if (c->enable)
+        cluster_conf_of(&rc.cluster, p->conf);
     rc.cluster.log = p->log;
+    if (!c->enable)
+        return replication_check_unused(&rc);
     rc.key = p->key_change.is_due ? p->key_change.to : partition_key_of_name(c->name);
     p->is_key_stored = partition_key_load(&rc.key, p->store) == OK;
     enum err e = replication_new(&p->replication, &nc->partitions, &rc);
@@ -381,6 +382,7 @@ static enum err admin_start(struct parts *p)
         .had_members = has_members(p->node),
         .may_lack_switches = p->may_lack_switches,
         .secret_file = p->conf->cluster.secret_file,
+        .drain_delay_ms = (uint32_t)p->conf->cluster.drain_delay_ms,
         .drain_rate = (uint32_t)p->conf->cluster.drain_rate,
         .data_dir = p->conf->node.data_dir,
         .ctl_socket = p->conf->node.ctl_socket,

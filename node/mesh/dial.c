@@ -14,7 +14,8 @@ enum { DIAL_WAIT_MAX_MS = 10000, CALLED_MS = 2000, KNOCK_MS = 10000, ALONE_MS = 
 struct seed {
     struct net_addr addr;
     bool is_self;
-    bool is_called; /* and there is no connection yet */
+    bool is_called;          /* and there is no connection yet */
+    enum seed_state failure; /* of the last call; SEED_NEW: none has failed */
     uint64_t next_ms;
     uint32_t wait_ms;
 };
@@ -78,12 +79,17 @@ bool dial_has_others(const struct mesh *m)
     return false;
 }
 
-uint32_t dial_seeds_own(const struct mesh *m)
+void dial_describe(struct mesh *m, struct mesh_info *out)
 {
-    uint32_t n = 0;
-    for (uint32_t i = 0; i < m->seeds_n; i++)
-        n += m->seeds[i].is_self;
-    return n;
+    out->has_seeds_set = m->seeds != NULL;
+    for (uint32_t i = 0; m->seeds && i < m->seeds_n; i++) {
+        const struct seed *s = &m->seeds[i];
+        out->seeds_own += s->is_self;
+        if (i < MESH_SEEDS_SHOWN_MAX)
+            out->seeds[i] = (struct mesh_seed_info){s->addr, s->is_self                  ? SEED_SELF
+                                                             : is_member_at(m, &s->addr) ? SEED_MEMBER
+                                                                                         : s->failure};
+    }
 }
 
 bool mesh_wants_seeds(const struct mesh *m)
@@ -133,7 +139,10 @@ void dial_is_over(struct mesh *m, const struct net_addr *a)
 {
     for (uint32_t i = 0; i < m->seeds_n; i++)
         if (net_addr_eq(&m->seeds[i].addr, a))
-            m->seeds[i].is_called = false;
+            m->seeds[i] = (struct seed){.addr = *a,
+                                        .is_self = m->seeds[i].is_self,
+                                        .next_ms = m->seeds[i].next_ms,
+                                        .wait_ms = m->seeds[i].wait_ms};
     for (uint32_t i = 0; i < m->peers_end; i++)
         if (m->peers[i] && net_addr_eq(&m->peers[i]->addr, a))
             m->peers[i]->is_called = false;
@@ -178,12 +187,15 @@ static bool is_gone(const struct mesh *m, const struct peer *p)
     return !mb || mb->state > MEMBER_SUSPECT;
 }
 
-void mesh_on_dial_failed(struct mesh *m, const struct net_addr *to)
+void mesh_on_dial_failed(struct mesh *m, const struct net_addr *to, bool is_refused)
 {
     dial_is_over(m, to);
-    for (uint32_t i = 0; i < m->seeds_n; i++)
-        if (net_addr_eq(&m->seeds[i].addr, to))
-            m->seeds[i].next_ms = m->now_ms + wait_take(&m->seeds[i].wait_ms);
+    for (struct seed *s = m->seeds; s && s < m->seeds + m->seeds_n; s++) {
+        if (!net_addr_eq(&s->addr, to))
+            continue;
+        s->next_ms = m->now_ms + wait_take(&s->wait_ms);
+        s->failure = is_refused ? SEED_REFUSING : SEED_SILENT;
+    }
     for (uint32_t i = 0; i < m->peers_end; i++) {
         struct peer *p = m->peers[i];
         if (!p || p->wire || !net_addr_eq(&p->addr, to))

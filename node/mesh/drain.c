@@ -70,14 +70,17 @@ void drain_tick(struct mesh *m)
     if (!m->drain_per_s || m->now_ms < m->drain_ms)
         return;
     m->drain_ms = m->now_ms + DRAIN_MS;
+    __atomic_store_n(&m->view->is_draining, true, __ATOMIC_RELEASE);
     const struct peer *target = target_pick(m);
     if (target)
         steps_send(m, target);
 }
 
-void mesh_drain(struct mesh *m, uint32_t clients_per_s)
+void mesh_drain(struct mesh *m, uint32_t clients_per_s, uint32_t delay_ms)
 {
     bool is_draining = clients_per_s > 0;
+    if (!m->drain_per_s)
+        m->drain_ms = m->now_ms + delay_ms;
     if (is_draining != (m->drain_per_s > 0))
         LOG(m->conf.log, LOG_NOTICE, "cluster drain %s clients_per_s=%u", is_draining ? "begins" : "ends",
             clients_per_s);
@@ -85,7 +88,8 @@ void mesh_drain(struct mesh *m, uint32_t clients_per_s)
     m->drain_credit = 0;
     for (uint32_t i = 0; i < NODE_SHARDS_MAX; i++)
         m->draining[i].left = UINT32_MAX;
-    __atomic_store_n(&m->view->is_draining, is_draining, __ATOMIC_RELEASE);
+    if (!is_draining || m->now_ms >= m->drain_ms)
+        __atomic_store_n(&m->view->is_draining, is_draining, __ATOMIC_RELEASE);
     members_self_set(m->members, &members_self(m->members)->addr, is_draining, m->now_ms);
 }
 

@@ -44,7 +44,7 @@ void mesh_info(struct mesh *m, struct mesh_info *out)
                               .seeds_n = m->seeds_n,
                               .partitions = m->partitions,
                               .merges = mesh_counter(m, MC_MERGES)};
-    out->seeds_own = dial_seeds_own(m);
+    dial_describe(m, out);
     hist_read(&out->forwards, &m->forwards);
     memcpy(out->last_partition, m->last_partition, sizeof out->last_partition);
     out->peers = mem_zalloc(sizeof *out->peers * PEERS_MAX);

@@ -82,7 +82,8 @@ void mesh_seeds_set(struct mesh *m, const struct net_addr *v, uint32_t n);
 bool mesh_wants_seeds(const struct mesh *m);
 /* An address to dial now; false: none. The caller answers with a wire, or mesh_on_dial_failed(). */
 bool mesh_dial_take(struct mesh *m, struct net_addr *to);
-void mesh_on_dial_failed(struct mesh *m, const struct net_addr *to);
+/* is_refused: a connection was made, and its handshake has failed. */
+void mesh_on_dial_failed(struct mesh *m, const struct net_addr *to, bool is_refused);
 
 void mesh_on_datagram(struct mesh *m, const struct net_addr *from, struct bytes d);
 bool mesh_datagram_take(struct mesh *m, struct member_datagram *out);
@@ -137,7 +138,8 @@ bool mesh_has_left(const struct mesh *m);
 /* Joined (or alone by configuration) and every live peer's routes are complete. */
 bool mesh_is_ready(const struct mesh *m);
 /* Moves clients away, so many a second; 0 stops. */
-void mesh_drain(struct mesh *m, uint32_t clients_per_s);
+/* For delay_ms the node only says that it drains, and serves on, so that load balancers notice. */
+void mesh_drain(struct mesh *m, uint32_t clients_per_s, uint32_t delay_ms);
 MUST_USE enum err mesh_forget(struct mesh *m, const struct node_id *id);
 void mesh_join(struct mesh *m, const struct net_addr *seed);
 
@@ -159,6 +161,13 @@ struct mesh_peer_info {
     uint64_t resent;              /* frames */
     uint64_t owed, owed_bytes;    /* messages that an earlier release has kept for it */
 };
+enum seed_state { SEED_NEW, SEED_MEMBER, SEED_SELF, SEED_SILENT, SEED_REFUSING };
+enum { MESH_SEEDS_SHOWN_MAX = 16 };
+struct mesh_seed_info {
+    struct net_addr addr;
+    enum seed_state state;
+};
+
 struct mesh_info {
     struct member self;
     bool is_ready;
@@ -175,6 +184,8 @@ struct mesh_info {
     uint64_t partitions, merges; /* peers that came back from the dead; sessions merged by it */
     char last_partition[192];    /* "" : none yet */
     uint32_t seeds_own;          /* seeds that have turned out to be this node */
+    bool has_seeds_set;
+    struct mesh_seed_info seeds[MESH_SEEDS_SHOWN_MAX]; /* the first of seeds_n */
     uint32_t peers_n;
     struct mesh_peer_info *peers; /* the caller's to free */
 };

@@ -245,10 +245,10 @@ void push_pull_send(struct mesh *m, struct peer *p, enum rpc_op op);
 /* ---- dial.c --------------------------------------------------------------------------------------- */
 void dial_on_self(struct mesh *m, const struct net_addr *a);
 /* The call has become a connection, or failed. */
+void dial_describe(struct mesh *m, struct mesh_info *out);
 void dial_is_over(struct mesh *m, const struct net_addr *a);
 void dial_fini(struct mesh *m);
 bool dial_has_others(const struct mesh *m);
-uint32_t dial_seeds_own(const struct mesh *m);
 
 /* ---- routes_sync.c -------------------------------------------------------------------------------- */
 void routes_sync_init(struct mesh *m);

@@ -92,6 +92,7 @@ struct partition_outage survey_outage(const struct survey *s)
 
 /* ---- the status ---- */
 
+/* Only a leader knows which copies are up to date, so without one each copy is needed. */
 static void group_describe(const struct survey *s, uint32_t group, struct replication_status *out)
 {
     const struct multiraft_health *g = &s->groups[group];
@@ -99,14 +100,20 @@ static void group_describe(const struct survey *s, uint32_t group, struct replic
     p->leader = (uint8_t)member_index(s, g->leader);
     if (p->leader < s->members_n)
         out->nodes[p->leader].leads++;
+    uint32_t current = 0, current_others = 0;
+    bool is_voter = false;
     for (const struct multiraft_voter *v = g->voters; v < g->voters + g->voters_n; v++) {
         const uint32_t i = member_index(s, v->member);
+        is_voter |= i == 0 && !v->is_lost;
         if (!v->has_copy || i == s->members_n)
             continue;
         p->copies[p->copies_n++] = (uint8_t)i;
         out->nodes[i].copies++;
+        current += !v->is_behind;
+        current_others += !v->is_behind && i != 0;
     }
-    const bool survives = p->copies_n && 2u * (p->copies_n - 1) > g->voters_n;
+    const bool survives = current && 2 * (current - 1) > g->voters_n;
+    out->is_needed |= is_voter && (2 * current_others <= g->voters_n || p->leader == s->members_n);
     /* A leader that has yet to announce its routes is of no use here: publishers wait, or get errors. */
     const bool is_led = p->leader < s->members_n && !(s->unknown >> group & 1);
     p->state = s->lost >> group & 1 ? REPLICATION_LOST
@@ -118,7 +125,7 @@ static void group_describe(const struct survey *s, uint32_t group, struct replic
 
 void survey_status(const struct survey *s, struct replication_status *out)
 {
-    *out = (struct replication_status){.expect = s->expect, .nodes_n = s->members_n};
+    *out = (struct replication_status){.expect = s->expect, .refuses = !s->serves, .nodes_n = s->members_n};
     for (uint32_t i = 0; i < s->members_n; i++)
         snprintf(out->nodes[i].name, sizeof out->nodes[i].name, "%s", s->members[i].name);
     if (!s->is_founded) {

@@ -151,7 +151,7 @@ static void dial(struct world_node *n, const struct net_addr *to)
         i++;
     if (i == STREAMS_MAX || !other || !other->mesh || w->cut[n->number][other->number] ||
         w->cut[other->number][n->number]) {
-        mesh_on_dial_failed(n->mesh, to);
+        mesh_on_dial_failed(n->mesh, to, false);
         return;
     }
     struct stream *s = w->streams[i] = mem_zalloc(sizeof *s);

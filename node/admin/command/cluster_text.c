@@ -140,6 +140,21 @@ static void peer_put(struct text *out, const struct cluster_report *r, const str
     text_fini(&name);
 }
 
+static const char *const seed_states[] = {[SEED_NEW] = "being called",
+                                          [SEED_MEMBER] = "member",
+                                          [SEED_SELF] = "this node",
+                                          [SEED_SILENT] = "no answer",
+                                          [SEED_REFUSING] = "has another secret, or is no Covey node"};
+
+static void seeds_put(struct text *out, const struct mesh_info *info)
+{
+    char text[NET_ADDR_TEXT_N];
+    for (uint32_t i = 0; i < info->seeds_n && i < MESH_SEEDS_SHOWN_MAX; i++)
+        if (info->seeds[i].state >= SEED_SILENT)
+            text_printf(out, "seed        : %s; %s\n", net_addr_text(text, &info->seeds[i].addr),
+                        seed_states[info->seeds[i].state]);
+}
+
 void cluster_text_put(struct text *out, const struct cluster_report *r)
 {
     const struct mesh_info *info = r->info;
@@ -151,6 +166,7 @@ void cluster_text_put(struct text *out, const struct cluster_report *r)
     if (!info)
         return;
     overview_put(out, r);
+    seeds_put(out, info);
     if (!info->peers_n)
         return;
     int width = name_width(info);
@@ -243,5 +259,11 @@ json_t *cluster_json(const struct cluster_report *r)
     for (uint32_t i = 0; i < r->info->peers_n; i++)
         json_push(members, peer_json(r, &r->info->peers[i]));
     json_put(o, "members", members);
+    json_t *seeds = json_array();
+    char text[NET_ADDR_TEXT_N];
+    for (uint32_t i = 0; i < r->info->seeds_n && i < MESH_SEEDS_SHOWN_MAX; i++)
+        json_push(seeds, json_pack("{ssss}", "address", net_addr_text(text, &r->info->seeds[i].addr), "state",
+                                   seed_states[r->info->seeds[i].state]));
+    json_put(o, "seed_states", seeds);
     return o;
 }

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/command.h"
+#include "node/admin/health.h"
+
+#include <string.h>
 
 /* The milliseconds are for scripts, the dates, named as in the API, for people. */
 static void put(struct call *c, const struct alarm *m)
@@ -32,9 +35,47 @@ static void history(struct call *c)
         put(c, m);
 }
 
+static void problem_put(struct call *c, const char *name, const char *message)
+{
+    text_shown(&c->out, bytes_str(node_conf(c->env->conf.node)->name));
+    text_add(&c->out, ": ");
+    text_shown(&c->out, bytes_str(name));
+    text_add(&c->out, ": ");
+    text_shown(&c->out, bytes_str(message));
+    text_add(&c->out, "\n");
+    c->status = 1;
+}
+
+static bool is_found(const struct health *h, const char *alarm)
+{
+    for (const struct health_finding *f = h->findings; f < h->findings + h->n; f++)
+        if (f->alarm && strcmp(f->alarm, alarm) == 0)
+            return true;
+    return false;
+}
+
+/* What is judged now, and the other alarms as of their last look. */
+static void health(struct call *c)
+{
+    const struct alarms *a = &c->env->alarms;
+    struct health h;
+    health_judge(c->env, &h);
+    for (const struct health_finding *f = h.findings; f < h.findings + h.n; f++)
+        problem_put(c, f->alarm ? f->alarm : "not ready", f->message);
+    for (const struct alarm *m = a->active; m < a->active + a->active_n; m++)
+        if (!is_found(&h, m->name))
+            problem_put(c, m->name, m->message);
+    if (!c->status) {
+        text_shown(&c->out, bytes_str(node_conf(c->env->conf.node)->name));
+        text_add(&c->out, ": healthy\n");
+    }
+}
+
 const struct command commands_alarms[] = {
     {"alarms", NULL, "", "List what is wrong with this node now", 0, 0, COMMAND_LOOKS, list},
     {"alarms", "list", "", "Same as alarms", 0, 0, COMMAND_LOOKS, list},
     {"alarms", "history", "", "List what was wrong before, the latest first", 0, 0, COMMAND_LOOKS, history},
+    {"health", NULL, "", "Say what is wrong on each node and what to do; status 0 only if all are healthy", 0,
+     0, COMMAND_JUDGES, health},
     {0},
 };

@@ -13,6 +13,7 @@
 /* The commands about the other nodes. The cluster thread is asked and answers within a turn of its loop. */
 
 enum { POLL_MS = 100, TELL_MS = 1000, JOIN_MS = 5000, WAIT_S_MAX = 24 * 3600, RATE_MAX = 1000000 };
+enum { PROBED_MS = 60000 /* a load balancer asks /readyz more often than this */ };
 
 /* False, said: there is nobody to ask. */
 static bool ask(struct call *c, void (*fn)(struct mesh *m, void *arg), void *arg)
@@ -335,9 +336,17 @@ static void recover(struct call *c)
 
 /* ---- drain ---------------------------------------------------------------------------------------- */
 
+struct drain_args {
+    uint32_t rate;
+    uint32_t wait_s;
+    uint32_t delay_ms;
+    bool is_stop, gives_copies;
+};
+
 static void drain_call(struct mesh *m, void *arg)
 {
-    mesh_drain(m, *(uint32_t *)arg);
+    const struct drain_args *a = arg;
+    mesh_drain(m, a->rate, a->delay_ms);
 }
 
 /* Is there somebody whom the clients can go to? */
@@ -397,12 +406,6 @@ static bool number(const char *text, unsigned long most, uint32_t *out)
     return text[0] >= '0' && text[0] <= '9' && *end == 0 && v >= 1 && v <= most;
 }
 
-struct drain_args {
-    uint32_t rate;
-    uint32_t wait_s;
-    bool is_stop, gives_copies;
-};
-
 static bool drain_args_read(const struct call *c, struct drain_args *a)
 {
     *a = (struct drain_args){.rate = c->env->conf.drain_rate};
@@ -436,12 +439,18 @@ static void drain(struct call *c)
         a.rate = 0;
     if (c->env->conf.replication)
         c->env->conf.replication->give_copies(c->env->conf.replication->ctx, a.gives_copies);
-    if (!ask(c, drain_call, &a.rate))
+    a.delay_ms =
+        c->env->probed_ms && mono_ms() < c->env->probed_ms + PROBED_MS ? c->env->conf.drain_delay_ms : 0;
+    if (!ask(c, drain_call, &a))
         return;
     if (a.is_stop) {
         text_add(&c->out, "ok\n");
         return;
     }
+    if (a.delay_ms)
+        text_printf(&c->out,
+                    "/readyz answers 503 now. The node serves on for %u s, so that load balancers notice.\n",
+                    a.delay_ms / 1000);
     text_printf(&c->out, "Moving %u clients a second to the other nodes.\n", a.rate);
     if (a.wait_s) {
         c->waiting.told_ms = mono_ms();

@@ -5,6 +5,7 @@
 #include "node/admin/kit/ask.h"
 #include "proto/base/check.h"
 
+#include <sys/statvfs.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -67,9 +68,33 @@ static void add_io(struct figures *f)
     }
 }
 
+static void replicated_commits_add(const struct replication_ops *ops, struct writer_stats *out)
+{
+    struct replication_status s;
+    const struct writer_stats *w = &s.file.commits;
+    ops->status(ops->ctx, &s);
+    out->commits += w->commits;
+    out->commits_failed += w->commits_failed;
+    out->failed_lately += w->failed_lately;
+    out->ops += w->ops;
+    out->commit_us_max = w->commit_us_max > out->commit_us_max ? w->commit_us_max : out->commit_us_max;
+    for (unsigned i = 0; i < HIST_BUCKETS; i++)
+        out->commits_took.count[i] += w->commits_took.count[i];
+    out->commits_took.sum_us += w->commits_took.sum_us;
+}
+
+uint64_t figures_disk_free(const struct figures *f)
+{
+    struct statvfs disk;
+    return f->data_dir && statvfs(f->data_dir, &disk) == 0 ? (uint64_t)disk.f_bavail * disk.f_frsize
+                                                           : INT64_MAX;
+}
+
 void figures_writer(struct figures *f, struct writer_stats *out)
 {
     writer_stats(f->writer, out);
+    if (f->replication)
+        replicated_commits_add(f->replication, out);
     if (out->commit_us_max > f->commit_us_max)
         f->commit_us_max = out->commit_us_max;
     out->commit_us_max = f->commit_us_max;
@@ -85,6 +110,8 @@ static void add_storage(struct figures *f)
     stat_add(f, "delayed.count", store_count(f->store, STORE_DELAYED));
     stat_add(f, "storage.bytes.used", used);
     stat_add(f, "storage.bytes.max", max);
+    if (f->data_dir)
+        stat_add(f, "storage.disk.free", figures_disk_free(f));
     metric_add(f, "storage.commits", w.commits);
     metric_add(f, "storage.commits.failed", w.commits_failed);
     metric_add(f, "storage.operations", w.ops);
@@ -141,6 +168,8 @@ static void add_replication(struct figures *f)
     if (!f->replication)
         return;
     f->replication->status(f->replication->ctx, &s);
+    stat_add(f, "replication.bytes.used", s.file.used_bytes);
+    stat_add(f, "replication.bytes.max", s.file.usable_bytes);
     stat_add(f, "replication.leads.count", s.nodes[0].leads);
     stat_add(f, "replication.copies.count", s.nodes[0].copies);
     stat_add(f, "replication.degraded.count", replication_count(&s, REPLICATION_DEGRADED));

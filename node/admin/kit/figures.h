@@ -11,7 +11,7 @@
 #include "node/watch/sys.h"
 
 enum {
-    FIGURES_STATS_MAX = 26,
+    FIGURES_STATS_MAX = 32,
     FIGURES_METRICS_MAX = COUNTERS + MESH_COUNTERS_N + CLUSTER_FAULTS_N + 50,
     FIGURES_NAME_MAX = 48
 };
@@ -19,6 +19,7 @@ enum {
 /* Fill in the first group; the rest is kept between calls. */
 struct figures {
     struct io *io;
+    const char *data_dir; /* NULL: none */
     struct writer *writer;
     struct store *store;
     const struct cluster_view_ops *cluster;    /* NULL: the node is alone, and there are no figures of it */
@@ -38,5 +39,7 @@ void figures_gather(struct figures *f);
 
 /* Of the writer; commit_us_max since the start. */
 void figures_writer(struct figures *f, struct writer_stats *out);
+/* Bytes that the file system of the data directory has left; INT64_MAX: not known. */
+uint64_t figures_disk_free(const struct figures *f);
 
 #endif

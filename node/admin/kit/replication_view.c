@@ -20,7 +20,7 @@ uint32_t replication_count(const struct replication_status *s, enum replication_
     return n;
 }
 
-static const char *sentence_of(char out[ALARM_MESSAGE_MAX], const struct replication_status *s)
+const char *replication_sentence(char out[ALARM_MESSAGE_MAX], const struct replication_status *s)
 {
     static const char *const rests[] = {
         [REPLICATION_DEGRADED] = "have too few copies: the loss of another node might not be survived",
@@ -47,7 +47,7 @@ void replication_text_put(struct text *out, const struct replication_ops *ops)
     if (!ops)
         return;
     ops->status(ops->ctx, &s);
-    text_printf(out, "sessions    : %s; %s\n", state_names[s.state], sentence_of(sentence, &s));
+    text_printf(out, "sessions    : %s; %s\n", state_names[s.state], replication_sentence(sentence, &s));
     for (uint32_t i = 0; s.partitions_n && i < s.nodes_n; i++) {
         text_add(out, "              ");
         text_escaped(out, bytes_str(s.nodes[i].name), " ");
@@ -76,20 +76,9 @@ void replication_json_put(json_t *o, const struct replication_ops *ops)
     ops->status(ops->ctx, &s);
     json_t *all = json_object(), *partitions = json_array();
     json_put(all, "state", json_of_str(state_names[s.state]));
-    json_put(all, "message", json_of_str(sentence_of(sentence, &s)));
+    json_put(all, "message", json_of_str(replication_sentence(sentence, &s)));
     for (uint32_t i = 0; i < s.partitions_n; i++)
         json_push(partitions, partition_json(&s, &s.partitions[i]));
     json_put(all, "partitions", partitions);
     json_put(o, "replication", all);
-}
-
-void replication_alarms(struct alarms *a, const struct replication_ops *ops, uint64_t wall_ms)
-{
-    struct replication_status s;
-    char sentence[ALARM_MESSAGE_MAX];
-    if (!ops)
-        return;
-    ops->status(ops->ctx, &s);
-    if (s.state != REPLICATION_SAFE && (s.nodes_n > 1 || s.expect > 1))
-        alarm_on(a, wall_ms, "session_copies", "Sessions: %s", sentence_of(sentence, &s));
 }

@@ -17,6 +17,7 @@ uint32_t replication_count(const struct replication_status *s, enum replication_
 void replication_text_put(struct text *out, const struct replication_ops *ops);
 /* Adds the member "replication" to o. */
 void replication_json_put(json_t *o, const struct replication_ops *ops);
-void replication_alarms(struct alarms *a, const struct replication_ops *ops, uint64_t wall_ms);
+/* The state in words, in `out` or static. */
+const char *replication_sentence(char out[ALARM_MESSAGE_MAX], const struct replication_status *s);
 
 #endif

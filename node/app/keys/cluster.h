@@ -139,6 +139,9 @@
     KEY("cluster.takeover_delay", DURATION, 0, cluster.takeover_delay_ms, "1m", MS_S, 7 * 24 * 3600 * MS_S, NULL, \
         "how long a node is away before others go on with its delayed messages and requests of rules",       \
         "Keep it above the time that a restart takes: requests may be sent twice otherwise.", "10m"),        \
+    KEY("cluster.drain_delay", DURATION, 0, cluster.drain_delay_ms, "10s", 0, MS_H, NULL,                    \
+        "how long a node that is drained answers /readyz with 503 before it moves its clients; it does not wait if nobody has asked /readyz for a minute", \
+        "Keep it above the time that your load balancer takes to notice.", "30s"),                           \
     KEY("cluster.drain_rate", RATE, 0, cluster.drain_rate, "100/s", 1, 1000000, NULL,                        \
         "clients that covey ctl cluster drain moves away in a second",                                       \
         "Raise it to be done sooner: N clients take N / this seconds.", "1000/s")

@@ -9,6 +9,7 @@
 #include "node/mail/mailbox.h"
 #include "node/replication/io/file_loan.h"
 #include "node/replication/io/key_check.h"
+#include "node/replication/io/standing.h"
 #include "node/replication/leads.h"
 #include "node/replication/survey_input.h"
 #include "proto/base/check.h"
@@ -21,7 +22,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { PARTITIONS = 16, LOOK_MS = 100 };
+enum { PARTITIONS = REPLICATION_PARTITIONS, LOOK_MS = 100 };
 
 struct replication {
     struct replication_conf conf;
@@ -45,8 +46,7 @@ struct replication {
     bool is_key_checked;
     struct partition_outage outage; /* as the shards were last told */
     pthread_mutex_t status_lock;
-    struct replication_status status;
-    bool gives_copies; /* under status_lock */
+    struct standing standing; /* under status_lock */
     struct file_loan loan;
     bool has_thread;
     pthread_t thread;
@@ -57,6 +57,7 @@ struct replication {
 struct cluster_news {
     struct mesh_info mesh;
     struct secret secret;
+    uint32_t seeded; /* as cluster_io_stats.seeds */
 };
 
 /* What another thread wants of this one. */
@@ -146,7 +147,7 @@ static void on_status(void *ctx, struct replication_status *out)
 {
     struct replication *r = ctx;
     pthread_mutex_lock(&r->status_lock);
-    *out = r->status;
+    *out = r->standing.status;
     pthread_mutex_unlock(&r->status_lock);
 }
 
@@ -154,7 +155,8 @@ static void on_give_copies(void *ctx, bool is_on)
 {
     struct replication *r = ctx;
     pthread_mutex_lock(&r->status_lock);
-    r->gives_copies = r->status.is_needed = is_on;
+    r->standing.gives_copies = is_on;
+    r->standing.status.is_needed |= is_on;
     pthread_mutex_unlock(&r->status_lock);
 }
 
@@ -176,6 +178,9 @@ static void news_tell(struct mesh *m, void *replication)
     struct replication *r = replication;
     struct cluster_news *news = mem_alloc(sizeof *news);
     mesh_info(m, &news->mesh);
+    struct cluster_io_stats stats;
+    cluster_io_stats(r->cluster, &stats);
+    news->seeded = stats.seeds;
     news->secret = *cluster_io_secret(r->cluster);
     request_post(r, &(struct request){.what = REQUEST_NEWS, .news = news});
 }
@@ -192,15 +197,6 @@ static void outage_tell(struct replication *r, const struct partition_outage *o)
         io_call(r->io, i, partitions_on_outage, mem_dup(o, sizeof *o));
 }
 
-/* The other nodes that run and do not drain. */
-static uint32_t staying_count(const struct mesh_info *info)
-{
-    uint32_t n = 0;
-    for (const struct mesh_peer_info *p = info->peers; p < info->peers + info->peers_n; p++)
-        n += p->is_linked && p->member.state != MEMBER_LEFT && !p->member.is_draining;
-    return n;
-}
-
 static void members_tell(struct host *host, const struct survey *s)
 {
     struct host_member all[REPLICATION_NODES_MAX];
@@ -209,17 +205,23 @@ static void members_tell(struct host *host, const struct survey *s)
     host_set_members(host, all, s->members_n);
 }
 
+/* The nodes that seeds and DNS name, and this one. Before the first answer, there may be others. */
+static uint32_t seeded_count(const struct replication *r, const struct cluster_news *news)
+{
+    if (!news->mesh.has_seeds_set)
+        return r->conf.cluster.seeds_n || r->conf.cluster.dns_name ? 2 : 1;
+    return 1 + (news->seeded > news->mesh.seeds_own ? news->seeded - news->mesh.seeds_own : 0);
+}
+
 static void news_take(struct replication *r, const struct cluster_news *news)
 {
     const struct mesh_info *info = &news->mesh;
     const bool is_leaving = r->is_stopping || info->is_draining || info->self.state == MEMBER_LEFT;
-    struct survey s = {.expect = r->conf.expect ? r->conf.expect : info->seeds_n,
+    struct survey s = {.expect = r->conf.expect ? r->conf.expect : seeded_count(r, news),
                        .serves = r->conf.serves_without_majority,
                        .up_ms = mono_ms() - r->started_ms,
                        .groups_n = PARTITIONS,
                        .unknown = peers_get(&r->peers->partitions_unknown)};
-    if (!s.expect && (r->conf.cluster.seeds_n || r->conf.cluster.dns_name))
-        s.expect = 2; /* there are others, whose names have not been resolved yet */
     r->is_asking = false;
     r->secret = news->secret;
     survey_members_take(&s, info, mono_ms());
@@ -234,15 +236,7 @@ static void news_take(struct replication *r, const struct cluster_news *news)
     const struct partition_outage outage = survey_outage(&s);
     outage_tell(r, &outage);
     pthread_mutex_lock(&r->status_lock);
-    const bool has_waited = r->status.awaits_leaders;
-    survey_status(&s, &r->status);
-    r->status.awaits_leaders =
-        has_waited && r->status.state > REPLICATION_DEGRADED && !outage.is_local && !outage.is_upgrading;
-    const uint32_t staying = r->gives_copies && !r->is_stopping ? staying_count(info) : 0;
-    const bool gives = staying >= REPLICATION_COPIES;
-    /* With no room for its copies elsewhere, the node is needed until the two others have theirs. */
-    r->status.is_needed = s.is_founded && (gives ? r->status.nodes[0].copies > 0
-                                                 : staying == 2 && r->status.state != REPLICATION_SAFE);
+    const bool gives = standing_update(&r->standing, &s, info, r->host) && !r->is_stopping;
     pthread_mutex_unlock(&r->status_lock);
     host_set_mode(r->host, !is_leaving ? MULTIRAFT_SERVING : gives ? MULTIRAFT_LEAVING : MULTIRAFT_STOPPING);
 }
@@ -384,8 +378,8 @@ enum err replication_new(struct replication **out, struct partition_conf *partit
     r->ops = (struct replication_ops){
         r, on_status, on_recover, on_give_copies, on_file_begin, on_file_end, file_rows_begin, file_rows_end};
     file_loan_init(&r->loan);
-    r->status.state = REPLICATION_UNAVAILABLE;
-    r->status.awaits_leaders = !conf->serves_without_majority;
+    r->standing.status.state = REPLICATION_UNAVAILABLE;
+    r->standing.status.awaits_leaders = !conf->serves_without_majority;
     pthread_mutex_init(&r->status_lock, NULL);
     r->dir = mem_alloc(dir_n);
     snprintf(r->dir, dir_n, "%s/replicated", conf->data_dir);

@@ -15,6 +15,8 @@
 struct io;
 struct replication;
 
+enum { REPLICATION_PARTITIONS = 16 };
+
 struct replication_conf {
     struct cluster_io_conf cluster;
     const char *data_dir;
@@ -28,6 +30,9 @@ struct replication_conf {
     bool serves_without_majority;
 };
 
+/* For a node without a cluster, in place of all the rest. ERR_EXISTS, logged: its directory has replicated
+ * sessions. */
+MUST_USE enum err replication_check_unused(const struct replication_conf *conf);
 /* The objects in conf outlive the replication. Fills *partitions for node_new(). */
 MUST_USE enum err replication_new(struct replication **out, struct partition_conf *partitions,
                                   const struct replication_conf *conf);

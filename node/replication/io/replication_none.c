@@ -2,6 +2,21 @@
 /* A program that is built without libraft, and so can only be a single node. */
 #include "node/replication/io/replication.h"
 
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
+enum err replication_check_unused(const struct replication_conf *conf)
+{
+    char dir[PATH_MAX];
+    snprintf(dir, sizeof dir, "%s/replicated", conf->data_dir);
+    if (access(dir, F_OK) != 0)
+        return OK;
+    LOG(conf->cluster.log, LOG_ERROR,
+        "store is of a cluster what=\"this build has no libraft, and would not find its sessions\"");
+    return ERR_EXISTS;
+}
+
 enum err replication_new(struct replication **out, struct partition_conf *partitions,
                          const struct replication_conf *conf)
 {

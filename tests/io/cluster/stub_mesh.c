@@ -166,8 +166,9 @@ bool mesh_dial_take(struct mesh *m, struct net_addr *to)
     return true;
 }
 
-void mesh_on_dial_failed(struct mesh *m, const struct net_addr *to)
+void mesh_on_dial_failed(struct mesh *m, const struct net_addr *to, bool is_refused)
 {
+    (void)is_refused;
     (void)to;
     m->dials_failed++;
 }

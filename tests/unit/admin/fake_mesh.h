@@ -53,9 +53,9 @@ void mesh_leave(struct mesh *m)
     fake.has_left = true;
 }
 
-void mesh_drain(struct mesh *m, uint32_t clients_per_s)
+void mesh_drain(struct mesh *m, uint32_t clients_per_s, uint32_t delay_ms)
 {
-    (void)m;
+    (void)m, (void)delay_ms;
     fake.drain_rate = clients_per_s;
     fake.info.is_draining = clients_per_s > 0;
 }

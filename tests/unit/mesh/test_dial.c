@@ -103,7 +103,7 @@ static void again_when_it_has_failed(void **state)
     members_on_contact(m->members, &other, m->now_ms);
     peer.dial_wait_ms = REDIAL_MS;
     assert_int_equal(calls(m), 1);
-    mesh_on_dial_failed(m, &to);
+    mesh_on_dial_failed(m, &to, false);
     assert_int_equal(calls(m), 0);
     m->now_ms += REDIAL_MS;
     assert_int_equal(calls(m), 1);
@@ -115,7 +115,7 @@ static void now_and_then_while_it_is_dead(void **state)
     const struct net_addr to = addr_of(2);
     peer.was_linked = true; /* so that its address in the configuration does not count */
     assert_int_equal(calls(m), 1);
-    mesh_on_dial_failed(m, &to);
+    mesh_on_dial_failed(m, &to, false);
     m->now_ms += 9999;
     assert_int_equal(calls(m), 0);
     m->now_ms += 1;

@@ -1,0 +1,165 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/health.h"
+
+#include "node/admin/kit/replication_view.h"
+#include "node/io/access/acl_file.h"
+#include "node/io/devices/registry.h"
+#include "proto/base/check.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { NEARLY_PERCENT = 90 };
+
+static void __attribute__((format(printf, 3, 4)))
+found(struct health *h, struct health_finding f, const char *format, ...)
+{
+    va_list ap;
+    va_start(ap, format);
+    vsnprintf(f.message, sizeof f.message, format, ap);
+    va_end(ap);
+    CHECK(h->n < HEALTH_FINDINGS_MAX);
+    h->findings[h->n++] = f;
+}
+
+static void not_ready(struct health *h, const char *why)
+{
+    found(h, (struct health_finding){.not_ready = why}, "%s", why);
+}
+
+/* ---- stores ---- */
+
+static void room_judge(struct health *h, const char *store, uint64_t used, uint64_t max)
+{
+    if (max && used >= max / 100 * NEARLY_PERCENT)
+        found(h, (struct health_finding){.alarm = "store_nearly_full"}, "The %s has %llu of at most %llu MB",
+              store, (unsigned long long)(used >> 20), (unsigned long long)(max >> 20));
+}
+
+static void store_judge(struct admin_env *env, struct health *h)
+{
+    struct writer_stats w;
+    uint64_t used, max;
+    figures_writer(&env->figures, &w);
+    if (w.failed_lately)
+        found(h,
+              (struct health_finding){"store_failing", "what clients send cannot be stored, see the log",
+                                      false, ""},
+              "Some of what clients send cannot be stored; %llu commits have failed, the log says why",
+              (unsigned long long)w.failed_lately);
+    store_usage(env->conf.store, &used, &max);
+    const uint64_t on_disk = used + figures_disk_free(&env->figures);
+    room_judge(h, "store", used, on_disk < max ? on_disk : max);
+}
+
+static void replication_judge(const struct replication_ops *ops, struct health *h)
+{
+    struct replication_status s;
+    char sentence[ALARM_MESSAGE_MAX];
+    ops->status(ops->ctx, &s);
+    room_judge(h, "store of the sessions", s.file.used_bytes, s.file.usable_bytes);
+    if (s.file.is_full)
+        found(h, (struct health_finding){"store_full", "the store of the sessions is full", true, ""},
+              "The store of the sessions is full, with %llu MB. Other nodes lead in this one's place; if "
+              "most are full, publishers wait",
+              (unsigned long long)(s.file.used_bytes >> 20));
+    if (s.file.is_slow)
+        found(h, (struct health_finding){.alarm = "disk_slow"},
+              "The last commit took %llu ms. Nodes with a quicker disk lead in this one's place",
+              (unsigned long long)(s.file.commits.commit_us_last / 1000));
+    if (s.state != REPLICATION_SAFE && (s.nodes_n > 1 || s.expect > 1))
+        found(h, (struct health_finding){.alarm = "session_copies"}, "Sessions: %s",
+              replication_sentence(sentence, &s));
+    if (s.lacks_quorum)
+        found(h,
+              (struct health_finding){
+                  "no_quorum",
+                  s.refuses && !s.awaits_leaders ? "it reaches no majority of the copies of sessions" : NULL,
+                  true, ""},
+              "This node reaches no majority of the copies of sessions, and %s",
+              s.refuses ? "refuses persistent clients"
+                        : "gives persistent clients local sessions, which may repeat or miss messages");
+    if (s.awaits_leaders)
+        found(h,
+              (struct health_finding){NULL, "it has not reached the leaders of all sessions since its start",
+                                      true, ""},
+              "It has not reached the leaders of all sessions since its start");
+}
+
+/* ---- the other nodes ---- */
+
+/* The first one whose subscriptions are not all here; NULL: none. */
+static const struct mesh_peer_info *peer_behind(const struct mesh_info *info)
+{
+    for (uint32_t i = 0; i < info->peers_n; i++)
+        if (info->peers[i].is_linked && !info->peers[i].routes_complete)
+            return &info->peers[i];
+    return NULL;
+}
+
+static void mesh_judge(const struct mesh_info *info, struct health *h)
+{
+    const struct mesh_peer_info *behind = peer_behind(info);
+    if (info->is_draining)
+        not_ready(h, "its clients are being moved to other nodes");
+    if (info->is_ready)
+        return;
+    if (info->self.state == MEMBER_LEFT)
+        not_ready(h, "it has left the cluster");
+    else if (behind)
+        found(h, (struct health_finding){.not_ready = ""}, "the subscriptions are not complete yet of %s",
+              behind->member.name);
+    else
+        not_ready(h, info->retained_complete ? "no other node has answered yet"
+                                             : "retained messages of the other nodes are still coming");
+}
+
+/* A seed without an answer may be a node that was taken out, so it counts only while the node knows no other.
+ */
+static void seeds_judge(const struct mesh_info *info, struct health *h)
+{
+    char text[NET_ADDR_TEXT_N];
+    for (uint32_t i = 0; i < info->seeds_n && i < MESH_SEEDS_SHOWN_MAX; i++) {
+        const struct mesh_seed_info *s = &info->seeds[i];
+        if (s->state != SEED_REFUSING && (s->state != SEED_SILENT || info->peers_n || !info->is_ready))
+            continue;
+        found(h, (struct health_finding){.alarm = "seed"}, "The seed %s %s", net_addr_text(text, &s->addr),
+              s->state == SEED_SILENT ? "does not answer, and this node runs alone"
+                                      : "has another secret, or is no Covey node");
+        return;
+    }
+}
+
+static void cluster_judge(const struct cluster_view_ops *view, struct health *h)
+{
+    struct mesh_info info;
+    if (cluster_view_info(view, &info)) {
+        mesh_judge(&info, h);
+        seeds_judge(&info, h);
+    } else {
+        not_ready(h, "the node is stopping");
+    }
+    free(info.peers);
+}
+
+static void tables_judge(struct admin_env *env, struct health *h)
+{
+    enum registry_state state = registry_state(env->conf.registry);
+    if (state == REGISTRY_FILLING || (state == REGISTRY_BEHIND && acl_has_made(env->conf.acl_file)))
+        not_ready(h, "the users and ACL entries of devices are still coming");
+    else if (env->conf.may_lack_switches && io_defers_accept(env->conf.io))
+        not_ready(h, "the node is new, and waits for the first answers of its cluster");
+}
+
+void health_judge(struct admin_env *env, struct health *out)
+{
+    out->n = 0;
+    if (env->conf.writer)
+        store_judge(env, out);
+    tables_judge(env, out);
+    if (env->conf.cluster)
+        cluster_judge(env->conf.cluster, out);
+    if (env->conf.replication)
+        replication_judge(env->conf.replication, out);
+}

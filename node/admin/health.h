@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_ADMIN_HEALTH_H
+#define COVEY_ADMIN_HEALTH_H
+
+/* Judges whether the node can serve clients and keep its promises. /readyz, the alarms about stores and
+ * quorum, and `covey ctl health` all ask here. */
+
+#include "node/admin/env.h"
+
+struct health_finding {
+    const char *alarm;     /* its name; NULL: it passes by itself, and raises none */
+    const char *not_ready; /* why /readyz answers 503; "": as the message says; NULL: the node takes clients
+                              all the same */
+    bool is_of_sessions;   /* it concerns only persistent sessions */
+    char message[ALARM_MESSAGE_MAX];
+};
+
+enum { HEALTH_FINDINGS_MAX = 16 };
+struct health {
+    struct health_finding findings[HEALTH_FINDINGS_MAX];
+    uint32_t n;
+};
+
+void health_judge(struct admin_env *env, struct health *out);
+
+#endif
