@@ -67,7 +67,8 @@ covey_library(NAME node_app
 add_executable(covey cli/main.c)
 target_link_libraries(covey PRIVATE node_app)
 # The program is the process of each plugin, too, which finds the broker's functions there.
-target_link_options(covey PRIVATE -Wl,-u,mosquitto_broker_publish -Wl,-u,mosquitto_client_id_hashv -Wl,-u,mosquitto_control_generic_callback -Wl,-u,mosquitto_sub_matches_acl -Wl,--dynamic-list=${CMAKE_SOURCE_DIR}/node/plugins/mosquitto/exports.txt)
+set(plugin_exports -Wl,-u,mosquitto_broker_publish -Wl,-u,mosquitto_client_id_hashv -Wl,-u,mosquitto_control_generic_callback -Wl,-u,mosquitto_sub_matches_acl -Wl,--dynamic-list=${CMAKE_SOURCE_DIR}/node/plugins/mosquitto/exports.txt)
+target_link_options(covey PRIVATE ${plugin_exports})
 set_target_properties(covey PROPERTIES LINK_DEPENDS ${CMAKE_SOURCE_DIR}/node/plugins/mosquitto/exports.txt)
 install(TARGETS covey RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 
@@ -85,7 +86,7 @@ endforeach()
 # The same node for tests through tunnels: built when asked for.
 if(TARGET cluster_raft)
   add_executable(covey-edge EXCLUDE_FROM_ALL cli/main.c ${CMAKE_SOURCE_DIR}/tests/conformance/edge_node.c)
-  target_link_libraries(covey-edge PRIVATE node_app -Wl,--wrap=replication_new,--wrap=host_set_mode)
+  target_link_libraries(covey-edge PRIVATE node_app ${plugin_exports} -Wl,--wrap=replication_new,--wrap=host_set_mode)
 endif()
 
 # The same node without any connector and without ExHook, for tests: built when asked for. These three files are all that

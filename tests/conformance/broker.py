@@ -79,6 +79,8 @@ def variant(binary, target):
     """Builds another executable of the build folder of a broker, such as covey-minimal; its path."""
     folder = os.path.dirname(binary)
     if not os.path.exists(os.path.join(folder, "CMakeCache.txt")):
+        if os.path.exists(os.path.join(folder, target)):
+            return os.path.join(folder, target)
         raise unittest.SkipTest(f"not in a build folder: {binary}")
     # One at a time: tests of the package build in this folder too, and another test would link the program anew
     # while this one starts it.

@@ -14,6 +14,7 @@ import ctypes
 import fcntl
 import functools
 import glob
+import json
 import os
 import shutil
 import signal
@@ -370,6 +371,58 @@ class Node:
         return (context or tls_context()).wrap_socket(raw, server_hostname="localhost")
 
 
+class EdgeNode(Node):
+    """With COVEY_EDGE, a test's node is one of three. It leads no partition, and all its clients have replicated sessions, also the
+    clean ones. The two others have its settings, and no clients; with COVEY_EDGE=moving they take turns at leading."""
+
+    def __init__(self, settings=None, **options):
+        self.cluster_locks, self.leaders = [Port() for _ in range(3)], []
+        self.seeds = [f"127.0.0.1:{lock.number}" for lock in self.cluster_locks]
+        super().__init__(settings, **{**options, "start": False})
+        self.program, self.env = variant("covey-edge"), {**self.env, **broker.edge_leads(0, False)}
+        for number in (1, 2):
+            own = {key: value for key, value in self.settings.items() if not key.startswith(("listeners.", "dashboard.", "node."))}
+            self.leaders.append(Node({**own, **self._cluster_conf(number)}, env=broker.edge_leads(number, broker.EDGE == "moving"), start=False))
+            self.leaders[-1].program = self.program
+        try:
+            if options.get("start", True):
+                self.start()
+        except BaseException:
+            self.remove()
+            raise
+
+    def _cluster_conf(self, number):
+        return {**({"node.name": f"leader@n{number}"} if number else {}), "cluster.bind": self.seeds[number], "cluster.static.seeds": self.seeds,
+                "cluster.without_majority": "refuse"}
+
+    def _covey_conf(self):
+        return {**self._cluster_conf(0), **super()._covey_conf()}
+
+    def _leads_nothing(self):
+        status = json.loads(self.ask("cluster", "status", "--json") or "{}").get("replication", {})
+        return status.get("state") == "safe" and all(p["leader"].startswith("leader@") for p in status["partitions"])
+
+    def start(self):
+        for leader in self.leaders:
+            if not leader.is_alive():
+                leader.spawn()
+        super().start()
+        until(self._leads_nothing, 3 * START_SECONDS_MAX, self.log)
+        return self
+
+    def remove(self):
+        for leader in self.leaders:
+            leader.remove()
+        super().remove()
+        for lock in self.cluster_locks:
+            lock.free()
+
+
+def one_node(reason: str) -> Callable:
+    """For a test that cannot run through an edge."""
+    return unittest.skipIf(broker.EDGE, reason)
+
+
 def tls_context(version=None, ca=None, **load):
     """A client context that trusts the trial authority; version pins TLS to one version."""
     context = ssl.create_default_context(cafile=ca or os.path.join(certs(), "ca.pem"))
@@ -410,7 +463,7 @@ class Case(unittest.TestCase):
     longMessage = True
 
     def node(self, settings=None, **options):
-        node = Node(settings, **options)
+        node = (EdgeNode if broker.EDGE else Node)(settings, **options)
         self.addCleanup(node.remove)
         self.addCleanup(self._show_log, node)
         return node
@@ -427,6 +480,16 @@ class Case(unittest.TestCase):
     def logged(self, node, text):
         """The log has it, or gets it now: a client may see what happens before the line is written."""
         until(lambda: text in node.log(), 10, lambda: f"{text!r} is not in the log:\n{node.log()}")
+
+    def mounted(self, size):
+        """A folder that is a small disk of its own."""
+        folder = scratch("covey-tmpfs-")
+        done = subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "covey-test", folder], capture_output=True,
+                              text=True, check=False)
+        if done.returncode:
+            self.skipTest(f"needs to mount a tmpfs: {done.stderr.strip()}")
+        self.addCleanup(subprocess.run, ["umount", "-l", folder], check=True)
+        return folder
 
     def needs_covey(self):
         if is_mosquitto():

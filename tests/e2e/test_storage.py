@@ -91,15 +91,6 @@ class Storage(Case):
 
 
 class DiskFull(Storage):
-    def mounted(self, size):
-        folder = harness.scratch("covey-tmpfs-")
-        done = subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "covey-test", folder], capture_output=True,
-                              text=True, check=False)
-        if done.returncode:
-            self.skipTest(f"needs to mount a tmpfs: {done.stderr.strip()}")
-        self.addCleanup(subprocess.run, ["umount", "-l", folder], check=True)
-        return folder
-
     def test_disk_fills_up_and_is_freed(self):
         folder, kept = self.mounted("24m"), []
         ballast = os.path.join(folder, "ballast")
