@@ -200,6 +200,27 @@ listeners:
         for line in ("CapBnd:\t0000000000000000", "NoNewPrivs:\t1", "Seccomp:\t2"):
             self.assertIn(line, status)
 
+    def test_a_unix_socket_gets_its_group(self):
+        """The node's own group, and another one with the drop-in that the unit shows."""
+        def group_of_socket(group):
+            self.write(self.conf + f"listeners: {{unix: {{local: {{bind: /run/covey/mqtt.sock, mode: 0660, group: {group}}}}}}}\n")
+            return self.out("systemctl daemon-reload && systemctl restart covey && stat -c %G /run/covey/mqtt.sock")
+        self.assertEqual(group_of_socket("covey"), "covey")
+        lines = re.search(r"(?m)^#   SupplementaryGroups=GROUP\n(#   .*\n)+", self.out("systemctl cat covey"))[0]
+        self.sh("mkdir /etc/systemd/system/covey.service.d")
+        self.write("[Service]\n" + lines.replace("#   ", "").replace("GROUP", "users"), "/etc/systemd/system/covey.service.d/group.conf")
+        self.assertEqual(group_of_socket("users"), "users")
+
+    def test_a_node_finds_its_address_without_a_default_route(self):
+        inside = ("nsenter", "-t", self.machine.pid, "-n", "ip")
+        run(*inside, "link", "add", "lan", "up", "type", "bridge")
+        self.addCleanup(run, *inside, "link", "del", "lan")
+        run(*inside, "address", "add", "10.77.9.2/24", "dev", "lan")
+        self.addCleanup(self.sh, "systemctl stop covey; rm -rf /var/lib/covey/*")     # the data of a cluster's member
+        self.sh("install -m 600 -o covey /dev/null /etc/covey/secret && head -c 32 /dev/urandom | base64 >/etc/covey/secret")
+        self.write(self.conf + 'cluster: {bind: "0.0.0.0:7946", secret_file: /etc/covey/secret}\n')
+        self.assertIn("address 10.77.9.2:7946", self.out("systemctl restart covey && covey ctl cluster status"))
+
     def test_limits_and_who_may_command(self):
         self.assertEqual(self.out("systemd-analyze verify --man=no covey.service 2>&1"), "")
         limits, most = (self.out(f"cat /proc/{pid}/limits") for pid in (self.show("MainPID"), 1))
