@@ -38,21 +38,23 @@ RUN file=/dashboard/static_files.c; [ -e "$file" ] || file=OFF \
     && cc -shared -fPIC -O2 -s -o /stamp.so sdk/stamp.c
 
 FROM ${BASE}
+# The licences are those of the program. Each package of Debian has its own in /usr/share/doc/PACKAGE/copyright.
 LABEL org.opencontainers.image.title="Covey" \
       org.opencontainers.image.description="A clustered MQTT broker" \
-      org.opencontainers.image.licenses="Apache-2.0"
+      org.opencontainers.image.licenses="Apache-2.0 AND LGPL-3.0-only WITH LGPL-3.0-linking-exception AND BSD-3-Clause"
 COPY deploy/packages /tmp/packages
 # The program openssl is needed only while ca-certificates is installed, and the symbols files only to build packages.
 RUN /tmp/packages/install runtime sinks \
     && rm -rf /tmp/packages /var/lib/apt/lists/* /var/cache/apt/* /var/cache/debconf/* /var/lib/dpkg/*-old \
-              /var/log/apt /var/log/dpkg.log /usr/share/doc/* /usr/share/locale/* /usr/share/man/* \
+              /var/log/apt /var/log/dpkg.log /usr/share/locale/* /usr/share/man/* \
               /usr/bin/openssl /var/lib/dpkg/info/*.symbols \
+    && find /usr/share/doc -type f ! -name copyright -delete \
     && groupadd --gid 10001 covey \
     && useradd --uid 10001 --gid 10001 --no-create-home --home-dir /var/lib/covey --shell /usr/sbin/nologin covey \
     && install -d -o 10001 -g 10001 -m 0700 /var/lib/covey /run/covey /run/covey-cluster
 COPY --from=build /covey /usr/local/bin/covey
 COPY --from=build /stamp.so /usr/lib/covey/plugins/stamp.so
-COPY LICENSE /usr/share/doc/covey/LICENSE
+COPY LICENSE deploy/debian/copyright /usr/share/doc/covey/
 COPY deploy/image/covey.yaml /etc/covey/covey.yaml
 # A library that is missing from deploy/packages/runtime.txt fails the build, not the first start.
 RUN ! ldd /usr/local/bin/covey | grep 'not found' && covey check-config /etc/covey/covey.yaml

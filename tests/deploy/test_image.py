@@ -53,6 +53,12 @@ class TestImage(unittest.TestCase):
         done = engine().docker("run", "--rm", "--network", "none", "--entrypoint", "cat", IMAGE, "/etc/ssl/certs/ca-certificates.crt")
         self.assertIn("BEGIN CERTIFICATE", done.stdout)
 
+    def test_has_the_licence_notices(self):
+        def run(script):
+            return engine().docker("run", "--rm", "--network", "none", "--entrypoint", "sh", IMAGE, "-c", script).stdout
+        self.assertRegex(run("cat /usr/share/doc/covey/copyright"), r"(?s)libraft.*LGPL.*hiredis")
+        self.assertEqual(run("for p in $(dpkg-query -Wf '${Package} '); do [ -s /usr/share/doc/$p/copyright ] || echo $p; done"), "")
+
     def test_says_how_to_run_it(self):
         config = json.loads(engine().inspect(IMAGE, "{{json .Config}}"))
         self.assertEqual(config["User"], f"{UID}:{UID}")
