@@ -7,10 +7,12 @@ import re
 import shutil
 import socket
 import ssl
+import unittest
 import urllib.request
 from typing import Any
 
 import wire
+import yaml
 from fleet import Fleet
 from harness import ROOT, certs, program, scratch
 from kube import CHART, SMALL, KubeCase, call, on_machine
@@ -39,6 +41,63 @@ def tls_client(address: str, has_certificate: bool) -> Client:
     if has_certificate:
         context.load_cert_chain(f"{certs()}/alice.pem", f"{certs()}/alice.key")
     return Client(sock=context.wrap_socket(socket.create_connection((address, 8883), 20), server_hostname="localhost"), timeout=20)
+
+
+class TestRendering(unittest.TestCase):
+    """What the values make, without access to a cluster."""
+
+    def rendered(self, values: dict[str, Any], chart: str = CHART) -> dict[str, Any]:
+        text = call("helm", "template", "covey", chart, "--values", "-", stdin=json.dumps(values)).stdout
+        return {f"{part['kind']}/{part['metadata']['name']}": part for part in yaml.safe_load_all(text) if part}
+
+    def config(self, values: dict[str, Any]) -> Any:
+        return yaml.safe_load(self.rendered(values)["ConfigMap/covey"]["data"]["covey.yaml"])
+
+    def test_a_client_certificate_is_enough_only_without_another_login(self) -> None:
+        def anonymous(**values: Any) -> list[str]:
+            listeners = self.config({"tls": {"existingSecret": "tls", "requireClientCertificate": True}, **values})["listeners"]
+            return [kind for kind, named in listeners.items() if named["default"].get("allow_anonymous")]
+        self.assertEqual(anonymous(), ["ssl", "wss"])
+        self.assertEqual(anonymous(config={"authentication": {"threads": 4, "built_in_database": "auto"}}), ["ssl", "wss"])
+        for method in ({"jwt": {"jwks_url": "https://a"}}, {"http": {"url": "http://a"}}, {"built_in_database": True}, {"password_file": "/a"}):
+            self.assertEqual(anonymous(config={"authentication": method}), [], method)
+        self.assertEqual(anonymous(users={"existingSecret": "users"}), [])
+        self.assertEqual(anonymous(extraEnv=[{"name": "COVEY_AUTHENTICATION__HTTP__URL", "value": "http://a"}]), [])
+        self.assertEqual(anonymous(config={"listeners": {"ssl": {"default": {"password_file": "/a"}}}}), ["wss"])
+
+    def test_a_parent_chart_switches_it_on_and_off(self) -> None:
+        parent = scratch()
+        os.mkdir(f"{parent}/charts")
+        call("cp", "-R", CHART, f"{parent}/charts/")
+        with open(f"{parent}/Chart.yaml", "w", encoding="ascii") as file:
+            json.dump({"apiVersion": "v2", "name": "parent", "version": "1.0.0",
+                       "dependencies": [{"name": "covey", "version": "*", "condition": "covey.enabled"}]}, file)
+        self.assertIn("StatefulSet/covey", self.rendered({"covey": {"enabled": True}}, parent))
+        self.assertEqual(self.rendered({"covey": {"enabled": False}}, parent), {})
+
+    def test_values_of_pods_and_services(self) -> None:
+        parts = self.rendered({"podLabels": {"team": "iot", "app.kubernetes.io/name": "other"}, "priorityClassName": "high", "serviceAccountName": "mqtt",
+                               "userId": 1000680000, "service": {"type": "LoadBalancer", "loadBalancerSourceRanges": ["192.0.2.0/24"]}})
+        pod = parts["StatefulSet/covey"]["spec"]["template"]
+        self.assertEqual(pod["metadata"]["labels"], {**parts["StatefulSet/covey"]["spec"]["selector"]["matchLabels"], "team": "iot"})
+        self.assertEqual((pod["spec"]["priorityClassName"], pod["spec"]["serviceAccountName"]), ("high", "mqtt"))
+        self.assertEqual({pod["spec"]["securityContext"][key] for key in ("runAsUser", "runAsGroup", "fsGroup")}, {1000680000})
+        self.assertEqual(parts["Service/covey"]["spec"]["loadBalancerSourceRanges"], ["192.0.2.0/24"])
+        context = self.rendered({"userId": "auto"})["StatefulSet/covey"]["spec"]["template"]["spec"]["securityContext"]
+        self.assertEqual(sorted(context), ["fsGroupChangePolicy", "runAsNonRoot", "seccompProfile"])
+
+    def test_ipv6(self) -> None:
+        values = {"ipFamily": "IPv6", "tls": {"existingSecret": "tls"}}
+        self.assertEqual(self.rendered(values)["Service/covey-headless"]["spec"]["ipFamilies"], ["IPv6"])
+        config = self.config(values)
+        self.assertEqual(set(re.findall(r'"bind": "(.*?):\d+"', json.dumps(config))), {"[::]"})
+        self.assertEqual(config["cluster"]["dns"]["record_type"], "aaaa")
+
+    def test_fewer_than_three_pods_get_a_warning(self) -> None:
+        for replicas in (1, 3):
+            notes = call("helm", "install", "covey", CHART, "--dry-run=client", "--set", f"replicas={replicas}").stdout.split("NOTES:")[1]
+            self.assertEqual("WARNING" in notes, replicas < 3)
+            self.assertIn("Argo CD", notes)
 
 
 class TestManifests(KubeCase):

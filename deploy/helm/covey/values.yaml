@@ -2,7 +2,8 @@
 #
 # docs/operations/kubernetes.md has examples.
 
-# Three nodes or more survive the loss of one.
+# Three nodes or more survive the loss of one. Never lower it below three: that loses sessions, and Argo CD or
+# "helm template" cannot refuse it as "helm upgrade" does.
 replicas: 3
 
 image:
@@ -35,7 +36,7 @@ cluster:
   existingSecret: ""
   # The DNS domain of the Kubernetes cluster.
   domain: cluster.local
-  # How long a pod may take to move its clients and its copies of sessions, before it is stopped.
+  # How long a pod may take to move its clients and its replicas of sessions, before it is stopped.
   drainSeconds: 120
 
 # Without users, client certificates or allowAnonymous, only the users that you add in the dashboard can connect.
@@ -55,8 +56,8 @@ tls:
   existingSecret: ""
   # true: the ports without TLS are closed.
   only: false
-  # true: a client of the TLS ports needs a certificate that ca.crt of that Secret has signed. Without users, it needs
-  # no password.
+  # true: a client of the TLS ports needs a certificate that ca.crt of that Secret has signed. If the values configure
+  # no users and no other way to log in, the certificate is enough.
   requireClientCertificate: false
 
 plugins:
@@ -72,6 +73,15 @@ service:
   externalTrafficPolicy: ""
   # By the names mqtt, mqtts, ws and wss.
   nodePorts: {}
+  # The networks that may reach a LoadBalancer, such as [192.0.2.0/24]. Empty: all.
+  loadBalancerSourceRanges: []
+
+# IPv4 or IPv6: the addresses of the Services, and those by which the nodes talk. Empty: IPv4 for the nodes, and the
+# default of Kubernetes for the Services.
+ipFamily: ""
+
+# The user and the group of the pods. auto: those that the platform assigns, as OpenShift does.
+userId: 10001
 
 networkPolicy:
   enabled: true
@@ -95,6 +105,9 @@ config: {}
 
 # Added to the pods as they are.
 podAnnotations: {}
+podLabels: {}
+priorityClassName: ""
+serviceAccountName: ""
 nodeSelector: {}
 tolerations: []
 extraEnv: []

@@ -44,6 +44,21 @@ resources:
 {{- if .Values.users.passwordFile }}{{ include "covey.name" . }}-users{{ else }}{{ .Values.users.existingSecret }}{{ end -}}
 {{- end }}
 
+{{/* Not empty if the values configure a way to log in for the TLS listener of this kind. Takes (list $ KIND). */}}
+{{- define "covey.hasLogin" -}}
+{{- $top := first . -}}
+{{- $config := $top.Values.config -}}
+{{- include "covey.usersSecret" $top -}}
+{{- range $key, $value := omit ($config.authentication | default dict) "threads" "remembered_passwords" "argon2" -}}
+{{- if and $value (not (has (toString $value) (list "auto" "false"))) }}{{ $key }}{{ end -}}
+{{- end -}}
+{{- $listener := dig "listeners" (last .) "default" dict $config -}}
+{{- if or $listener.password_file $listener.authentication }}listener{{ end -}}
+{{- range $top.Values.extraEnv -}}
+{{- if hasPrefix "COVEY_AUTHENTICATION__" .name }}{{ .name }}{{ end -}}
+{{- end -}}
+{{- end }}
+
 {{/* covey.yaml. It is the same for any number of pods from three on, so that scaling restarts none. */}}
 {{- define "covey.config" -}}
 {{- mergeOverwrite (include "covey.defaults" . | fromYaml) (deepCopy .Values.config) | toYaml -}}
@@ -51,6 +66,8 @@ resources:
 
 {{- define "covey.defaults" -}}
 {{- $v := .Values -}}
+{{- $isV6 := eq ($v.ipFamily | default "") "IPv6" -}}
+{{- $any := $isV6 | ternary "[::]" "0.0.0.0" -}}
 node:
   data_dir: /var/lib/covey/node
   ctl_socket: /run/covey/ctl.sock
@@ -58,13 +75,13 @@ node:
 listeners:
   {{- range $kind, $port := dict "tcp" 1883 "ws" 8083 }}
   {{ $kind }}:
-    default: {{ $v.tls.only | ternary "{ enable: false }" (printf "{ bind: \"0.0.0.0:%d\" }" $port) }}
+    default: {{ $v.tls.only | ternary "{ enable: false }" (printf "{ bind: \"%s:%d\" }" $any $port) }}
   {{- end }}
   {{- range $kind, $port := $v.tls.existingSecret | empty | ternary (dict) (dict "ssl" 8883 "wss" 8084) }}
   {{ $kind }}:
     default:
-      bind: "0.0.0.0:{{ $port }}"
-      {{- if and $v.tls.requireClientCertificate (not (include "covey.usersSecret" $)) }}
+      bind: "{{ $any }}:{{ $port }}"
+      {{- if and $v.tls.requireClientCertificate (not (include "covey.hasLogin" (list $ $kind))) }}
       allow_anonymous: true
       {{- end }}
       ssl_options:
@@ -94,10 +111,10 @@ plugins:
 {{- end }}
 cluster:
   name: covey
-  bind: "0.0.0.0:7946"
+  bind: "{{ $any }}:7946"
   discovery_strategy: dns
   dns:
-    record_type: a
+    record_type: {{ $isV6 | ternary "aaaa" "a" }}
   secret_file: /run/covey-cluster/secret
   expect: {{ min $v.replicas 3 }}
   without_majority: {{ ge (int $v.replicas) 3 | ternary "refuse" "serve" }}
@@ -105,7 +122,7 @@ cluster:
 dashboard:
   listeners:
     http:
-      bind: "0.0.0.0:18083"
+      bind: "{{ $any }}:18083"
 log:
   to: stderr
   format: json

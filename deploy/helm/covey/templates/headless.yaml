@@ -9,6 +9,9 @@ metadata:
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
+  {{- with .Values.ipFamily }}
+  ipFamilies: [{{ . }}]
+  {{- end }}
   selector:
     {{- include "covey.selector" . | nindent 4 }}
   ports:

@@ -19,6 +19,13 @@ spec:
   {{- with $service.externalTrafficPolicy }}
   externalTrafficPolicy: {{ . }}
   {{- end }}
+  {{- with $service.loadBalancerSourceRanges }}
+  loadBalancerSourceRanges:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+  {{- with .Values.ipFamily }}
+  ipFamilies: [{{ . }}]
+  {{- end }}
   selector:
     {{- include "covey.selector" . | nindent 4 }}
   ports:

@@ -30,6 +30,9 @@ spec:
     metadata:
       labels:
         {{- include "covey.selector" . | nindent 8 }}
+        {{- with omit ($v.podLabels | default dict) "app.kubernetes.io/name" "app.kubernetes.io/instance" }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       annotations:
         kubectl.kubernetes.io/default-container: covey
         {{- if not $v.forKustomize }}
@@ -40,6 +43,12 @@ spec:
         {{- end }}
     spec:
       automountServiceAccountToken: false
+      {{- with $v.serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
+      {{- with $v.priorityClassName }}
+      priorityClassName: {{ quote . }}
+      {{- end }}
       # No variables COVEY_SERVICE_HOST and the like for the Service covey.
       enableServiceLinks: false
       # The drain of preStop, then up to 30 s of the node's own shutdown, and what the kubelet needs between them.
@@ -52,10 +61,14 @@ spec:
       {{- end }}
       securityContext:
         runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
+        {{- /* helm upgrade --reuse-values of an older release has no userId. */}}
+        {{- $id := $v.userId | default 10001 }}
+        {{- if ne (toString $id) "auto" }}
+        runAsUser: {{ int $id }}
+        runAsGroup: {{ int $id }}
         # Makes the volume of the data writable. OnRootMismatch: not file by file at each start.
-        fsGroup: 10001
+        fsGroup: {{ int $id }}
+        {{- end }}
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
