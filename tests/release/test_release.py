@@ -70,12 +70,16 @@ class TestInstalled(unittest.TestCase):
         self.assertEqual(self.engine.inspect(image, "{{.Architecture}}"), arch)
         self.try_out(image, machine, "--env", "COVEY_MQTT__ALLOW_ANONYMOUS=true")
 
-    def try_package(self, suite: str, arch: str, machine: str) -> None:
-        """apt installs it on a bare Debian, and the node runs as the unit says. tests/deploy has a real systemd."""
-        folder, tar, image = scratch(), os.path.join(CACHE, f"{suite}-{arch}.tar"), f"{NAME}:{suite}-{arch}"
+    def bare_image(self, suite: str, arch: str) -> str:
+        tar, image = os.path.join(CACHE, f"{suite}-{arch}.tar"), f"{NAME}:{suite}-{arch}"
         if not os.path.exists(tar):
             make_base_tar(tar, suite, arch)
         self.engine.docker("import", tar, image)
+        return image
+
+    def try_package(self, suite: str, arch: str, machine: str) -> None:
+        """apt installs it on a bare Debian, and the node runs as the unit says. tests/deploy has a real systemd."""
+        folder, image = scratch(), self.bare_image(suite, arch)
         shutil.copy(released(f"covey_*_{arch}.deb"), f"{folder}/covey.deb")
         (command,) = documented("deploy/systemd/covey.service", r"^ExecStart=(.*)")
         (for_plugins,) = documented("docs/guide/install.md", r"^apt install (lib\S+)")
@@ -86,6 +90,22 @@ class TestInstalled(unittest.TestCase):
                        f"USER covey\nCMD exec {command}\n")
         self.engine.docker("build", "--network", "host", "--tag", image, folder, timeout=1800)
         self.try_out(image, machine)
+
+    def try_archive(self, suite: str, arch: str, machine: str) -> None:
+        """The archive needs no package beyond a bare Debian."""
+        folder, image = scratch(), self.bare_image(suite, arch)
+        shutil.copy(released(f"covey-*-linux-{arch}.tar.gz"), f"{folder}/covey.tar.gz")
+        with open(f"{folder}/Dockerfile", "w", encoding="ascii") as file:
+            file.write(f"FROM {image}\nADD covey.tar.gz /opt/\nRUN mkdir /run/covey\nENV COVEY_PLUGINS__DIR=/opt/covey/plugins\n"
+                       "CMD exec /opt/covey/bin/covey foreground --config /opt/covey/etc/covey.yaml\n")
+        self.engine.docker("build", "--network", "none", "--tag", image, folder)
+        self.try_out(image, machine)
+
+    def test_archive_amd64_debian_13(self) -> None:
+        self.try_archive("trixie", "amd64", "x86_64")
+
+    def test_archive_arm64_debian_12(self) -> None:
+        self.try_archive("bookworm", "arm64", "aarch64")
 
     def test_image_amd64(self) -> None:
         self.try_image("amd64", "x86_64")
