@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """deploy/quickstart in a fresh clone. What Debian and npm have to provide is installed here already, so neither is asked;
 tests/e2e/fresh-machine does the same on a bare Debian."""
+import hashlib
 import os
 import re
 import shutil
@@ -160,18 +161,18 @@ class Quickstart(Case):
 class OtherDistribution(Case):
     """A machine without apt, and a program that only pretends to be built."""
 
-    def quickstart(self, programs: dict[str, str]) -> subprocess.CompletedProcess[str]:
+    def quickstart(self, programs: dict[str, str], *options: str) -> subprocess.CompletedProcess[str]:
         """Runs it with nothing in PATH but basic tools and these shell scripts."""
         clone, tools = harness.scratch(), harness.scratch()
         shutil.copytree(f"{ROOT}/deploy", f"{clone}/deploy")
         shutil.copy(f"{ROOT}/CMakeLists.txt", clone)
-        for name in "bash cat dirname grep mkdir nproc sed sort tail tr".split():
+        for name in "bash cat dirname grep mkdir mktemp nproc rm sed sort tail tr".split():
             os.symlink(shutil.which(name), f"{tools}/{name}")
         for name, text in programs.items():
             with open(f"{tools}/{name}", "w", encoding="ascii") as file:
                 file.write(f"#!/bin/sh\n{text}\n")
             os.chmod(f"{tools}/{name}", 0o755)
-        return subprocess.run([f"{clone}/deploy/quickstart"], env={"PATH": tools}, capture_output=True, text=True, timeout=60, check=False)
+        return subprocess.run([f"{clone}/deploy/quickstart", *options], env={"PATH": tools}, capture_output=True, text=True, timeout=60, check=False)
 
     def test_all_that_is_missing_is_named_before_the_build(self) -> None:
         done = self.quickstart({"cmake": "echo cmake version 3.22.1", "ninja": ""})
@@ -185,6 +186,45 @@ class OtherDistribution(Case):
             [ "$1" != --preset ] || { mkdir -p build/release; echo "$4" | sed "s/-D//; s/=/:STRING=/" >build/release/CMakeCache.txt; }"""
         done = self.quickstart({"cmake": cmake, **dict.fromkeys("cc ninja pkg-config protoc-c re2c bison openssl".split(), "")})
         self.assertRegex(done.stdout, r"This covey has no dashboard.*\n  There is no npm\.\n")
+
+    def test_a_cluster_is_not_built_without_libraft(self) -> None:
+        tools = dict.fromkeys("cc ninja pkg-config protoc-c re2c bison openssl".split(), "")
+        done = self.quickstart({"cmake": "echo cmake version 4.0.0", **tools}, "--cluster")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("Set DEBIAN_MIRROR", done.stdout)
+        self.assertIn("A cluster needs libraft", done.stderr)
+        self.assertNotIn("Building Covey", done.stdout)
+
+
+class RaftSource(Case):
+    """tests/e2e/fresh-machine --without-raft-package builds the real source."""
+
+    def refused(self, prefix: str, env: dict[str, str], origin: str) -> None:
+        done = subprocess.run([f"{ROOT}/deploy/packages/raft-source", prefix], env={**os.environ, **env}, capture_output=True, text=True,
+                              timeout=60, check=False)
+        self.assertEqual(done.returncode, 1, done)
+        self.assertRegex(done.stderr, f"{re.escape(origin)} does not have the SHA-256 checksum")
+        self.assertFalse(os.path.exists(f"{prefix}/lib"))
+
+    def test_a_file_with_another_checksum_is_refused_wherever_it_comes_from(self) -> None:
+        top, name = harness.scratch(), "raft_0.22.1.orig.tar.gz"
+        files = {f"debian/pool/main/r/raft/{name}": "a", f"ubuntu/pool/universe/r/raft/{name}": "b", f"by-hand/{name}": "c",
+                 "ubuntu/dists/noble/universe/binary-all/Packages": "Package: a\n", "lists/partial/empty": "",
+                 "sources.list": f"deb [trusted=yes arch=all] copy:{top}/ubuntu noble universe\n",
+                 "apt.conf": f'Dir::Etc::sourcelist "{top}/sources.list"; Dir::Etc::sourceparts "-"; Dir::Etc::parts "-"; Dir::Cache "{top}";\n'
+                             f'Dir::State::lists "{top}/lists"; APT::Sandbox::User root;\n'}
+        index = files["ubuntu/dists/noble/universe/binary-all/Packages"].encode()
+        files["ubuntu/dists/noble/Release"] = ("Label: Ubuntu\nCodename: noble\nComponents: universe\nDate: Thu, 25 Apr 2024 15:10:33 UTC\n"
+                                               f"SHA256:\n {hashlib.sha256(index).hexdigest()} {len(index)} universe/binary-all/Packages\n")
+        for path, text in files.items():
+            os.makedirs(os.path.dirname(f"{top}/{path}"), exist_ok=True)
+            with open(f"{top}/{path}", "w", encoding="utf-8") as file:
+                file.write(text)
+        apt = {"APT_CONFIG": f"{top}/apt.conf"}
+        subprocess.run(["apt-get", "-qq", "update"], env={**os.environ, **apt}, check=True, timeout=60)
+        self.refused(f"{top}/a", apt, f"/ubuntu/pool/universe/r/raft/{name}")
+        self.refused(f"{top}/b", {**apt, "DEBIAN_MIRROR": f"copy:{top}/debian/"}, f"/debian/pool/main/r/raft/{name}")
+        self.refused(f"{top}/by-hand", apt, f"/by-hand/{name}")
 
 
 class Certificates(Case):
