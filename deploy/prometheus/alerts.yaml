@@ -16,7 +16,7 @@ groups:
         expr: covey_alarm{severity!="notice"} == 1
         for: 1m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} raises {{ $labels.name }}"}
+        annotations: {summary: "{{ $labels.instance }} raises {{ $labels.name }}: covey man covey-alarms says what to do"}
       - alert: CoveyNodeStaysStopped
         expr: covey_alarm{severity="notice", name=~"node_stopped/.*"} == 1
         for: 1h

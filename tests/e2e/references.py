@@ -156,6 +156,27 @@ def commands() -> str:
                 "`covey man`", sections)
 
 
+# ---- alarms ------------------------------------------------------------------------------------------------------------
+
+
+def alarm(roff: str) -> str:
+    """The entry of an alarm. Its texts have commands between backticks."""
+    name, meaning, _, advice = unroffed(roff).strip().split("\n")
+    paragraphs = ("`".join(part if i % 2 else escaped(part) for i, part in enumerate(text.split("`"))) for text in (meaning, advice))
+    return "\\\n".join([item(f"**`{name}`**"), *(filled(text, "  ", "  ") for text in paragraphs)])
+
+
+def alarms() -> str:
+    areas = {title: roff.split(".TP\n")[1:] for title, roff in manual("covey-alarms").items() if ".TP\n" in roff}
+    return page("Alarms",
+                "This page lists every alarm, with its cause and what to do. A node raises an alarm while something needs attention, and "
+                "clears it when the cause is gone. A word in capitals stands for the subject of an alarm, as in `node_down/covey@n3`. "
+                "`covey ctl alarms`, the dashboard and the metric `covey_alarm` show the active alarms: see "
+                "[Monitoring](../operations/monitoring.md#what-do-i-watch-in-production).",
+                "`covey man covey-alarms`, which prints the table in `node/app/cli/alarm_help.c`",
+                {title: "\n".join(map(alarm, entries)) for title, entries in areas.items()})
+
+
 # ---- HTTP API ----------------------------------------------------------------------------------------------------------
 
 
@@ -228,7 +249,8 @@ def sql_functions() -> str:
 
 
 PAGES = {"docs/reference/settings.md": settings, "docs/reference/cli.md": commands, "docs/reference/http-api.md": http_api,
-         "docs/reference/sql-functions.md": sql_functions, "deploy/covey.yaml": lambda: printed("config", "default")}
+         "docs/reference/sql-functions.md": sql_functions, "docs/reference/alarms.md": alarms,
+         "deploy/covey.yaml": lambda: printed("config", "default")}
 
 if __name__ == "__main__":
     for name, generate in PAGES.items():

@@ -11,7 +11,7 @@ import unittest
 import harness
 from harness import Case, covey, until
 
-PAGES = ("covey", "covey-ctl", "covey.yaml")
+PAGES = ("covey", "covey-ctl", "covey.yaml", "covey-alarms")
 SHELLS = ("bash", "zsh", "fish")
 WAIT = 30
 

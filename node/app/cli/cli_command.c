@@ -141,7 +141,7 @@ const struct cli_command cli_commands[] = {
      "  covey completion zsh > \"${fpath[1]}/_covey\"\n"
      "  covey completion fish > ~/.config/fish/completions/covey.fish",
      1, 0, cli_completion},
-    {"man", NULL, "covey | covey-ctl | covey.yaml", "print a page of the manual",
+    {"man", NULL, "covey | covey-ctl | covey.yaml | covey-alarms", "print a page of the manual",
      "In the format of man(1). The Debian package installs the pages.\n\nExamples:\n"
      "  covey man covey.yaml | man -l -",
      1, 0, cli_man},

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/command.h"
+#include "node/app/cli/alarm_help.h"
 #include "node/app/cli/cli_command.h"
 #include "node/app/config/config_records.h"
 #include "node/app/config/config_show.h"
@@ -9,7 +10,7 @@
 #include <ctype.h>
 #include <string.h>
 
-/* Pages of the manual, from the tables of commands and keys. */
+/* Pages of the manual, from the tables of commands, keys and alarms. */
 
 /* Text as it is: a dot or a quote at the start of a line would be a request, a hyphen another character. */
 static void roff_put(FILE *out, const char *text)
@@ -207,6 +208,28 @@ static void yaml_put(FILE *out)
     config_arena_free(arena);
 }
 
+/* ---- covey-alarms(7) ------------------------------------------------------------------------------ */
+
+static void alarms_put(FILE *out)
+{
+    const char *area = "";
+    title_put(out, "covey-alarms", 7, "what each alarm means, and what to do");
+    fputs(".SH DESCRIPTION\n"
+          "A node raises an alarm while something needs attention, and clears it when the cause is gone. "
+          "\\fBcovey ctl alarms\\fR lists the active alarms. A word in capitals stands for the subject of "
+          "an alarm, as in node_down/covey@n3.\n",
+          out);
+    for (const struct alarm_help *h = alarm_helps; h->name; h++) {
+        if (strcmp(area, h->area) != 0)
+            line_put(out, ".SH ", h->area, "\n");
+        area = h->area;
+        line_put(out, ".TP\n\\fB", h->name, "\\fR\n");
+        line_put(out, "", h->meaning, "\n.br\n");
+        line_put(out, "What to do: ", h->advice, "\n");
+    }
+    fputs(".SH SEE ALSO\n\\fBcovey\\-ctl\\fR(1), \\fBcovey.yaml\\fR(5)\n", out);
+}
+
 /* --------------------------------------------------------------------------------------------------- */
 
 int cli_man(const struct cli *cli)
@@ -214,13 +237,14 @@ int cli_man(const struct cli *cli)
     static const struct {
         const char *name;
         void (*put)(FILE *out);
-    } pages[] = {{"covey", covey_put}, {"covey-ctl", ctl_put}, {"covey.yaml", yaml_put}};
+    } pages[] = {
+        {"covey", covey_put}, {"covey-ctl", ctl_put}, {"covey.yaml", yaml_put}, {"covey-alarms", alarms_put}};
     for (size_t i = 0; cli->args_n && i < array_len(pages); i++) {
         if (strcmp(pages[i].name, cli->args[0]) == 0) {
             pages[i].put(stdout);
             return 0;
         }
     }
-    fprintf(stderr, "covey man: which page? covey, covey-ctl or covey.yaml\n");
+    fprintf(stderr, "covey man: which page? covey, covey-ctl, covey.yaml or covey-alarms\n");
     return 1;
 }

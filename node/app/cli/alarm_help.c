@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/app/cli/alarm_help.h"
+
+const struct alarm_help alarm_helps[] = {
+    {"Disk and process", "store_failing",
+     "A write to the store failed within the last 10 seconds. The node refuses the messages that it would "
+     "have to store, and /readyz answers 503.",
+     "Read the cause in the log. If the disk is full, free some space. If the store has reached "
+     "storage.map_size, raise that setting. The node recovers by itself."},
+    {"Disk and process", "store_nearly_full",
+     "The store uses 90 % of the space that the disk or storage.map_size allows.",
+     "Run `covey ctl storage`. Enlarge the disk, raise storage.map_size, or delete retained messages and "
+     "abandoned sessions."},
+    {"Disk and process", "log_failing",
+     "The node cannot write its log, and counts the lost lines. Clients are not affected.",
+     "Free some space on the disk of log.file, and check that the node's user may write there."},
+    {"Disk and process", "descriptors_nearly_used",
+     "The node uses 90 % of its file descriptors. At the limit, new clients cannot connect.",
+     "Compare fds with fds.max in `covey ctl vm`. Raise the limit (LimitNOFILE in the systemd unit) and "
+     "restart the node, or add nodes."},
+
+    {"Configuration and certificates", "configuration",
+     "The last reload found an error. The previous configuration stays in force, but the node would not "
+     "start again.",
+     "Run `covey check-config`, correct the lines that it names, and run `covey ctl reload`."},
+    {"Configuration and certificates", "password_file",
+     "The password file is unreadable or has an error. The previous users stay in force.",
+     "Correct the file or the line that the log names, and run `covey ctl auth reload`."},
+    {"Configuration and certificates", "authorization_file",
+     "The ACL file is unreadable or has an error. The previous ACL stays in force.",
+     "Correct the line that the alarm names, and run `covey ctl acl reload`."},
+    {"Configuration and certificates", "certificates",
+     "The certificate files of a listener have changed and cannot be used. The previous certificates stay in "
+     "use.",
+     "Read the cause in the log. Check that the key matches the certificate, and that the node's user may "
+     "read both."},
+    {"Configuration and certificates", "certificate_expires/LISTENER",
+     "The listener's certificate, CA certificate or revocation list expires within 14 days, or within a "
+     "sixth of its lifetime if that is shorter.",
+     "Renew it and replace the file. The node loads the new file without a restart."},
+    {"Configuration and certificates", "certificate_out_of_date",
+     "A certificate of a listener has expired or is not valid yet, so clients refuse the TLS handshake.",
+     "Replace the certificate. If its dates are right, correct the machine's clock."},
+
+    {"Authentication servers", "authentication_server",
+     "The server of authentication.http does not respond. authentication.http.on_failure decides about "
+     "logins meanwhile.",
+     "Read the cause in the log, and check the server and the network. The node retries every five seconds."},
+    {"Authentication servers", "authorization_server",
+     "The server of authorization.http does not respond. authorization.http.on_failure decides about "
+     "publishing and subscribing meanwhile.",
+     "Read the cause in the log, and check the server and the network. The node retries every five seconds."},
+    {"Authentication servers", "jwks_server",
+     "The node cannot fetch the keys from authentication.jwt.jwks_url. The previous keys stay in force, so "
+     "tokens that are signed with a newer key are refused.",
+     "Read the cause in the log. Check the URL, the network and authentication.jwt.jwks_cacertfile."},
+
+    {"Cluster", "node_down/NODE",
+     "The other node has crashed or is unreachable, and the cluster has declared it dead.",
+     "Start that node, or repair the network. If the node will never return, run `covey ctl cluster forget "
+     "NODE`."},
+    {"Cluster", "node_stopped/NODE",
+     "The other node was stopped on purpose. This alarm has the severity notice.",
+     "Start that node. If it will never return, run `covey ctl cluster forget NODE`."},
+    {"Cluster", "node_unlinked/NODE",
+     "The other node is alive, but the TCP connection to it is down. Messages for it wait.",
+     "Compare `covey ctl cluster status` on both nodes. Check that the firewall admits the port of "
+     "cluster.bind for TCP as well as for UDP."},
+    {"Cluster", "node_name/NODE",
+     "Two running nodes have the same name. The HTTP API and the dashboard reach only one of them.",
+     "Give one of them another node.name, and restart it."},
+    {"Cluster", "session_copies",
+     "Some persistent sessions have fewer than three up-to-date replicas, so another failure could make them "
+     "unavailable. A cluster of two nodes always has this alarm.",
+     "Read the line sessions of `covey ctl cluster status`. Start or replace the nodes that are down, and "
+     "stop no other node until the alarm has ended."},
+    {"Cluster", "replica_conflict",
+     "Nodes changed the same user, ACL entry, ban or rule independently, as on both sides of a network "
+     "partition. The stricter change won. The alarm lasts for an hour.",
+     "Check the records that the log names in its replica conflict lines. Repeat each change that you still "
+     "want."},
+    {"Cluster", "records_left_out",
+     "When this node joined a cluster, it replaced its own users, ACL entries and rules with those of the "
+     "cluster. It saved them in the file that the alarm names. The alarm lasts for an hour.",
+     "If you need those records, run `covey ctl import FILE`. They replace records of the same name."},
+
+    {"Shared subscriptions", "backlog_full/SUBSCRIPTION",
+     "The backlog of a shared subscription has reached 80 % of its limit. A full backlog refuses new "
+     "messages.",
+     "Run `covey ctl shared_groups list`. Add consumers, or raise the limit of the group."},
+    {"Shared subscriptions", "backlog_old/SUBSCRIPTION",
+     "The oldest message of a shared subscription is unacknowledged for longer than mqtt.backlog_alarm_age.",
+     "Find the message with `covey ctl shared_groups peek SUBSCRIPTION`. Check that the consumers are "
+     "connected and acknowledge their messages."},
+
+    {"Rules and bridges", "action_waits/ACTION",
+     "The server of an action has accepted no message for 30 seconds. The messages wait on disk.",
+     "Read the server's error in `covey ctl rules actions`. Repair the server, or correct the connector or "
+     "the action. The node then sends the messages."},
+    {"Rules and bridges", "action_deleted/ACTION",
+     "An action was deleted while messages waited for it. They stay on disk.",
+     "To send the messages, create an action of the same name. To delete them, run `covey ctl rules discard "
+     "ACTION` on each node."},
+    {"Rules and bridges", "source_down/SOURCE",
+     "A source has been disconnected from the other broker for 30 seconds, so its rules get no messages.",
+     "Read the cause in `covey ctl rules sources`. Check the other broker, and the address and the "
+     "credentials of the connector."},
+    {"Rules and bridges", "connector_unsupported/CONNECTOR",
+     "This build of Covey lacks the type of the connector. Its actions and sources do not run on this node.",
+     "Install a build with the CMake switch that the alarm names, or disable the connector."},
+    {"Rules and bridges", "bridge_down/BRIDGE",
+     "A bridge has been disconnected for 30 seconds. Its outgoing messages wait on disk.",
+     "Read the cause in `covey ctl bridges list`. Check the other broker, and the address and the "
+     "credentials of the bridge."},
+    {"Rules and bridges", "bridge_refused/BRIDGE",
+     "A bridge is connected, but a broker has refused its subscriptions or messages for 30 seconds.",
+     "Read the refusal in `covey ctl bridges list`. Allow the bridge's topics in the ACL of that broker, or "
+     "correct the topics."},
+
+    {"Plugins", "plugin/PLUGIN",
+     "A plugin has crashed, hangs or cannot be loaded, or an ExHook server is unreachable. The plugin's "
+     "on_failure decides about clients meanwhile.",
+     "Read the error and the last log lines in `covey ctl plugins show PLUGIN`. The node restarts the plugin "
+     "by itself, with a backoff of up to 30 seconds."},
+    {"Plugins", "plugin_commands",
+     "This node was offline while plugins on other nodes received commands on $CONTROL topics, so its "
+     "plugins may have outdated data.",
+     "Copy the plugin's data file from another node, and run `covey ctl plugins restart PLUGIN`."},
+    {0},
+};
