@@ -4,7 +4,7 @@
 #
 # Manual and completions are written by the program itself, so that they say what it does.
 set(made ${CMAKE_BINARY_DIR}/installed)
-set(pages covey.1 covey-ctl.1 covey.yaml.5)
+set(pages covey.1 covey-ctl.1 covey.yaml.5 covey-alarms.7)
 set(shells bash zsh fish)
 set(outputs "")
 set(commands COMMAND ${CMAKE_COMMAND} -E make_directory ${made})
@@ -22,6 +22,7 @@ add_custom_target(manual ALL DEPENDS ${outputs})
 
 install(FILES ${made}/covey.1.gz ${made}/covey-ctl.1.gz DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
 install(FILES ${made}/covey.yaml.5.gz DESTINATION ${CMAKE_INSTALL_MANDIR}/man5)
+install(FILES ${made}/covey-alarms.7.gz DESTINATION ${CMAKE_INSTALL_MANDIR}/man7)
 install(FILES ${made}/covey.bash DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions RENAME covey)
 install(FILES ${made}/covey.zsh DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/vendor-completions RENAME _covey)
 install(FILES ${made}/covey.fish DESTINATION ${CMAKE_INSTALL_DATADIR}/fish/vendor_completions.d)

@@ -102,7 +102,7 @@ class TestPackage(unittest.TestCase):
         with tempfile.TemporaryDirectory() as folder:
             run("dpkg-deb", "-x", package(), folder)
             program = folder + "/usr/bin/covey"
-            for page in ("man1/covey.1", "man1/covey-ctl.1", "man5/covey.yaml.5"):
+            for page in ("man1/covey.1", "man1/covey-ctl.1", "man5/covey.yaml.5", "man7/covey-alarms.7"):
                 with gzip.open(f"{folder}/usr/share/man/{page}.gz", "rt", encoding="utf-8") as file:
                     self.assertEqual(file.read(), run(program, "man", os.path.basename(page)[:-2]).stdout)
             for shell, path in (("bash", "bash-completion/completions/covey"), ("zsh", "zsh/vendor-completions/_covey"),
