@@ -72,6 +72,11 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} has few descriptors left"}
+      - alert: CoveySessionsUnavailable
+        expr: covey_replication_unavailable > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} sees partitions without a leader: their persistent clients cannot connect"}
       - alert: CoveyNodesMissing
         expr: covey_cluster_nodes < on() group_left() max(covey_cluster_nodes)
         for: 2m
