@@ -16,7 +16,7 @@ HEADLINES = {
     ("devices", "QoS 1", ""): "10,000 devices, 20,000 messages a second, QoS 1",
     ("pairs", "64 B", ""): "One publisher to one subscriber, QoS 0, 64 B",
     ("fanout", "1 KB", ""): "One publisher to 1,000 subscribers, 1 KB",
-    ("forward", "", "stored"): "Stored for a client that is away, QoS 1",
+    ("forward", "", "stored"): "Queued for an offline client, QoS 1",
 }
 
 
@@ -43,7 +43,7 @@ def write(document: Document) -> list[str]:
     groups = [(f"{words}; {line.batch} a write", line) for words, line in headlines(document)]
     new = {PICTURE: charts.chart(without_floor, groups, "Messages per second of broker CPU")}
     scenarios = text.table([["Scenario", "What it is for"]] + [[f"`{s['name']}`", s["purpose"]] for s in document["scenarios"]])
-    blocks = {"headlines": headline_table(document), "scenarios": scenarios, "all": text.report(document)}
+    blocks = {"headlines": headline_table(document), "scenarios": scenarios, "all": text.report(document, with_aims=False)}
     for page in PAGES:
         with open(os.path.join(ROOT, page), encoding="utf-8") as file:
             new[page] = BLOCK.sub(lambda m: f"{m[1]}{blocks[m[2]]}\n{m[3]}" if m[2] in blocks else m[0], file.read())

@@ -171,7 +171,7 @@ def explained(document: Document) -> list[str]:
     found = ["A rate is how many messages, or connections, a broker handles in one second of its processor time."]
     found.append(f"\"{BATCH_HEAD}\" says how many messages a publisher hands to its socket at once. Devices send one.")
     if others(document):
-        found.append("\"Covey : other\" says how many times as good Covey is, with a higher rate or with less time or memory.")
+        found.append("A ratio above 1 means that Covey is better: it has the higher rate, or needs less time or memory.")
     if FLOOR in document["brokers"]:
         found.append(f"The {document['brokers'][FLOOR]['name']} is no broker: it only passes bytes on, and shows what the operating system alone costs.")
     return found

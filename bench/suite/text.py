@@ -44,11 +44,13 @@ def batch_text(line: Line) -> str:
     return str(line.batch or "–")
 
 
-def rows_of(document: Document, lines: list[Line]) -> list[list[str]]:
+def rows_of(document: Document, lines: list[Line], with_aims: bool = True) -> list[list[str]]:
     """All brokers beside each other, and how many times as good Covey is. The first row is the head."""
     keys, others = list(document["brokers"]), results.others(document)
-    has_aim = any(line.aim for line in lines)
-    head = ["", results.BATCH_HEAD, *(results.label(document, key) for key in keys), *(f"Covey : {document['brokers'][key]['name']}" for key in others)]
+    has_aim = with_aims and any(line.aim for line in lines)
+    is_rate = all(results.is_rate(line.figure) for line in lines)
+    head = ["", results.BATCH_HEAD, *(results.label(document, key) for key in keys),
+            *(f"Covey : {document['brokers'][key]['name']}" if is_rate else f"{document['brokers'][key]['name']} : Covey" for key in others)]
     rows = [head + ["aim"] * has_aim]
     for line in lines:
         row = [": ".join(filter(None, (line.scenario, line.name))), batch_text(line),
@@ -57,8 +59,8 @@ def rows_of(document: Document, lines: list[Line]) -> list[list[str]]:
     return rows
 
 
-def report(document: Document) -> str:
-    parts = [f"{heading}:\n\n{table(rows_of(document, lines))}" for heading, lines in results.tables(document)]
+def report(document: Document, with_aims: bool = True) -> str:
+    parts = [f"{heading}:\n\n{table(rows_of(document, lines, with_aims))}" for heading, lines in results.tables(document)]
     failures = results.failures(document)
     if failures:
         parts.append("\n".join(["Runs that failed, or lost, repeated or reordered a message:", "", *(f"- {text}" for text in map(escaped, failures))]))
