@@ -29,9 +29,10 @@ def documented(page: str, pattern: str) -> list[str]:
 
 
 def ten_minutes(enter: Callable[[], list[str]], password: str, restart: Callable[[], object]) -> None:
-    """The README's steps in the dashboard, then "Nothing gets lost". enter() gives the way into the node's network."""
+    """The README's steps in the dashboard, then its demonstration with a restart of this one node in place of a lost node. enter()
+    gives the way into the node's network."""
     run(*enter(), "node", os.path.join(HERE, "ten_minutes.js"), env=dict(os.environ, DASHBOARD_PASSWORD=password))
-    subscribe, publish, collect = documented("README.md", r"^mosquitto_[sp]ub .*orders/.*")
+    subscribe, publish, collect = (re.sub(r"-p \d+ ", "", line) for line in documented("README.md", r"^(mosquitto_[sp]ub .*orders/.*?) +# "))
     run(*enter(), "sh", "-c", f"{subscribe} && {publish}")
     restart()
     assert run(*enter(), "sh", "-c", collect, timeout=WAIT).stdout == "first\n"
