@@ -244,7 +244,7 @@ def sql_functions() -> str:
                "are known to be missing:"), "", "| Function of EMQX | Use instead |", "|---|---|", *rows])
     return page("SQL functions",
                 "This page lists the functions that the SQL of [rules](../guide/rules.md) can call. Names are case-insensitive, and "
-                "arguments in brackets are optional. A *text* is a string or binary data. An *object* may also be given as its JSON.",
+                "arguments in brackets are optional. An argument `text` is a string or binary data. An *object* may also be given as its JSON.",
                 "the tables in `node/rules/sql`, which `covey rules functions` prints too", sections)
 
 

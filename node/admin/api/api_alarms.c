@@ -73,6 +73,6 @@ const struct api_route api_routes_alarms[] = {
      .role = API_ADMIN,
      .run = forget,
      .tag = "Alarms",
-     .summary = "Forget those of the past"},
+     .summary = "Delete the history of alarms"},
     {0},
 };

@@ -211,7 +211,7 @@ const struct api_route api_routes_delayed[] = {
      .answer = API_ONE,
      .shape = &delayed_shape,
      .tag = "Delayed",
-     .summary = "One of them, with its payload",
+     .summary = "One delayed message, with its payload",
      .refusals = "404 NOT_FOUND"},
     {.method = API_DELETE,
      .path = "/mqtt/delayed/messages/{node}/{msgid}",
@@ -219,7 +219,7 @@ const struct api_route api_routes_delayed[] = {
      .role = API_ADMIN,
      .run = remove_one,
      .tag = "Delayed",
-     .summary = "Delete one of them",
+     .summary = "Delete a delayed message",
      .refusals = "404 NOT_FOUND, 503 SERVICE_UNAVAILABLE"},
     {0},
 };

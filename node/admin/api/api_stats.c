@@ -161,7 +161,7 @@ API_SHAPE(sample_shape, "sample", API_HAS("time_stamp", INT, "Milliseconds since
     .refusals = (scope_) == API_NODE ? "404 NOT_FOUND, 503 SERVICE_UNAVAILABLE" : NULL
 const struct api_route api_routes_stats[] = {
     {READ("/stats", API_ALL, stats, figures_merge, aggregate_query, API_LIST, &figures_shape,
-          "What there is now"),
+          "Current counts of connections, sessions and subscriptions"),
      .also_one = true},
     {READ("/metrics", API_ALL, metrics, figures_merge, aggregate_query, API_LIST, &figures_shape,
           "What has been counted since the start"),

@@ -308,14 +308,14 @@ static const struct api_field topics_query[] = {
 
 const struct api_route api_routes_subs[] = {
     {OF_CLIENT(API_GET, "subscriptions", API_VIEWER, session_subs), .answer = API_LIST,
-     .shape = &subject_subscription_shape, .summary = "What it subscribes to"},
+     .shape = &subject_subscription_shape, .summary = "The subscriptions of a client"},
     {OF_CLIENT(API_POST, "subscribe", API_ADMIN, subscribe), .body = &subscribe_shape, .body_form = API_ONE,
-     .answer = API_ONE, .shape = &subscribed_shape, .summary = "Subscribe for it"},
+     .answer = API_ONE, .shape = &subscribed_shape, .summary = "Add a subscription to a client"},
     {OF_CLIENT(API_POST, "subscribe/bulk", API_ADMIN, subscribe_bulk), .body = &subscribe_shape,
      .body_form = API_LIST, .answer = API_LIST, .shape = &subscribed_shape,
-     .summary = "Subscribe for it, to several; it ends with the first that is refused"},
+     .summary = "Add several subscriptions to a client; stops at the first refusal"},
     {OF_CLIENT(API_POST, "unsubscribe", API_ADMIN, unsubscribe), .body = &unsubscribe_shape,
-     .body_form = API_ONE, .summary = "Unsubscribe for it"},
+     .body_form = API_ONE, .summary = "Unsubscribe a client"},
     {.method = API_GET,
      .path = "/subscriptions",
      .scope = API_ALL,

@@ -68,9 +68,10 @@ const struct cli_command cli_commands[] = {
      "take over the configuration of another broker",
      "Reads mosquitto.conf or emqx.conf and the files that they name, and writes covey.yaml, users and "
      "acl.conf into a new folder. Clients keep their passwords and rights. Each setting that is left out, or "
-     "means something else in Covey, is printed with file and line. What is not understood closes; what lets "
-     "more clients in is printed last. For EMQX, also give cluster.hocon, exported users, and a Compose file "
-     "or a file of variables. Checks the result, and changes nothing else.\n\nExamples:\n"
+     "means something else in Covey, is printed with file and line. An unknown setting turns anonymous "
+     "access off. Changes that admit more clients are printed last. For EMQX, also give cluster.hocon, "
+     "exported users, and a Compose file or a file of variables. Checks the result, and changes nothing "
+     "else.\n\nExamples:\n"
      "  covey import mosquitto /etc/mosquitto/mosquitto.conf --to new\n"
      "  covey import emqx /etc/emqx/emqx.conf users.csv --to new",
      0, CLI_WORDS, cli_import},

@@ -61,7 +61,7 @@
         "Describe here what rules shall get from another broker, and name it after FROM.",                   \
         "{mqtt: {in: {connector: head, parameters: {topic: \"cmd/#\"}}}}"),                                  \
     KEY("rule_engine.allow_link_local", BOOL, 0, rules_link_local, "false", 0, 0, NULL,                      \
-        "let rules send to addresses such as 169.254.0.0/16, where clouds tell machines their secrets",      \
+        "let rules send to addresses such as 169.254.0.0/16, where cloud metadata services listen",          \
         "Switch it on only when your server has such an address.", "true"),                                  \
     KEY("plugins.dir", PATH, RELOAD, plugins_dir, "/usr/lib/covey/plugins", 0, 0, NULL,                      \
         "folder of plugins whose file is named without a path",                                              \
