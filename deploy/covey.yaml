@@ -940,8 +940,8 @@ rule_engine:
   # Example: {mqtt: {in: {connector: head, parameters: {topic: "cmd/#"}}}}
   #sources: ""
 
-  # Let rules send to addresses such as 169.254.0.0/16, where clouds tell machines their secrets.
-  # Switch it on only when your server has such an address.
+  # Let rules send to addresses such as 169.254.0.0/16, where cloud metadata services listen. Switch
+  # it on only when your server has such an address.
   # Value: true or false
   #allow_link_local: false
 
