@@ -20,6 +20,11 @@ eventually() { for _ in $(seq 300); do ! eval "$1" || return 0; sleep 0.2; done;
 is_safe() { covey ctl cluster status | grep -E '^sessions +: safe'; }
 systemctl() { if [ "$1" = start ]; then covey start; else covey stop; fi; }
 apt() { covey restart; }
+mosquitto_sub() {   # status 3 is "server unavailable": a failover on a busy machine may outlast a CONNECT
+    local status
+    for _ in $(seq 12); do status=0; command mosquitto_sub "$@" || status=$?; [ $status = 3 ] || break; done
+    return $status
+}
 queue() { mosquitto_sub -i robot -c -q 1 -t 'orders/#' -E && mosquitto_pub -q 1 -t orders/1 -m first; }
 collect() { eventually "mosquitto_sub -p $1 -i robot -c -q 1 -t other -C 1 -W 20 >collected"; grep -x first collected; }
 on n1
