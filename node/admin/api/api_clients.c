@@ -372,7 +372,7 @@ const struct api_route api_routes_clients[] = {
      .role = API_ADMIN,
      .run = kick,
      .tag = "Clients",
-     .summary = "End its connection and its session",
+     .summary = "Disconnect a client, and delete its session",
      .refusals = "404 CLIENTID_NOT_FOUND"},
     {0},
 };

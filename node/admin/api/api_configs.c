@@ -90,7 +90,7 @@ const struct api_route api_routes_configs[] = {
      .answer = API_ONE,
      .shape = &reload_shape,
      .tag = "Configuration",
-     .summary = "The same of the node that is asked",
+     .summary = "Reload the configuration of the node that answers this call",
      .refusals = "400 UPDATE_FAILED"},
     {0},
 };

@@ -214,8 +214,8 @@ const struct api_route api_routes_listeners[] = {
      .shape = &listener_shape,
      .tag = "Listeners",
      .summary = "All listeners"},
-    ACT("start", start, "Start it on all nodes"),
-    ACT("stop", stop, "Stop it on all nodes; its connections stay"),
-    ACT("restart", restart, "Stop and start it on all nodes; its connections stay"),
+    ACT("start", start, "Start a listener on all nodes"),
+    ACT("stop", stop, "Stop a listener on all nodes; connections stay open"),
+    ACT("restart", restart, "Restart a listener on all nodes; connections stay open"),
     {0},
 };

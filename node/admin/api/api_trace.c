@@ -258,7 +258,7 @@ const struct api_route api_routes_trace[] = {
     {OF_ALL(API_GET, "/trace", API_VIEWER, list, list_merge, "Traces, with the size of each node's file"),
      .answer = API_LIST, .shape = &trace_shape},
     {OF_ALL(API_POST, "/trace", API_ADMIN, add, add_merge,
-            "Write what happens to a client, a topic or an address"),
+            "Start a trace of a client, a topic or an address"),
      .body = &trace_body, .body_form = API_ONE, .answer = API_ONE, .shape = &trace_shape,
      .refusals = "409 ALREADY_EXISTS"},
     {OF_ALL(API_PUT, "/trace/{name}/stop", API_ADMIN, stop, stop_merge, "End a trace; its files stay"),
@@ -275,6 +275,6 @@ const struct api_route api_routes_trace[] = {
      .shape = &piece_shape,
      .refusals = "404 NOT_FOUND",
      .tag = "Trace",
-     .summary = "A piece of a node's file"},
+     .summary = "A part of a node's trace file"},
     {0},
 };

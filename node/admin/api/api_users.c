@@ -231,7 +231,7 @@ const struct api_route api_routes_users[] = {
      .role = API_PERSON,
      .run = user_remove,
      .tag = "Users",
-     .summary = "Delete a user, whose tokens end",
+     .summary = "Delete a user, and revoke the user's tokens",
      .refusals = "400 NOT_ALLOWED, 404 USER_NOT_FOUND"},
     {.method = API_POST,
      .path = "/users/{username}/change_pwd",
@@ -240,7 +240,7 @@ const struct api_route api_routes_users[] = {
      .body = &password_body,
      .body_form = API_ONE,
      .tag = "Users",
-     .summary = "Change the password of a user, whose tokens end",
+     .summary = "Change a password, and revoke the user's tokens",
      .refusals = "400 ERROR_PWD_NOT_MATCH, 404 USER_NOT_FOUND, 429 TOO_MANY_REQUESTS, 503 BUSY"},
     {0},
 };

@@ -254,7 +254,7 @@ const struct api_route api_routes_watch[] = {
      .body = &topic_body, .body_form = API_ONE, .answer = API_ONE, .shape = &metrics_shape,
      .refusals = "400 ALREADY_EXISTS"},
     {OF_ALL(API_PUT, "/mqtt/topic_metrics", API_ADMIN, topic_reset, NULL, "Topic metrics",
-            "Count from zero again"),
+            "Reset the counts of a topic"),
      .body = &reset_body, .body_form = API_ONE, .refusals = "404 TOPIC_NOT_FOUND"},
     {OF_ALL(API_GET, "/mqtt/topic_metrics/{topic}", API_VIEWER, topic_show, topic_merge, "Topic metrics",
             "The message counts of one topic"),

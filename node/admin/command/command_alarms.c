@@ -72,9 +72,9 @@ static void health(struct call *c)
 }
 
 const struct command commands_alarms[] = {
-    {"alarms", NULL, "", "List what is wrong with this node now", 0, 0, COMMAND_LOOKS, list},
+    {"alarms", NULL, "", "List the active alarms of this node", 0, 0, COMMAND_LOOKS, list},
     {"alarms", "list", "", "Same as alarms", 0, 0, COMMAND_LOOKS, list},
-    {"alarms", "history", "", "List what was wrong before, the latest first", 0, 0, COMMAND_LOOKS, history},
+    {"alarms", "history", "", "List past alarms, the latest first", 0, 0, COMMAND_LOOKS, history},
     {"health", NULL, "", "Say what is wrong on each node and what to do; status 0 only if all are healthy", 0,
      0, COMMAND_JUDGES, health},
     {0},

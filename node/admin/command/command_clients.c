@@ -255,7 +255,8 @@ const struct command commands_clients[] = {
     {"sessions", "show", "<clientid>", "Show a session", 1, 1, COMMAND_FINDS, sessions_show},
     {"sessions", "discard", "<clientid>", "Delete a session with its messages, and disconnect its client", 1,
      1, COMMAND_CHANGES | COMMAND_FINDS, sessions_discard},
-    {"sessions", "discard", "--away <time>", "Delete the sessions of clients that are away for so long (30d)",
-     2, 2, COMMAND_CHANGES | COMMAND_LISTS, sessions_discard_away},
+    {"sessions", "discard", "--away <time>",
+     "Delete the sessions that have been offline for this time, such as 30d", 2, 2,
+     COMMAND_CHANGES | COMMAND_LISTS, sessions_discard_away},
     {0},
 };

@@ -361,7 +361,7 @@ const struct command commands_transfer[] = {
      "Export retained and delayed messages, bans, users, API keys and rules to a new file", 1, 2,
      COMMAND_CHANGES, export},
     {"import", NULL, "<file> [<passphrase file>]",
-     "Add those of an export or a backup; a damaged file changes nothing", 1, 2,
+     "Import an export or a backup; a damaged file changes nothing", 1, 2,
      COMMAND_CHANGES | COMMAND_REPLICATES, import},
     {"data", "export", "<file> [<passphrase file>]", "Same as export", 1, 2, COMMAND_CHANGES, export},
     {"data", "import", "<file> [<passphrase file>]", "Same as import", 1, 2,

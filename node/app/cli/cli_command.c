@@ -17,7 +17,7 @@ const struct cli_command cli_commands[] = {
      "  COVEY_LISTENERS__TCP__DEFAULT__BIND=:1883 covey start",
      0, CLI_WAIT, cli_start},
     {"stop", NULL, "", "stop the node",
-     "Disconnects the clients, stores what is on its way, and prints \"ok\" when the process has ended. "
+     "Disconnects the clients, stores messages in flight, and prints \"ok\" when the process has ended. "
      "In a cluster, first move the clients away: covey ctl cluster drain --wait 120.\n\nExamples:\n"
      "  covey stop\n"
      "  covey --config ./covey.yaml stop",

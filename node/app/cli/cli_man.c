@@ -100,7 +100,7 @@ static void covey_put(FILE *out)
           ".TP\n.I /etc/covey/covey.yaml\nThe configuration, unless another one is named.\n"
           ".TP\n.I /var/lib/covey\nSessions, messages and users of a node that root or the package starts.\n"
           ".SH SIGNALS\n"
-          ".TP\n.B SIGTERM\\fR, \\fBSIGINT\nThe node disconnects its clients, stores what is on its way, and "
+          ".TP\n.B SIGTERM\\fR, \\fBSIGINT\nThe node disconnects its clients, stores messages in flight, and "
           "stops.\n"
           ".TP\n.B SIGHUP\nThe node reloads as by covey ctl reload, and opens its log file again.\n"
           ".SH EXIT STATUS\n"

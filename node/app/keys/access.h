@@ -75,10 +75,10 @@
         "passwords that Covey has verified and caches, as keyed hashes in memory, so that clients that come again need not wait; 0 is none", \
         "Raise it above the number of your users.", "200000"),                                               \
     KEY("authentication.argon2.memory", SIZE, RELOAD, auth.argon2_memory, "64MB", 64 * KB, GB, NULL,         \
-        "memory that it takes to check a password which covey passwd has stored; more makes guessing dearer", \
+        "memory that it takes to check a password which covey passwd has stored; more memory slows down guessing", \
         "Lower it on a small machine. It counts for passwords that are set from then on.", "16MB"),          \
     KEY("authentication.argon2.passes", INT, RELOAD, auth.argon2_passes, "2", 1, 64, NULL,                   \
-        "times that Argon2id passes over this memory; more makes guessing dearer, and each first login slower", \
+        "times that Argon2id passes over this memory; more passes slow down guessing, and each first login", \
         "Raise it when you have lowered authentication.argon2.memory.", "4"),                                \
     KEY("authorization.file", PATH, RELOAD, authorization.file, "", 0, 0, NULL,                              \
         "ACL file that says who may publish and subscribe what, see docs/guide/authorization.md; empty: every client may do everything", \

@@ -137,7 +137,7 @@
         "how long PUBACK and PUBREC wait for the nodes of the subscribers",                                  \
         "Keep it below the time after which your publishers give up.", "2s"),                                \
     KEY("cluster.takeover_delay", DURATION, 0, cluster.takeover_delay_ms, "1m", MS_S, 7 * 24 * 3600 * MS_S, NULL, \
-        "how long a node is away before others go on with its delayed messages and requests of rules",       \
+        "how long a node is offline before others take over its delayed messages and requests of rules",     \
         "Keep it above the time that a restart takes: requests may be sent twice otherwise.", "10m"),        \
     KEY("cluster.drain_delay", DURATION, 0, cluster.drain_delay_ms, "10s", 0, MS_H, NULL,                    \
         "how long a node that is drained answers /readyz with 503 before it moves its clients; it does not wait if nobody has asked /readyz for a minute", \

@@ -26,7 +26,7 @@
     KEY("limits." who ".bytes_rate", RATE, RELOAD | INF | BYTES, limits[scope].max[LIMIT_BYTES_RATE],        \
         "infinity", 1, TB, NULL,                                                                             \
         "bytes of all clients of one " who " in a second; Covey reads them more slowly and drops nothing",   \
-        "Set it when one " who " may take the line from the others.", "1MB/s"),                              \
+        "Set it when one " who " may use up the bandwidth.", "1MB/s"),                                       \
     KEY("limits." who ".max_retained_bytes", SIZE, RELOAD | INF, limits[scope].max[LIMIT_RETAINED_BYTES],    \
         "infinity", 1, 64 * TB, NULL,                                                                        \
         "size of the retained messages that one " who " has published; further ones are not retained",       \

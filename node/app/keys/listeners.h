@@ -20,13 +20,13 @@
         "Set it when one client may flood the others.", "100/s"),                                            \
     LKEY(k "bytes_rate", RATE, RELOAD | INF | BYTES, bytes_rate, "infinity", 1, TB, NULL,                    \
         "bytes that each client may send in a second; Covey reads a faster client more slowly and drops nothing", \
-        "Set it when clients with large messages take the line from the others.", "1MB/s"),                  \
+        "Set it when clients with large messages use up the bandwidth.", "1MB/s"),                           \
     LKEY(k "max_packet_size", SIZE, RELOAD | AUTO, max_packet_size, "auto", 64, 256 * MB, NULL,              \
         "largest MQTT packet that clients of this listener may send; auto is mqtt.max_packet_size",          \
         "Set it when the clients of this listener send larger messages than the others.", "10MB"),           \
     LKEY(k "mountpoint", STRING, RELOAD, mountpoint, "", 0, 1024, NULL,                                      \
         "prefix that Covey puts before all topics of the listener's clients, without their seeing it; empty: none", \
-        "Use it to keep tenants apart: each user then has a tree of topics to himself.",                     \
+        "Use it to keep tenants apart: each user then has a private topic tree.",                            \
         "tenants/${username}/"),                                                                             \
     LKEY(k "allow_anonymous", BOOL, RELOAD | AUTO, allow_anonymous, "auto", 0, 0, NULL,                      \
         "let in clients that no authentication method has checked; auto is mqtt.allow_anonymous",            \
@@ -66,7 +66,7 @@
         "4096"),                                                                                             \
     LKEY(k "tcp_options.nodelay", BOOL, 0, nodelay, "true", 0, 0, NULL,                                      \
         "send small packets at once (TCP_NODELAY)",                                                          \
-        "Switch it off to send fewer packets on the line. Messages then arrive later.", "false")
+        "Switch it off to send fewer network packets. Messages then arrive later.", "false")
 
 #define UNIX_KEYS(k)                                                                                         \
     LKEY(k "enable", BOOL, AUTO, enable, "auto", 0, 0, NULL,                                                 \
@@ -126,7 +126,7 @@
     LKEY(k "ssl_options.handshake_timeout", DURATION, RELOAD | SECONDS, ssl.handshake_timeout_ms, "15s",     \
         100, MS_H, NULL,                                                                                     \
         "how long a client may take for the TLS handshake",                                                  \
-        "Raise it for slow devices and lines.", "30s")
+        "Raise it for slow devices and networks.", "30s")
 
 #define WS_KEYS(k)                                                                                           \
     LKEY(k "websocket.mqtt_path", STRING, RELOAD | URL_PATH, ws.mqtt_path, "/mqtt", 1, 255, NULL,            \

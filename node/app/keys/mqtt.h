@@ -52,16 +52,16 @@
         "Switch it on for MQTT 3 clients that subscribe to what they publish.", "true"),                     \
     KEY("mqtt.idle_timeout", DURATION, RELOAD | SECONDS, mqtt.idle_timeout_ms, "15s", 100, MS_H, NULL,       \
         "time for a new connection to send its CONNECT packet, and for a client to finish a re-authentication (AUTH) that it has begun", \
-        "Raise it for devices on slow lines.", "30s"),                                                       \
+        "Raise it for devices on slow networks.", "30s"),                                                    \
     KEY("mqtt.temporary_refusal", ENUM, RELOAD, mqtt.temporary_refusal, "answer", 0, 0,                      \
         ((const char *const[]){"answer", "close", NULL}),                                                    \
         "whether a node that cannot serve a client for now says so in a CONNACK or DISCONNECT (answer), or only closes the connection (close)", \
         "Use close for clients that give up after a refusal, such as MQTT.js and mosquitto_sub.", "close"),  \
     KEY("mqtt.max_inflight", INT, RELOAD, mqtt.max_inflight, "32", 1, 65535, NULL,                           \
-        "QoS 1 and 2 messages that may be on their way to one client at a time; the client may ask for fewer (Receive Maximum)", \
+        "QoS 1 and 2 messages that may be in flight to one client at a time; the client may ask for fewer (Receive Maximum)", \
         "Raise it when messages reach a distant client too slowly.", "100"),                                 \
     KEY("mqtt.receive_maximum", INT, RELOAD, mqtt.receive_maximum, "100", 1, 65535, NULL,                    \
-        "QoS 1 and 2 messages that one client may have on their way to Covey at a time (Receive Maximum)",   \
+        "QoS 1 and 2 messages that one client may have in flight to Covey at a time (Receive Maximum)",      \
         "Raise it when a distant client publishes too slowly.", "1000"),                                     \
     KEY("mqtt.max_awaiting_rel", INT, RELOAD | INF | ZERO_INF, mqtt.max_awaiting_rel, "100", 1, 65535, NULL, \
         "QoS 2 messages of one client that may wait for PUBREL at a time",                                   \
@@ -69,20 +69,20 @@
     KEY("mqtt.await_rel_timeout", DURATION, RELOAD | SECONDS | INF, mqtt.await_rel_timeout_ms, "300s",       \
         MS_S, MS_MAX, NULL,                                                                                  \
         "how long Covey keeps a QoS 2 message that waits for its PUBREL",                                    \
-        "Raise it when publishers stay away for longer: a message that they send again after that counts as a new one.", \
+        "Raise it when publishers stay offline for longer: a message that they send again after that counts as a new one.", \
         "1h"),                                                                                               \
     KEY("mqtt.session_expiry_interval", DURATION, RELOAD | SECONDS | INF, mqtt.session_expiry_interval_ms,   \
         "2h", MS_S, MS_MAX, NULL,                                                                            \
-        "how long Covey keeps the session of an MQTT 3 client that is away and has clean session off",       \
-        "Raise it when devices stay away for longer. MQTT 5 clients ask for a time themselves.", "7d"),      \
+        "how long Covey keeps the session of an MQTT 3 client that is offline and has clean session off",    \
+        "Raise it when devices stay offline for longer. MQTT 5 clients ask for a time themselves.", "7d"),   \
     KEY("mqtt.max_session_expiry_interval", DURATION, RELOAD | SECONDS | INF,                                \
         mqtt.max_session_expiry_interval_ms, "infinity", 0, MS_MAX, NULL,                                    \
-        "longest time for which Covey keeps the session of a client that is away, whatever the client asks for", \
+        "longest time for which Covey keeps the session of a client that is offline, whatever the client asks for", \
         "Set it so that sessions of devices that are gone for good do not pile up.", "30d"),                 \
     KEY("mqtt.max_mqueue_len", INT, RELOAD | INF | ZERO_INF, mqtt.max_mqueue_len, "1000", 1, 1000000000,     \
         NULL,                                                                                                \
         "messages that may wait for one client; Covey drops new ones while there are so many",               \
-        "Raise it when clients that were away miss messages (messages.dropped.queue_full).", "10000"),       \
+        "Raise it when clients that were offline miss messages (messages.dropped.queue_full).", "10000"),    \
     KEY("mqtt.max_mqueue_bytes", SIZE, RELOAD | INF | ZERO_INF, mqtt.max_mqueue_bytes, "64MB", 1, TB, NULL,  \
         "bytes of messages that may wait for one client; Covey drops new ones while there are so many",      \
         "Raise it together with mqtt.max_mqueue_len when messages are large.", "256MB"),                     \
@@ -106,7 +106,7 @@
         "bytes of messages that may wait for one bridge; Covey drops new ones while there are so many",      \
         "Raise it together with mqtt.max_bridge_mqueue_len.", "2GB"),                                        \
     KEY("mqtt.mqueue_store_qos0", BOOL, RELOAD, mqtt.mqueue_store_qos0, "false", 0, 0, NULL,                 \
-        "keep QoS 0 messages too for a client that is away, in memory",                                      \
+        "keep QoS 0 messages too for a client that is offline, in memory",                                   \
         "Switch it on when such clients should get them, and a restart may lose them.", "true"),             \
     KEY("mqtt.max_subscriptions", INT, RELOAD | INF | ZERO_INF, mqtt.max_subscriptions, "infinity", 1,       \
         100000000, NULL,                                                                                     \
@@ -117,8 +117,8 @@
         "Switch it on when publishers know only QoS 0 and subscribers want to acknowledge.", "true"),        \
     KEY("mqtt.keepalive_multiplier", DECIMAL, RELOAD, mqtt.keepalive_multiplier_percent, "1.5", 100, 1000,   \
         NULL,                                                                                                \
-        "keep-alive intervals without a word after which a client counts as gone; MQTT asks for 1.5",        \
-        "Raise it when clients on bad lines are disconnected although they are there.", "2.5"),              \
+        "keep-alive intervals without a packet after which Covey disconnects a client; MQTT asks for 1.5",   \
+        "Raise it when clients on unreliable networks are disconnected too early.", "2.5"),                  \
     KEY("mqtt.server_keepalive", DURATION, RELOAD | SECONDS | DISABLED, mqtt.server_keepalive_ms,            \
         "disabled", MS_S, 65535 * MS_S, NULL,                                                                \
         "keep-alive interval that MQTT 5 clients must use instead of their own",                             \

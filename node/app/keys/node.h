@@ -28,7 +28,7 @@
         "file with the process id of the node; auto is covey.pid in node.data_dir",                          \
         "Change it when a service manager looks for it elsewhere.", "/run/covey/covey.pid"),                 \
     KEY("node.shutdown_timeout", DURATION, SECONDS, node.shutdown_timeout_ms, "15s", 0, MS_H, NULL,          \
-        "longest time that a stop takes to say goodbye to clients and to store what is on its way",          \
+        "longest time that a stop takes to disconnect clients and to store the messages in flight",          \
         "Raise it when many clients are connected. The service manager must wait longer than that before it kills the node.", \
         "30s"),                                                                                              \
     KEY("node.core_dumps", BOOL, 0, node.core_dumps, "false", 0, 0, NULL,                                    \

@@ -30,7 +30,7 @@
         "Switch it on when broken clients keep the node busy.", "true"),                                     \
     KEY("flapping_detect.max_count", INT, RELOAD, flapping.max_count, "15", 2, 1000000, NULL,                \
         "connections of one client that have to end within flapping_detect.window_time for a ban",           \
-        "Raise it when clients on bad lines are banned.", "50"),                                             \
+        "Raise it when clients on unreliable networks are banned.", "50"),                                   \
     KEY("flapping_detect.window_time", DURATION, RELOAD | SECONDS, flapping.window_time_ms, "1m", MS_S,      \
         MS_D, NULL,                                                                                          \
         "time within which ended connections are counted",                                                   \
