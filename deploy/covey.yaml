@@ -50,7 +50,7 @@ node:
   # Example: /run/covey/covey.pid
   #pid_file: auto
 
-  # Longest time that a stop takes to say goodbye to clients and to store what is on its way. Raise
+  # Longest time that a stop takes to disconnect clients and to store the messages in flight. Raise
   # it when many clients are connected. The service manager must wait longer than that before it
   # kills the node.
   # Value: a duration from 0s to 1h such as 500ms, 15s, 2h
@@ -96,7 +96,7 @@ listeners:
       #messages_rate: infinity
 
       # Bytes that each client may send in a second; Covey reads a faster client more slowly and
-      # drops nothing. Set it when clients with large messages take the line from the others.
+      # drops nothing. Set it when clients with large messages use up the bandwidth.
       # Value: a rate from 1B/s to 1TB/s, or infinity (reload)
       # Example: 1MB/s
       #bytes_rate: infinity
@@ -108,7 +108,7 @@ listeners:
       #max_packet_size: auto
 
       # Prefix that Covey puts before all topics of the listener's clients, without their seeing it;
-      # empty: none. Use it to keep tenants apart: each user then has a tree of topics to himself.
+      # empty: none. Use it to keep tenants apart: each user then has a private topic tree.
       # Value: a text of one line (reload)
       # Example: "tenants/${username}/"
       #mountpoint: ""
@@ -161,7 +161,7 @@ listeners:
         # Example: 4096
         #backlog: 1024
 
-        # Send small packets at once (TCP_NODELAY). Switch it off to send fewer packets on the line.
+        # Send small packets at once (TCP_NODELAY). Switch it off to send fewer network packets.
         # Messages then arrive later.
         # Value: true or false
         #nodelay: true
@@ -255,7 +255,7 @@ listeners:
         # Value: true or false (reload)
         #psk_plugins: false
 
-        # How long a client may take for the TLS handshake. Raise it for slow devices and lines.
+        # How long a client may take for the TLS handshake. Raise it for slow devices and networks.
         # Value: a duration from 100ms to 1h such as 500ms, 15s, 2h (reload)
         # Example: 30s
         #handshake_timeout: 15s
@@ -462,18 +462,18 @@ mqtt:
   #ignore_loop_deliver: false
 
   # Time for a new connection to send its CONNECT packet, and for a client to finish a
-  # re-authentication (AUTH) that it has begun. Raise it for devices on slow lines.
+  # re-authentication (AUTH) that it has begun. Raise it for devices on slow networks.
   # Value: a duration from 100ms to 1h such as 500ms, 15s, 2h (reload)
   # Example: 30s
   #idle_timeout: 15s
 
-  # QoS 1 and 2 messages that may be on their way to one client at a time; the client may ask for
-  # fewer (Receive Maximum). Raise it when messages reach a distant client too slowly.
+  # QoS 1 and 2 messages that may be in flight to one client at a time; the client may ask for fewer
+  # (Receive Maximum). Raise it when messages reach a distant client too slowly.
   # Value: a number from 1 to 65535 (reload)
   # Example: 100
   #max_inflight: 32
 
-  # QoS 1 and 2 messages that one client may have on their way to Covey at a time (Receive Maximum).
+  # QoS 1 and 2 messages that one client may have in flight to Covey at a time (Receive Maximum).
   # Raise it when a distant client publishes too slowly.
   # Value: a number from 1 to 65535 (reload)
   # Example: 1000
@@ -486,25 +486,25 @@ mqtt:
   #max_awaiting_rel: 100
 
   # How long Covey keeps a QoS 2 message that waits for its PUBREL. Raise it when publishers stay
-  # away for longer: a message that they send again after that counts as a new one.
+  # offline for longer: a message that they send again after that counts as a new one.
   # Value: a duration from 1s to 49710d such as 500ms, 15s, 2h, or infinity (reload)
   # Example: 1h
   #await_rel_timeout: 300s
 
-  # How long Covey keeps the session of an MQTT 3 client that is away and has clean session off.
-  # Raise it when devices stay away for longer. MQTT 5 clients ask for a time themselves.
+  # How long Covey keeps the session of an MQTT 3 client that is offline and has clean session off.
+  # Raise it when devices stay offline for longer. MQTT 5 clients ask for a time themselves.
   # Value: a duration from 1s to 49710d such as 500ms, 15s, 2h, or infinity (reload)
   # Example: 7d
   #session_expiry_interval: 2h
 
-  # Longest time for which Covey keeps the session of a client that is away, whatever the client
+  # Longest time for which Covey keeps the session of a client that is offline, whatever the client
   # asks for. Set it so that sessions of devices that are gone for good do not pile up.
   # Value: a duration from 0s to 49710d such as 500ms, 15s, 2h, or infinity (reload)
   # Example: 30d
   #max_session_expiry_interval: infinity
 
   # Messages that may wait for one client; Covey drops new ones while there are so many. Raise it
-  # when clients that were away miss messages (messages.dropped.queue_full).
+  # when clients that were offline miss messages (messages.dropped.queue_full).
   # Value: a number from 1 to 1000000000, or 0 or infinity for no limit (reload)
   # Example: 10000
   #max_mqueue_len: 1000
@@ -545,7 +545,7 @@ mqtt:
   # Example: 2GB
   #max_bridge_mqueue_bytes: 256MB
 
-  # Keep QoS 0 messages too for a client that is away, in memory. Switch it on when such clients
+  # Keep QoS 0 messages too for a client that is offline, in memory. Switch it on when such clients
   # should get them, and a restart may lose them.
   # Value: true or false (reload)
   #mqueue_store_qos0: false
@@ -560,8 +560,8 @@ mqtt:
   # Value: true or false (reload)
   #upgrade_qos: false
 
-  # Keep-alive intervals without a word after which a client counts as gone; MQTT asks for 1.5.
-  # Raise it when clients on bad lines are disconnected although they are there.
+  # Keep-alive intervals without a packet after which Covey disconnects a client; MQTT asks for 1.5.
+  # Raise it when clients on unreliable networks are disconnected too early.
   # Value: a number from 1 to 10 (reload)
   # Example: 2.5
   #keepalive_multiplier: 1.5
@@ -732,14 +732,14 @@ authentication:
   # Example: 200000
   #remembered_passwords: 65536
   argon2:
-    # Memory that it takes to check a password which covey passwd has stored; more makes guessing
-    # dearer. Lower it on a small machine. It counts for passwords that are set from then on.
+    # Memory that it takes to check a password which covey passwd has stored; more memory slows down
+    # guessing. Lower it on a small machine. It counts for passwords that are set from then on.
     # Value: a size from 64KB to 1GB such as 64KB, 1MB (reload)
     # Example: 16MB
     #memory: 64MB
 
-    # Times that Argon2id passes over this memory; more makes guessing dearer, and each first login
-    # slower. Raise it when you have lowered authentication.argon2.memory.
+    # Times that Argon2id passes over this memory; more passes slow down guessing, and each first
+    # login. Raise it when you have lowered authentication.argon2.memory.
     # Value: a number from 1 to 64 (reload)
     # Example: 4
     #passes: 2
@@ -991,7 +991,7 @@ limits:
     #messages_rate: infinity
 
     # Bytes of all clients of one user in a second; Covey reads them more slowly and drops nothing.
-    # Set it when one user may take the line from the others.
+    # Set it when one user may use up the bandwidth.
     # Value: a rate from 1B/s to 1TB/s, or infinity (reload)
     # Example: 1MB/s
     #bytes_rate: infinity
@@ -1040,7 +1040,7 @@ limits:
     #messages_rate: infinity
 
     # Bytes of all clients of one address in a second; Covey reads them more slowly and drops
-    # nothing. Set it when one address may take the line from the others.
+    # nothing. Set it when one address may use up the bandwidth.
     # Value: a rate from 1B/s to 1TB/s, or infinity (reload)
     # Example: 1MB/s
     #bytes_rate: infinity
@@ -1101,7 +1101,7 @@ flapping_detect:
   #enable: false
 
   # Connections of one client that have to end within flapping_detect.window_time for a ban. Raise
-  # it when clients on bad lines are banned.
+  # it when clients on unreliable networks are banned.
   # Value: a number from 2 to 1000000 (reload)
   # Example: 50
   #max_count: 15
@@ -1430,7 +1430,7 @@ cluster:
   # Example: 2s
   #forward_timeout: 5s
 
-  # How long a node is away before others go on with its delayed messages and requests of rules.
+  # How long a node is offline before others take over its delayed messages and requests of rules.
   # Keep it above the time that a restart takes: requests may be sent twice otherwise.
   # Value: a duration from 1s to 7d such as 500ms, 15s, 2h
   # Example: 10m
