@@ -1,0 +1,208 @@
+# SPDX-License-Identifier: Apache-2.0
+"""One run: start the deployment and the clients, inject faults, sample resources, let everything settle, and judge."""
+import asyncio
+import contextlib
+import os
+import random
+import re
+import signal
+import threading
+import time
+from collections.abc import Awaitable, Callable, Iterator
+from dataclasses import dataclass
+
+import deployment
+import growth
+import load
+import server
+from faults import Faults, Step
+from ledger import Ledger
+from world import Node, run as run_command
+
+SAMPLE_SECONDS = 5
+START_SECONDS_MAX, REPAIR_SECONDS_MAX, SETTLE_SECONDS_MAX, COMMAND_SECONDS_MAX = 60, 300, 300, 120
+FAULT_SECONDS = (2, 30)
+# A restart would hide a leak, so the first node is never restarted. These are the nodes that a fault may hit, and how many.
+FAULTS = {"kill": ((2, 3), 1), "wipe": ((2, 3), 1), "kill2": ((2, 3), 2), "rolling": ((2, 3), 2),
+          "stall": ((1, 2, 3), 1), "isolate": ((1, 2, 3), 1), "cut": ((1, 2, 3), 2)}
+# A run in which one of these never happened has not tested it.
+EXPECTED = ("faults", "backups", "deliveries", "abandoned sessions", "denied messages", "refused logins")
+
+
+@dataclass(frozen=True)
+class Options:
+    program: str
+    folder: str
+    seconds: float
+    rate: float
+    fault_interval: float
+    seed: int
+
+
+def steps(seed: int) -> Iterator[Step]:
+    """Every kind of fault comes once before any comes again."""
+    dice = random.Random(seed)
+    while True:
+        for kind in dice.sample(list(FAULTS), len(FAULTS)):
+            nodes = tuple(dice.sample(*FAULTS[kind]))
+            yield Step(0, kind, nodes, tuple(dice.uniform(*FAULT_SECONDS) for _ in (nodes if kind == "rolling" else nodes[:1])))
+
+
+async def until(problems: Callable[[], Awaitable[list[str]]], seconds: float) -> list[str]:
+    """Waits until there are no problems. Returns those that are left after this time."""
+    end = time.monotonic() + seconds
+    while (left := await problems()) and time.monotonic() < end:
+        await asyncio.sleep(1)
+    return left
+
+
+class Soak:
+    def __init__(self, options: Options) -> None:
+        self.options, self.ledger, self.started_at = options, Ledger(), time.monotonic()
+        self.world = deployment.make_world(options.folder, options.program)
+        self.servers = deployment.start_servers(options.folder, self.world.nodes)
+        self.publishers, self.subscribers = load.fleet(self.ledger, options.rate, deployment.ca_file(options.folder))
+        self.devices = [*self.publishers, *self.subscribers]
+        self.fault_times: list[float] = []
+        self.sampled_seconds = 0.0
+        self.charts = {"memory": growth.Chart("anonymous memory (MB)", 1), "descriptors": growth.Chart("file descriptors", 3),
+                       "store": growth.Chart("store size (MB)", 1), "latency": growth.Chart("latency (ms)", 10)}
+
+    def now(self) -> float:
+        return time.monotonic() - self.started_at
+
+    def say(self, text: str) -> None:
+        print(f"{self.now():7.0f} s  {text}", flush=True)
+
+    async def require(self, problems: Callable[[], Awaitable[list[str]]], seconds: float) -> None:
+        if left := await until(problems, seconds):
+            raise TimeoutError(f"after {seconds} s: {'; '.join(left)}")
+
+    async def unhealthy(self) -> list[str]:
+        return [] if await self.world.are_linked() else ["the cluster lacks links or replicas"]
+
+    async def start(self) -> None:
+        async def unready() -> list[str]:
+            return [f"{s.name} has not subscribed" for s in self.subscribers if not s.ready.is_set()]
+
+        async def unbridged() -> list[str]:
+            return [] if re.search(r"\bconnected\b", await self.world.node(1).ctl("bridges", "list") or "") else ["the bridge is not connected"]
+        for node in self.world.nodes:
+            node.start()
+        await self.require(self.unhealthy, START_SECONDS_MAX)
+        for user in deployment.USERS:
+            if await self.world.node(1).ctl("devices", "add", user, deployment.PASSWORD, seconds=COMMAND_SECONDS_MAX) is None:
+                raise OSError(f"the user {user} could not be added")
+        for subscriber in self.subscribers:
+            subscriber.start()
+        await self.require(unready, START_SECONDS_MAX)
+        await self.require(unbridged, START_SECONDS_MAX)
+        for publisher in self.publishers:
+            publisher.start()
+        self.started_at = time.monotonic()
+
+    async def sample_node(self, node: Node) -> None:
+        if not node.process or node.is_ending:
+            return
+        if not node.is_alive():
+            raise OSError(f"{node.name} has ended by itself with status {node.process.returncode}: see {node.log_path}")
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError), open(f"/proc/{node.process.pid}/status", encoding="ascii") as file:
+            # The store's mapped pages are only cache, so they do not count.
+            for kilobytes in re.findall(r"RssAnon:\s+(\d+)", file.read()):
+                self.charts["memory"].add(node.name, self.now(), int(kilobytes) / 1024)
+            self.charts["descriptors"].add(node.name, self.now(), len(os.listdir(f"/proc/{node.process.pid}/fd")))
+        if sizes := re.findall(r"(?m)^(?:replicated\.)?bytes\.used +: (\d+)$", await node.ctl("storage") or ""):
+            self.charts["store"].add(node.name, self.now(), sum(map(int, sizes)) / 2**20)
+
+    async def sample(self) -> None:
+        while True:
+            await asyncio.gather(asyncio.sleep(SAMPLE_SECONDS), *map(self.sample_node, self.world.nodes))
+            self.sampled_seconds = self.now()
+            if latencies := self.ledger.take_latencies():
+                for name, share in (("p50", 0.5), ("p99", 0.99)):
+                    self.charts["latency"].add(name, self.now(), latencies[int(len(latencies) * share)] * 1000)
+
+    async def back_up(self, node: Node) -> None:
+        path = os.path.join(self.options.folder, "covey.backup")
+
+        async def missing() -> list[str]:
+            return [f"the backup on {node.name} fails"] if await node.ctl("backup", path, seconds=COMMAND_SECONDS_MAX) is None else []
+        await self.require(missing, REPAIR_SECONDS_MAX)
+        await asyncio.to_thread(run_command, self.options.program, "verify-backup", path)
+        os.remove(path)
+        self.ledger.count("backups")
+
+    async def inject_faults(self) -> None:
+        faults = Faults(self.world, lambda _kind, _nodes, is_over, text: None if is_over else self.say(text))
+        for step in steps(self.options.seed):
+            await asyncio.sleep(min(self.options.fault_interval, self.options.seconds - self.now()))
+            if self.now() >= self.options.seconds or self.ledger.violations:
+                return
+            self.fault_times.append(self.now())
+            await faults.carry_out([step])
+            self.ledger.count("faults")
+            await self.require(self.unhealthy, REPAIR_SECONDS_MAX)
+            await self.back_up(self.world.node(step.nodes[0]))
+            self.say(f"repaired and backed up; {self.ledger.acknowledged.total()} messages so far")
+
+    async def settle(self) -> None:
+        async def outstanding() -> list[str]:
+            return self.ledger.outstanding() or await self.world.left_over()
+        self.say("waiting for the last messages")
+        for device in self.devices:
+            device.settling.set()
+        for problem in await until(outstanding, SETTLE_SECONDS_MAX):
+            self.ledger.violation(problem)
+
+    async def stop_nodes(self) -> None:
+        """A sanitizer reports its leaks by the exit status."""
+        for node in self.world.nodes:
+            assert node.process
+            node.send(signal.SIGTERM)
+            if status := await asyncio.to_thread(node.process.wait, COMMAND_SECONDS_MAX):
+                self.ledger.violation(f"{node.name} has stopped with status {status}: see {node.log_path}")
+
+    async def live(self) -> None:
+        webhook = server.Server(self.options.seed, lambda topic, number: self.ledger.arrive("rule", topic, number))
+        webhook.stays = True
+        await self.start()
+        async with asyncio.TaskGroup() as group:
+            serving, sampling, visiting = map(group.create_task, (webhook.live(), self.sample(), load.guests(self.ledger)))
+            await self.inject_faults()
+            visiting.cancel()
+            sampling.cancel()
+            await self.settle()
+            serving.cancel()
+        for device in self.devices:
+            device.ending.set()
+        await self.stop_nodes()
+
+    def report(self) -> int:
+        charts, seconds = list(self.charts.values()), self.sampled_seconds or self.now()
+        growth.write_table(os.path.join(self.options.folder, "samples.csv"), charts)
+        growth.write_charts(os.path.join(self.options.folder, "charts.svg"), charts, seconds, self.fault_times)
+        failures = self.ledger.violations + [f"the run had no {name}" for name in EXPECTED if not self.ledger.counts[name]]
+        if seconds >= growth.JUDGED_SECONDS_MIN:
+            failures += growth.findings(charts)
+        else:
+            print(f"Growth is not judged in a run of less than {growth.JUDGED_SECONDS_MIN // 60} minutes.")
+        print(f"{self.ledger.acknowledged.total()} acknowledged messages, " + ", ".join(f"{n} {name}" for name, n in sorted(self.ledger.counts.items())))
+        print(*(f"FAIL {text}" for text in failures), f"Charts, samples and logs are in {self.options.folder}",
+              "0 passed, 1 failed" if failures else "1 passed, 0 failed", sep="\n")
+        return 1 if failures else 0
+
+
+def run(options: Options) -> int:
+    """The process must be alone in its namespaces: its end also ends the nodes and the servers."""
+    os.makedirs(options.folder)
+    soak = Soak(options)
+
+    def on_thread_error(failure: threading.ExceptHookArgs) -> None:
+        threading.__excepthook__(failure)
+        soak.ledger.violation(f"a client of the test has failed: {failure.exc_value!r}")
+    threading.excepthook = on_thread_error
+    try:
+        asyncio.run(soak.live())
+    except* (OSError, KeyboardInterrupt) as group:
+        soak.ledger.violations[:0] = [str(error) or "interrupted" for error in group.exceptions]
+    return soak.report()
