@@ -31,6 +31,11 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "The store of {{ $labels.instance }} is nearly full"}
+      - alert: CoveyReplicatedStoreFillsUp
+        expr: covey_replication_used_bytes / covey_replication_max_bytes > 0.85
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "The store of replicated sessions of {{ $labels.instance }} is nearly full"}
       - alert: CoveyCommitsAreSlow
         expr: histogram_quantile(0.99, sum by (le, instance) (rate(covey_store_commit_seconds_bucket[5m]))) > 0.5
         for: 10m

@@ -86,6 +86,7 @@ covey_library(NAME node_admin SOURCES
   front.c
   herald.c
   http.c
+  alarm_help.c
   health.c
   http_health.c
   http_metrics.c

@@ -347,7 +347,7 @@ static void call_run(struct call *c)
     uint32_t own = m->verb ? 2 : 1;
     c->args = c->words + own;
     c->args_n = c->words_n - own;
-    if (c->is_remote && !(m->flags & (COMMAND_LISTS | COMMAND_FINDS | COMMAND_NODES))) {
+    if (c->is_remote && !(m->flags & (COMMAND_LISTS | COMMAND_FINDS | COMMAND_NODES | COMMAND_JUDGES))) {
         call_fail(c, "Not a command for other nodes.");
         return;
     }

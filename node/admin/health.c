@@ -44,8 +44,8 @@ static void store_judge(struct admin_env *env, struct health *h)
     figures_writer(&env->figures, &w);
     if (w.failed_lately)
         found(h,
-              (struct health_finding){"store_failing", "what clients send cannot be stored, see the log",
-                                      false, ""},
+              (struct health_finding){.alarm = "store_failing",
+                                      .not_ready = "what clients send cannot be stored, see the log"},
               "Some of what clients send cannot be stored; %llu commits have failed, the log says why",
               (unsigned long long)w.failed_lately);
     store_usage(env->conf.store, &used, &max);
@@ -60,7 +60,10 @@ static void replication_judge(const struct replication_ops *ops, struct health *
     ops->status(ops->ctx, &s);
     room_judge(h, "store of the sessions", s.file.used_bytes, s.file.usable_bytes);
     if (s.file.is_full)
-        found(h, (struct health_finding){"store_full", "the store of the sessions is full", true, ""},
+        found(h,
+              (struct health_finding){.alarm = "store_full",
+                                      .not_ready = "the store of the sessions is full",
+                                      .is_of_sessions = true},
               "The store of the sessions is full, with %llu MB. Other nodes lead in this one's place; if "
               "most are full, publishers wait",
               (unsigned long long)(s.file.used_bytes >> 20));
@@ -73,17 +76,19 @@ static void replication_judge(const struct replication_ops *ops, struct health *
               replication_sentence(sentence, &s));
     if (s.lacks_quorum)
         found(h,
-              (struct health_finding){
-                  "no_quorum",
-                  s.refuses && !s.awaits_leaders ? "it reaches no majority of the copies of sessions" : NULL,
-                  true, ""},
+              (struct health_finding){.alarm = "no_quorum",
+                                      .not_ready = s.refuses && !s.awaits_leaders
+                                                       ? "it reaches no majority of the copies of sessions"
+                                                       : NULL,
+                                      .is_of_sessions = true},
               "This node reaches no majority of the copies of sessions, and %s",
               s.refuses ? "refuses persistent clients"
                         : "gives persistent clients local sessions, which may repeat or miss messages");
     if (s.awaits_leaders)
         found(h,
-              (struct health_finding){NULL, "it has not reached the leaders of all sessions since its start",
-                                      true, ""},
+              (struct health_finding){.not_ready =
+                                          "it has not reached the leaders of all sessions since its start",
+                                      .is_of_sessions = true},
               "It has not reached the leaders of all sessions since its start");
 }
 

@@ -1,6 +1,5 @@
 covey_library(NAME node_app
   SOURCES
-    cli/alarm_help.c
     cli/cli.c
     cli/cli_admins.c
     cli/cli_backup.c

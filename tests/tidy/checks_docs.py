@@ -23,7 +23,7 @@ CTL_TABLES = re.compile(r"node/admin/(\w+/)?command_\w+\.c$")
 QUESTIONS_PAGE, DECISIONS = "docs/README.md", "docs/internals/decisions/"
 # tests/e2e/references.py writes these pages. They are for look-up, and as long as the program's tables.
 GENERATED = tuple(f"docs/reference/{name}.md" for name in ("settings", "cli", "http-api", "sql-functions", "alarms"))
-ALARM_HELP = "node/app/cli/alarm_help.c"
+ALARM_HELP = "node/admin/alarm_help.c"
 SOURCE_PATH = re.compile(r"(?<![\w./$-])(?:bench|cluster|cmake|deploy|docs|node|proto|sdk|storage|tests)/[\w./*-]*")
 SOURCE_FILE = re.compile(r"[\w/*-]+\.(?:c|h|py|ts|proto)")
 MADE_AT_RUN_TIME = re.compile(r"bench/results\b|.*/cluster-secret$")
@@ -218,9 +218,13 @@ def source_paths_exist(tree: Tree) -> Iterator[str]:
 
 
 def _raised_alarms(source: str) -> Iterator[tuple[int, list[str]]]:
-    """(line, names) of each call that raises an alarm. The names are literals in the call, or in the last snprintf() into its variable."""
+    """(line, names) of each finding or call that raises an alarm. The names are literals in the call, or in the last snprintf() into its variable."""
+    for finding in re.finditer(r'\.alarm = "([a-z_]+)"', source):
+        yield source.count("\n", 0, finding.start()) + 1, [finding[1]]
     for call in re.finditer(r"(?<!void )\balarm_(?:on|note)\((?:[^,;]+,){2}\s*([^,;]+),", source):
         named = call[1]
+        if named.endswith("->alarm"):       # of a finding about health
+            continue
         if '"' not in named:
             named = "".join(re.findall(rf"snprintf\({re.escape(named)},[^;]*;", source[:call.start()])[-1:])
         yield source.count("\n", 0, call.start()) + 1, re.findall(r'"([a-z_]+)/', named) or re.findall(r'"([a-z_]+)"', named)

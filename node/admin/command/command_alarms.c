@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/alarm_help.h"
 #include "node/admin/command.h"
 #include "node/admin/health.h"
 
@@ -43,6 +44,8 @@ static void problem_put(struct call *c, const char *name, const char *message)
     text_add(&c->out, ": ");
     text_shown(&c->out, bytes_str(message));
     text_add(&c->out, "\n");
+    if (alarm_advice(name))
+        text_printf(&c->out, "    What to do: %s\n", alarm_advice(name));
     c->status = 1;
 }
 

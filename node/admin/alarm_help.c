@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/app/cli/alarm_help.h"
+#include "node/admin/alarm_help.h"
+
+#include <string.h>
 
 const struct alarm_help alarm_helps[] = {
     {"Disk and process", "store_failing",
@@ -8,9 +10,19 @@ const struct alarm_help alarm_helps[] = {
      "Read the cause in the log. If the disk is full, free some space. If the store has reached "
      "storage.map_size, raise that setting. The node recovers by itself."},
     {"Disk and process", "store_nearly_full",
-     "The store uses 90 % of the space that the disk or storage.map_size allows.",
+     "The node's own store, or its store of replicated sessions, uses 90 % of the space that the disk or "
+     "storage.map_size allows.",
      "Run `covey ctl storage`. Enlarge the disk, raise storage.map_size, or delete retained messages and "
      "abandoned sessions."},
+    {"Disk and process", "store_full",
+     "The store of replicated sessions has no room. Other nodes lead in this node's place, and /readyz "
+     "answers 503. If most nodes are full, publishers wait.",
+     "Enlarge the disk, free some space on it, or raise storage.map_size. The node recovers by itself."},
+    {"Disk and process", "disk_slow",
+     "Commits of replicated sessions take more than 250 ms. Nodes with a faster disk lead in this node's "
+     "place.",
+     "Check the disk and its limit of operations a second, and what else writes to it. The node recovers by "
+     "itself."},
     {"Disk and process", "log_failing",
      "The node cannot write its log, and counts the lost lines. Clients are not affected.",
      "Free some space on the disk of log.file, and check that the node's user may write there."},
@@ -74,6 +86,15 @@ const struct alarm_help alarm_helps[] = {
      "unavailable. A cluster of two nodes always has this alarm.",
      "Read the line sessions of `covey ctl cluster status`. Start or replace the nodes that are down, and "
      "stop no other node until the alarm has ended."},
+    {"Cluster", "no_quorum",
+     "The node reaches no leader for most partitions. With cluster.without_majority: refuse, it refuses "
+     "persistent clients, and /readyz answers 503.",
+     "Start the nodes that are down, or repair the network. If they will never return, forget them and run "
+     "`covey ctl cluster recover`."},
+    {"Cluster", "seed",
+     "A seed has another cluster secret or is no Covey node, or no seed answers and the node runs alone.",
+     "Read the lines seed of `covey ctl cluster status`. Correct cluster.static.seeds, the firewall or the "
+     "secret."},
     {"Cluster", "replica_conflict",
      "Nodes changed the same user, ACL entry, ban or rule independently, as on both sides of a network "
      "partition. The stricter change won. The alarm lasts for an hour.",
@@ -128,3 +149,12 @@ const struct alarm_help alarm_helps[] = {
      "Copy the plugin's data file from another node, and run `covey ctl plugins restart PLUGIN`."},
     {0},
 };
+
+const char *alarm_advice(const char *name)
+{
+    const size_t n = strcspn(name, "/");
+    for (const struct alarm_help *h = alarm_helps; h->name; h++)
+        if (strcspn(h->name, "/") == n && strncmp(h->name, name, n) == 0)
+            return h->advice;
+    return NULL;
+}
