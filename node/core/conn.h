@@ -145,8 +145,10 @@ struct conn {
     uint8_t is_tunnel : 1;          /* it is the one of a struct tunnel, and has no socket */
     uint8_t is_edge : 1;            /* a leader has its session */
     uint8_t is_delegated : 1; /* of a tunnel: its edge authorizes and counts its packets and deliveries */
-    uint16_t receive_used;    /* QoS 1 and 2 from the client not yet acknowledged [MQTT-3.3.4-7] */
-    uint16_t alias_out_max;   /* the client's Topic Alias Maximum */
+    uint8_t
+        replaces_remote : 1; /* another node has closed a connection of the same user and client id for it */
+    uint16_t receive_used;   /* QoS 1 and 2 from the client not yet acknowledged [MQTT-3.3.4-7] */
+    uint16_t alias_out_max;  /* the client's Topic Alias Maximum */
     struct conn_peer peer;
 };
 

@@ -275,7 +275,7 @@ static bool will_take(struct conn *c, struct connect *k, struct bytes id, const 
 static bool owner_check(struct conn *c, const struct session *s, const struct owner *who)
 {
     return !s || session_is_over(s) || owner_lets(s, who) ||
-           connect_refuse(c, RC_CLIENT_ID_NOT_VALID, "This Client Identifier is in use by another user");
+           connect_refuse(c, RC_CLIENT_ID_NOT_VALID, owner_is_other);
 }
 
 /* False: a feature has refused the CONNECT. */

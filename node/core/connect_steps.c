@@ -127,10 +127,8 @@ bool connect_asked(struct conn *c, struct connect *k, const uint8_t *body, uint3
 {
     if (c->shard->partitions && !edge_admits(c, k))
         return false;
-    if (k->client_id.n && claim_is_needed(c->shard, k->client_id)) {
-        claim_begin(c, k, body, n);
-        return true;
-    }
+    if (k->client_id.n && claim_is_needed(c->shard, k->client_id))
+        return claim_begin(c, k, body, n);
     return connect_granted(c, k, body, n, 0);
 }
 

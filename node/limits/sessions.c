@@ -156,7 +156,7 @@ static enum answer on_admit(struct shard *sh, struct told_admit *t)
     struct limits_shard *ls = limits_shard_of(sh);
     struct usage *user = limits_user_open(sh, t->username);
     const struct session_usage *old = t->session && t->session->conn ? usage_get(t->session) : NULL;
-    bool is_replacing = old && old->payers.of[LIMIT_USER] == user;
+    bool is_replacing = t->conn->replaces_remote || (old && old->payers.of[LIMIT_USER] == user);
     enum limit limit = user ? limits_connection_add(sh, LIMIT_USER, user, is_replacing) : LIMITS;
     if (unlikely(limit != LIMITS)) {
         usage_unref(user);

@@ -29,14 +29,29 @@ struct claim_wait {
     uint32_t round; /* of the membership when it was granted */
     bool clean_start;
     bool is_given_up; /* its connection has ended: it is not made newer than another claim */
+    bool has_left;    /* a node has answered that it has no such session */
     bool is_granted;
-    bool is_sure; /* and the arbiter had heard from every member what it holds */
+    bool is_sure;                  /* and the arbiter had heard from every member what it holds */
+    bool is_denied, was_same_user; /* as in struct claim_answer */
     uint8_t state;
     struct node_id holder;
     struct rpc_release next; /* the newest claim elsewhere; without its client id. token 0: there is none */
+    uint8_t *next_owner;     /* what next.owner is a view of */
+    uint32_t owner_n;
     uint16_t client_id_n;
-    uint8_t client_id[];
+    uint8_t client_id[]; /* then its owner */
 };
+
+static struct bytes owner_of(const struct claim_wait *w)
+{
+    return bytes_of(w->client_id + w->client_id_n, w->owner_n);
+}
+
+static void wait_free(struct claim_wait *w)
+{
+    free(w->next_owner);
+    free(w);
+}
 
 static struct bytes id_of(const struct claim_wait *w)
 {
@@ -60,14 +75,18 @@ static void wait_end(struct mesh *m, struct claim_wait *w)
 {
     if (!w->is_granted || w->round != m->members_round)
         w->stamp = 0;
-    const struct claim_answer a = {.token = w->token, .stamp = w->stamp, .is_outdated = w->next.token != 0};
+    const struct claim_answer a = {.token = w->token,
+                                   .stamp = w->stamp,
+                                   .is_outdated = w->next.token != 0,
+                                   .is_denied = w->is_denied,
+                                   .was_same_user = w->was_same_user};
     mesh_call(m, w->shard, claim_on_answer, free, mem_dup(&a, sizeof a));
     list_del(&w->link);
     if (w->next.token) {
         w->next.client_id = id_of(w);
         releases_ask(m, &w->next);
     }
-    free(w);
+    wait_free(w);
 }
 
 /* ---- asking all ----------------------------------------------------------------------------------- */
@@ -78,7 +97,8 @@ static void release_send(struct mesh *m, struct peer *p, struct claim_wait *w)
                             .stamp = w->stamp,
                             .to = m->conf.id,
                             .token = w->token,
-                            .clean_start = w->clean_start};
+                            .clean_start = w->clean_start,
+                            .owner = owner_of(w)};
     release_tell(m, p, &r);
 }
 
@@ -130,7 +150,9 @@ static void ask_all(struct mesh *m, struct claim_wait *w)
 static void outdate_not(struct mesh *m, struct claim_wait *w)
 {
     if (w->next.token && w->stamp > w->next.stamp) {
-        released_send(m, &w->next.to, &(struct rpc_released){.token = w->next.token, .client_id = id_of(w)});
+        released_send(
+            m, &w->next.to,
+            &(struct rpc_released){.token = w->next.token, .client_id = id_of(w), .has_left = true});
         w->next.token = 0;
     }
 }
@@ -161,7 +183,7 @@ static void on_grant(struct mesh *m, struct claim_wait *w, const struct grant *g
     w->ask_all_ms = m->now_ms + ASK_ALL_MS; /* the arbiter may not reach it either */
     if (!(w->none >> peer_find(m, &g->holder)->number & 1))
         return;
-    if (w->is_sure) /* the holder's answer has overtaken the grant */
+    if (w->is_sure && !w->has_left) /* the holder's answer has overtaken the grant */
         wait_end(m, w);
     else
         ask_all(m, w);
@@ -169,6 +191,12 @@ static void on_grant(struct mesh *m, struct claim_wait *w, const struct grant *g
 
 static void on_done(struct mesh *m, struct claim_wait *w, struct peer *p, const struct rpc_released *r)
 {
+    w->was_same_user |= r->was_same_user;
+    if (r->is_denied) {
+        w->is_denied = true;
+        wait_end(m, w);
+        return;
+    }
     if (r->stamp && !w->next.token && !w->is_given_up) { /* this CONNECT is the newest that we know of */
         mesh_stamp_see(m, r->stamp);
         w->stamp = mesh_stamp(m);
@@ -176,6 +204,7 @@ static void on_done(struct mesh *m, struct claim_wait *w, struct peer *p, const 
         return;
     }
     w->none |= 1ull << p->number;
+    w->has_left |= r->has_left;
     const bool is_holder = w->state == CLAIM_AT_HOLDER && node_id_eq(&w->holder, &p->id);
     if (w->state == CLAIM_AT_ALL)
         all_look(m, w);
@@ -214,8 +243,11 @@ bool claim_defers(struct mesh *m, const struct rpc_release *r)
             return true;
         if (!r->token || !is_newer(m, r, w))
             continue;
-        if (!w->next.token || r->stamp >= w->next.stamp)
+        if (!w->next.token || r->stamp >= w->next.stamp) {
+            free(w->next_owner);
             w->next = *r;
+            w->next.owner.p = w->next_owner = mem_dup(r->owner.p, r->owner.n);
+        }
         released_send(
             m, &r->to,
             &(struct rpc_released){.token = r->token, .kind = RPC_RELEASED_WAIT, .client_id = r->client_id});
@@ -228,8 +260,11 @@ bool claim_defers(struct mesh *m, const struct rpc_release *r)
 
 static struct rpc_claim claim_of(const struct claim_wait *w)
 {
-    return (struct rpc_claim){
-        .client_id = id_of(w), .stamp = w->stamp, .token = w->token, .clean_start = w->clean_start};
+    return (struct rpc_claim){.client_id = id_of(w),
+                              .stamp = w->stamp,
+                              .token = w->token,
+                              .clean_start = w->clean_start,
+                              .owner = owner_of(w)};
 }
 
 static void claim_send(struct mesh *m, struct peer *p, const struct claim_wait *w)
@@ -256,23 +291,24 @@ void claim_on_grant(struct mesh *m, struct peer *p, uint64_t token, const struct
     }
 }
 
-static void claim_begin_here(struct mesh *m, uint32_t shard, uint64_t token, struct bytes client_id,
-                             bool clean_start)
+static void claim_begin_here(struct mesh *m, const struct claim_order *o)
 {
-    struct claim_wait *w = mem_zalloc(sizeof *w + client_id.n);
-    w->token = token;
+    const struct bytes client_id = bytes_of(o->client_id, o->client_id_n);
+    struct claim_wait *w = mem_zalloc(sizeof *w + client_id.n + o->owner_n);
+    w->token = o->token;
     w->stamp = mesh_stamp(m);
     w->ask_all_ms = m->now_ms + ASK_ALL_MS;
     w->since_ms = m->now_ms;
     w->until_ms = m->now_ms + m->conf.claim_ms;
-    w->shard = shard;
-    w->clean_start = clean_start;
-    w->client_id_n = (uint16_t)client_id.n;
-    bytes_put(w->client_id, client_id);
+    w->shard = o->shard;
+    w->clean_start = o->clean_start;
+    w->client_id_n = o->client_id_n;
+    w->owner_n = o->owner_n;
+    bytes_put(w->client_id, bytes_of(o->client_id, client_id.n + o->owner_n));
     list_push(&m->claims, &w->link);
     MESH_COUNT(m, CLAIMS);
     const struct node_id *arbiter = ids_arbiter(m, client_id);
-    LOG(m->conf.log, LOG_DEBUG, "cluster claim token=%llx arbiter=%s", (unsigned long long)token,
+    LOG(m->conf.log, LOG_DEBUG, "cluster claim token=%llx arbiter=%s", (unsigned long long)w->token,
         node_id_eq(arbiter, &m->conf.id) ? "self" : "peer");
     if (node_id_eq(arbiter, &m->conf.id)) {
         struct rpc_claim c = claim_of(w);
@@ -293,7 +329,7 @@ void ids_on_order(struct mesh *m, struct claim_order *o)
     if (w)
         w->is_given_up = true;
     if (!o->is_given_up)
-        claim_begin_here(m, o->shard, o->token, bytes_of(o->client_id, o->client_id_n), o->clean_start);
+        claim_begin_here(m, o);
     free(o);
 }
 
@@ -337,5 +373,5 @@ void claims_drop(struct mesh *m)
 {
     struct list *l;
     while ((l = list_pop(&m->claims)))
-        free(container_of(l, struct claim_wait, link));
+        wait_free(container_of(l, struct claim_wait, link));
 }

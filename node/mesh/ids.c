@@ -22,16 +22,16 @@ static void release_to(struct mesh *m, const struct node_id *node, const struct 
         release_tell(m, p, r);
 }
 
-/* Tells whoever held the id to release it to the winner: now, with the claim's token, or when it is
- * back, with 0. */
-static void release_send(struct mesh *m, struct bytes client_id, const struct arbiter_verdict *v,
-                         uint64_t token, bool clean_start)
+/* Tells whoever held the id to release it to the winner: now, with the claim's token and owner, or when it is
+ * back, without them. */
+static void release_send(struct mesh *m, const struct arbiter_verdict *v, const struct rpc_claim *c)
 {
-    struct rpc_release r = {.client_id = client_id,
+    struct rpc_release r = {.client_id = c->client_id,
                             .stamp = v->winner_stamp,
                             .to = v->winner,
-                            .token = token,
-                            .clean_start = clean_start};
+                            .token = c->token,
+                            .clean_start = c->clean_start,
+                            .owner = c->owner};
     release_to(m, &v->holder, &r);
 }
 
@@ -62,22 +62,17 @@ static bool is_early(struct mesh *m, struct bytes client_id)
 struct early_claim {
     struct list link;
     struct node_id from;
-    uint64_t stamp;
-    uint64_t token;
-    bool clean_start;
-    uint16_t client_id_n;
-    uint8_t client_id[];
+    struct rpc_claim claim; /* views of names */
+    uint8_t names[];
 };
 
 static void early_add(struct mesh *m, const struct peer *p, const struct rpc_claim *c)
 {
-    struct early_claim *e = mem_alloc(sizeof *e + c->client_id.n);
-    *e = (struct early_claim){.from = p->id,
-                              .stamp = c->stamp,
-                              .token = c->token,
-                              .clean_start = c->clean_start,
-                              .client_id_n = (uint16_t)c->client_id.n};
-    bytes_put(e->client_id, c->client_id);
+    struct early_claim *e = mem_alloc(sizeof *e + c->client_id.n + c->owner.n);
+    *e = (struct early_claim){.from = p->id, .claim = *c};
+    bytes_put(bytes_put(e->names, c->client_id), c->owner);
+    e->claim.client_id.p = e->names;
+    e->claim.owner.p = e->names + c->client_id.n;
     list_push(&m->early, &e->link);
 }
 
@@ -99,7 +94,8 @@ static struct grant decide(struct mesh *m, const struct node_id *claimant, const
     mesh_stamp_see(m, v.winner_stamp);
     bool moves = holder_answers(m, &v);
     if (v.has_holder)
-        release_send(m, c->client_id, &v, moves ? c->token : 0, c->clean_start);
+        release_send(
+            m, &v, moves ? c : &(struct rpc_claim){.client_id = c->client_id, .clean_start = c->clean_start});
     return (struct grant){.stamp = v.winner_stamp,
                           .has_holder = moves,
                           .is_away = v.has_holder && !moves,
@@ -157,15 +153,11 @@ static void early_step(struct mesh *m)
 {
     list_each_safe (l, &m->early) {
         struct early_claim *e = container_of(l, struct early_claim, link);
-        struct rpc_claim c = {.client_id = bytes_of(e->client_id, e->client_id_n),
-                              .stamp = e->stamp,
-                              .token = e->token,
-                              .clean_start = e->clean_start};
         struct peer *p = peer_find(m, &e->from);
-        if (peer_is_live(p) && is_early(m, c.client_id))
+        if (peer_is_live(p) && is_early(m, e->claim.client_id))
             continue;
         if (peer_is_live(p))
-            decide_for(m, p, &c);
+            decide_for(m, p, &e->claim);
         list_del(&e->link);
         free(e);
     }
@@ -176,7 +168,7 @@ void ids_hold(struct mesh *m, const struct node_id *node, struct bytes client_id
     mesh_stamp_see(m, stamp);
     struct arbiter_verdict v = arbiter_hold(m->arbiter, client_id, node, stamp);
     if (v.has_holder)
-        release_send(m, client_id, &v, 0, false);
+        release_send(m, &v, &(struct rpc_claim){.client_id = client_id});
 }
 
 /* A node of a release without partitions has messages for a session that has left it, and sends them to the
@@ -187,7 +179,7 @@ static void hold_address(struct mesh *m, const struct node_id *node, struct byte
     v.has_holder = v.was_known && !node_id_eq(&v.winner, node);
     v.holder = *node;
     if (v.has_holder)
-        release_send(m, client_id, &v, 0, false);
+        release_send(m, &v, &(struct rpc_claim){.client_id = client_id});
 }
 
 /* ---- changes ---------------------------------------------------------------------------------------- */

@@ -19,9 +19,13 @@ void released_send(struct mesh *m, const struct node_id *to, const struct rpc_re
 void releases_answer(struct mesh *m, struct release *r)
 {
     if (r->token)
-        released_send(
-            m, &r->claimant,
-            &(struct rpc_released){.token = r->token, .stamp = r->newer_stamp, .client_id = release_id(r)});
+        released_send(m, &r->claimant,
+                      &(struct rpc_released){.token = r->token,
+                                             .stamp = r->newer_stamp,
+                                             .client_id = release_id(r),
+                                             .has_left = r->has_left,
+                                             .is_denied = r->is_denied,
+                                             .was_same_user = r->was_same_user});
     free(r);
 }
 
@@ -41,15 +45,16 @@ void releases_ask(struct mesh *m, const struct rpc_release *asked)
     if (asked->is_nowhere || node_id_eq(&asked->to, &m->conf.id) || claim_defers(m, asked))
         return;
     const struct peer *claimant = peer_find(m, &asked->to);
-    struct release *r = mem_alloc(sizeof *r + asked->client_id.n);
+    struct release *r = mem_alloc(sizeof *r + asked->client_id.n + asked->owner.n);
     *r = (struct release){.claimant = asked->to,
                           .token = asked->token,
                           .stamp = asked->stamp,
                           .done = on_released,
                           .clean_start = asked->clean_start,
                           .claims_again = claimant && claimant->features & RPC_FEATURE_CLAIM_AGAIN,
-                          .client_id_n = asked->client_id.n};
-    bytes_put(r->client_id, asked->client_id);
+                          .client_id_n = asked->client_id.n,
+                          .owner_n = asked->owner.n};
+    bytes_put(bytes_put(r->client_id, asked->client_id), asked->owner);
     MESH_COUNT(m, HANDOVERS);
     mesh_call(m, mesh_home(m, asked->client_id), release_run, free, r);
 }

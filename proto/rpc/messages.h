@@ -80,6 +80,7 @@ struct rpc_claim {
     uint64_t stamp;
     uint64_t token;
     bool clean_start;
+    struct bytes owner;
 };
 void rpc_claim_put(struct rpc_buf *b, const struct rpc_claim *m);
 bool rpc_claim_read(struct rpc_claim *m, struct bytes body, struct rpc_arena *a);
@@ -105,6 +106,7 @@ struct rpc_release {
     struct node_id to;
     bool clean_start;
     bool is_nowhere;
+    struct bytes owner;
 };
 void rpc_release_put(struct rpc_buf *b, const struct rpc_release *m);
 bool rpc_release_read(struct rpc_release *m, struct bytes body, struct rpc_arena *a);
@@ -141,6 +143,8 @@ struct rpc_released {
     struct bytes client_id;
     bool has_left;
     bool is_refused;
+    bool is_denied;
+    bool was_same_user;
 };
 void rpc_released_put(struct rpc_buf *b, const struct rpc_released *m);
 bool rpc_released_read(struct rpc_released *m, struct bytes body, struct rpc_arena *a);

@@ -13,6 +13,7 @@ void rpc_claim_put(struct rpc_buf *b, const struct rpc_claim *m)
     p.stamp = m->stamp;
     p.token = m->token;
     p.clean_start = m->clean_start;
+    p.owner = rpc_data(m->owner);
     rpc_pack(b, &p.base);
 }
 
@@ -21,7 +22,7 @@ bool rpc_claim_read(struct rpc_claim *m, struct bytes body, struct rpc_arena *a)
     const Covey__Rpc__Claim *p = rpc_unpack(&covey__rpc__claim__descriptor, body, a);
     if (!p || !rpc_is_client_id(p->client_id))
         return false;
-    *m = (struct rpc_claim){rpc_view(p->client_id), p->stamp, p->token, p->clean_start};
+    *m = (struct rpc_claim){rpc_view(p->client_id), p->stamp, p->token, p->clean_start, rpc_view(p->owner)};
     return true;
 }
 
@@ -68,6 +69,7 @@ void rpc_release_put(struct rpc_buf *b, const struct rpc_release *m)
     p.to = rpc_data(node_id_bytes(&m->to));
     p.clean_start = m->clean_start;
     p.is_nowhere = m->is_nowhere;
+    p.owner = rpc_data(m->owner);
     rpc_pack(b, &p.base);
 }
 
@@ -80,7 +82,8 @@ bool rpc_release_read(struct rpc_release *m, struct bytes body, struct rpc_arena
                               .stamp = p->stamp,
                               .token = p->token,
                               .clean_start = p->clean_start,
-                              .is_nowhere = p->is_nowhere};
+                              .is_nowhere = p->is_nowhere,
+                              .owner = rpc_view(p->owner)};
     return node_id_read(&m->to, rpc_view(p->to));
 }
 
@@ -151,6 +154,8 @@ void rpc_released_put(struct rpc_buf *b, const struct rpc_released *m)
     p.client_id = rpc_data(m->client_id);
     p.has_left = m->has_left;
     p.is_refused = m->is_refused;
+    p.is_denied = m->is_denied;
+    p.was_same_user = m->was_same_user;
     rpc_pack(b, &p.base);
 }
 
@@ -165,6 +170,8 @@ bool rpc_released_read(struct rpc_released *m, struct bytes body, struct rpc_are
                                .kind = (uint32_t)p->kind,
                                .client_id = rpc_view(p->client_id),
                                .has_left = p->has_left,
-                               .is_refused = p->is_refused};
+                               .is_refused = p->is_refused,
+                               .is_denied = p->is_denied,
+                               .was_same_user = p->was_same_user};
     return true;
 }

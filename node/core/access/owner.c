@@ -10,6 +10,8 @@
 
 #include <stdlib.h>
 
+const char owner_is_other[] = "This Client Identifier is in use by another user";
+
 struct owner owner_of_client(const struct conn *c, const struct connect *k, const struct mount *mount)
 {
     struct owner o = {.proof = OWNER_NOBODY,
@@ -33,6 +35,39 @@ struct owner owner_of_record(const struct record_session *r)
                           .username = r->username,
                           .cert_name = r->cert_name,
                           .mountpoint = r->mountpoint};
+}
+
+enum { FLAGS_N = 2, NAMES = 3 };
+
+size_t owner_size(const struct owner *o)
+{
+    return FLAGS_N + 4 * NAMES + (size_t)o->username.n + o->cert_name.n + o->mountpoint.n;
+}
+
+void owner_put(uint8_t *out, const struct owner *o)
+{
+    const struct bytes names[NAMES] = {o->username, o->cert_name, o->mountpoint};
+    *out++ = (uint8_t)o->proof;
+    *out++ = o->is_free;
+    for (unsigned i = 0; i < NAMES; i++)
+        out = bytes_put(be32_put(out, names[i].n), names[i]);
+}
+
+bool owner_read(struct owner *o, struct bytes packed)
+{
+    struct bytes *const names[NAMES] = {&o->username, &o->cert_name, &o->mountpoint};
+    uint32_t at = FLAGS_N;
+    if (packed.n < at || packed.p[0] >= OWNER_PROOFS)
+        return false;
+    o->proof = (enum owner_proof)packed.p[0];
+    o->is_free = packed.p[1];
+    for (unsigned i = 0; i < NAMES; i++) {
+        if (packed.n - at < 4 || packed.n - at - 4 < be32_get(packed.p + at))
+            return false;
+        *names[i] = bytes_of(packed.p + at + 4, be32_get(packed.p + at));
+        at += 4 + names[i]->n;
+    }
+    return true;
 }
 
 static struct owner owner_of_session(const struct session *s)

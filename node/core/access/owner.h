@@ -14,6 +14,8 @@ struct connect;
 struct mount;
 struct session;
 
+extern const char owner_is_other[]; /* the reason string of that refusal */
+
 struct owner {
     enum owner_proof proof;
     bool is_free; /* nobody is authenticated at its listener */
@@ -27,6 +29,12 @@ struct owner {
 struct owner owner_of_client(const struct conn *c, const struct connect *k, const struct mount *mount);
 /* The owner of a stored session; views of r. */
 struct owner owner_of_record(const struct record_session *r);
+/* An owner for another node: a byte each for proof and is_free, then the three names, each behind its length
+ * of four bytes. owner_put() writes owner_size() bytes. owner_read() gives views of packed; false: it is
+ * damaged. */
+size_t owner_size(const struct owner *o);
+void owner_put(uint8_t *out, const struct owner *o);
+bool owner_read(struct owner *o, struct bytes packed);
 /* May who have this session? */
 bool owner_lets(const struct session *s, const struct owner *who);
 /* who has the session from now on; its user name and mountpoint are set by the caller. */

@@ -2,7 +2,9 @@
 #include "node/core/roam/claim.h"
 
 #include "node/core/conn_i.h"
+#include "node/core/access/owner.h"
 #include "node/core/access/parked.h"
+#include "node/core/mount.h"
 #include "node/core/shard_i.h"
 #include "node/core/session/session.h"
 #include "node/core/session/will.h"
@@ -36,18 +38,28 @@ static void give_up(struct shard *sh, uint64_t token)
     mail_push(sh, MAIL_TO_CLUSTER, &(struct mail){.kind = MAIL_CLAIM, .arg = mem_dup(&o, sizeof o)});
 }
 
-void claim_begin(struct conn *c, const struct connect *k, const uint8_t *body, uint32_t n)
+bool claim_begin(struct conn *c, const struct connect *k, const uint8_t *body, uint32_t n)
 {
     struct shard *sh = c->shard;
+    enum reason code = RC_SUCCESS;
+    const char *why;
+    struct mount *mount =
+        mount_new(sh, c->settings->mountpoint, c, k->client_id, connect_username(c, k), &code, &why);
+    if (code != RC_SUCCESS)
+        return connect_refuse(c, code, why);
+    const struct owner who = owner_of_client(c, k, mount);
     uint64_t token = sh->claims.next++ * NODE_SHARDS_MAX + sh->number;
     parked_new(&sh->claims.waiting, c, token, body, n)->on_gone = give_up;
-    struct claim_order *o = mem_alloc(sizeof *o + k->client_id.n);
+    struct claim_order *o = mem_alloc(sizeof *o + k->client_id.n + owner_size(&who));
     *o = (struct claim_order){.token = token,
                               .shard = sh->number,
                               .clean_start = k->clean_start,
-                              .client_id_n = (uint16_t)k->client_id.n};
-    bytes_put(o->client_id, k->client_id);
+                              .client_id_n = (uint16_t)k->client_id.n,
+                              .owner_n = (uint32_t)owner_size(&who)};
+    owner_put(bytes_put(o->client_id, k->client_id), &who);
+    free(mount);
     mail_push(sh, MAIL_TO_CLUSTER, &(struct mail){.kind = MAIL_CLAIM, .arg = o});
+    return true;
 }
 
 void claim_on_answer(struct shard *sh, void *arg)
@@ -57,10 +69,15 @@ void claim_on_answer(struct shard *sh, void *arg)
     struct parked *p = parked_take(&sh->claims.waiting, a.token);
     if (!p)
         return;
-    if (p->conn && a.is_outdated)
+    if (p->conn && a.is_denied) {
+        connect_again(sh, p->body, p->n);
+        connect_refuse(p->conn, RC_CLIENT_ID_NOT_VALID, owner_is_other);
+    } else if (p->conn && a.is_outdated) {
         conn_close(p->conn, RC_SESSION_TAKEN_OVER, NULL, CONN_END_TAKEN_OVER);
-    else if (p->conn)
+    } else if (p->conn) {
+        p->conn->replaces_remote = a.was_same_user;
         connect_resume(p->conn, p->body, p->n, a.stamp);
+    }
     parked_free(p);
 }
 

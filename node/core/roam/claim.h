@@ -27,21 +27,24 @@ struct claim_order {
     bool is_given_up; /* of an earlier order: its connection has ended */
     bool clean_start;
     uint16_t client_id_n;
-    uint8_t client_id[];
+    uint32_t owner_n;
+    uint8_t client_id[]; /* then who connects, as of owner_put() */
 };
 
 /* The cluster thread's answer, by MAIL_CALL claim_on_answer(); arg is freed here. */
 struct claim_answer {
     uint64_t token;
     uint64_t stamp;
-    bool is_outdated; /* its client has connected to another node since */
+    bool is_outdated;   /* its client has connected to another node since */
+    bool is_denied;     /* the id's session, on another node, belongs to somebody else */
+    bool was_same_user; /* another node has closed a connection of this user for it */
 };
 void claim_on_answer(struct shard *sh, void *answer);
 
 /* Does this CONNECT have to wait? */
 bool claim_is_needed(const struct shard *sh, struct bytes client_id);
-/* Parks the CONNECT (parked.h) and asks. */
-void claim_begin(struct conn *c, const struct connect *k, const uint8_t *body, uint32_t n);
+/* Parks the CONNECT (parked.h) and asks. False: it is refused. */
+bool claim_begin(struct conn *c, const struct connect *k, const uint8_t *body, uint32_t n);
 void claims_init(struct claims *c);
 void claims_fini(struct claims *c);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/roam/release.h"
 
+#include "node/core/access/owner.h"
 #include "node/core/conn_i.h"
 #include "node/core/partition/stream/sender.h"
 #include "node/core/roam/claim_tell.h"
@@ -68,11 +69,40 @@ static bool is_outdated(const struct session *s, const struct release *r)
     return r->stamp && r->stamp < s->stamp && (!r->token || r->claims_again);
 }
 
+static bool claimant_read(struct owner *who, const struct release *r)
+{
+    return owner_read(who, bytes_of(r->client_id + r->client_id_n, r->owner_n));
+}
+
+/* A node of 0.2.0 does not say who claims. */
+static bool is_denied(const struct session *s, const struct release *r)
+{
+    struct owner who;
+    if (!s->conn && (!session_is_persistent(s) || session_is_over(s)))
+        return false;
+    if (!r->owner_n)
+        return s->was_contested && !r->token;
+    return !claimant_read(&who, r) || !owner_lets(s, &who);
+}
+
+static void deny(struct session *s, struct release *r)
+{
+    if (r->stamp < HLC_STAMP_MAX)
+        hlc_see(&s->shard->node->hlc, r->stamp);
+    claim_tell_held(s);
+    will_tell(s);
+    s->was_contested = 1;
+    r->is_denied = true;
+    answer(s->shard, r);
+}
+
 /* Returns s, or NULL if the session has ended with its connection. */
 static struct session *disconnect(struct session *s, struct release *r)
 {
     struct shard *sh = s->shard;
+    struct owner who;
     r->had_connection = true;
+    r->was_same_user = claimant_read(&who, r) && bytes_eq(who.username, bytes_str(s->username));
     COUNT(sh, SESSION_TAKENOVER);
     conn_close(s->conn, RC_SESSION_TAKEN_OVER, "Another connection uses this Client Identifier",
                CONN_END_TAKEN_OVER); /* [MQTT-3.1.4-3] */
@@ -83,6 +113,11 @@ void release_run(struct shard *sh, void *release)
 {
     struct release *r = release;
     struct session *s = session_find(sh, release_id(r));
+    r->has_left = !s && r->owner_n;
+    if (s && is_denied(s, r)) {
+        deny(s, r);
+        return;
+    }
     if (s && is_outdated(s, r)) {
         r->newer_stamp = s->stamp;
         if (!r->token)

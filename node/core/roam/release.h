@@ -6,7 +6,11 @@
  * local connection. A persistent local session stays for the importer, unless the client wants a clean start.
  *
  * The claimant is answered when the client's will has reached the partitions, so that nothing which the
- * client publishes at its new node overtakes it [MQTT-4.6.0-5]. */
+ * client publishes at its new node overtakes it [MQTT-4.6.0-5].
+ *
+ * A claim of somebody else than the session's owner is denied. The arbiter has given the id to the claimant
+ * by then, so this node takes it back with a newer stamp. Until the arbiter hears of that it may order a
+ * release without a CONNECT, and so a contested session yields only to a claim that says who makes it. */
 
 #include "cluster/core/member.h"
 #include "proto/base/bytes.h"
@@ -27,8 +31,11 @@ struct release {
     bool claims_again;    /* the claimant can be told that its claim is too old */
     bool had_connection;  /* out */
     uint64_t newer_stamp; /* out: this node keeps the id, by a claim with this stamp; 0: it does not */
-    uint32_t client_id_n;
-    uint8_t client_id[];
+    bool is_denied;       /* out */
+    bool was_same_user;   /* out: of the connection that it had */
+    bool has_left;        /* out: this node has no such session, whatever the arbiter thinks */
+    uint32_t client_id_n, owner_n;
+    uint8_t client_id[]; /* then who claims it, as of owner_put() */
 };
 
 static inline struct bytes release_id(const struct release *r)

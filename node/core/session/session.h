@@ -82,8 +82,9 @@ struct session {
     uint8_t is_unheard : 1;       /* its client was never told of it */
     uint8_t reports_loss : 1;     /* its record says that it is connected, see session_report_loss() */
     uint8_t is_fresh : 1;         /* of a replicated one: its last connection has made it */
-    uint8_t is_proxy : 1;         /* it stands in for a replicated one at its client's node, see
-                                     partition/tunnel/edge.h */
+    uint8_t was_contested : 1; /* of a local one: it has kept its id from another user, see roam/release.h */
+    uint8_t is_proxy : 1;      /* it stands in for a replicated one at its client's node, see
+                                  partition/tunnel/edge.h */
     char id[];
 };
 
