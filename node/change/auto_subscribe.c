@@ -91,8 +91,10 @@ static void one(struct conn *c, struct subscribe_item item)
         item.filter = bytes_of(filter, n);
         if (c->is_mounted)
             item.filter = mount_filter(sh, s->mount, item.filter);
-        if (session_subscribe(s, &item, 0, GRANTED_BY_OTHERS, &why) < RC_UNSPECIFIED_ERROR)
+        if (session_subscribe(s, &item, 0, GRANTED_BY_OTHERS, &why) < RC_UNSPECIFIED_ERROR) {
+            subscription_hold_connack(c, item.filter);
             return;
+        }
     }
     COUNT(sh, AUTO_SUBSCRIBE_FAILED);
     LOG(sh->node->conf.log, LOG_INFO, "client not_subscribed client_id=\"%s\" why=\"%s\"",

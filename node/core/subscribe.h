@@ -16,6 +16,9 @@ enum granted_by { GRANTED_BY_RULES, GRANTED_BY_OTHERS };
 enum reason session_subscribe(struct session *s, struct subscribe_item *item, uint32_t id, enum granted_by by,
                               const char **text);
 enum reason session_unsubscribe(struct session *s, struct bytes filter, const char **text);
+/* Holds the CONNACK back until the other nodes know this filter, which the session has got while it
+ * connected. */
+void subscription_hold_connack(struct conn *c, struct bytes filter);
 /* Ends a subscription of the session, for good. */
 void subscription_end(struct session *s, struct subscription *sub);
 /* The store failed: subscriptions that the SUBACK would have promised go, its codes become `code`. */

@@ -84,6 +84,18 @@ static void barrier_await(struct session *s, struct pending *p, bool must)
                   &(struct mail){.kind = MAIL_BARRIER, .pending = p, .pick = must});
 }
 
+/* A barrier covers all routes before it, and its result does not matter: a CONNACK promises no subscription.
+ */
+void subscription_hold_connack(struct conn *c, struct bytes filter)
+{
+    if (!barrier_is_due(c->session, filter))
+        return;
+    struct pending *held = c->ackq ? c->ackq->next.first : NULL;
+    c->out_held = 1;
+    barrier_await(c->session, held ? pending_ref(held) : pending_new(c, PACKET_CONNACK, 0, RC_SUCCESS),
+                  false);
+}
+
 /* Answers now, or when what the answer waits for is over. Takes b. */
 static void suback_answer(struct conn *c, enum packet_type type, uint16_t packet_id, struct suback *b)
 {
@@ -126,7 +138,8 @@ static void denied_note(struct suback *b, const char *denied)
     b->text = b->why;
 }
 
-static void refusal_note(struct conn *c, struct bytes filter, enum reason code, enum journal_what what, const char *text)
+static void refusal_note(struct conn *c, struct bytes filter, enum reason code, enum journal_what what,
+                         const char *text)
 {
     refusal_count(&c->shard->counters, REFUSAL_SUBSCRIBE, code);
     note_conn(c, what, filter, code, text);
@@ -193,8 +206,9 @@ bool subscribe_decide(struct conn *c, const uint8_t *body, uint32_t n, struct bu
         const struct filter_verdict v = filter_decide(c, &item);
         verdict_put_filter(verdict, &item, v);
         if (v.denied)
-            refusal_note(c, c->is_mounted ? mount_filter(c->shard, c->session->mount, item.filter) : item.filter, RC_NOT_AUTHORIZED,
-                         JOURNAL_SUBSCRIBE_DENIED, v.denied);
+            refusal_note(c,
+                         c->is_mounted ? mount_filter(c->shard, c->session->mount, item.filter) : item.filter,
+                         RC_NOT_AUTHORIZED, JOURNAL_SUBSCRIBE_DENIED, v.denied);
     }
     return true;
 }
