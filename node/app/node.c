@@ -432,8 +432,8 @@ static void parts_stop(struct parts *p)
     bridge_manager_free(p->bridges);
     replication_hand_over(p->replication, CLUSTER_STOP_MS);
     if (p->cluster && p->io) {
-        cluster_io_call(p->cluster, leave, NULL);
         io_close(p->io, (uint32_t)p->conf->node.shutdown_timeout_ms);
+        cluster_io_call(p->cluster, leave, NULL);
         cluster_await_left(p->cluster, CLUSTER_STOP_MS);
     }
     replication_stop(p->replication);

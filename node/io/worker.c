@@ -199,6 +199,7 @@ static void worker_cut_all(struct worker *w)
 static void worker_stop_begin(struct worker *w)
 {
     w->is_stopping = true;
+    w->stop_ms = w->now_ms;
     for (uint32_t i = 0; i < w->io->listeners_n; i++) {
         acceptor_close(w->acceptors[i]);
         acceptor_drop_waiting(w->acceptors[i]);
@@ -209,6 +210,9 @@ static void worker_stop_begin(struct worker *w)
 /* Nothing is left that could be finished in good order. */
 static void worker_look_idle(struct worker *w)
 {
+    enum { UNSENT_WAIT_MS = 3000 /* longer than an election; without a quorum nothing would come of more */ };
+    if (wills_are_unsent(w->shard) && w->now_ms < w->stop_ms + UNSENT_WAIT_MS)
+        return;
     if (w->is_idle || shard_conns(w->shard) > 0 || w->linger_n > 0 || w->storing ||
         wills_are_held(w->shard) || mailbox_has_mail(&w->mailbox) ||
         shard_seal_state(w->shard) != SHARD_SEAL_NOTHING)

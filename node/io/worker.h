@@ -120,6 +120,7 @@ struct worker {
     pthread_t thread;
     bool has_thread;
     atomic_int phase; /* enum worker_phase, set by others */
+    uint64_t stop_ms; /* when it began to stop */
     bool is_stopping; /* has seen it */
     struct mailbox mailbox;
     struct worker_stats stats;

@@ -7,6 +7,7 @@
 #include "node/core/publication_route.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session_record.h"
+#include "node/core/partition/state.h"
 #include "node/core/shard_i.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
@@ -93,6 +94,11 @@ void will_route(struct session *s, const struct message_in *m, uint64_t origin)
 bool wills_are_held(const struct shard *sh)
 {
     return sh->gate.asks.wills_held != 0;
+}
+
+bool wills_are_unsent(const struct shard *sh)
+{
+    return sh->partitions && sh->partitions->local.bytes;
 }
 
 void will_publish(struct session *s)

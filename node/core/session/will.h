@@ -18,6 +18,9 @@ void will_drop(struct session *s);
 void will_route(struct session *s, const struct message_in *m, uint64_t origin);
 /* True while a feature holds a will of this shard: a stopping worker waits for it. */
 bool wills_are_held(const struct shard *sh);
+/* True while a message of a local session, such as a will, has not reached its partitions. After a stop it
+ * would come only with the next start, behind what its client has published since. */
+bool wills_are_unsent(const struct shard *sh);
 
 /* The session has this one from now on, in place of another. */
 void will_set(struct session *s, const struct message_in *m, uint32_t delay_s);
