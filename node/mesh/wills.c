@@ -180,6 +180,7 @@ static void over(struct mesh *m, struct kept *k)
     k->record_n = 0;
 }
 
+/* A holder that this node does not know is dead: a new node gets the wills of the one that it replaces. */
 static void keep(struct mesh *m, const struct node_id *holder, const struct record_session *r,
                  struct bytes record)
 {
@@ -187,7 +188,7 @@ static void keep(struct mesh *m, const struct node_id *holder, const struct reco
     struct kept *k = find(m, r->client_id, holder), *older;
     while ((older = find_older(m, r->client_id, holder, r->stamp)))
         over(m, older);
-    if (!p || (k && k->stamp > r->stamp))
+    if (node_id_eq(holder, &m->conf.id) || (k && k->stamp > r->stamp))
         return;
     if (k && !k->record_n && k->stamp == r->stamp) { /* its node has not heard of it */
         over_send(m, p, k);
@@ -203,7 +204,7 @@ static void keep(struct mesh *m, const struct node_id *holder, const struct reco
                        .record = mem_dup(record.p, record.n),
                        .record_n = (uint32_t)record.n,
                        .after_s = r->will_delay_s < r->expiry_s ? r->will_delay_s : r->expiry_s,
-                       .round = p->wills_round,
+                       .round = p ? p->wills_round : 0,
                        .hash = id_hash(m, r->client_id),
                        .id_n = (uint16_t)r->client_id.n};
     bytes_put(k->id, r->client_id);
@@ -211,7 +212,7 @@ static void keep(struct mesh *m, const struct node_id *holder, const struct reco
     ptrtab_add(&m->wills->table, k);
     list_push(&m->wills->all, &k->link);
     m->wills->bytes += k->record_n;
-    if (p->is_dead)
+    if (!p || p->is_dead)
         await_return(m, k);
 }
 
