@@ -14,15 +14,15 @@ bool source_has_room(const struct source *s)
     return (!max || s->bytes < max) && (!s->partition || s->partition->has_room);
 }
 
-/* A will is not refused for a lack of room: nobody would send it again. Such a lack passes, so MQTT 3 must
- * not get the code by which a message is acknowledged and dropped (refusal_lasts()). */
+/* A will is not refused for a lack of room: nobody would send it again. MQTT 3 must not get the code by which
+ * a message is acknowledged and dropped (refusal_lasts()). */
 static enum reason refusal_of(const struct source *s, const struct publication *p)
 {
     const struct settings *set = s->shard->settings;
-    if ((p->m.qos || set->upgrade_qos || set->queue_qos0) &&
-        (size_t)p->m.topic.n + p->m.props.n + p->m.payload.n > PARTITION_MESSAGE_BYTES_MAX)
-        return RC_QUOTA_EXCEEDED;
-    if ((p->by && !p->conn) || !p->m.qos || source_has_room(s))
+    const bool is_too_large =
+        (p->m.qos || set->upgrade_qos || set->queue_qos0) &&
+        (size_t)p->m.topic.n + p->m.props.n + p->m.payload.n > PARTITION_MESSAGE_BYTES_MAX;
+    if (!is_too_large && ((p->by && !p->conn) || !p->m.qos || source_has_room(s)))
         return RC_SUCCESS;
     return p->conn && p->conn->version != MQTT_V5 ? RC_IMPLEMENTATION_SPECIFIC : RC_QUOTA_EXCEEDED;
 }
