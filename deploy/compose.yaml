@@ -32,6 +32,7 @@ x-node: &node
 x-settings: &settings
   # Anybody who can reach a published port may publish and subscribe: they are published on this machine only.
   COVEY_MQTT__ALLOW_ANONYMOUS: "true"
+  COVEY_MQTT__TEMPORARY_REFUSAL: close
   # Published on this machine only, whatever COVEY_BIND says: see ports.
   COVEY_DASHBOARD__LISTENERS__HTTP__BIND: 0.0.0.0:18083
   COVEY_CLUSTER__NAME: compose

@@ -8,6 +8,9 @@ node:
   ctl_socket: /run/covey/ctl.sock
   pid_file: /run/covey/covey.pid
 
+# Many clients give up after a refusal, but come back after a closed connection.
+mqtt.temporary_refusal: close
+
 # Only programs on this machine can connect, and they need no password. To let others in, make a user, and remove the
 # "#" from the lines below:
 #

@@ -101,6 +101,8 @@ spec:
             # Empty where Kubernetes does not copy this label from the machine to its pods.
             - name: COVEY_CLUSTER__ZONE
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
+            - name: COVEY_MQTT__TEMPORARY_REFUSAL
+              value: close
           ports:
             - { name: mqtt, containerPort: 1883 }
             - { name: mqtts, containerPort: 8883 }

@@ -152,6 +152,10 @@ spec:
             - name: COVEY_CLUSTER__ZONE
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
             {{- end }}
+            {{- if not (dig "mqtt" "temporary_refusal" "" $v.config) }}
+            - name: COVEY_MQTT__TEMPORARY_REFUSAL
+              value: close
+            {{- end }}
             {{- with $v.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
