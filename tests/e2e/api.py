@@ -176,11 +176,11 @@ class ApiCase(Case):
 
 
 class ApiClusterCase(ClusterCase, ApiCase):
-    def api_cluster(self, with_http=(0, 1, 2)):
+    def api_cluster(self, with_http=(0, 1, 2), settings=None):
         """Three nodes, of which these have HTTP, and the API of the first of them."""
         ports = {i: self.http_port() for i in with_http}
-        nodes = self.cluster(3, each={i: {"dashboard.listeners.http.enable": True, "dashboard.listeners.http.bind": f"127.0.0.1:{p}"}
-                                      for i, p in ports.items()})
+        nodes = self.cluster(3, settings, each={i: {"dashboard.listeners.http.enable": True, "dashboard.listeners.http.bind": f"127.0.0.1:{p}"}
+                                                for i, p in ports.items()})
         cluster_password([nodes[i] for i in with_http])
         set_password(nodes[with_http[0]])
         return nodes, Api(ports[with_http[0]]).logged_in("admin", PASSWORD)

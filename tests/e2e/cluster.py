@@ -5,6 +5,7 @@
     nodes[0].client(); nodes[2].kill()      # harness.Node
     nodes.status(1)                         # `covey ctl cluster status --json` of the second one
 """
+import collections
 import functools
 import json
 import os
@@ -83,6 +84,11 @@ class Cluster:
         """What node i says of the copies of sessions."""
         status = self.status(i)
         return status["replication"]["state"] if status else ""
+
+    def leads(self, i):
+        """name -> how many partitions that node leads, as node i says."""
+        status = self.status(i)
+        return dict(collections.Counter(p["leader"] for p in status["replication"]["partitions"])) if status else {}
 
     def links(self, i):
         """name -> what node i believes of the others; of two with one name, the one that has not gone."""

@@ -31,6 +31,10 @@ class PartitionCase(ClusterCase):
         running = [i for i, node in enumerate(nodes) if node.is_alive()]
         until(lambda: all(nodes.state(i) == state for i in running), 90, lambda: nodes.told(running))
 
+    def await_spread(self, nodes: Cluster) -> None:
+        """Each node leads its share of the partitions."""
+        until(lambda: len(leads := nodes.leads(0)) == len(nodes) and max(leads.values()) - min(leads.values()) <= 1, 120, nodes.told)
+
     def stored(self, node: Node, client_id: str, **connect: object) -> Raw:
         client: Raw = self.connected(node, client_id, STORED, clean=False, connect=connect)
         return client

@@ -40,7 +40,7 @@ class TestAccess(PartitionCase):
                 self.stored(node, f"lamp{n}{suffix}").publish("x", qos=1)
             node.client().expect_closed()
 
-    def test_a_plugin_decides_at_the_leader(self) -> None:
+    def test_answers_keep_their_order_while_a_plugin_decides(self) -> None:
         rights = pathlib.Path(scratch(), "rights")
         rights.touch()
         nodes = self.replicated({"plugins.mosquitto": {"p": witness(f"rights {rights}")}})

@@ -5,7 +5,8 @@
  *   COVEY_TEST_DISK_DIR    only files below this directory are concerned
  *   COVEY_TEST_DISK_FAULT  path of the control file; while it exists, the calls below fail as it says
  *
- * The control file holds "ERROR [WHICH]". ERROR is enospc or eio. WHICH is one of
+ * The control file holds "ERROR [WHICH]". ERROR is enospc, eio, or slow: the call succeeds after 500 ms.
+ * WHICH is one of
  *   all    every write and every sync (default)
  *   write  write, writev, pwrite, pwritev
  *   sync   fdatasync, fsync
@@ -83,6 +84,10 @@ static enum verdict judge(int fd, enum call call)
     enum verdict verdict = is_hit(which, call, is_dsync) ? FAIL : PASS;
     if (strcmp(which, "late") == 0 && call == CALL_WRITE && is_dsync && !atomic_exchange(&is_late, true))
         verdict = FAIL_LATE;
+    if (verdict == FAIL && strcmp(error, "slow") == 0) {
+        usleep(500 * 1000);
+        verdict = PASS;
+    }
     errno = verdict == PASS ? saved : strcmp(error, "enospc") == 0 ? ENOSPC : EIO;
     return verdict;
 }
