@@ -42,6 +42,9 @@ struct engine {
     const struct effect *now;     /* the effect being carried out, or NULL */
     bool is_open;                 /* between engine_begin() and engine_end() */
     bool waits_for_turn;          /* effects of events are due at the end of the worker's turn */
+    const void *publisher;        /* the connection of the latest message; only compared */
+    uint64_t publisher_ms;        /* the time of the turn in which that message came */
+    uint64_t publisher_work;      /* the work for that connection's messages in that turn */
     char full_text[192]; /* names the action whose queue was full last; publication.full points here */
 };
 

@@ -2,14 +2,20 @@
 #include "node/core/conn.h"
 #include "node/rules/engine/shard_rules_i.h"
 
+#include "node/core/conn_i.h"
 #include "node/core/deliver.h"
 #include "node/core/own_time.h"
 #include "node/core/points.h"
 #include "node/core/publication.h"
+#include "node/core/roam/forward.h"
 #include "node/core/shard_i.h"
 #include "proto/base/mem.h"
 
 #include <stdlib.h>
+
+/* The work (budget.h) that the messages of one connection may cause in one turn of the worker. It takes about
+ * a tick, so the next tick is due by then and a lone publisher does not wait. */
+enum { TURN_WORK_MAX = WHEEL_TICK_MS * 1000 * 1000 };
 
 static void on_end(struct shard *sh, const struct told_end *t)
 {
@@ -18,6 +24,29 @@ static void on_end(struct shard *sh, const struct told_end *t)
     engine_fini(e);
     free(e);
     points_state_set(sh, FEATURE_RULES, NULL);
+}
+
+static void on_tick(struct shard *sh, const struct told_tick *t)
+{
+    (void)t;
+    points_on_tick(sh, FEATURE_RULES, NULL);
+    forward_resume(sh);
+}
+
+/* A connection that has had its share of the turn is not read until the next tick, so that the worker serves
+ * its other clients. */
+static void work_charge(struct shard *sh, struct engine *e, struct conn *c)
+{
+    if (e->publisher != c || e->publisher_ms != sh->now_ms) {
+        e->publisher = c;
+        e->publisher_ms = sh->now_ms;
+        e->publisher_work = 0;
+    }
+    e->publisher_work += arena_work(&e->arena);
+    if (likely(e->publisher_work < TURN_WORK_MAX) || c->state != CONN_OPEN)
+        return;
+    conn_congest(c);
+    points_on_tick(sh, FEATURE_RULES, on_tick);
 }
 
 void rules_run(struct shard *sh, struct publication *trigger)
@@ -33,6 +62,8 @@ void rules_run(struct shard *sh, struct publication *trigger)
         nobody.m = (struct message_in){.qos = 0};
         rules_effect_run(sh, &nobody, e->now);
     }
+    if (trigger && trigger->conn)
+        work_charge(sh, e, trigger->conn);
     engine_end(e);
     if (e->waits_for_turn)
         points_on_turn(sh, FEATURE_RULES, NULL);
