@@ -11,6 +11,7 @@ from api import ApiCase
 from harness import environment, program, scratch, until
 
 TOO_MUCH = "the rule needs too much work for this message"
+VERSION = r"jq 1\.(6|7 or later)"
 
 
 def evaluate(*cases: tuple[str, str], env: dict[str, str] | None = None, cwd: str | None = None) -> list[Any]:
@@ -58,8 +59,9 @@ class Programs(unittest.TestCase):
     def test_a_program_is_bounded_and_the_next_one_runs(self) -> None:
         got = evaluate(("jq('def f: f; f', payload)", "1"), ("jq('def f: f; f', payload, 20)", "1"),
                        ("jq('reduce range(30) as $i (\"abcdefgh\"; . + .) | length', payload)", "1"), ("jq('. + 1', payload)", "1"))
-        self.assertEqual(got[:2], [TOO_MUCH, "jq(): the program takes longer than its timeout"])
-        self.assertIn(got[2], ("jq(): the program needs too much memory, or has crashed jq", TOO_MUCH))
+        self.assertRegex(got[0], f"^{TOO_MUCH}: {VERSION} does not finish$")
+        self.assertRegex(got[1], rf"^jq\(\): the program takes longer than its timeout \({VERSION}\)$")
+        self.assertRegex(got[2], f"the program needs too much memory, or has crashed jq|{TOO_MUCH}")
         self.assertEqual(got[3], [2])
 
 
@@ -67,7 +69,7 @@ class InANode(ApiCase):
     def test_a_rule_with_jq(self) -> None:
         node = self.api_node()
         self.refused(node.api.post("/rules", {"id": "bad", "sql": "SELECT jq('nothing(1)', payload) FROM t"}), 400, "BAD_REQUEST",
-                     "sql: line 1, column 11: jq(): nothing/1 is not defined")
+                     "sql: line 1, column 11: jq(): nothing/1 is not defined (jq 1.")
         rule = {"id": "each", "sql": "FOREACH jq('.l[] | {v: (. * 2)}', payload) DO item.v AS v FROM t",
                 "actions": [{"function": "republish", "args": {"topic": "out", "payload": "${v}"}}]}
         self.assertEqual(node.api.post("/rules", rule).status, 201)

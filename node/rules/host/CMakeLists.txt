@@ -8,5 +8,5 @@ covey_library(NAME node_rules_host SOURCES
   zone.c
   zone_files.c
   DEPS node_rules_sql proto_base
-  LIBS ${JQ_LIBRARY})
+  LIBS ${JQ_LIBRARY} ${CMAKE_DL_LIBS})
 target_include_directories(node_rules_host SYSTEM PRIVATE ${JQ_INCLUDE})

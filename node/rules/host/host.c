@@ -2,9 +2,11 @@
 #include "node/rules/host/host.h"
 
 #include "node/rules/host/jq_client.h"
+#include "node/rules/host/jq_process.h"
 #include "node/rules/host/zone_files.h"
 
-const struct rule_host rule_host_system = {.zone_offset = zone_files_offset, .jq_run = jq_client_run};
+const struct rule_host rule_host_system = {
+    .zone_offset = zone_files_offset, .jq_run = jq_client_run, .jq_version = jq_library_version};
 
 bool rule_host_validate(const struct rule_sql *sql, struct sql_error *error)
 {

@@ -5,6 +5,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 
+#include <dlfcn.h>
 #include <errno.h>
 #include <jq.h>
 #include <stdlib.h>
@@ -41,6 +42,12 @@ bool jq_socket_receive(int fd, void *p, size_t n)
         at += got > 0 ? (size_t)got : 0;
     }
     return true;
+}
+
+/* libjq does not tell its version. Version 1.7 added this function. */
+const char *jq_library_version(void)
+{
+    return dlsym(RTLD_DEFAULT, "jv_number_has_literal") ? "1.7 or later" : "1.6";
 }
 
 /* ---- limits ---------------------------------------------------------------------------------------- */

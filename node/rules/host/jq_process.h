@@ -32,6 +32,9 @@ struct jq_reply { /* followed by the list of results as JSON, or by an error mes
 bool jq_socket_send(int fd, const void *p, size_t n);
 bool jq_socket_receive(int fd, void *p, size_t n);
 
+/* Returns the version of the loaded libjq: "1.6" or "1.7 or later". */
+const char *jq_library_version(void);
+
 __attribute__((noreturn)) void jq_process_main(void);
 
 #endif

@@ -9,6 +9,8 @@
 
 enum { NS_MS = 1000000 };
 
+static const char unavailable[] = "jq(): the process that runs jq cannot be started, or does not answer";
+
 static bool jq(struct eval *e, const struct value *args, uint32_t n, struct value *out)
 {
     const struct rule_host *host = e->env->host;
@@ -24,8 +26,16 @@ static bool jq(struct eval *e, const struct value *args, uint32_t n, struct valu
     struct jq_job job = {.program = value_bytes(&args[0]),
                          .input = args[1].kind == VALUE_TEXT ? value_bytes(&args[1]) : writer_bytes(&w),
                          .cpu_ns_max = (uint64_t)(has_timeout ? args[2].i * NS_MS : left)};
-    const enum jq_outcome outcome = host ? host->jq_run(e->arena, &job) : JQ_UNAVAILABLE;
-    if (!eval_spend(e, job.cpu_ns))
+    if (!host)
+        return eval_fail(e, "%s", unavailable);
+    const enum jq_outcome outcome = host->jq_run(e->arena, &job);
+    const bool is_in_budget = eval_spend(e, job.cpu_ns);
+    if (!is_in_budget && outcome == JQ_TIMED_OUT) {
+        e->error[0] = 0;
+        return eval_fail(e, "the rule needs too much work for this message: jq %s does not finish",
+                         host->jq_version());
+    }
+    if (!is_in_budget)
         return false;
     switch (outcome) {
     case JQ_DONE:
@@ -33,11 +43,11 @@ static bool jq(struct eval *e, const struct value *args, uint32_t n, struct valu
     case JQ_FAILED:
         return eval_fail(e, "jq(): %.*s", (int)job.output.n, (const char *)job.output.p);
     case JQ_TIMED_OUT:
-        return eval_fail(e, "jq(): the program takes longer than its timeout");
+        return eval_fail(e, "jq(): the program takes longer than its timeout (jq %s)", host->jq_version());
     case JQ_UNAVAILABLE:
         break;
     }
-    return eval_fail(e, "jq(): the process that runs jq cannot be started, or does not answer");
+    return eval_fail(e, "%s", unavailable);
 }
 
 const struct rule_function functions_jq[] = {
@@ -56,8 +66,8 @@ bool sql_jq_validate(const struct rule_sql *sql, const struct rule_host *host, s
         if (is_valid)
             continue;
         error->span = call->program->span;
-        snprintf(error->text, sizeof error->text, "jq(): %.*s", (int)job.output.n,
-                 (const char *)job.output.p);
+        snprintf(error->text, sizeof error->text, "jq(): %.*s (jq %s)", (int)job.output.n,
+                 (const char *)job.output.p, host->jq_version());
     }
     arena_fini(&arena);
     return is_valid;

@@ -28,6 +28,7 @@ struct rule_host {
      * database. Returns false if there is no such zone. */
     bool (*zone_offset)(struct bytes name, int64_t unix_s, int32_t *offset_s);
     enum jq_outcome (*jq_run)(struct arena *a, struct jq_job *job);
+    const char *(*jq_version)(void); /* "1.6" or "1.7 or later" */
 };
 
 /* Compiles the jq programs of a statement. Returns false and fills in *error if one has a mistake. `host`
