@@ -120,6 +120,16 @@ static bool path_read(struct scanner *s, struct step **first)
     }
 }
 
+/* Reads what follows "|". */
+static bool raw_read(struct scanner *s)
+{
+    struct bytes word;
+    spaces_skip(s);
+    const bool is_raw = key_read(s, &word) && bytes_eq(word, bytes_str("raw"));
+    spaces_skip(s);
+    return is_raw;
+}
+
 bool placeholder_read(struct arena *a, struct bytes text, struct template_part *out)
 {
     struct scanner s = {a, text.p, text.p + text.n,
@@ -131,15 +141,16 @@ bool placeholder_read(struct arena *a, struct bytes text, struct template_part *
     spaces_skip(&s);
     if (take(&s, '$'))
         kind = PART_DOLLAR;
-    else if (take(&s, '.') && s.at < s.end && (*s.at == '}' || *s.at == ' '))
+    else if (take(&s, '.') && s.at < s.end && (*s.at == '}' || *s.at == ' ' || *s.at == '|'))
         kind = PART_RESULT;
     else if (!path_read(&s, &steps))
         return false;
     spaces_skip(&s);
-    if (!take(&s, '}'))
+    const bool is_raw = kind != PART_DOLLAR && take(&s, '|');
+    if ((is_raw && !raw_read(&s)) || !take(&s, '}'))
         return false;
     *out = (struct template_part){
-        .kind = kind, .text = bytes_of(text.p, (size_t)(s.at - text.p)), .steps = steps};
+        .kind = kind, .is_raw = is_raw, .text = bytes_of(text.p, (size_t)(s.at - text.p)), .steps = steps};
     return true;
 }
 

@@ -240,6 +240,8 @@ bool plan_text_compile(struct plan *p, struct arena *a, const struct rule_sql *s
         const struct template_part *part = &t->parts[i];
         if (part->kind == PART_TEXT) {
             write_bytes(&m.text, part->text);
+        } else if (is_json && part->is_members) {
+            return false;
         } else if (part->kind == PART_DOLLAR) {
             write_str(&m.text, is_json && !part->is_quoted ? "\"$\"" : "$");
         } else if (part->kind == PART_RESULT) {

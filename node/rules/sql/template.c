@@ -7,16 +7,27 @@
 
 /* ---- reading -------------------------------------------------------------------------------------- */
 
-/* Tracks through the constant text of a template whether the position is inside a JSON string. */
-static bool quotes_follow(struct bytes text, bool is_quoted)
+/* Where the constant text of a template has got to, if it is JSON. */
+struct json_place {
+    uint64_t objects; /* a bit for each open object or list, the innermost lowest; 1 for an object */
+    uint8_t last;     /* the last byte outside strings that is no space; 0 after a placeholder */
+    bool is_quoted;
+};
+
+static void place_follow(struct json_place *at, struct bytes text)
 {
     for (uint32_t i = 0; i < text.n; i++) {
-        if (text.p[i] == '\\')
+        const uint8_t c = text.p[i];
+        if (c == '\\')
             i++;
-        else if (text.p[i] == '"')
-            is_quoted = !is_quoted;
+        else if (c == '"')
+            at->is_quoted = !at->is_quoted;
+        else if (!at->is_quoted && (c == '{' || c == '['))
+            at->objects = at->objects << 1 | (c == '{');
+        else if (!at->is_quoted && (c == '}' || c == ']'))
+            at->objects >>= 1;
+        at->last = c > ' ' ? c : at->last;
     }
-    return is_quoted;
 }
 
 static struct bytes spaces_skip(struct bytes b)
@@ -24,6 +35,14 @@ static struct bytes spaces_skip(struct bytes b)
     while (b.n && memchr(" \t\r\n", *b.p, 4))
         b = bytes_of(b.p + 1, b.n - 1);
     return b;
+}
+
+/* Returns true for a placeholder such as that of {"id": 1, ${more}}, where no single value can stand. */
+static bool stands_for_members(const struct json_place *at, struct bytes after)
+{
+    after = spaces_skip(after);
+    return !at->is_quoted && at->objects & 1 && (at->last == '{' || at->last == ',') && after.n &&
+           (*after.p == ',' || *after.p == '}');
 }
 
 /* Returns true if the template is valid JSON with `sample` for each placeholder outside a string. */
@@ -57,7 +76,7 @@ struct template template_read(struct arena *a, struct bytes text)
     struct template t = {0};
     struct template_part *parts, found;
     uint32_t most = 1, from = 0;
-    bool is_quoted = false;
+    struct json_place place = {0};
     for (uint32_t i = 0; i < text.n; i++)
         most += text.p[i] == '$' ? 2 : 0;
     t.parts = parts = arena_alloc(a, sizeof *parts * most);
@@ -71,11 +90,14 @@ struct template template_read(struct arena *a, struct bytes text)
         }
         if (at > from) {
             parts[t.n] = (struct template_part){.text = bytes_of(text.p + from, at - from)};
-            is_quoted = quotes_follow(parts[t.n++].text, is_quoted);
+            place_follow(&place, parts[t.n++].text);
         }
-        found.is_quoted = is_quoted;
-        parts[t.n++] = found;
         from = at + found.text.n;
+        found.is_quoted = place.is_quoted;
+        found.is_members =
+            !found.is_raw && stands_for_members(&place, bytes_of(text.p + from, text.n - from));
+        place.last = 0;
+        parts[t.n++] = found;
         at = from - 1;
     }
     if (from < text.n)
@@ -135,12 +157,30 @@ static struct bytes text_of(struct writer *w, const struct value *v)
 
 void template_json_write(struct writer *w, const struct template_part *part, const struct value *v)
 {
-    if (part->is_quoted)
+    if (part->is_raw)
+        write_value(w, v);
+    else if (part->is_quoted)
         write_json_escaped(w, text_of(w, v));
     else if (v->kind == VALUE_TEXT && is_whole_json(w->arena, value_bytes(v)))
         write_bytes(w, value_bytes(v));
     else
         write_json(w, v);
+}
+
+/* The value must be members of an object, such as "a": 1, so that it cannot close the object around it. */
+static bool members_write(struct eval *e, struct writer *w, const struct template_part *part,
+                          const struct value *v)
+{
+    struct writer object = {.arena = e->arena};
+    const struct bytes text = v->kind == VALUE_TEXT ? spaces_skip(value_bytes(v)) : bytes_of(NULL, 0);
+    write_str(&object, "{");
+    write_bytes(&object, text);
+    write_str(&object, "}");
+    if (!text.n || !is_whole_json(e->arena, writer_bytes(&object)))
+        return eval_fail(e, "%.*s stands for members of a JSON object, but its value is no list of members",
+                         (int)part->text.n, (const char *)part->text.p);
+    write_bytes(w, value_bytes(v));
+    return true;
 }
 
 /* ---- URLs ----------------------------------------------------------------------------------------- */
@@ -212,11 +252,13 @@ static bool value_write(struct eval *e, struct writer *w, enum template_as as,
                         const struct template_part *part, const struct value *v)
 {
     const size_t before = w->n;
+    if (as == TEMPLATE_JSON && part->is_members)
+        return members_write(e, w, part, v);
     if (as == TEMPLATE_JSON)
         template_json_write(w, part, v);
     else if (as == TEMPLATE_LITERAL)
         write_json(w, v);
-    else if (as == TEMPLATE_URL || as == TEMPLATE_FORM)
+    else if (as == TEMPLATE_URL || (as == TEMPLATE_FORM && !part->is_raw))
         write_url(w, text_of(w, v));
     else if (as == TEMPLATE_BOOL_DIGIT && v->kind == VALUE_BOOL)
         write_str(w, v->b ? "1" : "0");
