@@ -164,6 +164,22 @@ static void list_check(struct walk *w, const struct schema_key *key, const json_
     }
 }
 
+/* Released versions took `ssl: false` and a timeout of "infinity" for absent keys. */
+static bool is_left_out(struct walk *w, const struct schema_key *key, const json_t *v)
+{
+    const char *text = json_string_value(v);
+    char message[SCHEMA_TEXT_MAX];
+    bool is_on = !json_is_false(v);
+    if (key->type == SCHEMA_SECTION && !(key->flags & SCHEMA_LIST))
+        return (!text || units_parse_switch(text, &is_on)) && !is_on;
+    if (key->type != SCHEMA_DURATION || !(key->flags & SCHEMA_LAX) || key->flags & SCHEMA_NO_LIMIT ||
+        !key->def || !text || strcmp(text, "infinity") != 0)
+        return false;
+    snprintf(message, sizeof message, "cannot be infinity; the default of %s applies", key->def);
+    problem(w, SCHEMA_ADVICE, message);
+    return true;
+}
+
 /* v is NULL if the key is absent. */
 static void value_check(struct walk *w, const struct schema_key *key, const json_t *v, const json_t *previous)
 {
@@ -171,7 +187,8 @@ static void value_check(struct walk *w, const struct schema_key *key, const json
     bool is_empty = json_is_string(v) && !json_string_length(v);
     bool is_number = key->type == SCHEMA_INT || key->type == SCHEMA_SIZE || key->type == SCHEMA_DURATION;
     /* A form sends null or "" for a field that was left empty. */
-    bool is_absent = !v || (w->schema->is_lenient && (json_is_null(v) || (is_empty && is_number)));
+    bool is_absent = !v || (w->schema->is_lenient &&
+                            (json_is_null(v) || (is_empty && is_number) || is_left_out(w, key, v)));
     enum schema_verdict verdict = schema_value_parse(key, v, &parsed);
     json_decref(parsed);
     if (key->flags & SCHEMA_REQUIRED && (is_absent || is_empty))

@@ -5,9 +5,10 @@
 /* Validates a record against its table of keys (schema.h), and reports every problem with a level. The caller
  * decides from which level on it refuses the record:
  *
- *     covey check-config       SCHEMA_UNKNOWN_KEY
- *     the HTTP API             SCHEMA_BAD_VALUE, because bodies written for EMQX have further keys
- *     a start or a reload      SCHEMA_FATAL, because what a released version ran must still run */
+ *     covey import                          SCHEMA_UNKNOWN_KEY
+ *     the HTTP API                          SCHEMA_BAD_VALUE, because bodies written for EMQX have further
+ * keys a start, a reload, covey check-config SCHEMA_FATAL, because what a released version ran must still run
+ */
 
 #include "node/schema/schema.h"
 

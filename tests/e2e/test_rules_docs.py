@@ -30,3 +30,4 @@ class Documents(Case):
                 file.write(block)
             done = covey("check-config", "--config", path)
             self.assertEqual(done.returncode, 0, block + done.stdout + done.stderr)
+            self.assertNotRegex(done.stderr, "ignored:|is no placeholder", block)

@@ -23,12 +23,13 @@ class Keys(ApiCase):
                 "rule_engine.actions": {"http": {"hook": {"connector": "srv", **(action or {})}}},
                 "rule_engine.rules": {"all": {"sql": 'SELECT payload FROM "t"', "actions": ["http:hook"]}}}
 
-    def test_check_config_refuses_what_a_start_warns_of(self) -> None:
-        node = self.node(self.settings({"request_timeout": "banana", "pool": 4}))
+    def test_check_config_warns_of_what_a_start_warns_of(self) -> None:
+        node = self.node(self.settings({"request_timeout": "banana", "pool": 4, "pool_type": "random",
+                                        "resource_opts": {"health_check_interval": "15s"}}))
         checked = node.cli("check-config")
-        self.assertEqual(checked.returncode, 1)
-        self.assertRegex(checked.stderr, rf'{re.escape(node.conf)}:\d+: {SRV}.request_timeout: "banana" is not a duration')
-        self.assertRegex(checked.stderr, rf"{re.escape(node.conf)}:\d+: {SRV}.pool: unknown key; did you mean pool_size\?")
+        self.assertEqual(checked.returncode, 0)
+        self.assertRegex(checked.stderr, rf'{re.escape(node.conf)}:\d+: warning: {SRV}.request_timeout: ignored: "banana" is not a duration')
+        self.assertRegex(checked.stderr, rf"{re.escape(node.conf)}:\d+: warning: {SRV}.pool: ignored: unknown key; did you mean pool_size\?")
         self.logged(node, "connector value ignored id=http:srv key=request_timeout why=\"'banana' is not a duration")
         self.assertEqual(node.cli("ctl", "reload").returncode, 0)
         self.assertIn("http:hook on", node.cli("ctl", "rules", "actions").stdout)

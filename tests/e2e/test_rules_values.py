@@ -86,7 +86,7 @@ class Http(ActionCase):
         client.publish("t", b"x")
         self.assertEqual(client.recv_publish().payload, b"${a + 1}")
         checked = node.cli("check-config")
-        self.assertEqual(checked.returncode, 1)
+        self.assertEqual(checked.returncode, 0)
         for name in "ab":
             self.assertIn(f"${{{name} + 1}} is no placeholder", checked.stdout + checked.stderr)
 

@@ -205,6 +205,8 @@ bool resource_validate(struct api_call *c, const json_t *record, const json_t *b
     struct schema_report report = {.refuses_from = SCHEMA_BAD_VALUE, .previous = before};
     enum record_kind kind = record_kind_of(resource_kind(c));
     char id[ACTION_ID_MAX + 1];
+    if (record_is_switched_off(record, before))
+        return true;
     record_validate(kind, NULL, record, resources_all(c, ACCOUNT_CONNECTOR), &report);
     for (size_t i = 0; kind == RECORD_ACTION && action_fallback_id(record, i, id); i++)
         if (!json_object_get(resources_all(c, ACCOUNT_ACTION), id))

@@ -134,7 +134,7 @@ static json_t *record_of(struct api_call *c, const char *id, const json_t *befor
     }
     json_put(record, "modified_at", json_of_u64(wall_ms()));
     json_put(record, "created_at", created ? json_incref(created) : json_of_u64(wall_ms()));
-    if (record_check(RECORD_RULE, c->body, &report) && rule_record_validate(id, record, error))
+    if (record_check(RECORD_RULE, c->body, &report) && rule_record_validate(id, record, before, error))
         return record;
     api_fail(c, 400, "BAD_REQUEST", "%s", *report.refusal ? report.refusal : error);
     json_decref(record);

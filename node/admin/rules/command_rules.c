@@ -219,7 +219,7 @@ static void create(struct call *c)
     json_put(record, "modified_at", json_of_u64(now));
     if (!actions)
         call_fail(c, "The actions are no JSON, as [\"http:hook\", {\"function\": \"console\"}].");
-    else if (!rule_record_validate(c->args[0], record, error))
+    else if (!rule_record_validate(c->args[0], record, NULL, error))
         call_fail(c, error);
     else if (rule_registry_find(registry_of(c), c->args[0]))
         call_fail(c, "There is a rule of this id.");

@@ -4,6 +4,7 @@
 #include "node/admin/rules/rule_registry.h"
 #include "node/rules/connectors/action_manager.h"
 #include "node/rules/connectors/source_manager.h"
+#include "proto/base/check.h"
 
 #include <string.h>
 
@@ -60,6 +61,26 @@ json_t *records_parse(enum record_kind kind, const char *text)
 }
 
 /* ---- validating ----------------------------------------------------------------------------------- */
+
+static json_t *without_switch(const json_t *record)
+{
+    static const char *const changing[] = {"enable", "created_at", "modified_at", "stamp", "node"};
+    json_t *copy = json_copy((json_t *)(uintptr_t)record);
+    for (size_t i = 0; i < array_len(changing); i++)
+        json_object_del(copy, changing[i]);
+    return copy;
+}
+
+bool record_is_switched_off(const json_t *record, const json_t *before)
+{
+    if (!before || !json_is_false(json_object_get(record, "enable")))
+        return false;
+    json_t *now = without_switch(record), *old = without_switch(before);
+    const bool is_same = json_equal(now, old);
+    json_decref(now);
+    json_decref(old);
+    return is_same;
+}
 
 bool record_validate(enum record_kind kind, const char *id, const json_t *record, const json_t *connectors,
                      struct schema_report *report)

@@ -28,5 +28,7 @@ void records_validate(enum record_kind kind, const char *text, const char *conne
  * are {id: record}. */
 void records_log_problems(struct log_sink *log, enum account_kind kind, const json_t *before,
                           const json_t *now);
+/* Returns true if a change only switches a stored record off, which is allowed whatever mistakes it has. */
+bool record_is_switched_off(const json_t *record, const json_t *before);
 
 #endif

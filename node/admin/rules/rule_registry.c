@@ -75,7 +75,8 @@ bool rule_record_check(const char *id, const json_t *record, struct schema_repor
     struct rule *r = rule_compile(id, record, 1, NULL, error);
     if (!r)
         return schema_report_fatal(report, error);
-    if (*r->warning)
+    if (*r->warning &&
+        !json_equal(json_object_get(record, "actions"), json_object_get(report->previous, "actions")))
         schema_report_add(report, SCHEMA_BAD_VALUE, "", "%s", r->warning);
     const bool is_valid = rule_host_validate(r->sql, &problem);
     if (!is_valid)
@@ -85,9 +86,12 @@ bool rule_record_check(const char *id, const json_t *record, struct schema_repor
     return is_valid;
 }
 
-bool rule_record_validate(const char *id, const json_t *record, char error[RULE_ERROR_MAX])
+bool rule_record_validate(const char *id, const json_t *record, const json_t *before,
+                          char error[RULE_ERROR_MAX])
 {
-    struct schema_report report = {.refuses_from = SCHEMA_BAD_VALUE};
+    struct schema_report report = {.refuses_from = SCHEMA_BAD_VALUE, .previous = before};
+    if (record_is_switched_off(record, before))
+        return true;
     rule_record_check(id, record, &report);
     snprintf(error, RULE_ERROR_MAX, "%.*s", RULE_ERROR_MAX - 1, report.refusal);
     return !*error;

@@ -106,7 +106,9 @@ struct rule *rule_from_record(const char *id, const json_t *record, uint32_t sha
 /* Compiles a record and its jq programs. Returns false if the rule cannot run. An invalid placeholder is only
  * a bad value, because a configuration file of 0.1.0 may have one. */
 bool rule_record_check(const char *id, const json_t *record, struct schema_report *report);
-/* Checks a new rule as rule_record_check() does, and refuses a bad value too. */
-bool rule_record_validate(const char *id, const json_t *record, char error[RULE_ERROR_MAX]);
+/* Checks a new rule as rule_record_check() does, and refuses a bad value too. `before` is the stored rule, or
+ * NULL: a mistake that it has too does not refuse a change of another key. */
+bool rule_record_validate(const char *id, const json_t *record, const json_t *before,
+                          char error[RULE_ERROR_MAX]);
 
 #endif

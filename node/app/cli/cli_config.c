@@ -29,8 +29,7 @@ const char *cli_config_file(const struct cli *cli)
     return access(DEFAULT_FILE, F_OK) == 0 ? DEFAULT_FILE : NULL;
 }
 
-static struct config *load(const struct cli *cli, enum config_files files, bool is_strict,
-                           struct config_report *report)
+static struct config *load(const struct cli *cli, enum config_files files, struct config_report *report)
 {
     struct config_source source = {
         .file = cli_config_file(cli),
@@ -39,7 +38,6 @@ static struct config *load(const struct cli *cli, enum config_files files, bool 
         .files = files,
         .is_default_file = !cli->config_file && !env_of(cli, "COVEY_CONFIG"),
         .reads_files = files == CONFIG_FILES_CHECKED,
-        .is_strict = is_strict,
     };
     return config_load(&source, report);
 }
@@ -48,7 +46,7 @@ struct config *cli_config_load(const struct cli *cli, enum config_files files)
 {
     struct config_report report;
     config_report_init(&report);
-    struct config *conf = load(cli, files, false, &report);
+    struct config *conf = load(cli, files, &report);
     if (report.errors || files == CONFIG_FILES_CHECKED)
         config_report_print(&report, stderr);
     config_report_fini(&report);
@@ -63,7 +61,7 @@ int cli_check_config(const struct cli *cli)
         with_file.config_file = cli->args[0];
     const char *file = cli_config_file(&with_file);
     config_report_init(&report);
-    struct config *conf = load(&with_file, CONFIG_FILES_CHECKED, true, &report);
+    struct config *conf = load(&with_file, CONFIG_FILES_CHECKED, &report);
     config_report_print(&report, stderr);
     if (!file)
         file = "no file, defaults and environment only";

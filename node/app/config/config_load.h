@@ -28,9 +28,6 @@ struct config_source {
     enum config_files files;
     bool is_default_file; /* nobody has named it: see node_places_follow() */
     bool reads_files;     /* with CONFIG_FILES_CHECKED: what is in them counts too, see config_files.h */
-    /* Unknown keys and bad values in rules, connectors, actions and sources are errors. Otherwise those that
-     * a released version ran with are warnings. */
-    bool is_strict;
     const struct config_pin *pins;
     size_t pins_n;
 };

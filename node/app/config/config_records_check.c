@@ -58,7 +58,7 @@ void config_records_check(struct config_build *b)
     const struct config *conf = b->conf;
     struct checker c = {.b = b};
     c.report = (struct schema_report){
-        .refuses_from = b->source->is_strict ? SCHEMA_UNKNOWN_KEY : SCHEMA_FATAL,
+        .refuses_from = SCHEMA_FATAL,
         .on_problem = on_problem,
         .ctx = &c,
     };

@@ -124,7 +124,8 @@ bool action_validate(const json_t *record, const json_t *connectors, struct sche
         return false;
     struct backlog *b = backlog_new(bytes_str("new"));
     struct action *o = action_make("new", record, connectors, b, error);
-    if (o && *o->warning)
+    if (o && *o->warning &&
+        !json_equal(json_object_get(record, "parameters"), json_object_get(report->previous, "parameters")))
         schema_report_add(report, SCHEMA_BAD_VALUE, "parameters", "%s", o->warning);
     bool is_ok = o && fallbacks_validate(record, error) &&
                  (option_connector(record, connectors) ||
