@@ -90,6 +90,14 @@ static struct bytes node_of(const struct session *s)
                                                         : s->shard->node->conf.name);
 }
 
+static bool holds_queue(const struct session *s)
+{
+    for (uint32_t i = 0; s->has_shared && i < s->subs_n; i++)
+        if (route_is_shared(s->subs[i]->route) && !topic_group_is_exclusive(route_group(s->subs[i]->route)))
+            return true;
+    return client_id_is_bridge(session_id(s));
+}
+
 static void put_session(struct inspect_buf *out, const struct session *s)
 {
     struct bytes username = username_of(s);
@@ -106,6 +114,7 @@ static void put_session(struct inspect_buf *out, const struct session *s)
     r->expiry_s = s->expiry_s;
     r->version = s->version;
     r->clean_start = s->clean_start;
+    r->holds_queue = holds_queue(s);
     if (s->q) {
         r->inflight = s->q->inflight;
         r->queued = s->q->queued;

@@ -59,6 +59,7 @@ struct inspect_session {
     bool is_connected;
     bool clean_start;
     bool is_superuser; /* authorization lets it do everything; of this connection */
+    bool holds_queue;  /* it is a bridge, or a member of a work queue: messages for others end with it */
     uint8_t version;   /* enum mqtt_version */
     uint16_t node_n;
     char address[46];

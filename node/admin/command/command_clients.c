@@ -195,6 +195,11 @@ struct away_call {
     enum inspect result;
 };
 
+static bool is_abandoned(const struct inspect_session *s, uint64_t until_ms)
+{
+    return s->since_ms <= until_ms && !s->holds_queue;
+}
+
 static void away_call(struct shard *sh, void *arg)
 {
     struct away_call *x = arg;
@@ -203,7 +208,7 @@ static void away_call(struct shard *sh, void *arg)
     size_t at = 0;
     x->result = inspect_sessions(sh, &x->l->place, &offline, &x->l->buf);
     while ((s = inspect_next(&x->l->buf, &at)))
-        if (s->since_ms <= x->until_ms)
+        if (is_abandoned(s, x->until_ms))
             act_discard(sh, &(struct act){.client_id = inspect_session_id(s)});
 }
 
@@ -227,7 +232,7 @@ static bool produce_away(struct call *c)
     l->buf.n = 0;
     shard_ask(c->env->conf.io, l->shard, away_call, &x);
     while ((s = inspect_next(&l->buf, &at)))
-        if (s->since_ms <= x.until_ms)
+        if (is_abandoned(s, x.until_ms))
             put_session(&c->out, s);
     return call_shards_go_on(c, x.result);
 }

@@ -41,6 +41,7 @@ static void away_filter(json_t *query, const char *const *words, size_t n)
     const bool is_time = duration_read(words[3], &ms) && ms < now_ms;
     json_push(query,
               json_sprintf("lte_disconnected_at=%llu", (unsigned long long)(is_time ? now_ms - ms : 0)));
+    ctl_parameter_add(query, "holds_queue", "false");
 }
 
 static void user_filter(json_t *query, const char *const *words, size_t n)
