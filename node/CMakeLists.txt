@@ -7,6 +7,7 @@ add_subdirectory(watch)
 add_subdirectory(change)
 add_subdirectory(limits)
 add_subdirectory(schema)
+add_subdirectory(retry)
 add_subdirectory(features)
 add_subdirectory(file)
 add_subdirectory(mail)
@@ -47,6 +48,7 @@ target_link_libraries(covey_all INTERFACE
   node_plugins_hooks
   node_plugins_mosquitto
   node_plugins_supervisor
+  node_retry
   node_rights
   node_route
   node_rules_connectors

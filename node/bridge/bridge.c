@@ -42,6 +42,7 @@ struct bridge {
     bool is_local_session_new; /* the local session began after the last remote connection */
     bool has_refused_subscription;
     uint32_t failures;
+    uint32_t queued_elsewhere; /* atomic; see bridge_queue_report() */
     uint64_t renew_ms, drop_log_ms;
     pthread_mutex_t lock; /* guards `status` */
     struct bridge_status status;
@@ -80,6 +81,8 @@ static void status_set(struct bridge *b, enum bridge_state state, const char *pr
         s->since_ms = mono_ms();
     s->state = state;
     memcpy(s->problem, copy, sizeof copy);
+    if (*copy)
+        memcpy(s->last_problem, copy, sizeof copy);
     pthread_mutex_unlock(&b->lock);
     if (is_new)
         LOG(b->env.log, LOG_WARNING, "bridge %s bridge=%s why=\"%s\"",
@@ -101,6 +104,16 @@ static void drop_record(struct bridge *b, const char *text)
         (unsigned long long)dropped[SIDE_LOCAL] + dropped[SIDE_REMOTE], log_escape(escaped, bytes_str(text)));
 }
 
+static void throttle_record(struct bridge *b)
+{
+    pthread_mutex_lock(&b->lock);
+    b->status.is_throttled = b->relay.is_throttled;
+    pthread_mutex_unlock(&b->lock);
+    if (b->relay.is_throttled)
+        LOG(b->env.log, LOG_WARNING,
+            "bridge throttled bridge=%s what=\"the other broker limits the rate: set max_rate\"", b->name);
+}
+
 static void on_event(struct relay_context *c, enum relay_event event, const char *text)
 {
     struct bridge *b = container_of(c, struct bridge, relay);
@@ -114,6 +127,9 @@ static void on_event(struct relay_context *c, enum relay_event event, const char
     case RELAY_UNSUBSCRIBED:
         b->has_refused_subscription = true;
         status_set(b, b->status.state, text);
+        break;
+    case RELAY_THROTTLED:
+        throttle_record(b);
         break;
     case RELAY_REFUSED:
     case RELAY_ACCEPTED:
@@ -130,6 +146,8 @@ void bridge_status_get(struct bridge *b, struct bridge_status *out)
     *out = b->status;
     pthread_mutex_unlock(&b->lock);
     for (enum side s = 0; s < SIDES; s++) {
+        out->stalled_since_ms[s] =
+            __atomic_load_n(&b->relay.destinations[s].stalled_since_ms, __ATOMIC_RELAXED);
         out->counts.passed[s] = __atomic_load_n(&c->passed[s], __ATOMIC_RELAXED);
         out->counts.dropped[s] = __atomic_load_n(&c->dropped[s], __ATOMIC_RELAXED);
         out->counts.retried[s] = __atomic_load_n(&c->retried[s], __ATOMIC_RELAXED);
@@ -228,7 +246,8 @@ static bool connection_run(struct bridge *b, char error[CONNECTOR_ERROR_MAX])
         b->relay.retained = &b->retained[b->servers.current];
         server_list_failback_begin(&b->servers);
         relay_run(&b->relay, error);
-        b->failures = mono_ms() - began_ms >= STABLE_MS || !*error ? 0 : b->failures;
+        if (mono_ms() - began_ms >= STABLE_MS || !*error || b->relay.is_searching)
+            b->failures = 0;
     } else {
         option_fail(error, "this node: %.180s", b->relay.clients[SIDE_LOCAL].error);
     }
@@ -272,8 +291,18 @@ static void stand_by(struct bridge *b)
         retained_log_fini(log);
         retained_log_init(log, seed);
     }
+    for (enum side s = 0; s < SIDES; s++)
+        __atomic_store_n(&b->relay.destinations[s].stalled_since_ms, 0, __ATOMIC_RELAXED);
     b->renew_ms = b->failures = 0;
     pause_for(b, LOCAL_RENEW_MS, false);
+}
+
+/* In a cluster, the node that leads the bridge's session has the queue. */
+static bool is_below_threshold(struct bridge *b)
+{
+    const uint32_t threshold = (uint32_t)option_int(b->conf.keys, "threshold");
+    return b->env.queue_length(b->env.ctx, b->local_id) < threshold &&
+           __atomic_load_n(&b->queued_elsewhere, __ATOMIC_RELAXED) < threshold;
 }
 
 /* Returns false while start_type keeps the bridge from connecting, after a pause. */
@@ -283,8 +312,10 @@ static bool start_await(struct bridge *b)
         pause_for(b, LOCAL_RENEW_MS, true);
         return false;
     }
-    if (b->conf.start == START_LAZY &&
-        b->env.queue_length(b->env.ctx, b->local_id) < option_int(b->conf.keys, "threshold")) {
+    if (b->status.state == BRIDGE_CONNECTED) /* the report is from before that connection */
+        bridge_queue_report(b, 0);
+    /* A bridge that has lost its connection comes back for the rest of its queue. */
+    if (b->conf.start == START_LAZY && b->status.state != BRIDGE_DISCONNECTED && is_below_threshold(b)) {
         if (b->status.state == BRIDGE_CONNECTED)
             LOG(b->env.log, LOG_NOTICE, "bridge idle bridge=%s", b->name);
         status_set(b, BRIDGE_IDLE, "");
@@ -320,8 +351,10 @@ static void step(struct bridge *b)
 
 static void bridge_destroy(struct bridge *b)
 {
-    for (enum side s = 0; s < SIDES; s++)
+    for (enum side s = 0; s < SIDES; s++) {
         mqtt_filters_fini(&b->relay.filters[s]);
+        suspects_reset(&b->relay.destinations[s].suspects);
+    }
     for (size_t i = 0; i < json_array_size(b->servers.servers); i++)
         retained_log_fini(&b->retained[i]);
     free(b->retained);
@@ -388,6 +421,7 @@ struct bridge *bridge_new(const struct bridge_env *env, const char *name, const 
     c->is_stopping = &b->is_stopping;
     c->is_owner = &b->is_owner;
     c->on_event = on_event;
+    c->destinations[SIDE_REMOTE].throttle.rate_max = (uint32_t)option_int(b->conf.keys, "max_rate");
     for (enum side s = 0; s < SIDES; s++)
         c->clients[s].conf = (struct connector_conf){.connector = b->conf.keys,
                                                      .is_stopping = &b->is_stopping,
@@ -407,6 +441,11 @@ struct bridge *bridge_new(const struct bridge_env *env, const char *name, const 
 void bridge_owner_set(struct bridge *b, bool is_owner)
 {
     flag_set(b, &b->is_owner, is_owner);
+}
+
+void bridge_queue_report(struct bridge *b, uint32_t length)
+{
+    __atomic_store_n(&b->queued_elsewhere, length, __ATOMIC_RELAXED);
 }
 
 void bridge_await_session(struct bridge *b, uint32_t ms)

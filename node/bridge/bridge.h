@@ -5,8 +5,8 @@
 /* One bridge: a thread that connects to the other broker and to this node, relays between them (relay.h), and
  * reconnects. Its persistent session on this node, "$bridge/NAME", is the queue of outgoing messages.
  *
- * Every node of a cluster runs the thread, and only the owner connects. The session moves to the owner as
- * that of any client does. */
+ * Every node of a cluster runs the thread, and only the owner connects. The session is replicated like
+ * that of any persistent client. */
 
 #include "node/bridge/relay.h"
 
@@ -43,6 +43,9 @@ struct bridge_status {
     char last_drop[CONNECTOR_ERROR_MAX];
     char server[OPTION_HOST_MAX + 8];
     struct relay_counts counts;
+    bool is_throttled;                /* the bridge sends slowly, because the other broker has a rate limit */
+    uint64_t stalled_since_ms[SIDES]; /* monotonic; since when a side finishes none of its messages; or 0 */
+    char last_problem[CONNECTOR_ERROR_MAX]; /* the latest problem, which outlasts a reconnect */
 };
 
 struct bridge;
@@ -52,6 +55,8 @@ struct bridge;
 struct bridge *bridge_new(const struct bridge_env *env, const char *name, const json_t *record,
                           struct bridge *predecessor);
 void bridge_owner_set(struct bridge *b, bool is_owner);
+/* Tells a lazy bridge how many messages its session has on another node. */
+void bridge_queue_report(struct bridge *b, uint32_t length);
 void bridge_status_get(struct bridge *b, struct bridge_status *out);
 /* Waits for at most `ms` until the owner's session has its subscriptions. */
 void bridge_await_session(struct bridge *b, uint32_t ms);

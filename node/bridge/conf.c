@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/bridge/conf.h"
 
+#include "node/bridge/password.h"
 #include "node/route/subs.h"
 #include "node/rules/connectors/keys.h"
 #include "node/rules/connectors/mqtt/mqtt_client.h"
@@ -35,6 +36,8 @@ static const struct schema_key bridge_keys[] = {
         .flags = SCHEMA_SECONDS, .min = 100, .max = 365 * DAY_MS),
     KEY("username", TEXT, "user name at the other broker"),
     KEY("password", TEXT, "password of the user"),
+    KEY("password_file", STRING, "absolute path of a file with the password; it is read at each connect"),
+    KEY("password_env", STRING, "name of an environment variable with the password"),
     KEY("clientid", TEXT, "client id at the other broker; HOSTNAME.NAME if absent, and in a cluster CLUSTER.NAME"),
     KEY("out", CUSTOM, "topics that go to the other broker", TOPICS),
     KEY("in", CUSTOM, "topics that come from the other broker", TOPICS),
@@ -46,6 +49,8 @@ static const struct schema_key bridge_keys[] = {
         .def = "v5", .choices = (const char *const[]){"v3", "v4", "v5", NULL}),
     KEY("bridge_mode", SWITCH, "whether MQTT 3 tells the other broker that this is a bridge, as Mosquitto's try_private",
         .def = "true"),
+    KEY("no_local", SWITCH, "whether the other broker is asked not to return the bridge's own messages; if not, "
+        "the bridge filters them out", .def = "true"),
     MQTT_KEEPALIVE_KEY,
     KEY("clean_start", SWITCH, "whether the other broker forgets the session at each disconnect", .def = "false"),
     KEY("session_expiry_interval", DURATION, "how long the other broker keeps the session, with MQTT 5",
@@ -59,10 +64,11 @@ static const struct schema_key bridge_keys[] = {
         .flags = SCHEMA_SECONDS, .min = 100, .max = DAY_MS),
     KEY("connect_timeout", DURATION, "how long connecting may take", .def = "15s",
         .flags = SCHEMA_SECONDS, .min = 100, .max = DAY_MS),
-    KEY("request_timeout", DURATION, "how long the other broker may take to answer the login", .def = "15s",
+    KEY("request_timeout", DURATION, "how long the other broker may take to answer the login, or to acknowledge a message", .def = "15s",
         .flags = SCHEMA_SECONDS, .min = 100, .max = DAY_MS),
     KEY("max_inflight", INT, "most unacknowledged messages at the other broker; its Receive Maximum if absent, with MQTT 3 20",
         .min = 1, .max = UINT16_MAX),
+    KEY("max_rate", INT, "most messages a second to the other broker; no limit if absent", .min = 1, .max = 1000000),
     KEY("receive_maximum", INT, "most unacknowledged messages from the other broker, with MQTT 5", .def = "1024",
         .min = 1, .max = BRIDGE_RECEIVE_MAX),
     KEY("max_topic_alias", INT, "how many topic aliases the other broker may use, with MQTT 5", .def = "0",
@@ -70,6 +76,8 @@ static const struct schema_key bridge_keys[] = {
     KEY("max_packet_size", SIZE, "larger messages are not sent; with MQTT 5 the other broker tells its limit",
         .min = 64, .max = 256 << 20),
     KEY("retain", SWITCH, "whether messages to the other broker keep their retain flag", .def = "true"),
+    KEY("resend_retained", SWITCH, "whether each connect sends the retained messages that the other broker seems to lack",
+        .def = "true"),
     KEY("loop_detection", SWITCH, "whether messages get a user property that stops them in a ring of bridges",
         .def = "false"),
     KEY("state_topic", TEXT, "topic on both brokers that retains 1 while the bridge is connected, and otherwise 0; "
@@ -282,6 +290,19 @@ static void connecting_validate(const json_t *keys, struct schema_report *report
                           "a lazy bridge needs a queue: topics in out or both, and no local_clean_start");
 }
 
+static void password_validate(const json_t *keys, struct schema_report *report)
+{
+    const char *path = option_text(keys, "password_file", ""),
+               *variable = option_text(keys, "password_env", "");
+    if ((*path != 0) + (*variable != 0) + (*option_text(keys, "password", "") != 0) > 1)
+        schema_report_add(report, SCHEMA_FATAL, "",
+                          "may have only one of password, password_file and password_env");
+    if (*path && *path != '/')
+        schema_report_add(report, SCHEMA_FATAL, "password_file", "must be an absolute path");
+    if (strpbrk(variable, "$= "))
+        schema_report_add(report, SCHEMA_FATAL, "password_env", "must be the name of a variable, without $");
+}
+
 static void bridge_validate(const char *name, const json_t *record, struct schema_report *report)
 {
     static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-";
@@ -298,6 +319,7 @@ static void bridge_validate(const char *name, const json_t *record, struct schem
     if (!mqtt_connector_validate(keys, error))
         schema_report_fatal(report, error);
     connecting_validate(keys, report);
+    password_validate(keys, report);
     if (*state && (topic_name_check(bytes_str(state), 0) != TOPIC_OK ||
                    topic_special_of(bytes_str(state)) == TOPIC_RESERVED))
         schema_report_add(
@@ -328,5 +350,22 @@ void bridge_confs_validate(const char *json, struct schema_report *report)
         bridge_validate(name, record, report);
     }
     report->prefix[prefix_n] = 0;
+    json_decref(all);
+}
+
+void bridge_confs_passwords_check(const char *json, struct schema_report *report)
+{
+    const struct schema schema = bridge_schema();
+    json_t *record, *all = json_loads(json, 0, NULL);
+    char error[CONNECTOR_ERROR_MAX];
+    const char *name;
+    json_object_foreach (all, name, record) {
+        json_t *keys = schema_resolve(&schema, record);
+        char *password = bridge_password_new(keys, error);
+        if (!password && option_bool(keys, "enable", true))
+            schema_report_add(report, SCHEMA_ADVICE, name, "cannot connect without its %s", error);
+        bridge_password_free(password);
+        json_decref(keys);
+    }
     json_decref(all);
 }

@@ -38,6 +38,9 @@ struct bridge_conf {
 struct schema bridge_schema(void);
 /* Reports the problems of all bridges, given as the JSON text of the key `bridges`. */
 void bridge_confs_validate(const char *json, struct schema_report *report);
+/* Reads the password files and variables. One that is missing is a warning: it may be there when the bridge
+ * connects. */
+void bridge_confs_passwords_check(const char *json, struct schema_report *report);
 /* `record` must be valid. */
 void bridge_conf_init(struct bridge_conf *c, const json_t *record);
 void bridge_conf_fini(struct bridge_conf *c);

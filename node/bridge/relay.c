@@ -9,7 +9,7 @@
 
 #include <stdlib.h>
 
-enum { HELD_BYTES_MAX = 1 << 20, INFLIGHT_V3 = 20, LEAVE_MS_MAX = 5000 };
+enum { HELD_BYTES_MAX = 1 << 20, INFLIGHT_V3 = 20, LEAVE_MS_MAX = 5000, CONFIRM_MS_MAX = 1000 };
 
 #define LOOP_PROPERTY "covey-bridge"
 
@@ -218,6 +218,7 @@ static enum side exchange(struct relay *r)
 {
     struct pollfd fds[SIDES];
     struct mqtt_packet packet;
+    const uint64_t wait_ms = throttle_wait_ms(&r->c->destinations[SIDE_REMOTE].throttle, r->now_ms);
     bool has_work = false;
     for (enum side s = 0; s < SIDES; s++)
         if (!mqtt_client_prepare(r->sides[s].client, r->now_ms, &fds[s]))
@@ -228,7 +229,8 @@ static enum side exchange(struct relay *r)
         has_work |=
             (fds[s].events & POLLIN && r->sides[s].client->has_more_input) || held_peek(r, s, &packet);
     }
-    poll(fds, SIDES, has_work ? 0 : MQTT_CLIENT_TICK_MS);
+    const int sleep_ms = wait_ms && wait_ms < MQTT_CLIENT_TICK_MS ? (int)wait_ms : MQTT_CLIENT_TICK_MS;
+    poll(fds, SIDES, has_work ? 0 : sleep_ms);
     r->now_ms = mono_ms();
     for (enum side s = 0; s < SIDES; s++)
         if (fds[s].revents & ~POLLOUT || (fds[s].events & POLLIN && r->sides[s].client->has_more_input))
@@ -275,9 +277,12 @@ static struct relay *relay_new(struct relay_context *c)
     struct relay *r = mem_zalloc(sizeof *r);
     r->c = c;
     r->now_ms = r->began_ms = r->active_ms = mono_ms();
-    r->has_echoes = c->clients[SIDE_REMOTE].version != MQTT_V5 && !c->clients[SIDE_REMOTE].is_bridge_mode;
+    r->has_echoes = c->clients[SIDE_REMOTE].version == MQTT_V5 ? !option_bool(c->conf->keys, "no_local", true)
+                                                               : !c->clients[SIDE_REMOTE].is_bridge_mode;
     r->detects_loops = option_bool(c->conf->keys, "loop_detection", false);
     r->state_topic = bytes_str(option_text(c->conf->keys, "state_topic", ""));
+    r->is_state_due[SIDE_LOCAL] = r->state_topic.n > 0;
+    r->is_state_due[SIDE_REMOTE] = r->state_topic.n && !option_bool(c->conf->keys, "state_is_local", false);
     echo_filter_init(&r->echoes, c->retained->seed);
     for (enum side s = 0; s < SIDES; s++)
         side_init(r, s);
@@ -306,11 +311,8 @@ static void state_publish(struct relay *r)
 {
     const struct message_in m = {
         .topic = r->state_topic, .payload = bytes_str("1"), .qos = 1, .retain = true};
-    if (!m.topic.n)
-        return;
-    flight_send_own(r, SIDE_LOCAL, &m);
-    if (!option_bool(r->c->conf->keys, "state_is_local", false))
-        flight_send_own(r, SIDE_REMOTE, &m);
+    for (enum side s = 0; s < SIDES; s++)
+        r->is_state_due[s] = r->is_state_due[s] && !flight_send_own(r, s, &m);
 }
 
 static bool is_idle(const struct relay *r)
@@ -334,15 +336,28 @@ static bool tick(struct relay *r)
 {
     if (!r->leave_ms && __atomic_load_n(r->c->is_leaving, __ATOMIC_RELAXED))
         r->leave_ms = r->now_ms + LEAVE_MS_MAX;
-    if (!r->leave_ms)
+    if (!r->leave_ms) {
+        state_publish(r);
         sync_tick(r);
+    }
     return !is_idle(r);
+}
+
+/* The side that still works gets its last acknowledgements for certain. Otherwise it would deliver a dropped
+ * message again, and those that the failed side has accepted. */
+static void on_failure(struct relay *r, enum side failed)
+{
+    progress_note(r); /* resets `blames` if messages have crossed, before this end adds to it */
+    isolation_on_end(r, failed);
+    progress_note(r);
+    mqtt_client_confirm(r->sides[side_other(failed)].client, CONFIRM_MS_MAX);
 }
 
 void relay_run(struct relay_context *c, char error[CONNECTOR_ERROR_MAX])
 {
     struct relay *r = relay_new(c);
     enum side failed = SIDES;
+    const uint64_t finished = c->destinations[SIDE_LOCAL].finished + c->destinations[SIDE_REMOTE].finished;
     uint64_t tick_ms = 0;
     state_publish(r);
     sync_begin(r);
@@ -351,7 +366,9 @@ void relay_run(struct relay_context *c, char error[CONNECTOR_ERROR_MAX])
         failed = turn(r);
         if (failed == SIDES && r->now_ms >= tick_ms) {
             tick_ms = r->now_ms + MQTT_CLIENT_TICK_MS;
-            if (!tick(r))
+            if (!progress_tick(r))
+                failed = SIDE_REMOTE;
+            else if (!tick(r))
                 break;
         }
         if (failed == SIDES && has_left(r))
@@ -359,8 +376,13 @@ void relay_run(struct relay_context *c, char error[CONNECTOR_ERROR_MAX])
         if (failed == SIDES)
             failed = exchange(r);
     }
+    if (failed != SIDES)
+        on_failure(r, failed);
     option_fail(error, "%s%s", failed == SIDE_LOCAL ? "this node: " : "",
                 failed == SIDES ? "" : c->clients[failed].error);
+    for (enum side s = 0; s < SIDES; s++)
+        isolation_save(r, s);
+    c->is_searching = isolation_advances(c, finished);
     retained_log_disconnect(c->retained, r->now_ms);
     relay_free(r);
 }

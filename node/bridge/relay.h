@@ -8,6 +8,8 @@
  * once from broker to broker. */
 
 #include "node/bridge/retained_log.h"
+#include "node/bridge/suspects.h"
+#include "node/retry/throttle.h"
 #include "node/rules/connectors/mqtt/mqtt_filters.h"
 
 /* Counts messages by the side that they came from. The numbers change atomically. */
@@ -20,7 +22,22 @@ enum relay_event {
     RELAY_DROPPED,      /* a message is given up */
     RELAY_UNSUBSCRIBED, /* a subscription is refused */
     RELAY_REFUSED,      /* a message is refused, and will be retried */
-    RELAY_ACCEPTED      /* no message is refused any longer */
+    RELAY_ACCEPTED,     /* no message is refused any longer */
+    RELAY_THROTTLED     /* is_throttled has changed */
+};
+
+/* What a bridge has learned about one broker as the destination of messages. */
+struct relay_destination {
+    uint64_t accepted; /* messages acknowledged with success */
+    struct throttle throttle;
+    struct suspects suspects;
+    struct topic_bars bars;
+    uint32_t isolated_left; /* messages that are still to be sent one at a time */
+    uint16_t oldest_id;     /* the oldest unacknowledged message when the broker last ended the connection */
+    uint32_t replay_ends;   /* connections that the broker has ended amid a replay of retained messages */
+    uint32_t blames;        /* connections that a message has ended since `finished` last grew */
+    uint64_t finished;      /* accepted and dropped messages, at the last look */
+    uint64_t stalled_since_ms; /* atomic; since when messages wait and none is finished; or 0 */
 };
 
 /* The state of a bridge that outlives its connections. */
@@ -35,6 +52,11 @@ struct relay_context {
     struct store *store;
     struct writer *writer;
     struct relay_counts counts;
+    struct relay_destination destinations[SIDES];
+    bool is_throttled; /* the other broker has shown a rate limit */
+    /* The last connection has ended in the search for a message that ends connections, and the search
+     * advances. The next connection needs no longer backoff then. */
+    bool is_searching;
     const int *is_stopping, *is_owner; /* atomic */
     const int *is_leaving; /* atomic; the relay is to finish the messages that are under way, and end */
     void (*on_event)(struct relay_context *c, enum relay_event event, const char *text);

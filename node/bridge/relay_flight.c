@@ -1,48 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/bridge/relay_i.h"
+#include "node/bridge/flight.h"
 
-#include "node/rules/connectors/suspicion.h"
 #include "proto/base/check.h"
-#include "proto/base/hash.h"
 #include "proto/base/mem.h"
 
 #include <stdlib.h>
 
-/* A flight is a message with QoS 1 or 2 between its arrival and its last acknowledgement. A refused message
- * is retried until suspicion.h gives the verdict. Its positions count the messages that the destination has
- * accepted.
- *
- * A denial is a refusal of the topic. Later messages of that topic are held until the denied one is accepted
- * or dropped, so that they arrive in order once the permission is given. */
-
-enum {
-    OUT_BYTES_MAX = 256 << 10,
-    RETRY_MS_MIN = 500,
-    RETRY_DOUBLINGS_MAX = 6,
-    TOPIC_BUCKETS = 4096, /* waiting messages whose topics share a bucket wait for each other */
-};
-
-enum flight_state {
-    FLIGHT_SENT,     /* waits for the destination's PUBACK or PUBREC */
-    FLIGHT_RECEIVED, /* waits for the source's PUBREL */
-    FLIGHT_RELEASED, /* waits for the destination's PUBCOMP */
-    FLIGHT_REFUSED,  /* waits for a retry, or is held behind a denied message */
-    FLIGHT_ENDING,   /* the destination has no QoS 2 part in it; waits for the source's PUBREL */
-};
-
-struct flight {
-    struct list link; /* the link in `refused` */
-    struct msg *msg;  /* a copy for retries; NULL if the destination cannot refuse */
-    struct suspicion suspicion;
-    uint64_t retry_ms; /* 0: the flight was never refused */
-    uint64_t number;   /* in the order of arrival */
-    enum flight_state state;
-    uint16_t id;
-    uint8_t source_qos; /* 0: a message of the bridge itself */
-    bool is_retained_qos2;
-    bool holds_topic; /* denied, or held behind a denied message: later ones of its topic wait */
-    uint16_t topic_bucket;
-};
+enum { OUT_BYTES_MAX = 256 << 10 };
 
 static bool is_inflight(enum flight_state state)
 {
@@ -54,14 +18,16 @@ static void state_account(struct relay *r, enum side to, const struct flight *f,
     const enum flight_state state = f->state;
     r->sides[to].retained_unreleased +=
         f->is_retained_qos2 && (state == FLIGHT_SENT || state == FLIGHT_RECEIVED) ? change : 0;
+    r->sides[to].throttled += f->is_throttled && state == FLIGHT_REFUSED ? change : 0;
     r->sides[to].inflight += is_inflight(state) ? change : 0;
     r->sides[side_other(to)].releases_awaited += state == FLIGHT_RECEIVED ? change : 0;
 }
 
-static void flight_move(struct relay *r, enum side to, struct flight *f, enum flight_state state)
+void flight_move(struct relay *r, enum side to, struct flight *f, enum flight_state state)
 {
     state_account(r, to, f, UINT32_MAX);
     f->state = state;
+    f->moved_ms = r->now_ms;
     state_account(r, to, f, 1);
 }
 
@@ -109,7 +75,7 @@ void flights_free(struct relay_side *side)
     free(side->flights);
 }
 
-static void report(struct relay *r, enum side to, enum relay_event event, struct bytes topic, const char *why)
+void relay_report(struct relay *r, enum side to, enum relay_event event, struct bytes topic, const char *why)
 {
     char text[CONNECTOR_ERROR_MAX];
     snprintf(text, sizeof text, "%s %.*s: %s", to == SIDE_REMOTE ? "out" : "in",
@@ -119,15 +85,33 @@ static void report(struct relay *r, enum side to, enum relay_event event, struct
     r->c->on_event(r->c, event, text);
 }
 
-/* ---- sending ---------------------------------------------------------------------------------------- */
+void flight_drop(struct relay *r, enum side to, struct flight *f, const char *reason)
+{
+    relay_report(r, to, RELAY_DROPPED, f->msg ? msg_topic(f->msg) : bytes_str(""), reason);
+    isolation_on_drop(r, to, f);
+    flight_finish(r, to, f);
+}
+
+/* ---- sending ------------------------------------------------------------------------------------------- */
+
+bool flight_may_write(const struct relay *r, enum side to, bool needs_window)
+{
+    const struct relay_side *s = &r->sides[to];
+    const struct throttle *t = &r->c->destinations[to].throttle;
+    /* While the other broker answers subscriptions, their packet identifiers are in use. */
+    if (mqtt_buffer_size(&s->client->out) >= OUT_BYTES_MAX || (to == SIDE_REMOTE && s->acks_awaited) ||
+        (needs_window && s->inflight >= s->inflight_max))
+        return false;
+    if (unlikely(throttle_is_on(t)) &&
+        (throttle_wait_ms(t, r->now_ms) || (needs_window && t->window && s->inflight >= t->window)))
+        return false;
+    return likely(!relay_is_isolating(r, to)) || (!s->inflight && s->client->pongs >= s->confirm_ping);
+}
 
 bool flight_has_room(const struct relay *r, enum side to, uint16_t id)
 {
-    const struct relay_side *s = &r->sides[to];
-    const struct flight *f = s->flights[id];
-    /* While the other broker answers subscriptions, their packet identifiers are in use. */
-    return mqtt_buffer_size(&s->client->out) < OUT_BYTES_MAX && !(to == SIDE_REMOTE && s->acks_awaited) &&
-           (!id || s->inflight < s->inflight_max) && (!f || f->source_qos);
+    const struct flight *f = r->sides[to].flights[id];
+    return flight_may_write(r, to, id != 0) && !r->sides[to].throttled && (!f || f->source_qos);
 }
 
 bool flight_is_repeated(const struct relay *r, enum side to, uint16_t id)
@@ -138,7 +122,7 @@ bool flight_is_repeated(const struct relay *r, enum side to, uint16_t id)
 void flight_skip(struct relay *r, enum side to, const struct publish *p, const char *reason)
 {
     if (reason)
-        report(r, to, RELAY_DROPPED, p->m.topic, reason);
+        relay_report(r, to, RELAY_DROPPED, p->m.topic, reason);
     if (p->m.qos)
         flight_finish(r, to, flight_new(r, to, p->packet_id, p->m.qos));
 }
@@ -185,6 +169,10 @@ static bool publish_write(struct relay *r, enum side to, const struct message_in
     if (r->has_echoes && to == SIDE_REMOTE && bridge_topic_find(r->c->conf, to, m->topic))
         echo_filter_expect(&r->echoes, m, r->now_ms);
     mqtt_put_publish(&s->client->out, s->client->version, o);
+    if (unlikely(throttle_is_on(&r->c->destinations[to].throttle)))
+        throttle_on_sent(&r->c->destinations[to].throttle, r->now_ms);
+    if (!o->qos && unlikely(relay_is_isolating(r, to)))
+        isolation_confirm(r, to, m);
     return true;
 }
 
@@ -192,7 +180,8 @@ static struct flight *flight_begin(struct relay *r, enum side to, uint16_t id, u
                                    const struct message_in *m)
 {
     struct flight *f = flight_new(r, to, id, source_qos);
-    if (r->sides[to].client->version == MQTT_V5)
+    f->is_alone = relay_is_isolating(r, to);
+    if (r->sides[to].client->version == MQTT_V5 || f->is_alone)
         f->msg = msg_new(m, r->now_ms, 0);
     f->is_retained_qos2 =
         to == SIDE_REMOTE && m->retain && m->qos == 2 && r->sides[to].client->connack.qos_max == 2;
@@ -200,44 +189,48 @@ static struct flight *flight_begin(struct relay *r, enum side to, uint16_t id, u
     return f;
 }
 
-static uint16_t topic_bucket(struct bytes topic)
+bool flight_resend(struct relay *r, enum side to, struct flight *f, const struct message_in *m)
 {
-    return (uint16_t)(hash_bytes(topic.p, topic.n, 0) % TOPIC_BUCKETS);
-}
-
-/* Puts a flight at its place among those that wait. */
-static void flight_defer(struct relay *r, enum side to, struct flight *f)
-{
-    struct list *all = &r->sides[to].refused, *next = all;
-    while (next->prev != all && container_of(next->prev, struct flight, link)->number > f->number)
-        next = next->prev;
-    list_push(next, &f->link);
-    f->topic_bucket = topic_bucket(msg_topic(f->msg));
-    flight_move(r, to, f, FLIGHT_REFUSED);
-}
-
-static bool is_topic_held(const struct relay_side *s, struct bytes topic)
-{
-    if (list_is_empty(&s->refused))
+    struct publish_out o = publish_of(&r->sides[to], m, f->id);
+    o.dup = f->is_dup;
+    if (!publish_write(r, to, m, &o))
         return false;
-    const uint16_t bucket = topic_bucket(topic);
-    list_each (link, &s->refused) {
-        const struct flight *f = container_of(link, struct flight, link);
-        if (f->holds_topic && f->topic_bucket == bucket && bytes_eq(msg_topic(f->msg), topic))
-            return true;
-    }
-    return false;
+    flight_move(r, to, f, FLIGHT_SENT);
+    f->is_alone = relay_is_isolating(r, to);
+    f->is_dup = f->is_throttled = false;
+    return true;
+}
+
+/* Begins a flight that has failed on an earlier connection, or whose topic is held. Returns false if neither
+ * is the case. */
+static bool flight_begin_waiting(struct relay *r, enum side to, uint8_t source_qos,
+                                 const struct message_in *m, const struct publish_out *o)
+{
+    struct relay_side *s = &r->sides[to];
+    const struct suspect *known = o->dup || m->retain ? isolation_find(r, to, m) : NULL;
+    const bool is_held = !list_is_empty(&s->refused) && retry_is_topic_held(s, m->topic);
+    if (likely(!known && !is_held) || is_too_large(s, o))
+        return false;
+    struct flight *f = flight_begin(r, to, o->packet_id, source_qos, m);
+    f->msg = f->msg ? f->msg : msg_new(m, r->now_ms, 0);
+    f->is_dup = o->dup;
+    f->holds_topic = is_held;
+    if ((known && isolation_resume(r, to, f, known)) || is_held)
+        retry_defer(r, to, f);
+    else
+        flight_resend(r, to, f, m);
+    return true;
 }
 
 void flight_send(struct relay *r, enum side to, const struct publish *p, const struct message_in *m)
 {
+    const struct topic_bars *bars = &r->c->destinations[to].bars;
     struct publish_out o = publish_of(&r->sides[to], m, p->packet_id);
     o.dup = p->dup && o.qos;
-    if (o.qos && !o.dup && is_topic_held(&r->sides[to], m->topic) && !is_too_large(&r->sides[to], &o)) {
-        struct flight *f = flight_begin(r, to, p->packet_id, p->m.qos, m);
+    if (unlikely(r->now_ms < bars->until_ms) && topic_bars_has(bars, m->topic, r->now_ms)) {
+        flight_skip(r, to, p, "the server ends the connection at this topic");
+    } else if (o.qos && flight_begin_waiting(r, to, p->m.qos, m, &o)) {
         r->sides[to].last_id = p->packet_id;
-        f->holds_topic = true;
-        flight_defer(r, to, f);
     } else if (!publish_write(r, to, m, &o)) {
         flight_skip(r, to, p, "it is larger than the destination's maximum packet size");
     } else if (o.qos) {
@@ -261,98 +254,27 @@ bool flight_send_own(struct relay *r, enum side to, const struct message_in *m)
         return false;
     own.qos = 1;
     const struct publish_out o = publish_of(s, &own, id);
+    if (isolation_rejects(r, to, &own) || (o.qos && flight_begin_waiting(r, to, 0, &own, &o)))
+        return true;
     if (publish_write(r, to, &own, &o) && o.qos)
         flight_begin(r, to, id, 0, &own);
     return true;
-}
-
-/* ---- refusals --------------------------------------------------------------------------------------- */
-
-/* A bridge needs no rights at this node, whose limits apply as to any publisher. So no setup is in doubt. */
-static bool is_final(enum side to, enum reason code)
-{
-    return to == SIDE_LOCAL && (code == RC_QUOTA_EXCEEDED || !mqtt_reason_is_server_error(code));
-}
-
-/* A denied message is poison. The messages held behind it are poison if they are refused once. */
-static void evidence_share(struct relay_side *s, struct bytes topic, const struct suspicion *evidence)
-{
-    list_each (link, &s->refused) {
-        struct flight *f = container_of(link, struct flight, link);
-        if (!f->suspicion.count && bytes_eq(msg_topic(f->msg), topic))
-            f->suspicion = *evidence;
-    }
-}
-
-static void on_refusal(struct relay *r, enum side to, struct flight *f, enum reason code)
-{
-    struct relay_side *s = &r->sides[to];
-    const struct bytes topic = f->msg ? msg_topic(f->msg) : bytes_str("");
-    const enum failure_kind kind = mqtt_reason_is_server_error(code) ? FAILURE_SERVER_ERROR : FAILURE_REFUSAL;
-    const struct suspicion earlier = f->suspicion;
-    f->holds_topic = mqtt_reason_is_denial(code);
-    if (!f->msg || is_final(to, code) || suspicion_add(&f->suspicion, kind, s->accepted, s->accepted)) {
-        if (f->holds_topic && f->retry_ms) /* shared evidence is not passed on to later messages */
-            evidence_share(s, topic, &earlier);
-        report(r, to, RELAY_DROPPED, topic, reason_name(code));
-        flight_finish(r, to, f);
-        return;
-    }
-    report(r, to, RELAY_REFUSED, topic, reason_name(code));
-    const uint32_t doublings = f->suspicion.count - 1;
-    f->retry_ms = r->now_ms + ((uint64_t)RETRY_MS_MIN
-                               << (doublings < RETRY_DOUBLINGS_MAX ? doublings : RETRY_DOUBLINGS_MAX));
-    flight_defer(r, to, f);
-}
-
-/* A denied flight stays in the list while it is retried, and so holds its topic. Returns true if it does. */
-static bool flight_retry(struct relay *r, enum side to, struct flight *f)
-{
-    struct message_in m = msg_view(f->msg, r->now_ms);
-    m.retain = m.retain && (!f->source_qos || sync_is_newest(r, to, &m));
-    const struct publish_out o = publish_of(&r->sides[to], &m, f->id);
-    if (msg_is_expired(f->msg, r->now_ms) || !publish_write(r, to, &m, &o)) {
-        report(r, to, RELAY_DROPPED, m.topic, "it has expired");
-        list_del(&f->link);
-        flight_finish(r, to, f);
-        return false;
-    }
-    const bool was_sent = f->retry_ms != 0;
-    if (was_sent)
-        relay_count(&r->c->counts.retried[side_other(to)]);
-    flight_move(r, to, f, FLIGHT_SENT);
-    if (was_sent && f->holds_topic)
-        return true;
-    list_del(&f->link);
-    return false;
-}
-
-void flights_retry(struct relay *r, enum side to)
-{
-    struct relay_side *s = &r->sides[to];
-    if (list_is_empty(&s->refused))
-        return;
-    bool is_held[TOPIC_BUCKETS] = {false};
-    list_each_safe (link, &s->refused) {
-        struct flight *f = container_of(link, struct flight, link);
-        const uint16_t bucket = f->topic_bucket;
-        if (s->inflight >= s->inflight_max || !flight_has_room(r, to, 0))
-            return;
-        if (is_held[bucket])
-            continue;
-        const bool is_due =
-            f->state == FLIGHT_REFUSED &&
-            (r->now_ms >= f->retry_ms || suspicion_awaits_verdict(&f->suspicion, s->accepted));
-        is_held[bucket] = is_due ? flight_retry(r, to, f) : f->holds_topic;
-    }
 }
 
 /* ---- acknowledgements ------------------------------------------------------------------------------- */
 
 static void on_acceptance(struct relay *r, enum side to, struct flight *f, enum packet_type type)
 {
+    struct relay_destination *d = &r->c->destinations[to];
+    if (unlikely(f->suspicion.count))
+        retry_on_acceptance(r, to, f);
+    if (unlikely(d->isolated_left || f->is_suspect))
+        isolation_on_acceptance(r, to, f);
+    r->sides[to].bar.until_ms = 0;
+    if (to == SIDE_REMOTE)
+        throttle_on_accepted(&d->throttle, r->now_ms);
     if (f->source_qos) {
-        r->sides[to].accepted++;
+        d->accepted++;
         relay_count(&r->c->counts.passed[side_other(to)]);
     }
     if (type == PACKET_PUBACK || f->source_qos != 2) {
@@ -400,7 +322,7 @@ bool flight_on_ack(struct relay *r, enum side from, const struct mqtt_packet *pa
         if (a.code < RC_UNSPECIFIED_ERROR)
             on_acceptance(r, from, f, packet->type);
         else
-            on_refusal(r, from, f, a.code);
+            retry_on_refusal(r, from, f, a.code);
         if (was_refused && list_is_empty(&s->refused))
             r->c->on_event(r->c, RELAY_ACCEPTED, "");
     }

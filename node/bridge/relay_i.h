@@ -2,9 +2,9 @@
 #ifndef COVEY_BRIDGE_RELAY_I_H
 #define COVEY_BRIDGE_RELAY_I_H
 
-/* The state of one run of a relay, for its three files: relay.c reads packets and translates messages,
- * relay_flight.c follows their acknowledgements, and relay_sync.c subscribes and compares retained
- * messages. */
+/* The state of one run of a relay. relay.c reads packets and translates messages, the files of flight.h
+ * follow their acknowledgements, relay_progress.c watches that they move, and relay_sync.c subscribes and
+ * compares retained messages. */
 
 #include "node/bridge/echo_filter.h"
 #include "node/bridge/relay.h"
@@ -27,7 +27,12 @@ struct relay_side {
     uint32_t inflight, inflight_max;
     uint32_t retained_unreleased; /* retained messages with QoS 2 whose PUBREL is not yet sent */
     uint32_t packet_size_max;
-    uint64_t accepted; /* messages acknowledged with success */
+    uint32_t throttled;       /* flights that a quota has refused, and that no new message may overtake */
+    uint32_t suspects;        /* flights that have failed on an earlier connection */
+    uint64_t confirm_ping;    /* the number of the PINGREQ whose answer the next PUBLISH waits for */
+    uint64_t unconfirmed_key; /* suspect_key() of a retained message with QoS 0 before that PINGREQ, or 0 */
+    struct topic_bar bar; /* for the last poison message, should the connection end before an acceptance */
+    bool is_overdue;      /* an acknowledgement has timed out */
     uint16_t last_id;
     bool keeps_retain;
     /* Subscribing and replaying. */
@@ -45,6 +50,12 @@ struct relay_side {
 /* After a connect the queued messages cross, then the other broker's retained ones, and then the local. */
 enum sync_phase { SYNC_QUEUES, SYNC_REMOTE, SYNC_LOCAL, SYNC_DONE };
 
+/* The timeout of the other broker's acknowledgements. */
+struct ack_timer {
+    uint64_t ping; /* the number of the PINGREQ that follows a late message, or 0 */
+    uint64_t pinged_ms, due_ms;
+};
+
 struct relay {
     struct relay_context *c;
     struct relay_side sides[SIDES];
@@ -55,6 +66,10 @@ struct relay {
     struct store_reader *reader; /* NULL if the store cannot be read */
     struct echo_filter echoes;
     bool has_echoes, detects_loops;
+    struct ack_timer ack_timer;
+    bool is_state_due[SIDES]; /* the side has yet to get the 1 of the state topic */
+    /* For each entry of the topics: the other broker has replayed a retained message of it. */
+    bool has_replayed[BRIDGE_TOPICS_MAX];
     struct bytes state_topic;
     uint8_t topic[UINT16_MAX], response_topic[UINT16_MAX];
     struct mqtt_buffer props;
@@ -63,6 +78,14 @@ struct relay {
 static inline void relay_count(uint64_t *counter)
 {
     __atomic_store_n(counter, *counter + 1, __ATOMIC_RELAXED);
+}
+
+/* Returns true if a side gets one message at a time, so that the end of its connection names the message. */
+static inline bool relay_is_isolating(const struct relay *r, enum side to)
+{
+    const struct relay_destination *d = &r->c->destinations[to];
+    return d->isolated_left || r->sides[to].suspects ||
+           (d->replay_ends > 1 && r->phase == (to == SIDE_REMOTE ? SYNC_LOCAL : SYNC_REMOTE));
 }
 
 /* ---- relay_flight.c --------------------------------------------------------------------------------- */
@@ -79,8 +102,29 @@ bool flight_send_own(struct relay *r, enum side to, const struct message_in *m);
 void flight_skip(struct relay *r, enum side to, const struct publish *p, const char *reason);
 /* Handles PUBACK, PUBREC, PUBREL or PUBCOMP. Returns false if the packet is malformed. */
 bool flight_on_ack(struct relay *r, enum side from, const struct mqtt_packet *packet);
-void flights_retry(struct relay *r, enum side to);
 void flights_free(struct relay_side *side);
+
+/* ---- relay_retry.c ------------------------------------------------------------------------------------- */
+
+void flights_retry(struct relay *r, enum side to);
+
+/* ---- relay_isolate.c ----------------------------------------------------------------------------------- */
+
+/* Returns true if a message has ended connections, so that the bridge must not send it of its own accord. */
+bool isolation_rejects(const struct relay *r, enum side to, const struct message_in *m);
+/* Looks for the cause of a side's failed connection among its messages. */
+void isolation_on_end(struct relay *r, enum side failed);
+/* Returns true if that search advances. `finished` is the sum over both destinations at the connect. */
+bool isolation_advances(const struct relay_context *c, uint64_t finished);
+/* Keeps the failures of the flights that wait, for the next connection. */
+void isolation_save(struct relay *r, enum side to);
+
+/* ---- relay_progress.c ---------------------------------------------------------------------------------- */
+
+/* Returns false, with the reason in the remote client's `error`, if an acknowledgement has timed out. */
+bool progress_tick(struct relay *r);
+/* Updates stalled_since_ms of both destinations. */
+void progress_note(struct relay *r);
 
 /* ---- relay_sync.c ----------------------------------------------------------------------------------- */
 

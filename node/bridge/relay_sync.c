@@ -38,12 +38,12 @@ static uint32_t subscribe(struct relay_context *c, enum side s, uint16_t first_i
         const struct bridge_topic *t = &c->conf->topics[i];
         if (!t->is_read[s])
             continue;
-        const struct subscribe_item item = {.filter = bytes_str(t->filter[s]),
-                                            .qos = t->qos < client->connack.qos_max ? t->qos
-                                                                                    : client->connack.qos_max,
-                                            .retain_handling = retain_handling,
-                                            .no_local = true,
-                                            .retain_as_published = true};
+        const struct subscribe_item item = {
+            .filter = bytes_str(t->filter[s]),
+            .qos = t->qos < client->connack.qos_max ? t->qos : client->connack.qos_max,
+            .retain_handling = retain_handling,
+            .no_local = s == SIDE_LOCAL || option_bool(c->conf->keys, "no_local", true),
+            .retain_as_published = true};
         mqtt_put_subscribe(&client->out, client->version, (uint16_t)(first_id + i), &item);
         n++;
     }
@@ -166,13 +166,15 @@ static bool is_old_remote(struct relay *r, struct retained_entry *e, struct byte
 }
 
 /* The other broker may have lost its retained messages. Its replay shows that for a topic that goes both
- * ways. For other topics, a broker that has kept the session is taken to have kept them too. */
+ * ways, but some brokers replay nothing to a filter with wildcards. So without a replay of the topic's entry,
+ * a broker that has kept the session is taken to have kept the retained messages too. */
 static bool is_old_local(const struct relay *r, const struct retained_entry *e, uint64_t value,
-                         bool is_two_way)
+                         const struct bridge_topic *way_back)
 {
     const struct retained_log *log = r->c->retained;
+    const bool has_replay = way_back && r->has_replayed[way_back - r->c->conf->topics];
     const bool is_there = e->written_ms[SIDE_REMOTE] >= r->began_ms ||
-                          (is_two_way ? e->replayed[SIDE_REMOTE] == log->connection
+                          (has_replay ? e->replayed[SIDE_REMOTE] == log->connection
                                       : r->sides[SIDE_REMOTE].client->connack.session_present);
     return is_there && retained_log_is_known(log, e, SIDE_LOCAL, value, r->sides[SIDE_LOCAL].replay_since_ms);
 }
@@ -187,17 +189,22 @@ bool sync_on_retained(struct relay *r, enum side from, const struct publish *p, 
     const struct bytes local_topic = from == SIDE_LOCAL ? m->topic : mapped;
     struct retained_entry *e = retained_log_entry(log, local_topic);
     const uint64_t value = retained_log_value(log, m->payload);
-    const bool is_two_way = bridge_topic_find(r->c->conf, side_other(from), mapped) != NULL;
+    const struct bridge_topic *way_back = bridge_topic_find(r->c->conf, side_other(from), mapped);
     if (r->phase == (from == SIDE_LOCAL ? SYNC_LOCAL : SYNC_REMOTE) && e->replayed[from] != log->connection &&
         m->payload.n) {
-        e->replayed[from] = log->connection;
+        if (!p->dup) /* a duplicate is from an earlier connection, and the replay is still to come */
+            e->replayed[from] = log->connection;
         if (r->now_ms < s->replay_began_ms + PHASE_MS_MAX || mqtt_buffer_size(&s->held))
             s->replay_active_ms = r->now_ms;
-        if (from == SIDE_LOCAL ? is_old_local(r, e, value, is_two_way)
-                               : is_old_remote(r, e, local_topic, value))
+        if (from == SIDE_REMOTE && !p->dup)
+            r->has_replayed[bridge_topic_find(r->c->conf, from, m->topic) - r->c->conf->topics] = true;
+        const struct message_in crossing = {.topic = mapped, .payload = m->payload, .retain = true};
+        if ((from == SIDE_LOCAL ? is_old_local(r, e, value, way_back)
+                                : is_old_remote(r, e, local_topic, value)) ||
+            (!p->dup && isolation_rejects(r, side_other(from), &crossing)))
             return false;
     }
-    retained_log_cross(log, e, from, value, is_two_way ? m : NULL, r->now_ms);
+    retained_log_cross(log, e, from, value, way_back ? m : NULL, r->now_ms);
     if (p->dup &&
         m->qos == 2) /* the destination may ignore the duplicate, and then keeps its present value */
         e->before[side_other(from)] = 0;
@@ -231,7 +238,8 @@ static void replay_begin(struct relay *r, enum side side)
     r->phase = side == SIDE_REMOTE ? SYNC_REMOTE : SYNC_LOCAL;
     s->replay_began_ms = s->replay_active_ms = r->now_ms;
     s->replay_since_ms = r->c->retained->settled_ms[side];
-    side_subscribe(r, side, REPLAY_ALWAYS);
+    if (side == SIDE_REMOTE || option_bool(r->c->conf->keys, "resend_retained", true))
+        side_subscribe(r, side, REPLAY_ALWAYS);
 }
 
 /* Returns true if a side has delivered all that it had at `ms`. */
@@ -265,6 +273,8 @@ void sync_tick(struct relay *r)
     } else if (r->phase == SYNC_LOCAL && is_drained(r, SIDE_LOCAL, replayed_ms) &&
                is_drained(r, SIDE_REMOTE, replayed_ms)) {
         r->phase = SYNC_DONE;
+        for (enum side s = 0; s < SIDES; s++)
+            r->c->destinations[s].replay_ends = r->c->destinations[s].isolated_left = 0;
         r->c->on_event(r->c, RELAY_SYNCED, "");
     }
     retained_log_write_back(r->c->retained, r->now_ms, write_back, r);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/bridge/server_list.h"
 
+#include "node/bridge/password.h"
 #include "node/rules/connectors/condvar.h"
 
 #include <netinet/in.h>
@@ -60,11 +61,15 @@ static bool server_open(const struct server_list *l, size_t index, struct mqtt_c
     login.topic_alias_max = (uint16_t)option_int(keys, "max_topic_alias");
     login.will_topic = option_bool(keys, "state_is_local", false) ? "" : option_text(keys, "state_topic", "");
     login.will_payload = "0";
+    login.is_bridge &= option_bool(keys, "no_local", true);
     client->conf.connector = keys;
-    if (!mqtt_client_open(client, &login))
-        return false;
-    tcp_options_set(client->fd, keys);
-    return true;
+    char *password = bridge_password_new(keys, client->error);
+    login.password = password;
+    const bool is_open = password && mqtt_client_open(client, &login);
+    bridge_password_free(password);
+    if (is_open)
+        tcp_options_set(client->fd, keys);
+    return is_open;
 }
 
 static bool is_round_robin(const struct server_list *l)

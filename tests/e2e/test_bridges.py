@@ -230,6 +230,8 @@ class Connections(BridgeCase):
                            ({"out": ["a"], "ssl": {"enable": True, "psk": "c0ffee"}}, "bridges.up.ssl.psk_identity: must have"),
                            ({"out": ["a"], "ssl": {"enable": True, "ciphers": "NONE"}}, "bridges.up.ssl.ciphers: names no cipher"),
                            ({"into": ["a"], "start_type": "lazy"}, "bridges.up.start_type: a lazy bridge needs a queue"),
+                           ({"out": ["a"], "password": "x", "password_env": "X"}, "may have only one of password,"),
+                           ({"out": ["a"], "password_file": "secret"}, "bridges.up.password_file: must be an absolute path"),
                            ({"out": ["a"], "bind_address": "eth0"}, "bridges.up.bind_address: must be"),
                            ({"out": ["a"], "fallback_servers": ["a:b"]}, "bridges.up.fallback_servers: must be")):
             with self.subTest(said):

@@ -7,6 +7,7 @@ from typing import Any
 
 import wire
 from bridging import WAIT, BridgeCase
+from cloud import Cloud
 from harness import Port, scratch, until
 from line import Line
 from servers import Mosquitto
@@ -170,6 +171,41 @@ class Messages(BridgeCase):
             sender.publish("out/1", payload, qos=1)
         self.assertEqual([self.take(listener).payload for _ in range(2)], [b"1", b"2"])
         self.logged(node, "action gives up action=mqtt:out messages=1")
+
+    def test_a_broker_that_disconnects_after_a_denial(self) -> None:
+        """The messages wait in the queue, and so go out together."""
+        cloud = Cloud(self, password=b"not yet")
+        node = self.node(rules(cloud.port, proto_ver="v5") | {"rule_engine.sources": None})
+        sender = self.peer(node)
+        for n in range(21):
+            sender.publish("out/1", b"%d" % n, qos=1)
+            if n == 0:
+                sender.publish("out/denied", b"x", qos=1)
+        cloud.password = None
+        until(lambda: len(cloud.numbers("out/1")) == 21, WAIT, node.log)
+        self.assertEqual(cloud.numbers("out/1"), list(range(21)))
+        self.logged(node, "action gives up action=mqtt:out messages=1")
+
+    def test_mosquitto_disconnects_at_a_topic(self) -> None:
+        hub = Mosquitto(self)
+        listener, node = self.peer(hub, "out/#"), self.node(rules(hub.port, proto_ver="v5"))
+        sender = self.peer(node)
+        for topic, payload in (("out/a\tb", b"x"), ("out/1", b"1"), ("out/1", b"2")):
+            sender.publish(topic, payload, qos=1)
+        self.assertEqual([self.take(listener).payload for _ in range(2)], [b"1", b"2"])
+        self.logged(node, "action gives up action=mqtt:out messages=1")
+
+    def test_a_rate_limit_slows_an_action(self) -> None:
+        for version, excess in (("v5", "refuse"), ("v5", "disconnect"), ("v4", "ignore")):
+            with self.subTest(excess):
+                cloud = Cloud(self, rate=100, excess=excess, password=b"not yet")
+                node = self.node(rules(cloud.port, proto_ver=version, request_timeout="2s") | {"rule_engine.sources": None})
+                sender = self.peer(node)
+                for n in range(300):
+                    sender.publish("out/1", b"%d" % n, qos=1)
+                cloud.password = None
+                until(lambda: len(cloud.numbers("out/1")) == 300, 2 * WAIT, node.log)
+                self.assertEqual(cloud.numbers("out/1"), list(range(300)))
 
     def test_a_full_action_does_not_stop_a_source(self) -> None:
         hub, nobody = self.node(), Port()

@@ -33,6 +33,7 @@ PURE = (
     "node/mesh",
     "node/replication",
     "node/plugins/hooks",
+    "node/retry",
     "node/rights",
     "node/route",
     "node/rules/sql",

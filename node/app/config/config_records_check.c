@@ -67,6 +67,8 @@ void config_records_check(struct config_build *b)
     records_validate(RECORD_ACTION, conf->actions, conf->connectors, report_for(&c, "rule_engine.actions"));
     records_validate(RECORD_SOURCE, conf->sources, conf->connectors, report_for(&c, "rule_engine.sources"));
     bridge_confs_validate(conf->bridges, report_for(&c, "bridges"));
+    if (b->source->files == CONFIG_FILES_CHECKED)
+        bridge_confs_passwords_check(conf->bridges, report_for(&c, "bridges"));
     config_groups_read(b->conf, report_for(&c, "shared_groups"));
     plugins_check(&c);
     if (c.warnings > WARNINGS_MAX)

@@ -24,7 +24,7 @@ covey_library(NAME node_rules_connectors SOURCES
   stored_queue.c
   types.c
   window.c
-  DEPS node_libcurl proto_mqtt proto_topic node_rules_engine node_schema node_core storage proto_base
+  DEPS node_libcurl proto_mqtt proto_topic node_retry node_rules_engine node_schema node_core storage proto_base
   LIBS PkgConfig::JANSSON OpenSSL::SSL Threads::Threads ${CMAKE_DL_LIBS})
 
 # Adds the sources of a connector type if its build switch is on (cmake/CoveyFeatures.cmake), and tells types.c.

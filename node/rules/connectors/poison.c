@@ -77,27 +77,27 @@ static enum send_result classify(const struct poison_detector *b, struct window 
     return SEND_REJECTED;
 }
 
-/* Notes the accepted requests. Returns true if the server had refused one of them before. */
-static bool accepted_note(struct poison_detector *b, struct window *w)
+/* Notes the accepted requests. Returns the failures of one that the server had refused before, or none. */
+static struct suspicion accepted_note(struct poison_detector *b, struct window *w)
 {
-    bool was_refused = false;
+    struct suspicion refusals = {0};
     for (uint32_t k = 0; k < w->items_n; k++) {
         struct window_item *i = w->items[k];
         if (i->job.result != SEND_OK)
             continue;
         b->accepted_at = i->sent_at > b->accepted_at ? i->sent_at : b->accepted_at;
-        was_refused |= is_refused(i);
+        refusals = is_refused(i) ? i->suspicion : refusals;
         i->suspicion.count = 0;
     }
-    return was_refused;
+    return refusals;
 }
 
 void poison_classify(struct poison_detector *b, struct window *w)
 {
-    const bool has_setup_changed = accepted_note(b, w);
+    const struct suspicion of_accepted = accepted_note(b, w);
     for (uint32_t k = 0; k < w->items_n; k++) {
         struct window_item *i = w->items[k];
-        if (has_setup_changed && is_refused(i)) {
+        if (suspicion_is_void(&i->suspicion, &of_accepted)) {
             i->suspicion.count = 0;
             i->retry_at_ms = 0;
         }

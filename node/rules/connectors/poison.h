@@ -2,11 +2,11 @@
 #ifndef COVEY_RULES_CONNECTORS_POISON_H
 #define COVEY_RULES_CONNECTORS_POISON_H
 
-/* Poison message detection: the one policy for refusals. A server that refuses a request does not say whether
- * the request is bad or the setup is, which an operator can fix. Other requests decide: a suspect request is
- * poison if it fails again although the server has accepted a request sent after its previous failure. While
- * the server accepts nothing, no request is dropped. If the server accepts a request that it has refused
- * before, the setup was at fault, and all earlier refusals are void.
+/* Applies node/retry/suspicion.h to the window of an action. A server that refuses a request does not say
+ * whether the request is bad or the setup is, which an operator can fix. Other requests decide: a suspect
+ * request is poison if it fails again although the server has accepted a request sent after its previous
+ * failure. While the server accepts nothing, no request is dropped. If the server accepts a request that it
+ * has refused before, the setup was at fault, and all earlier refusals are void.
  *
  * If only requests of the suspect's own client are left to decide this, the oldest one that is no suspect,
  * or else the least tried, is sent out of order, as a canary. The suspect is always retried just before, so

@@ -15,8 +15,6 @@
 #include <unistd.h>
 
 enum {
-    BACKOFF_MS_MIN = 500,
-    BACKOFF_MS_MAX = 30000,
     POLL_MS = 1000,
     GATHER_US = 2000,
     ISOLATE_MS = 50, /* how long rounds may follow each other after refusals, before results are stored */
@@ -87,13 +85,6 @@ static void batch_await(struct sender *r, struct store_batch *batch, struct comm
     }
 }
 
-/* Exponential backoff. */
-static uint64_t backoff_ms(uint32_t tries)
-{
-    uint64_t pause = (uint64_t)BACKOFF_MS_MIN << (tries < 7 ? tries : 7);
-    return pause < BACKOFF_MS_MAX ? pause : BACKOFF_MS_MAX;
-}
-
 /* The summary of the rounds between two commits. */
 struct round_result {
     struct store_batch batch; /* deletes finished requests and adds fallback requests */
@@ -113,7 +104,7 @@ static void item_defer(struct sender *r, struct window_item *i, uint64_t now_ms,
     s->has_outage |= !poison_is_refused_now(&r->poison_detector, i);
     if (now_ms + i->job.retry_after_ms > r->paused_until_ms)
         r->paused_until_ms = now_ms + i->job.retry_after_ms;
-    i->retry_at_ms = poison_awaits_verdict(&r->poison_detector, i) ? 0 : now_ms + backoff_ms(i->tries);
+    i->retry_at_ms = poison_awaits_verdict(&r->poison_detector, i) ? 0 : now_ms + retry_backoff_ms(i->tries);
     i->tries++;
     i->job.retry_after_ms = 0;
     i->job.result = SEND_PENDING;
@@ -182,7 +173,8 @@ static void state_update(struct sender *r, const struct round_result *s)
 {
     const bool is_stalled = s->has_outage && !s->finished;
     const bool has_retry = s->has_outage || *s->retry_error;
-    r->backoff_until_ms = is_stalled && !s->has_in_flight ? mono_ms() + backoff_ms(r->stalled_rounds) : 0;
+    r->backoff_until_ms =
+        is_stalled && !s->has_in_flight ? mono_ms() + retry_backoff_ms(r->stalled_rounds) : 0;
     r->stalled_rounds = is_stalled ? r->stalled_rounds + 1 : 0;
     if (has_retry || s->finished)
         sender_monitor_state_set(&r->monitor, s->finished ? CONNECTOR_CONNECTED : CONNECTOR_DISCONNECTED,

@@ -6,8 +6,8 @@
  * and holds requests of enough different clients to keep the server busy, however long the queue of one
  * client is. Only the sender's thread uses it. */
 
+#include "node/retry/suspicion.h"
 #include "node/rules/connectors/connector.h"
-#include "node/rules/connectors/suspicion.h"
 #include "storage/store.h"
 
 enum {

@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/retry/mqtt_failure.h"
+#include "node/retry/throttle.h"
 #include "node/rules/connectors/mqtt/mqtt_client.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -15,7 +17,16 @@
 /* The MQTT connector, which publishes the results of rules to another broker. The durable queue is the
  * sender's, so the connector uses a clean session. */
 
-enum { WINDOW_MAX = 32 }; /* most unacknowledged messages at a time */
+enum {
+    WINDOW_MAX = 32,    /* most unacknowledged messages at a time */
+    PONG_MS_MAX = 2000, /* tells a server that ignores a message from a silent line */
+};
+
+/* An instance. The client comes first, so a pointer to the instance is also one to the client. */
+struct mqtt_publisher {
+    struct mqtt_client client;
+    struct throttle throttle;
+};
 
 /* The parts of a request that carry the MQTT 5 properties, if the rule selects pub_props. */
 static const struct property_part {
@@ -218,21 +229,29 @@ static void publish(struct mqtt_client *m, struct send_job *job, uint16_t id)
     free(props.p);
 }
 
-/* Maps the reason code of an acknowledgement to a result. A full or failing server is retried. */
-static enum send_result reason_classify(uint8_t code)
-{
-    if (code < 0x80)
-        return SEND_OK;
-    return mqtt_reason_is_server_error((enum reason)code) ? SEND_RETRY : SEND_SUSPECT;
-}
-
 /* The progress of one call of mqtt_send(). */
 struct flight {
+    struct throttle *throttle;
     struct send_job *const *jobs;
     uint32_t n, next; /* the number of jobs to send, and the index of the first unsent job */
     uint32_t unacked; /* messages that wait for their final acknowledgement */
     bool is_isolated; /* the last message sent must be acknowledged before the next is sent */
+    bool has_refusal; /* the server has refused a message, and may disconnect for it */
 };
+
+/* A full or failing server is retried. A quota pauses the whole action. */
+static void job_fail(struct flight *f, struct send_job *job, enum reason code)
+{
+    const enum failure_kind kind = mqtt_failure_of_ack(code);
+    send_job_finish(job, kind == FAILURE_REFUSAL ? SEND_SUSPECT : SEND_RETRY, reason_name(code));
+    job->denied_part = mqtt_failure_is_denial(code) ? "topic" : NULL;
+    f->has_refusal |= kind == FAILURE_REFUSAL;
+    f->n = f->next; /* send no more: later jobs of its client must wait */
+    if (kind != FAILURE_QUOTA)
+        return;
+    throttle_on_quota(f->throttle, mono_ms());
+    job->retry_after_ms = THROTTLE_PAUSE_MS_MIN; /* the job's own backoff makes the pause grow */
+}
 
 /* Reads and handles one acknowledgement. After false the caller must close the connection. */
 static bool ack_receive(struct mqtt_client *m, struct flight *f)
@@ -254,13 +273,25 @@ static bool ack_receive(struct mqtt_client *m, struct flight *f)
         mqtt_put_ack(&m->out, PACKET_PUBREL, a.packet_id);
         return true;
     }
-    job->result = reason_classify(code);
-    job->denied_part = mqtt_reason_is_denial((enum reason)code) ? "topic" : NULL;
-    if (code >= 0x80)
-        snprintf(job->error, sizeof job->error, "%s", reason_name((enum reason)code));
-    if (send_needs_retry(job->result))
-        f->n = f->next; /* send no more: later jobs of its client must wait */
+    if (code >= 0x80) {
+        job_fail(f, job, (enum reason)code);
+    } else {
+        job->result = SEND_OK;
+        throttle_on_accepted(f->throttle, mono_ms());
+    }
     f->unacked--;
+    return true;
+}
+
+/* Waits until the throttle's rate allows another message. Returns false if the time is better spent on
+ * reading an acknowledgement. */
+static bool turn_await(struct flight *f)
+{
+    const uint64_t wait_ms = throttle_wait_ms(f->throttle, mono_ms());
+    if (wait_ms && f->unacked)
+        return false;
+    poll(NULL, 0, wait_ms < 1000 ? (int)wait_ms : 1000);
+    throttle_on_sent(f->throttle, mono_ms());
     return true;
 }
 
@@ -268,8 +299,11 @@ static bool ack_receive(struct mqtt_client *m, struct flight *f)
  * overtakes it if it fails again. */
 static void window_send(struct mqtt_client *m, struct flight *f)
 {
-    const uint32_t window = m->connack.receive_max < WINDOW_MAX ? m->connack.receive_max : WINDOW_MAX;
+    uint32_t window = m->connack.receive_max < WINDOW_MAX ? m->connack.receive_max : WINDOW_MAX;
+    window = f->throttle->window && f->throttle->window < window ? f->throttle->window : window;
     while (f->next < f->n && f->unacked < window && !(f->is_isolated && f->unacked)) {
+        if (f->throttle->rate && !turn_await(f))
+            return;
         struct send_job *job = f->jobs[f->next++];
         f->is_isolated = job->error[0];
         publish(m, job, (uint16_t)f->next);
@@ -279,12 +313,35 @@ static void window_send(struct mqtt_client *m, struct flight *f)
     }
 }
 
-/* If the connection breaks, the first unacknowledged job gets SEND_SERVER_ERROR: the server may have
- * disconnected because of it. The other jobs stay pending. */
+/* The first unacknowledged job may be the cause of the connection's end. The reason of a DISCONNECT counts
+ * against it only if no other job was sent. The other jobs stay pending. */
+static void end_blame(struct mqtt_client *m, struct flight *f)
+{
+    enum failure_kind kind = FAILURE_SERVER_ERROR;
+    const bool is_blamed = !m->has_ended || mqtt_failure_of_disconnect(m->end_code, &kind);
+    uint32_t first = 0;
+    while (first < f->next && f->jobs[first]->result != SEND_PENDING)
+        first++;
+    if (first == f->next || f->has_refusal)
+        return;
+    struct send_job *job = f->jobs[first];
+    if (m->has_ended ? is_blamed && kind == FAILURE_QUOTA : mqtt_client_confirm(m, PONG_MS_MAX))
+        throttle_on_overrun(f->throttle, mono_ms());
+    if (!is_blamed || kind == FAILURE_QUOTA) {
+        send_job_finish(job, SEND_RETRY, m->error);
+    } else if (kind == FAILURE_REFUSAL && f->next == 1) {
+        send_job_finish(job, SEND_SUSPECT, m->error);
+        job->denied_part = mqtt_failure_is_denial(m->end_code) ? "topic" : NULL;
+    } else {
+        send_job_finish(job, SEND_SERVER_ERROR, m->error);
+    }
+}
+
 static void mqtt_send(void *instance, struct send_job *const *jobs, uint32_t n)
 {
     struct mqtt_client *m = instance;
-    struct flight f = {.jobs = jobs, .n = n};
+    struct flight f = {.throttle = &((struct mqtt_publisher *)instance)->throttle, .jobs = jobs, .n = n};
+    throttle_tick(f.throttle, n, mono_ms());
     if (!ensure_connected(m)) {
         send_job_finish(jobs[0], SEND_RETRY, m->error);
         return;
@@ -298,13 +355,10 @@ static void mqtt_send(void *instance, struct send_job *const *jobs, uint32_t n)
     for (uint32_t i = 0; i < f.next; i++) /* a message with QoS 0 is done once it is written */
         if (jobs[i]->result == SEND_IN_FLIGHT)
             jobs[i]->result = is_ok || !mqtt_buffer_size(&m->out) ? SEND_OK : SEND_PENDING;
-    if (is_ok)
+    /* Some brokers disconnect after a refusal. The next message must not get the blame for that. */
+    if (is_ok && (!f.has_refusal || mqtt_client_confirm(m, option_request_ms(m->conf.connector))))
         return;
-    uint32_t first = 0;
-    while (first < f.next && jobs[first]->result != SEND_PENDING)
-        first++;
-    if (first < f.next)
-        send_job_finish(jobs[first], SEND_SERVER_ERROR, m->error);
+    end_blame(m, &f);
     mqtt_client_close(m);
 }
 
@@ -312,10 +366,10 @@ static void mqtt_send(void *instance, struct send_job *const *jobs, uint32_t n)
 
 static void *mqtt_open(const struct connector_conf *conf)
 {
-    struct mqtt_client *m = mem_zalloc(sizeof *m);
+    struct mqtt_publisher *p = mem_zalloc(sizeof *p);
     curl_global_init(CURL_GLOBAL_DEFAULT);
-    m->conf = *conf;
-    return m;
+    p->client.conf = *conf;
+    return p;
 }
 
 static void mqtt_close(void *instance)

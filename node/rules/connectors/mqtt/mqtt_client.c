@@ -150,11 +150,14 @@ enum mqtt_next mqtt_client_next(struct mqtt_client *m, struct mqtt_packet *p)
     if (status == FRAME_INCOMPLETE && !m->is_lost)
         return MQTT_NEXT_NONE;
     if (status != FRAME_OK) {
+        m->has_ended = status == FRAME_INCOMPLETE;
         option_fail(m->error, "%s", status == FRAME_MALFORMED ? not_a_broker : connection_ended);
         return MQTT_NEXT_FAILED;
     }
     if (p->type != PACKET_DISCONNECT)
         return MQTT_NEXT_PACKET;
+    m->has_ended = true;
+    m->end_code = p->n ? (enum reason)p->body[0] : RC_SUCCESS;
     option_fail(m->error, "the server ends the connection%s%s", p->n ? ": " : "",
                 p->n ? reason_name((enum reason)p->body[0]) : "");
     return MQTT_NEXT_FAILED;
@@ -211,6 +214,23 @@ bool mqtt_client_await(struct mqtt_client *m, struct mqtt_packet *p)
     return next == MQTT_NEXT_PACKET || (next == MQTT_NEXT_NONE && option_fail(m->error, "%s", no_answer));
 }
 
+bool mqtt_client_confirm(struct mqtt_client *m, uint32_t timeout_ms)
+{
+    const uint64_t until_ms = mono_ms() + timeout_ms;
+    struct mqtt_packet p;
+    mqtt_client_ping(m, mono_ms());
+    for (const uint64_t ping = m->pings; m->pongs < ping;) {
+        const enum mqtt_next next = mqtt_client_next(m, &p);
+        if (next == MQTT_NEXT_PACKET)
+            mqtt_client_consume(m, &p);
+        else if (next == MQTT_NEXT_NONE && mono_ms() >= until_ms)
+            return option_fail(m->error, "%s", no_answer);
+        else if (next == MQTT_NEXT_FAILED || !exchange(m, MQTT_CLIENT_TICK_MS))
+            return false;
+    }
+    return true;
+}
+
 bool mqtt_client_drain(struct mqtt_client *m)
 {
     for (flush(m, mono_ms()); m->is_write_blocked; flush(m, mono_ms()))
@@ -259,6 +279,8 @@ bool mqtt_client_adopt(struct mqtt_client *m, int fd, const struct mqtt_login *l
     m->is_bridge_mode = login->is_bridge && login->version != MQTT_V5;
     m->connack = (struct mqtt_connack){.code = RC_SUCCESS};
     m->pings = m->pongs = 0;
+    m->has_ended = false;
+    m->end_code = RC_UNSPECIFIED_ERROR;
     m->heard_ms = m->sent_ms = mono_ms();
     mqtt_put_connect(&m->out, login);
     if (connack_await(m, login))

@@ -24,7 +24,9 @@ struct mqtt_client {
     bool has_tls;
     bool has_more_input; /* TLS may hold bytes that poll() does not report */
     bool is_write_blocked, is_write_lost;
-    bool is_lost; /* the connection has ended behind the packets that are still in `in` */
+    bool is_lost;         /* the connection has ended behind the packets that are still in `in` */
+    bool has_ended;       /* the server has ended the last connection; this and end_code outlast the close */
+    enum reason end_code; /* that of the DISCONNECT; RC_UNSPECIFIED_ERROR without one */
     enum mqtt_version version;
     bool is_bridge_mode; /* the server has accepted login.is_bridge with MQTT 3 */
     bool has_spoken_v5;  /* this or an earlier connection had MQTT 5 */
@@ -76,6 +78,9 @@ void mqtt_client_read(struct mqtt_client *m, uint64_t now_ms);
 enum mqtt_next mqtt_client_wait(struct mqtt_client *m, uint32_t timeout_ms, struct mqtt_packet *p);
 /* Like mqtt_client_wait(), for an answer that must come within the request timeout. */
 bool mqtt_client_await(struct mqtt_client *m, struct mqtt_packet *p);
+/* Sends a PINGREQ and waits for its answer, for at most `timeout_ms`: the server has then handled all earlier
+ * packets, and has kept the connection. Discards the other packets that arrive. */
+bool mqtt_client_confirm(struct mqtt_client *m, uint32_t timeout_ms);
 /* Writes all of `out`. Fails if the socket takes nothing for the request timeout. */
 bool mqtt_client_drain(struct mqtt_client *m);
 

@@ -63,19 +63,6 @@ void mqtt_put_ack(struct mqtt_buffer *out, enum packet_type type, uint16_t id);
 /* PINGREQ or DISCONNECT. */
 void mqtt_put_empty(struct mqtt_buffer *out, enum packet_type type);
 
-/* Returns true if the reason code of an acknowledgement blames the server and not the message. */
-static inline bool mqtt_reason_is_server_error(enum reason code)
-{
-    return code == RC_QUOTA_EXCEEDED || code == RC_UNSPECIFIED_ERROR || code == RC_IMPLEMENTATION_SPECIFIC ||
-           code == RC_PACKET_ID_IN_USE;
-}
-
-/* Returns true if the reason code of an acknowledgement refuses the message's topic. */
-static inline bool mqtt_reason_is_denial(enum reason code)
-{
-    return code == RC_NOT_AUTHORIZED || code == RC_TOPIC_NAME_INVALID;
-}
-
 /* A CONNACK, with the protocol's defaults for what the server leaves out. */
 struct mqtt_connack {
     enum reason code; /* return codes of MQTT 3 are translated */
