@@ -39,7 +39,8 @@ covey_library(NAME node_admin SOURCES
   backup/restore.c
   backup/scan.c
   backup/shared.c
-  bridges.c
+  bridges/bridges.c
+  bridges/bridges_cluster.c
   command.c
   command/cluster_text.c
   command/command_acl.c

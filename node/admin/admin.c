@@ -2,6 +2,7 @@
 #include "node/admin/admin.h"
 
 #include "node/admin/api/bare_api.h"
+#include "node/admin/bridges/bridges_cluster.h"
 #include "node/admin/herald.h"
 #include "node/admin/http.h"
 #include "node/admin/reload.h"
@@ -149,6 +150,7 @@ void admin_free(struct admin *a)
     herald_free(a->env.herald);
     http_free(a->http);
     bare_api_stop(&a->env);
+    bridges_cluster_stop(&a->env);
     server_free(a->server);
     topic_tree_stop(&a->env);
     timeline_free(a->env.timeline);

@@ -2,6 +2,7 @@
 #include "node/admin/api.h"
 
 #include "node/admin/api_parts.h"
+#include "node/admin/bridges/bridges_cluster.h"
 #include "node/admin/audit.h"
 #include "node/admin/api/bare_api.h"
 #include "node/admin/backup/piece.h"
@@ -291,6 +292,11 @@ void api_serve(void *ctx, struct bytes request, void (*done)(void *arg, struct b
     if (piece_serve(a->env, request, done, arg))
         return;
     json_t *o = json_loadb((const char *)request.p, request.n, JSON_REJECT_DUPLICATES, NULL), *answer;
+    if (json_object_get(o, "bridges")) {
+        bridges_cluster_serve(a->env, o, done, arg);
+        json_decref(o);
+        return;
+    }
     if (is_unserved(a, o)) {
         json_decref(o);
         done(arg, bytes_str(""));

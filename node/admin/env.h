@@ -19,6 +19,7 @@ struct api;
 struct authn;
 struct authz;
 struct bridge_manager;
+struct bridges_cluster;
 struct certs;
 struct event_base;
 struct herald;
@@ -99,12 +100,13 @@ struct admin_env {
     uint64_t probed_ms; /* when /readyz was last asked, monotonic; 0: never */
     struct alarms alarms;
     struct conflicts conflicts;
-    uint64_t started_ms;           /* monotonic, of the node's start */
-    struct certs *https_certs;     /* NULL: there is no HTTPS */
-    struct accounts *accounts;     /* of the API; NULL: there is none */
-    struct api *api;               /* NULL: HTTP is off */
-    struct api *bare_api;          /* NULL: HTTP is on; see bare_api.h */
-    struct switch_table *switches; /* NULL: HTTP is off */
+    uint64_t started_ms;                     /* monotonic, of the node's start */
+    struct certs *https_certs;               /* NULL: there is no HTTPS */
+    struct accounts *accounts;               /* of the API; NULL: there is none */
+    struct api *api;                         /* NULL: HTTP is off */
+    struct api *bare_api;                    /* NULL: HTTP is on; see bare_api.h */
+    struct switch_table *switches;           /* NULL: HTTP is off */
+    struct bridges_cluster *bridges_cluster; /* NULL before its first tick */
     struct timeline *timeline;
     struct topic_tree *topic_tree;     /* NULL: nobody looks at it */
     struct herald *herald;             /* NULL: $SYS is not published */

@@ -6,7 +6,7 @@
 #include "node/admin/metrics/histograms.h"
 #include "node/admin/plugins/watch_plugins.h"
 #include "node/admin/backlog/backlogs.h"
-#include "node/admin/bridges.h"
+#include "node/admin/bridges/bridges.h"
 #include "node/admin/rules/metrics_rules.h"
 #include "proto/base/clock.h"
 

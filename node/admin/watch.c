@@ -2,8 +2,9 @@
 #include "node/admin/watch.h"
 
 #include "node/admin/backlog/backlogs.h"
-#include "node/admin/bridges.h"
 #include "node/admin/health.h"
+#include "node/admin/bridges/bridges.h"
+#include "node/admin/bridges/bridges_cluster.h"
 #include "node/admin/kit/process.h"
 #include "node/admin/metrics/expiries.h"
 #include "node/admin/plugins/watch_plugins.h"
@@ -184,18 +185,16 @@ static void peer_look(struct admin_env *env, uint64_t wall_ms, const struct mesh
 static void cluster_look(struct admin_env *env, uint64_t wall_ms)
 {
     struct mesh_info info;
-    bool is_first = true, is_first_serving = true; /* a node that is being drained gives its bridges up */
+    bool is_first = true;
     if (cluster_view_info(env->conf.cluster, &info))
         for (uint32_t i = 0; i < info.peers_n; i++) {
             const struct member *m = &info.peers[i].member;
             peer_look(env, wall_ms, &info, &info.peers[i]);
             const bool is_before = m->state > MEMBER_SUSPECT || strcmp(info.self.name, m->name) <= 0;
             is_first &= is_before;
-            is_first_serving &= (is_before || m->is_draining) && !info.is_draining;
         }
     free(info.peers);
     rule_registry_source_owner_set(env->conf.rule_registry, is_first);
-    bridge_manager_owner_set(env->conf.bridges, is_first_serving);
 }
 
 static void on_tick(evutil_socket_t fd, short what, void *arg)
@@ -213,6 +212,7 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     acl_look(env, now_ms);
     secrets_look(env, now_ms);
     cluster_look(env, now_ms);
+    bridges_cluster_tick(env);
     conflicts_alarms(&env->conflicts, &env->alarms, bans_conflicts(env->conf.node), now_ms);
     action_alarms_check(&env->alarms, env->conf.rule_registry, now_ms);
     bridges_alarms_check(&env->alarms, env->conf.bridges, now_ms);

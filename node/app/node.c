@@ -9,7 +9,7 @@
 #include "node/app/machine/core_dumps.h"
 #include "node/app/machine/descriptors.h"
 #include "node/app/notify.h"
-#include "node/admin/bridges.h"
+#include "node/admin/bridges/bridges.h"
 #include "node/app/plugins.h"
 #include "node/app/reload.h"
 #include "node/bridge/bridge_manager.h"

@@ -14,13 +14,14 @@ struct entry {
     char *name;
     json_t *record;        /* NULL: removed from the configuration */
     struct bridge *bridge; /* NULL, or possibly ending, if the record is absent or disabled */
+    bool is_owner;
 };
 
 struct bridge_manager {
     struct bridge_env env;
     struct entry *entries;
     char site[OPTION_HOST_MAX];
-    bool is_owner;
+    struct bridge_claims claims;
 };
 
 static bool is_enabled(const json_t *record)
@@ -30,6 +31,14 @@ static bool is_enabled(const json_t *record)
     const bool is_on = record && option_bool(keys, "enable", true);
     json_decref(keys);
     return is_on;
+}
+
+static void owner_update(const struct bridge_manager *m, struct entry *e)
+{
+    e->is_owner = !m->claims.has_all && !json_object_get(m->claims.names, e->name) &&
+                  (e->is_owner || !m->claims.is_pending);
+    if (e->bridge)
+        bridge_owner_set(e->bridge, e->is_owner);
 }
 
 static void entry_set(struct bridge_manager *m, struct entry *e, json_t *record)
@@ -44,8 +53,7 @@ static void entry_set(struct bridge_manager *m, struct entry *e, json_t *record)
         return;
     }
     e->bridge = bridge_new(&m->env, e->name, record, e->bridge);
-    if (e->bridge)
-        bridge_owner_set(e->bridge, m->is_owner);
+    owner_update(m, e);
 }
 
 static void entry_free(struct entry *e)
@@ -80,16 +88,17 @@ void bridge_manager_update(struct bridge_manager *m, const char *json)
     json_decref(all);
 }
 
-void bridge_manager_owner_set(struct bridge_manager *m, bool is_owner)
+void bridge_manager_claims_set(struct bridge_manager *m, const struct bridge_claims *claims)
 {
-    m->is_owner = is_owner;
+    json_incref(claims->names);
+    json_decref(m->claims.names);
+    m->claims = *claims;
     for (struct entry **at = &m->entries, *e; (e = *at);) {
         if (e->bridge && bridge_has_ended(e->bridge)) {
             bridge_free(e->bridge);
             e->bridge = NULL;
         }
-        if (e->bridge)
-            bridge_owner_set(e->bridge, is_owner);
+        owner_update(m, e);
         if (e->bridge || e->record) {
             at = &e->next;
             continue;
@@ -97,6 +106,13 @@ void bridge_manager_owner_set(struct bridge_manager *m, bool is_owner)
         *at = e->next;
         entry_free(e);
     }
+}
+
+void bridge_manager_queue_report(struct bridge_manager *m, const char *name, uint32_t length)
+{
+    for (struct entry *e = m->entries; e; e = e->next)
+        if (e->bridge && strcmp(e->name, name) == 0)
+            bridge_queue_report(e->bridge, length);
 }
 
 const char *bridge_manager_status_at(const struct bridge_manager *m, size_t i, struct bridge_status *status)
@@ -118,7 +134,7 @@ struct bridge_manager *bridge_manager_new(const struct bridge_env *env, const ch
     struct bridge_manager *m = mem_zalloc(sizeof *m);
     m->env = *env;
     m->env.site = m->site;
-    m->is_owner = !cluster_name;
+    m->claims.has_all = cluster_name != NULL;
     if (cluster_name || gethostname(m->site, sizeof m->site - 1) != 0)
         snprintf(m->site, sizeof m->site, "%s", cluster_name ? cluster_name : "covey");
     return m;
@@ -136,5 +152,6 @@ void bridge_manager_free(struct bridge_manager *m)
         m->entries = e->next;
         entry_free(e);
     }
+    json_decref(m->claims.names);
     free(m);
 }

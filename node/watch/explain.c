@@ -110,8 +110,9 @@ static void state_of(const struct shard *sh, const struct session *s, struct exp
     out->clean_start = s->clean_start;
     out->version = s->version;
     out->since_ms = own_time_shown(sh->node, s->since_ms);
-    out->queue_max = set->queue_len_max;
-    out->queue_bytes_max = set->queue_bytes_max;
+    const bool is_bridge = client_id_is_bridge(session_id(s));
+    out->queue_max = is_bridge ? set->bridge_queue_len_max : set->queue_len_max;
+    out->queue_bytes_max = is_bridge ? set->bridge_queue_bytes_max : set->queue_bytes_max;
     out->inflight_max = s->inflight_max;
     out->dropped = s->dropped;
     out->expiry_s = s->expiry_s;

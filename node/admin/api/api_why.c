@@ -133,6 +133,7 @@ API_SHAPE(why_shape, "why", API_MAY("clientid", STRING, "The client in question"
           API_HAS("sentence", STRING, "The answer in English"),
           API_HAS_OF("findings", ARRAY, finding_shape, "What else is worth knowing"),
           API_MAY_OF("client", OBJECT, client_shape, "How the client stands; none: not there"),
+          API_MAY("bridge_error", STRING, "If the client is a bridge: why it passes no messages on"),
           API_MAY_OF("topic_state", OBJECT, state_shape, "How the topic stands"),
           API_HAS_OF("subscriptions", ARRAY, subscription_shape,
                      "That match, 20 of each node at most; with a client: its own"),

@@ -59,12 +59,13 @@ static void connection_put(json_t *o, const struct inspect_session *s)
     json_put(o, "send_msg_rate", json_of_tenths(s->send_rate_tenths));
 }
 
-static void limits_put(json_t *o, const struct settings *set)
+static void limits_put(json_t *o, const struct settings *set, struct bytes client_id)
 {
     json_put(o, "subscriptions_max", limit_of(set->subscriptions_max));
     json_put(o, "inflight_max", limit_of(set->inflight_max));
     json_put(o, "awaiting_rel_max", limit_of(set->awaiting_rel_max));
-    json_put(o, "mqueue_max", limit_of(set->queue_len_max));
+    json_put(o, "mqueue_max",
+             limit_of(client_id_is_bridge(client_id) ? set->bridge_queue_len_max : set->queue_len_max));
 }
 
 json_t *subject_client(const struct api_call *c, const struct inspect_session *s)
@@ -93,7 +94,7 @@ json_t *subject_client(const struct api_call *c, const struct inspect_session *s
     json_put(o, "mqueue_len", json_of_u64(s->queued));
     json_put(o, "mqueue_bytes", json_of_u64(s->queued_bytes));
     json_put(o, "mqueue_dropped", json_of_u64(s->dropped));
-    limits_put(o, node_settings(c->env->conf.node));
+    limits_put(o, node_settings(c->env->conf.node), inspect_session_id(s));
     return o;
 }
 

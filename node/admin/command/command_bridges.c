@@ -25,7 +25,7 @@ static void list(struct call *c)
                     (unsigned long long)n->dropped[SIDE_LOCAL] + n->dropped[SIDE_REMOTE]);
         field_put(&c->out, "why", s.problem);
         field_put(&c->out, "last_drop", s.last_drop);
-        text_add(&c->out, "\n");
+        text_add(&c->out, s.is_throttled ? " throttled=true\n" : "\n");
     }
 }
 

@@ -98,6 +98,8 @@ static void part_take(json_t *answer, json_t *events, struct reach *r, const jso
     json_t *topic = json_object_get(p, "topic"), *sum = json_object_get(answer, "topic_state");
     int64_t watched = json_int(p, "watched_ms", 0), since = json_int(p, "since_ms", 0);
     client_take(answer, json_object_get(p, "client"));
+    if (json_str(p, "bridge_error"))
+        json_put(answer, "bridge_error", json_of_str(json_str(p, "bridge_error")));
     if (json_is_object(topic) && sum)
         topic_add(sum, topic, node ? node : "");
     json_array_extend(json_object_get(answer, "subscriptions"), json_object_get(p, "subscriptions"));

@@ -287,6 +287,10 @@ static void of_lookup(struct why_case *w)
 
 void why_findings(struct why_case *w)
 {
+    const char *bridge_error = json_str(w->answer, "bridge_error");
+    if (bridge_error)
+        why_find(w, "problem", "BRIDGE_WAITS", WHY_PARAMS("reason", bridge_error),
+                 "The bridge passes no messages on: %s.", bridge_error);
     if (w->id) {
         of_ends(w);
         of_limit(w);

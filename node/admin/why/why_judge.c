@@ -383,11 +383,13 @@ static void of_client(struct why_case *w)
         char reason[WHY_REASON_N];
         const json_t *end = why_last(w, "disconnected", w->id);
         why_ended(reason, w, end);
+        if (json_str(w->answer, "bridge_error")) /* a bridge closes its own connection in good order */
+            snprintf(reason, sizeof reason, "%s", json_str(w->answer, "bridge_error"));
         why_say(w, "no", "OFFLINE",
                 WHY_PARAMS("clientid", w->id, "at", json_str(c, "since"), "node", node, "reason", reason,
                            "waiting", waiting),
                 "%s is offline since %s%s%s; its session is kept on %s, with %s messages waiting.", w->id, at,
-                end ? ": " : "", reason, node, waiting);
+                *reason ? ": " : "", reason, node, waiting);
     } else if (is_full(c)) {
         queue_full(w);
     } else if (!client_fought_over(w) && !connected_trouble(w, number(c, "inflight"))) {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/why/why.h"
 
+#include "node/admin/bridges/bridges.h"
 #include "node/admin/command.h"
 #include "node/admin/kit/ask.h"
 #include "node/admin/timeline/timeline.h"
@@ -318,6 +319,7 @@ json_t *why_part(struct admin_env *env, const struct why_query *q)
     json_t *part = json_object();
     state_put(env, &g, part);
     json_put(part, "rules", why_rules_part(env, q->topic));
+    json_put(part, "bridge_error", bridges_why_part(env->conf.bridges, q->client));
     json_put(part, "events", event_rows(env, &g));
     inspect_buf_fini(&g.events);
     inspect_buf_fini(&g.subs);

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/bridges.h"
+#include "node/admin/bridges/bridges.h"
 
 #include "node/admin/kit/alarms.h"
+#include "node/admin/kit/json.h"
 #include "node/admin/metrics/exposition.h"
+#include "node/core/settings.h"
 #include "node/io/io.h"
 #include "node/watch/inspect.h"
 #include "proto/base/check.h"
@@ -12,19 +14,44 @@
 
 enum { GRACE_MS = 30000 }; /* a broker that merely restarts is back within this time */
 
+/* Returns for how long a side has finished none of the messages that wait for it. */
+static uint64_t stalled_ms(const struct bridge_status *s, enum side to)
+{
+    const bool is_running = s->state != BRIDGE_STANDBY && s->state != BRIDGE_IDLE;
+    return is_running && s->stalled_since_ms[to] ? mono_ms() - s->stalled_since_ms[to] : 0;
+}
+
+/* A bridge that reconnects all the time is never down for long, so its queue is watched as well. */
 void bridges_alarms_check(struct alarms *a, const struct bridge_manager *m, uint64_t wall_ms)
 {
     struct bridge_status s;
     char alarm[ALARM_NAME_MAX];
     const char *name;
     for (size_t i = 0; (name = bridge_manager_status_at(m, i, &s)); i++) {
-        if (!*s.problem || mono_ms() - s.since_ms < GRACE_MS)
-            continue;
         const bool is_down = s.state == BRIDGE_DISCONNECTED;
-        snprintf(alarm, sizeof alarm, "%s/%s", is_down ? "bridge_down" : "bridge_refused", name);
-        alarm_on(a, wall_ms, alarm, "%s: %s", is_down ? "Messages wait on disk" : "A broker refuses",
-                 s.problem);
+        if (*s.problem && mono_ms() - s.since_ms >= GRACE_MS) {
+            snprintf(alarm, sizeof alarm, "%s/%s", is_down ? "bridge_down" : "bridge_refused", name);
+            alarm_on(a, wall_ms, alarm, "%s: %s", is_down ? "Messages wait on disk" : "A broker refuses",
+                     s.problem);
+        } else if (stalled_ms(&s, SIDE_REMOTE) >= GRACE_MS || stalled_ms(&s, SIDE_LOCAL) >= GRACE_MS) {
+            snprintf(alarm, sizeof alarm, "bridge_stalled/%s", name);
+            alarm_on(a, wall_ms, alarm, "Messages wait, and none has crossed for half a minute: %s",
+                     *s.last_problem ? s.last_problem : "no acknowledgement comes");
+        }
     }
+}
+
+json_t *bridges_why_part(const struct bridge_manager *m, struct bytes client_id)
+{
+    const size_t prefix_n = sizeof BRIDGE_ID_PREFIX - 1;
+    struct bridge_status s;
+    const char *name;
+    for (size_t i = 0; client_id_is_bridge(client_id) && (name = bridge_manager_status_at(m, i, &s)); i++)
+        if (bytes_eq(bytes_of(client_id.p + prefix_n, client_id.n - prefix_n), bytes_str(name)) &&
+            (*s.problem || s.state == BRIDGE_IDLE))
+            return json_of_bytes(
+                bytes_str(*s.problem ? s.problem : "the lazy bridge waits for more messages"));
+    return json_null();
 }
 
 void bridges_metrics_put(struct text *out, const struct bridge_manager *m)
@@ -36,6 +63,7 @@ void bridges_metrics_put(struct text *out, const struct bridge_manager *m)
         {"covey_bridge_in_messages_total", "success", "Messages from the other broker, by their outcome."},
         {NULL, "dropped", NULL},
         {"covey_bridge_retried_total", NULL, "Messages that were sent again after a refusal."},
+        {"covey_bridge_throttled", NULL, "1 while a rate limit of the other broker slows the bridge."},
     };
     struct exposition_table t = {.label = "bridge", .columns = columns, .columns_n = array_len(columns)};
     struct bridge_status s;
@@ -47,7 +75,8 @@ void bridges_metrics_put(struct text *out, const struct bridge_manager *m)
                               c->dropped[SIDE_LOCAL],
                               c->passed[SIDE_REMOTE],
                               c->dropped[SIDE_REMOTE],
-                              c->retried[SIDE_LOCAL] + c->retried[SIDE_REMOTE]};
+                              c->retried[SIDE_LOCAL] + c->retried[SIDE_REMOTE],
+                              s.is_throttled};
         memcpy(exposition_row_add(&t, name), v, sizeof v);
     }
     exposition_table_put(out, &t);
