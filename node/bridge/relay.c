@@ -48,7 +48,8 @@ static struct bytes props_translate(struct relay *r, enum side from, struct byte
     if (!is_mapped && !r->detects_loops)
         return props;
     const struct bytes name = bytes_str(LOOP_PROPERTY), id = bytes_str(r->c->client_id);
-    uint8_t *start = mqtt_buffer_reserve(&r->props, (size_t)props.n + mapped.n + name.n + id.n + 5), *p;
+    buffer_reset(&r->props);
+    uint8_t *start = buffer_add(&r->props, (size_t)props.n + mapped.n + name.n + id.n + 5), *p;
     if (is_mapped) {
         message_response_topic_put(start, props, old, mapped);
         p = start + props.n - old.n + mapped.n;
@@ -144,18 +145,17 @@ static bool on_publish(struct relay *r, enum side from, const struct mqtt_packet
     s->unacked += id != 0;
     s->probe_unacked += id != 0;
     s->window_seen = s->unacked > s->window_seen ? s->unacked : s->window_seen;
-    if (!mqtt_buffer_size(&s->held) && can_relay(r, from, packet))
+    if (!mqtt_queue_size(&s->held) && can_relay(r, from, packet))
         return publish_relay(r, from, packet);
-    memcpy(mqtt_buffer_reserve(&s->held, packet->size), packet->body + packet->n - packet->size,
-           packet->size);
-    s->held.n += packet->size;
+    memcpy(mqtt_queue_reserve(&s->held, packet->size), packet->body + packet->n - packet->size, packet->size);
+    s->held.bytes.n += packet->size;
     return true;
 }
 
 /* Returns true if the first held message can be sent now. */
 static bool held_peek(const struct relay *r, enum side from, struct mqtt_packet *packet)
 {
-    const struct mqtt_buffer *held = &r->sides[from].held;
+    const struct mqtt_queue *held = &r->sides[from].held;
     return mqtt_packet_find(held, packet) == FRAME_OK && can_relay(r, from, packet);
 }
 
@@ -165,7 +165,7 @@ static bool held_relay(struct relay *r, enum side from)
     while (held_peek(r, from, &packet)) {
         if (!publish_relay(r, from, &packet))
             return false;
-        mqtt_buffer_consume(&r->sides[from].held, packet.size);
+        mqtt_queue_consume(&r->sides[from].held, packet.size);
     }
     return true;
 }
@@ -210,7 +210,7 @@ static bool packets_handle(struct relay *r, enum side from)
  * PUBREL that is behind them. */
 static bool is_paused(const struct relay_side *s)
 {
-    return mqtt_buffer_size(&s->held) > HELD_BYTES_MAX && !s->releases_awaited;
+    return mqtt_queue_size(&s->held) > HELD_BYTES_MAX && !s->releases_awaited;
 }
 
 /* Writes to both sides, waits, and reads. Returns the side that has failed, or SIDES. */
@@ -296,14 +296,14 @@ static void relay_free(struct relay *r)
 {
     for (enum side s = 0; s < SIDES; s++) {
         flights_free(&r->sides[s]);
-        free(r->sides[s].held.p);
+        mqtt_queue_fini(&r->sides[s].held);
         for (uint32_t i = 0; i < r->sides[s].aliases_n; i++)
             free((void *)(uintptr_t)r->sides[s].aliases[i].p);
         free(r->sides[s].aliases);
     }
     store_reader_free(r->reader);
     echo_filter_fini(&r->echoes);
-    free(r->props.p);
+    buffer_fini(&r->props);
     free(r);
 }
 

@@ -99,7 +99,7 @@ bool flight_may_write(const struct relay *r, enum side to, bool needs_window)
     const struct relay_side *s = &r->sides[to];
     const struct throttle *t = &r->c->destinations[to].throttle;
     /* While the other broker answers subscriptions, their packet identifiers are in use. */
-    if (mqtt_buffer_size(&s->client->out) >= OUT_BYTES_MAX || (to == SIDE_REMOTE && s->acks_awaited) ||
+    if (mqtt_queue_size(&s->client->out) >= OUT_BYTES_MAX || (to == SIDE_REMOTE && s->acks_awaited) ||
         (needs_window && s->inflight >= s->inflight_max))
         return false;
     if (unlikely(throttle_is_on(t)) &&

@@ -15,7 +15,7 @@ struct flight;
 struct relay_side {
     struct mqtt_client *client;
     /* As a source. */
-    struct mqtt_buffer held;   /* whole PUBLISH packets that wait for room at the destination */
+    struct mqtt_queue held;    /* whole PUBLISH packets that wait for room at the destination */
     uint32_t unacked;          /* messages that the broker has sent and waits for */
     uint32_t releases_awaited; /* QoS 2 messages that wait for the broker's PUBREL */
     struct bytes *aliases;     /* the topics of the aliases 1 to aliases_n; owned */
@@ -72,7 +72,7 @@ struct relay {
     bool has_replayed[BRIDGE_TOPICS_MAX];
     struct bytes state_topic;
     uint8_t topic[UINT16_MAX], response_topic[UINT16_MAX];
-    struct mqtt_buffer props;
+    struct buffer props;
 };
 
 static inline void relay_count(uint64_t *counter)

@@ -64,7 +64,7 @@ bool progress_tick(struct relay *r)
     struct relay_side *s = &r->sides[SIDE_REMOTE];
     struct throttle *t = &r->c->destinations[SIDE_REMOTE].throttle;
     const uint32_t unacked = r->sides[SIDE_LOCAL].unacked;
-    const bool has_held = mqtt_buffer_size(&r->sides[SIDE_LOCAL].held) > 0; /* also with QoS 0 */
+    const bool has_held = mqtt_queue_size(&r->sides[SIDE_LOCAL].held) > 0; /* also with QoS 0 */
     progress_note(r);
     throttle_tick(t, unacked + 2 * has_held, r->now_ms);
     if (r->c->is_throttled != (t->window != 0)) {

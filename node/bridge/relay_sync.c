@@ -113,7 +113,7 @@ void sync_on_pingresp(struct relay *r, enum side from)
     if (s->client->pongs + 1 != s->probe_ping)
         return;
     const bool is_clear =
-        (!s->probe_unacked || s->probe_unacked < s->window_seen) && !mqtt_buffer_size(&s->held);
+        (!s->probe_unacked || s->probe_unacked < s->window_seen) && !mqtt_queue_size(&s->held);
     if (is_clear && s->clear_ms)
         r->c->retained->settled_ms[from] = s->clear_ms;
     s->clear_ms = is_clear ? s->probe_ms : 0;
@@ -194,7 +194,7 @@ bool sync_on_retained(struct relay *r, enum side from, const struct publish *p, 
         m->payload.n) {
         if (!p->dup) /* a duplicate is from an earlier connection, and the replay is still to come */
             e->replayed[from] = log->connection;
-        if (r->now_ms < s->replay_began_ms + PHASE_MS_MAX || mqtt_buffer_size(&s->held))
+        if (r->now_ms < s->replay_began_ms + PHASE_MS_MAX || mqtt_queue_size(&s->held))
             s->replay_active_ms = r->now_ms;
         if (from == SIDE_REMOTE && !p->dup)
             r->has_replayed[bridge_topic_find(r->c->conf, from, m->topic) - r->c->conf->topics] = true;

@@ -118,30 +118,22 @@ static unsigned qos_of(const struct mqtt_client *m, const struct send_job *job)
     return qos < m->connack.qos_max ? qos : m->connack.qos_max;
 }
 
-static void bytes_append(struct mqtt_buffer *b, struct bytes bytes)
-{
-    bytes_put(mqtt_buffer_reserve(b, bytes.n + 1), bytes);
-    b->n += bytes.n;
-}
-
 /* Returns false if the text is too long for a property. */
-static bool text_append(struct mqtt_buffer *b, struct bytes text)
+static bool text_append(struct buffer *b, struct bytes text)
 {
-    uint8_t length[2];
-    be16_put(length, (uint16_t)text.n);
-    bytes_append(b, bytes_of(length, sizeof length));
-    bytes_append(b, text);
+    be16_put(buffer_add(b, 2), (uint16_t)text.n);
+    buffer_put(b, text);
     return text.n <= UINT16_MAX;
 }
 
-static bool user_property_append(struct mqtt_buffer *b, struct bytes name, struct bytes value)
+static bool user_property_append(struct buffer *b, struct bytes name, struct bytes value)
 {
-    bytes_append(b, bytes_of(&(uint8_t){PROP_USER}, 1));
+    buffer_put(b, bytes_of(&(uint8_t){PROP_USER}, 1));
     return text_append(b, name) && text_append(b, value);
 }
 
 /* The properties that count hops and name the sender are written anew by each broker. */
-static bool user_properties_append(struct mqtt_buffer *b, struct bytes json)
+static bool user_properties_append(struct buffer *b, struct bytes json)
 {
     json_t *pairs = json_loadb((const char *)json.p, json.n, 0, NULL);
     bool is_ok = json_is_array(pairs);
@@ -155,21 +147,21 @@ static bool user_properties_append(struct mqtt_buffer *b, struct bytes json)
     return is_ok;
 }
 
-static bool property_append(struct mqtt_buffer *b, uint8_t id, struct bytes text, struct publish_out *o)
+static bool property_append(struct buffer *b, uint8_t id, struct bytes text, struct publish_out *o)
 {
     char digits[12];
     uint64_t n;
     if (id == PROP_USER)
         return user_properties_append(b, text);
     if (id != PROP_MESSAGE_EXPIRY && id != PROP_PAYLOAD_FORMAT) {
-        bytes_append(b, bytes_of(&id, 1));
+        buffer_put(b, bytes_of(&id, 1));
         return text_append(b, text);
     }
     snprintf(digits, sizeof digits, "%.*s", (int)text.n, (const char *)text.p);
     if (!units_parse_uint(digits, &n) || n > (id == PROP_PAYLOAD_FORMAT ? 1 : UINT32_MAX))
         return false;
     if (id == PROP_PAYLOAD_FORMAT) {
-        bytes_append(b, bytes_of((uint8_t[]){id, (uint8_t)n}, 2));
+        buffer_put(b, bytes_of((uint8_t[]){id, (uint8_t)n}, 2));
         return true;
     }
     o->has_expiry = true;
@@ -178,7 +170,7 @@ static bool property_append(struct mqtt_buffer *b, uint8_t id, struct bytes text
 }
 
 /* Sets the properties of `o`, which point into `b`. Returns false if MQTT does not allow one of them. */
-static bool properties_set(const struct mqtt_client *m, const struct send_job *job, struct mqtt_buffer *b,
+static bool properties_set(const struct mqtt_client *m, const struct send_job *job, struct buffer *b,
                            struct publish_out *o)
 {
     for (const struct property_part *p = property_parts; p < property_parts + array_len(property_parts);
@@ -189,7 +181,7 @@ static bool properties_set(const struct mqtt_client *m, const struct send_job *j
     }
     user_property_append(b, bytes_str("covey-hops"), job_text(job, "hops"));
     user_property_append(b, bytes_str("covey-from"), bytes_str(m->conf.from));
-    o->props = bytes_of(b->p, b->n);
+    o->props = buffer_bytes(b);
     return props_is_message(o->props);
 }
 
@@ -207,7 +199,7 @@ static const char *refusal_of(const struct mqtt_client *m, const struct publish_
 /* Writes a PUBLISH, or fails the job. `id` is the packet identifier for QoS 1 and 2. */
 static void publish(struct mqtt_client *m, struct send_job *job, uint16_t id)
 {
-    struct mqtt_buffer props = {0};
+    struct buffer props = {0};
     struct publish_out o = {.topic = job_text(job, "topic"),
                             .payload = job_text(job, "payload"),
                             .qos = (uint8_t)qos_of(m, job),
@@ -226,7 +218,7 @@ static void publish(struct mqtt_client *m, struct send_job *job, uint16_t id)
         mqtt_put_publish(&m->out, m->version, &o);
         job->result = o.qos ? SEND_PENDING : SEND_IN_FLIGHT;
     }
-    free(props.p);
+    buffer_fini(&props);
 }
 
 /* The progress of one call of mqtt_send(). */
@@ -354,7 +346,7 @@ static void mqtt_send(void *instance, struct send_job *const *jobs, uint32_t n)
     is_ok = is_ok && mqtt_client_drain(m);
     for (uint32_t i = 0; i < f.next; i++) /* a message with QoS 0 is done once it is written */
         if (jobs[i]->result == SEND_IN_FLIGHT)
-            jobs[i]->result = is_ok || !mqtt_buffer_size(&m->out) ? SEND_OK : SEND_PENDING;
+            jobs[i]->result = is_ok || !mqtt_queue_size(&m->out) ? SEND_OK : SEND_PENDING;
     /* Some brokers disconnect after a refusal. The next message must not get the blame for that. */
     if (is_ok && (!f.has_refusal || mqtt_client_confirm(m, option_request_ms(m->conf.connector))))
         return;

@@ -30,7 +30,7 @@ char *mqtt_client_id_new(const json_t *connector, const char *id, const char *no
 {
     enum { PLACEHOLDER_N = sizeof "${name}" - 1, NODE_DIGITS = 8 };
     const char *p = option_text(connector, "clientid", ""), *colon = strchr(id, ':');
-    struct mqtt_buffer text = {0};
+    struct buffer text = {0};
     if (!*p)
         return mem_text(fallback);
     while (*p && text.n < UINT16_MAX) {
@@ -39,11 +39,11 @@ char *mqtt_client_id_new(const json_t *connector, const char *id, const char *no
         const struct bytes part = is_name   ? bytes_str(colon ? colon + 1 : id)
                                   : is_node ? bytes_of(node, strnlen(node, NODE_DIGITS))
                                             : bytes_of(p, 1);
-        bytes_put(mqtt_buffer_reserve(&text, part.n + 1), part);
-        text.n += part.n;
+        buffer_put(&text, part);
         p += is_name || is_node ? PLACEHOLDER_N : 1;
     }
-    text.p[text.n < UINT16_MAX ? text.n : UINT16_MAX] = 0;
+    text.n = text.n < UINT16_MAX ? text.n : UINT16_MAX;
+    *buffer_add(&text, 1) = 0;
     return (char *)text.p;
 }
 
@@ -88,8 +88,8 @@ static ssize_t stream_receive(struct mqtt_client *m, uint8_t *p, size_t n)
 /* After a failed write the input is still read to its end: a DISCONNECT there may tell the reason. */
 static void flush(struct mqtt_client *m, uint64_t now_ms)
 {
-    while (mqtt_buffer_size(&m->out) && !m->is_write_lost) {
-        ssize_t n = stream_send(m, m->out.p + m->out.at, mqtt_buffer_size(&m->out));
+    while (mqtt_queue_size(&m->out) && !m->is_write_lost) {
+        ssize_t n = stream_send(m, m->out.bytes.p + m->out.at, mqtt_queue_size(&m->out));
         if (n > 0 && m->is_write_blocked)
             m->heard_ms = now_ms; /* a slow line is alive, although a PINGREQ waits behind a large message */
         m->is_write_blocked = n == 0;
@@ -101,18 +101,18 @@ static void flush(struct mqtt_client *m, uint64_t now_ms)
             return;
         }
         m->sent_ms = now_ms;
-        mqtt_buffer_consume(&m->out, (size_t)n);
+        mqtt_queue_consume(&m->out, (size_t)n);
     }
 }
 
 void mqtt_client_read(struct mqtt_client *m, uint64_t now_ms)
 {
-    ssize_t n = stream_receive(m, mqtt_buffer_reserve(&m->in, READ_BYTES), READ_BYTES);
+    ssize_t n = stream_receive(m, mqtt_queue_reserve(&m->in, READ_BYTES), READ_BYTES);
     m->has_more_input = m->has_tls && n > 0;
     m->is_lost |= n < 0;
     if (n <= 0)
         return;
-    m->in.n += (size_t)n;
+    m->in.bytes.n += (size_t)n;
     m->heard_ms = now_ms;
 }
 
@@ -166,7 +166,7 @@ enum mqtt_next mqtt_client_next(struct mqtt_client *m, struct mqtt_packet *p)
 void mqtt_client_consume(struct mqtt_client *m, const struct mqtt_packet *p)
 {
     m->pongs += p->type == PACKET_PINGRESP && m->pongs < m->pings;
-    mqtt_buffer_consume(&m->in, p->size);
+    mqtt_queue_consume(&m->in, p->size);
 }
 
 bool mqtt_client_fail_packet(struct mqtt_client *m, const struct mqtt_packet *p)
@@ -199,11 +199,11 @@ enum mqtt_next mqtt_client_wait(struct mqtt_client *m, uint32_t timeout_ms, stru
         if (next != MQTT_NEXT_NONE || is_late)
             return next;
         const uint64_t now_ms = mono_ms();
-        const size_t unsent = m->is_write_blocked ? mqtt_buffer_size(&m->out) : 0;
+        const size_t unsent = m->is_write_blocked ? mqtt_queue_size(&m->out) : 0;
         is_late = now_ms >= until_ms;
         if (!exchange(m, is_late ? 0 : until_ms - now_ms))
             return MQTT_NEXT_FAILED;
-        if (mqtt_buffer_size(&m->out) < unsent) /* the time counts from the end of a slow write */
+        if (mqtt_queue_size(&m->out) < unsent) /* the time counts from the end of a slow write */
             until_ms = now_ms + timeout_ms;
     }
 }
@@ -250,9 +250,8 @@ void mqtt_client_close(struct mqtt_client *m)
         curl_easy_cleanup(m->easy);
     else
         close(m->fd);
-    free(m->in.p);
-    free(m->out.p);
-    m->in = m->out = (struct mqtt_buffer){0};
+    mqtt_queue_fini(&m->in);
+    mqtt_queue_fini(&m->out);
     m->easy = NULL;
     m->is_open = m->has_tls = m->has_more_input = m->is_write_blocked = m->is_write_lost = m->is_lost = false;
 }
@@ -261,7 +260,7 @@ static bool connack_await(struct mqtt_client *m, const struct mqtt_login *login)
 {
     struct mqtt_packet p;
     if (!mqtt_client_await(m, &p))
-        return mqtt_buffer_size(&m->in) && option_fail(m->error, "%s", not_a_broker);
+        return mqtt_queue_size(&m->in) && option_fail(m->error, "%s", not_a_broker);
     if (p.type != PACKET_CONNACK || !mqtt_take_connack(bytes_of(p.body, p.n), login, &m->connack))
         return option_fail(m->error, "%s", not_a_broker);
     if (m->connack.code != RC_SUCCESS)

@@ -31,7 +31,7 @@ struct mqtt_client {
     bool is_bridge_mode; /* the server has accepted login.is_bridge with MQTT 3 */
     bool has_spoken_v5;  /* this or an earlier connection had MQTT 5 */
     struct mqtt_connack connack;
-    struct mqtt_buffer in, out;
+    struct mqtt_queue in, out;
     uint64_t heard_ms, sent_ms, pinged_ms; /* monotonic */
     uint64_t pings, pongs;                 /* PINGREQ written and PINGRESP read */
     char error[CONNECTOR_ERROR_MAX];

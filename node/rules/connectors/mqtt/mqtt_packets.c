@@ -2,69 +2,69 @@
 #include "node/rules/connectors/mqtt/mqtt_packets.h"
 
 #include "proto/base/check.h"
-#include "proto/base/mem.h"
 #include "proto/mqtt/props.h"
-
-#include <stdlib.h>
 
 enum { HEADER_MAX = 5, BUFFER_KEPT_MAX = 4 << 20, LEVEL_BRIDGE = 0x80 };
 
 /* ---- buffers ---------------------------------------------------------------------------------------- */
 
-uint8_t *mqtt_buffer_reserve(struct mqtt_buffer *b, size_t n)
+uint8_t *mqtt_queue_reserve(struct mqtt_queue *q, size_t n)
 {
-    if (b->cap - b->n < n && b->at) {
-        memmove(b->p, b->p + b->at, mqtt_buffer_size(b));
-        b->n -= b->at;
-        b->at = 0;
+    struct buffer *b = &q->bytes;
+    if (b->cap - b->n < n && q->at) {
+        b->n -= q->at;
+        memmove(b->p, b->p + q->at, b->n);
+        q->at = 0;
     }
-    if (b->cap - b->n < n) {
-        b->cap = b->n * 2 + n;
-        b->p = mem_realloc(b->p, b->cap);
-    }
-    return b->p + b->n;
+    uint8_t *room = buffer_add(b, n);
+    b->n -= n;
+    return room;
 }
 
-void mqtt_buffer_consume(struct mqtt_buffer *b, size_t n)
+void mqtt_queue_consume(struct mqtt_queue *q, size_t n)
 {
-    b->at += n;
-    if (b->at < b->n)
+    q->at += n;
+    if (q->at < q->bytes.n)
         return;
-    b->at = b->n = 0;
-    if (b->cap > BUFFER_KEPT_MAX) {
-        free(b->p);
-        *b = (struct mqtt_buffer){0};
-    }
+    q->at = q->bytes.n = 0;
+    if (q->bytes.cap > BUFFER_KEPT_MAX)
+        mqtt_queue_fini(q);
 }
 
-enum frame_status mqtt_packet_find(const struct mqtt_buffer *b, struct mqtt_packet *p)
+void mqtt_queue_fini(struct mqtt_queue *q)
 {
-    const size_t n = mqtt_buffer_size(b);
+    buffer_fini(&q->bytes);
+    q->at = 0;
+}
+
+enum frame_status mqtt_packet_find(const struct mqtt_queue *b, struct mqtt_packet *p)
+{
+    const size_t n = mqtt_queue_size(b);
     struct frame f;
-    enum frame_status status = n ? frame_peek(b->p + b->at, n, &f) : FRAME_INCOMPLETE;
+    enum frame_status status = n ? frame_peek(b->bytes.p + b->at, n, &f) : FRAME_INCOMPLETE;
     if (status != FRAME_OK)
         return status;
-    *p = (struct mqtt_packet){(enum packet_type)(f.first >> 4), f.first, b->p + b->at + f.header_n, f.body_n,
-                              f.header_n + f.body_n};
+    *p = (struct mqtt_packet){(enum packet_type)(f.first >> 4), f.first, b->bytes.p + b->at + f.header_n,
+                              f.body_n, f.header_n + f.body_n};
     return n < p->size ? FRAME_INCOMPLETE : FRAME_OK;
 }
 
 /* ---- writing ---------------------------------------------------------------------------------------- */
 
 /* Returns the place for a body of at most `body_max` bytes, which packet_end() completes. */
-static uint8_t *packet_begin(struct mqtt_buffer *out, size_t body_max)
+static uint8_t *packet_begin(struct mqtt_queue *out, size_t body_max)
 {
-    return mqtt_buffer_reserve(out, HEADER_MAX + body_max) + HEADER_MAX;
+    return mqtt_queue_reserve(out, HEADER_MAX + body_max) + HEADER_MAX;
 }
 
-static void packet_end(struct mqtt_buffer *out, unsigned first, const uint8_t *end)
+static void packet_end(struct mqtt_queue *out, unsigned first, const uint8_t *end)
 {
-    uint8_t *p = out->p + out->n;
+    uint8_t *p = out->bytes.p + out->bytes.n;
     const struct bytes body = bytes_of(p + HEADER_MAX, (size_t)(end - p - HEADER_MAX));
     *p = (uint8_t)first;
     p = varint_put(p + 1, body.n);
     memmove(p, body.p, body.n);
-    out->n = (size_t)(p - out->p) + body.n;
+    out->bytes.n = (size_t)(p - out->bytes.p) + body.n;
 }
 
 static uint8_t *text_put(uint8_t *p, struct bytes text)
@@ -89,7 +89,7 @@ static uint8_t *connect_props_put(uint8_t *length, const struct mqtt_login *l)
     return p;
 }
 
-void mqtt_put_connect(struct mqtt_buffer *out, const struct mqtt_login *l)
+void mqtt_put_connect(struct mqtt_queue *out, const struct mqtt_login *l)
 {
     enum { FIXED_MAX = 48, CLEAN = 0x02, WILL_RETAINED_QOS1 = 0x2c, PASSWORD = 0x40, USERNAME = 0x80 };
     const struct bytes id = bytes_str(l->client_id), user = bytes_str(l->username),
@@ -113,7 +113,7 @@ void mqtt_put_connect(struct mqtt_buffer *out, const struct mqtt_login *l)
     packet_end(out, PACKET_CONNECT << 4, password.n ? text_put(p, password) : p);
 }
 
-static uint8_t *filter_put(struct mqtt_buffer *out, enum mqtt_version v, uint16_t id, struct bytes filter)
+static uint8_t *filter_put(struct mqtt_queue *out, enum mqtt_version v, uint16_t id, struct bytes filter)
 {
     uint8_t *p = be16_put(packet_begin(out, (size_t)filter.n + 6), id);
     if (v == MQTT_V5)
@@ -121,7 +121,7 @@ static uint8_t *filter_put(struct mqtt_buffer *out, enum mqtt_version v, uint16_
     return text_put(p, filter);
 }
 
-void mqtt_put_subscribe(struct mqtt_buffer *out, enum mqtt_version v, uint16_t id,
+void mqtt_put_subscribe(struct mqtt_queue *out, enum mqtt_version v, uint16_t id,
                         const struct subscribe_item *item)
 {
     uint8_t *p = filter_put(out, v, id, item->filter);
@@ -131,26 +131,26 @@ void mqtt_put_subscribe(struct mqtt_buffer *out, enum mqtt_version v, uint16_t i
     packet_end(out, PACKET_SUBSCRIBE << 4 | 2, p + 1);
 }
 
-void mqtt_put_unsubscribe(struct mqtt_buffer *out, enum mqtt_version v, uint16_t id, struct bytes filter)
+void mqtt_put_unsubscribe(struct mqtt_queue *out, enum mqtt_version v, uint16_t id, struct bytes filter)
 {
     packet_end(out, PACKET_UNSUBSCRIBE << 4 | 2, filter_put(out, v, id, filter));
 }
 
-void mqtt_put_publish(struct mqtt_buffer *out, enum mqtt_version v, const struct publish_out *o)
+void mqtt_put_publish(struct mqtt_queue *out, enum mqtt_version v, const struct publish_out *o)
 {
     uint32_t size = publish_size(v, o);
     CHECK(size);
-    bytes_put(encode_publish_head(mqtt_buffer_reserve(out, size), v, o), o->payload);
-    out->n += size;
+    bytes_put(encode_publish_head(mqtt_queue_reserve(out, size), v, o), o->payload);
+    out->bytes.n += size;
 }
 
-void mqtt_put_ack(struct mqtt_buffer *out, enum packet_type type, uint16_t id)
+void mqtt_put_ack(struct mqtt_queue *out, enum packet_type type, uint16_t id)
 {
-    uint8_t *p = mqtt_buffer_reserve(out, ENCODE_SMALL_MAX);
-    out->n += (size_t)(encode_ack(p, MQTT_V311, type, id, RC_SUCCESS, NULL, 0) - p);
+    uint8_t *p = mqtt_queue_reserve(out, ENCODE_SMALL_MAX);
+    out->bytes.n += (size_t)(encode_ack(p, MQTT_V311, type, id, RC_SUCCESS, NULL, 0) - p);
 }
 
-void mqtt_put_empty(struct mqtt_buffer *out, enum packet_type type)
+void mqtt_put_empty(struct mqtt_queue *out, enum packet_type type)
 {
     packet_end(out, (unsigned)type << 4, packet_begin(out, 0));
 }

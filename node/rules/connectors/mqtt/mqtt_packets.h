@@ -5,20 +5,22 @@
 /* The MQTT packets that only a client writes or reads. PUBLISH and its acknowledgements are the same in both
  * directions, and are in proto/mqtt. No I/O. */
 
+#include "proto/base/buffer.h"
 #include "proto/mqtt/packet.h"
 
-/* A queue of bytes: those from `at` to `n` are unconsumed. Initialize it with zeros. */
-struct mqtt_buffer {
-    uint8_t *p;
-    size_t at, n, cap;
+/* A buffer that is consumed from its front. Initialize it with zeros. */
+struct mqtt_queue {
+    struct buffer bytes;
+    size_t at; /* the bytes before this offset are consumed */
 };
-/* Makes room for `n` more bytes and returns where they go. The caller adds to b->n what it has written. */
-uint8_t *mqtt_buffer_reserve(struct mqtt_buffer *b, size_t n);
-/* Consumes bytes. Views into the buffer end here. */
-void mqtt_buffer_consume(struct mqtt_buffer *b, size_t n);
-static inline size_t mqtt_buffer_size(const struct mqtt_buffer *b)
+/* Makes room for `n` more bytes and returns where they go. The caller adds to bytes.n what it has written. */
+uint8_t *mqtt_queue_reserve(struct mqtt_queue *q, size_t n);
+/* Consumes bytes. Views into the queue end here. */
+void mqtt_queue_consume(struct mqtt_queue *q, size_t n);
+void mqtt_queue_fini(struct mqtt_queue *q); /* leaves an empty queue */
+static inline size_t mqtt_queue_size(const struct mqtt_queue *q)
 {
-    return b->n - b->at;
+    return q->bytes.n - q->at;
 }
 
 struct mqtt_packet {
@@ -29,7 +31,7 @@ struct mqtt_packet {
     uint32_t size; /* the packet's size with the fixed header */
 };
 /* Finds the first packet of a buffer. FRAME_OK means that it is whole. */
-enum frame_status mqtt_packet_find(const struct mqtt_buffer *b, struct mqtt_packet *p);
+enum frame_status mqtt_packet_find(const struct mqtt_queue *b, struct mqtt_packet *p);
 
 /* When a client that has failed to log in tries again with MQTT 3.1.1, and then without the bridge mode. */
 enum mqtt_fallback {
@@ -52,16 +54,16 @@ struct mqtt_login {
     uint32_t session_expiry_s;
     const char *will_topic, *will_payload; /* a retained will with QoS 1 */
 };
-void mqtt_put_connect(struct mqtt_buffer *out, const struct mqtt_login *login);
-void mqtt_put_subscribe(struct mqtt_buffer *out, enum mqtt_version v, uint16_t id,
+void mqtt_put_connect(struct mqtt_queue *out, const struct mqtt_login *login);
+void mqtt_put_subscribe(struct mqtt_queue *out, enum mqtt_version v, uint16_t id,
                         const struct subscribe_item *item);
-void mqtt_put_unsubscribe(struct mqtt_buffer *out, enum mqtt_version v, uint16_t id, struct bytes filter);
+void mqtt_put_unsubscribe(struct mqtt_queue *out, enum mqtt_version v, uint16_t id, struct bytes filter);
 /* The packet must fit into MQTT: publish_size() is not 0. */
-void mqtt_put_publish(struct mqtt_buffer *out, enum mqtt_version v, const struct publish_out *o);
+void mqtt_put_publish(struct mqtt_queue *out, enum mqtt_version v, const struct publish_out *o);
 /* PUBACK, PUBREC, PUBREL or PUBCOMP, with success. */
-void mqtt_put_ack(struct mqtt_buffer *out, enum packet_type type, uint16_t id);
+void mqtt_put_ack(struct mqtt_queue *out, enum packet_type type, uint16_t id);
 /* PINGREQ or DISCONNECT. */
-void mqtt_put_empty(struct mqtt_buffer *out, enum packet_type type);
+void mqtt_put_empty(struct mqtt_queue *out, enum packet_type type);
 
 /* A CONNACK, with the protocol's defaults for what the server leaves out. */
 struct mqtt_connack {
