@@ -137,6 +137,9 @@ const struct alarm_help alarm_helps[] = {
      "A bridge is connected, but a broker has refused its subscriptions or messages for 30 seconds.",
      "Read the refusal in `covey ctl bridges list`. Allow the bridge's topics in the ACL of that broker, or "
      "correct the topics."},
+    {"Rules and bridges", "bridge_stalled/BRIDGE",
+     "A bridge connects, but none of the messages that wait has crossed for 30 seconds.",
+     "Read the last problem in the alarm. Check the log and the limits of the other broker."},
 
     {"Plugins", "plugin/PLUGIN",
      "A plugin has crashed, hangs or cannot be loaded, or an ExHook server is unreachable. The plugin's "
