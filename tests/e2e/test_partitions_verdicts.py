@@ -41,7 +41,8 @@ class Edge(VerdictCase):
                 client.subscribe("closed/x", qos=1, no_local=True, expect=[DENIED if is_denied else 1])
                 client.publish("closed/y", qos=1, expect=(DENIED if is_denied else 0x10,))
                 client.disconnect()
-        self.assertEqual([metric(node, "authorization.deny") for node in nodes], [2 * len(IDS), 0, 0])
+        self.assertEqual([[metric(node, f"authorization.deny.{what}") for what in ("publish", "subscribe")] for node in nodes],
+                         [[len(IDS)] * 2, [0, 0], [0, 0]])
 
     def test_a_reload_of_one_node_stops_publishes_deliveries_and_wills_there(self) -> None:
         acl = acl_file("allow all all\n")
