@@ -79,6 +79,11 @@ class Disks(SickCase):
         self.await_spread(nodes.start())
         devices = self.devices(nodes)
         self.await_health(nodes, 0, *(f"covey@n{n}: healthy" for n in (1, 2, 3)))
+        absent = self.stored(nodes[0], "absent")
+        absent.subscribe("big", qos=1)
+        absent.disconnect()
+        for _ in range(20):
+            self.connected(nodes[0]).publish("big", bytes(500_000), qos=1)
         ballast, room = pathlib.Path(folder, "ballast"), os.statvfs(folder)
         ballast.write_bytes(bytes(room.f_bavail * room.f_frsize - (1 << 20)))
         self.await_no_leads(nodes, 2, devices)
