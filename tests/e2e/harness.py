@@ -66,13 +66,13 @@ def variant(target: str) -> str:
 
 
 @functools.lru_cache(None)
-def released() -> str:
-    """The program of the last release: the one that COVEY_RELEASED names, or a build of its commit in build/released."""
+def released(commit: str = RELEASE) -> str:
+    """The program of a release: the one that COVEY_RELEASED names, or a build of its commit in build/released."""
     if os.environ.get("COVEY_RELEASED"):
         return os.environ["COVEY_RELEASED"]
-    if subprocess.run(["git", "cat-file", "-e", RELEASE], cwd=ROOT, capture_output=True, check=False).returncode:
-        raise unittest.SkipTest(f"no commit {RELEASE} in this tree")
-    done = subprocess.run([os.path.join(ROOT, "tests", "e2e", "build-released"), RELEASE], capture_output=True, text=True, check=False)
+    if subprocess.run(["git", "cat-file", "-e", commit], cwd=ROOT, capture_output=True, check=False).returncode:
+        raise unittest.SkipTest(f"no commit {commit} in this tree")
+    done = subprocess.run([os.path.join(ROOT, "tests", "e2e", "build-released"), commit], capture_output=True, text=True, check=False)
     if done.returncode:
         raise AssertionError(done.stdout + done.stderr)
     return done.stdout.strip()
