@@ -7,6 +7,7 @@ add_subdirectory(watch)
 add_subdirectory(change)
 add_subdirectory(limits)
 add_subdirectory(schema)
+add_subdirectory(tables)
 add_subdirectory(features)
 add_subdirectory(file)
 add_subdirectory(mail)
@@ -56,6 +57,7 @@ target_link_libraries(covey_all INTERFACE
   node_rules_host
   node_rules_sql
   node_schema
+  node_tables
   node_watch
   proto_mqtt
   proto_record

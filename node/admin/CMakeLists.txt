@@ -28,7 +28,6 @@ covey_library(NAME node_admin SOURCES
   api/message.c
   api/subject.c
   api_call.c
-  api/bare_api.c
   audit.c
   backlog/api_backlog.c
   backlog/backlogs.c
@@ -74,7 +73,6 @@ covey_library(NAME node_admin SOURCES
   devices/device_import.c
   devices/device_leave.c
   devices/device_rules.c
-  devices/device_sync.c
   devices/devices.c
   devices/import_prepare.c
   devices/user_list.c
@@ -133,18 +131,13 @@ covey_library(NAME node_admin SOURCES
   plugins/plugin_row.c
   plugins/watch_plugins.c
   reload.c
-  replica/acl_follower.c
-  replica/catch_up.c
   replica/change.c
   replica/conflicts.c
-  replica/first_contact.c
-  replica/home.c
-  replica/items.c
   replica/left_out.c
-  replica/newcomer.c
-  replica/others.c
   replica/pending.c
   replica/replica.c
+  replica/stored_state.c
+  replica/table_list.c
   routes.c
   rules/action_alarms.c
   rules/api_resources.c
@@ -183,5 +176,5 @@ covey_library(NAME node_admin SOURCES
   why/why_judge.c
   why/why_part.c
   why/why_rules.c
-  DEPS node_plugins_supervisor node_rules_editor node_rules_engine node_rules_host node_bridge node_rules_connectors node_change node_io cluster_io node_mesh LIBS dashboard ${EVENT_OPENSSL_LIBRARY} PkgConfig::EVENT PkgConfig::EVENT_HTTP OpenSSL::SSL PkgConfig::JANSSON PkgConfig::SODIUM
+  DEPS node_plugins_supervisor node_rules_editor node_rules_engine node_rules_host node_bridge node_rules_connectors node_tables node_change node_io cluster_io node_mesh LIBS dashboard ${EVENT_OPENSSL_LIBRARY} PkgConfig::EVENT PkgConfig::EVENT_HTTP OpenSSL::SSL PkgConfig::JANSSON PkgConfig::SODIUM
   Threads::Threads)

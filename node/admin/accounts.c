@@ -228,6 +228,8 @@ static void first_user_follow(struct accounts *a, const char *before)
 {
     const json_t *user = first_user(a);
     const char *salt = json_str(user, "salt"), *hash = json_str(user, "hash");
+    if (!admin_has_http(&a->env->conf) && user) /* nobody logs in here */
+        return;
     if (!user) { /* an import may have brought back the same password */
         const char *now = json_str(account_find(a, ACCOUNT_USER, "admin"), "hash");
         if (*before && (!now || strcmp(now, before) != 0))
@@ -419,7 +421,7 @@ struct accounts *accounts_new(struct admin_env *env, struct offload *offload)
                                   .stored = on_stored,
                                   .ctx = a};
     account_table_init(&a->table);
-    if (all_load(a, NULL))
+    if (all_load(a, NULL) && admin_has_http(&env->conf))
         first_user_begin(a);
     return a;
 }

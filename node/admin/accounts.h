@@ -2,7 +2,7 @@
 #ifndef COVEY_ADMIN_API_ACCOUNTS_H
 #define COVEY_ADMIN_API_ACCOUNTS_H
 
-/* The users of the API and its keys: in memory, in the store, and the same on all nodes that have the API
+/* The users of the API and its keys: in memory, in the store, and the same on all nodes
  * (account_table.h has the records, and which of two wins; replica.h tells the others). */
 
 #include "node/admin/env.h"
@@ -12,7 +12,7 @@
 
 struct accounts;
 
-/* Reads them. Where there is no user yet: makes the first one (first_user.h). Before the loop runs. */
+/* Reads them. A node with HTTP and no user makes the first one (first_user.h). Before the loop runs. */
 struct accounts *accounts_new(struct admin_env *env, struct offload *offload);
 void accounts_free(struct accounts *a); /* NULL is fine; after the offload */
 
@@ -37,7 +37,8 @@ void accounts_teller_set(struct accounts *a, change_teller_fn *tell, void *ctx);
 void accounts_watch(struct accounts *a, void (*fn)(void *ctx, const struct account_table *t), void *ctx);
 /* Items of another node; what is no account, or not whole, is passed over. */
 void accounts_merge(struct accounts *a, const json_t *items);
-/* Drops all of them, and says which: the node takes those of the cluster that it has joined (home.h). */
+/* Drops all of them, and says which: the node takes those of the cluster that it has joined
+ * (node/tables/identity.c). */
 void accounts_forget(struct accounts *a);
 const struct account_table *accounts_table(const struct accounts *a);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/admin.h"
 
-#include "node/admin/api/bare_api.h"
+#include "node/admin/api.h"
 #include "node/admin/herald.h"
 #include "node/admin/http.h"
 #include "node/admin/reload.h"
@@ -90,10 +90,10 @@ static enum err admin_open(struct admin *a)
     a->reload_event = event_new(a->env.base, a->reload_fd, EV_READ | EV_PERSIST, on_reload, a);
     CHECK(a->reload_event && event_add(a->reload_event, NULL) == 0);
     enum err e = OK;
-    if (a->env.conf.http[ADMIN_HTTP].addr_n || a->env.conf.http[ADMIN_HTTPS].addr_n)
+    if (admin_has_http(&a->env.conf))
         e = http_new(&a->http, &a->env);
     else
-        bare_api_start(&a->env);
+        api_new(&a->env);
     if (e == OK) /* The last to listen: who finds it open finds all else open. */
         e = server_new(&a->server, &a->env);
     if (e != OK)
@@ -103,8 +103,7 @@ static enum err admin_open(struct admin *a)
     a->snapshot = snapshot_new(&a->env);
     a->env.herald = herald_new(&a->env);
     a->watch = watch_new(&a->env);
-    if (a->env.switches)
-        switch_table_apply(a->env.switches);
+    switch_table_apply(a->env.switches);
     if (!a->env.conf.may_lack_switches)
         io_accept_begin(a->env.conf.io);
     a->has_thread = pthread_create(&a->thread, NULL, admin_main, a) == 0;
@@ -147,7 +146,7 @@ void admin_free(struct admin *a)
     watch_free(a->watch);
     herald_free(a->env.herald);
     http_free(a->http);
-    bare_api_stop(&a->env);
+    api_free(a->env.api); /* that of a node without HTTP */
     server_free(a->server);
     topic_tree_stop(&a->env);
     timeline_free(a->env.timeline);

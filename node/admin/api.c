@@ -3,7 +3,6 @@
 
 #include "node/admin/api_parts.h"
 #include "node/admin/audit.h"
-#include "node/admin/api/bare_api.h"
 #include "node/admin/backup/piece.h"
 #include "node/admin/devices/device_import.h"
 #include "node/admin/everywhere.h"
@@ -15,7 +14,6 @@
 #include "node/admin/replica/pending.h"
 #include "node/admin/rules/rule_registry.h"
 #include "node/admin/serve.h"
-#include "node/admin/replica/acl_follower.h"
 #include "node/admin/switches/switch_table.h"
 #include "node/admin/timeline/timeline.h"
 #include "proto/base/check.h"
@@ -251,6 +249,7 @@ struct served {
     void (*done)(void *arg, struct bytes answer);
     void *arg;
     json_t *told; /* to another replica */
+    int status;   /* of told */
 };
 
 static void serve_end(struct served *s, int status, const json_t *answer)
@@ -273,16 +272,8 @@ static void on_settled(void *arg)
 {
     struct served *s = arg;
     json_t *told = s->told;
-    serve_end(s, 200, told);
+    serve_end(s, s->status, told);
     json_decref(told);
-}
-
-/* Other nodes know a node without HTTP by the empty answer that it gives to all that it cannot serve. */
-static bool is_unserved(const struct api *a, const json_t *request)
-{
-    const struct api_route *route = serve_request_route(request);
-    return a == a->env->bare_api && !json_object_get(request, "acl") && !json_object_get(request, "ctl") &&
-           !(route && bare_api_has(route));
 }
 
 void api_serve(void *ctx, struct bytes request, void (*done)(void *arg, struct bytes answer), void *arg)
@@ -291,29 +282,19 @@ void api_serve(void *ctx, struct bytes request, void (*done)(void *arg, struct b
     if (piece_serve(a->env, request, done, arg))
         return;
     json_t *o = json_loadb((const char *)request.p, request.n, JSON_REJECT_DUPLICATES, NULL), *answer;
-    if (is_unserved(a, o)) {
-        json_decref(o);
-        done(arg, bytes_str(""));
-        return;
-    }
     if (json_object_get(o, "limits")) {
         json_decref(o);
         limits_sync_serve(a->env, done, arg);
         return;
     }
-    if (json_object_get(o, "acl")) {
-        acl_follower_serve(a->env, o, done, arg);
-        json_decref(o);
-        return;
-    }
-    const json_t *replica = json_object_get(o, "replica"), *ctl = json_object_get(o, "ctl");
-    struct api_call *c = replica || ctl ? NULL : serve_request_read(a, o);
     struct served *s = mem_alloc(sizeof *s);
     *s = (struct served){.done = done, .arg = arg};
+    s->told = replica_serve(a->replica, o, &s->status);
+    const json_t *ctl = json_object_get(o, "ctl");
+    struct api_call *c = s->told || ctl ? NULL : serve_request_read(a, o);
     if (c) {
         api_call_run(c, on_served, s);
-    } else if (replica) {
-        s->told = replica_serve(a->replica, replica);
+    } else if (s->told) {
         devices_settle(a->devices, on_settled, s);
     } else {
         answer = ctl ? everywhere_serve(a->env, ctl)
@@ -375,9 +356,7 @@ struct api *api_new(struct admin_env *env)
     if (env->conf.cluster) {
         a->peers = peers_new(&(struct peers_conf){env, a->offload, api_serve, on_linked, a});
         a->limits_sync = limits_sync_new(env, a->peers);
-        a->replica = replica_new(
-            env, a->peers,
-            &(struct items_places){a->accounts, a->tokens, a->history, &a->guard, a->devices, a->switches});
+        a->replica = replica_new(a);
     }
     a->monitor = monitor_new(env, a->history, a->replica);
     device_import_resume(a);

@@ -21,7 +21,7 @@ void api_free(struct api *a);
 
 /* Takes a request whose path belongs to the API; false: it does not. It is answered later. */
 bool api_take(struct api *a, struct evhttp_request *req, const char *path);
-/* Answers a request of another node, for peers.h. ctx is the API, which may be bare. */
+/* Answers a request of another node, for peers.h. ctx is the API. */
 void api_serve(void *ctx, struct bytes request, void (*done)(void *arg, struct bytes answer), void *arg);
 
 #endif

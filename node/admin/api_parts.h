@@ -31,12 +31,11 @@ struct api {
     struct guard guard;
     struct history *history;
     struct monitor *monitor;
-    struct event *rates;               /* of rules */
-    struct list calls;                 /* under way */
-    struct peers *peers;               /* NULL: there is nobody else */
-    struct limits_sync *limits_sync;   /* NULL: there is nobody else */
-    struct replica *replica;           /* NULL: the same */
-    struct acl_follower *acl_follower; /* only of a bare API in a cluster */
+    struct event *rates;             /* of rules */
+    struct list calls;               /* under way */
+    struct peers *peers;             /* NULL: there is nobody else */
+    struct limits_sync *limits_sync; /* NULL: there is nobody else */
+    struct replica *replica;         /* NULL: the same */
 };
 
 #endif

@@ -352,7 +352,7 @@ static void call_run(struct call *c)
         return;
     }
     c->command = m;
-    if (!c->is_remote && !c->env->api && m->flags == COMMAND_LISTS)
+    if (!c->is_remote && !admin_has_http(&c->env->conf) && m->flags == COMMAND_LISTS)
         c->of_node = node_conf(c->env->conf.node)->name;
     if (!c->listing.place) /* else it goes on with what it was asked before */
         call_log(c, m);

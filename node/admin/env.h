@@ -62,7 +62,7 @@ struct admin_conf {
     const struct cluster_view_ops *cluster;    /* NULL: the node is alone; else it outlives the admin */
     const char *cluster_name;
     bool had_members;        /* the store knew other nodes at the start */
-    bool may_lack_switches;  /* see replica/first_contact.h */
+    bool may_lack_switches;  /* the node has never met another one, and accepts no client before it has */
     const char *secret_file; /* of the cluster; NULL or "": none */
     uint32_t drain_rate;     /* clients a second where the command names none */
     const char *ctl_socket;
@@ -97,17 +97,23 @@ struct admin_env {
     struct figures figures;
     struct alarms alarms;
     struct conflicts conflicts;
-    uint64_t started_ms;           /* monotonic, of the node's start */
-    struct certs *https_certs;     /* NULL: there is no HTTPS */
-    struct accounts *accounts;     /* of the API; NULL: there is none */
-    struct api *api;               /* NULL: HTTP is off */
-    struct api *bare_api;          /* NULL: HTTP is on; see bare_api.h */
-    struct switch_table *switches; /* NULL: HTTP is off */
+    uint64_t started_ms;       /* monotonic, of the node's start */
+    struct certs *https_certs; /* NULL: there is no HTTPS */
+    /* These three are there with and without HTTP. The last two are NULL while the node stops. */
+    struct accounts *accounts;
+    struct api *api;
+    struct switch_table *switches;
     struct timeline *timeline;
     struct topic_tree *topic_tree;     /* NULL: nobody looks at it */
     struct herald *herald;             /* NULL: $SYS is not published */
     const struct admin_reload *reload; /* the last one; NULL: there was none */
 };
+
+static inline bool admin_has_http(const struct admin_conf *conf)
+{
+    return conf->http[ADMIN_HTTP].addr_n || conf->http[ADMIN_HTTPS].addr_n;
+}
+
 static inline uint64_t admin_uptime_ms(const struct admin_env *env)
 {
     return mono_ms() - env->started_ms;

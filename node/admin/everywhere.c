@@ -2,7 +2,6 @@
 #include "node/admin/everywhere.h"
 
 #include "node/admin/api_parts.h"
-#include "node/admin/api/bare_api.h"
 #include "node/admin/fan.h"
 #include "proto/base/mem.h"
 
@@ -82,7 +81,7 @@ static void on_answer(void *arg, enum err err, struct bytes answer)
 static void node_ask(struct everywhere *e)
 {
     const struct call *c = e->call;
-    const struct api *a = admin_api(c->env);
+    const struct api *a = c->env->api;
     json_t *whole = json_object(), *ctl = json_object(), *words = json_array();
     size_t n;
     for (uint32_t i = 0; i < c->words_n; i++)

@@ -74,8 +74,7 @@ static void on_report(void *arg, enum err e, struct bytes answer)
     }
     o->ask_ms = now_ms + RETRY_MS;
     if (!o->is_warned)
-        LOG(conf->log, LOG_WARNING,
-            "limits not shared node=%s what=\"it is older, busy, or has no HTTP API\"", o->name);
+        LOG(conf->log, LOG_WARNING, "limits not shared node=%s what=\"it is older, or busy\"", o->name);
     o->is_warned = true;
 }
 

@@ -8,7 +8,7 @@
  *     {"limits": 1}   ---->
  *                     <----   the report, which is binary
  *
- * A node of an older version, or without HTTP, answers otherwise. It counts as empty and is asked less often.
+ * A node of an older version may answer otherwise. It counts as empty and is asked less often.
  */
 
 #include "node/admin/peers.h"

@@ -162,7 +162,6 @@ static void traces_make(struct parts *p)
 
 static enum err core_start(struct parts *p)
 {
-    const bool replicates = p->conf->cluster.enable && (p->conf->http.enable || p->conf->https.enable);
     acl_made_incomplete_set(p->acl_file, p->conf->cluster.enable);
     struct acl *acl = acl_file_acl(p->acl_file);
     traces_make(p);
@@ -205,7 +204,7 @@ static enum err core_start(struct parts *p)
     if (e == OK)
         e = limits_load(p->node);
     /* The thread that has the users finds out whose bans count, too. */
-    if (e == OK && replicates) {
+    if (e == OK && p->conf->cluster.enable) {
         bans_hold(p->node);
         registry_state_set(p->registry, REGISTRY_BEHIND);
     }
@@ -263,7 +262,7 @@ static enum err cluster_make(struct parts *p)
     return cluster_io_new(&p->cluster, &cc);
 }
 
-/* A new node may lack a switch of its cluster (node/admin/replica/first_contact.h). With the shared ACL in
+/* A new node may lack a switch of its cluster (node/tables/startup.c). With the shared ACL in
  * force, it refuses all clients until it has the records. */
 static bool may_lack_switches(const struct parts *p)
 {
@@ -285,7 +284,7 @@ static enum err io_part_start(struct parts *p)
         .commit_interval_ms = (uint32_t)((p->conf->storage.commit_interval_us + 999) / 1000),
         .commit_spacing_us = (uint32_t)p->conf->storage.commit_spacing_us,
         .gather_interval_us = (uint32_t)p->conf->node.gather_interval_us,
-        .defers_accept = p->conf->http.enable || p->conf->https.enable, /* until the switches are in force */
+        .defers_accept = true, /* until the switches are in force */
         .log = p->log,
     };
     p->may_lack_switches = may_lack_switches(p); /* before the first link adds a member */
@@ -400,6 +399,7 @@ static enum err admin_start(struct parts *p)
         .sys_interval_ms = shown->sys_interval_ms,
         .sys_heartbeat_ms = shown->sys_heartbeat_ms,
         .password_cost = shown->password_cost,
+        .token_idle_ms = p->conf->token_expired_time_ms,
         .read_user_export = emqx_users_read,
         .log = p->log,
     };
@@ -407,8 +407,6 @@ static enum err admin_start(struct parts *p)
         ac.http[ADMIN_HTTP] = http_of(&p->conf->http);
     if (p->conf->https.enable)
         ac.http[ADMIN_HTTPS] = http_of(&p->conf->https);
-    if (p->conf->http.enable || p->conf->https.enable)
-        ac.token_idle_ms = p->conf->token_expired_time_ms;
     return admin_new(&p->admin, &ac);
 }
 

@@ -62,8 +62,8 @@ class Cluster:
         for node in some:
             node.wait_ready()
         self.await_linked([i for i in range(len(self)) if self.nodes[i].is_alive()])
-        if all(node.is_alive() for node in self.nodes):     # a node without HTTP asks the others for the shared ACL entries first
-            until(lambda: not any(map(awaits_acl, self.nodes)), START_SECONDS_MAX, self.log)
+        if all(node.is_alive() for node in self.nodes):     # a node asks the others for the shared tables first
+            until(lambda: not any(map(awaits_tables, self.nodes)), START_SECONDS_MAX, self.log)
             if len(self) > 1 and not any(node.program for node in self.nodes):
                 until(lambda: all(self.state(i) in ("safe", "degraded") for i in range(len(self))), 3 * START_SECONDS_MAX, self.told)
         return self
@@ -131,9 +131,11 @@ class Cluster:
             lock.free()
 
 
-def awaits_acl(node):
+def awaits_tables(node):
     log = node.log()
-    return log.rfind("cluster acl awaited") > log.rfind("cluster acl no longer awaited")
+    if node.program:        # a release without HTTP waits only for the ACL entries
+        return log.rfind("cluster acl awaited") > log.rfind("cluster acl no longer awaited")
+    return log.rfind("cluster tables awaited") > log.rfind("cluster tables current")
 
 
 def is_up(link):

@@ -207,13 +207,12 @@ class Everywhere(ClusterCase, ApiCase):
         self.assertEqual(answer.data["meta"]["missing_why"], {self.nodes.name(2): "down"})
         answer = self.api.get("/monitor_current")
         why = dict(zip(answer.headers.get("Covey-Missing").split(", "), answer.headers.get("Covey-Missing-Why").split(", ")))
-        self.assertEqual(why, {self.nodes.name(1): "no_http", self.nodes.name(2): "down"})
+        self.assertEqual(why, {self.nodes.name(2): "down"})
         told = {n["node"]: (n["node_status"], n.get("reason")) for n in self.good(self.api.get("/nodes"))}
         self.assertEqual(told[self.nodes.name(0)], ("running", None))
-        self.assertEqual(told[self.nodes.name(1)], ("running", "no_http"))
+        self.assertEqual(told[self.nodes.name(1)], ("running", None))
         self.assertEqual(told[self.nodes.name(2)][1], "down")
-        self.refused(self.api.get(f"/nodes/{part(self.nodes.name(1))}"), 503, "NO_HTTP")
-        self.refused(self.api.get(f"/nodes/{part(self.nodes.name(1))}/stats"), 503, "NO_HTTP")
+        self.good(self.api.get(f"/nodes/{part(self.nodes.name(1))}/stats"))
         self.refused(self.api.get(f"/nodes/{part(self.nodes.name(2))}"), 503, "SERVICE_UNAVAILABLE")
 
 

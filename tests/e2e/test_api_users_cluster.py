@@ -173,11 +173,12 @@ class Everywhere(UsersCase):
         until(lambda: all(429 in self.logins("admin", "guess", [i]) for i in range(3)), WAIT, answers)
 
     def test_a_node_without_http(self):
-        """It has no part in it and holds nobody up."""
+        """It has the users too, but no file with the first password."""
         self.begin(without_http={1})
         self.user(0, "ann", "her password")
         token = self.open[2].logged_in("ann", "her password").token
         self.comes(lambda: self.statuses(token, (0, 2)), [200] * 2)
+        self.assertIn("ann role=", self.nodes[1].ask("admins", "list"))
         self.assertFalse(os.path.exists(os.path.join(self.nodes[1].data, "admin_password")))
 
 

@@ -59,8 +59,9 @@ class Admins(ApiCase):
 
     def test_without_http(self):
         node = self.node()
-        self.assertIn("no HTTP API", self.ctl(node, "list", status=1))
-        self.assertIn("no HTTP API", self.ctl(node, "passwd", "admin", PASSWORD, status=1))
+        self.assertEqual(self.ctl(node, "list"), "")
+        self.ctl(node, "add", "ann", PASSWORD)
+        self.assertEqual(self.ctl(node, "list"), "ann role=administrator\n")
 
     def test_no_secret_is_logged(self):
         self.ctl(self.broker, "passwd", "admin", PASSWORD)

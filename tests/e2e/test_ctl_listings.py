@@ -19,7 +19,6 @@ WAIT = 20
 ARGUMENTS = {"<clientid>": "Pump-2", "<topic>": "t/0", "<id>": "r", "<subscription>": "$share/g/jobs", "list": "list"}
 # Each has a --json of its own, or is about this node's view of the others.
 OWN_FORMS = {"cluster status", "cluster pending", "plugins list", "plugins show"}
-NEED_HTTP = {"devices list", "admins list", "api_keys list"}
 
 
 def listings(node: Any) -> list[str]:
@@ -141,7 +140,7 @@ class Listings(ApiClusterCase):
         client.disconnect()
         self.assertEqual(len({row["topic"] for row in self.rows(node, "subscriptions list")}), 5100)
         self.connected(node, "Pump-2").subscribe("t/0")
-        for words in set(listings(node)) - NEED_HTTP - {"subscriptions list", "topics list", "routes list", "cluster metrics", "rules show r"}:
+        for words in set(listings(node)) - {"subscriptions list", "topics list", "routes list", "cluster metrics", "rules show r"}:
             with self.subTest(words):
                 self.rows(node, words)
 
@@ -164,8 +163,7 @@ class Listings(ApiClusterCase):
                             ("clients show nobody --json", "Not Found."),
                             ("rules show none --json", "Not Found."),
                             ("topics show none --json", "Not Found."),
-                            ("subscriptions show no/body --json", "There is no client of this id."),
-                            ("admins list --json", "This needs the HTTP API")):
+                            ("subscriptions show no/body --json", "There is no client of this id.")):
             done = node.cli("ctl", *words.split())
             self.assertEqual((done.returncode, done.stdout), (1, ""), words)
             self.assertTrue(done.stderr.splitlines()[-1].startswith(said), done.stderr)

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """The switches that turn on the users and the ACL of devices without an edit of the configuration."""
-import glob
 import os
 import unittest
 from typing import Any
@@ -85,9 +84,8 @@ class Switches(ApiClusterCase):
         os.remove(os.path.join(target.data, "device_switches"))     # the store has the switch
         target.start()
         self.assertEqual(self.code(target), 0x87)
-        done = bare.cli("ctl", "import", backup)
-        self.assertEqual(done.returncode, 1)
-        self.assertIn("The switches need the HTTP API", done.stdout)
+        self.assertEqual(bare.cli("ctl", "import", backup).returncode, 0)
+        self.assertEqual(self.code(bare), 0x87)
 
     def two_nodes(self) -> Any:
         """The first one runs, without seeds. The second one has never been started."""
@@ -108,19 +106,16 @@ class Switches(ApiClusterCase):
             self.assertEqual(client.recv(timeout=WAIT).reason, 0x87)
         self.assertIn("waits for the first answers", str(ready))
 
-    def test_a_node_that_joins_gives_up_its_own(self) -> None:
+    def test_a_join_turns_no_switch_off(self) -> None:
         nodes = self.two_nodes()
         self.assertEqual(nodes[0].cli("ctl", "devices", "switch", "authorization", "on").stdout, "ok\n")
         nodes[1].configure({**nodes[1].settings, "cluster.static.seeds": ""})
         nodes[1].start()
         self.assertEqual(nodes[1].cli("ctl", "devices", "switch", "authentication", "on").stdout, "ok\n")
-        self.assertIn("switches that are on (1): authentication", nodes[1].cli("ctl", "cluster", "join", nodes.addresses[0]).stderr)
-        until(lambda: self.code(nodes[1]) == 0, WAIT, nodes.log)
+        self.assertEqual(nodes[1].cli("ctl", "cluster", "join", nodes.addresses[0]).returncode, 0)
         for node in nodes:
-            self.connected(node).subscribe("any", expect=[0x87])
-        saved, = glob.glob(os.path.join(nodes[1].data, "left-out-*.export"))
-        self.assertEqual(nodes[1].cli("ctl", "import", saved).returncode, 0)
-        until(lambda: [self.code(node) for node in nodes] == [0x87] * 2, WAIT, nodes.log)
+            until(lambda n=node: n.ask("api", "/device_switches").count('"in_force":true') == 4, WAIT, nodes.log)
+            self.assertEqual(self.code(node), 0x87)
 
     def test_a_node_that_does_not_follow_is_named(self) -> None:
         """COVEY_RELEASED may name the program of 0.1.0 for that node."""

@@ -124,7 +124,7 @@ class TestJoining(JwtCase, DevicesCase):
             plain.stop()
         nodes.start()
         self.assertEqual(self.login(plain, None, None), 0)
-        self.assertEqual(self.ctl(first, "cluster", "pending").split()[0], nodes.name(1))
+        self.assertEqual(self.ctl(first, "cluster", "pending"), "")
         self.ctl(first, "acl", "add", "deny", "all", "publish", "later")
         client = self.connected(plain)
         until(lambda: client.publish("later", qos=1, expect=range(256)).reason == DENIED, 30, nodes.log)

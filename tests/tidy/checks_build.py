@@ -36,6 +36,7 @@ PURE = (
     "node/rights",
     "node/route",
     "node/rules/sql",
+    "node/tables",
     "node/watch",
     "proto/base",
     "proto/mqtt",

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/backup/backup.h"
 
-#include "node/admin/api/bare_api.h"
 #include "node/admin/api_parts.h"
 #include "node/admin/backup/piece.h"
 #include "node/admin/backup/shared.h"
@@ -175,10 +174,6 @@ static bool is_entries(struct bytes body)
 
 static void piece_take(struct backup *b, const struct piece_answer *a)
 {
-    if (b->step == PIECE_READY && a->body.n && !b->call->env->api) {
-        fail(b, bytes_str("it has users and rules, which a node without HTTP lacks: make the backup there"));
-        return;
-    }
     if (b->step != PIECE_READY && !is_entries(a->body)) {
         fail(b, bytes_str("its answer is malformed"));
         return;
@@ -252,8 +247,7 @@ static void piece_ask(struct backup *b)
     piece_request_put(&request, &r);
     b->is_asked = strcmp(node, b->nodes[b->nodes_n - 1]) != 0;
     if (b->is_asked)
-        peers_ask(admin_api(env)->peers, node, bytes_of(request.p, request.n), PEERS_REPEATABLE, on_answer,
-                  b);
+        peers_ask(env->api->peers, node, bytes_of(request.p, request.n), PEERS_REPEATABLE, on_answer, b);
     else if (!piece_serve(env, bytes_of(request.p, request.n), on_own_answer, b))
         answer_take(b, OK, bytes_of(NULL, 0));
     text_fini(&request);

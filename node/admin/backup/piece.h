@@ -17,7 +17,7 @@ struct node;
 
 /* These numbers are sent. */
 enum piece_step {
-    PIECE_READY, /* has no entries; the text of its last answer is PIECE_HAS_HTTP or empty */
+    PIECE_READY, /* has no entries; the text of its last answer is PIECE_HAS_TABLES */
     PIECE_DELAYED,
     PIECE_DRAIN, /* has no entries; it is done when the messages that were in the outbox at its start have
                     left */
@@ -25,7 +25,8 @@ enum piece_step {
     PIECE_SESSIONS,
     PIECE_STEPS
 };
-#define PIECE_HAS_HTTP "http"
+/* A node of 0.2.0 without HTTP has no shared tables, and makes no backup when it is told this. */
+#define PIECE_HAS_TABLES "http"
 
 enum piece_result {
     PIECE_MORE,

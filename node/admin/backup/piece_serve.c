@@ -56,7 +56,7 @@ static const char *cluster_obstacle(const struct admin_env *env, const struct re
         return "its sessions are still being imported into the partitions";
     if (!info.retained_caught_up)
         return "it is still comparing retained messages with the other nodes";
-    if (env->api && registry_state(env->conf.registry) != REGISTRY_CURRENT)
+    if (registry_state(env->conf.registry) != REGISTRY_CURRENT)
         return "it is still fetching the users of the cluster";
     return NULL;
 }
@@ -71,7 +71,7 @@ static enum piece_result ready(struct serving *s)
         obstacle = cluster_obstacle(s->env, status);
         free(status);
     }
-    return obstacle ? say(s, PIECE_WAIT, obstacle) : say(s, PIECE_DONE, s->env->api ? PIECE_HAS_HTTP : "");
+    return obstacle ? say(s, PIECE_WAIT, obstacle) : say(s, PIECE_DONE, PIECE_HAS_TABLES);
 }
 
 /* ---- outboxes ---- */

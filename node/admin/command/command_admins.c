@@ -13,13 +13,6 @@ static void put(struct call *c, json_t *record)
 
 /* ---- checks --------------------------------------------------------------------------------------- */
 
-static bool has_accounts(struct call *c)
-{
-    if (!c->env->accounts)
-        call_fail(c, "There is no HTTP API on this node, and so there are no users of it.");
-    return c->env->accounts != NULL;
-}
-
 /* NULL: said. */
 static const json_t *user_wanted(struct call *c)
 {
@@ -43,8 +36,6 @@ static void list(struct call *c)
 {
     const char *name;
     json_t *user;
-    if (!has_accounts(c))
-        return;
     json_object_foreach ((json_t *)(uintptr_t)accounts_all(c->env->accounts, ACCOUNT_USER), name, user)
         text_printf(&c->out, "%s role=%s%s\n", name, json_str(user, "role"),
                     json_bool(user, "must_change", false) ? " must_change=true" : "");
@@ -54,7 +45,7 @@ static void add(struct call *c)
 {
     const char *description = c->args_n > 2 && strcmp(c->args[2], "-") != 0 ? c->args[2] : "";
     const char *role = c->args_n > 3 ? c->args[3] : "administrator";
-    if (!has_accounts(c) || !is_hash(c))
+    if (!is_hash(c))
         return;
     if (!account_name_is_good(c->args[0])) {
         call_fail(c, "A name has at most 64 letters, digits and the signs ._@-");
@@ -69,7 +60,7 @@ static void add(struct call *c)
 
 static void passwd(struct call *c)
 {
-    const json_t *user = has_accounts(c) && is_hash(c) ? user_wanted(c) : NULL;
+    const json_t *user = is_hash(c) ? user_wanted(c) : NULL;
     if (!user)
         return;
     json_t *next = json_copy((json_t *)(uintptr_t)user);
@@ -80,7 +71,7 @@ static void passwd(struct call *c)
 
 static void del(struct call *c)
 {
-    const json_t *user = has_accounts(c) ? user_wanted(c) : NULL;
+    const json_t *user = user_wanted(c);
     if (!user)
         return;
     if (accounts_last_admin_is(c->env->accounts, user))

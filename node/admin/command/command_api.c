@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/api_parts.h"
-#include "node/admin/api/bare_api.h"
 #include "node/admin/command.h"
 #include "node/admin/fan.h"
 #include "node/admin/switches/switch_file.h"
@@ -102,15 +101,14 @@ static void request(struct call *c, enum api_method method, const char *path, js
     struct api_params params;
     unsigned allowed;
     const struct api_route *route = api_route_find(method, path, &params, &allowed);
-    if (!route || route->role == API_SELF || (!c->env->api && !bare_api_has(route))) {
-        call_fail(c, route && !c->env->api ? "This needs the HTTP API, which is off on this node."
-                                           : "The API has no GET call with this path, such as /clients.");
+    if (!route || route->role == API_SELF) {
+        call_fail(c, "The API has no GET call with this path, such as /clients.");
         api_params_fini(&params);
         return;
     }
     struct api_request *r = mem_zalloc(sizeof *r);
     r->call = c;
-    r->head = api_call_new(admin_api(c->env), route);
+    r->head = api_call_new(c->env->api, route);
     r->head->params = params;
     r->head->body = json_incref(body);
     r->head->who = (struct api_who){.name = "ctl", .role = API_ADMIN};

@@ -107,18 +107,18 @@ static void metrics(struct call *c)
 
 enum { PENDING_POLL_MS = 5 };
 
-static void asked_count(void *arg, const char *node, enum replica_peer state)
+static void asked_count(void *arg, const char *node, enum tables_peer_state state)
 {
     (void)node;
-    *(uint32_t *)arg += state == REPLICA_PEER_ASKED;
+    *(uint32_t *)arg += state == TABLES_PEER_ASKED;
 }
 
-static void pending_put(void *arg, const char *node, enum replica_peer state)
+static void pending_put(void *arg, const char *node, enum tables_peer_state state)
 {
     struct call *c = arg;
     text_escaped(&c->out, bytes_str(node), "");
-    text_add(&c->out, state == REPLICA_PEER_NO_TABLES
-                          ? " has no HTTP API, and takes only bans\n"
+    text_add(&c->out, state == TABLES_PEER_NO_TABLES
+                          ? " has no HTTP API, and takes only bans until it is upgraded\n"
                           : " does not answer, and gets the changes when it is back\n");
 }
 
@@ -137,9 +137,8 @@ static void pending(struct call *c)
 {
     if (!c->env->conf.cluster)
         return;
-    if (c->env->api)
-        replica_probe(c->env->api->replica, NULL, NULL);
-    c->waiting.until_ms = mono_ms() + REPLICA_WAIT_MS;
+    replica_probe(c->env->api->replica, NULL, NULL);
+    c->waiting.until_ms = mono_ms() + TABLES_WAIT_MS;
     c->produce = pending_wait;
 }
 
@@ -192,7 +191,8 @@ static void join_preview(struct call *c)
     text_add(&c->out,
              "Of two clusters that have never been one, one gives up its users, API keys, ACL entries, "
              "bans, rules and connectors:\nthe one without a chosen dashboard password, else the "
-             "smaller one, else the one that has started later.\nIts nodes save them as "
+             "one without records, else the smaller one, else the one that has started later.\nIts nodes "
+             "save them as "
              "left-out-*.export in their data directories, for covey ctl import.\n");
     text_add(&c->out, own.n ? "This side would give up:\n" : "This side has nothing to give up.\n");
     text_append(&c->out, bytes_of(own.p, own.n));

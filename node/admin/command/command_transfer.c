@@ -220,7 +220,7 @@ static bool file_open(struct call *c)
 static bool secrets_open(struct call *c, enum dump_type type, struct bytes entry, struct text *out)
 {
     enum account_kind kind = type == DUMP_CONNECTOR ? ACCOUNT_CONNECTOR : ACCOUNT_ACTION;
-    const json_t *here = c->env->accounts ? accounts_all(c->env->accounts, kind) : NULL;
+    const json_t *here = accounts_all(c->env->accounts, kind);
     return transfer_secrets_open(&c->transfer->secrets, type, entry, here, out);
 }
 
@@ -287,16 +287,12 @@ static enum err apply_piece(struct call *c)
 static void import_report(struct call *c, enum err e)
 {
     const struct transfer_counts *n = &c->transfer->batch.counts;
-    if (c->env->accounts)
-        accounts_read_again(c->env->accounts);
-    if (n->of[DUMP_DEVICE] && c->env->api)
+    accounts_read_again(c->env->accounts);
+    if (n->of[DUMP_DEVICE])
         devices_load_imported(c->env->api->devices, c->env->conf.store);
-    else if (n->of[DUMP_DEVICE] && registry_load(c->env->conf.registry, c->env->conf.store) == OK)
-        registry_rules_set(c->env->conf.registry, c->env->conf.acl_file, c->env->conf.log);
-    if (n->of[DUMP_SWITCH] && c->env->switches)
+    if (n->of[DUMP_SWITCH])
         switch_table_load_imported(c->env->switches);
-    if (c->env->api)
-        replica_compare(c->env->api->replica);
+    replica_compare(c->env->api->replica);
     transfer_counts_put(&c->out, "Imported", n);
     const uint64_t *in_file = c->transfer->counts.of;
     if (in_file[DUMP_SESSION] + in_file[DUMP_REQUEST])
@@ -310,9 +306,6 @@ static void import_report(struct call *c, enum err e)
         c->status = 1;
         text_printf(&c->out, "Refused by the limits of this node: %llu\n", (unsigned long long)n->refused);
     }
-    if (n->of[DUMP_SWITCH] && !c->env->switches)
-        call_fail(
-            c, "The switches need the HTTP API, which is off on this node: set built_in_database instead.");
     if (e == ERR_NOSPC)
         call_fail(c, "That is not all: the store cannot be written.");
     else if (e != ERR_NOTFOUND)

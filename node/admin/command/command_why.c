@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/api/bare_api.h"
 #include "node/admin/command.h"
 #include "node/admin/fan.h"
 #include "node/admin/routes.h"
@@ -207,7 +206,7 @@ static bool produce(struct call *c)
 static void ask_all(struct call *c, const struct why_query *q)
 {
     struct why_ask *a = c->why = mem_zalloc(sizeof *a);
-    a->head = api_call_new(admin_api(c->env), &api_routes_why[0]);
+    a->head = api_call_new(c->env->api, &api_routes_why[0]);
     if (q->client.n)
         json_put(a->head->query, "clientid", json_of_bytes(q->client));
     if (q->topic.n)

@@ -23,8 +23,8 @@ static const struct registry_record *user_find(struct call *c, struct bytes name
 /* NULL: said. */
 static const struct registry_record *user_wanted(struct call *c)
 {
-    const struct registry_record *m = device_command_may(c) ? user_find(c, bytes_str(c->args[0])) : NULL;
-    if (!m && c->env->api)
+    const struct registry_record *m = user_find(c, bytes_str(c->args[0]));
+    if (!m)
         call_fail(c, "There is no user of this name.");
     return m;
 }
@@ -48,8 +48,7 @@ static bool list_piece(struct call *c)
 
 static void list(struct call *c)
 {
-    if (device_command_may(c))
-        c->produce = list_piece;
+    c->produce = list_piece;
 }
 
 /* ---- change --------------------------------------------------------------------------------------- */
@@ -71,8 +70,6 @@ static void put(struct call *c, bool is_superuser)
 static void add(struct call *c)
 {
     bool is_superuser = c->args_n > 2;
-    if (!device_command_may(c))
-        return;
     if (user_find(c, bytes_str(c->args[0])))
         call_fail(c, "There is a user of this name.");
     else if (is_superuser && strcmp(c->args[2], "superuser") != 0)
@@ -125,8 +122,6 @@ static void import(struct call *c)
 {
     const struct device_import_conf conf = {
         .file = c->args[0], .hash = c->args_n > 1 ? c->args[1] : NULL, .keeps_superusers = true};
-    if (!device_command_may(c))
-        return;
     c->users = device_import_start(c->env->api, &conf);
     c->status = 1; /* until all are stored: the command fails if the node stops before */
     c->waiting.told_ms = mono_ms();

@@ -9,14 +9,6 @@
 
 #include <stdlib.h>
 
-bool device_command_may(struct call *c)
-{
-    if (!c->env->api)
-        call_fail(c,
-                  "There is no HTTP API on this node, and it keeps these: enable dashboard.listeners.http.");
-    return c->env->api != NULL;
-}
-
 /* ---- in vain -------------------------------------------------------------------------------------- */
 
 static void unused_put(struct call *c, const char *what, const char *section)
@@ -143,7 +135,7 @@ static void rules_put(struct call *c, const struct written *w, struct bytes a, s
 static void change(struct call *c, bool is_new)
 {
     struct written w = {0};
-    if (device_command_may(c) && rule_read(c, &w)) {
+    if (rule_read(c, &w)) {
         const struct registry_record *m =
             registry_find(devices_registry(c->env->api->devices), w.who.kind, w.who.name);
         struct bytes rules = m ? m->value : bytes_of(NULL, 0);

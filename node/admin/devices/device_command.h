@@ -7,8 +7,6 @@
 #include "node/admin/command.h"
 #include "node/admin/devices/devices.h"
 
-/* False, said: there is no API, which keeps them. */
-bool device_command_may(struct call *c);
 /* devices_put(), which the call waits for; then it says "ok", or why not. */
 void device_command_put(struct call *c, struct registry_record *v, uint32_t n);
 

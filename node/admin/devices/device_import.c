@@ -13,7 +13,7 @@
 #include <stdlib.h>
 
 enum {
-    PIECE_USERS = REPLICA_ITEMS_MAX, /* the other nodes get a piece at once, and in the order of the names */
+    PIECE_USERS = TABLES_ITEMS_MAX, /* the other nodes get a piece at once, and in the order of the names */
     IMPORTS_MAX = 16,
 };
 

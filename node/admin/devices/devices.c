@@ -290,7 +290,6 @@ void devices_forget(struct devices *d)
     LOG(d->conf.log, LOG_NOTICE, "devices left out users=%u why=\"made before the node joined\"",
         registry_count(d->conf.registry, REGISTRY_USER));
     struct change *c = change_new(&d->changes);
-    devices_fill_begin(d);
     registry_forget(d->conf.registry, &c->batch);
     change_submit(c, NULL, NULL);
 }

@@ -63,7 +63,7 @@ void devices_load_imported(struct devices *d, struct store *store);
  * the ACL as it is now, until devices_catch_up_end() brings the fetched entries into force. */
 void devices_fill_begin(struct devices *d);
 void devices_catch_up_end(struct devices *d);
-/* Drops all records and begins to fill: the node takes those of the cluster that it has joined. */
+/* Drops all records, after devices_fill_begin(): the node takes those of the cluster that it has joined. */
 void devices_forget(struct devices *d);
 
 #endif

@@ -4,7 +4,6 @@
 #include "node/admin/accounts.h"
 #include "node/admin/command/dump.h"
 #include "node/admin/kit/act.h"
-#include "node/admin/switches/switch_table.h"
 #include "node/file/file_replace.h"
 #include "node/io/devices/registry_store.h"
 
@@ -13,35 +12,28 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum {
-    NAMES_MAX = 10,
-    TABLE_DEVICES = ACCOUNT_KINDS,
-    TABLE_SWITCHES = TABLE_DEVICES + REGISTRY_KINDS,
-    TABLE_BANS,
-    TABLES
-};
+enum { NAMES_MAX = 10, LIST_DEVICES = ACCOUNT_KINDS, LIST_BANS = LIST_DEVICES + REGISTRY_KINDS, LISTS };
 
-static const char *const labels[TABLES] = {
+static const char *const labels[LISTS] = {
     [ACCOUNT_USER] = "dashboard users",
     [ACCOUNT_KEY] = "API keys",
     [ACCOUNT_RULE] = "rules",
     [ACCOUNT_CONNECTOR] = "connectors",
     [ACCOUNT_ACTION] = "actions",
     [ACCOUNT_SOURCE] = "sources",
-    [TABLE_DEVICES + REGISTRY_OF_CLIENT] = "ACLs of clients",
-    [TABLE_DEVICES + REGISTRY_OF_USER] = "ACLs of users",
-    [TABLE_DEVICES + REGISTRY_OF_ALL] = "ACLs of all clients",
-    [TABLE_DEVICES + REGISTRY_USER] = "users of devices",
-    [TABLE_SWITCHES] = "switches that are on",
-    [TABLE_BANS] = "bans",
+    [LIST_DEVICES + REGISTRY_OF_CLIENT] = "ACLs of clients",
+    [LIST_DEVICES + REGISTRY_OF_USER] = "ACLs of users",
+    [LIST_DEVICES + REGISTRY_OF_ALL] = "ACLs of all clients",
+    [LIST_DEVICES + REGISTRY_USER] = "users of devices",
+    [LIST_BANS] = "bans",
 };
 
 /* One pass over all records. */
 struct pass {
     struct dump_writer *file; /* NULL: only count and name them */
     struct export_secrets *secrets;
-    uint64_t total, n[TABLES];
-    struct text names[TABLES];
+    uint64_t total, n[LISTS];
+    struct text names[LISTS];
 };
 
 static void name_add(struct pass *p, int table, struct bytes name)
@@ -98,21 +90,10 @@ static void devices_pass(struct pass *p, const struct registry *r)
             const struct registry_record *m = registry_at(r, (enum registry_kind)k, at);
             if (m->is_gone)
                 continue;
-            name_add(p, TABLE_DEVICES + k, m->name);
+            name_add(p, LIST_DEVICES + k, m->name);
             if (p->file)
                 device_write(p->file, m);
         }
-}
-
-static void switches_pass(struct pass *p, const struct admin_env *env)
-{
-    for (enum device_switch s = 0; s < SWITCHES; s++) {
-        if (!switch_is_on(env, s))
-            continue;
-        name_add(p, TABLE_SWITCHES, bytes_str(switch_name(s)));
-        if (p->file)
-            dump_put(p->file, DUMP_SWITCH, bytes_str(switch_name(s)), bytes_of(NULL, 0));
-    }
 }
 
 static void bans_pass(struct pass *p, struct io *io)
@@ -126,7 +107,7 @@ static void bans_pass(struct pass *p, struct io *io)
         if (!rpc_bans_read(&m, rpc_buf_bytes(&buf), arena))
             m.n = 0;
         for (uint32_t i = 0; i < m.n; i++)
-            name_add(p, TABLE_BANS, m.items[i].who);
+            name_add(p, LIST_BANS, m.items[i].who);
         if (m.n && p->file)
             dump_put(p->file, DUMP_BANS, rpc_buf_bytes(&buf), bytes_of(NULL, 0));
         rpc_arena_free(arena);
@@ -139,13 +120,10 @@ static uint64_t pass_run(struct admin_env *env, struct dump_writer *file, struct
                          struct text *description)
 {
     struct pass p = {.file = file, .secrets = secrets};
-    if (env->accounts) { /* a node without the API gives up nothing */
-        accounts_pass(&p, env->accounts);
-        devices_pass(&p, env->conf.registry);
-        switches_pass(&p, env);
-        bans_pass(&p, env->conf.io);
-    }
-    for (int t = 0; t < TABLES; t++) {
+    accounts_pass(&p, env->accounts);
+    devices_pass(&p, env->conf.registry);
+    bans_pass(&p, env->conf.io);
+    for (int t = 0; t < LISTS; t++) {
         if (description && p.n[t])
             text_printf(description, "  %s (%llu): %.*s%s\n", labels[t], (unsigned long long)p.n[t],
                         (int)p.names[t].n, p.names[t].p, p.n[t] > NAMES_MAX ? ", ..." : "");

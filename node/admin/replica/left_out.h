@@ -2,7 +2,8 @@
 #ifndef COVEY_ADMIN_REPLICA_LEFT_OUT_H
 #define COVEY_ADMIN_REPLICA_LEFT_OUT_H
 
-/* The records that a node gives up when it joins a cluster in which it has never been (home.h). */
+/* The records that a node gives up when it joins a cluster in which it has never been
+ * (node/tables/identity.c). */
 
 #include "node/admin/env.h"
 #include "node/admin/kit/text.h"

@@ -6,9 +6,9 @@
 
 #include "node/admin/replica/replica.h"
 
-/* Calls fn for each other node of the cluster whose state is not REPLICA_PEER_CONFIRMED. */
+/* Calls fn for each other node of the cluster whose state is not TABLES_PEER_CONFIRMED. */
 void pending_each(const struct admin_env *env,
-                  void (*fn)(void *arg, const char *node, enum replica_peer state), void *arg);
+                  void (*fn)(void *arg, const char *node, enum tables_peer_state state), void *arg);
 
 /* Waits until the other nodes have confirmed all changes so far, or cannot. done gets a JSON array with the
  * names of the latter, and may be called at once. */

@@ -1,351 +1,229 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/replica/replica.h"
 
-#include "node/admin/replica/catch_up.h"
-#include "node/admin/replica/first_contact.h"
-#include "node/admin/replica/home.h"
-#include "node/admin/replica/items.h"
-#include "node/admin/replica/others.h"
-#include "node/mesh/mesh.h"
+#include "node/admin/api_parts.h"
+#include "node/admin/kit/ask.h"
+#include "node/admin/replica/left_out.h"
+#include "node/admin/replica/stored_state.h"
+#include "node/admin/replica/table_list.h"
+#include "node/admin/switches/switch_table.h"
 #include "node/core/access/bans_change.h"
+#include "node/io/access/acl_file.h"
+#include "node/mesh/mesh.h"
 #include "proto/base/check.h"
-#include "proto/base/clock.h"
 #include "proto/base/mem.h"
 
 #include <event2/event.h>
 #include <stdlib.h>
 
-struct waiter {
-    struct list link;
-    uint64_t until_ms;
-    void (*done)(void *arg);
-    void *arg;
-    uint32_t n; /* the number of peers that are waited for */
-    struct {
-        char name[MEMBER_NAME_MAX];
-        uint64_t queued;
-    } others[];
-};
+/* Two nodes that dial each other at once replace their first link within this time. */
+enum { RELINK_MS = 1000 };
+_Static_assert((int)MEMBER_NAME_MAX <= TABLES_NAME_MAX, "the engine keeps whole names");
 
 struct replica {
+    struct api *api;
     struct admin_env *env;
-    struct peers *peers;
-    struct items_places places;
-    struct home *home;
-    struct newcomer newcomer;
-    struct list others;
-    struct list waiters;
+    struct tables *tables;
     struct event *tick;
-    struct event *wake;
-    bool are_bans_judged;
-    bool has_heard; /* a peer has answered since the start, or none is awaited */
-    bool is_stopped;
+    struct event *settle;
+    bool has_id; /* the store has the id of the cluster */
 };
 
-static void requests_send(struct replica *r);
+/* A request of the engine that is in flight. */
+struct asking {
+    struct replica *replica;
+    struct tables_peer *peer;
+};
 
-/* ---- the others ----------------------------------------------------------------------------------- */
+/* ---- what the engine is told ---- */
 
-static void links_look(struct replica *r)
+static void view_give(struct replica *r)
 {
-    if (others_look(&r->others, r->env->conf.cluster, r))
-        r->are_bans_judged = false;
-}
-
-/* Each node fetches what the others have: one that has been asked for other devices than it has goes and
- * asks. */
-static void compare_soon(struct replica *r)
-{
-    uint64_t soon_ms = mono_ms() + OTHER_QUIET_MS;
-    list_each_safe (l, &r->others) {
-        struct other *o = container_of(l, struct other, link);
-        o->compare_ms = o->compare_ms < soon_ms ? o->compare_ms : soon_ms;
+    const struct cluster_view_ops *cluster = r->env->conf.cluster;
+    struct cluster_io_stats stats;
+    struct mesh_info info = {0};
+    const bool is_running = cluster_view_info(cluster, &info); /* first: by then the seeds are counted */
+    cluster->io_stats(cluster->ctx, &stats);
+    const uint32_t seeds = stats.seeds > info.seeds_own ? stats.seeds - info.seeds_own : 0;
+    struct tables_link *links = mem_alloc((info.peers_n + 1) * sizeof *links);
+    for (uint32_t i = 0; i < info.peers_n; i++) {
+        const struct mesh_peer_info *p = &info.peers[i];
+        const bool is_recent = llabs((long long)(wall_ms() - p->linked_since_ms)) < RELINK_MS;
+        links[i] = (struct tables_link){p->member.name, p->linked_since_ms, p->is_linked,
+                                        !p->is_linked && p->member.state != MEMBER_LEFT && is_recent};
     }
+    const uint32_t expected = seeds > info.peers_n ? seeds : info.peers_n;
+    tables_see(r->tables, &(struct tables_view){.now_ms = mono_ms(),
+                                                .uptime_ms = admin_uptime_ms(r->env),
+                                                .wall_ms = wall_ms(),
+                                                .is_ready = is_running && info.is_ready,
+                                                .expected = is_running ? expected : UINT32_MAX,
+                                                .links = links,
+                                                .links_n = info.peers_n});
+    free(links);
+    free(info.peers);
 }
 
-/* Whoever asks may be the one that had nobody to answer a moment ago. */
-static void ask_again(struct replica *r)
-{
-    bool any = false;
-    list_each_safe (l, &r->others) {
-        struct other *o = container_of(l, struct other, link);
-        any |= o->has_nobody;
-        o->quiet_ms = o->has_nobody ? 0 : o->quiet_ms;
-        o->has_nobody = false;
-    }
-    if (any)
-        requests_send(r);
-}
-
-/* A node that joins a cluster saves its records, and drops its devices. False: they cannot be saved, so the
- * node takes nothing from the other one. */
-static bool guest_prepare(struct replica *r, const json_t *said)
-{
-    if (!home_is_guest(r->home, said))
-        return true;
-    if (!home_save_own(r->home, said))
-        return false;
-    devices_forget(r->places.devices);
-    switch_table_replace(r->places.switches, json_object_get(said, "switches"));
-    return true;
-}
-
-static void switches_take(struct replica *r, const json_t *said)
-{
-    if (home_rank(r->home, said) == HOME_SAME)
-        switch_table_merge(r->places.switches, json_object_get(said, "switches"));
-}
-
-json_t *replica_serve(struct replica *r, const json_t *request)
-{
-    const char *theirs = json_str(request, "digest");
-    const struct items_places *places = &r->places;
-    struct home *home = r->home;
-    json_t *o = json_object(), *ours, *devices = json_object_get(request, "devices");
-    bool may_meet = guest_prepare(r, request);
-    bool is_of_home = home_rank(home, request) == HOME_SAME;
-    if (may_meet && home_meet(home, request, HOME_ITEMS_SOME))
-        items_take(places, json_object_get(request, "items"), is_of_home);
-    home_look(home);
-    switches_take(r, request);
-    ours = items_digest(places);
-    if (theirs && (!*theirs || strcmp(theirs, json_string_value(ours)) != 0))
-        json_put(o, "items", items_all(places));
-    if (devices)
-        json_put(o, "devices", device_sync_serve(places->devices, devices));
-    if (devices && is_of_home && device_sync_differs(places->devices, devices))
-        compare_soon(r);
-    json_put(o, "digest", ours);
-    json_put(o, "home", home_item(home));
-    json_put(o, "switches", switch_table_items(places->switches));
-    if (r->newcomer.is_new)
-        json_put(o, "newcomer", json_true());
-    ask_again(r);
-    return o;
-}
-
-/* ---- waiting -------------------------------------------------------------------------------------- */
-
-static bool is_waiting(const struct replica *r, const struct waiter *w)
-{
-    for (uint32_t i = 0; i < w->n; i++) {
-        const struct other *o = other_find(&r->others, w->others[i].name);
-        if (o && o->known < w->others[i].queued)
-            return true;
-    }
-    return false;
-}
-
-static void waiters_work(struct replica *r)
-{
-    uint64_t now_ms = mono_ms();
-    list_each_safe (l, &r->waiters) {
-        struct waiter *w = container_of(l, struct waiter, link);
-        if (!r->is_stopped && now_ms < w->until_ms && is_waiting(r, w))
-            continue;
-        list_del(&w->link);
-        w->done(w->arg);
-        free(w);
-    }
-}
-
-static void on_wake(evutil_socket_t fd, short what, void *arg)
-{
-    (void)fd, (void)what;
-    waiters_work(arg);
-}
-
-static void wake(struct replica *r, uint32_t after_ms)
-{
-    struct timeval tv = {.tv_usec = (suseconds_t)(after_ms % 1000) * 1000, .tv_sec = after_ms / 1000};
-    CHECK(event_add(r->wake, &tv) == 0);
-}
-
-/* ---- requests ------------------------------------------------------------------------------------- */
-
-/* The peer has sent all its items, and gets those that it lacks. Logins and logouts are not in the digests,
- * and may have been in a request that was lost, so they are always sent. */
-static void answer_take(struct other *o, const json_t *told, const json_t *items)
-{
-    const struct items_places *places = &o->replica->places;
-    items_take(places, items, false);
-    json_t *ours = items_digest(places), *all = items_all(places);
-    const char *theirs = json_str(told, "digest");
-    const bool differs = theirs && strcmp(theirs, json_string_value(ours)) != 0;
-    for (size_t i = 0; o->is_linked && i < json_array_size(all); i++) {
-        json_t *item = json_array_get(all, i);
-        if (differs || bytes_eq(json_bytes(item, "kind"), bytes_str("token")))
-            o->queued += json_array_append(o->outbox, item) == 0;
-    }
-    json_decref(ours);
-    json_decref(all);
-}
-
-/* Bans wait (bans_hold()) until all that are linked have said whose count. */
-static void bans_judge(struct replica *r)
-{
-    bool is_known = !r->are_bans_judged;
-    list_each_safe (l, &r->others) {
-        const struct other *o = container_of(l, struct other, link);
-        is_known = is_known && (!o->is_linked || o->is_met);
-    }
-    if (!is_known || !others_are_seen(&r->others, r->env->conf.cluster))
-        return;
-    r->are_bans_judged = true;
-    io_call(r->env->conf.io, 0, bans_let_go, NULL);
-}
-
-/* A newcomer without records counts as no node, so that a cluster that comes back keeps its records. An empty
- * node keeps that count while a peer of another home may be comparing it. */
-static void nodes_count(struct replica *r)
-{
-    uint32_t n = 1;
-    list_each_safe (l, &r->others) {
-        const struct other *o = container_of(l, struct other, link);
-        n += o->is_linked && o->is_of_home;
-    }
-    const bool is_empty = !registry_places_all(r->env->conf.registry);
-    if (r->newcomer.is_new && is_empty)
-        home_nodes_set(r->home, 0);
-    else if (n > 1 || !is_empty || list_is_empty(&r->others))
-        home_nodes_set(r->home, n);
-}
-
-static void catch_up(struct replica *r)
-{
-    catch_up_poll(&r->newcomer, &r->others, r->env, r->places.devices);
-    first_contact_poll(&r->others, r->env);
-    nodes_count(r);
-}
-
-static void told_take(struct other *o, const json_t *told)
-{
-    struct replica *r = o->replica;
-    const json_t *items = json_object_get(told, "items");
-    o->is_met = true;
-    if (guest_prepare(r, told) && home_meet(r->home, told, items ? HOME_ITEMS_ALL : HOME_ITEMS_SOME) && items)
-        answer_take(o, told, items);
-    r->has_heard = true;
-    bans_judge(r);
-    home_look(r->home);
-    o->is_of_home = home_rank(r->home, told) == HOME_SAME;
-    if (!o->is_of_home) /* the peer soon joins, and then there are devices to compare */
-        o->compare_ms = mono_ms() + OTHER_QUIET_MS;
-    switches_take(r, told);
-    device_sync_take(&o->devices, r->places.devices, json_object_get(told, "devices"), o->is_of_home);
-    catch_up_on_answer(o, r->places.devices, told, home_rank(r->home, told));
-}
-
+/* A failure may be reported while the engine is sending, and must not change its peers. */
 static void on_answer(void *arg, enum err e, struct bytes answer)
 {
-    struct other *o = arg;
-    struct replica *r = o->replica;
-    json_t *whole = e == OK && answer.n ? json_loadb((const char *)answer.p, answer.n, 0, NULL) : NULL;
-    const json_t *told = json_object_get(whole, "answer");
-    o->is_asked = false;
-    o->is_silent = e == ERR_CLOSED;
-    o->has_nobody = e == OK && !answer.n;
-    o->known += o->under_way;
-    o->under_way = 0;
-    if (e != OK || json_int(whole, "status", 0) != 200)
-        other_fail(o);
-    else
-        o->failures = 0;
-    if (told && !o->is_asked_before_link) /* a new link begins with a comparison of its own */
-        told_take(o, told);
-    json_decref(whole);
-    if (r->is_stopped)
-        return;
-    catch_up(r);
-    wake(r, 0);
-    if (e == OK)
-        requests_send(r);
+    const struct asking a = *(struct asking *)arg;
+    free(arg);
+    if (e == OK) {
+        view_give(a.replica);
+        tables_on_answer(a.peer, answer);
+    } else {
+        tables_on_silence(a.peer, e == ERR_CLOSED ? TABLES_NO_ANSWER : TABLES_NOT_SENT);
+    }
+    event_active(a.replica->settle, EV_TIMEOUT, 0);
 }
 
-static void request_send(struct other *o, json_t *items, bool is_comparison)
+/* ---- what the engine asks for ---- */
+
+static void request_send(void *ctx, struct tables_peer *peer, const char *node, struct bytes request)
 {
-    struct replica *r = o->replica;
-    json_t *request = json_object(), *whole = json_object();
+    struct asking *a = mem_alloc(sizeof *a);
+    *a = (struct asking){ctx, peer};
+    peers_ask(a->replica->api->peers, node, request, PEERS_REPEATABLE, on_answer, a);
+}
+
+static void on_event(void *ctx, enum tables_event event)
+{
+    const struct replica *r = ctx;
+    const struct admin_conf *conf = &r->env->conf;
+    switch (event) {
+    case TABLES_FILL_BEGINS:
+        devices_fill_begin(r->api->devices);
+        break;
+    case TABLES_ARE_CURRENT:
+        devices_catch_up_end(r->api->devices);
+        LOG(conf->log, LOG_INFO, "cluster tables current");
+        break;
+    case TABLES_FIRST_CONTACT:
+        if (conf->may_lack_switches)
+            io_accept_begin(conf->io);
+        break;
+    case TABLES_NEWCOMER_BEGINS:
+        stored_newcomer_begin(conf->writer);
+        break;
+    case TABLES_NEWCOMER_ENDS:
+        stored_newcomer_end(conf->writer);
+        break;
+    case TABLES_PEERS_MET:
+        io_call(conf->io, 0, bans_let_go, NULL);
+        break;
+    case TABLES_JOINED:
+        io_call(conf->io, 0, bans_leave_out, NULL);
+        break;
+    }
+}
+
+/* The oldest record is the same on all nodes of a cluster. */
+static void oldest_name(const struct accounts *accounts, char out[TABLES_ID_N])
+{
+    int64_t oldest = INT64_MAX;
+    const char *name;
+    json_t *record;
+    for (int k = 0; k < ACCOUNT_KINDS; k++)
+        json_object_foreach (accounts_table(accounts)->all[k], name, record) {
+            const int64_t made = json_int(record, "created_at", INT64_MAX);
+            oldest = made < oldest ? made : oldest;
+        }
+    if (oldest != INT64_MAX)
+        snprintf(out, TABLES_ID_N, "since-%llx", (unsigned long long)oldest);
+}
+
+static void origin_get(void *ctx, struct tables_origin *out)
+{
+    const struct replica *r = ctx;
+    const json_t *admin = account_find(r->api->accounts, ACCOUNT_USER, "admin");
+    if (json_bool(admin, "first", false))
+        snprintf(out->first_user, sizeof out->first_user, "%llx-%llx",
+                 (unsigned long long)json_int(admin, "stamp", 0),
+                 (unsigned long long)json_int(admin, "node", 0));
+    else if (!r->has_id && json_object_size(accounts_all(r->api->accounts, ACCOUNT_USER)))
+        oldest_name(r->api->accounts, out->oldest);
+}
+
+static void identity_write(void *ctx, const struct tables_identity *identity)
+{
+    struct replica *r = ctx;
+    r->has_id = true;
+    stored_identity_write(r->env->conf.writer, identity);
+}
+
+static bool records_save(void *ctx)
+{
+    return left_out_save(((struct replica *)ctx)->env);
+}
+
+static bool needs_records(void *ctx)
+{
+    const struct replica *r = ctx;
+    return acl_has_made(r->env->conf.acl_file) || devices_are_let_in(r->api->devices);
+}
+
+static void bans_count(struct shard *sh, void *count)
+{
+    struct rpc_arena *arena = rpc_arena_new();
+    struct rpc_buf buf = {0};
+    struct rpc_bans m;
+    uint32_t place = 0;
+    bans_list(sh, &place, &buf);
+    *(uint32_t *)count = rpc_bans_read(&m, rpc_buf_bytes(&buf), arena) ? m.n : 0;
+    rpc_buf_fini(&buf);
+    rpc_arena_free(arena);
+}
+
+static bool has_bans(void *ctx)
+{
+    uint32_t count = 0;
+    shard_ask(((struct replica *)ctx)->env->conf.io, 0, bans_count, &count);
+    return count != 0;
+}
+
+/* ---- requests of other nodes ---- */
+
+/* A node of 0.2.0 without HTTP has no tables, and polls for the text of the ACL entries: {"acl": the version
+ * that it has}. The answer has no "text" if the version is the same. */
+static json_t *acl_text_serve(const struct admin_conf *conf, const json_t *request, int *status)
+{
+    json_t *answer = json_object();
+    uint64_t version = (uint64_t)json_int(request, "acl", 0);
     size_t n;
-    json_put(request, "items", items);
-    json_put(request, "home", home_item(r->home));
-    json_put(request, "switches", switch_table_items(r->places.switches));
-    if (is_comparison)
-        json_put(request, "digest", o->wants_all ? json_of_str("") : items_digest(&r->places));
-    if (is_comparison || device_sync_is_open(&o->devices))
-        json_put(request, "devices", device_sync_ask(&o->devices, r->places.devices));
-    if (is_comparison)
-        o->wants_all = false;
-    json_put(whole, "replica", request);
-    char *text = json_text(whole, &n);
-    o->is_asked = true;
-    o->is_asked_before_link = false;
-    peers_ask(r->peers, o->name, bytes_of(text, n), PEERS_REPEATABLE, on_answer, o);
+    if (registry_state(conf->registry) != REGISTRY_CURRENT) {
+        *status = 503;
+        return answer;
+    }
+    char *text = acl_made_get(conf->acl_file, &version, &n);
+    json_put(answer, "version", json_integer((json_int_t)version));
+    if (text)
+        json_put(answer, "text", json_of_bytes(bytes_of(text, n)));
     free(text);
-    json_decref(whole);
+    return answer;
 }
 
-/* Takes as many items as fit into one frame. */
-static json_t *outbox_take(struct other *o)
+json_t *replica_serve(struct replica *r, const json_t *request, int *status)
 {
-    json_t *items = json_array();
-    size_t bytes = 0;
-    while (o->outbox_at < json_array_size(o->outbox) && bytes < REPLICA_BYTES_MAX) {
-        json_t *item = json_array_get(o->outbox, o->outbox_at++);
-        bytes += json_dumpb(item, NULL, 0, JSON_COMPACT);
-        json_push(items, json_incref(item));
-        o->under_way++;
-    }
-    if (o->outbox_at == json_array_size(o->outbox)) {
-        json_array_clear(o->outbox);
-        o->outbox_at = 0;
-    }
-    return items;
+    *status = 200;
+    if (json_object_get(request, "acl"))
+        return acl_text_serve(&r->env->conf, request, status);
+    if (!tables_is_request(request))
+        return NULL;
+    view_give(r);
+    return tables_serve(r->tables, request);
 }
 
-static void requests_send(struct replica *r)
-{
-    uint64_t now_ms = mono_ms();
-    list_each_safe (l, &r->others) {
-        struct other *o = container_of(l, struct other, link);
-        if (other_is_quiet(o) || o->is_asked)
-            continue;
-        bool is_comparison = now_ms >= o->compare_ms || o->wants_all;
-        if (is_comparison)
-            o->compare_ms = now_ms + REPLICA_COMPARE_MS;
-        if (is_comparison || json_array_size(o->outbox) || device_sync_is_open(&o->devices))
-            request_send(o, outbox_take(o), is_comparison);
-    }
-}
+/* ---- changes ---- */
 
-bool replica_has_heard(struct replica *r)
+bool replica_tell_all(void *ctx, json_t *items, void (*done)(void *arg), void *arg)
 {
-    struct mesh_info info = {0};
-    if (!r || r->has_heard)
-        return true;
-    if (cluster_view_info(r->env->conf.cluster, &info))
-        r->has_heard = info.is_ready && !info.peers_n;
-    free(info.peers);
-    r->has_heard = r->has_heard || admin_uptime_ms(r->env) >= REPLICA_HEAR_MS;
-    return r->has_heard;
-}
-
-/* ---- telling -------------------------------------------------------------------------------------- */
-
-static struct waiter *waiter_new(const struct replica *r)
-{
-    uint32_t n = 0;
-    list_each_safe (l, &r->others)
-        n++;
-    struct waiter *w = mem_zalloc(sizeof *w + n * sizeof w->others[0]);
-    list_each_safe (l, &r->others) {
-        const struct other *o = container_of(l, struct other, link);
-        if (o->known == o->queued)
-            continue;
-        memcpy(w->others[w->n].name, o->name, sizeof o->name);
-        w->others[w->n++].queued = o->queued;
-    }
-    return w;
+    struct replica *r = ctx;
+    if (r)
+        view_give(r);
+    const bool waits = r && tables_tell(r->tables, items, done, arg);
+    json_decref(items);
+    return waits;
 }
 
 bool replica_tell(struct replica *r, json_t *item, void (*done)(void *arg), void *arg)
@@ -355,77 +233,36 @@ bool replica_tell(struct replica *r, json_t *item, void (*done)(void *arg), void
     return replica_tell_all(r, items, done, arg);
 }
 
-bool replica_tell_all(void *ctx, json_t *items, void (*done)(void *arg), void *arg)
+bool replica_probe(struct replica *r, void (*done)(void *arg), void *arg)
 {
-    struct replica *r = ctx;
-    if (!r || r->is_stopped) {
-        json_decref(items);
-        return false;
-    }
-    links_look(r);
-    list_each_safe (l, &r->others) {
-        struct other *o = container_of(l, struct other, link);
-        if (!(o->is_linked || o->is_relinking) || (o->is_silent && other_is_quiet(o)))
-            continue;
-        o->quiet_ms = 0; /* where nobody answered for it a moment ago, somebody may now */
-        if (json_array_size(items) > REPLICA_ITEMS_MAX)
-            o->compare_ms = 0; /* the digest shows that there is something to fetch */
-        else if (json_array_extend(o->outbox, items) == 0)
-            o->queued += json_array_size(items);
-    }
-    json_decref(items);
-    requests_send(r);
-    struct waiter *w = waiter_new(r);
-    if (!done || !w->n) {
-        free(w);
-        return false;
-    }
-    w->done = done;
-    w->arg = arg;
-    w->until_ms = mono_ms() + REPLICA_WAIT_MS;
-    list_push(&r->waiters, &w->link);
-    if (!event_pending(r->wake, EV_TIMEOUT, NULL))
-        wake(r, REPLICA_WAIT_MS);
-    return true;
+    return replica_tell(r, json_pack("{ss}", "kind", "probe"), done, arg);
 }
 
 void replica_compare(struct replica *r)
 {
-    if (!r || r->is_stopped)
-        return;
-    list_each_safe (l, &r->others)
-        container_of(l, struct other, link)->compare_ms = 0;
-    requests_send(r);
+    if (r)
+        tables_compare(r->tables);
 }
 
-bool replica_probe(struct replica *r, void (*done)(void *arg), void *arg)
+enum tables_peer_state replica_peer_state(const struct replica *r, const char *name)
 {
-    json_t *item = json_object();
-    json_put(item, "kind", json_of_str("probe"));
-    return replica_tell(r, item, done, arg);
+    return tables_peer_state(r->tables, name);
 }
 
-enum replica_peer replica_peer_state(const struct replica *r, const char *name)
+bool replica_has_heard(struct replica *r)
 {
-    const struct other *o = other_find(&r->others, name);
-    if (!o || !o->is_linked || (o->failures && o->is_silent && other_is_quiet(o)))
-        return REPLICA_PEER_SILENT;
-    if (o->known < o->queued)
-        return REPLICA_PEER_ASKED;
-    if (!o->failures)
-        return REPLICA_PEER_CONFIRMED;
-    return o->is_silent ? REPLICA_PEER_SILENT : REPLICA_PEER_NO_TABLES;
+    if (r && !tables_has_heard(r->tables))
+        view_give(r);
+    return !r || tables_has_heard(r->tables);
 }
 
-/* ---- life ----------------------------------------------------------------------------------------- */
+/* ---- life ---- */
 
 void replica_look(struct replica *r)
 {
-    home_look(r->home);
-    links_look(r);
-    requests_send(r);
-    catch_up(r);
-    waiters_work(r);
+    view_give(r);
+    tables_poll(r->tables);
+    tables_settle(r->tables);
 }
 
 static void on_tick(evutil_socket_t fd, short what, void *arg)
@@ -434,24 +271,33 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     replica_look(arg);
 }
 
-struct replica *replica_new(struct admin_env *env, struct peers *peers, const struct items_places *places)
+static void on_settle(evutil_socket_t fd, short what, void *arg)
+{
+    (void)fd, (void)what;
+    tables_settle(((struct replica *)arg)->tables);
+}
+
+struct replica *replica_new(struct api *api)
 {
     static const struct timeval every = {1, 0};
+    static const struct tables_ops ops = {request_send, on_event,      origin_get, identity_write,
+                                          records_save, needs_records, has_bans};
     struct replica *r = mem_zalloc(sizeof *r);
-    r->env = env;
-    r->peers = peers;
-    r->places = *places;
-    r->home = home_new(env, places->accounts);
-    list_init(&r->others);
-    list_init(&r->waiters);
+    struct admin_env *env = api->env;
+    struct tables_conf conf = {
+        .ops = &ops, .ctx = r, .had_members = env->conf.had_members, .log = env->conf.log};
+    table_list_fill(&conf, api);
+    stored_state_load(&conf, env->conf.store);
+    *r = (struct replica){.api = api, .env = env, .has_id = conf.identity.id[0] != 0};
     r->tick = event_new(env->base, -1, EV_PERSIST, on_tick, r);
-    r->wake = evtimer_new(env->base, on_wake, r);
-    CHECK(r->tick && r->wake && event_add(r->tick, &every) == 0);
-    accounts_teller_set(places->accounts, replica_tell_all, r);
-    devices_teller_set(places->devices, replica_tell_all, r);
-    switch_table_teller_set(places->switches, replica_tell_all, r);
-    newcomer_init(&r->newcomer, env, places->devices);
-    catch_up(r);
+    r->settle = evtimer_new(env->base, on_settle, r);
+    CHECK(r->tick && r->settle && event_add(r->tick, &every) == 0);
+    LOG(env->conf.log, LOG_INFO, "cluster tables awaited");
+    r->tables = tables_new(&conf);
+    accounts_teller_set(api->accounts, replica_tell_all, r);
+    devices_teller_set(api->devices, replica_tell_all, r);
+    switch_table_teller_set(api->switches, replica_tell_all, r);
+    replica_look(r);
     return r;
 }
 
@@ -459,20 +305,17 @@ void replica_stop(struct replica *r)
 {
     if (!r)
         return;
-    r->is_stopped = true;
     event_del(r->tick);
-    event_del(r->wake);
-    waiters_work(r);
+    event_del(r->settle);
+    tables_stop(r->tables);
 }
 
 void replica_free(struct replica *r)
 {
     if (!r)
         return;
-    while (!list_is_empty(&r->others))
-        other_free(container_of(r->others.next, struct other, link));
+    tables_free(r->tables);
     event_free(r->tick);
-    event_free(r->wake);
-    home_free(r->home);
+    event_free(r->settle);
     free(r);
 }

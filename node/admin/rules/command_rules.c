@@ -195,13 +195,9 @@ static void show(struct call *c)
 
 static bool may_change(struct call *c, const struct rule_entry *r)
 {
-    if (!c->env->accounts)
-        call_fail(
-            c,
-            "Rules are kept by the HTTP API, which is off on this node: write them into the configuration.");
-    else if (r && r->is_from_config)
+    if (r->is_from_config)
         call_fail(c, "This rule is of the configuration file: change it there.");
-    return c->env->accounts && !(r && r->is_from_config);
+    return !r->is_from_config;
 }
 
 static void create(struct call *c)
@@ -225,7 +221,7 @@ static void create(struct call *c)
         call_fail(c, "There is a rule of this id.");
     else if (rule_registry_count(registry_of(c)) >= RULES_MAX)
         call_fail(c, "There are 10000 rules already.");
-    else if (may_change(c, NULL))
+    else
         call_account_put(c, ACCOUNT_RULE, c->args[0], json_incref(record));
     json_decref(record);
 }

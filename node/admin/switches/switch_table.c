@@ -3,6 +3,7 @@
 
 #include "node/admin/reload.h"
 #include "node/kit/hlc.h"
+#include "node/tables/legacy.h"
 #include "proto/base/mem.h"
 #include "storage/walk.h"
 
@@ -112,24 +113,29 @@ static enum device_switch item_read(const json_t *item, struct switch_record *ou
                                                                    : SWITCHES;
 }
 
-json_t *switch_table_items(const struct switch_table *t)
+static void items_get(void *table, const bool *buckets, json_t *out)
 {
-    json_t *items = json_array();
+    const struct switch_table *t = table;
+    (void)buckets;
     for (enum device_switch s = 0; s < SWITCHES; s++)
         if (t->records[s].on)
-            json_push(items, item_of(s, t->records[s]));
-    return items;
+            json_push(out, item_of(s, t->records[s]));
+}
+
+static uint32_t items_count(void *table)
+{
+    const struct switch_table *t = table;
+    uint32_t n = 0;
+    for (enum device_switch s = 0; s < SWITCHES; s++)
+        n += t->records[s].on != 0;
+    return n;
 }
 
 /* ---- changes -------------------------------------------------------------------------------------- */
 
 bool switch_is_on(const struct admin_env *env, enum device_switch s)
 {
-    bool is_on[SWITCHES];
-    if (env->switches)
-        return record_is_on(env->switches->records[s]);
-    switch_file_read(env->conf.data_dir, is_on);
-    return is_on[s];
+    return record_is_on(env->switches->records[s]);
 }
 
 void switch_table_apply(struct switch_table *t)
@@ -173,17 +179,22 @@ void switch_turn(struct switch_table *t, enum device_switch s, bool is_on,
     change_submit(c, done, arg);
 }
 
-/* `stored` is the table as the store has it. */
-static void items_merge(struct switch_table *t, const json_t *items,
-                        const struct switch_record stored[SWITCHES])
+static void records_merge(struct switch_table *t, const json_t *items)
 {
-    struct change *c = change_new(&t->changes);
     for (size_t i = 0; i < json_array_size(items); i++) {
         struct switch_record r;
         const enum device_switch s = item_read(json_array_get(items, i), &r);
         if (s != SWITCHES && record_is_valid(r))
             record_merge(t, s, r);
     }
+}
+
+/* Stores the records that differ from `stored`, and brings them into force. */
+static void records_commit(struct switch_table *t, const struct switch_record stored[SWITCHES])
+{
+    if (memcmp(stored, t->records, sizeof t->records) == 0)
+        return;
+    struct change *c = change_new(&t->changes);
     for (enum device_switch s = 0; s < SWITCHES; s++)
         if (!record_equals(stored[s], t->records[s]))
             record_store(&c->batch, s, t->records[s]);
@@ -191,18 +202,37 @@ static void items_merge(struct switch_table *t, const json_t *items,
     change_submit(c, NULL, NULL);
 }
 
-void switch_table_merge(struct switch_table *t, const json_t *items)
+static void items_merge(void *table, const json_t *items)
 {
+    struct switch_table *t = table;
     const struct switch_table before = *t;
-    if (json_array_size(items))
-        items_merge(t, items, before.records);
+    records_merge(t, items);
+    records_commit(t, before.records);
 }
 
-void switch_table_replace(struct switch_table *t, const json_t *items)
+/* The stamps of two clusters say nothing about each other. So the node takes the other cluster's switches,
+ * and turns those on again that it had on: a join never turns a switch off. */
+static void cluster_join(void *table, const json_t *theirs)
 {
+    struct switch_table *t = table;
     const struct switch_table before = *t;
     memset(t->records, 0, sizeof t->records);
-    items_merge(t, items, before.records);
+    records_merge(t, theirs);
+    for (enum device_switch s = 0; s < SWITCHES; s++)
+        if (record_is_on(before.records[s]) && !record_is_on(t->records[s]))
+            t->records[s].on = node_stamp(t->env->conf.node, own_now_ms());
+    records_commit(t, before.records);
+}
+
+struct table switch_table_shared(struct switch_table *t)
+{
+    return (struct table){.name = TABLE_SWITCHES,
+                          .sync = TABLE_SYNC_ALWAYS,
+                          .ctx = t,
+                          .items = items_get,
+                          .merge = items_merge,
+                          .count = items_count,
+                          .give_up = cluster_join};
 }
 
 /* ---- life ----------------------------------------------------------------------------------------- */
@@ -219,6 +249,8 @@ struct switch_table *switch_table_new(struct admin_env *env, struct offload *off
                                   .ctx = t};
     for (enum device_switch s = 0; s < SWITCHES; s++)
         record_load(t, s);
+    if (env->conf.cluster && !env->conf.had_members) /* a node without an id is never told that it joins */
+        cluster_join(t, NULL);
     return t;
 }
 

@@ -11,10 +11,11 @@
  * off does not undo a later turning on that it did not know of.
  *
  * The items are in no digest: 0.1.0 ignores them, and its digests would differ for ever. Instead, every
- * request and answer of replica.h has all of them. */
+ * request and answer of the engine has all of them. */
 
 #include "node/admin/replica/change.h"
 #include "node/admin/switches/switch_file.h"
+#include "node/tables/table.h"
 
 struct admin_env;
 struct switch_table;
@@ -27,18 +28,12 @@ void switch_table_teller_set(struct switch_table *t, change_teller_fn *tell, voi
  * once the table has been taken out of the env, when the node stops. */
 void switch_table_apply(struct switch_table *t);
 
-/* Asks the table, or the file on a node without the HTTP API. */
 bool switch_is_on(const struct admin_env *env, enum device_switch s);
 /* done is called as for change_submit(). */
 void switch_turn(struct switch_table *t, enum device_switch s, bool is_on,
                  void (*done)(void *arg, enum err result), void *arg);
 
-/* An array with the items of the switches that were ever on. */
-json_t *switch_table_items(const struct switch_table *t);
-/* Merges the items of another node, which may be NULL. Damaged ones and other kinds are skipped. */
-void switch_table_merge(struct switch_table *t, const json_t *items);
-/* Drops this node's switches, and takes the items of the cluster that the node joins. */
-void switch_table_replace(struct switch_table *t, const json_t *items);
+struct table switch_table_shared(struct switch_table *t);
 
 /* Adds a record that turns the switch on to the batch of an import. Any thread. */
 void switch_restore(struct store_batch *batch, enum device_switch s, uint64_t stamp);

@@ -65,7 +65,7 @@ bool registry_entry_is_gone(struct bytes value);
 void registry_restore(struct store_batch *batch, struct bytes behind, struct bytes value, uint64_t stamp,
                       uint64_t node);
 
-/* Whether the node has the records of its cluster (node/admin/replica/catch_up.h). Any thread. */
+/* Whether the node has the records of its cluster (node/tables/startup.c). Any thread. */
 enum registry_state {
     REGISTRY_CURRENT,
     REGISTRY_BEHIND,  /* the node has just started, and may lack users and new passwords */
