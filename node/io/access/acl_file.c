@@ -38,7 +38,7 @@ static enum err file_parse(struct log_sink *log, const struct acl_source *source
     struct filetext text = {0};
     *fault = (struct acl_fault){0};
     *out = NULL;
-    if (!*source->path && !source->has_made)
+    if (!*source->path && !source->has_made && !source->denies_all)
         return OK;
     enum err e = *source->path ? filetext_read(&text, source->path, ACL_FILE_BYTES_MAX) : OK;
     if (e != OK) {
@@ -195,7 +195,7 @@ static enum err file_reparse(const struct acl_file *f, const struct acl_source *
 
 static struct acl_source source_of(const struct acl_file *f)
 {
-    return (struct acl_source){f->path, f->no_match, f->has_made};
+    return (struct acl_source){.path = f->path, .no_match = f->no_match, .has_made = f->has_made};
 }
 
 enum err acl_reload(struct acl_file *f, struct acl_fault *fault)

@@ -15,7 +15,8 @@ struct acl_file;
 struct acl_source {
     const char *path;
     enum acl_effect no_match;
-    bool has_made; /* rules that are made while the node runs count */
+    bool has_made;   /* rules that are made while the node runs count */
+    bool denies_all; /* without a path and made rules, no_match still counts */
 };
 
 struct acl_file_conf {
