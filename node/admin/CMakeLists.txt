@@ -155,6 +155,12 @@ covey_library(NAME node_admin SOURCES
   rules_env.c
   secret.c
   serve.c
+  settings/api_settings.c
+  settings/command_settings.c
+  settings/drift.c
+  settings/setting_file.c
+  settings/setting_status.c
+  settings/setting_table.c
   switches/api_switches.c
   switches/shut_out.c
   switches/switch_file.c

@@ -7,6 +7,7 @@
 #include "node/admin/reload.h"
 #include "node/admin/rules/rule_registry.h"
 #include "node/admin/ctl_server.h"
+#include "node/admin/settings/setting_table.h"
 #include "node/admin/switches/switch_table.h"
 #include "node/admin/timeline/snapshot.h"
 #include "node/admin/timeline/timeline.h"
@@ -104,6 +105,9 @@ static enum err admin_open(struct admin *a)
     a->env.herald = herald_new(&a->env);
     a->watch = watch_new(&a->env);
     switch_table_apply(a->env.switches);
+    setting_table_apply(a->env.stored_settings);
+    if (a->env.conf.is_conf_stale)
+        admin_reload(&a->env);
     if (!a->env.conf.may_lack_switches)
         io_accept_begin(a->env.conf.io);
     a->has_thread = pthread_create(&a->thread, NULL, admin_main, a) == 0;

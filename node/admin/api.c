@@ -14,6 +14,8 @@
 #include "node/admin/replica/pending.h"
 #include "node/admin/rules/rule_registry.h"
 #include "node/admin/serve.h"
+#include "node/admin/settings/drift.h"
+#include "node/admin/settings/setting_table.h"
 #include "node/admin/switches/switch_table.h"
 #include "node/admin/timeline/timeline.h"
 #include "proto/base/check.h"
@@ -346,6 +348,8 @@ struct api *api_new(struct admin_env *env)
                                                     .base = env->base,
                                                     .conflicts = &env->conflicts});
     env->switches = a->switches = switch_table_new(env, a->offload);
+    env->stored_settings = a->settings = setting_table_new(env, a->offload);
+    a->drift = drift_new(a);
     accounts_watch(a->accounts, on_accounts, env->conf.rule_registry);
     static const struct timeval rates = {RATE_INTERVAL_S, 0};
     a->rates = event_new(env->base, -1, EV_PERSIST, on_rates, a);
@@ -369,6 +373,7 @@ void api_free(struct api *a)
         return;
     a->env->api = NULL;
     a->env->switches = NULL;
+    a->env->stored_settings = NULL;
     __atomic_store_n(&a->is_stopping, 1, __ATOMIC_RELAXED);
     peers_stop(a->peers);
     limits_sync_free(a->limits_sync);
@@ -388,6 +393,8 @@ void api_free(struct api *a)
     event_free(a->rates);
     tokens_free(a->tokens);
     switch_table_free(a->switches);
+    setting_table_free(a->settings);
+    drift_free(a->drift);
     devices_free(a->devices);
     accounts_free(a->accounts);
     free(a);

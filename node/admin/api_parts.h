@@ -29,6 +29,8 @@ struct api {
     struct tokens *tokens;
     struct logins *logins;
     struct guard guard;
+    struct setting_table *settings;
+    struct drift *drift;
     struct history *history;
     struct monitor *monitor;
     struct event *rates;             /* of rules */

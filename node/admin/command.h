@@ -116,6 +116,7 @@ enum command_flags {
     COMMAND_NODES = 16,      /* with --all-nodes it runs on every node, one after the other */
     COMMAND_REPLICATES = 32, /* changes a table that all nodes have */
     COMMAND_JSON = 64,       /* may end in the two words "--json --all-nodes", and then writes a row a line */
+    COMMAND_NEEDS_ALL = 128, /* with COMMAND_NODES: fails if any node fails or does not answer */
     COMMAND_ROWS = COMMAND_NODES | COMMAND_JSON,
 };
 
@@ -161,6 +162,7 @@ extern const struct command commands_watch[];
 extern const struct command commands_delayed[];
 extern const struct command commands_acl[];
 extern const struct command commands_reload[];
+extern const struct command commands_settings[];
 extern const struct command commands_trace[];
 extern const struct command commands_transfer[];
 extern const struct command commands_why[];

@@ -22,8 +22,10 @@ struct bridge_manager;
 struct certs;
 struct event_base;
 struct herald;
+struct json_t;
 struct registry;
 struct rule_registry;
+struct setting_table;
 struct store;
 struct switch_table;
 struct timeline;
@@ -31,10 +33,18 @@ struct topic_tree;
 struct traces;
 struct supervisor;
 
-/* One key of the configuration, as it was loaded; none of the values is a secret. */
+/* One key of the configuration, as it was loaded. Only `compared` may hold a secret. */
 struct admin_setting {
     const char *key, *value;
     const char *from; /* "default", "covey.yaml:12", "COVEY_NODE__NAME" */
+    const char *def, *help, *allowed;
+    const char *const *choices; /* ends with NULL; NULL: the key takes more than a few words */
+    const char *read_only;      /* why it cannot be a cluster setting; NULL: it can */
+    bool is_secret;
+    /* The value that all nodes have to agree on. NULL: they may differ, or the key has its default. */
+    const char *compared;
+    const char *const *files; /* whose contents are compared in place of that value */
+    size_t files_n;
 };
 
 /* What the hash of a device's password takes: memory, and how often it is passed over. */
@@ -79,9 +89,15 @@ struct admin_conf {
     const char *log_file; /* NULL: the log goes elsewhere */
     const struct admin_setting *settings;
     size_t settings_n;
-    uint64_t token_idle_ms;                          /* a login that is not used for so long ends */
-    const struct admin_reload *(*reload)(void *ctx); /* see reload.h */
+    const struct json_t *setting_faults; /* {KEY: why the cluster setting is left out}; may be NULL */
+    uint64_t token_idle_ms;              /* a login that is not used for so long ends */
+    /* See reload.h. `stored` has the cluster settings (settings/setting_file.h); NULL: those of their file.
+     */
+    const struct admin_reload *(*reload)(void *ctx, const struct json_t *stored);
+    /* Returns why a change of `key` to these settings is refused, from malloc(), or NULL. Changes nothing. */
+    char *(*settings_check)(void *ctx, const struct json_t *stored, const char *key);
     void *reload_ctx;
+    bool is_conf_stale; /* the parts have restarted, with the configuration from the start of the process */
     uint64_t boot_wall_ms;
     uint32_t sys_interval_ms;  /* of $SYS; 0: not published */
     uint32_t sys_heartbeat_ms; /* of its uptime and datetime; 0: not published */
@@ -99,10 +115,12 @@ struct admin_env {
     struct conflicts conflicts;
     uint64_t started_ms;       /* monotonic, of the node's start */
     struct certs *https_certs; /* NULL: there is no HTTPS */
-    /* These three are there with and without HTTP. The last two are NULL while the node stops. */
+    /* These four are there with and without HTTP. The last three are NULL while the node stops. */
     struct accounts *accounts;
     struct api *api;
     struct switch_table *switches;
+    struct setting_table *stored_settings;
+    char settings_fault[ALARM_MESSAGE_MAX]; /* why the last change of them is not in force; "": it is */
     struct timeline *timeline;
     struct topic_tree *topic_tree;     /* NULL: nobody looks at it */
     struct herald *herald;             /* NULL: $SYS is not published */

@@ -51,7 +51,8 @@ static void answer_take(struct everywhere *e, const json_t *answer)
     bool is_found = json_bool(answer, "is_found", true);
     if (is_found) {
         text_append(&e->call->out, json_bytes(answer, "text"));
-        e->call->status = (int)json_int(answer, "status", 1);
+        if (!e->call->status || !(e->call->command->flags & COMMAND_NEEDS_ALL))
+            e->call->status = (int)json_int(answer, "status", 1);
         e->is_found = true;
     }
     if (is_found && place) {
@@ -138,6 +139,8 @@ static bool produce(struct call *c)
         return true;
     if ((c->command->flags & COMMAND_FINDS) && !e->is_found)
         call_not_found(c);
+    if ((c->command->flags & COMMAND_NEEDS_ALL) && json_array_size(e->missing))
+        c->status = 1;
     put_missing(c, e);
     return false;
 }

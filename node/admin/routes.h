@@ -33,6 +33,8 @@ extern const struct api_route api_routes_plugins[];
 extern const struct api_route api_routes_devices[];
 extern const struct api_route api_routes_device_rules[];
 extern const struct api_route api_routes_switches[];
+extern const struct api_route api_routes_settings[];
+extern const struct api_route api_routes_drift[];
 extern const struct api_route api_routes_timeline[];
 extern const struct api_route api_routes_refused[];
 extern const struct api_route api_routes_queue[];

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/watch.h"
 
+#include "node/admin/api_parts.h"
 #include "node/admin/backlog/backlogs.h"
 #include "node/admin/bridges.h"
 #include "node/admin/kit/process.h"
@@ -10,6 +11,8 @@
 #include "node/admin/rules/action_alarms.h"
 #include "node/admin/reload.h"
 #include "node/admin/rules/rule_health.h"
+#include "node/admin/settings/drift.h"
+#include "node/admin/settings/setting_status.h"
 #include "node/admin/timeline/timeline.h"
 #include "node/admin/tracing.h"
 #include "node/core/access/bans_change.h"
@@ -215,6 +218,8 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     store_look(env, now_ms);
     process_look(env, now_ms);
     config_look(env, now_ms);
+    setting_alarms_check(env, now_ms);
+    drift_alarms_check(env->api->drift, now_ms);
     log_look(env, now_ms);
     acl_look(env, now_ms);
     secrets_look(env, now_ms);

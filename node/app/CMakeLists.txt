@@ -33,6 +33,7 @@ covey_library(NAME node_app
     config/config_report.c
     config/config_resolve.c
     config/config_show.c
+    config/config_stored.c
     config/config_suggest.c
     config/config_text.c
     config/config_value.c
@@ -60,6 +61,7 @@ covey_library(NAME node_app
     cli/table.c
     boot.c
     reload.c
+    setting_info.c
     config/settings.c
   DEPS node_replication_io node_plugins_supervisor node_plugins_mosquitto node_import node_features node_admin node_rules_editor node_rules_sql node_io cluster_io node_mesh node_core node_auth storage proto_topic proto_base
   LIBS PkgConfig::YAML PkgConfig::JANSSON PkgConfig::SODIUM)

@@ -314,14 +314,19 @@ static void view_io_stats(void *ctx, struct cluster_io_stats *out)
     cluster_io_stats(ctx, out);
 }
 
-static const struct admin_reload *on_reload(void *ctx)
+static const struct admin_reload *on_reload(void *ctx, const struct json_t *stored)
 {
     const struct parts *p = ctx;
     notify_reload_begins(p->notify);
-    const struct admin_reload *r = reload_run(p->reload);
+    const struct admin_reload *r = reload_run(p->reload, stored);
     bridge_manager_update(p->bridges, reload_generation(p->reload)->conf->bridges);
     notify_reload_ends(p->notify);
     return r;
+}
+
+static char *on_settings_check(void *parts, const struct json_t *stored, const char *key)
+{
+    return reload_check(((struct parts *)parts)->reload, stored, key);
 }
 
 static struct admin_http http_of(const struct config_http *conf)
@@ -384,7 +389,9 @@ static enum err admin_start(struct parts *p)
         .data_dir = p->conf->node.data_dir,
         .ctl_socket = p->conf->node.ctl_socket,
         .reload = on_reload,
+        .settings_check = on_settings_check,
         .reload_ctx = p,
+        .is_conf_stale = p->key_change.is_due,
         .authn = p->authn,
         .authz = p->authz,
         .acl_file = p->acl_file,
@@ -396,6 +403,7 @@ static enum err admin_start(struct parts *p)
         .boot_wall_ms = p->boot_wall_ms,
         .settings = shown->settings,
         .settings_n = shown->settings_n,
+        .setting_faults = shown->setting_faults,
         .sys_interval_ms = shown->sys_interval_ms,
         .sys_heartbeat_ms = shown->sys_heartbeat_ms,
         .password_cost = shown->password_cost,

@@ -6,6 +6,7 @@
 #include "node/app/config/config_show.h"
 #include "node/app/logger.h"
 #include "node/app/plugins.h"
+#include "node/app/setting_info.h"
 #include "node/io/access/acl_file.h"
 #include "node/io/access/authn.h"
 #include "node/io/access/authn_files.h"
@@ -34,6 +35,7 @@ struct reload {
     bool has_authn_server_changed, has_authz_server_changed;
     struct config_pin *pins;
     size_t pins_n;
+    const json_t *stored; /* the cluster settings of the run; NULL: those of their file */
 };
 
 /* ---- what is in force ----------------------------------------------------------------------------- */
@@ -58,10 +60,11 @@ static void settings_show(struct reload *r)
     for (size_t i = 0; i < boot->items_n; i++) {
         const struct config_item *item = item_in_force(r, &boot->items[i]);
         if (item->given)
-            shown[n++] = (struct admin_setting){item->path, config_item_shown(item), item->where};
+            shown[n++] = setting_info(item == &boot->items[i] ? boot : r->now->conf, item, r->arena);
     }
     r->result.settings = shown;
     r->result.settings_n = n;
+    r->result.setting_faults = r->now->conf->setting_faults;
     r->result.sys_interval_ms = (uint32_t)r->now->conf->sys.sys_msg_interval_ms;
     r->result.sys_heartbeat_ms = (uint32_t)r->now->conf->sys.sys_heartbeat_interval_ms;
     r->result.password_cost.memory = r->now->conf->auth.argon2_memory;
@@ -122,6 +125,18 @@ static void on_live(void *ctx, const struct config_item *before, const struct co
         change_add(r, &r->changed, &r->result.changed_n, before, after);
 }
 
+/* A cluster setting may come, go or fail without changing a value. */
+static bool stored_differ(const struct config *before, const struct config *after)
+{
+    for (size_t i = 0; i < after->items_n; i++) {
+        const struct config_item *item = &after->items[i], *old = config_item_find(before, item->path);
+        if (old && (old->origin == CONFIG_FROM_CLUSTER) != (item->origin == CONFIG_FROM_CLUSTER))
+            return true;
+    }
+    return before->setting_faults != after->setting_faults &&
+           !json_equal(before->setting_faults, after->setting_faults);
+}
+
 /* ---- checking ------------------------------------------------------------------------------------- */
 
 struct file {
@@ -161,19 +176,25 @@ static bool file_read(const struct reload *r, struct file *f, struct config_repo
     return !report->errors;
 }
 
-static struct config *file_load(struct reload *r, const struct file *f, enum config_files files,
-                                struct config_report *report)
+static struct config_source source_make(const struct reload *r, const struct file *f)
 {
-    struct config_source source = {
+    return (struct config_source){
         .file = r->boot->file,
         .text = f->text,
         .text_n = f->n,
         .env = r->env,
         .is_root = geteuid() == 0,
-        .files = files,
-        .pins = r->pins,
-        .pins_n = r->pins_n,
     };
+}
+
+static struct config *file_load(struct reload *r, const struct file *f, enum config_files files,
+                                struct config_report *report)
+{
+    struct config_source source = source_make(r, f);
+    source.files = files;
+    source.pins = r->pins;
+    source.pins_n = r->pins_n;
+    source.stored = r->stored;
     return config_load(&source, report);
 }
 
@@ -355,7 +376,8 @@ static bool conf_take(struct reload *r, struct config *conf)
     struct fresh fresh = {0};
     r->has_changed = r->has_authn_server_changed = r->has_authz_server_changed = false;
     config_diff(r->now->conf, conf, on_live, r);
-    bool is_other = r->has_changed;
+    r->has_authz_server_changed |= r->now->conf->authorization.denies_all != conf->authorization.denies_all;
+    bool is_other = r->has_changed || stored_differ(r->now->conf, conf);
     struct generation *g = is_other ? generation_new(r->boot, conf, conf) : r->now;
     if (!is_other)
         config_free(conf);
@@ -372,11 +394,11 @@ static bool conf_take(struct reload *r, struct config *conf)
     return true;
 }
 
-const struct admin_reload *reload_run(void *ctx)
+const struct admin_reload *reload_run(struct reload *r, const json_t *stored)
 {
-    struct reload *r = ctx;
     struct config_arena *before;
     result_begin(r, &before);
+    r->stored = stored;
     struct config *conf = conf_read(r);
     r->result.is_good = conf && conf_take(r, conf);
     if (!r->result.is_good)
@@ -387,6 +409,37 @@ const struct admin_reload *reload_run(void *ctx)
     r->result.restart = r->restart;
     log_result(r);
     return &r->result;
+}
+
+/* Returns the first fault that is new, or is that of the key. A change need not repair the other settings. */
+static const char *fault_find(const struct reload *r, const struct config *conf, const char *key)
+{
+    const char *path;
+    json_t *fault;
+    json_object_foreach (conf->setting_faults, path, fault)
+        if (strcmp(path, key) == 0 || !json_object_get(r->now->conf->setting_faults, path))
+            return json_string_value(fault);
+    return NULL;
+}
+
+char *reload_check(struct reload *r, const json_t *stored, const char *key)
+{
+    struct config_report report;
+    struct file file = {0};
+    struct config *conf = NULL;
+    config_report_init(&report);
+    if (file_read(r, &file, &report)) {
+        struct config_source source = source_make(r, &file);
+        source.stored = stored;
+        source.tried_key = key;
+        conf = config_load(&source, &report);
+    }
+    const char *fault = conf ? fault_find(r, conf, key) : fault_text(r, &report);
+    char *copy = fault ? mem_dup(fault, strcspn(fault, "\n")) : NULL;
+    config_free(conf);
+    free(file.text);
+    config_report_fini(&report);
+    return copy;
 }
 
 /* ---- life ----------------------------------------------------------------------------------------- */

@@ -16,7 +16,7 @@ from harness import until
 from wire import SESSION_EXPIRY
 
 WAIT = 20
-ARGUMENTS = {"<clientid>": "Pump-2", "<topic>": "t/0", "<id>": "r", "<subscription>": "$share/g/jobs", "list": "list"}
+ARGUMENTS = {"<clientid>": "Pump-2", "<topic>": "t/0", "<id>": "r", "<key>": "mqtt", "<subscription>": "$share/g/jobs", "list": "list"}
 # Each has a --json of its own, or is about this node's view of the others.
 OWN_FORMS = {"cluster status", "cluster pending", "plugins list", "plugins show"}
 

@@ -5,6 +5,7 @@
 #include "node/admin/env.h"
 #include "node/admin/kit/account_table.h"
 #include "node/admin/kit/act.h"
+#include "node/admin/settings/setting_table.h"
 #include "node/admin/switches/switch_table.h"
 #include "storage/walk.h"
 
@@ -15,6 +16,7 @@ enum phase {
     PHASE_ACCOUNTS, /* plus an enum account_kind */
     PHASE_DEVICES = PHASE_ACCOUNTS + ACCOUNT_KINDS,
     PHASE_SWITCHES,
+    PHASE_SETTINGS,
     PHASE_END
 };
 
@@ -65,6 +67,9 @@ static enum err phase_piece(struct shared_scan *s, struct admin_env *env, struct
         for (enum device_switch w = 0; w < SWITCHES; w++)
             if (switch_is_on(env, w))
                 dump_entry_add(out, DUMP_SWITCH, bytes_str(switch_name(w)), bytes_of(NULL, 0));
+        return ERR_NOTFOUND;
+    case PHASE_SETTINGS:
+        setting_entries_add(env->stored_settings, s->secrets, out);
         return ERR_NOTFOUND;
     default:
         return table_piece(s, env, out, SCAN_ACCOUNTS + s->phase - PHASE_ACCOUNTS);

@@ -3,7 +3,7 @@
 #define COVEY_ADMIN_BACKUP_SHARED_H
 
 /* Reads what every node of a cluster has from this one, as entries of a dump: retained messages, bans, users,
- * API keys, rules and switches. That is an export, and the last part of a backup. */
+ * API keys, rules, switches and settings. That is an export, and the last part of a backup. */
 
 #include "node/admin/backup/scan.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/api_parts.h"
-#include "node/admin/command.h"
+#include "node/admin/command/api_request.h"
 #include "node/admin/fan.h"
 #include "node/admin/switches/switch_file.h"
 #include "proto/base/check.h"
@@ -17,6 +17,7 @@ enum { POLL_MS = 2, KEY_DAYS_MAX = 36525 };
 struct api_request {
     struct call *call; /* NULL: it has ended */
     struct api_call *head;
+    api_answer_put_fn *put; /* NULL: "ok", or JSON */
     bool is_done;
 };
 
@@ -56,6 +57,12 @@ static void on_answer(void *arg, const json_t *missing)
         return;
     }
     r->call->status = r->head->status >= 300;
+    if (r->put && !r->call->status) {
+        r->put(r->call, r->head->answer);
+        for (size_t i = 0; i < json_array_size(missing); i++)
+            text_printf(&r->call->out, "No answer from %s.\n", json_string_value(json_array_get(missing, i)));
+        return;
+    }
     if (r->head->route->method != API_GET) {
         change_put(r->call, r->head);
         return;
@@ -96,7 +103,7 @@ static bool request_read(struct call *c, struct api_call *head, const char *cons
 
 /* The body, which may be NULL, stays the caller's. */
 static void request(struct call *c, enum api_method method, const char *path, json_t *body,
-                    const char *const *pairs, uint32_t n)
+                    const char *const *pairs, uint32_t n, api_answer_put_fn *put)
 {
     struct api_params params;
     unsigned allowed;
@@ -108,6 +115,7 @@ static void request(struct call *c, enum api_method method, const char *path, js
     }
     struct api_request *r = mem_zalloc(sizeof *r);
     r->call = c;
+    r->put = put;
     r->head = api_call_new(c->env->api, route);
     r->head->params = params;
     r->head->body = json_incref(body);
@@ -123,30 +131,35 @@ static void request(struct call *c, enum api_method method, const char *path, js
 
 static void api(struct call *c)
 {
-    request(c, API_GET, c->args[0], NULL, c->args + 1, c->args_n - 1);
+    request(c, API_GET, c->args[0], NULL, c->args + 1, c->args_n - 1, NULL);
 }
 
 static void events(struct call *c)
 {
     static const char *const newest_first[] = {"sort=at", "order=desc"};
-    request(c, API_GET, "/events", NULL, newest_first, array_len(newest_first));
+    request(c, API_GET, "/events", NULL, newest_first, array_len(newest_first), NULL);
 }
 
 void command_refused_clients(struct call *c)
 {
-    request(c, API_GET, "/refused_clients", NULL, NULL, 0);
+    request(c, API_GET, "/refused_clients", NULL, NULL, 0, NULL);
 }
 
-/* A call about what the first argument names; "{}" in the path stands for it. Takes the body. */
-static void request_named(struct call *c, enum api_method method, const char *path, json_t *body)
+void api_request_named(struct call *c, enum api_method method, const char *path, json_t *body,
+                       api_answer_put_fn *put)
 {
-    char *filled = api_path_fill(path, c->args[0]);
-    if (!*c->args[0] || !utf8_is_valid(bytes_str(c->args[0])))
+    char *filled = api_path_fill(path, c->args_n ? c->args[0] : "");
+    if (c->args_n && (!*c->args[0] || !utf8_is_valid(bytes_str(c->args[0]))))
         call_fail(c, "A name is a text in UTF-8.");
     else
-        request(c, method, filled, body, NULL, 0);
+        request(c, method, filled, body, NULL, 0, put);
     free(filled);
     json_decref(body);
+}
+
+static void request_named(struct call *c, enum api_method method, const char *path, json_t *body)
+{
+    api_request_named(c, method, path, body, NULL);
 }
 
 void command_device_switch(struct call *c)
@@ -161,7 +174,7 @@ void command_device_switch(struct call *c)
 
 static void keys_list(struct call *c)
 {
-    request(c, API_GET, "/api_key", NULL, NULL, 0);
+    request(c, API_GET, "/api_key", NULL, NULL, 0, NULL);
 }
 
 static void key_add(struct call *c)
@@ -189,7 +202,7 @@ static void key_delete(struct call *c)
 
 static void groups_list(struct call *c)
 {
-    request(c, API_GET, "/shared_groups", NULL, NULL, 0);
+    request(c, API_GET, "/shared_groups", NULL, NULL, 0, NULL);
 }
 
 static void group_members(struct call *c)

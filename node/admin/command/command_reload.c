@@ -17,7 +17,13 @@ static void changes_put(struct call *c, const char *what, const struct admin_cha
 
 static void reload(struct call *c)
 {
+    if (c->args_n && !call_has(c, "--all-nodes")) {
+        call_fail(c, "Usage: reload [--all-nodes]");
+        return;
+    }
     const struct admin_reload *r = admin_reload(c->env);
+    if (c->args_n)
+        text_printf(&c->out, "%s:\n", node_conf(c->env->conf.node)->name);
     if (!r->is_good) {
         c->status = 1;
         text_add(&c->out, r->fault);
@@ -31,8 +37,9 @@ static void reload(struct call *c)
 }
 
 const struct command commands_reload[] = {
-    {"reload", NULL, "", "Read the configuration, users, ACL and certificates again", 0, 0, COMMAND_CHANGES,
-     reload},
-    {"conf", "reload", "", "Same as reload", 0, 0, COMMAND_CHANGES, reload},
+    {"reload", NULL, "[--all-nodes]", "Read the configuration, users, ACL and certificates again", 0, 1,
+     COMMAND_CHANGES | COMMAND_NODES | COMMAND_NEEDS_ALL, reload},
+    {"conf", "reload", "[--all-nodes]", "Same as reload", 0, 1,
+     COMMAND_CHANGES | COMMAND_NODES | COMMAND_NEEDS_ALL, reload},
     {0},
 };

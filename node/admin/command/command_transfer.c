@@ -7,6 +7,7 @@
 #include "node/admin/command/transfer.h"
 #include "node/admin/replica/left_out.h"
 #include "node/admin/rules/export_secrets.h"
+#include "node/admin/settings/setting_table.h"
 #include "node/admin/switches/switch_table.h"
 #include "node/io/devices/registry.h"
 #include "proto/base/clock.h"
@@ -97,6 +98,8 @@ void transfer_counts_put(struct text *out, const char *verb, const struct transf
         text_printf(out, ", %llu sources", (unsigned long long)n->of[DUMP_SOURCE]);
     if (n->of[DUMP_SWITCH])
         text_printf(out, ", %llu switches that are on", (unsigned long long)n->of[DUMP_SWITCH]);
+    if (n->of[DUMP_SETTING])
+        text_printf(out, ", %llu cluster settings", (unsigned long long)n->of[DUMP_SETTING]);
     text_add(out, "\n");
 }
 
@@ -220,8 +223,11 @@ static bool file_open(struct call *c)
 static bool secrets_open(struct call *c, enum dump_type type, struct bytes entry, struct text *out)
 {
     enum account_kind kind = type == DUMP_CONNECTOR ? ACCOUNT_CONNECTOR : ACCOUNT_ACTION;
-    const json_t *here = accounts_all(c->env->accounts, kind);
-    return transfer_secrets_open(&c->transfer->secrets, type, entry, here, out);
+    json_t *settings = type == DUMP_SETTING ? setting_states(c->env->stored_settings) : NULL;
+    const json_t *here = settings ? settings : accounts_all(c->env->accounts, kind);
+    const bool is_open = transfer_secrets_open(&c->transfer->secrets, type, entry, here, out);
+    json_decref(settings);
+    return is_open;
 }
 
 static bool secrets_check(struct call *c, enum dump_type type, struct bytes entry)
@@ -256,7 +262,7 @@ static enum err check_piece(struct call *c)
 static bool entry_take(struct call *c, enum dump_type type, struct bytes entry)
 {
     struct text whole = {0};
-    if (type >= DUMP_ORIGIN) /* only a new node can take sessions and requests */
+    if (dump_is_backup_only(type)) /* only a new node can take sessions and requests */
         return ++c->transfer->batch.n < PIECE_ENTRIES;
     if (!transfer_has_secrets(type))
         return transfer_add(&c->transfer->batch, type, entry);
@@ -276,7 +282,7 @@ static enum err apply_piece(struct call *c)
     do {
         e = dump_next(&t->in, &type, &entry);
         /* The file may have changed since the check. */
-        if (e == OK && type < DUMP_ORIGIN && !transfer_check(type, entry, &unused))
+        if (e == OK && !dump_is_backup_only(type) && !transfer_check(type, entry, &unused))
             e = ERR_CORRUPT;
     } while (e == OK && entry_take(c, type, entry));
     if (e != OK && e != ERR_NOTFOUND)
@@ -292,6 +298,8 @@ static void import_report(struct call *c, enum err e)
         devices_load_imported(c->env->api->devices, c->env->conf.store);
     if (n->of[DUMP_SWITCH])
         switch_table_load_imported(c->env->switches);
+    if (n->of[DUMP_SETTING])
+        setting_table_load_imported(c->env->stored_settings);
     replica_compare(c->env->api->replica);
     transfer_counts_put(&c->out, "Imported", n);
     const uint64_t *in_file = c->transfer->counts.of;

@@ -164,7 +164,8 @@ enum err dump_next(struct dump_reader *r, enum dump_type *type, struct bytes *ou
     if (!take_hashed(r, head, sizeof head))
         return ERR_CORRUPT;
     uint32_t n = be32_get(head + 1);
-    if (head[0] >= (r->version == DUMP_BACKUP ? DUMP_TYPES : DUMP_ORIGIN) || n > DUMP_ENTRY_MAX)
+    if (head[0] >= DUMP_TYPES ||
+        (r->version != DUMP_BACKUP && dump_is_backup_only((enum dump_type)head[0])) || n > DUMP_ENTRY_MAX)
         return ERR_CORRUPT;
     r->is_cut = n > r->left;
     if (r->is_cut)

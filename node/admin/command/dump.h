@@ -14,6 +14,7 @@
  *     USER, KEY, RULE, CONNECTOR, ACTION, SOURCE: name | 0 | JSON (node/admin/kit/account_table.h)
  *     DEVICE    what stands behind registry_prefix() in its key | 0 | its value (node/io/devices/registry.h)
  *     SWITCH    the name of a switch that is on (node/admin/switches/switch_file.h)
+ *     SETTING   a key | 0 | JSON (node/admin/settings/setting_table.h), with a secret sealed
  *     END       be64 number of entries before it
  *
  * An export has version 1. A backup has version 2, times of the machine's clock, and these types too:
@@ -46,16 +47,22 @@ enum dump_type {
     DUMP_SOURCE,
     DUMP_DEVICE,
     DUMP_SWITCH,
-    DUMP_ORIGIN, /* from here on only in a backup */
+    DUMP_ORIGIN, /* from here to DUMP_REQUEST only in a backup */
     DUMP_SESSION,
     DUMP_SUBSCRIPTION,
     DUMP_QUEUE_STATE,
     DUMP_QUEUE_CHUNK,
     DUMP_REQUEST,
+    DUMP_SETTING,
     DUMP_TYPES
 };
 enum dump_version { DUMP_EXPORT = 1, DUMP_BACKUP };
 enum { DUMP_SUBSCRIPTION_KEY_N = 16, DUMP_ENTRY_HEAD_N = 5, DUMP_ENTRY_MAX = 1 << 30 };
+
+static inline bool dump_is_backup_only(enum dump_type type)
+{
+    return type >= DUMP_ORIGIN && type != DUMP_SETTING;
+}
 
 /* Whether the entry is a row of the last SESSION. */
 static inline bool dump_is_of_session(enum dump_type type)

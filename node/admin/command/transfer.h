@@ -34,13 +34,13 @@ void transfer_counts_put(struct text *out, const char *verb, const struct transf
 
 static inline bool transfer_has_secrets(enum dump_type type)
 {
-    return type == DUMP_CONNECTOR || type == DUMP_ACTION;
+    return type == DUMP_CONNECTOR || type == DUMP_ACTION || type == DUMP_SETTING;
 }
 /* Appends a checked entry of such a type as a node keeps it. Passwords that it lacks are taken from the
  * record of its name in `here`, which may be NULL. False: the passphrase does not open them. */
 bool transfer_secrets_open(struct export_secrets *s, enum dump_type type, struct bytes entry,
                            const json_t *here, struct text *out);
-/* Puts a checked entry of a type from DUMP_USER to DUMP_SWITCH into a batch; ignores the other types. */
+/* Puts a checked entry of a shared table into a batch; ignores the other types. */
 void transfer_record_put(struct store_batch *batch, enum dump_type type, struct bytes entry, uint64_t stamp,
                          uint64_t tag);
 

@@ -4,6 +4,7 @@
 #include "node/admin/command/transfer.h"
 #include "node/admin/kit/ask.h"
 #include "node/admin/rules/export_secrets.h"
+#include "node/admin/settings/setting_table.h"
 #include "node/admin/switches/switch_table.h"
 #include "node/core/publication.h"
 #include "node/core/retain/delayed.h"
@@ -84,6 +85,8 @@ bool transfer_check(enum dump_type type, struct bytes entry, struct transfer_cou
         return account_split(entry, &name, &record) && registry_entry_is_sound(name, record);
     case DUMP_SWITCH:
         return switch_find(entry) != SWITCHES;
+    case DUMP_SETTING:
+        return account_split(entry, &name, &record) && setting_is_sound(name, record);
     default:
         return type >= DUMP_ORIGIN;
     }
@@ -99,7 +102,9 @@ bool transfer_secrets_open(struct export_secrets *s, enum dump_type type, struct
     const uint32_t lost_before = s->lost;
     const bool is_open = export_secrets_unseal(s, record, json_object_get(here, (const char *)name.p), out);
     if (s->lost > lost_before) {
-        text_add(&s->lacking, type == DUMP_CONNECTOR ? "  connector " : "  action ");
+        text_add(&s->lacking, type == DUMP_CONNECTOR ? "  connector "
+                              : type == DUMP_ACTION  ? "  action "
+                                                     : "  setting ");
         text_escaped(&s->lacking, name, "");
         text_add(&s->lacking, "\n");
     }
@@ -112,6 +117,8 @@ void transfer_record_put(struct store_batch *batch, enum dump_type type, struct 
     struct bytes name, record;
     if (type == DUMP_SWITCH)
         switch_restore(batch, switch_find(entry), stamp);
+    else if (type == DUMP_SETTING && account_split(entry, &name, &record))
+        setting_restore(batch, name, record, stamp);
     else if (type < DUMP_USER || type > DUMP_DEVICE || !account_split(entry, &name, &record))
         return;
     else if (type == DUMP_DEVICE)

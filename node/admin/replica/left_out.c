@@ -4,6 +4,7 @@
 #include "node/admin/accounts.h"
 #include "node/admin/command/dump.h"
 #include "node/admin/kit/act.h"
+#include "node/admin/settings/setting_table.h"
 #include "node/file/file_replace.h"
 #include "node/io/devices/registry_store.h"
 
@@ -12,7 +13,13 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { NAMES_MAX = 10, LIST_DEVICES = ACCOUNT_KINDS, LIST_BANS = LIST_DEVICES + REGISTRY_KINDS, LISTS };
+enum {
+    NAMES_MAX = 10,
+    LIST_DEVICES = ACCOUNT_KINDS,
+    LIST_BANS = LIST_DEVICES + REGISTRY_KINDS,
+    LIST_SETTINGS,
+    LISTS
+};
 
 static const char *const labels[LISTS] = {
     [ACCOUNT_USER] = "dashboard users",
@@ -26,6 +33,7 @@ static const char *const labels[LISTS] = {
     [LIST_DEVICES + REGISTRY_OF_ALL] = "ACLs of all clients",
     [LIST_DEVICES + REGISTRY_USER] = "users of devices",
     [LIST_BANS] = "bans",
+    [LIST_SETTINGS] = "cluster settings",
 };
 
 /* One pass over all records. */
@@ -115,6 +123,23 @@ static void bans_pass(struct pass *p, struct io *io)
     }
 }
 
+static void settings_pass(struct pass *p, const struct setting_table *t)
+{
+    json_t *states = setting_states(t), *state;
+    struct text entries = {0};
+    struct bytes entry;
+    const char *key;
+    uint8_t type;
+    json_object_foreach (states, key, state)
+        name_add(p, LIST_SETTINGS, bytes_str(key));
+    if (p->file)
+        setting_entries_add(t, p->secrets, &entries);
+    for (struct cursor c = cursor_of(bytes_of(entries.p, entries.n)); dump_entry_take(&c, &type, &entry);)
+        dump_put(p->file, DUMP_SETTING, entry, bytes_of(NULL, 0));
+    text_fini(&entries);
+    json_decref(states);
+}
+
 /* Returns the number of records. `file`, with `secrets`, and `description` may be NULL. */
 static uint64_t pass_run(struct admin_env *env, struct dump_writer *file, struct export_secrets *secrets,
                          struct text *description)
@@ -123,6 +148,7 @@ static uint64_t pass_run(struct admin_env *env, struct dump_writer *file, struct
     accounts_pass(&p, env->accounts);
     devices_pass(&p, env->conf.registry);
     bans_pass(&p, env->conf.io);
+    settings_pass(&p, env->stored_settings);
     for (int t = 0; t < LISTS; t++) {
         if (description && p.n[t])
             text_printf(description, "  %s (%llu): %.*s%s\n", labels[t], (unsigned long long)p.n[t],

@@ -6,6 +6,7 @@
 #include "node/admin/replica/left_out.h"
 #include "node/admin/replica/stored_state.h"
 #include "node/admin/replica/table_list.h"
+#include "node/admin/settings/setting_table.h"
 #include "node/admin/switches/switch_table.h"
 #include "node/core/access/bans_change.h"
 #include "node/io/access/acl_file.h"
@@ -297,6 +298,7 @@ struct replica *replica_new(struct api *api)
     accounts_teller_set(api->accounts, replica_tell_all, r);
     devices_teller_set(api->devices, replica_tell_all, r);
     switch_table_teller_set(api->switches, replica_tell_all, r);
+    setting_table_teller_set(api->settings, replica_tell_all, r);
     replica_look(r);
     return r;
 }

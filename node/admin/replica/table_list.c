@@ -2,6 +2,7 @@
 #include "node/admin/replica/table_list.h"
 
 #include "node/admin/api_parts.h"
+#include "node/admin/settings/setting_table.h"
 #include "node/admin/switches/switch_table.h"
 #include "node/tables/legacy.h"
 #include "proto/base/check.h"
@@ -162,6 +163,7 @@ void table_list_fill(struct tables_conf *conf, struct api *api)
          .items = samples_items,
          .merge = samples_take},
         switch_table_shared(api->switches),
+        setting_table_shared(api->settings),
         {.name = TABLE_DEVICES,
          .sync = TABLE_SYNC_BUCKETS,
          .ctx = api->devices,

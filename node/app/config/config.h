@@ -155,6 +155,7 @@ struct config_authorization {
     uint64_t cache_ttl_ms;
     struct config_hook http;
     uint64_t http_cache_max; /* answers, of each worker */
+    bool denies_all;         /* a cluster setting of this section has failed */
 };
 
 struct config_retainer {
@@ -383,6 +384,7 @@ struct config {
     struct config_item *items;
     size_t items_n;
     struct config_arena *arena;
+    struct json_t *setting_faults; /* {KEY: why the cluster setting is left out}; NULL: none is */
 };
 
 /* "tcp", "ssl", "ws", "wss", "unix". */

@@ -7,6 +7,8 @@
 #include "node/app/config/config_load.h"
 #include "node/app/config/config_value.h"
 
+#include <jansson.h>
+
 enum { CONFIG_LISTENERS_MAX = 64 };
 
 struct config_build {
@@ -15,6 +17,8 @@ struct config_build {
     struct config_report *report;
     const char *file_dir; /* absolute folder that relative paths of the file are taken from */
     const char *work_dir; /* the same for those of the environment */
+    json_t *stored;       /* the cluster settings; NULL: not read */
+    bool is_stored_damaged;
 };
 
 /* Step 1: every key has its default, the four default listeners are there. */

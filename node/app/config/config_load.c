@@ -3,6 +3,7 @@
 
 #include "node/app/config/config_build.h"
 #include "node/app/config/config_files.h"
+#include "node/app/config/config_stored.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -116,6 +117,7 @@ static void tildes_refuse(struct config_build *b)
 struct config *config_load(const struct config_source *source, struct config_report *report)
 {
     struct config_build b;
+    const size_t notes_before = report->n;
     config_build_init(&b, source, report);
     char *cwd = getcwd(NULL, 0);
     b.work_dir = config_arena_str(b.conf->arena, cwd ? cwd : "/");
@@ -135,10 +137,18 @@ struct config *config_load(const struct config_source *source, struct config_rep
         config_check(&b);
     if (report->errors == 0 && source->reads_files)
         config_files_judge(b.conf, report);
-    if (report->errors == 0 || goes_on)
-        return b.conf;
-    config_free(b.conf);
-    return NULL;
+    struct config *conf = b.conf;
+    if (report->errors && !goes_on) {
+        config_free(conf);
+        conf = NULL;
+    }
+    if (!conf && !source->is_all_or_nothing && (json_object_size(b.stored) || b.is_stored_damaged)) {
+        report->n = notes_before;
+        report->errors = 0; /* with earlier errors, the cluster settings are not read */
+        conf = config_stored_salvage(source, b.stored, report);
+    }
+    json_decref(b.stored);
+    return conf;
 }
 
 void config_free(struct config *conf)
@@ -146,6 +156,7 @@ void config_free(struct config *conf)
     if (!conf)
         return;
     config_arena_free(conf->arena);
+    json_decref(conf->setting_faults);
     free(conf->items);
     free(conf->listeners);
     free(conf);

@@ -2,7 +2,8 @@
 #ifndef COVEY_APP_CONFIG_LOAD_H
 #define COVEY_APP_CONFIG_LOAD_H
 
-/* Makes a configuration from the defaults, a file and the environment, in this order. */
+/* Makes a configuration from the defaults, the cluster settings, a file and the environment, in this order.
+ */
 
 #include "node/app/config/config.h"
 #include "node/app/config/config_keys.h"
@@ -33,6 +34,10 @@ struct config_source {
     bool is_strict;
     const struct config_pin *pins;
     size_t pins_n;
+    /* The cluster settings, see config_stored.h. NULL: those of the file in the data directory. */
+    const struct json_t *stored;
+    const char *tried_key;  /* one of them that counts over file and environment, so that it is checked */
+    bool is_all_or_nothing; /* one that cannot be used is an error */
 };
 
 enum { CONFIG_FILE_BYTES_MAX = 1 << 20 };
@@ -46,7 +51,7 @@ struct config *config_load(const struct config_source *source, struct config_rep
 void config_free(struct config *conf); /* NULL is fine */
 
 /* Where a value came from. */
-enum config_origin { CONFIG_FROM_DEFAULT, CONFIG_FROM_FILE, CONFIG_FROM_ENV };
+enum config_origin { CONFIG_FROM_DEFAULT, CONFIG_FROM_FILE, CONFIG_FROM_ENV, CONFIG_FROM_CLUSTER };
 
 /* The line of a key or list element inside a value of maps and lists. */
 struct config_line {

@@ -2,6 +2,7 @@
 #include "node/app/config/config_build.h"
 
 #include "node/admin/switches/switch_file.h"
+#include "node/app/config/config_stored.h"
 #include "node/app/machine/cpus.h"
 #include "node/app/machine/memory_limit.h"
 #include "proto/base/check.h"
@@ -222,6 +223,7 @@ static void switches_resolve(struct config_build *b)
 void config_resolve(struct config_build *b)
 {
     node_resolve(b);
+    config_stored_apply(b);
     switches_resolve(b);
     config_cluster_resolve(b);
     overload_resolve(b);

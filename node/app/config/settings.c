@@ -279,6 +279,8 @@ static struct hook_server_conf hook_server_conf_of(const char *name, const struc
 struct acl_source acl_source_of(const struct config *conf)
 {
     const struct config_authorization *az = &conf->authorization;
+    if (az->denies_all)
+        return (struct acl_source){.path = "", .no_match = ACL_DENY, .denies_all = true};
     return (struct acl_source){.path = az->file,
                                .no_match = az->no_match,
                                .has_made =
@@ -319,8 +321,10 @@ struct authn_conf authn_conf_of(const struct config *conf, struct log_sink *log)
 struct authz_conf authz_conf_of(const struct config *conf)
 {
     const struct config_authorization *c = &conf->authorization;
+    struct config_hook http = c->http;
+    http.url = c->denies_all ? "" : http.url;
     return (struct authz_conf){
-        .server = hook_server_conf_of("acl http", conf, "authorization.http.body", &c->http),
+        .server = hook_server_conf_of("acl http", conf, "authorization.http.body", &http),
         .failure_ignores = c->http.failure == HTTP_FAILURE_IGNORE,
         .threads = (uint32_t)c->http.pool_size,
         .recalled_max = (uint32_t)c->http_cache_max,

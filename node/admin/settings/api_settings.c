@@ -1,0 +1,229 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/api_parts.h"
+#include "node/admin/fan.h"
+#include "node/admin/routes.h"
+#include "node/admin/settings/setting_status.h"
+#include "node/admin/settings/setting_table.h"
+#include "proto/base/mem.h"
+
+#include <stdlib.h>
+
+static void statuses_list(struct api_call *c)
+{
+    api_reply(c, 200, setting_status_rows(c->env));
+}
+
+static json_t *key_row(const struct api_call *c, const struct admin_setting *m)
+{
+    const json_t *record = setting_record(c->api->settings, m->key), *state = json_object_get(record, "now");
+    json_t *choices = json_array();
+    for (const char *const *word = m->choices; word && *word; word++)
+        json_push(choices, json_of_str(*word));
+    return json_pack("{ss so so ss ss ss so sb ss* ss* sb}", "key", m->key, "value", json_of_str(m->value),
+                     "from", json_of_str(m->from), "default", m->def, "help", m->help, "allowed", m->allowed,
+                     "choices", choices, "secret", m->is_secret, "read_only", m->read_only, "stored",
+                     setting_is_set(state) ? setting_shown(state) : NULL, "can_undo",
+                     json_is_object(json_object_get(record, "before")));
+}
+
+static void keys_describe(struct api_call *c)
+{
+    json_t *rows = json_array();
+    for (size_t i = 0; i < c->env->conf.settings_n; i++)
+        json_push(rows, key_row(c, &c->env->conf.settings[i]));
+    api_reply(c, 200, rows);
+}
+
+/* ---- a change ---- */
+
+struct setting_change {
+    struct api_call *call;
+    struct api_call *check; /* asks all nodes for the status of the settings; NULL: not begun */
+    bool is_set;
+    enum err result;
+};
+
+static void setting_change_free(void *state)
+{
+    struct setting_change *s = state;
+    api_call_free(s->check);
+    free(s);
+}
+
+static const json_t *status_of(const json_t *rows, const char *node, const char *key)
+{
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        if (bytes_eq(json_bytes(row, "node"), bytes_str(node)) &&
+            bytes_eq(json_bytes(row, "key"), bytes_str(key)))
+            return row;
+    }
+    return NULL;
+}
+
+/* Lists the running nodes that do not follow the change. The header Covey-Pending names the other nodes. */
+static json_t *exceptions_list(struct api_call *c, const struct setting_change *s)
+{
+    json_t *nodes = fan_nodes(c), *out = json_array();
+    const char *key = api_param(c, 0);
+    for (size_t i = 0; s->check && i < json_array_size(nodes); i++) {
+        const char *node = json_string_value(json_array_get(nodes, i));
+        const json_t *row = status_of(s->check->answer, node, key);
+        const char *missing = json_str(s->check->missing_why, node);
+        if (row && !bytes_eq(json_bytes(row, "status"), bytes_str("in_force")))
+            json_push(out, json_deep_copy(row));
+        else if (!row && s->is_set && (!missing || strcmp(missing, "no_http") == 0))
+            json_push(out, json_pack("{ss ss ss ss}", "key", key, "node", node, "status", "unused", "reason",
+                                     "the node has not got the setting, or is of an earlier release"));
+    }
+    json_decref(nodes);
+    return out;
+}
+
+static bool setting_change_answer(struct api_call *c)
+{
+    const struct setting_change *s = c->state;
+    if (s->result != OK)
+        api_fail(c, 503, "SERVICE_UNAVAILABLE", "It cannot be stored: %s.", err_name(s->result));
+    else
+        api_reply(c, 200, json_pack("{so}", "not_in_force", exceptions_list(c, s)));
+    return false;
+}
+
+static void on_statuses(void *arg, const json_t *missing)
+{
+    (void)missing; /* the check has them too */
+    api_call_wake(((struct setting_change *)arg)->call);
+}
+
+static void on_setting_stored(void *arg, enum err result)
+{
+    struct setting_change *s = arg;
+    s->result = result;
+    if (result != OK || s->call->api->is_stopping) {
+        api_call_wake(s->call);
+        return;
+    }
+    s->check = api_call_new(s->call->api, &api_routes_settings[0]);
+    fan_run(s->check, on_statuses, s);
+}
+
+/* Takes the state. */
+static void setting_change(struct api_call *c, json_t *state)
+{
+    const struct admin_conf *conf = &c->env->conf;
+    const char *key = api_param(c, 0);
+    json_t *values = setting_values(c->api->settings, key, state);
+    char *fault = conf->settings_check(conf->reload_ctx, values, key);
+    json_decref(values);
+    if (fault) {
+        api_fail(c, 400, "UPDATE_FAILED", "%s", fault);
+        json_decref(state);
+        free(fault);
+        return;
+    }
+    struct setting_change *s = c->state = mem_zalloc(sizeof *s);
+    *s = (struct setting_change){.call = c, .is_set = setting_is_set(state)};
+    c->state_free = setting_change_free;
+    c->step = setting_change_answer;
+    c->is_waiting = c->is_replicated = true;
+    setting_put(c->api->settings, key, state, on_setting_stored, s);
+}
+
+static void value_set(struct api_call *c)
+{
+    const struct admin_setting *m = admin_setting_find(c->env, api_param(c, 0));
+    if (api_param_bytes(c, 0).n > SETTING_KEY_MAX)
+        api_fail(c, 400, "UPDATE_FAILED", "The key is too long.");
+    else
+        setting_change(
+            c, json_pack("{sO}", m && m->is_secret ? "secret" : "value", json_object_get(c->body, "value")));
+}
+
+static void value_unset(struct api_call *c)
+{
+    if (setting_is_set(json_object_get(setting_record(c->api->settings, api_param(c, 0)), "now")))
+        setting_change(c, json_pack("{sb}", "unset", true));
+    else
+        api_fail(c, 404, "NOT_FOUND", "The cluster has no setting of this key.");
+}
+
+static void value_undo(struct api_call *c)
+{
+    json_t *before = json_object_get(setting_record(c->api->settings, api_param(c, 0)), "before");
+    if (json_is_object(before))
+        setting_change(c, json_incref(before));
+    else
+        api_fail(c, 404, "NOT_FOUND", "This key has no change to undo.");
+}
+
+/* ---- the table ---- */
+
+API_SHAPE(status_shape, "cluster_setting", API_HAS("key", STRING, "As mqtt.max_packet_size"),
+          API_HAS("node", STRING, "The node"),
+          API_MAY("value", STRING, "The stored value; (hidden) for a secret"),
+          API_HAS_WORD("status", SETTING_STATUSES,
+                       "overridden: the node's file or environment sets the key. unused: it does not apply"),
+          API_MAY("reason", STRING, "Where the key is overridden, or why the value is not used"));
+API_SHAPE(outcome_shape, "cluster_setting_result",
+          API_HAS_OF("not_in_force", ARRAY, status_shape, "The running nodes that do not follow the change"));
+API_SHAPE(value_body, "cluster_setting_value",
+          {.name = "value",
+           .type = API_STRING,
+           .flags = API_REQUIRED,
+           .max = SETTING_VALUE_MAX,
+           .help = "As in a variable of the environment: 64, 1MB, [a, b]"});
+API_SHAPE(key_shape, "config_key", API_HAS("key", STRING, "As mqtt.max_packet_size"),
+          API_HAS("value", STRING, "The value in force on this node"),
+          API_HAS("from", STRING, "default, cluster, the file with its line, or a variable"),
+          API_HAS("default", STRING, "The default"), API_HAS("help", STRING, "What the key does"),
+          API_HAS("allowed", STRING, "Which values it takes"),
+          API_HAS("choices", ARRAY, "All values, if the key takes one of a few words"),
+          API_HAS("secret", BOOL, "Whether the value is hidden"),
+          API_MAY("read_only", STRING, "Why the key cannot be a cluster setting"),
+          API_MAY("stored", STRING, "The cluster setting, if there is one"),
+          API_HAS("can_undo", BOOL, "Whether its last change can be undone"));
+
+#define SETTING_CHANGE_FIELDS \
+    .role = API_ADMIN, .answer = API_ONE, .shape = &outcome_shape, .tag = "Configuration"
+
+const struct api_route api_routes_settings[] = {
+    {.method = API_GET,
+     .path = "/cluster_settings",
+     .scope = API_ALL,
+     .role = API_VIEWER,
+     .run = statuses_list,
+     .answer = API_LIST,
+     .shape = &status_shape,
+     .tag = "Configuration",
+     .summary = "The cluster settings, and their status on each node"},
+    {.method = API_PUT,
+     .path = "/cluster_settings/{key}",
+     SETTING_CHANGE_FIELDS,
+     .run = value_set,
+     .body = &value_body,
+     .body_form = API_ONE,
+     .summary = "Set a key for all nodes; every node reloads its configuration",
+     .refusals = "400 UPDATE_FAILED, 503 SERVICE_UNAVAILABLE"},
+    {.method = API_DELETE,
+     .path = "/cluster_settings/{key}",
+     SETTING_CHANGE_FIELDS,
+     .run = value_unset,
+     .summary = "Remove a cluster setting",
+     .refusals = "400 UPDATE_FAILED, 404 NOT_FOUND, 503 SERVICE_UNAVAILABLE"},
+    {.method = API_POST,
+     .path = "/cluster_settings/{key}/undo",
+     SETTING_CHANGE_FIELDS,
+     .run = value_undo,
+     .summary = "Undo the last change of a cluster setting",
+     .refusals = "400 UPDATE_FAILED, 404 NOT_FOUND, 503 SERVICE_UNAVAILABLE"},
+    {.method = API_GET,
+     .path = "/configs/keys",
+     .role = API_VIEWER,
+     .run = keys_describe,
+     .answer = API_LIST,
+     .shape = &key_shape,
+     .tag = "Configuration",
+     .summary = "The keys of this node, with their values and help texts"},
+    {0},
+};

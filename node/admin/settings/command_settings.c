@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/command/api_request.h"
+#include "node/admin/settings/setting_file.h"
+#include "node/admin/settings/setting_status.h"
+#include "node/admin/settings/setting_table.h"
+#include "proto/topic/utf8.h"
+
+static void setting_line_put(struct call *c, const struct admin_setting *m)
+{
+    const json_t *state = json_object_get(setting_record(c->env->stored_settings, m->key), "now");
+    text_printf(&c->out, "%s: ", m->key);
+    text_shown(&c->out, bytes_str(*m->value ? m->value : "\"\""));
+    text_add(&c->out, "  # ");
+    text_shown(&c->out, bytes_str(m->from));
+    if (setting_is_set(state) && strcmp(m->from, SETTING_ORIGIN) != 0) {
+        text_add(&c->out, "; not in force: the cluster's ");
+        text_shown(&c->out, bytes_str(setting_shown(state)));
+    }
+    text_add(&c->out, "\n");
+}
+
+static void config_get(struct call *c)
+{
+    const struct admin_conf *conf = &c->env->conf;
+    const size_t n = strlen(c->args[0]);
+    for (const struct admin_setting *m = conf->settings; m < conf->settings + conf->settings_n; m++) {
+        if (strncmp(m->key, c->args[0], n) != 0 || (m->key[n] && m->key[n] != '.'))
+            continue;
+        if (c->args_n > 1)
+            call_row_put(c, json_pack("{ss so so}", "key", m->key, "value", json_of_str(m->value), "from",
+                                      json_of_str(m->from)));
+        else
+            setting_line_put(c, m);
+    }
+    if (c->args_n == 1 && !c->out.n)
+        call_fail(c, "There is no such key or section; \"covey config keys\" lists the keys.");
+}
+
+static void config_list(struct call *c)
+{
+    api_request_named(c, API_GET, "/cluster_settings", NULL, NULL);
+}
+
+/* An override is the operator's choice. A failure is not, and sets the status. */
+static void outcome_put(struct call *c, const json_t *answer)
+{
+    const json_t *rows = json_object_get(answer, "not_in_force");
+    text_add(&c->out, json_array_size(rows) ? "stored\n" : "ok\n");
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        const struct bytes status = json_bytes(row, "status");
+        text_add(&c->out, "Not in force on ");
+        text_shown(&c->out, json_bytes(row, "node"));
+        text_add(&c->out, bytes_eq(status, bytes_str("overridden")) ? ": overridden by " : ": ");
+        text_shown(&c->out, json_bytes(row, "reason"));
+        text_add(&c->out, "\n");
+        c->status |= bytes_eq(status, bytes_str("failed"));
+    }
+}
+
+static void config_set(struct call *c)
+{
+    if (utf8_is_valid(bytes_str(c->args[1])))
+        api_request_named(c, API_PUT, "/cluster_settings/{}", json_pack("{ss}", "value", c->args[1]),
+                          outcome_put);
+    else
+        call_fail(c, "A value is a text in UTF-8.");
+}
+
+static void config_unset(struct call *c)
+{
+    api_request_named(c, API_DELETE, "/cluster_settings/{}", NULL, outcome_put);
+}
+
+static void config_undo(struct call *c)
+{
+    api_request_named(c, API_POST, "/cluster_settings/{}/undo", NULL, outcome_put);
+}
+
+static void drift_group_put(struct call *c, const json_t *group)
+{
+    const json_t *nodes = json_object_get(group, "nodes");
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        text_add(&c->out, i ? ", " : "  ");
+        text_shown(&c->out, bytes_str(json_string_value(json_array_get(nodes, i))));
+    }
+    text_add(&c->out, ": ");
+    text_shown(&c->out, json_bytes(group, "value").n ? json_bytes(group, "value") : bytes_str("\"\""));
+    text_add(&c->out, "\n");
+}
+
+static void differences_put(struct call *c, const json_t *rows)
+{
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i), *groups = json_object_get(row, "groups");
+        const struct admin_setting *m = admin_setting_find(c->env, json_str(row, "key"));
+        text_shown(&c->out, json_bytes(row, "key"));
+        text_add(&c->out, m && m->files_n ? " (the contents)\n" : "\n");
+        for (size_t g = 0; g < json_array_size(groups); g++)
+            drift_group_put(c, json_array_get(groups, g));
+    }
+    c->status = json_array_size(rows) != 0;
+}
+
+static void config_diff_show(struct call *c)
+{
+    api_request_named(c, API_GET, "/configs/diff", NULL, differences_put);
+}
+
+const struct command commands_settings[] = {
+    {"config", "list", "", "List the cluster settings, and their status on each node", 0, 0, COMMAND_LOOKS,
+     config_list},
+    {"config", "get", "<key>", "Show the value of a key or section, and where it comes from", 1, 1,
+     COMMAND_ROWS, config_get},
+    {"config", "set", "<key> <value>", "Set a key for all nodes", 2, 2,
+     COMMAND_CHANGES | COMMAND_SECRET | COMMAND_REPLICATES, config_set},
+    {"config", "unset", "<key>", "Remove a cluster setting", 1, 1, COMMAND_CHANGES | COMMAND_REPLICATES,
+     config_unset},
+    {"config", "undo", "<key>", "Undo the last change of a cluster setting", 1, 1,
+     COMMAND_CHANGES | COMMAND_REPLICATES, config_undo},
+    {"config", "diff", "", "Show the keys and files in which the nodes differ; status 1 if there are any", 0,
+     0, COMMAND_LOOKS, config_diff_show},
+    {0},
+};

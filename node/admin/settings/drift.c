@@ -1,0 +1,247 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/settings/drift.h"
+
+#include "node/admin/api_parts.h"
+#include "node/admin/fan.h"
+#include "node/admin/routes.h"
+#include "node/admin/settings/setting_status.h"
+#include "node/file/filetext.h"
+#include "node/io/access/acl_file.h"
+#include "proto/base/mem.h"
+#include "proto/base/textfile.h"
+
+#include <sodium.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+enum { DRIFT_INTERVAL_MS = 5000, DRIFT_DIGEST_N = 16, DRIFT_FILE_BYTES_MAX = 1 << 30 };
+
+struct drift {
+    struct api *api;
+    json_t *files;            /* {path: {"version", "digest"}}: a file is read again when it has changed */
+    struct api_call *check;   /* in flight; NULL: none */
+    json_t *latest, *earlier; /* the answers of the last two comparisons */
+    uint64_t next_ms;
+};
+
+/* ---- this node's part ---- */
+
+/* Comments, empty lines and the habits of editors make no difference. */
+static json_t *lines_digest(struct bytes text)
+{
+    uint8_t digest[DRIFT_DIGEST_N];
+    char hex[2 * DRIFT_DIGEST_N + 1];
+    crypto_generichash_state state;
+    struct bytes line;
+    text_begin(&text);
+    crypto_generichash_init(&state, NULL, 0, sizeof digest);
+    for (struct text_lines lines = {.rest = text}; text_line_next(&lines, &line);) {
+        if (!line.n || line.p[0] == '#')
+            continue;
+        crypto_generichash_update(&state, line.p, line.n);
+        crypto_generichash_update(&state, (const uint8_t *)"\n", 1);
+    }
+    crypto_generichash_final(&state, digest, sizeof digest);
+    return json_of_str(sodium_bin2hex(hex, sizeof hex, digest, sizeof digest));
+}
+
+/* Returns a borrowed string. */
+static const char *file_digest(struct drift *d, const char *path)
+{
+    struct filetext text = {0};
+    struct stat st;
+    char version[96];
+    if (stat(path, &st) != 0)
+        return "missing";
+    snprintf(version, sizeof version, "%llx %llx %llx %lx", (unsigned long long)st.st_ino,
+             (unsigned long long)st.st_size, (unsigned long long)st.st_ctim.tv_sec,
+             (unsigned long)st.st_ctim.tv_nsec);
+    if (!bytes_eq(json_bytes(json_object_get(d->files, path), "version"), bytes_str(version))) {
+        if (filetext_read(&text, path, DRIFT_FILE_BYTES_MAX) != OK)
+            return "unreadable";
+        json_object_set_new_nocheck(
+            d->files, path,
+            json_pack("{ss so}", "version", version, "digest", lines_digest(bytes_of(text.p, text.n))));
+        sodium_memzero(text.p, text.n);
+        free(text.p);
+    }
+    return json_str(json_object_get(d->files, path), "digest");
+}
+
+/* The node reads its ACL file only at a reload, so the text in force counts, and not the file. */
+static json_t *acl_digest(struct acl_file *file)
+{
+    struct acl *acl = acl_file_acl(file);
+    json_t *digest = lines_digest(acl ? acl_text(acl) : bytes_str(""));
+    acl_unref(acl);
+    return digest;
+}
+
+static json_t *setting_digest(struct drift *d, const struct admin_setting *m)
+{
+    struct text all = {0};
+    if (strcmp(m->key, "authorization.file") == 0)
+        return acl_digest(d->api->env->conf.acl_file);
+    text_add(&all, "=");
+    for (size_t i = 0; i < m->files_n; i++)
+        text_add(&all, file_digest(d, m->files[i]));
+    if (!m->files_n)
+        text_add(&all, m->compared);
+    json_t *digest = lines_digest(bytes_of(all.p, all.n));
+    text_fini(&all);
+    return digest;
+}
+
+/* Answers {KEY: {"value", "digest"}}, without the keys that have their defaults. */
+static void digests_list(struct api_call *c)
+{
+    const struct admin_conf *conf = &c->env->conf;
+    json_t *all = json_object();
+    for (const struct admin_setting *m = conf->settings; m < conf->settings + conf->settings_n; m++)
+        if (m->compared)
+            json_put(all, m->key,
+                     json_pack("{so so}", "value", json_of_str(m->value), "digest",
+                               setting_digest(c->api->drift, m)));
+    api_reply(c, 200, all);
+}
+
+/* ---- comparing ---- */
+
+/* Returns NULL for a node of an earlier release, which does not know the call. */
+static json_t *digests_of(const json_t *part)
+{
+    json_t *answer = json_object_get(part, "answer");
+    return json_int(part, "status", 0) == 200 && json_is_object(answer) ? answer : NULL;
+}
+
+static json_t *groups_make(const struct api_call *c, const char *key)
+{
+    const struct admin_setting *m = admin_setting_find(c->env, key);
+    json_t *by_digest = json_object(), *groups = json_array();
+    for (size_t i = 0; i < json_array_size(c->parts); i++) {
+        const json_t *part = json_array_get(c->parts, i), *row = json_object_get(digests_of(part), key);
+        const char *digest = json_str(row, "digest") ? json_str(row, "digest") : "";
+        const char *value = json_str(row, "value") ? json_str(row, "value") : m ? m->def : "";
+        if (!digests_of(part))
+            continue;
+        if (!json_object_get(by_digest, digest)) {
+            json_put(by_digest, digest, json_pack("{ss s[]}", "value", value, "nodes"));
+            json_push(groups, json_incref(json_object_get(by_digest, digest)));
+        }
+        fan_name_put(json_object_get(json_object_get(by_digest, digest), "nodes"), json_str(part, "node"));
+    }
+    json_decref(by_digest);
+    return groups;
+}
+
+static void digests_compare(struct api_call *c)
+{
+    json_t *keys = json_array(), *rows = json_array(), *row;
+    const char *key;
+    for (size_t i = 0; i < json_array_size(c->parts); i++) {
+        json_t *digests = digests_of(json_array_get(c->parts, i));
+        json_object_foreach (digests, key, row)
+            fan_name_put(keys, key);
+    }
+    for (size_t i = 0; i < json_array_size(keys); i++) {
+        key = json_string_value(json_array_get(keys, i));
+        json_t *groups = groups_make(c, key);
+        if (json_array_size(groups) > 1)
+            json_push(rows, json_pack("{ss sO}", "key", key, "groups", groups));
+        json_decref(groups);
+    }
+    json_decref(keys);
+    api_reply(c, 200, rows);
+}
+
+API_SHAPE(drift_group_shape, "config_group",
+          API_HAS("value", STRING,
+                  "The value of these nodes. Of a file, the contents differ, and not the name"),
+          API_HAS("nodes", ARRAY, "The nodes that agree with each other"));
+API_SHAPE(drift_shape, "config_difference", API_HAS("key", STRING, "As authorization.file"),
+          API_HAS_OF("groups", ARRAY, drift_group_shape, "Two or more"));
+
+const struct api_route api_routes_drift[] = {
+    {.method = API_GET,
+     .path = "/configs/diff",
+     .scope = API_ALL,
+     .role = API_VIEWER,
+     .run = digests_list,
+     .merge = digests_compare,
+     .answer = API_LIST,
+     .shape = &drift_shape,
+     .tag = "Configuration",
+     .summary = "The keys and files that have to be the same on all nodes, and are not"},
+    {0},
+};
+
+/* ---- the alarm ---- */
+
+static void on_compared(void *arg, const json_t *missing)
+{
+    struct drift *d = arg;
+    (void)missing;
+    json_decref(d->earlier);
+    d->earlier = d->latest;
+    d->latest = json_incref(d->check->answer);
+    api_call_free(d->check);
+    d->check = NULL;
+}
+
+static bool drift_has_key(const json_t *rows, struct bytes key)
+{
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        if (bytes_eq(json_bytes(json_array_get(rows, i), "key"), key))
+            return true;
+    return false;
+}
+
+static void drift_alarm_raise(struct admin_env *env, const json_t *row, uint64_t wall_ms)
+{
+    const json_t *groups = json_object_get(row, "groups");
+    struct text nodes = {0};
+    char name[ALARM_NAME_MAX];
+    for (size_t g = 0; g < json_array_size(groups); g++) {
+        const json_t *names = json_object_get(json_array_get(groups, g), "nodes");
+        for (size_t i = 0; i < json_array_size(names); i++)
+            text_printf(&nodes, "%s%s",
+                        i   ? ", "
+                        : g ? " | "
+                            : "",
+                        json_string_value(json_array_get(names, i)));
+    }
+    snprintf(name, sizeof name, "config_drift/%s", json_str(row, "key"));
+    alarm_on(&env->alarms, wall_ms, name, "The nodes differ, see covey ctl config diff: %.*s", (int)nodes.n,
+             nodes.p);
+    text_fini(&nodes);
+}
+
+/* A difference counts when two comparisons in a row have found it: every change passes through one. */
+void drift_alarms_check(struct drift *d, uint64_t wall_ms)
+{
+    for (size_t i = 0; i < json_array_size(d->latest); i++) {
+        const json_t *row = json_array_get(d->latest, i);
+        if (drift_has_key(d->earlier, json_bytes(row, "key")))
+            drift_alarm_raise(d->api->env, row, wall_ms);
+    }
+    if (!d->api->peers || d->check || mono_ms() < d->next_ms)
+        return;
+    d->next_ms = mono_ms() + DRIFT_INTERVAL_MS;
+    d->check = api_call_new(d->api, &api_routes_drift[0]);
+    fan_run(d->check, on_compared, d);
+}
+
+struct drift *drift_new(struct api *api)
+{
+    struct drift *d = mem_zalloc(sizeof *d);
+    *d = (struct drift){.api = api, .files = json_object(), .next_ms = mono_ms() + DRIFT_INTERVAL_MS};
+    return d;
+}
+
+void drift_free(struct drift *d)
+{
+    json_decref(d->files);
+    json_decref(d->latest);
+    json_decref(d->earlier);
+    free(d);
+}

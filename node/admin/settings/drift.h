@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_ADMIN_SETTINGS_DRIFT_H
+#define COVEY_ADMIN_SETTINGS_DRIFT_H
+
+/* Finds configuration drift: keys and files that have to be the same on all nodes, and are not. A session
+ * runs on any node, so such a difference makes the cluster treat equal clients differently.
+ *
+ * GET /configs/diff asks every node for the digests of its values, and groups the nodes by them. The digests
+ * never leave the cluster, because they would let a viewer test guesses of a secret. */
+
+#include "node/admin/api_call.h"
+
+struct drift;
+
+struct drift *drift_new(struct api *api);
+void drift_free(struct drift *d); /* after peers_stop() */
+/* Raises the alarms, and compares again when that is due. Call it between alarms_begin() and alarms_end(). */
+void drift_alarms_check(struct drift *d, uint64_t wall_ms);
+
+#endif

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_ADMIN_SETTINGS_SETTING_FILE_H
+#define COVEY_ADMIN_SETTINGS_SETTING_FILE_H
+
+/* The configuration is read before the store is open, and also by commands that never open it. So the file
+ * `cluster_settings` of the data directory has the values of the table (setting_table.h) that the node has
+ * last brought into force: {KEY: value}. A value is a string, or null for a secret that a restore has lost.
+ */
+
+#include "node/admin/kit/json.h"
+
+/* Where `covey config show` says that such a value comes from. */
+#define SETTING_ORIGIN "cluster"
+#define SETTING_FILE   "cluster_settings"
+
+/* Returns a new object, which is empty if there is no file. NULL: the file is unreadable or damaged. */
+json_t *setting_file_read(const char *data_dir);
+/* False: errno says why. */
+bool setting_file_write(const char *data_dir, const json_t *values);
+
+#endif

@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/settings/setting_status.h"
+
+#include "node/admin/settings/setting_file.h"
+#include "node/admin/settings/setting_table.h"
+
+const struct admin_setting *admin_setting_find(const struct admin_env *env, const char *key)
+{
+    for (size_t i = 0; i < env->conf.settings_n; i++)
+        if (strcmp(env->conf.settings[i].key, key) == 0)
+            return &env->conf.settings[i];
+    return NULL;
+}
+
+const char *setting_shown(const json_t *state)
+{
+    return json_str(state, "value") ? json_str(state, "value") : "(hidden)";
+}
+
+static void status_set(json_t *row, const char *status, const char *reason)
+{
+    json_put(row, "status", json_of_str(status));
+    if (reason)
+        json_put(row, "reason", json_of_bytes(bytes_of(reason, strcspn(reason, "\n"))));
+}
+
+static void status_find(json_t *row, const struct admin_env *env, const char *key)
+{
+    const struct admin_setting *m = admin_setting_find(env, key);
+    const char *fault = json_str(env->conf.setting_faults, key);
+    if (fault)
+        status_set(row, "failed", fault);
+    else if (!m)
+        status_set(row, "unused", "the node has no such listener");
+    else if (strcmp(m->from, SETTING_ORIGIN) != 0)
+        status_set(row, "overridden", m->from);
+    else
+        status_set(row, "in_force", NULL);
+}
+
+static json_t *status_row_add(json_t *rows, const struct admin_env *env, const char *key, const char *value)
+{
+    json_t *row = json_pack("{ss so ss*}", "key", key, "node", json_of_str(node_conf(env->conf.node)->name),
+                            "value", value);
+    json_push(rows, row);
+    return row;
+}
+
+json_t *setting_status_rows(const struct admin_env *env)
+{
+    json_t *values = setting_values(env->stored_settings, NULL, NULL), *rows = json_array(), *value;
+    json_t *taken = *env->settings_fault ? setting_file_read(env->conf.data_dir) : json_incref(values);
+    const char *key;
+    json_object_foreach (values, key, value) {
+        const json_t *state = json_object_get(setting_record(env->stored_settings, key), "now");
+        json_t *row = status_row_add(rows, env, key, setting_shown(state));
+        if (json_equal(value, json_object_get(taken, key)))
+            status_find(row, env, key);
+        else
+            status_set(row, "failed", env->settings_fault);
+    }
+    json_object_foreach (taken, key, value)
+        if (!json_object_get(values, key))
+            status_set(status_row_add(rows, env, key, NULL), "failed", env->settings_fault);
+    json_decref(taken);
+    json_decref(values);
+    return rows;
+}
+
+void setting_alarms_check(struct admin_env *env, uint64_t wall_ms)
+{
+    if (!*env->settings_fault && !json_object_size(env->conf.setting_faults))
+        return;
+    json_t *rows = setting_status_rows(env);
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        char name[ALARM_NAME_MAX];
+        snprintf(name, sizeof name, "cluster_setting/%s", json_str(row, "key"));
+        if (strcmp(json_str(row, "status"), "failed") == 0)
+            alarm_on(&env->alarms, wall_ms, name, "This node cannot use the cluster setting: %s",
+                     json_str(row, "reason"));
+    }
+    json_decref(rows);
+}

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_ADMIN_SETTINGS_SETTING_STATUS_H
+#define COVEY_ADMIN_SETTINGS_SETTING_STATUS_H
+
+/* What has become of the cluster settings on this node. */
+
+#include "node/admin/env.h"
+#include "node/admin/kit/json.h"
+
+#define SETTING_STATUSES "in_force|overridden|unused|failed"
+
+/* Returns a key of the configuration in force, or NULL. */
+const struct admin_setting *admin_setting_find(const struct admin_env *env, const char *key);
+/* Returns the stored value of a key that is set, as it may be shown. */
+const char *setting_shown(const json_t *state);
+/* Returns [{"key", "node", "value", "status", "reason"}], with a row for each key that is set, and for each
+ * key that is unset but still in force. */
+json_t *setting_status_rows(const struct admin_env *env);
+/* Raises an alarm for each setting that has failed. */
+void setting_alarms_check(struct admin_env *env, uint64_t wall_ms);
+
+#endif

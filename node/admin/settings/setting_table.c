@@ -1,0 +1,346 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/settings/setting_table.h"
+
+#include "node/admin/command/dump.h"
+#include "node/admin/reload.h"
+#include "node/admin/rules/export_secrets.h"
+#include "node/admin/settings/setting_file.h"
+#include "node/kit/hlc.h"
+#include "node/kit/merge.h"
+#include "proto/base/check.h"
+#include "proto/base/mem.h"
+#include "storage/walk.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+
+#define SETTING_PREFIX "settings/"
+
+struct setting_table {
+    struct admin_env *env;
+    struct changes changes;
+    json_t *records; /* by key */
+};
+
+/* ---- records ---- */
+
+static bool setting_key_is_valid(struct bytes key)
+{
+    for (uint32_t i = 0; i < key.n; i++)
+        if (!isalnum(key.p[i]) && !memchr("._-", key.p[i], 3))
+            return false;
+    return key.n && key.n <= SETTING_KEY_MAX;
+}
+
+static bool setting_is_whole(struct bytes key, const json_t *record)
+{
+    const int64_t stamp = json_int(record, "stamp", 0);
+    return setting_key_is_valid(key) && stamp > 0 && (uint64_t)stamp < HLC_STAMP_MAX &&
+           json_is_object(json_object_get(record, "now"));
+}
+
+static bool setting_is_later(const json_t *a, const json_t *b)
+{
+    const int64_t stamp = json_int(a, "stamp", 0), other = json_int(b, "stamp", 0);
+    return stamp != other ? stamp > other : json_int(a, "node", 0) > json_int(b, "node", 0);
+}
+
+bool setting_is_set(const json_t *state)
+{
+    return state && !json_bool(state, "unset", false);
+}
+
+const json_t *setting_record(const struct setting_table *t, const char *key)
+{
+    return json_object_get(t->records, key);
+}
+
+json_t *setting_states(const struct setting_table *t)
+{
+    json_t *states = json_object(), *record;
+    const char *key;
+    json_object_foreach (t->records, key, record)
+        if (setting_is_set(json_object_get(record, "now")))
+            json_put(states, key, json_incref(json_object_get(record, "now")));
+    return states;
+}
+
+static json_t *value_of_state(const json_t *state)
+{
+    const char *text = json_str(state, json_str(state, "secret") ? "secret" : "value");
+    return text ? json_of_str(text) : json_null();
+}
+
+/* The order decides which of two conflicting values a node takes, and has to be the same on all nodes. */
+json_t *setting_values(const struct setting_table *t, const char *key, const json_t *state)
+{
+    json_t *states = setting_states(t), *values = json_object(), *each;
+    const char *name;
+    json_object_foreach (states, name, each)
+        json_put(values, name, value_of_state(each));
+    if (key && setting_is_set(state))
+        json_put(values, key, value_of_state(state));
+    else if (key)
+        json_object_del(values, key);
+    char *text = json_dumps(values, JSON_COMPACT | JSON_SORT_KEYS);
+    json_t *sorted = text ? json_loads(text, 0, NULL) : NULL;
+    CHECK(sorted);
+    free(text);
+    json_decref(values);
+    json_decref(states);
+    return sorted;
+}
+
+json_t *setting_values_pending(const struct setting_table *t)
+{
+    json_t *values = setting_values(t, NULL, NULL), *in_file = setting_file_read(t->env->conf.data_dir);
+    const bool is_same = json_equal(values, in_file);
+    json_decref(in_file);
+    if (is_same)
+        json_decref(values);
+    return is_same ? NULL : values;
+}
+
+void setting_table_apply(struct setting_table *t)
+{
+    json_t *pending = setting_values_pending(t);
+    if (!pending)
+        t->env->settings_fault[0] = 0;
+    else if (t->env->stored_settings)
+        admin_reload(t->env);
+    json_decref(pending);
+}
+
+/* ---- the store ---- */
+
+static void setting_store(struct store_batch *batch, struct bytes key, const json_t *record)
+{
+    uint8_t room[sizeof SETTING_PREFIX + SETTING_KEY_MAX];
+    const uint8_t *end = bytes_put(bytes_put(room, bytes_str(SETTING_PREFIX)), key);
+    const struct bytes stored = bytes_of(room, (size_t)(end - room));
+    size_t n;
+    if (!record) {
+        store_batch_del(batch, STORE_META, stored);
+        return;
+    }
+    char *text = json_text(record, &n);
+    store_batch_put(batch, STORE_META, stored, bytes_of(text, n));
+    free(text);
+}
+
+/* Returns true if the record, which is borrowed, is later than the table's. */
+static bool setting_merge(struct setting_table *t, const char *key, json_t *record)
+{
+    node_stamp_see(t->env->conf.node, (uint64_t)json_int(record, "stamp", 1));
+    if (!setting_is_later(record, setting_record(t, key)))
+        return false;
+    json_put(t->records, key, json_incref(record));
+    return true;
+}
+
+/* A damaged record counts as a lost value, with a stamp that any record of another node outranks. */
+static void settings_load(struct setting_table *t)
+{
+    struct store_walk w = {.table = STORE_META, .prefix = bytes_str(SETTING_PREFIX)};
+    if (store_look_begin(&w.reader, t->env->conf.store) != OK) {
+        LOG(t->env->conf.log, LOG_ERROR, "cluster settings not read");
+        return;
+    }
+    while (store_walk_next(&w)) {
+        const struct bytes name = bytes_of(w.key.p + w.prefix.n, w.key.n - w.prefix.n);
+        json_t *record = w.value.n ? json_loadb((const char *)w.value.p, w.value.n, 0, NULL) : NULL;
+        char *key = mem_dup(name.p, name.n);
+        if (!setting_is_whole(name, record)) {
+            json_decref(record);
+            record = json_pack("{si s{}}", "stamp", 1, "now");
+        }
+        if (setting_key_is_valid(name))
+            setting_merge(t, key, record);
+        json_decref(record);
+        free(key);
+    }
+    store_look_end(w.reader);
+}
+
+/* ---- changes ---- */
+
+static json_t *setting_item(const char *key, const json_t *record)
+{
+    return json_pack("{ss ss sO}", "kind", "setting", "name", key, "record", record);
+}
+
+void setting_put(struct setting_table *t, const char *key, json_t *state,
+                 void (*done)(void *arg, enum err result), void *arg)
+{
+    struct node *node = t->env->conf.node;
+    struct change *c = change_new(&t->changes);
+    const json_t *old = setting_record(t, key);
+    json_t *before = json_object_get(old, "now");
+    json_t *record = json_pack("{sI sI so so}", "stamp", (json_int_t)node_stamp(node, own_now_ms()), "node",
+                               (json_int_t)(node_tag(node) >> 1), "now", state, "before",
+                               before ? json_incref(before) : json_pack("{sb}", "unset", true));
+    CHECK(setting_is_whole(bytes_str(key), record));
+    change_add(c, setting_item(key, record), old ? setting_item(key, old) : NULL);
+    setting_store(&c->batch, bytes_str(key), record);
+    json_put(t->records, key, record);
+    setting_table_apply(t);
+    change_submit(c, done, arg);
+}
+
+static void setting_revert(void *table, const json_t *now, const json_t *before)
+{
+    struct setting_table *t = table;
+    const char *key = json_str(now, "name");
+    if (setting_record(t, key) != json_object_get(now, "record"))
+        return;
+    if (json_is_null(before))
+        json_object_del(t->records, key);
+    else
+        json_put(t->records, key, json_incref(json_object_get(before, "record")));
+    setting_table_apply(t);
+}
+
+/* ---- the engine's view ---- */
+
+static void settings_items(void *table, const bool *buckets, json_t *out)
+{
+    const char *key;
+    json_t *record;
+    (void)buckets;
+    json_object_foreach (((struct setting_table *)table)->records, key, record)
+        json_push(out, setting_item(key, record));
+}
+
+static void settings_commit(struct setting_table *t, struct change *c, const json_t *items)
+{
+    for (size_t i = 0; i < json_array_size(items); i++) {
+        const json_t *item = json_array_get(items, i);
+        const struct bytes key = json_bytes(item, "name");
+        json_t *record = json_object_get(item, "record");
+        if (bytes_eq(json_bytes(item, "kind"), bytes_str("setting")) && setting_is_whole(key, record) &&
+            setting_merge(t, json_str(item, "name"), record))
+            setting_store(&c->batch, key, record);
+    }
+    if (!store_batch_is_empty(&c->batch))
+        setting_table_apply(t);
+    change_submit(c, NULL, NULL);
+}
+
+static void settings_merge(void *table, const json_t *items)
+{
+    struct setting_table *t = table;
+    settings_commit(t, change_new(&t->changes), items);
+}
+
+static void settings_give_up(void *table, const json_t *theirs)
+{
+    struct setting_table *t = table;
+    struct change *c = change_new(&t->changes);
+    const char *key;
+    json_t *record;
+    json_object_foreach (t->records, key, record)
+        setting_store(&c->batch, bytes_str(key), NULL);
+    json_object_clear(t->records);
+    settings_commit(t, c, theirs);
+}
+
+static void settings_digest(void *table, char out[TABLE_DIGEST_N])
+{
+    uint64_t sum = 0;
+    const char *key;
+    json_t *record;
+    json_object_foreach (((struct setting_table *)table)->records, key, record) {
+        char text[SETTING_KEY_MAX + 48];
+        snprintf(text, sizeof text, "%s %llx %llx", key, (unsigned long long)json_int(record, "stamp", 0),
+                 (unsigned long long)json_int(record, "node", 0));
+        sum += merge_hash(bytes_str(text));
+    }
+    snprintf(out, TABLE_DIGEST_N, "%016llx", (unsigned long long)sum);
+}
+
+static uint32_t settings_count(void *table)
+{
+    return (uint32_t)json_object_size(((struct setting_table *)table)->records);
+}
+
+struct table setting_table_shared(struct setting_table *t)
+{
+    return (struct table){.name = "settings",
+                          .sync = TABLE_SYNC_DIGEST,
+                          .ctx = t,
+                          .items = settings_items,
+                          .merge = settings_merge,
+                          .digest = settings_digest,
+                          .count = settings_count,
+                          .give_up = settings_give_up};
+}
+
+/* ---- export and import ---- */
+
+void setting_entries_add(const struct setting_table *t, struct export_secrets *secrets, struct text *out)
+{
+    json_t *states = setting_states(t), *state;
+    const char *key;
+    json_object_foreach (states, key, state) {
+        struct text sealed = {0};
+        size_t n;
+        char *text = json_text(state, &n);
+        export_secrets_seal(secrets, bytes_of(text, n), &sealed);
+        dump_entry_add(out, DUMP_SETTING, bytes_of(key, strlen(key) + 1), bytes_of(sealed.p, sealed.n));
+        text_fini(&sealed);
+        free(text);
+    }
+    json_decref(states);
+}
+
+bool setting_is_sound(struct bytes key, struct bytes state)
+{
+    json_t *parsed = json_loadb((const char *)state.p, state.n, 0, NULL);
+    const bool is_sound = setting_key_is_valid(key) && json_is_object(parsed);
+    json_decref(parsed);
+    return is_sound;
+}
+
+void setting_restore(struct store_batch *batch, struct bytes key, struct bytes state, uint64_t stamp)
+{
+    json_t *record = json_pack("{sI so}", "stamp", (json_int_t)stamp, "now",
+                               json_loadb((const char *)state.p, state.n, 0, NULL));
+    CHECK(record);
+    setting_store(batch, key, record);
+    json_decref(record);
+}
+
+void setting_table_load_imported(struct setting_table *t)
+{
+    settings_load(t);
+    setting_table_apply(t);
+}
+
+/* ---- life ---- */
+
+struct setting_table *setting_table_new(struct admin_env *env, struct offload *offload)
+{
+    struct setting_table *t = mem_zalloc(sizeof *t);
+    t->env = env;
+    t->records = json_object();
+    t->changes = (struct changes){.name = "cluster setting",
+                                  .log = env->conf.log,
+                                  .writer = env->conf.writer,
+                                  .offload = offload,
+                                  .revert = setting_revert,
+                                  .ctx = t};
+    settings_load(t);
+    return t;
+}
+
+void setting_table_free(struct setting_table *t)
+{
+    json_decref(t->records);
+    free(t);
+}
+
+void setting_table_teller_set(struct setting_table *t, change_teller_fn *tell, void *ctx)
+{
+    t->changes.tell = tell;
+    t->changes.tell_ctx = ctx;
+}

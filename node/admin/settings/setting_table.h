@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_ADMIN_SETTINGS_SETTING_TABLE_H
+#define COVEY_ADMIN_SETTINGS_SETTING_TABLE_H
+
+/* The cluster settings: values of configuration keys, as a shared table. A change reloads the configuration
+ * (node/app/config/config_stored.c). Of two changes of one key, the later one wins.
+ *
+ *     record  {"stamp", "node", "now": state, "before": the state that an undo brings back}
+ *     state   {"value": string} | {"secret": string} | {"unset": true} | {}: a restore has lost the secret
+ *
+ * An export has only the state of each key that is set. */
+
+#include "node/admin/kit/text.h"
+#include "node/admin/replica/change.h"
+#include "node/tables/table.h"
+
+struct admin_env;
+struct export_secrets;
+struct setting_table;
+
+enum { SETTING_KEY_MAX = 191, SETTING_VALUE_MAX = 65535 };
+
+/* Reads the table from the store. Nothing comes into force before setting_table_apply(). */
+struct setting_table *setting_table_new(struct admin_env *env, struct offload *offload);
+void setting_table_free(struct setting_table *t); /* after the offload */
+void setting_table_teller_set(struct setting_table *t, change_teller_fn *tell, void *ctx);
+struct table setting_table_shared(struct setting_table *t);
+
+/* Returns the values in the form of setting_file.h, sorted by key. With a key, as they would be if that key
+ * had `state`. */
+json_t *setting_values(const struct setting_table *t, const char *key, const json_t *state);
+/* Returns the values if they differ from those of the file, and else NULL. */
+json_t *setting_values_pending(const struct setting_table *t);
+/* Reloads the configuration if values are pending. Does nothing while the node stops. */
+void setting_table_apply(struct setting_table *t);
+
+/* Borrowed. NULL: the key was never set. */
+const json_t *setting_record(const struct setting_table *t, const char *key);
+bool setting_is_set(const json_t *state);
+/* Takes the state. done is called as for change_submit(). */
+void setting_put(struct setting_table *t, const char *key, json_t *state,
+                 void (*done)(void *arg, enum err result), void *arg);
+
+/* ---- export and import ---- */
+
+/* Returns {KEY: state} of the keys that are set. */
+json_t *setting_states(const struct setting_table *t);
+/* Appends them as entries of a dump (command/dump.h). */
+void setting_entries_add(const struct setting_table *t, struct export_secrets *secrets, struct text *out);
+bool setting_is_sound(struct bytes key, struct bytes state);
+/* Adds a sound entry to the batch of an import. Any thread. */
+void setting_restore(struct store_batch *batch, struct bytes key, struct bytes state, uint64_t stamp);
+/* Such a batch has been stored. */
+void setting_table_load_imported(struct setting_table *t);
+
+#endif

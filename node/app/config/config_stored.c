@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/app/config/config_stored.h"
+
+#include "node/admin/settings/setting_file.h"
+#include "node/admin/switches/switch_file.h"
+
+static bool key_begins(const char *key, const char *prefix)
+{
+    return strncmp(key, prefix, strlen(prefix)) == 0;
+}
+
+const char *config_key_read_only(const struct config_key *key)
+{
+    if (key->type == CONFIG_PATH || key->flags & CONFIG_F_PATHS || strstr(key->path, ".ssl_options."))
+        return "belongs to files of the machine: set it in the configuration file";
+    if (!(key->flags & CONFIG_F_RELOAD))
+        return "needs a restart: set it in the configuration file";
+    if (key_begins(key->path, "rule_engine."))
+        return "has its own commands and pages";
+    if (key->flags & CONFIG_F_TREE && strcmp(key->path, "shared_groups") != 0)
+        return "may load code or name files: set it in the configuration file";
+    for (enum device_switch s = 0; s < SWITCHES; s++)
+        if (strcmp(key->path, switch_key(s)) == 0)
+            return "has its own switch: covey ctl devices switch";
+    return NULL;
+}
+
+/* ---- applying ---- */
+
+static void stored_set(struct config_build *b, const char *path, const char *text)
+{
+    const struct config_key *key = config_key_find(path);
+    const struct config_item *item = config_build_item(b, path);
+    const bool is_tried = b->source->tried_key && strcmp(b->source->tried_key, path) == 0;
+    if (item && item->origin != CONFIG_FROM_DEFAULT && !is_tried)
+        return;
+    if (!key)
+        config_build_unknown(b, CONFIG_FROM_CLUSTER, SETTING_ORIGIN, path);
+    else if (config_key_read_only(key))
+        config_report_add(b->report, CONFIG_ERROR, SETTING_ORIGIN, path, "%s", config_key_read_only(key));
+    else if (!item && is_tried)
+        config_report_add(b->report, CONFIG_ERROR, SETTING_ORIGIN, path, "this node has no such listener");
+    else if (item && !text)
+        config_report_add(b->report, CONFIG_ERROR, SETTING_ORIGIN, path, "its value is lost: set it again");
+    else if (item)
+        config_build_set(b, CONFIG_FROM_CLUSTER, SETTING_ORIGIN, path, text);
+}
+
+void config_stored_apply(struct config_build *b)
+{
+    const char *path;
+    json_t *value;
+    if (b->source->files == CONFIG_ERRORS_IGNORED)
+        return;
+    b->stored =
+        b->source->stored ? json_deep_copy(b->source->stored) : setting_file_read(b->conf->node.data_dir);
+    b->is_stored_damaged = !b->stored;
+    if (!b->stored)
+        config_report_add(b->report, CONFIG_ERROR, SETTING_ORIGIN, SETTING_FILE, "cannot be read");
+    json_object_foreach (b->stored, path, value)
+        stored_set(b, path, json_string_value(value));
+}
+
+/* ---- leaving out what fails ---- */
+
+/* Returns the first error of a load with these values, or NULL. */
+static json_t *values_try(struct config_source source, const json_t *values)
+{
+    struct config_report report;
+    json_t *fault = NULL;
+    config_report_init(&report);
+    source.stored = values;
+    source.is_all_or_nothing = true;
+    config_free(config_load(&source, &report));
+    for (const struct config_note *n = report.notes; !fault && n < report.notes + report.n; n++)
+        if (n->severity == CONFIG_ERROR)
+            fault = json_of_str(config_arena_printf(report.arena, "%s: %s", n->path, n->message));
+    config_report_fini(&report);
+    return fault;
+}
+
+/* Adds the values one by one. One may depend on a later one, so the rest is tried until none is taken. */
+static void values_sort_out(const struct config_source *source, const json_t *values, json_t *taken,
+                            json_t *faults)
+{
+    const char *path;
+    json_t *value;
+    for (size_t before = SIZE_MAX; json_object_size(taken) != before;) {
+        before = json_object_size(taken);
+        json_object_clear(faults);
+        json_object_foreach ((json_t *)(uintptr_t)values, path, value) {
+            if (json_object_get(taken, path))
+                continue;
+            json_put(taken, path, json_incref(value));
+            json_t *fault = values_try(*source, taken);
+            if (fault) {
+                json_put(faults, path, fault);
+                json_object_del(taken, path);
+            }
+        }
+    }
+}
+
+static bool is_of_listener(const char *path, const struct config_listener *l, struct config_arena *arena)
+{
+    return key_begins(
+        path, config_arena_printf(arena, "listeners.%s.%s.", config_listener_kind_name(l->kind), l->name));
+}
+
+/* The leader of a partition authorizes the clients of other nodes too, so closed listeners are not enough. */
+static void access_close(struct config *conf, const char *path)
+{
+    const bool denies = key_begins(path, "authorization.") || strcmp(path, SETTING_FILE) == 0;
+    const bool refuses =
+        denies || key_begins(path, "authentication.") || strcmp(path, "mqtt.allow_anonymous") == 0;
+    for (struct config_listener *l = conf->listeners; l < conf->listeners + conf->listeners_n; l++) {
+        if (!refuses && !is_of_listener(path, l, conf->arena))
+            continue;
+        l->vet.n = 0;
+        l->allow_anonymous = false;
+    }
+    if (denies)
+        conf->authorization.denies_all = true;
+}
+
+struct config *config_stored_salvage(const struct config_source *source, const json_t *values,
+                                     struct config_report *report)
+{
+    struct config_source some = *source;
+    json_t *taken = json_object(), *faults = json_object(), *fault;
+    const char *path;
+    if (values)
+        values_sort_out(source, values, taken, faults);
+    else
+        json_put(faults, SETTING_FILE, json_of_str(SETTING_FILE ": cannot be read"));
+    some.stored = taken;
+    some.is_all_or_nothing = true;
+    struct config *conf = config_load(&some, report);
+    json_decref(taken);
+    if (!conf) {
+        json_decref(faults);
+        return NULL;
+    }
+    conf->setting_faults = faults;
+    json_object_foreach (faults, path, fault) {
+        config_report_add(report, CONFIG_WARNING, SETTING_ORIGIN, path, "is left out: %s",
+                          json_string_value(fault));
+        access_close(conf, path);
+    }
+    return conf;
+}

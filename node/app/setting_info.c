@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/app/setting_info.h"
+
+#include "node/app/config/config_show.h"
+#include "node/app/config/config_stored.h"
+#include "proto/base/check.h"
+
+#include <fnmatch.h>
+#include <stdlib.h>
+
+/* The keys that decide how a session or a message is treated, on whichever node it is. Listeners, connectors,
+ * bridges and the tuning of a machine may differ. */
+static const char *const same_everywhere[] = {
+    "authentication.*",    "authorization.*",   "auto_subscribe.*", "cluster.without_majority",
+    "delayed.*",           "flapping_detect.*", "limits.*",         "mqtt.*",
+    "plugins.exhook",      "plugins.mosquitto", "retainer.*",       "rewrite.*",
+    "rule_engine.actions", "rule_engine.rules", "shared_groups"};
+static const char *const may_differ[] = {"*.argon2.*",  "*.cache*",  "*cacertfile",
+                                         "*.pool_size", "*.threads", "*.remembered_passwords"};
+
+static bool matches_any(const char *path, const char *const *patterns, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        if (fnmatch(patterns[i], path, 0) == 0)
+            return true;
+    return false;
+}
+
+static bool has_default_value(const struct config_item *item, struct config_arena *arena)
+{
+    struct config_value def;
+    return item->origin == CONFIG_FROM_DEFAULT ||
+           (config_value_parse(&def, item->key, item->key->def, arena) &&
+            strcmp(config_value_text(item->key, &def, arena), item->text) == 0);
+}
+
+/* The order of a map in the file makes no difference. */
+static const char *compared_text(const struct config_item *item, struct config_arena *arena)
+{
+    json_t *tree = item->key->flags & CONFIG_F_TREE ? json_loads(item->text, 0, NULL) : NULL;
+    char *sorted = tree ? json_dumps(tree, JSON_COMPACT | JSON_SORT_KEYS) : NULL;
+    const char *text = sorted ? config_arena_str(arena, sorted) : item->text;
+    free(sorted);
+    json_decref(tree);
+    return text;
+}
+
+struct admin_setting setting_info(const struct config *conf, const struct config_item *item,
+                                  struct config_arena *arena)
+{
+    static const char *const booleans[] = {"true", "false", NULL};
+    static const char *const booleans_or_auto[] = {"true", "false", "auto", NULL};
+    const struct config_key *key = item->key;
+    struct admin_setting m = {.key = item->path,
+                              .value = config_item_shown(item),
+                              .from = item->where,
+                              .def = key->def,
+                              .help = config_key_about(key, arena),
+                              .allowed = config_value_allowed(key, arena),
+                              .choices = key->type == CONFIG_ENUM ? key->choices : NULL,
+                              .read_only = config_key_read_only(key),
+                              .is_secret = (key->flags & CONFIG_F_SECRET) != 0};
+    if (key->type == CONFIG_BOOL)
+        m.choices = key->flags & CONFIG_F_AUTO ? booleans_or_auto : booleans;
+    if (!matches_any(item->path, same_everywhere, array_len(same_everywhere)) ||
+        matches_any(item->path, may_differ, array_len(may_differ)) || has_default_value(item, arena))
+        return m;
+    m.compared = compared_text(item, arena);
+    if (key->type == CONFIG_PATH) {
+        m.files = &item->text;
+        m.files_n = 1;
+    } else if (key->flags & CONFIG_F_PATHS) {
+        struct config_value paths;
+        config_value_fetch(key, &paths, conf);
+        m.files = paths.list.v;
+        m.files_n = paths.list.n;
+    }
+    return m;
+}
