@@ -186,6 +186,27 @@ export function operate({ browser, url }) {
       await page.getByRole("cell", { name: "Who may not come in" }).first().waitFor();
       await pictures("api");
     })],
+    ["operate_change_a_setting", task(browser, url, async ({ page, click, fill, done, connect, pictures }) => {
+      const row = page.locator("tr[data-row='mqtt.max_clientid_len']");
+      const connects = () => connect("x".repeat(31)).then(() => true, () => false);
+      await page.goto(`${url}#/settings/configuration`);
+      await page.getByPlaceholder("Key or value contains").fill("mqtt.max_");
+      await click(row.getByRole("button", { name: "Change" }));
+      await page.locator("#setting-value").fill("3");
+      await page.keyboard.press("Enter");
+      await page.getByRole("dialog").getByRole("alert").getByText("is not a number from 23").waitFor();
+      await pictures("setting");
+      await fill(page.locator("#setting-value"), "30");
+      await click(page.getByRole("button", { name: "Save" }));
+      await row.getByText("cluster setting").waitFor();
+      done();
+      await pictures("settings");
+      same(await connects(), false, "a longer client id");
+      await row.getByRole("button", { name: "Change" }).click();
+      await page.getByRole("button", { name: "Undo last change" }).click();
+      await row.getByText("default").waitFor();
+      same(await connects(), true, "after the undo");
+    }, ["400"])],
     ["operate_websocket_tool_with_the_login", task(browser, url, async ({ page, click, done, connect, pictures }) => {
       await click(page.getByTestId("nav-socket"));
       await click(page.getByTestId("connect"));

@@ -313,6 +313,12 @@ const removed = (has) => (has ? [204] : found(null));
 const one = "([^/]+)";
 const at = (path) => new RegExp(`^${path}$`);
 
+const configs = () => [
+  { key: "node.name", value: NODES[0], from: "/etc/covey/covey.yaml:3" }, { key: "node.workers", value: "2", from: "default" },
+  { key: "mqtt.max_inflight", value: "32", from: "default" }, { key: "mqtt.max_packet_size", value: "1MB", from: "COVEY_MQTT__MAX_PACKET_SIZE" },
+  { key: "listeners.tcp.default.bind", value: "0.0.0.0:1883", from: "default" },
+];
+
 export const routes = [
   ...ruleRoutes({ at, one, found, page }),
   ...deviceRoutes({ at, one, found, page }),
@@ -383,9 +389,8 @@ export const routes = [
   ["POST", at("/api_key"), keyAdd],
   ["PUT", at(`/api_key/${one}`), (s, [name], _q, body) => found(Object.assign(s.keys.find((k) => k.name === name) ?? {}, body))],
   ["DELETE", at(`/api_key/${one}`), (s, [name]) => [204, void (s.keys = s.keys.filter((k) => k.name !== name))]],
-  ["GET", at("/configs"), () => [200, [
-    { key: "node.name", value: NODES[0], from: "/etc/covey/covey.yaml:3" }, { key: "node.workers", value: "2", from: "default" },
-    { key: "mqtt.max_inflight", value: "32", from: "default" }, { key: "mqtt.max_packet_size", value: "1MB", from: "COVEY_MQTT__MAX_PACKET_SIZE" },
-    { key: "listeners.tcp.default.bind", value: "0.0.0.0:1883", from: "default" },
-  ]]],
+  ["GET", at("/configs"), () => [200, configs()]],
+  ["GET", at("/configs/keys"), () => [200, configs().map((row) => ({ ...row, default: "", help: "", allowed: "", choices: [], secret: false, can_undo: false }))]],
+  ["GET", at("/configs/diff"), () => [200, []]],
+  ["GET", at("/cluster_settings"), () => [200, []]],
 ];

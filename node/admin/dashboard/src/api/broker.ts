@@ -5,6 +5,7 @@ import type {
   Alarm, ApiKey, Ban, Client, Cluster, Delayed, DeviceRule, DeviceRules, DeviceRulesOf, DeviceSwitch, DeviceUser, Listener, Login, Monitor, Node, Page, Query, Retained, Sample, Setting, SharedGroup,
   SlowSettings, SlowSubscription, SubscribeOptions, Subscription, Topic, TopicMetric, Trace, TracePiece, User, Why, Plugin,
   GroupMember, QueuedMessage, RefusedClient, TimelineEvent, TopicBranch,
+  ConfigDifference, ConfigKey, SettingStatus,
 } from "./types";
 
 // A browser would resolve "." and ".." as parts of the path: the API takes them behind %FF.
@@ -147,4 +148,11 @@ export const api = {
   keyDelete: (name: string) => http.delete<void>(`api_key/${part(name)}`),
 
   configuration: () => listOf<Setting>("configs"),
+  configKeys: () => listOf<ConfigKey>("configs/keys"),
+  configDifferences: () => listOf<ConfigDifference>("configs/diff"),
+  configReload: (node: string) => http.post<unknown>(`nodes/${part(node)}/configs/reload`),
+  settingStatuses: () => listOf<SettingStatus>("cluster_settings"),
+  settingSet: (key: string, value: string) => http.put<{ not_in_force: SettingStatus[] }>(`cluster_settings/${part(key)}`, { value }),
+  settingUnset: (key: string) => http.delete<{ not_in_force: SettingStatus[] }>(`cluster_settings/${part(key)}`),
+  settingUndo: (key: string) => http.post<{ not_in_force: SettingStatus[] }>(`cluster_settings/${part(key)}/undo`),
 };

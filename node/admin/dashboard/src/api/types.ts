@@ -233,6 +233,29 @@ export interface Setting {
   from: string; // default, file and line, or a variable of the environment
 }
 
+export interface ConfigKey extends Setting {
+  default: string;
+  help: string;
+  allowed: string;
+  choices: string[];
+  secret: boolean;
+  read_only?: string; // why it cannot be a cluster setting
+  stored?: string;
+  can_undo: boolean;
+}
+
+export interface SettingStatus {
+  key: string;
+  node: string;
+  status: "in_force" | "overridden" | "unused" | "failed";
+  reason?: string;
+}
+
+export interface ConfigDifference {
+  key: string;
+  groups: { value: string; nodes: string[] }[];
+}
+
 export interface User {
   username: string;
   description?: string;

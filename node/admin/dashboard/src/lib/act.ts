@@ -32,7 +32,8 @@ export async function act(done: string | (() => string), run: () => Promise<unkn
     await run();
     ElMessage.closeAll("error");
     ElMessage.closeAll("success"); // the newest counts: beyond the most that are shown, a new one would not be
-    if (done) ElMessage({ message: plain(typeof done === "string" ? done : done()), type: "success" });
+    const text = typeof done === "string" ? done : done();
+    if (text) ElMessage({ message: plain(text), type: "success" });
     return true;
   } catch (e) {
     if (!(e instanceof ApiError)) throw e;
