@@ -53,6 +53,12 @@ const struct alarm_help alarm_helps[] = {
     {"Configuration and certificates", "certificate_out_of_date",
      "A certificate of a listener has expired or is not valid yet, so clients refuse the TLS handshake.",
      "Replace the certificate. If its dates are right, correct the machine's clock."},
+    {"Configuration and certificates", "config_drift/KEY",
+     "Nodes differ in a key or a file that has to be the same on all, so they treat equal clients differently.",
+     "Run `covey ctl config diff`. Make the files equal, and run `covey ctl reload --all-nodes`."},
+    {"Configuration and certificates", "cluster_setting/KEY",
+     "This node cannot use a cluster setting. If the key is about access, the node refuses the clients that it concerns.",
+     "Read the cause in the alarm. Correct the node's file, or set or unset the key with `covey ctl config`."},
 
     {"Authentication servers", "authentication_server",
      "The server of authentication.http does not respond. authentication.http.on_failure decides about "

@@ -17,11 +17,11 @@
 enum { CHANGE_LOOK_MS = 20 };
 
 static const struct command *const tables[] = {
-    commands_node,     commands_clients, commands_topics, commands_retainer, commands_listeners,
-    commands_cluster,  commands_alarms,  commands_bans,   commands_overload, commands_auth,
-    commands_watch,    commands_delayed, commands_acl,    commands_reload,   commands_trace,
-    commands_transfer, commands_why,     commands_admins, commands_rules,    commands_plugins,
-    commands_devices,  commands_bridges, commands_api};
+    commands_node,    commands_clients,  commands_topics,  commands_retainer, commands_listeners,
+    commands_cluster, commands_alarms,   commands_bans,    commands_overload, commands_auth,
+    commands_watch,   commands_delayed,  commands_acl,     commands_reload,   commands_settings,
+    commands_trace,   commands_transfer, commands_why,     commands_admins,   commands_rules,
+    commands_plugins, commands_devices,  commands_bridges, commands_api};
 
 const struct command *command_at(size_t i)
 {
@@ -347,12 +347,12 @@ static void call_run(struct call *c)
     uint32_t own = m->verb ? 2 : 1;
     c->args = c->words + own;
     c->args_n = c->words_n - own;
-    if (c->is_remote && !(m->flags & (COMMAND_LISTS | COMMAND_FINDS | COMMAND_NODES | COMMAND_JUDGES))) {
+    if (c->is_remote && !(m->flags & (COMMAND_LISTS | COMMAND_FINDS | COMMAND_NODES))) {
         call_fail(c, "Not a command for other nodes.");
         return;
     }
     c->command = m;
-    if (!c->is_remote && !c->env->api && m->flags == COMMAND_LISTS)
+    if (!c->is_remote && !admin_has_http(&c->env->conf) && m->flags == COMMAND_LISTS)
         c->of_node = node_conf(c->env->conf.node)->name;
     if (!c->listing.place) /* else it goes on with what it was asked before */
         call_log(c, m);

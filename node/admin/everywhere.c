@@ -2,7 +2,6 @@
 #include "node/admin/everywhere.h"
 
 #include "node/admin/api_parts.h"
-#include "node/admin/api/bare_api.h"
 #include "node/admin/fan.h"
 #include "proto/base/mem.h"
 
@@ -52,8 +51,8 @@ static void answer_take(struct everywhere *e, const json_t *answer)
     bool is_found = json_bool(answer, "is_found", true);
     if (is_found) {
         text_append(&e->call->out, json_bytes(answer, "text"));
-        const int status = (int)json_int(answer, "status", 1);
-        e->call->status = e->call->command->flags & COMMAND_JUDGES && !status ? e->call->status : status;
+        if (!e->call->status || !(e->call->command->flags & COMMAND_NEEDS_ALL))
+            e->call->status = (int)json_int(answer, "status", 1);
         e->is_found = true;
     }
     if (is_found && place) {
@@ -83,7 +82,7 @@ static void on_answer(void *arg, enum err err, struct bytes answer)
 static void node_ask(struct everywhere *e)
 {
     const struct call *c = e->call;
-    const struct api *a = admin_api(c->env);
+    const struct api *a = c->env->api;
     json_t *whole = json_object(), *ctl = json_object(), *words = json_array();
     size_t n;
     for (uint32_t i = 0; i < c->words_n; i++)
@@ -140,18 +139,18 @@ static bool produce(struct call *c)
         return true;
     if ((c->command->flags & COMMAND_FINDS) && !e->is_found)
         call_not_found(c);
-    put_missing(c, e);
-    if (c->command->flags & COMMAND_JUDGES && json_array_size(e->missing))
+    if ((c->command->flags & COMMAND_NEEDS_ALL) && json_array_size(e->missing))
         c->status = 1;
+    put_missing(c, e);
     return false;
 }
 
 void everywhere_follow(struct call *c)
 {
     bool is_one = c->command->flags & COMMAND_FINDS;
-    bool is_list = c->command->flags & (COMMAND_LISTS | COMMAND_JUDGES) ||
+    bool is_list = c->command->flags & COMMAND_LISTS ||
                    (c->command->flags & COMMAND_NODES && call_has(c, "--all-nodes"));
-    if (c->is_remote || (c->status && c->command->flags & COMMAND_LISTS) ||
+    if (c->is_remote || (c->status && (c->command->flags & (COMMAND_LISTS | COMMAND_NEEDS_ALL)) == COMMAND_LISTS) ||
         (!is_list && !(is_one && c->is_not_found)))
         return;
     json_t *names = fan_others(c->env);

@@ -163,7 +163,6 @@ static void traces_make(struct parts *p)
 
 static enum err core_start(struct parts *p)
 {
-    const bool replicates = p->conf->cluster.enable && (p->conf->http.enable || p->conf->https.enable);
     acl_made_incomplete_set(p->acl_file, p->conf->cluster.enable);
     struct acl *acl = acl_file_acl(p->acl_file);
     traces_make(p);
@@ -206,7 +205,7 @@ static enum err core_start(struct parts *p)
     if (e == OK)
         e = limits_load(p->node);
     /* The thread that has the users finds out whose bans count, too. */
-    if (e == OK && replicates) {
+    if (e == OK && p->conf->cluster.enable) {
         bans_hold(p->node);
         registry_state_set(p->registry, REGISTRY_BEHIND);
     }
@@ -264,7 +263,7 @@ static enum err cluster_make(struct parts *p)
     return cluster_io_new(&p->cluster, &cc);
 }
 
-/* A new node may lack a switch of its cluster (node/admin/replica/first_contact.h). With the shared ACL in
+/* A new node may lack a switch of its cluster (node/tables/startup.c). With the shared ACL in
  * force, it refuses all clients until it has the records. */
 static bool may_lack_switches(const struct parts *p)
 {
@@ -286,7 +285,7 @@ static enum err io_part_start(struct parts *p)
         .commit_interval_ms = (uint32_t)((p->conf->storage.commit_interval_us + 999) / 1000),
         .commit_spacing_us = (uint32_t)p->conf->storage.commit_spacing_us,
         .gather_interval_us = (uint32_t)p->conf->node.gather_interval_us,
-        .defers_accept = p->conf->http.enable || p->conf->https.enable, /* until the switches are in force */
+        .defers_accept = true, /* until the switches are in force */
         .log = p->log,
     };
     p->may_lack_switches = may_lack_switches(p); /* before the first link adds a member */
@@ -316,14 +315,19 @@ static void view_io_stats(void *ctx, struct cluster_io_stats *out)
     cluster_io_stats(ctx, out);
 }
 
-static const struct admin_reload *on_reload(void *ctx)
+static const struct admin_reload *on_reload(void *ctx, const struct json_t *stored)
 {
     const struct parts *p = ctx;
     notify_reload_begins(p->notify);
-    const struct admin_reload *r = reload_run(p->reload);
+    const struct admin_reload *r = reload_run(p->reload, stored);
     bridge_manager_update(p->bridges, reload_generation(p->reload)->conf->bridges);
     notify_reload_ends(p->notify);
     return r;
+}
+
+static char *on_settings_check(void *parts, const struct json_t *stored, const char *key)
+{
+    return reload_check(((struct parts *)parts)->reload, stored, key);
 }
 
 static struct admin_http http_of(const struct config_http *conf)
@@ -387,7 +391,9 @@ static enum err admin_start(struct parts *p)
         .data_dir = p->conf->node.data_dir,
         .ctl_socket = p->conf->node.ctl_socket,
         .reload = on_reload,
+        .settings_check = on_settings_check,
         .reload_ctx = p,
+        .is_conf_stale = p->key_change.is_due,
         .authn = p->authn,
         .authz = p->authz,
         .acl_file = p->acl_file,
@@ -399,9 +405,11 @@ static enum err admin_start(struct parts *p)
         .boot_wall_ms = p->boot_wall_ms,
         .settings = shown->settings,
         .settings_n = shown->settings_n,
+        .setting_faults = shown->setting_faults,
         .sys_interval_ms = shown->sys_interval_ms,
         .sys_heartbeat_ms = shown->sys_heartbeat_ms,
         .password_cost = shown->password_cost,
+        .token_idle_ms = p->conf->token_expired_time_ms,
         .read_user_export = emqx_users_read,
         .log = p->log,
     };
@@ -409,8 +417,6 @@ static enum err admin_start(struct parts *p)
         ac.http[ADMIN_HTTP] = http_of(&p->conf->http);
     if (p->conf->https.enable)
         ac.http[ADMIN_HTTPS] = http_of(&p->conf->https);
-    if (p->conf->http.enable || p->conf->https.enable)
-        ac.token_idle_ms = p->conf->token_expired_time_ms;
     return admin_new(&p->admin, &ac);
 }
 

@@ -37,6 +37,7 @@ PURE = (
     "node/rights",
     "node/route",
     "node/rules/sql",
+    "node/tables",
     "node/watch",
     "proto/base",
     "proto/mqtt",

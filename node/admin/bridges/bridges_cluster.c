@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/bridges/bridges_cluster.h"
 
-#include "node/admin/api/bare_api.h"
 #include "node/admin/api_parts.h"
 #include "node/admin/bridges/bridges.h"
 #include "node/admin/peers.h"
@@ -97,7 +96,7 @@ static void bridge_peers_ask(struct admin_env *env, const struct mesh_info *info
         if (p->is_asked)
             continue;
         p->is_asked = true;
-        peers_ask(admin_api(env)->peers, p->name, bytes_of(text, n), PEERS_REPEATABLE, on_bridges, p);
+        peers_ask(env->api->peers, p->name, bytes_of(text, n), PEERS_REPEATABLE, on_bridges, p);
     }
     free(text);
 }

@@ -79,6 +79,6 @@ const struct command commands_alarms[] = {
     {"alarms", "list", "", "Same as alarms", 0, 0, COMMAND_LOOKS, list},
     {"alarms", "history", "", "List past alarms, the latest first", 0, 0, COMMAND_LOOKS, history},
     {"health", NULL, "", "Say what is wrong on each node and what to do; status 0 only if all are healthy", 0,
-     0, COMMAND_JUDGES, health},
+     0, COMMAND_LISTS | COMMAND_NEEDS_ALL, health},
     {0},
 };

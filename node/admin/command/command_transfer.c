@@ -7,6 +7,7 @@
 #include "node/admin/command/transfer.h"
 #include "node/admin/replica/left_out.h"
 #include "node/admin/rules/export_secrets.h"
+#include "node/admin/settings/setting_table.h"
 #include "node/admin/switches/switch_table.h"
 #include "node/io/devices/registry.h"
 #include "proto/base/clock.h"
@@ -97,6 +98,8 @@ void transfer_counts_put(struct text *out, const char *verb, const struct transf
         text_printf(out, ", %llu sources", (unsigned long long)n->of[DUMP_SOURCE]);
     if (n->of[DUMP_SWITCH])
         text_printf(out, ", %llu switches that are on", (unsigned long long)n->of[DUMP_SWITCH]);
+    if (n->of[DUMP_SETTING])
+        text_printf(out, ", %llu cluster settings", (unsigned long long)n->of[DUMP_SETTING]);
     text_add(out, "\n");
 }
 
@@ -220,8 +223,11 @@ static bool file_open(struct call *c)
 static bool secrets_open(struct call *c, enum dump_type type, struct bytes entry, struct text *out)
 {
     enum account_kind kind = type == DUMP_CONNECTOR ? ACCOUNT_CONNECTOR : ACCOUNT_ACTION;
-    const json_t *here = c->env->accounts ? accounts_all(c->env->accounts, kind) : NULL;
-    return transfer_secrets_open(&c->transfer->secrets, type, entry, here, out);
+    json_t *settings = type == DUMP_SETTING ? setting_states(c->env->stored_settings) : NULL;
+    const json_t *here = settings ? settings : accounts_all(c->env->accounts, kind);
+    const bool is_open = transfer_secrets_open(&c->transfer->secrets, type, entry, here, out);
+    json_decref(settings);
+    return is_open;
 }
 
 static bool secrets_check(struct call *c, enum dump_type type, struct bytes entry)
@@ -256,7 +262,7 @@ static enum err check_piece(struct call *c)
 static bool entry_take(struct call *c, enum dump_type type, struct bytes entry)
 {
     struct text whole = {0};
-    if (type >= DUMP_ORIGIN) /* only a new node can take sessions and requests */
+    if (dump_is_backup_only(type)) /* only a new node can take sessions and requests */
         return ++c->transfer->batch.n < PIECE_ENTRIES;
     if (!transfer_has_secrets(type))
         return transfer_add(&c->transfer->batch, type, entry);
@@ -276,7 +282,7 @@ static enum err apply_piece(struct call *c)
     do {
         e = dump_next(&t->in, &type, &entry);
         /* The file may have changed since the check. */
-        if (e == OK && type < DUMP_ORIGIN && !transfer_check(type, entry, &unused))
+        if (e == OK && !dump_is_backup_only(type) && !transfer_check(type, entry, &unused))
             e = ERR_CORRUPT;
     } while (e == OK && entry_take(c, type, entry));
     if (e != OK && e != ERR_NOTFOUND)
@@ -287,16 +293,14 @@ static enum err apply_piece(struct call *c)
 static void import_report(struct call *c, enum err e)
 {
     const struct transfer_counts *n = &c->transfer->batch.counts;
-    if (c->env->accounts)
-        accounts_read_again(c->env->accounts);
-    if (n->of[DUMP_DEVICE] && c->env->api)
+    accounts_read_again(c->env->accounts);
+    if (n->of[DUMP_DEVICE])
         devices_load_imported(c->env->api->devices, c->env->conf.store);
-    else if (n->of[DUMP_DEVICE] && registry_load(c->env->conf.registry, c->env->conf.store) == OK)
-        registry_rules_set(c->env->conf.registry, c->env->conf.acl_file, c->env->conf.log);
-    if (n->of[DUMP_SWITCH] && c->env->switches)
+    if (n->of[DUMP_SWITCH])
         switch_table_load_imported(c->env->switches);
-    if (c->env->api)
-        replica_compare(c->env->api->replica);
+    if (n->of[DUMP_SETTING])
+        setting_table_load_imported(c->env->stored_settings);
+    replica_compare(c->env->api->replica);
     transfer_counts_put(&c->out, "Imported", n);
     const uint64_t *in_file = c->transfer->counts.of;
     if (in_file[DUMP_SESSION] + in_file[DUMP_REQUEST])
@@ -310,9 +314,6 @@ static void import_report(struct call *c, enum err e)
         c->status = 1;
         text_printf(&c->out, "Refused by the limits of this node: %llu\n", (unsigned long long)n->refused);
     }
-    if (n->of[DUMP_SWITCH] && !c->env->switches)
-        call_fail(
-            c, "The switches need the HTTP API, which is off on this node: set built_in_database instead.");
     if (e == ERR_NOSPC)
         call_fail(c, "That is not all: the store cannot be written.");
     else if (e != ERR_NOTFOUND)
