@@ -3,6 +3,7 @@ find_library(CRYPT_LIBRARY crypt REQUIRED)
 covey_library(NAME node_auth
   SOURCES
     hook.c
+    hook_dialect.c
     jwt.c
     jwt_acl.c
     jwt_keys.c

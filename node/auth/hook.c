@@ -32,6 +32,8 @@ static const struct {
     {"${action}", offsetof(struct hook_values, action), FOR_AUTHZ},
     {"${qos}", offsetof(struct hook_values, qos), FOR_AUTHZ},
     {"${retain}", offsetof(struct hook_values, retain), FOR_AUTHZ},
+    {"${mountpoint}", offsetof(struct hook_values, mountpoint), FOR_AUTHZ},
+    {"${access}", offsetof(struct hook_values, access), FOR_AUTHZ},
 };
 
 /* Its number, when one begins here; else -1. */
@@ -68,11 +70,12 @@ const char *hook_template_judge(const char *template, enum hook_use use)
         int i = placeholder_at(p);
         if (i >= 0 && (placeholders[i].uses & 1u << use))
             continue;
-        return use == HOOK_AUTHN ? "has a placeholder that is not known: there are ${clientid}, ${username}, "
-                                   "${password}, ${peerhost} and ${cert_common_name}"
-                                 : "has a placeholder that is not known: there are ${clientid}, ${username}, "
-                                   "${peerhost}, ${cert_common_name}, ${topic}, ${action}, ${qos} and "
-                                   "${retain}";
+        return use == HOOK_AUTHN
+                   ? "has a placeholder that is not known: there are ${clientid}, ${username}, "
+                     "${password}, ${peerhost} and ${cert_common_name}"
+                   : "has a placeholder that is not known: there are ${clientid}, ${username}, "
+                     "${peerhost}, ${cert_common_name}, ${topic}, ${action}, ${access}, ${qos}, "
+                     "${retain} and ${mountpoint}";
     }
     return NULL;
 }
@@ -153,9 +156,9 @@ char *hook_fill(const char *template, enum hook_encoding encoding, const struct 
 bool hook_body_is_json(const char *template)
 {
     struct hook_values v;
-    struct bytes *const all[] = {&v.client_id,        &v.username, &v.peerhost,
-                                 &v.cert_common_name, &v.password, &v.topic,
-                                 &v.action,           &v.qos,      &v.retain};
+    struct bytes *const all[] = {&v.client_id, &v.username,   &v.peerhost, &v.cert_common_name,
+                                 &v.password,  &v.topic,      &v.action,   &v.qos,
+                                 &v.retain,    &v.mountpoint, &v.access};
     for (size_t i = 0; i < array_len(all); i++)
         *all[i] = bytes_str("1"); /* a text between quotes, and a number without */
     char *body = hook_fill(template, HOOK_JSON, &v);
@@ -240,7 +243,7 @@ struct hook_reply hook_reply_read(long status, struct bytes body)
     struct hook_reply r = {.answer = status == 204 ? HOOK_ALLOW : HOOK_IGNORE};
     if (status != 200)
         return r;
-    json_t *o = json_loadb((const char *)body.p, body.n, 0, NULL);
+    json_t *o = body.p ? json_loadb((const char *)body.p, body.n, 0, NULL) : NULL;
     const char *result = json_string_value(json_object_get(o, "result"));
     if (result && strcmp(result, "allow") == 0) {
         r.answer = HOOK_ALLOW;

@@ -14,6 +14,8 @@ struct hook_values {
     struct bytes client_id, username, peerhost, cert_common_name;
     struct bytes password;                   /* HOOK_AUTHN only */
     struct bytes topic, action, qos, retain; /* HOOK_AUTHZ only */
+    struct bytes mountpoint;                 /* HOOK_AUTHZ only */
+    struct bytes access;                     /* the action as a number, see hook_dialect_values() */
 };
 
 /* How what stands for a placeholder is written, so that it is a value and nothing else. */
@@ -23,7 +25,8 @@ enum hook_encoding {
 };
 
 /* What is wrong with a template; NULL: nothing. It may have ${clientid}, ${username}, ${peerhost} and
- * ${cert_common_name}, and by its use ${password}, or ${topic}, ${action}, ${qos} and ${retain}. */
+ * ${cert_common_name}, and by its use ${password}, or ${topic}, ${action}, ${access}, ${qos}, ${retain} and
+ * ${mountpoint}. */
 const char *hook_template_judge(const char *template, enum hook_use use);
 /* Of a URL as well: what a client sends may only be in its query, for elsewhere it would choose whom or what
  * is asked. */
@@ -46,9 +49,11 @@ enum hook_answer {
 };
 struct hook_reply {
     enum hook_answer answer;
-    bool is_malformed; /* a 200 that says none of these; answer is HOOK_IGNORE */
-    bool is_superuser; /* with HOOK_ALLOW: rules of authorization do not concern the client */
-    char *acl;         /* the same: what the client may, see jwt_acl(); NULL: nothing is said of it */
+    bool is_malformed;    /* a 200 that says none of these; answer is HOOK_IGNORE */
+    bool is_bad_password; /* with HOOK_DENY: the server says that user name or password is wrong */
+    bool is_superuser;    /* with HOOK_ALLOW: rules of authorization do not concern the client */
+    bool is_partial;      /* the same: the superuser request has failed, so the reply is not to be cached */
+    char *acl;            /* the same: what the client may, see jwt_acl(); NULL: nothing is said of it */
     bool is_acl_whole;
     uint64_t until_s;  /* the same: Unix time at which the client is to go; 0: none */
     const char *fault; /* of what would have limited a client that is allowed, which is denied for it; NULL */

@@ -3,7 +3,7 @@
  * body in JSON, a header, or an answer. Of the first two: the template up to its NUL, then values, each a
  * byte of length and as many bytes. What is filled in is read back by other code than wrote it. */
 
-#include "node/auth/hook.h"
+#include "node/auth/hook_dialect.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 #include "proto/topic/utf8.h"
@@ -14,7 +14,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 
-enum { VALUES = 9 };
+enum { VALUES = 11 };
 
 static struct bytes take(struct bytes *in)
 {
@@ -30,9 +30,9 @@ static struct bytes take(struct bytes *in)
 static struct hook_values values_take(struct bytes *in)
 {
     struct hook_values v;
-    struct bytes *all[VALUES] = {&v.client_id,        &v.username, &v.peerhost,
-                                 &v.cert_common_name, &v.password, &v.topic,
-                                 &v.action,           &v.qos,      &v.retain};
+    struct bytes *all[VALUES] = {&v.client_id, &v.username,   &v.peerhost, &v.cert_common_name,
+                                 &v.password,  &v.topic,      &v.action,   &v.qos,
+                                 &v.retain,    &v.mountpoint, &v.access};
     for (unsigned i = 0; i < VALUES; i++)
         *all[i] = take(in);
     return v;
@@ -49,7 +49,8 @@ static const struct bytes *named(const struct hook_values *v, const char *text, 
         {"peerhost}", &v->peerhost},  {"cert_common_name}", &v->cert_common_name},
         {"password}", &v->password},  {"topic}", &v->topic},
         {"action}", &v->action},      {"qos}", &v->qos},
-        {"retain}", &v->retain},
+        {"retain}", &v->retain},      {"mountpoint}", &v->mountpoint},
+        {"access}", &v->access},
     };
     for (unsigned i = 0; i < VALUES; i++) {
         *n = 2 + strlen(all[i].name);
@@ -166,6 +167,18 @@ static void check_header(const char *header)
         CHECK(*header != ':' && strchr(header, ':') && !strpbrk(header, "\r\n"));
 }
 
+/* Whatever the body says, only a status of 2xx allows, and an error is a denial unless EMQX 5 ignores it. */
+static void check_dialects(long status, struct bytes body)
+{
+    for (enum hook_dialect d = DIALECT_EMQX5; d <= DIALECT_GO_AUTH; d++)
+        for (enum hook_response_mode mode = RESPONSE_STATUS; mode <= RESPONSE_JSON; mode++) {
+            struct hook_reply r = hook_dialect_reply(d, mode, status, body);
+            CHECK(status / 100 == 2 || r.answer == (d == DIALECT_EMQX5 ? HOOK_IGNORE : HOOK_DENY));
+            CHECK(!r.is_superuser || (r.answer == HOOK_ALLOW && d == DIALECT_EMQX5));
+            hook_reply_fini(&r);
+        }
+}
+
 static void check_reply(uint8_t status, struct bytes body)
 {
     static const long statuses[] = {200, 204, 0, 199, 201, 301, 403, 500};
@@ -176,6 +189,7 @@ static void check_reply(uint8_t status, struct bytes body)
     CHECK(hook_outcome_of(&r) != HOOK_NOT_ASKED);
     CHECK(r.answer == HOOK_ALLOW || (!r.acl && !r.until_s));
     hook_reply_fini(&r);
+    check_dialects(statuses[status % array_len(statuses)], body);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)

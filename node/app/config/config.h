@@ -12,6 +12,7 @@
  * unset) and live as long as the configuration. Values that follow from others ("auto" in the file) are
  * already worked out. Relative paths in a file are taken from the folder of the file. */
 
+#include "node/auth/hook_dialect.h"
 #include "node/rights/acl.h"
 #include "node/core/settings.h"
 #include "proto/base/err.h"
@@ -120,6 +121,9 @@ struct config_hook {
     uint64_t pool_size;
     uint64_t cache_ms;
     enum config_http_failure failure;
+    enum hook_dialect dialect;
+    enum hook_response_mode response_mode;
+    const char *superuser_url, *superuser_body; /* of authentication; NULL elsewhere */
 };
 
 struct config_auth {

@@ -42,6 +42,10 @@ void config_check(struct config_build *b);
 /* The part of step 5 for rules, connectors, actions, sources and plugins. */
 void config_records_check(struct config_build *b);
 
+/* The part of steps 4 and 5 for the HTTP servers of authentication and authorization. */
+void config_hooks_resolve(struct config_build *b);
+void config_hooks_check(struct config_build *b);
+
 /* The cluster's part of steps 4 and 5. */
 void config_cluster_resolve(struct config_build *b);
 void config_cluster_check(struct config_build *b);

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/config/config_build.h"
-#include "node/auth/hook.h"
 #include "node/change/auto_subscribe.h"
 #include "node/change/rewrite.h"
 #include "node/core/mount.h"
@@ -129,46 +128,6 @@ static void jwt_files_check(struct config_build *b)
         if ((fault = authn_jwt_claim_judge(claims->v[i])))
             config_build_note(b, CONFIG_ERROR, config_build_item(b, "authentication.jwt.verify_claims"),
                               config_arena_printf(b->report->arena, "\"%s\" %s", claims->v[i], fault));
-}
-
-/* Without a header that says otherwise it is sent as JSON, and a server that gets something else denies all.
- */
-static bool body_is_odd(const struct config_hook *h)
-{
-    for (size_t i = 0; i < h->headers.n; i++)
-        if (strncasecmp(h->headers.v[i], "content-type:", 13) == 0 && !strcasestr(h->headers.v[i], "json"))
-            return false;
-    return *h->url && h->method == HTTP_METHOD_POST && *h->body && !hook_body_is_json(h->body);
-}
-
-/* A server that is asked: its keys are below `under`. */
-static void hook_check(struct config_build *b, const char *under, enum hook_use use,
-                       const struct config_hook *h)
-{
-    struct config_arena *arena = b->report->arena;
-    const char *fault = *h->url ? hook_url_judge(h->url, use) : NULL;
-    if (fault)
-        config_build_note(b, CONFIG_ERROR, config_build_item(b, config_arena_printf(arena, "%s.url", under)),
-                          fault);
-    if ((fault = hook_template_judge(h->body, use)))
-        config_build_note(b, CONFIG_ERROR, config_build_item(b, config_arena_printf(arena, "%s.body", under)),
-                          fault);
-    else if (body_is_odd(h))
-        config_build_note(b, CONFIG_WARNING,
-                          config_build_item(b, config_arena_printf(arena, "%s.body", under)),
-                          "is no JSON, and is sent as such; for a form, set the header Content-Type: "
-                          "application/x-www-form-urlencoded");
-    char *query = h->method == HTTP_METHOD_GET ? hook_query_of_body(h->body) : NULL;
-    if (h->method == HTTP_METHOD_GET && !query)
-        config_build_note(b, CONFIG_ERROR, config_build_item(b, config_arena_printf(arena, "%s.body", under)),
-                          "must have texts and numbers only, since with method get it is part of the URL");
-    free(query);
-    for (size_t i = 0; i < h->headers.n; i++)
-        if ((fault = hook_header_judge(h->headers.v[i])))
-            config_build_note(b, CONFIG_ERROR,
-                              config_build_item(b, config_arena_printf(arena, "%s.headers", under)),
-                              config_arena_printf(arena, "entry %zu %s", i + 1, fault)); /* it has secrets */
-    config_build_file_check(b, config_build_item(b, config_arena_printf(arena, "%s.ssl.cacertfile", under)));
 }
 
 static void path_check(struct config_build *b, const struct config_item *item)
@@ -418,8 +377,7 @@ void config_check(struct config_build *b)
     for (size_t i = 0; i < users->n; i++)
         path_is_file_check(b, config_build_item(b, "authentication.password_file"), users->v[i]);
     jwt_files_check(b);
-    hook_check(b, "authentication.http", HOOK_AUTHN, &b->conf->auth.http);
-    hook_check(b, "authorization.http", HOOK_AUTHZ, &b->conf->authorization.http);
+    config_hooks_check(b);
     node_check(b);
     paths_check(b);
     config_build_file_check(b, config_build_item(b, "authorization.file"));

@@ -260,12 +260,13 @@ void listener_conf_of(struct io_listener_conf *out, const struct config_listener
     out->is_localhost = l->is_localhost;
 }
 
-/* key: of the body. A GET has the one that was given, if any: that of the table is for POST. */
+/* key: of the body. A GET has the one that was given, or that of its dialect: that of the table is for POST.
+ */
 static struct hook_server_conf hook_server_conf_of(const char *name, const struct config *conf,
                                                    const char *key, const struct config_hook *c)
 {
-    bool has_body =
-        c->method == HTTP_METHOD_POST || config_item_find(conf, key)->origin != CONFIG_FROM_DEFAULT;
+    bool has_body = c->method == HTTP_METHOD_POST || hook_dialect_is_by_status(c->dialect) ||
+                    config_item_find(conf, key)->origin != CONFIG_FROM_DEFAULT;
     return (struct hook_server_conf){.name = name,
                                      .url = c->url,
                                      .body = has_body ? c->body : "",
@@ -273,7 +274,11 @@ static struct hook_server_conf hook_server_conf_of(const char *name, const struc
                                      .headers = c->headers.v,
                                      .headers_n = c->headers.n,
                                      .is_post = c->method == HTTP_METHOD_POST,
-                                     .timeout_ms = (uint32_t)c->timeout_ms};
+                                     .timeout_ms = (uint32_t)c->timeout_ms,
+                                     .dialect = c->dialect,
+                                     .response_mode = c->response_mode,
+                                     .superuser_url = c->superuser_url,
+                                     .superuser_body = c->superuser_body};
 }
 
 struct acl_source acl_source_of(const struct config *conf)

@@ -62,6 +62,12 @@
               "time for the whole answer",                                                                   \
               "Lower it when clients should be refused sooner while the server is slow.",                    \
               "clients that the server is asked about at a time; the others wait"),                          \
+    KEY("authentication.http.superuser_url", STRING, RELOAD | SECRET, auth.http.superuser_url, "", 0, 2000, NULL, \
+        "URL that Covey asks whether an accepted client is a superuser, with the dialects emqx4 and go-auth; empty: no client is", \
+        "Set it when the server has such a URL.", "https://auth.example.com/mqtt/superuser"),                \
+    KEY("authentication.http.superuser_body", STRING, RELOAD | SECRET, auth.http.superuser_body, "", 0, 4000, NULL, \
+        "body of that request, which has the method and the headers of the login; empty: the body of the dialect", \
+        "Set it when the server expects other names.", "user=${username}"),                                  \
     HOOK_CACHE_KEY("authentication.http.", auth.http, "0s",                                                  \
         "how long an answer counts for the same client with the same password; 0s: Covey asks each time",    \
         "Raise it when clients reconnect often. For so long the server cannot lock them out.", "5m"),        \
@@ -106,7 +112,7 @@
         "how long Covey caches a verdict of the ACL",                                                        \
         "There is seldom a reason: a changed ACL counts at once.", "10m"),                                    \
     HOOK_KEYS("authorization.http.", authorization.http,                                                     \
-              "URL of your server that Covey asks about what the ACL does not decide; it may contain ${clientid}, ${username}, ${peerhost}, ${cert_common_name}, ${topic}, ${action}, ${qos} and ${retain}; empty: none is asked", \
+              "URL of your server that Covey asks about what the ACL does not decide; it may contain ${clientid}, ${username}, ${peerhost}, ${cert_common_name}, ${topic}, ${action}, ${access}, ${qos}, ${retain} and ${mountpoint}; empty: none is asked", \
               "Set it when a database or another service knows who may do what.",                            \
               "https://auth.example.com/mqtt/acl",                                                           \
               "{\"clientid\":\"${clientid}\",\"username\":\"${username}\",\"topic\":\"${topic}\",\"action\":\"${action}\"}", \

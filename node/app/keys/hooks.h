@@ -11,6 +11,12 @@
     KEY(k "url", STRING, RELOAD | SECRET, field_.url, "", 0, 2000, NULL,                                     \
         url_meaning_,                                                                                        \
         url_when_, url_example_),                                                                            \
+    KEY(k "dialect", ENUM, RELOAD, field_.dialect, "none", 0, 0, http_dialects,                              \
+        "broker that the server was written for, which decides the default body and what a response means; none is emqx5, except that a status of 5xx counts as ignore", \
+        "Set it when the server was written for EMQX or mosquitto-go-auth.", "emqx4"),                       \
+    KEY(k "response_mode", ENUM, RELOAD, field_.response_mode, "status", 0, 0, response_modes,               \
+        "what allows with the dialect go-auth: a status of 2xx, or also the text ok, or also JSON whose field ok is true", \
+        "Set it as http_response_mode of go-auth was.", "json"),                                             \
     KEY(k "method", ENUM, RELOAD, field_.method, "post", 0, 0, http_methods,                                 \
         "HTTP method of the question",                                                                       \
         "Use get when the server reads the question from the URL.", "get"),                                  \

@@ -122,7 +122,7 @@ static struct hook_reply reply_copy(const struct hook_reply *r)
 static void keep(struct authn_http *h, const struct vet_ask *q, const struct hook_reply *reply)
 {
     struct recall r = {.until_ms = mono_ms() + h->cache_ms};
-    if (!h->recalls)
+    if (!h->recalls || reply->is_partial)
         return;
     r.reply = reply_copy(reply);
     key_make(h, q, r.key);
@@ -156,7 +156,9 @@ static enum vet_verdict verdict_of(const struct hook_reply *r, struct vet_answer
         out->is_superuser = r->is_superuser;
         return VET_ACCEPT;
     case HOOK_DENY:
-        return refuse(out, "Refused by the server that was asked");
+        refuse(out, "Refused by the server that was asked");
+        out->code = r->is_bad_password ? RC_BAD_USER_NAME_OR_PASSWORD : RC_NOT_AUTHORIZED;
+        return VET_REFUSE;
     case HOOK_IGNORE:
         break;
     }

@@ -14,16 +14,23 @@
 
 enum { ANSWER_MAX = 64 * 1024, TELL_EVERY_MS = 1000 };
 
+/* The templates of one kind of request. */
+struct endpoint {
+    char *url; /* NULL: there is none */
+    char *body;
+};
+
 struct hook_server {
-    struct hook_server_conf conf; /* without its headers */
-    char *url, *body, *cafile;    /* what it points at */
+    struct hook_server_conf conf; /* without its headers, URLs and bodies */
+    struct endpoint verdict, superuser;
+    char *cafile; /* what conf points at */
     struct log_sink *log;
     struct curl_slist *headers;
     enum hook_encoding body_encoding;
     bool is_stopping; /* atomic */
     pthread_mutex_t lock;
     struct breaker breaker; /* under lock, like the rest */
-    uint64_t malformed_told_ms;
+    uint64_t warned_ms;
 };
 
 /* ---- life ----------------------------------------------------------------------------------------- */
@@ -37,34 +44,51 @@ static const char *content_type(const struct hook_server_conf *conf)
     return NULL;
 }
 
-/* Of a GET the body is part of the URL. */
-static char *url_of(const struct hook_server_conf *conf)
+enum hook_encoding hook_server_encoding(const struct hook_server_conf *conf)
 {
-    char *query = conf->is_post || !*conf->body ? NULL : hook_query_of_body(conf->body);
+    const char *type = content_type(conf);
+    if (type)
+        return strcasestr(type, "x-www-form-urlencoded") ? HOOK_URL : HOOK_JSON;
+    return conf->dialect == DIALECT_EMQX4 && *conf->body != '{' ? HOOK_URL : HOOK_JSON;
+}
+
+/* Of a GET the body is part of the URL. */
+static struct endpoint endpoint_of(const struct hook_server_conf *conf, const char *url, const char *body)
+{
+    char *query = conf->is_post || !*body ? NULL : hook_query_of_body(body);
     if (!query)
-        return mem_text(conf->url);
-    size_t n = strlen(conf->url) + strlen(query) + 2;
-    char *url = mem_alloc(n);
-    snprintf(url, n, "%s%c%s", conf->url, strchr(conf->url, '?') ? '&' : '?', query);
+        return (struct endpoint){mem_text(url), mem_text(body)};
+    size_t n = strlen(url) + strlen(query) + 2;
+    struct endpoint e = {mem_alloc(n), mem_text(body)};
+    snprintf(e.url, n, "%s%c%s", url, strchr(url, '?') ? '&' : '?', query);
     free(query);
-    return url;
+    return e;
+}
+
+static void endpoint_fini(struct endpoint *e)
+{
+    free(e->url);
+    free(e->body);
 }
 
 struct hook_server *hook_server_new(const struct hook_server_conf *conf, struct log_sink *log)
 {
     struct hook_server *h = mem_zalloc(sizeof *h);
-    const char *type = content_type(conf);
+    h->verdict = endpoint_of(conf, conf->url, conf->body);
+    if (conf->superuser_url && *conf->superuser_url)
+        h->superuser = endpoint_of(conf, conf->superuser_url, conf->superuser_body);
     h->conf = *conf;
-    h->conf.url = h->url = url_of(conf);
-    h->conf.body = h->body = mem_text(conf->body);
+    h->conf.url = h->conf.body = h->conf.superuser_url = h->conf.superuser_body = NULL;
     h->conf.cafile = h->cafile = mem_text(conf->cafile);
     h->conf.headers = NULL;
     h->log = log;
-    h->body_encoding = type && strstr(type, "x-www-form-urlencoded") ? HOOK_URL : HOOK_JSON;
+    h->body_encoding = hook_server_encoding(conf);
     for (size_t i = 0; i < conf->headers_n; i++)
         h->headers = curl_slist_append(h->headers, conf->headers[i]);
-    if (!type && conf->is_post)
-        h->headers = curl_slist_append(h->headers, "Content-Type: application/json");
+    if (!content_type(conf) && conf->is_post)
+        h->headers = curl_slist_append(h->headers, h->body_encoding == HOOK_URL
+                                                       ? "Content-Type: application/x-www-form-urlencoded"
+                                                       : "Content-Type: application/json");
     h->headers = curl_slist_append(h->headers, "Expect:"); /* no round trip before the body */
     pthread_mutex_init(&h->lock, NULL);
     curl_global_init(CURL_GLOBAL_DEFAULT);
@@ -77,8 +101,8 @@ void hook_server_free(struct hook_server *h)
         return;
     curl_slist_free_all(h->headers);
     pthread_mutex_destroy(&h->lock);
-    free(h->url);
-    free(h->body);
+    endpoint_fini(&h->verdict);
+    endpoint_fini(&h->superuser);
     free(h->cafile);
     free(h);
     curl_global_cleanup();
@@ -162,43 +186,82 @@ static void text_wipe(char *text)
     free(text);
 }
 
-/* False: it does not answer; *why says why. */
-static bool request(struct hook_server *h, const struct hook_values *v, uint32_t timeout_ms, long *status,
-                    struct body *b, const char **why)
+/* What has come of one request. */
+struct exchange {
+    bool has_failed;
+    bool is_down; /* the failure is not of this request alone */
+    char why[80];
+    struct hook_reply reply; /* unless it has failed */
+};
+
+/* Many servers answer 500 to a client that they cannot handle. If that opened the breaker, one such client
+ * could lock out all others. */
+static bool is_status_of_outage(long status)
 {
+    return status >= 502 && status <= 504;
+}
+
+static struct exchange exchange_of(const struct hook_server *h, CURLcode code, long status,
+                                   const struct body *b)
+{
+    struct exchange x = {.reply.answer = HOOK_IGNORE};
+    bool is_too_long = code == CURLE_WRITE_ERROR;
+    if (code != CURLE_OK && !is_too_long) {
+        x.has_failed = x.is_down = true;
+        snprintf(x.why, sizeof x.why, "%s", curl_easy_strerror(code));
+    } else if (hook_dialect_is_failure(h->conf.dialect, status)) {
+        x.has_failed = true;
+        x.is_down = is_status_of_outage(status);
+        snprintf(x.why, sizeof x.why, "status %ld", status);
+    } else {
+        x.reply = hook_dialect_reply(h->conf.dialect, h->conf.response_mode, status,
+                                     is_too_long ? bytes_of(NULL, 0) : bytes_of(b->p, b->n));
+    }
+    return x;
+}
+
+static struct exchange request(struct hook_server *h, const struct endpoint *e, const struct hook_values *v,
+                               uint32_t timeout_ms)
+{
+    long status = 0;
     if (!thread_curl)
         thread_curl = curl_easy_init();
     if (!thread_curl)
-        return false;
-    char *url = hook_fill(h->conf.url, HOOK_URL, v);
-    char *body = h->conf.is_post ? hook_fill(h->conf.body, h->body_encoding, v) : NULL;
+        return exchange_of(h, CURLE_FAILED_INIT, 0, NULL);
+    struct body *b = mem_zalloc(sizeof *b);
+    char *url = hook_fill(e->url, HOOK_URL, v);
+    char *body = h->conf.is_post ? hook_fill(e->body, h->body_encoding, v) : NULL;
     curl_prepare(thread_curl, h, timeout_ms, b);
     curl_easy_setopt(thread_curl, CURLOPT_URL, url);
     if (body)
         curl_easy_setopt(thread_curl, CURLOPT_POSTFIELDS, body);
     CURLcode code = curl_easy_perform(thread_curl);
-    *why = curl_easy_strerror(code);
-    curl_easy_getinfo(thread_curl, CURLINFO_RESPONSE_CODE, status);
+    curl_easy_getinfo(thread_curl, CURLINFO_RESPONSE_CODE, &status);
     curl_easy_setopt(thread_curl, CURLOPT_POSTFIELDS, NULL);
     text_wipe(url);
     text_wipe(body);
-    if (code == CURLE_WRITE_ERROR) /* longer than an answer may be: it is one, and is not understood */
-        b->n = 0;
-    return code == CURLE_OK || code == CURLE_WRITE_ERROR;
+    struct exchange x = exchange_of(h, code, status, b);
+    free(b);
+    return x;
 }
 
 /* ---- what comes of it ----------------------------------------------------------------------------- */
 
 /* Once a second at most: answers come by the thousand. */
-static void malformed_tell(struct hook_server *h, const char *fault)
+static bool warning_is_due(struct hook_server *h)
 {
     uint64_t now = mono_ms();
     pthread_mutex_lock(&h->lock);
-    bool is_due = !h->malformed_told_ms || now >= h->malformed_told_ms + TELL_EVERY_MS;
+    bool is_due = !h->warned_ms || now >= h->warned_ms + TELL_EVERY_MS;
     if (is_due)
-        h->malformed_told_ms = now;
+        h->warned_ms = now;
     pthread_mutex_unlock(&h->lock);
-    if (is_due)
+    return is_due;
+}
+
+static void malformed_tell(struct hook_server *h, const char *fault)
+{
+    if (warning_is_due(h))
         LOG(h->log, LOG_WARNING, "%s answer not understood, taken for \"%s\"%s%s%s", h->conf.name,
             fault ? "deny" : "ignore", fault ? " why=\"" : "", fault ? fault : "", fault ? "\"" : "");
 }
@@ -224,15 +287,31 @@ static bool is_sayable(const struct hook_server *h, const struct hook_values *v)
     return !h->conf.is_post || h->body_encoding != HOOK_JSON || utf8_is_valid(v->password);
 }
 
+/* As in EMQX 4 and go-auth, a client for which this request fails is an ordinary one. */
+static void superuser_ask(struct hook_server *h, const struct hook_values *v, uint64_t until_ms,
+                          struct hook_reply *reply)
+{
+    uint64_t now_ms = mono_ms();
+    struct exchange x = request(h, &h->superuser, v, now_ms < until_ms ? (uint32_t)(until_ms - now_ms) : 1);
+    reply->is_superuser = !x.has_failed && x.reply.answer == HOOK_ALLOW;
+    reply->is_partial = x.has_failed;
+    hook_reply_fini(&x.reply);
+    if (x.has_failed && warning_is_due(h))
+        LOG(h->log, LOG_WARNING, "%s superuser request failed error=\"%s\"", h->conf.name, x.why);
+}
+
 enum hook_outcome hook_server_ask(struct hook_server *h, const struct hook_values *v, uint32_t timeout_ms,
                                   struct hook_reply *reply)
 {
-    const char *why = "";
-    long status = 0;
+    const struct hook_values sent = hook_dialect_values(h->conf.dialect, v);
+    const uint64_t until_ms = mono_ms() + timeout_ms;
+    enum hook_outcome unasked = HOOK_NOT_ASKED;
     bool is_probe;
     *reply = (struct hook_reply){.answer = HOOK_IGNORE};
-    if (!is_sayable(h, v))
-        return HOOK_NOT_ASKED;
+    if (!hook_dialect_asks(h->conf.dialect, v, &unasked) || !is_sayable(h, v)) {
+        reply->answer = unasked == HOOK_SAID_DENY ? HOOK_DENY : HOOK_IGNORE;
+        return unasked;
+    }
     if (!timeout_ms)
         return HOOK_QUEUE_FULL;
     pthread_mutex_lock(&h->lock);
@@ -240,16 +319,17 @@ enum hook_outcome hook_server_ask(struct hook_server *h, const struct hook_value
     pthread_mutex_unlock(&h->lock);
     if (!lets)
         return HOOK_LEFT_ALONE;
-    struct body *b = mem_zalloc(sizeof *b);
-    bool has_answered = request(h, v, timeout_ms, &status, b, &why);
+    struct exchange x = request(h, &h->verdict, &sent, timeout_ms);
     if (!__atomic_load_n(&h->is_stopping, __ATOMIC_RELAXED))
-        outcome_note(h, has_answered, is_probe, why);
-    if (has_answered)
-        *reply = hook_reply_read(status, bytes_of(b->p, b->n));
-    free(b);
-    if (!has_answered)
+        outcome_note(h, !x.is_down, is_probe, x.why);
+    if (x.has_failed && !x.is_down && warning_is_due(h))
+        LOG(h->log, LOG_WARNING, "%s request failed error=\"%s\"", h->conf.name, x.why);
+    if (x.has_failed)
         return HOOK_FAILED;
+    *reply = x.reply;
     if (reply->is_malformed || reply->fault)
         malformed_tell(h, reply->fault);
+    if (reply->answer == HOOK_ALLOW && h->superuser.url)
+        superuser_ask(h, &sent, until_ms, reply);
     return hook_outcome_of(reply);
 }

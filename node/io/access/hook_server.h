@@ -5,7 +5,7 @@
 /* An HTTP server that is asked about clients (node/auth/hook.h): libcurl's blocking calls, on threads that do
  * nothing else meanwhile. Behind a breaker: a server that does not answer is left alone for a while. */
 
-#include "node/auth/hook.h"
+#include "node/auth/hook_dialect.h"
 #include "proto/base/log.h"
 
 struct hook_server;
@@ -19,7 +19,14 @@ struct hook_server_conf {
     size_t headers_n;
     bool is_post; /* else GET, without a body */
     uint32_t timeout_ms;
+    enum hook_dialect dialect;
+    enum hook_response_mode response_mode;
+    const char *superuser_url; /* asked about each client that url allows; NULL or "": none */
+    const char *superuser_body;
 };
+
+/* How the values in conf->body are encoded: as the header Content-Type says, else as the dialect has it. */
+enum hook_encoding hook_server_encoding(const struct hook_server_conf *conf);
 
 /* Copies what it needs of conf. */
 struct hook_server *hook_server_new(const struct hook_server_conf *conf, struct log_sink *log);
@@ -28,7 +35,8 @@ void hook_server_free(struct hook_server *h); /* NULL is fine; no thread asks an
 void hook_server_stop(struct hook_server *h);
 
 /* Asks, and waits for the answer timeout_ms at most (0: not at all). *reply is set when there is one, see the
- * outcome. HOOK_NOT_ASKED: this cannot be asked, since JSON cannot say a password that is no UTF-8. */
+ * outcome. HOOK_NOT_ASKED: this cannot be asked, since JSON cannot say a password that is no UTF-8, or the
+ * dialect does not ask about such a client. */
 enum hook_outcome hook_server_ask(struct hook_server *h, const struct hook_values *v, uint32_t timeout_ms,
                                   struct hook_reply *reply);
 /* The calling thread asks no more. */
