@@ -115,12 +115,13 @@ static void count(struct shard *sh, enum hook_outcome o)
 }
 
 static struct gate_question *ask_new(const struct conn *c, struct bytes client_id, struct bytes username,
-                                     const struct item *i)
+                                     const struct mount *mount, const struct item *i)
 {
     static const char *const qos_names[] = {"0", "1", "2"};
     struct bytes peerhost = bytes_str(c->peer.address);
     struct bytes cert_name = conn_extra(c)->identity ? conn_extra(c)->identity->cert_name : bytes_of(NULL, 0);
-    size_t n = (size_t)client_id.n + username.n + peerhost.n + cert_name.n + i->topic.n;
+    size_t n =
+        (size_t)client_id.n + username.n + peerhost.n + cert_name.n + i->topic.n + mount_prefix(mount).n;
     struct gate_question *q = mem_alloc(sizeof *q + n);
     uint8_t *at = q->data;
     *q = (struct gate_question){.shard = c->shard->number, .peerport = c->peer.port, .version = c->version};
@@ -131,6 +132,7 @@ static struct gate_question *ask_new(const struct conn *c, struct bytes client_i
         .peerhost = bytes_keep(&at, peerhost),
         .cert_common_name = bytes_keep(&at, cert_name),
         .topic = bytes_keep(&at, i->topic),
+        .mountpoint = bytes_keep(&at, mount_prefix(mount)),
         .action = bytes_str(gate_kind_action(i->kind) == ACL_PUBLISH ? "publish" : "subscribe"),
         .qos = bytes_str(qos_names[i->qos]),
         .retain = bytes_str(i->retain ? "true" : "false"),
@@ -148,7 +150,7 @@ static void asked_go_on(struct asked *a)
     struct bytes username = bytes_str(s->username);
     for (; a->next < a->n && a->under_way_n < UNDER_WAY_MAX; a->next++) {
         struct item *i = &a->items[a->next];
-        struct gate_question *q = ask_new(c, session_id(s), username, i);
+        struct gate_question *q = ask_new(c, session_id(s), username, s->mount, i);
         q->asked = a;
         q->item = a->next;
         list_push(&a->under_way, &q->link);
@@ -437,7 +439,11 @@ bool gate_ask_will(struct conn *c, const struct ask_ops *ops, const struct conne
                      .retain = k->will.retain};
     if (!gate_judge_will(c, k->client_id, username, topic).is_open)
         return false;
-    struct gate_question *q = ask_new(c, k->client_id, username, &i);
+    enum reason code; /* names that make no mountpoint are refused later */
+    const char *why;
+    struct mount *mount = mount_new(sh, c->settings->mountpoint, c, k->client_id, username, &code, &why);
+    struct gate_question *q = ask_new(c, k->client_id, username, mount, &i);
+    free(mount);
     q->token = asks->next++;
     q->is_of_feature = ops != asks->ops;
     q->conn = c;
