@@ -136,15 +136,10 @@ struct bytes mount_topic(struct shard *sh, const struct mount *m, struct bytes t
     return put_between(sh, m, topic, topic.n - rest.n);
 }
 
-static bool is_sys(struct bytes filter)
-{
-    return bytes_starts(filter, bytes_str("$SYS")) && (filter.n == 4 || filter.p[4] == '/');
-}
-
 struct bytes mount_filter(struct shard *sh, const struct mount *m, struct bytes filter)
 {
     struct topic_filter f;
-    if (topic_filter_parse(filter, 0, &f) != TOPIC_OK || is_sys(f.filter))
+    if (topic_filter_parse(filter, 0, &f) != TOPIC_OK || mount_is_sys(f.filter))
         return filter;
     return put_between(sh, m, filter, filter.n - f.filter.n);
 }

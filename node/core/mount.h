@@ -31,6 +31,12 @@ static inline struct bytes mount_prefix(const struct mount *m)
     return m ? bytes_of(m->p, m->n) : bytes_of(NULL, 0);
 }
 
+/* Returns true for $SYS and the topics and filters below it, which get no prefix. */
+static inline bool mount_is_sys(struct bytes filter)
+{
+    return bytes_starts(filter, bytes_str("$SYS")) && (filter.n == 4 || filter.p[4] == '/');
+}
+
 /* The whole topic or filter: a view that lives until the next call on this shard. What is no filter, and what
  * is not mounted, comes back as it is. It may be longer than a topic may be. */
 struct bytes mount_topic(struct shard *sh, const struct mount *m, struct bytes topic);

@@ -136,6 +136,7 @@ struct settings {
     uint64_t retained_count_max;   /* 0: no limit */
     uint32_t retained_expiry_s;    /* 0: never */
     unsigned events;               /* of clients under $SYS, the node's: bits of enum event */
+    bool hides_sys;                /* from sessions with a mountpoint, the node's */
     bool logs_clients;             /* a line for each that comes or goes, the node's */
     const char *topic_metrics;     /* topics, the node's; NULL or "": none */
     uint32_t slow_subs_ms;         /* to acknowledge, the node's; 0: not looked at */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/shard.h"
 
+#include "node/core/access/gate.h"
 #include "node/core/shard_i.h"
 
 uint64_t shard_uid(struct shard *sh, bool hold)
@@ -51,6 +52,8 @@ void shard_settings_set(struct shard *sh, const struct settings *settings)
     if (!settings->overload.is_on)
         sh->overload = (struct overload){0};
     sh->settings = settings;
+    if (before->hides_sys != settings->hides_sys)
+        gate_renew(sh);
     TELL(sh, settings, .before = before);
 }
 

@@ -58,6 +58,8 @@ struct shard *shard_new(struct node *node, uint32_t number)
     claims_init(&sh->claims);
     vets_init(&sh->vets);
     gate_init(&sh->gate, node->conf.acl, node->conf.acl_slots, node->conf.asks);
+    if (sh->settings->hides_sys)
+        gate_renew(sh);
     list_init(&sh->releases);
     ptrtab_init(&sh->sessions, offsetof(struct session, hash), NULL);
     subs_init(&sh->subs, node->routes, number);

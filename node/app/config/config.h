@@ -175,6 +175,7 @@ struct config_sys {
     bool client_disconnected;
     bool client_subscribed;
     bool client_unsubscribed;
+    bool hide_behind_mountpoint;
 };
 
 struct config_delayed {

@@ -68,6 +68,9 @@
         sys.sys_heartbeat_interval_ms, "30s", MS_S, MS_D, NULL,                                              \
         "how often Covey publishes uptime and time under $SYS",                                              \
         "Lower it when a program watches them to see that the node is there.", "5s"),                        \
+    KEY("sys_topics.hide_behind_mountpoint", BOOL, RELOAD, sys.hide_behind_mountpoint, "false", 0, 0, NULL,  \
+        "hide $SYS from all clients that have a mountpoint, whatever the ACL says",                          \
+        "Switch it on when mountpoints keep tenants apart: $SYS has the ids and addresses of all clients.", "true"), \
     KEY("sys_topics.sys_event_messages.client_connected", BOOL, RELOAD, sys.client_connected, "true", 0,     \
         0, NULL,                                                                                             \
         "publish under $SYS/brokers/NODE/clients/CLIENTID that a client has connected",                      \

@@ -104,7 +104,7 @@ void gate_set(struct shard *sh, struct acl *acl)
     acl_unref(g->acl);
     g->acl = acl_ref(acl);
     g->is_stand_in = false;
-    if (!acl && (g->has_owners || g->asks.ops || g->asks_reach))
+    if (!acl && (g->has_owners || g->asks.ops || g->asks_reach || sh->settings->hides_sys))
         stand_in_set(g);
     uint32_t round = (uint32_t)(g->pass >> ROUND_SHIFT) + 1;
     if (round > ROUND_MAX) {
@@ -126,15 +126,19 @@ const struct ask_ops *gate_ask_set(struct shard *sh, const struct ask_ops *ops)
     return before;
 }
 
-void gate_reach_set(struct shard *sh, bool is_asked)
+void gate_renew(struct shard *sh)
 {
-    struct gate *g = &sh->gate;
-    if (g->asks_reach == is_asked)
-        return;
-    struct acl *file = g->is_stand_in ? NULL : acl_ref(g->acl);
-    g->asks_reach = is_asked;
+    struct acl *file = sh->gate.is_stand_in ? NULL : acl_ref(sh->gate.acl);
     gate_set(sh, file);
     acl_unref(file);
+}
+
+void gate_reach_set(struct shard *sh, bool is_asked)
+{
+    if (sh->gate.asks_reach == is_asked)
+        return;
+    sh->gate.asks_reach = is_asked;
+    gate_renew(sh);
 }
 
 void gate_owner_note(struct shard *sh)
@@ -276,6 +280,8 @@ const char *gate_why(const struct shard *sh, const struct acl *own, struct verdi
 {
     if (verdict.by == VERDICT_SERVER)
         return "Denied by the authorization server";
+    if (verdict.by == VERDICT_HIDDEN)
+        return "Denied: $SYS is hidden from clients with a mountpoint";
     if (verdict.by == VERDICT_NO_SERVER)
         return "Denied: the authorization server does not answer";
     return acl_why(verdict.by == VERDICT_OWN ? own : sh->gate.acl, verdict.rule);
@@ -394,12 +400,12 @@ static bool lets_reach(struct shard *sh, struct session *s, struct bytes topic, 
 {
     struct bytes seen = mount_off(s->mount, topic);
     struct verdict verdict = verdict_on(sh, s, ACL_SUBSCRIBE, gate_topic_hash(sh, seen), seen);
-    if (likely(verdict.allows) || (verdict.is_open && is_granted) || gate_is_undecided(sh, s))
+    if (likely(verdict.allows) || (verdict.is_open && is_granted) ||
+        (verdict.by != VERDICT_HIDDEN && gate_is_undecided(sh, s)))
         return true;
     COUNT(sh, ACL_DENIED_DELIVERY); /* not logged: nobody did wrong */
-    struct acl *acl = verdict.by == VERDICT_OWN ? s->ident->own : sh->gate.acl;
-    note_session(s, JOURNAL_DELIVERY_DENIED, topic, 0, acl_why(acl, verdict.rule));
-    acl_count_refusal(acl, verdict.rule);
+    const char *why = refusal_why(sh, s->ident->own, verdict);
+    note_session(s, JOURNAL_DELIVERY_DENIED, topic, 0, why);
     return false;
 }
 

@@ -13,6 +13,7 @@ enum verdict_by {
     VERDICT_SUPERUSER, /* no rule concerns it */
     VERDICT_SERVER,    /* the authorization server has said so */
     VERDICT_NO_SERVER, /* it does not answer */
+    VERDICT_HIDDEN,    /* $SYS is hidden from clients with a mountpoint */
 };
 
 struct verdict {

@@ -5,6 +5,7 @@
 #include "node/core/retain/delayed_topic.h"
 #include "node/core/session/session.h"
 #include "node/rights/identity.h"
+#include "node/core/mount.h"
 #include "node/core/shard_i.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
@@ -128,10 +129,18 @@ static struct verdict judge_filter(const struct shard *sh, const struct acl_clie
     return verdict_of_file(sh, own, rule);
 }
 
+/* It goes by the session's mountpoint, so it also holds while the client is offline, and at a new leader. */
+static bool is_hidden(const struct shard *sh, const struct session *s, struct bytes topic)
+{
+    return s->mount && sh->settings->hides_sys && mount_is_sys(topic);
+}
+
 struct verdict gate_judge_topic(struct shard *sh, struct session *s, enum acl_action action,
                                 struct bytes topic)
 {
     struct acl_client c = gate_client(sh, s);
+    if (is_hidden(sh, s, topic))
+        return (struct verdict){.by = VERDICT_HIDDEN};
     return s->ident->is_superuser ? of_superuser : judge_topic(sh, &c, s->ident->own, action, topic);
 }
 
@@ -139,6 +148,8 @@ struct verdict gate_judge_filter(struct shard *sh, struct session *s, struct byt
 {
     struct acl_client c = gate_client(sh, s);
     *is_whole = true;
+    if (is_hidden(sh, s, filter))
+        return (struct verdict){.by = VERDICT_HIDDEN};
     return s->ident->is_superuser ? of_superuser : judge_filter(sh, &c, s->ident->own, filter, is_whole);
 }
 
