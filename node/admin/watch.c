@@ -106,6 +106,10 @@ static void secrets_look(struct admin_env *env, uint64_t wall_ms)
         alarm_on(&env->alarms, wall_ms, "jwks_server",
                  "The keys at authentication.jwt.jwks_url cannot be fetched, those fetched before stay in "
                  "force; the log says why");
+    if (authn_admits_strangers(conf->authn))
+        alarm_on(&env->alarms, wall_ms, "jwt_claims",
+                 "Every token that the keys at authentication.jwt.jwks_url have signed gets in, also one for "
+                 "another service or tenant; set iss and aud in authentication.jwt.verify_claims");
     if (authz_is_down(conf->authz))
         alarm_on(&env->alarms, wall_ms, "authorization_server",
                  "The server of authorization.http does not answer; the log says why");

@@ -7,6 +7,7 @@ covey_library(NAME node_auth
     jwt.c
     jwt_acl.c
     jwt_keys.c
+    jwt_signature.c
     pwdigest.c
     pwhash.c
     pwtext.c

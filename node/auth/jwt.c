@@ -5,30 +5,36 @@
 #include "proto/base/mem.h"
 
 #include <ctype.h>
-#include <openssl/ecdsa.h>
-#include <openssl/err.h>
-#include <openssl/evp.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { ES256_HALF = 32, DEPTH_MAX = 16 };
-
-const char *jwt_result_text(enum jwt_result r)
+const char *jwt_fault_text(enum jwt_fault f)
 {
-    switch (r) {
-    case JWT_OK:
+    switch (f) {
+    case JWT_FAULT_NONE:
         break;
-    case JWT_NONE:
-    case JWT_BAD:
-        return "Bad token";
-    case JWT_EXPIRED:
+    case JWT_FAULT_ALGORITHM:
+        return "Bad token: its algorithm (alg) is not supported";
+    case JWT_FAULT_CRIT:
+        return "Bad token: it has a critical extension (crit)";
+    case JWT_FAULT_NO_SECRET:
+        return "Bad token: it is signed with a secret (HMAC), and no secret is set for it";
+    case JWT_FAULT_NO_KEY:
+        return "Bad token: no key has its algorithm (alg) and key id (kid)";
+    case JWT_FAULT_SIGNATURE:
+        return "Bad token: its signature is wrong";
+    case JWT_FAULT_CLAIMS:
+        return "Bad token: its claims are no valid JSON object";
+    case JWT_FAULT_DATES:
+        return "Bad token: exp or nbf is no Unix time";
+    case JWT_FAULT_EXPIRED:
         return "The token has expired";
-    case JWT_EARLY:
+    case JWT_FAULT_EARLY:
         return "The token is not valid yet";
     }
-    return "";
+    return "Bad token";
 }
 
 /* ---- parts ---------------------------------------------------------------------------------------- */
@@ -77,110 +83,59 @@ static json_t *object_read(struct bytes b)
 
 /* ---- signatures ----------------------------------------------------------------------------------- */
 
-/* r and s, as the token has them, in DER, as OpenSSL wants them; 0: it cannot be one. OPENSSL_free() it. */
-static int es256_der(const uint8_t *sig, size_t n, unsigned char **out)
-{
-    int len = 0;
-    *out = NULL;
-    ECDSA_SIG *s = ECDSA_SIG_new();
-    BIGNUM *r = BN_bin2bn(sig, ES256_HALF, NULL), *v = BN_bin2bn(sig + ES256_HALF, ES256_HALF, NULL);
-    if (n == 2 * ES256_HALF && s && r && v && ECDSA_SIG_set0(s, r, v))
-        len = i2d_ECDSA_SIG(s, out);
-    else {
-        BN_free(r);
-        BN_free(v);
-    }
-    ECDSA_SIG_free(s);
-    return len > 0 ? len : 0;
-}
-
-static bool public_fits(const struct jwt_key *k, struct bytes covered, const uint8_t *sig, size_t n)
-{
-    EVP_MD_CTX *ctx = EVP_MD_CTX_new();
-    bool ok = ctx && EVP_DigestVerifyInit(ctx, NULL, EVP_sha256(), NULL, k->public) == 1 &&
-              EVP_DigestVerify(ctx, sig, n, covered.p, covered.n) == 1;
-    EVP_MD_CTX_free(ctx);
-    ERR_clear_error();
-    return ok;
-}
-
-static bool secret_fits(const struct jwt_key *k, struct bytes covered, const uint8_t *sig, size_t n)
-{
-    uint8_t mac[crypto_auth_hmacsha256_BYTES];
-    crypto_auth_hmacsha256_state st;
-    crypto_auth_hmacsha256_init(&st, k->secret, k->secret_n);
-    crypto_auth_hmacsha256_update(&st, covered.p, covered.n);
-    crypto_auth_hmacsha256_final(&st, mac);
-    sodium_memzero(&st, sizeof st);
-    return n == sizeof mac && sodium_memcmp(mac, sig, n) == 0;
-}
-
-static bool key_fits(const struct jwt_key *k, struct bytes covered, const uint8_t *sig, size_t n)
-{
-    unsigned char *der;
-    switch (k->alg) {
-    case JWT_HS256:
-        return secret_fits(k, covered, sig, n);
-    case JWT_RS256:
-        return public_fits(k, covered, sig, n);
-    case JWT_ES256:
-        break;
-    }
-    if (n != 2 * ES256_HALF)
-        return false;
-    int len = es256_der(sig, n, &der);
-    bool ok = len && public_fits(k, covered, der, (size_t)len);
-    OPENSSL_free(der);
-    return ok;
-}
-
 /* A key that has no kid goes with every token of its algorithm. */
-static bool is_for(const struct jwt_key *k, const char *alg, const char *kid)
+static bool is_for(const struct jwt_key *k, const struct jwt_alg *alg, const char *kid)
 {
-    return strcmp(alg, jwt_alg_name(k->alg)) == 0 && (!k->kid || !kid || strcmp(k->kid, kid) == 0);
+    return (alg->key_types >> k->type & 1) && (!k->alg || k->alg == alg) &&
+           (!k->kid || !kid || strcmp(k->kid, kid) == 0);
 }
 
-static bool is_signed(const struct jwt_keys *keys, const json_t *header, const struct parts *p)
+static enum jwt_fault signature_check(const struct jwt_keys *keys, const json_t *header,
+                                      const struct parts *p)
 {
-    const char *alg = json_string_value(json_object_get(header, "alg"));
+    const struct jwt_alg *alg = jwt_alg_find(json_string_value(json_object_get(header, "alg")));
     const char *kid = json_string_value(json_object_get(header, "kid"));
-    bool ok = false;
+    uint8_t sig[JWT_SIGNATURE_TEXT_MAX];
     size_t n;
-    /* An extension that must be understood is none that we do [RFC 7515 4.1.11]. */
-    if (!alg || json_object_get(header, "crit") || p->part[2].n > JWT_SIGNATURE_TEXT_MAX)
-        return false;
-    uint8_t *sig = mem_alloc(p->part[2].n);
-    if (base64_read(sig, p->part[2].n, p->part[2], &n))
-        for (size_t i = 0; i < keys->n && !ok; i++)
-            ok = is_for(&keys->v[i], alg, kid) && key_fits(&keys->v[i], p->covered, sig, n);
-    free(sig);
-    return ok;
+    if (!alg)
+        return JWT_FAULT_ALGORITHM;
+    if (json_object_get(header, "crit")) /* Covey understands no extension [RFC 7515 4.1.11] */
+        return JWT_FAULT_CRIT;
+    if (p->part[2].n > sizeof sig || !base64_read(sig, sizeof sig, p->part[2], &n))
+        return JWT_FAULT_SIGNATURE;
+    enum jwt_fault fault = alg->key_types == 1 << JWT_SECRET ? JWT_FAULT_NO_SECRET : JWT_FAULT_NO_KEY;
+    for (size_t i = 0; i < keys->n && fault != JWT_FAULT_NONE; i++)
+        if (is_for(&keys->v[i], alg, kid))
+            fault = jwt_signature_fits(&keys->v[i], alg, p->covered, bytes_of(sig, n)) ? JWT_FAULT_NONE
+                                                                                       : JWT_FAULT_SIGNATURE;
+    return fault;
 }
 
 /* ---- time ----------------------------------------------------------------------------------------- */
 
 /* A NumericDate: seconds, which may have a fraction. False: there is one, and it is none. */
-static bool date_read(const json_t *claims, const char *name, uint64_t *s)
+static bool date_read(const json_t *claims, const char *name, double min, uint64_t *s)
 {
     const json_t *v = json_object_get(claims, name);
     *s = 0;
     if (!v)
         return true;
     double d = json_number_value(v);
-    if (!json_is_number(v) || !(d >= 1 && d < 1e15))
+    if (!json_is_number(v) || !(d >= min && d < 1e15))
         return false;
     *s = (uint64_t)d;
     return true;
 }
 
-static enum jwt_result time_check(const json_t *claims, uint64_t now_s, uint32_t leeway_s, uint64_t *exp_s)
+/* Older versions of Keycloak send "nbf": 0. An exp of 0 would read as "never". */
+static enum jwt_fault time_check(const json_t *claims, uint64_t now_s, uint32_t leeway_s, uint64_t *exp_s)
 {
     uint64_t nbf;
-    if (!date_read(claims, "exp", exp_s) || !date_read(claims, "nbf", &nbf))
-        return JWT_BAD;
+    if (!date_read(claims, "exp", 1, exp_s) || !date_read(claims, "nbf", 0, &nbf))
+        return JWT_FAULT_DATES;
     if (*exp_s && now_s >= *exp_s + leeway_s)
-        return JWT_EXPIRED;
-    return nbf > now_s + leeway_s ? JWT_EARLY : JWT_OK;
+        return JWT_FAULT_EXPIRED;
+    return nbf > now_s + leeway_s ? JWT_FAULT_EARLY : JWT_FAULT_NONE;
 }
 
 /* ---- tokens --------------------------------------------------------------------------------------- */
@@ -201,30 +156,40 @@ enum jwt_result jwt_check(const struct jwt_keys *keys, struct bytes token, uint6
     json_t *header = object_read(p.part[0]);
     if (!header)
         return JWT_NONE;
-    json_t *claims = is_signed(keys, header, &p) ? object_read(p.part[1]) : NULL;
+    out->fault = signature_check(keys, header, &p);
     json_decref(header);
-    enum jwt_result r = claims ? time_check(claims, now_s, leeway_s, &out->exp_s) : JWT_BAD;
-    if (r == JWT_OK)
-        out->claims = claims;
-    else
-        json_decref(claims);
-    return r;
+    if (out->fault != JWT_FAULT_NONE)
+        return JWT_BAD;
+    out->claims = object_read(p.part[1]);
+    out->fault = out->claims ? time_check(out->claims, now_s, leeway_s, &out->exp_s) : JWT_FAULT_CLAIMS;
+    if (out->fault == JWT_FAULT_NONE)
+        return JWT_OK;
+    jwt_fini(out);
+    return out->fault == JWT_FAULT_EXPIRED ? JWT_EXPIRED
+           : out->fault == JWT_FAULT_EARLY ? JWT_EARLY
+                                           : JWT_BAD;
 }
 
-bool jwt_key_is_missing(const struct jwt_keys *keys, struct bytes token)
+/* ---- claims --------------------------------------------------------------------------------------- */
+
+/* Names may have dots of their own, as in "https://example.com/app.roles": the longest one counts. */
+json_t *jwt_claim_find(const json_t *claims, const char *name)
 {
-    struct parts p;
-    if (token.n > JWT_BYTES_MAX || !token.n || !parts_read(token, &p))
-        return false;
-    json_t *header = object_read(p.part[0]);
-    const char *alg = json_string_value(json_object_get(header, "alg"));
-    const char *kid = json_string_value(json_object_get(header, "kid"));
-    bool is_missing =
-        alg && (strcmp(alg, jwt_alg_name(JWT_RS256)) == 0 || strcmp(alg, jwt_alg_name(JWT_ES256)) == 0);
-    for (size_t i = 0; i < keys->n && is_missing; i++)
-        is_missing = !is_for(&keys->v[i], alg, kid);
-    json_decref(header);
-    return is_missing;
+    size_t n = strlen(name);
+    while (n) {
+        json_t *found = json_object_getn(claims, name, n);
+        if (found && !name[n])
+            return found;
+        if (json_is_object(found)) {
+            claims = found;
+            name += n + 1;
+            n = strlen(name);
+            continue;
+        }
+        const char *dot = memrchr(name, '.', n);
+        n = dot ? (size_t)(dot - name) : 0;
+    }
+    return NULL;
 }
 
 static struct bytes value_text(const json_t *v, char number[JWT_NUMBER_N])
@@ -239,14 +204,31 @@ static struct bytes value_text(const json_t *v, char number[JWT_NUMBER_N])
 
 struct bytes jwt_claim(const struct jwt *t, const char *name, char number[JWT_NUMBER_N])
 {
-    return value_text(json_object_get(t->claims, name), number);
+    return value_text(jwt_claim_find(t->claims, name), number);
+}
+
+static bool has_word(const char *words, struct bytes word)
+{
+    while (*words) {
+        size_t n = strcspn(words, " ");
+        if (n && bytes_eq(bytes_of(words, n), word))
+            return true;
+        words += n + (words[n] == ' ');
+    }
+    return false;
 }
 
 bool jwt_claim_is(const struct jwt *t, const char *name, struct bytes value)
 {
-    const json_t *v = json_object_get(t->claims, name);
+    const json_t *v = jwt_claim_find(t->claims, name);
     size_t n = json_is_array(v) ? json_array_size(v) : 1;
     char number[JWT_NUMBER_N];
+    if (json_is_boolean(v))
+        return bytes_eq(value, bytes_str(json_is_true(v) ? "true" : "false"));
+    /* [RFC 8693 4.2]. In any other claim a blank is part of the value, which may be a user's name. */
+    if (json_is_string(v) && (strcmp(name, "scope") == 0 || strcmp(name, "scp") == 0) &&
+        has_word(json_string_value(v), value))
+        return true;
     for (size_t i = 0; i < n; i++) {
         struct bytes one = value_text(json_is_array(v) ? json_array_get(v, i) : v, number);
         if (one.p && bytes_eq(one, value))

@@ -2,19 +2,22 @@
 #ifndef COVEY_AUTH_JWT_H
 #define COVEY_AUTH_JWT_H
 
-/* JSON Web Tokens (RFC 7519) that are signed with HS256, RS256 or ES256 (RFC 7518). What a key may be used
- * for is the key's, not the token's: a token that names another algorithm finds no key. No I/O. */
+/* JSON Web Tokens (RFC 7519) that are signed with HMAC, RSA, ECDSA (RFC 7518) or EdDSA (RFC 8037). What a key
+ * may be used for is the key's, not the token's: a token that names another algorithm finds no key. No I/O.
+ */
 
 #include "proto/base/bytes.h"
 
 enum { JWT_BYTES_MAX = 16384, JWT_SECRET_MIN = 16, JWT_RSA_BITS_MIN = 2048 };
 
+#define JWKS_MEDIA_TYPES "application/jwk-set+json, application/json"
+
 struct jwt_keys;
 
-/* Keys of a secret for HS256, at least 16 bytes, from malloc(), freed with jwt_keys_free(). NULL: *why says
+/* Keys of a secret for HMAC, at least 16 bytes, from malloc(), freed with jwt_keys_free(). NULL: *why says
  * what is wrong, in static memory. The next two answer in the same way. */
 struct jwt_keys *jwt_keys_of_secret(struct bytes secret, const char **why);
-/* One public key (RSA: RS256; EC on P-256: ES256), or the certificate that has it. */
+/* One public key (RSA; EC on P-256, P-384 or P-521; Ed25519 or Ed448), or the certificate that has it. */
 struct jwt_keys *jwt_keys_of_pem(struct bytes text, const char **why);
 /* A key set (RFC 7517); keys for something else in it are passed over. */
 struct jwt_keys *jwt_keys_of_jwks(struct bytes text, const char **why);
@@ -23,8 +26,6 @@ struct jwt_keys *jwt_keys_of_jwks(struct bytes text, const char **why);
 struct jwt_keys *jwt_keys_of_published_jwks(struct bytes text, const char **why);
 struct jwt_keys *jwt_keys_empty(void);
 size_t jwt_keys_count(const struct jwt_keys *k);
-/* Returns true for a token that is signed with RS256 or ES256 and names none of the keys. */
-bool jwt_key_is_missing(const struct jwt_keys *keys, struct bytes token);
 /* A key of the set that is for signatures and cannot be used, and why: its tokens are refused. "": there is
  * none. */
 const char *jwt_keys_skipped(const struct jwt_keys *k);
@@ -39,22 +40,41 @@ enum jwt_result {
     JWT_EXPIRED, /* by exp */
     JWT_EARLY,   /* by nbf */
 };
-const char *jwt_result_text(enum jwt_result r); /* for the client */
+
+/* The cause of a refusal. */
+enum jwt_fault {
+    JWT_FAULT_NONE,
+    JWT_FAULT_ALGORITHM,
+    JWT_FAULT_CRIT,
+    JWT_FAULT_NO_SECRET, /* its algorithm is HMAC, and no secret is for it */
+    JWT_FAULT_NO_KEY,    /* no public key has its algorithm and kid */
+    JWT_FAULT_SIGNATURE,
+    JWT_FAULT_CLAIMS,
+    JWT_FAULT_DATES,
+    JWT_FAULT_EXPIRED,
+    JWT_FAULT_EARLY,
+};
+const char *jwt_fault_text(enum jwt_fault f); /* for the client */
 
 struct jwt {
+    enum jwt_fault fault;
     uint64_t exp_s; /* 0: it has none */
     void *claims;   /* of jansson */
 };
 void jwt_fini(struct jwt *t);
 
-/* now_s: Unix time; leeway_s: how wrong clocks may be. *out is to be ended after JWT_OK. */
+/* now_s: Unix time; leeway_s: how wrong clocks may be. *out is to be ended after JWT_OK; else it has only its
+ * fault. */
 enum jwt_result jwt_check(const struct jwt_keys *keys, struct bytes token, uint64_t now_s, uint32_t leeway_s,
                           struct jwt *out);
+
+/* The name of a claim is taken as it is written, or else as a path with dots: realm_access.roles. */
 enum { JWT_NUMBER_N = 24 };
 /* A claim that is a text, or a whole number, whose digits are put into number; p NULL: there is none. As long
  * as both. */
 struct bytes jwt_claim(const struct jwt *t, const char *name, char number[JWT_NUMBER_N]);
-/* Is it that? Of a claim with several values, such as aud, one will do. */
+/* Is it that? Of a claim with several values, such as aud, one will do; scope and scp may part theirs by
+ * blanks. A boolean is "true" or "false". */
 bool jwt_claim_is(const struct jwt *t, const char *name, struct bytes value);
 
 /* Names are told to others, and some clients send their token as one. The name itself, or "(token)" when

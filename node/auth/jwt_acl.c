@@ -170,5 +170,5 @@ bool acl_lines(json_t *acl, char **text, bool *is_whole, const char **why)
 
 bool jwt_acl(const struct jwt *t, const char *claim, char **text, bool *is_whole, const char **why)
 {
-    return acl_lines(json_object_get(t->claims, claim), text, is_whole, why);
+    return acl_lines(jwt_claim_find(t->claims, claim), text, is_whole, why);
 }

@@ -2,7 +2,7 @@
 #ifndef COVEY_AUTH_JWT_I_H
 #define COVEY_AUTH_JWT_I_H
 
-/* What the files of jwt.h share with each other, and with hook.c. */
+/* What the files of jwt.h share with each other, and with the other files of this folder. */
 
 #include "node/auth/jwt.h"
 
@@ -12,16 +12,33 @@
 /* Of a signature with an RSA key of 16384 bits, in base64. */
 enum { JWT_SIGNATURE_TEXT_MAX = 2800, JWT_KEYS_MAX = 100 };
 
-enum jwt_alg { JWT_HS256, JWT_RS256, JWT_ES256 };
-const char *jwt_alg_name(enum jwt_alg a);
+enum jwt_key_type { JWT_SECRET, JWT_RSA, JWT_P256, JWT_P384, JWT_P521, JWT_ED25519, JWT_ED448 };
+
+/* Only keys of these types verify the algorithm, so a public key is never taken for a secret. */
+struct jwt_alg {
+    const char *name;
+    unsigned key_types; /* a bit for each enum jwt_key_type */
+    const char *digest; /* NULL: the signature scheme has its own */
+    bool is_pss;
+    size_t ec_half_n; /* bytes of r, and of s; 0: it is no ECDSA */
+};
+/* NULL: it is not supported. */
+const struct jwt_alg *jwt_alg_find(const char *name);
 
 struct jwt_key {
-    enum jwt_alg alg;
-    char *kid;        /* NULL: it has none */
-    EVP_PKEY *public; /* NULL: it is a secret */
+    enum jwt_key_type type;
+    const struct jwt_alg *alg; /* the only one that the key set allows; NULL: any for its type */
+    char *kid;                 /* NULL: it has none */
+    EVP_PKEY *public;          /* NULL: it is a secret */
     uint8_t *secret;
     size_t secret_n;
 };
+
+/* Returns true if the signature is that of the key, which is of a type for the algorithm. */
+bool jwt_signature_fits(const struct jwt_key *k, const struct jwt_alg *alg, struct bytes covered,
+                        struct bytes signature);
+/* The claim of this name or path in an object, borrowed; NULL: there is none. */
+json_t *jwt_claim_find(const json_t *claims, const char *name);
 
 /* As jwt_acl(), of the value itself; NULL: there is none. */
 bool acl_lines(json_t *acl, char **text, bool *is_whole, const char **why);

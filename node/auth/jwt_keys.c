@@ -3,6 +3,7 @@
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
+#include <ctype.h>
 #include <openssl/bio.h>
 #include <openssl/core_names.h>
 #include <openssl/ec.h>
@@ -19,12 +20,16 @@
 
 enum { NUMBER_MAX = 2048 /* bytes of a number of a key */ };
 
-const char *jwt_alg_name(enum jwt_alg a)
-{
-    static const char *const names[] = {[JWT_HS256] = "HS256", [JWT_RS256] = "RS256", [JWT_ES256] = "ES256"};
-    CHECK((unsigned)a < array_len(names));
-    return names[a];
-}
+static const struct curve {
+    const char *name;    /* in a key set */
+    const char *library; /* in OpenSSL */
+    enum jwt_key_type type;
+    size_t bytes; /* of a coordinate */
+} curves[] = {
+    {"P-256", "prime256v1", JWT_P256, 32}, {"P-384", "secp384r1", JWT_P384, 48},
+    {"P-521", "secp521r1", JWT_P521, 66},  {"Ed25519", "ED25519", JWT_ED25519, 32},
+    {"Ed448", "ED448", JWT_ED448, 57},
+};
 
 void jwt_keys_free(struct jwt_keys *k)
 {
@@ -43,25 +48,27 @@ void jwt_keys_free(struct jwt_keys *k)
 bool jwt_keys_are_slow(const struct jwt_keys *k)
 {
     for (size_t i = 0; i < k->n; i++)
-        if (k->v[i].alg != JWT_HS256)
+        if (k->v[i].type != JWT_SECRET)
             return true;
     return false;
 }
 
 /* What may be done with it follows from what it is. NULL: fine. */
-static const char *public_judge(EVP_PKEY *p, enum jwt_alg *alg)
+static const char *public_judge(EVP_PKEY *p, enum jwt_key_type *type)
 {
-    char curve[32];
+    char group[32] = "";
     size_t n;
-    if (EVP_PKEY_get_base_id(p) == EVP_PKEY_RSA) {
-        *alg = JWT_RS256;
+    *type = JWT_RSA;
+    if (EVP_PKEY_get_base_id(p) == EVP_PKEY_RSA)
         return EVP_PKEY_get_bits(p) >= JWT_RSA_BITS_MIN ? NULL : "an RSA key of less than 2048 bits";
-    }
-    *alg = JWT_ES256;
-    if (EVP_PKEY_get_base_id(p) == EVP_PKEY_EC && EVP_PKEY_get_group_name(p, curve, sizeof curve, &n) &&
-        strcmp(curve, "prime256v1") == 0)
-        return NULL;
-    return "neither an RSA key nor one of the curve P-256";
+    bool has_group =
+        EVP_PKEY_get_base_id(p) == EVP_PKEY_EC && EVP_PKEY_get_group_name(p, group, sizeof group, &n);
+    for (size_t i = 0; i < array_len(curves); i++)
+        if (has_group ? strcmp(group, curves[i].library) == 0 : EVP_PKEY_is_a(p, curves[i].library)) {
+            *type = curves[i].type;
+            return NULL;
+        }
+    return "neither an RSA key nor one of the curves P-256, P-384, P-521, Ed25519 and Ed448";
 }
 
 /* ---- one key -------------------------------------------------------------------------------------- */
@@ -74,7 +81,7 @@ struct jwt_keys *jwt_keys_of_secret(struct bytes secret, const char **why)
     }
     struct jwt_keys *k = mem_zalloc(sizeof *k);
     k->n = 1;
-    k->v[0] = (struct jwt_key){.alg = JWT_HS256, .secret = mem_alloc(secret.n), .secret_n = secret.n};
+    k->v[0] = (struct jwt_key){.type = JWT_SECRET, .secret = mem_alloc(secret.n), .secret_n = secret.n};
     memcpy(k->v[0].secret, secret.p, secret.n);
     return k;
 }
@@ -97,16 +104,16 @@ static EVP_PKEY *pem_read(struct bytes text)
 
 struct jwt_keys *jwt_keys_of_pem(struct bytes text, const char **why)
 {
-    enum jwt_alg alg;
+    enum jwt_key_type type;
     EVP_PKEY *p = pem_read(text);
-    *why = p ? public_judge(p, &alg) : "neither a public key nor a certificate in PEM";
+    *why = p ? public_judge(p, &type) : "neither a public key nor a certificate in PEM";
     if (*why) {
         EVP_PKEY_free(p);
         return NULL;
     }
     struct jwt_keys *k = mem_zalloc(sizeof *k);
     k->n = 1;
-    k->v[0] = (struct jwt_key){.alg = alg, .public = p};
+    k->v[0] = (struct jwt_key){.type = type, .public = p};
     return k;
 }
 
@@ -154,39 +161,81 @@ static EVP_PKEY *rsa_read(const json_t *o)
     return p;
 }
 
-static EVP_PKEY *ec_read(const json_t *o)
-{
-    uint8_t point[65] = {POINT_CONVERSION_UNCOMPRESSED}, x[NUMBER_MAX], y[NUMBER_MAX];
-    const char *curve = json_string_value(json_object_get(o, "crv"));
-    if (!curve || strcmp(curve, "P-256") != 0 || number_read(o, "x", x) != 32 || number_read(o, "y", y) != 32)
-        return NULL;
-    memcpy(point + 1, x, 32);
-    memcpy(point + 33, y, 32);
-    OSSL_PARAM_BLD *b = OSSL_PARAM_BLD_new();
-    EVP_PKEY *p = NULL;
-    if (b && OSSL_PARAM_BLD_push_utf8_string(b, OSSL_PKEY_PARAM_GROUP_NAME, "prime256v1", 0) &&
-        OSSL_PARAM_BLD_push_octet_string(b, OSSL_PKEY_PARAM_PUB_KEY, point, sizeof point))
-        p = key_make("EC", b);
-    OSSL_PARAM_BLD_free(b);
-    return p;
-}
-
 static bool text_is(const json_t *o, const char *name, const char *wanted)
 {
     const char *v = json_string_value(json_object_get(o, name));
     return v && strcasecmp(v, wanted) == 0;
 }
 
-/* Does the key set mean it for this? Without saying, it does. */
-static bool is_meant(const json_t *o, enum jwt_alg alg)
+/* Some issuers leave out the leading zeros of a coordinate. */
+static bool coordinate_read(const json_t *o, const char *name, uint8_t *out, size_t out_n)
 {
-    return (!json_object_get(o, "use") || text_is(o, "use", "sig")) &&
-           (!json_object_get(o, "alg") || text_is(o, "alg", jwt_alg_name(alg)));
+    uint8_t number[NUMBER_MAX];
+    size_t n = number_read(o, name, number);
+    if (!n || n > out_n)
+        return false;
+    memset(out, 0, out_n - n);
+    memcpy(out + out_n - n, number, n);
+    return true;
+}
+
+static EVP_PKEY *ec_read(const json_t *o, const struct curve *c)
+{
+    uint8_t point[1 + 2 * 66] = {POINT_CONVERSION_UNCOMPRESSED};
+    if (!coordinate_read(o, "x", point + 1, c->bytes) ||
+        !coordinate_read(o, "y", point + 1 + c->bytes, c->bytes))
+        return NULL;
+    OSSL_PARAM_BLD *b = OSSL_PARAM_BLD_new();
+    EVP_PKEY *p = NULL;
+    if (b && OSSL_PARAM_BLD_push_utf8_string(b, OSSL_PKEY_PARAM_GROUP_NAME, c->library, 0) &&
+        OSSL_PARAM_BLD_push_octet_string(b, OSSL_PKEY_PARAM_PUB_KEY, point, 1 + 2 * c->bytes))
+        p = key_make("EC", b);
+    OSSL_PARAM_BLD_free(b);
+    return p;
+}
+
+static EVP_PKEY *edwards_read(const json_t *o, const struct curve *c)
+{
+    uint8_t x[NUMBER_MAX];
+    if (number_read(o, "x", x) != c->bytes)
+        return NULL;
+    return EVP_PKEY_new_raw_public_key_ex(NULL, c->library, NULL, x, c->bytes);
+}
+
+static EVP_PKEY *curve_read(const json_t *o)
+{
+    for (size_t i = 0; i < array_len(curves); i++)
+        if (text_is(o, "crv", curves[i].name))
+            return curves[i].type == JWT_ED25519 || curves[i].type == JWT_ED448 ? edwards_read(o, &curves[i])
+                                                                                : ec_read(o, &curves[i]);
+    return NULL;
+}
+
+/* Restricts the key to the algorithm that the key set names, if it names one. Returns what is wrong, or NULL.
+ */
+static const char *alg_read(const json_t *o, struct jwt_key *out)
+{
+    char capitals[16];
+    const json_t *named = json_object_get(o, "alg");
+    if (!named)
+        return NULL;
+    snprintf(capitals, sizeof capitals, "%s", json_is_string(named) ? json_string_value(named) : "");
+    out->alg = jwt_alg_find(capitals);
+    for (char *at = capitals; *at; at++)
+        *at = (char)toupper((unsigned char)*at);
+    out->alg = out->alg ? out->alg : jwt_alg_find(capitals);
+    return out->alg && (out->alg->key_types >> out->type & 1)
+               ? NULL
+               : "its alg is no signature algorithm for such a key";
 }
 
 static const char *secret_read(const json_t *o, struct jwt_key *out)
 {
     uint8_t secret[NUMBER_MAX];
+    out->type = JWT_SECRET;
+    const char *why = alg_read(o, out);
+    if (why)
+        return why;
     out->secret_n = number_read(o, "k", secret);
     if (out->secret_n < JWT_SECRET_MIN)
         return "its k is no secret of 16 bytes or more in base64url";
@@ -198,11 +247,11 @@ static const char *secret_read(const json_t *o, struct jwt_key *out)
 
 static const char *public_read(const json_t *o, struct jwt_key *out)
 {
-    EVP_PKEY *p = text_is(o, "kty", "RSA") ? rsa_read(o) : ec_read(o);
+    EVP_PKEY *p = text_is(o, "kty", "RSA") ? rsa_read(o) : curve_read(o);
     const char *why =
-        p ? public_judge(p, &out->alg) : "its numbers are no key: are they all there, in base64url?";
-    if (!why && !is_meant(o, out->alg))
-        why = "";
+        p ? public_judge(p, &out->type) : "its numbers are no key: are they all there, in base64url?";
+    if (!why)
+        why = alg_read(o, out);
     if (why)
         EVP_PKEY_free(p);
     else
@@ -215,9 +264,11 @@ static const char *key_read(const json_t *o, struct jwt_key *out)
 {
     const char *why = "", *kid = json_string_value(json_object_get(o, "kid"));
     *out = (struct jwt_key){0};
-    if (text_is(o, "kty", "oct") && is_meant(o, JWT_HS256))
+    if (json_object_get(o, "use") && !text_is(o, "use", "sig"))
+        return why;
+    if (text_is(o, "kty", "oct"))
         why = secret_read(o, out);
-    else if (text_is(o, "kty", "RSA") || text_is(o, "kty", "EC"))
+    else if (text_is(o, "kty", "RSA") || text_is(o, "kty", "EC") || text_is(o, "kty", "OKP"))
         why = public_read(o, out);
     if (!why)
         out->kid = kid ? mem_text(kid) : NULL;
@@ -294,7 +345,7 @@ struct jwt_keys *jwt_keys_of_jwks(struct bytes text, const char **why)
 {
     struct jwt_keys *k = set_read(text, key_read, why);
     if (k && !k->n) {
-        *why = "no key in it can be used: RSA of 2048 bits or more, EC on P-256, or oct of 16 bytes or more";
+        *why = "no key in it can be used: RSA of 2048 bits or more, EC, OKP, or oct of 16 bytes or more";
         jwt_keys_free(k);
         return NULL;
     }

@@ -22,6 +22,7 @@ covey_library(NAME node_io
     access/hasher.c
     access/hook_pool.c
     access/hook_server.c
+    access/http_fetch.c
     gather.c
     io.c
     ioconn.c

@@ -40,7 +40,7 @@ class DialectCase(Case):
     def may(self, client: Raw) -> bool:
         """Whether the client may subscribe and publish, which has to be the same."""
         client.send(wire.subscribe(1, [("s/#", 0)]))
-        granted = client.take(lambda p: p.type == wire.SUBACK).codes[0]
+        granted = client.take(lambda p: p.type == wire.SUBACK).reasons[0]
         client.send(wire.publish("t/1", b"", 1, 2))
         published = client.take(lambda p: p.type == wire.PUBACK).reason
         self.assertEqual(granted == NOT_AUTHORIZED, published == NOT_AUTHORIZED)

@@ -83,14 +83,38 @@ class JwksUrl(JwtCase):
         self.await_log(node, "jwks fetched keys=1")
         self.comes_in(node, self.signed("first")).barrier()
         issuer.publish(first, self.jwk("second"))
-        self.is_refused(node, self.signed("second", kid="first"), said="Bad token")
-        self.assertEqual(issuer.requests, 1)
         strangers = [self.signed("first", kid=f"stranger{i}") for i in range(5)]
         self.comes_in(node, self.signed("second")).barrier()
         self.assertEqual(issuer.requests, 2)
         for token in strangers:
             self.is_refused(node, token, reason=TRY_AGAIN, said="try again")
+        self.is_refused(node, self.signed("second", kid="first"), said="its signature is wrong")
         self.assertEqual(issuer.requests, 2)
+
+    def test_a_new_key_under_the_old_kid(self) -> None:
+        issuer = self.issuer(self.jwk("first"))
+        node = self.jwt_node(jwks_url=issuer.url)
+        self.await_log(node, "jwks fetched keys=1")
+        issuer.publish({**self.jwk("second"), "kid": "first"})
+        self.comes_in(node, self.signed("second", kid="first")).barrier()
+
+    def test_a_warning_and_an_alarm_until_a_claim_is_fixed_or_that_is_waived(self) -> None:
+        node = self.jwt_node(jwks_url=self.issuer().url)
+        first = dict(node.settings)
+        cases: list[tuple[dict[str, object], bool]] = [({"verify_claims": ["aud=covey"]}, False), ({"verify_claims": ["sub=${username}"]}, True),
+                                                       ({"allow_any_audience": True}, False)]
+        for keys, is_open in [({}, True), *cases]:
+            node.configure({**first, **{f"authentication.jwt.{k}": v for k, v in keys.items()}})
+            done = node.cli("check-config")
+            self.assertEqual((done.returncode, "another service or tenant" in done.stdout + done.stderr), (0, is_open), keys)
+            node.ask("reload")
+            until(lambda wanted=is_open: ("jwt_claims" in node.ask("alarms")) == wanted, WAIT, f"the alarm with {keys}")
+
+    def test_through_a_proxy(self) -> None:
+        proxy, direct = self.issuer(self.jwk("first")), self.issuer()     # an Issuer answers for any URL
+        node = self.jwt_node(jwks_url=direct.url, jwks_proxy=f"http://127.0.0.1:{proxy.server_port}")
+        self.comes_in(node, self.signed("first")).barrier()
+        self.assertEqual(direct.requests, 0)
 
     def test_a_withdrawn_key_stops_counting(self) -> None:
         issuer = self.issuer(self.jwk("first"))

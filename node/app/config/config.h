@@ -135,9 +135,11 @@ struct config_auth {
     const char *jwt_jwks_file;
     const char *jwt_jwks_url;
     const char *jwt_jwks_cacertfile;
+    const char *jwt_jwks_proxy;
     uint64_t jwt_jwks_refresh_ms;
     enum config_jwt_from jwt_from;
     struct config_list jwt_verify_claims;
+    bool jwt_allow_any_audience;
     const char *jwt_username_claim;
     const char *jwt_acl_claim;
     uint64_t jwt_leeway_ms;

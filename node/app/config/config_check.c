@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/config/config_build.h"
+#include "node/app/config/settings.h"
 #include "node/change/auto_subscribe.h"
 #include "node/change/rewrite.h"
 #include "node/core/mount.h"
 #include "node/io/access.h"
 #include "node/io/access/authn_jwt.h"
-#include "node/io/access/jwks.h"
+#include "node/io/access/http_fetch.h"
 #include "node/io/unix_socket.h"
 #include "node/io/ws_origin.h"
 #include "node/kit/ip_net.h"
@@ -120,10 +121,17 @@ static void jwt_files_check(struct config_build *b)
     const struct config_item *url = config_build_item(b, "authentication.jwt.jwks_url");
     fault = !*b->conf->auth.jwt_jwks_url ? NULL
             : n                          ? "cannot be set together with a file of jwt"
-                                         : jwks_url_judge(b->conf->auth.jwt_jwks_url);
+                                         : http_fetch_url_judge(b->conf->auth.jwt_jwks_url);
     if (fault)
         config_build_note(b, CONFIG_ERROR, url, fault);
     config_build_file_check(b, config_build_item(b, "authentication.jwt.jwks_cacertfile"));
+    if ((fault = http_fetch_proxy_judge(b->conf->auth.jwt_jwks_proxy)))
+        config_build_note(b, CONFIG_ERROR, config_build_item(b, "authentication.jwt.jwks_proxy"), fault);
+    const struct authn_conf authn = authn_conf_of(b->conf, NULL);
+    if (authn_jwt_admits_strangers(&authn.jwt))
+        config_build_note(b, CONFIG_WARNING, url,
+                          "admits every token that these keys have signed, also one for another service or "
+                          "tenant: set iss and aud in verify_claims, or allow_any_audience");
     for (size_t i = 0; i < claims->n; i++)
         if ((fault = authn_jwt_claim_judge(claims->v[i])))
             config_build_note(b, CONFIG_ERROR, config_build_item(b, "authentication.jwt.verify_claims"),

@@ -304,6 +304,8 @@ struct authn_conf authn_conf_of(const struct config *conf, struct log_sink *log)
                 .jwks_file = c->jwt_jwks_file,
                 .jwks_url = c->jwt_jwks_url,
                 .jwks_cafile = c->jwt_jwks_cacertfile,
+                .jwks_proxy = c->jwt_jwks_proxy,
+                .allows_any_audience = c->jwt_allow_any_audience,
                 .data_dir = conf->node.data_dir,
                 .jwks_refresh_ms = c->jwt_jwks_refresh_ms,
                 .claims = c->jwt_verify_claims.v,

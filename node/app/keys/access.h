@@ -16,11 +16,11 @@
         "let in the users that the dashboard, the API and covey ctl devices have made; auto: where there is a password_file", \
         "Set it to true to let them in without a password file. Clients without a user name are out then.", "true"), \
     KEY("authentication.jwt.secret_file", PATH, RELOAD, auth.jwt_secret_file, "", 0, 0, NULL,                \
-        "file with the secret of tokens that are signed with HS256",                                         \
+        "file with the secret of tokens that are signed with HS256, HS384 or HS512",                                      \
         "Set one of secret_file, public_key_file and jwks_file to let clients in by JSON Web Tokens.",       \
         "/etc/covey/jwt-secret"),                                                                            \
     KEY("authentication.jwt.public_key_file", PATH, RELOAD, auth.jwt_public_key_file, "", 0, 0, NULL,        \
-        "PEM file with the public key, or the certificate, of tokens that are signed with RS256 or ES256",   \
+        "PEM file with the public key, or the certificate, of tokens that are signed with RSA, ECDSA or EdDSA",   \
         "Set one of secret_file, public_key_file and jwks_file to let clients in by JSON Web Tokens.",       \
         "/etc/covey/issuer.pem"),                                                                            \
     KEY("authentication.jwt.jwks_file", PATH, RELOAD, auth.jwt_jwks_file, "", 0, 0, NULL,                    \
@@ -34,6 +34,9 @@
     KEY("authentication.jwt.jwks_cacertfile", PATH, RELOAD, auth.jwt_jwks_cacertfile, "", 0, 0, NULL,        \
         "PEM file with the CAs that sign the certificate of the server at jwks_url; empty: those of the system", \
         "Set it when the certificate is from your own CA.", "/etc/covey/ca.pem"),                            \
+    KEY("authentication.jwt.jwks_proxy", STRING, RELOAD | SECRET, auth.jwt_jwks_proxy, "", 0, 2000, NULL,    \
+        "URL of the proxy through which Covey fetches jwks_url: http://, socks5:// or socks5h://, perhaps with USER:PASSWORD@; empty: none", \
+        "Set it when the node reaches the internet only through a proxy.", "http://proxy.example.com:3128"), \
     KEY("authentication.jwt.jwks_refresh_interval", DURATION, RELOAD | SECONDS, auth.jwt_jwks_refresh_ms, "5m", MS_S, 24 * MS_H, NULL, \
         "how often Covey fetches jwks_url; a key that the issuer has withdrawn counts for so long at most",  \
         "Lower it when withdrawn keys must stop working sooner.", "1m"),                                     \
@@ -41,9 +44,12 @@
         "where clients put their token",                                                                     \
         "Set it to username when your clients send the token as their user name.", "username"),              \
     KEY("authentication.jwt.verify_claims", LIST, RELOAD, auth.jwt_verify_claims, "[]", 0, 16, NULL,         \
-        "claims that a token must have, each as NAME=VALUE; ${username} and ${clientid} are the client's own", \
+        "claims that a token must have, each as NAME=VALUE; NAME may be a path with dots; ${username} and ${clientid} are the client's own", \
         "Set it so that a token is good for one client only, or for this service only.",                     \
         "[\"aud=covey\", \"client=${clientid}\"]"),                                                          \
+    KEY("authentication.jwt.allow_any_audience", BOOL, RELOAD, auth.jwt_allow_any_audience, "false", 0, 0, NULL, \
+        "neither warn nor raise the alarm jwt_claims when jwks_url is set and verify_claims has no fixed value", \
+        "Set it when the keys at jwks_url sign tokens for this broker only.", "true"),                       \
     KEY("authentication.jwt.username_claim", STRING, RELOAD, auth.jwt_username_claim, "", 0, 100, NULL,      \
         "claim of the token that becomes the user name; empty: the name that the client gives",              \
         "Set it when the ACL goes by user name: otherwise clients choose theirs freely.", "sub"),                \

@@ -23,6 +23,7 @@ struct authn_jwt_conf {
     const char *jwks_file;
     const char *jwks_url;    /* NULL is "" */
     const char *jwks_cafile; /* "": the system's CAs */
+    const char *jwks_proxy;  /* "": none */
     const char *data_dir;    /* keeps the keys of jwks_url */
     uint64_t jwks_refresh_ms;
     const char *const *claims; /* "NAME=VALUE" that a token must have, with ${clientid} and ${username} */
@@ -30,6 +31,7 @@ struct authn_jwt_conf {
     const char *username_claim; /* that gives the user name; "": the client's own is */
     const char *acl_claim;      /* that has rules for the client, see node/auth/jwt.h; "": none has */
     bool is_in_username;        /* the token is, instead of in the password */
+    bool allows_any_audience;   /* see authn_jwt_admits_strangers() */
     uint32_t leeway_s;
 };
 
@@ -75,6 +77,8 @@ MUST_USE enum err authn_reload(struct authn *a, struct file_fault *fault);
 bool authn_is_server_down(struct authn *a);
 /* The last request for the keys of jwks_url has failed. Any thread. */
 bool authn_is_jwks_failing(struct authn *a);
+/* authn_jwt_admits_strangers() of the settings in force. The admin's thread. */
+bool authn_admits_strangers(const struct authn *a);
 /* Other files and other rules about tokens in two steps, so that other things can be looked at in between.
  * After an error of the first, which counts as a failed reload, there is nothing to do. authn_set() takes
  * files, authn_files_free() drops them; conf is that of authn_read(). threads and remembered_max stay what

@@ -4,6 +4,7 @@
 #include "node/auth/users.h"
 #include "node/io/access/jwks.h"
 #include "node/rights/acl.h"
+#include "proto/base/check.h"
 #include "proto/base/mem.h"
 #include "proto/base/placeholder.h"
 
@@ -24,6 +25,14 @@ const char *authn_jwt_claim_judge(const char *claim)
     return NULL;
 }
 
+bool authn_jwt_admits_strangers(const struct authn_jwt_conf *conf)
+{
+    for (size_t i = 0; i < conf->claims_n; i++)
+        if (!strstr(conf->claims[i], "=${"))
+            return false;
+    return conf->jwks_url && *conf->jwks_url && !conf->allows_any_audience;
+}
+
 void authn_jwt_conf_copy(struct authn_jwt_conf *out, const struct authn_jwt_conf *conf)
 {
     const char **claims = conf->claims_n ? mem_zalloc(conf->claims_n * sizeof *claims) : NULL;
@@ -31,7 +40,7 @@ void authn_jwt_conf_copy(struct authn_jwt_conf *out, const struct authn_jwt_conf
         claims[i] = mem_text(conf->claims[i]);
     *out = *conf;
     out->secret_file = out->public_key_file = out->jwks_file = NULL;
-    out->jwks_url = out->jwks_cafile = out->data_dir = NULL;
+    out->jwks_url = out->jwks_cafile = out->jwks_proxy = out->data_dir = NULL;
     out->claims = claims;
     out->username_claim = mem_text(conf->username_claim);
     out->acl_claim = mem_text(conf->acl_claim);
@@ -53,22 +62,38 @@ static struct bytes value_of(const char *value, const struct vet_ask *q)
     return strcmp(value, "${username}") == 0 ? q->username : bytes_str(value);
 }
 
-/* An empty value, or a client that has none, fits nothing. */
-static bool claims_fit(const struct authn_jwt_conf *conf, const struct jwt *t, const struct vet_ask *q)
+/* The texts of refusals are static, so only the usual claims are named. */
+static const char *claim_refusal(const char *name)
 {
-    char name[128];
-    for (size_t i = 0; i < conf->claims_n; i++) {
+    static const struct {
+        const char *name, *text;
+    } texts[] = {
+        {"iss", "A claim of the token is not this client's: it has another issuer (iss)"},
+        {"aud", "A claim of the token is not this client's: it is for another audience (aud)"},
+        {"sub", "A claim of the token is not this client's: it is of another subject (sub)"},
+        {"scope", "A claim of the token is not this client's: it lacks a scope"},
+        {"scp", "A claim of the token is not this client's: it lacks a scope"},
+    };
+    for (size_t i = 0; i < array_len(texts); i++)
+        if (strcmp(name, texts[i].name) == 0)
+            return texts[i].text;
+    return "A claim of the token is not this client's";
+}
+
+/* Returns why the token is refused, or NULL. An empty value, or a client that has none, fits nothing. */
+static const char *claims_judge(const struct authn_jwt_conf *conf, const struct jwt *t,
+                                const struct vet_ask *q)
+{
+    const char *why = NULL;
+    for (size_t i = 0; i < conf->claims_n && !why; i++) {
         const char *equals = strchr(conf->claims[i], '=');
-        size_t n = (size_t)(equals - conf->claims[i]);
+        char *name = mem_dup(conf->claims[i], (size_t)(equals - conf->claims[i]));
         struct bytes wanted = value_of(equals + 1, q);
-        if (n >= sizeof name || !wanted.n)
-            return false;
-        memcpy(name, conf->claims[i], n);
-        name[n] = 0;
-        if (!jwt_claim_is(t, name, wanted))
-            return false;
+        if (!wanted.n || !jwt_claim_is(t, name, wanted))
+            why = claim_refusal(name);
+        free(name);
     }
-    return true;
+    return why;
 }
 
 static enum vet_verdict refuse(struct vet_answer *out, const char *text)
@@ -98,9 +123,9 @@ static bool rules_take(const struct authn_jwt_conf *conf, const struct jwt *t, s
 static enum vet_verdict token_use(const struct authn_jwt_conf *conf, const struct jwt *t,
                                   const struct vet_ask *q, struct vet_answer *out)
 {
-    const char *why;
-    if (!claims_fit(conf, t, q))
-        return refuse(out, "A claim of the token is not this client's");
+    const char *why = claims_judge(conf, t, q);
+    if (why)
+        return refuse(out, why);
     if (*conf->username_claim) {
         char number[JWT_NUMBER_N];
         struct bytes name = jwt_claim(t, conf->username_claim, number);
@@ -117,34 +142,40 @@ static enum vet_verdict token_use(const struct authn_jwt_conf *conf, const struc
     return VET_ACCEPT;
 }
 
-enum vet_verdict authn_jwt(const struct authn_jwt_conf *conf, const struct jwt_keys *keys, uint64_t now_s,
-                           const struct vet_ask *q, struct vet_answer *out)
+static enum vet_verdict token_judge(const struct authn_jwt_conf *conf, const struct jwt_keys *keys,
+                                    uint64_t now_s, enum jwks_miss miss, const struct vet_ask *q,
+                                    struct vet_answer *out)
 {
     struct jwt t;
     enum jwt_result r =
         jwt_check(keys, conf->is_in_username ? q->username : q->password, now_s, conf->leeway_s, &t);
     if (r == JWT_NONE)
         return VET_NEXT;
+    /* An issuer may put a new key under the old kid, so a wrong signature is a reason to fetch as well. */
+    if (miss == JWKS_MISS_WAITS && (t.fault == JWT_FAULT_NO_KEY || t.fault == JWT_FAULT_SIGNATURE))
+        return VET_WAIT;
+    if (miss == JWKS_MISS_RETRIES && t.fault == JWT_FAULT_NO_KEY) {
+        out->code = RC_SERVER_UNAVAILABLE;
+        out->text = "The key of the token is not known yet; try again";
+        return VET_REFUSE;
+    }
     if (r != JWT_OK)
-        return refuse(out, jwt_result_text(r));
+        return refuse(out, jwt_fault_text(t.fault));
     enum vet_verdict v = token_use(conf, &t, q, out);
     jwt_fini(&t);
     return v;
 }
 
+enum vet_verdict authn_jwt(const struct authn_jwt_conf *conf, const struct jwt_keys *keys, uint64_t now_s,
+                           const struct vet_ask *q, struct vet_answer *out)
+{
+    return token_judge(conf, keys, now_s, JWKS_MISS_IS_BAD, q, out);
+}
+
 enum vet_verdict authn_jwt_by_url(const struct authn_jwt_conf *conf, struct jwks *jwks, enum jwks_miss miss,
                                   const struct vet_ask *q, struct vet_answer *out)
 {
-    enum vet_verdict v = VET_WAIT;
-    const struct jwt_keys *keys = jwks_lock(jwks);
-    if (miss == JWKS_MISS_IS_BAD ||
-        !jwt_key_is_missing(keys, conf->is_in_username ? q->username : q->password)) {
-        v = authn_jwt(conf, keys, (uint64_t)time(NULL), q, out);
-    } else if (miss == JWKS_MISS_RETRIES) {
-        out->code = RC_SERVER_UNAVAILABLE;
-        out->text = "The key of the token is not known yet; try again";
-        v = VET_REFUSE;
-    }
+    enum vet_verdict v = token_judge(conf, jwks_lock(jwks), (uint64_t)time(NULL), miss, q, out);
     jwks_unlock(jwks);
     return v;
 }

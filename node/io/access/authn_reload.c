@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/io/access/authn_i.h"
+#include "node/io/access/authn_jwt.h"
 #include "node/io/access/jwks.h"
 #include "node/io/access/remember.h"
 #include "proto/base/textfile.h"
@@ -14,6 +15,11 @@ bool authn_is_server_down(struct authn *a)
 bool authn_is_jwks_failing(struct authn *a)
 {
     return jwks_is_failing(a->jwks);
+}
+
+bool authn_admits_strangers(const struct authn *a)
+{
+    return authn_jwt_admits_strangers(&a->conf.jwt);
 }
 
 bool authn_is_stale(struct authn *a)

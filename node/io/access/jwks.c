@@ -3,6 +3,7 @@
 
 #include "node/file/file_replace.h"
 #include "node/file/filetext.h"
+#include "node/io/access/http_fetch.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
@@ -20,7 +21,7 @@
 enum { URL_HASH_N = 16, HEAD_N = 2 * URL_HASH_N + 1, RETRY_MS = 1000, RETRY_DOUBLINGS_MAX = 5 };
 
 struct source {
-    char *url, *cafile, *file;
+    char *url, *cafile, *proxy, *file;
 };
 
 struct jwks {
@@ -52,34 +53,20 @@ struct fetch {
     uint64_t generation;
     char error[CURL_ERROR_SIZE];
     size_t n;
-    char text[HEAD_N + JWKS_BYTES_MAX];
+    char text[HEAD_N + HTTP_FETCH_BYTES_MAX];
 };
 
-static struct source source_of(const char *url, const char *cafile, const char *file)
+static struct source source_of(const char *url, const char *cafile, const char *proxy, const char *file)
 {
-    return (struct source){mem_text(url), mem_text(cafile), mem_text(file)};
+    return (struct source){mem_text(url), mem_text(cafile), mem_text(proxy), mem_text(file)};
 }
 
 static void source_fini(struct source *s)
 {
     free(s->url);
     free(s->cafile);
+    free(s->proxy);
     free(s->file);
-}
-
-const char *jwks_url_judge(const char *url)
-{
-    char *host = NULL;
-    CURLU *u = curl_url();
-    bool is_url = u && curl_url_set(u, CURLUPART_URL, url, 0) == CURLUE_OK &&
-                  curl_url_get(u, CURLUPART_HOST, &host, 0) == CURLUE_OK;
-    bool is_local = is_url && (strcmp(host, "localhost") == 0 || strcmp(host, "127.0.0.1") == 0 ||
-                               strcmp(host, "[::1]") == 0);
-    curl_free(host);
-    curl_url_cleanup(u);
-    if (is_url && (strncmp(url, "https://", 8) == 0 || (is_local && strncmp(url, "http://", 7) == 0)))
-        return NULL;
-    return "must be a URL with https://; http:// is only for localhost, 127.0.0.1 and [::1]";
 }
 
 /* ---- keys, and their file ------------------------------------------------------------------------- */
@@ -109,7 +96,7 @@ static struct jwt_keys *keys_load(const struct source *s, struct log_sink *log)
     struct jwt_keys *keys = NULL;
     const char *why = NULL;
     char head[HEAD_N];
-    enum err e = *s->url ? filetext_read(&t, s->file, HEAD_N + JWKS_BYTES_MAX) : ERR_NOTFOUND;
+    enum err e = *s->url ? filetext_read(&t, s->file, HEAD_N + HTTP_FETCH_BYTES_MAX) : ERR_NOTFOUND;
     head_put(head, s->url);
     if (e == OK && t.n >= HEAD_N && memcmp(t.p, head, HEAD_N) == 0)
         keys = jwt_keys_of_published_jwks(bytes_of(t.p + HEAD_N, t.n - HEAD_N), &why);
@@ -145,76 +132,31 @@ static void keys_save(struct jwks *k, const struct fetch *f, const struct jwt_ke
 
 /* ---- one request ---------------------------------------------------------------------------------- */
 
-static size_t on_body(char *p, size_t size, size_t n, void *arg)
-{
-    struct fetch *f = arg;
-    if (size * n > sizeof f->text - f->n)
-        return 0; /* ends the transfer */
-    memcpy(f->text + f->n, p, size * n);
-    f->n += size * n;
-    return size * n;
-}
-
 static bool is_stopping(const struct jwks *k)
 {
     return __atomic_load_n(&k->is_stopping, __ATOMIC_RELAXED);
 }
 
-static int on_progress(void *arg, curl_off_t dltotal, curl_off_t dlnow, curl_off_t ultotal, curl_off_t ulnow)
-{
-    (void)dltotal, (void)dlnow, (void)ultotal, (void)ulnow;
-    return is_stopping(arg);
-}
-
-/* libcurl verifies the certificate and the host name, and follows no redirect, by default. */
-static CURLcode request(struct fetch *f, long *status)
-{
-    CURL *c = curl_easy_init();
-    if (!c)
-        return CURLE_FAILED_INIT;
-    struct curl_slist *headers =
-        curl_slist_append(NULL, "Accept: application/jwk-set+json, application/json");
-    curl_easy_setopt(c, CURLOPT_URL, f->source.url);
-    curl_easy_setopt(c, CURLOPT_PROTOCOLS_STR, "http,https");
-    curl_easy_setopt(c, CURLOPT_NOSIGNAL, 1L);
-    curl_easy_setopt(c, CURLOPT_PROXY, ""); /* whatever the environment says */
-    curl_easy_setopt(c, CURLOPT_TIMEOUT_MS, (long)JWKS_TIMEOUT_MS);
-    curl_easy_setopt(c, CURLOPT_QUICK_EXIT, 1L); /* the timeout also ends a name lookup */
-    curl_easy_setopt(c, CURLOPT_HTTPHEADER, headers);
-    curl_easy_setopt(c, CURLOPT_USERAGENT, "covey/" COVEY_VERSION);
-    curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, on_body);
-    curl_easy_setopt(c, CURLOPT_WRITEDATA, f);
-    curl_easy_setopt(c, CURLOPT_NOPROGRESS, 0L);
-    curl_easy_setopt(c, CURLOPT_XFERINFOFUNCTION, on_progress);
-    curl_easy_setopt(c, CURLOPT_XFERINFODATA, f->owner);
-    if (*f->source.cafile) {
-        curl_easy_setopt(c, CURLOPT_CAINFO, f->source.cafile);
-        curl_easy_setopt(c, CURLOPT_CAPATH, NULL); /* or the system's CAs would count as well */
-    }
-    CURLcode code = curl_easy_perform(c);
-    curl_easy_getinfo(c, CURLINFO_RESPONSE_CODE, status);
-    curl_easy_cleanup(c);
-    curl_slist_free_all(headers);
-    return code;
-}
-
 /* Returns NULL and fills f->error on failure. */
 static struct jwt_keys *fetch_run(struct fetch *f)
 {
-    long status = 0;
-    const char *why = NULL;
     struct jwt_keys *keys = NULL;
+    struct http_fetched r = http_fetch_run(&(struct http_fetch){.url = f->source.url,
+                                                                .cafile = f->source.cafile,
+                                                                .proxy = f->source.proxy,
+                                                                .accept = JWKS_MEDIA_TYPES,
+                                                                .is_stopping = &f->owner->is_stopping});
+    const char *why = r.error;
     head_put(f->text, f->source.url);
-    f->n = HEAD_N;
-    CURLcode code = request(f, &status);
-    if (code != CURLE_OK)
-        why = code == CURLE_WRITE_ERROR ? "the answer is larger than 1 MB" : curl_easy_strerror(code);
-    else if (status != 200)
-        snprintf(f->error, sizeof f->error, "status %ld", status);
-    else
-        keys = jwt_keys_of_published_jwks(bytes_of(f->text + HEAD_N, f->n - HEAD_N), &why);
+    memcpy(f->text + HEAD_N, r.body, r.body_n);
+    f->n = HEAD_N + r.body_n;
+    if (!why && r.status != 200)
+        snprintf(f->error, sizeof f->error, "status %ld", r.status);
+    else if (!why)
+        keys = jwt_keys_of_published_jwks(bytes_of(r.body, r.body_n), &why);
     if (why)
         snprintf(f->error, sizeof f->error, "%s", why);
+    http_fetched_fini(&r);
     return keys;
 }
 
@@ -259,7 +201,7 @@ static void refresh(struct jwks *k)
 {
     struct fetch *f = mem_alloc(sizeof *f);
     f->owner = k;
-    f->source = source_of(k->source.url, k->source.cafile, k->source.file);
+    f->source = source_of(k->source.url, k->source.cafile, k->source.proxy, k->source.file);
     f->generation = k->generation;
     k->is_fetching = true;
     k->due_ms = UINT64_MAX;
@@ -311,8 +253,11 @@ struct jwks *jwks_new(jwks_resume_fn *resume, void *ctx, struct log_sink *log)
     struct jwks *k = mem_alloc(sizeof *k);
     pthread_condattr_t monotonic;
     pthread_rwlockattr_t fair;
-    *k = (struct jwks){
-        .resume = resume, .ctx = ctx, .log = log, .keys = jwt_keys_empty(), .source = source_of("", "", "")};
+    *k = (struct jwks){.resume = resume,
+                       .ctx = ctx,
+                       .log = log,
+                       .keys = jwt_keys_empty(),
+                       .source = source_of("", "", "", "")};
     list_init(&k->waiting);
     pthread_mutex_init(&k->lock, NULL);
     pthread_rwlockattr_init(&fair); /* a stream of tokens must not keep new keys out */
@@ -342,8 +287,9 @@ static void thread_ensure(struct jwks *k)
 
 void jwks_set(struct jwks *k, const struct authn_jwt_conf *conf)
 {
-    struct source next = conf->jwks_url && *conf->jwks_url ? source_of(conf->jwks_url, conf->jwks_cafile, "")
-                                                           : source_of("", "", "");
+    struct source next = conf->jwks_url && *conf->jwks_url
+                             ? source_of(conf->jwks_url, conf->jwks_cafile, conf->jwks_proxy, "")
+                             : source_of("", "", "", "");
     if (*next.url) {
         free(next.file);
         CHECK(asprintf(&next.file, "%s/jwks-cache", conf->data_dir) > 0);

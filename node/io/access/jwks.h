@@ -3,7 +3,7 @@
 #define COVEY_IO_JWKS_H
 
 /* The key set (RFC 7517) at authentication.jwt.jwks_url. A thread of its own fetches the set from time to
- * time, and when a token names an unknown key. The last set is kept in a file, and stays in force while the
+ * time, and when a token fits none of its keys. The last set is kept in a file, and stays in force while the
  * server fails. The thread exists only once a URL has been set. */
 
 #include "node/auth/jwt.h"
@@ -13,17 +13,12 @@
 struct jwks;
 
 enum {
-    JWKS_BYTES_MAX = 1 << 20,
-    JWKS_TIMEOUT_MS = 5000,
     JWKS_DEMAND_EVERY_MS = 10000, /* unknown keys cause at most one request in this time */
     JWKS_WAITING_MAX = 10000,
 };
 
 /* Called on the fetching thread for each job of jwks_wait(), after a request. Takes the job. */
 typedef void jwks_resume_fn(void *ctx, struct pool_job *job, bool has_fetched);
-
-/* Returns what is wrong with a URL, or NULL. */
-const char *jwks_url_judge(const char *url);
 
 struct jwks *jwks_new(jwks_resume_fn *resume, void *ctx, struct log_sink *log);
 /* Copies the settings, and fetches the set soon. Keys of another URL are dropped. One thread calls this

@@ -46,7 +46,7 @@ static void keys_for_something_else_are_passed_over(void **state)
         "{\"kty\":\"oct\"}",
         "{\"kty\":\"oct\",\"k\":\"c2hvcnQ\"}",
         "{\"kty\":\"oct\",\"use\":\"enc\",\"k\":\"YSBzZWNyZXQgdGhhdCBpcyBsb25nIGVub3VnaA\"}",
-        "{\"kty\":\"oct\",\"alg\":\"HS512\",\"k\":\"YSBzZWNyZXQgdGhhdCBpcyBsb25nIGVub3VnaA\"}",
+        "{\"kty\":\"oct\",\"alg\":\"RS256\",\"k\":\"YSBzZWNyZXQgdGhhdCBpcyBsb25nIGVub3VnaA\"}",
         "{\"kty\":\"RSA\",\"n\":\"AQAB\",\"e\":\"AQAB\"}",
         "{\"kty\":\"RSA\",\"e\":\"AQAB\"}",
         "{\"kty\":\"EC\",\"crv\":\"P-384\",\"x\":\"AA\",\"y\":\"AA\"}",
@@ -64,7 +64,7 @@ static void keys_for_something_else_are_passed_over(void **state)
             fail_msg("taken: %s", sets[i]);
     }
     why = NULL;
-    assert_null(set_keys(jwk(a, sizeof a, rsa, ",\"alg\":\"PS256\""), &why));
+    assert_null(set_keys(jwk(a, sizeof a, rsa, ",\"alg\":\"RSA-OAEP\""), &why));
     why = NULL;
     assert_null(set_keys(jwk(a, sizeof a, ec, ",\"use\":\"enc\""), &why));
     why = NULL;
@@ -165,8 +165,8 @@ static void keys_come_as_pem(void **state)
     assert_int_equal(check(k, token("RS256", rsa, "{}")), JWT_OK);
     jwt_keys_free(k);
     free(text);
-    EVP_PKEY *small = EVP_RSA_gen(1024), *curve = EVP_EC_gen("P-384"),
-             *edwards = EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
+    EVP_PKEY *small = EVP_RSA_gen(1024), *curve = EVP_EC_gen("secp256k1"),
+             *edwards = EVP_PKEY_Q_keygen(NULL, NULL, "X25519");
     assert_null(pem_keys(small, &why));
     assert_non_null(strstr(why, "2048"));
     assert_null(pem_keys(curve, &why));
