@@ -599,14 +599,14 @@ authentication:
   # Example: true
   #built_in_database: auto
   jwt:
-    # File with the secret of tokens that are signed with HS256. Set one of secret_file,
-    # public_key_file and jwks_file to let clients in by JSON Web Tokens.
+    # File with the secret of tokens that are signed with HS256, HS384 or HS512. Set one of
+    # secret_file, public_key_file and jwks_file to let clients in by JSON Web Tokens.
     # Value: the path of a file or folder (reload)
     # Example: /etc/covey/jwt-secret
     #secret_file: ""
 
-    # PEM file with the public key, or the certificate, of tokens that are signed with RS256 or
-    # ES256. Set one of secret_file, public_key_file and jwks_file to let clients in by JSON Web
+    # PEM file with the public key, or the certificate, of tokens that are signed with RSA, ECDSA or
+    # EdDSA. Set one of secret_file, public_key_file and jwks_file to let clients in by JSON Web
     # Tokens.
     # Value: the path of a file or folder (reload)
     # Example: /etc/covey/issuer.pem
@@ -630,6 +630,13 @@ authentication:
     # Example: /etc/covey/ca.pem
     #jwks_cacertfile: ""
 
+    # URL of the proxy through which Covey fetches jwks_url: http://, socks5:// or socks5h://,
+    # perhaps with USER:PASSWORD@; empty: none. Set it when the node reaches the internet only
+    # through a proxy.
+    # Value: a text of one line (reload)
+    # Example: http://proxy.example.com:3128
+    #jwks_proxy: ""
+
     # How often Covey fetches jwks_url; a key that the issuer has withdrawn counts for so long at
     # most. Lower it when withdrawn keys must stop working sooner.
     # Value: a duration from 1s to 1d such as 500ms, 15s, 2h (reload)
@@ -642,11 +649,17 @@ authentication:
     # Example: username
     #from: password
 
-    # Claims that a token must have, each as NAME=VALUE; ${username} and ${clientid} are the
-    # client's own. Set it so that a token is good for one client only, or for this service only.
+    # Claims that a token must have, each as NAME=VALUE; NAME may be a path with dots; ${username}
+    # and ${clientid} are the client's own. Set it so that a token is good for one client only, or
+    # for this service only.
     # Value: a list of at most 16 words such as [a, b] (reload)
     # Example: ["aud=covey", "client=${clientid}"]
     #verify_claims: []
+
+    # Neither warn nor raise the alarm jwt_claims when jwks_url is set and verify_claims has no
+    # fixed value. Set it when the keys at jwks_url sign tokens for this broker only.
+    # Value: true or false (reload)
+    #allow_any_audience: false
 
     # Claim of the token that becomes the user name; empty: the name that the client gives. Set it
     # when the ACL goes by user name: otherwise clients choose theirs freely.
@@ -673,6 +686,19 @@ authentication:
     # Value: a text of one line (reload)
     # Example: https://auth.example.com/mqtt/login
     #url: ""
+
+    # Broker that the server was written for, which decides the default body and what a response
+    # means; none is emqx5, except that a status of 5xx counts as ignore. Set it when the server was
+    # written for EMQX or mosquitto-go-auth.
+    # Value: one of none, emqx5, emqx4, go-auth (reload)
+    # Example: emqx4
+    #dialect: none
+
+    # What allows with the dialect go-auth: a status of 2xx, or also the text ok, or also JSON whose
+    # field ok is true. Set it as http_response_mode of go-auth was.
+    # Value: one of status, text, json (reload)
+    # Example: json
+    #response_mode: status
 
     # HTTP method of the question. Use get when the server reads the question from the URL.
     # Value: one of get, post (reload)
@@ -708,6 +734,18 @@ authentication:
     # Value: a number from 1 to 64 (reload)
     # Example: 32
     #pool_size: 8
+
+    # URL that Covey asks whether an accepted client is a superuser, with the dialects emqx4 and
+    # go-auth; empty: no client is. Set it when the server has such a URL.
+    # Value: a text of one line (reload)
+    # Example: https://auth.example.com/mqtt/superuser
+    #superuser_url: ""
+
+    # Body of that request, which has the method and the headers of the login; empty: the body of
+    # the dialect. Set it when the server expects other names.
+    # Value: a text of one line (reload)
+    # Example: "user=${username}"
+    #superuser_body: ""
 
     # How long an answer counts for the same client with the same password; 0s: Covey asks each
     # time. Raise it when clients reconnect often. For so long the server cannot lock them out.
@@ -795,12 +833,25 @@ authorization:
     #ttl: 1m
   http:
     # URL of your server that Covey asks about what the ACL does not decide; it may contain
-    # ${clientid}, ${username}, ${peerhost}, ${cert_common_name}, ${topic}, ${action}, ${qos} and
-    # ${retain}; empty: none is asked. Set it when a database or another service knows who may do
-    # what.
+    # ${clientid}, ${username}, ${peerhost}, ${cert_common_name}, ${topic}, ${action}, ${access},
+    # ${qos}, ${retain} and ${mountpoint}; empty: none is asked. Set it when a database or another
+    # service knows who may do what.
     # Value: a text of one line (reload)
     # Example: https://auth.example.com/mqtt/acl
     #url: ""
+
+    # Broker that the server was written for, which decides the default body and what a response
+    # means; none is emqx5, except that a status of 5xx counts as ignore. Set it when the server was
+    # written for EMQX or mosquitto-go-auth.
+    # Value: one of none, emqx5, emqx4, go-auth (reload)
+    # Example: emqx4
+    #dialect: none
+
+    # What allows with the dialect go-auth: a status of 2xx, or also the text ok, or also JSON whose
+    # field ok is true. Set it as http_response_mode of go-auth was.
+    # Value: one of status, text, json (reload)
+    # Example: json
+    #response_mode: status
 
     # HTTP method of the question. Use get when the server reads the question from the URL.
     # Value: one of get, post (reload)
@@ -1164,6 +1215,11 @@ sys_topics:
   # Value: a duration from 1s to 1d such as 500ms, 15s, 2h, or disabled (reload)
   # Example: 5s
   #sys_heartbeat_interval: 30s
+
+  # Hide $SYS from all clients that have a mountpoint, whatever the ACL says. Switch it on when
+  # mountpoints keep tenants apart: $SYS has the ids and addresses of all clients.
+  # Value: true or false (reload)
+  #hide_behind_mountpoint: false
   sys_event_messages:
     # Publish under $SYS/brokers/NODE/clients/CLIENTID that a client has connected. Switch it off
     # when nobody subscribes to it and clients come and go by the thousand.
