@@ -51,7 +51,7 @@ class DialectCase(Case):
         found: list[tuple[str, str, dict[str, object]]] = []
         for method, target, headers, body in self.server.asked:
             path, _, query = target.partition("?")
-            kind = headers["Content-Type"] if method == "POST" else method
+            kind = {k.lower(): v for k, v in headers.items()}["content-type"] if method == "POST" else method
             found.append((path, kind, json.loads(body) if kind == JSON else dict(urllib.parse.parse_qsl(query or body.decode()))))
         self.server.asked.clear()
         return found

@@ -61,8 +61,8 @@ class OneNode(MountCase):
         hide(node, False)
         self.inside(node, "public")
         self.assertRegex(next_topic(after), "/public/connected$")
-        self.assertEqual([topic for topic in iter(lambda: next_topic(before), f"$SYS/brokers/{node.name}/clients/public/connected")
-                          if "/before/" not in topic], [])
+        while not (topic := next_topic(before)).endswith("/public/connected"):
+            self.assertIn("/before/", topic)
 
 
 class ThreeNodes(PartitionCase):
