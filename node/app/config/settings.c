@@ -28,6 +28,10 @@ static uint32_t seconds(uint64_t ms)
 {
     return ms == CONFIG_INFINITY ? SECONDS_FOREVER : clamp32(ms / 1000);
 }
+static uint32_t seconds_or_zero(uint64_t ms)
+{
+    return ms == CONFIG_INFINITY ? 0 : seconds(ms);
+}
 
 static unsigned events_of(const struct config_sys *s)
 {
@@ -93,8 +97,7 @@ struct settings settings_of(const struct config *conf)
         .inflight_max = clamp16(m->max_inflight),
         .receive_max =
             clamp16(m->receive_maximum < m->max_awaiting_rel ? m->receive_maximum : m->max_awaiting_rel),
-        .await_rel_timeout_s =
-            m->await_rel_timeout_ms == CONFIG_INFINITY ? 0 : seconds(m->await_rel_timeout_ms),
+        .await_rel_timeout_s = seconds_or_zero(m->await_rel_timeout_ms),
         .session_expiry_default_s = seconds(m->session_expiry_interval_ms),
         .session_expiry_max_s = seconds(m->max_session_expiry_interval_ms),
         .queue_len_max = limit32(m->max_mqueue_len),
@@ -109,9 +112,7 @@ struct settings settings_of(const struct config *conf)
         .response_info = m->response_information,
         .retained_payload_max = limit32(conf->retainer.max_payload_size),
         .retained_count_max = limit64(conf->retainer.max_retained_messages),
-        .retained_expiry_s = conf->retainer.msg_expiry_interval_ms == CONFIG_INFINITY
-                                 ? 0
-                                 : seconds(conf->retainer.msg_expiry_interval_ms),
+        .retained_expiry_s = seconds_or_zero(conf->retainer.msg_expiry_interval_ms),
         .events = events_of(&conf->sys),
         .hides_sys = conf->sys.hide_behind_mountpoint,
         .logs_clients = conf->log.clients,
