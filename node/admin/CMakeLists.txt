@@ -162,6 +162,10 @@ covey_library(NAME node_admin SOURCES
   rules_env.c
   secret.c
   serve.c
+  sso/api_sso.c
+  sso/oidc_flow.c
+  sso/proxy_login.c
+  sso/sso_conf.c
   switches/api_switches.c
   switches/shut_out.c
   switches/switch_file.c

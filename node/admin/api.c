@@ -16,6 +16,7 @@
 #include "node/admin/rules/rule_registry.h"
 #include "node/admin/serve.h"
 #include "node/admin/replica/acl_follower.h"
+#include "node/admin/sso/api_sso.h"
 #include "node/admin/switches/switch_table.h"
 #include "node/admin/timeline/timeline.h"
 #include "proto/base/check.h"
@@ -190,6 +191,7 @@ static void read_and_run(struct request *r, enum api_method method)
         .address = address ? address : "",
         .body = bytes_of(evbuffer_pullup(body, -1), n),
     };
+    r->call->headers = headers;
     bool may_run = front_read(r->call, &f);
     evbuffer_drain(body, n);
     if (may_run)
@@ -398,6 +400,7 @@ void api_free(struct api *a)
     offload_free(a->import_thread);
     offload_free(a->offload); /* calls that wait for it go on */
     offload_free(a->trials);
+    oidc_thread_free(a->oidc_thread);
     logins_free(a->logins); /* the same */
     a->logins = NULL;
     while (!list_is_empty(&a->calls))

@@ -29,6 +29,7 @@ struct api_call *api_call_copy(const struct api_call *from)
     c->query = json_incref(from->query);
     c->body = json_incref(from->body);
     c->who = from->who;
+    c->headers = from->headers;
     c->window = from->window;
     json_incref(c->window.ids);
     for (uint32_t i = 0; i < from->params.count; i++) {

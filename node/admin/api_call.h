@@ -13,6 +13,7 @@
 #include "proto/base/list.h"
 
 struct api;
+struct evkeyvalq;
 
 /* The rows that a part of a listing is to answer (API_PAGE). */
 struct api_window {
@@ -32,6 +33,7 @@ struct api_call {
     json_t *query; /* an object, also without parameters */
     json_t *body;  /* NULL: none */
     struct api_who who;
+    const struct evkeyvalq *headers; /* of the HTTP request; only for run() of an API_HERE route */
     struct api_window window;
 
     int status;

@@ -8,6 +8,7 @@
 #include "node/admin/kit/cluster_view.h"
 #include "node/admin/kit/figures.h"
 #include "node/admin/replica/conflicts.h"
+#include "node/admin/sso/sso_conf.h"
 #include "node/auth/user_export.h"
 #include "node/io/io.h"
 #include "proto/base/clock.h"
@@ -86,6 +87,7 @@ struct admin_conf {
     uint32_t sys_interval_ms;  /* of $SYS; 0: not published */
     uint32_t sys_heartbeat_ms; /* of its uptime and datetime; 0: not published */
     struct password_cost password_cost;
+    struct sso_conf sso;
     user_export_read_fn *read_user_export;
     struct log_sink *log;
 };

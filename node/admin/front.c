@@ -37,19 +37,37 @@ static bool is_admin(const json_t *record)
     return role && strcmp(role, "administrator") == 0;
 }
 
+/* The role follows the settings in force, so taking an entry out of them ends its logins. */
+static bool who_by_sso(struct api_call *c, const char *user, const struct token_sso *sso)
+{
+    enum sso_role role = sso_conf_role(&c->env->conf.sso, user, sso->entry);
+    snprintf(c->who.display_name, sizeof c->who.display_name, "%s", role == SSO_NO_ROLE ? "" : sso->name);
+    c->who.role = role == SSO_ADMINISTRATOR ? API_PERSON : API_VIEWER;
+    return role != SSO_NO_ROLE;
+}
+
+static bool who_by_account(struct api_call *c, const char *user, int64_t since)
+{
+    const json_t *record = account_find(c->api->accounts, ACCOUNT_USER, user);
+    if (!record || json_int(record, "since", 0) != since /* of another password */ ||
+        c->env->conf.sso.is_only)
+        return false;
+    c->who.role = is_admin(record) ? API_PERSON : API_VIEWER;
+    c->who.must_change = json_bool(record, "must_change", false);
+    return true;
+}
+
 static bool who_by_token(struct api_call *c, const char *token)
 {
     struct api_who *who = &c->who;
     uint64_t now_ms = mono_ms();
     int64_t since = 0;
     const char *user = token_user(c->api->tokens, token, now_ms, &since);
-    const json_t *record = user ? account_find(c->api->accounts, ACCOUNT_USER, user) : NULL;
-    if (!record || json_int(record, "since", 0) != since) /* of another password */
+    const struct token_sso *sso = token_sso_find(c->api->tokens, token);
+    if (!user || !(sso ? who_by_sso(c, user, sso) : who_by_account(c, user, since)))
         return refuse_unknown(c, "BAD_TOKEN", "The token is wrong or has expired: log in.");
     snprintf(who->name, sizeof who->name, "%s", user);
     who->is_person = true;
-    who->role = is_admin(record) ? API_PERSON : API_VIEWER;
-    who->must_change = json_bool(record, "must_change", false);
     who->token = token;
     if (token_wants_telling(c->api->tokens, token, now_ms)) {
         if (!c->api->replica)

@@ -5,6 +5,16 @@
 #include "node/admin/rules/rule_registry.h"
 #include "node/admin/timeline/timeline.h"
 
+void admin_conf_follow(struct admin_conf *conf, const struct admin_reload *r)
+{
+    conf->settings = r->settings;
+    conf->settings_n = r->settings_n;
+    conf->sys_interval_ms = r->sys_interval_ms;
+    conf->sys_heartbeat_ms = r->sys_heartbeat_ms;
+    conf->password_cost = r->password_cost;
+    conf->sso = r->sso;
+}
+
 const struct admin_reload *admin_reload(struct admin_env *env)
 {
     struct admin_conf *conf = &env->conf;
@@ -14,11 +24,7 @@ const struct admin_reload *admin_reload(struct admin_env *env)
     const struct settings *set = node_settings(conf->node);
     env->reload = r;
     timeline_add_reload(env->timeline, r);
-    conf->settings = r->settings;
-    conf->settings_n = r->settings_n;
-    conf->sys_interval_ms = r->sys_interval_ms;
-    conf->sys_heartbeat_ms = r->sys_heartbeat_ms;
-    conf->password_cost = r->password_cost;
+    admin_conf_follow(conf, r);
     if (r->is_good)
         rule_registry_config_set(
             conf->rule_registry,

@@ -24,8 +24,11 @@ struct admin_reload {
     uint32_t sys_interval_ms;
     uint32_t sys_heartbeat_ms;
     struct password_cost password_cost;
+    struct sso_conf sso;
 };
 
+/* Copies the settings that a reload can change. */
+void admin_conf_follow(struct admin_conf *conf, const struct admin_reload *r);
 /* Reads the configuration, and what it names, again. On the admin thread. */
 const struct admin_reload *admin_reload(struct admin_env *env);
 

@@ -34,6 +34,7 @@ covey_library(NAME node_app
     config/config_report.c
     config/config_resolve.c
     config/config_show.c
+    config/config_sso.c
     config/config_suggest.c
     config/config_text.c
     config/config_value.c

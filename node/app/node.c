@@ -395,14 +395,10 @@ static enum err admin_start(struct parts *p)
         .supervisor = p->supervisor,
         .registry = p->registry,
         .boot_wall_ms = p->boot_wall_ms,
-        .settings = shown->settings,
-        .settings_n = shown->settings_n,
-        .sys_interval_ms = shown->sys_interval_ms,
-        .sys_heartbeat_ms = shown->sys_heartbeat_ms,
-        .password_cost = shown->password_cost,
         .read_user_export = emqx_users_read,
         .log = p->log,
     };
+    admin_conf_follow(&ac, shown);
     if (p->conf->http.enable)
         ac.http[ADMIN_HTTP] = http_of(&p->conf->http);
     if (p->conf->https.enable)

@@ -66,6 +66,7 @@ static void settings_show(struct reload *r)
     r->result.sys_heartbeat_ms = (uint32_t)r->now->conf->sys.sys_heartbeat_interval_ms;
     r->result.password_cost.memory = r->now->conf->auth.argon2_memory;
     r->result.password_cost.passes = r->now->conf->auth.argon2_passes;
+    r->result.sso = sso_conf_of(r->now->conf);
 }
 
 /* ---- what is different ---------------------------------------------------------------------------- */

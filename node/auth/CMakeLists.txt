@@ -8,10 +8,12 @@ covey_library(NAME node_auth
     jwt_acl.c
     jwt_keys.c
     jwt_signature.c
+    oidc.c
     pwdigest.c
     pwhash.c
     pwtext.c
     scram.c
     scram_verifier.c
+    sso.c
     users.c
   DEPS proto_topic proto_base LIBS PkgConfig::SODIUM PkgConfig::JANSSON OpenSSL::Crypto ${CRYPT_LIBRARY})

@@ -10,6 +10,7 @@ import { looks } from "./looks.js";
 import { operate } from "./operate.js";
 import { ruleEditor } from "./rule_editor.js";
 import { rules } from "./rules.js";
+import { sso } from "./sso.js";
 import { tabs } from "./tabs.js";
 
 // No GPU is emulated, and no script runs long enough to repay the optimizing compilers.
@@ -53,7 +54,7 @@ if (isBuilt) {
   try {
     const context = { browser, serve };
     // The flow checks more with the broker. With the mock server it shows only that the mock is true to it.
-    for (const part of isMock ? [...(isLong ? [flow] : []), edges, tabs, rules, ruleEditor, devices, looks] : [flow, rules, ruleEditor, devices, operate]) {
+    for (const part of isMock ? [...(isLong ? [flow] : []), edges, tabs, rules, ruleEditor, devices, looks] : [flow, rules, ruleEditor, devices, operate, sso]) {
       const mock = isMock ? await serve({ wsPort: Number(env.BROKER_WS_PORT) }) : undefined;
       context.url = mock?.url ?? env.BROKER_URL;
       context.state = mock?.state;

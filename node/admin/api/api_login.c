@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/api/api_login.h"
+
 #include "node/admin/api_parts.h"
-#include "node/admin/api_call.h"
 #include "node/admin/logins.h"
 #include "node/admin/routes.h"
 #include "node/admin/secret.h"
@@ -42,17 +43,24 @@ static bool token_tell(struct api_call *c, const char *token)
                              : logins_write(a->logins, on_told, c));
 }
 
-static bool login_answer(struct api_call *c, const json_t *record)
+static json_t *user_describe(const struct api_who *who)
 {
-    char token[TOKEN_TEXT_N];
-    json_t *o = json_object(), *license = json_object();
-    token_make(c->api->tokens, c->who.name, json_int(record, "since", 0), mono_ms(), token);
+    json_t *o = json_object();
+    json_put(o, "username", json_of_str(who->name));
+    if (*who->display_name)
+        json_put(o, "display_name", json_of_str(who->display_name));
+    json_put(o, "role", json_of_str(who->role == API_PERSON ? "administrator" : "viewer"));
+    json_put(o, "must_change_password", json_boolean(who->must_change));
+    return o;
+}
+
+bool login_reply(struct api_call *c, const char *token)
+{
+    json_t *o = user_describe(&c->who), *license = json_object();
     json_put(license, "edition", json_of_str("opensource"));
     json_put(o, "token", json_of_str(token));
     json_put(o, "version", json_of_str(node_conf(c->env->conf.node)->version));
     json_put(o, "license", license);
-    json_put(o, "role", json_of_str(json_str(record, "role")));
-    json_put(o, "must_change_password", json_boolean(json_bool(record, "must_change", false)));
     api_reply(c, 200, o);
     return token_tell(c, token);
 }
@@ -63,12 +71,16 @@ static bool login_finish(struct api_call *c)
     const struct secret *s = c->state;
     const json_t *record = account_find(c->api->accounts, ACCOUNT_USER, c->who.name);
     const char *hash = json_str(record, "hash");
+    char token[TOKEN_TEXT_N];
     if (!s->is_right || !hash || strcmp(hash, s->hash) != 0) {
         secret_refuse(c, 401, "BAD_USERNAME_OR_PWD", "Wrong user name or password.");
         return false;
     }
     secret_accept(c);
-    return login_answer(c, record);
+    c->who.role = account_is_admin(record) ? API_PERSON : API_VIEWER;
+    c->who.must_change = json_bool(record, "must_change", false);
+    token_make(c->api->tokens, c->who.name, json_int(record, "since", 0), mono_ms(), token);
+    return login_reply(c, token);
 }
 
 static void login(struct api_call *c)
@@ -77,7 +89,9 @@ static void login(struct api_call *c)
     const json_t *record = account_find(c->api->accounts, ACCOUNT_USER, user);
     snprintf(c->who.name, sizeof c->who.name, "%s", user);
     c->who.is_person = true;
-    if (secret_may_try(c, user))
+    if (c->env->conf.sso.is_only)
+        api_fail(c, 403, "SSO_ONLY", "Passwords are switched off: use single sign-on.");
+    else if (secret_may_try(c, user))
         secret_run(c, json_str(c->body, "password"), json_str(record, "hash"), NULL, login_finish);
 }
 
@@ -97,12 +111,7 @@ static void logout(struct api_call *c)
 
 static void current_user(struct api_call *c)
 {
-    const json_t *record = account_find(c->api->accounts, ACCOUNT_USER, c->who.name);
-    json_t *o = json_object();
-    json_put(o, "username", json_of_str(c->who.name));
-    json_put(o, "role", json_of_str(json_str(record, "role")));
-    json_put(o, "must_change_password", json_boolean(c->who.must_change));
-    api_reply(c, 200, o);
+    api_reply(c, 200, user_describe(&c->who));
 }
 
 /* ---- the table ------------------------------------------------------------------------------------ */
@@ -111,16 +120,22 @@ API_SHAPE(login_body, "login",
           {"username", API_STRING, API_REQUIRED, 1, ACCOUNT_NAME_MAX, NULL, NULL, "Name of the user"},
           {"password", API_STRING, API_REQUIRED, 1, 1024, NULL, NULL, "Password of the user"});
 API_SHAPE(license_shape, "license", API_HAS("edition", STRING, "Always opensource"));
-API_SHAPE(login_shape, "session", API_HAS("token", STRING, "For the header Authorization: Bearer TOKEN"),
-          API_HAS("version", STRING, "Version of the node"),
-          API_HAS_OF("license", OBJECT, license_shape, "For clients that look for it"),
-          API_HAS_WORD("role", "administrator|viewer", "What the user may do"),
-          API_HAS("must_change_password", BOOL, "Nothing else is permitted before the password is changed"));
+#define USER_FIELDS                                                                                  \
+    API_HAS("username", STRING, "Name of the user; with single sign-on oidc:SUBJECT or proxy:NAME"), \
+        API_MAY("display_name", STRING, "Only with single sign-on: the person's name"),              \
+        API_HAS_WORD("role", "administrator|viewer", "What the user may do"),                        \
+        API_HAS("must_change_password", BOOL, "Nothing else is permitted before the password is changed")
+static const struct api_field session_fields[] = {
+    API_HAS("token", STRING, "For the header Authorization: Bearer TOKEN"),
+    API_HAS("version", STRING, "Version of the node"),
+    API_HAS_OF("license", OBJECT, license_shape, "For clients that look for it"),
+    USER_FIELDS,
+    {0},
+};
+const struct api_shape api_login_shape = {"session", session_fields, API_CLOSED, API_ANY};
 API_SHAPE(logout_body, "logout",
           {"username", API_STRING, 0, 1, ACCOUNT_NAME_MAX, NULL, NULL, "The user that the token is of"});
-API_SHAPE(current_shape, "current_user", API_HAS("username", STRING, "Name of the user"),
-          API_HAS_WORD("role", "administrator|viewer", "What the user may do"),
-          API_HAS("must_change_password", BOOL, "Nothing else is permitted before the password is changed"));
+API_SHAPE(current_shape, "current_user", USER_FIELDS);
 
 const struct api_route api_routes_login[] = {
     {.method = API_POST,
@@ -130,10 +145,10 @@ const struct api_route api_routes_login[] = {
      .body = &login_body,
      .body_form = API_ONE,
      .answer = API_ONE,
-     .shape = &login_shape,
+     .shape = &api_login_shape,
      .tag = "Login",
      .summary = "Log in: a token for further calls",
-     .refusals = "401 BAD_USERNAME_OR_PWD, 429 TOO_MANY_REQUESTS, 503 BUSY"},
+     .refusals = "401 BAD_USERNAME_OR_PWD, 403 SSO_ONLY, 429 TOO_MANY_REQUESTS, 503 BUSY"},
     {.method = API_POST,
      .path = "/logout",
      .role = API_SELF,

@@ -31,7 +31,8 @@ enum api_role {
 
 /* Who asks. role is API_VIEWER, API_ADMIN, or API_PERSON for an administrator who has logged in. */
 struct api_who {
-    char name[ACCOUNT_NAME_MAX + 1]; /* of the user, or of the key */
+    char name[ACCOUNT_NAME_MAX + 1];         /* of the user, or of the key */
+    char display_name[ACCOUNT_NAME_MAX + 1]; /* of a person of single sign-on; else "" */
     char address[46];
     enum api_role role;
     bool must_change; /* the password, before anything else */

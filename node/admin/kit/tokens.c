@@ -4,6 +4,7 @@
 #include "proto/base/mem.h"
 
 #include <sodium.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,7 +14,8 @@ struct token {
     uint8_t hash[HASH_N];
     char user[TOKEN_USER_BYTES_MAX + 1];
     int64_t since;
-    int64_t made_ms; /* of another node: perhaps before this machine was there */
+    struct token_sso sso; /* entry "": a login with a password */
+    int64_t made_ms;      /* of another node: perhaps before this machine was there */
     int64_t used_ms;
     int64_t told_ms; /* the others know of this use */
 };
@@ -92,7 +94,8 @@ static void expire(struct tokens *t, int64_t now_ms)
 {
     for (uint32_t i = 0; i < t->n;) {
         const struct token *k = &t->v[i];
-        if (now_ms - k->used_ms >= t->idle_ms || now_ms - k->made_ms >= TOKEN_LIFE_MS)
+        int64_t life_ms = *k->sso.entry ? TOKEN_SSO_LIFE_MS : TOKEN_LIFE_MS;
+        if (now_ms - k->used_ms >= t->idle_ms || now_ms - k->made_ms >= life_ms)
             token_del(t, i);
         else
             i++;
@@ -204,6 +207,10 @@ static json_t *living_item(const struct token *k, int64_t now_ms)
     json_put(record, "since", json_integer(k->since));
     json_put(record, "age", json_integer(now_ms - k->made_ms));
     json_put(record, "idle", json_integer(now_ms - k->used_ms));
+    if (*k->sso.entry) {
+        json_put(record, "sso_name", json_of_str(k->sso.name));
+        json_put(record, "sso_entry", json_of_str(k->sso.entry));
+    }
     return item_new(k->hash, record);
 }
 
@@ -243,6 +250,16 @@ static bool hash_read(uint8_t hash[HASH_N], const char *name)
     return name && sodium_hex2bin(hash, HASH_N, name, strlen(name), NULL, &n, NULL) == 0 && n == HASH_N;
 }
 
+/* Earlier releases pass a token on without these fields, so they may come later than the token. */
+static void sso_merge(struct token *k, const json_t *record)
+{
+    const char *name = json_str(record, "sso_name"), *entry = json_str(record, "sso_entry");
+    if (*k->sso.entry || !name || !entry || strlen(entry) > SSO_ENTRY_MAX)
+        return;
+    snprintf(k->sso.name, sizeof k->sso.name, "%s", name);
+    snprintf(k->sso.entry, sizeof k->sso.entry, "%s", entry);
+}
+
 static void living_merge(struct tokens *t, const uint8_t hash[HASH_N], const json_t *record, int64_t now_ms)
 {
     const char *user = json_str(record, "user");
@@ -256,6 +273,7 @@ static void living_merge(struct tokens *t, const uint8_t hash[HASH_N], const jso
         k->made_ms = now_ms - age;
         k->used_ms = now_ms - idle;
     }
+    sso_merge(k, record);
     if (k->used_ms < now_ms - idle)
         k->used_ms = now_ms - idle;
     k->told_ms = k->used_ms;
@@ -278,4 +296,35 @@ void token_merge(struct tokens *t, const json_t *item, uint64_t now_ms)
             ended_put(t, hash, (int64_t)now_ms - age);
     }
     expire(t, (int64_t)now_ms);
+}
+
+/* ---- single sign-on ------------------------------------------------------------------------------- */
+
+void token_make_sso(struct tokens *t, const char *user, const struct token_sso *sso, uint64_t now_ms,
+                    char out[TOKEN_TEXT_N])
+{
+    token_make(t, user, 0, now_ms, out);
+    t->v[t->n - 1].sso = *sso;
+}
+
+const struct token_sso *token_sso_find(const struct tokens *t, const char *text)
+{
+    const struct token *k = token_find(t, text);
+    return k && *k->sso.entry ? &k->sso : NULL;
+}
+
+json_t *tokens_sso_end(struct tokens *t, const char *user, const char *kept_entry, uint64_t now_ms)
+{
+    json_t *items = json_array();
+    for (uint32_t i = t->n; i-- > 0;) {
+        const struct token *k = &t->v[i];
+        struct ended e = {.made_ms = k->made_ms};
+        if (!*k->sso.entry || strcmp(k->user, user) != 0 ||
+            (kept_entry && strcmp(k->sso.entry, kept_entry) == 0))
+            continue;
+        memcpy(e.hash, k->hash, HASH_N);
+        json_push(items, ended_item(&e, (int64_t)now_ms));
+        end(t, i);
+    }
+    return items;
 }

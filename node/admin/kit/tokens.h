@@ -10,6 +10,7 @@
  * Times are monotonic milliseconds; between nodes go ages, so that clocks need not agree. */
 
 #include "node/admin/kit/json.h"
+#include "node/auth/sso.h"
 
 struct tokens;
 
@@ -18,6 +19,7 @@ enum {
     TOKENS_OF_USER_MAX = 32, /* a further one ends the one that was used least lately */
     TOKENS_ENDED_MAX = 4096, /* that are remembered */
     TOKEN_LIFE_MS = 24 * 3600 * 1000,
+    TOKEN_SSO_LIFE_MS = 8 * 3600 * 1000,
     TOKEN_USER_BYTES_MAX = 64,
 };
 
@@ -30,12 +32,27 @@ void token_make(struct tokens *t, const char *user, int64_t since, uint64_t now_
 const char *token_user(struct tokens *t, const char *text, uint64_t now_ms, int64_t *since);
 void token_end(struct tokens *t, const char *text, uint64_t now_ms);
 
+/* ---- single sign-on ------------------------------------------------------------------------------- */
+
+/* Such a user has no account, so the token has what is known of the person. */
+struct token_sso {
+    char name[SSO_NAME_MAX + 1];   /* for display */
+    char entry[SSO_ENTRY_MAX + 1]; /* of dashboard.sso, that has admitted the person; never "" */
+};
+void token_make_sso(struct tokens *t, const char *user, const struct token_sso *sso, uint64_t now_ms,
+                    char out[TOKEN_TEXT_N]);
+/* Valid until the next call on t. NULL: it is no token of single sign-on. */
+const struct token_sso *token_sso_find(const struct tokens *t, const char *text);
+/* Ends the user's tokens of single sign-on, except those with kept_entry, which may be NULL. Returns an array
+ * with their items. */
+json_t *tokens_sso_end(struct tokens *t, const char *user, const char *kept_entry, uint64_t now_ms);
+
 /* ---- other nodes ---------------------------------------------------------------------------------- */
 
 /* The token has been used for so long without their knowing that they could think it idle. True once. */
 bool token_wants_telling(struct tokens *t, const char *text, uint64_t now_ms);
 /* {"kind": "token", "name": hash, "record": {"user", "since", "age", "idle"}}, or {"gone", "age"} when it has
- * ended; NULL: it is none. */
+ * ended; NULL: it is none. A record of single sign-on also has "sso_name" and "sso_entry". */
 json_t *token_item(const struct tokens *t, const char *text, uint64_t now_ms);
 /* All of them are appended. */
 void tokens_items(const struct tokens *t, uint64_t now_ms, json_t *out);

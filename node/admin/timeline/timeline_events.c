@@ -28,15 +28,22 @@ void timeline_add_call(const struct api_call *c)
 {
     struct timeline *t = c->env->timeline;
     const char *path = c->route->path;
-    struct timeline_event e = {
-        .kind = TIMELINE_LOGIN, .event = path + 1, .by = c->who.name, .address = c->who.address};
+    bool is_login = bytes_starts(bytes_str(path), bytes_str("/login")), is_sso = *c->who.display_name != 0;
+    char person[sizeof c->who.display_name + sizeof c->who.name + 2];
+    snprintf(person, sizeof person, "%s (%s)", c->who.display_name, c->who.name);
+    struct timeline_event e = {.kind = TIMELINE_LOGIN,
+                               .event = is_login ? "login" : path + 1,
+                               .by = is_sso ? person : c->who.name,
+                               .address = c->who.address};
     struct text subject = {0};
-    if (strcmp(path, "/login") == 0 && c->status == 401 && timeline_takes_failed_login(t)) {
+    bool has_failed = is_sso ? is_login && c->status == 403 : strcmp(path, "/login") == 0 && c->status == 401;
+    if (has_failed && timeline_takes_failed_login(t)) {
         e.event = "login_failed";
-        e.by = account_find(c->env->accounts, ACCOUNT_USER, e.by) ? e.by : NULL; /* it may be a password */
+        if (!is_sso && !account_find(c->env->accounts, ACCOUNT_USER, e.by))
+            e.by = NULL; /* it may be a password */
     } else if (c->status >= 300) {
         return;
-    } else if (strcmp(path, "/login") != 0 && strcmp(path, "/logout") != 0) {
+    } else if (!is_login && strcmp(path, "/logout") != 0) {
         call_write(&subject, c);
         e.kind = bytes_starts(bytes_str(path), bytes_str("/banned")) ? TIMELINE_BAN : TIMELINE_CHANGE;
         e.event = "api";

@@ -12,6 +12,7 @@
  * unset) and live as long as the configuration. Values that follow from others ("auto" in the file) are
  * already worked out. Relative paths in a file are taken from the folder of the file. */
 
+#include "node/admin/sso/sso_conf.h"
 #include "node/auth/hook_dialect.h"
 #include "node/rights/acl.h"
 #include "node/core/settings.h"
@@ -290,6 +291,14 @@ struct config_http {
     const char *keyfile;
 };
 
+struct config_sso {
+    struct config_list administrators, viewers;
+    bool only;
+    struct oidc_conf oidc;
+    struct config_list proxy_from;
+    const char *proxy_secret_file, *proxy_user_header, *proxy_groups_header, *proxy_groups_separator;
+};
+
 /* "" as a file means that none is configured. */
 struct config_ssl {
     const char *certfile;
@@ -383,6 +392,7 @@ struct config {
     struct config_http http;
     struct config_http https;
     uint64_t token_expired_time_ms;
+    struct config_sso sso;
     struct config_listener *listeners; /* also those that are not enabled */
     size_t listeners_n;
 

@@ -46,6 +46,9 @@ void config_records_check(struct config_build *b);
 void config_hooks_resolve(struct config_build *b);
 void config_hooks_check(struct config_build *b);
 
+/* The part of step 5 for single sign-on. */
+void config_sso_check(struct config_build *b);
+
 /* The cluster's part of steps 4 and 5. */
 void config_cluster_resolve(struct config_build *b);
 void config_cluster_check(struct config_build *b);

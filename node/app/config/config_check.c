@@ -396,6 +396,7 @@ void config_check(struct config_build *b)
     config_records_check(b);
     config_cluster_check(b);
     http_check(b);
+    config_sso_check(b);
     for (size_t i = 0; i < b->conf->listeners_n; i++) {
         listener_check(b, i);
         enabled += b->conf->listeners[i].enable;

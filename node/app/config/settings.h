@@ -18,6 +18,7 @@ struct settings settings_of_listener(const struct config *conf, const struct con
 struct authn_conf authn_conf_of(const struct config *conf, struct log_sink *log);
 struct acl_source acl_source_of(const struct config *conf);
 struct authz_conf authz_conf_of(const struct config *conf);
+struct sso_conf sso_conf_of(const struct config *conf);
 /* Strings made on the way. */
 struct config_strings {
     char *ciphers;

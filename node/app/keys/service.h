@@ -2,6 +2,8 @@
 #ifndef COVEY_APP_KEYS_SERVICE_H
 #define COVEY_APP_KEYS_SERVICE_H
 
+#include "node/app/keys/sso.h"
+
 /* Rows of config_keys.c about dashboard, traces and log: dashboard, trace, journal, log. */
 
 /* clang-format off */
@@ -32,6 +34,7 @@
         NULL,                                                                                                \
         "time without use after which a login to dashboard or API ends; it ends after a day at the latest",  \
         "Lower it where others can use the same browser.", "10m"),                                           \
+    SSO_KEYS,                                                                                                \
     KEY("trace.max_file_size", SIZE, 0, trace.max_file_size, "64MB", 4 * KB, TB, NULL,                       \
         "size at which a trace ends; its file is NAME.log in the folder trace of node.data_dir",             \
         "Raise it to trace a busy client for longer.", "1GB"),                                               \

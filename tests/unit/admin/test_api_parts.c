@@ -201,6 +201,29 @@ static void tokens_live_and_die(void **state)
     tokens_free(t);
 }
 
+/* Also at a node that first gets the token from an earlier release, which drops the person. */
+static void tokens_of_single_sign_on_die_after_8_hours(void **state)
+{
+    struct tokens *t = tokens_new(TOKEN_LIFE_MS), *other = tokens_new(TOKEN_LIFE_MS);
+    char ann[TOKEN_TEXT_N];
+    (void)state;
+    token_make_sso(t, "oidc:1", &(struct token_sso){"Ann", "ops"}, 0, ann);
+    json_t *item = token_item(t, ann, 0), *stripped = json_deep_copy(item);
+    json_object_del(json_object_get(stripped, "record"), "sso_entry");
+    token_merge(other, stripped, 0);
+    assert_null(token_sso_find(other, ann));
+    token_merge(other, item, 0);
+    token_merge(other, stripped, 0);
+    assert_string_equal(token_sso_find(other, ann)->entry, "ops");
+    int64_t since;
+    assert_string_equal(token_user(other, ann, 8 * 3600 * 1000 - 1, &since), "oidc:1");
+    assert_null(token_user(other, ann, 8 * 3600 * 1000, &since));
+    json_decref(item);
+    json_decref(stripped);
+    tokens_free(t);
+    tokens_free(other);
+}
+
 static void tokens_die_after_a_day(void **state)
 {
     struct tokens *t = tokens_new(3600 * 1000);
@@ -454,6 +477,7 @@ int main(void)
         cmocka_unit_test(queries),
         cmocka_unit_test(tokens_live_and_die),
         cmocka_unit_test(tokens_die_after_a_day),
+        cmocka_unit_test(tokens_of_single_sign_on_die_after_8_hours),
         cmocka_unit_test(tokens_end),
         cmocka_unit_test(tokens_are_the_same_elsewhere),
         cmocka_unit_test(tokens_that_ended_stay_so),

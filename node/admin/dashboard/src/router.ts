@@ -2,6 +2,7 @@
 import { createRouter, createWebHashHistory } from "vue-router";
 import { lazy } from "./lib/lazy";
 import { session } from "./lib/session";
+import { oidcCallbackTake } from "./lib/sso";
 
 declare module "vue-router" {
   interface RouteMeta {
@@ -11,6 +12,8 @@ declare module "vue-router" {
 }
 
 const title = (key: string) => ({ meta: { title: `nav.${key}` } });
+
+oidcCallbackTake();
 
 // The fragment of the address holds the page: the server sees one path whatever it is served under.
 export const router = createRouter({

@@ -20,6 +20,7 @@ import "./lib/order";
 import "./lib/poll";
 import "./lib/save";
 import "./lib/session";
+import "./lib/sso";
 import "./lib/theme";
 import "./components/CopyButton.vue";
 import "./components/DataTable.vue";

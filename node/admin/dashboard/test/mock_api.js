@@ -316,6 +316,7 @@ const at = (path) => new RegExp(`^${path}$`);
 export const routes = [
   ...ruleRoutes({ at, one, found, page }),
   ...deviceRoutes({ at, one, found, page }),
+  ["GET", at("/login/methods"), () => [200, { password: true, oidc: false, proxy: false }], true],
   ["POST", at("/login"), login, true],
   ["POST", at("/logout"), (s, _p, _q, _b, token) => removed(s.tokens.delete(token))],
   ["GET", at("/nodes"), (s) => [200, NODES.map((n, i) => node(s, n, i))]],

@@ -5,6 +5,7 @@ import type {
   Alarm, ApiKey, Ban, Client, Cluster, Delayed, DeviceRule, DeviceRules, DeviceRulesOf, DeviceSwitch, DeviceUser, Listener, Login, Monitor, Node, Page, Query, Retained, Sample, Setting, SharedGroup,
   SlowSettings, SlowSubscription, SubscribeOptions, Subscription, Topic, TopicMetric, Trace, TracePiece, User, Why, Plugin,
   GroupMember, QueuedMessage, RefusedClient, TimelineEvent, TopicBranch,
+  LoginMethods, OidcStart,
 } from "./types";
 
 // A browser would resolve "." and ".." as parts of the path: the API takes them behind %FF.
@@ -26,6 +27,10 @@ const rulesPath = (of: DeviceRulesOf, name: string) => `${DEVICE_RULES}/${of}${o
 
 export const api = {
   login: (username: string, password: string) => http.post<Login>("login", { username, password }),
+  loginMethods: () => http.get<LoginMethods>("login/methods"),
+  oidcStart: () => http.post<OidcStart>("login/oidc/start"),
+  oidcLogin: (code: string, nonce: string, code_verifier: string) => http.post<Login>("login/oidc", { code, nonce, code_verifier }),
+  proxyLogin: () => http.post<Login>("login/proxy"),
   logout: (username: string) => http.post<void>("logout", { username }),
   passwordChange: (username: string, old_pwd: string, new_pwd: string) =>
     http.post<Login | undefined>(`users/${part(username)}/change_pwd`, { old_pwd, new_pwd }),

@@ -74,7 +74,7 @@ async function send(method: string, url: URL, body: unknown): Promise<Response> 
       method,
       headers,
       body: body === undefined ? undefined : JSON.stringify(body),
-      credentials: "omit",
+      credentials: "same-origin", // Covey has no cookies, but a proxy that authenticates has
       cache: "no-store",
       signal: AbortSignal.timeout(method === "GET" ? TIMEOUT_MS : TIMEOUT_MS_OF_CHANGES),
     });
@@ -103,7 +103,7 @@ function refused(response: Response, answer: unknown, path: string, token: strin
   const error = new ApiError(response.status, String(said.code ?? ""), typeof said.message === "string" ? said.message : "",
     Number(response.headers.get("Retry-After")) || 0, said.missing ?? []);
   if (error.status === 403 && error.code.startsWith("PASSWORD_")) reach.isPasswordDue = true;
-  if (error.status === 401 && token && token === session.token && path !== "login") {
+  if (error.status === 401 && token && token === session.token && !path.startsWith("login")) {
     sessionEnd();
     onEnd();
   }

@@ -11,9 +11,25 @@ export interface Page<T> {
 
 export interface Login {
   token: string;
+  username?: string;
+  display_name?: string; // only with single sign-on
   version?: string;
   role?: string;
   must_change_password?: boolean;
+}
+
+export interface LoginMethods {
+  password: boolean;
+  oidc: boolean;
+  proxy: boolean;
+  dashboard_url?: string;
+}
+
+export interface OidcStart {
+  url: string;
+  state: string;
+  nonce: string;
+  code_verifier: string;
 }
 
 // How one node sees another.

@@ -6,8 +6,10 @@ import { useI18n } from "vue-i18n";
 import { useRoute, useRouter } from "vue-router";
 import { api } from "../api/broker";
 import { missingByPath, onSessionEnd, reach } from "../api/http";
+import { plain } from "../lib/names";
 import { usePoll } from "../lib/poll";
 import { mayAct, session, sessionEnd } from "../lib/session";
+import { loggedOutSet } from "../lib/sso";
 import Icon from "./Icon.vue";
 import LookSwitch from "./LookSwitch.vue";
 import MarkSign from "./Mark.vue";
@@ -30,6 +32,7 @@ const router = useRouter();
 const isOpen = ref(false); // the navigation, where the screen is narrow
 const isPasswordOpen = ref(false);
 const main = ref<HTMLElement>();
+const who = computed(() => plain(session.displayName || session.username));
 
 // The overview and the pages of nodes show each node's state themselves.
 const missing = computed(() => (/^\/($|nodes)/.test(route.path) ? [] : [...new Set([...missingByPath].filter(([path]) => path !== "alarms" || route.name === "alarms").flatMap(([, nodes]) => nodes))].sort()));
@@ -62,6 +65,7 @@ async function leave() {
   // The token ends here whatever the API says.
   await api.logout(session.username).catch(() => undefined);
   sessionEnd();
+  loggedOutSet(true);
   void router.push({ name: "login" });
 }
 
@@ -99,12 +103,12 @@ function onCommand(command: string) {
         <div id="page-head" class="page-head"></div>
         <look-switch />
         <el-dropdown trigger="click" @command="onCommand">
-          <button type="button" class="plain" data-test="user" :aria-label="t('shell.account', { name: session.username })">
-            <icon name="user" /><span class="who">{{ session.username }}</span>
+          <button type="button" class="plain" data-test="user" :aria-label="t('shell.account', { name: who })">
+            <icon name="user" /><span class="who">{{ who }}</span>
           </button>
           <template #dropdown>
             <el-dropdown-menu>
-              <el-dropdown-item command="password">{{ t("login.change") }}</el-dropdown-item>
+              <el-dropdown-item v-if="!session.displayName" command="password">{{ t("login.change") }}</el-dropdown-item>
               <el-dropdown-item command="leave" data-test="logout">{{ t("login.out") }}</el-dropdown-item>
             </el-dropdown-menu>
           </template>

@@ -5,11 +5,12 @@ import { reactive } from "vue";
 interface Session {
   token: string;
   username: string;
+  displayName: string; // "": a login with a password
   role: string;
   version: string;
 }
 const KEPT = "covey.session";
-const NOBODY: Session = { token: "", username: "", role: "", version: "" };
+const NOBODY: Session = { token: "", username: "", displayName: "", role: "", version: "" };
 const ANSWER_MS = 200;
 const ASKED = "who";
 

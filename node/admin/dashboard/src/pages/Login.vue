@@ -6,9 +6,11 @@ import { useRoute, useRouter } from "vue-router";
 import type { InputInstance } from "element-plus";
 import { api } from "../api/broker";
 import { ApiError, errorText, reach } from "../api/http";
-import type { Login } from "../api/types";
+import type { Login, LoginMethods } from "../api/types";
+import { said } from "../i18n/said";
 import { fetchAhead } from "../lib/ahead";
 import { session, sessionEnd, sessionSet } from "../lib/session";
+import { SsoError, hasOidcCallback, loggedOutSet, oidcFinish, oidcStart, proxyIsDue } from "../lib/sso";
 import LookSwitch from "../components/LookSwitch.vue";
 import MarkSign from "../components/Mark.vue";
 import PasswordFields from "../components/PasswordFields.vue";
@@ -24,6 +26,8 @@ const isBusy = ref(false);
 const problem = ref("");
 const nameInput = ref<InputInstance>();
 const isRefused = ref(false);
+const methods = ref<LoginMethods>({ password: true, oidc: false, proxy: false });
+const SSO_REFUSALS = ["SSO_REFUSED", "SSO_ONLY", "NO_ROLE", "NO_PROXY", "PROVIDER_UNAVAILABLE"]; // their messages say what to do
 const KNOWN = "covey.known"; // somebody has logged in with this browser
 const isFirst = localStorage.getItem(KNOWN) === null;
 const title = computed(() => (mustChoose.value ? t("login.choose") : t("login.title")));
@@ -31,6 +35,7 @@ const title = computed(() => (mustChoose.value ? t("login.choose") : t("login.ti
 onMounted(() => {
   nameInput.value?.focus();
   fetchAhead();
+  void ssoBegin();
 });
 
 async function trying(run: () => Promise<void>) {
@@ -40,22 +45,27 @@ async function trying(run: () => Promise<void>) {
   try {
     await run();
   } catch (e) {
-    if (!(e instanceof ApiError)) throw e;
-    isRefused.value = e.status === 401;
-    problem.value = isRefused.value ? t("login.wrong") : errorText(e);
+    if (!(e instanceof ApiError || e instanceof SsoError)) throw e;
+    isRefused.value = e instanceof ApiError && e.status === 401 && !SSO_REFUSALS.includes(e.code);
+    problem.value = isRefused.value ? t("login.wrong") : problemText(e);
   } finally {
     isBusy.value = false;
   }
 }
 
+const problemText = (e: ApiError | SsoError): string => (e instanceof ApiError && !SSO_REFUSALS.includes(e.code) ? errorText(e) : said(e.message));
+
 function begin(login: Login) {
   reach.isPasswordDue = false;
-  sessionSet({ token: login.token, username: username.value, role: login.role ?? "administrator", version: login.version ?? "" });
+  loggedOutSet(false);
+  sessionSet({
+    token: login.token, username: login.username ?? username.value, displayName: login.display_name ?? "",
+    role: login.role ?? "administrator", version: login.version ?? "",
+  });
 }
 
-function enter() {
+function enter(next = route.query.next) {
   localStorage.setItem(KNOWN, "yes");
-  const next = route.query.next;
   // Only pages of the dashboard.
   void router.replace(typeof next === "string" && /^\/(?!\/)/.test(next) ? next : "/");
 }
@@ -82,6 +92,49 @@ const choose = () =>
     begin(await api.login(username.value, chosen.value));
     enter();
   });
+
+const nextPage = (): string => (typeof route.query.next === "string" ? route.query.next : "/");
+
+const byOidc = () =>
+  trying(async () => {
+    const next = nextPage();
+    const home = new URL(methods.value.dashboard_url ?? location.href);
+    // The provider returns to dashboard_url, and only a page of that origin can keep the state for it.
+    if (home.origin === location.origin) return oidcStart(next);
+    home.hash = `/login?${new URLSearchParams({ start: "oidc", next })}`;
+    location.assign(home);
+  });
+
+// isAsked: by a click. Who comes without the proxy is not told so unasked, since there may be another way in.
+const byProxy = (isAsked: boolean) =>
+  trying(async () => {
+    try {
+      begin(await api.proxyLogin());
+      enter();
+    } catch (e) {
+      if (isAsked || !(e instanceof ApiError) || e.code !== "NO_PROXY") throw e;
+    }
+  });
+
+async function ssoBegin(): Promise<void> {
+  const isCallback = hasOidcCallback();
+  if (isCallback) {
+    await trying(async () => {
+      const { login, next } = await oidcFinish();
+      begin(login);
+      enter(next);
+    });
+  }
+  // A node of an earlier release lacks this call, and has passwords only.
+  methods.value = await api.loginMethods().catch(() => methods.value);
+  if (isCallback || session.token || isBusy.value) return;
+  if (methods.value.oidc && route.query.start) {
+    await router.replace({ query: { ...route.query, start: undefined } }); // or the Back button would start again
+    await trying(() => oidcStart(nextPage()));
+  } else if (methods.value.proxy && proxyIsDue()) {
+    await byProxy(false);
+  }
+}
 </script>
 
 <template>
@@ -96,7 +149,11 @@ const choose = () =>
         <p v-if="isRefused && !mustChoose" class="first-time">{{ t("login.first") }}</p>
       </div>
       <p v-else-if="route.query.ended && !mustChoose" class="form-note" role="status">{{ t("login.ended") }}</p>
-      <el-form v-if="!mustChoose" label-position="top" @submit.prevent="logIn">
+      <div v-if="!mustChoose && (methods.oidc || methods.proxy)" class="sso">
+        <el-button v-if="methods.oidc" type="primary" class="wide" :disabled="isBusy" data-test="sso-oidc" @click="byOidc">{{ t("login.oidc") }}</el-button>
+        <el-button v-if="methods.proxy" class="wide" :disabled="isBusy" data-test="sso-proxy" @click="byProxy(true)">{{ t("login.proxy") }}</el-button>
+      </div>
+      <el-form v-if="!mustChoose && methods.password" label-position="top" @submit.prevent="logIn">
         <el-form-item :label="t('login.username')" for="username">
           <el-input id="username" ref="nameInput" v-model="username" autocomplete="username" autocapitalize="none" spellcheck="false" />
         </el-form-item>
@@ -106,9 +163,9 @@ const choose = () =>
         <el-button type="primary" native-type="submit" class="wide" :loading="isBusy" :disabled="!username || !password">
           {{ t("login.in") }}
         </el-button>
-        <p v-if="isFirst && !isRefused" class="form-note first-time">{{ t("login.first") }}</p>
+        <p v-if="isFirst && !isRefused && !methods.oidc && !methods.proxy" class="form-note first-time">{{ t("login.first") }}</p>
       </el-form>
-      <el-form v-else label-position="top" @submit.prevent="chosen && choose()">
+      <el-form v-else-if="mustChoose" label-position="top" @submit.prevent="chosen && choose()">
         <password-fields :old="password" @change="chosen = $event" />
         <el-button type="primary" native-type="submit" class="wide" :loading="isBusy" :disabled="!chosen">
           {{ t("password.set") }}
