@@ -128,6 +128,7 @@ covey_library(NAME node_admin SOURCES
   metrics/histograms.c
   monitor.c
   peers.c
+  plugins/api_built_in.c
   plugins/api_plugins.c
   plugins/command_plugins.c
   plugins/plugin_row.c

@@ -88,6 +88,7 @@ struct admin_conf {
     uint32_t sys_heartbeat_ms; /* of its uptime and datetime; 0: not published */
     struct password_cost password_cost;
     struct sso_conf sso;
+    uint32_t login_methods; /* of the enabled listeners: a bit for each enum vet_step */
     user_export_read_fn *read_user_export;
     struct log_sink *log;
 };

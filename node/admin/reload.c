@@ -13,6 +13,7 @@ void admin_conf_follow(struct admin_conf *conf, const struct admin_reload *r)
     conf->sys_heartbeat_ms = r->sys_heartbeat_ms;
     conf->password_cost = r->password_cost;
     conf->sso = r->sso;
+    conf->login_methods = r->login_methods;
 }
 
 const struct admin_reload *admin_reload(struct admin_env *env)

@@ -31,6 +31,7 @@ extern const struct api_route api_routes_trace[];
 extern const struct api_route api_routes_groups[];
 extern const struct api_route api_routes_why[];
 extern const struct api_route api_routes_plugins[];
+extern const struct api_route api_routes_built_in[];
 extern const struct api_route api_routes_devices[];
 extern const struct api_route api_routes_device_rules[];
 extern const struct api_route api_routes_switches[];

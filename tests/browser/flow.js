@@ -60,6 +60,8 @@ export function flow({ browser, url }) {
       await steps.getByText(`mqtt://127.0.0.1:${env.BROKER_PORT}`).waitFor();
       await steps.getByRole("link", { name: "Load a plugin" }).click();
       await page.getByTestId("plugin-example").waitFor();
+      await page.getByTestId("built-in").locator("tr[data-row='auth_password_file']").getByText("on", { exact: true }).waitFor();
+      same(await page.getByTestId("feature").filter({ hasText: /^[a-z_]+$/ }).count(), 0, "built-in features without a title");
       await page.getByText(/Name yours in \/.*\.yaml as below/).waitFor();
       await go("overview");
       await steps.getByRole("link", { name: "Exchange a message" }).click();

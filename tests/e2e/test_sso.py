@@ -299,6 +299,7 @@ class Proxy(SsoCase, ApiClusterCase):
         later = Api(ports[0]).logged_in("admin", PASSWORD).token
         until(lambda: Api(ports[1], later).get("/current_user").status == 200, WAIT, "the older node has the logins")
         self.refused(Api(ports[1], namesake.token).get("/current_user"), 401, "BAD_TOKEN")
+        self.assertEqual({row["node"] for row in namesake.get("/built_in_features").data}, {"covey@n1"})
 
     def test_sso_only_leaves_api_keys_and_ctl(self) -> None:
         node = self.api_node(proxy_settings())

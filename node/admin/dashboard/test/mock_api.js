@@ -181,6 +181,11 @@ function listenerAct(state, [id, verb]) {
   return [200, l];
 }
 
+function builtInFeatures() {
+  const states = { auth_jwt: ["on", "failing"], rewrite: ["on", "off"], delayed: ["on", "on"], slow_subs: ["off", "off"] };
+  return [200, Object.entries(states).flatMap(([name, each]) => each.map((state, i) => ({ name, node: `covey@10.0.0.${i + 1}`, state, keys: `${name}.` })))];
+}
+
 function pluginAct(state, [name, verb]) {
   const p = state.plugins.find((one) => one.name === name);
   if (!p) return found(p);
@@ -370,6 +375,7 @@ export const routes = [
   ["DELETE", at(`/trace/${one}`), (s, [name]) => (traceOf(s, name) ? [204, void (s.traces = s.traces.filter((x) => x.name !== name))] : found(null))],
   ["GET", at(`/trace/${one}/log`), traceLog],
   ["GET", at("/plugins"), (s) => [200, s.plugins]],
+  ["GET", at("/built_in_features"), builtInFeatures],
   ["PUT", at(`/plugins/${one}/(start|stop|restart)`), pluginAct],
   ["GET", at("/listeners"), (s) => [200, s.listeners]],
   ["POST", at(`/listeners/${one}/(start|stop|restart)`), listenerAct],

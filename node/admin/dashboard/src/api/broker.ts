@@ -6,6 +6,7 @@ import type {
   SlowSettings, SlowSubscription, SubscribeOptions, Subscription, Topic, TopicMetric, Trace, TracePiece, User, Why, Plugin,
   GroupMember, QueuedMessage, RefusedClient, TimelineEvent, TopicBranch,
   LoginMethods, OidcStart,
+  BuiltInFeature,
 } from "./types";
 
 // A browser would resolve "." and ".." as parts of the path: the API takes them behind %FF.
@@ -112,6 +113,7 @@ export const api = {
   listenerAct: (id: string, verb: "start" | "stop" | "restart") => http.post<unknown>(`listeners/${part(id)}/${verb}`),
 
   plugins: () => listOf<Plugin>("plugins"),
+  builtInFeatures: () => listOf<BuiltInFeature>("built_in_features"),
   pluginAct: (name: string, verb: "start" | "stop" | "restart") => http.put<unknown>(`plugins/${part(name)}/${verb}`),
 
   events: (query: Query) => pageOf<TimelineEvent>("events", query),

@@ -205,6 +205,13 @@ export interface Listener {
   node_status?: { node: string; status?: ListenerStatus }[];
 }
 
+export interface BuiltInFeature {
+  name: string;
+  node: string;
+  state: "off" | "on" | "failing";
+  keys: string;
+}
+
 export interface PluginNode {
   node: string;
   status: "running" | "stopped";

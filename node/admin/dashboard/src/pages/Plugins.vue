@@ -11,6 +11,7 @@ import { confFile, confFileFind } from "../lib/confFile";
 import { bytes, count, time } from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { mayAct } from "../lib/session";
+import BuiltInFeatures from "../components/BuiltInFeatures.vue";
 import DataTable from "../components/DataTable.vue";
 import Facts from "../components/Facts.vue";
 import PageHead from "../components/PageHead.vue";
@@ -118,4 +119,5 @@ async function change(p: Plugin, verb: "start" | "stop" | "restart") {
       <pre v-if="n.lines.length" class="payload small" tabindex="0" :aria-label="t('plugin.lines')">{{ n.lines.join("\n") }}</pre>
     </facts>
   </template>
+  <built-in-features :search="search" />
 </template>

@@ -3,6 +3,7 @@
 <script setup lang="ts">
 import { computed, ref, shallowRef } from "vue";
 import { useI18n } from "vue-i18n";
+import { useRoute } from "vue-router";
 import { api } from "../api/broker";
 import type { Setting } from "../api/types";
 import { usePoll } from "../lib/poll";
@@ -10,7 +11,7 @@ import DataTable from "../components/DataTable.vue";
 
 const { t } = useI18n();
 const lines = shallowRef<Setting[]>([]);
-const search = ref("");
+const search = ref(String(useRoute().query.search ?? ""));
 const isOwn = ref(false);
 
 const poll = usePoll(async () => {
