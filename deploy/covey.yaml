@@ -1543,6 +1543,104 @@ dashboard:
   # Value: a duration from 1m to 1d such as 500ms, 15s, 2h
   # Example: 10m
   #token_expired_time: 60m
+  sso:
+    # Groups, or user:NAME, that log in as administrators by OpenID Connect or the proxy. Set it
+    # together with dashboard.oidc or dashboard.proxy_login.
+    # Value: a list of at most 256 words such as [a, b] (reload)
+    # Example: [ops]
+    #administrators: []
+
+    # Groups, or user:NAME, that log in as viewers; everybody who is in neither list is refused. Set
+    # it to let people look without changing anything.
+    # Value: a list of at most 256 words such as [a, b] (reload)
+    # Example: [staff]
+    #viewers: []
+
+    # Refuse logins with a password; API keys and covey ctl still work. Switch it on once single
+    # sign-on works.
+    # Value: true or false (reload)
+    #only: false
+  oidc:
+    # Issuer URL of your OpenID Connect provider, exactly as the provider writes it; empty: no login
+    # by OpenID Connect. Set it to log in to the dashboard with company accounts.
+    # Value: a text of one line (reload)
+    # Example: https://login.example.com
+    #issuer: ""
+
+    # Client id under which Covey is registered at the provider. OpenID Connect needs it.
+    # Value: a text of one line (reload)
+    # Example: covey
+    #client_id: ""
+
+    # File with the client secret, which Covey reads at each login; empty: Covey is a public client.
+    # Set it when the provider has given you a secret.
+    # Value: the path of a file or folder (reload)
+    # Example: /etc/covey/oidc-secret
+    #client_secret_file: ""
+
+    # URL at which people open the dashboard; register it at the provider as the redirect URI.
+    # OpenID Connect needs it.
+    # Value: a text of one line (reload)
+    # Example: https://mqtt.example.com/
+    #dashboard_url: ""
+
+    # Scopes that Covey asks for, with blanks between them. Add groups when the provider sends
+    # groups only with that scope.
+    # Value: a text of one line (reload)
+    # Example: "openid profile email groups"
+    #scope: "openid profile email"
+
+    # Claim that user:NAME matches besides sub, and that the dashboard shows; email counts only if
+    # it is verified; empty: none. Change it only to a claim that users cannot choose themselves.
+    # Value: a text of one line (reload)
+    # Example: preferred_username
+    #username_claim: email
+
+    # Claim with the user's groups, in the ID token or in UserInfo; it may be a path with dots;
+    # empty: none. Change it when the provider has another name for it.
+    # Value: a text of one line (reload)
+    # Example: realm_access.roles
+    #groups_claim: groups
+
+    # PEM file with the CAs that sign the provider's certificate; empty: those of the system. Set it
+    # when the certificate is from your own CA.
+    # Value: the path of a file or folder (reload)
+    # Example: /etc/covey/ca.pem
+    #cacertfile: ""
+
+    # URL of the proxy through which Covey reaches the provider: http://, socks5:// or socks5h://;
+    # empty: none. Set it when the node reaches the internet only through a proxy.
+    # Value: a text of one line (reload)
+    # Example: http://proxy.example.com:3128
+    #proxy: ""
+  proxy_login:
+    # Addresses or networks of the reverse proxies that may say who the user is; empty: no login by
+    # a proxy. Set it when a proxy in front of the dashboard authenticates people.
+    # Value: a list of at most 64 words such as [a, b] (reload)
+    # Example: [10.0.0.5]
+    #from: []
+
+    # File with a secret of at least 16 bytes, which the proxy sends in the header
+    # Covey-Proxy-Secret. A login by the proxy needs it.
+    # Value: the path of a file or folder (reload)
+    # Example: /etc/covey/proxy-secret
+    #secret_file: ""
+
+    # Header in which the proxy sends the user's name. Change it to the header that your proxy sets.
+    # Value: a text of one line (reload)
+    # Example: Remote-User
+    #user_header: X-Forwarded-User
+
+    # Header in which the proxy sends the user's groups; empty: it sends none. Make it empty unless
+    # the proxy sets or removes this header in every request.
+    # Value: a text of one line (reload)
+    # Example: Remote-Groups
+    #groups_header: X-Forwarded-Groups
+
+    # Character between the groups in that header. Change it when your proxy uses another one.
+    # Value: a text of 1 to 1 characters (reload)
+    # Example: "|"
+    #groups_separator: ","
 
 trace:
   # Size at which a trace ends; its file is NAME.log in the folder trace of node.data_dir. Raise it
