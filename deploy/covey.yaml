@@ -599,14 +599,14 @@ authentication:
   # Example: true
   #built_in_database: auto
   jwt:
-    # File with the secret of tokens that are signed with HS256. Set one of secret_file,
-    # public_key_file and jwks_file to let clients in by JSON Web Tokens.
+    # File with the secret of tokens that are signed with HS256, HS384 or HS512. Set one of
+    # secret_file, public_key_file and jwks_file to let clients in by JSON Web Tokens.
     # Value: the path of a file or folder (reload)
     # Example: /etc/covey/jwt-secret
     #secret_file: ""
 
-    # PEM file with the public key, or the certificate, of tokens that are signed with RS256 or
-    # ES256. Set one of secret_file, public_key_file and jwks_file to let clients in by JSON Web
+    # PEM file with the public key, or the certificate, of tokens that are signed with RSA, ECDSA or
+    # EdDSA. Set one of secret_file, public_key_file and jwks_file to let clients in by JSON Web
     # Tokens.
     # Value: the path of a file or folder (reload)
     # Example: /etc/covey/issuer.pem
@@ -630,6 +630,13 @@ authentication:
     # Example: /etc/covey/ca.pem
     #jwks_cacertfile: ""
 
+    # URL of the proxy through which Covey fetches jwks_url: http://, socks5:// or socks5h://,
+    # perhaps with USER:PASSWORD@; empty: none. Set it when the node reaches the internet only
+    # through a proxy.
+    # Value: a text of one line (reload)
+    # Example: http://proxy.example.com:3128
+    #jwks_proxy: ""
+
     # How often Covey fetches jwks_url; a key that the issuer has withdrawn counts for so long at
     # most. Lower it when withdrawn keys must stop working sooner.
     # Value: a duration from 1s to 1d such as 500ms, 15s, 2h (reload)
@@ -642,11 +649,17 @@ authentication:
     # Example: username
     #from: password
 
-    # Claims that a token must have, each as NAME=VALUE; ${username} and ${clientid} are the
-    # client's own. Set it so that a token is good for one client only, or for this service only.
+    # Claims that a token must have, each as NAME=VALUE; NAME may be a path with dots; ${username}
+    # and ${clientid} are the client's own. Set it so that a token is good for one client only, or
+    # for this service only.
     # Value: a list of at most 16 words such as [a, b] (reload)
     # Example: ["aud=covey", "client=${clientid}"]
     #verify_claims: []
+
+    # Neither warn nor raise the alarm jwt_claims when jwks_url is set and verify_claims has no
+    # fixed value. Set it when the keys at jwks_url sign tokens for this broker only.
+    # Value: true or false (reload)
+    #allow_any_audience: false
 
     # Claim of the token that becomes the user name; empty: the name that the client gives. Set it
     # when the ACL goes by user name: otherwise clients choose theirs freely.
@@ -673,6 +686,19 @@ authentication:
     # Value: a text of one line (reload)
     # Example: https://auth.example.com/mqtt/login
     #url: ""
+
+    # Broker that the server was written for, which decides the default body and what a response
+    # means; none is emqx5, except that a status of 5xx counts as ignore. Set it when the server was
+    # written for EMQX or mosquitto-go-auth.
+    # Value: one of none, emqx5, emqx4, go-auth (reload)
+    # Example: emqx4
+    #dialect: none
+
+    # What allows with the dialect go-auth: a status of 2xx, or also the text ok, or also JSON whose
+    # field ok is true. Set it as http_response_mode of go-auth was.
+    # Value: one of status, text, json (reload)
+    # Example: json
+    #response_mode: status
 
     # HTTP method of the question. Use get when the server reads the question from the URL.
     # Value: one of get, post (reload)
@@ -708,6 +734,18 @@ authentication:
     # Value: a number from 1 to 64 (reload)
     # Example: 32
     #pool_size: 8
+
+    # URL that Covey asks whether an accepted client is a superuser, with the dialects emqx4 and
+    # go-auth; empty: no client is. Set it when the server has such a URL.
+    # Value: a text of one line (reload)
+    # Example: https://auth.example.com/mqtt/superuser
+    #superuser_url: ""
+
+    # Body of that request, which has the method and the headers of the login; empty: the body of
+    # the dialect. Set it when the server expects other names.
+    # Value: a text of one line (reload)
+    # Example: "user=${username}"
+    #superuser_body: ""
 
     # How long an answer counts for the same client with the same password; 0s: Covey asks each
     # time. Raise it when clients reconnect often. For so long the server cannot lock them out.
@@ -795,12 +833,25 @@ authorization:
     #ttl: 1m
   http:
     # URL of your server that Covey asks about what the ACL does not decide; it may contain
-    # ${clientid}, ${username}, ${peerhost}, ${cert_common_name}, ${topic}, ${action}, ${qos} and
-    # ${retain}; empty: none is asked. Set it when a database or another service knows who may do
-    # what.
+    # ${clientid}, ${username}, ${peerhost}, ${cert_common_name}, ${topic}, ${action}, ${access},
+    # ${qos}, ${retain} and ${mountpoint}; empty: none is asked. Set it when a database or another
+    # service knows who may do what.
     # Value: a text of one line (reload)
     # Example: https://auth.example.com/mqtt/acl
     #url: ""
+
+    # Broker that the server was written for, which decides the default body and what a response
+    # means; none is emqx5, except that a status of 5xx counts as ignore. Set it when the server was
+    # written for EMQX or mosquitto-go-auth.
+    # Value: one of none, emqx5, emqx4, go-auth (reload)
+    # Example: emqx4
+    #dialect: none
+
+    # What allows with the dialect go-auth: a status of 2xx, or also the text ok, or also JSON whose
+    # field ok is true. Set it as http_response_mode of go-auth was.
+    # Value: one of status, text, json (reload)
+    # Example: json
+    #response_mode: status
 
     # HTTP method of the question. Use get when the server reads the question from the URL.
     # Value: one of get, post (reload)
@@ -1164,6 +1215,11 @@ sys_topics:
   # Value: a duration from 1s to 1d such as 500ms, 15s, 2h, or disabled (reload)
   # Example: 5s
   #sys_heartbeat_interval: 30s
+
+  # Hide $SYS from all clients that have a mountpoint, whatever the ACL says. Switch it on when
+  # mountpoints keep tenants apart: $SYS has the ids and addresses of all clients.
+  # Value: true or false (reload)
+  #hide_behind_mountpoint: false
   sys_event_messages:
     # Publish under $SYS/brokers/NODE/clients/CLIENTID that a client has connected. Switch it off
     # when nobody subscribes to it and clients come and go by the thousand.
@@ -1487,6 +1543,104 @@ dashboard:
   # Value: a duration from 1m to 1d such as 500ms, 15s, 2h
   # Example: 10m
   #token_expired_time: 60m
+  sso:
+    # Groups, or user:NAME, that log in as administrators by OpenID Connect or the proxy. Set it
+    # together with dashboard.oidc or dashboard.proxy_login.
+    # Value: a list of at most 256 words such as [a, b] (reload)
+    # Example: [ops]
+    #administrators: []
+
+    # Groups, or user:NAME, that log in as viewers; everybody who is in neither list is refused. Set
+    # it to let people look without changing anything.
+    # Value: a list of at most 256 words such as [a, b] (reload)
+    # Example: [staff]
+    #viewers: []
+
+    # Refuse logins with a password; API keys and covey ctl still work. Switch it on once single
+    # sign-on works.
+    # Value: true or false (reload)
+    #only: false
+  oidc:
+    # Issuer URL of your OpenID Connect provider, exactly as the provider writes it; empty: no login
+    # by OpenID Connect. Set it to log in to the dashboard with company accounts.
+    # Value: a text of one line (reload)
+    # Example: https://login.example.com
+    #issuer: ""
+
+    # Client id under which Covey is registered at the provider. OpenID Connect needs it.
+    # Value: a text of one line (reload)
+    # Example: covey
+    #client_id: ""
+
+    # File with the client secret, which Covey reads at each login; empty: Covey is a public client.
+    # Set it when the provider has given you a secret.
+    # Value: the path of a file or folder (reload)
+    # Example: /etc/covey/oidc-secret
+    #client_secret_file: ""
+
+    # URL at which people open the dashboard; register it at the provider as the redirect URI.
+    # OpenID Connect needs it.
+    # Value: a text of one line (reload)
+    # Example: https://mqtt.example.com/
+    #dashboard_url: ""
+
+    # Scopes that Covey asks for, with blanks between them. Add groups when the provider sends
+    # groups only with that scope.
+    # Value: a text of one line (reload)
+    # Example: "openid profile email groups"
+    #scope: "openid profile email"
+
+    # Claim that user:NAME matches besides sub, and that the dashboard shows; email counts only if
+    # it is verified; empty: none. Change it only to a claim that users cannot choose themselves.
+    # Value: a text of one line (reload)
+    # Example: preferred_username
+    #username_claim: email
+
+    # Claim with the user's groups, in the ID token or in UserInfo; it may be a path with dots;
+    # empty: none. Change it when the provider has another name for it.
+    # Value: a text of one line (reload)
+    # Example: realm_access.roles
+    #groups_claim: groups
+
+    # PEM file with the CAs that sign the provider's certificate; empty: those of the system. Set it
+    # when the certificate is from your own CA.
+    # Value: the path of a file or folder (reload)
+    # Example: /etc/covey/ca.pem
+    #cacertfile: ""
+
+    # URL of the proxy through which Covey reaches the provider: http://, socks5:// or socks5h://;
+    # empty: none. Set it when the node reaches the internet only through a proxy.
+    # Value: a text of one line (reload)
+    # Example: http://proxy.example.com:3128
+    #proxy: ""
+  proxy_login:
+    # Addresses or networks of the reverse proxies that may say who the user is; empty: no login by
+    # a proxy. Set it when a proxy in front of the dashboard authenticates people.
+    # Value: a list of at most 64 words such as [a, b] (reload)
+    # Example: [10.0.0.5]
+    #from: []
+
+    # File with a secret of at least 16 bytes, which the proxy sends in the header
+    # Covey-Proxy-Secret. A login by the proxy needs it.
+    # Value: the path of a file or folder (reload)
+    # Example: /etc/covey/proxy-secret
+    #secret_file: ""
+
+    # Header in which the proxy sends the user's name. Change it to the header that your proxy sets.
+    # Value: a text of one line (reload)
+    # Example: Remote-User
+    #user_header: X-Forwarded-User
+
+    # Header in which the proxy sends the user's groups; empty: it sends none. Make it empty unless
+    # the proxy sets or removes this header in every request.
+    # Value: a text of one line (reload)
+    # Example: Remote-Groups
+    #groups_header: X-Forwarded-Groups
+
+    # Character between the groups in that header. Change it when your proxy uses another one.
+    # Value: a text of 1 to 1 characters (reload)
+    # Example: "|"
+    #groups_separator: ","
 
 trace:
   # Size at which a trace ends; its file is NAME.log in the folder trace of node.data_dir. Raise it

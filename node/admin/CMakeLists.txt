@@ -129,6 +129,7 @@ covey_library(NAME node_admin SOURCES
   metrics/histograms.c
   monitor.c
   peers.c
+  plugins/api_built_in.c
   plugins/api_plugins.c
   plugins/command_plugins.c
   plugins/plugin_row.c
@@ -164,6 +165,10 @@ covey_library(NAME node_admin SOURCES
   settings/setting_file.c
   settings/setting_status.c
   settings/setting_table.c
+  sso/api_sso.c
+  sso/oidc_flow.c
+  sso/proxy_login.c
+  sso/sso_conf.c
   switches/api_switches.c
   switches/shut_out.c
   switches/switch_file.c

@@ -72,6 +72,10 @@ const struct alarm_help alarm_helps[] = {
      "The node cannot fetch the keys from authentication.jwt.jwks_url. The previous keys stay in force, so "
      "tokens that are signed with a newer key are refused.",
      "Read the cause in the log. Check the URL, the network and authentication.jwt.jwks_cacertfile."},
+    {"Authentication servers", "jwt_claims",
+     "The node takes keys from authentication.jwt.jwks_url, and checks neither the issuer nor the audience. "
+     "It admits the tokens that the provider has issued for other services and tenants.",
+     "Set iss and aud in authentication.jwt.verify_claims, and reload."},
 
     {"Cluster", "node_down/NODE",
      "The other node has crashed or is unreachable, and the cluster has declared it dead.",

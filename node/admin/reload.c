@@ -27,6 +27,18 @@ static const struct admin_reload *reload_with_settings(struct admin_env *env)
     return r;
 }
 
+void admin_conf_follow(struct admin_conf *conf, const struct admin_reload *r)
+{
+    conf->settings = r->settings;
+    conf->settings_n = r->settings_n;
+    conf->setting_faults = r->setting_faults;
+    conf->sys_interval_ms = r->sys_interval_ms;
+    conf->sys_heartbeat_ms = r->sys_heartbeat_ms;
+    conf->password_cost = r->password_cost;
+    conf->sso = r->sso;
+    conf->login_methods = r->login_methods;
+}
+
 const struct admin_reload *admin_reload(struct admin_env *env)
 {
     struct admin_conf *conf = &env->conf;
@@ -36,12 +48,7 @@ const struct admin_reload *admin_reload(struct admin_env *env)
     const struct settings *set = node_settings(conf->node);
     env->reload = r;
     timeline_add_reload(env->timeline, r);
-    conf->settings = r->settings;
-    conf->settings_n = r->settings_n;
-    conf->setting_faults = r->setting_faults;
-    conf->sys_interval_ms = r->sys_interval_ms;
-    conf->sys_heartbeat_ms = r->sys_heartbeat_ms;
-    conf->password_cost = r->password_cost;
+    admin_conf_follow(conf, r);
     if (r->is_good)
         rule_registry_config_set(
             conf->rule_registry,

@@ -36,5 +36,7 @@ const struct api_route *const api_tables[] = {
     api_routes_queue,
     api_routes_topic_tree,
     api_routes_backlog,
+    api_routes_sso,
+    api_routes_built_in,
     NULL,
 };

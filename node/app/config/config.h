@@ -12,6 +12,8 @@
  * unset) and live as long as the configuration. Values that follow from others ("auto" in the file) are
  * already worked out. Relative paths in a file are taken from the folder of the file. */
 
+#include "node/admin/sso/sso_conf.h"
+#include "node/auth/hook_dialect.h"
 #include "node/rights/acl.h"
 #include "node/core/settings.h"
 #include "proto/base/err.h"
@@ -122,6 +124,9 @@ struct config_hook {
     uint64_t pool_size;
     uint64_t cache_ms;
     enum config_http_failure failure;
+    enum hook_dialect dialect;
+    enum hook_response_mode response_mode;
+    const char *superuser_url, *superuser_body; /* of authentication; NULL elsewhere */
 };
 
 struct config_auth {
@@ -133,9 +138,11 @@ struct config_auth {
     const char *jwt_jwks_file;
     const char *jwt_jwks_url;
     const char *jwt_jwks_cacertfile;
+    const char *jwt_jwks_proxy;
     uint64_t jwt_jwks_refresh_ms;
     enum config_jwt_from jwt_from;
     struct config_list jwt_verify_claims;
+    bool jwt_allow_any_audience;
     const char *jwt_username_claim;
     const char *jwt_acl_claim;
     uint64_t jwt_leeway_ms;
@@ -174,6 +181,7 @@ struct config_sys {
     bool client_disconnected;
     bool client_subscribed;
     bool client_unsubscribed;
+    bool hide_behind_mountpoint;
 };
 
 struct config_delayed {
@@ -287,6 +295,14 @@ struct config_http {
     const char *keyfile;
 };
 
+struct config_sso {
+    struct config_list administrators, viewers;
+    bool only;
+    struct oidc_conf oidc;
+    struct config_list proxy_from;
+    const char *proxy_secret_file, *proxy_user_header, *proxy_groups_header, *proxy_groups_separator;
+};
+
 /* "" as a file means that none is configured. */
 struct config_ssl {
     const char *certfile;
@@ -380,6 +396,7 @@ struct config {
     struct config_http http;
     struct config_http https;
     uint64_t token_expired_time_ms;
+    struct config_sso sso;
     struct config_listener *listeners; /* also those that are not enabled */
     size_t listeners_n;
 

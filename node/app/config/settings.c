@@ -28,6 +28,10 @@ static uint32_t seconds(uint64_t ms)
 {
     return ms == CONFIG_INFINITY ? SECONDS_FOREVER : clamp32(ms / 1000);
 }
+static uint32_t seconds_or_zero(uint64_t ms)
+{
+    return ms == CONFIG_INFINITY ? 0 : seconds(ms);
+}
 
 static unsigned events_of(const struct config_sys *s)
 {
@@ -93,8 +97,7 @@ struct settings settings_of(const struct config *conf)
         .inflight_max = clamp16(m->max_inflight),
         .receive_max =
             clamp16(m->receive_maximum < m->max_awaiting_rel ? m->receive_maximum : m->max_awaiting_rel),
-        .await_rel_timeout_s =
-            m->await_rel_timeout_ms == CONFIG_INFINITY ? 0 : seconds(m->await_rel_timeout_ms),
+        .await_rel_timeout_s = seconds_or_zero(m->await_rel_timeout_ms),
         .session_expiry_default_s = seconds(m->session_expiry_interval_ms),
         .session_expiry_max_s = seconds(m->max_session_expiry_interval_ms),
         .queue_len_max = limit32(m->max_mqueue_len),
@@ -109,10 +112,9 @@ struct settings settings_of(const struct config *conf)
         .response_info = m->response_information,
         .retained_payload_max = limit32(conf->retainer.max_payload_size),
         .retained_count_max = limit64(conf->retainer.max_retained_messages),
-        .retained_expiry_s = conf->retainer.msg_expiry_interval_ms == CONFIG_INFINITY
-                                 ? 0
-                                 : seconds(conf->retainer.msg_expiry_interval_ms),
+        .retained_expiry_s = seconds_or_zero(conf->retainer.msg_expiry_interval_ms),
         .events = events_of(&conf->sys),
+        .hides_sys = conf->sys.hide_behind_mountpoint,
         .logs_clients = conf->log.clients,
         .topic_metrics = conf->topic_metrics_topics,
         .slow_subs_ms = conf->slow_subs.enable ? clamp32(conf->slow_subs.threshold_ms) : 0,
@@ -261,12 +263,13 @@ void listener_conf_of(struct io_listener_conf *out, const struct config_listener
     out->is_localhost = l->is_localhost;
 }
 
-/* key: of the body. A GET has the one that was given, if any: that of the table is for POST. */
+/* key: of the body. A GET has the one that was given, or that of its dialect: that of the table is for POST.
+ */
 static struct hook_server_conf hook_server_conf_of(const char *name, const struct config *conf,
                                                    const char *key, const struct config_hook *c)
 {
-    bool has_body =
-        c->method == HTTP_METHOD_POST || config_item_find(conf, key)->origin != CONFIG_FROM_DEFAULT;
+    bool has_body = c->method == HTTP_METHOD_POST || hook_dialect_is_by_status(c->dialect) ||
+                    config_item_find(conf, key)->origin != CONFIG_FROM_DEFAULT;
     return (struct hook_server_conf){.name = name,
                                      .url = c->url,
                                      .body = has_body ? c->body : "",
@@ -274,7 +277,11 @@ static struct hook_server_conf hook_server_conf_of(const char *name, const struc
                                      .headers = c->headers.v,
                                      .headers_n = c->headers.n,
                                      .is_post = c->method == HTTP_METHOD_POST,
-                                     .timeout_ms = (uint32_t)c->timeout_ms};
+                                     .timeout_ms = (uint32_t)c->timeout_ms,
+                                     .dialect = c->dialect,
+                                     .response_mode = c->response_mode,
+                                     .superuser_url = c->superuser_url,
+                                     .superuser_body = c->superuser_body};
 }
 
 struct acl_source acl_source_of(const struct config *conf)
@@ -301,6 +308,8 @@ struct authn_conf authn_conf_of(const struct config *conf, struct log_sink *log)
                 .jwks_file = c->jwt_jwks_file,
                 .jwks_url = c->jwt_jwks_url,
                 .jwks_cafile = c->jwt_jwks_cacertfile,
+                .jwks_proxy = c->jwt_jwks_proxy,
+                .allows_any_audience = c->jwt_allow_any_audience,
                 .data_dir = conf->node.data_dir,
                 .jwks_refresh_ms = c->jwt_jwks_refresh_ms,
                 .claims = c->jwt_verify_claims.v,

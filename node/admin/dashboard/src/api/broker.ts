@@ -6,6 +6,8 @@ import type {
   SlowSettings, SlowSubscription, SubscribeOptions, Subscription, Topic, TopicMetric, Trace, TracePiece, User, Why, Plugin,
   GroupMember, QueuedMessage, RefusedClient, TimelineEvent, TopicBranch,
   ConfigDifference, ConfigKey, SettingStatus,
+  LoginMethods, OidcStart,
+  BuiltInFeature,
 } from "./types";
 
 // A browser would resolve "." and ".." as parts of the path: the API takes them behind %FF.
@@ -27,6 +29,10 @@ const rulesPath = (of: DeviceRulesOf, name: string) => `${DEVICE_RULES}/${of}${o
 
 export const api = {
   login: (username: string, password: string) => http.post<Login>("login", { username, password }),
+  loginMethods: () => http.get<LoginMethods>("login/methods"),
+  oidcStart: () => http.post<OidcStart>("login/oidc/start"),
+  oidcLogin: (code: string, nonce: string, code_verifier: string) => http.post<Login>("login/oidc", { code, nonce, code_verifier }),
+  proxyLogin: () => http.post<Login>("login/proxy"),
   logout: (username: string) => http.post<void>("logout", { username }),
   passwordChange: (username: string, old_pwd: string, new_pwd: string) =>
     http.post<Login | undefined>(`users/${part(username)}/change_pwd`, { old_pwd, new_pwd }),
@@ -108,6 +114,7 @@ export const api = {
   listenerAct: (id: string, verb: "start" | "stop" | "restart") => http.post<unknown>(`listeners/${part(id)}/${verb}`),
 
   plugins: () => listOf<Plugin>("plugins"),
+  builtInFeatures: () => listOf<BuiltInFeature>("built_in_features"),
   pluginAct: (name: string, verb: "start" | "stop" | "restart") => http.put<unknown>(`plugins/${part(name)}/${verb}`),
 
   events: (query: Query) => pageOf<TimelineEvent>("events", query),

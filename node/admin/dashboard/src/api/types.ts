@@ -11,9 +11,25 @@ export interface Page<T> {
 
 export interface Login {
   token: string;
+  username?: string;
+  display_name?: string; // only with single sign-on
   version?: string;
   role?: string;
   must_change_password?: boolean;
+}
+
+export interface LoginMethods {
+  password: boolean;
+  oidc: boolean;
+  proxy: boolean;
+  dashboard_url?: string;
+}
+
+export interface OidcStart {
+  url: string;
+  state: string;
+  nonce: string;
+  code_verifier: string;
 }
 
 // How one node sees another.
@@ -187,6 +203,13 @@ export interface Listener {
   number?: number;
   status?: ListenerStatus;
   node_status?: { node: string; status?: ListenerStatus }[];
+}
+
+export interface BuiltInFeature {
+  name: string;
+  node: string;
+  state: "off" | "on" | "failing";
+  keys: string;
 }
 
 export interface PluginNode {

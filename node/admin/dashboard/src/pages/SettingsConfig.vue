@@ -3,6 +3,7 @@
 <script setup lang="ts">
 import { computed, ref, shallowRef } from "vue";
 import { useI18n } from "vue-i18n";
+import { useRoute } from "vue-router";
 import { api } from "../api/broker";
 import { ApiError, errorText } from "../api/http";
 import type { ConfigDifference, ConfigKey, SettingStatus } from "../api/types";
@@ -19,7 +20,7 @@ const exceptions = shallowRef<SettingStatus[]>([]);
 const differences = shallowRef<ConfigDifference[]>([]);
 const reloadErrors = ref<string[]>([]);
 const opened = shallowRef<ConfigKey | null>(null);
-const search = ref("");
+const search = ref(String(useRoute().query.search ?? ""));
 const isOwn = ref(false);
 
 const poll = usePoll(async () => {
