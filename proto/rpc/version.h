@@ -26,10 +26,13 @@ enum { RPC_VERSION = COVEY_RPC_VERSION, RPC_VERSION_MIN = COVEY_RPC_VERSION_MIN 
 #define RPC_FEATURE_COMMANDS         (1ull << 8)  /* COMMAND */
 #define RPC_FEATURE_PARTITIONS       (1ull << 11) /* SHARD_FRAME, and Raft on the cluster's port */
 #define RPC_FEATURE_RETAINED_STORED  (1ull << 12) /* RETAINED_STORED */
-#define RPC_FEATURES                                                                             \
-    (RPC_VERSION >= 2 ? RPC_FEATURE_RETAINED_DIGESTS | RPC_FEATURE_ADMIN | RPC_FEATURE_BANS |    \
-                            RPC_FEATURE_CLAIM_AGAIN | RPC_FEATURE_WILLS | RPC_FEATURE_COMMANDS | \
-                            RPC_FEATURE_PARTITIONS | RPC_FEATURE_RETAINED_STORED                 \
-                      : 0)
+#define RPC_FEATURE_JOB_RESULTS      (1ull << 20) /* JOB_DECLINED and JOB_REJECTED between shards */
+#define RPC_FEATURE_JOB_KEYS         (1ull << 21) /* backlogs pass on QoS 0, by MESSAGE_JOB_QOS0 */
+#define RPC_FEATURES                                                                                       \
+    (RPC_VERSION >= 2                                                                                      \
+         ? RPC_FEATURE_RETAINED_DIGESTS | RPC_FEATURE_ADMIN | RPC_FEATURE_BANS | RPC_FEATURE_CLAIM_AGAIN | \
+               RPC_FEATURE_WILLS | RPC_FEATURE_COMMANDS | RPC_FEATURE_PARTITIONS |                         \
+               RPC_FEATURE_RETAINED_STORED | RPC_FEATURE_JOB_RESULTS | RPC_FEATURE_JOB_KEYS                \
+         : 0)
 
 #endif

@@ -174,6 +174,12 @@ CODEC join_codec(struct codec *c, struct message_join *m)
     body_u32(c, &m->node);
     body_string(c, &m->backlog_id);
     body_string(c, &m->client_id);
+    code_flag(c, 1, &m->is_persistent);
+    code_flag(c, 2, &m->has_names);
+    if (!m->has_names)
+        return;
+    body_string(c, &m->username);
+    body_string(c, &m->mountpoint);
 }
 
 CODEC job_done_codec(struct codec *c, struct message_job_done *m)
@@ -186,6 +192,8 @@ CODEC job_done_codec(struct codec *c, struct message_job_done *m)
 CODEC leave_codec(struct codec *c, struct message_leave *m)
 {
     code_flag(c, 1, &m->finishes_jobs);
+    code_flag(c, 2, &m->is_by_broker);
+    code_flag(c, 4, &m->is_idle);
 }
 
 CODEC job_codec(struct codec *c, struct message_job *m)

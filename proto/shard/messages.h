@@ -167,8 +167,18 @@ struct message_join {
     uint8_t partition; /* as in struct session */
     uint32_t node;
     struct bytes backlog_id, client_id;
+    bool is_persistent;
+    bool has_names; /* the next two follow; release 0.2.0 neither sends nor reads them */
+    struct bytes username, mountpoint;
 };
-enum job_result { JOB_DONE = 0, JOB_RETURNED = 1 /* the client has not seen the job */ };
+enum job_result {
+    JOB_DONE = 0,
+    JOB_RETURNED = 1, /* the client has not seen the job */
+    /* These two need RPC_FEATURE_JOB_RESULTS. */
+    JOB_DECLINED =
+        2, /* the client may not or cannot get the job. With job 0: a QoS 2 job, which comes back */
+    JOB_REJECTED = 3, /* the client has acknowledged the job with an error */
+};
 struct message_job_done {
     uint8_t result;   /* enum job_result */
     uint64_t job;     /* 0: only `allowed` is told */
@@ -176,6 +186,9 @@ struct message_job_done {
 };
 struct message_leave {
     bool finishes_jobs; /* the member takes no more jobs, but finishes those that it has */
+    /* With either of these, no job can be the cause. */
+    bool is_by_broker; /* the worker has not ended its connection */
+    bool is_idle;      /* the worker has no job; some may be on their way to it */
 };
 struct message_job {
     uint64_t job;
@@ -217,7 +230,8 @@ struct message_job {
     X(31, JOB_DONE, job_done, job_done)             \
     X(32, LEAVE, leave, leave)                      \
     X(33, JOB, job, job)                            \
-    X(34, BACKLOG_RESET, backlog_reset, empty)
+    X(34, BACKLOG_RESET, backlog_reset, empty)      \
+    X(60, JOB_QOS0, job_qos0, job)
 
 enum message_kind {
 #define X(number, KIND, name, type) MESSAGE_##KIND = (number),

@@ -115,6 +115,12 @@ static void backlogs_pin(void)
     PIN(HEAD("20", "01", "00", "00"), leave, .finishes_jobs = true);
     PIN(HEAD("21", "00", "02", "0a") ENVELOPE, job, .job = 2, .envelope = envelope);
     PIN(HEAD("22", "00", "00", "00"), backlog_reset, 0);
+    /* Release 0.2.0 ignores the flags and the names, and is not sent the last kind. */
+    PIN(HEAD("1e", "03", "02", "25") LEAD "0103000000040001610002626300026263000161", join, .to = lead,
+        .allowed = 2, .qos = 1, .partition = 3, .node = 4, .backlog_id = a, .client_id = bc,
+        .is_persistent = true, .has_names = true, .username = bc, .mountpoint = a);
+    PIN(HEAD("20", "06", "00", "00"), leave, .is_by_broker = true, .is_idle = true);
+    PIN(HEAD("3c", "00", "00", "0a") ENVELOPE, job_qos0, .envelope = envelope);
 }
 
 static void each_kind_has_its_released_bytes(void **state)
@@ -124,9 +130,12 @@ static void each_kind_has_its_released_bytes(void **state)
     tunnels_pin();
     imports_and_mirrors_pin();
     backlogs_pin();
-    for (unsigned kind = 1; kind < MESSAGE_KINDS; kind++)
-        if (!is_pinned[kind])
-            fail_msg("kind %u has no line in this test", kind);
+#define X(number, KIND, name, type) number,
+    static const unsigned kinds[] = {SHARD_MESSAGES(X)};
+#undef X
+    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
+        if (!is_pinned[kinds[i]])
+            fail_msg("kind %u has no line in this test", kinds[i]);
 }
 
 static bool is_decoded(void)
