@@ -14,14 +14,19 @@ covey_library(NAME node_core SOURCES
   access/parked.c
   access/ruling.c
   access/vet.c
+  backlog/affinity.c
   backlog/backlog.c
   backlog/backlog_info.c
   backlog/choose.c
+  backlog/consumer.c
   backlog/dead_letter.c
   backlog/groups.c
   backlog/job.c
+  backlog/job_end.c
   backlog/lease.c
+  backlog/lease_dispatch.c
   backlog/member.c
+  backlog/member_return.c
   conn.c
   conn_end.c
   conn_feed.c

@@ -51,6 +51,15 @@
     X(DROPPED_OVERLOAD, "messages.dropped.overload")                     \
     X(DROPPED_DEBTS_FULL, "messages.dropped.node_away")                  \
     X(DROPPED_ATTEMPTS, "messages.dropped.max_attempts")                 \
+    X(JOBS_RECEIVED, "messages.shared.received")                         \
+    X(JOBS_ACKNOWLEDGED, "messages.shared.ended.acknowledged")           \
+    X(JOBS_HANDED_OVER, "messages.shared.ended.handed_over")             \
+    X(JOBS_DEAD, "messages.shared.ended.dead_letter")                    \
+    X(JOBS_EXPIRED, "messages.shared.ended.expired")                     \
+    X(JOBS_PURGED, "messages.shared.ended.purged")                       \
+    X(JOBS_ABANDONED, "messages.shared.ended.abandoned")                 \
+    X(JOBS_DROPPED, "messages.shared.ended.dropped")                     \
+    X(JOBS_DECLINED, "messages.shared.declined")                         \
     X(JOBS_REDELIVERED, "messages.shared.redelivered")                   \
     X(JOBS_TIMED_OUT, "messages.shared.timed_out")                       \
     X(JOBS_DEAD_LETTERED, "messages.shared.dead_letters")                \

@@ -71,8 +71,7 @@ void __attribute__((cold, noinline)) deliver_refuse_full(struct publication *p, 
     note_drop(s, p, JOURNAL_QUEUE_FULL);
 }
 
-/* True: a feature refuses the message a place in the queue. */
-static bool __attribute__((noinline)) features_refuse(struct publication *p, struct session *s, size_t bytes)
+bool __attribute__((noinline)) deliver_features_refuse(struct publication *p, struct session *s, size_t bytes)
 {
     struct told_enqueue t = {.session = s, .bytes = bytes};
     if (points_ask_enqueue(s->shard, &t) != ANSWER_REFUSED)
@@ -90,7 +89,7 @@ static bool queue_refuses(struct publication *p, struct session *s)
     if (s->is_backlog || p->is_leased)
         return false;
     if (!deliver_queue_is_full(s, p))
-        return POINT_IS_ON(s->shard, enqueue) && features_refuse(p, s, deliver_queued_size(p));
+        return POINT_IS_ON(s->shard, enqueue) && deliver_features_refuse(p, s, deliver_queued_size(p));
     deliver_refuse_full(p, s);
     return true;
 }

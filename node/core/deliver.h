@@ -56,6 +56,8 @@ static inline bool deliver_exceeds(const struct sendq *q, const struct publicati
 /* Whether the session's queue, which exists, has no room for p; and what is counted and logged then. */
 bool deliver_queue_is_full(const struct session *s, const struct publication *p);
 void deliver_refuse_full(struct publication *p, struct session *s);
+/* True: a feature refuses so many more bytes in the session's queue. The refusal is counted and told. */
+bool deliver_features_refuse(struct publication *p, struct session *s, size_t bytes);
 
 /* Sends what the session may send now: window, client's limits and room in the out buffer permitting. */
 void session_pump(struct session *s);
@@ -65,6 +67,8 @@ void share_deliver(struct shard *sh, struct publication *p, struct route *r);
 /* A message for a shared subscription has reached a partition, or with NULL the local sessions. */
 void share_arrive(struct shard *sh, struct partition *at, struct publication *p, const struct match *match,
                   const struct pick *pick);
+/* What the strategy hash_clientid knows a publisher by. It is the same on all nodes. */
+uint64_t share_client_hash(const struct session *publisher);
 /* How many members have a connection, on the nodes that this one reaches. */
 uint32_t share_online(const struct shard *sh, const struct route *r);
 /* A member of a shared route on this node, those with a connection first: its shard and number there. False:

@@ -94,7 +94,8 @@ static void publication_of(struct publication *pub, struct conn *c, const struct
     pub->conn = c;
     pub->by = s;
     pub->origin = s->number;
-    pub->client_hash = s->hash;
+    pub->client_hash =
+        unlikely(s->shard->settings->share_strategy == SHARE_HASH_CLIENTID) ? share_client_hash(s) : s->hash;
     pub->packet_id = p->packet_id;
     pub->hold = p->m.qos == 2 && session_is_persistent(s);
     if (c->version != MQTT_V5 || (p->props_verbatim && !p->alias)) {

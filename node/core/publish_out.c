@@ -162,9 +162,8 @@ static inline bool is_in_input(const struct shard *sh, const struct conn *c, con
            (in->is_lasting || (!c->write_blocked && !c->out_held)) && outshare_has(in, p->m.payload);
 }
 
-/* For this receiver alone. */
-static bool publish_own(struct shard *sh, struct conn *c, struct publication *p,
-                        const struct publish_how *how)
+static inline struct publish_out out_for(struct shard *sh, const struct conn *c, const struct publication *p,
+                                         const struct publish_how *how)
 {
     struct publish_out o = out_of(p);
     o.qos = how->qos;
@@ -177,6 +176,20 @@ static bool publish_own(struct shard *sh, struct conn *c, struct publication *p,
         o.topic = mount_off(c->session->mount, o.topic);
         o.props = mount_props_off(sh, c->session->mount, o.props);
     }
+    return o;
+}
+
+bool conn_takes_size(const struct conn *c, const struct publication *p, const struct publish_how *how)
+{
+    const struct publish_out o = out_for(c->shard, c, p, how);
+    return !is_too_large(c, publish_size(c->version, &o));
+}
+
+/* For this receiver alone. */
+static bool publish_own(struct shard *sh, struct conn *c, struct publication *p,
+                        const struct publish_how *how)
+{
+    struct publish_out o = out_for(sh, c, p, how);
     uint32_t size = publish_size(c->version, &o);
     if (unlikely(is_too_large(c, size))) {
         drop_too_large(sh, c, p);

@@ -32,6 +32,8 @@ static inline bool conn_has_room(const struct conn *c)
  */
 bool conn_has_room_for(const struct conn *c, uint32_t payload_n);
 
+/* Whether the packet would be within the client's Maximum Packet Size. */
+bool conn_takes_size(const struct conn *c, const struct publication *p, const struct publish_how *how);
 /* False: larger than the client takes; nothing was written [MQTT-3.1.2-24]. */
 bool conn_publish(struct shard *sh, struct conn *c, struct publication *p, const struct publish_how *how);
 /* PUBREL for a QoS 2 message that the client has [MQTT-4.3.3-4]. */

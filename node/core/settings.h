@@ -36,9 +36,11 @@ static inline bool client_id_is_backlog(struct bytes id)
 /* Of the shared subscriptions with one share name. */
 struct group_settings {
     const char *name;
-    uint64_t ack_timeout_ms;       /* for which a member may hold a job; 0: no limit */
-    uint32_t attempts_max;         /* 0: no limit */
+    uint64_t ack_timeout_ms; /* for which a member may hold a job; 0: no limit */
+    uint32_t attempts_max;   /* 0: no limit */
+    uint32_t prefetch;       /* jobs that a member holds at once; 0: as many as its window has room for */
     const char *dead_letter_topic; /* "": none */
+    uint32_t dead_letters_max;     /* that each backlog keeps; 0: none */
     uint32_t len_max;              /* of each backlog; 0: backlog_settings.len_max */
     uint64_t bytes_max;            /* 0: backlog_settings.bytes_max */
 };

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/shard.h"
 
+#include "node/core/access/gate.h"
 #include "node/core/shard_i.h"
 
 uint64_t shard_uid(struct shard *sh, bool hold)
@@ -51,6 +52,8 @@ void shard_settings_set(struct shard *sh, const struct settings *settings)
     if (!settings->overload.is_on)
         sh->overload = (struct overload){0};
     sh->settings = settings;
+    if (sh->gate.acl && settings->backlogs.groups_n) /* a dead_letter_topic may be new */
+        gate_renew(sh);
     TELL(sh, settings, .before = before);
 }
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/core/backlog/affinity.h"
 #include "node/core/backlog/backlog.h"
 #include "node/core/backlog/choose.h"
 #include "node/core/backlog/job.h"
@@ -14,9 +15,10 @@
 #include <stdlib.h>
 
 /* Shared subscriptions: one member of the group gets each message (MQTT 5.0, 4.8.2). The QoS 1 and 2 messages
- * of a group with persistent members go to its backlog (backlog/state.h). For all others, members with a
- * connection are preferred, on whatever shard of whatever node they are. The publisher's node picks the node,
- * and that node picks the member. */
+ * of a group with persistent members go to its backlog (backlog/state.h), and so do all messages under a
+ * strategy with keys (backlog/affinity.h). For all others, members with a connection are preferred, on
+ * whatever shard of whatever node they are. The publisher's node picks the node, and that node picks the
+ * member. */
 
 enum { PEER_NONE = UINT32_MAX, ROOM_LOOKS_MAX = 16 };
 
@@ -230,6 +232,11 @@ static uint32_t online_far(const struct route *r, uint64_t slots, uint64_t parti
     return total;
 }
 
+uint64_t share_client_hash(const struct session *publisher)
+{
+    return hash_bytes(publisher->id, publisher->id_n, 0);
+}
+
 uint32_t share_online(const struct shard *sh, const struct route *r)
 {
     const uint64_t slots = slots_among(sh, r, peers_get(&sh->node->peers.slots_live), PEER_NONE);
@@ -239,7 +246,8 @@ uint32_t share_online(const struct shard *sh, const struct route *r)
 static void deliver(struct shard *sh, struct publication *p, struct route *r, uint32_t not_peer)
 {
     const bool has_backlog = p->m.qos && backlog_is_wanted(sh, r);
-    if (has_backlog && backlog_is_reachable(sh, route_name(r))) {
+    const bool has_key = strategy_has_affinity(sh->settings->share_strategy) && affinity_needs_backlog(sh, r);
+    if ((has_backlog || has_key) && backlog_is_reachable(sh, route_name(r))) {
         job_submit(sh, p, route_name(r));
         return;
     }

@@ -2,6 +2,7 @@
 #include "node/limits/sessions.h"
 
 #include "node/core/conn.h"
+#include "node/core/backlog/backlog.h"
 #include "node/core/pace.h"
 #include "node/core/session/session.h"
 #include "node/limits/limits_i.h"
@@ -23,11 +24,16 @@ static void counted_set(struct session_usage *su, enum limit gauge, uint64_t *co
     *counted = now;
 }
 
+static inline uint64_t queued_bytes_of(const struct session *s)
+{
+    return unlikely(s->is_backlog) ? backlog_session_bytes(s) : s->q ? s->q->queued_bytes : 0;
+}
+
 static void recount(const struct session *s)
 {
     struct session_usage *su = s->usage;
-    counted_set(su, LIMIT_SUBSCRIPTIONS, &su->subscriptions, s->subs_n);
-    counted_set(su, LIMIT_QUEUED_BYTES, &su->queued_bytes, s->q ? s->q->queued_bytes : 0);
+    counted_set(su, LIMIT_SUBSCRIPTIONS, &su->subscriptions, s->is_backlog ? 0 : s->subs_n);
+    counted_set(su, LIMIT_QUEUED_BYTES, &su->queued_bytes, queued_bytes_of(s));
 }
 
 static inline void connection_uncount(struct session_usage *su)
@@ -242,7 +248,7 @@ static enum answer on_enqueue(struct shard *sh, struct told_enqueue *t)
 {
     struct session *s = t->session;
     struct session_usage *su = usage_get(s);
-    uint64_t wanted = s->q->queued_bytes + t->bytes;
+    uint64_t wanted = queued_bytes_of(s) + t->bytes;
     if (wanted <= su->queued_bytes)
         return ANSWER_GO_ON;
     const uint64_t more[LIMIT_SCOPES] = {wanted - su->queued_bytes, wanted - su->queued_bytes};

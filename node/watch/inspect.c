@@ -272,6 +272,8 @@ enum inspect inspect_subs(struct shard *sh, struct inspect_place *place, struct 
         for (; place->slot < l->n; place->slot++) {
             if (is_full(out, items))
                 return INSPECT_MORE;
+            if (sublist_items(l)[place->slot]->session->is_backlog)
+                continue;
             inspect_sub_put(out, sublist_items(l)[place->slot]);
             items++;
         }
@@ -288,6 +290,8 @@ static void put_group(struct inspect_buf *out, const struct sublist *l, const st
 {
     struct inspect_group *g = inspect_record(out, sizeof *g, r->filter_n + r->group_n);
     g->members = l->n;
+    for (uint32_t i = l->online; i < l->n; i++)
+        g->members -= sublist_items(l)[i]->session->is_backlog;
     g->online = l->online;
     g->filter_n = r->filter_n;
     g->group_n = r->group_n;

@@ -116,7 +116,10 @@ class TopicCalls(ApiCase):
         self.assertEqual((page["meta"]["count"], sorted(rows)), (2, ["$share/g/a/#", "$share/h/a/#"]))
         self.assertEqual(rows["$share/g/a/#"], {"topic": "$share/g/a/#", "group": "g", "filter": "a/#", "strategy": "sticky", "members": 4,
                                                 "connected": 3, "nodes": [{"node": name, "members": 4, "connected": 3}],
-                                                "backlog": 0, "backlog_bytes": 0, "backlog_percent": 0, "inflight": 0, "oldest_age": 0})
+                                                "backlog": 0, "backlog_bytes": 0, "backlog_percent": 0, "inflight": 0, "oldest_age": 0,
+                                                "dead_letters": 0, "received": 0, "redelivered": 0, "received_rate": 0, "done_rate": 0,
+                                                **{f"ended_{why}": 0 for why in ("acknowledged", "handed_over", "dead_letter", "expired",
+                                                                                 "purged", "abandoned", "dropped")}})
         self.assertEqual([r["group"] for r in self.good(api.get("/shared_groups", group="h"))["data"]], ["h"])
         self.assertEqual(self.good(api.get("/shared_groups", like_topic="b"))["data"], [])
         self.assertEqual(len(self.good(api.get("/shared_groups", limit=1, page=2))["data"]), 1)

@@ -152,9 +152,12 @@ class Metrics(ClusterCase, ApiCase):
                                           "plugins.mosquitto": {"none": {"file": "/nowhere/none.so"}},
                                           "bridges": {"up": {"enable": False, "server": "127.0.0.1", "out": ["a"]}},
                                           **with_rule(self.http_port())}})
-        single = self.api_node(change=False)
-        self.connected(single, "worker", [(wire.SESSION_EXPIRY, 60)]).subscribe("$share/g/jobs", qos=1)
+        single = self.api_node({"shared_groups.g.max_attempts": 1}, change=False)
+        worker = self.connected(single, "worker", [(wire.SESSION_EXPIRY, 60)])
+        worker.subscribe("$share/g/jobs", qos=1)
         self.connected(single).publish("jobs", b"", 1)
+        worker.send(wire.ack(wire.PUBACK, worker.recv(timeout=30).pid, 0x80))
+        harness.until(lambda: single.cli("ctl", "dead_letters", "list", "$share/g/jobs", "--json").stdout, 30, "a dead letter")
         there = {re.sub(r"_(bucket|sum|count)(?=\{|$)", r"", n).split("{")[0] if "_seconds" in n else n.split("{")[0]
                  for n in [*self.scrape(port), *self.scrape(single.http_port)]} | {"covey_alarm", "covey_certificate_days"}
         with open(os.path.join(harness.ROOT, "docs", "reference", "metrics.md"), encoding="utf-8") as file:

@@ -1,36 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Shared subscriptions as work queues: workers that hang, crash and stay away, on one node and on three."""
-import json
 import shutil
 import unittest
 import urllib.parse
 import urllib.request
 
 from api import ApiCase
-from harness import Case, Node, Raw, until, wire
+from harness import Node, until, wire
 from partitions import PartitionCase
-from workers import GROUP, STORED, Worker, connect, done, never, submit, work
-
-
-def jobs_have(**settings: object) -> dict[str, object]:
-    return {f"shared_groups.jobs.{key}": value for key, value in settings.items()}
-
-
-class Workers(Case):
-    def worker(self, node: Node, name: str, **options: object) -> Worker:
-        worker = Worker(node, name, **options)  # type: ignore[arg-type]
-        self.addCleanup(lambda: worker.client.close())
-        return worker
-
-    def publisher(self, node: Node, is_persistent: bool = False) -> Raw:
-        client = connect(node, "publisher", STORED * is_persistent, clean=not is_persistent)
-        self.addCleanup(client.close)
-        return client
-
-    def rows(self, node: Node, *words: str) -> list[dict[str, object]]:
-        ran = node.cli("ctl", "shared_groups", *words, "--json")
-        self.assertEqual(ran.returncode, 0, ran)
-        return [json.loads(line) for line in ran.stdout.splitlines()]
+from workers import GROUP, Workers, connect, done, jobs_have, never, submit, work
 
 
 class Rules(Workers):
@@ -146,7 +124,9 @@ class TestOneNode(Rules):
         submit(self.publisher(node), range(5))
         self.assertEqual([r["backlog"] for r in self.rows(node, "list")], [5])
         connect(node, "only", [], clean=True).disconnect()
-        until(lambda: not self.rows(node, "list"), 20, "the end of the backlog")
+        until(lambda: not self.rows(node, "list"), 40, "the end of the backlog")
+        self.logged(node, 'backlog deleted backlog="$backlog/jobs/orders/#" jobs=5 why="its last subscription has ended')
+        self.assertRegex(node.cli("ctl", "broker", "metrics").stdout, r"messages.shared.ended.abandoned *: 5\n")
 
     def test_no_client_has_the_id_of_a_backlog(self) -> None:
         with self.nodes()[0].client() as client:
@@ -203,7 +183,21 @@ class TestHttp(ApiCase, Workers):
         self.assertIn(f'covey_shared_member_deliveries_total{{subscription="{GROUP}",client="hu\\"ng"}} 1\n', metrics)
         self.assertEqual(api.get("/stats", aggregate="true").data["sessions.count"], 2)
         self.assertEqual(api.delete("/clients/" + urllib.parse.quote("$backlog/jobs/orders/#", safe="")).status, 404)
-        self.assertEqual(api.delete(path + "/backlog").data, {"deleted": 3})
+        self.assertEqual(api.post("/clients/hu%22ng/disconnect").status, 204)
+        self.refused(api.post("/clients/hu%22ng/disconnect"), 404, "CLIENTID_NOT_FOUND")
+        until(lambda: api.get("/shared_groups").data["data"][0]["backlog"] == 3, 30, "the worker's job is back")
+        self.assertEqual(api.get("/clients/hu%22ng").data["connected"], False)
+        second = api.get(path + "/backlog").data[1]["id"]
+        self.assertEqual(api.delete(f"{path}/backlog/{second}").data, {"deleted": 1})
+        self.refused(api.delete(f"{path}/backlog/{second}"), 404, "NOT_FOUND")
+        self.refused(api.delete(f"{path}/backlog/1e3"), 400, "BAD_REQUEST")
+        self.refused(api.post(f"{path}/dead_letters/retry"), 404, "NOT_FOUND")
+        self.assertEqual([job["payload"] for job in api.get(path + "/backlog").data], ["MA==", "Mg=="])
+        with urllib.request.urlopen(f"http://127.0.0.1:{api.port}/metrics") as answer:
+            metrics = answer.read().decode()
+        self.assertIn(f'covey_backlog_received_total{{subscription="{GROUP}"}} 3\n', metrics)
+        self.assertIn(f'covey_backlog_ended_total{{subscription="{GROUP}",reason="purged"}} 1\n', metrics)
+        self.assertEqual(api.delete(path + "/backlog").data, {"deleted": 2})
         self.refused(api.get("/shared_groups/orders/backlog"), 400, "BAD_REQUEST")
         self.refused(api.delete("/shared_groups/%24share%2Fother%2Fx/backlog"), 404, "NOT_FOUND")
 

@@ -1,21 +1,23 @@
 # SPDX-License-Identifier: Apache-2.0
 """Members of a shared subscription that work, hang or fail, and the publisher of their jobs."""
+import json
 import select
 import time
 from collections.abc import Callable, Iterable
+from typing import Any
 
-from harness import Node, Raw, until, wire
+from harness import Case, Node, Raw, until, wire
 
 GROUP = "$share/jobs/orders/#"
 STORED = [(wire.SESSION_EXPIRY, 3600)]
 TRY_AGAIN = (0x88, 0x9C)
 
 
-def connect(node: Node, name: str, props: list[tuple[int, int]], clean: bool) -> Raw:
+def connect(node: Node, name: str, props: list[tuple[int, int]], clean: bool, username: str | None = None) -> Raw:
     """A CONNECT that meets a change of leader is refused with "try again"."""
     def attempt() -> Raw | None:
         client: Raw = node.client(timeout=30)
-        client.send(wire.connect(name, clean=clean, props_=props))
+        client.send(wire.connect(name, clean=clean, props_=props, username=username))
         connack = client.recv(timeout=30)
         assert not connack.reason or connack.reason in TRY_AGAIN, connack
         if connack.reason:
@@ -29,19 +31,21 @@ class Worker:
     """Notes the jobs that it gets, and those that it acknowledges. `takes` says which it acknowledges."""
 
     def __init__(self, node: Node, name: str, is_persistent: bool = False, qos: int = 1, window: int = 8,
-                 takes: Callable[[int], bool] = lambda job: True, subscription: str = GROUP) -> None:
-        self.name, self.takes = name, takes
-        self.props = [(wire.RECEIVE_MAX, window)] + STORED * is_persistent
+                 takes: Callable[[int], bool] = lambda job: True, subscription: str = GROUP, username: str | None = None,
+                 props: Iterable[tuple[int, int]] = ()) -> None:
+        self.name, self.takes, self.username = name, takes, username
+        self.props = [(wire.RECEIVE_MAX, window)] + STORED * is_persistent + list(props)
+        self.packets: list[wire.Packet] = []
         self.got: list[int] = []
         self.done: list[int] = []
         self.topics: set[str] = set()
         self.unreleased: set[int] = set()
-        self.client = connect(node, name, self.props, clean=not is_persistent)
+        self.client = connect(node, name, self.props, clean=not is_persistent, username=username)
         self.client.subscribe(subscription, qos=qos)
 
     def reconnect(self, node: Node) -> None:
         self.client.close()
-        self.client = connect(node, self.name, self.props, clean=False)
+        self.client = connect(node, self.name, self.props, clean=False, username=self.username)
 
     def step(self) -> None:
         for pkt in self.client.poll(0.0005):
@@ -55,10 +59,13 @@ class Worker:
         job = int(pkt.payload)
         if pkt.pid not in self.unreleased:
             self.got.append(job)
+            self.packets.append(pkt)
             self.topics.add(pkt.topic)
             if not self.takes(job):
                 return
             self.done.append(job)
+        if not pkt.qos:
+            return
         if pkt.qos == 2:
             self.unreleased.add(pkt.pid)
         self.client.send(wire.ack(wire.PUBREC if pkt.qos == 2 else wire.PUBACK, pkt.pid))
@@ -101,3 +108,24 @@ def submit(publisher: Raw, jobs: Iterable[int], qos: int = 1, workers: Iterable[
             for worker in workers:
                 worker.step()
     return accepted
+
+
+def jobs_have(**settings: object) -> dict[str, object]:
+    return {f"shared_groups.jobs.{key}": value for key, value in settings.items()}
+
+
+class Workers(Case):
+    def worker(self, node: Node, name: str, **options: object) -> Worker:
+        worker = Worker(node, name, **options)  # type: ignore[arg-type]
+        self.addCleanup(lambda: worker.client.close())
+        return worker
+
+    def publisher(self, node: Node, is_persistent: bool = False) -> Raw:
+        client = connect(node, "publisher", STORED * is_persistent, clean=not is_persistent)
+        self.addCleanup(client.close)
+        return client
+
+    def rows(self, node: Node, *words: str, of: str = "shared_groups") -> list[dict[str, Any]]:
+        ran = node.cli("ctl", of, *words, "--json")
+        self.assertEqual(ran.returncode, 0, ran)
+        return [json.loads(line) for line in ran.stdout.splitlines()]

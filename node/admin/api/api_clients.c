@@ -298,6 +298,16 @@ static void kick(struct api_call *c)
         not_found(c);
 }
 
+static void disconnect(struct api_call *c)
+{
+    struct act a = {.client_id = api_param_bytes(c, 0)};
+    shard_ask(c->env->conf.io, node_home(c->env->conf.node, a.client_id), act_kick, &a);
+    if (a.result == ACT_OK)
+        api_reply(c, 204, NULL);
+    else
+        not_found(c);
+}
+
 static void kick_bulk(struct api_call *c)
 {
     size_t i;
@@ -373,6 +383,14 @@ const struct api_route api_routes_clients[] = {
      .run = kick,
      .tag = "Clients",
      .summary = "End its connection and its session",
+     .refusals = "404 CLIENTID_NOT_FOUND"},
+    {.method = API_POST,
+     .path = "/clients/{clientid}/disconnect",
+     .scope = API_FINDING,
+     .role = API_ADMIN,
+     .run = disconnect,
+     .tag = "Clients",
+     .summary = "End its connection, and keep its session",
      .refusals = "404 CLIENTID_NOT_FOUND"},
     {0},
 };

@@ -4,6 +4,7 @@
 #include "node/admin/kit/ask.h"
 #include "node/admin/routes.h"
 #include "node/admin/walk.h"
+#include "node/core/backlog/backlog_id.h"
 #include "node/watch/inspect.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
@@ -84,13 +85,23 @@ static json_t *values(json_t *by_topic)
     return all;
 }
 
-static const char *const backlog_fields[] = {"backlog", "backlog_bytes", "backlog_percent", "inflight",
-                                             "oldest_age"};
+static const char *const backlog_fields[] = {"backlog",    "backlog_bytes", "backlog_percent", "inflight",
+                                             "oldest_age", "dead_letters",  "received",        "redelivered"};
+static const char *const rate_fields[] = {"received_rate", "done_rate"};
 
 static void backlog_add(json_t *to, const json_t *row)
 {
     for (size_t i = 0; i < array_len(backlog_fields); i++)
         number_add(to, backlog_fields[i], json_int(row, backlog_fields[i], 0));
+    for (unsigned why = 0; why < JOB_ENDS; why++)
+        number_add(to, backlog_ended_fields[why], json_int(row, backlog_ended_fields[why], 0));
+    for (size_t i = 0; i < array_len(rate_fields); i++) { /* one node runs the backlog */
+        json_t *rate = json_object_get(row, rate_fields[i]);
+        if (json_number_value(rate) > 0)
+            json_put(to, rate_fields[i], json_incref(rate));
+        else if (!json_object_get(to, rate_fields[i]))
+            json_put(to, rate_fields[i], json_integer(0));
+    }
 }
 
 static void backlogs_take(const struct api_call *c, json_t *by_topic)
@@ -145,6 +156,18 @@ static const char *strategy_name(const struct api_call *c)
     return names[node_settings(c->env->conf.node)->share_strategy];
 }
 
+static void settings_put(json_t *o, const struct group_settings *set)
+{
+    if (!set)
+        return;
+    json_t *own = json_object();
+    json_put(own, "ack_timeout_ms", json_of_u64(set->ack_timeout_ms));
+    json_put(own, "max_attempts", json_of_u64(set->attempts_max));
+    json_put(own, "prefetch", json_of_u64(set->prefetch));
+    json_put(own, "dead_letter_topic", json_of_str(set->dead_letter_topic));
+    json_put(o, "settings", own);
+}
+
 static void row_join(const struct api_call *c, json_t *by_topic, const char *node, const json_t *row)
 {
     json_t *topic = json_object_get(row, "topic"), *group = json_object_get(row, "group");
@@ -156,6 +179,7 @@ static void row_join(const struct api_call *c, json_t *by_topic, const char *nod
     json_t *nodes = json_object_get(o, "nodes");
     if (!nodes) {
         json_put(o, "strategy", json_of_str(strategy_name(c)));
+        settings_put(o, group_settings_find(node_settings(c->env->conf.node), json_bytes(row, "group")));
         json_put(o, "nodes", nodes = json_array());
     }
     number_add(o, "members", json_int(row, "members", 0));
@@ -184,20 +208,39 @@ static void list_merge(struct api_call *c)
 
 API_SHAPE(node_shape, "shared_group_node", API_HAS("node", STRING, "A node with members"),
           API_HAS("members", INT, "Members there"), API_HAS("connected", INT, "Those with a connection"));
+API_SHAPE(settings_shape, "shared_group_settings", API_HAS("ack_timeout_ms", INT, "0: no limit"),
+          API_HAS("max_attempts", INT, "0: no limit"), API_HAS("prefetch", INT, "0: no limit"),
+          API_HAS("dead_letter_topic", STRING, "Empty: none"));
 API_SHAPE(group_shape, "shared_group", API_HAS("topic", STRING, "As it is subscribed: $share/GROUP/FILTER"),
           API_HAS("group", STRING, "Share name"), API_HAS("filter", STRING, "Topic filter"),
           API_HAS("strategy", STRING, "How the member is chosen, as this node is configured"),
           API_HAS("members", INT, "Members on all nodes"),
           API_HAS("connected", INT, "Those with a connection"),
           API_HAS("backlog", INT, "Jobs that wait for a member"),
-          API_HAS("backlog_bytes", INT, "Bytes of the jobs that no member has had"),
+          API_HAS("backlog_bytes", INT, "Bytes of the jobs that wait"),
           API_HAS("backlog_percent", INT, "How full the backlog is"),
           API_HAS("inflight", INT, "Jobs of the backlog that members hold"),
           API_HAS("oldest_age", INT, "Seconds since the oldest job that is not done was published"),
+          API_HAS("dead_letters", INT, "Dead letters that are kept"),
+          API_HAS("received", INT,
+                  "Jobs since this node runs the backlog: those that have ended, wait or are held"),
+          API_HAS("redelivered", INT, "Deliveries of a job that was sent before"),
+          API_HAS("ended_acknowledged", INT, "Jobs that a member has acknowledged"),
+          API_HAS("ended_handed_over", INT, "QoS 2 jobs that have moved into a member's session"),
+          API_HAS("ended_dead_letter", INT, "Jobs that have become dead letters"),
+          API_HAS("ended_expired", INT, "Jobs whose Message Expiry Interval has passed"),
+          API_HAS("ended_purged", INT, "Jobs that an operator has deleted"),
+          API_HAS("ended_abandoned", INT, "Jobs that were deleted after the group's last subscription"),
+          API_HAS("ended_dropped", INT,
+                  "Jobs that have failed without a dead letter, or could not be stored"),
+          API_HAS("received_rate", NUMBER, "New jobs a second"),
+          API_HAS("done_rate", NUMBER, "Jobs a second that are acknowledged or handed over"),
+          API_MAY_OF("settings", OBJECT, settings_shape,
+                     "Of a group under shared_groups, which keeps its jobs without members"),
           API_HAS_OF("nodes", ARRAY, node_shape, "Where they are"));
 static const struct api_field groups_query[] = {
     WALK_PAGE_FIELDS,
-    ORDER_FIELDS("topic|group|filter|strategy|members|connected|backlog|inflight|oldest_age",
+    ORDER_FIELDS("topic|group|filter|strategy|members|connected|backlog|inflight|oldest_age|dead_letters",
                  "the share name or filter"),
     API_MAY("node", STRING, "Only members of this node"),
     API_MAY("topic", STRING, "This subscription, as $share/GROUP/FILTER"),

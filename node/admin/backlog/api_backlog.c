@@ -5,10 +5,14 @@
 #include "node/admin/kit/ask.h"
 #include "node/admin/routes.h"
 #include "node/core/backlog/backlog_info.h"
+#include "proto/base/mem.h"
 #include "proto/mqtt/msg.h"
 #include "proto/topic/topic.h"
 
-/* One shared subscription: its members, and the jobs in its backlog. Only administrators may see payloads. */
+#include <stdlib.h>
+
+/* One shared subscription: its members, the jobs in its backlog, and its dead letters. Only administrators
+ * may see payloads. */
 
 enum { PEEK_JOBS = 100, PEEK_PAYLOAD_BYTES = 256 };
 
@@ -40,36 +44,66 @@ static void members(struct api_call *c)
 
 struct backlog_call {
     struct group_name name;
-    json_t *answer; /* NULL: no shard has the backlog */
+    uint64_t id;    /* of a job, or JOBS_ALL */
+    json_t *answer; /* NULL: no shard has the backlog, or the job */
 };
+
+/* False: the call has failed. */
+static bool id_read(struct api_call *c, uint64_t *out)
+{
+    *out = JOBS_ALL;
+    if (c->params.count < 2)
+        return true;
+    const char *text = api_param(c, 1);
+    const size_t n = strspn(text, "0123456789");
+    if (!n || n > 18 || text[n]) {
+        api_fail(c, 400, "BAD_REQUEST", "A job is named by its id, which is a number.");
+        return false;
+    }
+    *out = strtoull(text, NULL, 10);
+    return true;
+}
 
 static void backlog_ask(struct api_call *c, void (*fn)(struct shard *sh, void *arg))
 {
+    const bool is_of_dead_letters = strstr(c->route->path, "/dead_letters") != NULL;
     struct backlog_call x = {0};
-    if (!name_read(c, &x.name))
+    if (!name_read(c, &x.name) || !id_read(c, &x.id))
         return;
+    uint8_t *group = mem_alloc(x.name.group.n + 1);
+    if (is_of_dead_letters)
+        x.name = group_name_dead(group, x.name);
     for (uint32_t i = 0; i < io_workers(c->env->conf.io) && !x.answer; i++)
         if (backlogs_exist(c->env->conf.node, i))
             shard_ask(c->env->conf.io, i, fn, &x);
+    free(group);
     if (x.answer)
         api_reply(c, 200, x.answer);
     else if (c->route->answer == API_LIST)
         api_reply(c, 200, json_array());
+    else if (x.id != JOBS_ALL)
+        api_fail(c, 404, "NOT_FOUND", "None of the oldest 1000 has this id.");
+    else if (is_of_dead_letters)
+        api_fail(c, 404, "NOT_FOUND", "This shared subscription has no dead letters.");
     else
         api_fail(c, 404, "NOT_FOUND", "This shared subscription has no backlog.");
 }
 
-static void on_job(void *rows, const struct msg *job, bool was_sent)
+static void on_job(void *rows, const struct job_info *job)
 {
-    const struct message_in m = msg_view(job, job->created_ms);
-    json_push(rows, queued_row(&(struct queued){
-                        .topic = m.topic,
-                        .payload = bytes_of(
-                            m.payload.p, m.payload.n < PEEK_PAYLOAD_BYTES ? m.payload.n : PEEK_PAYLOAD_BYTES),
-                        .payload_size = m.payload.n,
-                        .created_ms = job->created_ms,
-                        .qos = m.qos,
-                        .is_inflight = was_sent}));
+    const struct message_in m = msg_view(job->msg, job->msg->created_ms);
+    json_t *o = queued_row(&(struct queued){
+        .topic = m.topic,
+        .payload = bytes_of(m.payload.p, m.payload.n < PEEK_PAYLOAD_BYTES ? m.payload.n : PEEK_PAYLOAD_BYTES),
+        .payload_size = m.payload.n,
+        .created_ms = job->msg->created_ms,
+        .qos = m.qos,
+        .is_inflight = job->is_held});
+    json_put(o, "id", json_of_u64(job->id));
+    json_put(o, "attempts", json_of_u64(job->attempts));
+    if (job->reason.n)
+        json_put(o, "reason", json_of_bytes(job->reason));
+    json_push(rows, o);
 }
 
 static void peek_call(struct shard *sh, void *arg)
@@ -91,13 +125,26 @@ static void purge_call(struct shard *sh, void *arg)
 {
     struct backlog_call *x = arg;
     uint64_t count;
-    if (backlog_purge(sh, x->name, &count))
+    if (backlog_purge(sh, x->name, x->id, &count))
         x->answer = json_pack("{so}", "deleted", json_of_u64(count));
 }
 
 static void purge(struct api_call *c)
 {
     backlog_ask(c, purge_call);
+}
+
+static void retry_call(struct shard *sh, void *arg)
+{
+    struct backlog_call *x = arg;
+    uint64_t count;
+    if (backlog_retry(sh, x->name, x->id, &count))
+        x->answer = json_pack("{so}", "retried", json_of_u64(count));
+}
+
+static void retry(struct api_call *c)
+{
+    backlog_ask(c, retry_call);
 }
 
 API_SHAPE(member_shape, "shared_group_member", API_HAS("topic", STRING, "The shared subscription"),
@@ -107,6 +154,8 @@ API_SHAPE(member_shape, "shared_group_member", API_HAS("topic", STRING, "The sha
           API_HAS("inflight", INT, "Jobs of the backlog that it holds"),
           API_HAS("stalled", BOOL, "Whether it holds jobs, and has acknowledged none for a second"));
 API_SHAPE(purged_shape, "purged_backlog", API_HAS("deleted", INT, "Jobs, with those that workers hold"));
+API_SHAPE(retried_shape, "retried_dead_letters",
+          API_HAS("retried", INT, "Dead letters that go back to the backlog"));
 
 const struct api_route api_routes_backlog[] = {
     {.method = API_GET,
@@ -136,6 +185,65 @@ const struct api_route api_routes_backlog[] = {
      .shape = &purged_shape,
      .tag = "Subscriptions",
      .summary = "Delete all jobs of a shared subscription",
+     .refusals = "404 NOT_FOUND"},
+    {.method = API_DELETE,
+     .path = "/shared_groups/{topic}/backlog/{id}",
+     .scope = API_FINDING,
+     .role = API_ADMIN,
+     .run = purge,
+     .answer = API_ONE,
+     .shape = &purged_shape,
+     .tag = "Subscriptions",
+     .summary = "Delete one job",
+     .refusals = "404 NOT_FOUND"},
+    {.method = API_GET,
+     .path = "/shared_groups/{topic}/dead_letters",
+     .scope = API_ALL,
+     .role = API_ADMIN,
+     .run = peek,
+     .answer = API_LIST,
+     .shape = &queued_shape,
+     .tag = "Subscriptions",
+     .summary = "The oldest 100 dead letters of a shared subscription"},
+    {.method = API_DELETE,
+     .path = "/shared_groups/{topic}/dead_letters",
+     .scope = API_FINDING,
+     .role = API_ADMIN,
+     .run = purge,
+     .answer = API_ONE,
+     .shape = &purged_shape,
+     .tag = "Subscriptions",
+     .summary = "Delete all dead letters",
+     .refusals = "404 NOT_FOUND"},
+    {.method = API_DELETE,
+     .path = "/shared_groups/{topic}/dead_letters/{id}",
+     .scope = API_FINDING,
+     .role = API_ADMIN,
+     .run = purge,
+     .answer = API_ONE,
+     .shape = &purged_shape,
+     .tag = "Subscriptions",
+     .summary = "Delete one dead letter",
+     .refusals = "404 NOT_FOUND"},
+    {.method = API_POST,
+     .path = "/shared_groups/{topic}/dead_letters/retry",
+     .scope = API_FINDING,
+     .role = API_ADMIN,
+     .run = retry,
+     .answer = API_ONE,
+     .shape = &retried_shape,
+     .tag = "Subscriptions",
+     .summary = "Move all dead letters back to the backlog",
+     .refusals = "404 NOT_FOUND"},
+    {.method = API_POST,
+     .path = "/shared_groups/{topic}/dead_letters/{id}/retry",
+     .scope = API_FINDING,
+     .role = API_ADMIN,
+     .run = retry,
+     .answer = API_ONE,
+     .shape = &retried_shape,
+     .tag = "Subscriptions",
+     .summary = "Move one dead letter back to the backlog",
      .refusals = "404 NOT_FOUND"},
     {0},
 };

@@ -11,6 +11,14 @@
 
 enum { FULL_PERCENT = 80, METRICS_ROWS_MAX = 1000 };
 
+const char *const backlog_ended_fields[JOB_ENDS] = {[JOB_END_ACKNOWLEDGED] = "ended_acknowledged",
+                                                    [JOB_END_HANDED_OVER] = "ended_handed_over",
+                                                    [JOB_END_DEAD_LETTER] = "ended_dead_letter",
+                                                    [JOB_END_EXPIRED] = "ended_expired",
+                                                    [JOB_END_PURGED] = "ended_purged",
+                                                    [JOB_END_ABANDONED] = "ended_abandoned",
+                                                    [JOB_END_DROPPED] = "ended_dropped"};
+
 static json_t *row_add(json_t *rows, struct group_name name)
 {
     struct text t = {0};
@@ -34,14 +42,25 @@ static void on_backlog(void *rows, const struct backlog_info *b)
 {
     const uint64_t by_len = percent_of(b->waiting, b->len_max),
                    by_bytes = percent_of(b->waiting_bytes, b->bytes_max);
-    json_t *o = row_add(rows, b->name);
-    json_put(o, "group", json_of_bytes(b->name.group));
-    json_put(o, "filter", json_of_bytes(b->name.filter));
+    const struct group_name name = group_name_live(b->name);
+    json_t *o = row_add(rows, name);
+    json_put(o, "group", json_of_bytes(name.group));
+    json_put(o, "filter", json_of_bytes(name.filter));
+    if (group_is_dead_letters(b->name.group)) {
+        json_put(o, "dead_letters", json_of_u64(b->waiting));
+        return;
+    }
     json_put(o, "backlog", json_of_u64(b->waiting));
     json_put(o, "backlog_bytes", json_of_u64(b->waiting_bytes));
     json_put(o, "backlog_percent", json_of_u64(by_len > by_bytes ? by_len : by_bytes));
     json_put(o, "inflight", json_of_u64(b->in_flight));
     json_put(o, "oldest_age", json_of_u64(b->oldest_ms / 1000));
+    json_put(o, "received", json_of_u64(b->totals.received));
+    json_put(o, "redelivered", json_of_u64(b->totals.redelivered));
+    for (unsigned why = 0; why < JOB_ENDS; why++)
+        json_put(o, backlog_ended_fields[why], json_of_u64(b->totals.ended[why]));
+    json_put(o, "received_rate", json_of_tenths(b->rates.received_tenths));
+    json_put(o, "done_rate", json_of_tenths(b->rates.done_tenths));
 }
 
 static void backlogs_call(struct shard *sh, void *rows)
@@ -86,19 +105,45 @@ struct metric {
     const char *field, *name, *type, *help;
 };
 
+/* label: NULL, or the name of a second label. */
+static void series_put(struct text *out, const char *name, const json_t *row, const char *field,
+                       const char *label, const char *value)
+{
+    text_printf(out, "%s{subscription=\"", name);
+    exposition_label(out, json_str(row, "topic"));
+    if (label) {
+        text_printf(out, "\",%s=\"", label);
+        exposition_label(out, value);
+    }
+    text_printf(out, "\"} %lld\n", (long long)json_int(row, field, 0));
+}
+
 static void metric_put(struct text *out, const struct metric *m, const json_t *rows)
 {
-    for (size_t i = 0; i < json_array_size(rows) && i < METRICS_ROWS_MAX; i++) {
+    for (size_t i = 0, n = 0; i < json_array_size(rows) && n < METRICS_ROWS_MAX; i++) {
         const json_t *row = json_array_get(rows, i);
-        if (!i)
+        const char *client = json_str(row, "clientid");
+        if (!json_object_get(row, m->field))
+            continue;
+        if (!n++)
             exposition_head(out, m->name, m->type, m->help);
-        text_printf(out, "%s{subscription=\"", m->name);
-        exposition_label(out, json_str(row, "topic"));
-        if (json_str(row, "clientid")) {
-            text_add(out, "\",client=\"");
-            exposition_label(out, json_str(row, "clientid"));
-        }
-        text_printf(out, "\"} %lld\n", (long long)json_int(row, m->field, 0));
+        series_put(out, m->name, row, m->field, client ? "client" : NULL, client);
+    }
+}
+
+static void ended_put(struct text *out, const json_t *rows)
+{
+    static const struct metric m = {"received", "covey_backlog_ended_total", "counter",
+                                    "Jobs that have left the backlog, by why."};
+    for (size_t i = 0, n = 0; i < json_array_size(rows) && n < METRICS_ROWS_MAX; i++) {
+        const json_t *row = json_array_get(rows, i);
+        if (!json_object_get(row, m.field))
+            continue;
+        if (!n++)
+            exposition_head(out, m.name, m.type, m.help);
+        for (unsigned why = 0; why < JOB_ENDS; why++)
+            series_put(out, m.name, row, backlog_ended_fields[why], "reason",
+                       backlog_ended_fields[why] + sizeof "ended");
     }
 }
 
@@ -107,11 +152,13 @@ void backlogs_metrics_put(struct text *out, const struct admin_env *env)
     static const struct metric of_backlogs[] = {
         {"backlog", "covey_backlog_waiting_messages", "gauge",
          "Jobs of a shared subscription that no worker has."},
-        {"backlog_bytes", "covey_backlog_waiting_bytes", "gauge",
-         "Bytes of the jobs that no worker has had."},
+        {"backlog_bytes", "covey_backlog_waiting_bytes", "gauge", "Bytes of the jobs that no worker has."},
         {"inflight", "covey_backlog_inflight_messages", "gauge", "Jobs that workers have not acknowledged."},
         {"oldest_age", "covey_backlog_oldest_age_seconds", "gauge",
          "Age of the oldest job that is not done."},
+        {"dead_letters", "covey_backlog_dead_letters", "gauge", "Dead letters that wait for an operator."},
+        {"received", "covey_backlog_received_total", "counter",
+         "Jobs that the backlog has received or loaded."},
     };
     static const struct metric of_members = {
         "deliveries", "covey_shared_member_deliveries_total", "counter",
@@ -119,6 +166,7 @@ void backlogs_metrics_put(struct text *out, const struct admin_env *env)
     json_t *backlogs = backlog_rows(env), *members = group_member_rows(env);
     for (size_t i = 0; i < array_len(of_backlogs); i++)
         metric_put(out, &of_backlogs[i], backlogs);
+    ended_put(out, backlogs);
     metric_put(out, &of_members, members);
     json_decref(backlogs);
     json_decref(members);

@@ -7,10 +7,14 @@
 
 #include "node/admin/env.h"
 #include "node/admin/kit/text.h"
+#include "node/core/backlog/totals.h"
 
 #include <jansson.h>
 
-/* New arrays. Each row has `topic`, as it is subscribed. */
+/* The fields of a backlog's row that count its ended jobs: "ended_" and the reason. */
+extern const char *const backlog_ended_fields[JOB_ENDS];
+
+/* New arrays. Each row has `topic`, as it is subscribed. A group's dead letters have a row of their own. */
 json_t *backlog_rows(const struct admin_env *env);
 json_t *group_member_rows(const struct admin_env *env);
 

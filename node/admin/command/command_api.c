@@ -43,6 +43,8 @@ static void change_put(struct call *c, const struct api_call *head)
                     json_str(head->answer, "api_secret"));
     else if (json_object_get(head->answer, "deleted"))
         text_printf(&c->out, "%lld deleted", (long long)json_int(head->answer, "deleted", 0));
+    else if (json_object_get(head->answer, "retried"))
+        text_printf(&c->out, "%lld retried", (long long)json_int(head->answer, "retried", 0));
     else
         text_append(&c->out, c->status ? json_bytes(head->answer, "message") : bytes_str("ok"));
     text_add(&c->out, "\n");
@@ -204,9 +206,37 @@ static void backlog_peek(struct call *c)
     request_named(c, API_GET, "/shared_groups/{}/backlog", NULL);
 }
 
+/* A call about all jobs of a list, or about the one that the second argument names. */
+static void request_jobs(struct call *c, enum api_method method, const char *list, const char *action)
+{
+    const char *id = c->args_n > 1 ? c->args[1] : NULL;
+    char path[96];
+    if (id && (!*id || strlen(id) > 18 || id[strspn(id, "0123456789")])) {
+        call_fail(c, "A job is named by its id, which is a number.");
+        return;
+    }
+    snprintf(path, sizeof path, "/shared_groups/{}/%s%s%s%s", list, id ? "/" : "", id ? id : "", action);
+    request_named(c, method, path, NULL);
+}
+
 static void backlog_purge(struct call *c)
 {
-    request_named(c, API_DELETE, "/shared_groups/{}/backlog", NULL);
+    request_jobs(c, API_DELETE, "backlog", "");
+}
+
+static void dead_letters_list(struct call *c)
+{
+    request_jobs(c, API_GET, "dead_letters", "");
+}
+
+static void dead_letters_retry(struct call *c)
+{
+    request_jobs(c, API_POST, "dead_letters", "/retry");
+}
+
+static void dead_letters_delete(struct call *c)
+{
+    request_jobs(c, API_DELETE, "dead_letters", "");
 }
 
 const struct command commands_api[] = {
@@ -216,8 +246,14 @@ const struct command commands_api[] = {
      COMMAND_LOOKS, group_members},
     {"shared_groups", "peek", "<subscription>", "Show the oldest 100 jobs that are not done", 1, 1,
      COMMAND_LOOKS, backlog_peek},
-    {"shared_groups", "purge", "<subscription>", "Delete all jobs of a shared subscription", 1, 1,
-     COMMAND_CHANGES, backlog_purge},
+    {"shared_groups", "purge", "<subscription> [<id>]", "Delete all jobs of a shared subscription, or one", 1,
+     2, COMMAND_CHANGES, backlog_purge},
+    {"dead_letters", "list", "<subscription>", "List the oldest 100 dead letters of $share/GROUP/FILTER", 1,
+     1, COMMAND_LOOKS, dead_letters_list},
+    {"dead_letters", "retry", "<subscription> [<id>]", "Move all dead letters back to the backlog, or one", 1,
+     2, COMMAND_CHANGES, dead_letters_retry},
+    {"dead_letters", "del", "<subscription> [<id>]",
+     "Delete all dead letters of a shared subscription, or one", 1, 2, COMMAND_CHANGES, dead_letters_delete},
     {"events", "list", "",
      "List the logins, changes, bans, reloads, starts and alarms of all nodes, the latest first", 0, 0,
      COMMAND_LOOKS, events},

@@ -18,7 +18,8 @@ struct question {
     const char *path, *field; /* a few values of the field are shown */
     void (*filter_add)(json_t *query, const char *const *words, size_t n);
     const char *effect, *counted;
-    const char *count_field; /* of the first row; NULL: the rows are counted */
+    const char *count_fields[2]; /* of the first row, added up; NULL: the rows are counted */
+    size_t words_max;            /* with more words it hits one thing, and does not ask; 0: any number */
 };
 
 static void retained_filter(json_t *query, const char *const *words, size_t n)
@@ -63,21 +64,76 @@ static void group_filter(json_t *query, const char *const *words, size_t n)
 }
 
 static const struct question questions[] = {
-    {"shared_groups", "purge", 3, "/shared_groups", "topic", group_filter,
-     "This deletes all jobs of the shared subscription.", "Jobs that wait", "backlog"},
-    {"devices", "switch", 4, "/clients", "clientid", switch_filter,
+    {"shared_groups",
+     "purge",
+     3,
+     "/shared_groups",
+     "topic",
+     group_filter,
+     "This deletes all jobs of the shared subscription.",
+     "Jobs that are not done",
+     {"backlog", "inflight"},
+     3},
+    {"dead_letters",
+     "del",
+     3,
+     "/shared_groups",
+     "topic",
+     group_filter,
+     "This deletes all dead letters of the shared subscription.",
+     "Dead letters",
+     {"dead_letters"},
+     3},
+    {"devices",
+     "switch",
+     4,
+     "/clients",
+     "clientid",
+     switch_filter,
      "This changes which clients all nodes admit, or what clients may do.",
-     "Connected clients that are shut out while it is on", NULL},
-    {"retainer", "clean", 2, "/mqtt/retainer/messages", "topic", retained_filter,
-     "This deletes retained messages, on all nodes.", "Messages that match", NULL},
-    {"ban", "add", 4, "/clients", "clientid", ban_filter,
-     "This disconnects every client that fits, on all nodes, and keeps it out.", "Connected clients that fit",
-     NULL},
-    {"sessions", "discard", 4, "/clients", "clientid", away_filter,
-     "This deletes sessions with their messages, on all nodes.", "Sessions that are away for so long", NULL},
-    {"devices", "del", 3, "/clients", "clientid", user_filter,
-     "This deletes the user and disconnects its clients, on all nodes.", "Connected clients of this user",
-     NULL},
+     "Connected clients that are shut out while it is on",
+     {NULL},
+     0},
+    {"retainer",
+     "clean",
+     2,
+     "/mqtt/retainer/messages",
+     "topic",
+     retained_filter,
+     "This deletes retained messages, on all nodes.",
+     "Messages that match",
+     {NULL},
+     0},
+    {"ban",
+     "add",
+     4,
+     "/clients",
+     "clientid",
+     ban_filter,
+     "This disconnects every client that fits, on all nodes, and keeps it out.",
+     "Connected clients that fit",
+     {NULL},
+     0},
+    {"sessions",
+     "discard",
+     4,
+     "/clients",
+     "clientid",
+     away_filter,
+     "This deletes sessions with their messages, on all nodes.",
+     "Sessions that are away for so long",
+     {NULL},
+     0},
+    {"devices",
+     "del",
+     3,
+     "/clients",
+     "clientid",
+     user_filter,
+     "This deletes the user and disconnects its clients, on all nodes.",
+     "Connected clients of this user",
+     {NULL},
+     0},
 };
 
 static bool is_at_terminal(void)
@@ -98,9 +154,9 @@ static void count_print(const struct config *conf, const struct question *q, con
     if (ctl_rows_ask(&answer, conf, query)) {
         const json_t *page = json_array_get(answer.values, 0);
         const int64_t rows = json_int(json_object_get(page, "meta"), "count", 0);
-        const int64_t count =
-            q->count_field ? json_int(json_array_get(json_object_get(page, "data"), 0), q->count_field, 0)
-                           : rows;
+        int64_t count = q->count_fields[0] ? 0 : rows;
+        for (i = 0; i < array_len(q->count_fields) && q->count_fields[i]; i++)
+            count += json_int(json_array_get(json_object_get(page, "data"), 0), q->count_fields[i], 0);
         text_printf(&t, "%s: %lld", q->counted, (long long)count);
         json_array_foreach (json_object_get(page, "data"), i, row) {
             text_add(&t, i ? ", " : " (");
@@ -137,7 +193,8 @@ bool cli_confirm(const struct config *conf, const char *const *words, size_t *n)
             --*n;
             return true;
         }
-        if (!is_at_terminal() || command_is_misused(words, (uint32_t)*n))
+        if (!is_at_terminal() || (q->words_max && *n > q->words_max) ||
+            command_is_misused(words, (uint32_t)*n))
             return true;
         count_print(conf, q, words, *n);
         return cli_ask(q->effect);

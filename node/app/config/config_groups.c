@@ -11,12 +11,15 @@
 enum { GROUPS_MAX = 256, DAY_MS = 86400000 };
 
 static const struct schema_key keys[] = {
-    SCHEMA_KEY("ack_timeout", DURATION, "how long a worker may hold a job before another one gets it",
+    SCHEMA_KEY("ack_timeout", DURATION, "how long a worker may take for a job before another one gets it",
                .def = "infinity", .flags = SCHEMA_NO_LIMIT | SCHEMA_SECONDS, .min = 100, .max = 7 * DAY_MS),
-    SCHEMA_KEY("max_attempts", INT, "how often a job is sent to a worker before it is given up",
+    SCHEMA_KEY("max_attempts", INT, "how often a job may fail before it becomes a dead letter",
                .def = "infinity", .flags = SCHEMA_NO_LIMIT, .min = 1, .max = 1000000),
-    SCHEMA_KEY("dead_letter_topic", TEXT,
-               "a job that is given up is published below this topic; without one it is dropped"),
+    SCHEMA_KEY("prefetch", INT, "how many jobs a worker gets before it has acknowledged one",
+               .def = "infinity", .flags = SCHEMA_NO_LIMIT, .min = 1, .max = 65535),
+    SCHEMA_KEY("dead_letter_topic", TEXT, "dead letters are also published below this topic"),
+    SCHEMA_KEY("max_dead_letters", INT, "how many dead letters each backlog keeps for the operator",
+               .def = "10000", .min = 0, .max = 30000),
     SCHEMA_KEY("max_backlog_len", INT, "replaces mqtt.max_backlog_len for this group", .min = 1,
                .max = 1000000000),
     SCHEMA_KEY("max_backlog_bytes", SIZE, "replaces mqtt.max_backlog_bytes for this group", .min = 1,
@@ -44,7 +47,8 @@ static void group_check(const struct group_settings *g, struct schema_report *re
         schema_report_add(report, SCHEMA_FATAL, "dead_letter_topic",
                           "must be a topic without + and #, and must not begin with $");
     if (*topic && !g->attempts_max)
-        schema_report_add(report, SCHEMA_ADVICE, "dead_letter_topic", "has no effect without max_attempts");
+        schema_report_add(report, SCHEMA_ADVICE, "dead_letter_topic",
+                          "gets only rejected jobs without max_attempts");
 }
 
 static struct group_settings group_of(struct config_arena *arena, const char *name, const json_t *record)
@@ -55,6 +59,8 @@ static struct group_settings group_of(struct config_arena *arena, const char *na
     const struct group_settings g = {.name = config_arena_str(arena, name),
                                      .ack_timeout_ms = number_of(values, "ack_timeout"),
                                      .attempts_max = (uint32_t)number_of(values, "max_attempts"),
+                                     .prefetch = (uint32_t)number_of(values, "prefetch"),
+                                     .dead_letters_max = (uint32_t)number_of(values, "max_dead_letters"),
                                      .dead_letter_topic = config_arena_str(arena, topic ? topic : ""),
                                      .len_max = (uint32_t)number_of(values, "max_backlog_len"),
                                      .bytes_max = number_of(values, "max_backlog_bytes")};

@@ -126,15 +126,19 @@ const struct ask_ops *gate_ask_set(struct shard *sh, const struct ask_ops *ops)
     return before;
 }
 
-void gate_reach_set(struct shard *sh, bool is_asked)
+void gate_renew(struct shard *sh)
 {
-    struct gate *g = &sh->gate;
-    if (g->asks_reach == is_asked)
-        return;
-    struct acl *file = g->is_stand_in ? NULL : acl_ref(g->acl);
-    g->asks_reach = is_asked;
+    struct acl *file = sh->gate.is_stand_in ? NULL : acl_ref(sh->gate.acl);
     gate_set(sh, file);
     acl_unref(file);
+}
+
+void gate_reach_set(struct shard *sh, bool is_asked)
+{
+    if (sh->gate.asks_reach == is_asked)
+        return;
+    sh->gate.asks_reach = is_asked;
+    gate_renew(sh);
 }
 
 void gate_owner_note(struct shard *sh)
@@ -394,6 +398,8 @@ static bool lets_reach(struct shard *sh, struct session *s, struct bytes topic, 
 {
     struct bytes seen = mount_off(s->mount, topic);
     struct verdict verdict = verdict_on(sh, s, ACL_SUBSCRIBE, gate_topic_hash(sh, seen), seen);
+    if (unlikely(sh->settings->backlogs.groups_n))
+        verdict = gate_judge_dead_letter(sh, s, seen, verdict);
     if (likely(verdict.allows) || (verdict.is_open && is_granted) || gate_is_undecided(sh, s))
         return true;
     COUNT(sh, ACL_DENIED_DELIVERY); /* not logged: nobody did wrong */
@@ -420,6 +426,7 @@ bool gate_lets_pass(struct shard *sh, const struct publication *p, struct subscr
         bool is_whole;
         struct bytes filter = mount_off(sub->session->mount, route_filter(sub->route));
         struct verdict verdict = gate_judge_filter(sh, sub->session, filter, &is_whole);
+        is_whole = is_whole && !gate_has_dead_letters(sh);
         bool all = !g->asks_reach && is_whole && (verdict.allows || (verdict.is_open && is_granted));
         sub->pass = (uint8_t)((g->pass & ~PASS_BITS) | (all ? PASS_WHOLE : PASS_BY_TOPIC));
     }

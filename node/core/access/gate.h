@@ -42,6 +42,8 @@ void gate_set(struct shard *sh, struct acl *acl);
 /* Another server that is asked, or NULL: none; what is remembered is forgotten. The ops from before, which
  * are used no more. See asks_set(). */
 const struct ask_ops *gate_ask_set(struct shard *sh, const struct ask_ops *ops);
+/* Holds all subscriptions against the rules again. */
+void gate_renew(struct shard *sh);
 /* Forgets what is remembered. */
 void gate_forget(struct shard *sh);
 

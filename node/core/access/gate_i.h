@@ -58,6 +58,12 @@ struct verdict gate_judge_will(const struct conn *c, struct bytes client_id, str
 const char *gate_why(const struct shard *sh, const struct acl *own, struct verdict verdict);
 /* What the session may is not known while its client is not there. */
 bool gate_is_undecided(const struct shard *sh, const struct session *s);
+/* Whether a group has a dead_letter_topic. Then every message is judged by its topic. */
+bool gate_has_dead_letters(const struct shard *sh);
+/* The verdict on delivering a topic, which is `of_topic` unless the topic is that of a dead letter. The first
+ * rule that matches either the dead letter's topic or the job's own decides, if it denies. */
+struct verdict gate_judge_dead_letter(struct shard *sh, struct session *s, struct bytes topic,
+                                      struct verdict of_topic);
 
 /* v is open: what the server has said of it. *until_ms: how long that holds, 0: only for this packet. */
 struct verdict gate_asked_verdict(struct shard *sh, const struct session *s, uint8_t kind, struct bytes topic,

@@ -149,6 +149,52 @@ bool gate_is_undecided(const struct shard *sh, const struct session *s)
     return s->ident->is_partial && sh->settings->acl_by_client;
 }
 
+/* ---- of dead letters ------------------------------------------------------------------------------ */
+
+bool gate_has_dead_letters(const struct shard *sh)
+{
+    const struct backlog_settings *set = &sh->settings->backlogs;
+    for (uint32_t i = 0; i < set->groups_n; i++)
+        if (*set->groups[i].dead_letter_topic)
+            return true;
+    return false;
+}
+
+static bool denies_before(struct verdict a, struct verdict b)
+{
+    return !a.allows && !a.is_open && (a.by == b.by ? a.rule < b.rule : a.by == VERDICT_OWN);
+}
+
+/* The verdict on the topic without n bytes from `at` on. */
+static struct verdict judge_without(struct shard *sh, struct session *s, struct bytes topic, uint32_t at,
+                                    uint32_t n)
+{
+    uint8_t *rest = mem_alloc(topic.n);
+    bytes_put(bytes_put(rest, bytes_of(topic.p, at)), bytes_of(topic.p + at + n, topic.n - at - n));
+    const struct verdict verdict = gate_judge_topic(sh, s, ACL_SUBSCRIBE, bytes_of(rest, topic.n - n));
+    free(rest);
+    return verdict;
+}
+
+/* A client without a mountpoint sees the prefix behind the mountpoint of a tenant, so at any level. */
+struct verdict gate_judge_dead_letter(struct shard *sh, struct session *s, struct bytes topic,
+                                      struct verdict of_topic)
+{
+    const struct backlog_settings *set = &sh->settings->backlogs;
+    for (uint32_t i = 0; i < set->groups_n; i++) {
+        const struct bytes prefix = bytes_str(set->groups[i].dead_letter_topic);
+        for (uint32_t at = 0; prefix.n && at + prefix.n + 1 < topic.n; at++) {
+            if ((at && topic.p[at - 1] != '/') || topic.p[at + prefix.n] != '/' ||
+                memcmp(topic.p + at, prefix.p, prefix.n) != 0)
+                continue;
+            const struct verdict of_job = judge_without(sh, s, topic, at, prefix.n + 1);
+            if (denies_before(of_job, of_topic))
+                return of_job;
+        }
+    }
+    return of_topic;
+}
+
 /* ---- of wills ------------------------------------------------------------------------------------- */
 
 struct acl_client gate_client_of_connect(const struct conn *c, struct bytes client_id, struct bytes username,

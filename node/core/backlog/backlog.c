@@ -3,7 +3,10 @@
 
 #include <stdlib.h>
 
-#include "node/core/backlog/lease.h"
+#include "node/core/backlog/affinity.h"
+#include "node/core/backlog/consumer.h"
+#include "node/core/backlog/dead_letter.h"
+#include "node/core/backlog/job_end.h"
 #include "node/core/deliver.h"
 #include "node/core/partition/message.h"
 #include "node/core/partition/stream/outbox.h"
@@ -16,6 +19,8 @@ enum {
     /* A backlog waits so long for its group's first member. A job may have overtaken the route, and members
      * may be on their way after a restart or a restore. */
     ROUTE_WAIT_MS = 60000,
+    /* Jobs outlive the last subscription for so long, so that a worker can restart with Clean Start. */
+    LAST_MEMBER_WAIT_MS = 10000,
 };
 
 uint32_t backlog_id_place(const struct shard *sh, struct bytes id)
@@ -50,6 +55,8 @@ struct group_backlog *backlog_get(struct shard *sh, struct partition *p, struct 
     bytes_put((uint8_t *)b->id, id);
     list_init(&b->due_link);
     list_init(&b->retries);
+    list_init(&b->declined);
+    list_init(&b->affinity.qos0);
     list_push(&groups_get(sh)->backlogs, &b->link);
     ptrtab_add(&sh->groups->by_id, b);
     return b;
@@ -66,6 +73,7 @@ void backlog_free(struct group_backlog *b)
 {
     session_set(b, NULL);
     consumers_free(b);
+    affinity_fini(b);
     ptrtab_del(&b->shard->groups->by_id, b);
     list_del(&b->link);
     list_del(&b->due_link);
@@ -74,7 +82,7 @@ void backlog_free(struct group_backlog *b)
 
 void backlog_wake(struct group_backlog *b)
 {
-    if (b->session && list_is_empty(&b->due_link))
+    if (list_is_empty(&b->due_link))
         list_push(&b->shard->groups->backlogs_due, &b->due_link);
 }
 
@@ -85,12 +93,20 @@ static struct group_backlog *backlog_of(struct session *s)
     return backlog_get(s->shard, session_partition(s), session_id(s));
 }
 
-void backlog_on_session(struct session *s)
+static void session_take(struct group_backlog *b, struct session *s)
 {
-    struct group_backlog *b = backlog_of(s);
     s->inflight_max = WINDOW_JOBS;
     session_set(b, s);
     backlog_wake(b);
+}
+
+void backlog_on_session(struct session *s)
+{
+    struct group_backlog *b = backlog_of(s);
+    session_take(b, s);
+    b->is_counted = false;
+    if (b->partition)
+        affinity_regroup(b);
 }
 
 void backlog_on_pump(struct session *s)
@@ -98,103 +114,202 @@ void backlog_on_pump(struct session *s)
     backlog_wake(backlog_of(s));
 }
 
-void backlog_on_session_end(struct session *s)
+void backlog_on_unstored(struct session *s)
+{
+    jobs_count_end(backlog_of(s), JOB_END_DROPPED, 1);
+}
+
+uint32_t backlog_on_session_end(struct session *s)
 {
     struct group_backlog *b = backlog_of(s);
+    const uint32_t jobs = (uint32_t)jobs_count(b);
     consumers_reset(b);
-    list_del(&b->due_link);
     session_set(b, NULL);
-    b->had_route = false;
+    b->retry_end = 0;
+    b->had_route = b->has_owner = false;
     b->since_ms = s->shard->now_ms;
+    return jobs;
+}
+
+/* The backlog of a named group is an offline member of that group, so that jobs come while no worker is
+ * subscribed. */
+static void subscription_update(struct group_backlog *b)
+{
+    struct session *s = b->session;
+    const struct group_name name = backlog_name(b);
+    const bool is_wanted = !backlog_is_dead_letters(b) && name.filter.n && backlog_settings(b);
+    if (is_wanted && !s->subs_n) {
+        struct subscription *sub =
+            session_sub_add(s, &(struct topic_filter){.group = name.group, .filter = name.filter});
+        sub->qos = 2;
+        persist_sub(sub);
+    } else if (!is_wanted && s->subs_n) {
+        persist_sub_end(s->subs[0]);
+        session_sub_del(s, s->subs[0]);
+    }
+}
+
+void backlog_open(struct group_backlog *b)
+{
+    if (b->session)
+        return;
+    struct session *s = session_new_in(b->shard, b->partition, backlog_id(b), 0);
+    session_take(b, s);
+    b->is_counted = true;
+    s->expiry_s = SECONDS_FOREVER;
+    s->version = MQTT_V5;
+    persist_session(s);
+    subscription_update(b);
+    consumers_on_open(b);
+}
+
+void backlog_user_set(struct group_backlog *b, struct bytes username)
+{
+    struct session *s = b->session;
+    if (bytes_eq(bytes_str(s->username), username))
+        return;
+    TELL(b->shard, session_suspended, .session = s); /* the session counts for its former user no more */
+    free(s->username);
+    s->username = username.n ? mem_dup(username.p, username.n) : NULL;
+    persist_session(s);
 }
 
 /* ---- jobs ---- */
 
+static uint64_t waiting_bytes(const struct group_backlog *b)
+{
+    return (b->session->q ? b->session->q->queued_bytes : 0) + b->unheld_bytes;
+}
+
+uint64_t backlog_session_bytes(const struct session *s)
+{
+    const struct group_backlog *b = backlog_find(s->shard, session_partition(s), session_id(s));
+    return b && b->session == s ? waiting_bytes(b) : 0;
+}
+
 void backlog_limits(const struct group_backlog *b, uint32_t *len_max, uint64_t *bytes_max)
 {
     const struct settings *set = b->shard->settings;
-    const struct group_settings *own = group_settings_find(set, backlog_name(b).group);
-    *len_max = own && own->len_max ? own->len_max : set->backlogs.len_max;
+    const struct group_settings *own = backlog_settings(b);
+    const uint32_t own_len_max = !own ? 0 : backlog_is_dead_letters(b) ? own->dead_letters_max : own->len_max;
+    *len_max = own_len_max ? own_len_max : set->backlogs.len_max;
     *bytes_max = own && own->bytes_max ? own->bytes_max : set->backlogs.bytes_max;
 }
 
-static bool is_full(const struct group_backlog *b, const struct publication *p)
+/* True: the backlog is full, or its user's queues are. The refusal is counted and logged. */
+static bool backlog_refuses(struct group_backlog *b, struct publication *p)
 {
+    struct session *s = b->session;
+    const size_t bytes = deliver_queued_size(p);
     uint32_t len_max;
     uint64_t bytes_max;
     backlog_limits(b, &len_max, &bytes_max);
-    return deliver_exceeds(b->session->q, p, len_max, bytes_max);
+    if ((!len_max || s->q->queued + b->unheld < len_max) &&
+        (!bytes_max || waiting_bytes(b) + bytes <= bytes_max))
+        return POINT_IS_ON(b->shard, enqueue) && deliver_features_refuse(p, s, bytes);
+    deliver_refuse_full(p, s);
+    return true;
 }
 
-static void session_make(struct group_backlog *b)
+/* The job's key is kept in the place of a Subscription Identifier. False: there is no memory. */
+static bool queue_append(struct group_backlog *b, struct publication *p, uint32_t key)
 {
-    struct session *s = session_new_in(b->shard, b->partition, backlog_id(b), 0);
-    backlog_on_session(s);
-    s->expiry_s = SECONDS_FOREVER;
-    s->version = MQTT_V5;
-    persist_session(s);
+    const uint64_t next = b->session->q->next;
+    deliver_kept(b->shard, p, b->session,
+                 &(struct publish_how){.ids = &key, .ids_n = 1, .qos = p->m.qos, .retain = p->m.retain});
+    backlog_wake(b);
+    return b->session->q->next > next;
 }
 
-/* The pick's number is kept in the place of a Subscription Identifier. */
 void backlog_put(struct shard *sh, struct partition *at, struct publication *p, const struct pick *pick)
 {
     const struct group_name name = {pick->group, pick->filter};
-    if (!p->m.qos || backlog_id_size(name) > UINT16_MAX)
+    if (backlog_id_size(name) > UINT16_MAX)
         return;
     uint8_t *id = mem_alloc(backlog_id_size(name));
     struct group_backlog *b = backlog_get(sh, at, backlog_id_put(id, name));
     free(id);
-    if (!b->session)
-        session_make(b);
-    if (!b->session->q)
-        b->session->q = sendq_new(1);
-    if (pick->kind == PICK_BACKLOG && is_full(b, p)) {
-        deliver_refuse_full(p, b->session);
-        p->refused++;
+    if (!p->m.qos) {
+        affinity_put_qos0(b, p, pick->member);
         return;
     }
-    deliver_kept(
-        sh, p, b->session,
-        &(struct publish_how){.ids = &pick->member, .ids_n = 1, .qos = p->m.qos, .retain = p->m.retain});
-    backlog_wake(b);
+    backlog_open(b);
+    /* Operators name jobs by their numbers, so a later session of this id starts with higher ones. */
+    if (!b->session->q)
+        b->session->q = sendq_new(sh->wall_ms + 1);
+    const bool is_dead_letter = group_is_dead_letters(name.group);
+    if (is_dead_letter)
+        backlog_user_set(b, dead_letter_read(p->m.props).username);
+    if ((pick->kind == PICK_BACKLOG || is_dead_letter) && backlog_refuses(b, p))
+        p->refused += !is_dead_letter;
+    else if (queue_append(b, p, pick->member))
+        jobs_count_in(b);
+}
+
+void backlog_move_back(struct group_backlog *b, uint64_t seq)
+{
+    const struct slot *job = ring_at(&b->session->q->win, seq);
+    struct publication p = publication_of_msg(job->msg, b->shard->wall_ms);
+    p.hold = p.handoff = 1; /* a commit that fails does not drop it */
+    CHECK(queue_append(b, &p, job_key(job)));
+    publication_fini(b->shard, &p);
+    session_acked(b->session, seq);
 }
 
 /* ---- its end ---- */
 
-static bool knows_all_routes(const struct shard *sh)
+bool backlog_knows_all_routes(const struct group_backlog *b)
 {
+    const struct shard *sh = b->shard;
     for (uint32_t i = 0; sh->partitions && i < sh->node->conf.partitions.count; i++)
         if (leader_link(sh, i) == LINKS)
             return false;
     return true;
 }
 
-static bool has_route(const struct group_backlog *b)
+int64_t backlog_members_online(const struct group_backlog *b)
 {
     const struct group_name name = backlog_name(b);
     struct routes *routes = b->shard->node->routes;
     routes_lock(routes);
-    const bool is_there = name.filter.n && routes_find(routes, name.filter, name.group);
+    const struct route *r = name.filter.n ? routes_find(routes, name.filter, name.group) : NULL;
+    const int64_t online = r ? (int64_t)share_online(b->shard, r) : -1;
     routes_unlock(routes);
-    return is_there;
+    return online;
+}
+
+/* Of a backlog with a session. */
+static bool backlog_is_needed(struct group_backlog *b)
+{
+    const uint64_t now_ms = b->shard->now_ms;
+    if (backlog_is_dead_letters(b))
+        return jobs_count(b) > 0;
+    if (backlog_members_online(b) >= 0) {
+        b->had_route = true;
+        b->since_ms = now_ms;
+        return true;
+    }
+    if (!backlog_knows_all_routes(b))
+        return true;
+    /* In a cluster, the first job may be there before the route. */
+    if (b->shard->partitions && !b->had_route)
+        return now_ms < b->since_ms + ROUTE_WAIT_MS;
+    return jobs_count(b) && now_ms < b->since_ms + LAST_MEMBER_WAIT_MS;
 }
 
 void backlog_look(struct group_backlog *b)
 {
-    const uint64_t now_ms = b->shard->now_ms;
     if (!b->since_ms) /* it was loaded before the shard knew the time */
-        b->since_ms = now_ms;
-    if (b->session && has_route(b)) {
-        b->had_route = true;
+        b->since_ms = b->shard->now_ms;
+    if (b->partition && b->partition->imports.is_first)
         return;
+    if (b->session) {
+        subscription_update(b);
+        jobs_measure(b);
     }
-    if (b->consumers_n || (b->partition && b->partition->imports.is_first))
-        return;
-    /* In a cluster, the first job may be there before the route. */
-    const bool awaits_route = b->shard->partitions && !b->had_route && now_ms < b->since_ms + ROUTE_WAIT_MS;
-    if (b->session && (!knows_all_routes(b->shard) || awaits_route))
+    if ((b->session && backlog_is_needed(b)) || b->consumers_n || !list_is_empty(&b->affinity.qos0))
         return;
     if (b->session)
-        session_end(b->session);
+        jobs_end_all(b, JOB_END_ABANDONED);
     backlog_free(b);
 }

@@ -2,7 +2,8 @@
 #ifndef COVEY_CORE_BACKLOG_BACKLOG_H
 #define COVEY_CORE_BACKLOG_BACKLOG_H
 
-/* The backlog of a group, from its first job or consumer until the group has no member. */
+/* The backlog of a group, from its first job or consumer until the group has no member. That of a group which
+ * is named in the settings holds the group's subscription itself, and lasts until it is purged. */
 
 #include "node/core/backlog/backlog_id.h"
 #include "node/core/backlog/state.h"
@@ -21,6 +22,17 @@ static inline struct group_name backlog_name(const struct group_backlog *b)
     return backlog_id_read(backlog_id(b));
 }
 
+static inline bool backlog_is_dead_letters(const struct group_backlog *b)
+{
+    return group_is_dead_letters(backlog_name(b).group);
+}
+
+/* NULL: the group has no settings of its own. */
+static inline const struct group_settings *backlog_settings(const struct group_backlog *b)
+{
+    return group_settings_find(b->shard->settings, group_name_live(backlog_name(b)).group);
+}
+
 static inline struct group_name route_name(const struct route *r)
 {
     return (struct group_name){route_group(r), route_filter(r)};
@@ -35,19 +47,36 @@ struct group_backlog *backlog_get(struct shard *sh, struct partition *p, struct 
 /* Frees the memory, and tells nobody. Its session stays. */
 void backlog_free(struct group_backlog *b);
 
+/* Makes the backlog's session, if it has none. */
+void backlog_open(struct group_backlog *b);
+/* From now on the backlog counts for the limits of this user; empty: of nobody. It has a session. */
+void backlog_user_set(struct group_backlog *b, struct bytes username);
+/* The bytes of the jobs that wait, of a backlog with this session. */
+uint64_t backlog_session_bytes(const struct session *s);
+
 /* 0: no limit. */
 void backlog_limits(const struct group_backlog *b, uint32_t *len_max, uint64_t *bytes_max);
 /* Appends a job. A full backlog refuses a new one. */
 void backlog_put(struct shard *sh, struct partition *at, struct publication *p, const struct pick *pick);
+/* Moves a job, which is in flight in the backlog's session, behind all others. */
+void backlog_move_back(struct group_backlog *b, uint64_t seq);
 /* Has its jobs dispatched at the end of the turn. */
 void backlog_wake(struct group_backlog *b);
 
-/* A session with the id of a backlog is made, may have more to send, or ends. */
+/* A session with the id of a backlog is loaded or has imported jobs; may have more to send; has dropped a job
+ * that could not be stored; or ends. The last returns how many jobs it had. */
 void backlog_on_session(struct session *s);
 void backlog_on_pump(struct session *s);
-void backlog_on_session_end(struct session *s);
+void backlog_on_unstored(struct session *s);
+uint32_t backlog_on_session_end(struct session *s);
 
-/* Ends the backlog if its group has no member any more (MQTT 5.0 section 4.8.2). May free it. */
+/* The route of the backlog's group has so many connected members; -1: there is no such route. */
+int64_t backlog_members_online(const struct group_backlog *b);
+/* Whether each partition has a leader, so that all persistent members are known. */
+bool backlog_knows_all_routes(const struct group_backlog *b);
+
+/* Once a second. Ends the backlog if its group has no member any more (MQTT 5.0 section 4.8.2). May free it.
+ */
 void backlog_look(struct group_backlog *b);
 
 #endif

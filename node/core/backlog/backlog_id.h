@@ -34,6 +34,27 @@ static inline struct group_name backlog_id_read(struct bytes id)
                                bytes_of(slash + 1, (uint32_t)(end - slash - 1))};
 }
 
+/* A group's dead letters are a backlog without members. Its share name is the group's with a # behind it,
+ * which no client can use. */
+static inline bool group_is_dead_letters(struct bytes group)
+{
+    return group.n && group.p[group.n - 1] == '#';
+}
+
+/* The group whose jobs or dead letters a backlog has. */
+static inline struct group_name group_name_live(struct group_name name)
+{
+    name.group.n -= group_is_dead_letters(name.group);
+    return name;
+}
+
+/* The name of the group's dead letters. out has room for the share name and one more byte. */
+static inline struct group_name group_name_dead(uint8_t *out, struct group_name name)
+{
+    *bytes_put(out, name.group) = '#';
+    return (struct group_name){bytes_of(out, name.group.n + 1), name.filter};
+}
+
 /* NULL: the group has no settings of its own. */
 static inline const struct group_settings *group_settings_find(const struct settings *set, struct bytes group)
 {

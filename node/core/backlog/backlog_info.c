@@ -4,59 +4,38 @@
 #include <stdlib.h>
 
 #include "node/core/backlog/backlog.h"
+#include "node/core/backlog/job_end.h"
+#include "node/core/backlog/lease.h"
 #include "node/core/partition/state.h"
 #include "node/core/session/queue_disk.h"
 #include "proto/base/mem.h"
 
-typedef void job_fn(void *ctx, const struct msg *job, bool was_sent);
-
-static void jobs_each(struct session *s, uint32_t max, job_fn *fn, void *ctx)
+/* The number of the oldest job that is not done, from this one on; 0: there is none. The job is in memory
+ * then. */
+static uint64_t job_next(struct session *s, uint64_t from)
 {
     struct sendq *q = s->q;
-    for (uint64_t seq = q ? sendq_low(q) : 0; q && max && seq < q->next; seq++) {
+    for (uint64_t seq = q && from < sendq_low(q) ? sendq_low(q) : from; q && seq < q->next; seq++) {
         if (seq >= q->sent && !queue_fetch(s, seq))
-            return;
-        const struct slot *job = ring_at(&q->win, seq);
-        if (job->msg)
-            fn(ctx, job->msg, job->state != SLOT_READY);
-        max -= job->msg != NULL;
+            break;
+        if (ring_at(&q->win, seq)->msg)
+            return seq;
     }
+    return 0;
 }
 
-static void on_oldest(void *created_ms, const struct msg *job, bool was_sent)
+static struct backlog_info info_of(struct group_backlog *b)
 {
-    (void)was_sent;
-    *(uint64_t *)created_ms = job->created_ms;
-}
-
-static uint64_t list_length(const struct list *all)
-{
-    uint64_t n = 0;
-    list_each (l, all)
-        n++;
-    return n;
-}
-
-/* After a start, jobs that had been sent count neither as queued nor as in flight until they are dispatched.
- */
-static uint64_t jobs_count(const struct sendq *q)
-{
-    uint64_t n = q ? (uint64_t)q->queued + q->inflight : 0;
-    for (uint64_t seq = q ? q->sent : 0; q && seq < q->win.end; seq++)
-        n += ring_at(&q->win, seq)->state == SLOT_RESEND;
-    return n;
-}
-
-static struct backlog_info info_of(const struct group_backlog *b)
-{
-    const struct sendq *q = b->session->q;
-    const uint64_t wall_ms = b->shard->wall_ms;
-    struct backlog_info info = {.name = backlog_name(b), .waiting_bytes = q ? q->queued_bytes : 0};
-    uint64_t created_ms = wall_ms;
-    jobs_each(b->session, 1, on_oldest, &created_ms);
+    const uint64_t wall_ms = b->shard->wall_ms, oldest = job_next(b->session, 0);
+    const uint64_t created_ms = oldest ? ring_at(&b->session->q->win, oldest)->msg->created_ms : wall_ms;
+    jobs_measure(b);
+    struct backlog_info info = {.name = backlog_name(b),
+                                .waiting_bytes = backlog_session_bytes(b->session),
+                                .totals = b->totals,
+                                .rates = b->rates};
     for (uint32_t i = 0; i < b->consumers_n; i++)
-        info.in_flight += list_length(&b->consumers[i]->leases);
-    info.waiting = jobs_count(q) - info.in_flight;
+        info.in_flight += b->consumers[i]->held;
+    info.waiting = jobs_count(b) - info.in_flight;
     info.oldest_ms = wall_ms > created_ms ? wall_ms - created_ms : 0;
     backlog_limits(b, &info.len_max, &info.bytes_max);
     return info;
@@ -72,7 +51,7 @@ void backlogs_each(struct shard *sh, void (*fn)(void *ctx, const struct backlog_
     if (!sh->groups)
         return;
     list_each (l, &sh->groups->backlogs) {
-        const struct group_backlog *b = container_of(l, struct group_backlog, link);
+        struct group_backlog *b = container_of(l, struct group_backlog, link);
         if (!b->session)
             continue;
         const struct backlog_info info = info_of(b);
@@ -95,30 +74,80 @@ void group_members_each(struct shard *sh, void (*fn)(void *ctx, const struct gro
     }
 }
 
-static struct session *session_of(struct shard *sh, struct group_name name)
+/* NULL: it has no session on this shard. */
+static struct group_backlog *backlog_named(struct shard *sh, struct group_name name)
 {
     uint8_t *id = mem_alloc(backlog_id_size(name));
     const struct bytes key = backlog_id_put(id, name);
-    const struct group_backlog *b =
+    struct group_backlog *b =
         backlog_find(sh, sh->partitions ? sh->partitions->led[node_partition(sh->node, key)] : NULL, key);
     free(id);
-    return b ? b->session : NULL;
+    return b && b->session ? b : NULL;
 }
 
-bool backlog_peek(struct shard *sh, struct group_name name, uint32_t max, job_fn *fn, void *ctx)
+static struct job_info job_info_of(const struct group_backlog *b, uint64_t seq)
 {
-    struct session *s = session_of(sh, name);
-    if (s)
-        jobs_each(s, max < BACKLOG_PEEK_MAX ? max : BACKLOG_PEEK_MAX, fn, ctx);
-    return s != NULL;
+    const struct sendq *q = b->session->q;
+    const struct lease *l = seq < q->sent ? lease_find(b, seq) : NULL;
+    struct job_info job = {.msg = ring_at(&q->win, seq)->msg,
+                           .id = seq,
+                           .attempts = l ? l->attempts : 0,
+                           .is_held = l && l->holder};
+    if (backlog_is_dead_letters(b)) {
+        const struct dead_letter letter = dead_letter_read(msg_props(job.msg));
+        job.attempts = letter.attempts;
+        job.reason = letter.reason;
+    }
+    return job;
 }
 
-bool backlog_purge(struct shard *sh, struct group_name name, uint64_t *count)
+bool backlog_peek(struct shard *sh, struct group_name name, uint32_t max,
+                  void (*fn)(void *ctx, const struct job_info *job), void *ctx)
 {
-    struct session *s = session_of(sh, name);
-    if (!s)
+    const struct group_backlog *b = backlog_named(sh, name);
+    uint64_t seq = 0;
+    for (uint32_t i = 0; b && i < max && i < BACKLOG_PEEK_MAX && (seq = job_next(b->session, seq + 1)); i++) {
+        const struct job_info job = job_info_of(b, seq);
+        fn(ctx, &job);
+    }
+    return b != NULL;
+}
+
+static bool has_job(const struct group_backlog *b, uint64_t id)
+{
+    uint64_t seq = 0;
+    for (uint32_t i = 0; i < BACKLOG_PEEK_MAX && seq < id && (seq = job_next(b->session, seq + 1)); i++)
+        if (seq == id)
+            return true;
+    return false;
+}
+
+bool backlog_purge(struct shard *sh, struct group_name name, uint64_t id, uint64_t *count)
+{
+    struct group_backlog *b = backlog_named(sh, name);
+    if (!b || (id != JOBS_ALL && !has_job(b, id)))
         return false;
-    *count = jobs_count(s->q);
-    session_end(s);
+    struct lease *l = id != JOBS_ALL ? lease_find(b, id) : NULL;
+    *count = 1;
+    if (id == JOBS_ALL)
+        *count = jobs_end_all(b, JOB_END_PURGED);
+    else if (l)
+        lease_end(b, l, JOB_END_PURGED);
+    else
+        job_end(b, id, JOB_END_PURGED);
+    backlog_wake(b);
+    return true;
+}
+
+bool backlog_retry(struct shard *sh, struct group_name name, uint64_t id, uint64_t *count)
+{
+    struct group_backlog *b = group_is_dead_letters(name.group) ? backlog_named(sh, name) : NULL;
+    if (!b || (id != JOBS_ALL && !has_job(b, id)))
+        return false;
+    *count = id == JOBS_ALL ? jobs_count(b) : 1;
+    if (id == JOBS_ALL)
+        dead_letters_retry(b);
+    else
+        dead_letter_retry(b, id);
     return true;
 }

@@ -1,89 +1,132 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/backlog/choose.h"
 
+#include "node/core/backlog/job_end.h"
+#include "node/core/backlog/lease.h"
 #include "node/core/session/session.h"
 #include "proto/base/hash.h"
 
-bool strategy_has_affinity(enum share_strategy strategy)
+bool consumer_is_linked(const struct consumer *c)
 {
-    return strategy == SHARE_STICKY || strategy == SHARE_HASH_CLIENTID || strategy == SHARE_HASH_TOPIC;
+    const struct partitions *all = c->backlog->shard->partitions;
+    return !all || all->links[c->end.peer].state == PEER_LINK_UP;
 }
 
 bool consumer_has_room(const struct consumer *c)
 {
-    const struct partitions *all = c->backlog->shard->partitions;
-    return c->sent < c->allowed && !c->is_retired && (!all || all->links[c->end.peer].state == PEER_LINK_UP);
+    const struct group_backlog *b = c->backlog;
+    return c->sent < c->allowed && !c->is_retired && (!b->prefetch || c->held < b->prefetch) &&
+           !(c->held && lease_first(&c->leases)->is_suspect) && b->shard->now_ms >= c->paused_until_ms &&
+           consumer_is_linked(c);
+}
+
+bool consumer_takes(const struct consumer *c, const struct lease *l)
+{
+    return consumer_has_room(c) && !(l->is_suspect && c->held);
 }
 
 /* When a consumer that has hung counts as working again. */
-enum recovery { AFTER_ITS_PAUSE, AFTER_AN_ANSWER };
+enum recovery { AT_ONCE, AFTER_ITS_PAUSE, AFTER_AN_ANSWER };
 
-static bool is_working(const struct consumer *c, enum recovery recovery)
+static bool is_working(const struct consumer *c, const struct lease *l, enum recovery recovery)
 {
-    return !c->is_retired &&
-           (recovery == AFTER_AN_ANSWER ? !c->hung_until_ms : c->backlog->shard->now_ms >= c->hung_until_ms);
+    const uint64_t now_ms = c->backlog->shard->now_ms;
+    if (c->is_retired || now_ms < c->paused_until_ms || (l->declined_n && lease_is_declined_by(l, c)))
+        return false;
+    return recovery == AT_ONCE ||
+           (recovery == AFTER_AN_ANSWER ? !c->hung_until_ms : now_ms >= c->hung_until_ms);
 }
 
-static bool answering_has_room(const struct group_backlog *b)
+/* The strictest recovery that leaves a consumer for the job. */
+static enum recovery recovery_for(const struct group_backlog *b, const struct lease *l)
 {
+    for (uint32_t i = 0; l->was_sent && i < b->consumers_n; i++)
+        if (is_working(b->consumers[i], l, AFTER_AN_ANSWER) && consumer_has_room(b->consumers[i]))
+            return AFTER_AN_ANSWER;
     for (uint32_t i = 0; i < b->consumers_n; i++)
-        if (is_working(b->consumers[i], AFTER_AN_ANSWER) && consumer_has_room(b->consumers[i]))
-            return true;
-    return false;
+        if (is_working(b->consumers[i], l, AFTER_ITS_PAUSE))
+            return AFTER_ITS_PAUSE;
+    return AT_ONCE;
 }
 
-/* The first consumer with room from this place on; one that hangs only if none works. node 0: on any node. */
-static struct consumer *next_with_room(struct group_backlog *b, uint64_t from, uint32_t node,
-                                       enum recovery recovery)
+/* The first consumer from this place on that takes the job now. node 0: on any node. */
+static struct consumer *next_with_room(struct group_backlog *b, const struct lease *l, uint64_t from,
+                                       uint32_t node, enum recovery recovery)
 {
-    struct consumer *hung = NULL;
-    bool has_working = false;
     for (uint32_t i = 0; i < b->consumers_n; i++) {
         const uint32_t at = (uint32_t)((from + i) % b->consumers_n);
         struct consumer *c = b->consumers[at];
-        has_working |= is_working(c, recovery);
-        if (!consumer_has_room(c) || (node && c->node != node))
-            continue;
-        if (is_working(c, recovery)) {
+        if (consumer_takes(c, l) && list_is_empty(&c->parked) && (!node || c->node == node) &&
+            is_working(c, l, recovery)) {
             b->turn = at + 1;
             return c;
         }
-        hung = c;
     }
-    return has_working ? NULL : hung;
+    return NULL;
 }
 
-/* The consumer that the hash names, or the next one that works. */
-static struct consumer *by_hash(struct group_backlog *b, uint64_t hash, enum recovery recovery)
+/* A suspect job waits for the consumer that holds the fewest, and that gets no other meanwhile. */
+static struct consumer *soonest_idle(const struct group_backlog *b, const struct lease *l,
+                                     enum recovery recovery)
+{
+    struct consumer *best = NULL;
+    for (uint32_t i = 0; i < b->consumers_n; i++) {
+        struct consumer *c = b->consumers[i];
+        if (is_working(c, l, recovery) && list_is_empty(&c->parked) && (!best || c->held < best->held))
+            best = c;
+    }
+    return best;
+}
+
+/* A declined job waits for one of the others, so that those who have declined it can go on. */
+static struct consumer *next_working(struct group_backlog *b, const struct lease *l, enum recovery recovery)
 {
     for (uint32_t i = 0; i < b->consumers_n; i++) {
-        struct consumer *c = b->consumers[(hash + i) % b->consumers_n];
-        if (is_working(c, recovery))
+        struct consumer *c = b->consumers[b->turn++ % b->consumers_n];
+        if (is_working(c, l, recovery))
             return c;
     }
-    return next_with_room(b, hash, 0, recovery);
+    return NULL;
 }
 
-struct consumer *consumer_choose(struct group_backlog *b, const struct slot *job, uint32_t attempts)
+/* Rendezvous hashing: a key's consumer depends on client ids alone, so it is the same under every leader. A
+ * consumer that comes or goes moves only its own keys. */
+static struct consumer *by_key(const struct group_backlog *b, const struct lease *l, struct bytes topic,
+                               uint32_t key, enum recovery recovery)
 {
-    const enum recovery recovery = attempts && answering_has_room(b) ? AFTER_AN_ANSWER : AFTER_ITS_PAUSE;
-    const uint32_t number = job->ids_n ? slot_ids(job)[0] : 0;
-    const struct bytes topic = msg_topic(job->msg);
-    struct consumer *near;
-    switch (b->shard->settings->share_strategy) {
-    case SHARE_STICKY:
-        return by_hash(b, 0, recovery);
-    case SHARE_HASH_CLIENTID:
-        return by_hash(b, hash_u64(number, 0) >> 32, recovery);
-    case SHARE_HASH_TOPIC:
-        return by_hash(b, hash_bytes(topic.p, topic.n, 0) >> 32, recovery);
-    case SHARE_RANDOM:
-        return next_with_room(b, shard_random(b->shard) >> 32, 0, recovery);
-    case SHARE_LOCAL:
-        near = next_with_room(b, b->turn, number, recovery);
-        return near ? near : next_with_room(b, b->turn, 0, recovery);
-    case SHARE_ROUND_ROBIN:
-        break;
+    const enum share_strategy strategy = b->shard->settings->share_strategy;
+    const uint64_t hash = strategy == SHARE_STICKY          ? 0
+                          : strategy == SHARE_HASH_CLIENTID ? hash_u64(key, 0)
+                                                            : hash_bytes(topic.p, topic.n, 0);
+    struct consumer *best = NULL;
+    uint64_t best_score = 0;
+    for (uint32_t i = 0; i < b->consumers_n; i++) {
+        struct consumer *c = b->consumers[i];
+        const uint64_t score = hash_u64(hash_u64(hash, hash_u64(c->rank, 0)), 0);
+        if (score >= best_score && is_working(c, l, recovery)) {
+            best = c;
+            best_score = score;
+        }
     }
-    return next_with_room(b, b->turn, 0, recovery);
+    return best;
+}
+
+struct consumer *consumer_choose(struct group_backlog *b, const struct slot *job, const struct lease *l)
+{
+    const enum share_strategy strategy = b->shard->settings->share_strategy;
+    const enum recovery recovery = recovery_for(b, l);
+    if (strategy_has_affinity(strategy))
+        return by_key(b, l, msg_topic(job->msg), job_key(job), recovery);
+    const uint64_t from = strategy == SHARE_RANDOM ? shard_random(b->shard) >> 32 : b->turn;
+    struct consumer *c = strategy == SHARE_LOCAL ? next_with_room(b, l, from, job_key(job), recovery) : NULL;
+    c = c ? c : next_with_room(b, l, from, 0, recovery);
+    if (!c && l->declined_n)
+        return next_working(b, l, recovery);
+    return !c && l->is_suspect ? soonest_idle(b, l, recovery) : c;
+}
+
+struct consumer *consumer_choose_qos0(struct group_backlog *b, struct bytes topic, uint32_t key)
+{
+    const struct lease fresh = {0};
+    return by_key(b, &fresh, topic, key, recovery_for(b, &fresh));
 }

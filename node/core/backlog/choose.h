@@ -8,12 +8,22 @@
 
 struct slot;
 
-bool consumer_has_room(const struct consumer *c);
-/* A consumer with room; NULL: there is none. A hash may name one without room, for which the job then waits.
- * A job that has had attempts goes to one that answers, if that has room: so it is not passed among those
- * that hang. */
-struct consumer *consumer_choose(struct group_backlog *b, const struct slot *job, uint32_t attempts);
 /* Whether the strategy keeps jobs that belong together with one member. */
-bool strategy_has_affinity(enum share_strategy strategy);
+static inline bool strategy_has_affinity(enum share_strategy strategy)
+{
+    return strategy == SHARE_STICKY || strategy == SHARE_HASH_CLIENTID || strategy == SHARE_HASH_TOPIC;
+}
+
+bool consumer_is_linked(const struct consumer *c);
+bool consumer_has_room(const struct consumer *c);
+/* Whether the consumer can be sent this job now. A suspect job goes only to one that holds no other. */
+bool consumer_takes(const struct consumer *c, const struct lease *l);
+
+/* The consumer for a job; NULL: there is none now. A job with a key, a suspect job and one that others have
+ * declined may get a consumer that cannot take it yet, and then wait for that one. A job that was sent before
+ * goes to a consumer that answers, if that has room: so it is not passed among those that hang. */
+struct consumer *consumer_choose(struct group_backlog *b, const struct slot *job, const struct lease *l);
+/* The consumer for a message with QoS 0, which needs no room. key: as of job_key(). */
+struct consumer *consumer_choose_qos0(struct group_backlog *b, struct bytes topic, uint32_t key);
 
 #endif

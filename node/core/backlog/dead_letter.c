@@ -1,45 +1,178 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/backlog/dead_letter.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "node/core/backlog/backlog.h"
+#include "node/core/backlog/job.h"
+#include "node/core/backlog/job_end.h"
+#include "node/core/mount.h"
+#include "node/core/partition/stream/sender.h"
 #include "node/core/publication_route.h"
 #include "node/core/refusals.h"
+#include "node/core/session/queue_disk.h"
+#include "proto/base/buffer.h"
 #include "proto/base/mem.h"
+#include "proto/mqtt/props.h"
 
-static void job_drop(struct group_backlog *b, const struct msg *job, uint32_t attempts)
+enum { RETRY_JOBS_MAX = 1000, RETRY_BYTES_MAX = 1 << 20 }; /* in one tick */
+
+#define GROUP_PROPERTY    "dead_letter_group"
+#define REASON_PROPERTY   "dead_letter_reason"
+#define ATTEMPTS_PROPERTY "dead_letter_attempts"
+#define USER_PROPERTY     "dead_letter_user"
+
+static const char *const failure_names[] = {
+    [JOB_TIMED_OUT] = "ack_timeout", [JOB_WORKER_LOST] = "worker_lost", [JOB_WAS_REJECTED] = "rejected"};
+
+/* ---- properties ---- */
+
+static void property_add(struct buffer *props, const char *name, struct bytes value)
 {
-    struct shard *sh = b->shard;
-    char id[LOG_ESCAPED_MAX], topic[LOG_ESCAPED_MAX];
-    if (refusal_is_told(++sh->counters.v[C_DROPPED_ATTEMPTS]))
-        LOG(sh->node->conf.log, LOG_WARNING, "job dropped backlog=\"%s\" topic=\"%s\" attempts=%u",
-            log_escape(id, backlog_id(b)), log_escape(topic, msg_topic(job)), attempts);
+    const struct bytes key = bytes_str(name);
+    uint8_t *at = buffer_add(props, 5 + (size_t)key.n + value.n);
+    *at++ = PROP_USER;
+    bytes_put(be16_put(bytes_put(be16_put(at, (uint16_t)key.n), key), (uint16_t)value.n), value);
 }
 
-/* A job that is a dead letter itself is dropped: it could fail without end. */
-void dead_letter_publish(struct group_backlog *b, const struct msg *job, const struct group_settings *set,
-                         uint32_t attempts)
+/* The job's publisher may have used the same names, so the last of each counts. */
+struct dead_letter dead_letter_read(struct bytes props)
+{
+    struct dead_letter d = {.props = props};
+    struct props it;
+    struct prop prop;
+    struct fault f;
+    props_init(&it, props, PROPS_OF_MESSAGE);
+    for (const uint8_t *at = props.p; props_more(&it) && props_next(&it, &prop, &f); at = it.c.p) {
+        if (prop.id != PROP_USER)
+            continue;
+        if (bytes_eq(prop.text, bytes_str(GROUP_PROPERTY))) {
+            d.props.n = (uint32_t)(at - props.p);
+        } else if (bytes_eq(prop.text, bytes_str(REASON_PROPERTY))) {
+            d.reason = prop.value;
+        } else if (bytes_eq(prop.text, bytes_str(USER_PROPERTY))) {
+            d.username = prop.value;
+        } else if (bytes_eq(prop.text, bytes_str(ATTEMPTS_PROPERTY))) {
+            d.attempts = 0;
+            for (uint32_t i = 0; i < prop.value.n; i++)
+                d.attempts = d.attempts * 10 + (uint32_t)(prop.value.p[i] - '0');
+        }
+    }
+    return d;
+}
+
+/* ---- making one ---- */
+
+/* MOUNTPOINT/TOPIC becomes MOUNTPOINT/PREFIX/TOPIC. A job that is a dead letter itself is not published: it
+ * could fail without end. */
+static bool letter_publish(struct group_backlog *b, struct message_in m, struct bytes prefix)
 {
     struct shard *sh = b->shard;
-    const struct bytes prefix = bytes_str(set->dead_letter_topic);
-    struct publication p = {.m = msg_view(job, sh->wall_ms), .by = b->session};
-    const size_t n = (size_t)prefix.n + 1 + p.m.topic.n;
-    uint8_t *topic = mem_alloc(n), *at = bytes_put(topic, prefix);
-    enum topic_verdict verdict;
+    const struct bytes own = mount_off(b->session->mount, m.topic);
+    const size_t n = (size_t)prefix.n + 1 + m.topic.n;
+    if (!prefix.n || n > UINT16_MAX ||
+        (own.n > prefix.n && bytes_starts(own, prefix) && own.p[prefix.n] == '/'))
+        return false;
+    uint8_t *topic = mem_alloc(n),
+            *at = bytes_put(bytes_put(topic, bytes_of(m.topic.p, m.topic.n - own.n)), prefix);
     *at++ = '/';
-    bytes_put(at, p.m.topic);
-    const bool is_dead_letter = bytes_starts(p.m.topic, bytes_of(topic, prefix.n + 1));
-    p.m.topic = bytes_of(topic, (uint32_t)n);
-    p.m.retain = p.m.has_expiry = false;
-    const struct match *match =
-        prefix.n && n <= UINT16_MAX && !is_dead_letter ? subs_match(&sh->subs, p.m.topic, &verdict) : NULL;
+    bytes_put(at, own);
+    m.topic = bytes_of(topic, (uint32_t)n);
+    m.retain = false;
+    enum topic_verdict verdict;
+    struct publication p = {.m = m, .by = b->session};
+    const struct match *match = subs_match(&sh->subs, m.topic, &verdict);
     if (match) {
         COUNT(sh, JOBS_DEAD_LETTERED);
         publication_route(sh, &p, match);
-    } else {
-        job_drop(b, job, attempts);
     }
     publication_fini(sh, &p);
     free(topic);
+    return match != NULL;
+}
+
+static void letter_send(struct group_backlog *b, struct message_in m, uint32_t key, struct group_name to)
+{
+    struct publication p = {.m = m, .client_hash = key};
+    job_requeue(b->shard, b->partition, &p, to);
+    publication_fini(b->shard, &p);
+}
+
+static bool letter_keep(struct group_backlog *b, struct message_in m, uint32_t key)
+{
+    const struct group_name name = backlog_name(b);
+    if (b->id_n == UINT16_MAX ||
+        (b->partition && (size_t)m.topic.n + m.props.n + m.payload.n > PARTITION_MESSAGE_BYTES_MAX))
+        return false;
+    uint8_t *group = mem_alloc(name.group.n + 1);
+    letter_send(b, m, key, group_name_dead(group, name));
+    free(group);
+    return true;
+}
+
+bool dead_letter_make(struct group_backlog *b, const struct slot *job, enum job_failure why,
+                      uint32_t attempts)
+{
+    struct shard *sh = b->shard;
+    const struct group_settings *set = backlog_settings(b);
+    const uint32_t key = job_key(job); /* the slot may move while the dead letter is delivered */
+    struct message_in m = msg_view(job->msg, sh->wall_ms);
+    struct buffer props = {0};
+    char number[12], id[LOG_ESCAPED_MAX], topic[LOG_ESCAPED_MAX];
+    snprintf(number, sizeof number, "%u", attempts);
+    if (m.props.n)
+        bytes_put(buffer_add(&props, m.props.n), m.props);
+    property_add(&props, GROUP_PROPERTY, backlog_name(b).group);
+    property_add(&props, REASON_PROPERTY, bytes_str(failure_names[why]));
+    property_add(&props, ATTEMPTS_PROPERTY, bytes_str(number));
+    const size_t published_n = props.n;
+    property_add(&props, USER_PROPERTY, bytes_str(b->session->username));
+    m.has_expiry = false;
+    m.props = bytes_of(props.p, props.n);
+    bool is_made = set && set->dead_letters_max && letter_keep(b, m, key);
+    m.props = bytes_of(props.p, published_n);
+    is_made |= set && letter_publish(b, m, bytes_str(set->dead_letter_topic));
+    free(props.p);
+    sh->counters.v[C_DROPPED_ATTEMPTS] += !is_made;
+    if (refusal_is_told(1 + sh->counters.v[is_made ? C_JOBS_DEAD : C_JOBS_DROPPED]))
+        LOG(sh->node->conf.log, LOG_WARNING, "job %s backlog=\"%s\" topic=\"%s\" attempts=%u reason=%s",
+            is_made ? "dead-lettered" : "dropped", log_escape(id, backlog_id(b)), log_escape(topic, m.topic),
+            attempts, failure_names[why]);
+    return is_made;
+}
+
+/* ---- retrying ---- */
+
+void dead_letter_retry(struct group_backlog *b, uint64_t seq)
+{
+    const struct slot *letter = ring_at(&b->session->q->win, seq);
+    struct message_in m = msg_view(letter->msg, b->shard->wall_ms);
+    m.props = dead_letter_read(m.props).props;
+    letter_send(b, m, job_key(letter), group_name_live(backlog_name(b)));
+    job_end(b, seq, JOB_END_HANDED_OVER);
+}
+
+void dead_letters_retry(struct group_backlog *b)
+{
+    b->retry_end = b->session->q ? b->session->q->next : 0;
+    dead_letters_tick(b);
+}
+
+void dead_letters_tick(struct group_backlog *b)
+{
+    if (!b->retry_end || (b->partition && !source_has_room(&b->partition->source)))
+        return;
+    struct sendq *q = b->session->q;
+    size_t jobs = 0, bytes = 0;
+    for (uint64_t seq = q->sent; seq < b->retry_end && queue_fetch(b->session, seq); seq++) {
+        const struct msg *msg = ring_at(&q->win, seq)->msg;
+        if (!msg)
+            continue;
+        if (jobs++ == RETRY_JOBS_MAX || bytes >= RETRY_BYTES_MAX)
+            return;
+        bytes += msg_size(msg);
+        dead_letter_retry(b, seq);
+    }
+    b->retry_end = 0;
 }

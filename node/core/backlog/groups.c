@@ -3,8 +3,11 @@
 
 #include <stdlib.h>
 
+#include "node/core/backlog/affinity.h"
 #include "node/core/backlog/backlog.h"
-#include "node/core/backlog/lease.h"
+#include "node/core/backlog/consumer.h"
+#include "node/core/backlog/dead_letter.h"
+#include "node/core/backlog/lease_dispatch.h"
 #include "node/core/backlog/member.h"
 #include "node/core/partition/state.h"
 #include "proto/base/mem.h"
@@ -65,15 +68,20 @@ void groups_tick(struct shard *sh)
     const bool is_look_due = sh->now_ms >= all->look_ms;
     list_each_safe (l, &all->backlogs) {
         struct group_backlog *b = container_of(l, struct group_backlog, link);
+        if (!is_running(b))
+            continue;
         leases_tick(b);
-        if (is_look_due && is_running(b))
-            backlog_look(b);
+        affinity_tick(b);
+        dead_letters_tick(b);
+        if (!is_look_due)
+            continue;
+        leases_look(b);
+        backlog_look(b);
     }
     if (!is_look_due)
         return;
     all->look_ms = sh->now_ms + LOOK_MS;
-    list_each_safe (l, &all->members)
-        member_look(container_of(l, struct group_member, link));
+    members_look(sh);
 }
 
 void groups_end_turn(struct shard *sh)
@@ -82,7 +90,10 @@ void groups_end_turn(struct shard *sh)
         member_update(container_of(l, struct group_member, due_link));
     for (struct list *l; (l = list_pop(&sh->groups->backlogs_due));) {
         struct group_backlog *b = container_of(l, struct group_backlog, due_link);
-        if (is_running(b))
+        if (!is_running(b) || affinity_awaits_members(b))
+            continue;
+        affinity_send_qos0(b);
+        if (b->session)
             leases_dispatch(b);
     }
 }

@@ -45,6 +45,11 @@ bool backlog_is_wanted(struct shard *sh, const struct route *r)
     return (is_persistent || group_settings_find(sh->settings, route_group(r))) && route_takes_backlog(r);
 }
 
+bool job_link_has(const struct shard *sh, uint32_t peer, uint64_t feature)
+{
+    return peer == LINK_SELF || sh->partitions->links[peer].features & feature;
+}
+
 uint32_t job_node(const struct shard *sh)
 {
     return (uint32_t)sh->node->tag & PICK_NUMBER_MAX;
@@ -212,7 +217,10 @@ static struct source *source_of(struct shard *sh, struct partition *from)
 
 void job_requeue(struct shard *sh, struct partition *from, struct publication *p, struct group_name name)
 {
-    const struct pick pick = {.filter = name.filter, .group = name.group, .kind = PICK_REQUEUED};
+    const struct pick pick = {.filter = name.filter,
+                              .group = name.group,
+                              .member = (uint32_t)p->client_hash & PICK_NUMBER_MAX,
+                              .kind = PICK_REQUEUED};
     const uint32_t place = backlog_place(sh, name);
     p->hold = 1;
     if (sh->partitions)

@@ -21,13 +21,15 @@ bool route_takes_backlog(const struct route *r);
 bool backlog_is_reachable(struct shard *sh, struct group_name name);
 bool backlog_is_wanted(struct shard *sh, const struct route *r);
 
+/* Whether the node behind a link has an RPC_FEATURE_. */
+bool job_link_has(const struct shard *sh, uint32_t peer, uint64_t feature);
 /* Names this node for the strategy `local`. */
 uint32_t job_node(const struct shard *sh);
 
 /* Sends a new job to the backlog. Its publisher waits for that. */
 void job_submit(struct shard *sh, struct publication *p, struct group_name name);
 /* Sends a job that has been acknowledged to the backlog, also to a full one. It is in the next batch of the
- * partition, or of the shard if that is NULL. */
+ * partition, or of the shard if that is NULL. p->client_hash is its key. */
 void job_requeue(struct shard *sh, struct partition *from, struct publication *p, struct group_name name);
 /* Moves a QoS 2 job from a backlog to one of its members, with the backlog's next batch. */
 void job_hand_over(const struct consumer *to, struct publication *p);

@@ -2,26 +2,52 @@
 #ifndef COVEY_CORE_BACKLOG_LEASE_H
 #define COVEY_CORE_BACKLOG_LEASE_H
 
-/* A backlog's consumers, and the jobs that they hold. A job stays in the backlog until a worker has
- * acknowledged it. It goes to another consumer when the first one leaves or holds it too long. Only a job
- * that a member gets with QoS 2 moves into that member's session, and stays there [MQTT-4.8.2-5]. */
+/* The lease of a job. A job stays in the backlog until it ends (job_end.h), whoever holds it. Only a job that
+ * a member gets with QoS 2 moves into that member's session, and stays there [MQTT-4.8.2-5].
+ *
+ *     queue --> retries --------> a consumer's leases --> end
+ *                 ^  |--> parked ----^   |
+ *                 |  '--> declined       |
+ *                 '------------------------' returned, declined, timed out, or the consumer has left */
 
+#include "node/core/backlog/dead_letter.h"
 #include "node/core/backlog/state.h"
-#include "node/core/partition/message.h"
 
-/* MESSAGE_JOIN, MESSAGE_JOB_DONE and MESSAGE_LEAVE. */
-void consumer_on_message(struct shard *sh, const struct shard_message *m);
-/* The consumers behind a link leave. */
-void consumers_on_break(struct shard *sh, uint32_t peer);
-/* Frees the consumers and the leases, and tells nobody. */
-void consumers_free(struct group_backlog *b);
-/* Frees the consumers and the leases, and has the members join again: the backlog's next session uses the
- * numbers of jobs anew. */
-void consumers_reset(struct group_backlog *b);
+struct slot;
 
-/* Sends jobs to the consumers that have room. */
-void leases_dispatch(struct group_backlog *b);
-/* Takes back the jobs that have been held too long. */
-void leases_tick(struct group_backlog *b);
+/* NULL: the list is empty. */
+static inline struct lease *lease_first(const struct list *leases)
+{
+    return list_is_empty(leases) ? NULL : container_of(leases->next, struct lease, link);
+}
+
+/* A lease in no list, of the job at the front of the queue. */
+struct lease *lease_new(struct group_backlog *b);
+struct slot *lease_job(const struct group_backlog *b, const struct lease *l);
+/* In one list, and in all lists of the backlog. NULL: it is not there. */
+struct lease *lease_find_in(const struct list *leases, uint64_t seq);
+struct lease *lease_find(const struct group_backlog *b, uint64_t seq);
+
+/* The consumer has been sent the job. */
+void lease_hold(struct consumer *c, struct lease *l);
+/* The job goes to the retries, from wherever it is; and so do all of a list. */
+void lease_retry(struct group_backlog *b, struct lease *l);
+void leases_retry(struct group_backlog *b, struct list *leases);
+/* The job is the likely cause of its holder's failure. It is retried, or it becomes a dead letter. */
+void lease_fail(struct group_backlog *b, struct lease *l, enum job_failure why);
+/* Makes a dead letter of the job, or drops it. Frees l. */
+void lease_give_up(struct group_backlog *b, struct lease *l, enum job_failure why);
+
+/* The job's holder cannot take it. It goes to the retries. */
+void lease_decline(struct group_backlog *b, struct lease *l);
+bool lease_is_declined_by(const struct lease *l, const struct consumer *c);
+/* Offers the jobs that all have declined to all again. */
+void leases_undecline(struct group_backlog *b);
+
+/* Ends the job, and frees l. */
+void lease_end(struct group_backlog *b, struct lease *l, enum job_end why);
+/* These free leases, and leave their jobs as they are. */
+void lease_free(struct group_backlog *b, struct lease *l);
+void leases_free(struct group_backlog *b);
 
 #endif

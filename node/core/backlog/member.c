@@ -6,13 +6,16 @@
 #include "node/core/backlog/backlog.h"
 #include "node/core/backlog/choose.h"
 #include "node/core/backlog/job.h"
+#include "node/core/backlog/member_i.h"
 #include "node/core/conn_i.h"
 #include "node/core/deliver.h"
 #include "node/core/envelope.h"
+#include "node/core/mount.h"
 #include "node/core/partition/state.h"
 #include "node/core/publish_out.h"
 #include "proto/base/mem.h"
 #include "proto/rpc/publish_entry.h"
+#include "proto/rpc/version.h"
 
 /* The slot of a leased job keeps this, to tell the backlog when the job is done or returned. */
 struct job_claim {
@@ -20,11 +23,6 @@ struct job_claim {
     uint64_t seq;
     uint8_t peer;
 };
-
-static struct bytes member_id(const struct group_member *m)
-{
-    return bytes_of(m->id, m->id_n);
-}
 
 static struct group_member *member_of(const struct subscription *sub)
 {
@@ -40,7 +38,7 @@ static struct group_member *member_find(struct shard *sh, const struct shard_mes
     return end ? container_of(end, struct group_member, end) : NULL;
 }
 
-static void member_wake(struct group_member *m)
+void member_wake(struct group_member *m)
 {
     if (list_is_empty(&m->due_link))
         list_push(&m->session->shard->groups->members_due, &m->due_link);
@@ -62,15 +60,20 @@ static uint32_t member_room(const struct group_member *m)
     return q && s->subs_n > 1 && !s->is_stalled && !m->leases && q->sent >= m->taken_end;
 }
 
-/* seq 0: only the room is told. */
-static void member_answer(struct group_member *m, uint64_t seq, enum job_result result)
+/* A backlog of release 0.2.0 keeps a declined job leased until the member leaves, and takes a rejected one as
+ * done. */
+void member_answer(struct group_member *m, uint64_t seq, enum job_result result)
 {
+    if (result > JOB_RETURNED && !job_link_has(m->session->shard, m->end.peer, RPC_FEATURE_JOB_RESULTS)) {
+        seq = result == JOB_DECLINED ? 0 : seq;
+        result = JOB_DONE;
+    }
     const uint64_t allowed = m->received + member_room(m);
     m->allowed = allowed > m->allowed ? allowed : m->allowed;
     SEND(m->session->shard, &m->end, job_done, .result = result, .job = seq, .allowed = m->allowed);
 }
 
-static void member_join(struct group_member *m)
+void member_join(struct group_member *m)
 {
     const struct session *s = m->session;
     struct shard *sh = s->shard;
@@ -81,17 +84,20 @@ static void member_join(struct group_member *m)
     endpoint_connect(sh, &sh->groups->joined, &m->end, peer, to);
     m->received = m->leases = 0;
     m->allowed = member_room(m);
-    m->qos = m->sub->qos;
+    m->qos = m->sub ? m->sub->qos : 0;
+    m->has_joined = true;
     SEND(sh, &m->end, join, .to = sh->partitions ? leadership_known(sh, to) : (struct leadership){0},
          .allowed = m->allowed, .qos = m->qos, .partition = s->partition, .node = job_node(sh),
-         .backlog_id = member_id(m), .client_id = session_id(s));
+         .backlog_id = member_id(m), .client_id = session_id(s), .is_persistent = session_is_persistent(s),
+         .has_names = s->username || s->mount, .username = bytes_str(s->username),
+         .mountpoint = mount_prefix(s->mount));
 }
 
-static void member_leave(struct group_member *m)
+void member_leave(struct group_member *m, enum leave_cause cause)
 {
     struct shard *sh = m->session->shard;
     if (m->end.id)
-        SEND(sh, &m->end, leave, .finishes_jobs = false);
+        SEND(sh, &m->end, leave, .is_by_broker = cause == LEAVE_BY_BROKER, .is_idle = !m->leases);
     endpoint_close(&sh->groups->joined, &m->end);
 }
 
@@ -100,7 +106,7 @@ void member_update(struct group_member *m)
     if (!m->sub)
         return;
     if (m->qos != m->sub->qos)
-        member_leave(m);
+        member_leave(m, LEAVE_BY_BROKER);
     if (!m->end.id)
         member_join(m);
     else if (m->received + member_room(m) > m->allowed)
@@ -117,10 +123,21 @@ void members_wake(struct session *s)
 void members_on_ack(struct session *s)
 {
     s->is_stalled = 0;
+    for (struct group_member *m = conn_extra(s->conn)->members; m; m = m->next) {
+        m->quiet_ms = s->shard->now_ms;
+        m->has_answered = true;
+    }
     members_wake(s);
 }
 
 /* ---- jobs ---- */
+
+static enum job_result job_result_of(enum reason code)
+{
+    if (code < RC_UNSPECIFIED_ERROR)
+        return JOB_DONE;
+    return code == JOB_CODE_DECLINED ? JOB_DECLINED : code == JOB_CODE_REJECTED ? JOB_REJECTED : JOB_RETURNED;
+}
 
 static void on_job_over(struct shard *sh, void *arg, enum reason code)
 {
@@ -129,16 +146,28 @@ static void on_job_over(struct shard *sh, void *arg, enum reason code)
         member_find(sh, &(struct shard_message){.id = claim->joined, .peer = claim->peer});
     if (m) {
         m->leases--;
-        member_answer(m, claim->seq, code >= RC_UNSPECIFIED_ERROR ? JOB_RETURNED : JOB_DONE);
+        member_answer(m, claim->seq, job_result_of(code));
     }
     free(arg);
 }
 
-static void job_deliver(struct group_member *m, struct publication *p)
+static bool job_fits(const struct group_member *m, const struct publication *p)
 {
-    struct shard *sh = m->session->shard;
-    m->deliveries++;
-    deliver_sub(sh, p, m->sub, m->sub->retain_as_published && p->m.retain);
+    const struct subscription *sub = m->sub;
+    const struct conn *c = m->session->conn;
+    return likely(!c->packet_size_max) ||
+           conn_takes_size(c, p,
+                           &(struct publish_how){.ids = &sub->id, .ids_n = sub->id != 0, .qos = sub->qos});
+}
+
+/* False: the ACL or a plugin keeps the job from this member. */
+static bool job_deliver(struct group_member *m, struct publication *p)
+{
+    const uint32_t before = p->receivers + p->refused;
+    deliver_sub(m->session->shard, p, m->sub, m->sub->retain_as_published && p->m.retain);
+    const bool is_allowed = p->receivers + p->refused != before;
+    m->deliveries += is_allowed;
+    return is_allowed;
 }
 
 static void on_job(struct group_member *m, const struct message_job *job)
@@ -156,7 +185,20 @@ static void on_job(struct group_member *m, const struct message_job *job)
     p.m.qos = 1;
     p.pending = pending_new_call(on_job_over, free, mem_dup(&claim, sizeof claim));
     m->leases++;
-    job_deliver(m, &p);
+    if (m->has_answered)
+        m->quiet_ms = m->session->shard->now_ms;
+    m->has_answered = false;
+    if (!job_fits(m, &p) || !job_deliver(m, &p) || p.refused)
+        p.failed = JOB_CODE_DECLINED;
+    publication_fini(m->session->shard, &p);
+}
+
+static void on_qos0(struct group_member *m, const struct message_job *job)
+{
+    struct publication p = publication_of_envelope(&job->envelope);
+    p.m.qos = 0;
+    if (m->sub)
+        job_deliver(m, &p);
     publication_fini(m->session->shard, &p);
 }
 
@@ -165,10 +207,12 @@ void member_on_message(struct shard *sh, const struct shard_message *m)
     struct group_member *member = member_find(sh, m);
     if (member && m->kind == MESSAGE_JOB)
         on_job(member, &m->job);
+    else if (member && m->kind == MESSAGE_JOB_QOS0)
+        on_qos0(member, &m->job);
     else if (member) /* the next look joins again */
         endpoint_close(&sh->groups->joined, &member->end);
-    else if (m->kind == MESSAGE_JOB)
-        REPLY(sh, m, leave, .finishes_jobs = false);
+    else if (m->kind != MESSAGE_BACKLOG_RESET)
+        REPLY(sh, m, leave, .is_idle = true);
 }
 
 bool member_take_over(struct shard *sh, const struct partition *at, struct publication *p, uint32_t address,
@@ -186,9 +230,13 @@ bool member_take_over(struct shard *sh, const struct partition *at, struct publi
         member_wake(m);
         if (!is_taken)
             return false;
-        job_deliver(m, p);
+        p->member = m->number + 1; /* the job stays when the member leaves, but not if it is never sent */
+        const bool is_declined = !job_fits(m, p) || !job_deliver(m, p);
+        p->member = 0;
+        if (is_declined)
+            member_answer(m, 0, JOB_DECLINED);
         m->taken_end = m->session->q ? m->session->q->next : 0;
-        return !p->refused;
+        return !is_declined && !p->refused;
     }
     return false;
 }
@@ -205,125 +253,30 @@ static bool is_passed_over(const struct group_member *m, const struct publicatio
            backlog_is_reachable(s->shard, route_name(m->sub->route));
 }
 
+static void job_deliver_direct(struct group_member *m, struct publication *p)
+{
+    const bool is_too_large = !job_fits(m, p) && member_has_takers(m, 2);
+    p->member = session_is_persistent(m->session) ? 0 : m->number;
+    const bool is_declined = is_too_large || !job_deliver(m, p);
+    p->member = 0;
+    if (unlikely(is_declined) && member_has_takers(m, 2))
+        job_submit(m->session->shard, p, route_name(m->sub->route));
+}
+
 void member_deliver(struct shard *sh, struct publication *p, struct subscription *sub)
 {
     struct group_member *m = sub->session->conn ? member_of(sub) : NULL;
-    if (!m) {
+    if (unlikely(sub->session->is_backlog))
+        backlog_put(sh, session_partition(sub->session), p,
+                    &(struct pick){route_filter(sub->route), route_group(sub->route), 0, PICK_BACKLOG});
+    else if (!m)
         deliver_sub(sh, p, sub, sub->retain_as_published && p->m.retain);
-    } else if (!p->m.qos || session_is_persistent(m->session)) {
+    else if (!p->m.qos)
         job_deliver(m, p);
-    } else if (unlikely(is_passed_over(m, p))) {
+    else if (!session_is_persistent(m->session) && unlikely(is_passed_over(m, p)))
         job_submit(sh, p, route_name(sub->route));
-    } else {
-        p->member = m->number;
-        job_deliver(m, p);
-        p->member = 0;
-    }
-}
-
-/* ---- giving jobs back ---- */
-
-/* Whether the group has somebody else for a job: so many connected members, or a persistent one. */
-static bool has_takers(struct group_member *m, uint32_t online_min)
-{
-    struct shard *sh = m->session->shard;
-    const struct group_name name = backlog_id_read(member_id(m));
-    routes_lock(sh->node->routes);
-    const struct route *r = routes_find(sh->node->routes, name.filter, name.group);
-    const bool is_there = r && (share_online(sh, r) >= online_min || backlog_is_wanted(sh, r));
-    routes_unlock(sh->node->routes);
-    return is_there && backlog_is_reachable(sh, name);
-}
-
-static void slot_give_back(struct group_member *m, struct slot *slot)
-{
-    struct shard *sh = m->session->shard;
-    const bool is_waiting = slot->state == SLOT_READY;
-    if (!slot->is_leased) {
-        struct publication p = publication_of_msg(slot->msg, sh->wall_ms);
-        job_requeue(sh, NULL, &p, backlog_id_read(member_id(m)));
-        publication_fini(sh, &p);
-    }
-    struct pending *claim = slot->pending;
-    if (is_waiting) {
-        sendq_count_out(m->session->q, slot);
-        slot->state = SLOT_DONE;
-    }
-    slot->pending = NULL;
-    slot->is_job = 0;
-    slot_clear(slot);
-    if (is_waiting)
-        pending_release(sh, claim, RC_UNSPECIFIED_ERROR);
-    else /* the backlog counts an attempt when the member leaves */
-        pending_drop(claim);
-}
-
-/* Gives back the member's jobs from this number on, but for those in flight with QoS 2 [MQTT-4.8.2-5]. A slot
- * that was sent stays in flight without its message. */
-static void jobs_give_back(struct group_member *m, uint64_t from, bool with_direct)
-{
-    struct sendq *q = m->session->q;
-    for (uint64_t seq = from; seq < q->win.end; seq++) {
-        struct slot *slot = ring_at(&q->win, seq);
-        if (slot->is_job && slot->ids.job.member == m->number && slot->state != SLOT_DONE &&
-            (slot->is_leased || (with_direct && slot->msg && (slot->qos < 2 || slot->state == SLOT_READY))))
-            slot_give_back(m, slot);
-    }
-}
-
-static void member_free(struct group_member *m, struct conn *c)
-{
-    struct group_member **at = &c->extra->members;
-    while (*at != m)
-        at = &(*at)->next;
-    *at = m->next;
-    member_leave(m);
-    list_del(&m->link);
-    list_del(&m->due_link);
-    free(m);
-    conn_extra_trim(c);
-}
-
-void members_end(struct session *s, struct conn *c)
-{
-    s->is_stalled = 0;
-    for (struct group_member *m; (m = conn_extra(c)->members);) {
-        m->sub = NULL;
-        if (s->q)
-            jobs_give_back(m, sendq_low(s->q), has_takers(m, 1));
-        member_free(m, c);
-    }
-}
-
-static bool holds_jobs(const struct group_member *m)
-{
-    const struct sendq *q = m->session->q;
-    for (uint64_t seq = q ? sendq_low(q) : 0; q && seq < q->win.end; seq++) {
-        const struct slot *slot = ring_at(&q->win, seq);
-        if (slot->is_job && slot->ids.job.member == m->number && slot->state != SLOT_DONE)
-            return true;
-    }
-    return false;
-}
-
-void member_look(struct group_member *m)
-{
-    struct session *s = m->session;
-    const uint64_t sent = s->q && sendq_is_waiting(s->q) ? s->q->sent : 0;
-    if (sent && sent == m->sent_at_look) {
-        s->is_stalled = 1;
-        m->is_passed_over = !strategy_has_affinity(s->shard->settings->share_strategy) && has_takers(m, 2);
-        jobs_give_back(m, sent, m->is_passed_over);
-        session_pump(s);
-    }
-    m->sent_at_look = sent;
-    const uint64_t done = m->leases ? 1 + m->deliveries - m->leases : 0;
-    m->is_holding_up = done && done == m->done_at_look;
-    m->done_at_look = done;
-    if (m->sub)
-        member_wake(m);
-    else if (!holds_jobs(m))
-        member_free(m, s->conn);
+    else
+        job_deliver_direct(m, p);
 }
 
 /* ---- subscriptions and links ---- */
@@ -340,6 +293,7 @@ void member_begin(struct subscription *sub)
         *m = (struct group_member){.next = extra->members,
                                    .session = s,
                                    .sub = sub,
+                                   .quiet_ms = s->shard->now_ms,
                                    .number = all->member_number += 2,
                                    .id_n = (uint16_t)n};
         backlog_id_put(m->id, route_name(sub->route));

@@ -14,6 +14,12 @@
 #include "node/core/partition/message.h"
 
 struct publication;
+struct slot;
+
+/* The codes by which the slot of a leased job tells its member that the job was not sent, or that the worker
+ * has answered with an error. */
+#define JOB_CODE_DECLINED RC_NOT_AUTHORIZED
+#define JOB_CODE_REJECTED RC_PAYLOAD_FORMAT_INVALID
 
 /* A subscription of a connected session begins or takes new options; it ends. */
 void member_begin(struct subscription *sub);
@@ -24,6 +30,10 @@ void members_end(struct session *s, struct conn *c);
 void members_wake(struct session *s);
 /* The session's client has acknowledged a message: it is not stalled, and may have more room. */
 void members_on_ack(struct session *s);
+
+/* A message leaves the session's queue without an acknowledgement. A job among them goes to another member.
+ */
+void members_on_unsent(struct session *s, const struct slot *slot);
 
 /* Delivers a job that has not been in the backlog. */
 void member_deliver(struct shard *sh, struct publication *p, struct subscription *sub);
@@ -37,18 +47,18 @@ static inline uint32_t member_address_shard(uint32_t address)
 {
     return address % NODE_SHARDS_MAX;
 }
-/* Moves a QoS 2 job into the session of that member. False: it is not there, or takes no jobs. */
+/* Moves a QoS 2 job into the session of that member. False: it is not there, or cannot take the job. */
 bool member_take_over(struct shard *sh, const struct partition *at, struct publication *p, uint32_t address,
                       struct group_name name);
 
-/* MESSAGE_JOB and MESSAGE_BACKLOG_RESET. */
+/* MESSAGE_JOB, MESSAGE_JOB_QOS0 and MESSAGE_BACKLOG_RESET. */
 void member_on_message(struct shard *sh, const struct shard_message *m);
 /* The members whose backlogs are behind a link, or in a partition with a new leader, join again. */
 void members_on_break(struct shard *sh, uint32_t peer);
 void members_on_leader(struct shard *sh, uint32_t partition);
 /* Joins, or tells the backlog of more room. */
 void member_update(struct group_member *m);
-/* Once a second. May free m. */
-void member_look(struct group_member *m);
+/* Once a second. Closes the connections that hold only jobs which were taken back. */
+void members_look(struct shard *sh);
 
 #endif

@@ -8,45 +8,81 @@
  * that no client can connect to, with the id $backlog/GROUP/FILTER. The shard that runs this session leases
  * its jobs to the group's connected members, wherever they are. */
 
+#include "node/core/backlog/totals.h"
 #include "node/core/partition/state.h"
 
 /* A job that has left the backlog's queue, and is not done. */
 struct lease {
     struct list link;
-    uint64_t seq; /* of the job in the queue */
-    uint64_t since_ms;
-    uint32_t attempts;
+    struct consumer *holder; /* NULL: the job waits */
+    uint32_t *declined_by;   /* consumer.number of those that cannot take the job */
+    uint64_t seq;            /* of the job in the queue */
+    uint64_t sent_ms;
+    uint64_t begun_ms; /* since when its worker can have been at it; 0: it is behind an older job there */
+    uint32_t declined_n;
+    uint32_t bytes;
+    uint32_t attempts; /* its own failures */
+    bool was_sent;
+    bool is_suspect; /* it goes out alone */
+    bool is_alone;   /* its worker has had no other job beside it */
 };
 
 /* A connected member, as its backlog knows it. */
 struct consumer {
     struct endpoint end;
     struct group_backlog *backlog;
-    struct list leases;     /* that it has been sent, oldest first */
-    struct list parked;     /* jobs that a hash has chosen it for, while it has no room */
-    uint64_t sent;          /* jobs so far */
-    uint64_t allowed;       /* jobs so far that its member has had room for */
-    uint64_t hung_until_ms; /* a job was taken back from it; others are preferred until then, or until it
-                               answers */
-    uint32_t rank;          /* a hash of the client id, which orders the consumers */
-    uint32_t node;          /* see job_node() */
+    struct list leases;       /* that it has been sent, oldest first */
+    struct list parked;       /* jobs that it is chosen for, while it cannot take them */
+    char *username;           /* NULL: none */
+    uint64_t sent;            /* jobs so far */
+    uint64_t allowed;         /* jobs so far that its member has had room for */
+    uint64_t answered_ms;     /* of its last acknowledgement */
+    uint64_t hung_until_ms;   /* a job was taken back from it; others are preferred until then, or until it
+                                 answers */
+    uint64_t hung_on;         /* the job since whose beginning it has not answered; 0: none */
+    uint64_t paused_until_ms; /* it has declined a QoS 2 job, and gets no jobs until then */
+    uint32_t held;            /* the length of `leases` */
+    uint32_t number;          /* within its backlog, never used again */
+    uint32_t rank;            /* a hash of the client id, which orders the consumers */
+    uint32_t node;            /* see job_node() */
+    uint16_t mount_n;         /* so many bytes of the group's filter are its mountpoint */
     uint8_t qos;
     uint8_t partition; /* as in struct session */
     bool is_retired;   /* it has unsubscribed, and finishes its jobs */
+    bool is_owner;     /* the backlog counts for its user */
+};
+
+/* See affinity.h. */
+struct affinity {
+    struct list qos0; /* messages that wait for their consumer */
+    uint64_t qos0_bytes;
+    uint64_t incomplete_ms; /* since when members are missing; 0: none is */
+    uint64_t regroup_ms;    /* members may still come back until then; 0: none was lost */
 };
 
 struct group_backlog {
     struct list link, due_link;
     struct shard *shard;
     struct partition *partition; /* NULL: its session is local */
-    struct session *session;     /* NULL: it has had no job yet */
+    struct session *session;     /* NULL: it has had nothing to store yet */
     struct consumer **consumers; /* by rank */
     uint32_t consumers_n, consumers_cap;
-    uint32_t hash;       /* of the id */
-    uint32_t turn;       /* of round robin */
-    struct list retries; /* leases that nobody has, and that go before the queue */
-    uint64_t since_ms;   /* when this shard has heard of it */
-    bool had_route;      /* this node has known a member since */
+    uint32_t consumer_number;
+    uint32_t hash;                               /* of the id */
+    uint32_t turn;                               /* of round robin */
+    uint32_t prefetch;                           /* as in struct group_settings */
+    struct list retries;                         /* leases that nobody has, and that go before the queue */
+    struct list declined;                        /* leases that no connected member can take */
+    uint64_t declined_due_ms, declined_pause_ms; /* until those are offered again */
+    uint64_t unheld, unheld_bytes;               /* the leases without a holder */
+    struct affinity affinity;
+    struct job_totals totals;
+    struct job_rates rates;
+    uint64_t retry_end; /* of dead letters: those below this number go back to their backlog */
+    uint64_t since_ms;  /* when this shard has heard of it, or has last known a member */
+    bool had_route;     /* this node has known a member */
+    bool is_counted;    /* `totals` has the jobs that were loaded or imported */
+    bool has_owner, is_owner_connected;
     uint16_t id_n;
     char id[];
 };
@@ -64,9 +100,12 @@ struct group_member {
     uint64_t deliveries;      /* of all jobs on this connection */
     uint64_t sent_at_look;    /* sendq.sent at the last look, if messages were waiting; else 0 */
     uint64_t done_at_look;    /* 1 + its finished jobs at the last look, if it held leases; else 0 */
-    uint32_t number;          /* names it in the slots of its jobs; never 0 */
+    uint64_t quiet_ms;        /* since when it owes an acknowledgement */
+    uint32_t number; /* names it in the slots of its jobs; odd. See member_take_over() for number + 1 */
     uint32_t leases;
     uint8_t qos;         /* as the backlog was told */
+    bool has_joined;     /* at any time */
+    bool has_answered;   /* since its last job */
     bool is_holding_up;  /* it has finished none of its leases between the last two looks */
     bool is_passed_over; /* while its session is stalled, its jobs go to the backlog */
     uint16_t id_n;

@@ -4,8 +4,8 @@
 
 #include <stdlib.h>
 
+#include "node/core/backlog/consumer.h"
 #include "node/core/backlog/groups.h"
-#include "node/core/backlog/lease.h"
 #include "node/core/backlog/member.h"
 #include "node/core/partition/mirror/copies.h"
 #include "node/core/partition/mirror/interim.h"
@@ -286,6 +286,7 @@ void partitions_on_frame(struct shard *sh, struct shard_frame *frame)
         [MESSAGE_RELEASE] = interim_on_release,   [MESSAGE_JOIN] = consumer_on_message,
         [MESSAGE_JOB_DONE] = consumer_on_message, [MESSAGE_LEAVE] = consumer_on_message,
         [MESSAGE_JOB] = member_on_message,        [MESSAGE_BACKLOG_RESET] = member_on_message,
+        [MESSAGE_JOB_QOS0] = member_on_message,
     };
     struct shard_message m = {.peer = (uint8_t)frame->peer, .from = frame->from};
     for (struct cursor c = cursor_of(bytes_of(frame->body, frame->n)); message_take(&c, &m);) {

@@ -54,11 +54,12 @@ static bool ack_is_late(struct conn *c, uint16_t packet_id)
 /* A message that its client has acknowledged may be sent again after a crash, under the same packet id. */
 enum acked_by { ACKED_BY_NODE, ACKED_BY_CLIENT };
 
-static inline void slot_end(struct session *s, uint64_t seq, enum acked_by by)
+static inline void slot_end(struct session *s, uint64_t seq, enum acked_by by, enum reason of_job)
 {
     struct sendq *q = s->q;
     struct slot *slot = sendq_find(q, seq);
     struct pending *p = slot->pending;
+    const enum reason code = unlikely(slot->is_leased) ? of_job : RC_SUCCESS;
     slot->pending = NULL;
     if (slot->msg)
         msg_pool_unref(&s->shard->msg_pool, slot->msg);
@@ -70,12 +71,14 @@ static inline void slot_end(struct session *s, uint64_t seq, enum acked_by by)
     else if (session_is_persistent(s) && seq < q->sealed)
         persist_touch(s);
     if (p)
-        pending_release(s->shard, p, RC_SUCCESS);
+        pending_release(s->shard, p, code);
 }
 
 void session_acked(struct session *s, uint64_t seq)
 {
-    slot_end(s, seq, ACKED_BY_NODE);
+    if (unlikely(s->has_shared) && s->conn)
+        members_on_unsent(s, sendq_find(s->q, seq));
+    slot_end(s, seq, ACKED_BY_NODE, JOB_CODE_DECLINED);
 }
 
 /* Room in the window: go on with what waits. */
@@ -102,7 +105,8 @@ bool on_puback(struct conn *c, const uint8_t *body, uint32_t n)
         return ack_is_late(c, a.packet_id);
     TELL(c->shard, acknowledged, .session = c->session, .slot = slot);
     COUNT(c->shard, MESSAGES_ACKED);
-    slot_end(c->session, seq, ACKED_BY_CLIENT);
+    slot_end(c->session, seq, ACKED_BY_CLIENT,
+             a.code < RC_UNSPECIFIED_ERROR ? RC_SUCCESS : JOB_CODE_REJECTED);
     return go_on(c);
 }
 
@@ -135,7 +139,7 @@ bool on_pubrec(struct conn *c, const uint8_t *body, uint32_t n)
     }
     TELL(c->shard, acknowledged, .session = s, .slot = slot);
     if (a.code >= RC_UNSPECIFIED_ERROR) { /* [MQTT-4.4.0-2] */
-        session_acked(s, seq);
+        slot_end(s, seq, ACKED_BY_NODE, JOB_CODE_REJECTED);
         return go_on(c);
     }
     struct pending *waits = slot->pending;
@@ -157,7 +161,7 @@ bool on_pubcomp(struct conn *c, const uint8_t *body, uint32_t n)
     if (!slot_of(c->session, a.packet_id, 2, SLOT_RELEASED, &seq))
         return ack_is_late(c, a.packet_id);
     COUNT(c->shard, MESSAGES_ACKED);
-    slot_end(c->session, seq, ACKED_BY_CLIENT);
+    slot_end(c->session, seq, ACKED_BY_CLIENT, RC_SUCCESS);
     return go_on(c);
 }
 

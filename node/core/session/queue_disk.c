@@ -2,6 +2,7 @@
 #include "node/core/session/queue_disk.h"
 
 #include "node/core/deliver.h"
+#include "node/core/backlog/backlog.h"
 #include "node/core/note.h"
 #include "node/core/partition/state.h"
 #include "node/core/session/queue_chunk.h"
@@ -257,6 +258,8 @@ void queue_on_store_failed(struct session *s, const struct sealed *sealed)
         if (slot->state != SLOT_READY)
             continue;
         COUNT(s->shard, DROPPED_STORE);
+        if (s->is_backlog)
+            backlog_on_unstored(s);
         if (slot->msg)
             note_drop_queued(s, slot->msg, JOURNAL_STORE_FAILED);
         sendq_count_out(q, slot);

@@ -83,8 +83,7 @@ static uint32_t session_clear(struct session *s)
 {
     uint32_t lost = 0;
     wave_subs_end(s);
-    if (s->is_backlog)
-        backlog_on_session_end(s);
+    const uint32_t jobs = s->is_backlog ? backlog_on_session_end(s) : 0;
     if (s->q) {
         lost = pendings_release(s, &s->q->win);
         lost += pendings_release(s, &s->q->tail);
@@ -98,7 +97,7 @@ static uint32_t session_clear(struct session *s)
     persist_forget(s);
     if (!s->partition)
         claim_tell_unheld(s);
-    return lost;
+    return s->is_backlog ? jobs : lost;
 }
 
 void session_forget_loss(struct session *s)

@@ -82,7 +82,7 @@ void will_route(struct session *s, const struct message_in *m, uint64_t origin)
     struct shard *sh = s->shard;
     enum topic_verdict verdict;
     /* No counted copy: the stored one carries the time of CONNECT, and a new one is made when needed. */
-    struct publication p = {.m = *m, .by = s, .origin = origin, .client_hash = s->hash};
+    struct publication p = {.m = *m, .by = s, .origin = origin, .client_hash = share_client_hash(s)};
     const struct match *match = subs_match(&sh->subs, p.m.topic, &verdict);
     CHECK(match != NULL); /* checked at CONNECT, or after a change */
     COUNT(sh, WILL_PUBLISHED);

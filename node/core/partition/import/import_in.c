@@ -205,6 +205,8 @@ static void messages_take(struct intake *t)
             entry_take(t, &e);
     }
     slots_pad(t, t->piece->end);
+    if (t->session->is_backlog)
+        backlog_on_session(t->session);
     t->mark.end = t->piece->end > t->mark.end ? t->piece->end : t->mark.end;
     persist_touch(t->session);
 }

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_CORE_BACKLOG_MEMBER_I_H
+#define COVEY_CORE_BACKLOG_MEMBER_I_H
+
+/* Between member.c and member_return.c. */
+
+#include "node/core/backlog/state.h"
+#include "proto/shard/messages.h"
+
+static inline struct bytes member_id(const struct group_member *m)
+{
+    return bytes_of(m->id, m->id_n);
+}
+
+/* Has member_update() called at the end of the turn. */
+void member_wake(struct group_member *m);
+/* Does nothing while the backlog has no leader. */
+void member_join(struct group_member *m);
+enum leave_cause { LEAVE_BY_WORKER, LEAVE_BY_BROKER };
+void member_leave(struct group_member *m, enum leave_cause cause);
+/* Tells the backlog of the member's room, and unless seq is 0 of a job. The member has joined. */
+void member_answer(struct group_member *m, uint64_t seq, enum job_result result);
+/* Whether the group has somebody else for a job: so many connected members, or a persistent one. */
+bool member_has_takers(struct group_member *m, uint32_t online_min);
+
+#endif

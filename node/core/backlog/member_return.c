@@ -1,0 +1,187 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The jobs that a member gives back: because it cannot send them, is stalled, or leaves. */
+#include <stdlib.h>
+
+#include "node/core/backlog/backlog.h"
+#include "node/core/backlog/choose.h"
+#include "node/core/backlog/job.h"
+#include "node/core/backlog/member.h"
+#include "node/core/backlog/member_i.h"
+#include "node/core/deliver.h"
+
+/* A worker that has acknowledged nothing for two ack_timeouts and this time has lost all its jobs to others.
+ */
+enum { REVOKED_MARGIN_MS = 1000 };
+
+bool member_has_takers(struct group_member *m, uint32_t online_min)
+{
+    struct shard *sh = m->session->shard;
+    const struct group_name name = backlog_id_read(member_id(m));
+    routes_lock(sh->node->routes);
+    const struct route *r = routes_find(sh->node->routes, name.filter, name.group);
+    const bool is_there = r && (share_online(sh, r) >= online_min || backlog_is_wanted(sh, r));
+    routes_unlock(sh->node->routes);
+    return is_there;
+}
+
+static void slot_requeue(struct group_member *m, struct partition *from, const struct slot *slot)
+{
+    struct shard *sh = m->session->shard;
+    struct publication p = publication_of_msg(slot->msg, sh->wall_ms);
+    job_requeue(sh, from, &p, backlog_id_read(member_id(m)));
+    publication_fini(sh, &p);
+}
+
+void members_on_unsent(struct session *s, const struct slot *slot)
+{
+    if (!slot->is_job || slot->is_leased || slot->state != SLOT_READY || !slot->msg ||
+        msg_is_expired(slot->msg, s->shard->wall_ms))
+        return;
+    for (struct group_member *m = conn_extra(s->conn)->members; m; m = m->next) {
+        const bool is_taken_over = slot->ids.job.member == m->number + 1;
+        if (is_taken_over || (slot->ids.job.member == m->number && member_has_takers(m, 2)))
+            slot_requeue(m, session_partition(s), slot);
+        if (is_taken_over && m->end.id)
+            member_answer(m, 0, JOB_DECLINED);
+    }
+}
+
+static void slot_give_back(struct group_member *m, struct slot *slot)
+{
+    struct shard *sh = m->session->shard;
+    const bool is_waiting = slot->state == SLOT_READY;
+    if (!slot->is_leased)
+        slot_requeue(m, NULL, slot);
+    struct pending *claim = slot->pending;
+    if (is_waiting) {
+        sendq_count_out(m->session->q, slot);
+        slot->state = SLOT_DONE;
+    }
+    slot->pending = NULL;
+    slot->is_job = 0;
+    slot_clear(slot);
+    if (is_waiting)
+        pending_release(sh, claim, RC_UNSPECIFIED_ERROR);
+    else /* the backlog takes the job back when the member leaves */
+        pending_drop(claim);
+}
+
+/* Gives back the member's jobs from this number on, but for those in flight with QoS 2 [MQTT-4.8.2-5]. A slot
+ * that was sent stays in flight without its message. */
+static void jobs_give_back(struct group_member *m, uint64_t from, bool with_direct)
+{
+    struct sendq *q = m->session->q;
+    for (uint64_t seq = from; seq < q->win.end; seq++) {
+        struct slot *slot = ring_at(&q->win, seq);
+        if (slot->is_job && slot->ids.job.member == m->number && slot->state != SLOT_DONE &&
+            (slot->is_leased || (with_direct && slot->msg && (slot->qos < 2 || slot->state == SLOT_READY))))
+            slot_give_back(m, slot);
+    }
+}
+
+/* A job may be why a worker crashes, hangs or quits. */
+static enum leave_cause leave_cause_of(const struct conn *c)
+{
+    const bool is_by_worker = c->end == CONN_END_CLIENT || c->end == CONN_END_LOST ||
+                              c->end == CONN_END_KEEP_ALIVE || c->end == CONN_END_FAULT ||
+                              c->end == CONN_END_TAKEN_OVER || c->end == CONN_END_TRANSPORT;
+    return is_by_worker ? LEAVE_BY_WORKER : LEAVE_BY_BROKER;
+}
+
+static void member_free(struct group_member *m, struct conn *c)
+{
+    struct group_member **at = &c->extra->members;
+    while (*at != m)
+        at = &(*at)->next;
+    *at = m->next;
+    member_leave(m, leave_cause_of(c));
+    list_del(&m->link);
+    list_del(&m->due_link);
+    free(m);
+    conn_extra_trim(c);
+}
+
+/* Jobs for a backlog that is out of reach wait in the node's outbox. */
+void members_end(struct session *s, struct conn *c)
+{
+    s->is_stalled = 0;
+    for (struct group_member *m; (m = conn_extra(c)->members);) {
+        m->sub = NULL;
+        if (!m->has_joined) /* the backlog learns whose it is also from a member that leaves at once */
+            member_join(m);
+        if (s->q)
+            jobs_give_back(m, sendq_low(s->q), member_has_takers(m, 1));
+        member_free(m, c);
+    }
+}
+
+static bool holds_jobs(const struct group_member *m)
+{
+    const struct sendq *q = m->session->q;
+    for (uint64_t seq = q ? sendq_low(q) : 0; q && seq < q->win.end; seq++) {
+        const struct slot *slot = ring_at(&q->win, seq);
+        if (slot->is_job && slot->ids.job.member == m->number && slot->state != SLOT_DONE)
+            return true;
+    }
+    return false;
+}
+
+/* Whether the backlog has taken back all jobs that the member's worker holds. Each of them keeps its place in
+ * the worker's window, so only a new connection lets the worker go on. */
+static bool holds_only_revoked(struct group_member *m)
+{
+    const struct shard *sh = m->session->shard;
+    const struct group_settings *set = group_settings_find(sh->settings, backlog_id_read(member_id(m)).group);
+    if (set && set->ack_timeout_ms && holds_jobs(m) && sh->now_ms >= sh->patience_ms)
+        return sh->now_ms - m->quiet_ms >= 2 * set->ack_timeout_ms + REVOKED_MARGIN_MS;
+    m->quiet_ms = sh->now_ms;
+    return false;
+}
+
+/* May free m. */
+static void member_look(struct group_member *m)
+{
+    struct session *s = m->session;
+    const uint64_t sent = s->q && sendq_is_waiting(s->q) ? s->q->sent : 0;
+    if (sent && sent == m->sent_at_look) {
+        s->is_stalled = 1;
+        m->is_passed_over = !strategy_has_affinity(s->shard->settings->share_strategy) &&
+                            member_has_takers(m, 2) &&
+                            backlog_is_reachable(s->shard, backlog_id_read(member_id(m)));
+        jobs_give_back(m, sent, m->is_passed_over);
+        session_pump(s);
+    }
+    m->sent_at_look = sent;
+    const uint64_t done = m->leases ? 1 + m->deliveries - m->leases : 0;
+    m->is_holding_up = done && done == m->done_at_look;
+    m->done_at_look = done;
+    if (m->sub)
+        member_wake(m);
+    else if (!holds_jobs(m))
+        member_free(m, s->conn);
+}
+
+void members_look(struct shard *sh)
+{
+    struct list stuck; /* closing one connection frees all its members */
+    list_init(&stuck);
+    list_each_safe (l, &sh->groups->members) {
+        struct group_member *m = container_of(l, struct group_member, link);
+        if (!holds_only_revoked(m)) {
+            member_look(m);
+            continue;
+        }
+        list_del(&m->due_link);
+        list_push(&stuck, &m->due_link);
+    }
+    for (struct list *l; (l = list_pop(&stuck));) {
+        const struct session *s = container_of(l, struct group_member, due_link)->session;
+        char id[LOG_ESCAPED_MAX];
+        LOG(sh->node->conf.log, LOG_NOTICE,
+            "worker disconnected client_id=\"%s\" why=\"it has acknowledged nothing for twice the "
+            "ack_timeout\"",
+            log_escape(id, session_id(s)));
+        conn_close(s->conn, RC_ADMINISTRATIVE_ACTION, "No job was acknowledged in twice the ack_timeout",
+                   CONN_END_KICKED);
+    }
+}

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_CORE_BACKLOG_TOTALS_H
+#define COVEY_CORE_BACKLOG_TOTALS_H
+
+/* What a backlog counts. The jobs that it has received are those that have ended and those that it has. */
+
+#include <stdint.h>
+
+/* Why a job leaves its backlog. The counters messages.shared.ended.* are in this order. */
+enum job_end {
+    JOB_END_ACKNOWLEDGED,
+    JOB_END_HANDED_OVER, /* with QoS 2, to a member's session. It is received anew if that cannot take it */
+    JOB_END_DEAD_LETTER,
+    JOB_END_EXPIRED,
+    JOB_END_PURGED,    /* by an operator */
+    JOB_END_ABANDONED, /* the group has no subscription any more, and is not named in the settings */
+    JOB_END_DROPPED,   /* it has failed, and its group has no dead letters; or it could not be stored */
+    JOB_ENDS,
+};
+
+/* Since this shard runs the backlog. The jobs that it has found in the store count as received. */
+struct job_totals {
+    uint64_t received;
+    uint64_t ended[JOB_ENDS];
+    uint64_t redelivered;
+};
+
+/* Tenths of jobs a second, over the last few seconds. */
+struct job_rates {
+    uint64_t received_tenths, done_tenths;
+    uint64_t at_ms, received, done; /* the last sample */
+};
+
+#endif
