@@ -367,6 +367,10 @@ static void on_closed(struct client *c)
                       (c->is_local && !is_clean(c) && run.stage != STAGE_LOCAL);
     if (c->is_leaving && !is_excused && has_will(c))
         judge_will_fate(c->will, WILL_FORBIDDEN);
+    /* With an ack_timeout, the broker disconnects a worker whose acknowledgements have stopped for seconds.
+     */
+    is_excused |= client_is_worker(c->number) && w->nodes[node].settings.backlogs.groups_n &&
+                  (w->now_ms < c->hangs_until_ms + 1000 || w->now_ms < run.troubled_ms + 1000);
     if (c->is_online && !c->is_leaving && !is_excused)
         finding("the connection of client %u was closed", c->number);
     hang_up(c);

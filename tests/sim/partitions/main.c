@@ -144,6 +144,7 @@ static void step(void)
         requests_step();
     world_step(run.world);
     clients_step();
+    balance_step();
 }
 
 static void settle(void)

@@ -38,6 +38,10 @@ extern struct run run;
 /* Prints the seed, the text and the end of the trace, and ends the program. */
 _Noreturn void finding(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 
+/* ---- balance.c ---- */
+
+void balance_step(void);
+
 /* ---- clients.c ---- */
 
 enum role {
