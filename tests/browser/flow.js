@@ -274,7 +274,7 @@ export function flow({ browser, url }) {
         await dialog.waitFor({ state: "hidden" });
         await page.getByTestId("kick").click();
         await page.getByRole("dialog").getByRole("button", { name: "Kick" }).click();
-        await page.getByText("kickme is gone.").waitFor();
+        await page.getByText("kickme is disconnected.").waitFor();
       } finally {
         victim?.kill();
       }

@@ -311,6 +311,41 @@ export function operate({ browser, url }) {
       await page.getByText("Jobs deleted: 7.").waitFor();
       await page.getByTestId("queue").waitFor({ state: "detached" });
     })],
+    ["operate_retry_a_dead_letter_and_kick_a_worker", task(browser, env.PAIR_URL, async ({ page, connect, pictures }) => {
+      const port = Number(env.PAIR_PORT), group = "$share/mail/letters/#", got = [];
+      const worker = async (handle) => {
+        const client = await connect("mailer", { port, clean: false, reconnectPeriod: 0, properties: { sessionExpiryInterval: 600, receiveMaximum: 1 } });
+        client.handleMessage = (packet, acknowledge) => handle(String(packet.payload), client, acknowledge);
+        await client.subscribeAsync([group, "$share/other/parcels"], { qos: 1 });
+      };
+      const answer = async (button) => {
+        await page.locator(".el-message-box").getByRole("button", { name: button }).click();
+        await page.locator(".el-message-box").waitFor({ state: "detached" });
+      };
+      await worker((_job, client) => client.stream.destroy());
+      const office = await connect("post-office", { port });
+      await office.publishAsync("letters/1", "no address", { qos: 1 });
+
+      await page.getByTestId("nav-groups").click();
+      await page.locator(`tr[data-row='${group}']`).getByTestId("members").click();
+      const letter = page.getByTestId("dead-letters").locator("tr", { hasText: "no address" });
+      await letter.getByText("its worker disconnected").waitFor();
+      await pictures("dead-letters");
+      await worker((job, _client, acknowledge) => job === "no address" && got.push(job) && acknowledge());
+      await letter.getByTestId("retry").click();
+      await until(async () => got.length === 1, "the worker gets the job again", 60);
+      await page.getByTestId("dead-letters").waitFor({ state: "detached" });
+
+      for (let i = 0; i < 3; i++) await office.publishAsync("parcels", `parcel ${i}`, { qos: 1 });
+      await page.getByTestId("workers").getByRole("link", { name: "mailer" }).click();
+      await page.getByTestId("kick").click();
+      await answer("Kick");
+      await page.getByText("mailer is disconnected.").waitFor();
+      await page.goto(`${env.PAIR_URL}#/clients/mailer`);
+      await page.getByTestId("discard").click();
+      await page.getByText("This client is the last member of $share/other/parcels. Jobs that are deleted with its backlog: 3.").waitFor();
+      await answer("Discard");
+    })],
     ["operate_errors_and_the_name_of_a_rule_in_chinese", task(browser, url, async ({ page, pictures }) => {
       const write = async (text) => {
         await page.getByTestId("sql").focus();

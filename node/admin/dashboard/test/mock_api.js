@@ -203,8 +203,9 @@ function banDelete(state, [as, who]) {
   return removed(state.bans.length < before);
 }
 
-const BACKLOG = { backlog: 8412, backlog_bytes: 1093560, backlog_percent: 84, inflight: 2, oldest_age: 754 };
-const job = (i) => ({ topic: `orders/${i}`, qos: 1, inflight: i < 2, publish_at: ago(754 - i), payload_size: 13, payload: btoa(`{"crates": ${i}}`) });
+const BACKLOG = { backlog: 8412, backlog_bytes: 1093560, backlog_percent: 84, inflight: 2, oldest_age: 754, dead_letters: 2, received: 20416,
+  redelivered: 9, ended_acknowledged: 12000, ended_dead_letter: 2, received_rate: 31.5, done_rate: 18.2 };
+const job = (i) => ({ id: i + 1, attempts: 0, topic: `orders/${i}`, qos: 1, inflight: i < 2, publish_at: ago(754 - i), payload_size: 13, payload: btoa(`{"crates": ${i}}`) });
 const groupMembers = (state, [topic]) => [200, state.subscriptions.filter((s) => s.topic === topic && state.clients.get(s.clientid)?.connected)
   .map(({ clientid }, i) => ({ topic, clientid, deliveries: i * 1204, inflight: i ? 0 : 2, stalled: !i }))];
 
@@ -330,6 +331,7 @@ export const routes = [
   ["GET", at("/clients"), clients],
   ["GET", at(`/clients/${one}`), (s, [id]) => (s.clients.has(id) ? [200, s.clients.get(id)] : [404, { code: "CLIENTID_NOT_FOUND", message: "Client ID not found." }])],
   ["DELETE", at(`/clients/${one}`), (s, [id]) => removed(s.clients.delete(id))],
+  ["POST", at(`/clients/${one}/disconnect`), (s, [id]) => removed(s.clients.delete(id))],
   ["GET", at(`/clients/${one}/subscriptions`), (s, [id]) => [200, s.subscriptions.filter((x) => x.clientid === id)]],
   ["POST", at(`/clients/${one}/subscribe`), subscribe],
   ["POST", at(`/clients/${one}/unsubscribe`), unsubscribe],
@@ -341,6 +343,7 @@ export const routes = [
   ["GET", at("/shared_groups"), groups],
   ["GET", at(`/shared_groups/${one}/members`), groupMembers],
   ["GET", at(`/shared_groups/${one}/backlog`), () => [200, [0, 1, 2, 3].map(job)]],
+  ["GET", at(`/shared_groups/${one}/dead_letters`), () => [200, [4, 5].map((i) => ({ ...job(i), attempts: 5, reason: "worker_lost" }))]],
   ["GET", at("/mqtt/delayed/messages"), (s, _p, q) => page(s.delayed.filter((m) => !q.topic || m.topic === q.topic).map((m) => ({ ...m, payload: undefined })), q)],
   ["GET", at(`/mqtt/delayed/messages/${one}/${one}`), (s, [n, id]) => found(s.delayed.find((m) => m.node === n && m.msgid === id))],
   ["DELETE", at(`/mqtt/delayed/messages/${one}/${one}`), (s, [n, id]) => [204, void (s.delayed = s.delayed.filter((m) => m.node !== n || m.msgid !== id))]],

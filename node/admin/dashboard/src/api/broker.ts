@@ -24,6 +24,9 @@ const DEVICE_USERS = "authentication/password_based:built_in_database/users";
 const DEVICE_RULES = "authorization/sources/built_in_database/rules";
 const rulesPath = (of: DeviceRulesOf, name: string) => `${DEVICE_RULES}/${of}${of === "all" ? "" : `/${part(name)}`}`;
 
+// Without an id: all jobs of the list.
+const jobsPath = (topic: string, list: "backlog" | "dead_letters", id?: number) => `shared_groups/${part(topic)}/${list}${id ? `/${id}` : ""}`;
+
 export const api = {
   login: (username: string, password: string) => http.post<Login>("login", { username, password }),
   logout: (username: string) => http.post<void>("logout", { username }),
@@ -48,7 +51,8 @@ export const api = {
   clientUnsubscribe: (id: string, topic: string) => http.post<void>(`clients/${part(id)}/unsubscribe`, { topic }),
   clientQueue: (id: string) => listOf<QueuedMessage>(`clients/${part(id)}/queue`),
   clientsRefused: (query: Query) => pageOf<RefusedClient>("refused_clients", query),
-  clientKick: (id: string) => http.delete<void>(`clients/${part(id)}`),
+  clientKick: (id: string) => http.post<void>(`clients/${part(id)}/disconnect`),
+  clientDiscard: (id: string) => http.delete<void>(`clients/${part(id)}`),
 
   subscriptions: (query: Query) => pageOf<Subscription>("subscriptions", query),
   topics: (query: Query) => pageOf<Topic>("topics", query),
@@ -61,7 +65,10 @@ export const api = {
   groups: (query: Query) => pageOf<SharedGroup>("shared_groups", query),
   groupMembers: (topic: string) => listOf<GroupMember>(`shared_groups/${part(topic)}/members`),
   groupBacklog: (topic: string) => listOf<QueuedMessage>(`shared_groups/${part(topic)}/backlog`),
-  groupPurge: (topic: string) => http.delete<{ deleted: number }>(`shared_groups/${part(topic)}/backlog`),
+  groupPurge: (topic: string, id?: number) => http.delete<{ deleted: number }>(jobsPath(topic, "backlog", id)),
+  deadLetters: (topic: string) => listOf<QueuedMessage>(jobsPath(topic, "dead_letters")),
+  deadLettersRetry: (topic: string, id?: number) => http.post<{ retried: number }>(`${jobsPath(topic, "dead_letters", id)}/retry`),
+  deadLettersDelete: (topic: string, id?: number) => http.delete<{ deleted: number }>(jobsPath(topic, "dead_letters", id)),
   delayed: (query: Query) => pageOf<Delayed>("mqtt/delayed/messages", query),
   delayedGet: (node: string, id: string) => http.get<Delayed>(`mqtt/delayed/messages/${part(node)}/${part(id)}`),
   delayedDelete: (node: string, id: string) => http.delete<void>(`mqtt/delayed/messages/${part(node)}/${part(id)}`),

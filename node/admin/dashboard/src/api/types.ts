@@ -304,6 +304,18 @@ export interface SharedGroup {
   backlog_percent?: number;
   inflight?: number; // jobs of the backlog that members hold
   oldest_age?: number; // seconds
+  dead_letters?: number;
+  received?: number; // this and the next ones: since the backlog's node runs it
+  redelivered?: number;
+  ended_acknowledged?: number;
+  ended_handed_over?: number;
+  ended_dead_letter?: number;
+  ended_expired?: number;
+  ended_purged?: number;
+  ended_dropped?: number;
+  received_rate?: number; // a second
+  done_rate?: number;
+  settings?: { ack_timeout_ms: number; max_attempts: number; prefetch: number; dead_letter_topic: string }; // of a named group; 0: no limit
   nodes?: { node: string; members: number; connected: number }[];
 }
 
@@ -430,6 +442,9 @@ export interface QueuedMessage {
   publish_at: string;
   payload_size: number;
   payload: string;
+  id?: number; // of a job or a dead letter, as the next two
+  attempts?: number;
+  reason?: string;
 }
 
 export interface TopicLevel {

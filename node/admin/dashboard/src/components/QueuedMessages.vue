@@ -1,5 +1,6 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
-<!-- The first messages of a client's queue, or of a backlog. length: how many there are in all. The slot goes beside the title. -->
+<!-- The first messages of a client's queue, or of a backlog. length: how many there are in all. The slot goes beside the title,
+     and the slot `actions` into each row. -->
 <script setup lang="ts">
 import { computed, shallowRef } from "vue";
 import { useI18n } from "vue-i18n";
@@ -10,8 +11,8 @@ import { previewOf } from "../lib/payload";
 import { usePoll } from "../lib/poll";
 import DataTable from "./DataTable.vue";
 
-const props = defineProps<{ title: string; fetch: () => Promise<QueuedMessage[]>; length: number }>();
-const { t } = useI18n();
+const props = defineProps<{ title: string; fetch: () => Promise<QueuedMessage[]>; length: number; of?: "jobs" | "deadLetters" }>();
+const { t, te } = useI18n();
 const rows = shallowRef<(QueuedMessage & { n: number })[]>([]);
 const poll = usePoll(async () => {
   rows.value = (await props.fetch()).map((m, i) => ({ ...m, n: i + 1 }));
@@ -20,19 +21,24 @@ const columns = computed(() => [
   { key: "publish_at", label: t("retained.at") },
   { key: "topic", label: t("retained.topic"), isCode: true },
   { key: "qos", label: "QoS", isNumber: true },
-  { key: "inflight", label: t("client.inflight") },
+  props.of === "deadLetters" ? { key: "reason", label: t("group.reason") } : { key: "inflight", label: t("client.inflight") },
+  ...(props.of ? [{ key: "attempts", label: t("group.attempts"), isNumber: true }] : []),
   { key: "payload", label: t("retained.payload"), isCode: true, sort: false as const },
 ]);
+defineExpose({ refresh: poll.now });
 </script>
 
 <template>
-  <section class="card flush" data-test="queue">
+  <section class="card flush" :data-test="of === 'deadLetters' ? 'dead-letters' : 'queue'">
     <h2>{{ title }}<span class="aside">{{ t("client.waitingOf", { n: count(rows.length), all: count(Math.max(length, rows.length)) }) }}</span><slot /></h2>
     <div class="bounded">
       <data-table :columns="columns" :rows="rows" :row-key="(m) => String(m.n)" :caption="title" :is-loading="poll.isLoading.value"
         :error="poll.error.value" :empty="t('client.waitingOnDisk')">
         <template #publish_at="{ row }">{{ time(row.publish_at) }}</template>
         <template #inflight="{ row }">{{ t(row.inflight ? "yes" : "no") }}</template>
+        <template #reason="{ row }">{{ te(`group.reasons.${row.reason}`) ? t(`group.reasons.${row.reason}`) : row.reason }}</template>
+        <template #attempts="{ row }">{{ count(row.attempts) }}</template>
+        <template v-if="$slots.actions" #actions="{ row }"><slot name="actions" :row="row" /></template>
         <template #payload="{ row }">{{ plain(previewOf(row)) || t("payload.empty") }}</template>
       </data-table>
     </div>

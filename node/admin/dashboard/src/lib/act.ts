@@ -45,5 +45,5 @@ export async function act(done: string | (() => string), run: () => Promise<unkn
 // Asks with the sentence of hits() before the text. If they cannot be counted, that is said, and nothing is changed.
 export async function isSureOf(title: string, hits: () => Promise<string>, text: string): Promise<boolean> {
   let counted = "";
-  return (await act("", async () => (counted = await hits()))) && isSure(title, `${counted} ${text}`, title);
+  return (await act("", async () => (counted = await hits()))) && isSure(title, `${counted} ${text}`.trim(), title);
 }

@@ -5,8 +5,9 @@ import { useI18n } from "vue-i18n";
 import { useRoute, useRouter } from "vue-router";
 import { api } from "../api/broker";
 import type { Client, SubscribeOptions, Subscription, Why } from "../api/types";
-import { act, isSure } from "../lib/act";
-import { kickQuestion, protocol } from "../lib/clients";
+import { act, isSureOf } from "../lib/act";
+import { discard, kick, protocol } from "../lib/clients";
+import { jobsLostWith } from "../lib/hits";
 import { NONE, bytes, count, duration, expiry, short, time } from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { mayAct } from "../lib/session";
@@ -93,11 +94,8 @@ const columns = computed(() => [
   { key: "rh", label: t("subscription.retainHandling") },
 ]);
 
-async function kick() {
-  if (!client.value) return;
-  const [title, text] = kickQuestion(client.value);
-  if (!(await isSure(title, text, title))) return;
-  if (await act(t("client.kicked", { id }), () => api.clientKick(id))) void router.push("/clients");
+async function end(how: typeof kick) {
+  if (client.value && (await how(client.value))) void router.push("/clients");
 }
 async function banned() {
   isBanning.value = false;
@@ -108,7 +106,7 @@ async function add(options: SubscribeOptions) {
   await poll.now();
 }
 async function remove(s: Subscription) {
-  if (!(await isSure(t("subscription.remove"), t("subscription.removeSure", { topic: s.topic, id }), t("subscription.remove")))) return;
+  if (!(await isSureOf(t("subscription.remove"), () => jobsLostWith([s.topic]), t("subscription.removeSure", { topic: s.topic, id })))) return;
   await act(t("subscription.removed", { topic: s.topic }), () => api.clientUnsubscribe(id, s.topic));
   await poll.now();
 }
@@ -125,7 +123,8 @@ async function remove(s: Subscription) {
     <router-link data-test="why" :to="{ path: '/why', query: { clientid: id } }">{{ t("client.why") }}</router-link>
     <span class="grow"></span>
     <template v-if="client && mayAct()">
-      <el-button type="danger" plain data-test="kick" @click="kick">{{ t(client.connected === false ? "client.discard" : "client.kick") }}</el-button>
+      <el-button v-if="client.connected !== false" type="danger" plain data-test="kick" @click="end(kick)">{{ t("client.kick") }}</el-button>
+      <el-button type="danger" plain data-test="discard" @click="end(discard)">{{ t("client.discard") }}</el-button>
       <el-button type="danger" plain data-test="ban" @click="isBanning = true">{{ t("client.ban") }}</el-button>
     </template>
   </div>

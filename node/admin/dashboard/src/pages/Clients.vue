@@ -4,8 +4,7 @@ import { computed, reactive, shallowRef } from "vue";
 import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
 import type { Client } from "../api/types";
-import { act, isSure } from "../lib/act";
-import { kickQuestion } from "../lib/clients";
+import { discard, kick } from "../lib/clients";
 import { NONE, count, short, time } from "../lib/format";
 import { useList } from "../lib/list";
 import { name } from "../lib/names";
@@ -39,11 +38,8 @@ const columns = computed(() => [
   { key: "connected_at", label: t("client.connectedAt") },
 ]);
 
-async function kick(row: Client) {
-  const [title, text] = kickQuestion(row);
-  if (!(await isSure(title, text, title))) return;
-  await act(t("client.kicked", { id: row.clientid }), () => api.clientKick(row.clientid));
-  await list.now();
+async function end(row: Client) {
+  if (await (row.connected === false ? discard : kick)(row)) await list.now();
 }
 </script>
 
@@ -82,7 +78,7 @@ async function kick(row: Client) {
       <template #mqueue_len="{ row }">{{ count(row.mqueue_len) }}</template>
       <template #connected_at="{ row }"><span class="one-line">{{ time(row.connected_at) }}</span></template>
       <template v-if="mayAct()" #actions="{ row }">
-        <el-button size="small" data-test="kick" @click="kick(row)">{{ t(row.connected === false ? "client.discard" : "client.kick") }}</el-button>
+        <el-button size="small" data-test="kick" @click="end(row)">{{ t(row.connected === false ? "client.discard" : "client.kick") }}</el-button>
       </template>
       <template #empty>
         <router-link v-if="!isFiltered" to="/tools/websocket">{{ t("client.tryTool") }}</router-link>

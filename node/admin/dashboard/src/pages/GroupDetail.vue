@@ -1,13 +1,13 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
-<!-- One shared subscription: its backlog, its members with their deliveries, and its oldest jobs. -->
+<!-- One shared subscription: its backlog and rates, its members with their deliveries, its oldest jobs and its dead letters. -->
 <script setup lang="ts">
-import { computed, shallowRef } from "vue";
+import { computed, nextTick, ref, shallowRef } from "vue";
 import { useI18n } from "vue-i18n";
 import { useRoute } from "vue-router";
 import { api } from "../api/broker";
-import type { GroupMember, SharedGroup, Subscription } from "../api/types";
-import { act, isSureOf } from "../lib/act";
-import { bytes, count } from "../lib/format";
+import type { GroupMember, QueuedMessage, SharedGroup, Subscription } from "../api/types";
+import { act, isSure, isSureOf } from "../lib/act";
+import { NONE, bytes, count, duration } from "../lib/format";
 import { isNearlyFull, jobsOf, nodesOf, oldestOf, strategyOf } from "../lib/groups";
 import { jobsHit } from "../lib/hits";
 import { name } from "../lib/names";
@@ -15,6 +15,7 @@ import { usePoll } from "../lib/poll";
 import { mayAct } from "../lib/session";
 import DataTable from "../components/DataTable.vue";
 import Facts from "../components/Facts.vue";
+import LiveChart from "../components/LiveChart.vue";
 import PageHead from "../components/PageHead.vue";
 import Problem from "../components/Problem.vue";
 import QueuedMessages from "../components/QueuedMessages.vue";
@@ -23,16 +24,22 @@ import StateTag from "../components/StateTag.vue";
 type Member = Subscription & Partial<GroupMember> & { state: keyof typeof KINDS };
 
 const MEMBERS_MAX = 500;
+const WINDOW_S = 600;
 const KINDS = { online: "good", stalled: "warn", offline: "none" } as const;
 const { t } = useI18n();
 const topic = String(useRoute().params.name);
 const group = shallowRef<SharedGroup | null>();
 const members = shallowRef<Member[]>([]);
+const chart = ref<InstanceType<typeof LiveChart>>();
+const jobs = ref<InstanceType<typeof QueuedMessages>>();
+const letters = ref<InstanceType<typeof QueuedMessages>>();
 
 const poll = usePoll(async () => {
   const [found, subscribed, connected] = await Promise.all([api.groups({ topic }), api.subscriptions({ topic, limit: MEMBERS_MAX }), api.groupMembers(topic)]);
   const byId = new Map(connected.map((m) => [m.clientid, m]));
   group.value = found.data[0] ?? null;
+  await nextTick(); // the chart is there once the group is
+  if (group.value) chart.value?.append(Date.now() / 1000, [group.value.received_rate ?? 0, group.value.done_rate ?? 0]);
   members.value = subscribed.data.map((s) => {
     const m = byId.get(s.clientid);
     return { ...m, ...s, state: !m ? "offline" : m.stalled ? "stalled" : "online" };
@@ -58,6 +65,23 @@ const cards = computed(() => {
     ] },
   ];
 });
+const outcomes = computed(() => {
+  const g = group.value;
+  return !g ? [] : [
+    { label: t("group.received"), value: count(g.received) },
+    { label: t("group.done"), value: count((g.ended_acknowledged ?? 0) + (g.ended_handed_over ?? 0)) },
+    { label: t("group.redelivered"), value: count(g.redelivered) },
+    { label: t("group.deadLettered"), value: count(g.ended_dead_letter) },
+    { label: t("group.expired"), value: count(g.ended_expired) },
+    { label: t("group.deleted"), value: count((g.ended_purged ?? 0) + (g.ended_dropped ?? 0)) },
+    ...(!g.settings ? [] : [
+      { label: "ack_timeout", value: g.settings.ack_timeout_ms ? duration(g.settings.ack_timeout_ms) : "∞" },
+      { label: "max_attempts", value: g.settings.max_attempts ? count(g.settings.max_attempts) : "∞" },
+      { label: "prefetch", value: g.settings.prefetch ? count(g.settings.prefetch) : "∞" },
+      { label: "dead_letter_topic", value: g.settings.dead_letter_topic || NONE, isCode: true },
+    ]),
+  ];
+});
 const columns = computed(() => [
   { key: "clientid", label: t("client.id"), isCode: true },
   { key: "state", label: t("client.state") },
@@ -67,11 +91,27 @@ const columns = computed(() => [
   { key: "node", label: t("node.name"), isCode: true },
 ]);
 
-async function purge() {
-  if (!(await isSureOf(t("group.purge"), () => jobsHit(topic), t("group.purgeSure")))) return;
+const refresh = () => Promise.all([poll.now(), jobs.value?.refresh(), letters.value?.refresh()]);
+
+async function remove(call: typeof api.groupPurge, id?: number) {
   let deleted = 0;
-  await act(() => t("group.purged", { n: count(deleted) }), async () => ({ deleted } = await api.groupPurge(topic)));
-  await poll.now();
+  await act(() => t("group.purged", { n: count(deleted) }), async () => ({ deleted } = await call(topic, id)));
+  await refresh();
+}
+async function purge() {
+  if (await isSureOf(t("group.purge"), () => jobsHit(topic), t("group.purgeSure"))) await remove(api.groupPurge);
+}
+async function removeOne(call: typeof api.groupPurge, job: QueuedMessage) {
+  if (job.id && (await isSure(t("group.delete"), t("group.deleteSure", { topic: job.topic }), t("group.delete")))) await remove(call, job.id);
+}
+async function removeLetters() {
+  const counted = async () => t("group.deadLettersHit", { n: count((await api.groups({ topic })).data[0]?.dead_letters ?? 0) });
+  if (await isSureOf(t("group.deleteAll"), counted, t("group.deleteAllSure"))) await remove(api.deadLettersDelete);
+}
+async function retry(id?: number) {
+  let retried = 0;
+  await act(() => t("group.retried", { n: count(retried) }), async () => ({ retried } = await api.deadLettersRetry(topic, id)));
+  await refresh();
 }
 </script>
 
@@ -83,6 +123,11 @@ async function purge() {
   <p v-else-if="group === null" class="problem" role="alert">{{ t("group.gone") }}</p>
   <template v-if="group">
     <div class="three" data-test="backlog"><facts v-for="card in cards" :key="card.title" v-bind="card" /></div>
+    <div class="two">
+      <facts :title="t('group.outcomes')" :facts="outcomes" data-test="outcomes" />
+      <live-chart ref="chart" :title="t('group.rates')" :unit="t('unit.perS')" :window-s="WINDOW_S"
+        :lines="[{ label: t('group.received'), color: '--line-1' }, { label: t('group.done'), color: '--line-2' }]" />
+    </div>
     <section class="card flush" data-test="workers">
       <h2>{{ t("group.members") }}<span class="aside">{{ members.length < group.members
         ? t("group.first", { n: count(members.length), all: count(group.members) }) : t("group.deliveriesSince") }}</span></h2>
@@ -95,8 +140,20 @@ async function purge() {
         </data-table>
       </div>
     </section>
-    <queued-messages v-if="jobsOf(group) && mayAct()" :title="t('group.jobs')" :fetch="() => api.groupBacklog(topic)" :length="jobsOf(group)">
+    <queued-messages v-if="group.dead_letters && mayAct()" ref="letters" of="deadLetters" :title="t('group.deadLetters')" :fetch="() => api.deadLetters(topic)"
+      :length="group.dead_letters">
+      <el-button size="small" class="aside-end" data-test="retry-all" @click="retry()">{{ t("group.retryAll") }}</el-button>
+      <el-button size="small" type="danger" plain data-test="delete-all" @click="removeLetters">{{ t("group.deleteAll") }}</el-button>
+      <template #actions="{ row }">
+        <el-button size="small" data-test="retry" @click="retry(row.id)">{{ t("group.retry") }}</el-button>
+        <el-button size="small" data-test="delete" @click="removeOne(api.deadLettersDelete, row)">{{ t("group.delete") }}</el-button>
+      </template>
+    </queued-messages>
+    <queued-messages v-if="jobsOf(group) && mayAct()" ref="jobs" of="jobs" :title="t('group.jobs')" :fetch="() => api.groupBacklog(topic)" :length="jobsOf(group)">
       <el-button size="small" type="danger" plain class="aside-end" data-test="purge" @click="purge">{{ t("group.purge") }}</el-button>
+      <template #actions="{ row }">
+        <el-button v-if="row.id" size="small" data-test="delete" @click="removeOne(api.groupPurge, row)">{{ t("group.delete") }}</el-button>
+      </template>
     </queued-messages>
   </template>
 </template>

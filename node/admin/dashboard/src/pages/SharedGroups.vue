@@ -24,6 +24,7 @@ const columns = computed(() => [
   { key: "backlog", label: t("group.waiting"), isNumber: true },
   { key: "inflight", label: t("group.held"), isNumber: true },
   { key: "oldest_age", label: t("group.oldest"), isNumber: true },
+  { key: "dead_letters", label: t("group.deadLetters"), isNumber: true },
   { key: "nodes", label: t("group.nodes"), isCode: true, sort: false as const },
 ]);
 </script>
@@ -45,6 +46,7 @@ const columns = computed(() => [
       <template #backlog="{ row }"><span :class="{ bad: isNearlyFull(row) }">{{ count(row.backlog) }}</span></template>
       <template #inflight="{ row }">{{ count(row.inflight) }}</template>
       <template #oldest_age="{ row }">{{ oldestOf(row) }}</template>
+      <template #dead_letters="{ row }"><span :class="{ bad: row.dead_letters }">{{ count(row.dead_letters) }}</span></template>
       <template #nodes="{ row }">{{ nodesOf(row) }}</template>
     </data-table>
     <pager :list="list" />
