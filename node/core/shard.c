@@ -52,7 +52,8 @@ void shard_settings_set(struct shard *sh, const struct settings *settings)
     if (!settings->overload.is_on)
         sh->overload = (struct overload){0};
     sh->settings = settings;
-    if (before->hides_sys != settings->hides_sys)
+    const bool may_have_dead_letters = sh->gate.acl && settings->backlogs.groups_n;
+    if (before->hides_sys != settings->hides_sys || may_have_dead_letters)
         gate_renew(sh);
     TELL(sh, settings, .before = before);
 }

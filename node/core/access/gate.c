@@ -401,6 +401,8 @@ static bool lets_reach(struct shard *sh, struct session *s, struct bytes topic, 
 {
     struct bytes seen = mount_off(s->mount, topic);
     struct verdict verdict = verdict_on(sh, s, ACL_SUBSCRIBE, gate_topic_hash(sh, seen), seen);
+    if (unlikely(sh->settings->backlogs.groups_n))
+        verdict = gate_judge_dead_letter(sh, s, seen, verdict);
     if (likely(verdict.allows) || (verdict.is_open && is_granted))
         return true;
     /* The node that passes the message to the client decides. */
@@ -429,6 +431,7 @@ bool gate_lets_pass(struct shard *sh, const struct publication *p, struct subscr
         bool is_whole;
         struct bytes filter = mount_off(sub->session->mount, route_filter(sub->route));
         struct verdict verdict = gate_judge_filter(sh, sub->session, filter, &is_whole);
+        is_whole = is_whole && !gate_has_dead_letters(sh);
         bool all = !g->asks_reach && is_whole && (verdict.allows || (verdict.is_open && is_granted));
         sub->pass = (uint8_t)((g->pass & ~PASS_BITS) | (all ? PASS_WHOLE : PASS_BY_TOPIC));
     }

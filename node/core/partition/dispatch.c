@@ -4,8 +4,8 @@
 
 #include <stdlib.h>
 
+#include "node/core/backlog/consumer.h"
 #include "node/core/backlog/groups.h"
-#include "node/core/backlog/lease.h"
 #include "node/core/backlog/member.h"
 #include "node/core/partition/acl_digests.h"
 #include "node/core/partition/mirror/copies.h"
@@ -321,6 +321,7 @@ void partitions_on_frame(struct shard *sh, struct shard_frame *frame)
         [MESSAGE_ACL_DIGEST] = acl_digests_on_message,
         [MESSAGE_RESIGNED] = on_announcement,
         [MESSAGE_CLOCK] = clocks_on_message,
+        [MESSAGE_JOB_QOS0] = member_on_message,
     };
     struct shard_message m = {.peer = (uint8_t)frame->peer, .from = frame->from};
     for (struct cursor c = cursor_of(bytes_of(frame->body, frame->n)); message_take(&c, &m);) {
