@@ -40,7 +40,7 @@ function(covey_feature name title)
   set(COVEY_LEFT_OUT ${COVEY_LEFT_OUT} "${title}" PARENT_SCOPE)
 endfunction()
 
-# Finds a library that the program loads with dlopen() when a connector needs it (node/rules/connectors/library.h). Sets
+# Finds a library that the program loads with dlopen() when a connector needs it (node/outbound/library.h). Sets
 # `out` to its soname, or to nothing if the shared library or its header is missing.
 function(covey_soname out name header)
   find_library(library ${name} NO_CACHE)

@@ -13,6 +13,7 @@ add_subdirectory(mail)
 add_subdirectory(libcurl)
 add_subdirectory(mesh)
 covey_prefer_compile_time() # the simulators spend their time in the folders above
+add_subdirectory(outbound)
 add_subdirectory(rules)
 covey_leave_unoptimised() # no test computes much in the folders below
 add_subdirectory(import)
@@ -44,6 +45,7 @@ target_link_libraries(covey_all INTERFACE
   node_limits
   node_mail
   node_mesh
+  node_outbound
   node_plugins_exhook
   node_plugins_hooks
   node_plugins_mosquitto

@@ -1,21 +1,16 @@
 covey_library(NAME node_rules_connectors SOURCES
   action_manager.c
-  address.c
-  await.c
   batch.c
-  client.c
-  client_tls.c
   condvar.c
   health_checker.c
   keys.c
-  library.c
   mqtt/mqtt_client.c
   mqtt/mqtt_filters.c
   mqtt/mqtt_packets.c
-  option.c
   outcomes.c
   poison.c
   ready_set.c
+  record_option.c
   retarget.c
   sender.c
   sender_status.c
@@ -24,7 +19,7 @@ covey_library(NAME node_rules_connectors SOURCES
   stored_queue.c
   types.c
   window.c
-  DEPS node_libcurl proto_mqtt proto_topic node_rules_engine node_schema node_core storage proto_base
+  DEPS node_outbound node_libcurl proto_mqtt proto_topic node_rules_engine node_schema node_core storage proto_base
   LIBS PkgConfig::JANSSON OpenSSL::SSL Threads::Threads ${CMAKE_DL_LIBS})
 
 # Adds the sources of a connector type if its build switch is on (cmake/CoveyFeatures.cmake), and tells types.c.
@@ -50,11 +45,4 @@ connector_type(redis redis.c)
 if(NOT COVEY_HAS_MQTT)
   target_sources(node_rules_connectors PRIVATE mqtt/mqtt_source_none.c)
 endif()
-if(COVEY_HAS_PGSQL)
-  target_include_directories(node_rules_connectors SYSTEM PRIVATE ${PQ_INCLUDE_DIRS})
-endif()
-if(COVEY_HAS_REDIS)
-  target_link_libraries(node_rules_connectors PRIVATE ${HIREDIS_LIBRARY})
-endif()
 set_property(SOURCE kafka.c PROPERTY COMPILE_DEFINITIONS SONAME_KAFKA="${RDKAFKA_SONAME}")
-set_property(SOURCE mysql.c PROPERTY COMPILE_DEFINITIONS SONAME_MARIADB="${MARIADB_SONAME}")

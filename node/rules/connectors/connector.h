@@ -9,12 +9,13 @@
  * One thread uses an instance of a type. Its functions may block, but must check *is_stopping several times a
  * second. */
 
+#include "node/outbound/outbound.h"
 #include "node/rules/engine/action.h"
 
 #include <jansson.h>
 #include <stdio.h>
 
-enum { CONNECTOR_ERROR_MAX = 200, REQUEST_KEY_N = 17, SEND_JOBS_MAX = 512 };
+enum { REQUEST_KEY_N = 17, SEND_JOBS_MAX = 512 };
 
 enum send_result {
     /* Not tried yet, for example because an earlier request of the same client is unfinished. */
@@ -67,15 +68,6 @@ static inline void send_job_finish(struct send_job *job, enum send_result result
     snprintf(job->error, sizeof job->error, "%s", error);
 }
 
-/* The records are resolved (keys.h): each key has its parsed value or its default. */
-struct connector_conf {
-    const json_t *connector;
-    const json_t *parameters; /* the action's, with "action_id"; NULL if the instance only probes */
-    const int *is_stopping;   /* atomic; once set, abort whatever is under way */
-    bool allows_link_local;   /* permits addresses such as 169.254.0.0/16; see address.h */
-    const char *from;         /* the id of this node; NULL if the instance sends no requests */
-};
-
 struct connector_type {
     const char *name; /* "http" */
     /* The server decides the jobs of one send() in the order given, so that a job which it accepts is
@@ -116,36 +108,9 @@ static inline struct bytes job_text(const struct send_job *job, const char *name
     return part ? part->text : bytes_of(NULL, 0);
 }
 
-/* Waits for poll() events on a descriptor until the monotonic time `until_ms`. Returns the events that
- * occurred, or 0 on a timeout or when the connector is stopping. */
-short connector_poll(const struct connector_conf *conf, int fd, short events, uint64_t until_ms);
-
-/* Returns true if an idle connection is readable: the server has closed it or sent something unasked. */
-bool connector_is_stale(int fd);
-
-/* ---- reading options -------------------------------------------------------------------------------- */
-
-const char *option_text(const json_t *o, const char *name, const char *fallback);
-/* Reads a number of a resolved record: a count, bytes or milliseconds. */
-int64_t option_int(const json_t *o, const char *name);
-bool option_bool(const json_t *o, const char *name, bool fallback);
-/* Returns true if a key of this name holds a password, a token or the like. */
-bool option_is_secret(const char *name);
 /* Returns the connector of an action or source, or NULL if no connector has that type and name. */
 json_t *option_connector(const json_t *record, const json_t *connectors);
 /* Returns the reason why an action or source must not run, or NULL if it may run. */
 const char *option_disabled_reason(const json_t *record, const json_t *connector);
-/* A resolved connector's "connect_timeout" and "request_timeout". */
-uint32_t option_connect_ms(const json_t *connector);
-uint32_t option_request_ms(const json_t *connector);
-/* Checks that "server" is HOST or HOST:PORT. */
-bool option_server_validate(const json_t *o, char error[CONNECTOR_ERROR_MAX]);
-/* Splits "server" into host and port. An IPv6 address loses its brackets. */
-enum { OPTION_HOST_MAX = 256 };
-void option_server_split(const json_t *o, uint16_t port_default, char host[OPTION_HOST_MAX], uint16_t *port);
-/* Returns true unless "ssl.verify" is verify_none. */
-bool option_verifies_peer(const json_t *ssl);
-/* Formats `error` and returns false. */
-__attribute__((format(printf, 2, 3))) bool option_fail(char error[CONNECTOR_ERROR_MAX], const char *fmt, ...);
 
 #endif

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/rules/connectors/http_action.h"
 
-#include "node/rules/connectors/client.h"
+#include "node/outbound/client.h"
 #include "proto/base/mem.h"
 
 #include <stdlib.h>

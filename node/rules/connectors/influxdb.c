@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/rules/connectors/batch.h"
-#include "node/rules/connectors/client.h"
+#include "node/outbound/client.h"
 #include "node/rules/connectors/influx_line.h"
 #include "proto/base/mem.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/rules/connectors/address.h"
+#include "node/outbound/address.h"
 #include "node/rules/connectors/batch.h"
-#include "node/rules/connectors/library.h"
+#include "node/outbound/library.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 

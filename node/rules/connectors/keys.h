@@ -5,6 +5,7 @@
 /* The tables of keys (node/schema/schema.h) of rules, connectors, actions and sources. A new type of
  * connector gets its rows in keys.c. The record of a connector, action or source names its type in "type". */
 
+#include "node/outbound/ssl_keys.h"
 #include "node/schema/schema_check.h"
 
 enum record_kind { RECORD_RULE, RECORD_CONNECTOR, RECORD_ACTION, RECORD_SOURCE, RECORD_KINDS };
@@ -14,14 +15,6 @@ enum { HTTP_POOL_MAX = 64, HTTP_BATCH_MAX = 100 };
 
 /* Rows that connectors share with bridges. */
 /* clang-format off */
-#define SSL_KEYS(enable_help_) \
-    SCHEMA_KEY("ssl", SECTION, "TLS to the server"), \
-    SCHEMA_KEY("ssl.enable", SWITCH, enable_help_, .def = "false"), \
-    SCHEMA_KEY("ssl.verify", CHOICE, "whether the server's certificate is verified", .def = "verify_peer", \
-        .flags = SCHEMA_LAX, .choices = (const char *const[]){"verify_peer", "verify_none", NULL}), \
-    SCHEMA_KEY("ssl.cacertfile", STRING, "PEM file with the CAs of the server's certificate; those of the system if absent"), \
-    SCHEMA_KEY("ssl.certfile", STRING, "PEM file with the client certificate of this node"), \
-    SCHEMA_KEY("ssl.keyfile", STRING, "PEM file with the key of the client certificate")
 #define MQTT_ALPN_KEY \
     SCHEMA_KEY("ssl.alpn", STRING, "the ALPN protocol that TLS offers, such as x-amzn-mqtt-ca; none if absent")
 #define MQTT_KEEPALIVE_KEY \

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/rules/connectors/address.h"
-#include "node/rules/connectors/library.h"
+#include "node/outbound/mysql_client.h"
 #include "node/rules/connectors/statement.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
@@ -9,7 +8,6 @@
 #include <mariadb/errmsg.h>
 #include <mariadb/mysql.h>
 #include <mariadb/mysqld_error.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,17 +15,9 @@
 /* The connector for MySQL and MariaDB. It runs prepared statements, all due requests in one transaction. */
 
 #define FUNCTIONS(X)            \
-    X(mysql_init)               \
     X(mysql_close)              \
-    X(mysql_options)            \
     X(mysql_error)              \
-    X(mysql_errno)              \
     X(mysql_get_socket)         \
-    X(mysql_get_ssl_cipher)     \
-    X(mysql_real_connect_start) \
-    X(mysql_real_connect_cont)  \
-    X(mysql_real_query_start)   \
-    X(mysql_real_query_cont)    \
     X(mysql_store_result)       \
     X(mysql_fetch_row)          \
     X(mysql_free_result)        \
@@ -49,7 +39,7 @@ static struct {
     FUNCTIONS(LIBRARY_FIELD)
 } lib;
 static const char *const names[] = {FUNCTIONS(LIBRARY_NAME)};
-static struct library library = LIBRARY(SONAME_MARIADB, "libmariadb3", names, lib);
+static struct library library = MYSQL_LIBRARY(names, lib);
 
 enum { MYSQL8_IDLE_TIMEOUT = 4031 }; /* ER_CLIENT_INTERACTION_TIMEOUT, which MariaDB's headers lack */
 
@@ -72,19 +62,9 @@ static bool action_parse(struct action *o, const json_t *p, char error[CONNECTOR
 
 /* ---- waiting -------------------------------------------------------------------------------------- */
 
-/* Waits for the MYSQL_WAIT_* events in `status`. Returns those that occurred, or MYSQL_WAIT_TIMEOUT. */
 static int await(struct mysql *m, int status)
 {
-    short events =
-        (short)((status & MYSQL_WAIT_READ ? POLLIN : 0) | (status & MYSQL_WAIT_WRITE ? POLLOUT : 0) |
-                (status & MYSQL_WAIT_EXCEPT ? POLLPRI : 0));
-    short got = connector_poll(&m->conf, (int)lib.mysql_get_socket(m->conn), events, m->until_ms);
-    if (!got)
-        return MYSQL_WAIT_TIMEOUT;
-    return got & (POLLERR | POLLHUP | POLLNVAL)
-               ? status & (MYSQL_WAIT_READ | MYSQL_WAIT_WRITE)
-               : (got & POLLIN ? MYSQL_WAIT_READ : 0) | (got & POLLOUT ? MYSQL_WAIT_WRITE : 0) |
-                     (got & POLLPRI ? MYSQL_WAIT_EXCEPT : 0);
+    return mysql_client_await(&m->conf, m->conn, status, m->until_ms);
 }
 
 static void deadline_reset(struct mysql *m)
@@ -94,12 +74,7 @@ static void deadline_reset(struct mysql *m)
 
 static bool query(struct mysql *m, const char *text)
 {
-    int failed = 1;
-    deadline_reset(m);
-    int status = lib.mysql_real_query_start(&failed, m->conn, text, strlen(text));
-    while (status)
-        status = lib.mysql_real_query_cont(&failed, m->conn, await(m, status));
-    return !failed;
+    return mysql_client_query(&m->conf, m->conn, text);
 }
 
 /* ---- connecting ----------------------------------------------------------------------------------- */
@@ -121,26 +96,6 @@ static void disconnect(struct mysql *m)
     m->conn = NULL;
 }
 
-static void options_set(MYSQL *conn, const json_t *ssl)
-{
-    static const struct {
-        const char *name;
-        enum mysql_option option;
-    } files[] = {
-        {"cacertfile", MYSQL_OPT_SSL_CA}, {"certfile", MYSQL_OPT_SSL_CERT}, {"keyfile", MYSQL_OPT_SSL_KEY}};
-    static const unsigned tcp = MYSQL_PROTOCOL_TCP;
-    const my_bool has_tls = option_bool(ssl, "enable", false),
-                  verifies_peer = has_tls && option_verifies_peer(ssl);
-    lib.mysql_options(conn, MYSQL_OPT_NONBLOCK, 0);
-    lib.mysql_options(conn, MYSQL_OPT_PROTOCOL, &tcp);
-    lib.mysql_options(conn, MYSQL_SET_CHARSET_NAME, "utf8mb4");
-    lib.mysql_options(conn, MYSQL_OPT_SSL_ENFORCE, &has_tls);
-    lib.mysql_options(conn, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &verifies_peer);
-    for (size_t i = 0; has_tls && i < sizeof files / sizeof files[0]; i++)
-        if (*option_text(ssl, files[i].name, ""))
-            lib.mysql_options(conn, files[i].option, option_text(ssl, files[i].name, ""));
-}
-
 /* Reads max_allowed_packet. The server disconnects a client that sends more, not always with a reason. */
 static bool bytes_max_query(struct mysql *m)
 {
@@ -152,55 +107,11 @@ static bool bytes_max_query(struct mysql *m)
     return m->bytes_max > 0;
 }
 
-static bool log_in(struct mysql *m, const char *host, uint16_t port)
-{
-    const json_t *c = m->conf.connector;
-    MYSQL *made = NULL;
-    m->conn = lib.mysql_init(NULL);
-    options_set(m->conn, json_object_get(c, "ssl"));
-    m->until_ms = mono_ms() + option_connect_ms(c);
-    int status = lib.mysql_real_connect_start(&made, m->conn, host, option_text(c, "username", ""),
-                                              option_text(c, "password", ""), option_text(c, "database", ""),
-                                              port, NULL, CLIENT_MULTI_RESULTS);
-    while (status)
-        status = lib.mysql_real_connect_cont(&made, m->conn, await(m, status));
-    return made != NULL;
-}
-
-/* Unless it verifies the certificate, the library goes on without TLS if the server has none. */
-static bool session_begin(struct mysql *m, char error[CONNECTOR_ERROR_MAX])
-{
-    if (option_bool(json_object_get(m->conf.connector, "ssl"), "enable", false) &&
-        !lib.mysql_get_ssl_cipher(m->conn))
-        return option_fail(error, "ssl.enable is set, but the server has no TLS");
-    return (query(m, "SET autocommit = 0") && bytes_max_query(m)) ||
-           option_fail(error, "%.150s", lib.mysql_error(m->conn));
-}
-
-/* Tries each address of the name until a server answers. If the certificate has to be verified against the
- * name, the library gets the name and does so itself. */
 static bool connect_to(struct mysql *m, char error[CONNECTOR_ERROR_MAX])
 {
-    const json_t *ssl = json_object_get(m->conf.connector, "ssl");
-    const bool is_named = option_bool(ssl, "enable", false) && option_verifies_peer(ssl);
-    char host[OPTION_HOST_MAX];
-    struct addresses all;
-    uint16_t port;
-    bool has_answered = false;
-    option_server_split(m->conf.connector, 3306, host, &port);
-    if (!address_resolve(host, m->conf.allows_link_local, &all, error, CONNECTOR_ERROR_MAX))
-        return false;
-    for (size_t i = 0; i < (is_named ? 1 : all.n) && !has_answered; i++) {
-        if (log_in(m, is_named ? host : all.text[i], port)) {
-            error[0] = 0;
-            return session_begin(m, error);
-        }
-        const unsigned code = lib.mysql_errno(m->conn);
-        has_answered = code != CR_CONNECTION_ERROR && code != CR_CONN_HOST_ERROR && code != CR_IPSOCK_ERROR;
-        option_fail(error, "%.150s", lib.mysql_error(m->conn));
-        disconnect(m);
-    }
-    return false;
+    m->conn = mysql_client_connect(&m->conf, error);
+    return m->conn && ((query(m, "SET autocommit = 0") && bytes_max_query(m)) ||
+                       option_fail(error, "%.150s", lib.mysql_error(m->conn)));
 }
 
 static bool ensure_connected(struct mysql *m, char error[CONNECTOR_ERROR_MAX])

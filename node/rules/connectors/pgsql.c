@@ -1,39 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/rules/connectors/address.h"
-#include "node/rules/connectors/library.h"
+#include "node/outbound/pgsql_client.h"
 #include "node/rules/connectors/statement.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 
-#include <curl/curl.h>
-#include <libpq-fe.h>
-#include <limits.h>
-#include <poll.h>
-#include <pthread.h>
-#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 /* The PostgreSQL connector. It runs one statement per request, and passes values as parameters, never as
  * SQL. */
 
 #define FUNCTIONS(X)          \
-    X(PQcancel)               \
     X(PQclear)                \
-    X(PQconnectPoll)          \
-    X(PQconnectStartParams)   \
-    X(PQconsumeInput)         \
     X(PQenterPipelineMode)    \
     X(PQerrorMessage)         \
     X(PQexitPipelineMode)     \
     X(PQfinish)               \
-    X(PQflush)                \
-    X(PQfreeCancel)           \
-    X(PQgetCancel)            \
     X(PQgetResult)            \
-    X(PQisBusy)               \
     X(PQnparams)              \
     X(PQparamtype)            \
     X(PQpipelineStatus)       \
@@ -43,14 +27,13 @@
     X(PQsendDescribePrepared) \
     X(PQsendPrepare)          \
     X(PQsendQueryParams)      \
-    X(PQsetnonblocking)       \
     X(PQsocket)               \
     X(PQstatus)
 static struct {
     FUNCTIONS(LIBRARY_FIELD)
 } lib;
 static const char *const functions[] = {FUNCTIONS(LIBRARY_NAME)};
-static struct library library = LIBRARY("libpq.so.5", "libpq5", functions, lib);
+static struct library library = PGSQL_LIBRARY(functions, lib);
 
 enum { BYTEA_OID = 17 };
 
@@ -86,126 +69,20 @@ static void disconnect(struct pgsql *p)
     p->conn = NULL;
 }
 
-/* Waits for the socket until the deadline. Returns false on a timeout or when the connector is stopping. */
-static bool await(const struct pgsql *p, short events)
-{
-    return connector_poll(&p->conf, lib.PQsocket(p->conn), events, p->until_ms) != 0;
-}
-
-/* Sets *has_answered once the server has taken the TCP connection. */
-static bool handshake(struct pgsql *p, bool *has_answered)
-{
-    PostgresPollingStatusType next = PGRES_POLLING_WRITING;
-    while (lib.PQstatus(p->conn) != CONNECTION_BAD &&
-           (next == PGRES_POLLING_READING || next == PGRES_POLLING_WRITING) &&
-           await(p, next == PGRES_POLLING_READING ? POLLIN : POLLOUT)) {
-        next = lib.PQconnectPoll(p->conn);
-        *has_answered |=
-            lib.PQstatus(p->conn) != CONNECTION_BAD && lib.PQstatus(p->conn) != CONNECTION_STARTED;
-    }
-    return next == PGRES_POLLING_OK && lib.PQsetnonblocking(p->conn, 1) == 0;
-}
-
-/* Copies the first line of a libpq message. An empty message means a timeout. */
-static void first_line_copy(char error[CONNECTOR_ERROR_MAX], const char *message)
-{
-    option_fail(error, "%.150s", *message ? message : "no answer in time");
-    error[strcspn(error, "\n")] = 0;
-}
-
-/* Returns true if libpq has been given CAs in its own way. */
-static bool has_own_root_file(void)
-{
-    char path[PATH_MAX], buffer[4096];
-    struct passwd entry, *user = NULL;
-    const char *home = getenv("HOME");
-    if (!home && getpwuid_r(geteuid(), &entry, buffer, sizeof buffer, &user) == 0 && user)
-        home = user->pw_dir;
-    snprintf(path, sizeof path, "%s/.postgresql/root.crt", home ? home : "");
-    return getenv("PGSSLROOTCERT") || access(path, R_OK) == 0;
-}
-
-/* Returns the file of CAs, or "" for the default of libpq. Before version 16, libpq does not know the
- * system's CAs. With any file it verifies, even in the mode "require". */
-static const char *root_file(const json_t *ssl)
-{
-    const char *given = option_text(ssl, "cacertfile", ""), *of_openssl = getenv("SSL_CERT_FILE");
-    const char *of_system = curl_version_info(CURLVERSION_NOW)->cainfo;
-    if (!option_verifies_peer(ssl))
-        return "";
-    if (*given || !option_bool(ssl, "enable", false) || has_own_root_file())
-        return given;
-    return of_openssl ? of_openssl : of_system ? of_system : "";
-}
-
-static void connect_start(struct pgsql *p, const char *host, const char *address, uint16_t number)
-{
-    const json_t *c = p->conf.connector, *ssl = json_object_get(c, "ssl");
-    char port[8];
-    snprintf(port, sizeof port, "%u", number);
-    const struct {
-        const char *name, *value;
-    } options[] = {
-        {"host", host},
-        {"hostaddr", address},
-        {"port", port},
-        {"dbname", option_text(c, "database", "")},
-        {"user", option_text(c, "username", "")},
-        {"password", option_text(c, "password", "")},
-        {"sslmode", !option_bool(ssl, "enable", false) ? "prefer"
-                    : option_verifies_peer(ssl)        ? "verify-full"
-                                                       : "require"},
-        {"sslrootcert", root_file(ssl)},
-        {"sslcert", option_text(ssl, "certfile", "")},
-        {"sslkey", option_text(ssl, "keyfile", "")},
-        {"client_encoding", "UTF8"},
-        {"application_name", "covey"},
-    };
-    enum { OPTIONS_N = sizeof options / sizeof options[0] };
-    const char *names[OPTIONS_N + 1] = {NULL}, *values[OPTIONS_N + 1] = {NULL};
-    for (size_t i = 0; i < OPTIONS_N; i++) {
-        names[i] = options[i].name;
-        values[i] = options[i].value;
-    }
-    p->until_ms = mono_ms() + option_connect_ms(c);
-    p->conn = lib.PQconnectStartParams(names, values, 0);
-}
-
-/* Like libpq, tries each address of the name until a server answers. */
 static bool ensure_connected(struct pgsql *p, char error[CONNECTOR_ERROR_MAX])
 {
-    char host[OPTION_HOST_MAX];
-    struct addresses all;
-    uint16_t port;
-    bool has_answered = false;
     if (p->conn && lib.PQstatus(p->conn) == CONNECTION_OK)
         return true;
     disconnect(p);
-    option_server_split(p->conf.connector, 5432, host, &port);
-    if (!library_load(&library, error) ||
-        !address_resolve(host, p->conf.allows_link_local, &all, error, CONNECTOR_ERROR_MAX))
-        return false;
-    for (size_t i = 0; i < all.n && !has_answered; i++) {
-        connect_start(p, host, all.text[i], port);
-        if (handshake(p, &has_answered)) {
-            error[0] = 0;
-            return true;
-        }
-        first_line_copy(error, lib.PQerrorMessage(p->conn));
-        disconnect(p);
-    }
-    return false;
+    p->conn = library_load(&library, error) ? pgsql_client_connect(&p->conf, error) : NULL;
+    return p->conn != NULL;
 }
 
 /* ---- statements ----------------------------------------------------------------------------------- */
 
 static bool flush(struct pgsql *p)
 {
-    int left;
-    while ((left = lib.PQflush(p->conn)) == 1)
-        if (!await(p, POLLIN | POLLOUT) || !lib.PQconsumeInput(p->conn))
-            return false;
-    return left == 0;
+    return pgsql_client_flush(&p->conf, p->conn, p->until_ms);
 }
 
 /* Returns the last result of the statement, or NULL on a timeout or a closed connection. */
@@ -213,9 +90,7 @@ static PGresult *result_wait(struct pgsql *p)
 {
     PGresult *last = NULL, *next;
     for (;;) {
-        while (lib.PQisBusy(p->conn)) {
-            if (await(p, POLLIN) && lib.PQconsumeInput(p->conn))
-                continue;
+        if (!pgsql_client_await_result(&p->conf, p->conn, p->until_ms)) {
             lib.PQclear(last);
             return NULL;
         }
@@ -225,26 +100,6 @@ static PGresult *result_wait(struct pgsql *p)
         lib.PQclear(last);
         last = next;
     }
-}
-
-static void *cancel_run(void *cancel)
-{
-    char error[CONNECTOR_ERROR_MAX];
-    (void)lib.PQcancel(cancel, error, sizeof error);
-    lib.PQfreeCancel(cancel);
-    return NULL;
-}
-
-/* Asks the server to end the current statement, which would otherwise go on without its client, and write
- * its row once for each retry. PQcancel() blocks without a timeout, so it gets a thread. */
-static void statement_cancel(struct pgsql *p)
-{
-    PGcancel *cancel = lib.PQgetCancel(p->conn);
-    pthread_t thread;
-    if (cancel && pthread_create(&thread, NULL, cancel_run, cancel) == 0)
-        pthread_detach(thread);
-    else
-        lib.PQfreeCancel(cancel);
 }
 
 static bool is_success(const PGresult *r)
@@ -270,11 +125,11 @@ static void job_finish(struct pgsql *p, struct send_job *job, const struct state
     const char *message = r ? lib.PQresultErrorField(r, PG_DIAG_MESSAGE_PRIMARY) : NULL;
     job->result = is_success(r) ? SEND_OK : is_transient(p, r, st) ? SEND_RETRY : SEND_SUSPECT;
     if (job->result != SEND_OK) {
-        first_line_copy(job->error, message ? message : lib.PQerrorMessage(p->conn));
+        pgsql_client_error_copy(job->error, message ? message : lib.PQerrorMessage(p->conn));
         description_drop(p);
     }
     if (!r && lib.PQstatus(p->conn) == CONNECTION_OK) {
-        statement_cancel(p);
+        pgsql_client_cancel(p->conn); /* or it would write its row once for each retry */
         p->until_ms = mono_ms() + option_request_ms(p->conf.connector);
         r = lib.PQpipelineStatus(p->conn) == PQ_PIPELINE_OFF ? result_wait(p) : NULL;
         job->result = is_success(r) ? SEND_OK : SEND_RETRY;

@@ -1,26 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/rules/connectors/client.h"
-#include "proto/base/check.h"
+#include "node/outbound/redis_client.h"
+#include "node/rules/connectors/connector.h"
 #include "proto/base/mem.h"
 
-#include <hiredis/hiredis.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
 #include <string.h>
 
 /* The connector for Redis and Valkey. All due commands form one MULTI transaction, so that none overtakes
- * another. Where the server allows no transaction, the commands go one by one. hiredis only encodes and
- * decodes the protocol; the connection, and with it TLS, is libcurl's. */
+ * another. Where the server allows no transaction, the commands go one by one. */
 
-enum { READ_BYTES = 16384, ARGS_MAX = ACTION_PARTS_MAX };
+enum { ARGS_MAX = ACTION_PARTS_MAX };
 
 struct redis {
-    struct connector_conf conf;
-    CURL *easy; /* NULL if not connected */
-    redisReader *reader;
+    struct redis_client client;
     bool has_multi; /* the server allows transactions on this connection */
-    char error[CONNECTOR_ERROR_MAX];
 };
 
 /* ---- options ---------------------------------------------------------------------------------------- */
@@ -60,140 +55,33 @@ static bool action_parse(struct action *o, const json_t *p, char error[CONNECTOR
 
 /* ---- the protocol --------------------------------------------------------------------------------- */
 
-static void disconnect(struct redis *r)
-{
-    if (r->easy)
-        curl_easy_cleanup(r->easy);
-    if (r->reader)
-        redisReaderFree(r->reader);
-    r->easy = NULL;
-    r->reader = NULL;
-}
-
-/* A buffer of encoded commands that are written at once. */
-struct commands {
-    char *p;
-    size_t n, cap;
-};
-
-static void command_put(struct commands *c, int n, const char **args, const size_t *sizes)
-{
-    char *text = NULL;
-    int text_n = redisFormatCommandArgv(&text, n, args, sizes);
-    CHECK(text_n > 0);
-    if (c->cap - c->n < (size_t)text_n) {
-        c->cap = c->cap * 2 + (size_t)text_n;
-        c->p = mem_realloc(c->p, c->cap);
-    }
-    memcpy(c->p + c->n, text, (size_t)text_n);
-    c->n += (size_t)text_n;
-    redisFreeCommand(text);
-}
-
-static void words_put(struct commands *c, const char *const *words)
-{
-    const char *args[4];
-    size_t sizes[4];
-    int n = 0;
-    for (; words[n]; n++) {
-        args[n] = words[n];
-        sizes[n] = strlen(words[n]);
-    }
-    command_put(c, n, args, sizes);
-}
-
-/* Writes the commands and frees their buffer. */
-static bool commands_send(struct redis *r, struct commands *c)
-{
-    bool is_sent = client_write(r->easy, &r->conf, bytes_of(c->p, c->n)) ||
-                   option_fail(r->error, "the connection has ended");
-    free(c->p);
-    return is_sent;
-}
-
-/* Reads one reply, which the caller frees with freeReplyObject(). Returns NULL and fills r->error on a
- * timeout, a closed connection or a protocol error. */
-static redisReply *reply_read(struct redis *r)
-{
-    uint8_t buf[READ_BYTES];
-    void *reply = NULL;
-    for (;;) {
-        if (redisReaderGetReply(r->reader, &reply) != REDIS_OK) {
-            option_fail(r->error, "the server does not answer as Redis");
-            return NULL;
-        }
-        if (reply)
-            return reply;
-        size_t n = client_read(r->easy, &r->conf, buf, sizeof buf, option_request_ms(r->conf.connector));
-        if (!n || redisReaderFeed(r->reader, (const char *)buf, n) != REDIS_OK) {
-            option_fail(r->error, "no answer, or the connection has ended");
-            return NULL;
-        }
-    }
-}
-
-/* Runs one command. Returns false and fills r->error if it fails. */
-static bool command_run(struct redis *r, const char *const *words)
-{
-    struct commands c = {0};
-    words_put(&c, words);
-    redisReply *reply = commands_send(r, &c) ? reply_read(r) : NULL;
-    bool is_ok = reply && reply->type != REDIS_REPLY_ERROR;
-    if (reply && !is_ok)
-        option_fail(r->error, "%.150s", reply->str);
-    if (reply)
-        freeReplyObject(reply);
-    return is_ok;
-}
-
 static bool begins(const char *error, const char *word)
 {
     return strncmp(error, word, strlen(word)) == 0;
-}
-
-/* Selects no database unless needed: that takes a permission, and some proxies lack the command. */
-static bool log_in(struct redis *r)
-{
-    const json_t *c = r->conf.connector;
-    const char *username = option_text(c, "username", ""), *password = option_text(c, "password", "");
-    char database[24];
-    snprintf(database, sizeof database, "%lld", (long long)option_int(c, "database"));
-    const char *const words[] = {"AUTH", *username ? username : password, *username ? password : NULL, NULL};
-    if (*password && !command_run(r, words))
-        return false;
-    return !option_int(c, "database") || command_run(r, (const char *const[]){"SELECT", database, NULL});
-}
-
-static bool connection_open(struct redis *r)
-{
-    disconnect(r);
-    r->easy = client_connect_server(&r->conf, 6379, 6379, r->error);
-    r->reader = r->easy ? redisReaderCreate() : NULL;
-    return r->reader && log_in(r);
 }
 
 /* Tries an empty transaction. A server that refuses MULTI would run the commands behind it all the same.
  * After a refused EXEC the connection may still be inside the transaction, so it is opened again. */
 static bool multi_try(struct redis *r)
 {
-    r->has_multi = command_run(r, (const char *const[]){"MULTI", NULL}) &&
-                   command_run(r, (const char *const[]){"EXEC", NULL});
-    return r->has_multi || ((strstr(r->error, "NOPERM") || begins(r->error, "ERR")) && connection_open(r));
+    r->has_multi = redis_client_run(&r->client, (const char *const[]){"MULTI", NULL}) &&
+                   redis_client_run(&r->client, (const char *const[]){"EXEC", NULL});
+    return r->has_multi || ((strstr(r->client.error, "NOPERM") || begins(r->client.error, "ERR")) && redis_client_open(&r->client));
 }
 
 static bool ensure_connected(struct redis *r)
 {
-    if (r->easy && !client_is_stale(r->easy))
+    if (r->client.easy && !client_is_stale(r->client.easy))
         return true;
-    if (connection_open(r) && multi_try(r))
+    if (redis_client_open(&r->client) && multi_try(r))
         return true;
-    disconnect(r);
+    redis_client_close(&r->client);
     return false;
 }
 
 /* ---- requests ------------------------------------------------------------------------------------- */
 
-static void request_put(struct commands *c, const struct request *r)
+static void request_put(struct redis_commands *c, const struct request *r)
 {
     const char *args[ARGS_MAX];
     size_t sizes[ARGS_MAX];
@@ -201,7 +89,7 @@ static void request_put(struct commands *c, const struct request *r)
         args[i] = r->parts[i].text.n ? (const char *)r->parts[i].text.p : "";
         sizes[i] = r->parts[i].text.n;
     }
-    command_put(c, (int)r->parts_n, args, sizes);
+    redis_commands_put(c, (int)r->parts_n, args, sizes);
 }
 
 /* Returns true if a retry may succeed: the server is starting, full or a replica, or lacks something that an
@@ -247,7 +135,7 @@ static void reply_classify(struct send_job *job, const redisReply *reply)
 static bool queued_replies_read(struct redis *r, struct send_job *const *jobs, uint32_t n)
 {
     for (uint32_t i = 0; i <= n; i++) {
-        redisReply *reply = reply_read(r);
+        redisReply *reply = redis_client_read(&r->client);
         if (!reply)
             return false;
         if (i == 0)
@@ -272,7 +160,7 @@ static bool is_explained(struct send_job *const *jobs, uint32_t n)
  * executed, and the jobs without an error of their own stay pending. */
 static bool exec_reply_read(struct redis *r, struct send_job *const *jobs, uint32_t n)
 {
-    redisReply *reply = reply_read(r);
+    redisReply *reply = redis_client_read(&r->client);
     if (!reply)
         return false;
     bool is_done = reply->type == REDIS_REPLY_ARRAY && reply->elements == n;
@@ -281,7 +169,7 @@ static bool exec_reply_read(struct redis *r, struct send_job *const *jobs, uint3
     const char *error = reply->type == REDIS_REPLY_ERROR ? reply->str : "no answer";
     if (begins(error, "CROSSSLOT")) /* a cluster, whose transactions are limited to one slot */
         r->has_multi = false;
-    bool is_ok = is_done || !r->has_multi || is_explained(jobs, n) || option_fail(r->error, "%.150s", error);
+    bool is_ok = is_done || !r->has_multi || is_explained(jobs, n) || option_fail(r->client.error, "%.150s", error);
     freeReplyObject(reply);
     return is_ok;
 }
@@ -289,12 +177,12 @@ static bool exec_reply_read(struct redis *r, struct send_job *const *jobs, uint3
 /* After false the caller must close the connection, and all jobs are pending. */
 static bool transaction_run(struct redis *r, struct send_job *const *jobs, uint32_t n)
 {
-    struct commands c = {0};
-    words_put(&c, (const char *const[]){"MULTI", NULL});
+    struct redis_commands c = {0};
+    redis_commands_put_words(&c, (const char *const[]){"MULTI", NULL});
     for (uint32_t i = 0; i < n; i++)
         request_put(&c, &jobs[i]->request);
-    words_put(&c, (const char *const[]){"EXEC", NULL});
-    if (commands_send(r, &c) && queued_replies_read(r, jobs, n) && exec_reply_read(r, jobs, n))
+    redis_commands_put_words(&c, (const char *const[]){"EXEC", NULL});
+    if (redis_client_send(&r->client, &c) && queued_replies_read(r, jobs, n) && exec_reply_read(r, jobs, n))
         return true;
     for (uint32_t i = 0; i < n; i++)
         jobs[i]->result = SEND_PENDING;
@@ -305,9 +193,9 @@ static bool transaction_run(struct redis *r, struct send_job *const *jobs, uint3
 static bool commands_run(struct redis *r, struct send_job *const *jobs, uint32_t n)
 {
     for (uint32_t i = 0; i < n && (i == 0 || jobs[i - 1]->result == SEND_OK); i++) {
-        struct commands c = {0};
+        struct redis_commands c = {0};
         request_put(&c, &jobs[i]->request);
-        redisReply *reply = commands_send(r, &c) ? reply_read(r) : NULL;
+        redisReply *reply = redis_client_send(&r->client, &c) ? redis_client_read(&r->client) : NULL;
         if (!reply)
             return false;
         reply_classify(jobs[i], reply);
@@ -323,9 +211,9 @@ static void redis_send(void *instance, struct send_job *const *jobs, uint32_t n)
         ensure_connected(r) && (r->has_multi ? transaction_run(r, jobs, n) : commands_run(r, jobs, n));
     for (uint32_t i = 0; i < n; i++) {
         if (!is_ok && jobs[i]->result == SEND_PENDING)
-            send_job_finish(jobs[i], SEND_RETRY, r->error);
+            send_job_finish(jobs[i], SEND_RETRY, r->client.error);
         if (jobs[i]->result == SEND_RETRY) {
-            disconnect(r); /* after a failover the name may resolve to another server */
+            redis_client_close(&r->client); /* after a failover the name may resolve to another server */
             return;
         }
     }
@@ -337,21 +225,22 @@ static void *redis_open(const struct connector_conf *conf)
 {
     struct redis *r = mem_zalloc(sizeof *r);
     curl_global_init(CURL_GLOBAL_DEFAULT);
-    r->conf = *conf;
+    r->client.conf = *conf;
     return r;
 }
 
 static void redis_close(void *instance)
 {
-    disconnect(instance);
-    free(instance);
+    struct redis *r = instance;
+    redis_client_close(&r->client);
+    free(r);
     curl_global_cleanup();
 }
 
 static bool redis_probe(void *instance, char error[CONNECTOR_ERROR_MAX])
 {
     struct redis *r = instance;
-    return ensure_connected(r) || option_fail(error, "%s", r->error);
+    return ensure_connected(r) || option_fail(error, "%s", r->client.error);
 }
 
 const struct connector_type connector_redis = {

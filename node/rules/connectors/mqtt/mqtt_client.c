@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/rules/connectors/mqtt/mqtt_client.h"
 
-#include "node/rules/connectors/client_tls.h"
+#include "node/outbound/client_tls.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 

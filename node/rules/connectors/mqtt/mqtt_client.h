@@ -9,7 +9,7 @@
  * One thread uses a client. Initialize the struct with zeros and set `conf`. A function that returns false
  * has filled `error`, and the caller must then close the client. */
 
-#include "node/rules/connectors/client.h"
+#include "node/outbound/client.h"
 #include "node/rules/connectors/mqtt/mqtt_packets.h"
 
 #include <poll.h>

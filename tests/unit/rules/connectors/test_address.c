@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "node/rules/connectors/address.h"
+#include "node/outbound/address.h"
 #include "node/rules/connectors/action_manager.h"
 
 #include <arpa/inet.h>

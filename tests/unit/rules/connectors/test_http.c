@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "node/rules/connectors/action_manager.h"
-#include "node/rules/connectors/client.h"
+#include "node/outbound/client.h"
 #include "node/rules/connectors/http_action.h"
 
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef COVEY_RULES_CONNECTORS_LIBRARY_H
-#define COVEY_RULES_CONNECTORS_LIBRARY_H
+#ifndef COVEY_OUTBOUND_LIBRARY_H
+#define COVEY_OUTBOUND_LIBRARY_H
 
 /* Loads a client library with dlopen() when a connector first needs it, so that Covey runs without the
  * library. The library's functions become members of a struct, with the types that its header declares:
@@ -12,7 +12,7 @@
  *
  * lib.mysql_init() may be called once library_load() has returned true. */
 
-#include "node/rules/connectors/connector.h"
+#include "node/outbound/outbound.h"
 
 #define LIBRARY_FIELD(f) __typeof__(f) *f;
 #define LIBRARY_NAME(f)  #f,

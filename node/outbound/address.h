@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef COVEY_RULES_CONNECTORS_ADDRESS_H
-#define COVEY_RULES_CONNECTORS_ADDRESS_H
+#ifndef COVEY_OUTBOUND_ADDRESS_H
+#define COVEY_OUTBOUND_ADDRESS_H
 
 /* Keeps connectors away from link-local addresses. Cloud providers serve a machine's credentials there, so
  * whoever may create a connector could otherwise reach them. */

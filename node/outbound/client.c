@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/rules/connectors/client.h"
+#include "node/outbound/client.h"
 
-#include "node/rules/connectors/address.h"
-#include "node/rules/connectors/client_tls.h"
+#include "node/outbound/address.h"
+#include "node/outbound/client_tls.h"
 #include "proto/base/clock.h"
 
 #include <poll.h>
@@ -11,11 +11,6 @@
 #include <unistd.h>
 
 enum { POLL_MS = 200 /* between two checks of is_stopping */ };
-
-static bool is_stopping(const struct connector_conf *conf)
-{
-    return __atomic_load_n(conf->is_stopping, __ATOMIC_RELAXED);
-}
 
 static curl_socket_t on_socket(void *arg, curlsocktype purpose, struct curl_sockaddr *a)
 {
@@ -30,7 +25,7 @@ static curl_socket_t on_socket(void *arg, curlsocktype purpose, struct curl_sock
 static int on_progress(void *arg, curl_off_t dltotal, curl_off_t dlnow, curl_off_t ultotal, curl_off_t ulnow)
 {
     (void)dltotal, (void)dlnow, (void)ultotal, (void)ulnow;
-    return is_stopping(arg);
+    return connector_is_late(arg, UINT64_MAX);
 }
 
 bool client_proxy_validate(const json_t *connector, char error[CONNECTOR_ERROR_MAX])
@@ -183,7 +178,7 @@ bool client_write(CURL *e, const struct connector_conf *conf, struct bytes b)
             wait_for(e, POLLOUT, POLL_MS);
         else if (code != CURLE_OK)
             return false;
-        if (is_stopping(conf) || mono_ms() > until_ms)
+        if (connector_is_late(conf, until_ms))
             return false;
     }
     return true;
@@ -197,7 +192,7 @@ size_t client_read(CURL *e, const struct connector_conf *conf, uint8_t *p, size_
         CURLcode code = curl_easy_recv(e, p, n, &got);
         if (code != CURLE_AGAIN)
             return code == CURLE_OK ? got : 0;
-        if (is_stopping(conf) || mono_ms() > until_ms)
+        if (connector_is_late(conf, until_ms))
             return 0;
         wait_for(e, POLLIN, POLL_MS);
     }

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/rules/connectors/client_tls.h"
+#include "node/outbound/client_tls.h"
 
 #include "proto/base/check.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <stdio.h>
 #include <string.h>
 
 enum { PSK_BYTES_MAX = 256, PSK_IDENTITY_MAX = 128 };

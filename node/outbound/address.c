@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/rules/connectors/address.h"
+#include "node/outbound/address.h"
 
 #include <netdb.h>
 #include <netinet/in.h>

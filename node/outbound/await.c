@@ -1,16 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/rules/connectors/connector.h"
+#include "node/outbound/outbound.h"
 #include "proto/base/clock.h"
 
 #include <poll.h>
 
 enum { POLL_MS = 200 /* between two checks of is_stopping */ };
 
+bool connector_is_late(const struct connector_conf *conf, uint64_t until_ms)
+{
+    const uint64_t now_ms = mono_ms();
+    return __atomic_load_n(conf->is_stopping, __ATOMIC_RELAXED) || now_ms >= until_ms ||
+           (conf->until_ms && now_ms >= conf->until_ms);
+}
+
 short connector_poll(const struct connector_conf *conf, int fd, short events, uint64_t until_ms)
 {
     struct pollfd p = {.fd = fd, .events = events};
     int n = 0;
-    while (n == 0 && !__atomic_load_n(conf->is_stopping, __ATOMIC_RELAXED) && mono_ms() < until_ms)
+    while (n == 0 && !connector_is_late(conf, until_ms))
         n = poll(&p, 1, POLL_MS);
     return n > 0 ? p.revents : 0;
 }

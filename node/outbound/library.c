@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/rules/connectors/library.h"
+#include "node/outbound/library.h"
 
 #include <dlfcn.h>
 #include <pthread.h>

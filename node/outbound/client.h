@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef COVEY_RULES_CONNECTORS_CLIENT_H
-#define COVEY_RULES_CONNECTORS_CLIENT_H
+#ifndef COVEY_OUTBOUND_CLIENT_H
+#define COVEY_OUTBOUND_CLIENT_H
 
 /* Connects to a connector's server through libcurl, for HTTP and as a raw TCP or TLS stream. Name resolution,
  * timeouts, TLS options and the refusal of link-local addresses are applied here. */
 
-#include "node/rules/connectors/connector.h"
+#include "node/outbound/outbound.h"
 
 #include <curl/curl.h>
 

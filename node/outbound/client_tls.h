@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef COVEY_RULES_CONNECTORS_CLIENT_TLS_H
-#define COVEY_RULES_CONNECTORS_CLIENT_TLS_H
+#ifndef COVEY_OUTBOUND_CLIENT_TLS_H
+#define COVEY_OUTBOUND_CLIENT_TLS_H
 
 /* Applies the section "ssl" of a resolved connector or bridge to a handle of libcurl. A key that the record's
  * table lacks leaves libcurl's default in place. */
 
-#include "node/rules/connectors/connector.h"
+#include "node/outbound/outbound.h"
 
 #include <curl/curl.h>
 

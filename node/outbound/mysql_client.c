@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/outbound/mysql_client.h"
+
+#include "node/outbound/address.h"
+#include "proto/base/clock.h"
+
+#include <mariadb/errmsg.h>
+#include <poll.h>
+
+#define FUNCTIONS(X) \
+    X(mysql_init) \
+    X(mysql_options) \
+    X(mysql_errno) \
+    X(mysql_get_ssl_cipher) \
+    X(mysql_real_connect_start) \
+    X(mysql_real_connect_cont) \
+    X(mysql_real_query_start) \
+    X(mysql_real_query_cont) \
+    X(mysql_close) \
+    X(mysql_error) \
+    X(mysql_get_socket)
+static struct {
+    FUNCTIONS(LIBRARY_FIELD)
+} lib;
+static const char *const names[] = {FUNCTIONS(LIBRARY_NAME)};
+static struct library library = MYSQL_LIBRARY(names, lib);
+
+int mysql_client_await(const struct connector_conf *conf, MYSQL *conn, int status, uint64_t until_ms)
+{
+    short events =
+        (short)((status & MYSQL_WAIT_READ ? POLLIN : 0) | (status & MYSQL_WAIT_WRITE ? POLLOUT : 0) |
+                (status & MYSQL_WAIT_EXCEPT ? POLLPRI : 0));
+    short got = connector_poll(conf, (int)lib.mysql_get_socket(conn), events, until_ms);
+    if (!got)
+        return MYSQL_WAIT_TIMEOUT;
+    return got & (POLLERR | POLLHUP | POLLNVAL)
+               ? status & (MYSQL_WAIT_READ | MYSQL_WAIT_WRITE)
+               : (got & POLLIN ? MYSQL_WAIT_READ : 0) | (got & POLLOUT ? MYSQL_WAIT_WRITE : 0) |
+                     (got & POLLPRI ? MYSQL_WAIT_EXCEPT : 0);
+}
+
+bool mysql_client_query(const struct connector_conf *conf, MYSQL *conn, const char *text)
+{
+    const uint64_t until_ms = mono_ms() + option_request_ms(conf->connector);
+    int failed = 1;
+    int status = lib.mysql_real_query_start(&failed, conn, text, strlen(text));
+    while (status)
+        status = lib.mysql_real_query_cont(&failed, conn, mysql_client_await(conf, conn, status, until_ms));
+    return !failed;
+}
+
+static void options_set(MYSQL *conn, const json_t *ssl)
+{
+    static const struct {
+        const char *name;
+        enum mysql_option option;
+    } files[] = {
+        {"cacertfile", MYSQL_OPT_SSL_CA}, {"certfile", MYSQL_OPT_SSL_CERT}, {"keyfile", MYSQL_OPT_SSL_KEY}};
+    static const unsigned tcp = MYSQL_PROTOCOL_TCP;
+    const my_bool has_tls = option_bool(ssl, "enable", false),
+                  verifies_peer = has_tls && option_verifies_peer(ssl);
+    lib.mysql_options(conn, MYSQL_OPT_NONBLOCK, 0);
+    lib.mysql_options(conn, MYSQL_OPT_PROTOCOL, &tcp);
+    lib.mysql_options(conn, MYSQL_SET_CHARSET_NAME, "utf8mb4");
+    lib.mysql_options(conn, MYSQL_OPT_SSL_ENFORCE, &has_tls);
+    lib.mysql_options(conn, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &verifies_peer);
+    for (size_t i = 0; has_tls && i < sizeof files / sizeof files[0]; i++)
+        if (*option_text(ssl, files[i].name, ""))
+            lib.mysql_options(conn, files[i].option, option_text(ssl, files[i].name, ""));
+}
+
+static bool log_in(const struct connector_conf *conf, MYSQL *conn, const char *host, uint16_t port)
+{
+    const json_t *c = conf->connector;
+    const uint64_t until_ms = mono_ms() + option_connect_ms(c);
+    MYSQL *made = NULL;
+    options_set(conn, json_object_get(c, "ssl"));
+    int status = lib.mysql_real_connect_start(&made, conn, host, option_text(c, "username", ""),
+                                              option_text(c, "password", ""), option_text(c, "database", ""),
+                                              port, NULL, CLIENT_MULTI_RESULTS);
+    while (status)
+        status = lib.mysql_real_connect_cont(&made, conn, mysql_client_await(conf, conn, status, until_ms));
+    return made != NULL;
+}
+
+/* Tries each address of the name until a server answers. If the certificate has to be verified against the
+ * name, the library gets the name and does so itself. */
+MYSQL *mysql_client_connect(const struct connector_conf *conf, char error[CONNECTOR_ERROR_MAX])
+{
+    const json_t *ssl = json_object_get(conf->connector, "ssl");
+    const bool has_tls = option_bool(ssl, "enable", false), is_named = has_tls && option_verifies_peer(ssl);
+    char host[OPTION_HOST_MAX];
+    struct addresses all;
+    uint16_t port;
+    bool has_answered = false;
+    option_server_split(conf->connector, 3306, host, &port);
+    if (!library_load(&library, error) ||
+        !address_resolve(host, conf->allows_link_local, &all, error, CONNECTOR_ERROR_MAX))
+        return NULL;
+    for (size_t i = 0; i < (is_named ? 1 : all.n) && !has_answered; i++) {
+        MYSQL *conn = lib.mysql_init(NULL);
+        const bool is_in = log_in(conf, conn, is_named ? host : all.text[i], port);
+        /* Unless it verifies the certificate, the library goes on without TLS if the server has none. */
+        if (is_in && (!has_tls || lib.mysql_get_ssl_cipher(conn))) {
+            error[0] = 0;
+            return conn;
+        }
+        const unsigned code = lib.mysql_errno(conn);
+        has_answered = code != CR_CONNECTION_ERROR && code != CR_CONN_HOST_ERROR && code != CR_IPSOCK_ERROR;
+        if (is_in)
+            option_fail(error, "ssl.enable is set, but the server has no TLS");
+        else
+            option_fail(error, "%.150s", lib.mysql_error(conn));
+        lib.mysql_close(conn);
+    }
+    return NULL;
+}

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_OUTBOUND_PGSQL_CLIENT_H
+#define COVEY_OUTBOUND_PGSQL_CLIENT_H
+
+/* Non-blocking connections to PostgreSQL, with the TLS options of a resolved record. */
+
+#include "node/outbound/library.h"
+
+#include <libpq-fe.h>
+
+/* For a file that calls further functions of libpq; see library.h. */
+#define PGSQL_LIBRARY(names_, lib_) LIBRARY("libpq.so.5", "libpq5", names_, lib_)
+
+/* Returns a connection for PQfinish(). On failure returns NULL and fills `error`. */
+PGconn *pgsql_client_connect(const struct connector_conf *conf, char error[CONNECTOR_ERROR_MAX]);
+/* Sends what is buffered. Returns false on a timeout or a closed connection, as the next one does. */
+bool pgsql_client_flush(const struct connector_conf *conf, PGconn *conn, uint64_t until_ms);
+/* Waits until PQgetResult() would not block. */
+bool pgsql_client_await_result(const struct connector_conf *conf, PGconn *conn, uint64_t until_ms);
+/* Asks the server to end the current statement, which would otherwise go on without its client. */
+void pgsql_client_cancel(PGconn *conn);
+/* Copies the first line of a libpq message. An empty message means a timeout. */
+void pgsql_client_error_copy(char error[CONNECTOR_ERROR_MAX], const char *message);
+
+#endif
