@@ -47,6 +47,11 @@ bool acl_is_incomplete(const struct acl *a)
     return a->is_incomplete;
 }
 
+bool acl_has_conditions(const struct acl *a)
+{
+    return a && a->has_conditions;
+}
+
 uint32_t acl_rules(const struct acl *a)
 {
     return a->n;
@@ -76,6 +81,11 @@ bool acl_allows(const struct acl *a, uint32_t verdict)
 bool acl_decides(const struct acl *a, uint32_t verdict)
 {
     return verdict < a->n || !a->is_partial;
+}
+
+bool acl_yields_to_file(const struct acl *a, uint32_t verdict)
+{
+    return verdict < a->n && a->rules[verdict].is_after_file;
 }
 
 const char *acl_why(const struct acl *a, uint32_t verdict)
@@ -216,22 +226,31 @@ static uint32_t runs_next(struct runs *r, const struct acl *a, const struct acl_
 
 /* ---- verdicts ------------------------------------------------------------------------------------- */
 
-uint32_t acl_on_topic(const struct acl *a, const struct acl_client *c, enum acl_action action,
-                      struct bytes topic)
+static bool conditions_hold(const struct acl_rule *r, unsigned request)
+{
+    const unsigned retain_left_out = request & ACL_PUBLISH ? r->retain_left_out : 0;
+    if (!(request & ACL_HAS_PACKET))
+        return r->effect == ACL_ALLOW || !(r->qos_left_out | retain_left_out);
+    return !(r->qos_left_out & 1u << (request >> ACL_QOS_SHIFT & 3)) &&
+           !(retain_left_out & (request & ACL_RETAINS ? 2 : 1));
+}
+
+uint32_t acl_on_topic(const struct acl *a, const struct acl_client *c, unsigned request, struct bytes topic)
 {
     struct runs runs;
     uint32_t i;
     runs_of(&runs, a, c);
     while ((i = runs_next(&runs, a, c)) < a->n) {
         const struct acl_rule *r = &a->rules[i];
-        if ((r->actions & action) &&
-            (action == ACL_SUBSCRIBE ? acl_shows(r, c, topic) : acl_covers(r, c, topic)))
+        if ((r->actions & request) && !r->is_subscribe_only && conditions_hold(r, request) &&
+            (request & ACL_SUBSCRIBE ? acl_shows(r, c, topic) : acl_covers(r, c, topic)))
             break;
     }
     return i;
 }
 
-uint32_t acl_on_filter(const struct acl *a, const struct acl_client *c, struct bytes filter, bool *is_whole)
+uint32_t acl_on_subscribe(const struct acl *a, const struct acl_client *c, unsigned request, struct bytes filter,
+                          bool *is_whole)
 {
     struct runs runs;
     uint32_t i;
@@ -241,10 +260,17 @@ uint32_t acl_on_filter(const struct acl *a, const struct acl_client *c, struct b
         const struct acl_rule *r = &a->rules[i];
         if (!(r->actions & ACL_SUBSCRIBE))
             continue;
-        if (acl_covers(r, c, filter))
+        if (!r->is_receive_only && conditions_hold(r, request) && acl_covers(r, c, filter)) {
+            *is_whole &= !r->is_subscribe_only;
             break;
+        }
         if (r->effect == ACL_DENY && acl_meets(r, c, filter))
             *is_whole = false;
     }
     return i;
+}
+
+uint32_t acl_on_filter(const struct acl *a, const struct acl_client *c, struct bytes filter, bool *is_whole)
+{
+    return acl_on_subscribe(a, c, ACL_SUBSCRIBE, filter, is_whole);
 }

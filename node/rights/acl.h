@@ -4,13 +4,20 @@
 
 /* Who may publish and subscribe what: rules, one a line, and the first that fits decides.
  *
- *     allow|deny  WHO [on LISTENER]  publish|subscribe|all  [[eq] FILTER]
+ *     allow|deny  WHO [on LISTENER]  ACTION  [[eq] FILTER [qos=0,1] [retain=true|false]]
  *
+ *     ACTION  publish | subscribe | all; or one half of subscribe: subscribe_only | receive
  *     WHO     all | anonymous | user NAME | client ID | address ADDRESS[/BITS] | cert NAME |
  *             user_re EXPRESSION | client_re EXPRESSION (node/kit/pattern.h)
  *     LISTENER  by which the client came, as tcp:default; without one: any
  *     FILTER  a topic filter; ${clientid}, ${username} and ${cert_common_name} stand for what the client has.
  *             Without one: every topic, also those that begin with $. eq: the text as it stands.
+ *
+ * The conditions qos and retain narrow a rule to the packets that have these values; retain says nothing about
+ * a subscription. Where the values are not known, as for a delivery, such a rule counts only if it allows.
+ *
+ * The rules of one client may also have the lines `source NAME`, which names the origin of those behind it, and
+ * `after_file`: the rules behind that line decide only where no rule of the file fits.
  *
  * Words are parted by blanks; one with blanks, # or " in it may stand in "", with \" and \\ inside. A line
  * that begins with # is a comment. The last line ends with a newline: a file that was cut is not a whole one.
@@ -30,6 +37,12 @@ struct acl;
 struct pattern;
 
 enum acl_action { ACL_PUBLISH = 1, ACL_SUBSCRIBE = 2 };
+/* A request is an action, with the QoS and retain flag of its packet if it has ACL_HAS_PACKET. */
+enum { ACL_ACTIONS = 3, ACL_QOS_SHIFT = 2, ACL_RETAINS = 16, ACL_HAS_PACKET = 32 };
+static inline uint8_t acl_request(enum acl_action action, unsigned qos, bool retain)
+{
+    return (uint8_t)(action | qos << ACL_QOS_SHIFT | (retain ? ACL_RETAINS : 0u) | ACL_HAS_PACKET);
+}
 enum acl_effect { ACL_DENY, ACL_ALLOW };
 enum acl_who {
     ACL_ALL,
@@ -42,7 +55,7 @@ enum acl_who {
     ACL_WHOS
 };
 
-enum { ACL_FILE_BYTES_MAX = 64 << 20, ACL_ADDRESS_N = 16, ACL_WHY_N = 48 };
+enum { ACL_FILE_BYTES_MAX = 64 << 20, ACL_ADDRESS_N = 16, ACL_WHY_N = 72, ACL_SOURCE_NAME_MAX = 24 };
 
 struct acl_rule {
     uint32_t line;
@@ -55,6 +68,11 @@ struct acl_rule {
     uint8_t has_placeholder : 1;
     uint8_t has_path : 1;    /* a placeholder whose value may have slashes */
     uint8_t is_made : 1;     /* not of the file: line counts what was made (acl_parse_joined()) */
+    uint8_t is_receive_only : 1;   /* says nothing about a SUBSCRIBE */
+    uint8_t is_subscribe_only : 1; /* says nothing about a delivery */
+    uint8_t is_after_file : 1;
+    uint8_t qos_left_out;    /* a bit for each QoS to which the rule does not apply */
+    uint8_t retain_left_out; /* the same: 1 without the flag, 2 with it */
     struct bytes name;       /* of a user, client or certificate */
     struct bytes listener;   /* n 0: any */
     struct pattern *pattern; /* of names that are like this; else NULL */
@@ -101,6 +119,8 @@ void acl_unref(struct acl *a);      /* the same */
 void acl_mark_incomplete(struct acl *a);
 bool acl_is_incomplete(const struct acl *a);
 
+/* Returns true if a verdict may depend on the QoS or the retain flag. NULL is fine. */
+bool acl_has_conditions(const struct acl *a);
 uint32_t acl_rules(const struct acl *a);
 const struct acl_rule *acl_rule(const struct acl *a, uint32_t i); /* in the order of the file */
 /* How often a rule has refused; i == acl_rules(a): no rule fitted. */
@@ -108,13 +128,16 @@ uint64_t acl_refused(const struct acl *a, uint32_t i);
 
 /* A verdict is a rule's number, acl_rules(a) where none fits. On a topic, ACL_SUBSCRIBE asks whether the
  * client may see it: what `allow ... eq FILTER` lets it subscribe, it may see. */
-uint32_t acl_on_topic(const struct acl *a, const struct acl_client *c, enum acl_action action,
-                      struct bytes topic);
+uint32_t acl_on_topic(const struct acl *a, const struct acl_client *c, unsigned request, struct bytes topic);
 /* filter: without $share. *is_whole: no topic that it matches could be denied. */
 uint32_t acl_on_filter(const struct acl *a, const struct acl_client *c, struct bytes filter, bool *is_whole);
+/* The same for a request of ACL_SUBSCRIBE, which may have a QoS. */
+uint32_t acl_on_subscribe(const struct acl *a, const struct acl_client *c, unsigned request, struct bytes filter, bool *is_whole);
 bool acl_allows(const struct acl *a, uint32_t verdict);
 /* False: none of a client's own rules fits, and others decide. */
 bool acl_decides(const struct acl *a, uint32_t verdict);
+/* Returns true if the verdict is that of a rule behind `after_file`. */
+bool acl_yields_to_file(const struct acl *a, uint32_t verdict);
 void acl_count_refusal(struct acl *a, uint32_t verdict);
 /* For a reason string; lives as long as a. */
 const char *acl_why(const struct acl *a, uint32_t verdict);

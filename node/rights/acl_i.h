@@ -14,6 +14,7 @@ struct acl {
     bool is_own;     /* a client's: it came with it */
     bool is_partial; /* where no rule fits, it says nothing */
     bool is_incomplete;
+    bool has_conditions;
     char *text;      /* what the rules' views look into */
     uint32_t made_n; /* bytes of it that are not the file's */
     uint32_t text_n;

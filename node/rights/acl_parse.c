@@ -13,7 +13,7 @@
 
 static const struct bytes none;
 
-enum { WORDS_MAX = 8, SHOWN_MAX = 40 };
+enum { WORDS_MAX = 10, SHOWN_MAX = 40 };
 
 struct parser {
     struct acl *acl;
@@ -21,6 +21,9 @@ struct parser {
     uint32_t line;
     uint32_t cap;
     bool is_made; /* the lines are not those of the file */
+    bool is_after_file;
+    struct bytes source;    /* of the next rules; n 0: the client's token */
+    uint32_t source_first; /* the number of its first rule */
     char *free;   /* in acl->unquoted: never more than the text has */
 };
 
@@ -189,9 +192,11 @@ static bool listener_parse(struct parser *p, struct acl_rule *r, const struct by
 
 static bool action_parse(struct parser *p, struct acl_rule *r, struct bytes word)
 {
+    r->is_receive_only = is(word, "receive");
+    r->is_subscribe_only = is(word, "subscribe_only");
     if (is(word, "publish"))
         r->actions = ACL_PUBLISH;
-    else if (is(word, "subscribe"))
+    else if (is(word, "subscribe") || r->is_receive_only || r->is_subscribe_only)
         r->actions = ACL_SUBSCRIBE;
     else if (is(word, "all"))
         r->actions = ACL_PUBLISH | ACL_SUBSCRIBE;
@@ -253,6 +258,35 @@ static bool filter_parse(struct parser *p, struct acl_rule *r, struct bytes word
     return r->is_eq || placeholders_check(p, r);
 }
 
+/* "0,1" as a bit for each QoS. Returns 0 if it is no such list. */
+static unsigned qos_list_parse(struct bytes list)
+{
+    unsigned bits = 0;
+    for (uint32_t i = 0; i < list.n; i += 2) {
+        if (list.p[i] < '0' || list.p[i] > '2' || (i + 1 < list.n && list.p[i + 1] != ','))
+            return 0;
+        bits |= 1u << (list.p[i] - '0');
+    }
+    return list.n % 2 ? bits : 0;
+}
+
+static bool condition_parse(struct parser *p, struct acl_rule *r, struct bytes word)
+{
+    const struct bytes qos = bytes_str("qos=");
+    if (bytes_starts(word, qos) && !r->is_receive_only) {
+        const unsigned bits = qos_list_parse(bytes_of(word.p + qos.n, word.n - qos.n));
+        if (!bits)
+            return fail(p, word, "qos= is followed by 0, 1 or 2, or several with commas between them");
+        r->qos_left_out |= ~bits & 7;
+    } else if ((is(word, "retain=true") || is(word, "retain=false")) && r->actions & ACL_PUBLISH) {
+        r->retain_left_out |= is(word, "retain=true") ? 1 : 2;
+    } else {
+        return fail(p, word, "nothing is expected behind the filter but qos=0,1 and, for publish, retain=true or false");
+    }
+    p->acl->has_conditions = true;
+    return true;
+}
+
 static bool rule_parse(struct parser *p, struct acl_rule *r, const struct bytes *words, uint32_t n)
 {
     uint32_t at = 1;
@@ -269,10 +303,28 @@ static bool rule_parse(struct parser *p, struct acl_rule *r, const struct bytes 
     }
     if (at < n && !filter_parse(p, r, words[at++]))
         return false;
-    return at >= n || fail(p, words[at], "nothing is expected behind the filter");
+    for (; at < n; at++)
+        if (!condition_parse(p, r, words[at]))
+            return false;
+    return true;
 }
 
 /* ---- the file ------------------------------------------------------------------------------------- */
+
+/* Returns true if the line is `source NAME` or `after_file`. */
+static bool heading_parse(struct parser *p, struct bytes line)
+{
+    const struct bytes source = bytes_str("source ");
+    if (is(line, "after_file")) {
+        p->is_after_file = true;
+        return true;
+    }
+    if (!bytes_starts(line, source) || line.n > source.n + ACL_SOURCE_NAME_MAX)
+        return false;
+    p->source = bytes_of(line.p + source.n, line.n - source.n);
+    p->source_first = p->acl->n;
+    return true;
+}
 
 static bool line_parse(struct parser *p, struct bytes line)
 {
@@ -283,16 +335,19 @@ static bool line_parse(struct parser *p, struct bytes line)
         return fail(p, none, "not UTF-8");
     while (line.n && is_blank(line.p[0]))
         line = bytes_of(line.p + 1, line.n - 1);
-    if (line.n == 0 || line.p[0] == '#')
+    if (line.n == 0 || line.p[0] == '#' || (a->is_own && heading_parse(p, line)))
         return true;
     a->rules = mem_room(a->rules, a->n, &p->cap, sizeof *a->rules);
     struct acl_rule *r = &a->rules[a->n];
-    *r = (struct acl_rule){.line = p->line, .text = line, .is_made = p->is_made};
+    *r = (struct acl_rule){.line = p->line, .text = line, .is_made = p->is_made, .is_after_file = p->is_after_file};
     if (!words_split(p, line, words, &n) || !rule_parse(p, r, words, n)) {
         pattern_free(r->pattern);
         return false;
     }
-    if (a->is_own)
+    if (p->source.n)
+        snprintf(r->why, sizeof r->why, "Denied by ACL entry %u of the user source %.*s",
+                 (unsigned)(a->n - p->source_first + 1), (int)p->source.n, (const char *)p->source.p);
+    else if (a->is_own)
         snprintf(r->why, sizeof r->why, "Denied by ACL entry %u of the token", (unsigned)p->line);
     else if (p->is_made)
         snprintf(r->why, sizeof r->why, "Denied by ACL entry %u of the dashboard", (unsigned)p->line);
