@@ -260,7 +260,7 @@ static bool will_take(struct conn *c, struct connect *k, struct bytes id, const 
     struct bytes username = username_of(c, k);
     k->will.topic =
         points_topic(sh, (struct told_topic){.topic = k->will.topic, .client_id = id, .username = username});
-    const char *denied = gate_will(c, id, username, k->will.topic, is_granted);
+    const char *denied = gate_will(c, id, username, &k->will, is_granted);
     if (denied)
         return connect_refuse(c, RC_NOT_AUTHORIZED, denied);
     if (!mount)

@@ -46,9 +46,10 @@ static void stand_in_set(struct gate *g)
     g->is_stand_in = true;
 }
 
-static uint8_t how_mask_of(const struct ask_ops *asks)
+static void how_mask_set(struct gate *g)
 {
-    return asks && asks->tells_how ? 7 : 0;
+    const bool is_asked_how = g->asks.ops && g->asks.ops->tells_how;
+    g->how_mask = is_asked_how || g->has_own_conditions || acl_has_conditions(g->acl) ? UINT8_MAX : 0;
 }
 
 void gate_init(struct gate *g, struct acl *acl, uint32_t slots, const struct ask_ops *asks)
@@ -58,7 +59,7 @@ void gate_init(struct gate *g, struct acl *acl, uint32_t slots, const struct ask
         n *= 2;
     *g = (struct gate){.acl = acl_ref(acl), .slots_n = n};
     asks_init(&g->asks, asks);
-    g->how_mask = how_mask_of(asks);
+    how_mask_set(g);
     if (asks && !acl)
         stand_in_set(g);
     if (g->acl)
@@ -104,6 +105,7 @@ void gate_set(struct shard *sh, struct acl *acl)
     acl_unref(g->acl);
     g->acl = acl_ref(acl);
     g->is_stand_in = false;
+    how_mask_set(g);
     if (!acl && (g->has_owners || g->asks.ops || g->asks_reach))
         stand_in_set(g);
     uint32_t round = (uint32_t)(g->pass >> ROUND_SHIFT) + 1;
@@ -120,7 +122,6 @@ const struct ask_ops *gate_ask_set(struct shard *sh, const struct ask_ops *ops)
     const struct ask_ops *before = g->asks.ops;
     struct acl *file = g->is_stand_in ? NULL : acl_ref(g->acl);
     asks_set(sh, ops);
-    g->how_mask = how_mask_of(ops);
     gate_set(sh, file);
     acl_unref(file);
     return before;
@@ -137,9 +138,11 @@ void gate_reach_set(struct shard *sh, bool is_asked)
     acl_unref(file);
 }
 
-void gate_owner_note(struct shard *sh)
+void gate_owner_note(struct shard *sh, const struct acl *own)
 {
     sh->gate.has_owners = true;
+    sh->gate.has_own_conditions |= acl_has_conditions(own);
+    how_mask_set(&sh->gate);
     if (!sh->gate.acl)
         gate_set(sh, NULL);
 }
@@ -198,7 +201,7 @@ static struct verdict verdict_find(struct shard *sh, struct session *s, uint8_t 
 {
     struct gate *g = &sh->gate;
     uint64_t until_ms = sh->now_ms + sh->settings->acl_ttl_ms;
-    struct verdict verdict = gate_judge_topic(sh, s, gate_kind_action(kind), topic);
+    struct verdict verdict = gate_judge_topic(sh, s, kind, topic);
     if (unlikely(g->asks.ops != NULL) && verdict.is_open && gate_kind_action(kind) == ACL_PUBLISH)
         verdict = gate_asked_verdict(sh, s, kind, topic, verdict, &until_ms);
     COUNT(sh, ACL_CACHE_MISS);
@@ -228,7 +231,8 @@ struct gate_standing gate_stands(struct shard *sh, struct session *s, enum acl_a
     uint64_t until_ms;
     if (!sh->gate.acl)
         return (struct gate_standing){.is_open = true, .allows = true};
-    struct verdict v = gate_judge_topic(sh, s, action, topic);
+    struct verdict v =
+        gate_judge_topic(sh, s, action == ACL_PUBLISH ? acl_request(action, qos, retain) : action, topic);
     if (sh->gate.asks.ops && v.is_open && action == ACL_PUBLISH)
         v = gate_asked_verdict(sh, s, gate_kind(&sh->gate, action, qos, retain), topic, v, &until_ms);
     return (struct gate_standing){v.is_open, v.allows};
@@ -241,7 +245,7 @@ struct gate_standing gate_stands_filter(struct shard *sh, struct session *s, uns
     bool is_whole;
     if (!sh->gate.acl)
         return (struct gate_standing){.is_open = true, .allows = true};
-    struct verdict v = gate_judge_filter(sh, s, filter, &is_whole);
+    struct verdict v = gate_judge_filter(sh, s, acl_request(ACL_SUBSCRIBE, qos, false), filter, &is_whole);
     if (sh->gate.asks.ops && v.is_open)
         v = gate_asked_verdict(sh, s, gate_kind(&sh->gate, ACL_SUBSCRIBE, qos, false), filter, v, &until_ms);
     return (struct gate_standing){v.is_open, v.allows};
@@ -344,7 +348,8 @@ const char *gate_subscribe(struct shard *sh, struct session *s, struct bytes fil
     *is_granted = false;
     if (!sh->gate.acl || topic_filter_parse(filter, 0, &f) != TOPIC_OK) /* refused for its form */
         return NULL;
-    struct verdict verdict = gate_judge_filter(sh, s, f.filter, &is_whole);
+    struct verdict verdict =
+        gate_judge_filter(sh, s, acl_request(ACL_SUBSCRIBE, qos, false), f.filter, &is_whole);
     if (unlikely(sh->gate.asks.ops != NULL) && verdict.is_open) {
         uint8_t kind = gate_kind(&sh->gate, ACL_SUBSCRIBE, qos, false);
         verdict = gate_asked_verdict(sh, s, kind, f.filter, verdict, &until_ms);
@@ -358,12 +363,14 @@ const char *gate_subscribe(struct shard *sh, struct session *s, struct bytes fil
     return refuse(sh, &c, s->ident->own, "subscribe", filter, verdict);
 }
 
-const char *gate_will(const struct conn *c, struct bytes client_id, struct bytes username, struct bytes topic,
-                      bool *is_granted)
+const char *gate_will(const struct conn *c, struct bytes client_id, struct bytes username,
+                      const struct message_in *will, bool *is_granted)
 {
+    const struct bytes topic = will->topic;
     struct shard *sh = c->shard;
     uint8_t address[ACL_ADDRESS_N];
-    struct verdict verdict = gate_judge_will(c, client_id, username, topic);
+    struct verdict verdict =
+        gate_judge_will(c, client_id, username, acl_request(ACL_PUBLISH, will->qos, will->retain), topic);
     if (sh->gate.asks.ops || sh->gate.asks.wills)
         verdict = gate_asked_will(sh, (enum hook_outcome)c->will_asked, verdict);
     *is_granted = verdict.by == VERDICT_SERVER && verdict.allows;
@@ -374,12 +381,13 @@ const char *gate_will(const struct conn *c, struct bytes client_id, struct bytes
     return refuse(sh, &who, conn_extra(c)->acl, "will", topic, verdict);
 }
 
-bool gate_lets_will(struct shard *sh, struct session *s, struct bytes topic)
+bool gate_lets_will(struct shard *sh, struct session *s, const struct message_in *will)
 {
     if (!sh->gate.acl)
         return true;
-    topic = mount_off(s->mount, delayed_topic(topic, own_time_clock(sh)));
-    struct verdict verdict = gate_judge_topic(sh, s, ACL_PUBLISH, topic);
+    const struct bytes topic = mount_off(s->mount, delayed_topic(will->topic, own_time_clock(sh)));
+    struct verdict verdict =
+        gate_judge_topic(sh, s, acl_request(ACL_PUBLISH, will->qos, will->retain), topic);
     if (verdict.allows || gate_is_undecided(sh, s) ||
         (verdict.is_open && (sh->gate.asks.ops || sh->gate.asks.wills) && s->will_granted))
         return true;
@@ -419,7 +427,7 @@ bool gate_lets_pass(struct shard *sh, const struct publication *p, struct subscr
     if (sub->pass >> ROUND_SHIFT != g->pass >> ROUND_SHIFT) {
         bool is_whole;
         struct bytes filter = mount_off(sub->session->mount, route_filter(sub->route));
-        struct verdict verdict = gate_judge_filter(sh, sub->session, filter, &is_whole);
+        struct verdict verdict = gate_judge_filter(sh, sub->session, ACL_SUBSCRIBE, filter, &is_whole);
         bool all = !g->asks_reach && is_whole && (verdict.allows || (verdict.is_open && is_granted));
         sub->pass = (uint8_t)((g->pass & ~PASS_BITS) | (all ? PASS_WHOLE : PASS_BY_TOPIC));
     }

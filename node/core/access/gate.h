@@ -16,6 +16,7 @@
 
 struct conn;
 struct gate;
+struct message_in;
 struct publication;
 struct session;
 struct shard;
@@ -53,10 +54,10 @@ const char *gate_publish(struct shard *sh, struct session *s, const struct match
 const char *gate_subscribe(struct shard *sh, struct session *s, struct bytes filter, unsigned qos,
                            bool *is_granted);
 /* The will of a client that is not yet let in; *is_granted as above. */
-const char *gate_will(const struct conn *c, struct bytes client_id, struct bytes username, struct bytes topic,
-                      bool *is_granted);
+const char *gate_will(const struct conn *c, struct bytes client_id, struct bytes username,
+                      const struct message_in *will, bool *is_granted);
 /* May the session still publish its will? */
-bool gate_lets_will(struct shard *sh, struct session *s, struct bytes topic);
+bool gate_lets_will(struct shard *sh, struct session *s, const struct message_in *will);
 
 /* May this message reach the subscriber? Ask when sub->pass is not gate.pass. */
 bool gate_lets_pass(struct shard *sh, const struct publication *p, struct subscription *sub);

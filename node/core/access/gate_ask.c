@@ -345,8 +345,7 @@ void gate_ask_drop(void *arg)
 static bool publish_is_open(struct shard *sh, struct session *s, uint8_t kind, uint64_t match_hash,
                             struct bytes topic)
 {
-    return !gate_remembers(sh, s, kind, match_hash, topic) &&
-           gate_judge_topic(sh, s, ACL_PUBLISH, topic).is_open &&
+    return !gate_remembers(sh, s, kind, match_hash, topic) && gate_judge_topic(sh, s, kind, topic).is_open &&
            !is_answered(sh, s, kind, gate_topic_hash(sh, topic), topic);
 }
 
@@ -397,7 +396,7 @@ bool gate_ask_subscribe(struct conn *c, const struct subscribe *sub)
             continue;
         uint8_t kind = gate_kind(&sh->gate, ACL_SUBSCRIBE, item.qos, false);
         uint64_t hash = gate_topic_hash(sh, f.filter);
-        if (gate_judge_filter(sh, c->session, f.filter, &is_whole).is_open &&
+        if (gate_judge_filter(sh, c->session, kind, f.filter, &is_whole).is_open &&
             !is_answered(sh, c->session, kind, hash, f.filter))
             asked_add(&a, c, &(struct item){.topic = f.filter, .hash = hash, .kind = kind, .qos = item.qos});
     }
@@ -435,7 +434,9 @@ bool gate_ask_will(struct conn *c, const struct ask_ops *ops, const struct conne
                      .kind = gate_kind(&sh->gate, ACL_PUBLISH, k->will.qos, k->will.retain),
                      .qos = (uint8_t)k->will.qos,
                      .retain = k->will.retain};
-    if (!gate_judge_will(c, k->client_id, username, topic).is_open)
+    if (!gate_judge_will(c, k->client_id, username, acl_request(ACL_PUBLISH, k->will.qos, k->will.retain),
+                         topic)
+             .is_open)
         return false;
     struct gate_question *q = ask_new(c, k->client_id, username, &i);
     q->token = asks->next++;

@@ -22,14 +22,15 @@ struct verdict {
     bool is_open; /* no rule fits: a server may be asked, else this holds */
 };
 
-/* What a client does, as verdicts are remembered: enum acl_action, and where it matters QoS and retain. */
+/* What a client does, as verdicts are remembered: a request of acl.h, with QoS and retain where they matter.
+ */
 static inline uint8_t gate_kind(const struct gate *g, enum acl_action action, unsigned qos, bool retain)
 {
-    return (uint8_t)(action | (g->how_mask & (qos | (retain ? 4u : 0u))) << 2);
+    return acl_request(action, qos, retain) & (g->how_mask | ACL_ACTIONS);
 }
 static inline enum acl_action gate_kind_action(uint8_t kind)
 {
-    return (enum acl_action)(kind & 3);
+    return (enum acl_action)(kind & ACL_ACTIONS);
 }
 
 uint64_t gate_topic_hash(const struct shard *sh, struct bytes topic);
@@ -40,19 +41,19 @@ struct bytes gate_topic(struct shard *sh, const struct session *s, struct bytes 
  * for it. */
 bool gate_remembers(struct shard *sh, const struct session *s, uint8_t kind, uint64_t match_hash,
                     struct bytes topic);
-/* A client has brought rules. */
-void gate_owner_note(struct shard *sh);
+/* A client has brought these rules. */
+void gate_owner_note(struct shard *sh, const struct acl *own);
 /* What rules look at, of a session and of a client that is not yet let in; address is for what is in it. */
 struct acl_client gate_client(struct shard *sh, struct session *s);
 struct acl_client gate_client_of_connect(const struct conn *c, struct bytes client_id, struct bytes username,
                                          uint8_t address[ACL_ADDRESS_N]);
 /* What the rules say of a session, not remembered ones; filter: without $share. */
-struct verdict gate_judge_topic(struct shard *sh, struct session *s, enum acl_action action,
-                                struct bytes topic);
-struct verdict gate_judge_filter(struct shard *sh, struct session *s, struct bytes filter, bool *is_whole);
+struct verdict gate_judge_topic(struct shard *sh, struct session *s, unsigned request, struct bytes topic);
+struct verdict gate_judge_filter(struct shard *sh, struct session *s, unsigned request, struct bytes filter,
+                                 bool *is_whole);
 /* The same of the will of a client that is not yet let in. */
 struct verdict gate_judge_will(const struct conn *c, struct bytes client_id, struct bytes username,
-                               struct bytes topic);
+                               unsigned request, struct bytes topic);
 
 /* Why not, for the client. own: its rules, NULL: it has none. */
 const char *gate_why(const struct shard *sh, const struct acl *own, struct verdict verdict);

@@ -55,7 +55,7 @@ void gate_ident_free(struct gate_ident *i)
 void gate_on_attach(struct shard *sh, struct session *s)
 {
     if (conn_extra(s->conn)->acl)
-        gate_owner_note(sh);
+        gate_owner_note(sh, conn_extra(s->conn)->acl);
     if (!sh->gate.acl) { /* what the connection before was does not count when there are rules again */
         gate_ident_free(s->ident);
         s->ident = NULL;
@@ -101,45 +101,54 @@ static struct verdict verdict_of_own(const struct acl *own, uint32_t rule)
 
 static const struct verdict of_superuser = {.by = VERDICT_SUPERUSER, .allows = true};
 
-static struct verdict judge_topic(const struct shard *sh, const struct acl_client *c, const struct acl *own,
-                                  enum acl_action action, struct bytes topic)
+/* Returns true if the verdict of a client's own rules is final without a look at the file. */
+static bool own_comes_first(const struct acl *own, uint32_t rule)
 {
-    if (unlikely(own != NULL)) {
-        uint32_t rule = acl_on_topic(own, c, action, topic);
-        if (acl_decides(own, rule))
-            return verdict_of_own(own, rule);
-    }
-    return verdict_of_file(sh, own, acl_on_topic(sh->gate.acl, c, action, topic));
+    return own && acl_decides(own, rule) && !acl_yields_to_file(own, rule);
+}
+
+static struct verdict verdict_after_file(const struct shard *sh, const struct acl *own, uint32_t own_rule,
+                                         uint32_t file_rule)
+{
+    const struct verdict v = verdict_of_file(sh, own, file_rule);
+    return v.is_open && own && acl_decides(own, own_rule) ? verdict_of_own(own, own_rule) : v;
+}
+
+static struct verdict judge_topic(const struct shard *sh, const struct acl_client *c, const struct acl *own,
+                                  unsigned request, struct bytes topic)
+{
+    const uint32_t rule = unlikely(own != NULL) ? acl_on_topic(own, c, request, topic) : 0;
+    if (own_comes_first(own, rule))
+        return verdict_of_own(own, rule);
+    return verdict_after_file(sh, own, rule, acl_on_topic(sh->gate.acl, c, request, topic));
 }
 
 /* *is_whole as of acl_on_filter(). */
 static struct verdict judge_filter(const struct shard *sh, const struct acl_client *c, const struct acl *own,
-                                   struct bytes filter, bool *is_whole)
+                                   unsigned request, struct bytes filter, bool *is_whole)
 {
-    bool is_whole_of_own = true;
-    if (own) {
-        uint32_t rule = acl_on_filter(own, c, filter, &is_whole_of_own);
-        *is_whole = is_whole_of_own;
-        if (acl_decides(own, rule))
-            return verdict_of_own(own, rule);
-    }
-    uint32_t rule = acl_on_filter(sh->gate.acl, c, filter, is_whole);
-    *is_whole &= is_whole_of_own;
-    return verdict_of_file(sh, own, rule);
+    bool is_whole_of_file;
+    const uint32_t rule = own ? acl_on_subscribe(own, c, request, filter, is_whole) : 0;
+    if (own_comes_first(own, rule))
+        return verdict_of_own(own, rule);
+    const uint32_t file_rule = acl_on_subscribe(sh->gate.acl, c, request, filter, &is_whole_of_file);
+    *is_whole &= is_whole_of_file;
+    return verdict_after_file(sh, own, rule, file_rule);
 }
 
-struct verdict gate_judge_topic(struct shard *sh, struct session *s, enum acl_action action,
-                                struct bytes topic)
+struct verdict gate_judge_topic(struct shard *sh, struct session *s, unsigned request, struct bytes topic)
 {
     struct acl_client c = gate_client(sh, s);
-    return s->ident->is_superuser ? of_superuser : judge_topic(sh, &c, s->ident->own, action, topic);
+    return s->ident->is_superuser ? of_superuser : judge_topic(sh, &c, s->ident->own, request, topic);
 }
 
-struct verdict gate_judge_filter(struct shard *sh, struct session *s, struct bytes filter, bool *is_whole)
+struct verdict gate_judge_filter(struct shard *sh, struct session *s, unsigned request, struct bytes filter,
+                                 bool *is_whole)
 {
     struct acl_client c = gate_client(sh, s);
     *is_whole = true;
-    return s->ident->is_superuser ? of_superuser : judge_filter(sh, &c, s->ident->own, filter, is_whole);
+    return s->ident->is_superuser ? of_superuser
+                                  : judge_filter(sh, &c, s->ident->own, request, filter, is_whole);
 }
 
 /* A client that is not there yet may have been allowed by rules of its own, which are not known. What waits
@@ -162,14 +171,14 @@ struct acl_client gate_client_of_connect(const struct conn *c, struct bytes clie
 }
 
 struct verdict gate_judge_will(const struct conn *c, struct bytes client_id, struct bytes username,
-                               struct bytes topic)
+                               unsigned request, struct bytes topic)
 {
     struct shard *sh = c->shard;
     uint8_t address[ACL_ADDRESS_N];
     if (conn_extra(c)->acl)
-        gate_owner_note(sh);
+        gate_owner_note(sh, conn_extra(c)->acl);
     if (!sh->gate.acl || c->is_superuser)
         return of_superuser;
     struct acl_client who = gate_client_of_connect(c, client_id, username, address);
-    return judge_topic(sh, &who, conn_extra(c)->acl, ACL_PUBLISH, delayed_topic(topic, own_time_clock(sh)));
+    return judge_topic(sh, &who, conn_extra(c)->acl, request, delayed_topic(topic, own_time_clock(sh)));
 }

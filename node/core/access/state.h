@@ -47,12 +47,13 @@ struct gate_ruling {
 };
 
 struct gate {
-    struct acl *acl;  /* NULL: none */
-    bool is_stand_in; /* acl is one, there is no file */
-    bool has_owners;  /* a client has had rules of its own */
-    uint8_t pass;     /* what a subscription's has to be for all its messages to pass; 0: no ACL */
-    uint8_t how_mask; /* see gate_kind() */
-    uint32_t slots_n; /* a power of two, or 0: nothing is remembered */
+    struct acl *acl;         /* NULL: none */
+    bool is_stand_in;        /* acl is one, there is no file */
+    bool has_owners;         /* a client has had rules of its own */
+    bool has_own_conditions; /* and some of them have looked at QoS or retain */
+    uint8_t pass;            /* what a subscription's has to be for all its messages to pass; 0: no ACL */
+    uint8_t how_mask;        /* see gate_kind() */
+    uint32_t slots_n;        /* a power of two, or 0: nothing is remembered */
     struct gate_slot *slots;
     const struct gate_slot *hit; /* of the publish that is being looked at, see gate_remembers(); or NULL */
     uint64_t ident_next;

@@ -104,7 +104,7 @@ void will_publish(struct session *s)
     untell(s);
     s->will = NULL;                                                   /* [MQTT-3.1.2-10] */
     const struct message_in m = msg_view(w->msg, w->msg->created_ms); /* its expiry starts now */
-    if (gate_lets_will(sh, s, m.topic) && !(sh->gate.asks.will_hold && sh->gate.asks.will_hold(s, &m)))
+    if (gate_lets_will(sh, s, &m) && !(sh->gate.asks.will_hold && sh->gate.asks.will_hold(s, &m)))
         will_route(s, &m, s->number);
     msg_unref(w->msg);
     free(w);

@@ -59,7 +59,7 @@ publisher_may(struct shard *sh, const struct publication *trigger, const struct 
         return false;
     struct verdict v = {.allows = true, .is_open = true};
     if (sh->gate.acl)
-        v = gate_judge_topic(sh, s, ACL_PUBLISH, topic);
+        v = gate_judge_topic(sh, s, acl_request(ACL_PUBLISH, f->m.qos, f->m.retain), topic);
     return v.allows && !(v.is_open && (sh->gate.asks.ops || sh->gate.asks.wills));
 }
 
