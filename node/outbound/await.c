@@ -8,9 +8,7 @@ enum { POLL_MS = 200 /* between two checks of is_stopping */ };
 
 bool connector_is_late(const struct connector_conf *conf, uint64_t until_ms)
 {
-    const uint64_t now_ms = mono_ms();
-    return __atomic_load_n(conf->is_stopping, __ATOMIC_RELAXED) || now_ms >= until_ms ||
-           (conf->until_ms && now_ms >= conf->until_ms);
+    return __atomic_load_n(conf->is_stopping, __ATOMIC_RELAXED) || mono_ms() >= until_ms;
 }
 
 short connector_poll(const struct connector_conf *conf, int fd, short events, uint64_t until_ms)

@@ -7,17 +7,17 @@
 #include <mariadb/errmsg.h>
 #include <poll.h>
 
-#define FUNCTIONS(X) \
-    X(mysql_init) \
-    X(mysql_options) \
-    X(mysql_errno) \
-    X(mysql_get_ssl_cipher) \
+#define FUNCTIONS(X)            \
+    X(mysql_init)               \
+    X(mysql_options)            \
+    X(mysql_errno)              \
+    X(mysql_get_ssl_cipher)     \
     X(mysql_real_connect_start) \
-    X(mysql_real_connect_cont) \
-    X(mysql_real_query_start) \
-    X(mysql_real_query_cont) \
-    X(mysql_close) \
-    X(mysql_error) \
+    X(mysql_real_connect_cont)  \
+    X(mysql_real_query_start)   \
+    X(mysql_real_query_cont)    \
+    X(mysql_close)              \
+    X(mysql_error)              \
     X(mysql_get_socket)
 static struct {
     FUNCTIONS(LIBRARY_FIELD)

@@ -2,7 +2,7 @@
 #ifndef COVEY_OUTBOUND_OUTBOUND_H
 #define COVEY_OUTBOUND_OUTBOUND_H
 
-/* Connections that this node opens to other servers, for connectors, bridges and user sources: their options,
+/* Connections that this node opens to other servers, for connectors and bridges: their options,
  * and waiting that a timeout or a shutdown ends. Everything in this folder may block. */
 
 #include "proto/base/bytes.h"
@@ -18,10 +18,9 @@ struct connector_conf {
     const int *is_stopping;   /* atomic; once set, abort whatever is under way */
     bool allows_link_local;   /* permits addresses such as 169.254.0.0/16; see address.h */
     const char *from;         /* the id of this node; NULL if the instance sends no requests */
-    uint64_t until_ms; /* monotonic: no wait lasts beyond it; 0: only the record's timeouts count */
 };
 
-/* Returns true once waiting must end: the connector is stopping, or `until_ms` or conf->until_ms has passed. */
+/* Returns true once waiting must end: the connector is stopping, or `until_ms` has passed. */
 bool connector_is_late(const struct connector_conf *conf, uint64_t until_ms);
 /* Waits for poll() events on a descriptor until the monotonic time `until_ms`. Returns the events that
  * occurred, or 0 on a timeout or when the connector is stopping. */

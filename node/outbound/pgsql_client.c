@@ -13,19 +13,19 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define FUNCTIONS(X) \
-    X(PQcancel) \
-    X(PQconnectPoll) \
+#define FUNCTIONS(X)        \
+    X(PQcancel)             \
+    X(PQconnectPoll)        \
     X(PQconnectStartParams) \
-    X(PQconsumeInput) \
-    X(PQerrorMessage) \
-    X(PQfinish) \
-    X(PQflush) \
-    X(PQfreeCancel) \
-    X(PQgetCancel) \
-    X(PQisBusy) \
-    X(PQsetnonblocking) \
-    X(PQsocket) \
+    X(PQconsumeInput)       \
+    X(PQerrorMessage)       \
+    X(PQfinish)             \
+    X(PQflush)              \
+    X(PQfreeCancel)         \
+    X(PQgetCancel)          \
+    X(PQisBusy)             \
+    X(PQsetnonblocking)     \
+    X(PQsocket)             \
     X(PQstatus)
 static struct {
     FUNCTIONS(LIBRARY_FIELD)
@@ -42,10 +42,10 @@ static bool handshake(const struct connector_conf *conf, PGconn *conn, bool *has
     PostgresPollingStatusType next = PGRES_POLLING_WRITING;
     while (lib.PQstatus(conn) != CONNECTION_BAD &&
            (next == PGRES_POLLING_READING || next == PGRES_POLLING_WRITING) &&
-           connector_poll(conf, lib.PQsocket(conn), next == PGRES_POLLING_READING ? POLLIN : POLLOUT, until_ms)) {
+           connector_poll(conf, lib.PQsocket(conn), next == PGRES_POLLING_READING ? POLLIN : POLLOUT,
+                          until_ms)) {
         next = lib.PQconnectPoll(conn);
-        *has_answered |=
-            lib.PQstatus(conn) != CONNECTION_BAD && lib.PQstatus(conn) != CONNECTION_STARTED;
+        *has_answered |= lib.PQstatus(conn) != CONNECTION_BAD && lib.PQstatus(conn) != CONNECTION_STARTED;
     }
     return next == PGRES_POLLING_OK && lib.PQsetnonblocking(conn, 1) == 0;
 }
@@ -140,7 +140,8 @@ bool pgsql_client_flush(const struct connector_conf *conf, PGconn *conn, uint64_
 {
     int left;
     while ((left = lib.PQflush(conn)) == 1)
-        if (!connector_poll(conf, lib.PQsocket(conn), POLLIN | POLLOUT, until_ms) || !lib.PQconsumeInput(conn))
+        if (!connector_poll(conf, lib.PQsocket(conn), POLLIN | POLLOUT, until_ms) ||
+            !lib.PQconsumeInput(conn))
             return false;
     return left == 0;
 }

@@ -57,7 +57,7 @@ redisReply *redis_client_read(struct redis_client *r)
 {
     uint8_t buf[READ_BYTES];
     void *reply = NULL;
-    for (size_t total = 0;;) {
+    for (;;) {
         if (redisReaderGetReply(r->reader, &reply) != REDIS_OK) {
             option_fail(r->error, "the server does not answer as Redis");
             return NULL;
@@ -65,8 +65,7 @@ redisReply *redis_client_read(struct redis_client *r)
         if (reply)
             return reply;
         size_t n = client_read(r->easy, &r->conf, buf, sizeof buf, option_request_ms(r->conf.connector));
-        r->is_reply_too_long = r->reply_bytes_max && (total += n) > r->reply_bytes_max;
-        if (r->is_reply_too_long || !n || redisReaderFeed(r->reader, (const char *)buf, n) != REDIS_OK) {
+        if (!n || redisReaderFeed(r->reader, (const char *)buf, n) != REDIS_OK) {
             option_fail(r->error, "no answer, or the connection has ended");
             return NULL;
         }

@@ -13,8 +13,6 @@ struct redis_client {
     struct connector_conf conf;
     CURL *easy; /* NULL if not connected */
     redisReader *reader;
-    size_t reply_bytes_max; /* 0: no limit */
-    bool is_reply_too_long; /* why the last read has failed */
     char error[CONNECTOR_ERROR_MAX];
 };
 

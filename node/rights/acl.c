@@ -249,8 +249,8 @@ uint32_t acl_on_topic(const struct acl *a, const struct acl_client *c, unsigned 
     return i;
 }
 
-uint32_t acl_on_subscribe(const struct acl *a, const struct acl_client *c, unsigned request, struct bytes filter,
-                          bool *is_whole)
+uint32_t acl_on_subscribe(const struct acl *a, const struct acl_client *c, unsigned request,
+                          struct bytes filter, bool *is_whole)
 {
     struct runs runs;
     uint32_t i;

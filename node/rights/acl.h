@@ -13,11 +13,12 @@
  *     FILTER  a topic filter; ${clientid}, ${username} and ${cert_common_name} stand for what the client has.
  *             Without one: every topic, also those that begin with $. eq: the text as it stands.
  *
- * The conditions qos and retain narrow a rule to the packets that have these values; retain says nothing about
- * a subscription. Where the values are not known, as for a delivery, such a rule counts only if it allows.
+ * The conditions qos and retain narrow a rule to the packets that have these values; retain says nothing
+ * about a subscription. Where the values are not known, as for a delivery, such a rule counts only if it
+ * allows.
  *
- * The rules of one client may also have the lines `source NAME`, which names the origin of those behind it, and
- * `after_file`: the rules behind that line decide only where no rule of the file fits.
+ * The rules of one client may also have the lines `source NAME`, which names the origin of those behind it,
+ * and `after_file`: the rules behind that line decide only where no rule of the file fits.
  *
  * Words are parted by blanks; one with blanks, # or " in it may stand in "", with \" and \\ inside. A line
  * that begins with # is a comment. The last line ends with a newline: a file that was cut is not a whole one.
@@ -66,8 +67,8 @@ struct acl_rule {
     uint8_t is_eq : 1;
     uint8_t has_filter : 1;
     uint8_t has_placeholder : 1;
-    uint8_t has_path : 1;    /* a placeholder whose value may have slashes */
-    uint8_t is_made : 1;     /* not of the file: line counts what was made (acl_parse_joined()) */
+    uint8_t has_path : 1;          /* a placeholder whose value may have slashes */
+    uint8_t is_made : 1;           /* not of the file: line counts what was made (acl_parse_joined()) */
     uint8_t is_receive_only : 1;   /* says nothing about a SUBSCRIBE */
     uint8_t is_subscribe_only : 1; /* says nothing about a delivery */
     uint8_t is_after_file : 1;
@@ -132,7 +133,8 @@ uint32_t acl_on_topic(const struct acl *a, const struct acl_client *c, unsigned 
 /* filter: without $share. *is_whole: no topic that it matches could be denied. */
 uint32_t acl_on_filter(const struct acl *a, const struct acl_client *c, struct bytes filter, bool *is_whole);
 /* The same for a request of ACL_SUBSCRIBE, which may have a QoS. */
-uint32_t acl_on_subscribe(const struct acl *a, const struct acl_client *c, unsigned request, struct bytes filter, bool *is_whole);
+uint32_t acl_on_subscribe(const struct acl *a, const struct acl_client *c, unsigned request,
+                          struct bytes filter, bool *is_whole);
 bool acl_allows(const struct acl *a, uint32_t verdict);
 /* False: none of a client's own rules fits, and others decide. */
 bool acl_decides(const struct acl *a, uint32_t verdict);

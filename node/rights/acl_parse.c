@@ -22,9 +22,9 @@ struct parser {
     uint32_t cap;
     bool is_made; /* the lines are not those of the file */
     bool is_after_file;
-    struct bytes source;    /* of the next rules; n 0: the client's token */
+    struct bytes source;   /* of the next rules; n 0: the client's token */
     uint32_t source_first; /* the number of its first rule */
-    char *free;   /* in acl->unquoted: never more than the text has */
+    char *free;            /* in acl->unquoted: never more than the text has */
 };
 
 /* word (may be empty): what it is about. Answers false. */
@@ -281,7 +281,9 @@ static bool condition_parse(struct parser *p, struct acl_rule *r, struct bytes w
     } else if ((is(word, "retain=true") || is(word, "retain=false")) && r->actions & ACL_PUBLISH) {
         r->retain_left_out |= is(word, "retain=true") ? 1 : 2;
     } else {
-        return fail(p, word, "nothing is expected behind the filter but qos=0,1 and, for publish, retain=true or false");
+        return fail(
+            p, word,
+            "nothing is expected behind the filter but qos=0,1 and, for publish, retain=true or false");
     }
     p->acl->has_conditions = true;
     return true;
@@ -339,7 +341,8 @@ static bool line_parse(struct parser *p, struct bytes line)
         return true;
     a->rules = mem_room(a->rules, a->n, &p->cap, sizeof *a->rules);
     struct acl_rule *r = &a->rules[a->n];
-    *r = (struct acl_rule){.line = p->line, .text = line, .is_made = p->is_made, .is_after_file = p->is_after_file};
+    *r = (struct acl_rule){
+        .line = p->line, .text = line, .is_made = p->is_made, .is_after_file = p->is_after_file};
     if (!words_split(p, line, words, &n) || !rule_parse(p, r, words, n)) {
         pattern_free(r->pattern);
         return false;

@@ -66,7 +66,8 @@ static bool multi_try(struct redis *r)
 {
     r->has_multi = redis_client_run(&r->client, (const char *const[]){"MULTI", NULL}) &&
                    redis_client_run(&r->client, (const char *const[]){"EXEC", NULL});
-    return r->has_multi || ((strstr(r->client.error, "NOPERM") || begins(r->client.error, "ERR")) && redis_client_open(&r->client));
+    return r->has_multi || ((strstr(r->client.error, "NOPERM") || begins(r->client.error, "ERR")) &&
+                            redis_client_open(&r->client));
 }
 
 static bool ensure_connected(struct redis *r)
@@ -169,7 +170,8 @@ static bool exec_reply_read(struct redis *r, struct send_job *const *jobs, uint3
     const char *error = reply->type == REDIS_REPLY_ERROR ? reply->str : "no answer";
     if (begins(error, "CROSSSLOT")) /* a cluster, whose transactions are limited to one slot */
         r->has_multi = false;
-    bool is_ok = is_done || !r->has_multi || is_explained(jobs, n) || option_fail(r->client.error, "%.150s", error);
+    bool is_ok =
+        is_done || !r->has_multi || is_explained(jobs, n) || option_fail(r->client.error, "%.150s", error);
     freeReplyObject(reply);
     return is_ok;
 }

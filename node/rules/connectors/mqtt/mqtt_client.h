@@ -10,6 +10,7 @@
  * has filled `error`, and the caller must then close the client. */
 
 #include "node/outbound/client.h"
+#include "node/rules/connectors/connector.h"
 #include "node/rules/connectors/mqtt/mqtt_packets.h"
 
 #include <poll.h>
