@@ -92,7 +92,7 @@ static void faults_name_their_line(void **state)
         {"allow all on hall all\n", 1, "hall: a listener is expected"},
         {"allow all on tcp: all\n", 1, "tcp:default"},
         {"allow all on\n", 1, "a listener is expected"},
-        {"allow all all eq a b c d e\n", 1, "too many"},
+        {"allow all all eq a b c d e f g\n", 1, "too many"},
         {"allow address 10.0.0.300 all\n", 1, "10.0.0.300"},
         {"allow address 10.0.0.0/33 all\n", 1, "bits"},
         {"allow address 10.0.0.0/ all\n", 1, "bits"},
