@@ -33,6 +33,7 @@ target_link_libraries(covey_all INTERFACE
   node_admin
   node_app
   node_auth
+  node_auth_dialect
   node_bridge
   node_change
   node_core

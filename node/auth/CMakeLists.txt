@@ -2,6 +2,7 @@ find_library(CRYPT_LIBRARY crypt REQUIRED)
 
 covey_library(NAME node_auth
   SOURCES
+    acl_conditions.c
     hook.c
     jwt.c
     jwt_acl.c
@@ -13,3 +14,5 @@ covey_library(NAME node_auth
     scram_verifier.c
     users.c
   DEPS proto_topic proto_base LIBS PkgConfig::SODIUM PkgConfig::JANSSON OpenSSL::Crypto ${CRYPT_LIBRARY})
+
+add_subdirectory(dialect)

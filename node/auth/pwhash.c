@@ -14,6 +14,7 @@
 enum {
     ARGON2_KIB_MAX = 1 << 20, /* 1 GB for one login is enough for anybody */
     ARGON2_PASSES_MAX = 64,
+    ARGON2_LANES_MAX = 16,
     BCRYPT_COST_MAX = 16,
     BCRYPT_TEXT_N = 60,
     BCRYPT_PASSWORD_MAX = 72, /* more it does not look at */
@@ -115,19 +116,19 @@ static bool is_argon2id(const char *text)
 
 static const char *argon2id_judge(const char *text)
 {
-    unsigned long kib, passes;
-    int n = 0;
+    unsigned long kib, passes, lanes;
     uint8_t salt[PBKDF2_BYTES_MAX], hash[PBKDF2_BYTES_MAX];
     size_t salt_n, hash_n;
     const char *at = text + strlen("$argon2id$v=19$m=");
     if (strncmp(text, "$argon2id$v=19$m=", strlen("$argon2id$v=19$m=")) != 0 ||
         !(at = pwtext_number_take(at, UINT32_MAX, &kib)) || strncmp(at, ",t=", 3) != 0 ||
-        !(at = pwtext_number_take(at + 3, UINT32_MAX, &passes)) || (sscanf(at, ",p=1$%n", &n), n != 5) ||
-        !(at = pwtext_base64_take(at + n, salt, PBKDF2_BYTES_MAX, &salt_n)) || *at++ != '$' ||
+        !(at = pwtext_number_take(at + 3, UINT32_MAX, &passes)) || strncmp(at, ",p=", 3) != 0 ||
+        !(at = pwtext_number_take(at + 3, ARGON2_LANES_MAX, &lanes)) || *at++ != '$' ||
+        !(at = pwtext_base64_take(at, salt, PBKDF2_BYTES_MAX, &salt_n)) || *at++ != '$' ||
         !(at = pwtext_base64_take(at, hash, PBKDF2_BYTES_MAX, &hash_n)) || *at != 0 ||
         salt_n < crypto_pwhash_argon2id_SALTBYTES || hash_n < PBKDF2_BYTES_MIN)
-        return "not a whole Argon2id hash (version 19, one lane)";
-    if (kib < 8 || kib > ARGON2_KIB_MAX || passes > ARGON2_PASSES_MAX)
+        return "not a whole Argon2id hash (version 19, at most 16 lanes)";
+    if (kib < 8 * lanes || kib > ARGON2_KIB_MAX || passes > ARGON2_PASSES_MAX)
         return "Argon2id may cost 8 KB to 1 GB of memory (m=) and 1 to 64 passes (t=)";
     return NULL;
 }

@@ -90,7 +90,7 @@ static void what_is_no_hash_is_refused(void **state)
         "$2x$04$abcdefghijklmnopqrstuu2r9OfJnfCsdneAXAGHnS4UpFFP8WIrW",
         "$argon2id$v=19$m=65536,t=2,p=1$c2FsdA$aGFzaA",
         "$argon2id$v=19$m=9999999,t=2,p=1$MDEyMzQ1Njc4OTAxMjM0NQ$MDEyMzQ1Njc4OTAxMjM0NQ",
-        "$argon2id$v=19$m=65536,t=2,p=4$MDEyMzQ1Njc4OTAxMjM0NQ$MDEyMzQ1Njc4OTAxMjM0NQ",
+        "$argon2id$v=19$m=65536,t=2,p=17$MDEyMzQ1Njc4OTAxMjM0NQ$MDEyMzQ1Njc4OTAxMjM0NQ",
         "$argon2i$v=19$m=65536,t=2,p=1$MDEyMzQ1Njc4OTAxMjM0NQ$MDEyMzQ1Njc4OTAxMjM0NQ",
     };
     char longer[2 * PWHASH_TEXT_MAX];

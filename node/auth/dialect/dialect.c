@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/auth/dialect/dialect_i.h"
+
+#include "node/auth/users.h"
+#include "proto/base/mem.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum lookup_result lookup_fail(struct lookup *l, enum lookup_result result, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    vsnprintf(l->why, sizeof l->why, fmt, args);
+    va_end(args);
+    return result;
+}
+
+/* SQL has NULL for a value that the client lacks, and other conditions may still hold. */
+enum lookup_result lookup_run(struct lookup *l, struct query *q, struct rows *out)
+{
+    const bool is_sql = l->dialect->type == DATABASE_PGSQL || l->dialect->type == DATABASE_MYSQL;
+    const bool is_void = q->missing && (!is_sql || (q->missing == q->used && strcmp(q->purpose, "acl") != 0));
+    *out = (struct rows){0};
+    const enum lookup_result result = is_void ? LOOKUP_OK : l->fetch(l, q, out);
+    query_fini(q);
+    return result;
+}
+
+enum lookup_result lookup_ask(struct lookup *l, const char *purpose, const char *template, struct rows *out)
+{
+    const enum database_type type = l->dialect->type;
+    const enum query_syntax syntax = type == DATABASE_PGSQL   ? QUERY_PGSQL
+                                     : type == DATABASE_MYSQL ? QUERY_MYSQL
+                                                              : QUERY_REDIS;
+    struct query q = {.purpose = purpose};
+    const char *fault = query_fill(&q, l->dialect->kind, syntax, template, &l->login);
+    if (!fault)
+        return lookup_run(l, &q, out);
+    *out = (struct rows){0};
+    query_fini(&q);
+    return lookup_fail(l, LOOKUP_UNAVAILABLE, "the query %s", fault);
+}
+
+enum lookup_result user_hash_set(struct lookup *l, struct source_user *u, struct bytes stored, char *hash)
+{
+    u->hash = hash;
+    if (!stored.n)
+        return lookup_fail(l, LOOKUP_REFUSED, "the user has no password hash");
+    return hash ? LOOKUP_OK
+                : lookup_fail(l, LOOKUP_REFUSED,
+                              "the stored hash, of %u bytes, is not of the kind that is configured",
+                              (unsigned)stored.n);
+}
+
+enum lookup_result user_name_set(struct lookup *l, struct source_user *u, struct bytes name)
+{
+    if (!name.p || bytes_eq(name, l->login.v[LOGIN_USERNAME]))
+        return LOOKUP_OK;
+    if (user_name_judge(name))
+        return lookup_fail(l, LOOKUP_BAD_ROW, "the stored user name cannot be one: %s",
+                           user_name_judge(name));
+    u->name = mem_dup(name.p, name.n);
+    return LOOKUP_OK;
+}
+
+void source_user_fini(struct source_user *u)
+{
+    free(u->name);
+    stored_hash_free(u->hash);
+    *u = (struct source_user){0};
+}
+
+static bool has_fixed_keys(const struct dialect *d)
+{
+    return d->type == DATABASE_REDIS && d->kind == DIALECT_GO_AUTH;
+}
+
+bool dialect_has_users(const struct dialect *d)
+{
+    return *d->user_query || d->type == DATABASE_LDAP || has_fixed_keys(d);
+}
+
+bool dialect_has_acl(const struct dialect *d)
+{
+    return *d->acl_query || d->type == DATABASE_LDAP || d->kind == DIALECT_GO_AUTH;
+}
+
+enum lookup_result dialect_user(struct lookup *l, struct source_user *out)
+{
+    *out = (struct source_user){0};
+    if (l->dialect->type == DATABASE_LDAP)
+        return directory_user(l, out);
+    return l->dialect->kind == DIALECT_GO_AUTH ? go_auth_user(l, out) : emqx_user(l, out);
+}
+
+enum lookup_result dialect_superuser(struct lookup *l, bool *is_superuser)
+{
+    const struct dialect *d = l->dialect;
+    struct rows rows;
+    if (!d->has_superusers)
+        return LOOKUP_OK;
+    if (d->type == DATABASE_LDAP)
+        return directory_superuser(l, is_superuser);
+    if (has_fixed_keys(d))
+        return go_auth_superuser(l, is_superuser);
+    if (!*d->superuser_query)
+        return LOOKUP_OK;
+    const enum lookup_result result = lookup_ask(l, "superuser", d->superuser_query, &rows);
+    const struct bytes cell = rows_cell(&rows, 0, 0);
+    if (d->kind == DIALECT_EMQX4)
+        *is_superuser |= cell_is(cell, "1") || (d->type == DATABASE_PGSQL && cell_is(cell, "true"));
+    else
+        *is_superuser |= cell_is_true(cell);
+    rows_fini(&rows);
+    return result;
+}
+
+enum lookup_result dialect_acl(struct lookup *l, struct acl_lines *out)
+{
+    if (l->dialect->type == DATABASE_LDAP)
+        return directory_acl(l, out);
+    return l->dialect->kind == DIALECT_GO_AUTH ? go_auth_acl(l, out) : emqx_acl_read(l, out);
+}

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_AUTH_DIALECT_DIALECT_I_H
+#define COVEY_AUTH_DIALECT_DIALECT_I_H
+
+/* What the files of the dialects share. */
+
+#include "node/auth/dialect/dialect.h"
+
+#include <jansson.h>
+
+/* Fills l->why and returns `result`. */
+__attribute__((format(printf, 3, 4))) enum lookup_result
+lookup_fail(struct lookup *l, enum lookup_result result, const char *fmt, ...);
+/* Runs a query and ends it. A query that needs values which the client lacks has no rows. */
+enum lookup_result lookup_run(struct lookup *l, struct query *q, struct rows *out);
+/* The same for a template in SQL, or for Redis. */
+enum lookup_result lookup_ask(struct lookup *l, const char *purpose, const char *template, struct rows *out);
+/* Takes `hash`, which stored_hash.h has made of `stored`. */
+enum lookup_result user_hash_set(struct lookup *l, struct source_user *u, struct bytes stored, char *hash);
+/* Copies the user's own name, unless its p is NULL. */
+enum lookup_result user_name_set(struct lookup *l, struct source_user *u, struct bytes name);
+
+/* The placeholders that the other broker fills in a topic. */
+enum topic_placeholders {
+    TOPIC_AS_IT_STANDS,
+    TOPIC_PERCENT,       /* %u and %c */
+    TOPIC_PERCENT_LEVEL, /* the same, where one is a whole level */
+    TOPIC_DOLLAR,        /* ${username}, ${clientid} and ${cert_common_name} */
+};
+struct acl_entry {
+    bool allows;
+    const char *action; /* in the words of acl.h */
+    struct bytes topic;
+    enum topic_placeholders placeholders;
+    bool knows_eq;          /* a topic that begins with "eq " is compared as text */
+    const char *conditions; /* see acl_conditions.h; or NULL */
+};
+enum lookup_result acl_entry_add(struct lookup *l, struct acl_lines *out, struct acl_entry entry);
+/* Adds an entry without a topic, which allows or denies everything that is still open. */
+void acl_rest_add(struct acl_lines *out, struct acl_entry entry);
+
+enum lookup_result emqx_user(struct lookup *l, struct source_user *out);
+enum lookup_result emqx_acl_read(struct lookup *l, struct acl_lines *out);
+/* Adds an entry in the JSON of EMQX 5, unless it is about another client. */
+enum lookup_result emqx_rule_add(struct lookup *l, struct acl_lines *out, const json_t *rule);
+
+enum lookup_result go_auth_user(struct lookup *l, struct source_user *out);
+enum lookup_result go_auth_superuser(struct lookup *l, bool *is_superuser);
+enum lookup_result go_auth_acl(struct lookup *l, struct acl_lines *out);
+/* go-auth asks about three kinds of access, which are the bits 1, 2 and 4. */
+enum { GO_AUTH_ACCESSES = 3 };
+extern const char *const go_auth_actions[GO_AUTH_ACCESSES];
+
+enum lookup_result directory_user(struct lookup *l, struct source_user *out);
+enum lookup_result directory_superuser(struct lookup *l, bool *is_superuser);
+enum lookup_result directory_acl(struct lookup *l, struct acl_lines *out);
+
+#endif
