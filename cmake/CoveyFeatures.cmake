@@ -1,4 +1,5 @@
-# The build switches of the optional features: one for each connector type, and one for ExHook.
+# The build switches of the optional features: one for each connector type, one for ExHook and one for LDAP.
+# User sources in PostgreSQL, MySQL and Redis have the switches of their connectors.
 #
 #   -DCOVEY_KAFKA=AUTO   the default: built if its library is found; otherwise left out, with one line that says so
 #   -DCOVEY_KAFKA=ON     a missing library is an error
@@ -62,6 +63,7 @@ if(HIREDIS_INCLUDE)
   find_library(HIREDIS_LIBRARY NAMES libhiredis.a hiredis NO_CACHE)
 endif()
 covey_soname(MARIADB_SONAME mariadb mariadb/mysql.h)
+covey_soname(LDAP_SONAME ldap openldap.h)
 covey_soname(RDKAFKA_SONAME rdkafka librdkafka/rdkafka.h)
 
 # These three use only libcurl, which authentication needs in any case.
@@ -73,3 +75,4 @@ covey_feature(MYSQL "the MySQL connector" FOUND MARIADB_SONAME PACKAGE libmariad
 covey_feature(REDIS "the Redis connector" FOUND HIREDIS_LIBRARY PACKAGE libhiredis-dev)
 covey_feature(KAFKA "the Kafka connector" FOUND RDKAFKA_SONAME PACKAGE librdkafka-dev)
 covey_feature(EXHOOK "ExHook" FOUND NGHTTP2_FOUND PACKAGE libnghttp2-dev)
+covey_feature(LDAP "users from LDAP" FOUND LDAP_SONAME PACKAGE libldap-dev)

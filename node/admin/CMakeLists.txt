@@ -22,6 +22,7 @@ covey_library(NAME node_admin SOURCES
   api/api_subs.c
   api/api_topic_rules.c
   api/api_trace.c
+  api/api_user_sources.c
   api/api_users.c
   api/api_watch.c
   api/api_why.c
@@ -47,6 +48,7 @@ covey_library(NAME node_admin SOURCES
   command/command_alarms.c
   command/command_api.c
   command/command_auth.c
+  command/command_auth_sources.c
   command/command_bans.c
   command/command_bridges.c
   command/command_clients.c

@@ -54,15 +54,16 @@ struct call {
     uint32_t wait_ms; /* produce has nothing now; ask it again after so long */
     struct listing listing;
     struct waiting waiting;
-    struct transfer *transfer;     /* an export or import that is under way */
-    struct backup *backup;         /* one that is under way */
-    struct compaction *compaction; /* one that is under way */
-    struct device_import *users;   /* an import of users that is under way */
-    struct why_ask *why;           /* a question to all nodes */
-    struct api_request *api;       /* a call of the HTTP API */
-    struct everywhere *everywhere; /* what the other nodes say */
-    struct call_change *change;    /* of what all nodes have, under way */
-    void (*then)(struct call *c);  /* what there is to say behind "ok"; NULL: nothing */
+    struct transfer *transfer;                                /* an export or import that is under way */
+    struct backup *backup;                                    /* one that is under way */
+    struct compaction *compaction;                            /* one that is under way */
+    struct device_import *users;                              /* an import of users that is under way */
+    struct why_ask *why;                                      /* a question to all nodes */
+    struct api_request *api;                                  /* a call of the HTTP API */
+    void (*answer_put)(struct call *c, const json_t *answer); /* writes its answer; NULL: as JSON, or "ok" */
+    struct everywhere *everywhere;                            /* what the other nodes say */
+    struct call_change *change;                               /* of what all nodes have, under way */
+    void (*then)(struct call *c); /* what there is to say behind "ok"; NULL: nothing */
 };
 
 /* env and the words outlive the call, which call_fini() ends. Runs the command; a producer may still change
@@ -134,6 +135,14 @@ void compaction_free(struct compaction *k);  /* cancels it; NULL is fine */
 void why_ask_free(struct why_ask *a);        /* NULL is fine */
 void api_request_end(struct api_request *r); /* NULL is fine */
 void command_storage_compact(struct call *c);
+/* For commands: a GET call of the HTTP API, or with a body, which it takes, a POST. `put` writes the answer.
+ */
+void command_api_request(struct call *c, const char *path, json_t *body,
+                         void (*put)(struct call *c, const json_t *answer));
+/* The commands of command_auth_sources.c. */
+void command_auth_sources(struct call *c);
+void command_auth_test(struct call *c);
+void command_auth_refresh(struct call *c);
 /* Commands of command_api.c that belong to the groups of other files. */
 void command_device_switch(struct call *c);
 void command_refused_clients(struct call *c);

@@ -29,6 +29,7 @@ extern const struct api_route api_routes_watch[];
 extern const struct api_route api_routes_trace[];
 extern const struct api_route api_routes_groups[];
 extern const struct api_route api_routes_why[];
+extern const struct api_route api_routes_user_sources[];
 extern const struct api_route api_routes_plugins[];
 extern const struct api_route api_routes_devices[];
 extern const struct api_route api_routes_device_rules[];

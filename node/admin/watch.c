@@ -92,6 +92,18 @@ static void log_look(struct admin_env *env, uint64_t wall_ms)
                  (unsigned long long)__atomic_load_n(&log->lost, __ATOMIC_RELAXED));
 }
 
+static void user_sources_look(struct admin_env *env, uint64_t wall_ms)
+{
+    json_t *sources = authn_sources_list(env->conf.authn);
+    bool is_failing = false;
+    for (size_t i = 0; i < json_array_size(sources); i++)
+        is_failing |= strcmp(json_str(json_array_get(sources, i), "status"), "ok") != 0;
+    if (is_failing)
+        alarm_on(&env->alarms, wall_ms, "user_source",
+                 "A user source does not answer, or its query fails; covey ctl auth sources says why");
+    json_decref(sources);
+}
+
 static void secrets_look(struct admin_env *env, uint64_t wall_ms)
 {
     const struct admin_conf *conf = &env->conf;
@@ -99,6 +111,7 @@ static void secrets_look(struct admin_env *env, uint64_t wall_ms)
     dates_look(env, wall_ms);
     expiries_look(&(struct expiries){env->conf.io, env->https_certs}, &env->alarms, wall_ms);
     plugins_alarms(&env->alarms, conf->supervisor, wall_ms);
+    user_sources_look(env, wall_ms);
     if (authn_is_server_down(conf->authn))
         alarm_on(&env->alarms, wall_ms, "authentication_server",
                  "The server of authentication.http does not answer; the log says why");

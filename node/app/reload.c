@@ -31,7 +31,7 @@ struct reload {
     struct admin_reload result;
     struct admin_change *changed, *restart; /* of result */
     bool has_changed;
-    bool has_authn_server_changed, has_authz_server_changed;
+    bool has_authn_server_changed, has_authz_server_changed, have_sources_changed;
     struct config_pin *pins;
     size_t pins_n;
 };
@@ -117,6 +117,7 @@ static void on_live(void *ctx, const struct config_item *before, const struct co
         return;
     r->has_changed = true;
     r->has_authn_server_changed |= is_below(before, "authentication.http.");
+    r->have_sources_changed |= is_below(before, "user_sources");
     r->has_authz_server_changed |= is_below(before, "authorization.http.");
     if (!before->is_auto || !after->is_auto) /* what follows from another is not told */
         change_add(r, &r->changed, &r->result.changed_n, before, after);
@@ -217,7 +218,7 @@ struct fresh {
     struct acl *acl;
     struct authn_conf authn;
     struct authn_files *users;
-    struct hook_pool *authn_server, *authz_server; /* NULL: none, or as before */
+    struct hook_pool *authn_server, *authz_server, *sources; /* NULL: none, or as before */
     struct io_reload *listeners;
 };
 
@@ -228,6 +229,7 @@ static void fresh_drop(struct fresh *f)
         authn_files_free(f->users);
     hook_pool_free(f->authn_server);
     hook_pool_free(f->authz_server);
+    hook_pool_free(f->sources);
     io_reload_free(f->listeners);
 }
 
@@ -240,6 +242,8 @@ static enum err servers_start(struct reload *r, const struct generation *g, stru
         e = authn_server_new(r->parts.authn, &f->authn, &f->authn_server);
     if (e == OK && r->has_authz_server_changed)
         e = authz_server_new(r->parts.authz, &authz, &f->authz_server);
+    if (e == OK && r->have_sources_changed)
+        e = authn_sources_new(r->parts.authn, &f->authn, &f->sources);
     return e;
 }
 
@@ -296,6 +300,8 @@ static void fresh_set(struct reload *r, const struct config *conf, struct fresh 
     authn_set(r->parts.authn, &f->authn, f->users);
     if (r->has_authn_server_changed)
         authn_server_set(r->parts.authn, f->authn_server);
+    if (r->have_sources_changed)
+        authn_sources_set(r->parts.authn, f->sources);
     io_reload_apply(f->listeners);
     supervisor_prune(r->parts.supervisor);
 }
@@ -353,7 +359,8 @@ static void result_begin(struct reload *r, struct config_arena **before)
 static bool conf_take(struct reload *r, struct config *conf)
 {
     struct fresh fresh = {0};
-    r->has_changed = r->has_authn_server_changed = r->has_authz_server_changed = false;
+    r->has_changed = r->has_authn_server_changed = r->has_authz_server_changed = r->have_sources_changed =
+        false;
     config_diff(r->now->conf, conf, on_live, r);
     bool is_other = r->has_changed;
     struct generation *g = is_other ? generation_new(r->boot, conf, conf) : r->now;

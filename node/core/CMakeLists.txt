@@ -10,6 +10,7 @@ covey_library(NAME node_core SOURCES
   access/gate_ask.c
   access/gate_judge.c
   access/late.c
+  access/own_acl.c
   access/owner.c
   access/parked.c
   access/ruling.c

@@ -33,6 +33,7 @@ struct identity;
 struct enhanced;
 struct exchange;
 struct acl;
+struct own_acl_watch;
 struct late;
 struct edge;
 
@@ -96,8 +97,9 @@ struct conn_extra {
     void *going;                /* what a feature keeps of messages that it is asked about (told_reach) */
     struct identity *identity;  /* NULL: the transport knows nothing of it; owned */
     struct acl *acl;            /* rules that came with it, from its token; NULL: none; a reference */
-    uint64_t until_ms;          /* own time: it ends then; 0: at no such time */
-    struct edge *edge;          /* NULL: the connection has nothing to do with a partition's leader */
+    struct own_acl_watch *watch;  /* reads its rights from user sources again; NULL: nobody does */
+    uint64_t until_ms;            /* own time: it ends then; 0: at no such time */
+    struct edge *edge;            /* NULL: the connection has nothing to do with a partition's leader */
     struct group_member *members; /* its shared subscriptions, see backlog/member.h */
     bool is_edge_full;            /* the edge takes no packets now */
     struct uidset renewed;        /* hashes of topics, see retained_renew() in publish.c */

@@ -85,11 +85,21 @@ struct limit_settings {
 };
 
 /* The methods that check a client, in the order in which they are asked. */
-enum vet_step { VET_CERTIFICATE, VET_PSK, VET_JWT, VET_PASSWORD_FILE, VET_DATABASE, VET_HTTP, VET_PLUGINS };
+enum vet_step {
+    VET_CERTIFICATE,
+    VET_PSK,
+    VET_JWT,
+    VET_PASSWORD_FILE,
+    VET_DATABASE,
+    VET_SOURCES,
+    VET_HTTP,
+    VET_PLUGINS
+};
 enum { VET_STEPS_MAX = 8 };
 struct vet_chain {
     uint8_t n; /* 0: none */
     uint8_t step[VET_STEPS_MAX];
+    bool has_sources; /* user sources may have rights for a client, whichever method admits it */
 };
 
 struct settings {

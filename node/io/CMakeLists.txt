@@ -7,9 +7,12 @@ covey_library(NAME node_io
     access/authn_files.c
     access/authn_http.c
     access/authn_jwt.c
+    access/authn_life.c
     access/authn_plugins.c
     access/authn_reload.c
   access/authn_scram.c
+    access/authn_sources.c
+    access/authn_sources_admin.c
     access/authz.c
     bridge_socket.c
     commit_pace.c
@@ -34,6 +37,13 @@ covey_library(NAME node_io
     proxy_header.c
     reload.c
     access/remember.c
+    sources/driver.c
+    sources/refresher.c
+    sources/row_cache.c
+    sources/source.c
+    sources/source_conf.c
+    sources/source_set.c
+    sources/trial.c
     stats.c
     tls/cert_name.c
     tls/certs.c
@@ -57,5 +67,18 @@ covey_library(NAME node_io
     ws_frame.c
     ws_origin.c
     ws_upgrade.c
-  DEPS node_libcurl cluster_io node_limits node_watch node_plugins_hooks node_core node_auth node_file node_mail
+  DEPS node_libcurl cluster_io node_limits node_watch node_plugins_hooks node_core node_outbound node_auth_dialect node_auth node_file node_mail
   LIBS PkgConfig::EVENT PkgConfig::URCU PkgConfig::SODIUM OpenSSL::SSL OpenSSL::Crypto Threads::Threads)
+
+# A driver of user sources is built if the switch of its database is on (cmake/CoveyFeatures.cmake).
+foreach(name pgsql mysql redis ldap)
+  string(TOUPPER ${name} feature)
+  set(address NULL)
+  if(COVEY_HAS_${feature})
+    target_sources(node_io PRIVATE sources/driver_${name}.c)
+    set_property(SOURCE sources/driver_${name}.c PROPERTY SKIP_UNITY_BUILD_INCLUSION ON)
+    set(address &driver_${name})
+  endif()
+  set_property(SOURCE sources/driver.c APPEND PROPERTY COMPILE_DEFINITIONS DRIVER_OF_${feature}=${address})
+endforeach()
+set_property(SOURCE sources/driver_ldap.c PROPERTY COMPILE_DEFINITIONS SONAME_LDAP="${LDAP_SONAME}")

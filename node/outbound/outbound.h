@@ -2,7 +2,7 @@
 #ifndef COVEY_OUTBOUND_OUTBOUND_H
 #define COVEY_OUTBOUND_OUTBOUND_H
 
-/* Connections that this node opens to other servers, for connectors and bridges: their options,
+/* Connections that this node opens to other servers, for connectors, bridges and user sources: their options,
  * and waiting that a timeout or a shutdown ends. Everything in this folder may block. */
 
 #include "proto/base/bytes.h"

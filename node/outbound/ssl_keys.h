@@ -2,7 +2,7 @@
 #ifndef COVEY_OUTBOUND_SSL_KEYS_H
 #define COVEY_OUTBOUND_SSL_KEYS_H
 
-/* The rows of the section "ssl", which connectors and bridges share. */
+/* The rows of the section "ssl", which connectors, bridges and user sources share. */
 
 #include "node/schema/schema.h"
 

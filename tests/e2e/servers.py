@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Real servers that rules send to: processes of a test's own, with a folder and a port of 127.0.0.1, which can be
+"""Real servers that rules send to, or that have users: processes of a test's own, with a folder and a port of 127.0.0.1, which can be
 killed and started again. A test is skipped where Debian's package of the server is not installed.
 """
+import base64
+import contextlib
 import ctypes
 import glob
 import json
@@ -16,9 +18,10 @@ import time
 import urllib.error
 import urllib.parse
 import urllib.request
+from typing import Any
 
 import mqttlib
-from harness import Port, accepts, die_with_parent, made_once, until
+from harness import Port, accepts, certs, die_with_parent, made_once, until
 
 SMALL_LOG = "--innodb-log-file-size=4M"     # MariaDB's default, 96 MB, would be copied for each test
 
@@ -180,6 +183,21 @@ class Database:
 
     kill = stop
 
+    def processes_signal(self, number: int) -> None:
+        with open(self.folder + "/db/postmaster.pid", encoding="utf-8") as file:
+            pid = int(file.readline())
+        os.kill(pid, number)
+        with open(f"/proc/{pid}/task/{pid}/children", encoding="ascii") as file:
+            for child in file.read().split():
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(int(child), number)
+
+    def freeze(self) -> None:
+        self.processes_signal(signal.SIGSTOP)
+
+    def thaw(self) -> None:
+        self.processes_signal(signal.SIGCONT)
+
     def ask(self, sql, name="postgres"):
         return self.run("psql", "-h", "127.0.0.1", "-p", str(self.lock.number), "-U", "postgres", "-d", name, "-Atc", sql).split()
 
@@ -228,6 +246,47 @@ class Redis(Process):
 
     def is_there(self):
         return self.ask("PING") != [] and "Could not connect" not in self.ask("PING")[0]
+
+
+class Slapd(Process):
+    """OpenLDAP with the suffix dc=test, also with TLS. Like many directories, it takes a bind without a password as anonymous."""
+    ADMIN, PASSWORD = "cn=admin,dc=test", "hush"
+    ATTRIBUTES = ("mqttPublishTopic", "mqttSubscriptionTopic", "mqttPubSubTopic", "mqttAclRule", "isEnabled", "isSuperuser", "mqttAcc")
+
+    def __init__(self, case: Any) -> None:
+        super().__init__(case)
+        self.program, self.tls = found(case, "/usr/sbin/slapd"), Port()
+        case.addCleanup(self.tls.free)
+        lines = ["include /etc/ldap/schema/core.schema",
+                 *(f"attributetype ( 1.3.6.1.4.1.32473.1.{n} NAME '{name}' EQUALITY caseExactMatch SYNTAX 1.3.6.1.4.1.1466.115.121.1.15 )"
+                   for n, name in enumerate(self.ATTRIBUTES)),
+                 "modulepath /usr/lib/ldap", "moduleload back_mdb", "allow bind_anon_dn",
+                 f"TLSCertificateFile {certs()}/server.pem", f"TLSCertificateKeyFile {certs()}/server.key",
+                 "database mdb", "suffix dc=test", f"rootdn {self.ADMIN}", f"rootpw {self.PASSWORD}", f"directory {self.folder}",
+                 f'access to * by dn.exact="{self.ADMIN}" read by * auth']
+        with open(self.folder + "/conf", "w", encoding="utf-8") as file:
+            file.write("\n".join(lines) + "\n")
+        self.start()
+        self.add("dc=test", objectClass="organization", o="test", dc="test")
+
+    def words(self) -> list[str]:
+        return [self.program, "-d", "0", "-f", self.folder + "/conf", "-h", f"ldap://127.0.0.1:{self.port} ldaps://127.0.0.1:{self.tls.number}"]
+
+    def is_there(self) -> bool:
+        return bool(accepts(self.port) and accepts(self.tls.number))
+
+    def change(self, dn: str, kind: str, *pairs: tuple[str, str]) -> None:
+        def line(name: str, value: str) -> str:
+            return f"{name}:: {base64.b64encode(value.encode()).decode()}\n"
+        text = line("dn", dn) + f"changetype: {kind}\n" + "".join(line(*pair) for pair in pairs)
+        done = subprocess.run(["ldapmodify", "-x", "-H", f"ldap://127.0.0.1:{self.port}", "-D", self.ADMIN, "-w", self.PASSWORD],
+                              input=text, capture_output=True, text=True, check=False)
+        if done.returncode:
+            raise AssertionError(done.stderr)
+
+    def add(self, dn: str, **attributes: str | list[str]) -> None:
+        self.change(dn, "add", ("objectClass", "extensibleObject"),
+                    *((name, value) for name, values in attributes.items() for value in ([values] if isinstance(values, str) else values)))
 
 
 class InfluxDb(Process):

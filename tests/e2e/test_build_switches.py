@@ -18,7 +18,7 @@ TYPES = {"http": "HTTP", "influxdb": "InfluxDB", "kafka": "Kafka", "mqtt": "MQTT
 # The features that have a library of their own: switch -> (title, Debian package).
 LIBRARIES = {"PGSQL": ("the PostgreSQL connector", "libpq-dev"), "MYSQL": ("the MySQL connector", "libmariadb-dev"),
              "REDIS": ("the Redis connector", "libhiredis-dev"), "KAFKA": ("the Kafka connector", "librdkafka-dev"),
-             "EXHOOK": ("ExHook", "libnghttp2-dev")}
+             "EXHOOK": ("ExHook", "libnghttp2-dev"), "LDAP": ("users from LDAP", "libldap-dev")}
 NO_EXHOOK = "this build of Covey has no ExHook; build it with -DCOVEY_EXHOOK=ON"
 EXHOOK = {"url": "http://127.0.0.1:1"}
 
@@ -62,7 +62,7 @@ class Configure(unittest.TestCase):
 
     def configure(self, *switches: str) -> tuple[int, str]:
         """The build folder is reused, and every switch that is not given has its default."""
-        reset = [f"-UCOVEY_{name.upper()}" for name in (*TYPES, "EXHOOK", "RAFT", "REQUIRE_FEATURES")]
+        reset = [f"-UCOVEY_{name.upper()}" for name in (*TYPES, "EXHOOK", "LDAP", "RAFT", "REQUIRE_FEATURES")]
         return run("cmake", self.folder, "-DCMAKE_IGNORE_PATH=/usr/include;/include;/usr/local/include", *reset, *switches, env=self.env)
 
     def sources(self) -> set[str]:
@@ -90,9 +90,9 @@ class Configure(unittest.TestCase):
         self.assertIn(" ".join(f"-DCOVEY_{name}=OFF" for name in (*LIBRARIES, "RAFT")), " ".join(output.split()))
 
     def test_off_leaves_out_the_sources_and_the_unit_tests(self) -> None:
-        status, output = self.configure(*(f"-DCOVEY_{name.upper()}=OFF" for name in (*TYPES, "EXHOOK", "RAFT")))
+        status, output = self.configure(*(f"-DCOVEY_{name.upper()}=OFF" for name in (*TYPES, "EXHOOK", "LDAP", "RAFT")))
         self.assertEqual(status, 0, output)
-        self.assertEqual(len(re.findall(r"^-- Leaving out .*: COVEY_\w+ is OFF$", output, re.M)), len(TYPES) + 1, output)
+        self.assertEqual(len(re.findall(r"^-- Leaving out .*: COVEY_\w+ is OFF$", output, re.M)), len(TYPES) + 2, output)
         of_bridges = {f"node/rules/connectors/mqtt/mqtt_{name}.c" for name in ("client", "filters", "packets")}
         self.assertEqual({s for s in self.sources() if re.search(r"connectors/(test_)?(http|influx|kafka|mqtt|mysql|pgsql|redis)", s)},
                          {"node/rules/connectors/mqtt/mqtt_source_none.c", *of_bridges})

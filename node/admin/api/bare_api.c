@@ -36,7 +36,7 @@ bool bare_api_has(const struct api_route *route)
     for (size_t i = 0; route->method == API_GET && i < array_len(lists); i++)
         if (strcmp(route->path, lists[i]) == 0)
             return true;
-    return is_of_sessions(route);
+    return is_of_sessions(route) || bytes_starts(bytes_str(route->path), bytes_str("/user_sources"));
 }
 
 static void on_linked(void *ctx)
@@ -63,6 +63,7 @@ void bare_api_stop(struct admin_env *env)
     if (!a)
         return;
     peers_stop(a->peers);
+    offload_free(a->trials);
     offload_free(a->offload);
     while (!list_is_empty(&a->calls))
         api_call_cut(container_of(a->calls.next, struct api_call, link));

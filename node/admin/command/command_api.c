@@ -57,6 +57,11 @@ static void on_answer(void *arg, const json_t *missing)
         return;
     }
     r->call->status = r->head->status >= 300;
+    if (r->call->answer_put && !r->call->status) {
+        r->call->answer_put(r->call, r->head->answer);
+        call_missing_put(r->call, missing);
+        return;
+    }
     if (r->head->route->method != API_GET) {
         change_put(r->call, r->head);
         return;
@@ -121,6 +126,14 @@ static void request(struct call *c, enum api_method method, const char *path, js
     c->api = r;
     c->produce = produce;
     fan_run(r->head, on_answer, r);
+}
+
+void command_api_request(struct call *c, const char *path, json_t *body,
+                         void (*put)(struct call *c, const json_t *answer))
+{
+    c->answer_put = put;
+    request(c, body ? API_POST : API_GET, path, body, NULL, 0);
+    json_decref(body);
 }
 
 static void api(struct call *c)

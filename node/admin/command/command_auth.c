@@ -25,5 +25,12 @@ const struct command commands_auth[] = {
     {"auth", NULL, "", "Show how many clients were let in and refused, and how much the ACL denied", 0, 0,
      COMMAND_ROWS, auth_status},
     {"auth", "reload", "", "Read users and passwords again", 0, 0, COMMAND_CHANGES, auth_reload},
+    {"auth", "sources", "", "List the databases with users and ACLs, and whether they answer", 0, 0,
+     COMMAND_LOOKS, command_auth_sources},
+    {"auth", "test", "<user> [--client <id>] [--password <password>] [--address <ip>] [--cert <name>]",
+     "Try a login against the user sources, and show each step", 1, 9, COMMAND_SECRET, command_auth_test},
+    {"auth", "refresh", "[<user>]",
+     "Read the rows of connected clients from the user sources again, on all nodes", 0, 1, COMMAND_CHANGES,
+     command_auth_refresh},
     {0},
 };

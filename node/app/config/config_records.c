@@ -3,6 +3,7 @@
 
 #include "node/app/config/config_groups.h"
 #include "node/bridge/conf.h"
+#include "node/io/sources/source_conf.h"
 #include "node/plugins/supervisor/conf.h"
 #include "node/rules/connectors/keys.h"
 #include "proto/base/check.h"
@@ -22,6 +23,7 @@ static const struct family {
     {"rule_engine.connectors", .record = RECORD_CONNECTOR},
     {"rule_engine.actions", .record = RECORD_ACTION},
     {"rule_engine.sources", .record = RECORD_SOURCE},
+    {"user_sources", .schema = source_schema},
     {"bridges", .schema = bridge_schema},
     {"shared_groups", .schema = config_group_schema},
     {"plugins.exhook", .is_plugin = true, .plugin = PLUGIN_EXHOOK},

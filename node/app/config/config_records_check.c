@@ -4,6 +4,7 @@
 #include "node/app/config/config_groups.h"
 #include "node/app/config/config_records.h"
 #include "node/bridge/conf.h"
+#include "node/io/sources/source_conf.h"
 #include "node/plugins/supervisor/conf.h"
 #include "proto/base/check.h"
 
@@ -53,6 +54,17 @@ static void plugins_check(struct checker *c)
     plugin_confs_free(&confs);
 }
 
+/* A misspelled key may be the one that denies, so it stops a start too. */
+static void user_sources_check(struct checker *c)
+{
+    const enum schema_level usual = c->report.refuses_from;
+    struct source_confs confs;
+    c->report.refuses_from = SCHEMA_UNKNOWN_KEY;
+    source_confs_read(&confs, c->b->conf->user_sources, report_for(c, "user_sources"));
+    source_confs_fini(&confs);
+    c->report.refuses_from = usual;
+}
+
 void config_records_check(struct config_build *b)
 {
     const struct config *conf = b->conf;
@@ -66,6 +78,7 @@ void config_records_check(struct config_build *b)
     records_validate(RECORD_CONNECTOR, conf->connectors, "", report_for(&c, "rule_engine.connectors"));
     records_validate(RECORD_ACTION, conf->actions, conf->connectors, report_for(&c, "rule_engine.actions"));
     records_validate(RECORD_SOURCE, conf->sources, conf->connectors, report_for(&c, "rule_engine.sources"));
+    user_sources_check(&c);
     bridge_confs_validate(conf->bridges, report_for(&c, "bridges"));
     config_groups_read(b->conf, report_for(&c, "shared_groups"));
     plugins_check(&c);

@@ -4,6 +4,7 @@
 #include "node/admin/switches/switch_file.h"
 #include "node/app/machine/cpus.h"
 #include "node/app/machine/memory_limit.h"
+#include "node/io/sources/source_conf.h"
 #include "proto/base/check.h"
 
 #include <stdlib.h>
@@ -75,6 +76,7 @@ static const char *const steps[] = {
     [VET_JWT] = "jwt",
     [VET_PASSWORD_FILE] = "password_file",
     [VET_DATABASE] = "built_in_database",
+    [VET_SOURCES] = "user_sources",
     [VET_HTTP] = "http",
     [VET_PLUGINS] = "plugins",
 };
@@ -99,6 +101,8 @@ static bool step_is_configured(const struct config *conf, const struct config_li
     case VET_DATABASE:
         return conf->auth.database == CONFIG_AUTO ? conf->auth.password_files.n != 0
                                                   : conf->auth.database == CONFIG_YES;
+    case VET_SOURCES:
+        return conf->has_source_users;
     case VET_HTTP:
         return *conf->auth.http.url != 0;
     case VET_PLUGINS:
@@ -184,6 +188,7 @@ static void listener_resolve(struct config_build *b, size_t at)
         l->enable = l->path ? *l->path != 0 : *l->ssl.certfile || *l->ssl.psk_file || l->ssl.has_psk_plugins;
     if (config_build_listener_item(b, at, "max_packet_size")->is_auto)
         l->max_packet_size = b->conf->mqtt.max_packet_size;
+    l->vet.has_sources = b->conf->has_user_sources;
     for (size_t i = 0; i < l->authentication.n; i++)
         step_resolve(b, at, l->authentication.v[i]);
     if (config_build_listener_item(b, at, "allow_anonymous")->is_auto) {
@@ -219,12 +224,24 @@ static void switches_resolve(struct config_build *b)
             config_build_set(b, CONFIG_FROM_ENV, SWITCH_ORIGIN, switch_key(s), "true");
 }
 
+/* The problems of the records are reported later, by config_records_check(). */
+static void user_sources_resolve(struct config *conf)
+{
+    struct source_confs confs;
+    source_confs_read(&confs, conf->user_sources, &(struct schema_report){.refuses_from = SCHEMA_FATAL});
+    conf->has_user_sources = confs.n > 0;
+    for (uint32_t i = 0; i < confs.n; i++)
+        conf->has_source_users |= confs.v[i].has_users;
+    source_confs_fini(&confs);
+}
+
 void config_resolve(struct config_build *b)
 {
     node_resolve(b);
     switches_resolve(b);
     config_cluster_resolve(b);
     overload_resolve(b);
+    user_sources_resolve(b->conf);
     b->conf->http.bind_text = config_addr_text(&b->conf->http.bind, b->conf->arena);
     b->conf->https.bind_text = config_addr_text(&b->conf->https.bind, b->conf->arena);
     for (size_t i = 0; i < b->conf->listeners_n; i++)

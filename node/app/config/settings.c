@@ -69,6 +69,12 @@ static struct backlog_settings backlog_settings_of(const struct config *conf)
                                      .groups_n = conf->groups_n};
 }
 
+static bool clients_bring_acls(const struct config *conf)
+{
+    return (config_has_jwt(conf) && *conf->auth.jwt_acl_claim) || *conf->auth.http.url ||
+           conf->has_user_sources;
+}
+
 struct settings settings_of(const struct config *conf)
 {
     const struct config_mqtt *m = &conf->mqtt;
@@ -134,7 +140,7 @@ struct settings settings_of(const struct config *conf)
         .acl_disconnects = conf->authorization.deny_action == CONFIG_DENY_DISCONNECT,
         .acl_lets_subscribe = conf->authorization.subscriptions == SUBSCRIPTIONS_ALL,
         .acl_lets_unmatched = conf->authorization.no_match == ACL_ALLOW,
-        .acl_by_client = (config_has_jwt(conf) && *conf->auth.jwt_acl_claim) || *conf->auth.http.url,
+        .acl_by_client = clients_bring_acls(conf),
         .overload = overload_limits_of(conf),
         .limits = {limit_settings_of(conf, LIMIT_USER), limit_settings_of(conf, LIMIT_ADDRESS)},
     };
@@ -310,6 +316,8 @@ struct authn_conf authn_conf_of(const struct config *conf, struct log_sink *log)
                  .failure_ignores = c->http.failure == HTTP_FAILURE_IGNORE,
                  .cache_ms = (uint32_t)c->http.cache_ms,
                  .threads = (uint32_t)c->http.pool_size},
+        .sources = conf->user_sources,
+        .allows_link_local = conf->rules_link_local,
         .threads = (uint32_t)c->threads,
         .remembered_max = (uint32_t)c->remembered,
         .log = log,

@@ -80,6 +80,10 @@
     KEY("authentication.argon2.passes", INT, RELOAD, auth.argon2_passes, "2", 1, 64, NULL,                   \
         "times that Argon2id passes over this memory; more makes guessing dearer, and each first login slower", \
         "Raise it when you have lowered authentication.argon2.memory.", "4"),                                \
+    KEY("user_sources", STRING, RELOAD | TREE | SECRET, user_sources, "", 0, MB, NULL,                       \
+        "databases with users and ACLs by their names, see docs/guide/user-sources.md; empty: none",         \
+        "Name a PostgreSQL, MySQL, Redis or LDAP server here to keep the users that it has.",                \
+        "{fleet: {type: redis, server: db, user_query: \"HMGET mqtt_user:${username} password_hash salt\"}}"), \
     KEY("authorization.file", PATH, RELOAD, authorization.file, "", 0, 0, NULL,                              \
         "ACL file that says who may publish and subscribe what, see docs/guide/authorization.md; empty: every client may do everything", \
         "Set it before clients connect that should not see or control everything.", "/etc/covey/acl.conf"),  \

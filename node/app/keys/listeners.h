@@ -32,7 +32,7 @@
         "let in clients that no authentication method has checked; auto is mqtt.allow_anonymous",            \
         "Set it to true only where everybody who reaches the port may publish and subscribe.", "true"),      \
     LKEY(k "authentication", LIST, RELOAD, authentication, "[auto]", 0, 8, NULL,                             \
-        "methods that check the listener's clients, in their order: certificate, psk, jwt, password_file, built_in_database, http, plugins; auto: all that are configured", \
+        "methods that check the listener's clients, in their order: certificate, psk, jwt, password_file, built_in_database, user_sources, http, plugins; auto: all that are configured", \
         "Set it when the clients of this listener prove who they are in another way than the others.",       \
         "[certificate]"),                                                                                    \
     LKEY(k "password_file", PATH, RELOAD, password_file, "", 0, 0, NULL,                                     \

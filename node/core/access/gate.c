@@ -3,6 +3,7 @@
 #include "node/core/own_time.h"
 
 #include "node/auth/jwt.h"
+#include "node/core/access/own_acl.h"
 #include "node/core/mount.h"
 #include "node/core/note.h"
 #include "node/core/publication.h"
@@ -330,6 +331,7 @@ const char *gate_publish(struct shard *sh, struct session *s, const struct match
     if (likely(verdict.allows))
         return NULL;
     COUNT(sh, ACL_DENIED_PUBLISH);
+    own_acl_on_denied(s->conn);
     const char *why = refusal_why(sh, s->ident->own, verdict);
     if (unlikely(
             refusal_log_is_due(sh))) { /* a client that is denied all the time costs no more than another */
@@ -359,6 +361,7 @@ const char *gate_subscribe(struct shard *sh, struct session *s, struct bytes fil
     if (verdict.allows || (is_by_rules && sh->settings->acl_lets_subscribe))
         return NULL;
     COUNT(sh, ACL_DENIED_SUBSCRIBE);
+    own_acl_on_denied(s->conn);
     struct acl_client c = gate_client(sh, s);
     return refuse(sh, &c, s->ident->own, "subscribe", filter, verdict);
 }

@@ -6,6 +6,8 @@
 #include "node/rights/acl.h"
 #include "node/core/access/bans_change.h"
 #include "node/core/conn_i.h"
+#include "node/core/access/enhanced.h"
+#include "node/core/access/own_acl.h"
 #include "node/core/access/parked.h"
 #include "node/core/shard_i.h"
 #include "proto/base/check.h"
@@ -16,6 +18,8 @@ void vet_answer_fini(struct vet_answer *a)
 {
     free(a->username);
     acl_unref(a->acl);
+    own_acl_watch_end(a->watch);
+    a->watch = NULL;
     a->username = NULL;
     a->acl = NULL;
 }
@@ -95,10 +99,47 @@ static void answer_nobody(const struct conn *c, const struct connect *k, struct 
     }
 }
 
+static struct vet_ask ask_of(const struct conn *c, const struct connect *k)
+{
+    return (struct vet_ask){
+        .settings = c->settings,
+        .client_id = k->client_id,
+        .username = k->has_username ? k->username : bytes_of(NULL, 0),
+        .password = k->has_password ? k->password : bytes_of(NULL, 0),
+        .peerhost = bytes_str(c->peer.address),
+        .peerport = c->peer.port,
+        .keep_alive_s = k->keep_alive_s,
+        .version = (uint8_t)k->version,
+        .is_clean = k->clean_start,
+        .identity = conn_extra(c)->identity,
+        .shard = c->shard->number,
+        .token = c->shard->vets.next++,
+    };
+}
+
+/* Returns true if the CONNECT is parked until the user sources have answered. */
+static bool rights_wait(struct conn *c, const struct connect *k, const uint8_t *body, uint32_t n,
+                        struct vet_answer *a)
+{
+    const struct vet_ops *ops = c->shard->node->conf.vet;
+    const struct vet_ask ask = ask_of(c, k);
+    uint32_t *is_gone = NULL;
+    a->token = ask.token;
+    a->asked = HOOK_NOT_ASKED; /* it is counted already */
+    a->has_source_rights = true;
+    if (!ops->rights(ops->ctx, &ask, a, &is_gone))
+        return false;
+    parked_new(&c->shard->vets.waiting, c, ask.token, body, n)->is_gone = is_gone;
+    return true;
+}
+
 bool vet_take(struct conn *c, struct connect *k, uint8_t *body, uint32_t n, struct vet_answer *a)
 {
     if (a->verdict == VET_NEXT)
         answer_nobody(c, k, a);
+    if (unlikely(c->settings->vet.has_sources) && a->verdict != VET_REFUSE && !a->has_source_rights &&
+        rights_wait(c, k, body, n, a))
+        return true;
     if (unlikely(c->shard->gate.acl != NULL) && a->verdict != VET_REFUSE &&
         acl_is_incomplete(c->shard->gate.acl)) {
         a->verdict = VET_REFUSE;
@@ -115,6 +156,10 @@ bool vet_take(struct conn *c, struct connect *k, uint8_t *body, uint32_t n, stru
         conn_extra_get(c)->until_ms = own_time_of(c->shard->node, a->until_ms);
         c->extra->acl = a->acl;
     }
+    if (a->watch) {
+        conn_extra_get(c)->watch = a->watch;
+        a->watch->conn = c;
+    }
     c->is_superuser = (a->verdict == VET_ACCEPT && a->is_superuser) || c->settings->is_internal;
     if (c->username && ban_stops(c, k))
         return connect_refuse_banned(c);
@@ -128,20 +173,7 @@ bool vet_begin(struct conn *c, struct connect *k, uint8_t *body, uint32_t n)
     struct vet_answer a = {.verdict = VET_NEXT, .code = RC_NOT_AUTHORIZED};
     uint32_t *is_gone = NULL;
     if (c->settings->vet.n) {
-        struct vet_ask ask = {
-            .settings = c->settings,
-            .client_id = k->client_id,
-            .username = k->has_username ? k->username : bytes_of(NULL, 0),
-            .password = k->has_password ? k->password : bytes_of(NULL, 0),
-            .peerhost = bytes_str(c->peer.address),
-            .peerport = c->peer.port,
-            .keep_alive_s = k->keep_alive_s,
-            .version = (uint8_t)k->version,
-            .is_clean = k->clean_start,
-            .identity = conn_extra(c)->identity,
-            .shard = sh->number,
-            .token = sh->vets.next++,
-        };
+        const struct vet_ask ask = ask_of(c, k);
         CHECK(ops != NULL);
         a.token = ask.token;
         a.verdict = ops->ask(ops->ctx, &ask, &a, &is_gone);
@@ -160,6 +192,8 @@ void vet_on_answer(struct shard *sh, struct vet_answer *a)
     if (p && p->conn) {
         struct connect k = connect_again(sh, p->body, p->n);
         vet_take(p->conn, &k, p->body, p->n, a);
+        if (p->conn->state != CONN_NEW)
+            enhanced_end(p->conn);
     } else {
         vet_answer_fini(a);
     }

@@ -17,6 +17,7 @@ struct acl;
 struct conn;
 struct connect;
 struct identity;
+struct own_acl_watch;
 struct shard;
 struct vets;
 
@@ -57,6 +58,8 @@ struct vet_answer {
     uint8_t idle;            /* methods of the chain that check nobody at this time */
     enum hook_outcome asked; /* of a server that was to be asked */
     struct acl *acl;         /* rules about it (acl_parse_own()); NULL: none. A reference, the receiver's */
+    struct own_acl_watch *watch; /* see own_acl.h; NULL: none. The receiver's */
+    bool has_source_rights;      /* vet_ops.rights has nothing to add */
 };
 /* Drops what is the receiver's. */
 void vet_answer_fini(struct vet_answer *a);
@@ -82,6 +85,9 @@ struct vet_ops {
     /* Any shard's thread. VET_WAIT: vet_on_answer() will be called on that shard, once; until then *is_gone,
      * which is set to 1 when nobody waits any more, is readable and writable. */
     enum vet_verdict (*ask)(void *ctx, const struct vet_ask *a, struct vet_answer *out, uint32_t **is_gone);
+    /* Adds the rights from user sources to an answer that admits the client, or makes it a refusal. Returns
+     * true if it has taken the answer, and goes on as ask() does after VET_WAIT. */
+    bool (*rights)(void *ctx, const struct vet_ask *q, struct vet_answer *a, uint32_t **is_gone);
     /* Any shard's thread; answers at once: VET_CONTINUE or VET_ACCEPT with a reply, or VET_REFUSE.
      * out->username is set as soon as it is known. *x is NULL at the first step, and afterwards for
      * scram_free(). */

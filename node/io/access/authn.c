@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/io/access/authn.h"
 
-#include "node/auth/pwhash.h"
 #include "node/core/mail.h"
 #include "node/io/access/authn_files.h"
 #include "node/io/access/authn_http.h"
@@ -9,6 +8,7 @@
 #include "node/io/access/authn_jwt.h"
 #include "node/io/access/authn_plugins.h"
 #include "node/io/access/authn_scram.h"
+#include "node/io/access/authn_sources.h"
 #include "node/io/access/hasher.h"
 #include "node/io/access/hook_pool.h"
 #include "node/io/access/jwks.h"
@@ -41,35 +41,19 @@ struct job {
     struct settings settings; /* a copy: the connection may be gone */
     struct identity *identity;
     struct vet_answer answer;
+    struct source_login login;
+    bool is_admitted; /* the chain is through, and only the rights are missing */
     uint8_t data[];
 };
-
-/* ---- files ---------------------------------------------------------------------------------------- */
-
-static struct authn_files *files_ref(struct authn *a)
-{
-    pthread_mutex_lock(&a->lock);
-    struct authn_files *f = a->files;
-    f->refs++;
-    pthread_mutex_unlock(&a->lock);
-    return f;
-}
-
-void authn_files_unref(struct authn *a, struct authn_files *f)
-{
-    pthread_mutex_lock(&a->lock);
-    bool is_last = --f->refs == 0;
-    pthread_mutex_unlock(&a->lock);
-    if (is_last)
-        authn_files_free(f);
-}
 
 /* ---- methods -------------------------------------------------------------------------------------- */
 
 /* What a step may take its time for, here. */
 struct pace {
-    bool has_time;             /* for passwords and signatures */
-    struct authn_http *asking; /* the server that may be asked; NULL: none */
+    bool has_time;              /* for passwords and signatures */
+    struct authn_http *asking;  /* the server that may be asked; NULL: none */
+    struct source_set *sources; /* that may be asked; NULL: none */
+    struct source_login *login; /* the job's, with has_time or sources */
     enum jwks_miss miss;
 };
 static const struct pace at_once = {0};
@@ -154,6 +138,10 @@ static enum vet_verdict step_run(struct authn *a, const struct authn_files *f, e
         if (!pace->has_time && jwt_keys_are_slow(f->jwt_keys))
             return VET_WAIT;
         return authn_jwt(&f->jwt, f->jwt_keys, (uint64_t)time(NULL), q, out);
+    case VET_SOURCES:
+        if (pace->has_time && pace->login && pace->login->user.hash)
+            return authn_sources_verify(&a->sources, q, pace->login, out);
+        return pace->sources ? authn_sources_ask(&a->sources, pace->sources, q, pace->login, out) : VET_WAIT;
     case VET_HTTP:
         return http(a, pace->asking, q, out);
     case VET_PLUGINS:
@@ -170,7 +158,7 @@ static enum vet_verdict chain_run(struct authn *a, const struct vet_ask *q, stru
                                   uint32_t *at, const struct pace *pace)
 {
     const struct vet_chain *chain = &q->settings->vet;
-    struct authn_files *f = files_ref(a);
+    struct authn_files *f = authn_files_ref(a);
     enum vet_verdict v = VET_NEXT;
     for (; *at < chain->n; ++*at) {
         v = step_run(a, f, (enum vet_step)chain->step[*at], q, out, pace);
@@ -207,6 +195,7 @@ static void job_free(void *arg)
 {
     struct job *j = arg;
     sodium_memzero(j->data, j->n);
+    source_user_fini(&j->login.user);
     free(j->identity);
     free(j);
 }
@@ -242,6 +231,10 @@ static bool job_push(struct authn *a, struct job *j, enum vet_verdict *v)
         j->authn = a;
         authn_plugins_ask(a->conf.plugins, &j->ask, &j->answer, on_plugins_said, j);
         return true;
+    }
+    if (is_at(j, VET_SOURCES) && !j->login.user.hash) {
+        *v = authn_sources_push(&a->sources, &j->pooled, &j->answer);
+        return *v == VET_WAIT;
     }
     if (!is_at(j, VET_HTTP)) {
         static const char busy[] = "Too many clients wait for their passwords to be checked";
@@ -297,6 +290,8 @@ static void job_run(struct authn *a, struct job *j, const struct pace *pace)
     }
     if (v == VET_WAIT && (v = job_queue(a, j, pace)) == VET_WAIT)
         return;
+    if (v == VET_ACCEPT && pace->sources)
+        v = authn_sources_rights(&a->sources, pace->sources, &j->ask, v, &j->answer);
     job_answer(a, j, v);
 }
 
@@ -315,7 +310,7 @@ static void on_plugins_said(void *arg, enum vet_verdict v)
 static void on_password_job(void *ctx, struct pool_job *p)
 {
     struct job *j = container_of(p, struct job, pooled);
-    job_run(ctx, j, &(struct pace){.has_time = true, .miss = j->miss});
+    job_run(ctx, j, &(struct pace){.has_time = true, .login = &j->login, .miss = j->miss});
 }
 
 /* The job goes back to the password threads, which check its token again. */
@@ -332,6 +327,19 @@ static void on_request_job(void *ctx, struct pool_job *p)
 {
     struct authn_http *h = ctx;
     job_run(authn_http_owner(h), container_of(p, struct job, pooled), &(struct pace){.asking = h});
+}
+
+static void on_source_job(void *ctx, struct pool_job *p)
+{
+    struct source_set *set = ctx;
+    struct job *j = container_of(p, struct job, pooled);
+    if (!j->is_admitted)
+        job_run(set->owner, j, &(struct pace){.sources = set, .login = &j->login});
+    else if (__atomic_load_n(&j->is_gone, __ATOMIC_RELAXED))
+        job_answer(set->owner, j, VET_REFUSE);
+    else
+        job_answer(set->owner, j,
+                   authn_sources_rights(&set->owner->sources, set, &j->ask, j->answer.verdict, &j->answer));
 }
 
 static void on_job_dropped(void *ctx, struct pool_job *p)
@@ -357,11 +365,27 @@ static enum vet_verdict on_ask(void *ctx, const struct vet_ask *q, struct vet_an
     return v;
 }
 
+static bool on_rights(void *ctx, const struct vet_ask *q, struct vet_answer *answer, uint32_t **is_gone)
+{
+    struct authn *a = ctx;
+    if (!authn_sources_have_rights(&a->sources, answer))
+        return false;
+    struct job *j = job_new(q, 0);
+    j->answer = *answer;
+    j->is_admitted = true;
+    *is_gone = &j->is_gone;
+    if (authn_sources_push(&a->sources, &j->pooled, answer) == VET_WAIT)
+        return true;
+    answer->verdict = refuse(answer, RC_SERVER_BUSY, "Too many clients wait for a user source");
+    job_free(j);
+    return false;
+}
+
 static enum vet_verdict on_scram(void *ctx, const struct vet_scram_ask *q, struct vet_scram **x,
                                  struct vet_reply *reply, struct vet_answer *out)
 {
     struct authn *a = ctx;
-    struct authn_files *f = files_ref(a);
+    struct authn_files *f = authn_files_ref(a);
     enum vet_verdict v = authn_scram(f, a->scram_seed, q, x, reply, out);
     authn_files_unref(a, f);
     return v;
@@ -369,17 +393,31 @@ static enum vet_verdict on_scram(void *ctx, const struct vet_scram_ask *q, struc
 
 /* ---- life ----------------------------------------------------------------------------------------- */
 
+static struct hook_pool *sources_new(struct authn *a, const struct authn_conf *conf)
+{
+    return source_set_new(&(struct source_set_conf){conf->sources ? conf->sources : "",
+                                                    conf->allows_link_local, a, on_source_job, on_job_dropped,
+                                                    conf->log});
+}
+
+static enum err sources_start(struct authn *a, struct hook_pool *p)
+{
+    const enum err e = hook_pool_start(p);
+    return e == OK && p ? refresher_start(a->sources.refresher, a->post, a->post_ctx) : e;
+}
+
 enum err authn_new(struct authn **out, const struct authn_conf *conf)
 {
     struct authn *a = mem_zalloc(sizeof *a);
     a->conf = *conf;
     a->registry = conf->registry;
-    a->ops = (struct vet_ops){.ctx = a, .ask = on_ask, .scram = on_scram, .scram_free = authn_scram_free};
+    a->ops = (struct vet_ops){
+        .ctx = a, .ask = on_ask, .rights = on_rights, .scram = on_scram, .scram_free = authn_scram_free};
     randombytes_buf(a->scram_seed, sizeof a->scram_seed);
     pthread_mutex_init(&a->lock, NULL);
     a->remember = remember_new(conf->remembered_max);
-    a->hasher = hasher_new(
-        &(struct hasher_conf){.threads = conf->threads, .step_ms = HASHER_STEP_MS, .verify = pwhash_verify});
+    a->hasher = hasher_new(&(struct hasher_conf){
+        .threads = conf->threads, .step_ms = HASHER_STEP_MS, .verify = stored_hash_verify});
     a->passwords = pool_new(&(struct pool_conf){.threads = conf->threads,
                                                 .queue_max = QUEUE_MAX,
                                                 .ctx = a,
@@ -389,6 +427,10 @@ enum err authn_new(struct authn **out, const struct authn_conf *conf)
     jwks_set(a->jwks, &conf->jwt);
     hook_pools_init(&a->http);
     hook_pools_set(&a->http, authn_http_new(&conf->http, a, on_request_job, on_job_dropped, conf->log));
+    a->sources = (struct authn_sources){.remember = a->remember, .hasher = a->hasher};
+    hook_pools_init(&a->sources.sets);
+    hook_pools_set(&a->sources.sets, sources_new(a, conf));
+    a->sources.refresher = refresher_new(&a->sources.sets);
     enum err e = authn_files_read(&a->files, conf, NULL);
     if (e != OK) {
         authn_free(a);
@@ -407,6 +449,8 @@ enum err authn_start(struct authn *a, void (*post)(void *ctx, uint32_t shard, st
     enum err e = hasher_start(a->hasher);
     if (e == OK)
         e = pool_start(a->passwords);
+    if (e == OK)
+        e = sources_start(a, a->sources.sets.now);
     return e == OK ? hook_pool_start(a->http.now) : e;
 }
 
@@ -421,37 +465,8 @@ enum err authn_server_new(struct authn *a, const struct authn_conf *conf, struct
     return e;
 }
 
-void authn_server_set(struct authn *a, struct hook_pool *server)
+enum err authn_sources_new(struct authn *a, const struct authn_conf *conf, struct hook_pool **out)
 {
-    hook_pools_set(&a->http, server);
-}
-
-void authn_stop(struct authn *a)
-{
-    if (!a)
-        return;
-    jwks_stop(a->jwks);
-    hook_pools_stop(&a->http);
-    pool_stop(a->passwords);
-    hasher_stop(a->hasher);
-}
-
-void authn_free(struct authn *a)
-{
-    if (!a)
-        return;
-    pool_free(a->passwords);
-    hasher_free(a->hasher);
-    jwks_free(a->jwks);
-    hook_pools_fini(&a->http);
-    if (a->files)
-        authn_files_free(a->files);
-    remember_free(a->remember);
-    pthread_mutex_destroy(&a->lock);
-    free(a);
-}
-
-const struct vet_ops *authn_ops(const struct authn *a)
-{
-    return &a->ops;
+    *out = sources_new(a, conf);
+    return sources_start(a, *out);
 }

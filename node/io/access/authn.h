@@ -11,7 +11,10 @@
 #include "proto/base/err.h"
 #include "proto/base/log.h"
 
+#include <jansson.h>
+
 struct authn;
+struct login;
 struct mailbag;
 struct plugin_ops;
 struct registry;
@@ -47,6 +50,8 @@ struct authn_conf {
     size_t own_files_n;           /* of both */
     struct authn_jwt_conf jwt;
     struct authn_http_conf http;
+    const char *sources;    /* the JSON of user_sources, which is valid; NULL or "": none */
+    bool allows_link_local; /* for these */
     uint32_t threads;
     uint32_t remembered_max;          /* passwords */
     const struct plugin_ops *plugins; /* asked by the method plugins; NULL: there are none */
@@ -89,6 +94,16 @@ void authn_set(struct authn *a, const struct authn_conf *conf, struct authn_file
 struct hook_pool;
 MUST_USE enum err authn_server_new(struct authn *a, const struct authn_conf *conf, struct hook_pool **out);
 void authn_server_set(struct authn *a, struct hook_pool *server);
+/* The same for other user sources; *out is set after an error too. The rights of their connected clients are
+ * read again. */
+MUST_USE enum err authn_sources_new(struct authn *a, const struct authn_conf *conf, struct hook_pool **out);
+void authn_sources_set(struct authn *a, struct hook_pool *sources);
+/* Returns the rows of GET /user_sources. Any thread, as the next two. */
+json_t *authn_sources_list(struct authn *a);
+/* Has the rows of a user's connected clients read again, or of all if its p is NULL. Returns their number. */
+uint32_t authn_sources_refresh(struct authn *a, struct bytes username);
+/* Tries a login (node/io/sources/trial.h), and blocks. Returns NULL if there are no sources. */
+json_t *authn_sources_try(struct authn *a, const struct login *login);
 /* The last reload failed: what was read before is in force. Any thread. */
 bool authn_is_stale(struct authn *a);
 

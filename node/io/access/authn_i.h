@@ -2,10 +2,11 @@
 #ifndef COVEY_IO_AUTHN_I_H
 #define COVEY_IO_AUTHN_I_H
 
-/* The state that authn.c and authn_reload.c share. */
+/* The state that the files behind authn.h share. */
 
 #include "node/auth/scram.h"
 #include "node/io/access/authn_files.h"
+#include "node/io/access/authn_sources.h"
 #include "node/io/access/hook_pool.h"
 
 #include <pthread.h>
@@ -16,6 +17,7 @@ struct authn {
     uint8_t scram_seed[SCRAM_KEY_N]; /* where the password file has none */
     struct remember *remember;
     struct hook_pools http; /* pools of struct authn_http; their threads mostly wait */
+    struct authn_sources sources;
     struct jwks *jwks;
     struct hasher *hasher;
     struct pool *passwords; /* each waits for the hasher */
@@ -27,6 +29,7 @@ struct authn {
     void *post_ctx;
 };
 
+struct authn_files *authn_files_ref(struct authn *a);
 /* Drops a reference, and frees the files with the last one. */
 void authn_files_unref(struct authn *a, struct authn_files *f);
 

@@ -9,6 +9,7 @@ struct hook_pool {
     struct hook_server *server;
     struct pool *pool;
     void *ctx;
+    void (*ctx_stop)(void *ctx);
     void (*ctx_free)(void *ctx);
     uint32_t refs; /* atomic; the first is that of being in force */
     struct hook_pool *next;
@@ -23,8 +24,9 @@ static void on_thread_end(void *ctx)
 struct hook_pool *hook_pool_new(const struct hook_pool_conf *conf, struct log_sink *log)
 {
     struct hook_pool *p = mem_zalloc(sizeof *p);
-    *p = (struct hook_pool){.ctx = conf->ctx, .ctx_free = conf->ctx_free, .refs = 1};
-    p->server = hook_server_new(&conf->server, log);
+    *p = (struct hook_pool){
+        .ctx = conf->ctx, .ctx_stop = conf->ctx_stop, .ctx_free = conf->ctx_free, .refs = 1};
+    p->server = conf->server.url ? hook_server_new(&conf->server, log) : NULL;
     p->pool = pool_new(&(struct pool_conf){.threads = conf->threads,
                                            .queue_max = HOOK_POOL_QUEUE_MAX,
                                            .ctx = conf->ctx,
@@ -37,6 +39,8 @@ struct hook_pool *hook_pool_new(const struct hook_pool_conf *conf, struct log_si
 static void stop(struct hook_pool *p)
 {
     hook_server_stop(p->server);
+    if (p->ctx_stop)
+        p->ctx_stop(p->ctx);
     pool_stop(p->pool);
 }
 

@@ -16,11 +16,12 @@
 enum { HOOK_POOL_QUEUE_MAX = 20000 };
 
 struct hook_pool_conf {
-    struct hook_server_conf server;
-    uint32_t threads; /* 1.. */
+    struct hook_server_conf server; /* url NULL: the threads ask other servers, which ctx has */
+    uint32_t threads;               /* 1.. */
     void *ctx;
     void (*run)(void *ctx, struct pool_job *j);  /* see pool.h */
     void (*drop)(void *ctx, struct pool_job *j); /* see pool.h */
+    void (*ctx_stop)(void *ctx);                 /* gives up what the threads wait for; may be NULL */
     void (*ctx_free)(void *ctx);                 /* with the pool */
 };
 

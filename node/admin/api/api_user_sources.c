@@ -1,0 +1,155 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/api_call.h"
+#include "node/admin/api_parts.h"
+#include "node/admin/routes.h"
+#include "node/auth/dialect/query.h"
+#include "node/io/access/authn.h"
+#include "proto/base/mem.h"
+
+#include <stdlib.h>
+
+/* The databases that have users and ACLs: their state, a trial login, and reading rows again. */
+
+static void sources_list(struct api_call *c)
+{
+    json_t *rows = authn_sources_list(c->env->conf.authn);
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        json_put(json_array_get(rows, i), "node", json_of_str(api_node_name(c)));
+    api_reply(c, 200, rows);
+}
+
+static struct bytes text_or_none(const json_t *body, const char *name)
+{
+    return json_str(body, name) ? json_bytes(body, name) : bytes_of(NULL, 0);
+}
+
+static void sources_refresh(struct api_call *c)
+{
+    const uint32_t n = authn_sources_refresh(c->env->conf.authn, text_or_none(c->body, "username"));
+    api_reply(c, 200,
+              json_pack("[{so sI}]", "node", json_of_str(api_node_name(c)), "clients", (json_int_t)n));
+}
+
+/* ---- a trial login -------------------------------------------------------------------------------- */
+
+struct login_trial {
+    struct api_call *call;
+    struct authn *authn;
+    struct login login; /* views into the call's body */
+    json_t *answer;
+};
+
+static void login_trial_work(void *arg)
+{
+    struct login_trial *t = arg;
+    t->answer = authn_sources_try(t->authn, &t->login);
+}
+
+static void login_trial_done(void *arg)
+{
+    api_call_wake(((struct login_trial *)arg)->call);
+}
+
+static bool login_trial_reply(struct api_call *c)
+{
+    const struct login_trial *t = c->state;
+    if (t->answer)
+        api_reply(c, 200, t->answer);
+    else
+        api_fail(c, 404, "NOT_FOUND", "This node has no user source; see the setting user_sources.");
+    return false;
+}
+
+static void login_try(struct api_call *c)
+{
+    const struct bytes client_id = text_or_none(c->body, "clientid");
+    const char *address = json_str(c->body, "peerhost");
+    struct login_trial *t = c->state = mem_alloc(sizeof *t);
+    *t = (struct login_trial){.call = c,
+                              .authn = c->env->conf.authn,
+                              .login = {{[LOGIN_USERNAME] = text_or_none(c->body, "username"),
+                                         [LOGIN_CLIENT_ID] = client_id.p ? client_id : bytes_str(""),
+                                         [LOGIN_PEERHOST] = bytes_str(address ? address : "127.0.0.1"),
+                                         [LOGIN_CERT_NAME] = text_or_none(c->body, "cert_common_name"),
+                                         [LOGIN_PASSWORD] = text_or_none(c->body, "password")}}};
+    c->state_free = free;
+    if (!c->api->trials) /* a node without HTTP has none so far */
+        c->api->trials = offload_new(c->env->base);
+    if (!offload_run(c->api->trials, login_trial_work, login_trial_done, t)) {
+        api_fail(c, 503, "BUSY", "Too much is being tried: try again.");
+        return;
+    }
+    c->step = login_trial_reply;
+    c->is_waiting = true;
+}
+
+/* ---- the table ------------------------------------------------------------------------------------ */
+
+API_SHAPE(user_source_shape, "user_source", API_HAS("node", STRING, "The node that asks the source"),
+          API_HAS("name", STRING, "Its name in user_sources"),
+          API_HAS_WORD("type", "pgsql|mysql|redis|ldap", "The kind of database"),
+          API_HAS_WORD("dialect", "emqx5|emqx4|go-auth", "The broker for which its queries were made"),
+          API_HAS("server", STRING, "HOST or HOST:PORT"),
+          API_HAS("authenticates", BOOL, "Whether it checks passwords"),
+          API_HAS("authorizes", BOOL, "Whether it gives clients an ACL"),
+          API_HAS_WORD("status", "ok|failing", "failing: it does not answer, or its last query has failed"),
+          API_MAY("error", STRING, "Why it is failing"));
+API_SHAPE(login_shape, "user_source_login", API_MAY("username", STRING, "The user name"),
+          API_MAY("password", STRING, "The password; without one, all else is checked"),
+          API_MAY("clientid", STRING, "The client id"),
+          API_MAY("peerhost", STRING, "The client's address; 127.0.0.1"),
+          API_MAY("cert_common_name", STRING, "The name in its certificate"));
+API_SHAPE(login_step_shape, "user_source_step", API_HAS("source", STRING, "The source that was asked"),
+          API_HAS_WORD("purpose", "user|bind|superuser|acl", "What it was asked for"),
+          API_HAS("query", ARRAY, "The statement and its parameters, or the words of the command"),
+          API_HAS("duration_ms", INT, "How long the query took"), API_HAS("rows", INT, "Rows in the answer"),
+          API_MAY("error", STRING, "Why it has failed"));
+API_SHAPE(login_result_shape, "user_source_result",
+          API_HAS_WORD("verdict", "accepted|found|wrong_password|unknown|refused|unavailable",
+                       "found: no password was given. unknown: the listener's next method decides"),
+          API_HAS_OF("steps", ARRAY, login_step_shape, "The queries, in their order"),
+          API_MAY("source", STRING, "The source that has decided"),
+          API_MAY("reason", STRING, "Why the client is refused, in English"),
+          API_MAY("hash", STRING, "How the password is checked"),
+          API_MAY("username", STRING, "The user's name, if the source spells it otherwise"),
+          API_MAY("is_superuser", BOOL, "Whether the client may do everything"),
+          API_MAY("acl", ARRAY, "The client's entries, as lines of an ACL file"));
+API_SHAPE(refresh_shape, "user_source_refresh", API_MAY("username", STRING, "Only the clients of this user"));
+API_SHAPE(refreshed_shape, "user_source_refreshed", API_HAS("node", STRING, "A node"),
+          API_HAS("clients", INT, "Its connected clients whose rows it reads again"));
+
+const struct api_route api_routes_user_sources[] = {
+    {.method = API_GET,
+     .path = "/user_sources",
+     .scope = API_ALL,
+     .role = API_VIEWER,
+     .run = sources_list,
+     .answer = API_LIST,
+     .shape = &user_source_shape,
+     .tag = "Devices",
+     .summary = "The databases with users and ACLs, as each node sees them"},
+    {.method = API_POST,
+     .path = "/user_sources/test",
+     .scope = API_HERE,
+     .role = API_ADMIN,
+     .run = login_try,
+     .body = &login_shape,
+     .body_form = API_ONE,
+     .answer = API_ONE,
+     .shape = &login_result_shape,
+     .tag = "Devices",
+     .summary = "Try a login against the user sources, and show each step",
+     .refusals = "404 NOT_FOUND, 503 BUSY"},
+    {.method = API_POST,
+     .path = "/user_sources/refresh",
+     .scope = API_ALL,
+     .role = API_ADMIN,
+     .run = sources_refresh,
+     .body = &refresh_shape,
+     .body_form = API_ONE,
+     .answer = API_LIST,
+     .shape = &refreshed_shape,
+     .tag = "Devices",
+     .summary = "Read the rows of connected clients again; the clients of a deleted user are disconnected"},
+    {0},
+};

@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/io/sources/trial.h"
+
+#include "proto/base/check.h"
+#include "proto/base/mem.h"
+#include "proto/topic/utf8.h"
+
+#include <stdlib.h>
+
+struct trial {
+    struct inquiry inquiry;
+    json_t *answer;
+};
+
+/* A text from a database need not be UTF-8, and one that was cut may end within a character. */
+static json_t *printable_new(struct bytes text)
+{
+    const bool is_valid = utf8_is_valid(text);
+    char *copy = mem_dup(text.n ? (const char *)text.p : "", text.n);
+    for (uint32_t i = 0; !is_valid && i < text.n; i++)
+        if (!copy[i] || (uint8_t)copy[i] > 0x7f)
+            copy[i] = '?';
+    json_t *v = json_string(copy);
+    free(copy);
+    return v;
+}
+
+static void answer_set(const struct trial *t, const char *name, const char *text)
+{
+    json_object_set_new(t->answer, name, printable_new(bytes_str(text)));
+}
+
+static void on_trial_query(struct inquiry *i, const struct query *q, enum lookup_result result,
+                           const struct rows *rows, uint64_t took_ms)
+{
+    const struct trial *t = container_of(i, struct trial, inquiry);
+    json_t *words = json_array();
+    for (uint32_t k = 0; k < q->n; k++)
+        json_array_append_new(words, printable_new(q->secrets & 1u << k ? bytes_str("(password)")
+                                                   : q->words[k].p      ? q->words[k]
+                                                                        : bytes_str("NULL")));
+    json_array_append_new(json_object_get(t->answer, "steps"),
+                          json_pack("{ss ss so sI sI so*}", "source", i->set->confs.v[i->at].name, "purpose",
+                                    q->purpose, "query", words, "duration_ms", (json_int_t)took_ms, "rows",
+                                    (json_int_t)rows_count(rows), "error",
+                                    result == LOOKUP_OK ? NULL : printable_new(bytes_str(i->lookup.why))));
+}
+
+static const char *failure_verdict(const struct trial *t, enum lookup_result result)
+{
+    answer_set(t, "source", t->inquiry.set->confs.v[t->inquiry.at].name);
+    answer_set(t, "reason", t->inquiry.lookup.why);
+    return result == LOOKUP_UNAVAILABLE ? "unavailable" : "refused";
+}
+
+static const char *user_verdict(const struct trial *t, const struct source_user *u)
+{
+    const struct bytes password = t->inquiry.lookup.login.v[LOGIN_PASSWORD];
+    char kind[STORED_HASH_KIND_N] = "LDAP bind";
+    if (u->hash)
+        stored_hash_describe(u->hash, kind);
+    answer_set(t, "source", t->inquiry.set->confs.v[t->inquiry.at].name);
+    answer_set(t, "hash", kind);
+    if (u->name)
+        answer_set(t, "username", u->name);
+    if (!password.p)
+        return "found";
+    return (u->hash ? stored_hash_verify(u->hash, password) : u->is_verified) ? "accepted" : "wrong_password";
+}
+
+static enum lookup_result rights_show(struct trial *t, uint32_t home, bool is_superuser)
+{
+    struct source_rights rights = {.is_superuser = is_superuser};
+    struct acl *acl = NULL;
+    enum lookup_result result = inquiry_rights(&t->inquiry, home, &rights);
+    if (result == LOOKUP_OK)
+        result = inquiry_acl_make(&t->inquiry, NULL, &rights, &acl);
+    json_t *lines = acl ? json_array() : NULL;
+    for (uint32_t i = 0; acl && i < acl_rules(acl); i++)
+        json_array_append_new(lines, printable_new(acl_rule(acl, i)->text));
+    if (lines)
+        json_object_set_new(t->answer, "acl", lines);
+    json_object_set_new(t->answer, "is_superuser", json_boolean(rights.is_superuser));
+    acl_unref(acl);
+    free(rights.lines.p);
+    return result;
+}
+
+/* A client that no source knows may come in by another method, and then has the ACLs of sources without
+ * users. */
+json_t *source_trial_run(struct source_set *set, const struct login *login)
+{
+    struct trial t = {.inquiry = {.lookup.login = *login,
+                                  .set = set,
+                                  .cache = SOURCE_CACHE_WRITE,
+                                  .on_query = on_trial_query},
+                      .answer = json_pack("{s[]}", "steps")};
+    struct source_user user;
+    enum lookup_result result = inquiry_user(&t.inquiry, &user);
+    const char *verdict = result == LOOKUP_OK ? user_verdict(&t, &user) : "unknown";
+    if (user.name)
+        t.inquiry.lookup.login.v[LOGIN_USERNAME] = bytes_str(user.name);
+    if (result == LOOKUP_OK || result == LOOKUP_NO_USER)
+        result = rights_show(&t, result == LOOKUP_OK ? t.inquiry.at : SOURCES_MAX, user.is_superuser);
+    answer_set(&t, "verdict", result == LOOKUP_OK ? verdict : failure_verdict(&t, result));
+    source_user_fini(&user);
+    return t.answer;
+}
