@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Users of devices and their rules, with the keyboard alone.
-import { PASSWORD, isMock, logIn, open, picture, release, same } from "./browser.js";
+import { PASSWORD, isMock, logIn, open, openAsAdmin, picture, release, same } from "./browser.js";
 import { passwordSet } from "./rules.js";
 
 export function devices({ browser, url, state }) {
@@ -38,6 +38,20 @@ export function devices({ browser, url, state }) {
     await page.getByText("olaf 1 is saved.").last().waitFor();
     await page.getByText("allow publish and subscribe press/${username}/#").waitFor();
     await picture(page, "devices-rules");
+    same(page.problems.join("\n"), "", "the browser complains");
+    await release(page);
+  }], ["devices_user_source_trial", async () => {
+    if (!isMock) return; // it has no user source
+    await passwordSet(url);
+    const page = await openAsAdmin(browser, url);
+    await page.goto(`${url}#/devices/sources`);
+    await page.getByRole("cell", { name: "db:5432" }).waitFor();
+    await page.getByTestId("source-user").fill("anna");
+    await page.getByTestId("source-try").click();
+    await page.getByTestId("source-verdict").getByText("Found; the password was not checked").waitFor();
+    await page.getByTestId("source-verdict").getByText('allow all publish "<b>/#"').waitFor();
+    await page.getByTestId("source-steps").getByText("WHERE name = $1 · anna").waitFor();
+    await picture(page, "devices-sources");
     same(page.problems.join("\n"), "", "the browser complains");
     await release(page);
   }], ["devices_that_are_not_asked_about", async () => {

@@ -17,6 +17,11 @@ const nameOf = { users: "username", clients: "clientid" };
 
 export const deviceRoutes = ({ at, one, found, page }) => [
   ["GET", at("/device_switches"), (s) => [200, ["authentication", "authorization"].map((name) => ({ name, node: "covey@10.0.0.1", enable: s.devices.isAsked, in_force: s.devices.isAsked }))]],
+  ["GET", at("/user_sources"), () => [200, [{ node: "covey@10.0.0.1", name: "fleet", type: "pgsql", server: "db:5432", status: "ok" }]]],
+  ["POST", at("/user_sources/test"), (_s, _p, _q, { username, password }) => [200, {
+    verdict: password === undefined ? "found" : "wrong_password", hash: "bcrypt", acl: ['allow all publish "<b>/#"'],
+    steps: [{ source: "fleet", purpose: "user", query: ["SELECT password FROM users WHERE name = $1", username], duration_ms: 2, rows: 1 }],
+  }]],
   ["GET", at(USERS), (s, _p, q) => page([...s.devices.users.values()].filter((u) => !q.like_user_id || u.user_id.includes(q.like_user_id)), q)],
   ["POST", at(USERS), (s, _p, _q, { user_id, is_superuser }) => {
     if (s.devices.users.has(user_id)) return [409, { code: "ALREADY_EXISTS", message: "user_id: there is a user of this name" }];

@@ -3,6 +3,7 @@
 import { http } from "./http";
 import type {
   Alarm, ApiKey, Ban, Client, Cluster, Delayed, DeviceRule, DeviceRules, DeviceRulesOf, DeviceSwitch, DeviceUser, Listener, Login, Monitor, Node, Page, Query, Retained, Sample, Setting, SharedGroup,
+  SourceTrial, UserSource,
   SlowSettings, SlowSubscription, SubscribeOptions, Subscription, Topic, TopicMetric, Trace, TracePiece, User, Why, Plugin,
   GroupMember, QueuedMessage, RefusedClient, TimelineEvent, TopicBranch,
 } from "./types";
@@ -120,6 +121,9 @@ export const api = {
 
   deviceSwitches: () => listOf<DeviceSwitch>("device_switches"),
   deviceSwitchSet: (name: string, enable: boolean) => http.put<void>(`device_switches/${name}`, { enable }),
+  userSources: (): Promise<UserSource[]> => listOf<UserSource>("user_sources"),
+  userSourceTest: (login: Record<string, string>): Promise<SourceTrial> => http.post<SourceTrial>("user_sources/test", login),
+  userSourcesRefresh: (): Promise<unknown> => http.post<unknown>("user_sources/refresh", {}),
   deviceUsers: (query: Query) => pageOf<DeviceUser>(DEVICE_USERS, query),
   deviceUserAdd: (user: DeviceUser & { password: string }) => http.post<DeviceUser>(DEVICE_USERS, user),
   deviceUserChange: (name: string, user: { is_superuser: boolean; password?: string }) => http.put<DeviceUser>(`${DEVICE_USERS}/${part(name)}`, user),

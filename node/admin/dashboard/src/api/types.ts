@@ -245,6 +245,23 @@ export interface DeviceUser {
   is_superuser: boolean;
 }
 
+export interface UserSource {
+  node: string;
+  name: string;
+  type: string;
+  server: string;
+  status: "ok" | "failing";
+  error?: string;
+}
+export interface SourceTrial {
+  verdict: "accepted" | "found" | "wrong_password" | "unknown" | "refused" | "unavailable";
+  steps: { source: string; query: string[]; duration_ms: number; rows: number }[];
+  reason?: string;
+  hash?: string;
+  username?: string;
+  is_superuser?: boolean;
+  acl?: string[];
+}
 export interface DeviceRule {
   permission: string; // allow, deny
   action: string; // publish, subscribe, all

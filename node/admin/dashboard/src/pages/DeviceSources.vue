@@ -1,0 +1,84 @@
+<!-- SPDX-License-Identifier: Apache-2.0 -->
+<!-- The databases with users and ACLs: whether each node reaches them, and a trial login with its steps. -->
+<script setup lang="ts">
+import { computed, reactive, ref, shallowRef } from "vue";
+import { useI18n } from "vue-i18n";
+import { api } from "../api/broker";
+import type { SourceTrial, UserSource } from "../api/types";
+import { said } from "../i18n/said";
+import { act } from "../lib/act";
+import { usePoll } from "../lib/poll";
+import { mayAct } from "../lib/session";
+import DataTable from "../components/DataTable.vue";
+import StateTag from "../components/StateTag.vue";
+
+const { t } = useI18n();
+const sources = shallowRef<UserSource[]>([]);
+const poll = usePoll(async () => void (sources.value = await api.userSources()), 5000);
+const columns = computed(() => [
+  { key: "name", label: t("userSource.name"), isCode: true },
+  { key: "type", label: t("userSource.type") },
+  { key: "server", label: t("userSource.server"), isCode: true },
+  { key: "node", label: t("node.name"), isCode: true },
+  { key: "status", label: t("userSource.state") },
+]);
+
+const KINDS = { accepted: "good", found: "good", unknown: "warn", unavailable: "warn", wrong_password: "bad", refused: "bad" } as const;
+const form = reactive({ username: "", password: "", clientid: "", peerhost: "" });
+const trial = shallowRef<SourceTrial | null>(null);
+const isTrying = ref(false);
+const steps = computed(() => trial.value?.steps.map((step, number) => ({ ...step, number })) ?? []);
+const stepColumns = computed(() => [
+  { key: "source", label: t("userSource.name"), isCode: true, sort: false as const },
+  { key: "query", label: t("userSource.query"), isCode: true, isWhole: true, sort: false as const },
+  { key: "rows", label: t("userSource.rows"), isNumber: true, sort: false as const },
+  { key: "duration_ms", label: t("userSource.time"), isNumber: true, sort: false as const },
+]);
+
+async function tryLogin(): Promise<void> {
+  isTrying.value = true;
+  trial.value = null;
+  await act("", async () => (trial.value = await api.userSourceTest(Object.fromEntries(Object.entries(form).filter(([, value]) => value)))));
+  isTrying.value = false;
+}
+const refresh = (): Promise<boolean> => act(t("userSource.refreshed"), api.userSourcesRefresh);
+</script>
+
+<template>
+  <p class="hint lead">{{ t("userSource.about") }}</p>
+  <section class="card flush">
+    <data-table :columns="columns" :rows="sources" :row-key="(s) => `${s.name} ${s.node}`" :caption="t('device.sources')" :is-loading="poll.isLoading.value"
+      :error="poll.error.value" :empty="t('userSource.none')">
+      <template #status="{ row }">
+        <state-tag :kind="row.status === 'ok' ? 'good' : 'bad'">{{ t(`userSource.status.${row.status}`) }}</state-tag> {{ row.error ? said(row.error) : "" }}
+      </template>
+    </data-table>
+  </section>
+  <form v-if="sources.length && mayAct()" class="filters" @submit.prevent="tryLogin">
+    <el-input v-model="form.username" data-test="source-user" :placeholder="t('userSource.user')" :aria-label="t('userSource.user')" autocomplete="off" />
+    <el-input v-model="form.password" data-test="source-password" type="password" :placeholder="t('userSource.password')" :aria-label="t('userSource.password')"
+      autocomplete="new-password" />
+    <el-input v-model="form.clientid" :placeholder="t('client.id')" :aria-label="t('client.id')" />
+    <el-input v-model="form.peerhost" :placeholder="t('userSource.address')" :aria-label="t('userSource.address')" />
+    <el-button type="primary" native-type="submit" data-test="source-try" :loading="isTrying" :disabled="!form.username && !form.clientid">{{ t("userSource.try") }}</el-button>
+    <el-button data-test="source-refresh" @click="refresh">{{ t("userSource.refresh") }}</el-button>
+  </form>
+  <template v-if="trial">
+    <section class="card" data-test="source-verdict" aria-live="polite">
+      <h2><state-tag :kind="KINDS[trial.verdict]">{{ t(`userSource.verdict.${trial.verdict}`) }}</state-tag></h2>
+      <p v-if="trial.reason">{{ said(trial.reason) }}</p>
+      <p v-if="trial.hash">{{ t("userSource.hash", { kind: trial.hash }) }}</p>
+      <p v-if="trial.username">{{ t("userSource.named", { name: trial.username }) }}</p>
+      <p v-if="trial.is_superuser">{{ t("userSource.superuser") }}</p>
+      <template v-if="trial.acl">
+        <p>{{ t(trial.acl.length ? "userSource.acl" : "userSource.noEntries") }}</p>
+        <ol><li v-for="(line, number) in trial.acl" :key="number" class="code">{{ line }}</li></ol>
+      </template>
+    </section>
+    <section v-if="steps.length" class="card flush" data-test="source-steps">
+      <data-table :columns="stepColumns" :rows="steps" :row-key="(s) => String(s.number)" :caption="t('userSource.query')" empty="">
+        <template #query="{ row }">{{ row.query.join(" · ") }}</template>
+      </data-table>
+    </section>
+  </template>
+</template>
