@@ -151,12 +151,21 @@ static bool is_known_hash(const char *hash)
            strstr("|" USER_LIST_HASHES "|", word);
 }
 
+static bool is_blank_file(struct bytes text)
+{
+    while (text.n && text.p[text.n - 1] <= ' ')
+        text.n--;
+    return !text.n;
+}
+
 static bool text_read(struct reading *r, struct text *why)
 {
     struct bytes text = {0};
     window_fill(r, &text);
     if (!text_begin(&text))
         return fail(why, r->list->file, 0, filetext_why(ERR_CORRUPT));
+    if (r->is_at_end && !r->broken && is_blank_file(text))
+        return fail(why, r->list->file, 0, "there are no users in this file");
     bool is_good = is_password_file(text) ? password_file_read(r, text, why) : export_read(r, text, why);
     return r->broken ? fail(why, r->list->file, 0, r->broken) : is_good;
 }
