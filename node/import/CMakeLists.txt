@@ -8,11 +8,14 @@ covey_library(NAME node_import
     emqx_env.c
     emqx_exhook.c
     emqx_http.c
+    emqx_jwt.c
     emqx_listeners.c
     emqx_mounts.c
+    emqx_plugins.c
     emqx_releases.c
     emqx_rules.c
     emqx_settings.c
+    emqx_sources.c
     emqx_users.c
     hocon.c
     hocon_items.c
@@ -24,7 +27,9 @@ covey_library(NAME node_import
     mosquitto_bridges.c
     mosquitto_conf.c
     mosquitto_dynsec.c
+    mosquitto_go_auth.c
     mosquitto_listeners.c
+    sources.c
     terms.c
     write.c
   DEPS node_auth node_kit proto_topic proto_base

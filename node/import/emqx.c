@@ -116,6 +116,7 @@ static void all_take(struct emqx *e)
     emqx_version_settle(e);
     emqx_exhook(e);
     emqx_listeners(e);
+    emqx_plugins(e);
     emqx_authn(e);
     emqx_authz(e);
     emqx_rules(e);
@@ -158,7 +159,7 @@ bool import_emqx(struct import *i, const char *const *names, size_t names_n)
         const char *text = import_read(i, (struct import_place){names[n], 0}, names[n], &text_n);
         if (text && import_is_blank(bytes_of(text, text_n)))
             import_fail(i, (struct import_place){names[n], 0}, "is empty: is it whole?");
-        if (i->failure)
+        if (i->failure || import_is_foreign(i, names[n], bytes_of(text, text_n)))
             return false;
         struct bytes all = bytes_of(text, text_n);
         files[n] = (struct emqx_file){names[n], all, kind_of(i, names[n], all), names[n]};

@@ -10,6 +10,8 @@ struct chain {
     bool has_users; /* the chain has the built-in database */
     bool has_http;  /* the server that authentication.http names */
     bool is_http_first;
+    bool has_sources;    /* the user sources, all of which are in one chain */
+    const char *methods; /* all that are carried over, each behind ", " */
     struct import_place at;
     struct import_place other; /* the first authenticator that is left out; file NULL: none */
 };
@@ -21,7 +23,11 @@ struct authn {
     const struct hocon_item *bootstrap;
     bool has_export;
     bool has_http;
+    bool has_jwt;
+    bool has_sources;
 };
+
+static const char of_users[] = ", password_file, built_in_database", of_sources[] = ", user_sources";
 
 /* ---- authenticators ------------------------------------------------------------------------------- */
 
@@ -33,7 +39,38 @@ static void other_name(struct authn *a, const struct chain *c)
                      "this authenticator may have refused clients that a later one admits now");
 }
 
-/* Covey asks one server. NULL, or why this one is left out. */
+static void method_add(struct authn *a, struct chain *c, const char *method)
+{
+    if (!strstr(c->methods, method))
+        c->methods = import_text(a->e->i, "%s%s", c->methods, method);
+}
+
+/* NULL, or why this one is left out, as with the next two. */
+static const char *jwt_take(struct authn *a, struct chain *c, const char *under)
+{
+    const char *why = a->has_jwt ? "Covey has one set of keys for tokens" : emqx_jwt_take(a->e, under);
+    if (why)
+        return why;
+    other_name(a, c);
+    method_add(a, c, ", jwt");
+    a->has_jwt = true;
+    return NULL;
+}
+
+static const char *user_source_take(struct authn *a, struct chain *c, const char *backend, const char *under)
+{
+    if (a->has_sources && (!c->has_sources || strcmp(strstr(c->methods, of_sources), of_sources) != 0))
+        return "Covey has one list of user sources, and asks them in a row";
+    const char *why = emqx_source_take(a->e, EMQX_SOURCE_USERS, backend, under);
+    if (why)
+        return why;
+    other_name(a, c);
+    method_add(a, c, of_sources);
+    a->has_sources = c->has_sources = true;
+    return NULL;
+}
+
+/* Covey asks one server. */
 static const char *http_take(struct authn *a, struct chain *c, const char *under)
 {
     const char *why = a->has_http ? "Covey asks one server" : emqx_http_take(a->e, EMQX_HTTP_AUTHN, under);
@@ -41,6 +78,7 @@ static const char *http_take(struct authn *a, struct chain *c, const char *under
         return why;
     other_name(a, c);
     a->has_http = c->has_http = a->e->i->has_users = true;
+    method_add(a, c, ", http");
     c->is_http_first = !c->has_users;
     return NULL;
 }
@@ -51,6 +89,7 @@ static void database_take(struct authn *a, struct chain *c, const char *under, s
     const char *algorithm = import_text(e->i, "%s.password_hash_algorithm", under);
     const struct hocon_item *id_type = hocon_take(&e->conf, under, "user_id_type");
     c->has_users = true;
+    method_add(a, c, of_users);
     other_name(a, c);
     if (id_type && strcmp(id_type->value, "username") != 0)
         import_widen(
@@ -86,8 +125,14 @@ static void authenticator_take(struct authn *a, struct chain *c, const char *und
     const char *why = condition && *condition->value ? "Covey has no precondition" : NULL;
     if (!why && strcmp(name, "password_based:http") == 0 && !(why = http_take(a, c, under)))
         return;
+    if (!why && strcmp(name, "jwt") == 0 && !(why = jwt_take(a, c, under)))
+        return;
+    if (!why && backend && import_is_among(name, "password_based:*") && emqx_is_database(backend->value) &&
+        !(why = user_source_take(a, c, backend->value, under)))
+        return;
     if (why || strcmp(name, "password_based:built_in_database") != 0) {
         c->other = c->other.file ? c->other : at;
+        import_break(e->i, at, "clients of the authentication by %s cannot log in", name);
         hocon_leave_out(
             &e->conf, under, import_text(e->i, "the authentication by %s", name),
             import_text(e->i,
@@ -113,7 +158,9 @@ static struct chain chain_take(struct authn *a, const char *path)
 {
     struct emqx *e = a->e;
     const struct hocon_item *first = hocon_first(&e->conf, path), *list = hocon_find(&e->conf, "", path);
-    struct chain c = {.is_given = first != NULL, .at = first ? first->at : (struct import_place){e->main, 0}};
+    struct chain c = {.is_given = first != NULL,
+                      .methods = "",
+                      .at = first ? first->at : (struct import_place){e->main, 0}};
     bool is_single = false;
     if (list && list->is_list && !*list->value)
         hocon_take(&e->conf, "", path);
@@ -156,6 +203,8 @@ static void users_take(struct authn *a)
                      "these users have their first passwords again; if some were changed in EMQX, export the "
                      "users and give that file too");
     if (a->database.file && !e->i->users_n)
+        import_break(e->i, a->database, "the users of the built-in database cannot log in");
+    if (a->database.file && !e->i->users_n)
         import_note_add(e->i, a->database,
                         "there are no users yet, and nobody can log in; export them in the dashboard of EMQX "
                         "and give that file too, or covey passwd add");
@@ -169,7 +218,7 @@ static const char *why_unsure(const struct authn *a, const struct chain *c)
     const struct emqx *e = a->e;
     if (e->has_exhook)
         return "a server of hooks may have refused them";
-    if (e->other_logins.file)
+    if (e->other_logins.file || e->plugin_logins)
         return "a plugin may have refused them";
     if (a->has_export && !a->database.file)
         return "there are users with passwords";
@@ -184,12 +233,18 @@ static const char *why_unsure(const struct authn *a, const struct chain *c)
  * order. A server alone is named: the empty password file before it would cost each login a hash. */
 static const char *methods_of(const struct authn *a, const struct chain *c)
 {
-    static const char users[] = ", password_file, built_in_database";
     bool knows_users = c->has_users || !c->has_some, has_users = a->e->i->users_n > 0;
+    if (a->has_jwt || a->has_sources || a->e->plugin_logins) {
+        const char *own = c->has_some ? c->methods : has_users || !a->e->plugin_logins ? of_users : "";
+        const char *all =
+            import_text(a->e->i, "%s%s%s", a->e->plugin_logins && !c->has_sources ? of_sources : "", own,
+                        a->e->has_exhook ? ", plugins" : "");
+        return *all ? all + strlen(", ") : "";
+    }
     if (c->has_http == a->has_http && (knows_users ? !c->is_http_first : !has_users && !c->has_http))
         return NULL;
     const char *list =
-        import_text(a->e->i, "%s%s%s%s", c->is_http_first ? ", http" : "", knows_users ? users : "",
+        import_text(a->e->i, "%s%s%s%s", c->is_http_first ? ", http" : "", knows_users ? of_users : "",
                     c->has_http && !c->is_http_first ? ", http" : "", a->e->has_exhook ? ", plugins" : "");
     return *list ? list + strlen(", ") : "";
 }
@@ -223,7 +278,7 @@ static void listener_take(struct authn *a, struct import_listener *l, const stru
     if (import_get(e->i, import_listener_key(e->i, l, "ssl_options.peer_cert_as_username")))
         certificate_take(a, l,
                          !was_open || (!is_unchecked && (e->has_exhook || e->other_logins.file ||
-                                                         (e->is_4 && a->has_export))));
+                                                         e->plugin_logins || (e->is_4 && a->has_export))));
     else if (unsure)
         import_note_add(e->i, anonymous ? anonymous->at : c->at,
                         "anonymous clients are refused; %s; if EMQX admitted them, set mqtt.allow_anonymous",
@@ -250,7 +305,7 @@ void emqx_authn(struct emqx *e)
     users_take(&a);
     for (unsigned n = 0; n < listeners_n; n++)
         listener_take(&a, &i->listeners[n], own[n].has_some ? &own[n] : &global);
-    if (e->other_logins.file && i->users_n)
+    if (e->other_logins.file && (i->users_n || e->plugin_logins))
         import_widen(i, e->other_logins,
                      "a plugin that is left out may have refused some of the imported users");
 }

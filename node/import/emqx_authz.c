@@ -6,14 +6,17 @@
 
 struct authz {
     struct emqx *e;
-    bool has_file;   /* an acl.conf has been read */
-    bool has_server; /* authorization.http is set: Covey asks no later source */
+    bool has_file;    /* an acl.conf has been read */
+    bool has_entries; /* acl.conf stands for an earlier source */
+    bool has_server;  /* authorization.http is set: Covey asks no later source */
 };
 
 /* why: NULL, or a reason besides the type of the source. */
 static void source_close(struct authz *z, struct import_place at, const char *source, const char *why)
 {
     import_acl_close(z->e->i, NULL, source);
+    import_break(z->e->i, at, "acl.conf denies everything in the place of the ACL in %s", source);
+    z->has_entries = true;
     import_note_add(
         z->e->i, at,
         "the ACL in %s is left out; %s%snobody can tell here what it denied, so a line of acl.conf denies "
@@ -127,6 +130,7 @@ static void file_take(struct authz *z, const struct hocon_item *path)
     const char *mounted = path ? NULL : emqx_mounted(e, "etc/acl.conf");
     const char *name = path ? emqx_file_of(e, path) : mounted ? mounted : "acl.conf", *text;
     uint32_t n;
+    z->has_entries = true;
     if (given_find(e) && path)
         import_leave_out(e->i, at, path->name, "the ACL file of the command line replaces it; nothing to do");
     if (given_find(e) && !z->has_file)
@@ -157,6 +161,8 @@ static void later_close(struct authz *z, const char *under)
 {
     z->has_file = z->e->i->has_acl = true;
     import_set(z->e->i, "authorization.no_match", "deny");
+    import_break(z->e->i, hocon_first(&z->e->conf, under)->at,
+                 "what this source of authorization has allowed is denied");
     hocon_leave_out(&z->e->conf, under, "a source behind the authorization server",
                     "Covey asks the server last, and denies what it ignores; entries in acl.conf count "
                     "before the server");
@@ -181,6 +187,10 @@ static void source_take(struct authz *z, const char *under)
         cache_take(e);
         return;
     }
+    if (type && emqx_is_database(type->value) &&
+        !(why = emqx_source_take(e, z->has_entries ? EMQX_SOURCE_ACL_AFTER_FILE : EMQX_SOURCE_ACL,
+                                 type->value, under)))
+        return;
     if (type && strcmp(type->value, "file") == 0 && hocon_find(&e->conf, under, "path")) {
         file_take(z, hocon_take(&e->conf, under, "path"));
         return;
@@ -232,6 +242,10 @@ static void unseen_name(struct emqx *e)
 void emqx_authz(struct emqx *e)
 {
     struct authz z = {.e = e};
+    if (e->plugin_acl.file && (e->i->acl_n || e->other_acl.file))
+        import_widen(e->i, e->plugin_acl,
+                     "the ACL of this database may overrule the bans and denials at the top of acl.conf; see "
+                     "acl_after_file");
     superusers_take(e->i);
     if (e->is_4)
         unchecked_take(e);

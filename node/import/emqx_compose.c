@@ -213,6 +213,19 @@ static void service_take(struct compose *c, yaml_node_t *service)
                      "check the bind of each");
 }
 
+/* The values of EMQX's Helm chart. Its other keys may bring files and variables that the importer does not
+ * see. */
+static void chart_take(struct compose *c, yaml_node_t *values)
+{
+    version_take(c->e, import_text(c->e->i, "emqx:%s",
+                                   text_of(c, member_find(c, member_find(c, values, "image"), "tag"))));
+    environment_take(c, member_find(c, values, "emqxConfig"));
+    c->e->has_unseen = true;
+    import_widen(c->e->i, (struct import_place){c->file, 0},
+                 "of the values of a Helm chart, only emqxConfig is read; give the ACL, and the variables of "
+                 "its Secrets, as files too");
+}
+
 static void on_name(struct compose *c, yaml_node_t *key, yaml_node_t *value, void *ctx)
 {
     (void)value;
@@ -303,6 +316,8 @@ void emqx_compose_read(struct emqx *e, struct emqx_variables *to, const char *fi
     bool is_found = member_find(&c, root, "environment") != NULL; /* a part of one service */
     if (is_found)
         service_take(&c, root);
+    else if ((is_found = member_find(&c, root, "emqxConfig") != NULL))
+        chart_take(&c, root);
     else
         members_each(&c, root, on_section, &is_found);
     if (!is_found)

@@ -54,8 +54,10 @@ struct emqx {
     enum emqx_ids ids;
     bool has_exhook; /* a server of hooks is enabled */
     struct import_place
-        other_logins;              /* version 4: a plugin that is left out checked clients; file NULL: no */
-    struct import_place other_acl; /* such a plugin checked topics */
+        other_logins;               /* version 4: a plugin that is left out checked clients; file NULL: no */
+    bool plugin_logins;             /* version 4: a plugin with users has become a user source */
+    struct import_place plugin_acl; /* and one with an ACL; file NULL: no */
+    struct import_place other_acl;  /* a plugin that is left out checked topics */
 };
 
 /* ---- reading -------------------------------------------------------------------------------------- */
@@ -102,6 +104,7 @@ bool emqx_is_on(const struct hocon_item *item);
 void emqx_version_settle(struct emqx *e);
 void emqx_exhook(struct emqx *e);
 void emqx_listeners(struct emqx *e);
+void emqx_plugins(struct emqx *e);
 void emqx_authn(struct emqx *e);
 void emqx_authz(struct emqx *e);
 void emqx_rules(struct emqx *e);
@@ -120,6 +123,14 @@ bool emqx_value_set(struct emqx *e, const struct hocon_item *item, const char *k
  * name. */
 enum emqx_http { EMQX_HTTP_AUTHN, EMQX_HTTP_AUTHZ };
 const char *emqx_http_take(struct emqx *e, enum emqx_http use, const char *under);
+/* The same for the JWT authenticator. */
+const char *emqx_jwt_take(struct emqx *e, const char *under);
+/* The same for a database, by its backend or type in version 5, which emqx_is_database() has accepted. */
+enum emqx_source { EMQX_SOURCE_USERS, EMQX_SOURCE_ACL, EMQX_SOURCE_ACL_AFTER_FILE };
+bool emqx_is_database(const char *name);
+const char *emqx_source_take(struct emqx *e, enum emqx_source use, const char *database, const char *under);
+/* The same for the plugin of version 4 whose settings are below auth.TYPE. */
+const char *emqx_plugin_source_take(struct emqx *e, const char *type, bool is_after_file);
 /* Gives bridges, connectors, actions and rules the form and the names that Covey has. */
 void emqx_records_update(struct emqx *e);
 /* The id of an action, such as "webhook:a", after emqx_records_update(). */

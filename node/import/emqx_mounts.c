@@ -55,5 +55,8 @@ const char *emqx_file_of(struct emqx *e, const struct hocon_item *item)
     if (strncmp(name, folder, sizeof folder - 1) == 0)
         name = import_text(e->i, "etc/%s", name + sizeof folder - 1);
     const char *mounted = emqx_mounted(e, name);
+    if (!mounted && e->main && strcmp(item->at.file, e->main) != 0 && import_is_among(name, "etc/* data/*"))
+        mounted = e->i->whole(e->i->ctx, e->main,
+                              name[0] == 'e' ? name + strlen("etc/") : import_text(e->i, "../%s", name));
     return mounted ? mounted : import_is_among(name, "etc/*") ? name + strlen("etc/") : name;
 }

@@ -13,6 +13,7 @@ static const struct bridge_type {
     {"kafka", "kafka", "kafka.*"},
     {"influxdb_api_v2", "influxdb", "write_syntax precision"},
     {"pgsql", "pgsql", "sql"},
+    {"timescale", "pgsql", "sql"},
     {"mysql", "mysql", "sql"},
     {"redis_single", "redis", "command_template"},
 };
@@ -99,7 +100,9 @@ const char *emqx_action_id(struct import *i, const char *id)
 void emqx_records_update(struct emqx *e)
 {
     static const char *const names[][2] = {{"connectors.kafka_producer.", "connectors.kafka."},
-                                           {"actions.kafka_producer.", "actions.kafka."}};
+                                           {"actions.kafka_producer.", "actions.kafka."},
+                                           {"connectors.timescale.", "connectors.pgsql."},
+                                           {"actions.timescale.", "actions.pgsql."}};
     for (struct hocon_item *item = e->conf.v; item < e->conf.v + e->conf.n; item++) {
         const char *path = item->path, *inner = strstr(path, ".parameters.");
         if (inner && import_is_among(path, "connectors.redis.*"))

@@ -54,22 +54,6 @@ static const char *path_update(struct import *i, const char *path)
     return listener_path(i, path);
 }
 
-/* Version 4 keeps authentication and rights in plugins, each with a file of its own. */
-static void plugins_take(struct emqx *e)
-{
-    for (struct hocon_item *item = e->conf.v; item < e->conf.v + e->conf.n; item++) {
-        bool is_list = strcmp(item->path, "loaded_plugins") == 0;
-        if (is_list ? !strstr(item->value, "auth") && !strstr(item->value, "hook") && !item->is_unsure
-                    : !import_is_among(item->path, "auth.* exhook.server.*"))
-            continue;
-        e->other_logins = e->other_acl = item->at;
-        item->is_done = true;
-        import_leave_out(e->i, item->at, is_list ? item->name : "a plugin's setting",
-                         "plugins of EMQX 4 do not run here, so nobody comes in by them; see "
-                         "docs/guide/authentication.md");
-    }
-}
-
 void emqx_version_settle(struct emqx *e)
 {
     bool has_old = false, has_new = e->has_cluster_hocon;
@@ -81,7 +65,6 @@ void emqx_version_settle(struct emqx *e)
     }
     e->is_5 |= has_new && !e->is_4;
     e->is_4 |= has_old && !e->is_5;
-    plugins_take(e);
 }
 
 /* ---- settings with the same name ------------------------------------------------------------------ */
@@ -216,6 +199,9 @@ static void rest_name(struct emqx *e, const struct hocon_item *item)
 {
     const char *in_zone = zone_key(e, item->path), *key = in_zone ? in_zone : item->path, *why = NULL;
     const char *section = import_keep(e->i, key, strcspn(key, "."));
+    if (import_is_among(key, "mqtt.client_attrs_init*"))
+        import_break(e->i, (struct import_place){item->at.file, 0},
+                     "whatever uses client attributes, which Covey does not have");
     for (size_t k = 0; k < array_len(singles); k++) {
         if (import_is_among(key, singles[k].names)) {
             import_leave_out(e->i, item->at, item->name, singles[k].why);

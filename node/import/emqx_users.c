@@ -5,6 +5,7 @@
 #include "node/import/emqx_i.h"
 #include "node/import/json_list.h"
 #include "proto/base/textfile.h"
+#include "proto/topic/utf8.h"
 
 #include <ctype.h>
 #include <jansson.h>
@@ -61,6 +62,9 @@ static const char *secret_read(struct import *i, const struct row *r, const stru
                                struct import_user *u)
 {
     struct pwdigest digest = {0};
+    if (!utf8_is_valid(bytes_str(r->password)) || !utf8_is_valid(bytes_str(r->hash)) ||
+        !utf8_is_valid(bytes_str(r->salt)))
+        return "the line is not UTF-8: save the file as UTF-8";
     if (r->password && *r->password)
         u->password = bytes_str(r->password);
     else if (!r->hash || !*r->hash)

@@ -2,6 +2,7 @@
 #include "node/import/import.h"
 
 #include "proto/base/mem.h"
+#include "proto/base/textfile.h"
 
 #include <arpa/inet.h>
 #include <stdarg.h>
@@ -137,8 +138,9 @@ static void group_add(struct import *i, struct import_note note, const char *nam
 static void note_add(struct import *i, struct import_note note)
 {
     if (i->notes_n >= IMPORT_NOTES_MAX) {
-        note.text = note.widens ? "there are too many notes; correct the others, and import again"
-                                : "there are too many notes to print them all";
+        note.text = note.breaks   ? "there are too many notes to say all that will not work"
+                    : note.widens ? "there are too many notes; correct the others, and import again"
+                                  : "there are too many notes to print them all";
         group_add(i, note, "the reason for this line");
     } else if (!note_find(i, note.place, note.text)) {
         note_new(i, note);
@@ -158,6 +160,14 @@ void import_widen(struct import *i, struct import_place place, const char *fmt, 
     va_list ap;
     va_start(ap, fmt);
     note_add(i, (struct import_note){.place = place, .text = keep_printed(i, fmt, ap), .widens = true});
+    va_end(ap);
+}
+
+void import_break(struct import *i, struct import_place place, const char *fmt, ...)
+{
+    va_list ap;
+    va_start(ap, fmt);
+    note_add(i, (struct import_note){.place = place, .text = keep_printed(i, fmt, ap), .breaks = true});
     va_end(ap);
 }
 
@@ -200,6 +210,26 @@ static bool is_archive(struct bytes text)
 {
     return bytes_starts(text, bytes_str("\x1f\x8b")) || bytes_starts(text, bytes_str("PK\x03\x04")) ||
            (text.n > 262 && memcmp(text.p + 257, "ustar", 5) == 0 && text.p[99] == 0);
+}
+
+static bool is_of_vernemq(struct bytes text)
+{
+    struct text_lines lines = {.rest = text};
+    for (struct bytes line; text_line_next(&lines, &line);)
+        if (bytes_starts(line, bytes_str("plugins.vmq_")) || bytes_starts(line, bytes_str("vmq_acl.")) ||
+            bytes_starts(line, bytes_str("vmq_passwd.")) || bytes_starts(line, bytes_str("vmq_diversity.")) ||
+            bytes_starts(line, bytes_str("distributed_cookie")) ||
+            bytes_starts(line, bytes_str("DOCKER_VERNEMQ_")))
+            return true;
+    return false;
+}
+
+bool import_is_foreign(struct import *i, const char *file, struct bytes text)
+{
+    const char *slash = strrchr(file, '/');
+    return (is_of_vernemq(text) || strcmp(slash ? slash + 1 : file, "vernemq.conf") == 0) &&
+           !import_fail(i, (struct import_place){file, 0},
+                        "is a file of VerneMQ; the importer knows only Mosquitto and EMQX");
 }
 
 const char *import_read(struct import *i, struct import_place place, const char *name, uint32_t *n)

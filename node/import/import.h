@@ -28,6 +28,7 @@ struct import_note {
     struct import_place place;
     const char *text; /* a group has its reason here */
     bool widens;      /* more may come in than before */
+    bool breaks;      /* clients that work today would not */
     const char *names[IMPORT_NAMES_MAX];
     unsigned names_n; /* 0: no group */
     bool has_more_names;
@@ -87,8 +88,9 @@ struct import {
     /* The absolute name of a file that only the node will read; NULL: there is no such file. A name
      * that ends in a slash asks for a directory. */
     const char *(*whole)(void *ctx, const char *beside, const char *name);
-    /* Validates the records of a section of EMQX, such as "actions", which are given as JSON in Covey's form,
-     * as are the connectors. False: *problem is the first one; its path begins with the section. */
+    /* Validates the records of a section of EMQX, such as "actions", or those of "user_sources", which are
+     * given as JSON in Covey's form, as are the connectors. False: *problem is the first one; its path begins
+     * with the section. */
     bool (*check)(void *ctx, const char *section, const char *records, const char *connectors,
                   struct import_problem *problem);
     void *ctx;
@@ -105,7 +107,10 @@ struct import {
     bool has_users;         /* there is to be a password file, even an empty one */
     unsigned users_files_n; /* further password files, for listeners with users of their own */
     unsigned users_file;    /* to which import_user_add() adds, as in import_user */
-    char *acl;              /* the text of acl.conf */
+    bool has_other_logins;  /* by a user source or a token */
+    const char *key_file;   /* the name of a file with `key`, by which tokens are checked; NULL: none */
+    struct bytes key;
+    char *acl; /* the text of acl.conf */
     size_t acl_n;
     bool has_acl; /* there is to be an acl.conf, even an empty one */
     struct import_note *notes;
@@ -124,8 +129,8 @@ void import_fini(struct import *i);
 
 /* covey.yaml, from malloc(). */
 char *import_yaml(const struct import *i, const char *title);
-/* The notes that widen access, or the others, a line each and without control characters; from malloc(). */
-enum import_notes { IMPORT_NOTES_PLAIN, IMPORT_NOTES_WIDENING };
+/* The notes of one kind, a line each and without control characters; from malloc(). */
+enum import_notes { IMPORT_NOTES_PLAIN, IMPORT_NOTES_WIDENING, IMPORT_NOTES_BREAKING };
 char *import_notes_text(const struct import *i, enum import_notes which);
 
 /* ---- for the importers: texts and files ----------------------------------------------------------- */
@@ -144,14 +149,18 @@ bool import_is_among(const char *word, const char *list);
 
 /* Reads a file that is named at place. NULL: the import has failed. An empty file is no failure. */
 const char *import_read(struct import *i, struct import_place place, const char *name, uint32_t *n);
+/* Fails the import if the text is the configuration of a broker for which there is no importer. */
+bool import_is_foreign(struct import *i, const char *file, struct bytes text);
 bool import_is_blank(struct bytes text);
 
 /* ---- for the importers: notes --------------------------------------------------------------------- */
 
 /* "WHAT; WHY; WHAT TO DO" */
 IMPORT_PRINTF(3, 4) void import_note_add(struct import *i, struct import_place place, const char *fmt, ...);
-/* A note that is printed last, behind "MORE MAY COME IN". */
+/* A note that is printed behind the others, with "MORE MAY COME IN". */
 IMPORT_PRINTF(3, 4) void import_widen(struct import *i, struct import_place place, const char *fmt, ...);
+/* A note of the last section, "WILL NOT WORK". While there is one, the importer does not advise to switch. */
+IMPORT_PRINTF(3, 4) void import_break(struct import *i, struct import_place place, const char *fmt, ...);
 /* "NAME is left out; WHY". All lines of a file with the same reason share one note. */
 void import_leave_out(struct import *i, struct import_place place, const char *name, const char *why);
 /* For a setting that is not understood and may have kept clients out: no listener admits anonymous clients,

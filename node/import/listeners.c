@@ -27,6 +27,8 @@ void import_listener_close(struct import *i, struct import_listener *l, struct i
 {
     l->is_disabled = true;
     import_note_add(i, place, "the listener %s is disabled; %s", l->id, why);
+    if (place.line)
+        import_break(i, place, "no client can connect at the listener %s", l->id);
 }
 
 static bool is_open(const struct import *i, const struct import_listener *l)
@@ -45,9 +47,34 @@ static void methods_write(struct import *i, const struct import_listener *l, boo
         import_set(i, import_listener_key(i, l, "authentication"), "[%s]", methods);
 }
 
+static bool admits_somebody(const struct import *i, const struct import_listener *l)
+{
+    bool has_user = false;
+    for (size_t n = 0; n < i->users_n && !has_user; n++)
+        has_user = !i->users[n].is_gone;
+    const bool has_method = has_user || i->has_other_logins || import_get(i, "authentication.http.url") ||
+                            import_get(i, "plugins.exhook");
+    if (l->is_disabled || is_open(i, l))
+        return !l->is_disabled;
+    return l->methods && import_is_among(l->methods, "certificate psk")
+               ? true
+               : has_method && (!l->methods || *l->methods);
+}
+
+static void logins_check(struct import *i)
+{
+    for (unsigned n = 0; n < i->listeners_n; n++)
+        if (admits_somebody(i, &i->listeners[n]))
+            return;
+    const char *file = i->listeners_n ? i->listeners[0].place.file : NULL;
+    import_break(i, (struct import_place){file && *file ? file : "covey.yaml", 0},
+                 "nobody can log in at any listener");
+}
+
 bool import_finish(struct import *i)
 {
-    bool has_methods = i->has_users, has_open = false, has_closed = false;
+    logins_check(i);
+    bool has_methods = i->has_users || i->has_other_logins, has_open = false, has_closed = false;
     for (unsigned n = 0; n < i->listeners_n; n++) {
         has_open |= is_open(i, &i->listeners[n]);
         has_closed |= !is_open(i, &i->listeners[n]) && !i->listeners[n].is_disabled;

@@ -129,7 +129,7 @@ static bool has_same_users(const struct access *a, const struct access *b)
 static bool has_same_acl(const struct access *a, const struct access *b)
 {
     return is_same_file(a->acl, b->acl) && is_same_file(a->dynsec, b->dynsec) && !a->plugin == !b->plugin &&
-           (a->id_is_username == b->id_is_username || (!a->acl && !a->dynsec));
+           a->go_auth == b->go_auth && (a->id_is_username == b->id_is_username || (!a->acl && !a->dynsec));
 }
 
 /* The first listener with users gives them to the node. Each other set of users gets a file of its own. */
@@ -157,6 +157,16 @@ static void users_take(struct mosquitto *m)
     import_users_settle(i);
 }
 
+/* All configured methods would include the user sources of another listener. */
+static void methods_settle(const struct mosquitto *m)
+{
+    for (const struct listener *l = m->listeners; m->go_auth && l < m->listeners + m->listeners_n; l++)
+        if (!l->made->methods)
+            l->made->methods = "password_file, built_in_database";
+        else if (!m->i->has_other_logins && strcmp(l->made->methods, "user_sources") == 0)
+            l->made->methods = "";
+}
+
 static void acl_take(struct import *i, const struct access *a, const char *on)
 {
     if (a->plugin)
@@ -165,7 +175,8 @@ static void acl_take(struct import *i, const struct access *a, const char *on)
         mosquitto_dynsec_acl(i, a, on);
     if (a->acl)
         mosquitto_acl(i, a, on);
-    if (on && !a->plugin && !a->dynsec && !a->acl)
+    i->has_acl |= a->go_auth != NULL; /* what no source allows is denied */
+    if (on && !a->plugin && !a->go_auth && !a->dynsec && !a->acl)
         import_acl_add(i,
                        &(struct import_acl_entry){.allows = true, .who = "all", .on = on, .action = "all"});
 }
@@ -182,8 +193,12 @@ static void acls_take(struct mosquitto *m)
     }
     for (unsigned n = 0; n < m->listeners_n && (n == 0 || !is_same); n++)
         acl_take(m->i, &m->listeners[n].access, is_same ? NULL : m->listeners[n].made->id);
-    if (m->i->has_acl && !dynsec)
+    if (m->i->has_acl && !dynsec && !m->go_auth)
         import_set(m->i, "authorization.subscriptions", "all");
+    if (file && m->go_auth)
+        import_note_add(m->i, file->at,
+                        "a subscription is refused unless the client may read all of it; go-auth needs that; "
+                        "see authorization.subscriptions");
     if (file && dynsec)
         import_note_add(m->i, file->at,
                         "a subscription is refused unless the client may read all of it; dynamic-security "
@@ -202,6 +217,7 @@ bool import_mosquitto(struct import *i, const char *file)
         mosquitto_bridges(&m);
         mosquitto_listeners(&m);
         users_take(&m);
+        methods_settle(&m);
         acls_take(&m);
         mosquitto_rest_name(&m);
     }

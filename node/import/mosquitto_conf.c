@@ -179,6 +179,22 @@ static const char *value_of(struct import *i, const struct line *l, struct bytes
 
 static void file_read(struct mosquitto *m, struct import_place from, const char *file, bool is_included);
 
+/* The file may come from a container, while this machine has a folder of the same name. */
+static void folder_empty_name(struct import *i, struct line l)
+{
+    const char *why, *slash = strrchr(l.value, '/');
+    const char *beside = l.value[0] == '/' && slash[1] ? i->list(i->ctx, l.at.file, slash + 1, &why) : NULL;
+    import_note_add(i, l.at, "the folder %s of this machine has no .conf file, so nothing is included",
+                    l.value);
+    if (beside && *beside) {
+        import_doubt(i, l.at, "include_dir");
+        import_break(
+            i, l.at,
+            "the settings in %s beside this file are not read; if they are meant, write include_dir %s",
+            slash + 1, slash + 1);
+    }
+}
+
 static void folder_read(struct reader *r, struct line l)
 {
     struct import *i = r->m->i;
@@ -186,6 +202,8 @@ static void folder_read(struct reader *r, struct line l)
     if (!paths)
         import_fail(i, l.at, "the folder %s cannot be read: %s; its files may say who comes in", l.value,
                     why);
+    if (paths && !*paths)
+        folder_empty_name(i, l);
     for (size_t n; paths && *paths && !i->failure; paths += n + (paths[n] == '\n')) {
         n = strcspn(paths, "\n");
         const char *path = import_keep(i, paths, n);
@@ -258,6 +276,8 @@ static void file_read(struct mosquitto *m, struct import_place from, const char 
     struct reader r = {m, OWNER_DEFAULT_LISTENER, OWNER_NONE, OWNER_NONE, is_included};
     struct text_lines lines = {.rest = bytes_of(text, text ? n : 0)};
     struct bytes line;
+    if (text && !is_included && import_is_foreign(m->i, file, lines.rest))
+        return;
     if (text && !is_included && import_is_blank(lines.rest))
         import_fail(m->i, from, "is empty: is it whole?");
     while (!m->i->failure && text_line_next(&lines, &line))

@@ -24,7 +24,8 @@ struct line {
 /* The lines that say who may come in at a listener and do what; NULL: there is no such line. */
 struct access {
     const struct line *passwords, *acl, *dynsec;
-    const struct line *plugin; /* one that is left out */
+    const struct line *plugin;  /* one that is left out */
+    const struct line *go_auth; /* mosquitto-go-auth, whose databases are user sources */
     bool id_is_username;
 };
 
@@ -42,6 +43,7 @@ struct mosquitto {
     bool is_per_listener;
     struct listener listeners[IMPORT_LISTENERS_MAX];
     unsigned listeners_n;
+    const struct line *go_auth; /* the one that has been carried over */
 };
 
 /* ---- mosquitto_conf.c ----------------------------------------------------------------------------- */
@@ -66,6 +68,10 @@ struct bytes mosquitto_word(struct bytes *line);
 void mosquitto_bridges(struct mosquitto *m);
 /* Fills m->listeners, and writes their settings. */
 void mosquitto_listeners(struct mosquitto *m);
+
+/* Carries the databases of mosquitto-go-auth over, unless that is done. NULL, or why the plugin is left out.
+ */
+const char *mosquitto_go_auth(struct mosquitto *m, const struct line *plugin);
 
 /* Adds the users of the password file that a line names. */
 void mosquitto_users(struct import *i, const struct line *file);

@@ -77,6 +77,18 @@ static bool plugin_file_take(struct mosquitto *m, const struct line *plugin, con
     return *file != NULL;
 }
 
+static void plugin_leave_out(struct mosquitto *m, struct access *a, const struct line *plugin,
+                             const char *path)
+{
+    import_break(m->i, plugin->at, "clients of the plugin %s cannot log in, and acl.conf denies everything",
+                 path);
+    a->plugin = plugin;
+    import_note_add(m->i, plugin->at,
+                    "the plugin %s is left out; nobody can tell what it decided, so nobody comes in by it, "
+                    "and acl.conf denies everything; to run it here see docs/guide/plugins.md",
+                    path);
+}
+
 static void plugin_take(struct mosquitto *m, struct access *a, struct line *plugin, const char *path)
 {
     const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
@@ -94,11 +106,27 @@ static void plugin_take(struct mosquitto *m, struct access *a, struct line *plug
         (import_is_among(name, "mosquitto_acl_file.*") &&
          plugin_file_take(m, plugin, "plugin_opt_acl_file", &a->acl)))
         return;
-    a->plugin = plugin;
-    import_note_add(m->i, plugin->at,
-                    "the plugin %s is left out; nobody can tell what it decided, so nobody comes in by it, "
-                    "and acl.conf denies everything; to run it here see docs/guide/plugins.md",
-                    path);
+    if ((strstr(name, "go-auth") || strstr(name, "go_auth")) && !a->go_auth &&
+        strcmp(plugin->name, "plugin_load") != 0)
+        a->go_auth = plugin;
+    else
+        plugin_leave_out(m, a, plugin, path);
+}
+
+/* The importer cannot say in which order Mosquitto has asked go-auth and anything else. */
+static void go_auth_take(struct mosquitto *m, struct listener *l)
+{
+    struct access *a = &l->access;
+    const char *why = a->plugin || a->passwords || a->acl || a->dynsec
+                          ? "it stands beside other users or rights"
+                      : mosquitto_is_on(mosquitto_find(m, l->owner, "use_username_as_clientid"))
+                          ? "its topics may have client ids, which clients choose here"
+                          : mosquitto_go_auth(m, a->go_auth);
+    if (!why)
+        return;
+    import_note_add(m->i, a->go_auth->at, "go-auth does not become a user source; %s", why);
+    plugin_leave_out(m, a, a->go_auth, a->go_auth->value);
+    a->go_auth = NULL;
 }
 
 /* "plugin_use NAME" means the plugin of "plugin_load NAME PATH". */
@@ -129,6 +157,8 @@ static void access_take(struct mosquitto *m, struct listener *l)
         a->passwords = mosquitto_take(m, owner, "password_file");
     if (!a->acl)
         a->acl = mosquitto_take(m, owner, "acl_file");
+    if (a->go_auth)
+        go_auth_take(m, l);
     if (a->plugin && (a->passwords || a->dynsec || has(m, l, "require_certificate") || has(m, l, "psk_hint")))
         import_widen(m->i, a->plugin->at,
                      "clients that this plugin refused can log in with what else they have");
@@ -161,8 +191,8 @@ static void logins_take(struct mosquitto *m, struct listener *l, bool is_local)
     bool has_users = l->access.passwords || l->access.dynsec;
     l->access.id_is_username = mosquitto_is_on(as_id);
     l->made->admits_anonymous =
-        anonymous_take(m, l, is_local) && !l->access.plugin && !mosquitto_is_on(as_id);
-    l->made->methods = has_users ? NULL : "";
+        anonymous_take(m, l, is_local) && !l->access.plugin && !l->access.go_auth && !mosquitto_is_on(as_id);
+    l->made->methods = l->access.go_auth ? "user_sources" : has_users ? NULL : "";
     if (mosquitto_is_on(as_id))
         import_note_add(m->i, as_id->at,
                         "clients keep their own ids, so a user may have several sessions; the ACL has the "
@@ -233,7 +263,7 @@ static void names_take(struct mosquitto *m, const struct listener *l, bool has_p
                                                           : NULL;
     if (!named) {
         if (has_psk)
-            l->made->methods = l->made->methods ? "" : "password_file";
+            l->made->methods = l->made->methods ? l->made->methods : "password_file";
         return;
     }
     l->made->admits_anonymous = false;
@@ -303,7 +333,7 @@ static void mount_point_take(struct mosquitto *m, const struct listener *l)
         return;
     }
     set(m, l, "mountpoint", mount->value);
-    if (l->access.acl || l->access.dynsec)
+    if (l->access.acl || l->access.dynsec || l->access.go_auth)
         import_listener_close(m->i, l->made, mount->at,
                               "Mosquitto's ACL has topics with the mount_point, Covey's has them as clients "
                               "write them; take the prefix out of acl.conf");

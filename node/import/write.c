@@ -261,12 +261,13 @@ char *import_notes_text(const struct import *i, enum import_notes which)
     put_str(&t, "");
     for (size_t n = 0; n < i->notes_n; n++) {
         const struct import_note *note = &i->notes[n];
-        if (note->widens != (which == IMPORT_NOTES_WIDENING))
+        if (note->widens != (which == IMPORT_NOTES_WIDENING) ||
+            note->breaks != (which == IMPORT_NOTES_BREAKING))
             continue;
         put_printable(&t, note->place.file);
         if (note->place.line)
             put_number(&t, ":", note->place.line);
-        put_str(&t, note->widens ? ": MORE MAY COME IN: " : ": ");
+        put_str(&t, note->breaks ? ": WILL NOT WORK: " : note->widens ? ": MORE MAY COME IN: " : ": ");
         if (note->names_n)
             put_group(&t, note);
         put_printable(&t, note->text);

@@ -94,6 +94,8 @@ class OneNode(ImportCase):
                               (PLAIN + b"e" * 300 + b",halle-7,false\n", ":4: a name has at most 256 bytes"),
                               (many + b"#eve,halle-7\n", ":2502: a user name must not begin with #"),
                               (b"user_id,password,locked\neve,halle-7,true\n", ':1: the column "locked" is not known'),
+                              (PLAIN + b"eve,halle-gr\xfcn,false\n", ":4: the line is not UTF-8"),
+                              (b"\n", ": there are no users in this file"),
                               (b"anna,halle-7\n", ":1: a header is missing"),
                               (b"user_id,password\n", ": there are no users in this file"),
                               (PLAIN.decode().encode("utf-16"), ": "),

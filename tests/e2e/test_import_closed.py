@@ -221,7 +221,8 @@ class OfMosquitto(Written):
     def test_no_line_is_lost_among_many_notes(self) -> None:
         said = self.of("password_file users\nclientid_prefixes a\nallow_anonymous false\n", users="".join(f"u{n}:plain\n" for n in range(1500)))
         self.assertIn("(also lines 1002-1500)", said)
-        self.assertIn(WIDER, said.splitlines()[-1])
+        self.assertIn(WIDER, said.splitlines()[-4])
+        self.assertIn("WILL NOT WORK", said.splitlines()[-2])
 
 
 class OfEmqx(Written):

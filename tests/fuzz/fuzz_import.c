@@ -142,6 +142,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
         closed_check(&i);
     notes_check(&i, IMPORT_NOTES_PLAIN);
     notes_check(&i, IMPORT_NOTES_WIDENING);
+    notes_check(&i, IMPORT_NOTES_BREAKING);
     for (size_t k = 0; k < i.users_n; k++)
         CHECK(i.users[k].is_gone || i.users[k].hash || i.users[k].digest.digest_n || i.users[k].password.n);
     import_fini(&i);

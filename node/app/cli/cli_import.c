@@ -5,6 +5,7 @@
 #include "node/app/config/config_value.h"
 #include "node/file/filetext.h"
 #include "node/import/import.h"
+#include "node/io/sources/source_conf.h"
 #include "proto/base/mem.h"
 
 #include <ctype.h>
@@ -179,7 +180,13 @@ static bool on_check(void *ctx, const char *section, const char *records, const 
                                                                : RECORD_RULE;
     *problem = (struct import_problem){0};
     snprintf(report.prefix, sizeof report.prefix, "%s", section);
-    records_validate(kind, records, connectors, &report);
+    if (strcmp(section, "user_sources") == 0) {
+        struct source_confs confs;
+        source_confs_read(&confs, records, &report);
+        source_confs_fini(&confs);
+    } else {
+        records_validate(kind, records, connectors, &report);
+    }
     return !problem->path;
 }
 
@@ -260,6 +267,8 @@ static int all_write(const struct job *j)
         status = users_write(j, 0);
     for (unsigned file = 1; status == 0 && file <= i->users_files_n; file++)
         status = users_write(j, file);
+    if (status == 0 && i->key_file)
+        status = file_write(j, i->key_file, (const char *)i->key.p, i->key.n);
     if (status == 0 && i->has_acl) {
         char *text = mem_alloc(sizeof acl_title + i->acl_n);
         memcpy(text, acl_title, sizeof acl_title);
@@ -281,7 +290,7 @@ static int all_write(const struct job *j)
 static void notes_print(const struct import *i, enum import_notes which)
 {
     char *text = import_notes_text(i, which);
-    printf("%s%s", *text && which == IMPORT_NOTES_WIDENING ? "\n" : "", text);
+    printf("%s%s", *text && which != IMPORT_NOTES_PLAIN ? "\n" : "", text);
     fflush(stdout); /* the check of the result writes to stderr */
     free(text);
 }
@@ -311,6 +320,14 @@ static void next_say(const struct job *j, const char *file)
         printf("covey --config %s start\n", file);
 }
 
+static bool will_break(const struct import *i)
+{
+    for (size_t n = 0; n < i->notes_n; n++)
+        if (i->notes[n].breaks)
+            return true;
+    return false;
+}
+
 static int result_check(const struct cli *cli, const struct job *j)
 {
     struct cli with_file = *cli;
@@ -321,7 +338,7 @@ static int result_check(const struct cli *cli, const struct job *j)
     with_file.args_n = 1;
     printf("\n");
     int status = cli_check_config(&with_file);
-    if (status == 0)
+    if (status == 0 && !will_break(&j->import))
         next_say(j, file);
     return status;
 }
@@ -380,6 +397,9 @@ int cli_import(const struct cli *cli)
             notes_print(&j.import, IMPORT_NOTES_PLAIN);
             status = result_check(cli, &j);
             notes_print(&j.import, IMPORT_NOTES_WIDENING);
+            notes_print(&j.import, IMPORT_NOTES_BREAKING);
+            if (will_break(&j.import))
+                printf("Do not switch yet. The notes above say what to do about each of these lines.\n");
         }
     }
     import_fini(&j.import);
