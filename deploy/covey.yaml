@@ -119,8 +119,9 @@ listeners:
       #allow_anonymous: auto
 
       # Methods that check the listener's clients, in their order: certificate, psk, jwt,
-      # password_file, built_in_database, http, plugins; auto: all that are configured. Set it when
-      # the clients of this listener prove who they are in another way than the others.
+      # password_file, built_in_database, user_sources, http, plugins; auto: all that are
+      # configured. Set it when the clients of this listener prove who they are in another way than
+      # the others.
       # Value: a list of at most 8 words such as [a, b] (reload)
       # Example: [certificate]
       #authentication: [auto]
@@ -743,6 +744,12 @@ authentication:
     # Value: a number from 1 to 64 (reload)
     # Example: 4
     #passes: 2
+
+# Databases with users and ACLs by their names, see docs/guide/user-sources.md; empty: none. Name a
+# PostgreSQL, MySQL, Redis or LDAP server here to keep the users that it has.
+# Value: maps and lists, or the same as JSON in one line (reload)
+# Example: {fleet: {type: redis, server: db, user_query: "HMGET mqtt_user:${username} password_hash salt"}}
+#user_sources: ""
 
 authorization:
   # ACL file that says who may publish and subscribe what, see docs/guide/authorization.md; empty:
