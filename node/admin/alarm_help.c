@@ -54,11 +54,14 @@ const struct alarm_help alarm_helps[] = {
      "A certificate of a listener has expired or is not valid yet, so clients refuse the TLS handshake.",
      "Replace the certificate. If its dates are right, correct the machine's clock."},
     {"Configuration and certificates", "config_drift/KEY",
-     "Nodes differ in a key or a file that has to be the same on all, so they treat equal clients differently.",
+     "Nodes differ in a key or a file that has to be the same on all, so they treat equal clients "
+     "differently.",
      "Run `covey ctl config diff`. Make the files equal, and run `covey ctl reload --all-nodes`."},
     {"Configuration and certificates", "cluster_setting/KEY",
-     "This node cannot use a cluster setting. If the key is about access, the node refuses the clients that it concerns.",
-     "Read the cause in the alarm. Correct the node's file, or set or unset the key with `covey ctl config`."},
+     "This node cannot use a cluster setting. If the key is about access, the node refuses the clients that "
+     "it concerns.",
+     "Read the cause in the alarm. Correct the node's file, or set or unset the key with `covey ctl "
+     "config`."},
 
     {"Authentication servers", "authentication_server",
      "The server of authentication.http does not respond. authentication.http.on_failure decides about "
@@ -76,6 +79,10 @@ const struct alarm_help alarm_helps[] = {
      "The node takes keys from authentication.jwt.jwks_url, and checks neither the issuer nor the audience. "
      "It admits the tokens that the provider has issued for other services and tenants.",
      "Set iss and aud in authentication.jwt.verify_claims, and reload."},
+    {"Authentication servers", "user_source",
+     "A database or directory with users does not answer, or rejects a query. Clients that need it cannot "
+     "log in.",
+     "Run `covey ctl auth sources`, which gives the cause. Check the server, the network and the query."},
 
     {"Cluster", "node_down/NODE",
      "The other node has crashed or is unreachable, and the cluster has declared it dead.",

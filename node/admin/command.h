@@ -116,7 +116,8 @@ enum command_flags {
     COMMAND_NODES = 16,      /* with --all-nodes it runs on every node, one after the other */
     COMMAND_REPLICATES = 32, /* changes a table that all nodes have */
     COMMAND_JSON = 64,       /* may end in the two words "--json --all-nodes", and then writes a row a line */
-    COMMAND_NEEDS_ALL = 128, /* with COMMAND_NODES or COMMAND_LISTS: fails if any node fails or does not answer */
+    COMMAND_NEEDS_ALL =
+        128, /* with COMMAND_NODES or COMMAND_LISTS: fails if any node fails or does not answer */
     COMMAND_ROWS = COMMAND_NODES | COMMAND_JSON,
 };
 
@@ -135,6 +136,10 @@ void compaction_free(struct compaction *k);  /* cancels it; NULL is fine */
 void why_ask_free(struct why_ask *a);        /* NULL is fine */
 void api_request_end(struct api_request *r); /* NULL is fine */
 void command_storage_compact(struct call *c);
+/* The commands of command_auth_sources.c. */
+void command_auth_sources(struct call *c);
+void command_auth_test(struct call *c);
+void command_auth_refresh(struct call *c);
 /* Commands of command_api.c that belong to the groups of other files. */
 void command_device_switch(struct call *c);
 void command_refused_clients(struct call *c);

@@ -2,6 +2,7 @@ find_library(CRYPT_LIBRARY crypt REQUIRED)
 
 covey_library(NAME node_auth
   SOURCES
+    acl_conditions.c
     hook.c
     hook_dialect.c
     jwt.c
@@ -17,3 +18,5 @@ covey_library(NAME node_auth
     sso.c
     users.c
   DEPS proto_topic proto_base LIBS PkgConfig::SODIUM PkgConfig::JANSSON OpenSSL::Crypto ${CRYPT_LIBRARY})
+
+add_subdirectory(dialect)

@@ -246,7 +246,7 @@ bool connect_will_decide(struct conn *c, struct connect *k, struct bytes id, boo
     struct bytes username = connect_username(c, k);
     k->will.topic = points_topic(
         c->shard, (struct told_topic){.topic = k->will.topic, .client_id = id, .username = username});
-    const char *denied = gate_will(c, id, username, k->will.topic, is_granted);
+    const char *denied = gate_will(c, id, username, &k->will, is_granted);
     return !denied || connect_refuse(c, RC_NOT_AUTHORIZED, denied);
 }
 

@@ -34,8 +34,7 @@ static void slot_requeue(struct group_member *m, struct partition *from, const s
 
 void members_on_unsent(struct session *s, const struct slot *slot)
 {
-    if (!slot->is_job || slot->is_leased || slot->state != SLOT_READY || !slot->msg ||
-        msg_is_expired(slot->msg, s->shard->wall_ms))
+    if (!slot->is_job || slot->is_leased || !slot->msg || msg_is_expired(slot->msg, s->shard->wall_ms))
         return;
     for (struct group_member *m = conn_extra(s->conn)->members; m; m = m->next) {
         const bool is_taken_over = slot->ids.job.member == m->number + 1;

@@ -76,7 +76,7 @@ static inline void slot_end(struct session *s, uint64_t seq, enum acked_by by, e
 
 void session_acked(struct session *s, uint64_t seq)
 {
-    if (unlikely(s->has_shared) && s->conn)
+    if (unlikely(s->has_shared) && s->conn && sendq_find(s->q, seq)->state == SLOT_READY)
         members_on_unsent(s, sendq_find(s->q, seq));
     slot_end(s, seq, ACKED_BY_NODE, JOB_CODE_DECLINED);
 }
@@ -116,7 +116,9 @@ void on_withheld(struct conn *c, uint16_t packet_id)
     if (!slot_of(c->session, packet_id, 1, SLOT_SENT, &seq) &&
         !slot_of(c->session, packet_id, 2, SLOT_SENT, &seq))
         return;
-    session_acked(c->session, seq);
+    if (c->session->has_shared)
+        members_on_unsent(c->session, sendq_find(c->session->q, seq));
+    slot_end(c->session, seq, ACKED_BY_NODE, JOB_CODE_DECLINED);
     go_on(c);
 }
 

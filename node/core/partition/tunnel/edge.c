@@ -203,7 +203,7 @@ static bool is_will_denied(struct edge *e)
         return false;
     if (h.connect.has_will && e->conn->is_mounted)
         publish_mount(e->conn, &h.connect.will);
-    const bool is_denied = h.connect.has_will && !gate_lets_will(e->shard, e->proxy, h.connect.will.topic);
+    const bool is_denied = h.connect.has_will && !gate_lets_will(e->shard, e->proxy, &h.connect.will);
     hello_fini(&h);
     return is_denied;
 }
