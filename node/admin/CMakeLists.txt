@@ -87,8 +87,8 @@ covey_library(NAME node_admin SOURCES
   front.c
   herald.c
   http.c
-  alarm_help.c
-  health.c
+  health/alarm_help.c
+  health/health.c
   http_health.c
   http_metrics.c
   kit/account_merge.c

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/health.h"
+#include "node/admin/health/health.h"
 #include "node/admin/http.h"
 #include "node/admin/kit/json.h"
 #include "proto/base/clock.h"

@@ -3,7 +3,7 @@
 
 #include "node/admin/api_parts.h"
 #include "node/admin/backlog/backlogs.h"
-#include "node/admin/health.h"
+#include "node/admin/health/health.h"
 #include "node/admin/bridges/bridges.h"
 #include "node/admin/bridges/bridges_cluster.h"
 #include "node/admin/kit/process.h"

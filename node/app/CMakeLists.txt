@@ -56,6 +56,7 @@ covey_library(NAME node_app
     machine/start.c
     node.c
     notify.c
+    parts_admin.c
     pidfile.c
     plugins.c
     cli/progress.c

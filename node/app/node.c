@@ -2,6 +2,8 @@
 #include "node/app/node.h"
 
 #include "node/admin/admin.h"
+#include "node/app/parts.h"
+#include "node/core/partition/key_store.h"
 #include "node/admin/rules/rule_registry.h"
 #include "node/app/boot.h"
 #include "node/app/cluster.h"
@@ -9,14 +11,12 @@
 #include "node/app/machine/core_dumps.h"
 #include "node/app/machine/descriptors.h"
 #include "node/app/notify.h"
-#include "node/admin/bridges/bridges.h"
 #include "node/app/plugins.h"
 #include "node/app/reload.h"
 #include "node/bridge/bridge_manager.h"
 #include "node/core/own_time.h"
 #include "node/core/roam/roster.h"
 #include "node/features/features.h"
-#include "node/import/emqx_users.h"
 #include "node/io/access/acl_file.h"
 #include "node/io/access/authn.h"
 #include "node/io/access/authz.h"
@@ -46,42 +46,6 @@ enum { CLUSTER_STOP_MS = 2000 };
 /* The partition key decides which worker serves a client id. So a node that adopts the key of its cluster
  * starts all its parts again. */
 #define SIGNAL_RESTART SIGRTMIN
-struct key_change {
-    struct partition_key from, to;
-    bool is_due;
-};
-
-/* The parts of a running node, in the order in which they start; they end in the opposite one. */
-struct parts {
-    const struct config *conf;
-    struct log_sink *log;
-    struct reload *reload;
-    struct rule_registry *rule_registry;
-    struct traces *traces;
-    char *trace_folder;
-    struct store *store;
-    struct writer *writer;
-    struct node *node;
-    struct limits *limits;
-    struct cluster_io *cluster; /* NULL: the node is alone */
-    struct cluster_view_ops cluster_view;
-    struct replication *replication; /* NULL: sessions are not replicated */
-    struct authn *authn;
-    struct authz *authz;
-    struct acl_file *acl_file;
-    struct supervisor *supervisor; /* of plugins */
-    struct registry *registry;
-    struct io *io;
-    struct bridge_manager *bridges;
-    struct admin *admin;
-    struct notify *notify; /* NULL: no service manager listens */
-    uint64_t boot_wall_ms;
-    struct boot boot;
-    bool may_lack_switches;
-    struct key_change key_change;      /* that has caused this start */
-    struct key_change next_key_change; /* written by the cluster thread, and read after its end */
-    bool is_key_stored, restarts;
-};
 
 static enum err store_start(struct parts *p)
 {
@@ -140,14 +104,6 @@ static enum err replication_make(struct parts *p, struct node_conf *nc)
     nc->partitions.key_before = p->key_change.is_due ? &p->key_change.from : NULL;
     nc->had_no_partitions = replication_is_new(p->replication);
     return e;
-}
-
-static bool has_members(const struct node *n)
-{
-    for (uint32_t i = 0; i < PEERS_MAX; i++)
-        if (!node_id_is_zero(&node_roster(n, i)->id))
-            return true;
-    return false;
 }
 
 static void traces_make(struct parts *p)
@@ -267,7 +223,7 @@ static enum err cluster_make(struct parts *p)
  * force, it refuses all clients until it has the records. */
 static bool may_lack_switches(const struct parts *p)
 {
-    return registry_state(p->registry) == REGISTRY_BEHIND && !has_members(p->node) &&
+    return registry_state(p->registry) == REGISTRY_BEHIND && !parts_have_members(p) &&
            !acl_has_made(p->acl_file) &&
            (p->conf->auth.database == CONFIG_AUTO || p->conf->authorization.database == CONFIG_AUTO);
 }
@@ -303,116 +259,6 @@ static enum err io_part_start(struct parts *p)
     if (e == OK && p->cluster)
         e = cluster_io_start(p->cluster);
     return e == OK ? replication_start(p->replication, p->io, p->cluster, node_peers(p->node)) : e;
-}
-
-static enum err view_ask(void *ctx, void (*fn)(struct mesh *m, void *arg), void *arg)
-{
-    return cluster_io_ask(ctx, fn, arg);
-}
-
-static void view_io_stats(void *ctx, struct cluster_io_stats *out)
-{
-    cluster_io_stats(ctx, out);
-}
-
-static const struct admin_reload *on_reload(void *ctx, const struct json_t *stored)
-{
-    const struct parts *p = ctx;
-    notify_reload_begins(p->notify);
-    const struct admin_reload *r = reload_run(p->reload, stored);
-    bridge_manager_update(p->bridges, reload_generation(p->reload)->conf->bridges);
-    notify_reload_ends(p->notify);
-    return r;
-}
-
-static char *on_settings_check(void *parts, const struct json_t *stored, const char *key)
-{
-    return reload_check(((struct parts *)parts)->reload, stored, key);
-}
-
-static struct admin_http http_of(const struct config_http *conf)
-{
-    struct admin_http h = {.addr_n = conf->bind.len,
-                           .hosts = conf->allowed_hosts.v,
-                           .hosts_n = conf->allowed_hosts.n,
-                           .text = conf->bind_text,
-                           .tls.certfile = conf->certfile,
-                           .tls.keyfile = conf->keyfile};
-    memcpy(&h.addr, &conf->bind.u, conf->bind.len);
-    return h;
-}
-
-static int bridge_connect(void *parts)
-{
-    return io_connect_bridge(((struct parts *)parts)->io);
-}
-
-static uint32_t bridge_queue_length(void *parts, const char *client_id)
-{
-    const struct parts *p = parts;
-    return bridges_queue_length(p->io, node_home(p->node, bytes_str(client_id)), client_id);
-}
-
-static enum err bridges_start(struct parts *p)
-{
-    const struct bridge_env env = {.store = p->store,
-                                   .writer = p->writer,
-                                   .log = p->log,
-                                   .allows_link_local = p->conf->rules_link_local,
-                                   .connect_local = bridge_connect,
-                                   .queue_length = bridge_queue_length,
-                                   .ctx = p};
-    p->bridges = bridge_manager_new(&env, p->cluster ? p->conf->cluster.name : NULL);
-    bridge_manager_update(p->bridges, p->conf->bridges);
-    return OK;
-}
-
-static enum err admin_start(struct parts *p)
-{
-    const struct admin_reload *shown = reload_shown(p->reload);
-    reload_start(p->reload,
-                 &(struct reload_parts){p->io, p->node, p->authn, p->authz, p->acl_file, p->supervisor});
-    rule_registry_start(p->rule_registry, p->io, p->writer);
-    p->cluster_view = (struct cluster_view_ops){view_ask, view_io_stats, p->cluster};
-    p->notify = notify_new(p->io, p->cluster ? &p->cluster_view : NULL, p->log);
-    struct admin_conf ac = {
-        .io = p->io,
-        .node = p->node,
-        .writer = p->writer,
-        .store = p->store,
-        .cluster = p->cluster ? &p->cluster_view : NULL,
-        .replication = replication_ops(p->replication),
-        .cluster_name = p->conf->cluster.name,
-        .had_members = has_members(p->node),
-        .may_lack_switches = p->may_lack_switches,
-        .secret_file = p->conf->cluster.secret_file,
-        .drain_delay_ms = (uint32_t)p->conf->cluster.drain_delay_ms,
-        .drain_rate = (uint32_t)p->conf->cluster.drain_rate,
-        .data_dir = p->conf->node.data_dir,
-        .ctl_socket = p->conf->node.ctl_socket,
-        .reload = on_reload,
-        .settings_check = on_settings_check,
-        .reload_ctx = p,
-        .is_conf_stale = p->key_change.is_due,
-        .authn = p->authn,
-        .authz = p->authz,
-        .acl_file = p->acl_file,
-        .traces = p->traces,
-        .rule_registry = p->rule_registry,
-        .bridges = p->bridges,
-        .supervisor = p->supervisor,
-        .registry = p->registry,
-        .boot_wall_ms = p->boot_wall_ms,
-        .token_idle_ms = p->conf->token_expired_time_ms,
-        .read_user_export = emqx_users_read,
-        .log = p->log,
-    };
-    admin_conf_follow(&ac, shown);
-    if (p->conf->http.enable)
-        ac.http[ADMIN_HTTP] = http_of(&p->conf->http);
-    if (p->conf->https.enable)
-        ac.http[ADMIN_HTTPS] = http_of(&p->conf->https);
-    return admin_new(&p->admin, &ac);
 }
 
 static void leave(struct mesh *m, void *arg)
@@ -496,8 +342,9 @@ static int signals_await(struct parts *p, const sigset_t *set)
 
 static enum err parts_run(struct parts *p, const sigset_t *set)
 {
-    static enum err (*const steps[])(struct parts * p) = {
-        rights_make, store_start, core_start, cluster_make, io_part_start, bridges_start, admin_start};
+    static enum err (*const steps[])(struct parts *
+                                     p) = {rights_make,   store_start,         core_start,       cluster_make,
+                                           io_part_start, parts_bridges_start, parts_admin_start};
     enum err e = OK;
     for (size_t i = 0; i < array_len(steps) && e == OK; i++)
         e = steps[i](p);

@@ -52,15 +52,6 @@ static const struct config_item *item_in_force(const struct reload *r, const str
     return now ? now : boot;
 }
 
-static uint32_t login_methods_of(const struct config *conf)
-{
-    uint32_t methods = 0;
-    for (const struct config_listener *l = conf->listeners; l < conf->listeners + conf->listeners_n; l++)
-        for (uint32_t i = 0; l->enable && i < l->vet.n; i++)
-            methods |= 1u << l->vet.step[i];
-    return methods;
-}
-
 static void settings_show(struct reload *r)
 {
     const struct config *boot = r->boot;

@@ -77,3 +77,12 @@ struct admin_setting setting_info(const struct config *conf, const struct config
     }
     return m;
 }
+
+uint32_t login_methods_of(const struct config *conf)
+{
+    uint32_t methods = 0;
+    for (const struct config_listener *l = conf->listeners; l < conf->listeners + conf->listeners_n; l++)
+        for (uint32_t i = 0; l->enable && i < l->vet.n; i++)
+            methods |= 1u << l->vet.step[i];
+    return methods;
+}

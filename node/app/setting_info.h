@@ -10,5 +10,7 @@
 /* `item` is one of `conf`. The result points into both, and into the arena. */
 struct admin_setting setting_info(const struct config *conf, const struct config_item *item,
                                   struct config_arena *arena);
+/* The steps of all enabled listeners' authentication: a bit for each enum vet_step. */
+uint32_t login_methods_of(const struct config *conf);
 
 #endif

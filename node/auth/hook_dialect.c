@@ -32,7 +32,7 @@ const char *hook_dialect_body(enum hook_dialect d, enum hook_request request, en
         "\"}"};
     CHECK(hook_dialect_is_by_status(d));
     const struct body_forms *forms = &emqx4[request];
-    if (d == DIALECT_GO_AUTH && request != REQUEST_LOGIN)
+    if (d == HOOK_DIALECT_GO_AUTH && request != REQUEST_LOGIN)
         forms = request == REQUEST_ACL ? &go_auth_acl : &go_auth_superuser;
     return encoding == HOOK_URL ? forms->form : forms->json;
 }
@@ -48,8 +48,8 @@ struct hook_values hook_dialect_values(enum hook_dialect d, const struct hook_va
     struct hook_values out = *v;
     bool is_publish = bytes_eq(v->action, bytes_str("publish"));
     if (hook_dialect_is_by_status(d))
-        out.access = bytes_str(is_publish ? "2" : d == DIALECT_EMQX4 ? "1" : "4");
-    if (d == DIALECT_EMQX4) {
+        out.access = bytes_str(is_publish ? "2" : d == HOOK_DIALECT_EMQX4 ? "1" : "4");
+    if (d == HOOK_DIALECT_EMQX4) {
         out.username = or_undefined(v->username);
         out.password = or_undefined(v->password);
         out.mountpoint = or_undefined(v->mountpoint);
@@ -61,7 +61,7 @@ struct hook_values hook_dialect_values(enum hook_dialect d, const struct hook_va
 bool hook_dialect_asks(enum hook_dialect d, const struct hook_values *v, enum hook_outcome *outcome)
 {
     bool is_login = !v->action.p;
-    if (d != DIALECT_GO_AUTH || (v->username.p && (!is_login || v->password.p)))
+    if (d != HOOK_DIALECT_GO_AUTH || (v->username.p && (!is_login || v->password.p)))
         return true;
     *outcome = is_login && !v->username.p ? HOOK_NOT_ASKED : HOOK_SAID_DENY;
     return false;
@@ -71,7 +71,7 @@ bool hook_dialect_asks(enum hook_dialect d, const struct hook_values *v, enum ho
 
 bool hook_dialect_is_failure(enum hook_dialect d, long status)
 {
-    return d != DIALECT_NONE && status >= 500;
+    return d != HOOK_DIALECT_NONE && status >= 500;
 }
 
 static struct hook_reply not_understood(const char *fault)
@@ -147,13 +147,13 @@ struct hook_reply hook_dialect_reply(enum hook_dialect d, enum hook_response_mod
                                      struct bytes body)
 {
     switch (d) {
-    case DIALECT_EMQX5:
+    case HOOK_DIALECT_EMQX5:
         return emqx5_reply(status, body);
-    case DIALECT_EMQX4:
+    case HOOK_DIALECT_EMQX4:
         return emqx4_reply(status, body);
-    case DIALECT_GO_AUTH:
+    case HOOK_DIALECT_GO_AUTH:
         return go_auth_reply(mode, status, body);
-    case DIALECT_NONE:
+    case HOOK_DIALECT_NONE:
         break;
     }
     return hook_reply_read(status, body);

@@ -7,7 +7,7 @@
 
 #include "node/auth/hook.h"
 
-enum hook_dialect { DIALECT_NONE, DIALECT_EMQX5, DIALECT_EMQX4, DIALECT_GO_AUTH };
+enum hook_dialect { HOOK_DIALECT_NONE, HOOK_DIALECT_EMQX5, HOOK_DIALECT_EMQX4, HOOK_DIALECT_GO_AUTH };
 /* What go-auth looks at besides the status: nothing, the body "ok", or {"ok": true}. */
 enum hook_response_mode { RESPONSE_STATUS, RESPONSE_TEXT, RESPONSE_JSON };
 enum hook_request { REQUEST_LOGIN, REQUEST_SUPERUSER, REQUEST_ACL };
@@ -16,7 +16,7 @@ enum hook_request { REQUEST_LOGIN, REQUEST_SUPERUSER, REQUEST_ACL };
  * bodies, ${access} and a superuser request. */
 static inline bool hook_dialect_is_by_status(enum hook_dialect d)
 {
-    return d == DIALECT_EMQX4 || d == DIALECT_GO_AUTH;
+    return d == HOOK_DIALECT_EMQX4 || d == HOOK_DIALECT_GO_AUTH;
 }
 
 /* The template that the other broker sends by default. The dialect is one by status. */

@@ -8,6 +8,7 @@ covey_library(NAME node_core SOURCES
   access/enhanced.c
   access/gate.c
   access/gate_ask.c
+  access/gate_ident.c
   access/gate_judge.c
   access/late.c
   access/own_acl.c
@@ -23,6 +24,7 @@ covey_library(NAME node_core SOURCES
   backlog/choose.c
   backlog/consumer.c
   backlog/dead_letter.c
+  backlog/dead_letter_retry.c
   backlog/groups.c
   backlog/job.c
   backlog/job_end.c
@@ -72,6 +74,8 @@ covey_library(NAME node_core SOURCES
   partition/import/import_out.c
   partition/import/import_piece.c
   partition/key.c
+  partition/key_store.c
+  partition/parts.c
   partition/message.c
   partition/stream/outbox.c
   partition/partition.c
@@ -121,6 +125,7 @@ covey_library(NAME node_core SOURCES
   session/session_life.c
   session/session_load.c
   session/session_record.c
+  session/session_restore.c
   session/will.c
   shard.c
   shard_run.c

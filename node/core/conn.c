@@ -2,7 +2,7 @@
 #include "node/core/conn.h"
 
 #include "node/core/conn_i.h"
-#include "node/core/access/late.h"
+#include "node/core/access/late_state.h"
 #include "node/core/pace.h"
 #include "node/core/shard_i.h"
 #include "proto/mqtt/packet.h"
@@ -161,7 +161,7 @@ void conn_pace(struct conn *c)
     uint32_t n = c->ackq ? c->ackq->n : 0;
     const struct conn_extra *x = c->extra;
     bool pause = c->is_unkept ||
-                 (x && (x->parked || late_waits(c) || x->exchange || x->is_edge_full ||
+                 (x && (x->parked || late_is_waiting(x->late) || x->exchange || x->is_edge_full ||
                         !list_is_empty(&x->congested_link))) ||
                  (c->pace && c->pace->until_ms) || (c->read_paused ? n > ACKQ_RESUME : n >= ACKQ_PAUSE);
     if (pause != c->read_paused) {

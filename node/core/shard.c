@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/shard.h"
 
-#include "node/core/access/gate.h"
 #include "node/core/shard_i.h"
 
 uint64_t shard_uid(struct shard *sh, bool hold)
@@ -44,18 +43,6 @@ uint32_t shard_conns(const struct shard *sh)
 const struct settings *shard_settings(const struct shard *sh)
 {
     return sh->settings;
-}
-
-void shard_settings_set(struct shard *sh, const struct settings *settings)
-{
-    const struct settings *before = sh->settings;
-    if (!settings->overload.is_on)
-        sh->overload = (struct overload){0};
-    sh->settings = settings;
-    const bool may_have_dead_letters = sh->gate.acl && settings->backlogs.groups_n;
-    if (before->hides_sys != settings->hides_sys || may_have_dead_letters)
-        gate_renew(sh);
-    TELL(sh, settings, .before = before);
 }
 
 void shard_set_time(struct shard *sh, uint64_t mono_ms, uint64_t wall_ms)

@@ -267,3 +267,15 @@ void shard_shutdown(struct shard *sh)
             conn_close(c, RC_SERVER_SHUTTING_DOWN, "The server shuts down", CONN_END_SHUTDOWN);
     }
 }
+
+void shard_settings_set(struct shard *sh, const struct settings *settings)
+{
+    const struct settings *before = sh->settings;
+    if (!settings->overload.is_on)
+        sh->overload = (struct overload){0};
+    sh->settings = settings;
+    const bool may_have_dead_letters = sh->gate.acl && settings->backlogs.groups_n;
+    if (before->hides_sys != settings->hides_sys || may_have_dead_letters)
+        gate_renew(sh);
+    TELL(sh, settings, .before = before);
+}

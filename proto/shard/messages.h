@@ -263,7 +263,7 @@ struct message_job {
     X(36, WITHHELD, withheld, withheld)             \
     X(37, ACL_DIGEST, acl_digest, acl_digest)       \
     X(38, RESIGNED, resigned, resigned)             \
-    X(39, CLOCK, clock, clock) \
+    X(39, CLOCK, clock, clock)                      \
     X(40, JOB_QOS0, job_qos0, job)
 
 enum message_kind {
@@ -288,8 +288,8 @@ struct shard_message {
 /* The struct of the kind with this name. */
 #define MESSAGE_TYPE(name) __typeof__(((struct shard_message *)0)->name)
 
-/* message_NAME_put() appends a message to a frame, and returns its end. If the last field has a length but no
- * pointer, the caller writes those bytes before that end. */
+/* Each kind has a function, such as message_open_put, that appends a message to a frame, and returns its end.
+ * If the last field has a length but no pointer, the caller writes those bytes before that end. */
 struct buffer;
 #define X(number, KIND, name, type) \
     uint8_t *message_##name##_put(struct buffer *frame, uint64_t id, const struct message_##type *m);

@@ -170,11 +170,11 @@ static void check_header(const char *header)
 /* Whatever the body says, only a status of 2xx allows, and an error is a denial unless EMQX 5 ignores it. */
 static void check_dialects(long status, struct bytes body)
 {
-    for (enum hook_dialect d = DIALECT_EMQX5; d <= DIALECT_GO_AUTH; d++)
+    for (enum hook_dialect d = HOOK_DIALECT_EMQX5; d <= HOOK_DIALECT_GO_AUTH; d++)
         for (enum hook_response_mode mode = RESPONSE_STATUS; mode <= RESPONSE_JSON; mode++) {
             struct hook_reply r = hook_dialect_reply(d, mode, status, body);
-            CHECK(status / 100 == 2 || r.answer == (d == DIALECT_EMQX5 ? HOOK_IGNORE : HOOK_DENY));
-            CHECK(!r.is_superuser || (r.answer == HOOK_ALLOW && d == DIALECT_EMQX5));
+            CHECK(status / 100 == 2 || r.answer == (d == HOOK_DIALECT_EMQX5 ? HOOK_IGNORE : HOOK_DENY));
+            CHECK(!r.is_superuser || (r.answer == HOOK_ALLOW && d == HOOK_DIALECT_EMQX5));
             hook_reply_fini(&r);
         }
 }

@@ -23,7 +23,7 @@ CTL_TABLES = re.compile(r"node/admin/(\w+/)?command_\w+\.c$")
 QUESTIONS_PAGE, DECISIONS = "docs/README.md", "docs/internals/decisions/"
 # tests/e2e/references.py writes these pages. They are for look-up, and as long as the program's tables.
 GENERATED = tuple(f"docs/reference/{name}.md" for name in ("settings", "cli", "http-api", "sql-functions", "alarms"))
-ALARM_HELP = "node/admin/alarm_help.c"
+ALARM_HELP = "node/admin/health/alarm_help.c"
 SOURCE_PATH = re.compile(r"(?<![\w./$-])(?:bench|cluster|cmake|deploy|docs|node|proto|sdk|storage|tests)/[\w./*-]*")
 SOURCE_FILE = re.compile(r"[\w/*-]+\.(?:c|h|py|ts|proto)")
 MADE_AT_RUN_TIME = re.compile(r"bench/results\b|.*/cluster-secret$")

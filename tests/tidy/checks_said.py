@@ -10,7 +10,7 @@ TRANSLATIONS = "node/admin/dashboard/src/i18n/zh-said.json"
 SOURCES = re.compile(r"(node|proto/mqtt|proto/topic|cluster/core)/.*\.(c|h|y|re)$")
 # These files write for a terminal, the log, $SYS, Prometheus or another program. "Why" is translated by the codes of its findings.
 NOT_SHOWN = re.compile(r"node/(import|app|admin/(backup|command|metrics|dashboard))/|.*/command(_\w+)?\.c$"
-                       r"|node/admin/(ctl_server|everywhere|first_user|http_health|http_metrics|kit/openapi|kit/http_static)\.c$"
+                       r"|node/admin/(ctl_server|everywhere|first_user|health/alarm_help|http_health|http_metrics|kit/openapi|kit/http_static)\.c$"
                        r"|node/admin/(devices/device_command|rules/(export_secrets|metrics_rules)|why/why_(judge|findings|rules))\.c$"
                        r"|node/(watch/(trace|sys)\.[ch]|io/ws_upgrade\.c|rules/sql/(events|case)\.c)$")
 # The strings in these calls, in these macros and in tables of these types are help texts, or are not for people.

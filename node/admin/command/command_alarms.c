@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/alarm_help.h"
+#include "node/admin/health/alarm_help.h"
 #include "node/admin/command.h"
-#include "node/admin/health.h"
+#include "node/admin/health/health.h"
 
 #include <string.h>
 

@@ -83,6 +83,7 @@ static void access_features_push(struct api_call *c)
          health_of(has_login_method(a, VET_JWT), authn_is_jwks_failing(a->authn))},
         {"auth_http", "authentication.http.",
          health_of(has_login_method(a, VET_HTTP), authn_is_server_down(a->authn))},
+        {"auth_user_sources", "user_sources", on_if(has_login_method(a, VET_SOURCES))},
         {"auth_certificate", "ssl_options.", on_if(has_login_method(a, VET_CERTIFICATE))},
         {"auth_psk", "ssl_options.psk", on_if(has_login_method(a, VET_PSK))},
         {"acl_built_in_database", "authorization.built_in_database", on_if(acl_has_made(a->acl_file))},

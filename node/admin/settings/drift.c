@@ -69,7 +69,7 @@ static const char *file_digest(struct drift *d, const char *path)
 }
 
 /* The node reads its ACL file only at a reload, so the text in force counts, and not the file. */
-static json_t *acl_digest(struct acl_file *file)
+static json_t *acl_file_digest(struct acl_file *file)
 {
     struct acl *acl = acl_file_acl(file);
     json_t *digest = lines_digest(acl ? acl_text(acl) : bytes_str(""));
@@ -81,7 +81,7 @@ static json_t *setting_digest(struct drift *d, const struct admin_setting *m)
 {
     struct text all = {0};
     if (strcmp(m->key, "authorization.file") == 0)
-        return acl_digest(d->api->env->conf.acl_file);
+        return acl_file_digest(d->api->env->conf.acl_file);
     text_add(&all, "=");
     for (size_t i = 0; i < m->files_n; i++)
         text_add(&all, file_digest(d, m->files[i]));

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/command.h"
-#include "node/admin/alarm_help.h"
+#include "node/admin/health/alarm_help.h"
 #include "node/app/cli/cli_command.h"
 #include "node/app/config/config_records.h"
 #include "node/app/config/config_show.h"

@@ -97,7 +97,7 @@ static void dialect_check(const struct hook_section *s)
 {
     const struct config_hook *h = s->hook;
     bool is_by_status = hook_dialect_is_by_status(h->dialect);
-    if (h->response_mode != RESPONSE_STATUS && h->dialect != DIALECT_GO_AUTH)
+    if (h->response_mode != RESPONSE_STATUS && h->dialect != HOOK_DIALECT_GO_AUTH)
         hook_error(s, "response_mode", "needs the dialect go-auth");
     if (!is_by_status && (strstr(h->url, "${access}") || strstr(h->body, "${access}")))
         hook_error(s, "dialect", "must be emqx4 or go-auth, since the request has ${access}");

@@ -12,6 +12,7 @@
 
 #include "node/rights/acl.h"
 #include "node/core/access/gate_ask.h"
+#include "node/core/access/gate_ident.h"
 #include "node/route/subs.h"
 #include "proto/record/record.h"
 
@@ -21,21 +22,6 @@ struct message_in;
 struct publication;
 struct session;
 struct shard;
-
-/* What rules look at of a session besides its client id and user name. Of each life of a connection. */
-struct gate_ident {
-    uint64_t number; /* on this shard, never used again */
-    uint64_t edge;   /* the member that authorizes its packets and deliveries; 0: the node of the session */
-    uint8_t address[ACL_ADDRESS_N];
-    bool has_address;
-    bool is_superuser; /* no rule concerns it */
-    uint16_t cert_name_n;
-    uint16_t listener_n;
-    bool is_partial; /* only its names are known: an older release has stored the session */
-    void *reached;   /* what a feature that is asked about its messages waits for, see told_reach; or NULL */
-    struct acl *own; /* NULL: the client brought no rules; a reference */
-    uint8_t text[];  /* the certificate's name, and that of the listener */
-};
 
 /* acl: NULL: none. slots: how many verdicts are remembered. asks: NULL: no server is asked. */
 void gate_init(struct gate *g, struct acl *acl, uint32_t slots, const struct ask_ops *asks);
@@ -87,14 +73,12 @@ const char *gate_explain(struct shard *sh, struct session *s, enum acl_action ac
 
 /* The session is about to have this connection: its rights are looked at anew. edge: as in gate_ident. */
 void gate_on_attach(struct session *s, const struct conn *c, uint64_t edge);
-/* What is stored of an identity, as views; and the way back. i may be NULL. */
-struct record_identity gate_ident_record(const struct gate_ident *i);
+/* Gives a session the identity that was stored. */
 void gate_ident_restore(struct session *s, const struct record_identity *r);
 /* The session of this client id whose gate_ident.reached is this one; NULL: it has another connection by now.
  */
 struct session *gate_find_reached(struct shard *sh, struct bytes client_id, const void *reached);
 /* Equal on two nodes whose ACLs give a client the same verdicts. */
 uint64_t gate_digest(const struct shard *sh);
-void gate_ident_free(struct gate_ident *i); /* NULL is fine */
 
 #endif

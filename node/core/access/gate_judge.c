@@ -61,13 +61,6 @@ static void ident_set_of_conn(struct session *s, const struct conn *c, uint64_t 
     ident_set(s, &r, acl_ref(conn_extra(c)->acl));
 }
 
-void gate_ident_free(struct gate_ident *i)
-{
-    if (i)
-        acl_unref(i->own);
-    free(i);
-}
-
 /* A persistent session needs its identity also without an ACL: there may be one before its client is back. */
 void gate_on_attach(struct session *s, const struct conn *c, uint64_t edge)
 {
@@ -82,21 +75,6 @@ void gate_on_attach(struct session *s, const struct conn *c, uint64_t edge)
     ident_set_of_conn(s, c, edge);
     for (uint32_t i = 0; sh->gate.acl && i < s->subs_n; i++)
         s->subs[i]->pass = 0;
-}
-
-struct record_identity gate_ident_record(const struct gate_ident *i)
-{
-    if (!i || i->is_partial)
-        return (struct record_identity){0};
-    return (struct record_identity){.is_known = true,
-                                    .is_superuser = i->is_superuser,
-                                    .has_acl = i->own != NULL,
-                                    .is_acl_whole = i->own && acl_decides(i->own, acl_rules(i->own)),
-                                    .address = bytes_of(i->address, i->has_address ? ACL_ADDRESS_N : 0),
-                                    .cert_name = bytes_of(i->text, i->cert_name_n),
-                                    .listener = bytes_of(i->text + i->cert_name_n, i->listener_n),
-                                    .acl = acl_text(i->own),
-                                    .edge = i->edge};
 }
 
 /* An identity that is not understood is as good as none: its messages wait until its client is there. */

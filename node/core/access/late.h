@@ -12,17 +12,7 @@
  */
 
 #include "node/core/conn.h"
-
-struct late {
-    struct conn *conn;
-    struct late *behind; /* of the PUBLISH behind it, which features were asked about as well; or NULL */
-    struct late *last;   /* of the first one: the last that is behind it, or itself */
-    uint32_t n;          /* likewise: how many there are */
-    void (*drop)(struct late *l); /* the connection has ended: frees it, now or when its answers are there */
-    bool is_of_server;            /* the authorization server is asked, else features */
-    bool is_ready;
-    bool is_ahead; /* its packet was not looked at before */
-};
+#include "node/core/access/late_state.h"
 
 /* c has none. */
 void late_hold(struct conn *c, struct late *l);
@@ -38,8 +28,7 @@ void late_release(struct shard *sh, bool (*is_over)(struct late *l, const void *
 
 static inline bool late_waits(const struct conn *c)
 {
-    const struct late *l = conn_extra(c)->late;
-    return l && !l->is_ready;
+    return late_is_waiting(conn_extra(c)->late);
 }
 
 /* How many packets of the connection wait, or are to be fed again. */

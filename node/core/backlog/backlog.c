@@ -80,12 +80,6 @@ void backlog_free(struct group_backlog *b)
     free(b);
 }
 
-void backlog_wake(struct group_backlog *b)
-{
-    if (list_is_empty(&b->due_link))
-        list_push(&b->shard->groups->backlogs_due, &b->due_link);
-}
-
 /* ---- its session ---- */
 
 static struct group_backlog *backlog_of(struct session *s)

@@ -5,33 +5,10 @@
 /* The backlog of a group, from its first job or consumer until the group has no member. That of a group which
  * is named in the settings holds the group's subscription itself, and lasts until it is purged. */
 
-#include "node/core/backlog/backlog_id.h"
-#include "node/core/backlog/state.h"
-#include "node/core/session/session.h"
+#include "node/core/backlog/backlog_base.h"
 
 struct pick;
 struct publication;
-
-static inline struct bytes backlog_id(const struct group_backlog *b)
-{
-    return bytes_of(b->id, b->id_n);
-}
-
-static inline struct group_name backlog_name(const struct group_backlog *b)
-{
-    return backlog_id_read(backlog_id(b));
-}
-
-static inline bool backlog_is_dead_letters(const struct group_backlog *b)
-{
-    return group_is_dead_letters(backlog_name(b).group);
-}
-
-/* NULL: the group has no settings of its own. */
-static inline const struct group_settings *backlog_settings(const struct group_backlog *b)
-{
-    return group_settings_find(b->shard->settings, group_name_live(backlog_name(b)).group);
-}
 
 static inline struct group_name route_name(const struct route *r)
 {
@@ -60,8 +37,6 @@ void backlog_limits(const struct group_backlog *b, uint32_t *len_max, uint64_t *
 void backlog_put(struct shard *sh, struct partition *at, struct publication *p, const struct pick *pick);
 /* Moves a job, which is in flight in the backlog's session, behind all others. */
 void backlog_move_back(struct group_backlog *b, uint64_t seq);
-/* Has its jobs dispatched at the end of the turn. */
-void backlog_wake(struct group_backlog *b);
 
 /* A session with the id of a backlog is loaded or has imported jobs; may have more to send; has dropped a job
  * that could not be stored; or ends. The last returns how many jobs it had. */

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 
 #include "node/core/backlog/backlog.h"
+#include "node/core/backlog/dead_letter.h"
+#include "node/core/backlog/dead_letter_retry.h"
 #include "node/core/backlog/job_end.h"
 #include "node/core/backlog/lease.h"
 #include "node/core/partition/state.h"

@@ -2,7 +2,6 @@
 #include "node/core/backlog/choose.h"
 
 #include "node/core/backlog/job_end.h"
-#include "node/core/backlog/lease.h"
 #include "node/core/session/session.h"
 #include "proto/base/hash.h"
 

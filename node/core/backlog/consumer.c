@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/core/backlog/affinity.h"
+#include "node/core/backlog/dead_letter.h"
 #include "node/core/backlog/backlog.h"
 #include "node/core/backlog/lease.h"
 #include "node/core/mount.h"

@@ -8,15 +8,12 @@
 #include "node/core/backlog/job.h"
 #include "node/core/backlog/job_end.h"
 #include "node/core/mount.h"
-#include "node/core/partition/stream/sender.h"
+#include "node/core/backlog/lease.h"
 #include "node/core/publication_route.h"
 #include "node/core/refusals.h"
-#include "node/core/session/queue_disk.h"
 #include "proto/base/buffer.h"
 #include "proto/base/mem.h"
 #include "proto/mqtt/props.h"
-
-enum { RETRY_JOBS_MAX = 1000, RETRY_BYTES_MAX = 1 << 20 }; /* in one tick */
 
 #define GROUP_PROPERTY    "dead_letter_group"
 #define REASON_PROPERTY   "dead_letter_reason"
@@ -92,7 +89,7 @@ static bool letter_publish(struct group_backlog *b, struct message_in m, struct 
     return match != NULL;
 }
 
-static void letter_send(struct group_backlog *b, struct message_in m, uint32_t key, struct group_name to)
+void dead_letter_send(struct group_backlog *b, struct message_in m, uint32_t key, struct group_name to)
 {
     struct publication p = {.m = m, .client_hash = key};
     job_requeue(b->shard, b->partition, &p, to);
@@ -106,13 +103,15 @@ static bool letter_keep(struct group_backlog *b, struct message_in m, uint32_t k
         (b->partition && (size_t)m.topic.n + m.props.n + m.payload.n > PARTITION_MESSAGE_BYTES_MAX))
         return false;
     uint8_t *group = mem_alloc(name.group.n + 1);
-    letter_send(b, m, key, group_name_dead(group, name));
+    dead_letter_send(b, m, key, group_name_dead(group, name));
     free(group);
     return true;
 }
 
-bool dead_letter_make(struct group_backlog *b, const struct slot *job, enum job_failure why,
-                      uint32_t attempts)
+/* Makes the dead letter, in the same batch as the job's deletion. False: the group has no place for it, and
+ * that is counted and logged. */
+static bool dead_letter_make(struct group_backlog *b, const struct slot *job, enum job_failure why,
+                             uint32_t attempts)
 {
     struct shard *sh = b->shard;
     const struct group_settings *set = backlog_settings(b);
@@ -142,37 +141,19 @@ bool dead_letter_make(struct group_backlog *b, const struct slot *job, enum job_
     return is_made;
 }
 
-/* ---- retrying ---- */
-
-void dead_letter_retry(struct group_backlog *b, uint64_t seq)
+void lease_give_up(struct group_backlog *b, struct lease *l, enum job_failure why)
 {
-    const struct slot *letter = ring_at(&b->session->q->win, seq);
-    struct message_in m = msg_view(letter->msg, b->shard->wall_ms);
-    m.props = dead_letter_read(m.props).props;
-    letter_send(b, m, job_key(letter), group_name_live(backlog_name(b)));
-    job_end(b, seq, JOB_END_HANDED_OVER);
+    const bool is_kept = dead_letter_make(b, lease_job(b, l), why, l->attempts);
+    lease_end(b, l, is_kept ? JOB_END_DEAD_LETTER : JOB_END_DROPPED);
 }
 
-void dead_letters_retry(struct group_backlog *b)
+void lease_fail(struct group_backlog *b, struct lease *l, enum job_failure why)
 {
-    b->retry_end = b->session->q ? b->session->q->next : 0;
-    dead_letters_tick(b);
-}
-
-void dead_letters_tick(struct group_backlog *b)
-{
-    if (!b->retry_end || (b->partition && !source_has_room(&b->partition->source)))
-        return;
-    struct sendq *q = b->session->q;
-    size_t jobs = 0, bytes = 0;
-    for (uint64_t seq = q->sent; seq < b->retry_end && queue_fetch(b->session, seq); seq++) {
-        const struct msg *msg = ring_at(&q->win, seq)->msg;
-        if (!msg)
-            continue;
-        if (jobs++ == RETRY_JOBS_MAX || bytes >= RETRY_BYTES_MAX)
-            return;
-        bytes += msg_size(msg);
-        dead_letter_retry(b, seq);
-    }
-    b->retry_end = 0;
+    const struct group_settings *set = backlog_settings(b);
+    l->attempts++;
+    l->is_suspect = set && set->attempts_max;
+    if (l->is_suspect && l->is_alone && l->attempts >= set->attempts_max)
+        lease_give_up(b, l, why);
+    else
+        lease_retry(b, l);
 }

@@ -9,15 +9,19 @@
  */
 
 #include "node/core/backlog/state.h"
+#include "node/core/backlog/backlog_id.h"
+#include "proto/mqtt/packet.h"
 
 struct slot;
 
 enum job_failure { JOB_TIMED_OUT, JOB_WORKER_LOST, JOB_WAS_REJECTED };
 
-/* Makes the dead letter, in the same batch as the job's deletion. False: the group has no place for it, and
- * that is counted and logged. */
-bool dead_letter_make(struct group_backlog *b, const struct slot *job, enum job_failure why,
-                      uint32_t attempts);
+/* The job is the likely cause of its holder's failure. It is retried, or it becomes a dead letter. */
+void lease_fail(struct group_backlog *b, struct lease *l, enum job_failure why);
+/* Makes a dead letter of the job, or drops it. Frees l. */
+void lease_give_up(struct group_backlog *b, struct lease *l, enum job_failure why);
+/* Appends a message with this key to another backlog, in b's next batch. */
+void dead_letter_send(struct group_backlog *b, struct message_in m, uint32_t key, struct group_name to);
 
 struct dead_letter {
     struct bytes props; /* of the job */
@@ -26,12 +30,5 @@ struct dead_letter {
 };
 /* Views of the properties of a dead letter that is kept. */
 struct dead_letter dead_letter_read(struct bytes props);
-
-/* Of a backlog of dead letters. Moves one that is in memory to the end of the group's backlog, as a new job.
- */
-void dead_letter_retry(struct group_backlog *b, uint64_t seq);
-/* The same for all that it has now, a limited number with each tick. */
-void dead_letters_retry(struct group_backlog *b);
-void dead_letters_tick(struct group_backlog *b);
 
 #endif

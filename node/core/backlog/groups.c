@@ -6,7 +6,7 @@
 #include "node/core/backlog/affinity.h"
 #include "node/core/backlog/backlog.h"
 #include "node/core/backlog/consumer.h"
-#include "node/core/backlog/dead_letter.h"
+#include "node/core/backlog/dead_letter_retry.h"
 #include "node/core/backlog/lease_dispatch.h"
 #include "node/core/backlog/member.h"
 #include "node/core/partition/state.h"

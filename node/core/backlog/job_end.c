@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/backlog/job_end.h"
 
-#include "node/core/backlog/backlog.h"
+#include "node/core/backlog/backlog_base.h"
 #include "node/core/note.h"
 #include "node/core/publish_out.h"
 #include "node/core/session/persist.h"

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "node/core/backlog/backlog.h"
+#include "node/core/backlog/backlog_base.h"
 #include "node/core/backlog/job_end.h"
 #include "proto/base/mem.h"
 
@@ -113,32 +113,7 @@ void leases_retry(struct group_backlog *b, struct list *leases)
     }
 }
 
-/* ---- failures ---- */
-
-void lease_give_up(struct group_backlog *b, struct lease *l, enum job_failure why)
-{
-    const bool is_kept = dead_letter_make(b, lease_job(b, l), why, l->attempts);
-    lease_end(b, l, is_kept ? JOB_END_DEAD_LETTER : JOB_END_DROPPED);
-}
-
-void lease_fail(struct group_backlog *b, struct lease *l, enum job_failure why)
-{
-    const struct group_settings *set = backlog_settings(b);
-    l->attempts++;
-    l->is_suspect = set && set->attempts_max;
-    if (l->is_suspect && l->is_alone && l->attempts >= set->attempts_max)
-        lease_give_up(b, l, why);
-    else
-        lease_retry(b, l);
-}
-
-bool lease_is_declined_by(const struct lease *l, const struct consumer *c)
-{
-    for (uint32_t i = 0; i < l->declined_n; i++)
-        if (l->declined_by[i] == c->number)
-            return true;
-    return false;
-}
+/* ---- declined jobs ---- */
 
 /* The consumers that have left are forgotten, so that the set does not grow with reconnects. */
 void lease_decline(struct group_backlog *b, struct lease *l)

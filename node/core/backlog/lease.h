@@ -10,16 +10,9 @@
  *                 |  '--> declined       |
  *                 '------------------------' returned, declined, timed out, or the consumer has left */
 
-#include "node/core/backlog/dead_letter.h"
 #include "node/core/backlog/state.h"
 
 struct slot;
-
-/* NULL: the list is empty. */
-static inline struct lease *lease_first(const struct list *leases)
-{
-    return list_is_empty(leases) ? NULL : container_of(leases->next, struct lease, link);
-}
 
 /* A lease in no list, of the job at the front of the queue. */
 struct lease *lease_new(struct group_backlog *b);
@@ -33,14 +26,9 @@ void lease_hold(struct consumer *c, struct lease *l);
 /* The job goes to the retries, from wherever it is; and so do all of a list. */
 void lease_retry(struct group_backlog *b, struct lease *l);
 void leases_retry(struct group_backlog *b, struct list *leases);
-/* The job is the likely cause of its holder's failure. It is retried, or it becomes a dead letter. */
-void lease_fail(struct group_backlog *b, struct lease *l, enum job_failure why);
-/* Makes a dead letter of the job, or drops it. Frees l. */
-void lease_give_up(struct group_backlog *b, struct lease *l, enum job_failure why);
 
 /* The job's holder cannot take it. It goes to the retries. */
 void lease_decline(struct group_backlog *b, struct lease *l);
-bool lease_is_declined_by(const struct lease *l, const struct consumer *c);
 /* Offers the jobs that all have declined to all again. */
 void leases_undecline(struct group_backlog *b);
 

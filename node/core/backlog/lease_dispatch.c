@@ -2,6 +2,7 @@
 #include "node/core/backlog/lease_dispatch.h"
 
 #include "node/core/backlog/backlog.h"
+#include "node/core/backlog/dead_letter.h"
 #include "node/core/backlog/choose.h"
 #include "node/core/backlog/job.h"
 #include "node/core/backlog/lease.h"

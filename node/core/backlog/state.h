@@ -124,4 +124,18 @@ struct groups {
 /* The shard's, made when it is first needed. */
 struct groups *groups_get(struct shard *sh);
 
+/* NULL: the list is empty. */
+static inline struct lease *lease_first(const struct list *leases)
+{
+    return list_is_empty(leases) ? NULL : container_of(leases->next, struct lease, link);
+}
+
+static inline bool lease_is_declined_by(const struct lease *l, const struct consumer *c)
+{
+    for (uint32_t i = 0; i < l->declined_n; i++)
+        if (l->declined_by[i] == c->number)
+            return true;
+    return false;
+}
+
 #endif

@@ -22,9 +22,9 @@ bool announcer_is_due(const struct partition *p);
 bool announcer_seal(struct partition *p);
 void announcer_on_stored(struct partition *p);
 void announcer_on_link(struct partition *p, uint32_t peer);
-/* Frames over the link may be lost. Until then it keeps the changes, also while it is down. */
 /* Tells all nodes that the leadership is over. */
 void announcer_resign(struct partition *p);
+/* Frames over the link may be lost. Until then it keeps the changes, also while it is down. */
 void announcer_on_break(struct partition *p, uint32_t peer);
 void announcer_on_ack(struct partition *p, const struct shard_message *m);
 void announcer_tick(struct partition *p);

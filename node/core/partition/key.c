@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/partition/key.h"
 
-#include "node/core/session/persist.h"
-#include "node/core/shard_i.h"
 #include "proto/record/record.h"
 #include "storage/walk.h"
 
 #include <sodium.h>
 
-#define KEY_ROW "partition_key"
 enum { SAMPLE_SESSIONS = 64 /* of each partition */ };
 
 struct partition_key partition_key_of_name(const char *cluster_name)
@@ -28,31 +25,6 @@ uint64_t partition_key_hash(const struct partition_key *key, struct bytes name)
 uint32_t partition_of_id(const struct partition_key *key, uint32_t count, struct bytes client_id)
 {
     return (uint32_t)(partition_key_hash(key, client_id) >> 32) % count;
-}
-
-enum err partition_key_load(struct partition_key *out, struct store *store)
-{
-    struct store_reader *reader;
-    struct bytes value;
-    enum err e = store_look_begin(&reader, store);
-    if (e != OK)
-        return e;
-    e = store_get(reader, STORE_META, bytes_str(KEY_ROW), &value);
-    if (e == OK && value.n != sizeof out->b)
-        e = ERR_CORRUPT;
-    if (e == OK)
-        bytes_put(out->b, value);
-    store_look_end(reader);
-    return e;
-}
-
-void partition_key_store(struct shard *sh, void *unused)
-{
-    const struct partition_key *key = &sh->node->conf.partitions.key;
-    (void)unused;
-    persist_put(sh, STORE_META, bytes_str(KEY_ROW), bytes_of(key->b, sizeof key->b));
-    persist_hurry(sh);
-    __atomic_store_n(&sh->node->peers.is_key_stored, 1, __ATOMIC_RELEASE);
 }
 
 void partition_key_sample_add(struct partition_key_sample *sample, const struct partition_key *key,

@@ -4,15 +4,11 @@
 
 /* The key of the hash that assigns client ids to partitions. A new cluster derives it from cluster.name.
  * Each node stores the key once it has replicas, so that the name may change afterwards. A node without a
- * stored key adopts that of its peers (mesh_conf.on_partition_key).
- *
- *     the node's STORE_META  "partition_key"  16 bytes */
+ * stored key adopts that of its peers (mesh_conf.on_partition_key). */
 
 #include "proto/base/bytes.h"
 #include "proto/base/err.h"
 
-struct shard;
-struct store;
 struct store_reader;
 
 struct partition_key {
@@ -22,11 +18,6 @@ struct partition_key {
 struct partition_key partition_key_of_name(const char *cluster_name);
 uint64_t partition_key_hash(const struct partition_key *key, struct bytes name);
 uint32_t partition_of_id(const struct partition_key *key, uint32_t count, struct bytes client_id);
-
-/* ERR_NOTFOUND: the node has stored no key, and *out is untouched. */
-MUST_USE enum err partition_key_load(struct partition_key *out, struct store *store);
-/* For MAIL_CALL. Stores the key that the node uses. */
-void partition_key_store(struct shard *sh, void *unused);
 
 /* Release 0.2.0 stored sessions without their key. A sample of them shows whether a key is theirs. */
 struct partition_key_sample {

@@ -28,26 +28,6 @@ static struct bytes number_key(void)
     return bytes_str("number");
 }
 
-struct partition *partition_get(const struct shard *sh, uint32_t number)
-{
-    return sh->partitions->led[number];
-}
-
-struct persist *partition_persist(struct partition *p)
-{
-    return &p->persist;
-}
-
-struct subs *partition_subs(struct partition *p)
-{
-    return &p->subs;
-}
-
-uint64_t partition_time_offset(const struct partition *p)
-{
-    return p->time_offset;
-}
-
 /* ---- closing ---- */
 
 static void sessions_drop(struct partition *p)

@@ -10,12 +10,6 @@ struct partition;
 struct shard;
 struct store;
 
-/* A partition that the shard leads, and the parts of it that its sessions use. */
-__attribute__((pure)) struct partition *partition_get(const struct shard *sh, uint32_t number);
-__attribute__((pure)) struct persist *partition_persist(struct partition *p);
-__attribute__((pure)) struct subs *partition_subs(struct partition *p);
-__attribute__((pure)) uint64_t partition_time_offset(const struct partition *p);
-
 /* Loads the sessions and serves them. Takes `rows`, a store with all that the partition has committed. If the
  * rows cannot be read whole, the shard resigns. */
 void partition_open(struct shard *sh, const struct leadership *lead, struct store *rows);

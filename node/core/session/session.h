@@ -8,7 +8,7 @@
 
 #include "node/kit/pidset.h"
 #include "node/core/conn.h"
-#include "node/core/partition/partition.h"
+#include "node/core/partition/parts.h"
 #include "node/core/shard_i.h"
 #include "node/kit/ptrtab.h"
 #include "node/kit/sendq.h"

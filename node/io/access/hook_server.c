@@ -49,7 +49,7 @@ enum hook_encoding hook_server_encoding(const struct hook_server_conf *conf)
     const char *type = content_type(conf);
     if (type)
         return strcasestr(type, "x-www-form-urlencoded") ? HOOK_URL : HOOK_JSON;
-    return conf->dialect == DIALECT_EMQX4 && *conf->body != '{' ? HOOK_URL : HOOK_JSON;
+    return conf->dialect == HOOK_DIALECT_EMQX4 && *conf->body != '{' ? HOOK_URL : HOOK_JSON;
 }
 
 /* Of a GET the body is part of the URL. */

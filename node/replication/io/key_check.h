@@ -6,6 +6,8 @@
 
 #include "node/core/partition/conf.h"
 
+struct store;
+
 struct log_sink;
 
 /* Whether the sessions in the replicated store belong to the key. If not, the log says what to do. */

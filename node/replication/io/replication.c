@@ -2,6 +2,8 @@
 #include "node/replication/io/replication.h"
 
 #include "cluster/io/secret.h"
+#include "node/replication/io/request.h"
+#include "node/core/partition/key_store.h"
 #include "cluster/raft/io/host.h"
 #include "node/core/partition/dispatch.h"
 #include "node/io/io.h"
@@ -53,53 +55,9 @@ struct replication {
     struct mailbox *mailbox;
 };
 
-/* The cluster thread's part of the state. */
-struct cluster_news {
-    struct mesh_info mesh;
-    struct secret secret;
-    uint32_t seeded; /* as cluster_io_stats.seeds */
-};
-
-/* What another thread wants of this one. */
-struct request {
-    uintptr_t mail;
-    enum {
-        REQUEST_SUBMIT,
-        REQUEST_ANSWERED,
-        REQUEST_RESIGN,
-        REQUEST_NEWS,
-        REQUEST_ACCEPT,
-        REQUEST_RECOVER,
-        REQUEST_HAND_OVER,
-        REQUEST_STOP
-    } what;
-    struct leadership lead;
-    struct store_batch *batch;
-    enum err cause;
-    struct cluster_news *news;
-    int fd; /* of REQUEST_ACCEPT; -1: it was taken */
-    struct latch *done;
-    uint32_t wait_ms;
-};
-
 static void request_post(struct replication *r, const struct request *q)
 {
     mailbox_push(r->mailbox, MAILBOX_CALL, mem_dup(q, sizeof *q));
-}
-
-static void request_free(struct request *q)
-{
-    if (q->batch)
-        store_batch_fini(q->batch);
-    if (q->news) {
-        free(q->news->mesh.peers);
-        secret_fini(&q->news->secret);
-    }
-    if (q->what == REQUEST_ACCEPT && q->fd >= 0)
-        close(q->fd);
-    free(q->batch);
-    free(q->news);
-    free(q);
 }
 
 static void on_submit(void *ctx, const struct leadership *lead, struct store_batch *batch)

@@ -212,9 +212,9 @@ static void results_round(void **state)
 static void claim_grant_release_round(void **state)
 {
     struct codec *c = *state;
-    struct rpc_claim claim = {bytes_str("client"), 5, 6, true}, claim_out;
+    struct rpc_claim claim = {bytes_str("client"), 5, 6, true, {0}}, claim_out;
     struct rpc_grant grant = {7, 8, true, id, bytes_str("client"), 77, 3, true, true}, grant_out;
-    struct rpc_release release = {bytes_str("client"), 9, 10, id, true, true}, release_out;
+    struct rpc_release release = {bytes_str("client"), 9, 10, id, true, true, {0}}, release_out;
     rpc_claim_put(&c->buf, &claim);
     assert_true(rpc_claim_read(&claim_out, whole(c), c->arena));
     assert_true(bytes_eq(claim_out.client_id, claim.client_id) && claim_out.stamp == 5 &&

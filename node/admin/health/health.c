@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/health.h"
+#include "node/admin/health/health.h"
 
 #include "node/admin/kit/replication_view.h"
 #include "node/io/access/acl_file.h"

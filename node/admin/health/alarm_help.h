@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef COVEY_ADMIN_ALARM_HELP_H
-#define COVEY_ADMIN_ALARM_HELP_H
+#ifndef COVEY_ADMIN_HEALTH_ALARM_HELP_H
+#define COVEY_ADMIN_HEALTH_ALARM_HELP_H
 
 /* What each alarm means and what to do about it, for `covey ctl health`, `covey man covey-alarms` and the
  * manual. A test of tests/tidy names each alarm that the sources raise and this table lacks. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef COVEY_ADMIN_HEALTH_H
-#define COVEY_ADMIN_HEALTH_H
+#ifndef COVEY_ADMIN_HEALTH_HEALTH_H
+#define COVEY_ADMIN_HEALTH_HEALTH_H
 
 /* Judges whether the node can serve clients and keep its promises. /readyz, the alarms about stores and
  * quorum, and `covey ctl health` all ask here. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/alarm_help.h"
+#include "node/admin/health/alarm_help.h"
 
 #include <string.h>
 

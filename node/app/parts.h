@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_APP_PARTS_H
+#define COVEY_APP_PARTS_H
+
+/* What a running node consists of. node.c starts and stops the parts. */
+
+#include "node/admin/admin.h"
+#include "node/app/boot.h"
+#include "node/core/partition/key.h"
+
+struct key_change {
+    struct partition_key from, to;
+    bool is_due;
+};
+
+/* The parts of a running node, in the order in which they start; they end in the opposite one. */
+struct parts {
+    const struct config *conf;
+    struct log_sink *log;
+    struct reload *reload;
+    struct rule_registry *rule_registry;
+    struct traces *traces;
+    char *trace_folder;
+    struct store *store;
+    struct writer *writer;
+    struct node *node;
+    struct limits *limits;
+    struct cluster_io *cluster; /* NULL: the node is alone */
+    struct cluster_view_ops cluster_view;
+    struct replication *replication; /* NULL: sessions are not replicated */
+    struct authn *authn;
+    struct authz *authz;
+    struct acl_file *acl_file;
+    struct supervisor *supervisor; /* of plugins */
+    struct registry *registry;
+    struct io *io;
+    struct bridge_manager *bridges;
+    struct admin *admin;
+    struct notify *notify; /* NULL: no service manager listens */
+    uint64_t boot_wall_ms;
+    struct boot boot;
+    bool may_lack_switches;
+    struct key_change key_change;      /* that has caused this start */
+    struct key_change next_key_change; /* written by the cluster thread, and read after its end */
+    bool is_key_stored, restarts;
+};
+
+/* In parts_admin.c: the parts that serve operators and other brokers, which start last. */
+MUST_USE enum err parts_bridges_start(struct parts *p);
+MUST_USE enum err parts_admin_start(struct parts *p);
+/* Whether the node has stored other members of a cluster. */
+bool parts_have_members(const struct parts *p);
+
+#endif

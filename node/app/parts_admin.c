@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/app/parts.h"
+
+#include "node/admin/bridges/bridges.h"
+#include "node/core/roam/roster.h"
+#include "node/import/emqx_users.h"
+#include "node/admin/rules/rule_registry.h"
+#include "node/app/cluster.h"
+#include "node/app/notify.h"
+#include "node/app/reload.h"
+#include "node/bridge/bridge_manager.h"
+#include "node/io/io.h"
+#include "node/replication/io/replication.h"
+
+#include <string.h>
+
+bool parts_have_members(const struct parts *p)
+{
+    const struct node *n = p->node;
+    for (uint32_t i = 0; i < PEERS_MAX; i++)
+        if (!node_id_is_zero(&node_roster(n, i)->id))
+            return true;
+    return false;
+}
+
+static enum err view_ask(void *ctx, void (*fn)(struct mesh *m, void *arg), void *arg)
+{
+    return cluster_io_ask(ctx, fn, arg);
+}
+
+static void view_io_stats(void *ctx, struct cluster_io_stats *out)
+{
+    cluster_io_stats(ctx, out);
+}
+
+static const struct admin_reload *on_reload(void *ctx, const struct json_t *stored)
+{
+    const struct parts *p = ctx;
+    notify_reload_begins(p->notify);
+    const struct admin_reload *r = reload_run(p->reload, stored);
+    bridge_manager_update(p->bridges, reload_generation(p->reload)->conf->bridges);
+    notify_reload_ends(p->notify);
+    return r;
+}
+
+static char *on_settings_check(void *parts, const struct json_t *stored, const char *key)
+{
+    return reload_check(((struct parts *)parts)->reload, stored, key);
+}
+
+static struct admin_http http_of(const struct config_http *conf)
+{
+    struct admin_http h = {.addr_n = conf->bind.len,
+                           .hosts = conf->allowed_hosts.v,
+                           .hosts_n = conf->allowed_hosts.n,
+                           .text = conf->bind_text,
+                           .tls.certfile = conf->certfile,
+                           .tls.keyfile = conf->keyfile};
+    memcpy(&h.addr, &conf->bind.u, conf->bind.len);
+    return h;
+}
+
+static int bridge_connect(void *parts)
+{
+    return io_connect_bridge(((struct parts *)parts)->io);
+}
+
+static uint32_t bridge_queue_length(void *parts, const char *client_id)
+{
+    const struct parts *p = parts;
+    return bridges_queue_length(p->io, node_home(p->node, bytes_str(client_id)), client_id);
+}
+
+enum err parts_bridges_start(struct parts *p)
+{
+    const struct bridge_env env = {.store = p->store,
+                                   .writer = p->writer,
+                                   .log = p->log,
+                                   .allows_link_local = p->conf->rules_link_local,
+                                   .connect_local = bridge_connect,
+                                   .queue_length = bridge_queue_length,
+                                   .ctx = p};
+    p->bridges = bridge_manager_new(&env, p->cluster ? p->conf->cluster.name : NULL);
+    bridge_manager_update(p->bridges, p->conf->bridges);
+    return OK;
+}
+
+enum err parts_admin_start(struct parts *p)
+{
+    const struct admin_reload *shown = reload_shown(p->reload);
+    reload_start(p->reload,
+                 &(struct reload_parts){p->io, p->node, p->authn, p->authz, p->acl_file, p->supervisor});
+    rule_registry_start(p->rule_registry, p->io, p->writer);
+    p->cluster_view = (struct cluster_view_ops){view_ask, view_io_stats, p->cluster};
+    p->notify = notify_new(p->io, p->cluster ? &p->cluster_view : NULL, p->log);
+    struct admin_conf ac = {
+        .io = p->io,
+        .node = p->node,
+        .writer = p->writer,
+        .store = p->store,
+        .cluster = p->cluster ? &p->cluster_view : NULL,
+        .replication = replication_ops(p->replication),
+        .cluster_name = p->conf->cluster.name,
+        .had_members = parts_have_members(p),
+        .may_lack_switches = p->may_lack_switches,
+        .secret_file = p->conf->cluster.secret_file,
+        .drain_delay_ms = (uint32_t)p->conf->cluster.drain_delay_ms,
+        .drain_rate = (uint32_t)p->conf->cluster.drain_rate,
+        .data_dir = p->conf->node.data_dir,
+        .ctl_socket = p->conf->node.ctl_socket,
+        .reload = on_reload,
+        .settings_check = on_settings_check,
+        .reload_ctx = p,
+        .is_conf_stale = p->key_change.is_due,
+        .authn = p->authn,
+        .authz = p->authz,
+        .acl_file = p->acl_file,
+        .traces = p->traces,
+        .rule_registry = p->rule_registry,
+        .bridges = p->bridges,
+        .supervisor = p->supervisor,
+        .registry = p->registry,
+        .boot_wall_ms = p->boot_wall_ms,
+        .token_idle_ms = p->conf->token_expired_time_ms,
+        .read_user_export = emqx_users_read,
+        .log = p->log,
+    };
+    admin_conf_follow(&ac, shown);
+    if (p->conf->http.enable)
+        ac.http[ADMIN_HTTP] = http_of(&p->conf->http);
+    if (p->conf->https.enable)
+        ac.http[ADMIN_HTTPS] = http_of(&p->conf->https);
+    return admin_new(&p->admin, &ac);
+}

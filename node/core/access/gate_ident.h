@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_CORE_ACCESS_GATE_IDENT_H
+#define COVEY_CORE_ACCESS_GATE_IDENT_H
+
+/* The identity of a session's client. */
+
+#include "node/rights/acl.h"
+#include "proto/record/record.h"
+
+/* What rules look at of a session besides its client id and user name. Of each life of a connection. */
+struct gate_ident {
+    uint64_t number; /* on this shard, never used again */
+    uint64_t edge;   /* the member that authorizes its packets and deliveries; 0: the node of the session */
+    uint8_t address[ACL_ADDRESS_N];
+    bool has_address;
+    bool is_superuser; /* no rule concerns it */
+    uint16_t cert_name_n;
+    uint16_t listener_n;
+    bool is_partial; /* only its names are known: an older release has stored the session */
+    void *reached;   /* what a feature that is asked about its messages waits for, see told_reach; or NULL */
+    struct acl *own; /* NULL: the client brought no rules; a reference */
+    uint8_t text[];  /* the certificate's name, and that of the listener */
+};
+
+/* What is stored of it, as views. i may be NULL. */
+struct record_identity gate_ident_record(const struct gate_ident *i);
+void gate_ident_free(struct gate_ident *i); /* NULL is fine */
+
+#endif

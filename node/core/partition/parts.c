@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/core/partition/parts.h"
+
+#include "node/core/partition/state.h"
+#include "node/core/shard_i.h"
+
+struct partition *partition_get(const struct shard *sh, uint32_t number)
+{
+    return sh->partitions->led[number];
+}
+
+struct persist *partition_persist(struct partition *p)
+{
+    return &p->persist;
+}
+
+struct subs *partition_subs(struct partition *p)
+{
+    return &p->subs;
+}
+
+uint64_t partition_time_offset(const struct partition *p)
+{
+    return p->time_offset;
+}
