@@ -468,6 +468,13 @@ mqtt:
   # Example: 30s
   #idle_timeout: 15s
 
+  # Whether a node that cannot serve a client for now says so in a CONNACK or DISCONNECT (answer),
+  # or only closes the connection (close). Use close for clients that give up after a refusal, such
+  # as MQTT.js and mosquitto_sub.
+  # Value: one of answer, close (reload)
+  # Example: close
+  #temporary_refusal: answer
+
   # QoS 1 and 2 messages that may be in flight to one client at a time; the client may ask for fewer
   # (Receive Maximum). Raise it when messages reach a distant client too slowly.
   # Value: a number from 1 to 65535 (reload)
@@ -1498,6 +1505,13 @@ cluster:
   # Value: a duration from 1s to 7d such as 500ms, 15s, 2h
   # Example: 10m
   #takeover_delay: 1m
+
+  # How long a node that is drained answers /readyz with 503 before it moves its clients; it does
+  # not wait if nobody has asked /readyz for a minute. Keep it above the time that your load
+  # balancer takes to notice.
+  # Value: a duration from 0s to 1h such as 500ms, 15s, 2h
+  # Example: 30s
+  #drain_delay: 10s
 
   # Clients that covey ctl cluster drain moves away in a second. Raise it to be done sooner: N
   # clients take N / this seconds.
