@@ -86,6 +86,8 @@ class Disks(SickCase):
             self.connected(nodes[0]).publish("big", bytes(500_000), qos=1)
         ballast, room = pathlib.Path(folder, "ballast"), os.statvfs(folder)
         ballast.write_bytes(bytes(room.f_bavail * room.f_frsize - (1 << 20)))
+        publisher = self.connected(nodes[0], timeout=30)
+        until(lambda: publisher.publish("big", bytes(50_000), qos=1) and "raft room_low" in nodes[2].log(), 60, nodes[2].log)
         self.await_no_leads(nodes, 2, devices)
         self.await_health(nodes, 1, "covey@n3: store_full: ", "covey@n1: ", "Enlarge the disk")
         self.assertEqual([self.get(nodes, i, "/readyz")[0] for i in range(3)], [200, 200, 503])
