@@ -127,7 +127,7 @@ struct admin_env {
     struct switch_table *switches;
     struct setting_table *stored_settings;
     struct bridges_cluster *bridges_cluster; /* NULL before its first tick */
-    char settings_fault[ALARM_MESSAGE_MAX]; /* why the last change of them is not in force; "": it is */
+    char settings_fault[ALARM_MESSAGE_MAX];  /* why the last change of them is not in force; "": it is */
     struct timeline *timeline;
     struct topic_tree *topic_tree;     /* NULL: nobody looks at it */
     struct herald *herald;             /* NULL: $SYS is not published */

@@ -150,7 +150,8 @@ void everywhere_follow(struct call *c)
     bool is_one = c->command->flags & COMMAND_FINDS;
     bool is_list = c->command->flags & COMMAND_LISTS ||
                    (c->command->flags & COMMAND_NODES && call_has(c, "--all-nodes"));
-    if (c->is_remote || (c->status && (c->command->flags & (COMMAND_LISTS | COMMAND_NEEDS_ALL)) == COMMAND_LISTS) ||
+    if (c->is_remote ||
+        (c->status && (c->command->flags & (COMMAND_LISTS | COMMAND_NEEDS_ALL)) == COMMAND_LISTS) ||
         (!is_list && !(is_one && c->is_not_found)))
         return;
     json_t *names = fan_others(c->env);

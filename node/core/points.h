@@ -418,15 +418,16 @@ struct told_end {
  * the other features at the leader. packet_out and delivered are told amid a delivery. */
 #define POINTS_OF_CONN(X) \
     X(packet_in) X(packet_out) X(publish_in) X(delivered) X(connected) X(disconnected) X(closed)
-#define POINTS_TOLD(X)                                                                                   \
-    X(watched)                                                                                           \
-    X(delay_over)                                                                                        \
-    X(publish_taken)                                                                                     \
-    X(connect)                                                                                           \
-    X(authenticated) X(refused) X(edge_opened) X(connection_lost) X(authorized) X(subscribed)            \
-        X(unsubscribed) X(session_created) X(session_resumed) X(session_taken_over) X(session_suspended) \
-            X(session_reopened) X(tunnel_opened) X(session_ended) X(command) X(turn) X(tick) X(settings) \
-                X(end)
+#define POINTS_TOLD(X)                                                                                     \
+    X(watched)                                                                                             \
+    X(delay_over)                                                                                          \
+    X(publish_taken)                                                                                       \
+    X(connect)                                                                                             \
+    X(authenticated)                                                                                       \
+    X(refused)                                                                                             \
+    X(edge_opened) X(connection_lost) X(authorized) X(subscribed) X(unsubscribed) X(session_created)       \
+        X(session_resumed) X(session_taken_over) X(session_suspended) X(session_reopened) X(tunnel_opened) \
+            X(session_ended) X(command) X(turn) X(tick) X(settings) X(end)
 
 enum point {
 #define X(id) POINT_##id,

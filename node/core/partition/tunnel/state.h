@@ -41,7 +41,7 @@ struct edge {
     bool decides;      /* the leader of the last tunnel takes verdicts */
     bool drops_will;
     bool has_disconnect; /* the client has sent one */
-    bool was_opened;   /* a leader may have acted on the CONNECT */
+    bool was_opened;     /* a leader may have acted on the CONNECT */
     uint8_t partition;
     uint8_t state;    /* enum edge_state */
     uint8_t conn_end; /* enum conn_end, once conn is NULL */
