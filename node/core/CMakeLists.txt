@@ -62,6 +62,7 @@ covey_library(NAME node_core SOURCES
   pace.c
   partition/acl_digests.c
   partition/announce.c
+  partition/blobs.c
   partition/clock.c
   partition/dispatch.c
   partition/tunnel/edge.c
@@ -121,6 +122,7 @@ covey_library(NAME node_core SOURCES
   session/pump.c
   session/queue_chunk.c
   session/queue_disk.c
+  session/queue_state.c
   session/session.c
   session/session_life.c
   session/session_load.c

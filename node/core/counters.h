@@ -163,6 +163,8 @@
     X(STREAM_RESETS, "partitions.streams.reset")                         \
     X(TUNNELS_REOPENED, "partitions.tunnels.reopened")                   \
     X(TUNNELS_GIVEN_UP, "partitions.tunnels.given_up")                   \
+    X(BLOBS_STORED, "partitions.blobs.stored")                           \
+    X(BLOBS_DELETED, "partitions.blobs.deleted")                         \
     X(PARTITIONS_OPENED, "partitions.opened")                            \
     X(SHARD_MALFORMED, "partitions.messages.malformed")                  \
     X(WILL_PUBLISHED, "messages.will.published")                         \

@@ -34,6 +34,7 @@ struct pipe_end {
 /* The settings of a cluster that decide how its mechanisms meet. */
 struct world_timers {
     uint32_t forward_ms, gather_ms;                /* see struct partition_conf */
+    uint32_t blob_bytes;                           /* as in struct partition_conf */
     uint32_t election_ms, lead_back_ms, log_bytes; /* see struct multiraft_conf */
     bool has_rounds;
 };

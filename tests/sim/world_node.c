@@ -91,6 +91,7 @@ static struct partition_conf partitions_of(const struct world_node *n)
                                    .claim_ms = 500,
                                    .forward_ms = n->world->timers.forward_ms,
                                    .gather_ms = n->world->timers.gather_ms,
+                                   .blob_bytes = n->world->timers.blob_bytes,
                                    .takeover_ms = 20000,
                                    .replicator = n->replicator};
 }

@@ -2,6 +2,7 @@
 #include "node/admin/backup/scan.h"
 
 #include "node/admin/command/dump.h"
+#include "node/core/partition/blobs.h"
 #include "node/admin/kit/account_table.h"
 #include "node/admin/rules/export_secrets.h"
 #include "node/core/retain/state.h"
@@ -199,20 +200,31 @@ static uint64_t state_add(struct scan *s, struct bytes number)
     return state.low + state.states.n;
 }
 
-static bool chunk_add(struct scan *s, const struct store_walk *w)
+static bool chunk_copy(struct scan *s, struct bytes first, struct bytes chunk)
 {
-    uint8_t *copy = entry_add(s, DUMP_QUEUE_CHUNK, behind_prefix(w), w->value);
+    uint8_t *copy = entry_add(s, DUMP_QUEUE_CHUNK, first, chunk);
     struct chunk_entry e;
     struct cursor c;
-    if (!chunk_open(&c, w->value))
+    if (!chunk_open(&c, chunk))
         return false;
     while (s->ahead_ms && cursor_left(&c)) {
         if (!chunk_entry_take(&c, 0, &e))
             return false;
-        msg_record_shift(copy + (c.p - w->value.p) - msg_record_size(e.msg), s->ahead_ms);
+        msg_record_shift(copy + (c.p - chunk.p) - msg_record_size(e.msg), s->ahead_ms);
         msg_unref(e.msg);
     }
     return true;
+}
+
+/* A backup has no blobs, because its sessions may come to other partitions. */
+static bool chunk_add(struct scan *s, const struct store_walk *w)
+{
+    struct bytes chunk = w->value;
+    struct buffer expanded = {0};
+    const bool is_sound =
+        blob_chunk_expand(s->reader, &chunk, &expanded) && chunk_copy(s, behind_prefix(w), chunk);
+    buffer_fini(&expanded);
+    return is_sound;
 }
 
 /* A chunk never changes, and is deleted when its messages are delivered. So later snapshots have all that the

@@ -195,6 +195,8 @@ const struct family families[] = {
      "Streams between partitions that were closed with unanswered messages, which are sent again."},
     {"partitions.tunnels.*", "covey_partition_tunnels_total", "event", 0,
      "Connections that went on at a leader after a failover, or were closed because they had no leader."},
+    {"partitions.blobs.*", "covey_partition_blobs_total", "event", 0,
+     "Large messages that were stored once for many queues of a partition, and deleted again."},
     {"partitions.opened", "covey_partitions_opened_total", NULL, 0,
      "Times that this node has begun to lead a partition."},
     {"cluster.frames.refused", "covey_cluster_frames_refused_total", NULL, 0, "Frames that made no sense."},

@@ -44,10 +44,11 @@ struct partition_conf {
     const struct partition_key *key_before; /* when the store was last used; NULL: the same key */
 
     uint32_t barrier_ms, claim_ms, forward_ms; /* as in struct mesh_conf */
-    uint64_t takeover_ms;                      /* see mirror/takeover.h */
-    uint32_t gather_ms;                        /* see gather.h */
-    bool takes_clean; /* clean sessions are replicated too, so that tests can send every client through a
-                         tunnel */
+    uint32_t blob_bytes;  /* a payload of this size for many queues is stored once, see blobs.h; 0: none is */
+    uint64_t takeover_ms; /* see mirror/takeover.h */
+    uint32_t gather_ms;   /* see gather.h */
+    bool takes_clean;     /* clean sessions are replicated too, so that tests can send every client through a
+                             tunnel */
     const struct replicator *replicator;
 };
 

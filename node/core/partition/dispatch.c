@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "node/core/backlog/consumer.h"
+#include "node/core/partition/blobs.h"
 #include "node/core/backlog/groups.h"
 #include "node/core/backlog/member.h"
 #include "node/core/partition/acl_digests.h"
@@ -124,6 +125,7 @@ void partitions_tick(struct shard *sh)
         imports_tick_first(p);
         takeover_tick(p);
         receipts_tick(p);
+        blobs_tick(p);
     }
 }
 

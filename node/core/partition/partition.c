@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "node/core/backlog/groups.h"
+#include "node/core/partition/blobs.h"
 #include "node/core/partition/mirror/takeover.h"
 #include "node/core/partition/announce.h"
 #include "node/core/partition/clock.h"
@@ -150,6 +151,7 @@ void partition_open(struct shard *sh, const struct leadership *lead, struct stor
     for (uint32_t i = 0; i < sh->partitions->forgotten_n; i++)
         partition_forget(p, sh->partitions->forgotten[i]);
     source_pump(&p->source);
+    blobs_tick(p);
 }
 
 void partition_set_room(struct shard *sh, const struct leadership *lead, bool has_room)
@@ -202,6 +204,7 @@ static void batch_submit(struct partition *p)
                                  .arg = mem_dup(&p->lead, sizeof p->lead)});
     p->queued_bytes = 0;
     persist_seal_replicated(&p->persist, &b);
+    blobs_seal(p, &b);
     /* The next leader would drop a message below a stored mark as a duplicate, so none may stay behind. */
     CHECK(!p->marks.is_raised || list_is_empty(&p->persist.sessions));
     stream_marks_seal(&p->marks, &b);

@@ -7,6 +7,7 @@
 
 #include "node/core/conn.h"
 #include "node/core/partition/conf.h"
+#include "node/core/partition/blobs_state.h"
 #include "node/core/partition/stream/state.h"
 #include "node/core/roam/peers.h"
 #include "node/core/session/state.h"
@@ -45,6 +46,7 @@ struct partition {
     struct high_water_marks marks;
     struct receipts receipts;
     struct announcer announcer;
+    struct blobs blobs;
     uint64_t batches_sealed, batches_stored;
     uint64_t queued_bytes; /* about what messages add to the next batch */
     uint64_t last_check_ms,

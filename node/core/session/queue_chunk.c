@@ -5,13 +5,18 @@
 
 enum { ENTRY_FIXED = 8 + 1 + 2, UID_N = 8, HAS_UID = 1 << 4 };
 
-size_t chunk_entry_size(const struct slot *slot)
+size_t chunk_head_size(const struct slot *slot)
 {
     size_t uid_n = slot->msg->uid ? UID_N : 0;
-    return ENTRY_FIXED + uid_n + 4u * slot->ids_n + msg_record_size(slot->msg);
+    return ENTRY_FIXED + uid_n + 4u * slot->ids_n;
 }
 
-uint8_t *chunk_entry_put(uint8_t *p, uint64_t seq, const struct slot *slot, uint64_t ahead_ms)
+size_t chunk_entry_size(const struct slot *slot)
+{
+    return chunk_head_size(slot) + msg_record_size(slot->msg);
+}
+
+uint8_t *chunk_head_put(uint8_t *p, uint64_t seq, const struct slot *slot)
 {
     p = be64_put(p, seq);
     *p++ = (uint8_t)(slot->qos | slot->retain << 2 | slot->hold << 3 | (slot->msg->uid ? HAS_UID : 0));
@@ -20,7 +25,12 @@ uint8_t *chunk_entry_put(uint8_t *p, uint64_t seq, const struct slot *slot, uint
     p = be16_put(p, slot->ids_n);
     for (uint32_t i = 0; i < slot->ids_n; i++)
         p = be32_put(p, slot_ids(slot)[i]);
-    return msg_record_put_ahead(p, slot->msg, ahead_ms);
+    return p;
+}
+
+uint8_t *chunk_entry_put(uint8_t *p, uint64_t seq, const struct slot *slot, uint64_t ahead_ms)
+{
+    return msg_record_put_ahead(chunk_head_put(p, seq, slot), slot->msg, ahead_ms);
 }
 
 bool chunk_open(struct cursor *c, struct bytes chunk)

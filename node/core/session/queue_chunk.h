@@ -19,6 +19,9 @@ struct chunk_entry {
 /* ahead_ms: how far the clock of the chunk is ahead of the node's own time. */
 size_t chunk_entry_size(const struct slot *slot);
 uint8_t *chunk_entry_put(uint8_t *p, uint64_t seq, const struct slot *slot, uint64_t ahead_ms);
+/* The part of an entry before its message record. */
+size_t chunk_head_size(const struct slot *slot);
+uint8_t *chunk_head_put(uint8_t *p, uint64_t seq, const struct slot *slot);
 
 /* Puts c at the first entry. False from either function: the chunk is malformed. */
 bool chunk_open(struct cursor *c, struct bytes chunk);

@@ -2,6 +2,7 @@
 #include "node/core/session/queue_disk.h"
 
 #include "node/core/deliver.h"
+#include "node/core/partition/blobs.h"
 #include "node/core/backlog/backlog.h"
 #include "node/core/note.h"
 #include "node/core/partition/state.h"
@@ -94,23 +95,39 @@ bool queue_may_wait(const struct session *s)
            s->shard->node->conf.partitions.gather_ms && !session_partition(s)->marks.is_raised;
 }
 
+static void slot_on_sealed(struct session *s, struct slot *slot)
+{
+    COUNT(s->shard, MESSAGES_STORED);
+    if (slot->pending)
+        persist_wait_sealed(session_persist(s), slot->pending);
+    slot->pending = NULL;
+}
+
 /* One chunk from `seq` on; answers where the next begins. */
 static uint64_t chunk_seal(struct session *s, struct store_batch *b, uint64_t seq, uint64_t end)
 {
     struct sendq *q = s->q;
     uint64_t first = 0, last = 0, stop = seq;
     size_t size = 1;
+    uint8_t key[KEY_N];
     for (; stop < end && size < CHUNK_BYTES_MAX; stop++) {
-        const struct slot *slot = sendq_find(q, stop);
+        struct slot *slot = sendq_find(q, stop);
         if (!slot || !is_to_store(slot))
             continue;
+        if (s->partition && blob_is_wanted(session_partition(s), slot)) {
+            if (first)
+                break;
+            blob_chunk_put(session_partition(s), b, queue_key(key, s, stop), stop, slot);
+            slot_on_sealed(s, slot);
+            chunk_add(q, stop, stop);
+            return stop + 1;
+        }
         first = first ? first : stop;
         last = stop;
         size += chunk_entry_size(slot);
     }
     if (!first)
         return stop;
-    uint8_t key[KEY_N];
     uint8_t *p = store_batch_reserve(b, STORE_QUEUE, queue_key(key, s, first), (uint32_t)size);
     *p++ = CHUNK_VERSION;
     for (uint64_t i = first; i <= last; i++) {
@@ -118,79 +135,10 @@ static uint64_t chunk_seal(struct session *s, struct store_batch *b, uint64_t se
         if (!slot || !is_to_store(slot))
             continue;
         p = chunk_entry_put(p, i, slot, session_time_offset(s));
-        COUNT(s->shard, MESSAGES_STORED);
-        if (slot->pending)
-            persist_wait_sealed(session_persist(s), slot->pending);
-        slot->pending = NULL;
+        slot_on_sealed(s, slot);
     }
     chunk_add(q, first, last);
     return stop;
-}
-
-/* What waits only for this batch is sent as soon as that is stored, and counts as sent: after a sudden end of
- * the node nobody else could tell that the client may have it. Where this ends. */
-static uint64_t sent_soon(const struct session *s)
-{
-    const struct sendq *q = s->q;
-    if (!s->conn || q->inflight >= s->inflight_max)
-        return q->sent;
-    uint64_t end = q->sent + s->inflight_max - q->inflight;
-    return end < q->win.end ? end : q->win.end;
-}
-
-static bool is_sent_soon(const struct slot *slot, uint64_t seq, uint64_t soon)
-{
-    return seq < soon && slot->state == SLOT_READY && slot->msg && slot->qos == 2;
-}
-
-/* How many slots from low on have a state worth keeping. Not only what is before q->sent: that goes back to
- * low when the client comes again, while what is behind it may be released or done. */
-static uint32_t states_count(const struct sendq *q, uint64_t soon)
-{
-    uint64_t end = q->win.end;
-    if (end > sendq_low(q) + UINT16_MAX)
-        end = sendq_low(q) + UINT16_MAX;
-    while (end > sendq_low(q) && ring_at(&q->win, end - 1)->state == SLOT_READY &&
-           !is_sent_soon(ring_at(&q->win, end - 1), end - 1, soon))
-        end--;
-    return (uint32_t)(end - sendq_low(q));
-}
-
-static void state_seal(struct session *s, struct store_batch *b, uint64_t reserved)
-{
-    struct sendq *q = s->q;
-    /* The record counts the messages that the store has, and that wait when it is loaded. */
-    uint64_t soon = q ? sent_soon(s) : 0,
-             queued = q && q->queued > q->transient ? q->queued - q->transient : 0;
-    uint64_t queued_bytes =
-        queued && q->queued_bytes > q->transient_bytes ? q->queued_bytes - q->transient_bytes : 0;
-    uint32_t states = q ? states_count(q, soon) : 0;
-    uint32_t ids = s->rx2 ? s->rx2->n : 0;
-    uint8_t key[8];
-    be64_put(key, s->number);
-    for (uint64_t seq = q ? q->sent : 0; seq < soon; seq++) {
-        const struct slot *slot = ring_at(&q->win, seq);
-        if (!is_sent_soon(slot, seq, soon))
-            continue;
-        queued -= queued > 0;
-        queued_bytes -= queued_bytes > msg_size(slot->msg) ? msg_size(slot->msg) : queued_bytes;
-    }
-    uint8_t *p = store_batch_reserve(b, STORE_STATE, bytes_of(key, 8), 1 + 4 * 8 + 4 + states + 4 + 2 * ids);
-    *p++ = QUEUE_STATE_VERSION;
-    p = be64_put(p, q ? sendq_low(q) : 1);
-    p = be64_put(p, q ? reserved : 1);
-    p = be64_put(p, queued);
-    p = be64_put(p, queued_bytes);
-    p = be32_put(p, states);
-    for (uint64_t seq = q ? sendq_low(q) : 0, end = seq + states; seq < end; seq++) {
-        const struct slot *slot = ring_at(&q->win, seq);
-        *p++ = is_sent_soon(slot, seq, soon) ? SLOT_SENT : slot->state;
-    }
-    p = be32_put(p, ids);
-    for (uint32_t i = 0; ids && i <= s->rx2->mask; i++) {
-        if (s->rx2->v[i].id)
-            p = be16_put(p, s->rx2->v[i].id);
-    }
 }
 
 void queue_seal(struct session *s, struct store_batch *b, struct sealed *out)
@@ -211,7 +159,7 @@ void queue_seal(struct session *s, struct store_batch *b, struct sealed *out)
         out->reserved = q->next + RESERVE_AHEAD;
     }
     if (s->state_dirty || b->ops > ops)
-        state_seal(s, b, out->reserved);
+        queue_state_seal(s, b, out->reserved);
     else
         out->reserved = 0;
     s->state_dirty = 0;
@@ -326,9 +274,11 @@ static void chunk_take(struct session *s, uint64_t first, struct bytes value)
 {
     struct cursor c;
     uint64_t last = first;
-    bool good = chunk_open(&c, value);
+    struct buffer expanded = {0};
+    bool good = blob_chunk_expand(reader_of(s), &value, &expanded) && chunk_open(&c, value);
     while (good && cursor_left(&c))
         good = entry_take(s, &c, &last);
+    buffer_fini(&expanded);
     if (!good) {
         s->q->is_damaged = true;
         log_corrupt(s);

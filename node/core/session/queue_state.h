@@ -35,4 +35,10 @@ static inline void queue_state_update(uint8_t *record, const struct queue_state 
     be64_put(be64_put(be64_put(be64_put(record + 1, s->low), s->reserved), s->queued), s->queued_bytes);
 }
 
+struct session;
+struct store_batch;
+
+/* Puts the session's record into the batch. */
+void queue_state_seal(struct session *s, struct store_batch *b, uint64_t reserved);
+
 #endif

@@ -24,7 +24,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { PARTITIONS = REPLICATION_PARTITIONS, LOOK_MS = 100 };
+enum { PARTITIONS = REPLICATION_PARTITIONS, LOOK_MS = 100, BLOB_BYTES = 4096 };
 
 struct replication {
     struct replication_conf conf;
@@ -347,6 +347,7 @@ enum err replication_new(struct replication **out, struct partition_conf *partit
                                           .claim_ms = cluster->mesh.claim_ms,
                                           .forward_ms = cluster->mesh.forward_ms,
                                           .gather_ms = conf->gather_ms,
+                                          .blob_bytes = BLOB_BYTES,
                                           .takeover_ms = conf->takeover_ms,
                                           .replicator = &r->replicator};
     struct mailbox *mailbox = aligned_alloc(_Alignof(struct mailbox), sizeof *mailbox);

@@ -210,6 +210,7 @@ static struct world_timers timers_draw(uint64_t dice)
         run.has_only_breaks ? UINT32_MAX : one_of(&dice, (const uint32_t[]){1000, 5000, 60000, 60000});
     t.log_bytes = one_of(&dice, (const uint32_t[]){2 << 10, 32 << 10, 32 << 20, 32 << 20});
     t.has_rounds = one_of(&dice, (const uint32_t[]){0, 1, 1, 1});
+    t.blob_bytes = one_of(&dice, (const uint32_t[]){0, 0, 1, 2}); /* payloads are numbers */
     return t;
 }
 
