@@ -56,6 +56,7 @@ static const struct ctl_listing listings[] = {
     {PAGES("alarms", "list", "/alarms", ALARM)},
     {PAGES("alarms", "history", "/alarms", "name node activate_at deactivate_at message"),
      .fixed = "activated=false"},
+    {ARRAY("auth", "sources", "/user_sources", "name status type server node error")},
     {PAGES("bridges", "list", "/bridges", "name node state server out in dropped error")},
     {PAGES("ban", "list", "/banned", "as who by at until reason")},
     {PAGES("slow_subs", "list", "/slow_subscriptions", "timespan clientid topic node last_update_time")},
