@@ -138,10 +138,10 @@ CURL *client_connect_server(const struct connector_conf *conf, uint16_t port, ui
     option_server_split(conf->connector, has_tls ? tls_port : port, host, &port);
     snprintf(url, sizeof url, strchr(host, ':') ? "%s://[%s]:%u" : "%s://%s:%u", has_tls ? "https" : "http",
              host, port);
-    return client_connect(conf, url, error);
+    return client_connect_url(conf, url, error);
 }
 
-CURL *client_connect(const struct connector_conf *conf, const char *url, char error[CONNECTOR_ERROR_MAX])
+CURL *client_connect_url(const struct connector_conf *conf, const char *url, char error[CONNECTOR_ERROR_MAX])
 {
     CURL *e = curl_easy_init();
     client_prepare(e, conf);

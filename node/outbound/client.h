@@ -33,7 +33,7 @@ void client_response_capture(CURL *e, struct client_response *a, size_t max);
 
 /* Opens a raw connection: TCP for an http:// URL, TLS for https://. Returns NULL and fills `error` on
  * failure. */
-CURL *client_connect(const struct connector_conf *conf, const char *url, char error[CONNECTOR_ERROR_MAX]);
+CURL *client_connect_url(const struct connector_conf *conf, const char *url, char error[CONNECTOR_ERROR_MAX]);
 /* Opens a raw connection to the connector's "server", with TLS if "ssl.enable" is set. `port` and `tls_port`
  * are the default ports. */
 CURL *client_connect_server(const struct connector_conf *conf, uint16_t port, uint16_t tls_port,

@@ -391,7 +391,7 @@ static void http_send(void *instance, struct send_job *const *jobs, uint32_t n)
 static bool http_probe(void *instance, char error[CONNECTOR_ERROR_MAX])
 {
     struct http *h = instance;
-    CURL *e = client_connect(&h->conf, option_text(h->conf.connector, "url", ""), error);
+    CURL *e = client_connect_url(&h->conf, option_text(h->conf.connector, "url", ""), error);
     if (e)
         curl_easy_cleanup(e);
     return e != NULL;
