@@ -66,11 +66,14 @@ class Drain(ClusterCase):
             self.assertTrue(client.connack.session_present)
             self.assertEqual([int(client.recv_publish(timeout=WAIT).payload) for _ in range(10)], list(range(10)))
 
-    def test_it_ends_while_another_node_is_stopped(self):
+    def test_it_waits_while_its_replicas_are_needed(self):
         nodes, client_id = self.drained(), unique("c")
         self.connected(nodes[0], client_id, LONG).disconnect()
         self.assertEqual(nodes[2].stop(), 0)
-        done = self.drain(nodes[0], "--wait", "30")
+        done = self.drain(nodes[0], "--wait", "3")
+        self.assertEqual((done.returncode, "still needed" in done.stdout), (1, True), done.stdout + done.stderr)
+        nodes[2].start()
+        done = self.drain(nodes[0], "--wait", "60")
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         self.assertTrue(self.connected(nodes[1], client_id, LONG, clean=False).connack.session_present)
 

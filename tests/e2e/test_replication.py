@@ -196,7 +196,7 @@ class Library(unittest.TestCase):
         """Runs cmake/CoveyRaft.cmake against a libraft with this header."""
         folder = harness.scratch()
         for name, text in (("raft.h", header), ("libraft.a", ""), ("CMakeLists.txt", f"""cmake_minimum_required(VERSION 3.25)
-project(probe NONE)
+project(probe C)
 set(RAFT_INCLUDE ${{CMAKE_SOURCE_DIR}})
 set(RAFT_ARCHIVE ${{CMAKE_SOURCE_DIR}}/libraft.a)
 include("{harness.ROOT}/cmake/CoveyRaft.cmake")
@@ -210,7 +210,8 @@ include("{harness.ROOT}/cmake/CoveyRaft.cmake")
         def header(minor, release):
             return f"#define RAFT_VERSION_MAJOR 0\n#define RAFT_VERSION_MINOR {minor}\n#define RAFT_VERSION_RELEASE {release}\n"
         step = "int raft_step(struct raft *r);\n"
-        self.assertEqual(self.configure(header(22, 1) + step), (0, ""))
+        status, said = self.configure(header(22, 1) + step)     # its archive is empty
+        self.assertEqual((status, "does not behave like release 0.22.1" in said), (1, True), said)
         for text in ("", header(15, 0), header(22, 0) + step, header(23, 0)):
             status, said = self.configure(text)
             self.assertEqual(status, 1)
