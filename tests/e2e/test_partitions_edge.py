@@ -58,8 +58,8 @@ class TestOperator(PartitionCase):
         nodes = self.replicated()
         self.stored(nodes[0], "lamp").disconnect()
         leader = next(nodes[i] for i in range(3) if nodes.sessions(i, "lamp"))
-        self.assertEqual(leader.cli("ctl", "trace", "start", "client", "lamp", "--to", "t").returncode, 0)
         for n, node in enumerate(nodes):
+            self.assertEqual(node.cli("ctl", "trace", "start", "client", "lamp", "--to", "t").returncode, 0)
             lamp = self.stored(node, "lamp")
             lamp.subscribe("room/+", qos=1)
             lamp.publish(f"room/{n}", b"on", qos=1)
@@ -69,9 +69,9 @@ class TestOperator(PartitionCase):
                              rf"^Yes: .* to room/{n} .* sent to lamp")
             self.assertEqual(leader.cli("ctl", "clients", "kick", "lamp").stdout, "ok\n")
             lamp.expect_disconnect(0x98)
-        self.assertEqual(leader.cli("ctl", "trace", "stop", "t").stdout, "ok\n")
-        trace = pathlib.Path(leader.data, "trace", "t.log").read_text(encoding="utf-8")
-        for n in range(3):
+        for n, node in enumerate(nodes):
+            self.assertEqual(node.cli("ctl", "trace", "stop", "t").stdout, "ok\n")
+            trace = pathlib.Path(node.data, "trace", "t.log").read_text(encoding="utf-8")
             self.assertIn(f'received PUBLISH topic="room/{n}"', trace)
             self.assertIn(f'sent PUBLISH topic="room/{n}"', trace)
         edge = next(node for node in nodes if node is not leader)
