@@ -36,12 +36,13 @@ static void bridge_split(struct emqx *e, const struct bridge_type *type, const c
             continue;
         const char *key = item->path + strlen(under) + 1;
         if (import_is_among(key, type->parameters))
-            item->path = import_text(e->i, "%s.parameters.%s", action,
-                                     import_is_among(key, "kafka.*") ? key + strlen("kafka.") : key);
+            hocon_move(&e->conf, item,
+                       import_text(e->i, "%s.parameters.%s", action,
+                                   import_is_among(key, "kafka.*") ? key + strlen("kafka.") : key));
         else if (import_is_among(key, "enable local_topic resource_opts.*"))
-            item->path = import_text(e->i, "%s.%s", action, key);
+            hocon_move(&e->conf, item, import_text(e->i, "%s.%s", action, key));
         else
-            item->path = import_text(e->i, "%s.%s", connector, key);
+            hocon_move(&e->conf, item, import_text(e->i, "%s.%s", connector, key));
     }
     item_add(e, at, import_text(e->i, "%s.connector", action), name);
 }
@@ -106,11 +107,12 @@ void emqx_records_update(struct emqx *e)
     for (struct hocon_item *item = e->conf.v; item < e->conf.v + e->conf.n; item++) {
         const char *path = item->path, *inner = strstr(path, ".parameters.");
         if (inner && import_is_among(path, "connectors.redis.*"))
-            item->path =
-                import_text(e->i, "%.*s%s", (int)(inner - path), path, inner + strlen(".parameters"));
+            hocon_move(&e->conf, item,
+                       import_text(e->i, "%.*s%s", (int)(inner - path), path, inner + strlen(".parameters")));
         for (size_t k = 0; k < array_len(names); k++)
             if (strncmp(path, names[k][0], strlen(names[k][0])) == 0)
-                item->path = import_text(e->i, "%s%s", names[k][1], path + strlen(names[k][0]));
+                hocon_move(&e->conf, item,
+                           import_text(e->i, "%s%s", names[k][1], path + strlen(names[k][0])));
     }
     for (const struct bridge_type *t = bridge_types; t < bridge_types + array_len(bridge_types); t++)
         for (const char *const *under = hocon_members(&e->conf, import_text(e->i, "bridges.%s", t->theirs));

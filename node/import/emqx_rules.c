@@ -59,8 +59,8 @@ static const char *ssl_settle(struct emqx *e, const char *under)
 /* NULL, or why Covey cannot know a value of the record. */
 static const char *values_check(struct emqx *e, const char *under)
 {
-    for (const struct hocon_item *item = e->conf.v; item < e->conf.v + e->conf.n; item++) {
-        if (item->is_done || !hocon_is_within(item->path, under))
+    hocon_each (item, &e->conf, under) {
+        if (item->is_done)
             continue;
         if (item->is_unsure)
             return import_text(e->i, "%s refers to a variable or another setting", item->name);
@@ -104,8 +104,8 @@ static bool key_leave_out(struct emqx *e, const char *under, const char *problem
         if (*p != ']')
             *out++ = *p == '[' ? '.' : *p;
     *out = 0;
-    for (size_t n = 0; n < e->conf.n; n++)
-        has_some |= !e->conf.v[n].is_done && hocon_is_within(e->conf.v[n].path, path);
+    hocon_each (item, &e->conf, path)
+        has_some |= !item->is_done;
     if (!has_some || !hocon_is_within(path, under) || !path[strlen(under)])
         return false;
     hocon_leave_out(&e->conf, path, path + strlen(under) + 1,

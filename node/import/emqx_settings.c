@@ -61,7 +61,7 @@ void emqx_version_settle(struct emqx *e)
         has_old |=
             import_is_among(item->path, "listener.* zone.* allow_anonymous acl_nomatch acl_file auth.*");
         has_new |= import_is_among(item->path, "listeners.* zones.* authentication* authorization.*");
-        item->path = path_update(e->i, item->path);
+        hocon_move(&e->conf, item, path_update(e->i, item->path));
     }
     e->is_5 |= has_new && !e->is_4;
     e->is_4 |= has_old && !e->is_5;

@@ -17,6 +17,7 @@ struct hocon_item {
     const char *name;  /* the path as the file has it */
     const char *value; /* a list has one element a line */
     struct import_place at;
+    json_int_t serial; /* grows with each item that is added */
     bool is_list;
     bool is_quoted;
     bool is_unsure; /* the value refers to a variable or to another setting */
@@ -27,6 +28,8 @@ struct hocon {
     struct import *i;
     struct hocon_item *v;
     size_t n;
+    json_t *index; /* for each path: the sorted serials of the items that are or were at and below it */
+    json_int_t serial;
 };
 
 void hocon_init(struct hocon *h, struct import *i);
@@ -36,7 +39,15 @@ bool hocon_read(struct hocon *h, const char *file, struct bytes text);
 bool hocon_read_value(struct hocon *h, struct import_place at, const char *path, struct bytes text);
 /* Adds one value; item.name is filled in. */
 void hocon_put(struct hocon *h, struct hocon_item item);
+/* Gives an item another path, which lives as long as the import. */
+void hocon_move(struct hocon *h, struct hocon_item *item, const char *path);
 void hocon_fini(struct hocon *h);
+
+/* The next item at or below a path, in their order; NULL: there is none. *at begins as 0. */
+struct hocon_item *hocon_next(const struct hocon *h, const char *path, size_t *at);
+#define hocon_each(item, h, path)                         \
+    for (size_t at_ = 0; at_ != SIZE_MAX; at_ = SIZE_MAX) \
+        for (struct hocon_item * item; (item = hocon_next(h, path, &at_));)
 
 /* The item "UNDER.NAME", or NAME if under is ""; NULL: there is none. */
 struct hocon_item *hocon_find(const struct hocon *h, const char *under, const char *name);

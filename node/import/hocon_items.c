@@ -4,6 +4,7 @@
 #include "proto/base/mem.h"
 #include "proto/topic/utf8.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 /* The list of items: replacing, finding and marking them. */
@@ -16,11 +17,59 @@ bool hocon_is_within(const char *path, const char *section)
     return strncmp(path, section, n) == 0 && (path[n] == '.' || path[n] == 0);
 }
 
+/* ---- the index ---- */
+
+static void index_add(struct hocon *h, const struct hocon_item *item)
+{
+    for (size_t n = strcspn(item->path, ".");; n += 1 + strcspn(item->path + n + 1, ".")) {
+        json_t *serials = json_object_getn(h->index, item->path, n);
+        if (!serials)
+            json_object_setn_new_nocheck(h->index, item->path, n, serials = json_array());
+        size_t at = 0;
+        for (size_t end = json_array_size(serials); at < end;) {
+            const size_t middle = (at + end) / 2;
+            if (json_integer_value(json_array_get(serials, middle)) < item->serial)
+                at = middle + 1;
+            else
+                end = middle;
+        }
+        if (json_integer_value(json_array_get(serials, at)) != item->serial)
+            json_array_insert_new(serials, at, json_integer(item->serial));
+        if (!item->path[n])
+            return;
+    }
+}
+
+static int serial_compare(const void *serial, const void *item)
+{
+    const json_int_t a = *(const json_int_t *)serial, b = ((const struct hocon_item *)item)->serial;
+    return (a > b) - (a < b);
+}
+
+struct hocon_item *hocon_next(const struct hocon *h, const char *path, size_t *at)
+{
+    const json_t *serials = json_object_get(h->index, path);
+    while (*at < json_array_size(serials)) {
+        const json_int_t serial = json_integer_value(json_array_get(serials, (*at)++));
+        struct hocon_item *item = bsearch(&serial, h->v, h->n, sizeof *h->v, serial_compare);
+        if (item && hocon_is_within(item->path, path))
+            return item;
+    }
+    return NULL;
+}
+
+void hocon_move(struct hocon *h, struct hocon_item *item, const char *path)
+{
+    item->path = path;
+    index_add(h, item);
+}
+
+/* ---- items ---- */
+
 /* A plain value leaves what is below its path: version 4 has both "a = 1" and "a.b = 2". */
 void hocon_put(struct hocon *h, struct hocon_item item)
 {
     bool is_null = !item.is_list && !item.is_quoted && strcmp(item.value, "null") == 0;
-    size_t kept = 0;
     if (!utf8_is_valid(bytes_str(item.path)) || !utf8_is_valid(bytes_str(item.value))) {
         import_fail(h->i, item.at, "this text is not UTF-8: save the file as UTF-8");
         return;
@@ -29,15 +78,14 @@ void hocon_put(struct hocon *h, struct hocon_item item)
         import_fail(h->i, item.at, "the name of this setting is too long");
         return;
     }
-    for (size_t n = 0; n < h->n; n++) {
-        const struct hocon_item *had = &h->v[n];
-        if (item.is_list || is_null ? !hocon_is_within(had->path, item.path)
-                                    : strcmp(had->path, item.path) != 0)
-            h->v[kept++] = *had;
-        else if (!had->is_list || *had->value)
+    hocon_each (had, h, item.path) {
+        if (!item.is_list && !is_null && strcmp(had->path, item.path) != 0)
+            continue;
+        if (!had->is_list || *had->value)
             import_leave_out(h->i, had->at, had->name, IMPORT_REPLACED);
+        memmove(had, had + 1, (size_t)(h->v + --h->n - had) * sizeof *had);
     }
-    h->n = kept;
+    item.serial = ++h->serial;
     item.name = item.path;
     if (is_null) {
         import_leave_out(h->i, item.at, item.name, "null sets nothing; nothing to do");
@@ -46,31 +94,31 @@ void hocon_put(struct hocon *h, struct hocon_item item)
     } else {
         h->v = mem_realloc(h->v, (h->n + 1) * sizeof *h->v);
         h->v[h->n++] = item;
+        index_add(h, &item);
     }
 }
 
 void hocon_init(struct hocon *h, struct import *i)
 {
     *h = (struct hocon){.i = i,
+                        .index = json_object(),
                         .v = mem_alloc(sizeof *h->v)}; /* loops compute v + n, which NULL does not allow */
 }
 
 void hocon_fini(struct hocon *h)
 {
     free(h->v);
+    json_decref(h->index);
 }
 
 struct hocon_item *hocon_find(const struct hocon *h, const char *under, const char *name)
 {
-    size_t under_n = strlen(under);
-    for (size_t n = h->n; n > 0; n--) {
-        const char *path = h->v[n - 1].path;
-        if (under_n && (strncmp(path, under, under_n) != 0 || path[under_n] != '.'))
-            continue;
-        if (strcmp(path + under_n + (under_n > 0), name) == 0)
-            return &h->v[n - 1];
-    }
-    return NULL;
+    char path[2 * PATH_BYTES_MAX];
+    struct hocon_item *last = NULL;
+    snprintf(path, sizeof path, "%s%s%s", under, *under ? "." : "", name);
+    hocon_each (item, h, path)
+        last = strcmp(item->path, path) == 0 ? item : last;
+    return last;
 }
 
 const struct hocon_item *hocon_take(struct hocon *h, const char *under, const char *name)
@@ -89,16 +137,13 @@ const char *hocon_take_value(struct hocon *h, const char *under, const char *nam
 
 void hocon_take_all(struct hocon *h, const char *path)
 {
-    for (size_t n = 0; n < h->n; n++)
-        h->v[n].is_done |= hocon_is_within(h->v[n].path, path);
+    hocon_each (item, h, path)
+        item->is_done = true;
 }
 
 struct hocon_item *hocon_first(const struct hocon *h, const char *path)
 {
-    for (size_t n = 0; n < h->n; n++)
-        if (hocon_is_within(h->v[n].path, path))
-            return &h->v[n];
-    return NULL;
+    return hocon_next(h, path, &(size_t){0});
 }
 
 /* Names that are no numbers count as 0, and so keep their order. */
@@ -109,35 +154,34 @@ static unsigned long number_of(const char *path)
 
 const char *const *hocon_members(const struct hocon *h, const char *path)
 {
-    const char **found = mem_zalloc((h->n + 1) * sizeof *found);
-    size_t found_n = 0, path_n = strlen(path);
-    for (size_t n = 0; n < h->n; n++) {
-        const char *below = h->v[n].path;
-        size_t at = found_n;
-        if (!hocon_is_within(below, path) || !below[path_n])
+    const char **found = mem_zalloc((json_array_size(json_object_get(h->index, path)) + 1) * sizeof *found);
+    size_t found_n = 0, path_n = strlen(path), at;
+    json_t *seen = json_object();
+    hocon_each (item, h, path) {
+        const char *below = item->path;
+        const size_t n = below[path_n] ? path_n + 1 + strcspn(below + path_n + 1, ".") : 0;
+        if (!n || json_object_getn(seen, below, n))
             continue;
-        while (at && !hocon_is_within(below, found[at - 1]))
-            at--;
-        if (at)
-            continue;
-        const char *member = import_keep(h->i, below, path_n + 1 + strcspn(below + path_n + 1, "."));
+        json_object_setn_new_nocheck(seen, below, n, json_true());
+        const char *member = import_keep(h->i, below, n);
         for (at = found_n++; at && number_of(found[at - 1]) > number_of(member); at--)
             found[at] = found[at - 1];
         found[at] = member;
     }
     const void *kept = import_keep(h->i, (const void *)found, (found_n + 1) * sizeof *found);
     free((void *)found);
+    json_decref(seen);
     return (const char *const *)kept;
 }
 
 void hocon_leave_out(struct hocon *h, const char *path, const char *name, const char *why)
 {
-    for (size_t n = 0; n < h->n; n++) {
-        if (h->v[n].is_done || !hocon_is_within(h->v[n].path, path))
+    hocon_each (item, h, path) {
+        if (item->is_done)
             continue;
-        h->v[n].is_done = true;
-        h->v[n].is_unsure = false; /* nobody reads its value */
-        import_leave_out(h->i, h->v[n].at, name, why);
+        item->is_done = true;
+        item->is_unsure = false; /* nobody reads its value */
+        import_leave_out(h->i, item->at, name, why);
     }
 }
 
