@@ -11,7 +11,8 @@ covey_library(NAME node_import
     emqx_jwt.c
     emqx_listeners.c
     emqx_mounts.c
-    emqx_plugins.c
+    emqx_plugin_http.c
+  emqx_plugins.c
     emqx_releases.c
     emqx_rules.c
     emqx_settings.c

@@ -237,8 +237,8 @@ static const char *methods_of(const struct authn *a, const struct chain *c)
     if (a->has_jwt || a->has_sources || a->e->plugin_logins) {
         const char *own = c->has_some ? c->methods : has_users || !a->e->plugin_logins ? of_users : "";
         const char *all =
-            import_text(a->e->i, "%s%s%s", a->e->plugin_logins && !c->has_sources ? of_sources : "", own,
-                        a->e->has_exhook ? ", plugins" : "");
+            import_text(a->e->i, "%s%s%s", a->e->plugin_logins && !c->has_sources ? a->e->plugin_logins : "",
+                        own, a->e->has_exhook ? ", plugins" : "");
         return *all ? all + strlen(", ") : "";
     }
     if (c->has_http == a->has_http && (knows_users ? !c->is_http_first : !has_users && !c->has_http))

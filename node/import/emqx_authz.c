@@ -239,6 +239,17 @@ static void unseen_name(struct emqx *e)
                      "data/configs/cluster.hocon, give it too");
 }
 
+/* Version 4 asked its HTTP plugin before acl.conf, and Covey asks the server last. */
+static void files_behind_server_close(struct emqx *e)
+{
+    hocon_take(&e->conf, "", "acl_file");
+    e->i->has_acl = true;
+    import_set(e->i, "authorization.no_match", "deny");
+    import_note_add(
+        e->i, e->server_acl,
+        "acl.conf is left out; Covey would ask it before the server, so it denies what the server ignores");
+}
+
 void emqx_authz(struct emqx *e)
 {
     struct authz z = {.e = e};
@@ -253,7 +264,9 @@ void emqx_authz(struct emqx *e)
         no_match_take(e);
     if (e->other_acl.file)
         source_close(&z, e->other_acl, "a plugin", NULL);
-    if (e->main) {
+    if (e->server_acl.file) {
+        files_behind_server_close(e);
+    } else if (e->main) {
         sources_take(&z);
         unseen_name(e);
     } else {

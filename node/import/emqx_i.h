@@ -55,7 +55,8 @@ struct emqx {
     bool has_exhook; /* a server of hooks is enabled */
     struct import_place
         other_logins;               /* version 4: a plugin that is left out checked clients; file NULL: no */
-    bool plugin_logins;             /* version 4: a plugin with users has become a user source */
+    const char *plugin_logins;      /* version 4: ", " and the method that a plugin has become; NULL: none */
+    struct import_place server_acl; /* the HTTP plugin checked topics; file NULL: no */
     struct import_place plugin_acl; /* and one with an ACL; file NULL: no */
     struct import_place other_acl;  /* a plugin that is left out checked topics */
 };
@@ -131,6 +132,9 @@ bool emqx_is_database(const char *name);
 const char *emqx_source_take(struct emqx *e, enum emqx_source use, const char *database, const char *under);
 /* The same for the plugin of version 4 whose settings are below auth.TYPE. */
 const char *emqx_plugin_source_take(struct emqx *e, const char *type, bool is_after_file);
+/* The same for the HTTP plugin of version 4. */
+const char *emqx_plugin_http_take(struct emqx *e);
+
 /* Gives bridges, connectors, actions and rules the form and the names that Covey has. */
 void emqx_records_update(struct emqx *e);
 /* The id of an action, such as "webhook:a", after emqx_records_update(). */

@@ -68,9 +68,20 @@ static const char *databases_take(struct emqx *e)
     return taken;
 }
 
+static const char *http_plugin_take(struct emqx *e)
+{
+    const char *why = emqx_plugin_http_take(e);
+    if (why)
+        import_note_add(e->i, hocon_first(&e->conf, "auth.http")->at,
+                        "the plugin emqx_auth_http is left out; %s", why);
+    return why ? "" : "http";
+}
+
+/* Beside another plugin, nobody can tell when EMQX asked the HTTP server. */
 void emqx_plugins(struct emqx *e)
 {
-    const char *taken = databases_take(e);
+    const bool is_http_alone = is_loaded(e, "http") && !has_another_plugin(e, "http") && !e->other_acl.file;
+    const char *taken = is_http_alone ? http_plugin_take(e) : databases_take(e);
     for (struct hocon_item *item = e->conf.v; item < e->conf.v + e->conf.n; item++) {
         if (!is_of_another_plugin(e, item, taken))
             continue;

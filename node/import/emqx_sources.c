@@ -208,7 +208,7 @@ const char *emqx_plugin_source_take(struct emqx *e, const char *type, bool is_af
     if (!why && has_acl)
         import_source_add(e->i, c.record, IMPORT_SOURCE_ACL);
     if (!why) {
-        e->plugin_logins = e->plugin_logins || has_users;
+        e->plugin_logins = has_users ? ", user_sources" : e->plugin_logins;
         e->plugin_acl = has_acl ? hocon_first(&e->conf, c.under)->at : e->plugin_acl;
         source_items_done(&c);
     }

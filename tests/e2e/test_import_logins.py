@@ -10,6 +10,7 @@ from typing import Any
 
 import yaml
 from harness import scratch
+from hook_server import Server
 from test_import_closed import Written
 from test_user_sources import go_auth_hash
 from user_sources import BAD_PASSWORD, DENIED, Postgres, SourceCase, sha256
@@ -101,6 +102,37 @@ class AgainstADatabase(SourceCase, Written):
             self.client({}, other=True, expect=0 if is_other_open else DENIED)
             process.kill()
             process.wait()
+
+
+class AgainstAnHttpServer(Written):
+    def test_the_plugin_of_emqx_4(self) -> None:
+        """The server knows anna, makes boss a superuser, and ignores the topic "open", which acl.conf allowed."""
+        def respond(path: str, *_: object) -> tuple[int, bytes]:
+            asked = path + server.asked[-1][3].decode()
+            if path.startswith("/acl"):
+                return (200, b"ignore") if "t=open" in asked else (200 if "a=2&t=yes" in asked else 403, b"")
+            return (200 if ('"u":"boss"' if path == "/super" else '"p":"secret"') in asked else 403), b""
+        server = Server(respond)
+        self.addCleanup(server.stop)
+        url = f"http://127.0.0.1:{server.port}"
+        self.run_import("emqx", {"emqx.conf": PORTS_4 + "allow_anonymous = true\nacl_nomatch = allow\n", "emqx_auth_http.conf": (
+            f"auth.http.auth_req.url = {url}/auth\nauth.http.auth_req.headers.content_type = application/json\n"
+            f"auth.http.auth_req.params = u=%u,p=%P\nauth.http.super_req = {url}/super\nauth.http.super_req.content_type = json\n"
+            f"auth.http.super_req.params = u=%u\nauth.http.acl_req = {url}/acl\nauth.http.acl_req.method = get\n"
+            "auth.http.acl_req.params = a=%A,t=%t\nauth.http.pool_size = 32\n")}, {"acl.conf": "{allow, all}.\n"})
+        self.assertNotIn(BROKEN, self.said)
+        self.start_covey()
+        for name, allowed in (("anna", [True, False, False]), ("boss", [True] * 3)):
+            client = self.client(who(name))
+            self.assertEqual([client.publish(t, qos=1, expect=(0x10, DENIED)).reason != DENIED for t in ("yes", "no", "open")], allowed)
+        for login in (who("anna", "other"), {}):
+            self.client(login, expect=DENIED)
+
+    def test_a_request_that_covey_cannot_make_closes_the_listeners(self) -> None:
+        for line in ("auth_req.params = proto=%r", "auth_req.method = put", "auth_req.headers.token = x"):
+            self.run_import("emqx", {"emqx.conf": f"{PORTS_4}allow_anonymous = true\nauth.http.auth_req = http://127.0.0.1:1/\nauth.http.{line}\n"})
+            self.assertIn("the plugin emqx_auth_http is left out", self.said)
+            self.assertIn(f"{BROKEN}: nobody can log in", self.said)
 
 
 class WhatWillNotWork(Written):
