@@ -123,11 +123,11 @@ class Takeover(PartitionCase):
         nodes[1].kill()
         nodes[2].kill()
         self.assertEqual(publisher.publish("$delayed/3600/later/x", b"0", 1, expect=range(256)).reason, 0x80)
-        nodes[1].start()
+        nodes.start([1, 2])
         until(lambda: self.drain(nodes[0], 60) == 0, 60, nodes.log)
         nodes[0].kill()
         shutil.rmtree(nodes[0].data)
-        nodes.start([0, 2])
+        nodes.start([0])
         until(lambda: figure(nodes, "storage", "records.delayed") == 1, 60, nodes.log)
 
 

@@ -126,6 +126,7 @@ class Rules(Workers):
             node.spawn()
         for node in set(nodes):
             node.wait_ready()
+        until(lambda: nodes[2].cli("ctl", "shared_groups", "list").returncode == 0, WAIT, "all nodes answer")
         self.await_row(nodes[2], [], members=0, backlog=40)
         second = self.worker(nodes[2], "second")
         work([second], lambda: len(second.done) == 40)
