@@ -10,7 +10,7 @@ from collections import defaultdict
 from collections.abc import Callable
 
 from facts import FOREVER, LOG_SECONDS, Facts, Grant, Message, Session, Visit, matches
-from history import Ended, Got, Rested, Serving, Willing
+from history import Ended, Got, Rested, Serving, Unread, Willing
 from rules import TOLD_SECONDS, Judgement, Rules
 from rules_stored import is_stored
 
@@ -18,6 +18,7 @@ SHARED = re.compile(r"\$share/[^/]+/")
 GRACE_SECONDS = 10.0        # for which an edge and a leader wait for each other
 ELECTION_SECONDS = 3.0      # within which all partitions have a leader when a fault is over
 IMPORT_SECONDS = 5.0        # within which a node imports its local sessions when all nodes are together
+SILENT_SECONDS = 2.0        # twice the ack_timeout of the group whose workers hang
 TAKEN_OVER = 0x8E
 
 
@@ -173,7 +174,15 @@ class Sessions(Rules):
     def _was_long_outage(self, node: int, end: float) -> bool:
         return not self.facts.had_majority({node}, end - GRACE_SECONDS, end, ELECTION_SECONDS)
 
+    def _has_held_a_job(self, session: Session, end: Ended) -> bool:
+        """The broker has to disconnect a worker that has left a job unacknowledged for so long (docs/guide/work-queues.md)."""
+        return any(SHARED.match(name) for name in session.asked) and any(
+            isinstance(e, Unread) and (e.client, e.connection) == (end.client, end.connection) and e.time <= end.time - SILENT_SECONDS
+            for e in self.facts.events)
+
     def _may_end(self, session: Session, visit: Visit, end: Ended) -> bool:
+        if self._has_held_a_job(session, end):
+            return True
         is_given_up = any(a.asked < visit.came and not self._is_calm(a.asked, end.time) for a in session.attempts)
         if not self.facts.ran(end.node, visit.asked, end.time + LOG_SECONDS) or end.reason in (-1, TAKEN_OVER) and is_given_up:
             return True

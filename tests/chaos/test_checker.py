@@ -9,7 +9,7 @@ from unittest import mock
 
 from checker import EXCEPTIONS, judge
 from history import (Answered, Connected, Connecting, Ended, Event, Got, Healed, Requested, Rested, Retained, Sent, Serving,
-                     Subscribed, Subscribing, Verdict, Willing)
+                     Subscribed, Subscribing, Unread, Verdict, Willing)
 from test_checker_clean import Clean
 from test_checker_wills import WillNotStored
 from trials import came, fault
@@ -97,6 +97,13 @@ class Checker(unittest.TestCase):
         closed: list[Event] = [Ended(20, "sub", 1, 3, "server", 0x89)]
         self.assertEqual(self.altered({}, closed, fault("kill", (3,), 12, 40)), {"refused"})
         self.assertEqual(self.altered({}, closed, fault("kill2", (2, 3), 12, 40)), set())
+
+    def test_only_a_worker_that_has_held_a_job_for_long_may_be_disconnected(self) -> None:
+        closed: list[Event] = [Ended(20, "sub", 1, 3, "server", 0x98)]
+        joins: list[Event] = [Subscribing(10, "sub", 1, "$share/h/jobs", 1)]
+        self.assertIn("refused", self.altered({}, closed, [Unread(17, "sub", 1, 3, "jobs", 1)]))
+        self.assertIn("refused", self.altered({}, closed, joins, [Unread(19, "sub", 1, 3, "jobs", 1)]))
+        self.assertNotIn("refused", self.altered({}, closed, joins, [Unread(17, "sub", 1, 3, "jobs", 1)]))
 
     def test_qos_1(self) -> None:
         got, newer = (self.the(Got, topic="c/pub/1", number=n) for n in (3, 4))
