@@ -70,7 +70,8 @@ static void methods_of_a_path(void **state)
 static bool is_hidden_from_viewers(const char *path)
 {
     return strcmp(path, "/topic_tree") == 0 || strcmp(path, "/clients/{clientid}/queue") == 0 ||
-           strcmp(path, "/shared_groups/{topic}/backlog") == 0 || strcmp(path, "/events") == 0;
+           strcmp(path, "/shared_groups/{topic}/backlog") == 0 || strcmp(path, "/events") == 0 ||
+           strcmp(path, "/shared_groups/{topic}/dead_letters") == 0;
 }
 
 /* Each row is complete, is found by its path, and is the only one. */

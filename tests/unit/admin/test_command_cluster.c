@@ -186,7 +186,7 @@ static void json_begins_as_emqx_has_it(void **state)
         "\"why\":\"suspicion timed out\",\"draining\":false,\"self\":false,\"link\":\"down\","
         "\"link_since\":\"2023-11-14T22:13:21Z\",\"link_ended\":\"silent for 1500 ms\",\"version\":1,"
         "\"routes\":4,\"routes_complete\":false,\"routes_acked\":9,\"ring_bytes\":2048,\"forwarded\":7,"
-        "\"received\":0,\"resent\":2,\"dropped\":1,\"owed\":5,\"owed_bytes\":600}]}\n");
+        "\"received\":0,\"resent\":2,\"dropped\":1,\"owed\":5,\"owed_bytes\":600}],\"seed_states\":[]}\n");
     text_is(json_put_line, NULL, "{\"stopped_nodes\":[],\"running_nodes\":[\"covey@n1\"]}\n");
     text_is(cluster_text_put, NULL,
             "Cluster status: #{running_nodes => ['covey@n1'], stopped_nodes => []}\n");

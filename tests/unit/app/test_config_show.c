@@ -91,6 +91,8 @@ static void explain_lists_sections(void **state)
         NULL, "sys_topics",
         "sys_topics.sys_msg_interval: 1m  # how often Covey publishes its counters under $SYS\n"
         "sys_topics.sys_heartbeat_interval: 30s  # how often Covey publishes uptime and time under $SYS\n"
+        "sys_topics.hide_behind_mountpoint: false  # hide $SYS from all clients that have a mountpoint, "
+        "whatever the ACL says\n"
         "sys_topics.sys_event_messages.client_connected: true  # publish under "
         "$SYS/brokers/NODE/clients/CLIENTID that a client has connected\n"
         "sys_topics.sys_event_messages.client_disconnected: true  # publish under "

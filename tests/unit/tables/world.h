@@ -205,7 +205,7 @@ static inline void world_begin(void)
 {
     world = (struct world){.now_ms = 1000000, .stamp = 1000};
     for (int i = 0; i < WORLD_NODES; i++)
-        snprintf(world.nodes[i].name, sizeof world.nodes[i].name, "n%d", i);
+        snprintf(world.nodes[i].name, sizeof world.nodes[i].name, "n%c", '0' + i);
 }
 
 /* Ends the call that node i has made to node k with this answer; NULL: with none. */
