@@ -416,18 +416,21 @@ struct told_end {
 #define POINTS_WITHIN(X) X(routed) X(queued) X(acknowledged) X(dropped) X(noted) X(retained)
 /* These are about one connection. Through a tunnel, FEATURES_AT_EDGE hear of them at the client's node, and
  * the other features at the leader. packet_out and delivered are told amid a delivery. */
+/* clang-format off */
 #define POINTS_OF_CONN(X) \
     X(packet_in) X(packet_out) X(publish_in) X(delivered) X(connected) X(disconnected) X(closed)
-#define POINTS_TOLD(X)                                                                                     \
-    X(watched)                                                                                             \
-    X(delay_over)                                                                                          \
-    X(publish_taken)                                                                                       \
-    X(connect)                                                                                             \
-    X(authenticated)                                                                                       \
-    X(refused)                                                                                             \
-    X(edge_opened) X(connection_lost) X(authorized) X(subscribed) X(unsubscribed) X(session_created)       \
-        X(session_resumed) X(session_taken_over) X(session_suspended) X(session_reopened) X(tunnel_opened) \
-            X(session_ended) X(command) X(turn) X(tick) X(settings) X(end)
+/* clang-format on */
+#define POINTS_TOLD(X)                                                                                   \
+    X(watched)                                                                                           \
+    X(delay_over)                                                                                        \
+    X(publish_taken)                                                                                     \
+    X(connect)                                                                                           \
+    X(authenticated)                                                                                     \
+    X(refused)                                                                                           \
+    X(edge_opened)                                                                                       \
+    X(connection_lost) X(authorized) X(subscribed) X(unsubscribed) X(session_created) X(session_resumed) \
+        X(session_taken_over) X(session_suspended) X(session_reopened) X(tunnel_opened) X(session_ended) \
+            X(command) X(turn) X(tick) X(settings) X(end)
 
 enum point {
 #define X(id) POINT_##id,
