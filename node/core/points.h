@@ -419,18 +419,12 @@ struct told_end {
 /* clang-format off */
 #define POINTS_OF_CONN(X) \
     X(packet_in) X(packet_out) X(publish_in) X(delivered) X(connected) X(disconnected) X(closed)
-/* clang-format on */
-#define POINTS_TOLD(X)                                                                                   \
-    X(watched)                                                                                           \
-    X(delay_over)                                                                                        \
-    X(publish_taken)                                                                                     \
-    X(connect)                                                                                           \
-    X(authenticated)                                                                                     \
-    X(refused)                                                                                           \
-    X(edge_opened)                                                                                       \
+#define POINTS_TOLD(X) \
+    X(watched) X(delay_over) X(publish_taken) X(connect) X(authenticated) X(refused) X(edge_opened) \
     X(connection_lost) X(authorized) X(subscribed) X(unsubscribed) X(session_created) X(session_resumed) \
-        X(session_taken_over) X(session_suspended) X(session_reopened) X(tunnel_opened) X(session_ended) \
-            X(command) X(turn) X(tick) X(settings) X(end)
+    X(session_taken_over) X(session_suspended) X(session_reopened) X(tunnel_opened) X(session_ended) \
+    X(command) X(turn) X(tick) X(settings) X(end)
+/* clang-format on */
 
 enum point {
 #define X(id) POINT_##id,
