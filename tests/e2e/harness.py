@@ -9,7 +9,6 @@ command lines. The raw MQTT client is tests/conformance/mqttlib.py.
 COVEY_BIN=mosquitto takes Debian's Mosquitto where a test allows for it: that shows whether the test is right.
 """
 import atexit
-import contextlib
 import ctypes
 import fcntl
 import functools

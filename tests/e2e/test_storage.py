@@ -2,7 +2,6 @@
 """Disks that fill up or fail: no acknowledgement that is not true, service goes on for what needs no disk, and
 storing goes on by itself when it can. And: starting does not take longer when more is stored."""
 import os
-import subprocess
 import time
 import unittest
 

@@ -26,7 +26,8 @@ GOOD = {
 CONFIGURATION = {"deploy/covey.yaml": "mqtt:\n  # Clients.\n  #max_packet_size: 1MB\n"}
 PROGRAM = {"node/app/cli/cli_command.c": SPDX + 'struct c c[] = {\n    {"ctl", NULL, "", "x"},\n};\n',
            "node/admin/command/command_bans.c": SPDX + 'struct c c[] = {{"ban", "add", "", "x"}};\n'}
-ALARMS = {"node/admin/health/alarm_help.c": SPDX + 'struct h h[] = {\n    {"Disk", "full/DISK", "It is "\n"full.", "Free it."},\n{"Disk", "slow", "Slow.", ""}};\n'}
+ALARMS = {"node/admin/health/alarm_help.c":
+          SPDX + 'struct h h[] = {\n    {"Disk", "full/DISK", "It is "\n"full.", "Free it."},\n{"Disk", "slow", "Slow.", ""}};\n'}
 SAID = "node/admin/dashboard/src/i18n/zh-said.json"
 LONG_BODY = "int f(void);\nint f(void)\n{\n" + "    a(1);\n" * 70 + "    return 0;\n}\n"
 
