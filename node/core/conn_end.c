@@ -114,7 +114,7 @@ static void conn_end(struct conn *c, enum conn_end end)
     if (edge && edge->has_disconnect && end == CONN_END_LOST) /* the leader has yet to answer it */
         end = CONN_END_CLIENT;
     TELL(sh, closed, .conn = c, .end = end);
-    if (c->is_edge ? edge->decides : !c->is_delegated) {
+    if (c->is_edge ? edge && edge->decides : !c->is_delegated) {
         count_end(sh, end);
         sh->counters.v[C_CLIENT_DISCONNECTED] += c->session != NULL;
     }

@@ -116,7 +116,7 @@ static void plugin_request_set(struct import *i, const char *section, const stru
 
 const char *emqx_plugin_http_take(struct emqx *e)
 {
-    struct plugin_request r[PLUGIN_REQUESTS];
+    struct plugin_request r[PLUGIN_REQUESTS] = {0};
     const char *why = plugin_read(e, r);
     if (why)
         return why;
