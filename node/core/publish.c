@@ -22,8 +22,8 @@
 #include <stdlib.h>
 
 /* What is wrong with publishing this, beyond its form; closes the connection where the standard says so. */
-static bool publish_judge(struct conn *c, const struct publish *p, const struct match *match,
-                          enum topic_verdict verdict)
+static inline __attribute__((always_inline)) bool
+publish_judge(struct conn *c, const struct publish *p, const struct match *match, enum topic_verdict verdict)
 {
     const char *why;
     enum reason code =
@@ -33,8 +33,8 @@ static bool publish_judge(struct conn *c, const struct publish *p, const struct 
     return conn_fail(c, !match && verdict == TOPIC_BAD_UTF8 ? RC_MALFORMED_PACKET : code, why);
 }
 
-static void publication_of(struct publication *pub, struct conn *c, const struct publish *p,
-                           struct bytes packet)
+static inline __attribute__((always_inline)) void publication_of(struct publication *pub, struct conn *c,
+                                                                 const struct publish *p, struct bytes packet)
 {
     struct session *s = c->session;
     publication_clear(pub);
@@ -364,7 +364,8 @@ static inline __attribute__((always_inline)) bool publish_take(struct conn *c, c
     } else {
         go_on = publish_acked(c, &pub, a->match, p->dup);
     }
-    publication_fini(sh, &pub);
+    if (pub.pending || pub.msg) /* QoS 0 that went out at once has neither */
+        publication_fini(sh, &pub);
     if (denial_disconnects(sh, &pub) && c->state == CONN_OPEN)
         return conn_fail(c, RC_NOT_AUTHORIZED, pub.denied);
     return go_on && c->state == CONN_OPEN;
