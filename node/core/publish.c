@@ -241,7 +241,8 @@ static void publish_repeated(struct conn *c, struct publication *pub, const stru
     publish_answer(c, pub, PACKET_PUBREC, RC_SUCCESS);
 }
 
-static bool publish_acked(struct conn *c, struct publication *pub, const struct match *match, bool is_again)
+static inline __attribute__((always_inline)) bool publish_acked(struct conn *c, struct publication *pub,
+                                                                const struct match *match, bool is_again)
 {
     struct session *s = c->session;
     if (pub->m.qos == 1) {
@@ -364,8 +365,10 @@ static inline __attribute__((always_inline)) bool publish_take(struct conn *c, c
     } else {
         go_on = publish_acked(c, &pub, a->match, p->dup);
     }
-    if (pub.pending || pub.msg) /* QoS 0 that went out at once has neither */
+    if (pub.pending)
         publication_fini(sh, &pub);
+    else if (pub.msg) /* saves a call for each message */
+        msg_pool_unref(&sh->msg_pool, pub.msg);
     if (denial_disconnects(sh, &pub) && c->state == CONN_OPEN)
         return conn_fail(c, RC_NOT_AUTHORIZED, pub.denied);
     return go_on && c->state == CONN_OPEN;
