@@ -67,7 +67,7 @@ def skip(client: Client, count: int) -> None:
 
 def publish_to_server(clients: list[Client], taken: Any, rounds: int, qos: int = 0) -> int:
     """Returns the number of messages, when the server has them all."""
-    piece = b"".join(wire.publish("in", json.dumps({"x": "y" * 1000}).encode(), qos, pid, version=4) for pid in range(1, 21))
+    piece = b"".join(wire.publish("in", json.dumps({"x": "y" * 1000}).encode(), qos, pid if qos else None, version=4) for pid in range(1, 21))
     total, deadline = taken.value + rounds * 20 * len(clients), time.monotonic() + 120
     for _ in range(rounds):
         for client in clients:
