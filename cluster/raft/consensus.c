@@ -213,6 +213,8 @@ void consensus_start(struct consensus **out, const struct consensus_conf *conf,
     raft_set_election_timeout(&c->raft, conf->election_ms);
     raft_set_heartbeat_timeout(&c->raft, UINT_MAX);
     raft_set_max_inflight_entries(&c->raft, INFLIGHT_ENTRIES_MAX);
+    /* The library is not told when a fill fails. It asks for the snapshot again after this time. */
+    raft_set_install_snapshot_timeout(&c->raft, conf->election_ms);
 
     struct raft_entry *entries = mem_alloc((log->n + 1) * sizeof *entries);
     for (uint32_t i = 0; i < log->n; i++) {

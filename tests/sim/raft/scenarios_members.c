@@ -165,6 +165,37 @@ static void a_lost_answer_costs_no_second_fill(uint64_t seed)
     EXPECT(world.fills == fills);
 }
 
+static const char *is_filling(void)
+{
+    const struct multiraft *m = rest_leader(0)->raft;
+    for (const struct peer *p = m->peers; p < m->peers + m->peers_n; p++) {
+        if (p->fill.id)
+            return NULL;
+    }
+    return "no fill begins";
+}
+
+/* libraft waits for the snapshot that it has asked for. Once the log is cut again, the follower's rejections
+ * do not end that wait. */
+static void a_fill_that_is_broken_off_begins_again(uint64_t seed)
+{
+    world_init(seed, 3, 1);
+    world.conf.piece_bytes = 120;
+    settle();
+    struct node *leader = rest_leader(0), *n = follower(0);
+    wipe(n, 0);
+    n->slow_ms = 80;
+    n->slow_until_ms = UINT64_MAX;
+    world_await(is_filling, 20000);
+    world.write_ms = 2;
+    rise_await(&group_at(leader, 0)->log.base);
+    world.write_ms = 0;
+    world_run(100);
+    n->slow_until_ms = 0;
+    multiraft_resign(leader->raft, 0, group_at(leader, 0)->lead.epoch);
+    world_await(rest_redundant, 10000);
+}
+
 static void the_loss_of_a_zone_stops_no_group(uint64_t seed)
 {
     world_init(seed, 9, 8);
@@ -273,6 +304,7 @@ const struct scenario scenarios_members[] = {
     SCENARIO(a_removed_node_with_a_higher_term_drops_its_copy),
     SCENARIO(a_fill_under_writes_is_exact),
     SCENARIO(a_lost_answer_costs_no_second_fill),
+    SCENARIO(a_fill_that_is_broken_off_begins_again),
     SCENARIO(the_loss_of_a_zone_stops_no_group),
     SCENARIO(a_backup_is_set_aside_however_often_it_starts),
     SCENARIO(a_backup_is_noticed_after_a_power_cut),
