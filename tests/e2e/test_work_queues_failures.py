@@ -67,6 +67,27 @@ class Rules(Workers):
                 eve.client.disconnect()
                 worker.client.disconnect()
 
+    def test_a_right_that_is_withdrawn_from_a_busy_worker_loses_no_job(self) -> None:
+        """Only the worker's own node learns of it, while one job is in flight and the others wait for that worker."""
+        settings = self.acl("allow all all\n")
+        nodes = self.nodes(settings)
+        for number, is_persistent in enumerate((False, True)):
+            with self.subTest(is_persistent=is_persistent):
+                keeper = self.worker(nodes[0], "keeper", is_persistent=True)
+                keeper.client.disconnect()
+                eve = self.worker(nodes[2], f"eve{number}", is_persistent=is_persistent, username=f"eve{number}", window=1, takes=never)
+                submit(self.publisher(nodes[1]), range(12))
+                work([eve], lambda: eve.got)
+                with open(str(settings["authorization.file"]), "w", encoding="utf-8") as file:
+                    file.write(f"deny user eve{number} subscribe orders/#\nallow all all\n")
+                self.assertEqual(nodes[2].cli("ctl", "acl", "reload").returncode, 0)
+                eve.client.send(wire.ack(wire.PUBACK, eve.packets[0].pid))
+                keeper.reconnect(nodes[0])
+                work([keeper, eve], lambda: len(keeper.done) == 11, WAIT)
+                self.assertEqual((sorted(eve.got + keeper.done), len(eve.got)), (list(range(12)), 1))
+                eve.client.disconnect()
+                keeper.client.disconnect()
+
     def test_a_job_goes_to_the_worker_that_may_read_it_and_takes_its_size(self) -> None:
         nodes = self.nodes(self.acl("deny user eve subscribe orders/1\nallow all all\n"))
         for is_persistent in (False, True):
