@@ -187,9 +187,7 @@ static unsigned step_plain(struct consensus *c, struct raft_event *event)
 }
 
 /* The library puts a follower that has not answered between two timeouts into its probing state, and sends to
- * such a follower only when a heartbeat is due. So heartbeats are due exactly during the steps that call
- * this.
- */
+ * such a follower only when a heartbeat is due. So heartbeats are due during these steps alone. */
 static void step_to_all(struct consensus *c, struct raft_event *event, const struct input *in)
 {
     struct raft_update update;
