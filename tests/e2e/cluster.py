@@ -85,6 +85,10 @@ class Cluster:
         status = self.status(i)
         return status["replication"]["state"] if status else ""
 
+    def await_safe(self) -> None:
+        """Every partition has three copies, so one disk may be lost."""
+        until(lambda: all(self.state(i) == "safe" for i in range(len(self))), 3 * START_SECONDS_MAX, self.told)
+
     def leads(self, i):
         """name -> how many partitions that node leads, as node i says."""
         status = self.status(i)

@@ -12,7 +12,7 @@ import sys
 import tarfile
 
 from cluster import Cluster
-from harness import HERE, Node, Raw, scratch, until, wire
+from harness import HERE, Node, Raw, scratch, wire
 
 ARCHIVE = os.path.join(HERE, "files", "0.2.0-cluster.tar.xz")
 SETTINGS = {"cluster.without_majority": "refuse"}
@@ -50,7 +50,7 @@ def fill(nodes: Cluster) -> None:
 def main(path: str) -> None:
     nodes, folder = Cluster(3, SETTINGS), scratch()
     try:
-        until(lambda: all(nodes.state(i) == "safe" for i in range(3)), 60, nodes.told)
+        nodes.await_safe()
         fill(nodes)
         for kind in ("backup", "export"):
             nodes[0].cli("ctl", kind, os.path.join(folder, kind)).check_returncode()
