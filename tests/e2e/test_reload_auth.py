@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The servers and tokens that clients are checked with, changed while the node runs and clients are being asked about."""
 import os
+import re
 import subprocess
 import threading
 import unittest
@@ -48,6 +49,13 @@ class AuthnServer(ReloadCase):
         self.addCleanup(client.close)
         return client.send(wire.connect(client_id, username="anna", password=b"secret"))
 
+    def all_begin(self, node, count):
+        """The node has read the CONNECT of each, whichever worker has it."""
+        clients = [self.begins(node, f"w{i}") for i in range(count)]
+        read = re.compile(rf"^packets\.connect\.received *: {count}$", re.M)
+        harness.until(lambda: read.search(node.ask("broker", "metrics")), 20, f"{count} CONNECT packets")
+        return clients
+
     def test_another_server(self):
         """Its answers are not remembered for the next one; whoever is connected stays."""
         old, new = self.server(says("allow")), self.server(says("deny"))
@@ -83,7 +91,7 @@ class AuthnServer(ReloadCase):
         gate = Gate("allow")
         old, new = self.server(gate), self.server(says("deny"))
         node = self.running(authn(old, pool_size=2, **ANSWER))
-        waiting = [self.begins(node, f"w{i}") for i in range(6)]
+        waiting = self.all_begin(node, 6)
         harness.until(lambda: len(old.asked) == 2, 20, "two questions under way")
         self.reload(node, authn(new))
         self.comes(node, 0x87)
@@ -136,7 +144,7 @@ class AuthnServer(ReloadCase):
         gate = Gate("deny")
         server = self.server(gate)
         node = self.running(authn(server, pool_size=1, **ANSWER))
-        waiting = [self.begins(node, f"w{i}") for i in range(3)]
+        waiting = self.all_begin(node, 3)
         harness.until(lambda: server.asked, 20, "a question under way")
         self.reload(node, {"authentication.http.url": None})
         gate.go.set()

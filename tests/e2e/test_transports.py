@@ -60,10 +60,10 @@ class AccessRules(TransportCase):
 
     def test_an_address_is_refused_before_a_byte_is_read(self):
         node = self.rules_node("deny 127.0.0.1", "allow all")
-        before = self.refusals(node, "tcp:default", "address")
+        harness.until(lambda: self.refusals(node, "tcp:default", "address") == 1, 20, "the probe of Node.wait_ready() is counted")
         with socket.create_connection(("127.0.0.1", node.port), 10) as sock:
             self.assertEqual(sock.recv(1), b"")
-        self.assertEqual(self.refusals(node, "tcp:default", "address"), before + 1)
+        self.assertEqual(self.refusals(node, "tcp:default", "address"), 2)
         self.assertTrue(node.accepts(node.ws_port))
 
     def test_an_allowed_address_comes_in(self):
