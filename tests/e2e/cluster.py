@@ -18,7 +18,7 @@ def secret():
     """A file with a cluster's secret, for this process."""
     path = os.path.join(scratch(), "secret")
     with open(path, "w", encoding="utf-8", opener=lambda p, f: os.open(p, f, 0o600)) as file:
-        file.write("a secret for the tests, not for use\n")
+        file.write(f"a secret for the tests of process {os.getpid()}, not for use\n")
     return path
 
 

@@ -5,7 +5,7 @@ import shutil
 import tarfile
 
 import replicated_format_1 as old
-from cluster import Cluster
+from cluster import Cluster, secret
 from harness import Node, Raw, preloadable, scratch, wire
 from partitions import PartitionCase
 
@@ -44,7 +44,8 @@ class TestReplicatedFormat1(PartitionCase):
         self.assert_retained(nodes[2])
 
     def test_the_data_directories_of_three_nodes(self) -> None:
-        nodes = self.cluster(3, old.SETTINGS, start=False)
+        """The nodes dial the ports that their members once had. The secret keeps out a cluster of another test that has them now."""
+        nodes = self.cluster(3, {**old.SETTINGS, "cluster.secret_file": secret()}, start=False)
         for n, node in enumerate(nodes):
             shutil.copytree(os.path.join(self.folder, f"n{n + 1}"), node.data, dirs_exist_ok=True)
         self.assert_whole(nodes.start())
