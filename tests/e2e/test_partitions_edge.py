@@ -3,8 +3,9 @@
 
 Each test has a client at every node in turn, so the edge is the leader's node for one of them and another for two."""
 import pathlib
+import socket
 
-from harness import scratch, until, wire
+from harness import Node, scratch, until, wire
 from partitions import STORED, PartitionCase
 from test_passwords import passwd
 from test_plugins_closed import witness
@@ -35,10 +36,14 @@ class TestAccess(PartitionCase):
 
     def test_the_edge_counts_the_connections_of_an_address(self) -> None:
         nodes = self.replicated({"limits.address.max_connections": 2})
+
+        def sock(node: Node) -> socket.socket:
+            """From an address that the harness's own probes do not have."""
+            return socket.create_connection(("127.0.0.1", node.port), 10, ("127.0.0.2", 0))
         for n, node in enumerate(nodes):
             for suffix in "ab":
-                self.stored(node, f"lamp{n}{suffix}").publish("x", qos=1)
-            node.client().expect_closed()
+                self.connected(node, f"lamp{n}{suffix}", STORED, clean=False, sock=sock(node)).publish("x", qos=1)
+            node.client(sock=sock(node)).expect_closed()
 
     def test_answers_keep_their_order_while_a_plugin_decides(self) -> None:
         rights = pathlib.Path(scratch(), "rights")

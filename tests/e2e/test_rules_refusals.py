@@ -308,7 +308,10 @@ class ToRedis(ActionCase):
         server.ask("ACL", "SETUSER", "writer", "on", ">hush", "~open", "+@all")
         node = self.node_to({"server": f"127.0.0.1:{server.port}", "username": "writer", "password": "hush"},
                             out={"command_template": "RPUSH ${payload.v} x"})
-        self.send(self.connected(node, "a"), "out", ["closed", "closed", "closed", "open"])
+        sender = self.connected(node, "a")
+        self.send(sender, "out", ["closed"] * 3)
+        self.shows(node, "out", "waits queuing=3 success=0 failed=0")
+        self.send(sender, "out", ["open"])
         self.shows(node, "out", "on queuing=0 success=1 failed=3")
 
     def test_a_key_on_another_node_of_a_cluster_waits(self) -> None:
