@@ -2,7 +2,7 @@
 #ifndef COVEY_APP_PARTS_H
 #define COVEY_APP_PARTS_H
 
-/* What a running node consists of. node.c starts and stops the parts. */
+/* The parts of a running node. node.c starts and stops them. */
 
 #include "node/admin/admin.h"
 #include "node/app/boot.h"

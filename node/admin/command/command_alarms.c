@@ -57,7 +57,7 @@ static bool is_found(const struct health *h, const char *alarm)
     return false;
 }
 
-/* What is judged now, and the other alarms as of their last look. */
+/* The alarms that are judged now, and the others as of their last check. */
 static void health(struct call *c)
 {
     const struct alarms *a = &c->env->alarms;

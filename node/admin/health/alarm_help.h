@@ -2,7 +2,7 @@
 #ifndef COVEY_ADMIN_HEALTH_ALARM_HELP_H
 #define COVEY_ADMIN_HEALTH_ALARM_HELP_H
 
-/* What each alarm means and what to do about it, for `covey ctl health`, `covey man covey-alarms` and the
+/* The meaning of each alarm and its remedy, for `covey ctl health`, `covey man covey-alarms` and the
  * manual. A test of tests/tidy names each alarm that the sources raise and this table lacks. */
 
 struct alarm_help {

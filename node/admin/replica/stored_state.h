@@ -2,7 +2,7 @@
 #ifndef COVEY_ADMIN_REPLICA_STORED_STATE_H
 #define COVEY_ADMIN_REPLICA_STORED_STATE_H
 
-/* What the engine of the shared tables keeps in the store: the identity of the cluster, and whether the node
+/* The stored state of the engine of the shared tables: the identity of the cluster, and whether the node
  * is a newcomer. A write that fails raises the store's alarm, and is not repeated. */
 
 #include "node/tables/tables.h"

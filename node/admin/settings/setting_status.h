@@ -2,7 +2,7 @@
 #ifndef COVEY_ADMIN_SETTINGS_SETTING_STATUS_H
 #define COVEY_ADMIN_SETTINGS_SETTING_STATUS_H
 
-/* What has become of the cluster settings on this node. */
+/* The status of the cluster settings on this node. */
 
 #include "node/admin/env.h"
 #include "node/admin/kit/json.h"
