@@ -56,7 +56,8 @@ class Cluster:
         return iter(self.nodes)
 
     def start(self, some=None):
-        """All of them, or those with the indices, at once; then all that run know each other."""
+        """All of them, or those with the indices, at once; then all that run know each other. If all run, each partition has all
+        its copies, so a fault may follow at once."""
         some = [self.nodes[i] for i in (range(len(self)) if some is None else some)]
         for node in some:
             node.spawn()
@@ -66,7 +67,7 @@ class Cluster:
         if all(node.is_alive() for node in self.nodes):     # a node asks the others for the shared tables first
             until(lambda: not any(map(awaits_tables, self.nodes)), START_SECONDS_MAX, self.log)
             if len(self) > 1 and not any(node.program for node in self.nodes):
-                until(lambda: all(self.state(i) in ("safe", "degraded") for i in range(len(self))), 3 * START_SECONDS_MAX, self.told)
+                self.await_state("safe" if len(self) > 2 else "degraded")
         return self
 
     def metric(self, i, name):
@@ -85,9 +86,10 @@ class Cluster:
         status = self.status(i)
         return status["replication"]["state"] if status else ""
 
-    def await_safe(self) -> None:
-        """Every partition has three copies, so one disk may be lost."""
-        until(lambda: all(self.state(i) == "safe" for i in range(len(self))), 3 * START_SECONDS_MAX, self.told)
+    def await_state(self, state: str) -> None:
+        """All nodes that run say so of the copies of sessions."""
+        running = [i for i, node in enumerate(self.nodes) if node.is_alive()]
+        until(lambda: all(self.state(i) == state for i in running), 90, lambda: self.told(running))
 
     def leads(self, i):
         """name -> how many partitions that node leads, as node i says."""

@@ -23,17 +23,15 @@ class PartitionCase(ClusterCase):
         """Nodes whose partitions have all their copies."""
         self.needs_covey()
         nodes: Cluster = self.cluster(count, {"cluster.without_majority": "refuse", **(settings or {})})
-        self.await_state(nodes, "safe" if count > 2 else "degraded")
         return nodes
 
-    def await_state(self, nodes: Cluster, state: str) -> None:
-        """All nodes that run say so of the partitions."""
-        running = [i for i, node in enumerate(nodes) if node.is_alive()]
-        until(lambda: all(nodes.state(i) == state for i in running), 90, lambda: nodes.told(running))
-
     def await_spread(self, nodes: Cluster) -> None:
-        """Each node leads its share of the partitions."""
-        until(lambda: len(leads := nodes.leads(0)) == len(nodes) and max(leads.values()) - min(leads.values()) <= 1, 120, nodes.told)
+        """Each node leads its share of the partitions, and all nodes say so."""
+        def is_spread(i: int) -> bool:
+            leads = nodes.leads(i)
+            return len(leads) == len(nodes) and all(leads) and max(leads.values()) - min(leads.values()) <= 1
+
+        until(lambda: all(map(is_spread, range(len(nodes)))), 120, nodes.told)
 
     def stored(self, node: Node, client_id: str, **connect: object) -> Raw:
         client: Raw = self.connected(node, client_id, STORED, clean=False, connect=connect)

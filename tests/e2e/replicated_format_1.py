@@ -50,7 +50,7 @@ def fill(nodes: Cluster) -> None:
 def main(path: str) -> None:
     nodes, folder = Cluster(3, SETTINGS), scratch()
     try:
-        nodes.await_safe()
+        nodes.await_state("safe")
         fill(nodes)
         for kind in ("backup", "export"):
             nodes[0].cli("ctl", kind, os.path.join(folder, kind)).check_returncode()

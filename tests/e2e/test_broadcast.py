@@ -48,7 +48,7 @@ class Broadcast(BackupCase):
         self.fetch(nodes[1], range(DEVICES // 8))
         self.assertEqual(blobs(nodes, "deleted"), 0)
         nodes[0].kill()
-        self.await_state(nodes, "degraded")
+        nodes.await_state("degraded")
         self.fetch(nodes[2], range(DEVICES // 8, DEVICES))
         until(lambda: blobs([nodes[1], nodes[2]], "deleted") >= 16, 60, nodes.log)
 
@@ -62,6 +62,6 @@ class Broadcast(BackupCase):
     def test_each_queue_has_a_copy_while_a_member_could_not_read_a_blob(self) -> None:
         nodes: Cluster = self.cluster(3, {"cluster.without_majority": "refuse"}, start=False)
         nodes[2].program = released(LAST_RELEASE)
-        self.await_state(nodes.start(), "safe")
+        nodes.start()
         self.broadcast(nodes, 5000)
         self.assertEqual(blobs([nodes[0], nodes[1]], "stored"), 0)

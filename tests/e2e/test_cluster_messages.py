@@ -189,7 +189,6 @@ class Joining(ClusterCase):
     def test_a_node_that_comes_back_empty_takes_its_old_place(self) -> None:
         nodes = self.cluster(3)
         old = nodes.links(0)[nodes.name(2)]["id"]
-        nodes.await_safe()
         nodes[2].kill()
         shutil.rmtree(nodes[2].data)
         nodes.start([2])

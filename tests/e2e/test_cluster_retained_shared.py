@@ -33,7 +33,6 @@ class Retained(ClusterCase):
     def test_acknowledged_and_wiped(self) -> None:
         """The other nodes die too, so that only what is on their disks counts."""
         nodes, topic = self.cluster(3), unique()
-        nodes.await_safe()
         clients = [self.connected(nodes[0], timeout=WAIT)]
         clients += [self.connected(nodes[0], f"pub{n}", LONG, clean=False, timeout=WAIT) for n in range(4)]
         wanted = {}

@@ -182,12 +182,6 @@ def alive(client):
 
 
 class Faults(ClusterCase):
-    def cluster(self, *args, **options):
-        """One node may fail only once every partition has three copies."""
-        nodes = super().cluster(*args, **options)
-        nodes.await_safe()
-        return nodes
-
     def offline(self, node, topic, qos=1):
         client_id = unique("c")
         client = self.connected(node, client_id, LONG)

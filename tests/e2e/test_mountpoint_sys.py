@@ -90,7 +90,7 @@ class ThreeNodes(PartitionCase):
             tenant.barrier()
             tenant.close()
             nodes.start([lost])
-            self.await_state(nodes, "safe")
+            nodes.await_state("safe")
         until(lambda: EVENTS in nodes[0].ask("subscriptions", "show", "tenant"), 30, "the subscription is still there")
 
 

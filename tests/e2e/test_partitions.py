@@ -74,7 +74,7 @@ class TestLosses(TrafficCase):
                 device.leave()
                 device.connect(nodes[1])
             nodes.start([lost])
-            self.await_state(nodes, "safe")
+            nodes.await_state("safe")
             self.assert_all_arrives(publishers, subscribers[:4])
         for device in away:
             device.connect(nodes[0])
@@ -96,7 +96,7 @@ class TestLosses(TrafficCase):
             nodes[lost].stop()
             self.assert_all_arrives([publisher], [subscriber])
             nodes.start([lost])
-            self.await_state(nodes, "safe")
+            nodes.await_state("safe")
 
     def test_a_rolling_restart_closes_only_the_clients_of_the_node_that_stops(self) -> None:
         nodes = self.replicated()
@@ -129,7 +129,7 @@ class TestNames(PartitionCase):
         nodes.start([0, 1])
         nodes[2].spawn()
         until(lambda: "boot=2" in nodes[2].log(), 30, nodes[2].log)
-        self.await_state(nodes, "safe")
+        nodes.await_state("safe")
         for n in range(48):
             self.assertEqual(self.stored(nodes[n % 3], f"device{n}").recv().payload, b"kept")
 
@@ -172,7 +172,7 @@ class TestFullStores(PartitionCase):
         run(readers, lambda: all(set(range(count)) <= set(reader.got["big"]) for reader in readers))
         until(lambda: is_taken(2000), 60, nodes.log)
         run(readers, lambda: all(2000 in reader.got["big"] for reader in readers))
-        self.await_state(nodes, "safe")
+        nodes.await_state("safe")
 
 
 class TestRepeats(PartitionCase):
@@ -241,7 +241,7 @@ class TestWithoutMajority(PartitionCase):
         unacknowledged = new.recv(timeout=10)
         nodes[0].kill()
         nodes.start()
-        self.await_state(nodes, "degraded")
+        nodes.await_state("degraded")
         until(lambda: not local_sessions(nodes[0]), 30, nodes.log)
         away, both, new = (self.stored(nodes[1], name) for name in ("away", "both", "new"))
         self.assertEqual(away.recv_publish("news").payload, b"kept on one disk")
@@ -262,14 +262,14 @@ class TestWithoutMajority(PartitionCase):
         self.connected(nodes[0]).publish("news", b"on three disks", qos=1)
         self.assertIn("No partition is lost", nodes[0].cli("ctl", "cluster", "recover").stdout)
         nodes[1].stop()
-        self.await_state(nodes, "degraded")
+        nodes.await_state("degraded")
         until(lambda: "session_copies" in nodes[0].cli("ctl", "alarms").stdout, 20, nodes.log)
         self.stored(nodes[0], "witness").disconnect()
         nodes[2].kill()
-        self.await_state(nodes, "unavailable")
+        nodes.await_state("unavailable")
         for i in (1, 2):
             until(lambda: nodes[0].cli("ctl", "cluster", "forget", nodes.name(i)).returncode == 0, 30, nodes.log)
-        self.await_state(nodes, "lost")
+        nodes.await_state("lost")
         until(lambda: "16 partitions would go on from their longest copy" in nodes[0].cli("ctl", "cluster", "recover").stdout, 20,
               nodes.log)
         self.assertEqual(nodes.state(0), "lost")

@@ -14,7 +14,7 @@ IDS = [f"dev{n}" for n in range(60)]        # so many that each node runs some o
 class Lists(ApiClusterCase, PartitionCase):
     def test_lists_filters_and_counts_with_nodes_that_have_no_http(self) -> None:
         nodes, api = self.api_cluster(with_http=(0,))
-        self.await_state(nodes, "safe")
+        nodes.await_state("safe")
         names = [nodes.name(i) for i in range(3)]
         where = {name: names[n % 2] for n, name in enumerate(IDS)}
         clients = {name: self.stored(nodes[n % 2], name) for n, name in enumerate(IDS)}
@@ -90,7 +90,7 @@ class Events(PartitionCase, ExhookCase):
         self.assertEqual({r.clientinfo.node for r in hooks("OnClientConnected")}, {edge})
         self.assertIn(leading.settings["node.name"], {r.meta.node for r in hooks("OnClientConnected")})
         leading.kill()
-        self.await_state(nodes, "degraded")
+        nodes.await_state("degraded")
         for device in devices:
             assert device.client
             device.client.publish("ask")

@@ -37,7 +37,7 @@ class TestScaling(PartitionCase):
                 self.assertEqual(done.returncode, 0, done.stdout)
         for node in nodes[3:]:
             node.kill()
-        self.await_state(nodes, "safe")
+        nodes.await_state("safe")
         for device in devices:
             device.connect(nodes[1])
         run(devices, lambda: all(device.got["t/source"] for device in devices))
@@ -51,7 +51,7 @@ class TestScaling(PartitionCase):
         nodes[2].configure({**nodes[2].settings, "cluster.bind": f"127.0.0.1:{port.number}"})
         nodes.start([2])
         until(lambda: all(m["state"] == "alive" for i in range(3) for m in nodes.status(i)["members"]), 30, nodes.told)
-        self.await_state(nodes, "safe")
+        nodes.await_state("safe")
         done = nodes[0].cli("ctl", "cluster", "drain", "--copies", "--wait", "60", timeout=90)
         self.assertEqual(done.returncode, 0, done.stdout)
         self.assertEqual(list(copies(nodes, 1).values()), [16] * 3, "of three nodes, each keeps its copies")

@@ -70,7 +70,7 @@ class TestRollingUpgrade(PartitionCase):
 
     def test_node_by_node_from_0_2_0(self) -> None:
         nodes = self.old_cluster(LAST_RELEASE, **{"cluster.without_majority": "refuse"})
-        self.await_state(nodes, "safe")
+        nodes.await_state("safe")
         self.upgrade_under_traffic(nodes, "safe")
 
     def upgrade_under_traffic(self, nodes: Cluster, mixed_state: str) -> None:

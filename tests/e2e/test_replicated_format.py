@@ -29,7 +29,7 @@ class TestReplicatedFormat1(PartitionCase):
         self.assertEqual(client.recv_publish(timeout=30).payload, b"retained")
 
     def assert_whole(self, nodes: Cluster) -> None:
-        self.await_state(nodes, "safe")
+        nodes.await_state("safe")
         writer = self.resumed(nodes[0], "writer")
         writer.send(wire.publish("t/x", old.OPEN, 2, old.OPEN_PID, dup=True))
         writer.expect_ack(wire.PUBREC, old.OPEN_PID, 0)

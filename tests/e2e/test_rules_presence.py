@@ -62,7 +62,7 @@ class Presence(PartitionCase):
         self.stored(nodes[2], "dev-stored-moved")
         self.await_stored(nodes[2])
         nodes[2].kill()
-        self.await_state(nodes, "degraded")
+        nodes.await_state("degraded")
         self.connected(nodes[1], "dev-moved")
         self.stored(nodes[1], "dev-stored-moved")
         nodes.start([2])

@@ -117,7 +117,7 @@ class Disks(SickCase):
         nodes = self.unstarted().start()
         self.stored(nodes[0], "lamp").disconnect()
         nodes[2].kill()
-        self.await_state(nodes, "degraded")
+        nodes.await_state("degraded")
         self.assertEqual(nodes[0].cli("ctl", "cluster", "drain", "--wait", "3").returncode, 1)
         nodes[2].start()
         self.assertEqual(nodes[0].cli("ctl", "cluster", "drain", "--wait", "60", timeout=90).returncode, 0)

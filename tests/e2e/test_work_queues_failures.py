@@ -337,7 +337,7 @@ class TestCluster(Rules, PartitionCase):
             publisher.send(wire.publish(f"orders/{device}", b"%d" % (500 + device), 1, 1 + device))
         jobs = {499 + ack.pid for ack in (publisher.recv(timeout=WAIT) for _ in range(12)) if not ack.reason}
         work(workers, lambda: jobs <= set(done(*workers)))
-        self.await_state(cluster, "degraded")
+        cluster.await_state("degraded")
         self.keys_stay(nodes, workers, seen, 1000)
 
 
