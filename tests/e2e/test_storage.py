@@ -242,22 +242,21 @@ class Start(Storage):
         node.stop()
 
     def seconds(self, node):
-        """From the start of the process until a session that was kept is connected; the best of five."""
-        best = 1e9
-        for _ in range(5):
-            began = time.monotonic()
-            node.start()
-            with node.client() as client:
-                client.connect("sleeper0", SESSION, clean=False)
-                best = min(best, time.monotonic() - began)
-            node.kill()
-        return best
+        """From the start of the process until a session that was kept is connected."""
+        began = time.monotonic()
+        node.start()
+        with node.client() as client:
+            client.connect("sleeper0", SESSION, clean=False)
+            took = time.monotonic() - began
+        node.kill()
+        return took
 
     def test_start_does_not_take_longer_with_200000_messages(self):
         empty, full = self.node(self.SETTINGS), self.node(self.SETTINGS)
         empty.stop()
         self.stored(full)
-        without, with_messages = self.seconds(empty), self.seconds(full)
+        pairs = [(self.seconds(empty), self.seconds(full)) for _ in range(10)]     # in turns, so that both meet the same load
+        without, with_messages = map(min, zip(*pairs))
         print(f"start: {without * 1000:.0f} ms with nothing, {with_messages * 1000:.0f} ms with "
               f"{self.MESSAGES * self.SESSIONS} messages", flush=True)
         self.assertLess(with_messages, without + 0.1)
