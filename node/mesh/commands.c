@@ -44,6 +44,7 @@ bool commands_on_frame(struct mesh *m, struct bytes body)
     struct rpc_command c;
     if (!rpc_command_read(&c, body, m->arena))
         return false;
-    mesh_call(m, 0, arrive, free, copy(body));
+    if (body.n) /* else the peer counts no commands; to a shard, an empty body is a reset, which it answers */
+        mesh_call(m, 0, arrive, free, copy(body));
     return true;
 }
