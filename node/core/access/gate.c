@@ -380,7 +380,7 @@ const char *gate_will(const struct conn *c, struct bytes client_id, struct bytes
     uint8_t address[ACL_ADDRESS_N];
     struct verdict verdict =
         gate_judge_will(c, client_id, username, acl_request(ACL_PUBLISH, will->qos, will->retain), topic);
-    if (sh->gate.asks.ops || sh->gate.asks.wills)
+    if (gate_asks_others(&sh->gate))
         verdict = gate_asked_will(sh, (enum hook_outcome)c->will_asked, verdict);
     *is_granted = verdict.by == VERDICT_SERVER && verdict.allows;
     if (verdict.allows)
@@ -399,7 +399,7 @@ bool gate_lets_will(struct shard *sh, struct session *s, const struct message_in
         gate_judge_topic(sh, s, acl_request(ACL_PUBLISH, will->qos, will->retain), topic);
     /* The will was allowed at its CONNECT, perhaps by entries that this node does not have. */
     if (verdict.allows || gate_is_foreign(sh, s) || (s->ident->is_partial && sh->settings->acl_by_client) ||
-        (verdict.is_open && (sh->gate.asks.ops || sh->gate.asks.wills) && s->will_granted))
+        (verdict.is_open && gate_asks_others(&sh->gate) && s->will_granted))
         return true;
     COUNT(sh, ACL_DENIED_WILL);
     struct acl_client c = gate_client(sh, s);
@@ -407,7 +407,7 @@ bool gate_lets_will(struct shard *sh, struct session *s, const struct message_in
     return false;
 }
 
-/* is_granted: the server has allowed the subscription by which it comes. */
+/* is_granted: a server or a plugin has allowed the subscription by which it comes. */
 static bool lets_reach(struct shard *sh, struct session *s, struct bytes topic, bool is_granted)
 {
     struct bytes seen = mount_off(s->mount, topic);
@@ -427,7 +427,7 @@ static bool lets_reach(struct shard *sh, struct session *s, struct bytes topic, 
 
 bool gate_lets_reach(struct shard *sh, struct session *s, struct bytes topic)
 {
-    return likely(!sh->gate.acl) || lets_reach(sh, s, topic, sh->gate.asks.ops && s->has_granted);
+    return likely(!sh->gate.acl) || lets_reach(sh, s, topic, gate_asks_others(&sh->gate) && s->has_granted);
 }
 
 bool gate_lets_pass(struct shard *sh, const struct publication *p, struct subscription *sub)
@@ -437,7 +437,7 @@ bool gate_lets_pass(struct shard *sh, const struct publication *p, struct subscr
     struct gate *g = &sh->gate;
     if (!g->acl) /* there was one when this subscription was made */
         return true;
-    bool is_granted = g->asks.ops && sub->is_granted;
+    bool is_granted = gate_asks_others(g) && sub->is_granted;
     if (sub->pass >> ROUND_SHIFT != g->pass >> ROUND_SHIFT) {
         bool is_whole;
         struct bytes filter = mount_off(sub->session->mount, route_filter(sub->route));

@@ -282,8 +282,8 @@ const char *gate_explain(struct shard *sh, struct session *s, enum acl_action ac
     struct verdict verdict = gate_judge_topic(sh, s, action, mount_off(s->mount, topic));
     if (verdict.allows || (action == ACL_SUBSCRIBE && s->ident->is_partial))
         return NULL;
-    if (verdict.is_open && sh->gate.asks.ops && (action == ACL_PUBLISH || s->has_granted))
-        return NULL; /* the server decides, or has decided */
+    if (verdict.is_open && gate_asks_others(&sh->gate) && (action == ACL_PUBLISH || s->has_granted))
+        return NULL; /* a server or a plugin decides, or has decided */
     return gate_why(sh, s->ident->own, verdict);
 }
 

@@ -73,4 +73,10 @@ struct verdict gate_asked_verdict(struct shard *sh, const struct session *s, uin
 /* The same of what it said of a will. */
 struct verdict gate_asked_will(const struct shard *sh, enum hook_outcome said, struct verdict v);
 
+/* Whether a server or a plugin may allow what the ACL leaves open. Their grants count only so long. */
+static inline bool gate_asks_others(const struct gate *g)
+{
+    return g->asks.ops || g->asks.wills;
+}
+
 #endif

@@ -206,7 +206,7 @@ struct verdict gate_judge_filter(struct shard *sh, struct session *s, unsigned r
 uint64_t gate_digest(const struct shard *sh)
 {
     const struct gate *g = &sh->gate;
-    return (g->acl && !g->is_stand_in ? acl_digest(g->acl) : 0) << 3 | (uint64_t)(g->asks.ops != NULL) << 2 |
+    return (g->acl && !g->is_stand_in ? acl_digest(g->acl) : 0) << 3 | (uint64_t)gate_asks_others(g) << 2 |
            (uint64_t)sh->settings->acl_lets_unmatched << 1 | 1;
 }
 

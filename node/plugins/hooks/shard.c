@@ -225,6 +225,7 @@ void plugins_set(struct shard *sh, void *arg)
         call_pool_fini(&state->call_pool);
     state->will_acl = (struct ask_ops){.ctx = sh, .ask = will_acl_call};
     sh->gate.asks.wills = on & PLUGIN_BIT(PLUGIN_EVT_ACL) ? &state->will_acl : NULL;
+    gate_renew(sh); /* whether the grants of plugins count */
     sh->gate.asks.will_hold = w->ops && w->sees_wills ? will_message_hold : NULL;
     points_on_exchange(sh, FEATURE_PLUGINS, on & EXT_AUTH_EVENTS ? plugins_on_enhanced_auth : NULL);
     points_on_command(sh, FEATURE_PLUGINS, on & PLUGIN_BIT(PLUGIN_EVT_CONTROL) ? plugins_on_command : NULL);
