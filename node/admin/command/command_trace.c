@@ -34,10 +34,11 @@ static bool wish_read(const struct call *c, struct wish *w)
     if (!trace_by_find(c->args[0], &w->rule.by))
         return false;
     w->rule.value = bytes_str(c->args[1]);
+    const bool is_all = strcmp(c->args[c->args_n - 1], "--all-nodes") == 0 && c->args_n % 2;
     for (uint32_t i = 2; i + 1 < c->args_n; i += 2)
         if (!option_take(w, c->args[i], c->args[i + 1]))
             return false;
-    return c->args_n % 2 == 0;
+    return is_all ? w->name != NULL : c->args_n % 2 == 0 && !call_has(c, "--all-nodes");
 }
 
 static void start(struct call *c)
@@ -47,7 +48,7 @@ static void start(struct call *c)
     const char *why;
     if (!wish_read(c, &w)) {
         call_fail(c, "Usage: trace start client|topic|ip_address VALUE [--to NAME] [--duration 90s|5m|2h|7d] "
-                     "[--payload hidden|text|hex]");
+                     "[--payload hidden|text|hex] [--all-nodes]\n--all-nodes needs --to.");
         return;
     }
     if (!w.name) {
@@ -82,9 +83,11 @@ static void list(struct call *c)
     }
 }
 
-static void answer(struct call *c, enum err e)
+static void end(struct call *c, enum err (*how)(struct admin_env *env, const char *name))
 {
-    if (e == OK)
+    if (c->args_n > 1 && strcmp(c->args[1], "--all-nodes") != 0)
+        call_fail(c, "Only --all-nodes may follow the name.");
+    else if (how(c->env, c->args[0]) == OK)
         text_add(&c->out, "ok\n");
     else
         call_fail(c, "Not Found.");
@@ -92,19 +95,22 @@ static void answer(struct call *c, enum err e)
 
 static void stop(struct call *c)
 {
-    answer(c, tracing_stop(c->env, c->args[0]));
+    end(c, tracing_stop);
 }
 
 static void del(struct call *c)
 {
-    answer(c, tracing_delete(c->env, c->args[0]));
+    end(c, tracing_delete);
 }
 
 const struct command commands_trace[] = {
     {"trace", "list", "", "List the traces of this node", 0, 0, COMMAND_LOOKS, list},
-    {"trace", "start", "<by> <value> [--to NAME] [--duration TIME] [--payload hidden|text|hex]",
-     "Write every packet of a client, topic or ip_address to a file", 2, 8, COMMAND_CHANGES, start},
-    {"trace", "stop", "<name>", "End a trace and keep its file", 1, 1, COMMAND_CHANGES, stop},
-    {"trace", "delete", "<name>", "End a trace and delete its file", 1, 1, COMMAND_CHANGES, del},
+    {"trace", "start", "<by> <value> [--to NAME] [--duration TIME] [--payload hidden|text|hex] [--all-nodes]",
+     "Write every packet of a client, topic or ip_address to a file", 2, 9, COMMAND_CHANGES | COMMAND_NODES,
+     start},
+    {"trace", "stop", "<name> [--all-nodes]", "End a trace and keep its file", 1, 2,
+     COMMAND_CHANGES | COMMAND_NODES, stop},
+    {"trace", "delete", "<name> [--all-nodes]", "End a trace and delete its file", 1, 2,
+     COMMAND_CHANGES | COMMAND_NODES, del},
     {0},
 };
