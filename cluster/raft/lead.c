@@ -75,6 +75,13 @@ static void hand_over_continue(struct group *g)
     }
 }
 
+static void hand_over_begin(struct group *g)
+{
+    move(g, LEAD_HANDING_OVER);
+    g->lead.hand_over_until_ms = g->m->now_ms + g->m->conf.election_ms;
+    hand_over_continue(g);
+}
+
 void lead_update(struct group *g)
 {
     struct lead *l = &g->lead;
@@ -99,6 +106,8 @@ void lead_update(struct group *g)
     case LEAD_SERVING:
         if (g->applied_synced > l->reported)
             multiraft_emit(g, MULTIRAFT_APPLIED, l->reported = g->applied_synced);
+        if (l->successor && g->m->now_ms >= l->hand_over_until_ms)
+            hand_over_begin(g);
         break;
     case LEAD_HANDING_OVER:
         hand_over_continue(g);
@@ -136,10 +145,13 @@ bool lead_is_keeping_up(const struct group *g, const struct server *s)
 
 void lead_hand_over(struct group *g, uint64_t id)
 {
-    move(g, LEAD_HANDING_OVER);
-    g->lead.successor = id;
-    g->lead.hand_over_until_ms = g->m->now_ms + g->m->conf.election_ms;
-    hand_over_continue(g);
+    struct lead *l = &g->lead;
+    l->successor = id;
+    l->hand_over_until_ms = g->m->now_ms + g->m->conf.notice_ms;
+    if (l->state == LEAD_SERVING && g->m->conf.notice_ms)
+        multiraft_emit(g, MULTIRAFT_HAND_OVER, l->epoch);
+    else
+        hand_over_begin(g);
 }
 
 /* ---- what the caller does with a leadership ---- */
@@ -190,6 +202,13 @@ void multiraft_resign(struct multiraft *m, uint32_t group, uint64_t epoch)
     struct group *g = group_led(m, group, epoch, LEAD_SERVING);
     if (g)
         begin(g);
+}
+
+void multiraft_hand_over(struct multiraft *m, uint32_t group, uint64_t epoch)
+{
+    struct group *g = group_led(m, group, epoch, LEAD_SERVING);
+    if (g && g->lead.successor)
+        hand_over_begin(g);
 }
 
 enum err multiraft_discard(struct multiraft *m, uint32_t group, uint64_t epoch)

@@ -12,7 +12,8 @@ void lead_update(struct group *g);
 void lead_tick(struct group *g);
 /* Whether a server answers, and has what was committed a moment ago. */
 bool lead_is_keeping_up(const struct group *g, const struct server *s);
-/* Stops serving, and asks a voter to take over. If it does not, a new leadership begins here. */
+/* Gives the caller notice, then stops serving and asks a voter to take over. If that voter does not, a new
+ * leadership begins here. */
 void lead_hand_over(struct group *g, uint64_t id);
 
 #endif

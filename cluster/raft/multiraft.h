@@ -56,6 +56,8 @@ struct multiraft_conf {
                          silent */
     uint32_t dead_ms; /* 600000: a voter that is silent for so long is replaced, if there is a spare node */
     uint32_t lead_back_ms; /* 60000: the preferred leader gets the lead when it has kept up for so long */
+    uint32_t notice_ms;    /* 0: a leader serves on for so long after MULTIRAFT_HAND_OVER; with 0 there is no
+                              such event */
     uint32_t log_bytes;    /* 32 MiB: of one group, kept for a server that is behind; beyond it is filled */
     uint32_t window_bytes; /* 4 MiB: not yet applied in one group, and not yet sent to one peer */
     uint32_t piece_bytes;  /* 128 KiB: of rows in one piece of a fill, and of garbage in one commit */
@@ -100,6 +102,9 @@ enum multiraft_event_kind {
     /* As MULTIRAFT_LEAD, but an older founding serves this group number too. No batch is taken. The caller
      * moves the rows to the older group, and then calls multiraft_discard(). */
     MULTIRAFT_SUPERSEDED,
+    /* Another node is about to get the lead. The caller finishes its work, and calls multiraft_hand_over().
+     */
+    MULTIRAFT_HAND_OVER,
     /* The leadership is over. Batches that were not reported as applied may be committed or not. */
     MULTIRAFT_STEP_DOWN,
     /* The store is damaged, or is a backup that lacks what this node has promised since. The node does
@@ -129,6 +134,9 @@ MUST_USE enum err multiraft_submit(struct multiraft *m, uint32_t group, uint64_t
 bool multiraft_has_room(const struct multiraft *m, uint32_t group);
 /* Ends the leadership of this epoch, if it lasts. While the node leads the group, another one begins. */
 void multiraft_resign(struct multiraft *m, uint32_t group, uint64_t epoch);
+/* After MULTIRAFT_HAND_OVER: the caller needs the leadership of this epoch no longer. */
+void multiraft_hand_over(struct multiraft *m, uint32_t group, uint64_t epoch);
+
 /* After MULTIRAFT_SUPERSEDED: deletes the group on all members. ERR_CLOSED as above. */
 MUST_USE enum err multiraft_discard(struct multiraft *m, uint32_t group, uint64_t epoch);
 

@@ -260,7 +260,7 @@ void reconfigure_tick(struct group *g)
      */
     enum lead_state state = g->lead.state;
     if ((state != LEAD_SERVING && state != LEAD_FOUNDING && state != LEAD_SUPERSEDED) ||
-        g->config_index > g->applied_synced)
+        g->config_index > g->applied_synced || g->lead.successor)
         return;
     struct target t = target_of(g);
     if (t.n == 0)

@@ -92,9 +92,10 @@ enum lead_state {
 struct lead {
     enum lead_state state;
     uint64_t term;
-    uint64_t epoch;    /* the index of the barrier */
-    uint64_t reported; /* by MULTIRAFT_APPLIED */
-    uint64_t successor, hand_over_until_ms;
+    uint64_t epoch;     /* the index of the barrier */
+    uint64_t reported;  /* by MULTIRAFT_APPLIED */
+    uint64_t successor; /* not 0 while it serves: the caller has been given notice */
+    uint64_t hand_over_until_ms;
     bool is_transfer_sent;
     bool has_founded; /* this leadership has founded the group */
     /* A server keeps up if it has `mark`: the commit index of one to two seconds ago. */
