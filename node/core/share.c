@@ -247,7 +247,8 @@ static void deliver(struct shard *sh, struct publication *p, struct route *r, ui
 {
     const bool has_backlog = p->m.qos && backlog_is_wanted(sh, r);
     const bool has_key = strategy_has_affinity(sh->settings->share_strategy) && affinity_needs_backlog(sh, r);
-    if ((has_backlog || has_key) && backlog_is_reachable(sh, route_name(r))) {
+    if (((has_backlog || has_key) && backlog_is_reachable(sh, route_name(r))) ||
+        job_needs_backlog(sh, p, r)) {
         job_submit(sh, p, route_name(r));
         return;
     }

@@ -45,6 +45,13 @@ bool backlog_is_wanted(struct shard *sh, const struct route *r)
     return (is_persistent || group_settings_find(sh->settings, route_group(r))) && route_takes_backlog(r);
 }
 
+bool job_needs_backlog(struct shard *sh, const struct publication *p, const struct route *r)
+{
+    return p->hold && p->m.qos == 2 && sh->partitions && p->by && !p->by->partition &&
+           route_takes_backlog(r) &&
+           !(sh->partitions->outage.is_local >> backlog_place(sh, route_name(r)) & 1);
+}
+
 bool job_link_has(const struct shard *sh, uint32_t peer, uint64_t feature)
 {
     return peer == LINK_SELF || sh->partitions->links[peer].features & feature;

@@ -21,6 +21,10 @@ bool route_takes_backlog(const struct route *r);
 bool backlog_is_reachable(struct shard *sh, struct group_name name);
 bool backlog_is_wanted(struct shard *sh, const struct route *r);
 
+/* Whether this job has to go there anyway. A QoS 2 job of a local, persistent session is stored in one commit
+ * with its packet id only if it goes by the node's outbox. */
+bool job_needs_backlog(struct shard *sh, const struct publication *p, const struct route *r);
+
 /* Whether the node behind a link has an RPC_FEATURE_. */
 bool job_link_has(const struct shard *sh, uint32_t peer, uint64_t feature);
 /* Names this node for the strategy `local`. */
