@@ -68,6 +68,7 @@ static Covey__Record__Session session_message(const struct record_session *r, st
     m.cert_name = data_of(r->cert_name);
     m.is_will_granted = r->is_will_granted;
     m.is_fresh = r->is_fresh;
+    m.connected_ms = r->connected_ms;
     if (r->identity.is_known)
         identity_message(m.identity = &parts->identity, &r->identity);
     parts->will = r->will ? mem_alloc(msg_record_size(r->will)) : NULL;
@@ -114,6 +115,7 @@ bool record_session_read(struct record_session *r, struct bytes b)
         .cert_name = bytes_from(m->cert_name),
         .is_will_granted = m->is_will_granted,
         .is_fresh = m->is_fresh,
+        .connected_ms = m->connected_ms,
         .identity = identity_from(m->identity),
         .held = m,
     };
@@ -140,6 +142,7 @@ void record_session_shift(struct record_session *r, uint64_t by_ms)
 {
     r->created_ms -= by_ms;
     r->offline_since_ms -= r->offline_since_ms ? by_ms : 0;
+    r->connected_ms -= r->connected_ms ? by_ms : 0;
     if (r->will)
         msg_shift(r->will, by_ms);
 }

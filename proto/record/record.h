@@ -31,6 +31,7 @@ struct record_session {
     uint32_t version;
     uint64_t created_ms;
     uint64_t offline_since_ms; /* 0: was online or leaving; may be too old where there is no stamp */
+    uint64_t connected_ms;     /* of a replicated session that is online; 0: not known */
     struct msg *will;          /* NULL: none */
     uint32_t will_delay_s;
     struct bytes mountpoint;        /* n 0: none */

@@ -87,7 +87,9 @@ static void load_connection(struct session *s, const struct record_session *r)
 {
     s->connection = r->connection;
     s->awaits_edge = !r->offline_since_ms;
-    s->since_ms = r->offline_since_ms ? r->offline_since_ms : s->shard->wall_ms;
+    s->since_ms = s->awaits_edge ? r->connected_ms : r->offline_since_ms;
+    if (s->awaits_edge && (!s->since_ms || s->since_ms > s->shard->wall_ms))
+        s->since_ms = s->shard->wall_ms;
 }
 
 static void load_session(struct loader *l, uint64_t number, const struct record_session *r)

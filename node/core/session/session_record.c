@@ -8,14 +8,16 @@
 
 struct record_session session_record(const struct session *s)
 {
+    const bool is_online = s->conn || s->awaits_edge || !s->since_ms;
+    const uint64_t since_ms = (s->since_ms ? s->since_ms : s->shard->wall_ms) + session_time_offset(s);
     return (struct record_session){
         .client_id = session_id(s),
         .username = bytes_str(s->username),
         .expiry_s = s->expiry_s,
         .version = s->version,
         .created_ms = s->created_ms + session_time_offset(s),
-        .offline_since_ms =
-            s->conn || s->awaits_edge || !s->since_ms ? 0 : s->since_ms + session_time_offset(s),
+        .offline_since_ms = is_online ? 0 : since_ms,
+        .connected_ms = is_online && s->partition ? since_ms : 0,
         .will = s->will ? s->will->msg : NULL,
         .will_delay_s = s->will ? s->will->delay_s : 0,
         .mountpoint = mount_prefix(s->mount),
