@@ -137,8 +137,10 @@ void will_publish_for(struct shard *sh, void *arg)
         const struct session *here = session_find(sh, r.client_id);
         struct session *s = session_new_apart(sh, r.client_id);
         session_restore(s, &r);
-        if (!here || here->stamp < r.stamp)
+        if (!here || here->stamp < r.stamp) {
+            TELL(sh, connection_lost, .session = s);
             will_publish(s);
+        }
         session_free(s);
         record_session_fini(&r);
     }
@@ -154,6 +156,8 @@ void will_is_over(struct shard *sh, void *arg)
         if (s && s->will && s->stamp <= r.stamp) {
             s->will->is_told = false; /* who says so knows it */
             will_drop(s);
+            if (session_has_unreported_loss(s)) /* the other node has reported it with the will */
+                session_forget_loss(s);
             if (s->conn)
                 conn_close(s->conn, RC_IMPLEMENTATION_SPECIFIC,
                            "Other nodes have lost sight of this one and published the Will",
