@@ -65,6 +65,8 @@ covey_library(NAME node_core SOURCES
   partition/blobs.c
   partition/clock.c
   partition/dispatch.c
+  partition/handover.c
+  partition/tunnel/ask.c
   partition/tunnel/edge.c
   partition/tunnel/edge_deliver.c
   partition/tunnel/edge_relay.c
@@ -82,6 +84,7 @@ covey_library(NAME node_core SOURCES
   partition/partition.c
   partition/stream/receipts.c
   partition/stream/receiver.c
+  partition/stream/send_queue.c
   partition/stream/sender.c
   partition/stream/route.c
   partition/tunnel/tunnel.c
@@ -121,7 +124,9 @@ covey_library(NAME node_core SOURCES
   session/persist_seal.c
   session/pump.c
   session/queue_chunk.c
+  session/qos0_wait.c
   session/queue_disk.c
+  session/queue_peek.c
   session/queue_state.c
   session/session.c
   session/session_life.c

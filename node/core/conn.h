@@ -36,6 +36,7 @@ struct acl;
 struct own_acl_watch;
 struct late;
 struct edge;
+struct qos0_wait;
 
 /* CONN_EDGE: as OPEN, but the session is at the leader of its partition, see partition/tunnel/edge.h. */
 enum conn_state { CONN_NEW, CONN_OPEN, CONN_CLOSING, CONN_EDGE };
@@ -101,6 +102,7 @@ struct conn_extra {
     uint64_t until_ms;            /* own time: it ends then; 0: at no such time */
     struct edge *edge;            /* NULL: the connection has nothing to do with a partition's leader */
     struct group_member *members; /* its shared subscriptions, see backlog/member.h */
+    struct qos0_wait *qos0_wait;  /* NULL: no message waits, see session/qos0_wait.h */
     bool is_edge_full;            /* the edge takes no packets now */
     struct uidset renewed;        /* hashes of topics, see retained_renew() in publish.c */
 };
@@ -134,12 +136,13 @@ struct conn {
     uint8_t read_paused : 1;   /* the I/O layer must not read */
     uint8_t write_blocked : 1; /* set by the I/O layer: the socket would not take more; cleared by it too */
     uint8_t is_bridge : 1;
-    uint8_t is_enhanced : 1;  /* its CONNECT named an Authentication Method */
-    uint8_t is_superuser : 1; /* authorization lets it do everything, see vet.h */
-    uint8_t is_mounted : 1;   /* its topics have a mountpoint, the session's */
-    uint8_t own_form : 1;     /* what it is sent is encoded for it alone */
-    uint8_t out_waits : 1;    /* more is to be written once there is room in out */
-    uint8_t out_held : 1;     /* the I/O layer must not write yet; the connection gets dirty when it may */
+    uint8_t is_enhanced : 1;   /* its CONNECT named an Authentication Method */
+    uint8_t is_superuser : 1;  /* authorization lets it do everything, see vet.h */
+    uint8_t is_mounted : 1;    /* its topics have a mountpoint, the session's */
+    uint8_t own_form : 1;      /* what it is sent is encoded for it alone */
+    uint8_t out_waits : 1;     /* more is to be written once there is room in out */
+    uint8_t out_held : 1;      /* the I/O layer must not write yet; the connection gets dirty when it may */
+    uint8_t awaits_commit : 1; /* see session/qos0_wait.h */
     uint8_t is_unkept : 1;  /* a promise to it was broken, and its version has no code for that: it ends with
                                the turn */
     uint8_t is_relayed : 1; /* set by the I/O layer: it comes through a proxy, from anywhere */

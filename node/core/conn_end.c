@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/access/enhanced.h"
 #include "node/core/access/late.h"
+#include "node/core/session/qos0_wait.h"
 #include "node/core/access/own_acl.h"
 #include "node/core/access/parked.h"
 #include "node/core/conn.h"
@@ -82,6 +83,8 @@ static struct session *conn_stop(struct conn *c)
     struct session *s = c->session;
     c->shard->clients_n -= c->state == CONN_EDGE;
     c->state = CONN_CLOSING;
+    if (c->awaits_commit)
+        qos0_wait_drop(c);
     parked_forget(c);
     late_forget(c);
     if (c->pace)

@@ -65,6 +65,8 @@ uint32_t connect_expiry_s(const struct settings *set, const struct connect *k);
 bool connect_end_local(struct conn *c, const struct connect *k);
 /* Ends the replicated session of the client id, which is about to have a local one. */
 bool connect_discard(struct conn *c, struct connect *k);
+/* Whether the client's names make a mountpoint. False: refused. */
+bool connect_mount_check(struct conn *c, const struct connect *k, struct bytes id);
 /* Rewrites the topic of the CONNECT's will, and authorizes it. *is_granted: as of gate_will(). */
 bool connect_will_decide(struct conn *c, struct connect *k, struct bytes id, bool *is_granted);
 /* The leader has accepted the CONNECT of an edge's connection. */

@@ -82,7 +82,6 @@ static void conn_begin(struct conn *c, const struct connect *k, const struct mou
     c->own_form = c->is_mounted || c->alias_out_max || c->is_delegated;
 }
 
-/* A server or a plugin may have allowed any of the session's subscriptions, which only the leader knows. */
 void connect_open_edge(struct conn *c, const struct connect *k, struct session *proxy)
 {
     enum reason code;
@@ -99,7 +98,7 @@ void connect_open_edge(struct conn *c, const struct connect *k, struct session *
     proxy->expiry_s = connect_expiry_s(c->settings, k);
     proxy->version = (uint8_t)k->version;
     proxy->clean_start = k->clean_start;
-    proxy->has_granted = 1;
+    pace_init(c);
     gate_on_attach(proxy, c, 0);
 }
 
@@ -239,6 +238,14 @@ static void session_take_settings(struct session *s, struct conn *c, const struc
     } else if (s->will || s->reports_loss) {
         persist_will(s);
     }
+}
+
+bool connect_mount_check(struct conn *c, const struct connect *k, struct bytes id)
+{
+    enum reason code = RC_SUCCESS;
+    const char *why;
+    free(mount_new(c->shard, c->settings->mountpoint, c, id, connect_username(c, k), &code, &why));
+    return code == RC_SUCCESS || connect_refuse(c, code, why);
 }
 
 bool connect_will_decide(struct conn *c, struct connect *k, struct bytes id, bool *is_granted)

@@ -166,6 +166,7 @@
     X(BLOBS_STORED, "partitions.blobs.stored")                           \
     X(BLOBS_DELETED, "partitions.blobs.deleted")                         \
     X(PARTITIONS_OPENED, "partitions.opened")                            \
+    X(PARTITIONS_HANDED_OVER, "partitions.handed_over")                  \
     X(SHARD_MALFORMED, "partitions.messages.malformed")                  \
     X(WILL_PUBLISHED, "messages.will.published")                         \
     X(STORE_FAILURES, "storage.commit_failures")

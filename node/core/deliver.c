@@ -2,6 +2,7 @@
 #include "node/core/deliver.h"
 
 #include "node/core/access/gate.h"
+#include "node/core/session/qos0_wait.h"
 #include "node/core/retain/delayed_pace.h"
 #include "node/core/roam/forward.h"
 #include "node/core/roam/handoff.h"
@@ -36,7 +37,8 @@ static void deliver_qos0(struct shard *sh, struct publication *p, struct session
 {
     struct conn *c = s->conn;
     if (c && (likely(conn_has_room(c)) || conn_has_room_for(c, p->m.payload.n))) {
-        conn_publish(sh, c, p, how);
+        if (likely(!(c->awaits_commit | p->hold)) || !qos0_wait_add(c, p, how))
+            conn_publish(sh, c, p, how);
         return;
     }
     if (c) {
@@ -107,7 +109,7 @@ static bool can_send_now(const struct session *s, const struct publication *p)
 {
     const struct sendq *q = s->q;
     return s->conn && q->sent == q->next && q->inflight < s->inflight_max &&
-           (!(p->hold | s->conn->out_held) || !session_is_persistent(s)) &&
+           (!(p->hold | s->conn->out_held | s->conn->awaits_commit) || !session_is_persistent(s)) &&
            q->next - sendq_low(q) < UINT16_MAX && conn_has_room(s->conn);
 }
 
@@ -155,6 +157,8 @@ static inline bool deliver_queued(struct shard *sh, struct publication *p, struc
             session_await_store(s, NULL);
     }
     if (!now) {
+        if (persistent && how->qos && s->conn && q->inflight < s->inflight_max)
+            s->conn->awaits_commit |= slot->hold || s->conn->out_held || seq >= q->reserved;
         sendq_count_slot_in(q, slot);
         TELL(sh, queued, .session = s, .message = p, .qos = how->qos);
         return true;

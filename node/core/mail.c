@@ -52,3 +52,31 @@ struct mailbag *mailbag_call(void (*fn)(struct shard *sh, void *arg), void *arg)
     b->items[0] = (struct mail){.kind = MAIL_CALL, .u.fn = fn, .arg = arg};
     return b;
 }
+
+struct deferred_call {
+    void (*fn)(struct shard *sh, void *arg);
+    void *arg;
+};
+
+static void deferred_drop(void *arg)
+{
+    struct deferred_call *d = arg;
+    free(d->arg);
+    free(d);
+}
+
+static void deferred_pass(struct shard *sh, void *arg)
+{
+    struct deferred_call *d = arg;
+    mail_push(sh, sh->number, &(struct mail){.kind = MAIL_CALL, .u.fn = d->fn, .drop = free, .arg = d->arg});
+    free(d);
+}
+
+/* A turn reads sockets before mail. The call is mailed twice, because a tick takes the mail of its own turn.
+ */
+void shard_call_after_input(struct shard *sh, void (*fn)(struct shard *sh, void *arg), void *arg)
+{
+    struct deferred_call *d = mem_dup(&(struct deferred_call){fn, arg}, sizeof *d);
+    mail_push(sh, sh->number,
+              &(struct mail){.kind = MAIL_CALL, .u.fn = deferred_pass, .drop = deferred_drop, .arg = d});
+}

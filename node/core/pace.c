@@ -14,9 +14,10 @@
 /* An allowance where no rate asks for a smaller one. */
 enum { MESSAGES_ALLOWED_MAX = 1024, BYTES_ALLOWED_MAX = 1 << 20 };
 
+/* The rates of a listener hold at the edge. */
 static bool has_own_rates(const struct conn *c)
 {
-    return c->settings->messages_rate_max || c->settings->bytes_rate_max;
+    return (c->settings->messages_rate_max || c->settings->bytes_rate_max) && !c->is_delegated;
 }
 
 void pace_init(struct conn *c)
@@ -51,7 +52,7 @@ static struct told_sent sent_of(struct conn *c)
 
 void pace_end(struct conn *c)
 {
-    if (c->pace->bytes_left != c->pace->bytes_allowed && POINT_IS_ON(c->shard, sent)) {
+    if (c->pace->bytes_left != c->pace->bytes_allowed && POINT_IS_ON(c->shard, sent) && !c->is_edge) {
         struct told_sent t = sent_of(c);
         t.is_last = true;
         points_ask_sent(c->shard, &t);
@@ -105,8 +106,8 @@ void pace_settle(struct conn *c)
     struct shard *sh = c->shard;
     struct pace *p = c->pace;
     struct told_sent t = sent_of(c);
-    t.wait_ms = own_wait_ms(c, t.messages, t.bytes);
-    if (POINT_IS_ON(sh, sent))
+    t.wait_ms = has_own_rates(c) ? own_wait_ms(c, t.messages, t.bytes) : 0;
+    if (POINT_IS_ON(sh, sent) && !c->is_edge) /* quotas count where the session is */
         points_ask_sent(sh, &t);
     p->messages_left = p->messages_allowed = (int64_t)t.messages_allowed;
     p->bytes_left = p->bytes_allowed = (int64_t)t.bytes_allowed;

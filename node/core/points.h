@@ -48,7 +48,10 @@ enum feature {
     FEATURE_LIMITS, /* last: what it has counted, no other feature refuses */
     FEATURES,
 };
-enum { FEATURES_AT_EDGE = 1 << FEATURE_TRACE | 1 << FEATURE_FLAPPING | 1 << FEATURE_PLUGINS };
+enum {
+    FEATURES_AT_EDGE =
+        1 << FEATURE_TRACE | 1 << FEATURE_TOPIC_METRICS | 1 << FEATURE_FLAPPING | 1 << FEATURE_PLUGINS
+};
 
 /* Of several answers the last in this list counts. */
 enum answer {
@@ -418,9 +421,10 @@ struct told_end {
  * the other features at the leader. packet_out and delivered are told amid a delivery. */
 /* clang-format off */
 #define POINTS_OF_CONN(X) \
-    X(packet_in) X(packet_out) X(publish_in) X(delivered) X(connected) X(disconnected) X(closed)
+    X(packet_in) X(packet_out) X(publish_in) X(publish_taken) X(delivered) X(connected) X(disconnected) \
+    X(closed)
 #define POINTS_TOLD(X) \
-    X(watched) X(delay_over) X(publish_taken) X(connect) X(authenticated) X(refused) X(edge_opened) \
+    X(watched) X(delay_over) X(connect) X(authenticated) X(refused) X(edge_opened) \
     X(connection_lost) X(authorized) X(subscribed) X(unsubscribed) X(session_created) X(session_resumed) \
     X(session_taken_over) X(session_suspended) X(session_reopened) X(tunnel_opened) X(session_ended) \
     X(command) X(turn) X(tick) X(settings) X(end)

@@ -165,4 +165,11 @@ void publication_answer_late(struct shard *sh, struct publication *p);
 /* Adds the receivers and refusals on this shard to p->pending, and releases that with the code. */
 void publication_release(struct shard *sh, struct publication *p, enum reason code);
 
+/* A message that has waited for a session. The result has no reference of msg. */
+static inline struct publication publication_of_queued(const struct msg *msg, uint64_t wall_ms)
+{
+    return (struct publication){
+        .m = msg_view(msg, wall_ms), .origin = msg->origin, .uid = msg->uid, .id_age = msg->id_age};
+}
+
 #endif

@@ -403,6 +403,7 @@ bool publish_decide(struct conn *c, struct publish *p, struct buffer *verdict)
     struct admission a;
     if (!publish_admit(c, p, &a))
         return false;
+    TELL(sh, publish_taken, .conn = c, .publish = p);
     if (a.ruling == RULING_TAKEN) {
         *buffer_add(verdict, 1) = VERDICT_TAKEN;
         return true;

@@ -2,6 +2,7 @@
 #include "node/core/publish_out.h"
 
 #include "node/core/conn_i.h"
+#include "node/core/partition/tunnel/state.h"
 #include "node/core/mount.h"
 #include "node/core/note.h"
 #include "node/core/publication.h"
@@ -215,10 +216,12 @@ static bool publish_own(struct shard *sh, struct conn *c, struct publication *p,
         outbuf_push_input(&c->out, &sh->outpool, o.payload);
     else if (m)
         outbuf_push_payload(&c->out, m);
-    if (unlikely(c->is_delegated))
-        count_for_conn(sh, c, p, size, how);
-    else
+    if (likely(!c->is_delegated)) {
         count_out(sh, c, p, size, how);
+        return true;
+    }
+    count_for_conn(sh, c, p, size, how);
+    sh->partitions->traffic[tunnel_of(c)->end.peer].sent++;
     return true;
 }
 

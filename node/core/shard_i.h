@@ -222,4 +222,8 @@ uint32_t node_home_among(const struct node *n, struct bytes client_id, uint32_t 
 /* Appends to the outbox for shard `to`. */
 void mail_push(struct shard *sh, uint32_t to, const struct mail *m);
 
+/* Calls fn when the I/O layer has read the sockets that are ready now. arg is from malloc(), and is freed if
+ * the node ends first. */
+void shard_call_after_input(struct shard *sh, void (*fn)(struct shard *sh, void *arg), void *arg);
+
 #endif

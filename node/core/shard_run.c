@@ -30,6 +30,8 @@
 
 #include <stdlib.h>
 
+enum { UNREAD_LOOK_MS = 250 }; /* the Keep Alive of a client that is not read is looked at again so soon */
+
 /* A shard from its start to its end: everything that belongs to it is made, looked at in each turn, and
  * freed. */
 
@@ -161,7 +163,7 @@ static void conn_on_timer(struct conn *c)
                      (x && (x->exchange || x->is_edge_full || !list_is_empty(&x->congested_link))) ||
                      (x && x->edge && x->edge->pings); /* the client waits for a leader that does not read */
     if (is_unread && sh->now_ms >= deadline)
-        deadline = sh->now_ms + c->keep_alive_ms;
+        deadline = sh->now_ms + UNREAD_LOOK_MS;
     if (c->pace && c->pace->until_ms) /* nobody listens to it */
         deadline = c->pace->until_ms + c->keep_alive_ms;
     if (deadline < sh->patience_ms) /* the silence may be our own */

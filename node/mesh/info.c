@@ -22,8 +22,8 @@ static void peer_info(const struct mesh *m, const struct peer *p, struct mesh_pe
     out->routes_complete = p->take.is_complete;
     out->routes_acked = p->feed.acked;
     out->ring_bytes = p->link.ring_bytes;
-    out->forwarded = p->forwarded;
-    out->received = p->received;
+    out->forwarded = p->forwarded + peers_get(&m->view->sent[p->number]);
+    out->received = p->received + peers_get(&m->view->received[p->number]);
     out->resent = p->link.resent;
     out->owed = peers_get(&m->view->owed_n[p->number]);
     out->owed_bytes = peers_get(&m->view->owed_bytes[p->number]);

@@ -43,6 +43,8 @@ static struct peer *peer_new(struct mesh *m, uint32_t number, const struct node_
     p->number = number;
     p->id = *id;
     m->view->ids[number] = *id;
+    __atomic_store_n(&m->view->sent[number], 0, __ATOMIC_RELAXED);
+    __atomic_store_n(&m->view->received[number], 0, __ATOMIC_RELAXED);
     p->is_dead = true; /* until SWIM or a link says otherwise */
     p->is_bare = true;
     p->slot = p->slot_load = SLOT_NONE;

@@ -12,7 +12,7 @@ _Static_assert(PARTITION_MESSAGE_BYTES_MAX + (512 << 10) < MULTIRAFT_BATCH_BYTES
                "a chunk fits into an entry");
 
 struct order {
-    enum { ORDER_OPEN, ORDER_CLOSE, ORDER_STORED, ORDER_ROOM } what;
+    enum { ORDER_OPEN, ORDER_CLOSE, ORDER_STORED, ORDER_ROOM, ORDER_HAND_OVER } what;
     struct leadership lead;
     struct store *rows;
     bool has_room;
@@ -67,6 +67,9 @@ static void order_run(struct shard *sh, void *arg)
     case ORDER_ROOM:
         partition_set_room(sh, &o->lead, o->has_room);
         break;
+    case ORDER_HAND_OVER:
+        partition_hand_over(sh, &o->lead);
+        break;
     }
     free(o);
 }
@@ -101,7 +104,9 @@ void leads_resign(struct leads *l, const struct leadership *lead, enum err cause
     if (!slot)
         return;
     lead_close(l, slot);
-    if (cause == ERR_CORRUPT)
+    if (cause == OK)
+        multiraft_hand_over(raft_of(l), lead->partition, lead->epoch);
+    else if (cause == ERR_CORRUPT)
         multiraft_on_damage(raft_of(l));
     else
         multiraft_resign(raft_of(l), lead->partition, lead->epoch);
@@ -159,6 +164,12 @@ void leads_on_event(struct leads *l, const struct multiraft_event *event)
     case MULTIRAFT_SUPERSEDED:
         LOG(l->log, LOG_ERROR,
             "partition superseded partition=%u what=\"its sessions are kept, and not served\"", event->group);
+        break;
+    case MULTIRAFT_HAND_OVER:
+        if (slot->lead.epoch && !slot->rows)
+            order_post(l, &(struct order){.what = ORDER_HAND_OVER, .lead = slot->lead});
+        else /* no shard has the partition */
+            multiraft_hand_over(raft_of(l), event->group, event->index);
         break;
     case MULTIRAFT_STEP_DOWN:
         lead_close(l, slot);

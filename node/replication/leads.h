@@ -47,7 +47,7 @@ void leads_on_answered(struct leads *l, uint32_t partition);
 /* Begins the next round if it is due. Call it after the requests that have arrived together, and at
  * round_until_ms. */
 void leads_flush(struct leads *l, uint64_t now_ms);
-/* The shard has closed the partition; the group starts another leadership. */
+/* As replicator.resign(). The group starts another leadership. */
 void leads_resign(struct leads *l, const struct leadership *lead, enum err cause);
 /* Tells the shards where the room of a group has changed. */
 void leads_tell_room(struct leads *l);

@@ -102,6 +102,8 @@ static void rights(struct shard *sh, struct session *s, struct bytes topic, stru
 static void state_of(const struct shard *sh, const struct session *s, struct explain_client *out)
 {
     const struct settings *set = sh->settings;
+    const struct bytes node = inspect_node_of(s);
+    snprintf(out->node, sizeof out->node, "%.*s", (int)node.n, (const char *)node.p);
     out->is_there = true;
     out->is_connected = s->conn != NULL;
     out->is_slow = s->conn && !conn_has_room(s->conn);

@@ -7,6 +7,7 @@
 
 #include "node/rights/acl.h"
 #include "node/watch/inspect.h"
+#include "cluster/core/member.h"
 
 struct shard;
 
@@ -41,6 +42,7 @@ struct explain_client {
     uint32_t packet_size_max; /* 0: none */
     uint32_t subs_n;
     char address[46];
+    char node[MEMBER_NAME_MAX]; /* as of inspect_node_of() */
     /* With a topic: */
     uint32_t matching_n; /* subscriptions that match it; the first are listed */
     enum explain_near near;

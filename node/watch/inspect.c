@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/watch/inspect.h"
 #include "node/core/own_time.h"
+#include "node/core/session/queue_peek.h"
 
 #include "node/auth/jwt.h"
 #include "node/core/mount.h"
@@ -84,7 +85,7 @@ static struct bytes username_of(const struct session *s)
     return name && *name ? jwt_name_shown(bytes_str(name)) : bytes_of(NULL, 0);
 }
 
-static struct bytes node_of(const struct session *s)
+struct bytes inspect_node_of(const struct session *s)
 {
     return bytes_str(s->conn && s->conn->settings->edge ? s->conn->settings->edge
                                                         : s->shard->node->conf.name);
@@ -103,7 +104,8 @@ static void put_session(struct inspect_buf *out, const struct session *s)
     struct bytes username = username_of(s);
     struct bytes mountpoint = mount_prefix(s->mount);
     /* The names in the settings of a tunnel go with the tunnel, so the record has copies. */
-    const struct bytes node = node_of(s), listener = bytes_str(s->conn ? s->conn->settings->listener : NULL);
+    const struct bytes node = inspect_node_of(s),
+                       listener = bytes_str(s->conn ? s->conn->settings->listener : NULL);
     struct inspect_session *r =
         inspect_record(out, sizeof *r, s->id_n + username.n + mountpoint.n + node.n + listener.n + 1);
     r->number = s->number;
@@ -141,7 +143,8 @@ static bool has_part(struct bytes text, struct bytes part)
 static bool is_wanted(const struct session *s, const struct inspect_want *want)
 {
     if (s->is_backlog || (want->is_connected && !s->conn) || (want->is_offline && s->conn) ||
-        !has_part(session_id(s), want->like_id) || (want->node.n && !bytes_eq(node_of(s), want->node)))
+        !has_part(session_id(s), want->like_id) ||
+        (want->node.n && !bytes_eq(inspect_node_of(s), want->node)))
         return false;
     return !want->like_username.n || has_part(username_of(s), want->like_username);
 }
@@ -210,20 +213,25 @@ static void put_queued(struct inspect_buf *out, const struct session *s, const s
     bytes_put(bytes_put(r->text, msg_topic(m)), payload);
 }
 
+struct queue_listing {
+    const struct session *session;
+    struct inspect_buf *out;
+    uint32_t items;
+};
+
+static bool queued_take(void *ctx, const struct slot *slot)
+{
+    struct queue_listing *l = ctx;
+    put_queued(l->out, l->session, slot);
+    return ++l->items < INSPECT_QUEUED_MAX && !is_full(l->out, l->items);
+}
+
 enum inspect inspect_queue(struct shard *sh, struct bytes client_id, struct inspect_buf *out)
 {
     const struct session *s = session_find_any(sh, client_id);
     if (!s)
         return INSPECT_NONE;
-    const struct slot *slot;
-    for (uint32_t i = 0, items = 0; s->q && i < INSPECT_STEPS_MAX && items < INSPECT_QUEUED_MAX &&
-                                    !is_full(out, items) && (slot = sendq_find(s->q, sendq_low(s->q) + i));
-         i++) {
-        if (!slot->msg || slot->state == SLOT_DONE)
-            continue;
-        put_queued(out, s, slot);
-        items++;
-    }
+    queue_peek(s, queued_take, &(struct queue_listing){.session = s, .out = out});
     return INSPECT_END;
 }
 
@@ -232,7 +240,7 @@ enum inspect inspect_queue(struct shard *sh, struct bytes client_id, struct insp
 static struct inspect_sub *put_route(struct inspect_buf *out, const struct route *r, const struct session *s)
 {
     const struct bytes client_id = s ? session_id(s) : bytes_of(NULL, 0),
-                       node = s ? node_of(s) : bytes_of(NULL, 0);
+                       node = s ? inspect_node_of(s) : bytes_of(NULL, 0);
     struct inspect_sub *i = inspect_record(out, sizeof *i, client_id.n + r->filter_n + r->group_n + node.n);
     i->client_id_n = (uint16_t)client_id.n;
     i->filter_n = r->filter_n;

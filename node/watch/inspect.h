@@ -213,4 +213,8 @@ void inspect_totals_add(struct shard *sh, struct inspect_totals *t);
 /* Filters in the node's route table. Any shard. */
 uint64_t inspect_routes(const struct shard *sh);
 
+/* The node that the client is connected to; this one if it is offline. */
+struct session;
+struct bytes inspect_node_of(const struct session *s);
+
 #endif

@@ -26,10 +26,12 @@ enum { RPC_VERSION = COVEY_RPC_VERSION, RPC_VERSION_MIN = COVEY_RPC_VERSION_MIN 
 #define RPC_FEATURE_COMMANDS         (1ull << 8)  /* COMMAND */
 #define RPC_FEATURE_PARTITIONS       (1ull << 11) /* SHARD_FRAME, and Raft on the cluster's port */
 #define RPC_FEATURE_RETAINED_STORED  (1ull << 12) /* RETAINED_STORED */
-#define RPC_FEATURE_VERDICTS         (1ull << 13) /* the shard messages from JUDGED to CLOCK */
-#define RPC_FEATURE_JOB_RESULTS      (1ull << 14) /* JOB_DECLINED and JOB_REJECTED between shards */
-#define RPC_FEATURE_JOB_KEYS         (1ull << 15) /* backlogs pass on QoS 0, by MESSAGE_JOB_QOS0 */
-#define RPC_FEATURE_BLOBS            (1ull << 16) /* reads the blobs of a partition */
+#define RPC_FEATURE_VERDICTS                                                      \
+    (1ull << 13) /* the shard messages JUDGED to CLOCK, and RESIGNING to INJECTED \
+                  */
+#define RPC_FEATURE_JOB_RESULTS (1ull << 14) /* JOB_DECLINED and JOB_REJECTED between shards */
+#define RPC_FEATURE_JOB_KEYS    (1ull << 15) /* backlogs pass on QoS 0, by MESSAGE_JOB_QOS0 */
+#define RPC_FEATURE_BLOBS       (1ull << 16) /* reads the blobs of a partition */
 #define RPC_FEATURES                                                                                      \
     (RPC_VERSION >= 2 ? RPC_FEATURE_RETAINED_DIGESTS | RPC_FEATURE_ADMIN | RPC_FEATURE_BANS |             \
                             RPC_FEATURE_CLAIM_AGAIN | RPC_FEATURE_WILLS | RPC_FEATURE_COMMANDS |          \

@@ -101,6 +101,13 @@ CODEC resigned_codec(struct codec *c, struct message_resigned *m)
     number_u64(c, &m->group_id);
 }
 
+CODEC noted_codec(struct codec *c, struct message_noted *m)
+{
+    code_partition(c, &m->partition);
+    number_u64(c, &m->shards);
+    body_u8(c, &m->is_resigning);
+}
+
 CODEC clock_codec(struct codec *c, struct message_clock *m)
 {
     number_u64(c, &m->wall_ms);
@@ -126,6 +133,7 @@ CODEC named_codec(struct codec *c, struct message_named *m)
 CODEC packets_codec(struct codec *c, struct message_packets *m)
 {
     code_flag(c, 1, &m->has_more_retained);
+    code_flag(c, 2, &m->has_granted);
     number_u64(c, &m->passed);
     body_rest(c, &m->packets);
 }
@@ -227,6 +235,13 @@ CODEC leave_codec(struct codec *c, struct message_leave *m)
 CODEC job_codec(struct codec *c, struct message_job *m)
 {
     number_u64(c, &m->job);
+    body_envelope(c, &m->envelope);
+}
+
+CODEC injected_codec(struct codec *c, struct message_injected *m)
+{
+    code_flag(c, 1, &m->is_will);
+    number_u64(c, &m->will_delay_s);
     body_envelope(c, &m->envelope);
 }
 

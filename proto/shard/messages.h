@@ -45,10 +45,18 @@ struct message_routes_ack {
     uint64_t announcement;
 };
 
-/* The leadership is over, and no successor is known. */
+/* The leadership is over, or is about to be, and no successor is known. */
 struct message_resigned {
     uint32_t partition;
     uint64_t group_id;
+};
+
+/* From each shard to a leader: the shard has acted on the leader's first announcement, or on its notice. See
+ * node/core/partition/handover.h. */
+struct message_noted {
+    uint32_t partition;
+    uint64_t shards; /* how many shards of the node answer */
+    uint8_t is_resigning;
 };
 
 /* From each node to each partition's shard, when their link comes up. */
@@ -125,6 +133,13 @@ struct message_credit {
     uint64_t bytes;
 };
 
+/* From a plugin at the edge: a message for this client alone, or its new will. */
+struct message_injected {
+    bool is_will;
+    uint64_t will_delay_s;
+    struct publish_entry envelope;
+};
+
 /* ---- tunnels: from a leader to an edge ---- */
 
 struct message_named {
@@ -133,7 +148,8 @@ struct message_named {
 };
 struct message_packets {
     bool has_more_retained;
-    uint64_t passed; /* the highest queue number among the packets so far */
+    bool has_granted; /* as in struct session */
+    uint64_t passed;  /* the highest queue number among the packets so far */
     struct bytes packets;
 };
 struct message_close {
@@ -264,7 +280,12 @@ struct message_job {
     X(37, ACL_DIGEST, acl_digest, acl_digest)       \
     X(38, RESIGNED, resigned, resigned)             \
     X(39, CLOCK, clock, clock)                      \
-    X(40, JOB_QOS0, job_qos0, job)
+    X(40, JOB_QOS0, job_qos0, job)                  \
+    X(41, RESIGNING, resigning, resigned)           \
+    X(42, NOTED, noted, noted)                      \
+    X(43, SYNC, sync, empty)                        \
+    X(44, SYNCED, synced, empty)                    \
+    X(45, INJECTED, injected, injected)
 
 enum message_kind {
 #define X(number, KIND, name, type) MESSAGE_##KIND = (number),

@@ -75,8 +75,11 @@ struct session *world_session(const struct world *w, uint32_t node, const char *
 /* Holds back the founding of a new world's partitions, or lets it begin. Until then, nodes give their clients
  * local sessions. */
 void world_set_founded(struct world *w, bool is_founded);
-/* The partition's leader, if it has one, hands its lead to another voter, or begins a new leadership. */
+/* The partition's leader, if it has one, hands its lead to another voter, or begins a new leadership. Most
+ * often it has no time to finish its work. */
 void world_depose(struct world *w, uint32_t partition);
+/* The leader finishes its work first. */
+void world_hand_over(struct world *w, uint32_t partition);
 /* Nothing passes on the node's Raft links for so long. Its other links work, so its deposed leaders run on.
  */
 void world_hold_raft(struct world *w, uint32_t node, uint32_t ms);

@@ -94,17 +94,29 @@ static struct group *group_led(const struct world *w, uint32_t partition)
     return led;
 }
 
-void world_depose(struct world *w, uint32_t partition)
+static void leader_end(struct world *w, uint32_t partition, bool is_abrupt)
 {
     struct group *g = group_led(w, partition);
     const struct server *s = g ? &g->config.servers[world_random(w, g->config.n)] : NULL;
-    if (!s || !s->is_voter || g->m->fault != OK || g->config_index > g->applied_synced)
+    if (!s || !s->is_voter || g->m->fault != OK || g->config_index > g->applied_synced || g->lead.successor)
         return;
     world_trace(w, "partition %u: its leader is DEPOSED", partition);
-    if (s->id == multiraft_id(g->m))
-        multiraft_resign(g->m, partition, g->lead.epoch);
-    else if (lead_is_keeping_up(g, s))
+    if (s->id != multiraft_id(g->m) && lead_is_keeping_up(g, s))
         lead_hand_over(g, s->id);
+    if (is_abrupt && g->lead.successor)
+        multiraft_hand_over(g->m, partition, g->lead.epoch);
+    else if (is_abrupt)
+        multiraft_resign(g->m, partition, g->lead.epoch);
+}
+
+void world_depose(struct world *w, uint32_t partition)
+{
+    leader_end(w, partition, world_chance(w, 75));
+}
+
+void world_hand_over(struct world *w, uint32_t partition)
+{
+    leader_end(w, partition, false);
 }
 
 static bool runs(const struct world *w, uint64_t raft_id)

@@ -41,8 +41,11 @@ static void on_call(void *ctx, uint32_t partition, void (*fn)(struct shard *sh, 
 /* A leadership that has ended may lose its replica before the shard has closed the partition. */
 static void on_resign(void *ctx, const struct leadership *lead, enum err cause)
 {
-    const struct raft_node *r = ctx;
-    CHECK(cause == ERR_CLOSED && r->leads.of[lead->partition].lead.epoch != lead->epoch);
+    struct raft_node *r = ctx;
+    if (cause == OK)
+        call_push(&r->from_shards, &(struct raft_call){.what = CALL_RESIGN, .lead = *lead});
+    else
+        CHECK(cause == ERR_CLOSED && r->leads.of[lead->partition].lead.epoch != lead->epoch);
 }
 
 static struct multiraft *on_raft(void *ctx)
@@ -216,6 +219,8 @@ void replicas_turn(struct world_node *n)
     for (struct raft_call *call; (call = call_take(w, &r->from_shards)); call_free(call)) {
         if (call->what == CALL_SUBMIT)
             leads_submit(&r->leads, &call->lead, call->arg);
+        else if (call->what == CALL_RESIGN)
+            leads_resign(&r->leads, &call->lead, OK);
         else
             leads_on_answered(&r->leads, call->lead.partition);
     }
@@ -280,6 +285,7 @@ void replicas_start(struct world_node *n)
     conf.seed = world_random(w, UINT64_MAX);
     conf.wall_ms = world_node_clock_ms(n);
     conf.groups = WORLD_PARTITIONS;
+    conf.notice_ms = HANDOVER_NOTICE_MS;
     conf.expect = MULTIRAFT_NO_FOUNDING;
     conf.election_ms = w->timers.election_ms;
     conf.lead_back_ms = w->timers.lead_back_ms;

@@ -12,7 +12,7 @@
 /* A call on its way to a shard, or from there to the replicated store. */
 struct raft_call {
     struct list link;
-    enum { CALL_SHARD, CALL_SUBMIT, CALL_ANSWERED } what;
+    enum { CALL_SHARD, CALL_SUBMIT, CALL_ANSWERED, CALL_RESIGN } what;
     void (*fn)(struct shard *sh, void *arg);
     void *arg; /* of fn, or the batch */
     struct leadership lead;

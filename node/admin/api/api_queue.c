@@ -73,7 +73,7 @@ const struct api_route api_routes_queue[] = {
      .answer = API_LIST,
      .shape = &queued_shape,
      .tag = "Clients",
-     .summary = "The first 100 queued messages, except those that are only on disk",
+     .summary = "The first 100 queued messages",
      .refusals = "404 CLIENTID_NOT_FOUND"},
     {0},
 };

@@ -199,6 +199,8 @@ const struct family families[] = {
      "Large messages that were stored once for many queues of a partition, and deleted again."},
     {"partitions.opened", "covey_partitions_opened_total", NULL, 0,
      "Times that this node has begun to lead a partition."},
+    {"partitions.handed_over", "covey_partitions_handed_over_total", NULL, 0,
+     "Times that this node has finished its work in a partition, and then given up the lead."},
     {"cluster.frames.refused", "covey_cluster_frames_refused_total", NULL, 0, "Frames that made no sense."},
     {"cluster.peers.refused", "covey_cluster_peers_refused_total", NULL, 0,
      "Nodes of another cluster, or too many."},

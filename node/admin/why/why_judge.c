@@ -110,13 +110,14 @@ static void absent(struct why_case *w)
     char at[WHY_TIME_N], reason[WHY_REASON_N];
     const json_t *e = why_last(w, "connected|connect_refused|disconnected|session_ended", w->id);
     const json_t *end = why_last(w, "disconnected", w->id);
-    if (json_array_size(w->missing)) {
+    const bool was_refused = e && strcmp(json_str(e, "event"), "connect_refused") == 0;
+    if (json_array_size(w->missing) && !was_refused) {
         why_say(
             w, "unknown", "NOT_FOUND_SOME_MISSING", WHY_PARAMS("clientid", w->id),
             "Unknown: the nodes that have answered have neither a connection nor a session of %s, and not "
             "all have answered.",
             w->id);
-    } else if (e && strcmp(json_str(e, "event"), "connect_refused") == 0) {
+    } else if (was_refused) {
         why_say(w, "no", "REFUSED",
                 WHY_PARAMS("clientid", w->id, "at", json_str(e, "at"), "reason", why_text(e)),
                 "No: %s is not connected; its last attempt to connect was refused at %s: %s.", w->id,

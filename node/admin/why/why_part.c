@@ -252,11 +252,11 @@ static void rights_put(json_t *o, const struct explain_client *c)
     }
 }
 
-static json_t *client_of(const struct admin_env *env, const struct gather *g)
+static json_t *client_of(const struct gather *g)
 {
     const struct explain_client *c = &g->client;
     json_t *o = json_object();
-    json_put(o, "node", json_of_str(node_conf(env->conf.node)->name));
+    json_put(o, "node", json_of_str(c->node));
     json_put(o, "connected", json_boolean(c->is_connected));
     json_put(o, "since", json_of_time(c->since_ms));
     if (c->address[0])
@@ -308,7 +308,7 @@ static void state_put(struct admin_env *env, struct gather *g, json_t *part)
     json_put(part, "is_on", json_boolean(g->is_on));
     json_put(part, "watched_ms", json_of_u64(g->watched_ms));
     json_put(part, "since_ms", json_of_u64(g->since_ms));
-    json_put(part, "client", g->client.is_there ? client_of(env, g) : json_null());
+    json_put(part, "client", g->client.is_there ? client_of(g) : json_null());
     json_put(part, "topic", g->q->topic.n ? topic_of(g) : json_null());
     json_put(part, "subscriptions", sub_rows(&g->subs));
 }

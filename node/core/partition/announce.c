@@ -9,6 +9,8 @@
 #include "node/core/shard_i.h"
 #include "proto/base/mem.h"
 
+enum { PAUSE_MS_MAX = 3 * HANDOVER_NOTICE_MS };
+
 enum follower_state { WANTS_SNAPSHOT, SNAPSHOT_IS_SEALED, HAS_SNAPSHOT };
 
 struct route_barrier {
@@ -166,13 +168,15 @@ void announcer_on_stored(struct partition *p)
     barriers_release(p);
 }
 
-void announcer_resign(struct partition *p)
+void announcer_resign(struct partition *p, enum message_kind kind)
 {
+    const struct message_resigned m = {.partition = p->lead.partition, .group_id = p->lead.group_id};
     for (uint32_t peer = 0; peer < LINKS; peer++) {
         const struct endpoint to = {
             .id = p->lead.epoch, .peer = (uint8_t)peer, .to = (uint8_t)p->lead.partition};
         if (link_has_verdicts(p->shard->partitions, peer))
-            SEND(p->shard, &to, resigned, .partition = p->lead.partition, .group_id = p->lead.group_id);
+            (kind == MESSAGE_RESIGNED ? message_resigned_put
+                                      : message_resigning_put)(endpoint_frame(p->shard, &to), to.id, &m);
     }
 }
 
@@ -235,6 +239,9 @@ bool announcement_take(struct shard *sh, const struct shard_message *m, struct l
 bool resignation_take(struct shard *sh, const struct shard_message *m, struct leader *out)
 {
     *out = sh->partitions->leaders[m->resigned.partition];
-    out->has_resigned = true;
+    if (m->kind == MESSAGE_RESIGNED)
+        out->has_resigned = true;
+    else
+        out->paused_until_ms = sh->now_ms + PAUSE_MS_MAX;
     return out->lead.epoch == m->id && out->lead.group_id == m->resigned.group_id && out->peer == m->peer;
 }

@@ -22,8 +22,8 @@ bool announcer_is_due(const struct partition *p);
 bool announcer_seal(struct partition *p);
 void announcer_on_stored(struct partition *p);
 void announcer_on_link(struct partition *p, uint32_t peer);
-/* Tells all nodes that the leadership is over. */
-void announcer_resign(struct partition *p);
+/* Tells all nodes that the leadership is about to end (MESSAGE_RESIGNING), or is over (MESSAGE_RESIGNED). */
+void announcer_resign(struct partition *p, enum message_kind kind);
 /* Frames over the link may be lost. Until then it keeps the changes, also while it is down. */
 void announcer_on_break(struct partition *p, uint32_t peer);
 void announcer_on_ack(struct partition *p, const struct shard_message *m);
@@ -36,7 +36,8 @@ void announcer_await(struct partition *p, struct pending *pending);
 /* Takes an announcement into the node's route table, and answers it. Returns true if it names a new leader,
  * which is *out. */
 bool announcement_take(struct shard *sh, const struct shard_message *m, struct leader *out);
-/* The same of MESSAGE_RESIGNED. False: it is not from the leader that this node knows. */
+/* The same of MESSAGE_RESIGNING and MESSAGE_RESIGNED. False: it is not from the leader that this node knows.
+ */
 bool resignation_take(struct shard *sh, const struct shard_message *m, struct leader *out);
 
 #endif

@@ -23,7 +23,8 @@ enum {
     PARTITION_MESSAGE_BYTES_MAX = 15 << 20, /* larger ones fit into no entry of the log, and are refused */
     /* New partitions wait so long for a member that is away. It may be restarting with sessions to import. */
     PARTITIONS_RESTART_MS = 60000,
-    LINK_RESUME_MS = 3000, /* tunnels and streams outlive a link that is down for a shorter time */
+    HANDOVER_NOTICE_MS = 500, /* a leader has so long to finish its work, see handover.h */
+    LINK_RESUME_MS = 3000,    /* tunnels and streams outlive a link that is down for a shorter time */
 };
 
 /* An edge waits so long for a leader, and a leader for an edge, before it ends the connection. */
@@ -34,7 +35,8 @@ struct replicator {
     void *ctx;
     /* Takes the batch, which is from malloc(). Either partition_on_stored() or partition_close() follows. */
     void (*submit)(void *ctx, const struct leadership *lead, struct store_batch *batch);
-    /* The shard has closed the partition, because its rows could not be read. */
+    /* The shard has closed the partition. cause OK: it has finished a handover; else its rows could not be
+     * read. */
     void (*resign)(void *ctx, const struct leadership *lead, enum err cause);
 };
 

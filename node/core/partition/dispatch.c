@@ -5,6 +5,8 @@
 #include <stdlib.h>
 
 #include "node/core/backlog/consumer.h"
+#include "node/core/partition/tunnel/ask.h"
+#include "node/core/partition/handover.h"
 #include "node/core/partition/blobs.h"
 #include "node/core/backlog/groups.h"
 #include "node/core/backlog/member.h"
@@ -106,8 +108,50 @@ static void routes_await(struct shard *sh)
     forward_resume(sh);
 }
 
+/* The partition has a new leader, or none. */
+static void leader_change(struct shard *sh, uint32_t partition)
+{
+    routes_await(sh);
+    importer_on_leader(sh, partition);
+    mirror_on_leader(sh, partition);
+    edges_on_leader(sh, partition);
+    if (sh->groups)
+        members_on_leader(sh, partition);
+    source_on_leader(&sh->partitions->local, partition);
+    each_led (p, sh)
+        source_on_leader(&p->source, partition);
+}
+
+/* A leader that has given notice is gone by now, and no other one has come. */
+static void pauses_end(struct shard *sh)
+{
+    for (uint32_t i = 0; i < sh->node->conf.partitions.count; i++) {
+        struct leader *l = &sh->partitions->leaders[i];
+        if (!l->paused_until_ms || sh->now_ms < l->paused_until_ms)
+            continue;
+        l->paused_until_ms = 0;
+        l->has_resigned = true;
+        leader_change(sh, i);
+    }
+}
+
+static void traffic_tell(struct shard *sh)
+{
+    struct partitions *all = sh->partitions;
+    struct peers *peers = &sh->node->peers;
+    for (uint32_t peer = 0; peer < PEERS_MAX; peer++) {
+        if (all->traffic[peer].sent)
+            __atomic_add_fetch(&peers->sent[peer], all->traffic[peer].sent, __ATOMIC_RELAXED);
+        if (all->traffic[peer].received)
+            __atomic_add_fetch(&peers->received[peer], all->traffic[peer].received, __ATOMIC_RELAXED);
+    }
+    memset(all->traffic, 0, sizeof all->traffic);
+}
+
 void partitions_tick(struct shard *sh)
 {
+    traffic_tell(sh);
+    pauses_end(sh);
     if (!sh->partitions->all_linked_ms || peers_get(&sh->node->peers.absent))
         sh->partitions->all_linked_ms = sh->now_ms;
     routes_await(sh);
@@ -119,6 +163,7 @@ void partitions_tick(struct shard *sh)
     flushes_tick(sh);
     source_tick(&sh->partitions->local);
     each_led (p, sh) {
+        handover_tick(p);
         source_tick(&p->source);
         tunnels_on_room(p);
         announcer_tick(p);
@@ -133,6 +178,12 @@ void partitions_end_turn(struct shard *sh)
 {
     each_led (p, sh)
         partition_end_turn(p);
+    if (!list_is_empty(&sh->dirty))
+        return;
+    each_led (p, sh) {
+        asks_answer(p);
+        partition_end_handover(p);
+    }
     if (!list_is_empty(&sh->dirty))
         return;
     stream_receivers_answer(sh);
@@ -232,15 +283,11 @@ static void on_leader(struct shard *sh, const struct leader *leader)
 {
     const uint32_t partition = leader->lead.partition;
     sh->partitions->leaders[partition] = *leader;
-    routes_await(sh);
-    importer_on_leader(sh, partition);
-    mirror_on_leader(sh, partition);
-    edges_on_leader(sh, partition);
-    if (sh->groups)
-        members_on_leader(sh, partition);
-    source_on_leader(&sh->partitions->local, partition);
-    each_led (p, sh)
-        source_on_leader(&p->source, partition);
+    if (leader->paused_until_ms) /* MESSAGE_RESIGNED may overtake its last answers, so the endpoints stay */
+        edges_on_notice(sh, partition);
+    else
+        leader_change(sh, partition);
+    handover_note(sh, partition);
 }
 
 static void on_leader_mail(struct shard *sh, void *leader)
@@ -252,7 +299,8 @@ static void on_leader_mail(struct shard *sh, void *leader)
 static void on_announcement(struct shard *sh, const struct shard_message *m)
 {
     struct leader leader;
-    if (!(m->kind == MESSAGE_RESIGNED ? resignation_take : announcement_take)(sh, m, &leader))
+    const bool resigns = m->kind == MESSAGE_RESIGNED || m->kind == MESSAGE_RESIGNING;
+    if (!(resigns ? resignation_take : announcement_take)(sh, m, &leader))
         return;
     on_leader(sh, &leader);
     for (uint32_t i = 0; i < sh->node->conf.shards; i++)
@@ -291,7 +339,7 @@ void partitions_on_frame(struct shard *sh, struct shard_frame *frame)
         [MESSAGE_PUBLISH] = stream_on_publish,
         [MESSAGE_ANSWER] = stream_on_answer,
         [MESSAGE_STREAM_RESET] = stream_on_reset,
-        [MESSAGE_ASK] = tunnel_on_ask,
+        [MESSAGE_ASK] = asks_on_message,
         [MESSAGE_OPEN] = tunnel_on_open,
         [MESSAGE_DISCARD] = tunnel_on_open,
         [MESSAGE_REOPEN] = tunnel_on_open,
@@ -324,6 +372,11 @@ void partitions_on_frame(struct shard *sh, struct shard_frame *frame)
         [MESSAGE_RESIGNED] = on_announcement,
         [MESSAGE_CLOCK] = clocks_on_message,
         [MESSAGE_JOB_QOS0] = member_on_message,
+        [MESSAGE_RESIGNING] = on_announcement,
+        [MESSAGE_NOTED] = handover_on_noted,
+        [MESSAGE_SYNC] = asks_on_sync,
+        [MESSAGE_SYNCED] = tunnel_on_message,
+        [MESSAGE_INJECTED] = tunnel_on_message,
     };
     struct shard_message m = {.peer = (uint8_t)frame->peer, .from = frame->from};
     for (struct cursor c = cursor_of(bytes_of(frame->body, frame->n)); message_take(&c, &m);) {

@@ -35,9 +35,14 @@ static bool sessions_look(struct partition *p)
     return is_due;
 }
 
+bool partition_gathers(const struct partition *p)
+{
+    return p->shard->node->conf.partitions.gather_ms && p->handover.stage != HANDOVER_DRAINING;
+}
+
 bool partition_batch_is_due(struct partition *p)
 {
-    if (!p->shard->node->conf.partitions.gather_ms)
+    if (!partition_gathers(p))
         return is_wanted_now(p) || !list_is_empty(&p->persist.sessions);
     return (p->shard->now_ms >= p->next_check_ms && sessions_look(p)) || is_wanted_now(p);
 }

@@ -14,4 +14,7 @@
  * partition.next_check_ms. */
 bool partition_batch_is_due(struct partition *p);
 
+/* False: all that changes is committed at once. */
+bool partition_gathers(const struct partition *p);
+
 #endif

@@ -140,6 +140,6 @@ bool links_have_all(const struct shard *sh, const bool flags[LINKS], uint64_t pa
 uint32_t leader_link(const struct shard *sh, uint32_t partition)
 {
     const struct leader *l = &sh->partitions->leaders[partition];
-    return l->lead.epoch && !l->has_resigned && sh->partitions->links[l->peer].state == PEER_LINK_UP ? l->peer
-                                                                                                     : LINKS;
+    const bool serves = l->lead.epoch && !l->has_resigned && !l->paused_until_ms;
+    return serves && sh->partitions->links[l->peer].state == PEER_LINK_UP ? l->peer : LINKS;
 }

@@ -6,6 +6,9 @@
 #include <stdlib.h>
 
 #include "node/core/backlog/groups.h"
+#include "node/core/session/qos0_wait.h"
+#include "node/core/partition/tunnel/ask.h"
+#include "node/core/partition/handover.h"
 #include "node/core/partition/blobs.h"
 #include "node/core/partition/mirror/takeover.h"
 #include "node/core/partition/announce.h"
@@ -48,11 +51,12 @@ void partition_free(struct partition *p)
     struct shard *sh = p->shard;
     CHECK(sh->partitions->led[p->lead.partition] == p);
     streams_drop_held(p);
+    asks_drop(p);
     stream_marks_fini(sh, &p->marks);
     uidset_fini(&p->receipts.unstored);
     tunnels_drop(p);
     source_fini(&p->source);
-    announcer_resign(p);
+    announcer_resign(p, MESSAGE_RESIGNED);
     announcer_fini(p);
     if (sh->groups)
         groups_drop(p);
@@ -78,10 +82,27 @@ static void resign(struct partition *p)
     const struct node_conf *conf = &p->shard->node->conf;
     const struct leadership lead = p->lead;
     const enum err cause = p->failure;
-    LOG(conf->log, LOG_WARNING, "partition rows unreadable partition=%u error=\"%s\"", lead.partition,
-        err_name(cause));
+    if (cause != OK)
+        LOG(conf->log, LOG_WARNING, "partition rows unreadable partition=%u error=\"%s\"", lead.partition,
+            err_name(cause));
     partition_free(p);
     conf->partitions.replicator->resign(conf->partitions.replicator->ctx, &lead, cause);
+}
+
+void partition_hand_over(struct shard *sh, const struct leadership *lead)
+{
+    struct partition *p = partition_led(sh->partitions, lead);
+    if (p && p->failure == OK)
+        handover_begin(p);
+}
+
+void partition_end_handover(struct partition *p)
+{
+    if (!handover_is_done(p))
+        return;
+    COUNT(p->shard, PARTITIONS_HANDED_OVER);
+    stream_receivers_answer(p->shard);
+    resign(p);
 }
 
 void partition_forget(struct partition *p, uint64_t member)
@@ -137,7 +158,10 @@ void partition_open(struct shard *sh, const struct leadership *lead, struct stor
     subs_init(&p->subs, p->routes, 0);
     persist_init(&p->persist);
     announcer_init(p);
+    handover_init(p);
     list_init(&p->held);
+    list_init(&p->asks);
+    list_init(&p->qos0_waits);
     p->failure = store_reader_new(&p->reader, rows);
     p->failure = p->failure == OK ? rows_load(p) : p->failure;
     if (p->failure != OK) {
@@ -179,6 +203,7 @@ static void batch_end(struct partition *p)
     CHECK(p->batches_stored + 1 == p->batches_sealed); /* one batch is in flight at a time */
     p->batches_stored = p->batches_sealed;
     persist_on_replicated(p->shard, &p->persist);
+    qos0_waits_on_stored(p);
     announcer_on_stored(p);
     source_pump(&p->source);
 }
@@ -222,6 +247,8 @@ static void batch_submit(struct partition *p)
 
 void partition_end_turn(struct partition *p)
 {
+    if (p->failure == OK && p->handover.stage == HANDOVER_DRAINING)
+        source_spill(&p->source);
     while (p->failure == OK && !p->persist.in_flight && partition_batch_is_due(p))
         batch_submit(p);
     if (p->failure != OK)

@@ -15,6 +15,9 @@ struct store;
 void partition_open(struct shard *sh, const struct leadership *lead, struct store *rows);
 /* Drops all that the partition has in memory, and tells no client. Harmless if the leadership is over. */
 void partition_close(struct shard *sh, const struct leadership *lead);
+/* Another node is about to lead. The partition finishes its work, and resigns. */
+void partition_hand_over(struct shard *sh, const struct leadership *lead);
+
 /* The submitted batch is committed, and is in the rows. Without room the partition takes no new messages
  * and sessions. */
 void partition_on_stored(struct shard *sh, const struct leadership *lead);
@@ -24,6 +27,9 @@ void partition_set_room(struct shard *sh, const struct leadership *lead, bool ha
 void partition_forget(struct partition *p, uint64_t member);
 /* Submits the partition's next batch, unless one is under way. Closes a partition that has failed. */
 void partition_end_turn(struct partition *p);
+/* Closes the partition if it has finished a handover. Nothing is dirty. */
+void partition_end_handover(struct partition *p);
+
 void partition_free(struct partition *p);
 
 #endif

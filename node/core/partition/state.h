@@ -33,6 +33,15 @@ struct announcer {
     struct list barriers;
 };
 
+/* The beginning and the end of a leadership, see handover.h. */
+struct handover {
+    enum { HANDOVER_OPENING, HANDOVER_SERVING, HANDOVER_RESIGNING, HANDOVER_DRAINING } stage;
+    uint64_t until_ms;      /* of HANDOVER_OPENING; 0: the leader has announced nothing yet */
+    bool has_notice;        /* HANDOVER_RESIGNING follows HANDOVER_OPENING at once */
+    bool is_awaited[LINKS]; /* a shard of that node has yet to send MESSAGE_NOTED */
+    uint8_t noted[LINKS];   /* the shards that have sent it */
+};
+
 struct partition {
     struct shard *shard;
     struct leadership lead;
@@ -47,12 +56,15 @@ struct partition {
     struct receipts receipts;
     struct announcer announcer;
     struct blobs blobs;
+    struct handover handover;
+    struct list asks; /* see tunnel/ask.h */
     uint64_t batches_sealed, batches_stored;
     uint64_t queued_bytes; /* about what messages add to the next batch */
     uint64_t last_check_ms,
-        next_check_ms;    /* the last and the next look at what gathers, see gather.h; 0: none is due */
-    struct list held;     /* messages of streams that wait for the batch after it */
-    uint64_t time_offset; /* added to this node's own time, it gives the partition's; see clock.h */
+        next_check_ms;      /* the last and the next look at what gathers, see gather.h; 0: none is due */
+    struct list held;       /* messages of streams that wait for the batch after it */
+    struct list qos0_waits; /* connections, see session/qos0_wait.h */
+    uint64_t time_offset;   /* added to this node's own time, it gives the partition's; see clock.h */
     struct {
         bool is_first;    /* the partition is new, and takes no CONNECT before the nodes have imported */
         bool done[LINKS]; /* the node has said that it has no more sessions */
@@ -70,8 +82,9 @@ struct partition {
 };
 
 struct leader {
-    struct leadership lead; /* epoch 0: none has been heard of */
-    uint64_t announced;     /* the last announcement; known to the partition's shard only */
+    struct leadership lead;   /* epoch 0: none has been heard of */
+    uint64_t announced;       /* the last announcement; known to the partition's shard only */
+    uint64_t paused_until_ms; /* not 0: the leader has given notice, and edges read nothing for it */
     uint8_t peer;
     bool has_resigned;
 };
@@ -96,6 +109,9 @@ struct partitions {
         int64_t ahead_ms; /* of this node's clock */
         bool is_known;
     } skews[LINKS];
+    struct {
+        uint64_t sent, received; /* messages in streams and tunnels, since the last tick */
+    } traffic[LINKS];
     struct source local;           /* for what is not published by a replicated session */
     struct high_water_marks marks; /* of this node as a destination */
     uint64_t *forgotten;           /* members, since this node has started */
@@ -121,6 +137,12 @@ struct partitions {
 static inline bool partition_is_full(const struct partition *p)
 {
     return p->queued_bytes > 4 << 20;
+}
+
+/* Whether new messages wait, in streams and in tunnels. */
+static inline bool partition_holds_messages(const struct partition *p)
+{
+    return partition_is_full(p) || p->handover.stage == HANDOVER_OPENING;
 }
 
 /* Whether the link is up, and its node is of 0.3.0 or later. */

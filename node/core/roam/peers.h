@@ -32,6 +32,8 @@ struct peers {
     uint32_t is_draining;       /* clients are told to go to another node */
     uint64_t owed_n[PEERS_MAX]; /* messages that an earlier release has kept for the peer, see old_debts.h */
     uint64_t owed_bytes[PEERS_MAX];
+    uint64_t sent[PEERS_MAX],
+        received[PEERS_MAX]; /* messages in streams and tunnels; written by the shards */
 };
 
 static inline uint64_t peers_get(const uint64_t *v)

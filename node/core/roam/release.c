@@ -109,7 +109,7 @@ static struct session *disconnect(struct session *s, struct release *r)
     return session_find(sh, release_id(r));
 }
 
-void release_run(struct shard *sh, void *release)
+static void release_now(struct shard *sh, void *release)
 {
     struct release *r = release;
     struct session *s = session_find(sh, release_id(r));
@@ -149,4 +149,14 @@ void release_run(struct shard *sh, void *release)
         wait_for_streams(sh, r);
     else
         answer(sh, r);
+}
+
+/* The client may have sent DISCONNECT before it connected to the claimant. */
+void release_run(struct shard *sh, void *release)
+{
+    const struct session *s = session_find(sh, release_id(release));
+    if (s && s->conn)
+        shard_call_after_input(sh, release_now, release);
+    else
+        release_now(sh, release);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/access/gate.h"
 #include "node/core/backlog/backlog.h"
+#include "node/core/session/qos0_wait.h"
 #include "node/core/deliver.h"
 #include "node/core/note.h"
 #include "node/core/partition/tunnel/edge.h"
@@ -44,10 +45,7 @@ static void send_slot(struct session *s, struct slot *slot, uint64_t seq, enum a
         session_acked(s, seq);
         return;
     }
-    struct publication p = {.m = msg_view(slot->msg, sh->wall_ms),
-                            .origin = slot->msg->origin,
-                            .uid = slot->msg->uid,
-                            .id_age = slot->msg->id_age};
+    struct publication p = publication_of_queued(slot->msg, sh->wall_ms);
     if (unlikely(said == ANSWER_CHANGED))
         p.m = *as;
     else
@@ -107,43 +105,57 @@ static enum answer reach_ask(struct session *s, const struct slot *slot, struct 
         sh, &(struct told_reach){.session = s, .m = m, .is_queued = true, .is_again = is_again});
 }
 
-void session_pump(struct session *s)
+/* Returns true if the next message waits for a commit, which will call again. */
+static bool queue_send(struct session *s)
 {
     struct sendq *q = s->q;
     struct message_in m = {.qos = 0};
+    if (unlikely(s->conn->out_held) && session_is_persistent(s))
+        return sendq_is_waiting(q); /* its client may be refused yet, and then nothing was in flight */
+    while (s->conn && sendq_is_waiting(q)) {
+        uint64_t seq = q->sent;
+        if (unlikely(s->conn->awaits_commit) && !qos0_wait_send(s->conn, seq))
+            return true;
+        if (seq - sendq_low(q) >= UINT16_MAX || !queue_fetch(s, seq))
+            return false;
+        struct slot *slot = ring_at(&q->win, seq);
+        if (pass_over(s, slot, seq))
+            continue;
+        if (!conn_has_room(s->conn)) {
+            s->conn->out_waits = 1;
+            return false;
+        }
+        if (slot->qos && q->inflight >= s->inflight_max)
+            return false;
+        if (slot->hold && seq >= q->committed)
+            return true;
+        if (session_is_persistent(s) && slot->qos && seq >= q->reserved) {
+            persist_reserve(s);
+            return true;
+        }
+        enum answer said = POINT_IS_ON(s->shard, reach) ? reach_ask(s, slot, &m) : ANSWER_GO_ON;
+        if (unlikely(said == ANSWER_LATER))
+            return false; /* whoever was asked will call again */
+        send_slot(s, slot, seq, said, &m);
+    }
+    /* Release 0.2.0 has stored counts that include messages which it did not store. */
+    if (s->conn && !sendq_is_waiting(q) && (q->queued || q->is_damaged))
+        queue_on_drained(s);
+    return false;
+}
+
+void session_pump(struct session *s)
+{
     if (unlikely(s->is_backlog))
         backlog_on_pump(s);
     if (unlikely(s->is_proxy)) {
         edge_pump(s->conn->extra->edge);
         return;
     }
-    if (s->conn && unlikely(s->conn->out_held) && session_is_persistent(s))
-        return; /* its client may be refused yet, and then nothing was in flight */
-    while (q && s->conn && sendq_is_waiting(q)) {
-        uint64_t seq = q->sent;
-        if (seq - sendq_low(q) >= UINT16_MAX || !queue_fetch(s, seq))
-            return;
-        struct slot *slot = ring_at(&q->win, seq);
-        if (pass_over(s, slot, seq))
-            continue;
-        if (!conn_has_room(s->conn)) {
-            s->conn->out_waits = 1;
-            return;
-        }
-        if (slot->qos && q->inflight >= s->inflight_max)
-            return;
-        if (slot->hold && seq >= q->committed)
-            return; /* the commit will call again */
-        if (session_is_persistent(s) && slot->qos && seq >= q->reserved) {
-            persist_reserve(s);
-            return;
-        }
-        enum answer said = POINT_IS_ON(s->shard, reach) ? reach_ask(s, slot, &m) : ANSWER_GO_ON;
-        if (unlikely(said == ANSWER_LATER))
-            return; /* whoever was asked will call again */
-        send_slot(s, slot, seq, said, &m);
-    }
-    /* Release 0.2.0 has stored counts that include messages which it did not store. */
-    if (q && s->conn && !sendq_is_waiting(q) && (q->queued || q->is_damaged))
-        queue_on_drained(s);
+    if (!s->conn)
+        return;
+    if (s->q && queue_send(s))
+        s->conn->awaits_commit = 1;
+    else if (s->conn && unlikely(s->conn->awaits_commit))
+        s->conn->awaits_commit = !qos0_wait_send(s->conn, UINT64_MAX);
 }

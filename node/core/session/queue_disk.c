@@ -2,6 +2,8 @@
 #include "node/core/session/queue_disk.h"
 
 #include "node/core/deliver.h"
+#include "node/core/session/qos0_wait.h"
+#include "node/core/partition/gather.h"
 #include "node/core/partition/blobs.h"
 #include "node/core/backlog/backlog.h"
 #include "node/core/note.h"
@@ -92,7 +94,7 @@ bool queue_may_wait(const struct session *s)
 {
     const struct sendq *q = s->q;
     return s->partition && s->conn && q && !q->must_store && q->sent == q->next && q->sealed < q->next &&
-           s->shard->node->conf.partitions.gather_ms && !session_partition(s)->marks.is_raised;
+           partition_gathers(session_partition(s)) && !session_partition(s)->marks.is_raised;
 }
 
 static void slot_on_sealed(struct session *s, struct slot *slot)
@@ -200,6 +202,8 @@ void queue_on_store_failed(struct session *s, const struct sealed *sealed)
 {
     struct sendq *q = s->q;
     s->state_dirty = 1;
+    if (s->conn)
+        qos0_wait_end(s->conn);
     for (uint64_t i = sealed->from; q && i < sealed->to; i++) {
         struct slot *slot = sendq_find(q, i);
         if (!slot || !slot->qos || slot->is_leased)
@@ -250,7 +254,7 @@ static bool entry_take(struct session *s, struct cursor *c, uint64_t *last)
     return true;
 }
 
-static struct store_reader *reader_of(const struct session *s)
+struct store_reader *queue_reader(const struct session *s)
 {
     return s->partition ? session_partition(s)->reader : s->shard->reader;
 }
@@ -275,7 +279,7 @@ static void chunk_take(struct session *s, uint64_t first, struct bytes value)
     struct cursor c;
     uint64_t last = first;
     struct buffer expanded = {0};
-    bool good = blob_chunk_expand(reader_of(s), &value, &expanded) && chunk_open(&c, value);
+    bool good = blob_chunk_expand(queue_reader(s), &value, &expanded) && chunk_open(&c, value);
     while (good && cursor_left(&c))
         good = entry_take(s, &c, &last);
     buffer_fini(&expanded);
@@ -291,7 +295,7 @@ static void chunk_take(struct session *s, uint64_t first, struct bytes value)
  * what is at or behind a number that is asked for: so they are asked for one by one, up to the tail. */
 static enum err chunk_seek(struct session *s, struct bytes *key, struct bytes *value)
 {
-    struct store_reader *r = reader_of(s);
+    struct store_reader *r = queue_reader(s);
     struct sendq *q = s->q;
     uint8_t buf[KEY_N];
     enum err e = store_seek(r, STORE_QUEUE, queue_key(buf, s, q->load_at), key, value);
@@ -318,7 +322,7 @@ static bool is_chunk_of(const struct session *s, struct bytes key)
 /* Reads the next chunk of the disk-only part; false when there is none before the tail. */
 static bool chunk_load(struct session *s)
 {
-    struct store_reader *r = reader_of(s);
+    struct store_reader *r = queue_reader(s);
     struct bytes key, value;
     bool found = false;
     enum err e = r ? store_read_begin(r) : ERR_CLOSED;

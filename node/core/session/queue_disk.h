@@ -20,6 +20,9 @@
 
 struct sealed;
 
+/* Reads the store that has the queue; NULL: the node has none. */
+struct store_reader *queue_reader(const struct session *s);
+
 /* Makes the slot at seq (== q->sent) be in the window: from the tail, or from the store. False: it cannot be
  * had now. */
 bool queue_fetch(struct session *s, uint64_t seq);

@@ -29,6 +29,16 @@ struct session *session_find(struct shard *sh, struct bytes id)
     return session_find_in(sh, NULL, id);
 }
 
+struct session *session_find_proxy(struct shard *sh, struct bytes id)
+{
+    const uint32_t h = session_id_hash(sh, id);
+    struct session *s;
+    for (uint32_t at = 0; (s = ptrslots_probe(ptrtab_slots(&sh->proxies), h, &at));)
+        if (s->conn && bytes_eq(session_id(s), id))
+            return s;
+    return NULL;
+}
+
 struct session *session_find_any(struct shard *sh, struct bytes id)
 {
     if (client_id_is_backlog(id))

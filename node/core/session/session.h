@@ -136,8 +136,9 @@ static inline uint32_t session_window_max(const struct session *s)
 /* By client id; NULL when there is none. A shard may have a local and a replicated session of one id. */
 struct session *session_find(struct shard *sh, struct bytes id); /* the local one */
 struct session *session_find_in(struct shard *sh, const struct partition *p,
-                                struct bytes id);                    /* p NULL: local */
-struct session *session_find_any(struct shard *sh, struct bytes id); /* the local one first */
+                                struct bytes id);                      /* p NULL: local */
+struct session *session_find_proxy(struct shard *sh, struct bytes id); /* the one with a connection */
+struct session *session_find_any(struct shard *sh, struct bytes id);   /* the local one first */
 uint32_t session_id_hash(const struct shard *sh, struct bytes id);
 /* A new session without a connection; the id is not in use. number 0: take the next. */
 struct session *session_new(struct shard *sh, struct bytes id, uint64_t number);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/conn.h"
 #include "node/core/publication_route.h"
+#include "node/core/partition/tunnel/edge.h"
 #include "node/plugins/hooks/plugins.h"
 
 #include "node/core/mount.h"
@@ -43,6 +44,13 @@ static const char *route(struct shard *sh, struct publication *p)
     return NULL;
 }
 
+/* The proxy, if the client is connected here and has a replicated session. */
+static struct session *client_find(struct shard *sh, struct bytes id)
+{
+    struct session *proxy = session_find_proxy(sh, id);
+    return proxy ? proxy : session_find_any(sh, id);
+}
+
 void plugin_publish(struct shard *sh, void *arg)
 {
     char topic[LOG_ESCAPED_MAX];
@@ -51,8 +59,10 @@ void plugin_publish(struct shard *sh, void *arg)
         .m = {.topic = pub->m.topic, .payload = pub->m.payload, .qos = pub->m.qos, .retain = pub->m.retain}};
     uint8_t *props = mem_alloc((size_t)pub->m.props.n + 1);
     const char *error = plugin_props_split(pub->m.props, props, &p.m) ? NULL : "Its properties are malformed";
-    struct session *s = pub->client.n ? session_find_any(sh, pub->client) : NULL;
-    if (!error && pub->client.n && s)
+    struct session *s = pub->client.n ? client_find(sh, pub->client) : NULL;
+    if (!error && s && s->is_proxy)
+        error = edge_inject(s->conn->extra->edge, &p.m, false, 0);
+    else if (!error && s)
         deliver_to(sh, &p, s, p.m.qos);
     else if (!error && !pub->client.n)
         error = route(sh, &p);
@@ -82,16 +92,18 @@ void plugin_will_set(struct shard *sh, void *arg)
 {
     char topic[LOG_ESCAPED_MAX];
     struct plugin_publication *pub = arg;
-    struct session *s = session_find_any(sh, pub->client);
+    struct session *s = client_find(sh, pub->client);
     struct message_in m = {
         .topic = pub->m.topic, .payload = pub->m.payload, .qos = pub->m.qos, .retain = pub->m.retain};
     uint8_t *props = mem_alloc((size_t)pub->m.props.n + 1);
     if (s && s->conn) {
         const char *error = plugin_props_split(pub->m.props, props, &m) ? will_validate(sh, s, &m)
                                                                         : "Its properties are malformed";
-        if (!error)
+        if (!error && s->is_proxy)
+            error = edge_inject(s->conn->extra->edge, &m, true, pub->delay_s);
+        else if (!error)
             will_put(s, &m, pub->delay_s);
-        else
+        if (error)
             LOG(sh->node->conf.log, LOG_WARNING, "plugin will refused topic=\"%s\" what=\"%s\"",
                 log_escape(topic, pub->m.topic), error);
     }

@@ -389,6 +389,7 @@ static enum err host_start(struct replication *r)
     multiraft_conf_default(&conf.raft);
     conf.raft.log = r->log;
     conf.raft.groups = PARTITIONS;
+    conf.raft.notice_ms = HANDOVER_NOTICE_MS;
     conf.raft.expect = MULTIRAFT_NO_FOUNDING;
     return host_new(&r->host, &conf);
 }

@@ -163,6 +163,8 @@ static void publish(struct client *c)
     flight_send(c, &f);
     if (f.awaits)
         c->flights[c->flights_n++] = f;
+    else if (run.has_only_handovers)
+        judge_acked(f.message);
 }
 
 static uint32_t topics_of(const struct client *c)
@@ -417,7 +419,7 @@ static void act(struct client *c)
         publish(c);
     if (client_is_worker(c->number) && !world_random(w, 800))
         c->hangs_until_ms = w->now_ms + world_random(w, HANG_MS_MAX);
-    if (role == CLEAN_SUBSCRIBER || world_random(w, 600))
+    if (role == CLEAN_SUBSCRIBER || run.has_only_handovers || world_random(w, 600))
         return;
     if (world_chance(w, 50)) {
         hang_up(c);

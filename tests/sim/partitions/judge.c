@@ -8,6 +8,7 @@
  * - a will is published once if its connection was lost, and never after a DISCONNECT that was answered
  * - at rest, no outbox and no queue has a row, and no queue counts a message
  * - a link that only breaks doubles no QoS 1 message either
+ * - a handover doubles no message to a plain subscriber, and loses none with QoS 0
  * - an acknowledged delayed message comes, and not early; with QoS 2 once
  * - the request of an acknowledged message reaches the server, and at rest no mirror has a row
  * - a session that is being imported may get or send a message twice or out of order, but loses none
@@ -99,6 +100,7 @@ uint32_t judge_published(uint32_t client, uint32_t session, uint32_t topic, unsi
         for (unsigned why = 0; why < UNJUDGED_KINDS; why++)
             m->unjudged[why] |= ((judge.topics_unjudged[why][i] & ~judge.topics[i]) >> topic & 1) << i;
     }
+    m->owed &= qos ? UINT32_MAX : ~workers(); /* a worker that hangs takes no QoS 0 */
     fork_apply(m);
     return judge.messages_n++;
 }
@@ -186,11 +188,12 @@ void judge_received(uint32_t client, uint32_t message, unsigned qos)
         m->unjudged[UNJUDGED_IMPORT] |= 1u << client;
         return;
     }
-    const bool stays = run.has_only_breaks && client_role(client) == CLEAN_SUBSCRIBER;
+    const bool stays = (run.has_only_breaks && client_role(client) == CLEAN_SUBSCRIBER) ||
+                       (run.has_only_handovers && !client_is_worker(client));
     if (!is_first && (m->qos != 1 || (stays && !m->is_repeated)))
         finding("client %u has got message %u twice, with QoS %u", client, message, m->qos);
     uint32_t *newest = &judge.newest[client][m->client][m->qos];
-    bool is_owed = m->owed >> client & 1 && !client_is_worker(client) && m->qos;
+    bool is_owed = m->owed >> client & 1 && !client_is_worker(client) && (m->qos || run.has_only_handovers);
     if (is_first && is_owed && *newest > message && judge.messages[*newest - 1].session == m->session)
         finding("client %u has got message %u behind message %u", client, message, *newest - 1);
     if (is_owed && *newest <= message)

@@ -10,13 +10,15 @@
 #include <unistd.h>
 
 static const char usage[] =
-    "covey-sim-partitions [--from SEED] [--seeds N] [--imports | --breaks | --mirrors] [--trace]\n"
+    "covey-sim-partitions [--from SEED] [--seeds N] [--trace]\n"
+    "                     [--imports | --breaks | --handovers | --mirrors]\n"
     "\n"
     "Replicated sessions on Raft under random faults. The seed chooses the number of nodes, the\n"
     "timers, cluster.without_majority, and which kinds of faults there are: changes of leaders;\n"
     "links too; nodes and their disks too; long outages too. Stops at the first finding.\n"
     "With --imports the sessions are local at first, and are imported under faults.\n"
     "With --breaks the only faults are broken connections between nodes, which double nothing.\n"
+    "With --handovers leaders only hand over, which loses and doubles nothing with any QoS.\n"
     "With --mirrors there are delayed messages, and requests for a server that comes and goes.\n";
 
 enum {
@@ -126,7 +128,8 @@ static void faults_step(void)
     if (run.is_ending)
         return;
     if (!run.has_only_breaks && !world_random(w, run.stage == STAGE_IMPORTING ? 15 : 150))
-        world_depose(w, (uint32_t)world_random(w, WORLD_PARTITIONS));
+        (run.has_only_handovers ? world_hand_over
+                                : world_depose)(w, (uint32_t)world_random(w, WORLD_PARTITIONS));
     /* A fault begins when all nodes have been linked for a while, so that short ones do not add up. */
     if (trouble.until_ms || !world_is_linked(w))
         trouble.next_ms = w->now_ms + 500 + world_random(w, 1500);
@@ -221,7 +224,7 @@ static void world_make(uint64_t seed)
     const struct world_timers timers = timers_draw(seed);
     struct world *w = run.world =
         world_new_timed(seed, seed / 4 % 4 ? 3 : 5, 1 + (uint32_t)(seed / 16 % 3), &timers);
-    w->raft_break_percent = run.has_only_breaks ? 0 : w->raft_break_percent;
+    w->raft_break_percent = run.has_only_breaks || run.has_only_handovers ? 0 : w->raft_break_percent;
     for (uint32_t i = 0; seed % 3 == 0 && i < w->nodes_n; i++) {
         w->nodes[i].settings.backlogs.groups = &impatient;
         w->nodes[i].settings.backlogs.groups_n = 1;
@@ -231,11 +234,15 @@ static void world_make(uint64_t seed)
 static void seed_run(uint64_t seed, const char *mode, bool is_tracing)
 {
     const bool has_imports = strcmp(mode, "--imports") == 0, has_only_breaks = strcmp(mode, "--breaks") == 0;
+    const bool has_only_handovers = strcmp(mode, "--handovers") == 0;
     fflush(stdout);
     abort_text_n =
         (size_t)snprintf(abort_text, sizeof abort_text, "seed %" PRIu64 ": an assertion has failed\n", seed);
     run = (struct run){.seed = seed,
-                       .faults = has_only_breaks ? FAULTS_LINKS : (enum faults)(seed % FAULT_KINDS),
+                       .faults = has_only_breaks      ? FAULTS_LINKS
+                                 : has_only_handovers ? FAULTS_LEADERS
+                                                      : (enum faults)(seed % FAULT_KINDS),
+                       .has_only_handovers = has_only_handovers,
                        .has_only_breaks = has_only_breaks,
                        .has_mirrors = strcmp(mode, "--mirrors") == 0,
                        .totals = run.totals,
@@ -284,7 +291,7 @@ int main(int argc, char **argv)
         if (strcmp(argv[i], "--trace") == 0) {
             is_tracing = true;
         } else if (!strcmp(argv[i], "--imports") || !strcmp(argv[i], "--breaks") ||
-                   !strcmp(argv[i], "--mirrors")) {
+                   !strcmp(argv[i], "--handovers") || !strcmp(argv[i], "--mirrors")) {
             mode = argv[i];
         } else if (!number || !number_read(argv[++i], number)) {
             fputs(usage, stderr);

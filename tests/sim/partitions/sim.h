@@ -33,8 +33,9 @@ struct run {
     enum faults faults;
     /* With --imports the run begins without partitions, and founds them amid the traffic. */
     bool has_imports;
-    bool has_only_breaks; /* with --breaks no leader changes, and links break for a moment */
-    bool has_mirrors;     /* with --mirrors some messages are delayed, and the others make requests */
+    bool has_only_breaks;    /* with --breaks no leader changes, and links break for a moment */
+    bool has_only_handovers; /* with --handovers leaders change in order, and all clients stay */
+    bool has_mirrors;        /* with --mirrors some messages are delayed, and the others make requests */
     enum { STAGE_LOCAL, STAGE_IMPORTING, STAGE_REPLICATED } stage;
     bool is_ending;           /* no faults and no new messages any more */
     uint64_t troubled_ms;     /* the last time that a node or a link was in trouble */

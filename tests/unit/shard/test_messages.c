@@ -89,11 +89,16 @@ static void tunnels_pin(void)
     PIN(HEAD("25", "00", "02", "00"), acl_digest, .digest = 2);
     PIN(HEAD("26", "03", "02", "00"), resigned, .partition = 3, .group_id = 2);
     PIN(HEAD("27", "00", "02", "00"), clock, .wall_ms = 2);
+    PIN(HEAD("29", "03", "02", "00"), resigning, .partition = 3, .group_id = 2);
+    PIN(HEAD("2a", "03", "02", "01") "01", noted, .partition = 3, .shards = 2, .is_resigning = 1);
+    PIN(HEAD("2b", "00", "00", "00"), sync, 0);
+    PIN(HEAD("2c", "00", "00", "00"), synced, 0);
     PIN(HEAD("0d", "03", "00", "00"), end, .conn_end = 3);
     PIN(HEAD("0e", "00", "02", "00"), edge_credit, .bytes = 2);
     PIN(HEAD("0f", "00", "00", "00"), edge_reset, 0);
     PIN(HEAD("10", "01", "02", "00"), named, .has_session = true, .last_connection = 2);
     PIN(HEAD("11", "00", "00", "00"), discarded, 0);
+    PIN(HEAD("12", "02", "00", "00"), packets, .has_granted = true);
     PIN(HEAD("12", "01", "02", "01") "61", packets, .has_more_retained = true, .passed = 2, .packets = a);
     PIN(HEAD("13", "8e", "07", "01") "61", close, .reason = 0x8e, .conn_end = 7, .packets = a);
     PIN(HEAD("14", "00", "02", "00"), leader_credit, .bytes = 2);
@@ -125,6 +130,8 @@ static void backlogs_pin(void)
         .allowed = 2, .qos = 1, .partition = 3, .node = 4, .backlog_id = a, .client_id = bc,
         .is_persistent = true, .has_names = true, .username = bc, .mountpoint = a);
     PIN(HEAD("20", "06", "00", "00"), leave, .is_by_broker = true, .is_idle = true);
+    PIN(HEAD("2d", "01", "02", "0a") ENVELOPE, injected, .is_will = true, .will_delay_s = 2,
+        .envelope = envelope);
     PIN(HEAD("28", "00", "00", "0a") ENVELOPE, job_qos0, .envelope = envelope);
 }
 

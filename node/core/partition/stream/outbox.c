@@ -74,13 +74,15 @@ static struct outbox_record *record_new(struct source *s, uint64_t number, uint6
 }
 
 struct outbox_record *outbox_put(struct source *s, const struct stream_message *m,
-                                 const struct destinations *to)
+                                 const struct destinations *to, bool was_sent)
 {
     struct partition *p = s->partition;
     const struct peer_link *links = s->shard->partitions->links;
     struct outbox_record *r = record_new(s, m->number, ++s->number, p ? p->batches_sealed + 1 : 1);
     uint32_t members = (uint32_t)__builtin_popcountll(to->peers) + to->is_here;
-    size_t n = 8 + 1 + 8 * members + pick_size(&m->pick) + msg_record_size(m->msg) + (m->delayed_id ? 8 : 0);
+    const bool is_new = !was_sent && !m->is_repeat;
+    size_t n = 8 + 1 + 8 * members + pick_size(&m->pick) + msg_record_size(m->msg) + (m->delayed_id ? 8 : 0) +
+               is_new;
     uint8_t key[KEY_BYTES_MAX];
     uint8_t *value = p ? store_batch_reserve(&p->persist.ops, STORE_HANDOFF, key_of(key, s, r), (uint32_t)n)
                        : mem_alloc(n);
@@ -92,7 +94,9 @@ struct outbox_record *outbox_put(struct source *s, const struct stream_message *
         at = be64_put(at, links[LINK_SELF].member);
     at = msg_record_put_ahead(pick_put(at, &m->pick), m->msg, p ? p->time_offset : 0);
     if (m->delayed_id)
-        be64_put(at, m->delayed_id);
+        at = be64_put(at, m->delayed_id);
+    if (is_new)
+        *at = 1;
     if (!p) {
         persist_put(s->shard, STORE_META, key_of(key, s, r), bytes_of(value, n));
         free(value);
@@ -152,8 +156,10 @@ static bool record_load(struct source *s, const uint8_t *numbers, struct bytes v
         member_add(s->shard->partitions, &to, be64_get(members.p + at));
     struct stream_message *m = stream_message_new(numbers ? be64_get(numbers) : ++s->number, msg, &pick);
     m->delayed_id = cursor_left(&c) >= 8 ? be64_get(c.p) : 0;
+    m->is_repeat = !numbers || cursor_left(&c) % 8 != 1;
+    m->is_loaded = true;
     struct outbox_record *r =
-        numbers ? record_new(s, m->number, be64_get(numbers + 8), 0) : outbox_put(s, m, &to);
+        numbers ? record_new(s, m->number, be64_get(numbers + 8), 0) : outbox_put(s, m, &to, false);
     s->number = r->own > s->number ? r->own : s->number;
     fn(s, m, &to, r);
     outbox_unref(s, r);

@@ -8,7 +8,8 @@
  *     STORE_HANDOFF  key    be64 number of the message | be64 a number of the record's own
  *                    value  be64 partitions, a bit each | u8 count, be64 members | be32 pick |
  *                           be16 length, filter | be16 length, group | a message record |
- *                           be64 the id of a delayed message that has one
+ *                           be64 the id of a delayed message that has one | u8 1, unless the message may
+ *                           have been sent without a high-water mark
  *
  * The members are the nodes whose local sessions get the message. A local source has the same values in the
  * node's own STORE_META, and "outbox/" | u8 shard | be64 incarnation in front of the key. */
@@ -58,7 +59,8 @@ bool pick_take(struct cursor *c, struct pick *out);
 /* A numbered message, which all send queues of its source share. */
 struct stream_message {
     uint32_t refs;
-    bool is_repeat;  /* an earlier leader, or start, may have sent it */
+    bool is_repeat;  /* an earlier leader, or start, may have sent it without a high-water mark */
+    bool is_loaded;  /* from the outbox */
     bool is_patient; /* a delayed message: its source is not told of a failure, however long it waits */
     uint64_t number;
     uint64_t delayed_id; /* see receipts.h; 0: none */
@@ -77,9 +79,10 @@ struct outbox_record {
 struct stream_message *stream_message_new(uint64_t number, struct msg *msg, const struct pick *pick);
 void stream_message_unref(struct stream_message *m);
 
-/* Puts a record into the next batch. The caller holds its only reference. */
+/* Puts a record into the next batch. The caller holds its only reference. was_sent: a destination may have
+ * the message already, without a high-water mark. */
 struct outbox_record *outbox_put(struct source *s, const struct stream_message *m,
-                                 const struct destinations *to);
+                                 const struct destinations *to, bool was_sent);
 /* With the last reference the record is deleted from the outbox. r may be NULL. */
 void outbox_unref(struct source *s, struct outbox_record *r);
 /* As outbox_unref(), but the record stays in the store. True: this was the last reference. */

@@ -304,7 +304,7 @@ static void publish_take(struct shard *sh, struct stream_receiver *in, const str
     publication_fini(sh, &p);
 }
 
-/* A message that waits for room in a batch. The windows of the sources bound their number. */
+/* A message that waits, see partition_holds_messages(). The windows of the sources bound their number. */
 struct held_message {
     struct list link;
     struct shard_message m;
@@ -315,7 +315,8 @@ void stream_on_publish(struct shard *sh, const struct shard_message *m)
 {
     struct stream_receiver *in = receiver_find(sh, m);
     struct partition *p = in ? in->partition : NULL;
-    if (!p || (!partition_is_full(p) && list_is_empty(&p->held))) {
+    sh->partitions->traffic[m->peer].received++;
+    if (!p || (!partition_holds_messages(p) && list_is_empty(&p->held))) {
         publish_take(sh, in, m);
         return;
     }
@@ -330,7 +331,7 @@ void stream_on_publish(struct shard *sh, const struct shard_message *m)
 void streams_resume(struct partition *p)
 {
     struct list *l;
-    while (!partition_is_full(p) && (l = list_pop(&p->held))) {
+    while (!partition_holds_messages(p) && (l = list_pop(&p->held))) {
         struct held_message *h = container_of(l, struct held_message, link);
         publish_take(p->shard, receiver_find(p->shard, &h->m), &h->m);
         free(h);

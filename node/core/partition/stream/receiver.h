@@ -30,7 +30,7 @@ void stream_on_open(struct shard *sh, const struct shard_message *m);
 void stream_on_publish(struct shard *sh, const struct shard_message *m);
 /* Resets the stream of a message that cannot be taken. The source sends all unanswered messages again. */
 void stream_refuse(struct shard *sh, const struct shard_message *m);
-/* Goes on with the messages that waited for room in a batch, or frees them. */
+/* Goes on with the messages that the partition has held back, or frees them. */
 void streams_resume(struct partition *p);
 void streams_drop_held(struct partition *p);
 void stream_receivers_on_break(struct shard *sh, uint32_t peer);

@@ -3,6 +3,7 @@
 #include "node/core/partition/stream/sender.h"
 
 #include "node/core/conn.h"
+#include "node/core/note.h"
 #include "node/core/deliver.h"
 #include "node/core/partition/tunnel/state.h"
 #include "node/core/publication.h"
@@ -25,6 +26,13 @@ static enum reason refusal_of(const struct source *s, const struct publication *
     if (!is_too_large && ((p->by && !p->conn) || !p->m.qos || source_has_room(s)))
         return RC_SUCCESS;
     return p->conn && p->conn->version != MQTT_V5 ? RC_IMPLEMENTATION_SPECIFIC : RC_QUOTA_EXCEEDED;
+}
+
+static void refuse(struct shard *sh, struct publication *p, enum reason code, const char *why)
+{
+    p->refused++;
+    p->failed = (uint8_t)code;
+    note_message(sh, p, JOURNAL_PUBLISH_REFUSED, why);
 }
 
 /* The publisher's own partition needs no stream: its queues are in the batch that has the packet id, or the
@@ -63,8 +71,8 @@ void stream_publish(struct shard *sh, struct publication *p, const struct destin
         return;
     const enum reason refusal = refusal_of(s, p);
     if (refusal != RC_SUCCESS) {
-        p->refused++;
-        p->failed = (uint8_t)refusal;
+        refuse(sh, p, refusal,
+               source_has_room(s) ? "It is too large to be replicated" : "The cluster has no room for it");
         return;
     }
     if (from)
@@ -93,7 +101,7 @@ void stream_route(struct shard *sh, struct publication *p, const struct match *m
     /* Nobody would repeat what a rule republishes. */
     if (unlikely(unknown & ~sh->partitions->was_local) && !is_replicated && (p->conn || p->pending) &&
         !publication_hops(p->origin))
-        p->failed = RC_UNSPECIFIED_ERROR;
+        refuse(sh, p, RC_UNSPECIFIED_ERROR, "A partition has no leader, so its subscribers are not known");
     else
         to.partitions |= unknown;
     if (is_replicated) {

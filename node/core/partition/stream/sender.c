@@ -1,291 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/partition/stream/sender.h"
 
-#include <stdlib.h>
-
-#include "node/core/conn_i.h"
 #include "node/core/deliver.h"
-#include "node/core/envelope.h"
-#include "node/core/note.h"
-#include "node/core/partition/message.h"
+#include "node/core/partition/stream/send_queue.h"
 #include "node/core/partition/tunnel/state.h"
 #include "node/core/publication.h"
-#include "node/core/roam/forward.h"
-#include "node/core/session/pending.h"
-#include "node/core/session/persist.h"
 #include "node/core/shard_i.h"
-#include "proto/base/mem.h"
-#include "proto/rpc/publish_entry.h"
-
-enum {
-    WINDOW_BYTES = 256 << 10, /* of one stream: sent and not answered */
-    /* Of one send queue: its publishers are not read, and without a stream QoS 0 is dropped. */
-    CONGESTED_BYTES = 4 << 20,
-    /* A connected subscriber gets a message with a Message Expiry Interval of 0, as on a single node. So a
-       message expires here only when it has waited for the interval's unit. */
-    EXPIRY_UNIT_MS = 1000,
-};
-
-struct entry {
-    struct list link;
-    struct stream_message *m;
-    struct pending *pending;      /* the publisher's; NULL: nobody waits */
-    struct outbox_record *record; /* NULL: it is in memory only */
-    uint64_t since_ms;
-    bool was_sent;     /* and the destination keeps no mark of that */
-    bool is_unsettled; /* QoS 1 or 2 in memory only, or its publisher waits: see entry_settle() */
-};
-
-struct send_queue {
-    struct endpoint end;
-    struct source *source;
-    uint32_t destination;
-    struct list sent, unsent; /* of struct entry */
-    uint64_t bytes, sent_bytes;
-    uint32_t unsettled; /* entries */
-    uint64_t fenced;    /* source.tunnels + 1 when the stream last had a fence; 0: it has had none */
-    bool has_congested;
-};
-
-static struct entry *first_of(const struct list *entries)
-{
-    return list_is_empty(entries) ? NULL : container_of(entries->next, struct entry, link);
-}
-
-static struct destinations destinations_of(uint32_t destination)
-{
-    if (destination < DESTINATION_NODE)
-        return (struct destinations){.partitions = 1ull << destination};
-    uint32_t peer = destination - DESTINATION_NODE;
-    return (struct destinations){.peers = peer == LINK_SELF ? 0 : 1ull << peer, .is_here = peer == LINK_SELF};
-}
-
-/* ---- entries ---- */
-
-static void entry_free(struct send_queue *q, struct entry *e)
-{
-    CHECK(q->bytes >= msg_size(e->m->msg) && q->source->bytes >= q->bytes);
-    q->bytes -= msg_size(e->m->msg);
-    q->source->bytes -= msg_size(e->m->msg);
-    list_del(&e->link);
-    stream_message_unref(e->m);
-    free(e);
-}
-
-static void entry_finish(struct send_queue *q, struct entry *e, enum reason code)
-{
-    struct pending *pending = e->pending;
-    CHECK(q->unsettled >= e->is_unsettled);
-    q->unsettled -= e->is_unsettled;
-    outbox_unref(q->source, e->record);
-    entry_free(q, e);
-    pending_answer(q->source->shard, pending, code);
-}
-
-static void entry_send(struct send_queue *q, struct entry *e)
-{
-    struct shard *sh = q->source->shard;
-    const struct partition *p = q->source->partition;
-    const struct msg *msg = e->m->msg;
-    CHECK(!e->record || outbox_is_committed(q->source, e->record));
-    struct publish_entry out = envelope_of_msg(msg, sh->wall_ms);
-    out.filter = e->m->pick.filter;
-    out.group = e->m->pick.group;
-    out.once = out.qos == 2 || e->record;
-    /* The number of the publisher's session means something in its own partition only. */
-    bool is_own = p && p->lead.partition == q->destination;
-    uint64_t origin = is_own ? msg->origin : publication_origin(publication_hops(msg->origin));
-    bool is_fence = p && q->fenced != q->source->tunnels + 1;
-    q->fenced = q->source->tunnels + 1;
-    const bool is_repeat = out.qos == 1 && (e->m->is_repeat || e->was_sent);
-    SEND(sh, &q->end, publish, .number = e->m->number, .is_fence = is_fence, .is_repeat = is_repeat,
-         .origin = origin, .pick = pick_word(&e->m->pick), .envelope = out, .delayed_id = e->m->delayed_id);
-    e->was_sent |= !out.once;
-}
-
-/* ---- send queues ---- */
-
-static void send_queue_log(const struct send_queue *q, const char *event)
-{
-    const struct partition *p = q->source->partition;
-    const bool is_to_node = q->destination >= DESTINATION_NODE;
-    LOG(q->source->shard->node->conf.log, LOG_DEBUG, "partition stream %s from=%d to_%s=%u bytes=%llu", event,
-        p ? (int)p->lead.partition : -1, is_to_node ? "peer" : "partition",
-        q->destination - (is_to_node ? DESTINATION_NODE : 0), (unsigned long long)q->bytes);
-}
-
-static void send_queue_relieve(struct send_queue *q)
-{
-    if (!q->has_congested || (q->end.id && q->bytes > CONGESTED_BYTES / 2))
-        return;
-    q->has_congested = false;
-    forward_resume(q->source->shard);
-}
-
-static bool entry_is_expired(const struct shard *sh, const struct entry *e)
-{
-    return msg_is_expired(e->m->msg, sh->wall_ms) &&
-           (e->m->is_repeat || sh->now_ms - e->since_ms >= EXPIRY_UNIT_MS);
-}
-
-static void send_queue_pump(struct send_queue *q)
-{
-    struct entry *e;
-    while (q->end.id && q->sent_bytes < WINDOW_BYTES && (e = first_of(&q->unsent))) {
-        if (e->record && !outbox_is_committed(q->source, e->record))
-            return;
-        const bool is_expired = entry_is_expired(q->source->shard, e); /* [MQTT-3.3.2-5] */
-        if (is_expired || (e->was_sent && !e->m->msg->qos)) {          /* QoS 0 is sent at most once */
-            q->source->shard->counters.v[C_DROPPED_EXPIRED] += is_expired;
-            entry_finish(q, e, RC_SUCCESS);
-            continue;
-        }
-        entry_send(q, e);
-        list_del(&e->link);
-        list_push(&q->sent, &e->link);
-        q->sent_bytes += msg_size(e->m->msg);
-    }
-}
-
-static void send_queue_close(struct send_queue *q)
-{
-    endpoint_close(&q->source->shard->partitions->send_queues, &q->end);
-    list_splice(&q->sent, &q->unsent);
-    list_splice(&q->unsent, &q->sent);
-    q->sent_bytes = q->fenced = 0;
-    send_queue_relieve(q);
-}
-
-/* Closes the stream. The next one has its unanswered messages again. */
-static void send_queue_reset(struct send_queue *q)
-{
-    if (!list_is_empty(&q->sent)) {
-        COUNT(q->source->shard, STREAM_RESETS);
-        send_queue_log(q, "reset");
-    }
-    send_queue_close(q);
-}
-
-static void send_queue_open(struct send_queue *q)
-{
-    struct shard *sh = q->source->shard;
-    const struct partition *p = q->source->partition;
-    bool is_to_node = q->destination >= DESTINATION_NODE;
-    uint32_t peer = is_to_node ? q->destination - DESTINATION_NODE : leader_link(sh, q->destination);
-    if (q->end.id || list_is_empty(&q->unsent) || peer == LINKS ||
-        sh->partitions->links[peer].state != PEER_LINK_UP)
-        return;
-    /* All leaders of a partition reach the same shard of a node, which remembers the highest number. */
-    endpoint_connect(sh, &sh->partitions->send_queues, &q->end, peer,
-                     is_to_node ? p->lead.partition : q->destination);
-    uint64_t source =
-        p ? p->lead.partition : source_of_shard(partition_member(&sh->node->conf.id), sh->number);
-    SEND(sh, &q->end, stream_open, .is_for_node = is_to_node,
-         .to = is_to_node ? (struct leadership){0} : leadership_known(sh, q->destination), .source = source,
-         .source_epoch = p ? p->lead.epoch : 0, .incarnation = q->source->incarnation);
-    send_queue_pump(q);
-}
-
-static const struct entry *send_queue_oldest(const struct send_queue *q)
-{
-    return first_of(list_is_empty(&q->sent) ? &q->unsent : &q->sent);
-}
-
-static bool send_queue_is_overdue(const struct send_queue *q)
-{
-    const struct shard *sh = q->source->shard;
-    const struct entry *e = send_queue_oldest(q);
-    /* Nobody is elected in place of a node's local sessions, so there is nothing to wait for. */
-    const bool is_unlinked = q->destination >= DESTINATION_NODE &&
-                             sh->partitions->links[q->destination - DESTINATION_NODE].state != PEER_LINK_UP;
-    return e && (is_unlinked || shard_answer_is_overdue(sh, e->since_ms));
-}
-
-/* Whether a destination is among these partitions. */
-static bool is_among(uint32_t destination, uint64_t partitions)
-{
-    return destination < DESTINATION_NODE && partitions >> destination & 1;
-}
-
-static bool send_queue_may_spill(const struct send_queue *q)
-{
-    return q->source->partition || is_among(q->destination, q->source->shard->partitions->outage.spills);
-}
-
-static void on_local_stored(struct shard *sh, void *number)
-{
-    struct source *s = &sh->partitions->local;
-    s->stored = *(uint64_t *)number > s->stored ? *(uint64_t *)number : s->stored;
-    free(number);
-    source_pump(s);
-}
-
-/* The reference of pending, which may be NULL, waits until the outbox has all that was put so far. */
-static void outbox_await(struct source *s, struct pending *pending)
-{
-    persist_wait(s->partition ? &s->partition->persist : &s->shard->persist, pending);
-    if (!s->partition)
-        persist_call(s->shard, on_local_stored, NULL, mem_dup(&s->number, sizeof s->number));
-}
-
-/* Ends the publisher's wait for an entry, by a spill or by a failure. */
-static void entry_settle(struct send_queue *q, struct entry *e)
-{
-    struct pending *pending = e->pending;
-    if (!e->is_unsettled || (e->m->is_patient && !send_queue_may_spill(q)))
-        return;
-    q->unsettled--;
-    e->is_unsettled = false;
-    e->pending = NULL;
-    if (e->record || !send_queue_may_spill(q)) {
-        q->source->shard->counters.v[C_STREAM_OVERDUE] += !e->record;
-        pending_release(q->source->shard, pending, e->record ? RC_SUCCESS : RC_UNSPECIFIED_ERROR);
-        return;
-    }
-    const struct destinations to = destinations_of(q->destination);
-    COUNT(q->source->shard, STREAM_SPILLED);
-    e->record = outbox_put(q->source, e->m, &to);
-    outbox_await(q->source, pending);
-}
-
-static void send_queue_settle(struct send_queue *q)
-{
-    const struct list *const newest_first[] = {&q->unsent, &q->sent};
-    const uint32_t before = q->unsettled;
-    for (unsigned i = 0; i < array_len(newest_first); i++)
-        for (struct list *at = newest_first[i]->prev; q->unsettled && at != newest_first[i]; at = at->prev)
-            entry_settle(q, container_of(at, struct entry, link));
-    if (q->unsettled < before)
-        send_queue_log(q, send_queue_may_spill(q) ? "spilled" : "overdue");
-}
-
-static struct send_queue *send_queue_get(struct source *s, uint32_t destination)
-{
-    struct send_queue *q = s->send_queues[destination];
-    if (q)
-        return q;
-    q = s->send_queues[destination] = mem_alloc(sizeof *q);
-    *q = (struct send_queue){.source = s, .destination = destination};
-    list_init(&q->sent);
-    list_init(&q->unsent);
-    return q;
-}
-
-/* Takes the reference of pending. */
-static void send_queue_push(struct send_queue *q, struct stream_message *m, struct outbox_record *record,
-                            struct pending *pending)
-{
-    struct entry *e = mem_alloc(sizeof *e);
-    *e = (struct entry){.m = m, .pending = pending, .record = record, .since_ms = q->source->shard->now_ms};
-    m->refs++;
-    if (record)
-        record->refs++;
-    list_push(&q->unsent, &e->link);
-    q->bytes += msg_size(m->msg);
-    q->source->bytes += msg_size(m->msg);
-    e->is_unsettled = m->msg->qos && (!record || pending);
-    q->unsettled += e->is_unsettled;
-}
 
 /* ---- publishing ---- */
 
@@ -303,50 +23,6 @@ static uint32_t destination_take(struct destinations *to)
     return is_here ? DESTINATION_NODE + LINK_SELF : DESTINATIONS;
 }
 
-/* A message in the outbox is safe, so its publisher does not wait for a destination that has no leader. */
-static struct pending *publisher_wait(const struct send_queue *q, struct publication *p,
-                                      const struct outbox_record *record)
-{
-    if (!record)
-        return p->m.qos ? publication_wait(p) : NULL;
-    const bool is_reachable =
-        q->destination >= DESTINATION_NODE || leader_link(q->source->shard, q->destination) != LINKS;
-    return is_reachable ? publication_wait_for_result(p) : NULL;
-}
-
-static void send_queue_publish(struct send_queue *q, struct publication *p, struct stream_message *m,
-                               struct outbox_record *record)
-{
-    struct shard *sh = q->source->shard;
-    bool is_congested = q->bytes > CONGESTED_BYTES;
-    if (!record && !p->m.qos && is_congested && (!q->end.id || !p->conn)) {
-        COUNT(sh, DROPPED_PEER_FULL);
-        note_message(sh, p, JOURNAL_LINK_FULL, NULL);
-        return;
-    }
-    bool is_overdue = send_queue_is_overdue(q);
-    if (is_overdue && !record && !send_queue_may_spill(q) && p->m.qos && (p->conn || p->pending) &&
-        !m->is_patient) {
-        send_queue_settle(q);
-        COUNT(sh, STREAM_OVERDUE);
-        p->failed = RC_UNSPECIFIED_ERROR;
-        return;
-    }
-    /* A destination drops what is not above its high-water mark, so numbers have to ascend. */
-    CHECK(list_is_empty(&q->unsent) ||
-          container_of(q->unsent.prev, struct entry, link)->m->number < m->number);
-    send_queue_push(q, m, record, publisher_wait(q, p, record));
-    p->receivers++;
-    if (is_overdue) {
-        send_queue_settle(q);
-    } else if (is_congested && q->end.id && p->conn) {
-        q->has_congested = true;
-        conn_congest(p->conn);
-    }
-    send_queue_open(q);
-    send_queue_pump(q);
-}
-
 void source_publish(struct source *s, struct publication *p, const struct destinations *to,
                     const struct pick *pick, bool by_outbox)
 {
@@ -358,7 +34,7 @@ void source_publish(struct source *s, struct publication *p, const struct destin
     m->is_repeat = p->conn && conn_is_replaying(p->conn);
     m->is_patient = p->look & DELIVER_PACED;
     m->delayed_id = p->delayed_id;
-    struct outbox_record *record = by_outbox ? outbox_put(s, m, &left) : NULL;
+    struct outbox_record *record = by_outbox ? outbox_put(s, m, &left, false) : NULL;
     if (record)
         outbox_await(s, publication_wait(p));
     for (uint32_t destination; (destination = destination_take(&left)) != DESTINATIONS;)
@@ -373,7 +49,6 @@ static void on_loaded(struct source *s, struct stream_message *m, const struct d
                       struct outbox_record *record)
 {
     struct destinations left = *to;
-    m->is_repeat = true;
     for (uint32_t destination; (destination = destination_take(&left)) != DESTINATIONS;)
         send_queue_push(send_queue_get(s, destination), m, record, NULL);
 }
@@ -395,27 +70,14 @@ enum err source_load(struct source *s, struct store_reader *reader)
 
 bool source_has_older(const struct source *s, uint32_t destination, uint64_t time_ms)
 {
-    const struct entry *e =
-        s->send_queues[destination] ? send_queue_oldest(s->send_queues[destination]) : NULL;
-    return e && e->since_ms <= time_ms;
+    return s->send_queues[destination] && send_queue_has_older(s->send_queues[destination], time_ms);
 }
 
 void source_fini(struct source *s)
 {
-    for (uint32_t i = 0; i < DESTINATIONS; i++) {
-        struct send_queue *q = s->send_queues[i];
-        if (!q)
-            continue;
-        send_queue_close(q);
-        list_each_safe (at, &q->unsent) {
-            struct entry *e = container_of(at, struct entry, link);
-            pending_drop(e->pending);
-            outbox_forget(s, e->record);
-            entry_free(q, e);
-        }
-        CHECK(!q->bytes);
-        free(q);
-    }
+    for (uint32_t i = 0; i < DESTINATIONS; i++)
+        if (s->send_queues[i])
+            send_queue_free(s->send_queues[i]);
     CHECK(!s->bytes && !s->records);
 }
 
@@ -429,11 +91,26 @@ void source_pump(struct source *s)
     }
 }
 
+void source_spill(struct source *s)
+{
+    for (uint32_t i = 0; i < DESTINATIONS; i++)
+        if (s->send_queues[i])
+            send_queue_spill(s->send_queues[i]);
+}
+
+bool source_is_answered(const struct source *s)
+{
+    for (uint32_t i = 0; i < DESTINATIONS; i++)
+        if (s->send_queues[i] && !list_is_empty(&s->send_queues[i]->sent))
+            return false;
+    return true;
+}
+
 void source_tick(struct source *s)
 {
     for (uint32_t i = 0; i < DESTINATIONS; i++)
-        if (s->send_queues[i] && send_queue_is_overdue(s->send_queues[i]))
-            send_queue_settle(s->send_queues[i]);
+        if (s->send_queues[i])
+            send_queue_tick(s->send_queues[i]);
     source_pump(s);
 }
 
@@ -454,39 +131,5 @@ void source_on_break(struct source *s, uint32_t peer)
             send_queue_reset(s->send_queues[i]);
     /* The local sessions of a dead node have ended with it. */
     if (to_node && s->shard->partitions->links[peer].state == PEER_LINK_DEAD)
-        list_each_safe (at, &to_node->unsent)
-            entry_finish(to_node, container_of(at, struct entry, link), RC_SUCCESS);
-}
-
-/* ---- answers ---- */
-
-static struct send_queue *send_queue_find(struct shard *sh, const struct shard_message *m)
-{
-    struct endpoint *e = endpoint_find(&sh->partitions->send_queues, m);
-    return e ? container_of(e, struct send_queue, end) : NULL;
-}
-
-void stream_on_answer(struct shard *sh, const struct shard_message *m)
-{
-    struct send_queue *q = send_queue_find(sh, m);
-    if (!q)
-        return;
-    list_each_safe (at, &q->sent) {
-        struct entry *e = container_of(at, struct entry, link);
-        if (e->m->number > m->answer.number)
-            break;
-        q->sent_bytes -= msg_size(e->m->msg);
-        entry_finish(q, e, e->m->number == m->answer.number ? (enum reason)m->answer.reason : RC_SUCCESS);
-    }
-    CHECK(list_is_empty(&q->sent) == (q->sent_bytes == 0));
-    send_queue_pump(q);
-    send_queue_relieve(q);
-}
-
-/* The next tick, or the next message, opens it again. */
-void stream_on_reset(struct shard *sh, const struct shard_message *m)
-{
-    struct send_queue *q = send_queue_find(sh, m);
-    if (q)
-        send_queue_reset(q);
+        send_queue_discard(to_node);
 }

@@ -44,6 +44,13 @@ void source_fini(struct source *s);
 /* Whether a message from this time or before is unanswered. */
 bool source_has_older(const struct source *s, uint32_t destination, uint64_t time_ms);
 
+/* Moves all that a partition has not sent into its outbox, also QoS 0, and ends the waits of its publishers.
+ */
+void source_spill(struct source *s);
+
+/* Whether all that was sent is answered. */
+bool source_is_answered(const struct source *s);
+
 /* Sends what may be sent now. */
 void source_pump(struct source *s);
 /* The same, after it has dealt with overdue answers and closed streams. */

@@ -167,6 +167,8 @@ bool edge_begin(struct conn *c, const struct connect *k, struct bytes body, uint
                                     .edge = sh->partitions->links[LINK_SELF].member,
                                     .assigned_id = assigned_id};
     struct connect own = *k;
+    if (intent != INTENT_DISCARD && !connect_mount_check(c, k, id))
+        return true;
     if (k->has_will && intent != INTENT_DISCARD &&
         !connect_will_decide(c, &own, id, &decided.is_will_granted))
         return true;
@@ -319,7 +321,9 @@ static void on_close(struct edge *e, const struct shard_message *m)
     c->is_edge = 1;
     /* The I/O layer writes nothing more to a connection that it is told was lost. */
     end = end == CONN_END_LOST || end == CONN_END_TRANSPORT ? CONN_END_CUT_OFF : end;
-    if (m->close.reason)
+    if (m->close.reason && e->has_disconnect) /* the last leader has stored that, and has not told of it */
+        conn_on_lost(c, CONN_END_CLIENT);
+    else if (m->close.reason)
         conn_close(c, (enum reason)m->close.reason, NULL, end);
     else
         conn_on_lost(c, end);
@@ -364,6 +368,15 @@ void edges_on_leader(struct shard *sh, uint32_t partition)
             tunnel_lose(e);
     }
     edges_try(sh);
+}
+
+void edges_on_notice(struct shard *sh, uint32_t partition)
+{
+    list_each (l, &sh->partitions->edges.all) {
+        struct edge *e = container_of(l, struct edge, end.link);
+        if (e->partition == partition)
+            edge_pace(e);
+    }
 }
 
 void edges_on_break(struct shard *sh, uint32_t peer)

@@ -30,11 +30,16 @@ struct frame;
 bool edge_admits(struct conn *c, const struct connect *k);
 /* Takes over a CONNECT whose client id the cluster has granted. False: its session is local in any case. */
 bool edge_begin(struct conn *c, const struct connect *k, struct bytes body, uint64_t stamp);
+/* Has the leader send a message to this client alone, or make it the client's will. Returns an error text, or
+ * NULL. */
+const char *edge_inject(struct edge *e, const struct message_in *m, bool is_will, uint32_t will_delay_s);
 /* The connection ends. */
 void edge_on_end(struct conn *c, enum conn_end end);
 void edge_on_message(struct shard *sh, const struct shard_message *m);
 
 void edges_on_leader(struct shard *sh, uint32_t partition);
+/* The leader is about to resign: its clients are not read until there is a new one, see handover.h. */
+void edges_on_notice(struct shard *sh, uint32_t partition);
 void edges_on_break(struct shard *sh, uint32_t peer);
 /* Opens the tunnels that can be opened now. */
 void edges_try(struct shard *sh);

@@ -110,6 +110,7 @@ static bool on_leader_publish(struct edge *e, struct bytes packet, struct cursor
     if (d.how.qos > 2 || !cursor_lenbytes(&body, &m->topic) ||
         (d.how.qos && (!cursor_u16(&body, &d.how.packet_id) || !d.how.packet_id)))
         return true;
+    e->shard->partitions->traffic[e->end.peer].received++;
     if (d.how.qos)
         id_open(e, d.how.packet_id);
     if (!c || !c->session || !e->decides)
@@ -164,6 +165,7 @@ void edge_deliver(struct edge *e, const struct message_packets *m)
     struct buffer ids = {0};
     struct bytes packet;
     struct frame f;
+    e->proxy->has_granted |= m->has_granted;
     while (frame_peek(at.p, cursor_left(&at), &f) == FRAME_OK &&
            cursor_bytes(&at, f.header_n + f.body_n, &packet)) {
         const struct cursor body = cursor_of(bytes_of(packet.p + f.header_n, f.body_n));

@@ -4,6 +4,7 @@
 
 #include "node/core/access/late.h"
 #include "node/core/access/verdicts.h"
+#include "node/core/envelope.h"
 #include "node/core/conn_i.h"
 #include "node/core/partition/tunnel/edge.h"
 #include "node/core/shard_i.h"
@@ -45,12 +46,16 @@ void edge_pace(struct edge *e)
         SEND(e->shard, &e->end, edge_credit, .bytes = e->consumed);
         e->consumed = 0;
     }
-    bool is_full =
-        e->state != EDGE_OPEN || e->kept_bytes > TUNNEL_WINDOW_BYTES || (e->end.id && e->credit <= 0);
+    const bool is_paused = e->shard->partitions->leaders[e->partition].paused_until_ms;
+    bool is_full = is_paused || e->state != EDGE_OPEN || e->kept_bytes > TUNNEL_WINDOW_BYTES ||
+                   (e->end.id && e->credit <= 0);
     if (!c || is_full == c->extra->is_edge_full)
         return;
     c->extra->is_edge_full = is_full;
-    c->rx_ms = e->shard->now_ms; /* it was silent because nobody listened */
+    if (is_full)
+        e->full_ms = e->shard->now_ms;
+    else /* the time in which nobody listened does not count for the Keep Alive */
+        c->rx_ms = e->shard->now_ms - (e->full_ms > c->rx_ms ? e->full_ms - c->rx_ms : 0);
     conn_pace(c);
 }
 
@@ -66,6 +71,7 @@ static void packet_send(struct edge *e, struct message_judged m)
         message_judged_put(frame, e->end.id, &m);
     else
         message_packet_put(frame, e->end.id, &m.packet);
+    e->shard->partitions->traffic[e->end.peer].sent += type == PACKET_PUBLISH;
     e->credit -= m.packet.packet.n;
     e->has_relayed = type != PACKET_PINGREQ;
     e->pings += !e->has_relayed;
@@ -222,6 +228,15 @@ bool edge_on_packet(struct conn *c, uint8_t *packet, const struct frame *f)
     if (goes_on)
         edge_pace(e);
     return goes_on;
+}
+
+const char *edge_inject(struct edge *e, const struct message_in *m, bool is_will, uint32_t will_delay_s)
+{
+    if (!e->end.id || !e->decides)
+        return "The session has no leader now, or one of an older release";
+    SEND(e->shard, &e->end, injected, .is_will = is_will, .will_delay_s = will_delay_s,
+         .envelope = envelope_of(m, 0, 0, 0));
+    return NULL;
 }
 
 void edge_hand_over(struct edge *e)

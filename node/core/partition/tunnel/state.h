@@ -29,6 +29,7 @@ struct edge {
     uint32_t connect_n;
     uint64_t stamp;           /* of the claim, for a local session */
     uint64_t deadline_ms;     /* of the CONNACK, or of the wait for a leader; 0: none */
+    uint64_t full_ms;         /* since when the client is not read */
     uint64_t passed;          /* the highest queue number that the client has been sent */
     struct pidset *open;      /* packet ids of those that it has not finished */
     struct list kept;         /* the client's packets without an answer, oldest first */
@@ -59,6 +60,7 @@ struct tunnel {
     uint64_t stamp;              /* of the retained message that is being read */
     int64_t credit;              /* bytes that may be sent */
     uint32_t consumed;           /* bytes that were read, and for which the edge has no credit yet */
+    uint32_t syncs;              /* MESSAGE_SYNC that the edge has yet to answer, see ask.h */
     uint8_t close_code;          /* enum reason for a DISCONNECT that the edge is to make; 0: none */
     bool is_replay;              /* the packet that is being read may have been read by an earlier leader */
     uint8_t conn_end;            /* enum conn_end: the connection ends so behind `input` */

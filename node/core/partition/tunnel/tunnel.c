@@ -5,6 +5,8 @@
 #include <sys/uio.h>
 
 #include "node/core/conn_i.h"
+#include "node/core/deliver.h"
+#include "node/core/envelope.h"
 #include "node/core/partition/tunnel/hello.h"
 #include "node/core/partition/stream/sender.h"
 #include "node/core/session/pending.h"
@@ -67,6 +69,18 @@ void tunnels_drop(struct partition *p)
     }
 }
 
+bool tunnels_are_drained(const struct partition *p)
+{
+    list_each (l, &p->shard->partitions->tunnels.all) {
+        const struct tunnel *t = container_of(l, struct tunnel, end.link);
+        const struct conn *c = &t->conn;
+        if (t->partition == p && (t->is_closing || !list_is_empty(&t->input) || (c->ackq && c->ackq->n) ||
+                                  (!outbuf_is_empty(&c->out) && !c->write_blocked)))
+            return false;
+    }
+    return true;
+}
+
 /* ---- towards the client ---- */
 
 /* The length of the connection's output, for a message whose bytes out_move() fills in. */
@@ -110,6 +124,7 @@ static void out_flush(struct tunnel *t)
         return;
     }
     out_move(t, SEND(c->shard, &t->end, packets, .has_more_retained = has_retained,
+                     .has_granted = c->is_delegated && c->session->has_granted,
                      .passed = queue_passed(c->session->q), .packets = out_space(t)));
     t->told_retained = has_retained;
     if (!c->write_blocked && !c->out_waits)
@@ -187,7 +202,7 @@ static bool packet_feed(struct tunnel *t, const struct message_judged *judged)
     const uint32_t n = m->packet.n;
     if (waits_for_suback(c, packet[0] >> 4) ||
         (packet[0] >> 4 == PACKET_PUBLISH &&
-         (c->shard->partitions->holds_tunnels || partition_is_full(t->partition))))
+         (c->shard->partitions->holds_tunnels || partition_holds_messages(t->partition))))
         return false;
     if (lacks_room(t, packet[0])) { /* it is not acknowledged, so the end and its will need not wait for it */
         t->partition->is_room_awaited = true;
@@ -240,6 +255,7 @@ static void input_take(struct tunnel *t, const struct message_judged *m)
 {
     if (t->conn.state == CONN_CLOSING || t->conn_end || !m->packet.packet.n)
         return;
+    t->conn.shard->partitions->traffic[t->end.peer].received += m->packet.packet.p[0] >> 4 == PACKET_PUBLISH;
     if ((list_is_empty(&t->input) || may_pass(t, &m->packet)) && !t->conn.read_paused && packet_feed(t, m))
         return;
     struct tunnel_input *in = mem_alloc(sizeof *in + m->packet.packet.n + m->verdict.n);
@@ -261,18 +277,32 @@ static void end_take(struct tunnel *t, const struct message_end *m)
     input_feed(t);
 }
 
+static void injected_take(struct conn *c, const struct message_injected *m)
+{
+    struct publication p = publication_of_envelope(&m->envelope);
+    if (c->state == CONN_OPEN && m->is_will)
+        will_put(c->session, &p.m, (uint32_t)m->will_delay_s);
+    else if (c->state == CONN_OPEN)
+        deliver_to(c->shard, &p, c->session, p.m.qos);
+    publication_fini(c->shard, &p);
+}
+
 void tunnel_on_message(struct shard *sh, const struct shard_message *m)
 {
     struct endpoint *e = endpoint_find(&sh->partitions->tunnels, m);
     struct tunnel *t = e ? container_of(e, struct tunnel, end) : NULL;
     if (!t) {
-        if (m->kind != MESSAGE_EDGE_RESET)
+        if (m->kind != MESSAGE_EDGE_RESET && m->kind != MESSAGE_SYNCED)
             REPLY(sh, m, leader_reset, .is_unused = false);
     } else if (m->kind == MESSAGE_EDGE_RESET) {
         tunnel_break(t);
     } else if (m->kind == MESSAGE_EDGE_CREDIT) {
         t->credit += (uint32_t)m->edge_credit.bytes;
         conn_mark_dirty(&t->conn);
+    } else if (m->kind == MESSAGE_SYNCED) {
+        t->syncs -= t->syncs > 0;
+    } else if (m->kind == MESSAGE_INJECTED) {
+        injected_take(&t->conn, &m->injected);
     } else if (m->kind == MESSAGE_END) {
         end_take(t, &m->end);
     } else if (m->kind == MESSAGE_WITHHELD) {

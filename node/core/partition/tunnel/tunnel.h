@@ -12,7 +12,6 @@
 #include "node/core/partition/message.h"
 #include "node/core/partition/tunnel/state.h"
 
-void tunnel_on_ask(struct shard *sh, const struct shard_message *m);
 /* MESSAGE_OPEN, MESSAGE_DISCARD and MESSAGE_REOPEN. */
 void tunnel_on_open(struct shard *sh, const struct shard_message *m);
 /* All other messages from an edge. */
@@ -29,6 +28,9 @@ void tunnels_on_room(struct partition *p);
 /* Drops the tunnels over a link, or into a partition. Their connections do not end, and nobody is told. */
 void tunnels_on_break(struct shard *sh, uint32_t peer);
 void tunnels_drop(struct partition *p);
+
+/* Whether the partition has read and answered all packets of its clients. A slow reader is not waited for. */
+bool tunnels_are_drained(const struct partition *p);
 
 /* For tunnel_open.c. */
 void tunnel_drop(struct tunnel *t);

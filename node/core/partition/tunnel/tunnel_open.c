@@ -15,20 +15,6 @@
 #include "node/core/shard_i.h"
 #include "proto/base/mem.h"
 
-/* A session whose end is not committed yet counts as there, so that a clean start waits for the commit. */
-void tunnel_on_ask(struct shard *sh, const struct shard_message *m)
-{
-    const struct bytes id = m->ask.client_id;
-    struct partition *p = partition_led(sh->partitions, &m->ask.to);
-    if (!p || !partition_has_id(p, id) || p->imports.is_first) {
-        REPLY(sh, m, leader_reset, .is_unused = true);
-        return;
-    }
-    const struct session *s = session_find_in(sh, p, id);
-    bool is_there = s || persist_may_be_ending(&p->persist, session_id_hash(sh, id));
-    REPLY(sh, m, named, .has_session = is_there, .last_connection = s ? s->connection : 0);
-}
-
 /* ---- going on with a connection ---- */
 
 /* Takes the message at q->sent, which the client has got, as in flight or as finished. */

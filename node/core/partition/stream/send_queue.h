@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_CORE_PARTITION_STREAM_SEND_QUEUE_H
+#define COVEY_CORE_PARTITION_STREAM_SEND_QUEUE_H
+
+/* What one source has for one destination, and their stream. See sender.h. */
+
+#include "node/core/partition/endpoint.h"
+#include "node/core/partition/stream/outbox.h"
+
+struct pending;
+struct publication;
+
+struct send_queue {
+    struct endpoint end;
+    struct source *source;
+    uint32_t destination;
+    struct list sent, unsent; /* of struct entry */
+    uint64_t bytes, sent_bytes;
+    uint32_t unsettled; /* entries */
+    uint64_t fenced;    /* source.tunnels + 1 when the stream last had a fence; 0: it has had none */
+    bool has_congested;
+};
+
+/* Made when it is first needed. */
+struct send_queue *send_queue_get(struct source *s, uint32_t destination);
+/* Tells no publisher. The records stay in the outbox. */
+void send_queue_free(struct send_queue *q);
+
+/* Adds a new message, or refuses it. record: NULL, or the message's in the outbox. */
+void send_queue_publish(struct send_queue *q, struct publication *p, struct stream_message *m,
+                        struct outbox_record *record);
+/* Adds a message that is never refused. Takes the reference of pending. */
+void send_queue_push(struct send_queue *q, struct stream_message *m, struct outbox_record *record,
+                     struct pending *pending);
+
+/* Opens the stream, if there is something to send and the destination is reached. */
+void send_queue_open(struct send_queue *q);
+void send_queue_pump(struct send_queue *q);
+/* Closes the stream. The next one has its unanswered messages again. */
+void send_queue_reset(struct send_queue *q);
+/* Ends the waits of publishers when an answer is overdue. */
+void send_queue_tick(struct send_queue *q);
+/* If a message cannot be sent now, moves all into the outbox, also QoS 0. */
+void send_queue_spill(struct send_queue *q);
+/* The destination is gone, and its messages count as answered. The stream is closed. */
+void send_queue_discard(struct send_queue *q);
+bool send_queue_has_older(const struct send_queue *q, uint64_t time_ms);
+
+/* The reference of pending, which may be NULL, waits until the outbox has all that was put so far. */
+void outbox_await(struct source *s, struct pending *pending);
+
+#endif
