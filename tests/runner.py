@@ -60,6 +60,8 @@ MORE_SCRIPTS = {
     "kubernetes": ("release", [], "the chart and the manifests on a real Kubernetes; in no other run"),
     "platforms": (None, [], "bare Debians 12 and 13, and arm64 under emulation; in no other run"),
     "edges": ("release", ["--edge", "all"], "all conformance tests through an edge, over TCP, TLS and WebSocket"),
+    "features": ("release", ["--edge", "still"], "the end-to-end tests of what a client can observe, through an edge"),
+    "moving": ("asan", ["--edge", "moving"], "the same while leaders change every second"),
     "sizes": ("release", ["--long"], "the end-to-end tests that have a full size, with that size"),
     "all-mutants": ("sim", [], "all deliberate bugs"),
     "pictures": ("release", ["--long"], "the dashboard in a browser, with a picture of every page"),
@@ -72,6 +74,7 @@ SUITES = {"quick": "unit tests, tidy and a smoke test: one build, no root",
           "long": "the long series, of which a run without PART has only the first seeds or rounds"}
 # Directory of a part's `run` where it is not the part's name.
 SCRIPT_PATH = {"races": "conformance/run", "mutants": "sim/mutants/run", "smoke": "e2e/run", "kills": "e2e/run", "sizes": "e2e/run",
+               "features": "e2e/run", "moving": "e2e/run",
                "image": "deploy/run", "models": "model/run", "edge": "conformance/run", "edges": "conformance/run",
                "all-mutants": "sim/mutants/run", "pictures": "browser/run", "all-lint": "lint/run",
                "fuzzing": "fuzz/run", "chaos-series": "chaos/run"}
@@ -329,7 +332,8 @@ class Runner:
 
     def long_rows(self):
         return [[lambda: self.ctest("long", "asan", "^long/", LONG),
-                 *self.steps(["kills", "sizes", "image", "models", "edges", "chaos-series", "all-mutants", "fuzzing", "pictures", "all-lint"])]]
+                 *self.steps(["kills", "sizes", "image", "models", "edges", "features", "moving", "chaos-series",
+                              "all-mutants", "fuzzing", "pictures", "all-lint"])]]
 
     def run(self):
         suites = {(): self.whole_rows, ("quick",): self.quick_rows, ("long",): self.long_rows}

@@ -343,3 +343,8 @@ def shared(settings):
         _shared[key] = Broker(settings)
         atexit.register(_shared[key].remove)
     return _shared[key]
+
+
+def leaders_still(reason):
+    """For a test that cannot run while leaders change."""
+    return unittest.skipIf(EDGE == "moving", reason)

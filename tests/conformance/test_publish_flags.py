@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """MQTT 5.0 chapters 3.3.1 and 3.8.3.1: DUP, QoS and RETAIN, the retained message store, retain handling."""
+from broker import leaders_still
 from mqttlib import *
 from suite import Case, statement, versions
 
@@ -146,6 +147,7 @@ class Retained(Case):
             found = [p.topic for p in c.barrier()]
             self.assertEqual(sorted(found), sorted(base + n for n in names), tail)
 
+    @leaders_still("a new leader sends the retained messages of an unfinished SUBSCRIBE from the first one")
     @statement("MQTT-3.3.1-9", "MQTT-3.3.1-5", "MQTT-3.3.4-9")
     def test_more_than_fits_at_once(self):
         """Stored messages that are more than the buffers of a connection hold, or than its receive maximum: each

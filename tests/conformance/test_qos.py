@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """MQTT 5.0 chapter 4.3.1 and 4.3.2: QoS 0 and QoS 1."""
+from broker import leaders_still
 from mqttlib import *
 from suite import Case, statement, versions
 
@@ -98,6 +99,7 @@ class Sender(Case):
 class ManyIds(Case):
     settings = {"inflight_max": 900, "receive_max": 900}
 
+    @leaders_still("each new leader leaves out 4096 packet ids")
     @statement("MQTT-4.3.2-1", "MQTT-2.2.1-4", "MQTT3-2.3.1-4")
     def test_ids_over_a_whole_round(self):
         """65,400 messages while one stays unacknowledged: its id is never given to another, and no id is 0."""

@@ -3,8 +3,11 @@
 import time
 from collections import Counter
 
+from broker import leaders_still
 from mqttlib import *
 from suite import Case, statement
+
+holds_jobs = leaders_still("a new leader gives out unacknowledged QoS 1 jobs once more, and a group with affinity pauses")
 
 
 class Group(Case):
@@ -83,6 +86,7 @@ class Names(Group):
         c.expect_nothing()
 
 
+@holds_jobs
 class Delivery(Group):
     @statement("MQTT-4.8.2-1", "MQTT-4.5.0-1")
     def test_one_member_of_each_group(self):
@@ -193,6 +197,7 @@ class Delivery(Group):
         self.assertEqual(sorted(map(int, got)), list(range(30)))
 
 
+@holds_jobs
 class InFlight(Group):
     """A member drops out in the middle of a delivery."""
 
@@ -263,6 +268,7 @@ class InFlight(Group):
         self.assertEqual(set(got), {p.payload for p in mine})
 
 
+@holds_jobs
 class Strategy(Group):
     """The strategies that can be configured. Which member gets a message is the server's choice in the standard;
     these show that the server keeps its own word, and the standard's rules with each of them."""

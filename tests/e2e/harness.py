@@ -330,6 +330,17 @@ class Node:
             return ""
         return answer.partition(b"\n")[2].partition(b"\0")[0].decode(errors="replace")     # a status stands on both sides
 
+    def all_nodes(self):
+        """Those that serve this node's clients."""
+        return [self]
+
+    def counted(self, name: str) -> int:
+        """A number of `covey ctl broker metrics`, of all_nodes() together."""
+        lines = [line.split(":") for node in self.all_nodes() for line in node.ask("broker", "metrics").splitlines()]
+        found = [int(words[1]) for words in lines if words[0].strip() == name]
+        assert found, f"no metric {name}"
+        return sum(found)
+
     def client(self, version=wire.V5, **options):
         """A raw connection: tls=True, ws=True, or both."""
         tls, ws = options.pop("tls", False), options.get("ws", False)
@@ -372,6 +383,9 @@ class EdgeNode(Node):
 
     def _covey_conf(self):
         return {**self._cluster_conf(0), **super()._covey_conf()}
+
+    def all_nodes(self):
+        return [self, *self.leaders]
 
     def _leads_nothing(self):
         status = json.loads(self.ask("cluster", "status", "--json") or "{}").get("replication", {})
@@ -454,7 +468,7 @@ class Case(unittest.TestCase):
 
     def logged(self, node, text):
         """The log has it, or gets it now: a client may see what happens before the line is written."""
-        until(lambda: text in node.log(), 10, lambda: f"{text!r} is not in the log:\n{node.log()}")
+        until(lambda: any(text in each.log() for each in node.all_nodes()), 10, lambda: f"{text!r} is not in the log:\n{node.log()}")
 
     def mounted(self, size):
         """A folder that is a small disk of its own."""

@@ -193,7 +193,7 @@ class Subscribe(Acl):
             publisher.publish("t/open", b"yes", qos=qos)
             self.assertEqual(client.recv_publish().payload, b"yes")
         client.expect_nothing()
-        self.assertGreater(self.counter(node, "authorization.deny.delivery"), 0)
+        self.assertGreater(node.counted("authorization.deny.delivery"), 0)
 
     def test_a_literal_subscription_shows_what_is_not_denied(self):
         node = self.guarded("deny all subscribe t/secret\nallow all subscribe eq #\nallow all publish\n")

@@ -9,7 +9,7 @@ import hook_server
 import wire
 from cluster import ClusterCase
 from exhook_server import Answer, Server
-from harness import Case, Node, Port, certs, until
+from harness import Case, Node, Port, certs, one_node, until
 
 
 class ExhookCase(Case):
@@ -98,6 +98,7 @@ class TestMessages(ExhookCase, ClusterCase):
         self.assertCountEqual([r.message.id for r in server.wait("OnMessageDelivered", 9, 30)], ids * 3)
         self.assertCountEqual([r.message.id for r in server.wait("OnMessageAcked", 6, 30)], ids[1:] * 3)
 
+    @one_node("it counts the calls of one node, and message.publish is called by the leader")
     def test_server_sees_topics_that_it_wants(self) -> None:
         server = self.server({"message.publish": lambda r: server.says(server.pb.Message(topic="seen", payload=b"1"))},
                              topics=("a/+", "b/#"))
@@ -263,6 +264,7 @@ class TestServers(ExhookCase):
         server.wait("OnMessagePublish")
         self.assertEqual(self.shown(node)["version"], "v3")
 
+    @one_node("it counts the calls of one node, and message.publish is called by the leader")
     def test_plugins_show_it_and_let_go_of_it(self) -> None:
         server = self.server({"message.publish": lambda r: server.says(r.message)})
         node = self.asking(server)
@@ -318,6 +320,7 @@ class TestFailures(ExhookCase):
             pub.publish("x", b"1", qos=1)
             hangs.set()
 
+    @one_node("it counts the calls of one node, and message.publish is called by the leader")
     def test_error_of_the_server_is_no_answer(self) -> None:
         def on_publish(_: Any) -> Any:
             raise ValueError("a bug")

@@ -4,7 +4,7 @@ from typing import Any
 
 import wire
 from exhook_server import Server
-from harness import Port
+from harness import Port, one_node
 from test_exhook import ExhookCase
 
 # What the first and the second server answer, and whether that allows. "+" is CONTINUE, "." STOP_AND_RETURN.
@@ -56,6 +56,7 @@ class TestWills(ExhookCase):
         server = self.server({"message.publish": on_publish})
         return server
 
+    @one_node("each node says OnProviderLoaded")
     def test_server_refuses_and_changes_wills_when_they_are_due(self) -> None:
         server = self.filtering()
         node = self.asking(server, {"listeners.tcp.default.mountpoint": "site/"})

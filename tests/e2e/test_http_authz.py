@@ -129,7 +129,7 @@ class HttpAuthz(AskedCase):
             pub.publish(topic, topic.encode(), qos=1)
         self.assertEqual([sub.recv_publish().payload for _ in range(2)], [b"yes/a", b"yes/b"])
         self.assertEqual(self.topics_asked(), ["yes/#"])
-        self.assertEqual(self.counter(node, "authorization.deny.delivery"), 1)
+        self.assertEqual(node.counted("authorization.deny.delivery"), 1)
 
     def test_a_grant_is_kept_with_the_session(self):
         node = self.asked_node("allow all publish #\n")

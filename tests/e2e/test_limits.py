@@ -87,8 +87,8 @@ class Numbers(Case):
         self.needs_covey()
 
     def counted(self, node, name, count=1):
-        until(lambda: metric(node, name) >= count, WAIT, lambda: f"{name}: {metric(node, name)}")
-        self.assertEqual(metric(node, name), count, name)
+        until(lambda: node.counted(name) >= count, WAIT, lambda: f"{name}: {node.counted(name)}")
+        self.assertEqual(node.counted(name), count, name)
 
     def test_refusals_of_connect(self):
         node = self.node({"mqtt.max_clientid_len": 23, "mqtt.max_packet_size": "1KB"})

@@ -9,7 +9,7 @@ import subprocess
 import time
 
 import wire
-from harness import HERE, ROOT, Case, Node, Stopwatch, program, scratch, until
+from harness import HERE, ROOT, Case, Node, Stopwatch, one_node, program, scratch, until
 
 DYNSEC = next(iter(glob.glob("/usr/lib/*/mosquitto_dynamic_security.so")), "")
 USER_PROPERTY = 0x26
@@ -86,6 +86,7 @@ class TestMessages(PluginCase):
         pub.send(wire.publish("cut/x", b"text", 1, 99))
         pub.expect_closed()
 
+    @one_node("QoS 0 does not wait at the leader for room in the window of a client that reads late")
     def test_plugin_sees_what_each_client_gets(self) -> None:
         """Live and retained, of every QoS, in order; changed for one client and not for another; left out."""
         node = self.with_plugins({"probe": probe("g")})
@@ -117,6 +118,7 @@ class TestMessages(PluginCase):
         back = self.connected(node, "away", props=[(0x11, 60)], clean=False)
         self.assertEqual([back.recv_publish().payload for _ in range(2)], [b"1 for away", b"2 for away"])
 
+    @one_node("the plugin of each node ticks")
     def test_plugin_that_ticks_publishes(self) -> None:
         node = self.with_plugins({"probe": probe("t")})
         sub = self.connected(node)
@@ -226,6 +228,17 @@ class TestRights(PluginCase):
         for topic in ("x", "real/x", "stay/x"):
             pub.publish(topic, b"1", qos=1, expect=range(256))
         self.assertEqual(client.recv_publish().topic, "stay/x")
+
+    def test_what_an_acl_file_leaves_open_and_a_plugin_allows_is_delivered(self) -> None:
+        acl = os.path.join(scratch(), "acl.conf")
+        with open(acl, "w", encoding="utf-8") as file:
+            file.write("deny all subscribe mine/secret\n")
+        node = self.with_plugins({"token": {"file": library("token")}}, authorization__file=acl)
+        client = self.connected(node, connect={"username": "u", "password": b"mine/"})
+        client.subscribe(["mine/#", "other"], qos=1, expect=[1, 0x87])
+        for topic in ("mine/secret", "mine/x"):
+            client.publish(topic, b"1", qos=1)
+        self.assertEqual(client.recv_publish().topic, "mine/x")
 
     def test_filters_fit_as_in_mosquitto(self) -> None:
         node = self.with_plugins({"filters": {"file": library("filters")}})

@@ -6,7 +6,7 @@ import threading
 import unittest
 
 import wire
-from harness import Case, until
+from harness import Case, one_node, until
 
 WAIT = 20
 
@@ -96,6 +96,7 @@ class Trace(Case):
         self.has(self.stopped(node), ["CONNECT", "anyone"], ["CONNECT", "more"])
         self.assertEqual(self.stopped(node, "none"), "")
 
+    @one_node("the leader drops the message, and the trace runs on one node")
     def test_refusals_and_drops(self):
         rules = os.path.join(self.node(start=False).dir, "acl")
         with open(rules, "w", encoding="utf-8") as file:
@@ -115,6 +116,7 @@ class Trace(Case):
         self.has(text, ["denied", 'topic="secret"', "why="], ["sent PUBACK", "code=0x87"], ["denied", 'topic="secret"'], ["sent SUBACK", "code=0x87"],
                  ["dropped", 'topic="nobody"'], ["fault", "Maximum Packet Size"], ["ended", "fault"], ["received CONNECT"], ["refused", "banned"])
 
+    @one_node("the leader drops the message, and the trace runs on one node")
     def test_a_queue_that_is_full(self):
         node = self.traced("client", "away", "--to", "t", settings={"mqtt.max_mqueue_len": 1})
         away = self.connected(node, client_id="away", props=[(wire.SESSION_EXPIRY, 100)])
@@ -229,6 +231,7 @@ class Trace(Case):
         self.start(node, "client", "one-more", status=1)
         self.start(node, "client", "c1", "--to", "n1", status=1)
 
+    @one_node("the leader drops the message, and the trace runs on one node")
     def test_more_than_can_be_written(self):
         """Events are lost and counted rather than messages held up."""
         node = self.traced("topic", "#", "--to", "t", "--payload", "hex", settings={"node.workers": 1})
