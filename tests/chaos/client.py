@@ -8,8 +8,9 @@ import asyncio
 from dataclasses import dataclass, field
 from typing import Callable
 
-import world  # noqa: F401  (finds wire.py)
+import world  # it finds wire.py
 import wire
+from features import LOGIN, Features
 from history import (DELAY_SECONDS, DELAYED, Answered, Connected, Connecting, Ended, Event, GivenUp, Got, Sent, Subscribed, Subscribing,
                      Unread, Willing)
 
@@ -39,6 +40,7 @@ class Plan:
     ack_delay: float = 0.0
     will: str | None = None
     payload_bytes: int = 20
+    features: Features | None = None
     hangs: bool = False     # it reads its messages, and never acknowledges one
 
 
@@ -105,14 +107,15 @@ class Client:
         number = self.connections
         link = Wire(number, node, plan.version, self._take)
         self.connack = self.loop.create_future()
+        tls = {"ssl": plan.features.tls, "server_hostname": "localhost"} if plan.features else {}
         try:
-            await asyncio.wait_for(self.loop.create_connection(lambda: link, self.addresses[node], world.MQTT_PORT), 1)
+            await asyncio.wait_for(self.loop.create_connection(lambda: link, self.addresses[node], world.MQTT_PORT, **tls), 1)
         except (OSError, asyncio.TimeoutError):
             return False
         props = [(wire.SESSION_EXPIRY, plan.expiry)] if plan.version == wire.V5 and not plan.clean else []
         will = wire.Will(plan.will, str(number).encode(), 1) if plan.will else None
         self.record(Connecting(self.now(), plan.name, node, number, plan.version, plan.clean, plan.expiry))
-        link.send(wire.connect(plan.name, plan.version, plan.clean, 5, props, will))
+        link.send(wire.connect(plan.name, plan.version, plan.clean, 5, props, will, **(LOGIN if plan.features else {})))
         lost = asyncio.ensure_future(link.lost.wait())
         await asyncio.wait([self.connack, lost], timeout=CONNACK_SECONDS_MAX, return_when=asyncio.FIRST_COMPLETED)
         lost.cancel()

@@ -14,6 +14,7 @@ from typing import Callable
 
 import wire
 from client import Client, Plan
+from features import Features
 from history import DELAYED, REQUESTED, Event
 
 TICK_SECONDS = 0.02
@@ -147,10 +148,10 @@ class Actor:
 
 class Crowd:
     def __init__(self, addresses: dict[int, str], seed: int, record: Callable[[Event], None], started_at: float,
-                 payload_bytes: int) -> None:
+                 payload_bytes: int, features: Features | None) -> None:
         self.actors = []
         for role in roles(tuple(addresses)) + workers(tuple(addresses)):
-            role.plan.payload_bytes = payload_bytes
+            role.plan.payload_bytes, role.plan.features = payload_bytes, features
             client = Client(role.plan, addresses, record)
             client.started_at = started_at
             self.actors.append(Actor(role, client, seed))

@@ -46,18 +46,19 @@ class Scenario:
     without_majority: str = "refuse"
     nodes: int = 3
     longest: float = 0
+    features: bool = False
 
     def __str__(self) -> str:
         faults = "" if self.faults == ",".join(kinds_of(self.without_majority)) else f" --faults {self.faults}"
         mode = "--serve " if self.without_majority == "serve" else ""
-        more = f" --nodes {self.nodes}" * (self.nodes != 3) + f" --longest {self.longest:g}" * bool(self.longest)
+        more = f" --nodes {self.nodes}" * (self.nodes != 3) + f" --longest {self.longest:g}" * bool(self.longest) + " --features" * self.features
         return f"{mode}--seed {self.seed}{faults} --seconds {self.seconds:g}{more}"
 
 
 # What runs without options: at most a minute on two cores, and clean.
-SHORT_SET = [Scenario(1, "calm", 2), Scenario(17, "stall", 2.5), Scenario(3, "wipe", 1)]
+SHORT_SET = [Scenario(1, "calm", 2), Scenario(17, "stall", 2.5), Scenario(3, "wipe", 1, features=True)]
 # With --long. Faults of a minute outlast the grace of tunnels, and the time after which a node counts as dead.
-LONG_SET = [*(Scenario(seed, ",".join(kinds_of("refuse")), 5, nodes=nodes) for nodes in (3, 5) for seed in range(1, 5)),
+LONG_SET = [*(Scenario(seed, ",".join(kinds_of("refuse")), 5, nodes=nodes, features=seed > 2) for nodes in (3, 5) for seed in range(1, 5)),
             *(Scenario(seed, ",".join(kinds_of("serve")), 5, without_majority="serve") for seed in (1, 2)),
             *(Scenario(1, kind, 1, nodes=nodes, longest=60) for kind, nodes in (("kill", 3), ("isolate", 3), ("stall", 3), ("kill2", 5)))]
 
@@ -100,7 +101,7 @@ def try_one(scenario: Scenario, prefix: list[str], program: str, keep: bool) -> 
     folder = tempfile.mkdtemp(prefix="covey-chaos-")
     command = [*prefix, "/usr/bin/python3", "-B", os.path.join(HERE, "one.py"), folder, program, str(scenario.seed),
                scenario.faults, str(scenario.seconds), scenario.log_level, scenario.without_majority, str(scenario.nodes),
-               str(scenario.longest)]
+               str(scenario.longest), *["--features"] * scenario.features]
     seconds_max = RUN_SECONDS_MAX + 2 * (scenario.seconds + scenario.longest)
     try:
         done = subprocess.run(command, capture_output=True, text=True, timeout=seconds_max, check=False)
@@ -148,6 +149,7 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--seconds", type=float, default=5, metavar="N", help="how long faults go on in a run (5)")
     parser.add_argument("--nodes", type=int, default=3, choices=range(3, 8), metavar="N", help="in the cluster (3)")
     parser.add_argument("--longest", type=float, default=0, metavar="N", help="each fault lasts about so many seconds, instead of up to 5")
+    parser.add_argument("--features", action="store_true", help="with client certificates, a mountpoint, an ACL, a token plugin and limits")
     parser.add_argument("--long", action="store_true", help="the set of `tests/run long` instead of the short one")
     parser.add_argument("--jobs", type=int, default=1, metavar="N", help="runs side by side (1)")
     parser.add_argument("--serve", action="store_const", const="serve", default="refuse", dest="without_majority",
@@ -163,10 +165,10 @@ def arguments() -> argparse.Namespace:
 
 
 def scenarios_of(args: argparse.Namespace) -> list[Scenario]:
-    if not (args.runs or args.seed or args.faults or args.without_majority == "serve" or args.nodes != 3 or args.longest):
+    if not (args.runs or args.seed or args.faults or args.without_majority == "serve" or args.nodes != 3 or args.longest or args.features):
         return [s for s in (LONG_SET if args.long else SHORT_SET) if args.k in s.faults]
     return [Scenario((args.seed or 1) + i, args.faults or ",".join(kinds_of(args.without_majority)), args.seconds, args.log,
-                     args.without_majority, args.nodes, args.longest) for i in range(args.runs or 1)]
+                     args.without_majority, args.nodes, args.longest, args.features) for i in range(args.runs or 1)]
 
 
 def runner_of(args: argparse.Namespace) -> Callable[[Scenario], Result] | None:

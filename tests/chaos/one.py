@@ -19,6 +19,7 @@ import wire
 from client import Client, Plan
 from crowd import Crowd
 from facts import Facts
+from features import MOUNTPOINT, Features
 from rules_stored import arrivals, is_stored
 from world import World, each
 
@@ -43,8 +44,8 @@ def verdict_of(node: int, line: str) -> tuple[int, str] | None:
 
 
 class Run:
-    def __init__(self, world: World, seed: int, steps: list[faults.Step], payload_bytes: int) -> None:
-        self.world, self.seed, self.steps, self.payload_bytes = world, seed, steps, payload_bytes
+    def __init__(self, world: World, seed: int, steps: list[faults.Step], payload_bytes: int, features: Features | None) -> None:
+        self.world, self.seed, self.steps, self.payload_bytes, self.features = world, seed, steps, payload_bytes, features
         self.events: list[history.Event] = []
         self.left: list[str] = []
         self.started_at = time.monotonic()
@@ -98,7 +99,7 @@ class Run:
         if not await self.until(self.world.are_linked, START_SECONDS_MAX, "all nodes linked at the start"):
             return
         crowd = Crowd({n.number: n.address for n in self.world.nodes}, self.seed, self.events.append, self.started_at,
-                      self.payload_bytes)
+                      self.payload_bytes, self.features)
         if not await self.until(crowd.have_come, START_SECONDS_MAX, "all clients there at the start"):
             return
         crowd.publish(True)
@@ -156,7 +157,7 @@ class Run:
     async def look_at_retained(self, node: int, address: str) -> None:
         """A new client reads what is retained on a node."""
         found: list[history.Event] = []
-        reader = Client(Plan(f"reads{node}", (node,), wire.V5, True, filters={"r/#": 0}), {node: address}, found.append)
+        reader = Client(Plan(f"reads{node}", (node,), wire.V5, True, filters={"r/#": 0}, features=self.features), {node: address}, found.append)
         if await reader.connect(node):
             await self.until(lambda: reader.subscribed, 5, f"node {node} lets a new client subscribe")
             await asyncio.sleep(0.3)
@@ -175,12 +176,15 @@ def main() -> int:
     parser.add_argument("without_majority")
     parser.add_argument("nodes", type=int)
     parser.add_argument("longest", type=float)
+    parser.add_argument("--features", action="store_true")
     args = parser.parse_args()
+    features = Features(args.folder) if args.features else None
+    common = {**server.settings(MOUNTPOINT if features else ""), "log.level": args.log_level, "cluster.without_majority": args.without_majority}
     may_be_full = "full" in args.faults
     world = World(args.folder, args.program, args.nodes, disk_mb=DISK_MB if may_be_full else 0, clocks="clock" in args.faults,
-                  settings={**server.SETTINGS, "log.level": args.log_level, "cluster.without_majority": args.without_majority})
+                  settings=lambda address: {**common, **(features.settings(address) if features else {})})
     run = Run(world, args.seed, faults.plan(args.seed, args.faults, args.seconds, args.nodes, args.longest),
-              PAYLOAD_BYTES_FULL if may_be_full else PAYLOAD_BYTES)
+              PAYLOAD_BYTES_FULL if may_be_full else PAYLOAD_BYTES, features)
     try:
         asyncio.run(run.go())
     finally:

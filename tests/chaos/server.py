@@ -11,12 +11,15 @@ from world import SUBNET
 
 ADDRESS, PORT = f"{SUBNET}.1", 8080
 UP_SECONDS, AWAY_SECONDS = (0.5, 3.0), (0.5, 2.5)
-SETTINGS: dict[str, Any] = {
-    "rule_engine.connectors": {"http": {"server": {"url": f"http://{ADDRESS}:{PORT}"}}},
-    "rule_engine.actions": {"http": {"hook": {"connector": "server", "parameters": {
-        "body": "${topic} ${payload}", "headers": {"Content-Type": "text/plain"}}}}},
-    "rule_engine.rules": {"all": {"sql": f'SELECT topic, payload FROM "{REQUESTED}#"', "actions": ["http:hook"]}},
-}
+
+
+def settings(mountpoint: str) -> dict[str, Any]:
+    """A rule sees whole topics."""
+    sql = f'SELECT substr(topic, {len(mountpoint)}) AS topic, payload FROM "{mountpoint}{REQUESTED}#"'
+    return {"rule_engine.connectors": {"http": {"server": {"url": f"http://{ADDRESS}:{PORT}"}}},
+            "rule_engine.actions": {"http": {"hook": {"connector": "server", "parameters": {
+                "body": "${topic} ${payload}", "headers": {"Content-Type": "text/plain"}}}}},
+            "rule_engine.rules": {"all": {"sql": sql, "actions": ["http:hook"]}}}
 
 
 class Server:

@@ -189,17 +189,18 @@ class Node:
 
 
 class World:
-    """disk_mb: each node has a disk of this size in memory, which can be full. clocks: wall clocks can be set."""
+    """disk_mb: each node has a disk of this size in memory, which can be full. clocks: wall clocks can be set.
+    settings: those of the node with an address."""
 
     def __init__(self, folder: str, program: str, count: int = 3, disk_mb: int = 0, clocks: bool = False,
-                 settings: dict[str, Any] | None = None) -> None:
+                 settings: Callable[[str], dict[str, Any]] = lambda address: {}) -> None:
         run("ip", "-batch", "-", text="link set lo up\nlink add br0 type bridge\n"
             f"addr add {SUBNET}.1/24 dev br0\nlink set br0 up\n")
         self._rules: dict[tuple[int, int], int] = {}
         secret = os.path.join(folder, "secret")
         with open(secret, "w", encoding="utf-8", opener=lambda p, f: os.open(p, f, 0o600)) as file:
             file.write("a secret for the tests, not for use\n")
-        common = {"cluster.secret_file": secret, **(settings or {}),
+        common = {"cluster.secret_file": secret,
                   "cluster.static.seeds": [f"{SUBNET}.{10 + n}:{CLUSTER_PORT}" for n in range(1, count + 1)]}
         clock = FAKETIME.format(os.uname().machine + "-linux-gnu") if clocks else None
         self.nodes: list[Node] = []
@@ -208,7 +209,7 @@ class World:
             os.makedirs(place)
             if disk_mb:
                 run("mount", "-t", "tmpfs", "-o", f"size={disk_mb}m", "none", place)
-            self.nodes.append(Node(number, place, common, program, clock))
+            self.nodes.append(Node(number, place, {**common, **settings(f"{SUBNET}.{10 + number}")}, program, clock))
 
     def node(self, number: int) -> Node:
         return self.nodes[number - 1]

@@ -37,8 +37,10 @@ static int on_acl(int event, void *data, void *userdata)
 {
     const struct mosquitto_evt_acl_check *a = data;
     const struct grant *g = grant_of(a->client);
+    const char *group_end = strncmp(a->topic, "$share/", 7) == 0 ? strchr(a->topic + 7, '/') : NULL;
+    const char *topic = group_end ? group_end + 1 : a->topic;
     (void)event, (void)userdata;
-    return g && strncmp(a->topic, g->prefix, strlen(g->prefix)) == 0 ? MOSQ_ERR_SUCCESS : MOSQ_ERR_ACL_DENIED;
+    return g && strncmp(topic, g->prefix, strlen(g->prefix)) == 0 ? MOSQ_ERR_SUCCESS : MOSQ_ERR_ACL_DENIED;
 }
 
 int mosquitto_plugin_version(int n, const int *versions);
