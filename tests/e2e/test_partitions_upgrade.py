@@ -1,15 +1,44 @@
 # SPDX-License-Identifier: Apache-2.0
 """Clusters of both releases are upgraded node by node. The sessions of 0.1.0 are imported into the partitions."""
+import collections
+import contextlib
 import signal
+import threading
 from collections.abc import Callable
 
 from cluster import Cluster
 from harness import LAST_RELEASE, RELEASE, released, until
 from partitions import Device, PartitionCase, local_sessions, run
-from wire import CONNACK, SESSION_EXPIRY, connect
+from test_partitions_verdicts import DENIED, acl_file
+from wire import CONNACK, PUBACK, SESSION_EXPIRY, SUBACK, connect, publish, subscribe
 
 BACKLOG = 300
 OUT_OF_SERVICE_SECONDS_MAX = 60
+
+
+class Intruder(threading.Thread):
+    """Persistent clients that ask each node in turn for what the ACL denies."""
+
+    def __init__(self, nodes: Cluster) -> None:
+        super().__init__()
+        self.nodes, self.is_over = nodes, threading.Event()
+        self.answers = collections.Counter[int]()
+
+    def run(self) -> None:
+        for n in range(1_000_000):
+            if self.is_over.wait(0.01):
+                return
+            with contextlib.suppress(OSError, AssertionError), self.nodes[n % 3].client() as client:     # the node may be down
+                client.connect(f"intruder{n % 25}", [(SESSION_EXPIRY, 3600)], clean=False)
+                client.send(publish("closed/x", b"", 1, 1), subscribe(2, [("closed/#", 1)]))
+                for _ in range(2):
+                    answer = client.recv()
+                    if answer.type in (PUBACK, SUBACK):
+                        self.answers[answer.reason if answer.type == PUBACK else answer.reasons[0]] += 1
+
+    def stop(self) -> None:
+        self.is_over.set()
+        self.join()
 
 
 class TestRollingUpgrade(PartitionCase):
@@ -69,9 +98,17 @@ class TestRollingUpgrade(PartitionCase):
         self.upgrade_under_traffic(self.old_cluster(), "upgrading")
 
     def test_node_by_node_from_0_2_0(self) -> None:
-        nodes = self.old_cluster(LAST_RELEASE, **{"cluster.without_majority": "refuse"})
+        """With an ACL, which at no moment lets through what it denies."""
+        acl = acl_file("deny all all closed/#\nallow all all\n")
+        nodes = self.old_cluster(LAST_RELEASE, **{"cluster.without_majority": "refuse", "authorization.file": str(acl)})
         nodes.await_state("safe")
+        intruder = Intruder(nodes)
+        intruder.start()
+        self.addCleanup(intruder.stop)
         self.upgrade_under_traffic(nodes, "safe")
+        intruder.stop()
+        self.assertEqual(set(intruder.answers), {DENIED}, intruder.answers)
+        print(f"    {intruder.answers[DENIED]} requests were denied, and none was allowed")
 
     def upgrade_under_traffic(self, nodes: Cluster, mixed_state: str) -> None:
         publishers = [Device(f"pub{n}", 1 + n % 2) for n in range(4)]

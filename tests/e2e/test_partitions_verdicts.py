@@ -7,6 +7,7 @@ import time
 from api import ApiClusterCase
 from cluster import Cluster
 from harness import Raw, scratch, until, wire
+from hostile import cpu_seconds
 from partitions import STORED, PartitionCase
 from test_bans import metric
 from test_plugins import library
@@ -95,6 +96,19 @@ class Edge(VerdictCase):
             client.send(*[wire.publish("x", b"")] * 200, wire.pingreq())
         self.assertEqual([client.recv(timeout=60).type for client in clients], [wire.PINGRESP] * len(clients))
         self.assertGreater(time.monotonic() - started, 2)
+        self.assertEqual([metric(node, "client.paced.messages_rate") > 0 for node in nodes], [True, False, False])
+
+    def test_a_plugin_that_has_had_no_command_causes_no_traffic(self) -> None:
+        nodes = self.spread({"plugins.mosquitto": {"p": {"file": library("newer")}}})
+        for node in nodes:
+            until(lambda: "running" in node.ask("plugins", "list"), 20, node.log)
+        nodes[2].kill()
+        nodes.start([2])
+        for node in nodes:
+            self.stored(node, "lamp").publish("x", qos=1)
+        before = cpu_seconds(nodes[0])
+        time.sleep(1)
+        self.assertLess(cpu_seconds(nodes[0]) - before, 0.2)
 
 
 class Failover(VerdictCase, ApiClusterCase):
