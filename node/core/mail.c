@@ -4,6 +4,8 @@
 #include "node/core/shard_i.h"
 #include "proto/base/mem.h"
 
+#include <stdlib.h>
+
 enum { BAG_MIN = 32 };
 
 /* ---- bags ----------------------------------------------------------------------------------------- */

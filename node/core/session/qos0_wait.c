@@ -2,6 +2,7 @@
 #include "node/core/session/qos0_wait.h"
 
 #include "node/core/note.h"
+#include "node/core/deliver.h"
 #include "node/core/session/persist.h"
 #include "node/core/partition/state.h"
 #include "node/core/publication.h"
