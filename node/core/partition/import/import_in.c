@@ -89,13 +89,13 @@ static void session_make(struct intake *t)
 }
 
 /* The client was told of a new session, and has begun anew with its packet ids. If it is connected to this
- * one now, the ids here are the right ones. */
+ * one now, or has connected to it since at an earlier leader, the ids here are the right ones. */
 static void session_merge(struct intake *t)
 {
     struct session *s = t->session;
     COUNT(s->shard, SESSION_MERGED);
     __atomic_fetch_add(&s->shard->node->peers.sessions_merged, 1, __ATOMIC_RELAXED);
-    if (s->conn)
+    if (s->conn || (s->awaits_edge && s->since_ms > t->record.offline_since_ms))
         return;
     received_ids_take(s, bytes_of(NULL, 0));
     s->expiry_s = t->record.expiry_s > s->expiry_s ? t->record.expiry_s : s->expiry_s;
