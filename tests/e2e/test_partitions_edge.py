@@ -38,8 +38,8 @@ class TestAccess(PartitionCase):
         nodes = self.replicated({"limits.address.max_connections": 2})
 
         def sock(node: Node) -> socket.socket:
-            """From an address that the harness's own probes do not have."""
-            return socket.create_connection(("127.0.0.1", node.port), 10, ("127.0.0.2", 0))
+            """From an address that the harness's probes do not have, and the clients of other nodes neither: nodes add up their counts."""
+            return socket.create_connection(("127.0.0.1", node.port), 10, (f"127.0.0.{2 + nodes.nodes.index(node)}", 0))
         for n, node in enumerate(nodes):
             for suffix in "ab":
                 self.connected(node, f"lamp{n}{suffix}", STORED, clean=False, sock=sock(node)).publish("x", qos=1)
