@@ -53,7 +53,7 @@ class Delayed(Case):
         self.connected(node, connect={"will": Will(f"$delayed/1/{topic}", b"bye", qos=1)}).reset()
         self.assertEqual(sub.recv_publish(timeout=WAIT).payload, b"bye")
 
-    @one_node("ctl shows the delayed messages of one node, and the leader has them")
+    @one_node("a piped listing has the delayed messages of one node, and the leader has them")
     def test_counted_and_limited(self):
         node = self.node({"delayed.max_delayed_messages": 2})
         pub = self.connected(node)
@@ -62,7 +62,7 @@ class Delayed(Case):
         pub.publish("$delayed/1000/t", b"x", 1, expect=[0x97])
         self.assertIn("delayed.count                 : 2\n", node.cli("ctl", "broker", "stats").stdout)
 
-    @one_node("ctl shows the delayed messages of one node, and the leader has them")
+    @one_node("a piped listing has the delayed messages of one node, and the leader has them")
     def test_listed_and_deleted(self):
         node, topic = self.node(), unique()
         sub, pub = self.connected(node), self.connected(node)
@@ -223,7 +223,7 @@ class Watching(Case):
         self.ctl(node, "topic_metrics", "register", "a/+", status=1)
         self.assertEqual(self.ctl(node, "topic_metrics", "list").count("TopicMetrics("), 2)
 
-    @one_node("ctl shows the slow subscribers of one node, and the leader has them")
+    @one_node("a piped listing has the slow subscribers of one node, and the leader has them")
     def test_slow_subscribers(self):
         node = self.node({"slow_subs.enable": True, "slow_subs.threshold": "300ms", "slow_subs.top_k_num": 3})
         pub, quick = self.connected(node), self.connected(node, "quick")

@@ -33,18 +33,19 @@ static void list(struct call *c)
 
 static void delete (struct call *c)
 {
-    static const char *const said[] = {[DELAYED_NOT_FOUND] = "Not Found.",
-                                       [DELAYED_NO_ID] = "Not the id of a delayed message.",
+    static const char *const said[] = {[DELAYED_NO_ID] = "Not the id of a delayed message.",
                                        [DELAYED_NOT_STORED] = "The store cannot be written."};
     enum delayed_deleted done = delayed_remove(c->env->conf.io, c->args[0]);
     if (done == DELAYED_DELETED)
         text_add(&c->out, "ok\n");
+    else if (done == DELAYED_NOT_FOUND)
+        call_not_found(c);
     else
         call_fail(c, said[done]);
 }
 
 const struct command commands_delayed[] = {
     {"delayed", "list", "", "List the delayed messages that wait on this node", 0, 0, COMMAND_LOOKS, list},
-    {"delayed", "delete", "<id>", "Delete a delayed message", 1, 1, COMMAND_CHANGES, delete},
+    {"delayed", "delete", "<id>", "Delete a delayed message", 1, 1, COMMAND_CHANGES | COMMAND_FINDS, delete},
     {0},
 };
