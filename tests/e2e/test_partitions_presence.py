@@ -7,9 +7,12 @@ import threading
 import time
 from typing import Any
 
+import netns
 from harness import until, wire
 from partitions import STORED
 from test_partitions_verdicts import IDS, VerdictCase
+
+SUBNET = "10.82.0"
 
 
 class Presence(VerdictCase):
@@ -33,6 +36,25 @@ class Presence(VerdictCase):
             self.stored(nodes[1 - n % 2], name).disconnect()
             self.assertEqual(watcher.recv_publish("last").payload, b"%d" % n)
         watcher.expect_nothing(300)
+
+    def test_a_connect_that_has_waited_ends_no_newer_connection(self) -> None:
+        self.needs_covey()
+        bridge = netns.Bridge(SUBNET)
+        self.addCleanup(bridge.remove)
+        nodes = self.cluster(3, {"cluster.without_majority": "refuse"}, bridge=bridge)
+        self.await_spread(nodes)
+        nodes.cut(2)
+        until(lambda: not any(nodes.name(2) in nodes.leads(i) or "" in nodes.leads(i) for i in (0, 1)), 30, nodes.told)
+        given_up = [nodes[2].client(timeout=30) for _ in IDS[:6]]
+        for client, name in zip(given_up, IDS):
+            self.addCleanup(client.close)
+            client.send(wire.connect(name, clean=False, props_=STORED))
+        time.sleep(0.6)
+        newer = [self.stored(nodes[0], name) for name in IDS[:6]]
+        nodes.mend(2)
+        self.assertEqual([client.recv(wire.CONNACK).reason for client in given_up], [0x88] * 6)
+        for client in newer:
+            client.publish("x", qos=1)
 
     def test_whoever_gets_the_will_of_a_dead_node_gets_the_event(self) -> None:
         rule = {"sql": 'SELECT clientid FROM "$events/client_disconnected"',
@@ -126,3 +148,11 @@ class Tools(VerdictCase):
 
         until(lambda: counts() == [len(IDS)] * 2, 10, counts)
         self.assertEqual(nodes[1].cli("ctl", "trace", "start", "topic", "x", "--all-nodes").returncode, 1)
+
+    def test_any_node_lists_and_deletes_all_delayed_messages(self) -> None:
+        nodes = self.spread()
+        for name in IDS:
+            self.stored(nodes[0], name).publish("$delayed/1000/t", qos=1)
+        rows = [json.loads(line) for line in nodes[0].cli("ctl", "delayed", "list", "--json").stdout.splitlines()]
+        self.assertEqual([nodes[0].ask("delayed", "delete", row["msgid"]) for row in rows], ["ok\n"] * len(IDS))
+        self.assertEqual(nodes[0].cli("ctl", "delayed", "delete", rows[0]["msgid"]).stdout, "Not Found.\n")

@@ -182,6 +182,7 @@ bool edge_begin(struct conn *c, const struct connect *k, struct bytes body, uint
                        .connect = mem_dup(body.p, body.n),
                        .connect_n = body.n,
                        .stamp = stamp,
+                       .arrived_ms = sh->now_ms,
                        .deadline_ms = sh->now_ms + wait_ms,
                        .partition = (uint8_t)node_partition(sh->node, id)};
     e->proxy->is_proxy = 1;
@@ -239,6 +240,18 @@ static bool may_repeat(const struct edge *e, const struct message_named *m)
                                                : m->last_connection == e->replaced || !m->last_connection;
 }
 
+static void request_send(struct edge *e, enum connect_intent intent, uint64_t last_connection)
+{
+    const uint64_t waited_ms = e->shard->now_ms - e->arrived_ms;
+    const bool is_late = waited_ms >= CONNECTS_APART_MS;
+    const struct message_open request = {leadership_known(e->shard, e->partition), last_connection,
+                                         is_late ? hello_with_wait(e->hello, (uint32_t)waited_ms) : e->hello};
+    (intent == INTENT_DISCARD ? message_discard_put : message_open_put)(endpoint_frame(e->shard, &e->end),
+                                                                        e->end.id, &request);
+    if (is_late)
+        free((void *)(uintptr_t)request.hello.p);
+}
+
 static void on_named(struct edge *e, const struct shard_message *m)
 {
     if (e->was_opened && !may_repeat(e, &m->named)) {
@@ -263,10 +276,7 @@ static void on_named(struct edge *e, const struct shard_message *m)
     e->state = intent == INTENT_DISCARD ? EDGE_DISCARDING : EDGE_OPENING;
     if (intent == INTENT_DISCARD) /* the leader has answered, so the commit is worth waiting for */
         e->deadline_ms = e->shard->now_ms + CONNACK_WAIT_MS;
-    const struct message_open request = {leadership_known(e->shard, e->partition), m->named.last_connection,
-                                         e->hello};
-    (intent == INTENT_DISCARD ? message_discard_put : message_open_put)(endpoint_frame(e->shard, &e->end),
-                                                                        e->end.id, &request);
+    request_send(e, intent, m->named.last_connection);
 }
 
 /* The first packet of a tunnel that was asked to open is a CONNACK. */

@@ -124,6 +124,17 @@ struct bytes hello_new(const struct conn *c, const struct connect *k, struct byt
     return encoded;
 }
 
+struct bytes hello_with_wait(struct bytes encoded, uint32_t waited_ms)
+{
+    Covey__Tunnel__Hello *m = covey__tunnel__hello__unpack(NULL, encoded.n, encoded.p);
+    CHECK(m != NULL); /* hello_new() has made it */
+    m->has_waited_ms = true;
+    m->waited_ms = waited_ms;
+    const struct bytes out = proto_pack(&m->base);
+    covey__tunnel__hello__free_unpacked(m, NULL);
+    return out;
+}
+
 /* ---- at the leader ---- */
 
 static struct bytes optional_bytes(protobuf_c_boolean is_there, ProtobufCBinaryData d)
@@ -138,6 +149,7 @@ bool hello_read(struct hello *h, struct bytes encoded)
     if (!m)
         return false;
     *h = (struct hello){.connection = m->connection,
+                        .waited_ms = m->waited_ms,
                         .connack = {.assigned_client_id = bytes_from(m->assigned_id),
                                     .auth_method = optional_bytes(m->has_auth_method, m->auth_method),
                                     .auth_data = optional_bytes(m->has_auth_data, m->auth_data)},

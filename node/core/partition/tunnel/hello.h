@@ -22,8 +22,12 @@ struct hello_decided {
 struct bytes hello_new(const struct conn *c, const struct connect *k, struct bytes body,
                        const struct hello_decided *d);
 
+/* The same Hello with the time that its CONNECT has waited. The result is from malloc(). */
+struct bytes hello_with_wait(struct bytes encoded, uint32_t waited_ms);
+
 struct hello {
     uint64_t connection;
+    uint32_t waited_ms;
     struct bytes client_id;
     struct connect connect;
     struct connack connack; /* the parts that the edge has decided */

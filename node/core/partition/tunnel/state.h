@@ -13,6 +13,9 @@ struct pidset;
 /* Bytes that either end of a tunnel may send before the other one has given credit for them. */
 enum { TUNNEL_WINDOW_BYTES = 256 << 10, TUNNEL_CREDIT_BYTES = TUNNEL_WINDOW_BYTES / 4 };
 
+/* Of two CONNECTs for one session, the leader tells which came first if they are so far apart. */
+enum { CONNECTS_APART_MS = 250 };
+
 enum edge_state { EDGE_ASKING, EDGE_DISCARDING, EDGE_OPENING, EDGE_OPEN, EDGE_CLOSED };
 
 /* The client's end of a tunnel, see edge.h. */
@@ -28,6 +31,7 @@ struct edge {
     uint8_t *connect;      /* the body of the CONNECT, until the CONNACK */
     uint32_t connect_n;
     uint64_t stamp;           /* of the claim, for a local session */
+    uint64_t arrived_ms;      /* when the CONNECT came */
     uint64_t deadline_ms;     /* of the CONNACK, or of the wait for a leader; 0: none */
     uint64_t full_ms;         /* since when the client is not read */
     uint64_t passed;          /* the highest queue number that the client has been sent */
@@ -57,6 +61,7 @@ struct tunnel {
     struct list input;           /* packets that wait while reading is paused */
     const struct bytes *verdict; /* on the packet that is being read; NULL: the edge has made none */
     uint64_t edge;               /* as in struct gate_ident */
+    uint64_t arrived_ms;         /* own time: when the CONNECT came to the edge; 0: not known */
     uint64_t stamp;              /* of the retained message that is being read */
     int64_t credit;              /* bytes that may be sent */
     uint32_t consumed;           /* bytes that were read, and for which the edge has no credit yet */

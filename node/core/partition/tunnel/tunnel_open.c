@@ -93,6 +93,7 @@ static void reopen(struct tunnel *t, struct session *s, const struct hello *hell
     COUNT(c->shard, TUNNELS_REOPENED);
     LOG(c->shard->node->conf.log, LOG_DEBUG, "partition tunnel reopened client_id=\"%s\" passed=%llu",
         log_escape(id, session_id(s)), (unsigned long long)h->passed);
+    t->arrived_ms = 0;
     connect_reopen(c, &hello->connect, s);
     if (s->q)
         queue_hand_over(s, h);
@@ -123,11 +124,20 @@ static void connect(struct tunnel *t, const struct session *s, struct hello *hel
         connect_accept(&t->conn, &hello->connect, &hello->connack, hello->connection);
 }
 
+/* Whether the session has a connection whose CONNECT came after this one. The client has then given this one
+ * up. */
+static bool is_superseded(const struct tunnel *t, const struct session *s, const struct hello *hello)
+{
+    return hello->waited_ms && s && s->conn && s->connection != hello->connection &&
+           tunnel_of(s->conn)->arrived_ms > t->arrived_ms + CONNECTS_APART_MS;
+}
+
 static struct tunnel *tunnel_new(struct partition *p, const struct hello *hello,
                                  const struct shard_message *m)
 {
     struct tunnel *t = mem_alloc(sizeof *t);
-    *t = (struct tunnel){.partition = p, .credit = TUNNEL_WINDOW_BYTES};
+    *t = (struct tunnel){
+        .partition = p, .credit = TUNNEL_WINDOW_BYTES, .arrived_ms = p->shard->wall_ms - hello->waited_ms};
     list_init(&t->input);
     if (!hello_conn_init(p->shard, hello, t)) {
         free(t);
@@ -160,6 +170,9 @@ void tunnel_on_open(struct shard *sh, const struct shard_message *m)
         REPLY(sh, m, leader_reset, .is_unused = true);
     else if (is_reopen)
         reopen(t, s, &hello, &m->reopen);
+    else if (is_superseded(t, s, &hello))
+        connect_refuse(&t->conn, RC_SERVER_UNAVAILABLE,
+                       "The client has connected again while this CONNECT waited");
     else if (m->kind == MESSAGE_DISCARD)
         discard(t, &hello);
     else
