@@ -187,12 +187,23 @@ def replication(node: Node) -> dict[str, Any]:
     return found
 
 
+def await_spread(nodes: list[Node]) -> None:
+    """With partitions: all their copies are there, and each node leads some. Release 0.2.0 takes a minute for that."""
+    def is_spread() -> bool:
+        time.sleep(0.2)
+        states = [replication(node) for node in nodes]
+        leaders = [p["leader"] for p in states[0].get("partitions", [])]
+        return all(s.get("state") == "safe" for s in states) and max(map(leaders.count, leaders)) <= 10
+
+    if len(nodes) > 1 and replication(nodes[0]):
+        until(is_spread, 180)
+        time.sleep(1)   # the last leads follow
+
+
 @contextlib.contextmanager
 def nodes_of(program: str, count: int = 3, **options: Any) -> Iterator[list[Node]]:
-    """With partitions, all their copies are there."""
     with cluster(count, program=program, **options) as nodes:
-        if program == COVEY and count > 1:
-            until(lambda: all(replication(node).get("state") == "safe" for node in nodes), 120)
+        await_spread(nodes)
         yield nodes
 
 
