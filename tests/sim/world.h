@@ -130,6 +130,8 @@ void world_stop(struct world *w, uint32_t node);
 void world_defer(struct world *w, uint32_t flush_ms);
 /* Its wall clock jumps. While the node is down: because its machine starts anew. */
 void world_clock_jump(struct world *w, uint32_t node, int64_t ms);
+/* Whether a way to or from the node is cut. The nodes may not have noticed yet. */
+bool world_has_cut(const struct world *w, uint32_t node);
 /* Every node is up, linked with every other and has all of its routes, and that has been so since all of them
  * had confirmed all routes. Always true with one node that is up. */
 bool world_is_whole(const struct world *w);

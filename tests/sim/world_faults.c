@@ -10,6 +10,14 @@ void world_cut(struct world *w, uint32_t a, uint32_t b)
     w->cut[a][b] = true;
 }
 
+bool world_has_cut(const struct world *w, uint32_t node)
+{
+    for (uint32_t other = 0; other < w->nodes_n; other++)
+        if (w->cut[node][other] || w->cut[other][node])
+            return true;
+    return false;
+}
+
 void world_cut_link(struct world *w, uint32_t a, uint32_t b)
 {
     world_cut(w, a, b);
