@@ -5,7 +5,7 @@
 
 enum {
     SLOW_MS = 250,
-    SLOW_COMMITS = 3,   /* in a row make a node slow */
+    SLOW_COMMITS = 3,   /* make a node slow, unless a quick one comes between them */
     QUICK_COMMITS = 10, /* in a row, of half that time at most, end that */
     STUCK_MS = 1000,    /* one commit that lasts so long makes it slow too */
     PROBE_MS = 500,
@@ -28,7 +28,10 @@ static void slow_set(struct multiraft *m, bool is_slow)
 
 void fitness_on_commit(struct multiraft *m)
 {
-    const bool is_contrary = m->is_slow ? !commit_is_late(m, SLOW_MS / 2) : commit_is_late(m, SLOW_MS);
+    const bool is_quick = !commit_is_late(m, SLOW_MS / 2);
+    const bool is_contrary = m->is_slow ? is_quick : commit_is_late(m, SLOW_MS);
+    if (!m->is_slow && !is_quick && !is_contrary)
+        return;
     m->contrary_commits = is_contrary ? m->contrary_commits + 1 : 0;
     if (m->contrary_commits == (m->is_slow ? QUICK_COMMITS : SLOW_COMMITS))
         slow_set(m, !m->is_slow);
