@@ -105,7 +105,9 @@ static void steps_aside(struct node *sick, uint64_t *sick_until_ms)
     world_run(10000);
     const uint64_t elections = world.elections;
     for (int i = 0; i < 30; i++) {
+        world.write_ms = 4; /* so that the time is that of the commits, and not of the writer's pauses */
         commits_await(300);
+        world.write_ms = 20;
         EXPECT(rest_leader(0) != sick && multiraft_has_room(rest_leader(0)->raft, 0));
         world_run(1000);
     }
