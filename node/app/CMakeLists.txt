@@ -88,8 +88,8 @@ foreach(version 1 3)
   target_link_libraries(covey-rpc${version} PRIVATE node_app)
 endforeach()
 
-# The same node for tests through tunnels: built when asked for.
-if(TARGET cluster_raft)
+# The same node for tests through tunnels: built when asked for. The image is built without the tests' sources.
+if(TARGET cluster_raft AND EXISTS ${CMAKE_SOURCE_DIR}/tests/conformance)
   add_executable(covey-edge EXCLUDE_FROM_ALL cli/main.c ${CMAKE_SOURCE_DIR}/tests/conformance/edge_node.c)
   target_link_libraries(covey-edge PRIVATE node_app ${plugin_exports} -Wl,--wrap=replication_new,--wrap=host_set_mode)
 endif()
