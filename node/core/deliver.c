@@ -222,7 +222,8 @@ void deliver_kept(struct shard *sh, struct publication *p, struct session *s, co
 static bool __attribute__((cold, noinline))
 is_taken(struct shard *sh, struct publication *p, struct session *s, const struct publish_how *how)
 {
-    if (p->look & DELIVER_REPEAT && !how->qos && s->conn) {
+    if ((p->look & DELIVER_REPEAT && !how->qos && s->conn) ||
+        (p->look & DELIVER_BEFORE_START && !session_is_persistent(s))) {
         p->receivers++;
         return true;
     }

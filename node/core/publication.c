@@ -18,7 +18,7 @@ struct msg *publication_msg(struct shard *sh, struct publication *p)
         else if (sh->node->conf.is_clustered)
             p->uid = shard_uid(sh, p->hold);
         p->msg->uid = p->uid;
-        p->msg->look = p->look & (DELIVER_PACED | DELIVER_REPEAT);
+        p->msg->look = p->look & (DELIVER_PACED | DELIVER_REPEAT | DELIVER_BEFORE_START);
     }
     return p->msg;
 }

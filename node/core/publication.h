@@ -29,6 +29,7 @@ enum {
     /* QoS 1 that a node sends again after a failure. A subscription with QoS 0 does not get it: that one may
      * have missed the original, and have got newer messages since. */
     DELIVER_REPEAT = 16,
+    DELIVER_BEFORE_START = 32, /* it is older than the node's process, and so than all its clean sessions */
 };
 
 struct publication {

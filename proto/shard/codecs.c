@@ -37,6 +37,7 @@ CODEC publish_codec(struct codec *c, struct message_publish *m)
 {
     code_flag(c, 1, &m->is_fence);
     code_flag(c, 2, &m->is_repeat);
+    code_flag(c, 4, &m->has_age);
     number_u64(c, &m->number);
     body_u64(c, &m->origin);
     body_u32(c, &m->pick);

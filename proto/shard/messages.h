@@ -78,7 +78,11 @@ struct message_publish {
     uint64_t origin; /* as in struct msg */
     uint32_t pick;   /* the member of a shared subscription, see pick_word() */
     struct publish_entry envelope;
-    uint64_t delayed_id; /* of a delayed message with QoS 2; 0: none */
+    bool has_age;
+    union {
+        uint64_t delayed_id; /* to a partition: of a delayed message with QoS 2; 0: none */
+        uint64_t age_ms;     /* to a node, with has_age: of a message from an outbox */
+    };
 };
 /* All messages up to `number` are safe at the destination. */
 struct message_answer {

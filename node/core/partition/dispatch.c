@@ -152,6 +152,8 @@ void partitions_tick(struct shard *sh)
 {
     traffic_tell(sh);
     pauses_end(sh);
+    if (!sh->partitions->started_ms)
+        sh->partitions->started_ms = sh->now_ms;
     if (!sh->partitions->all_linked_ms || peers_get(&sh->node->peers.absent))
         sh->partitions->all_linked_ms = sh->now_ms;
     routes_await(sh);

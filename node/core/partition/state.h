@@ -130,7 +130,8 @@ struct partitions {
      * not pick a member of a shared subscription there. So tunnels wait with their messages. Other clients
      * are not read at first, and get errors later. */
     bool awaits_routes, holds_tunnels;
-    uint64_t was_local; /* partitions that outage.is_local has had: no client waits for their routes */
+    uint64_t started_ms; /* the shard's first turn */
+    uint64_t was_local;  /* partitions that outage.is_local has had: no client waits for their routes */
 };
 
 /* One message may be for thousands of queues, so a batch could grow much faster than its input. */

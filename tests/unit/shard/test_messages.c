@@ -70,6 +70,8 @@ static void routes_and_streams_pin(void)
         .source = 3, .incarnation = 4);
     PIN(HEAD("05", "01", "02", "16") U64("03") "00000004" ENVELOPE, publish, .is_fence = true, .number = 2,
         .origin = 3, .pick = 4, .envelope = envelope);
+    PIN(HEAD("05", "04", "02", "1e") U64("00") "00000000" ENVELOPE U64("09"), publish, .has_age = true,
+        .number = 2, .envelope = envelope, .age_ms = 9);
     PIN(HEAD("05", "02", "02", "1e") U64("00") "00000000" ENVELOPE U64("09"), publish, .is_repeat = true,
         .number = 2, .envelope = envelope, .delayed_id = 9);
     PIN(HEAD("06", "97", "02", "00"), answer, .number = 2, .reason = 0x97);

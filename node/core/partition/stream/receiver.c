@@ -288,6 +288,9 @@ static void publish_take(struct shard *sh, struct stream_receiver *in, const str
     struct publication p = publication_of_envelope(e);
     p.origin = m->origin;
     p.look = m->is_repeat ? DELIVER_REPEAT : 0;
+    /* A node's own marks end with its process, so it may have had a message from before its start. */
+    if (m->has_age && !e->group.n && m->age_ms > sh->now_ms - sh->partitions->started_ms)
+        p.look |= DELIVER_BEFORE_START;
     struct arrival_wait *w = mem_alloc(sizeof *w);
     *w = (struct arrival_wait){.receiver = in, .number = m->number};
     list_push(&in->arrivals, &w->link);

@@ -88,8 +88,12 @@ static void entry_send(struct send_queue *q, struct entry *e)
     bool is_fence = p && q->fenced != q->source->tunnels + 1;
     q->fenced = q->source->tunnels + 1;
     const bool is_repeat = out.qos == 1 && (e->m->is_repeat || e->was_sent);
+    const bool has_age =
+        e->record && q->destination >= DESTINATION_NODE && link_has_verdicts(sh->partitions, q->end.peer);
+    const uint64_t age_ms = sh->wall_ms > msg->created_ms ? sh->wall_ms - msg->created_ms : 0;
     SEND(sh, &q->end, publish, .number = e->m->number, .is_fence = is_fence, .is_repeat = is_repeat,
-         .origin = origin, .pick = pick_word(&e->m->pick), .envelope = out, .delayed_id = e->m->delayed_id);
+         .origin = origin, .pick = pick_word(&e->m->pick), .envelope = out, .has_age = has_age,
+         .delayed_id = has_age ? age_ms : e->m->delayed_id);
     e->was_sent |= !out.once;
     sh->partitions->traffic[q->end.peer].sent++;
 }
