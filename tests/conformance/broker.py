@@ -266,7 +266,12 @@ class Broker:
                 time.sleep(0.02)
 
     def _has_leaders(self):
-        return not EDGE or self.log().count("partitions all known") >= len(self.peers) + self.starts
+        return not EDGE or (self.log().count("partitions all known") >= len(self.peers) + self.starts and
+                            has_stepped_aside(self._status, {"covey1@127.0.0.1", "covey2@127.0.0.1"}))
+
+    def _status(self):
+        return subprocess.run([self.binary, "--config", os.path.join(self.dir, "covey0.yaml"), "ctl", "cluster", "status", "--json"],
+                              capture_output=True, text=True, env=environment(), check=False).stdout
 
     @staticmethod
     def _accepts(port):
@@ -343,6 +348,20 @@ def shared(settings):
         _shared[key] = Broker(settings)
         atexit.register(_shared[key].remove)
     return _shared[key]
+
+
+def has_stepped_aside(status, others):
+    """Whether all partitions have their copies, and leaders among these other nodes. Unless they are to move, they have come to rest.
+    status() returns what `covey ctl cluster status --json` prints there."""
+    def leaders():
+        found = json.loads(status() or "{}").get("replication", {})
+        return [p["leader"] for p in found["partitions"]] if found.get("state") == "safe" else [""]
+
+    before = leaders()
+    if not set(before) <= others:
+        return False
+    time.sleep(0.2)
+    return EDGE == "moving" or leaders() == before
 
 
 def leaders_still(reason):

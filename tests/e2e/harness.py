@@ -12,7 +12,6 @@ import atexit
 import ctypes
 import fcntl
 import functools
-import json
 import os
 import shutil
 import signal
@@ -388,8 +387,7 @@ class EdgeNode(Node):
         return [self, *self.leaders]
 
     def _leads_nothing(self):
-        status = json.loads(self.ask("cluster", "status", "--json") or "{}").get("replication", {})
-        return status.get("state") == "safe" and all(p["leader"].startswith("leader@") for p in status["partitions"])
+        return broker.has_stepped_aside(lambda: self.ask("cluster", "status", "--json"), {"leader@n1", "leader@n2"})
 
     def start(self):
         for leader in self.leaders:
