@@ -182,7 +182,7 @@ class Topics(Case):
             client.connect()
             client.subscribe("r/#")
             self.assertEqual(sorted(client.recv_publish().payload for _ in range(2)), [b"x", b"y"])
-        until(lambda: "retained.count                : 0\n" in node.ask("broker", "stats"),
+        until(lambda: all("retained.count                : 0\n" in each.ask("broker", "stats") for each in node.all_nodes()),
               WAIT, "expired")
         pub.publish("r/3", b"x", 1, retain=True)
 
