@@ -7,6 +7,7 @@ from typing import Any
 
 import hook_server
 import wire
+from broker import leaders_still
 from cluster import ClusterCase
 from exhook_server import Answer, Server
 from harness import Case, Node, Port, certs, one_node, until
@@ -55,6 +56,7 @@ class TestMessages(ExhookCase, ClusterCase):
         self.assertEqual(getattr(asked.message, "from"), "me")
         self.assertEqual(asked.message.headers["peerhost"], "127.0.0.1")
 
+    @leaders_still("a new leader calls message.publish again, with another id")
     def test_a_message_has_one_id_in_all_calls(self) -> None:
         port = Port()
         self.addCleanup(port.free)
@@ -118,6 +120,7 @@ class TestMessages(ExhookCase, ClusterCase):
             pub.publish("x", topic, qos=1, expect=(0x83,))
         pub.publish("x", b"good", qos=1)
 
+    @leaders_still("a handover waits half a second for a slow server, and QoS 0 is lost after that")
     def test_messages_keep_their_order(self) -> None:
         def on_publish(r: Any) -> Any:
             time.sleep(0.02 if int(r.message.payload) % 2 else 0)
@@ -331,6 +334,7 @@ class TestFailures(ExhookCase):
             self.assertIn("OnMessagePublish", self.shown(node)["last_lines"])
             self.assertEqual(self.shown(node)["failed"], "1")
 
+    @leaders_still("a new leader calls message.publish again")
     def test_server_is_started_again(self) -> None:
         """Who asks while it is away for a moment waits."""
         server = self.server({"message.publish": lambda r: server.says(r.message)})
@@ -368,5 +372,5 @@ class TestFailures(ExhookCase):
         self.assertIn("Connection refused", self.shown(node)["error"])
         pub.publish("x", b"3", qos=1, expect=(0x83,))
         server.start()
-        until(lambda: self.shown(node)["state"] == "running", 10, node.log)
+        until(lambda: all(self.shown(each)["state"] == "running" for each in node.all_nodes()), 10, node.log)
         pub.publish("x", b"4", qos=1)
