@@ -36,8 +36,7 @@ void announcer_await(struct partition *p, struct pending *pending);
 /* Takes an announcement into the node's route table, and answers it. Returns true if it names a new leader,
  * which is *out. */
 bool announcement_take(struct shard *sh, const struct shard_message *m, struct leader *out);
-/* The same of MESSAGE_RESIGNING and MESSAGE_RESIGNED. False: it is not from the leader that this node knows.
- */
+/* Reads the leader from MESSAGE_RESIGNING or MESSAGE_RESIGNED. False: this node knows another one. */
 bool resignation_take(struct shard *sh, const struct shard_message *m, struct leader *out);
 
 #endif

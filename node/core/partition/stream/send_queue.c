@@ -20,7 +20,7 @@
 
 enum {
     WINDOW_BYTES = 256 << 10, /* of one stream: sent and not answered */
-    /* Of one send queue: its publishers are not read, and without a stream QoS 0 is dropped. */
+    /* A send queue above this size pauses its publishers. Without a stream it drops QoS 0. */
     CONGESTED_BYTES = 4 << 20,
     /* A connected subscriber gets a message with a Message Expiry Interval of 0, as on a single node. So a
        message expires here only when it has waited for the interval's unit. */

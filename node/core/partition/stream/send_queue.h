@@ -2,7 +2,7 @@
 #ifndef COVEY_CORE_PARTITION_STREAM_SEND_QUEUE_H
 #define COVEY_CORE_PARTITION_STREAM_SEND_QUEUE_H
 
-/* What one source has for one destination, and their stream. See sender.h. */
+/* A send queue has one source's messages for one destination, and their stream. See sender.h. */
 
 #include "node/core/partition/endpoint.h"
 #include "node/core/partition/stream/outbox.h"

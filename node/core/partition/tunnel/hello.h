@@ -22,7 +22,7 @@ struct hello_decided {
 struct bytes hello_new(const struct conn *c, const struct connect *k, struct bytes body,
                        const struct hello_decided *d);
 
-/* The same Hello with the time that its CONNECT has waited. The result is from malloc(). */
+/* Copies a Hello, and adds the time that its CONNECT has waited. The result is from malloc(). */
 struct bytes hello_with_wait(struct bytes encoded, uint32_t waited_ms);
 
 struct hello {

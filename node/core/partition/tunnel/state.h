@@ -13,7 +13,7 @@ struct pidset;
 /* Bytes that either end of a tunnel may send before the other one has given credit for them. */
 enum { TUNNEL_WINDOW_BYTES = 256 << 10, TUNNEL_CREDIT_BYTES = TUNNEL_WINDOW_BYTES / 4 };
 
-/* Of two CONNECTs for one session, the leader tells which came first if they are so far apart. */
+/* A leader can tell the order of two CONNECTs for one session if they are so far apart. */
 enum { CONNECTS_APART_MS = 250 };
 
 enum edge_state { EDGE_ASKING, EDGE_DISCARDING, EDGE_OPENING, EDGE_OPEN, EDGE_CLOSED };
