@@ -62,6 +62,6 @@ class Broadcast(BackupCase):
     def test_each_queue_has_a_copy_while_a_member_could_not_read_a_blob(self) -> None:
         nodes: Cluster = self.cluster(3, {"cluster.without_majority": "refuse"}, start=False)
         nodes[2].program = released(LAST_RELEASE)
-        nodes.start()
+        nodes.start().await_state("safe")
         self.broadcast(nodes, 5000)
         self.assertEqual(blobs([nodes[0], nodes[1]], "stored"), 0)
