@@ -61,6 +61,7 @@ static void on_signal(int number)
     raise(number);
 }
 
+/* Signals wait until their handler is set: one that came as soon as the file is there would leave it. */
 static int partial_open(const char *path)
 {
     if (snprintf(partial, sizeof partial, "%s.partial-XXXXXX", path) >= (int)sizeof partial) {
@@ -68,6 +69,9 @@ static int partial_open(const char *path)
         errno = ENAMETOOLONG;
         return -1;
     }
+    sigset_t all, before;
+    sigfillset(&all);
+    sigprocmask(SIG_BLOCK, &all, &before);
     const int fd = mkostemp(partial, O_CLOEXEC); /* mode 0600 */
     if (fd < 0)
         partial[0] = 0;
@@ -75,6 +79,7 @@ static int partial_open(const char *path)
     for (size_t i = 0; i < array_len(ending); i++)
         if (signal(ending[i], on_signal) == SIG_IGN)
             signal(ending[i], SIG_IGN);
+    sigprocmask(SIG_SETMASK, &before, NULL);
     return fd;
 }
 
