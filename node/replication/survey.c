@@ -81,13 +81,15 @@ struct partition_outage survey_outage(const struct survey *s)
         return (struct partition_outage){.has_no_groups = true, .is_upgrading = true};
     if (!s->is_founded && is_alone)
         return (struct partition_outage){.is_local = all, .has_no_groups = true};
-    if (!s->serves || (s->up_ms < SURVEY_MEET_MS && !is_alone))
+    if (s->up_ms < SURVEY_MEET_MS && !is_alone)
         return out;
     if (!s->is_founded)
-        return is_founding(s) ? out : (struct partition_outage){.is_local = all, .has_no_groups = true};
+        return !s->serves || is_founding(s)
+                   ? out
+                   : (struct partition_outage){.is_local = all, .has_no_groups = true};
     for (uint32_t i = 0; i < s->groups_n; i++)
         group_judge(s, i, &out);
-    return out;
+    return s->serves ? out : (struct partition_outage){.is_unknown = out.spills & s->unknown};
 }
 
 /* ---- the status ---- */
@@ -109,8 +111,9 @@ static void group_describe(const struct survey *s, uint32_t group, struct replic
             continue;
         p->copies[p->copies_n++] = (uint8_t)i;
         out->nodes[i].copies++;
-        current += !v->is_behind;
-        current_others += !v->is_behind && i != 0;
+        const bool counts = !v->is_behind;
+        current += counts;
+        current_others += counts && i != 0;
     }
     const bool survives = current && 2 * (current - 1) > g->voters_n;
     out->is_needed |= is_voter && (2 * current_others <= g->voters_n || p->leader == s->members_n);

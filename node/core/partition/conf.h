@@ -56,16 +56,18 @@ struct partition_conf {
 
 /* A node's policy for partitions without a leader. The masks have a bit for each partition. */
 struct partition_outage {
-    uint64_t spills;    /* local sources keep their messages for it on this node's disk */
-    uint64_t is_local;  /* its clients get local sessions, which are imported later */
+    uint64_t spills;   /* local sources keep their messages for it on this node's disk */
+    uint64_t is_local; /* its clients get local sessions, which are imported later */
+    uint64_t
+        is_unknown;     /* as spills, but only for messages: nobody can tell this node who subscribes there */
     bool has_no_groups; /* none was ever founded, so none can have a subscriber */
     bool is_upgrading;  /* nodes of an older release are members: persistent clients are refused */
 };
 
 static inline bool partition_outage_eq(const struct partition_outage *a, const struct partition_outage *b)
 {
-    return a->spills == b->spills && a->is_local == b->is_local && a->has_no_groups == b->has_no_groups &&
-           a->is_upgrading == b->is_upgrading;
+    return a->spills == b->spills && a->is_local == b->is_local && a->is_unknown == b->is_unknown &&
+           a->has_no_groups == b->has_no_groups && a->is_upgrading == b->is_upgrading;
 }
 
 /* ---- links ---- */

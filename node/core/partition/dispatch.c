@@ -102,7 +102,7 @@ static void routes_await(struct shard *sh)
     all->holds_tunnels = unknown & ~all->outage.is_local;
     if (held_tunnels && !all->holds_tunnels)
         tunnels_resume(sh);
-    if (!all->awaits_routes || (unknown & ~all->was_local && !is_late))
+    if (!all->awaits_routes || (unknown & ~(all->was_local | all->outage.is_unknown) && !is_late))
         return;
     all->awaits_routes = false;
     forward_resume(sh);

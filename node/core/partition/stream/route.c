@@ -54,8 +54,9 @@ static bool needs_outbox(const struct source *s, const struct publication *p, co
 {
     if (s->partition)
         return p->m.qos == 2 || !p->conn;
+    const struct partition_outage *outage = &s->shard->partitions->outage;
     return publication_is_will(p) || (p->m.qos == 2 && p->by && session_is_persistent(p->by)) ||
-           (p->m.qos && to->partitions & s->shard->partitions->outage.is_local);
+           (p->m.qos && to->partitions & (outage->is_local | outage->is_unknown));
 }
 
 void stream_publish(struct shard *sh, struct publication *p, const struct destinations *to,
@@ -92,16 +93,25 @@ void stream_move(struct source *s, struct publication *p, const struct destinati
         source_publish(s, p, &left, pick, true);
 }
 
+/* Why the publisher has to send the message again, or NULL. Nobody would repeat what a rule republishes. */
+static const char *obstacle_of(const struct shard *sh, const struct publication *p, uint64_t unknown)
+{
+    const struct partitions *all = sh->partitions;
+    const char *why = NULL;
+    if (unlikely(unknown & ~(all->was_local | all->outage.is_unknown)) && !(p->by && p->by->partition))
+        why = "A partition has no leader, so its subscribers are not known";
+    return why && (p->conn || p->pending) && !publication_hops(p->origin) ? why : NULL;
+}
+
 void stream_route(struct shard *sh, struct publication *p, const struct match *match)
 {
     const struct peers *peers = &sh->node->peers;
     const bool is_replicated = p->by && p->by->partition;
     struct destinations to = {.partitions = match->partitions};
     const uint64_t unknown = p->m.qos ? partitions_unknown(sh->partitions, peers) : 0;
-    /* Nobody would repeat what a rule republishes. */
-    if (unlikely(unknown & ~sh->partitions->was_local) && !is_replicated && (p->conn || p->pending) &&
-        !publication_hops(p->origin))
-        refuse(sh, p, RC_UNSPECIFIED_ERROR, "A partition has no leader, so its subscribers are not known");
+    const char *obstacle = p->m.qos ? obstacle_of(sh, p, unknown) : NULL;
+    if (unlikely(obstacle))
+        refuse(sh, p, RC_UNSPECIFIED_ERROR, obstacle);
     else
         to.partitions |= unknown;
     if (is_replicated) {
