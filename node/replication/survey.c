@@ -111,7 +111,7 @@ static void group_describe(const struct survey *s, uint32_t group, struct replic
             continue;
         p->copies[p->copies_n++] = (uint8_t)i;
         out->nodes[i].copies++;
-        const bool counts = !v->is_behind;
+        const bool counts = !v->is_behind && !s->members[i].has_left;
         current += counts;
         current_others += counts && i != 0;
     }

@@ -16,6 +16,7 @@ struct survey_member {
     uint64_t key;            /* among Raft's members */
     struct net_addr address; /* port 0: it is not to be dialled */
     bool is_linked, is_dead;
+    bool has_left;    /* it may still run, but is about to stop */
     bool is_old;      /* when it was last linked, it ran a release without partitions */
     uint64_t away_ms; /* how long it has had no link, at most since this node's start */
 };

@@ -15,6 +15,7 @@ static struct survey_member member_of(const struct mesh_peer_info *p, uint64_t s
                                   .address = has_raft ? p->member.addr : (struct net_addr){.port = 0},
                                   .is_linked = p->is_linked,
                                   .is_dead = is_dead,
+                                  .has_left = p->member.state == MEMBER_LEFT,
                                   .is_old = p->version && !has_raft,
                                   .away_ms = is_dead ? now_ms - since_ms : 0};
 }
@@ -23,7 +24,7 @@ static struct survey_member member_of(const struct mesh_peer_info *p, uint64_t s
 void survey_members_take(struct survey *s, const struct mesh_info *info, uint64_t now_ms)
 {
     s->members[0] = (struct survey_member){info->self.name, placement_key(info->self.name), info->self.addr,
-                                           .is_linked = true};
+                                           .is_linked = true, .has_left = info->self.state == MEMBER_LEFT};
     s->members_n = 1;
     for (const struct mesh_peer_info *p = info->peers; p < info->peers + info->peers_n; p++) {
         uint32_t at = 0;
