@@ -2,6 +2,7 @@
 #include "node/replication/leads.h"
 
 #include "cluster/raft/rows_view.h"
+#include "storage/walk.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -150,6 +151,23 @@ static void lead_open(struct leads *l, const struct multiraft_event *event)
         leads_resign(l, &lead, e);
 }
 
+/* Linked nodes have founded the partition twice. Rows that cannot be read may have sessions. */
+static void superseded_end(struct leads *l, const struct multiraft_event *event)
+{
+    struct store *rows = NULL;
+    struct store_walk w = {.table = STORE_SESSIONS};
+    bool is_empty = rows_view_new(&rows, l->host->file(l->ctx), event->group) == OK &&
+                    store_look_begin(&w.reader, rows) == OK;
+    if (is_empty) {
+        is_empty = !store_walk_next(&w) && w.result == ERR_NOTFOUND;
+        store_look_end(w.reader);
+    }
+    store_close(rows);
+    if (!is_empty || multiraft_discard(raft_of(l), event->group, event->index) != OK)
+        LOG(l->log, LOG_ERROR,
+            "partition superseded partition=%u what=\"its sessions are kept, and not served\"", event->group);
+}
+
 void leads_on_event(struct leads *l, const struct multiraft_event *event)
 {
     struct lead_slot *slot = &l->of[event->group];
@@ -162,8 +180,7 @@ void leads_on_event(struct leads *l, const struct multiraft_event *event)
             entries_go_on(l, slot);
         break;
     case MULTIRAFT_SUPERSEDED:
-        LOG(l->log, LOG_ERROR,
-            "partition superseded partition=%u what=\"its sessions are kept, and not served\"", event->group);
+        superseded_end(l, event);
         break;
     case MULTIRAFT_HAND_OVER:
         if (slot->lead.epoch && !slot->rows)
