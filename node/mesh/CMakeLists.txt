@@ -26,3 +26,6 @@ covey_library(NAME node_mesh
     wills.c
     wire.c
   DEPS node_core cluster_core proto_rpc)
+
+# Its unit test replaces the functions that it calls, so none of them may be inlined.
+set_source_files_properties(claims.c PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -197,6 +197,18 @@ static void the_last_one_is_retained_by_a_clock_that_began_ahead(struct stage *s
     the_last_one_is_retained(s, 1, 2);
 }
 
+/* Node 2 has no link to the node whose clock is ahead, and no client sends anything. */
+static void idle_links_carry_stamps(struct stage *s)
+{
+    const struct world_node *ahead = &s->world->nodes[1], *far = &s->world->nodes[2];
+    world_cut_link(s->world, 1, 2);
+    stage_run(s, 4000);
+    const uint64_t stamp = node_stamp(ahead->node, world_node_clock_ms(ahead) + 7200 * 1000);
+    stage_run(s, 3000);
+    if (node_stamp(far->node, world_node_clock_ms(far)) <= stamp)
+        stage_fail(s, "a later stamp is lower");
+}
+
 /* A node that stands still reads a publisher's message after its next one has reached another node. */
 static void retained_and_read_late(struct stage *s)
 {
@@ -280,6 +292,7 @@ static const struct scenario scenarios[] = {
     {"the_last_one_is_retained_after_a_restart", the_last_one_is_retained_after_a_restart, 3},
     {"the_last_one_is_retained_by_a_clock_that_began_ahead",
      the_last_one_is_retained_by_a_clock_that_began_ahead, 3},
+    {"idle_links_carry_stamps", idle_links_carry_stamps, 3},
     {"retained_and_read_late", retained_and_read_late, 3},
     {"the_newer_connection_stays", the_newer_connection_stays, 3},
     {"the_newer_one_of_the_smaller_side_stays", the_newer_one_of_the_smaller_side_stays, 3},

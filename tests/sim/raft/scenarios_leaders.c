@@ -131,6 +131,15 @@ static void a_full_node_steps_aside_and_has_no_veto(uint64_t seed)
     steps_aside(n, &n->tight_until_ms);
 }
 
+static void a_full_majority_stops_writes(uint64_t seed)
+{
+    struct node *leader = first_leader(seed);
+    for (uint32_t i = 0; i < 3; i++)
+        NODE(i)->tight_until_ms = NODE(i) == leader ? 0 : UINT64_MAX;
+    world_run(3000);
+    EXPECT(rest_leader(0) == leader && !multiraft_has_room(leader->raft, 0));
+}
+
 static void a_slow_node_steps_aside(uint64_t seed)
 {
     struct node *n = first_leader(seed);
@@ -316,6 +325,7 @@ const struct scenario scenarios_leaders[] = {
     SCENARIO(slow_disks_elect_a_leader),
     SCENARIO(a_slow_disk_does_not_get_the_lead_back),
     SCENARIO(a_full_node_steps_aside_and_has_no_veto),
+    SCENARIO(a_full_majority_stops_writes),
     SCENARIO(a_slow_node_steps_aside),
     SCENARIO(a_node_that_returns_deposes_nobody),
     SCENARIO(the_first_choice_leads_again_when_it_has_kept_up),

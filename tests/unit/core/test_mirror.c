@@ -4,6 +4,7 @@
 #include "tests/unit/core/broker.h"
 
 #include "node/core/partition/mirror/mirror.h"
+#include "node/core/partition/mirror/interim.h"
 #include "node/core/partition/mirror/piece.h"
 #include "node/core/partition/dispatch.h"
 #include "node/core/partition/message.h"
@@ -321,6 +322,40 @@ static void receipts_stay_while_a_member_is_away(void **state)
     assert_int_equal(store_count(t.rows, STORE_META), rows);
 }
 
+/* Puts the interim copy of a delayed message that is due in an hour. */
+static void interim_copy_put(void)
+{
+    struct msg *m = msg_new(&(struct message_in){.topic = bytes_str("t"), .qos = 2}, t.b->wall_ms, 0);
+    uint8_t key[OWNER_N + 16], value[SHIFT_N + 128] = {0};
+    struct store_batch b;
+    be64_put(be64_put(be64_put(key, owner_of_leadership(&lead)), t.b->wall_ms + HOUR_MS), 1);
+    store_batch_init(&b);
+    store_batch_put(&b, STORE_DELAYED, bytes_of(key, sizeof key),
+                    bytes_of(value, (size_t)(msg_record_put(value + SHIFT_N, m) - value)));
+    commit(t.rows, &b);
+    msg_unref(m);
+}
+
+/* The next leader would take the copy over again, and the message would be published twice. */
+static void a_copy_that_a_deposed_leader_has_taken_over_is_released(void **state)
+{
+    (void)state;
+    interim_copy_put();
+    partition_reopen();
+    run(INTERIM_GRACE_MS - 500);
+    t.is_stuck = true;
+    for (int i = 0; i < 100 && !t.batch; i++)
+        run(WHEEL_TICK_MS);
+    assert_int_equal(store_count(t.b->store, STORE_DELAYED), 1);
+    store_batch_fini(t.batch);
+    free(t.batch);
+    t.batch = NULL;
+    t.is_stuck = false;
+    partition_reopen();
+    run(INTERIM_GRACE_MS / 2);
+    assert_int_equal(store_count(t.rows, STORE_DELAYED), 1); /* that of the node's own mirror */
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -332,6 +367,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_dead_peers_message_is_published_at_its_time_and_the_peer_is_told,
                                         setup, teardown),
         cmocka_unit_test_setup_teardown(a_delayed_message_that_is_published_again_is_queued_once, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(a_copy_that_a_deposed_leader_has_taken_over_is_released, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(receipts_stay_while_a_member_is_away, setup, teardown),
     };

@@ -2,6 +2,8 @@
 /* The rules of partitions that random runs seldom reach. */
 #include "tests/unit/core/partition_peer.h"
 
+#include "node/core/deliver.h"
+
 /* The client subscribes to t with QoS 1. Returns the number of the announcement. */
 static uint64_t subscribe(void)
 {
@@ -162,6 +164,30 @@ static void a_stored_queue_counts_only_its_stored_messages(void **state)
     store_look_end(states.reader);
     assert_int_equal(stored.queued, 1);
     assert_int_equal(2 * stored.queued_bytes, s->q->queued_bytes);
+}
+
+/* Release 0.2.0 has stored such counts. */
+static void a_count_of_messages_that_are_not_there_ends(void **state)
+{
+    (void)state;
+    PEER_SEND(routes_ack, lead.epoch, .announcement = subscribe());
+    PEER_SEND(stream_open, STREAM, .to = lead, .source = 1, .source_epoch = 1);
+    is_sent_at_once(1, "t", false);
+    commit();
+    struct session *s = ptrtab_next(&t.b->sh->sessions, &(uint32_t){0});
+    s->q->queued = 3;
+    session_pump(s);
+    assert_int_equal(s->q->queued, 0);
+}
+
+/* Its messages would overtake those of its successor. */
+static void a_deposed_source_opens_no_stream(void **state)
+{
+    (void)state;
+    PEER_SEND(stream_open, STREAM + 1, .to = lead, .source = 1, .source_epoch = 2);
+    PEER_SEND(stream_open, STREAM, .to = lead, .source = 1, .source_epoch = 1);
+    is_sent_at_once(1, "t", false);
+    assert_int_equal(sent_take(MESSAGE_STREAM_RESET, 0).id, STREAM);
 }
 
 static void decisions_about_streams_are_counted(void **state)
@@ -338,6 +364,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_malformed_message_resets_its_stream, setup, teardown),
         cmocka_unit_test_setup_teardown(a_stored_queue_counts_only_its_stored_messages, setup, teardown),
         cmocka_unit_test_setup_teardown(decisions_about_streams_are_counted, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_count_of_messages_that_are_not_there_ends, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_deposed_source_opens_no_stream, setup, teardown),
         cmocka_unit_test_setup_teardown(a_message_keeps_its_uid_in_a_stream, setup, teardown),
         cmocka_unit_test_setup_teardown(a_message_waits_until_all_routes_are_known, setup, teardown),
         cmocka_unit_test_setup_teardown(a_new_tunnel_puts_a_fence_into_the_stream, setup, teardown),
