@@ -37,7 +37,8 @@ struct world_node {
     uint64_t own_ms; /* the node's own time at moment 0: it does not follow a clock that is set */
     bool disk_full;
     uint64_t disk_hangs_until_ms;
-    uint64_t stop_ms; /* an orderly end: not before; 0: none has begun */
+    uint32_t disk_delay_ms; /* of each commit */
+    uint64_t stop_ms;       /* an orderly end: not before; 0: none has begun */
     struct commit commits[SIM_SHARDS_MAX];
     struct store_batch deferred;       /* goes with the next commit, as in storage/writer.c */
     uint64_t deferring, deferred_lost; /* a bit for each shard with operations in it, or in one that failed */

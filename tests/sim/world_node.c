@@ -228,7 +228,7 @@ static void store_step(struct world_node *n, uint32_t i)
     if (shard_seal_state(sh) == SHARD_SEAL_SOON && (world_chance(w, 60) || !shard_seal_is_overdue(sh)))
         return;
     c->under_way = shard_seal(sh, &c->batch);
-    c->due_ms = w->now_ms + world_random(w, w->commit_ms);
+    c->due_ms = w->now_ms + n->disk_delay_ms + world_random(w, w->commit_ms);
 }
 
 void world_node_commit_some(struct world_node *n)

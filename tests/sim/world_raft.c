@@ -103,8 +103,8 @@ static void on_commit_begin(void *ctx, struct store_batch *batch)
     struct world *w = r->node->world;
     CHECK(!r->batch);
     r->batch = batch;
-    r->commit_ms =
-        w->now_ms + world_random(w, world_chance(w, 1) ? 10 * w->raft_commit_ms : w->raft_commit_ms);
+    r->commit_ms = w->now_ms + r->node->disk_delay_ms +
+                   world_random(w, world_chance(w, 1) ? 10 * w->raft_commit_ms : w->raft_commit_ms);
 }
 
 /* A failed commit silences all groups of the node for a second, so it is rarer than in the node's own store.
@@ -170,7 +170,8 @@ static void survey_run(struct raft_node *r)
     s = (struct survey){.expect = w->nodes_n,
                         .serves = w->serves,
                         .up_ms = w->now_ms - r->started_ms,
-                        .groups_n = WORLD_PARTITIONS};
+                        .groups_n = WORLD_PARTITIONS,
+                        .unknown = peers_get(&node_peers(r->node->node)->partitions_unknown)};
     r->survey_ms = w->now_ms + SURVEY_MS;
     mesh_info(r->node->mesh, &info);
     survey_members_take(&s, &info, w->now_ms);

@@ -265,6 +265,8 @@ static void on_answer(struct client *c, const struct wire_packet *p)
                         : (is_clean(c) && run.faults > FAULTS_LEADERS) || judge_has_forked(c->number);
     if (p->code >= 0x80 && !may_fail)
         finding("client %u has got code 0x%02x for message %u", c->number, p->code, f->message);
+    if (f == c->flights)
+        progress_answered(c->number);
     if (p->type != PUBCOMP && p->code < 0x80)
         judge_acked(f->message);
     if (p->type == PUBREC && p->code < 0x80) {
@@ -286,8 +288,11 @@ static void session_forget(struct client *c)
 
 static void on_connack(struct client *c, const struct wire_packet *p)
 {
+    if (p->code && !is_clean(c))
+        progress_refused(c->number, c->pipe->node);
     if (p->code) /* the broker closes the connection */
         return;
+    progress_answered(c->number);
     if (judge_has_forked(c->number) && !p->session_present)
         session_forget(c);
     else if (c->has_session && !p->session_present)
@@ -376,7 +381,9 @@ static void hang_up(struct client *c)
     c->pipe = NULL;
     c->is_online = c->is_leaving = c->awaits_suback = false;
     c->incoming_n = 0;
-    c->again_ms = run.world->now_ms + world_random(run.world, world_chance(run.world, 20) ? 3000 : 30);
+    const uint64_t pause_ms = world_random(run.world, world_chance(run.world, 20) ? 3000 : 30);
+    c->again_ms = run.world->now_ms + pause_ms;
+    progress_pauses(c->number, pause_ms);
     if (is_clean(c))
         session_forget(c);
 }
@@ -421,6 +428,7 @@ static void act(struct client *c)
         c->hangs_until_ms = w->now_ms + world_random(w, HANG_MS_MAX);
     if (role == CLEAN_SUBSCRIBER || run.has_only_handovers || world_random(w, 600))
         return;
+    progress_answered(c->number);
     if (world_chance(w, 50)) {
         hang_up(c);
         return;
@@ -444,6 +452,8 @@ void clients_step(void)
         while (wire_take(&c->pipe->down, c->version, &p))
             if (!c->is_leaving)
                 on_packet(c, &p);
+        if (!is_clean(c) && !c->is_leaving && (!c->is_online || c->flights_n))
+            progress_waits(c->number, c->pipe->node);
         if (c->pipe->broker_ended)
             on_closed(c);
         else if (c->is_online && !c->is_leaving)

@@ -11,7 +11,7 @@
 
 static const char usage[] =
     "covey-sim-partitions [--from SEED] [--seeds N] [--trace]\n"
-    "                     [--imports | --breaks | --handovers | --mirrors]\n"
+    "                     [--imports | --breaks | --handovers | --mirrors | --sick]\n"
     "\n"
     "Replicated sessions on Raft under random faults. The seed chooses the number of nodes, the\n"
     "timers, cluster.without_majority, and which kinds of faults there are: changes of leaders;\n"
@@ -19,11 +19,14 @@ static const char usage[] =
     "With --imports the sessions are local at first, and are imported under faults.\n"
     "With --breaks the only faults are broken connections between nodes, which double nothing.\n"
     "With --handovers leaders only hand over, which loses and doubles nothing with any QoS.\n"
-    "With --mirrors there are delayed messages, and requests for a server that comes and goes.\n";
+    "With --mirrors there are delayed messages, and requests for a server that comes and goes.\n"
+    "With --sick one node is full, slow, dead or has a wrong clock, or one link is cut, for 25 s.\n";
 
 enum {
     LOCAL_MS = 4000,
     TRAFFIC_MS = 15000,
+    SICK_MS = RECOVERY_MS + 10000,
+    SLOW_COMMIT_MS = 500,
     SETTLE_MS = 60000,
     QUIET_MS = 300,
     SHORT_MS_MAX = 3000,
@@ -76,8 +79,10 @@ static void node_trouble(uint32_t node, uint32_t other)
         return;
     }
     world_kill(w, node);
-    if (what == 1 && w->nodes_n == SIM_NODES_MAX && world_chance(w, 50))
+    if (what == 1 && w->nodes_n == SIM_NODES_MAX && world_chance(w, 50)) {
         world_kill(w, other);
+        run.ailing |= 1u << other;
+    }
     if (what == 1 || !may_wipe)
         return;
     world_wipe(w, node);
@@ -98,6 +103,7 @@ static void trouble_begin(void)
         run.outage_until_ms = trouble.until_ms + 15000; /* the nodes take their time to meet again */
     uint64_t what = run.has_only_breaks ? 0 : world_random(w, run.faults >= FAULTS_NODES ? 8 : 5);
     what = is_long && w->serves && world_chance(w, 50) ? 3 : what;
+    run.ailing = (uint32_t)(what != 0 && what != 2) << node;
     if (what == 0) {
         world_break(w, node, other);
     } else if (what == 1) {
@@ -115,17 +121,44 @@ static void trouble_begin(void)
     }
 }
 
+static void sickness_begin(void)
+{
+    struct world *w = run.world;
+    const uint32_t node = (uint32_t)world_random(w, w->nodes_n);
+    const uint64_t what = run.seed % 5;
+    run.changed_ms = w->now_ms;
+    run.ailing = (uint32_t)(what != 2) << node;
+    trouble.until_ms = w->now_ms + SICK_MS;
+    run.outage_until_ms = what >= 2 ? w->now_ms + RECOVERY_MS : 0;
+    if (what == 0)
+        world_disk_full(w, node, true);
+    else if (what == 1)
+        w->nodes[node].disk_delay_ms = SLOW_COMMIT_MS;
+    else if (what == 2)
+        world_cut_link(w, node, (node + 1) % w->nodes_n);
+    else
+        world_kill(w, node);
+    if (what != 4)
+        return;
+    world_clock_jump(w, node, 2 * 24 * 3600 * 1000); /* beyond the expiry of the sessions */
+    world_up(w, node, WORLD_SAME_ADDRESS);
+}
+
 static void faults_step(void)
 {
     struct world *w = run.world;
     if (trouble.until_ms && w->now_ms >= trouble.until_ms) {
         world_heal(w);
-        for (uint32_t i = 0; i < w->nodes_n; i++)
+        for (uint32_t i = 0; i < w->nodes_n; i++) {
+            world_disk_full(w, i, false);
+            w->nodes[i].disk_delay_ms = 0;
             if (!world_is_up(w, i))
                 world_up(w, i, WORLD_SAME_ADDRESS);
-        trouble.until_ms = 0;
+        }
+        trouble.until_ms = run.ailing = 0;
+        run.changed_ms = w->now_ms;
     }
-    if (run.is_ending)
+    if (run.is_ending || run.has_sick_node)
         return;
     if (!run.has_only_breaks && !world_random(w, run.stage == STAGE_IMPORTING ? 15 : 150))
         (run.has_only_handovers ? world_hand_over
@@ -234,16 +267,19 @@ static void world_make(uint64_t seed)
 static void seed_run(uint64_t seed, const char *mode, bool is_tracing)
 {
     const bool has_imports = strcmp(mode, "--imports") == 0, has_only_breaks = strcmp(mode, "--breaks") == 0;
-    const bool has_only_handovers = strcmp(mode, "--handovers") == 0;
+    const bool has_only_handovers = strcmp(mode, "--handovers") == 0,
+               has_sick_node = strcmp(mode, "--sick") == 0;
     fflush(stdout);
     abort_text_n =
         (size_t)snprintf(abort_text, sizeof abort_text, "seed %" PRIu64 ": an assertion has failed\n", seed);
     run = (struct run){.seed = seed,
                        .faults = has_only_breaks      ? FAULTS_LINKS
                                  : has_only_handovers ? FAULTS_LEADERS
+                                 : has_sick_node      ? FAULTS_OUTAGES
                                                       : (enum faults)(seed % FAULT_KINDS),
                        .has_only_handovers = has_only_handovers,
                        .has_only_breaks = has_only_breaks,
+                       .has_sick_node = has_sick_node,
                        .has_mirrors = strcmp(mode, "--mirrors") == 0,
                        .totals = run.totals,
                        .has_imports = has_imports,
@@ -253,16 +289,20 @@ static void seed_run(uint64_t seed, const char *mode, bool is_tracing)
     if (is_tracing)
         world_trace_live(run.world);
     judge_init();
+    progress_init();
     clients_init();
     requests_init();
     if (has_imports)
         world_set_founded(run.world, false);
     settle();
-    run.world->serves = seed % 5 < 2 && !has_imports;
+    run.world->serves = seed % 5 < 2 && !has_imports && !has_sick_node;
     clients_start_publishing();
     if (has_imports)
         local_run();
-    for (const uint64_t until_ms = run.world->now_ms + TRAFFIC_MS; run.world->now_ms < until_ms; step())
+    if (has_sick_node)
+        sickness_begin();
+    for (const uint64_t until_ms = run.world->now_ms + (has_sick_node ? SICK_MS : TRAFFIC_MS);
+         run.world->now_ms < until_ms; step())
         faults_step();
     run.is_ending = true;
     settle();
@@ -291,7 +331,8 @@ int main(int argc, char **argv)
         if (strcmp(argv[i], "--trace") == 0) {
             is_tracing = true;
         } else if (!strcmp(argv[i], "--imports") || !strcmp(argv[i], "--breaks") ||
-                   !strcmp(argv[i], "--handovers") || !strcmp(argv[i], "--mirrors")) {
+                   !strcmp(argv[i], "--handovers") || !strcmp(argv[i], "--mirrors") ||
+                   !strcmp(argv[i], "--sick")) {
             mode = argv[i];
         } else if (!number || !number_read(argv[++i], number)) {
             fputs(usage, stderr);
@@ -311,5 +352,7 @@ int main(int argc, char **argv)
            " during imports\n",
            t->judged, t->unjudged[UNJUDGED_SUBSCRIPTION], t->unjudged[UNJUDGED_CLEAN],
            t->unjudged[UNJUDGED_LOCAL], t->unjudged[UNJUDGED_IMPORT]);
+    printf("%" PRIu64 " waits for an answer judged, the longest of %" PRIu64 " ms\n", t->answers,
+           t->answer_ms_max);
     return 0;
 }

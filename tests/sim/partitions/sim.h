@@ -24,6 +24,7 @@ enum unjudged {
 
 struct totals {
     uint64_t judged, unjudged[UNJUDGED_KINDS]; /* pairs of an acknowledged message and a subscriber */
+    uint64_t answers, answer_ms_max;           /* that progress.c has judged */
     uint64_t acked, delivered, leaders, connections, wills, disks_lost;
 };
 
@@ -36,6 +37,9 @@ struct run {
     bool has_only_breaks;    /* with --breaks no leader changes, and links break for a moment */
     bool has_only_handovers; /* with --handovers leaders change in order, and all clients stay */
     bool has_mirrors;        /* with --mirrors some messages are delayed, and the others make requests */
+    bool has_sick_node;      /* with --sick there is one fault, and it lasts */
+    uint32_t ailing;         /* nodes that a fault is at work on, a bit each; a cut link has none */
+    uint64_t changed_ms;     /* when a fault last began or ended */
     enum { STAGE_LOCAL, STAGE_IMPORTING, STAGE_REPLICATED } stage;
     bool is_ending;           /* no faults and no new messages any more */
     uint64_t troubled_ms;     /* the last time that a node or a link was in trouble */
@@ -78,6 +82,19 @@ bool clients_are_settled(void);
 void clients_start_publishing(void);
 /* Whether the node has a local session of a persistent client. */
 bool clients_have_local_session(uint32_t node);
+
+/* ---- progress.c ---- */
+
+enum { RECOVERY_MS = 15000 };
+
+void progress_init(void);
+/* At each step, for a persistent client that waits for an answer of this node. */
+void progress_waits(uint32_t client, uint32_t node);
+/* It has got one, or has left by its own will. */
+void progress_answered(uint32_t client);
+/* It does not connect for so long. */
+void progress_pauses(uint32_t client, uint64_t ms);
+void progress_refused(uint32_t client, uint32_t node);
 
 /* ---- requests.c ---- */
 
