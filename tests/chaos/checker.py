@@ -7,6 +7,7 @@ from facts import Facts
 from history import Event, Unrest
 from rules import BREACHES, EXCEPTIONS, UNJUDGED, Breach, Judgement
 from rules_clean import CleanSessions
+from rules_progress import Progress
 from rules_retained import RetainedMessages
 from rules_sessions import Sessions
 from rules_stored import StoredMessages
@@ -22,6 +23,7 @@ def judge(events: list[Event]) -> Judgement:
     StoredMessages(facts, result, sessions.was_local).judge()
     CleanSessions(facts, result).judge()
     RetainedMessages(facts, result).judge()
+    Progress(facts, result).judge()
     Wills(facts, result).judge(sessions.was_local)
     result.breaches += [Breach("unrest", e.time, f"node{e.node}" if e.node else "", e.text) for e in facts.events if isinstance(e, Unrest)]
     result.breaches.sort(key=lambda b: b.time)

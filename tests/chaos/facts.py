@@ -163,7 +163,7 @@ class Facts:
                 if event.kind in NETWORK:
                     for other in (self.nodes if event.kind == "isolate" else set(event.nodes)) - {node}:
                         self.cut[frozenset((node, other))].set(event.time, not event.over)
-                elif event.kind not in ("clock", "full"):
+                elif event.kind not in ("clock", "full", "slow"):
                     self.hurt[node].set(event.time, not event.over)
                 if event.kind in STOPS_PROCESS:
                     self.restarting[node].set(event.time, not event.over)

@@ -22,9 +22,11 @@ KINDS = {
     "isolate": "no packet between one node and the others",
     "loss": "packets between all nodes are lost at random",
     "full": "the disk of a node is full",
+    "slow": "each sync of a node's disk takes 500 ms",
     "clock": "the wall clock of a node is set",
 }
 LOST_DISK = {"wipe": "not with --serve: kill -9 of one node, which starts again with an empty disk"}
+NODES_OF = {"kill": 1, "wipe": 1, "stall": 1, "isolate": 1, "full": 1, "slow": 1, "clock": 1, "calm": 0, "kill2": 2, "cut": 2, "oneway": 2}
 NETWORK = {"cut", "oneway", "isolate", "loss"}
 
 
@@ -49,7 +51,7 @@ def plan(seed: int, kinds: list[str], seconds: float, nodes_n: int = 3, longest:
     pairs = random.Random(f"together {seed}")
     while total < seconds or not steps:
         kind = dice.choice(kinds)
-        count = {"kill": 1, "wipe": 1, "stall": 1, "isolate": 1, "full": 1, "clock": 1, "calm": 0, "kill2": 2, "cut": 2, "oneway": 2}.get(kind, nodes_n)
+        count = NODES_OF.get(kind, nodes_n)
         nodes = tuple(dice.sample(range(1, nodes_n + 1), count))
         parts = count if kind in ("power", "rolling") else 1
         lengths = tuple(dice.uniform(*(SHORT if dice.random() < 0.5 or kind == "rolling" else LONG)) for _ in range(parts))
@@ -145,6 +147,8 @@ class Faults:
             nodes[0].stall()
         elif step.kind == "full":
             nodes[0].fill_disk()
+        elif step.kind == "slow":
+            nodes[0].slow_disk(True)
         elif step.kind == "clock":
             nodes[0].set_clock(step.amount)
 
@@ -153,5 +157,7 @@ class Faults:
             nodes[0].resume()
         elif step.kind == "full":
             nodes[0].free_disk()
+        elif step.kind == "slow":
+            nodes[0].slow_disk(False)
         elif step.kind != "clock":      # a clock that was set stays so
             self.world.mend_network()

@@ -182,7 +182,7 @@ def main() -> int:
     common = {**server.settings(MOUNTPOINT if features else ""), "log.level": args.log_level, "cluster.without_majority": args.without_majority}
     may_be_full = "full" in args.faults
     world = World(args.folder, args.program, args.nodes, disk_mb=DISK_MB if may_be_full else 0, clocks="clock" in args.faults,
-                  settings=lambda address: {**common, **(features.settings(address) if features else {})})
+                  slow_disks="slow" in args.faults, settings=lambda address: {**common, **(features.settings(address) if features else {})})
     run = Run(world, args.seed, faults.plan(args.seed, args.faults, args.seconds, args.nodes, args.longest),
               PAYLOAD_BYTES_FULL if may_be_full else PAYLOAD_BYTES, features)
     try:

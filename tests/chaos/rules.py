@@ -21,6 +21,7 @@ EXCEPTIONS = {
 UNJUDGED = {
     "subscription": "deliveries for a subscription that a node may not have known",
     "local": "deliveries to or from a client while it had a local session",
+    "progress": "messages that waited for 15 s at a node in trouble, or during several faults",
     "outage": "connections that a node closed when it had no majority",
 }
 BREACHES = {
@@ -35,6 +36,7 @@ BREACHES = {
     "retained": "nodes have another retained message than the last one",
     "will": "a will did not come, or came although it was not due",
     "refused": "a message was refused, or a connection ended, without a reason that the documents name",
+    "progress": "a persistent client of a healthy node waited for 15 s, though a healthy majority existed",
     "unrest": "the cluster did not come to rest",
 }
 

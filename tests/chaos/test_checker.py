@@ -171,6 +171,14 @@ class Checker(unittest.TestCase):
         self.assertEqual(self.altered(change, [Verdict(3.4, 1, 3, "unlinked"), Verdict(3.55, 1, 3, "dead")]), set())
         self.assertEqual(self.altered(change, [Verdict(3.4, 1, 3, "unlinked")]), {"will"})
 
+    def test_progress(self) -> None:
+        answer = self.the(Answered, topic="r/1")
+        late: dict[Event, list[Event]] = {answer: [replace(answer, time=25)]}
+        for faults in ([], fault("slow", (1,), 5, 24), fault("cut", (1, 3), 5, 24), fault("full", (3,), 5, 7)):
+            self.assertIn("progress", self.altered(late, faults))
+        for faults in (fault("slow", (3,), 5, 24), fault("slow", (1,), 5, 24) + fault("cut", (2, 3), 14, 16)):
+            self.assertNotIn("progress", self.altered(late, faults))
+
     def test_exceptions_are_documented(self) -> None:
         """Each one stands in the document that it is from."""
         for name, (path, sentence) in EXCEPTIONS.items():

@@ -19,7 +19,7 @@ from typing import Any, Callable, Iterable
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(ROOT, "tests", "conformance"))
 
-from broker import to_yaml  # noqa: E402
+from broker import preloadable, to_yaml  # noqa: E402
 
 SUBNET = "10.77.0"
 MQTT_PORT, CLUSTER_PORT = 1883, 7946
@@ -76,7 +76,7 @@ class Space:
 class Node:
     """A broker process and all that it has."""
 
-    def __init__(self, number: int, folder: str, settings: dict[str, Any], program: str, clock: str | None) -> None:
+    def __init__(self, number: int, folder: str, settings: dict[str, Any], program: str, clock: str | None, disk: str | None) -> None:
         self.number, self.name, self.address = number, f"covey@n{number}", f"{SUBNET}.{10 + number}"
         self.folder, self.data, self.program = folder, os.path.join(folder, "data"), program
         self.conf, self.log_path = os.path.join(folder, "covey.yaml"), folder + ".log"
@@ -90,6 +90,10 @@ class Node:
             self.set_clock(0)
             self.env.update(LD_PRELOAD=clock, FAKETIME_TIMESTAMP_FILE=self.clock, FAKETIME_CACHE_DURATION="1",
                             FAKETIME_DONT_FAKE_MONOTONIC="1", FAKETIME_DONT_RESET="1")
+        self.disk_fault = folder + ".fault"
+        if disk:
+            self.env.update(LD_PRELOAD=f"{self.env.get('LD_PRELOAD', '')} {disk}".strip(), COVEY_TEST_DISK_DIR=self.data,
+                            COVEY_TEST_DISK_FAULT=self.disk_fault)
         with open(self.conf, "w", encoding="utf-8") as file:
             file.write(to_yaml({
                 **SETTINGS, "node.name": self.name, "node.data_dir": self.data,
@@ -152,6 +156,10 @@ class Node:
                 except OSError:
                     block = block[:len(block) // 2]
 
+    def slow_disk(self, is_slow: bool) -> None:
+        with open(self.disk_fault, "w", encoding="ascii") as file:
+            file.write("slow sync" if is_slow else "")
+
     def free_disk(self) -> None:
         if os.path.exists(os.path.join(self.folder, "filler")):
             os.remove(os.path.join(self.folder, "filler"))
@@ -190,9 +198,9 @@ class Node:
 
 class World:
     """disk_mb: each node has a disk of this size in memory, which can be full. clocks: wall clocks can be set.
-    settings: those of the node with an address."""
+    slow_disks: disks can be slow. settings: those of the node with an address."""
 
-    def __init__(self, folder: str, program: str, count: int = 3, disk_mb: int = 0, clocks: bool = False,
+    def __init__(self, folder: str, program: str, count: int = 3, disk_mb: int = 0, clocks: bool = False, slow_disks: bool = False,
                  settings: Callable[[str], dict[str, Any]] = lambda address: {}) -> None:
         run("ip", "-batch", "-", text="link set lo up\nlink add br0 type bridge\n"
             f"addr add {SUBNET}.1/24 dev br0\nlink set br0 up\n")
@@ -203,13 +211,14 @@ class World:
         common = {"cluster.secret_file": secret,
                   "cluster.static.seeds": [f"{SUBNET}.{10 + n}:{CLUSTER_PORT}" for n in range(1, count + 1)]}
         clock = FAKETIME.format(os.uname().machine + "-linux-gnu") if clocks else None
+        disk = preloadable("tests/io/failing_disk.c", os.path.join(folder, "failing_disk.so")) if slow_disks else None
         self.nodes: list[Node] = []
         for number in range(1, count + 1):
             place = os.path.join(folder, f"n{number}")
             os.makedirs(place)
             if disk_mb:
                 run("mount", "-t", "tmpfs", "-o", f"size={disk_mb}m", "none", place)
-            self.nodes.append(Node(number, place, {**common, **settings(f"{SUBNET}.{10 + number}")}, program, clock))
+            self.nodes.append(Node(number, place, {**common, **settings(f"{SUBNET}.{10 + number}")}, program, clock, disk))
 
     def node(self, number: int) -> Node:
         return self.nodes[number - 1]

@@ -75,6 +75,13 @@ def environment():
     return {key: value for key, value in os.environ.items() if not key.startswith("COVEY_")}
 
 
+def preloadable(source, path):
+    """Compiles a C file of the tree to a library for LD_PRELOAD; its path."""
+    subprocess.run(["gcc", "-O1", "-shared", "-fPIC", "-D_GNU_SOURCE", f"-I{ROOT}", "-o", path, os.path.join(ROOT, source), "-ldl"], check=True)
+    os.chmod(path, 0o755)       # some brokers run as another user
+    return path
+
+
 def variant(binary, target):
     """Builds another executable of the build folder of a broker, such as covey-minimal; its path."""
     folder = os.path.dirname(binary)

@@ -100,11 +100,8 @@ def made_once(name: str, make: Callable[[str], object]) -> str:
 
 @functools.lru_cache(None)
 def preloadable(source: str) -> str:
-    """Compiles a C file of the tree to a library for LD_PRELOAD; its path."""
-    def make(path: str) -> None:
-        subprocess.run(["gcc", "-O1", "-shared", "-fPIC", "-D_GNU_SOURCE", f"-I{ROOT}", "-o", path, os.path.join(ROOT, source), "-ldl"], check=True)
-        os.chmod(path, 0o755)       # some brokers run as another user
-    return made_once(os.path.basename(source)[:-2] + ".so", make)
+    """The path of a library for LD_PRELOAD, made from a C file of the tree."""
+    return made_once(os.path.basename(source)[:-2] + ".so", functools.partial(broker.preloadable, source))
 
 
 def environment(more=None):
