@@ -64,6 +64,19 @@ class SickCase(PartitionCase):
             device.to_publish += count
         run(devices, lambda: all(not d.flights and set(d.got[f"t/{d.name}"]) == set(range(d.to_publish)) for d in devices))
 
+    def fill_third_disk(self, nodes: Cluster, folder: str) -> pathlib.Path:
+        """Queues 10 MB, and takes the rest of the disk by a file; that file."""
+        absent = self.stored(nodes[0], "absent")
+        absent.subscribe("big", qos=1)
+        absent.disconnect()
+        for _ in range(20):
+            self.connected(nodes[0]).publish("big", bytes(500_000), qos=1)
+        ballast, room = pathlib.Path(folder, "ballast"), os.statvfs(folder)
+        ballast.write_bytes(bytes(room.f_bavail * room.f_frsize - (1 << 20)))
+        publisher = self.connected(nodes[0], timeout=30)
+        until(lambda: publisher.publish("big", bytes(50_000), qos=1) and "raft room_low" in nodes[2].log(), 60, nodes[2].log)
+        return ballast
+
     def await_no_leads(self, nodes: Cluster, i: int, devices: list[Device]) -> None:
         def has_none() -> bool:
             self.exchange(devices, 1)
@@ -79,15 +92,7 @@ class Disks(SickCase):
         self.await_spread(nodes.start())
         devices = self.devices(nodes)
         self.await_health(nodes, 0, *(f"covey@n{n}: healthy" for n in (1, 2, 3)))
-        absent = self.stored(nodes[0], "absent")
-        absent.subscribe("big", qos=1)
-        absent.disconnect()
-        for _ in range(20):
-            self.connected(nodes[0]).publish("big", bytes(500_000), qos=1)
-        ballast, room = pathlib.Path(folder, "ballast"), os.statvfs(folder)
-        ballast.write_bytes(bytes(room.f_bavail * room.f_frsize - (1 << 20)))
-        publisher = self.connected(nodes[0], timeout=30)
-        until(lambda: publisher.publish("big", bytes(50_000), qos=1) and "raft room_low" in nodes[2].log(), 60, nodes[2].log)
+        ballast = self.fill_third_disk(nodes, folder)
         self.await_no_leads(nodes, 2, devices)
         self.await_health(nodes, 1, "covey@n3: store_full: ", "covey@n1: ", "Enlarge the disk")
         self.assertEqual([self.get(nodes, i, "/readyz")[0] for i in range(3)], [200, 200, 503])
