@@ -34,6 +34,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(HERE)
 LOGS = os.path.join(ROOT, "build", "test-logs")
 SECONDS_MAX = 2400      # for one part
+LONG_SECONDS_MAX = 7200     # for the long series of all C tests
 SHOWN_LINES_MAX = 200   # of a failing part's log
 LISTED_MAX = 20         # failed tests of one part, at the end
 CTEST_PASSED = re.compile(r" +Start +\d+: | *\d+/\d+ Test +#\d+: .* Passed ")    # lines that would hide a failure
@@ -253,7 +254,7 @@ class Runner:
             if not names:
                 return
             command[command.index(pattern)] = "^(" + "|".join(re.escape(n) for n in names) + ")$"
-        code = job.run(command)
+        code = job.run(command, seconds=LONG_SECONDS_MAX if options == LONG else SECONDS_MAX)
         counts = junit_counts(junit) if os.path.exists(junit) else Counts(0, 1)
         if code and not counts.failed:
             counts.failed = 1
@@ -331,9 +332,10 @@ class Runner:
                 [lambda: self.script("smoke"), lambda: self.script("tidy", "quick")]]
 
     def long_rows(self):
-        return [[lambda: self.ctest("long", "asan", "^long/", LONG),
-                 *self.steps(["kills", "sizes", "image", "models", "edges", "features", "moving", "chaos-series",
-                              "all-mutants", "fuzzing", "pictures", "all-lint"])]]
+        self.row(functools.partial(self.build, preset) for preset in ("release", "asan"))
+        beside = self.beside()
+        return [self.steps(["kills", "sizes", "image", "edges", "features", "moving", "chaos-series", "pictures"]),
+                [lambda: beside.ctest("long", "asan", "^long/", LONG), *beside.steps(["models", "all-mutants", "fuzzing", "all-lint"])]]
 
     def run(self):
         suites = {(): self.whole_rows, ("quick",): self.quick_rows, ("long",): self.long_rows}
