@@ -9,6 +9,7 @@ import threading
 import unittest
 
 import harness
+from api import Api
 from harness import Node, until
 from test_jwt import SECRET, JwtCase, b64, openssl
 
@@ -75,6 +76,19 @@ class JwksUrl(JwtCase):
 
     def await_log(self, node: Node, text: str, times: int = 1) -> None:
         until(lambda: node.log().count(text) >= times, WAIT, text)
+
+    def test_a_node_is_not_ready_until_it_has_keys(self) -> None:
+        issuer, lock = self.issuer(), harness.Port()
+        self.addCleanup(lock.free)
+        issuer.status = 500
+        node = self.jwt_node(jwks_url=issuer.url, settings={"dashboard.listeners.http.enable": True,
+                                                            "dashboard.listeners.http.bind": f"127.0.0.1:{lock.number}"})
+
+        def readiness() -> int:
+            return int(Api(lock.number).raw("GET", "/readyz").status)
+        until(lambda: readiness() == 503, WAIT, node.log)
+        issuer.publish(self.jwk("first"))
+        until(lambda: readiness() == 200, 3 * WAIT, node.log)
 
     def test_an_unknown_key_is_fetched_once_in_a_while(self) -> None:
         first = self.jwk("first")

@@ -3,6 +3,7 @@
 
 #include "node/admin/kit/replication_view.h"
 #include "node/io/access/acl_file.h"
+#include "node/io/access/authn.h"
 #include "node/io/devices/registry.h"
 #include "proto/base/check.h"
 
@@ -163,6 +164,8 @@ void health_judge(struct admin_env *env, struct health *out)
     if (env->conf.writer)
         store_judge(env, out);
     tables_judge(env, out);
+    if (env->conf.authn && authn_lacks_jwks(env->conf.authn))
+        not_ready(out, "it has not fetched the keys at authentication.jwt.jwks_url");
     if (env->conf.cluster)
         cluster_judge(env->conf.cluster, out);
     if (env->conf.replication)

@@ -82,6 +82,8 @@ MUST_USE enum err authn_reload(struct authn *a, struct file_fault *fault);
 bool authn_is_server_down(struct authn *a);
 /* The last request for the keys of jwks_url has failed. Any thread. */
 bool authn_is_jwks_failing(struct authn *a);
+/* The same, and the node has no earlier keys: no token can get in. */
+bool authn_lacks_jwks(struct authn *a);
 /* authn_jwt_admits_strangers() of the settings in force. The admin's thread. */
 bool authn_admits_strangers(const struct authn *a);
 /* Other files and other rules about tokens in two steps, so that other things can be looked at in between.

@@ -17,6 +17,13 @@ bool authn_is_jwks_failing(struct authn *a)
     return jwks_is_failing(a->jwks);
 }
 
+bool authn_lacks_jwks(struct authn *a)
+{
+    const bool has_none = !jwt_keys_count(jwks_lock(a->jwks));
+    jwks_unlock(a->jwks);
+    return has_none && jwks_is_failing(a->jwks);
+}
+
 bool authn_admits_strangers(const struct authn *a)
 {
     return authn_jwt_admits_strangers(&a->conf.jwt);
