@@ -212,6 +212,18 @@ uint32_t members_alive_count(const struct members *m)
 
 /* ---- what happens --------------------------------------------------------------------------------- */
 
+struct cluster_tag members_tag(const struct members *m)
+{
+    return m->tag;
+}
+
+void members_tag_merge(struct members *m, struct cluster_tag tag)
+{
+    if (tag.id && (!m->tag.id || tag.id < m->tag.id))
+        m->tag.id = tag.id;
+    m->tag.has_sessions |= tag.has_sessions;
+}
+
 void members_on_contact(struct members *m, const struct member_self *peer, uint64_t now_ms)
 {
     m->now_ms = now_ms;
@@ -360,10 +372,14 @@ void members_on_datagram(struct members *m, const struct net_addr *from, struct 
         m->stats.datagrams_malformed++;
         return;
     }
-    if (g.cluster != m->cluster_hash) {
+    const struct entry *sender = entry_find(m, &g.from);
+    const bool is_linked = sender && sender->is_reachable;
+    if (g.cluster != m->cluster_hash || (!is_linked && cluster_tags_differ(g.tag, m->tag))) {
         m->stats.datagrams_foreign++;
         return;
     }
+    if (is_linked)
+        members_tag_merge(m, g.tag);
     for (uint32_t i = 0; i < g.n; i++)
         record_merge(m, &g.records[i], MERGE_GOSSIP);
     switch (g.kind) {

@@ -14,6 +14,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/log.h"
+#include "proto/rpc/cluster_tag.h"
 #include "proto/rpc/net_addr.h"
 #include "proto/rpc/node_id.h"
 
@@ -83,6 +84,11 @@ struct member_datagram {
 };
 /* The next one to be sent; false: none. */
 bool members_datagram_take(struct members *m, struct member_datagram *out);
+
+/* Datagrams of a cluster with another id are dropped and counted, unless their sender is linked. */
+struct cluster_tag members_tag(const struct members *m);
+/* Adds what is known of this node's cluster. Of two ids, the lower one stays. */
+void members_tag_merge(struct members *m, struct cluster_tag tag);
 
 /* A link is up: its peer is alive, with these attributes. */
 void members_on_contact(struct members *m, const struct member_self *peer, uint64_t now_ms);

@@ -83,6 +83,7 @@ void datagram_send(struct members *m, enum gossip_kind kind, uint32_t seq, const
     }
     fill_rumours(m, f, for_member);
     struct gossip g = {.cluster = m->cluster_hash,
+                       .tag = m->tag,
                        .kind = kind,
                        .seq = seq,
                        .from = m->v[0].pub.id,

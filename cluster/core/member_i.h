@@ -58,6 +58,7 @@ struct members {
     struct members_conf conf;
     struct log_sink *log;
     char cluster[MEMBER_CLUSTER_MAX];
+    struct cluster_tag tag;
     uint64_t cluster_hash;
     uint64_t now_ms;
     uint64_t search_ms; /* of the next search for replaced members */

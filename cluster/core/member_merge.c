@@ -36,11 +36,7 @@ void self_bump(struct members *m, uint32_t above)
 static void merge_self(struct members *m, const struct gossip_record *r)
 {
     const struct member *self = &m->v[0].pub;
-    if (r->epoch > self->epoch) {
-        LOG(m->log, LOG_ERROR, "cluster another node has the id of this one: was a data directory copied?");
-        return;
-    }
-    if (r->epoch < self->epoch || r->incarnation < self->incarnation || r->state == GOSSIP_ALIVE ||
+    if (r->epoch != self->epoch || r->incarnation < self->incarnation || r->state == GOSSIP_ALIVE ||
         m->is_leaving)
         return;
     m->stats.refutations++;
@@ -127,7 +123,8 @@ static void merge_forgotten(struct members *m, struct entry *e, const struct gos
 static void merge_known(struct members *m, struct entry *e, const struct gossip_record *r, enum merge_how how)
 {
     bool is_newer_life = r->epoch > e->pub.epoch;
-    if (r->epoch < e->pub.epoch)
+    const bool is_of_clone = e->is_reachable && !net_addr_eq(&e->pub.addr, &r->address);
+    if (r->epoch < e->pub.epoch || is_of_clone)
         return;
     if (is_newer_life && r->state == GOSSIP_SUSPECT) /* it is new to us, and in doubt */
         merge_alive(m, e, r, true);

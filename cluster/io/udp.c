@@ -47,7 +47,8 @@ static void on_datagram(struct cluster_io *c, const struct net_addr *from, uint8
         cluster_count_fault(c, open_fault(r), from, NULL);
     } else if (node_id_eq(&head.sender, &c->conf.mesh.id)) {
         counter_add(&c->counters.datagrams_own, 1);
-    } else if (!replay_note(&c->replay, &head.sender, head.epoch, head.counter)) {
+    } else if (mesh_has_other_start(c->mesh, &head.sender, head.epoch) ||
+               !replay_note(&c->replay, &head.sender, head.epoch, head.counter)) {
         cluster_count_fault(c, CLUSTER_FAULT_DATAGRAM_REPLAYED, from, NULL);
     } else {
         counter_add(&c->counters.datagrams_received, 1);

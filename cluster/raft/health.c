@@ -58,3 +58,21 @@ void multiraft_health(const struct multiraft *m, uint32_t group, struct multiraf
     for (uint32_t i = 0; leader && i < out->voters_n; i++)
         out->voters[i].is_behind = is_said_behind(leader, ids[i]);
 }
+
+uint64_t multiraft_founded_ms(const struct multiraft *m)
+{
+    uint64_t oldest_ms = UINT64_MAX;
+    for (const struct group *g = m->groups; g < m->groups + m->conf.groups; g++) {
+        bool is_known = false;
+        for (const struct peer *p = m->peers; p < m->peers + m->peers_n; p++) {
+            const struct copy_status *c = peer_copy(g, p);
+            if (!c || !c->has_served)
+                continue;
+            is_known = true;
+            oldest_ms = c->identity.founded_ms < oldest_ms ? c->identity.founded_ms : oldest_ms;
+        }
+        if (!is_known)
+            return 0;
+    }
+    return oldest_ms;
+}

@@ -109,6 +109,7 @@ static void load(struct multiraft *m)
             return;
     }
     multiraft_self(m)->disk.id = m->record.id;
+    m->record.is_founded |= m->conf.is_founded;
     m->is_dirty = true;
     multiraft_on_garbage(m);
 }

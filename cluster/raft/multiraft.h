@@ -50,6 +50,8 @@ struct multiraft_conf {
     uint32_t
         expect; /* the size of the cluster: a founding takes a majority of this, and two nodes at least */
 
+    bool is_founded; /* the groups exist, whatever the store says */
+
     uint32_t tick_ms;     /* 100: between heartbeats */
     uint32_t election_ms; /* 800: a silent leader is replaced after this to twice this */
     uint32_t hang_ms; /* 2000: a commit that takes so much longer than its size explains makes the node fall
@@ -192,6 +194,8 @@ void multiraft_health(const struct multiraft *m, uint32_t group, struct multiraf
 bool multiraft_is_slow(const struct multiraft *m); /* see fitness.h */
 /* Whether this node has ever heard of groups. */
 bool multiraft_is_founded(const struct multiraft *m);
+/* When the oldest group that has served was founded. 0: of some group, no such copy is known. */
+uint64_t multiraft_founded_ms(const struct multiraft *m);
 
 uint64_t multiraft_id(const struct multiraft *m); /* this node's Raft id */
 

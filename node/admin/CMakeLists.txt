@@ -53,6 +53,7 @@ covey_library(NAME node_admin SOURCES
   command/command_bridges.c
   command/command_clients.c
   command/command_cluster.c
+  command/command_join.c
   command/command_delayed.c
   command/command_listeners.c
   command/command_node.c

@@ -9,6 +9,7 @@ covey_library(NAME node_app
     cli/cli_confirm.c
     cli/cli_ctl.c
     cli/cli_import.c
+    cli/cli_join.c
     cli/cli_listing.c
     cli/cli_man.c
     cli/cli_passwd.c
@@ -17,6 +18,7 @@ covey_library(NAME node_app
     cli/cli_start.c
     cli/cli_stop.c
     cluster.c
+    cluster_move.c
     config/config_addr.c
     config/config_arena.c
     config/config_build.c

@@ -35,7 +35,8 @@ enum err boot_load(struct boot *boot, struct store *store, struct log_sink *log)
     store_batch_init(&b);
     lasting_load(r, &b, "node_id", boot->id.b, sizeof boot->id.b);
     lasting_load(r, &b, "home_key", boot->home_key, sizeof boot->home_key);
-    if (store_get(r, STORE_META, bytes_str("boot_epoch"), &v) == OK && v.n == 8)
+    if (store_get(r, STORE_META, bytes_str("boot_epoch"), &v) == OK && v.n == 8 &&
+        be64_get(v.p) > boot->epoch)
         boot->epoch = be64_get(v.p);
     struct own_time_machine m = {wall_ms(), mono_ms(), machine_start(start, sizeof start)};
     boot->own_ms = own_time_begin(r, &b, &m, &boot->ahead_ms); /* opening the store took its time */

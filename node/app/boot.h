@@ -17,7 +17,7 @@ struct boot {
     uint32_t workers_before; /* 0: this is the first start */
 };
 
-/* Fills a zeroed *boot, and records this start. */
+/* Fills *boot, and records this start. *boot is zeroed but for an epoch that the new one has to exceed. */
 MUST_USE enum err boot_load(struct boot *boot, struct store *store, struct log_sink *log);
 /* Records the number of workers. Call it when the sessions are loaded, which needs the old number. */
 void boot_workers_store(const struct boot *boot, uint32_t count, struct store *store, struct log_sink *log);

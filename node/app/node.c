@@ -2,6 +2,7 @@
 #include "node/app/node.h"
 
 #include "node/admin/admin.h"
+#include "node/app/cluster_move.h"
 #include "node/app/parts.h"
 #include "node/core/partition/key_store.h"
 #include "node/admin/rules/rule_registry.h"
@@ -43,8 +44,8 @@
 
 enum { CLUSTER_STOP_MS = 2000 };
 
-/* The partition key decides which worker serves a client id. So a node that adopts the key of its cluster
- * starts all its parts again. */
+/* The partition key, the cluster and the epoch are fixed while the parts run. So a node that has to change
+ * one of them starts all its parts again. */
 #define SIGNAL_RESTART SIGRTMIN
 
 static enum err store_start(struct parts *p)
@@ -56,6 +57,7 @@ static enum err store_start(struct parts *p)
                             .map_bytes_max = s->map_size,
                             .log = p->log};
     enum err e = store_open_lmdb(&p->store, &sc);
+    p->boot.epoch = p->restart.how.epoch_above;
     if (e == OK)
         e = boot_load(&p->boot, p->store, p->log);
     if (e == OK)
@@ -98,11 +100,14 @@ static enum err replication_make(struct parts *p, struct node_conf *nc)
     rc.cluster.log = p->log;
     if (!c->enable)
         return replication_check_unused(&rc);
-    rc.key = p->key_change.is_due ? p->key_change.to : partition_key_of_name(c->name);
+    enum err e = cluster_move_run(&p->cluster_id, p->store, &rc, &p->restart.how);
+    rc.is_founded = p->cluster_id.has_moved;
+    rc.key = p->restart.is_due && !p->restart.how.cluster.is_moving ? p->restart.how.key
+                                                                    : partition_key_of_name(c->name);
     p->is_key_stored = partition_key_load(&rc.key, p->store) == OK;
-    enum err e = replication_new(&p->replication, &nc->partitions, &rc);
-    nc->partitions.key_before = p->key_change.is_due ? &p->key_change.from : NULL;
-    nc->had_no_partitions = replication_is_new(p->replication);
+    e = e == OK ? replication_new(&p->replication, &nc->partitions, &rc) : e;
+    nc->partitions.key_before = p->restart.is_due ? &p->restart.key_before : NULL;
+    nc->had_no_partitions = replication_is_new(&rc);
     return e;
 }
 
@@ -188,12 +193,12 @@ static void to_worker(void *ctx, uint32_t shard, struct mailbag *bag)
     io_post(p->io, shard, bag);
 }
 
-static void on_partition_key(void *parts, const struct partition_key *key)
+static void on_restart(void *parts, const struct mesh_restart *how)
 {
     struct parts *p = parts;
-    if (p->next_key_change.is_due)
+    if (p->next_restart.is_due)
         return;
-    p->next_key_change = (struct key_change){node_conf(p->node)->partitions.key, *key, true};
+    p->next_restart = (struct restart){*how, node_conf(p->node)->partitions.key, true};
     kill(getpid(), SIGNAL_RESTART);
 }
 
@@ -207,8 +212,9 @@ static enum err cluster_make(struct parts *p)
     cc.mesh.node = p->node;
     cc.mesh.id = p->boot.id;
     cc.mesh.epoch = p->boot.epoch;
-    cc.mesh.on_partition_key = on_partition_key;
-    cc.mesh.key_ctx = p;
+    cc.mesh.cluster_id = p->cluster_id;
+    cc.mesh.restart = on_restart;
+    cc.mesh.restart_ctx = p;
     node_peers(p->node)->is_key_stored = p->is_key_stored;
     randombytes_buf(&cc.mesh.seed, sizeof cc.mesh.seed);
     cc.mesh.log = cc.log = p->log;
@@ -382,8 +388,7 @@ int node_run(const struct config *conf, const char *const *env, struct log_sink 
     descriptors_raise(log);
     enum err e;
     do {
-        p = (struct parts){
-            .conf = conf, .log = log, .boot_wall_ms = wall_ms(), .key_change = p.next_key_change};
+        p = (struct parts){.conf = conf, .log = log, .boot_wall_ms = wall_ms(), .restart = p.next_restart};
         p.reload = reload_new(conf, env, log);
         e = parts_run(&p, &set);
     } while (p.restarts);

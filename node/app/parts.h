@@ -6,10 +6,12 @@
 
 #include "node/admin/admin.h"
 #include "node/app/boot.h"
-#include "node/core/partition/key.h"
+#include "node/mesh/mesh.h"
 
-struct key_change {
-    struct partition_key from, to;
+/* A start of all parts within one process, which the mesh has asked for. */
+struct restart {
+    struct mesh_restart how;
+    struct partition_key key_before;
     bool is_due;
 };
 
@@ -40,8 +42,9 @@ struct parts {
     uint64_t boot_wall_ms;
     struct boot boot;
     bool may_lack_switches;
-    struct key_change key_change;      /* that has caused this start */
-    struct key_change next_key_change; /* written by the cluster thread, and read after its end */
+    struct cluster_id cluster_id;
+    struct restart restart;      /* that has caused this start */
+    struct restart next_restart; /* written by the cluster thread, and read after its end */
     bool is_key_stored, restarts;
 };
 

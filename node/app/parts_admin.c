@@ -111,7 +111,7 @@ enum err parts_admin_start(struct parts *p)
         .reload = on_reload,
         .settings_check = on_settings_check,
         .reload_ctx = p,
-        .is_conf_stale = p->key_change.is_due,
+        .is_conf_stale = p->restart.is_due,
         .authn = p->authn,
         .authz = p->authz,
         .acl_file = p->acl_file,

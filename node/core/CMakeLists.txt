@@ -78,6 +78,7 @@ covey_library(NAME node_core SOURCES
   partition/import/import_piece.c
   partition/key.c
   partition/key_store.c
+  partition/cluster_id.c
   partition/parts.c
   partition/message.c
   partition/stream/outbox.c

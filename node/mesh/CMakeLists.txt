@@ -11,6 +11,7 @@ covey_library(NAME node_mesh
     forward_rx.c
     forward_tx.c
     holds.c
+    identity.c
     ids.c
     info.c
     mesh.c

@@ -2,6 +2,7 @@
 #include "node/mesh/mesh_i.h"
 
 #include "node/kit/patience.h"
+#include "node/mesh/identity.h"
 #include "proto/base/mem.h"
 
 #include <stdlib.h>
@@ -86,9 +87,11 @@ void dial_describe(struct mesh *m, struct mesh_info *out)
         const struct seed *s = &m->seeds[i];
         out->seeds_own += s->is_self;
         if (i < MESH_SEEDS_SHOWN_MAX)
-            out->seeds[i] = (struct mesh_seed_info){s->addr, s->is_self                  ? SEED_SELF
-                                                             : is_member_at(m, &s->addr) ? SEED_MEMBER
-                                                                                         : s->failure};
+            out->seeds[i] =
+                (struct mesh_seed_info){s->addr, s->is_self                          ? SEED_SELF
+                                                 : identity_is_stranger(m, &s->addr) ? SEED_FOREIGN
+                                                 : is_member_at(m, &s->addr)         ? SEED_MEMBER
+                                                                                     : s->failure};
     }
 }
 
@@ -208,7 +211,7 @@ void mesh_on_dial_failed(struct mesh *m, const struct net_addr *to, bool is_refu
 
 bool mesh_is_ready(const struct mesh *m)
 {
-    if (m->is_leaving)
+    if (m->is_leaving || identity_is_taken(m))
         return false;
     for (uint32_t i = 0; i < m->peers_end; i++) {
         const struct peer *p = m->peers[i];

@@ -8,9 +8,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Moving everybody to the other nodes at a set rate, a step every DRAIN_MS on each shard in turn. */
+/* Moving everybody to the other nodes at a set rate, a step every DRAIN_MS on each shard in turn. A hold
+ * sends all clients away at once. */
 
-enum { DRAIN_MS = 100 };
+enum { DRAIN_MS = 100, HOLD_CLIENTS = 1000 /* that a shard closes in one step */ };
 
 /* Somebody who takes over: not draining itself. */
 static struct peer *target_pick(struct mesh *m)
@@ -43,7 +44,7 @@ static void step_send(struct mesh *m, uint32_t shard, const struct peer *target,
     d->shard = shard;
     d->done = on_step_done;
     d->clients = clients;
-    snprintf(d->reference, sizeof d->reference, "%s", target->mqtt_address);
+    snprintf(d->reference, sizeof d->reference, "%s", target ? target->mqtt_address : "");
     at->is_busy = true;
     mesh_call(m, shard, drain_step, free, d);
 }
@@ -65,8 +66,39 @@ static void steps_send(struct mesh *m, const struct peer *target)
     m->drain_next++;
 }
 
+static void left_reset(struct mesh *m)
+{
+    for (uint32_t i = 0; i < NODE_SHARDS_MAX; i++)
+        m->draining[i].left = UINT32_MAX;
+}
+
+void mesh_hold(struct mesh *m, uint32_t ms)
+{
+    const bool is_held = ms > 0, was_held = m->hold_until_ms != 0;
+    m->hold_until_ms = is_held ? m->now_ms + ms : 0;
+    if (is_held == was_held)
+        return;
+    LOG(m->conf.log, LOG_NOTICE, "cluster hold %s", is_held ? "begins" : "ends");
+    left_reset(m);
+    __atomic_store_n(&m->view->is_held, is_held, __ATOMIC_RELEASE);
+    __atomic_store_n(&m->view->is_draining, is_held, __ATOMIC_RELEASE);
+}
+
+static void hold_tick(struct mesh *m)
+{
+    for (uint32_t i = 0; i < m->shards_n; i++)
+        if (!m->draining[i].is_busy)
+            step_send(m, i, NULL, HOLD_CLIENTS);
+    if (m->now_ms >= m->hold_until_ms)
+        mesh_hold(m, 0);
+}
+
 void drain_tick(struct mesh *m)
 {
+    if (m->hold_until_ms) {
+        hold_tick(m);
+        return;
+    }
     if (!m->drain_per_s || m->now_ms < m->drain_ms)
         return;
     m->drain_ms = m->now_ms + DRAIN_MS;
@@ -86,9 +118,8 @@ void mesh_drain(struct mesh *m, uint32_t clients_per_s, uint32_t delay_ms)
             clients_per_s);
     m->drain_per_s = clients_per_s;
     m->drain_credit = 0;
-    for (uint32_t i = 0; i < NODE_SHARDS_MAX; i++)
-        m->draining[i].left = UINT32_MAX;
-    if (!is_draining || m->now_ms >= m->drain_ms)
+    left_reset(m);
+    if (!m->hold_until_ms && (!is_draining || m->now_ms >= m->drain_ms))
         __atomic_store_n(&m->view->is_draining, is_draining, __ATOMIC_RELEASE);
     members_self_set(m->members, &members_self(m->members)->addr, is_draining, m->now_ms);
 }

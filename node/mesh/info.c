@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/mesh/mesh_i.h"
 #include "node/core/own_time.h"
+#include "node/mesh/identity.h"
 
 #include "proto/base/mem.h"
 
@@ -36,6 +37,7 @@ void mesh_info(struct mesh *m, struct mesh_info *out)
                               .retained_complete = retained_is_complete(m),
                               .retained_caught_up = retained_has_caught_up(m),
                               .is_draining = m->drain_per_s > 0,
+                              .is_held = m->hold_until_ms != 0,
                               .drain_left = drain_left(m),
                               .route_seq = routelog_seq(m->routelog),
                               .routes = routelog_count(m->routelog),
@@ -45,6 +47,7 @@ void mesh_info(struct mesh *m, struct mesh_info *out)
                               .partitions = m->partitions,
                               .merges = mesh_counter(m, MC_MERGES)};
     dial_describe(m, out);
+    identity_info(m, out);
     hist_read(&out->forwards, &m->forwards);
     memcpy(out->last_partition, m->last_partition, sizeof out->last_partition);
     out->peers = mem_zalloc(sizeof *out->peers * PEERS_MAX);

@@ -2,6 +2,7 @@
 #include "node/mesh/mesh.h"
 
 #include "node/core/roam/claim.h"
+#include "node/mesh/identity.h"
 #include "node/mesh/mesh_i.h"
 #include "proto/base/check.h"
 #include "proto/base/hash.h"
@@ -72,6 +73,7 @@ struct mesh *mesh_new(const struct mesh_conf *conf, uint64_t mono_ms, uint64_t w
     m->live[0] = conf->id;
     m->live_n = 1;
     subs_init(&m->subs, node_routes(conf->node), SUBS_NO_SHARD);
+    identity_init(m);
     routes_sync_init(m);
     retained_init(m);
     wills_init(m);
@@ -248,6 +250,7 @@ void mesh_tick(struct mesh *m)
         peer_leave_step(m, m->peers[i]);
     }
     peers_meet_step(m);
+    identity_tick(m);
     ids_step(m);
     wills_step(m);
     drain_tick(m);
@@ -288,7 +291,11 @@ void mesh_on_datagram(struct mesh *m, const struct net_addr *from, struct bytes 
 
 bool mesh_datagram_take(struct mesh *m, struct member_datagram *out)
 {
-    return members_datagram_take(m->members, out);
+    bool has_one;
+    do /* a clone's datagrams would make those of the original look replayed */
+        has_one = members_datagram_take(m->members, out);
+    while (has_one && identity_is_taken(m));
+    return has_one;
 }
 
 /* ---- operation ------------------------------------------------------------------------------------ */

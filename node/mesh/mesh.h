@@ -15,6 +15,7 @@
 
 #include "cluster/core/member.h"
 #include "node/core/node.h"
+#include "node/core/partition/cluster_id.h"
 #include "node/core/partition/key.h"
 #include "node/kit/skew.h"
 #include "proto/base/list.h"
@@ -27,6 +28,13 @@ struct rpc_admin;
 
 enum { MESH_ADDRESS_MAX = 256 };
 
+/* What a node has to start again with, before its peers accept it. */
+struct mesh_restart {
+    uint64_t epoch_above;
+    struct partition_key key;
+    struct cluster_id cluster; /* counts only with is_moving */
+};
+
 /* Durations in milliseconds. */
 struct mesh_conf {
     struct node *node;
@@ -34,10 +42,9 @@ struct mesh_conf {
     uint64_t epoch; /* grows with each start of the node */
     const char *name;
     const char *cluster;
-    /* A peer has stored another partition key, and this node has stored none. The node has to start again
-     * with that key. May be NULL. */
-    void (*on_partition_key)(void *ctx, const struct partition_key *key);
-    void *key_ctx;
+    struct cluster_id cluster_id;                               /* as stored */
+    void (*restart)(void *ctx, const struct mesh_restart *how); /* may be NULL */
+    void *restart_ctx;
     struct net_addr advertise; /* where others reach us, UDP and TCP */
     const char *mqtt_address;  /* host:port for Server Reference; "": none */
     bool has_seeds;            /* there are others, perhaps: see mesh_seeds_set() */
@@ -85,6 +92,8 @@ bool mesh_dial_take(struct mesh *m, struct net_addr *to);
 /* is_refused: a connection was made, and its handshake has failed. */
 void mesh_on_dial_failed(struct mesh *m, const struct net_addr *to, bool is_refused);
 
+/* Whether a link is up to the node, with another epoch. Its datagrams of this epoch may be a clone's. */
+bool mesh_has_other_start(struct mesh *m, const struct node_id *id, uint64_t epoch);
 void mesh_on_datagram(struct mesh *m, const struct net_addr *from, struct bytes d);
 bool mesh_datagram_take(struct mesh *m, struct member_datagram *out);
 
@@ -106,7 +115,7 @@ struct wire {
     uint64_t opened_ms;
     uint64_t rx_ms; /* when bytes last came */
     uint64_t tx_ms;
-    uint64_t peer_epoch;
+    uint64_t peer_epoch, peer_start;
     struct skew skew;      /* by the peer's HELLO */
     uint64_t rx_number;    /* of the last sequenced frame */
     uint64_t conversation; /* that our RESUME named */
@@ -142,6 +151,14 @@ bool mesh_is_ready(const struct mesh *m);
 void mesh_drain(struct mesh *m, uint32_t clients_per_s, uint32_t delay_ms);
 MUST_USE enum err mesh_forget(struct mesh *m, const struct node_id *id);
 void mesh_join(struct mesh *m, const struct net_addr *seed);
+/* Adds what the replicated store knows of the cluster. */
+void mesh_tag_merge(struct mesh *m, struct cluster_tag tag);
+/* For so long, closes all clients' connections and refuses messages, so that the sessions stand still. 0 ends
+ * that. */
+void mesh_hold(struct mesh *m, uint32_t ms);
+/* Has the node start again as a member of the stranger's cluster, with the sessions in CLUSTER_MERGE_FILE.
+ * ERR_NOTFOUND: no stranger has that address. ERR_AGAIN: the node is not held. */
+MUST_USE enum err mesh_merge(struct mesh *m, const struct net_addr *stranger);
 
 /* What this node believes about a peer. */
 struct mesh_peer_info {
@@ -161,20 +178,33 @@ struct mesh_peer_info {
     uint64_t resent;              /* frames */
     uint64_t owed, owed_bytes;    /* messages that an earlier release has kept for it */
 };
-enum seed_state { SEED_NEW, SEED_MEMBER, SEED_SELF, SEED_SILENT, SEED_REFUSING };
-enum { MESH_SEEDS_SHOWN_MAX = 16 };
+enum seed_state { SEED_NEW, SEED_MEMBER, SEED_SELF, SEED_SILENT, SEED_REFUSING, SEED_FOREIGN };
+enum { MESH_SEEDS_SHOWN_MAX = 16, MESH_STRANGERS_MAX = 8 };
 struct mesh_seed_info {
     struct net_addr addr;
     enum seed_state state;
 };
 
+/* Another node that has this node's id. */
+struct mesh_clone_info {
+    struct net_addr addr; /* port 0: none was met lately */
+    bool is_first;        /* it was there first, and this node has no link */
+};
+
 struct mesh_info {
     struct member self;
+    struct cluster_tag tag;
+    /* Strangers: nodes of other clusters that were refused lately, because both sides have sessions. */
+    struct net_addr strangers[MESH_STRANGERS_MAX];
+    uint32_t strangers_n;
+    bool awaits_merge; /* a node of another cluster is about to start again as a member of this one */
+    struct mesh_clone_info clone;
+    bool is_held;
     bool is_ready;
     bool retained_complete;  /* the other nodes' retained messages are here, or nobody waits for them */
     bool retained_caught_up; /* it knows of no retained change that it or a linked peer has missed */
     bool is_draining;
-    uint64_t drain_left; /* connections and sessions still to be moved */
+    uint64_t drain_left; /* connections and sessions still to be moved; while it is held, connections */
     uint64_t route_seq, routes;
     uint64_t ids_arbitrated;
     uint32_t health;

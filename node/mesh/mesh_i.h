@@ -30,7 +30,7 @@ struct peer {
     uint32_t number; /* 0..PEERS_MAX - 1 */
     uint32_t life;   /* grows each time the conversation begins anew */
     struct node_id id;
-    uint64_t epoch;
+    uint64_t epoch, start; /* as in its HELLO */
     char name[MEMBER_NAME_MAX];
     struct net_addr addr;
     bool is_forgotten;
@@ -92,6 +92,17 @@ struct sweep {
     uint32_t at;
 };
 
+/* A node of another cluster that was refused. */
+struct stranger {
+    struct net_addr at; /* as it was dialled; else as advertised */
+    struct node_id id;
+    struct net_addr addr;
+    char name[MEMBER_NAME_MAX];
+    struct cluster_tag tag;
+    struct partition_key key;
+    uint64_t met_ms; /* monotonic; 0: never */
+};
+
 struct barrier; /* a SUBACK that waits, see barrier.c */
 struct held;
 struct release;
@@ -138,6 +149,13 @@ struct mesh {
     bool had_contact;
     bool awaits_contact; /* it knows of nobody yet, and is counted with those that are missed */
 
+    /* identity */
+    uint64_t start;               /* random */
+    struct cluster_id cluster_id; /* as it was last stored */
+    struct stranger strangers[MESH_STRANGERS_MAX];
+    struct mesh_clone_info clone;
+    uint64_t clone_met_ms, merging_met_ms;
+
     /* client ids */
     struct arbiter *arbiter;
     struct list claims;
@@ -165,6 +183,7 @@ struct mesh {
     uint32_t drain_credit; /* thousandths of a client that may be moved */
     uint32_t drain_next;   /* shard that the next one comes from */
     uint64_t drain_ms;
+    uint64_t hold_until_ms; /* of mesh_hold(); 0: the node is not held */
     struct draining {
         uint32_t left; /* connections and sessions that are still here; UINT32_MAX: not known */
         bool is_busy;

@@ -289,6 +289,7 @@ void peer_on_link(struct mesh *m, struct peer *p, struct wire *w, enum link_resu
     __atomic_add_fetch(&m->view->link_changes, 1, __ATOMIC_RELAXED);
     p->wire = w;
     p->epoch = w->peer_epoch;
+    p->start = w->peer_start;
     p->version = w->version;
     p->features = w->features;
     p->is_bare = p->features & RPC_FEATURE_PARTITIONS;

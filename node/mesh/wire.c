@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/mesh/mesh_i.h"
 #include "node/core/own_time.h"
+#include "node/mesh/identity.h"
 
 #include "proto/base/check.h"
 #include "proto/base/hash.h"
@@ -88,13 +89,11 @@ static void hello_send(struct wire *w)
                           .cluster = bytes_str(m->conf.cluster),
                           .name = bytes_str(m->conf.name),
                           .mqtt_address = bytes_str(m->conf.mqtt_address),
-                          .partition_key =
-                              bytes_of(node_conf(m->node)->partitions.key.b, sizeof(struct partition_key)),
-                          .is_key_stored = peers_get(&node_peers(m->node)->is_key_stored),
                           .address = self->addr,
                           .is_draining = self->is_draining,
                           .time_ms = m->wall_ms,
                           .stamp = mesh_stamp(m)};
+    identity_describe(m, &h);
     rpc_buf_reset(&m->scratch);
     rpc_hello_put(&m->scratch, &h);
     early_push(w, RPC_HELLO, rpc_buf_bytes(&m->scratch));
@@ -143,22 +142,37 @@ static void resume_send(struct wire *w)
     early_push(w, RPC_RESUME, rpc_buf_bytes(&m->scratch));
 }
 
-/* Returns why the peer's partitions cannot be this node's, or NULL. */
-static const char *partitions_conflict(struct mesh *m, const struct rpc_hello *h)
+/* Refuses the peer if its id is in doubt, and tells it why. */
+static bool is_peer_refused(struct wire *w, const struct peer *p, const struct rpc_hello *h)
 {
-    struct partition_key key = partition_key_of_name(m->conf.cluster);
-    if (h->partition_key.n == sizeof key.b)
-        bytes_put(key.b, h->partition_key);
-    if (!(h->features & own_features(m) & RPC_FEATURE_PARTITIONS) ||
-        !memcmp(&key, &node_conf(m->node)->partitions.key, sizeof key))
-        return NULL;
-    if (!h->is_key_stored)
-        return "it has yet to adopt the partition key, which release 0.2.0 cannot do after a change of "
-               "cluster.name";
-    if (peers_get(&node_peers(m->node)->is_key_stored) || !m->conf.on_partition_key)
-        return "its sessions were stored by another cluster";
-    m->conf.on_partition_key(m->conf.key_ctx, &key);
-    return "this node starts again with its partition key";
+    struct mesh *m = w->mesh;
+    struct rpc_bye bye;
+    const char *conflict = identity_node_conflict(m, p, h, &bye);
+    if (!conflict)
+        return false;
+    rpc_buf_reset(&m->scratch);
+    rpc_bye_put(&m->scratch, &bye);
+    early_push(w, RPC_BYE, rpc_buf_bytes(&m->scratch));
+    refuse(w, conflict);
+    return true;
+}
+
+static void on_own_id(struct wire *w, const struct rpc_hello *h)
+{
+    if (identity_on_own_id(w->mesh, h)) {
+        wire_close(w, "it has the id of this node");
+        return;
+    }
+    dial_on_self(w->mesh, &w->addr);
+    wire_close(w, "it is this node itself");
+}
+
+static void on_bye(struct wire *w, struct bytes body)
+{
+    struct rpc_bye bye;
+    if (rpc_bye_read(&bye, body, w->mesh->arena))
+        identity_on_bye(w->mesh, &bye);
+    wire_close(w, "it said goodbye");
 }
 
 /* Who is there. */
@@ -171,12 +185,10 @@ static void on_hello(struct wire *w, struct bytes body)
         return;
     }
     if (node_id_eq(&h.node_id, &m->conf.id)) {
-        dial_on_self(m, &w->addr);
-        wire_close(w, "it is this node itself");
+        on_own_id(w, &h);
         return;
     }
-    const char *conflict = bytes_eq(h.cluster, bytes_str(m->conf.cluster)) ? partitions_conflict(m, &h)
-                                                                           : "it belongs to another cluster";
+    const char *conflict = identity_cluster_conflict(w, &h);
     if (conflict) {
         MESH_COUNT(m, PEERS_FOREIGN);
         refuse(w, conflict);
@@ -185,16 +197,19 @@ static void on_hello(struct wire *w, struct bytes body)
     w->version = h.version < RPC_VERSION ? h.version : RPC_VERSION;
     w->features = h.features & own_features(m);
     w->peer_epoch = h.epoch;
+    w->peer_start = h.start;
     if (w->version < RPC_VERSION_MIN || w->version < h.version_min) {
         MESH_COUNT(m, PEERS_FOREIGN);
         refuse(w, "no protocol version in common");
         return;
     }
     struct peer *p = peer_get(m, &h.node_id);
-    if (!p || (p->epoch && h.epoch < p->epoch)) {
-        refuse(w, p ? "a node that has started anew since" : "too many nodes");
+    if (!p) {
+        refuse(w, "too many nodes");
         return;
     }
+    if (is_peer_refused(w, p, &h))
+        return;
     if (!is_wanted(w, p)) {
         wire_close(w, "there is a connection already");
         return;
@@ -300,6 +315,8 @@ static void on_frame(struct wire *w, unsigned op, struct bytes body)
     if (w->state == WIRE_RESUME) {
         if (op == RPC_RESUME)
             on_resume(w, body);
+        else if (op == RPC_BYE)
+            on_bye(w, body);
         else
             refuse(w, "the second frame must be RESUME");
         return;

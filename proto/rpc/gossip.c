@@ -47,6 +47,8 @@ void gossip_put(struct rpc_buf *b, const struct gossip *g)
         list[i] = &v[i].m;
     }
     m.cluster = g->cluster;
+    m.cluster_id = g->tag.id;
+    m.has_sessions = g->tag.has_sessions;
     m.kind = g->kind;
     m.seq = g->seq;
     m.from = rpc_data(node_id_bytes(&g->from));
@@ -80,8 +82,11 @@ bool gossip_read(struct gossip *g, struct bytes body, struct rpc_arena *a)
     const Covey__Rpc__Gossip *m = rpc_unpack(&covey__rpc__gossip__descriptor, body, a);
     if (!m || m->kind >= GOSSIP_KINDS || m->n_records > GOSSIP_RECORDS_MAX)
         return false;
-    *g = (struct gossip){
-        .cluster = m->cluster, .kind = (enum gossip_kind)m->kind, .seq = m->seq, .n = (uint32_t)m->n_records};
+    *g = (struct gossip){.cluster = m->cluster,
+                         .tag = {m->cluster_id, m->has_sessions},
+                         .kind = (enum gossip_kind)m->kind,
+                         .seq = m->seq,
+                         .n = (uint32_t)m->n_records};
     if (!node_id_read(&g->from, rpc_view(m->from)) || node_id_is_zero(&g->from))
         return false;
     if (m->target.len && (!node_id_read(&g->target, rpc_view(m->target)) ||

@@ -39,6 +39,7 @@ struct gossip_record {
 
 struct gossip {
     uint64_t cluster;
+    struct cluster_tag tag;
     enum gossip_kind kind;
     uint32_t seq;
     struct node_id from;
@@ -51,7 +52,7 @@ struct gossip {
 /* Appends to b: at most GOSSIP_HEAD_MAX bytes, and gossip_record_size() of each record. */
 void gossip_put(struct rpc_buf *b, const struct gossip *g);
 uint32_t gossip_record_size(const struct gossip_record *r);
-enum { GOSSIP_HEAD_MAX = 80 };
+enum { GOSSIP_HEAD_MAX = 91 };
 /* False: malformed, or a value out of its bounds. */
 bool gossip_read(struct gossip *g, struct bytes body, struct rpc_arena *a);
 

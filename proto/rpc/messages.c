@@ -25,6 +25,11 @@ void rpc_hello_put(struct rpc_buf *b, const struct rpc_hello *m)
     p.stamp = m->stamp;
     p.partition_key = rpc_data(m->partition_key);
     p.is_key_stored = m->is_key_stored;
+    p.cluster_id = m->tag.id;
+    p.has_sessions = m->tag.has_sessions;
+    p.merged_id = m->merged_id;
+    p.start = m->start;
+    p.up_ms = m->up_ms;
     rpc_pack(b, &p.base);
     free(p.cluster);
     free(p.name);
@@ -46,6 +51,10 @@ bool rpc_hello_read(struct rpc_hello *m, struct bytes body, struct rpc_arena *a)
                             .mqtt_address = bytes_str(p->mqtt_address),
                             .partition_key = rpc_view(p->partition_key),
                             .is_key_stored = p->is_key_stored,
+                            .tag = {p->cluster_id, p->has_sessions},
+                            .merged_id = p->merged_id,
+                            .start = p->start,
+                            .up_ms = p->up_ms,
                             .is_draining = p->is_draining,
                             .time_ms = p->time_ms,
                             .stamp = p->stamp};
@@ -53,6 +62,26 @@ bool rpc_hello_read(struct rpc_hello *m, struct bytes body, struct rpc_arena *a)
            net_addr_read(&m->address, rpc_view(p->address)) && m->cluster.n <= TEXT_MAX &&
            m->name.n <= TEXT_MAX && m->mqtt_address.n <= TEXT_MAX && m->epoch > 0 &&
            m->version >= m->version_min;
+}
+
+void rpc_bye_put(struct rpc_buf *b, const struct rpc_bye *m)
+{
+    Covey__Rpc__Bye p = COVEY__RPC__BYE__INIT;
+    uint8_t address[NET_ADDR_N];
+    net_addr_put(address, &m->address);
+    p.reason = m->reason;
+    p.epoch = m->epoch;
+    p.address = rpc_data(bytes_of(address, sizeof address));
+    rpc_pack(b, &p.base);
+}
+
+bool rpc_bye_read(struct rpc_bye *m, struct bytes body, struct rpc_arena *a)
+{
+    const Covey__Rpc__Bye *p = rpc_unpack(&covey__rpc__bye__descriptor, body, a);
+    if (!p)
+        return false;
+    *m = (struct rpc_bye){.reason = p->reason, .epoch = p->epoch};
+    return net_addr_read(&m->address, rpc_view(p->address));
 }
 
 void rpc_resume_put(struct rpc_buf *b, const struct rpc_resume *m)

@@ -11,6 +11,7 @@
 
 #include "proto/rpc/net_addr.h"
 #include "proto/rpc/node_id.h"
+#include "proto/rpc/cluster_tag.h"
 
 /* Memory for reading messages: one allocation that is used again for each. A message that would need far more
  * than its own size is refused. */
@@ -47,9 +48,26 @@ struct rpc_hello {
     uint64_t stamp;
     struct bytes partition_key;
     bool is_key_stored;
+    struct cluster_tag tag;
+    uint64_t merged_id;
+    uint64_t start, up_ms;
 };
 void rpc_hello_put(struct rpc_buf *b, const struct rpc_hello *m);
 bool rpc_hello_read(struct rpc_hello *m, struct bytes body, struct rpc_arena *a);
+
+/* In place of RESUME: why the receiver's HELLO is refused. These numbers are sent. */
+enum rpc_bye_reason {
+    RPC_BYE_NONE,
+    RPC_BYE_OUTDATED, /* the receiver has had this epoch or a higher one before */
+    RPC_BYE_CLONE,    /* the sender is linked to another node with the receiver's id */
+};
+struct rpc_bye {
+    uint32_t reason;
+    uint64_t epoch;
+    struct net_addr address;
+};
+void rpc_bye_put(struct rpc_buf *b, const struct rpc_bye *m);
+bool rpc_bye_read(struct rpc_bye *m, struct bytes body, struct rpc_arena *a);
 
 struct rpc_resume {
     uint64_t conversation;

@@ -45,6 +45,7 @@ static void look(struct bytes b)
 ROUND(admin)
 ROUND(hello)
 ROUND(resume)
+ROUND(bye)
 ROUND(results)
 ROUND(claim)
 ROUND(grant)
@@ -187,6 +188,7 @@ static void on_frame(unsigned op, struct bytes body)
     static void (*const readers[256])(struct bytes body) = {
         [RPC_HELLO] = on_hello,
         [RPC_RESUME] = on_resume,
+        [RPC_BYE] = on_bye,
         [RPC_ACK] = on_ack,
         [RPC_PUSH_PULL] = on_push_pull,
         [RPC_PUSH_PULL_REPLY] = on_push_pull,

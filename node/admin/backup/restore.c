@@ -78,7 +78,7 @@ static enum err entry_put(struct restore *r, enum dump_type type, struct bytes e
 {
     switch ((int)type) {
     case DUMP_SESSION:
-        r->session = r->counts.of[DUMP_SESSION];
+        r->session = r->sessions_before + r->counts.of[DUMP_SESSION];
         row_put(r, STORE_SESSIONS, entry, 0);
         break;
     case DUMP_SUBSCRIPTION:

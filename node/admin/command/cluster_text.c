@@ -68,6 +68,8 @@ static void overview_put(struct text *out, const struct cluster_report *r)
     text_printf(out, ", %s, address %s, id %s\n", state_text(state, &info->self),
                 net_addr_text(addr, &info->self.addr), node_id_text(id, &info->self.id));
     text_printf(out, "ready       : %s\n", yes_no(info->is_ready));
+    if (info->tag.id)
+        text_printf(out, "cluster id  : %016llx\n", (unsigned long long)info->tag.id);
     replication_text_put(out, r->replication);
     text_printf(out, "health      : %u (0 is good; else this node is slow and waits longer for others)\n",
                 info->health);
@@ -144,7 +146,8 @@ static const char *const seed_states[] = {[SEED_NEW] = "being called",
                                           [SEED_MEMBER] = "member",
                                           [SEED_SELF] = "this node",
                                           [SEED_SILENT] = "no answer",
-                                          [SEED_REFUSING] = "has another secret, or is no Covey node"};
+                                          [SEED_REFUSING] = "has another secret, or is no Covey node",
+                                          [SEED_FOREIGN] = "belongs to another cluster"};
 
 static void seeds_put(struct text *out, const struct mesh_info *info)
 {
@@ -232,7 +235,12 @@ static json_t *peer_json(const struct cluster_report *r, const struct mesh_peer_
 static void overview_json(json_t *o, const struct cluster_report *r)
 {
     const struct mesh_info *info = r->info;
+    char id[NUMBER_TEXT_MAX] = "";
+    if (info->tag.id)
+        snprintf(id, sizeof id, "%016llx", (unsigned long long)info->tag.id);
     json_put(o, "cluster", json_of_str(r->cluster));
+    json_put(o, "cluster_id", json_of_str(id));
+    json_put(o, "has_sessions", json_boolean(info->tag.has_sessions));
     json_put(o, "ready", json_boolean(info->is_ready));
     json_put(o, "health", json_of_u64(info->health));
     json_put(o, "routes", json_of_u64(info->routes));

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cluster/io/sockaddr.h"
+#include "node/admin/command/command_cluster.h"
+
 #include "node/admin/api_parts.h"
 #include "node/admin/command.h"
 #include "node/admin/command/cluster_text.h"
 #include "node/admin/kit/replication_view.h"
-#include "node/admin/replica/left_out.h"
 #include "node/admin/replica/pending.h"
 #include "proto/base/clock.h"
 
@@ -12,11 +12,10 @@
 
 /* The commands about the other nodes. The cluster thread is asked and answers within a turn of its loop. */
 
-enum { POLL_MS = 100, TELL_MS = 1000, JOIN_MS = 5000, WAIT_S_MAX = 24 * 3600, RATE_MAX = 1000000 };
+enum { POLL_MS = 100, TELL_MS = 1000, WAIT_S_MAX = 24 * 3600, RATE_MAX = 1000000 };
 enum { PROBED_MS = 60000 /* a load balancer asks /readyz more often than this */ };
 
-/* False, said: there is nobody to ask. */
-static bool ask(struct call *c, void (*fn)(struct mesh *m, void *arg), void *arg)
+bool cluster_ask(struct call *c, void (*fn)(struct mesh *m, void *arg), void *arg)
 {
     const struct cluster_view_ops *view = c->env->conf.cluster;
     if (!view)
@@ -45,7 +44,7 @@ bool cluster_info(struct call *c, struct mesh_info *out)
 {
     uint32_t n = 0;
     *out = (struct mesh_info){0};
-    if (!ask(c, info_call, out))
+    if (!cluster_ask(c, info_call, out))
         return false;
     for (uint32_t i = 0; i < out->peers_n; i++)
         if (!node_id_is_zero(&out->peers[i].member.id))
@@ -85,6 +84,11 @@ static void status_put(struct call *c, enum format format)
         report_put(c, format, &r);
         free(info.peers);
     }
+}
+
+void cluster_status_put(struct call *c)
+{
+    status_put(c, FORMAT_TEXT);
 }
 
 static void status(struct call *c)
@@ -143,85 +147,7 @@ static void pending(struct call *c)
     c->produce = pending_wait;
 }
 
-/* ---- join and leave ------------------------------------------------------------------------------- */
-
-static void join_call(struct mesh *m, void *arg)
-{
-    mesh_join(m, arg);
-}
-
-static bool is_linked(struct call *c, const struct net_addr *addr)
-{
-    struct mesh_info info;
-    bool found = false;
-    if (!cluster_info(c, &info))
-        return false;
-    for (uint32_t i = 0; i < info.peers_n; i++)
-        found |= info.peers[i].is_linked && net_addr_eq(&info.peers[i].member.addr, addr);
-    free(info.peers);
-    return found;
-}
-
-static bool join_wait(struct call *c)
-{
-    char text[NET_ADDR_TEXT_N];
-    if (is_linked(c, &c->waiting.addr)) {
-        text_add(&c->out, "Join the cluster successfully.\n");
-        status_put(c, FORMAT_TEXT);
-        return false;
-    }
-    if (mono_ms() >= c->waiting.until_ms) {
-        c->status = 1;
-        text_printf(&c->out, "No node with the address %s has answered yet; this one goes on trying.\n",
-                    net_addr_text(text, &c->waiting.addr));
-        return false;
-    }
-    c->wait_ms = POLL_MS;
-    return true;
-}
-
-/* Which side gives way is decided when the nodes meet, so only the records of this side can be named. */
-static void join_preview(struct call *c)
-{
-    struct text own = {0};
-    if (!c->env->conf.cluster) {
-        call_fail(c, "This node is not part of a cluster.");
-        return;
-    }
-    left_out_describe(c->env, &own);
-    text_add(&c->out,
-             "Of two clusters that have never been one, one gives up its users, API keys, ACL entries, "
-             "bans, rules and connectors:\nthe one without a chosen dashboard password, else the "
-             "one without records, else the smaller one, else the one that has started later.\nIts nodes "
-             "save them as "
-             "left-out-*.export in their data directories, for covey ctl import.\n");
-    text_add(&c->out, own.n ? "This side would give up:\n" : "This side has nothing to give up.\n");
-    text_append(&c->out, bytes_of(own.p, own.n));
-    text_fini(&own);
-}
-
-/* Names are left to the configuration: a name server that does not answer would hold up everything here. */
-static void join(struct call *c)
-{
-    if (!net_addr_parse(&c->waiting.addr, c->args[0], 0) || net_addr_is_any(&c->waiting.addr)) {
-        call_fail(c, "The address must be IP:PORT such as 10.0.0.1:7946; names go into "
-                     "cluster.static.seeds of the configuration.");
-        return;
-    }
-    if (c->args_n > 1) {
-        if (strcmp(c->args[1], "--dry-run") == 0)
-            join_preview(c);
-        else
-            call_fail(c, "Usage: cluster join <ip:port> [--dry-run]");
-        return;
-    }
-    if (!ask(c, join_call, &c->waiting.addr))
-        return;
-    text_add(&c->out, "Of two clusters that have never been one, the users, API keys and bans of the smaller "
-                      "one are left out;\nits logs name them.\n");
-    c->waiting.until_ms = mono_ms() + JOIN_MS;
-    c->produce = join_wait;
-}
+/* ---- leave ---------------------------------------------------------------------------------------- */
 
 static void leave_call(struct mesh *m, void *arg)
 {
@@ -231,9 +157,9 @@ static void leave_call(struct mesh *m, void *arg)
 
 static void leave(struct call *c)
 {
-    if (ask(c, leave_call, NULL))
+    if (cluster_ask(c, leave_call, NULL))
         text_add(&c->out, "Leave the cluster successfully.\n"
-                          "The node serves its clients alone until it is started again.\n");
+                          "The node serves only clients with clean sessions until it is started again.\n");
 }
 
 /* ---- forget --------------------------------------------------------------------------------------- */
@@ -273,7 +199,7 @@ static void forget(struct call *c)
     bool is_self = strcmp(info.self.name, c->args[0]) == 0;
     uint32_t found = members_named(&info, c->args[0], &f.id);
     free(info.peers);
-    if (found == 1 && !ask(c, forget_call, &f))
+    if (found == 1 && !cluster_ask(c, forget_call, &f))
         return;
     if (found > 1)
         call_fail(c, "Several nodes have this name: give the id that \"cluster status\" shows.");
@@ -398,7 +324,7 @@ static bool drain_wait(struct call *c)
     return true;
 }
 
-static bool number(const char *text, unsigned long most, uint32_t *out)
+bool cluster_number_read(const char *text, unsigned long most, uint32_t *out)
 {
     char *end;
     unsigned long v = strtoul(text, &end, 10);
@@ -419,8 +345,8 @@ static bool drain_args_read(const struct call *c, struct drain_args *a)
             a->gives_copies = true;
             continue;
         }
-        bool ok = (strcmp(word, "--rate") == 0 && number(value, RATE_MAX, &a->rate)) ||
-                  (strcmp(word, "--wait") == 0 && number(value, WAIT_S_MAX, &a->wait_s));
+        bool ok = (strcmp(word, "--rate") == 0 && cluster_number_read(value, RATE_MAX, &a->rate)) ||
+                  (strcmp(word, "--wait") == 0 && cluster_number_read(value, WAIT_S_MAX, &a->wait_s));
         if (!ok)
             return false;
         i++;
@@ -441,7 +367,7 @@ static void drain(struct call *c)
         c->env->conf.replication->give_copies(c->env->conf.replication->ctx, a.gives_copies);
     a.delay_ms =
         c->env->probed_ms && mono_ms() < c->env->probed_ms + PROBED_MS ? c->env->conf.drain_delay_ms : 0;
-    if (!ask(c, drain_call, &a))
+    if (!cluster_ask(c, drain_call, &a))
         return;
     if (a.is_stop) {
         text_add(&c->out, "ok\n");
@@ -469,7 +395,10 @@ const struct command commands_cluster[] = {
      COMMAND_LOOKS, pending},
     {"cluster", "join", "<ip:port> [--dry-run]",
      "Join the cluster of another node; --dry-run only names what would be given up", 1, 2, COMMAND_CHANGES,
-     join},
+     command_join},
+    {"cluster", "hold", "<seconds>|--stop [--all-nodes]",
+     "Disconnect all clients and take no messages, as cluster join does while it moves sessions", 1, 2,
+     COMMAND_CHANGES | COMMAND_NODES | COMMAND_NEEDS_ALL, command_hold},
     {"cluster", "leave", "", "Take this node out of the cluster until it is started again", 0, 0,
      COMMAND_CHANGES, leave},
     {"cluster", "forget", "<name|id>", "Take out a dead node that will not come back", 1, 1, COMMAND_CHANGES,

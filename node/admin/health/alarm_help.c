@@ -98,6 +98,15 @@ const struct alarm_help alarm_helps[] = {
     {"Cluster", "node_name/NODE",
      "Two running nodes have the same name. The HTTP API and the dashboard reach only one of them.",
      "Give one of them another node.name, and restart it."},
+    {"Cluster", "node_id",
+     "Two running nodes have the same id, because a data directory was copied, as with a machine image. The "
+     "cluster refuses the one that came later, and its /readyz answers 503.",
+     "Stop the node with the copy, empty its data directory, and start it again."},
+    {"Cluster", "other_cluster",
+     "This node has met a node of another cluster with the same cluster.name. Both clusters have sessions, "
+     "so they stay apart.",
+     "If a seed is wrong, correct it and restart that node. To merge the clusters, run `covey ctl cluster "
+     "join IP:PORT` on a node of the one whose clients may be disconnected."},
     {"Cluster", "session_copies",
      "Some persistent sessions have fewer than three up-to-date replicas, so another failure could make them "
      "unavailable. A cluster of two nodes always has this alarm.",

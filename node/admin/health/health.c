@@ -2,8 +2,8 @@
 #include "node/admin/health/health.h"
 
 #include "node/admin/kit/replication_view.h"
-#include "node/io/access/acl_file.h"
 #include "node/io/access/authn.h"
+#include "node/io/access/acl_file.h"
 #include "node/io/devices/registry.h"
 #include "proto/base/check.h"
 
@@ -109,7 +109,9 @@ static void mesh_judge(const struct mesh_info *info, struct health *h)
     const struct mesh_peer_info *behind = peer_behind(info);
     if (info->is_draining)
         not_ready(h, "its clients are being moved to other nodes");
-    if (info->is_ready)
+    if (info->is_held)
+        not_ready(h, "its cluster is being merged into another one");
+    if (info->is_ready || info->clone.is_first)
         return;
     if (info->self.state == MEMBER_LEFT)
         not_ready(h, "it has left the cluster");
@@ -137,12 +139,29 @@ static void seeds_judge(const struct mesh_info *info, struct health *h)
     }
 }
 
+static void identity_judge(const struct mesh_info *info, struct health *h)
+{
+    char text[NET_ADDR_TEXT_N];
+    if (info->strangers_n)
+        found(h, (struct health_finding){.alarm = "other_cluster"},
+              "The node at %s belongs to another cluster. Both have sessions, so they refuse each other",
+              net_addr_text(text, &info->strangers[0]));
+    if (info->clone.addr.port)
+        found(h,
+              (struct health_finding){.alarm = "node_id",
+                                      .not_ready = info->clone.is_first ? "another node has its id" : NULL},
+              info->clone.is_first ? "The node at %s has the id of this one, and was there first"
+                                   : "The node at %s has the id of this one, and is refused",
+              net_addr_text(text, &info->clone.addr));
+}
+
 static void cluster_judge(const struct cluster_view_ops *view, struct health *h)
 {
     struct mesh_info info;
     if (cluster_view_info(view, &info)) {
         mesh_judge(&info, h);
         seeds_judge(&info, h);
+        identity_judge(&info, h);
     } else {
         not_ready(h, "the node is stopping");
     }

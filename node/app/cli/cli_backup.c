@@ -30,6 +30,7 @@ static char partial[PATH_MAX];
 
 struct run {
     const char *path;
+    bool is_quiet;
     FILE *answer;
     struct dump_writer out;
     struct transfer_counts counts;
@@ -165,6 +166,8 @@ static bool whole_report(struct run *r, struct bytes warnings)
     if (!output_finish(r))
         return false;
     progress_end(&r->progress);
+    if (r->is_quiet)
+        return true;
     progress_summary(partial[0] ? stdout : stderr, "Backed up", r->bytes, &r->counts);
     fflush(stdout);
     fwrite(warnings.p, 1, warnings.n, stderr);
@@ -232,9 +235,9 @@ static void priority_lower(void)
         syscall(SYS_sched_setattr, 0, &attr, 0);
 }
 
-int cli_backup(const struct config *conf, const char *path, const char *passphrase_file)
+static int backup_run(const struct config *conf, const char *path, const char *passphrase_file, bool is_quiet)
 {
-    struct run r = {.path = path};
+    struct run r = {.path = path, .is_quiet = is_quiet};
     CHECK(sodium_init() >= 0);
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN);
@@ -248,4 +251,14 @@ int cli_backup(const struct config *conf, const char *path, const char *passphra
         fclose(r.answer);
     free(r.entry);
     return !is_whole;
+}
+
+int cli_backup(const struct config *conf, const char *path, const char *passphrase_file)
+{
+    return backup_run(conf, path, passphrase_file, false);
+}
+
+int cli_backup_sessions(const struct config *conf, const char *path)
+{
+    return backup_run(conf, path, NULL, true);
 }

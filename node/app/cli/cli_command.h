@@ -60,8 +60,15 @@ int cli_config(const struct cli *cli);
 /* cli_ctl.c */
 int cli_ctl(const struct cli *cli);
 void cli_ctl_fail(const struct config *conf, enum err e); /* says why ctl_call() has failed */
+/* As ctl_call(). *text is the caller's to free, also after an error. */
+MUST_USE enum err cli_ctl_text(const struct config *conf, const char *const *words, size_t n, char **text,
+                               int *status);
+/* cli_join.c */
+int cli_join(const struct config *conf, const char *address);
 /* cli_backup.c; passphrase_file may be NULL */
 int cli_backup(const struct config *conf, const char *path, const char *passphrase_file);
+/* A backup of which only the sessions will be used: it reports nothing but a failure. */
+int cli_backup_sessions(const struct config *conf, const char *path);
 /* cli_restore.c */
 int cli_restore(const struct cli *cli);
 int cli_verify_backup(const struct cli *cli);

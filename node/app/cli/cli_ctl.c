@@ -47,6 +47,16 @@ void cli_ctl_fail(const struct config *conf, enum err e)
     }
 }
 
+enum err cli_ctl_text(const struct config *conf, const char *const *words, size_t n, char **text, int *status)
+{
+    size_t size = 0;
+    FILE *answer = open_memstream(text, &size);
+    CHECK(answer);
+    const enum err e = ctl_call(conf->node.ctl_socket, words, n, CTL_SILENCE_MAX_MS, answer, status);
+    CHECK(fclose(answer) == 0);
+    return e;
+}
+
 enum { FILES_MAX = 2 }; /* of export and import: the backup and its passphrase */
 
 /* The node works in another folder: files of export and import are named from the root for it. False: a name
@@ -90,24 +100,23 @@ static const char *const *words_sent(const struct config *conf, const char **own
  * node of an earlier release does not know the question, and nothing is written. */
 static bool aside_print(const struct config *conf, const char *const *words, size_t n, const char *heading)
 {
-    char *text = NULL;
-    size_t size = 0;
+    char *text;
     int status = 1;
-    FILE *answer = open_memstream(&text, &size);
-    if (!answer)
-        return false;
-    enum err e = ctl_call(conf->node.ctl_socket, words, n, CTL_SILENCE_MAX_MS, answer, &status);
-    bool has_text = fclose(answer) == 0 && e == OK && status == 0 && size;
+    const bool has_text = cli_ctl_text(conf, words, n, &text, &status) == OK && status == 0 && *text;
     if (has_text)
         fprintf(stderr, "%s%s", heading, text);
     free(text);
     return has_text;
 }
 
-static bool join_confirm(const struct config *conf, const char *const *words, size_t n)
+static bool is_join(const char *const *words, size_t n)
 {
-    if (n != 3 || strcmp(words[0], "cluster") != 0 || strcmp(words[1], "join") != 0)
-        return true;
+    return n == 3 && strcmp(words[0], "cluster") == 0 && strcmp(words[1], "join") == 0 &&
+           !command_asks_for_help(words, (uint32_t)n);
+}
+
+static bool join_confirm(const struct config *conf, const char *const *words)
+{
     const char *const preview[] = {words[0], words[1], words[2], "--dry-run"};
     return !aside_print(conf, preview, array_len(preview), "") || cli_ask("This joins the two clusters.");
 }
@@ -124,13 +133,9 @@ static void pending_print(const struct config *conf, const char *const *words, s
  * be of another version. */
 static enum err misuse_send(const struct config *conf, const char *const *words, size_t n, int *status)
 {
-    char *text = NULL;
-    size_t size = 0;
-    FILE *answer = open_memstream(&text, &size);
-    CHECK(answer);
-    enum err e = ctl_call(conf->node.ctl_socket, words, n, CTL_SILENCE_MAX_MS, answer, status);
-    CHECK(fclose(answer) == 0);
-    fwrite(text, 1, size, *status == 1 ? stderr : stdout);
+    char *text;
+    const enum err e = cli_ctl_text(conf, words, n, &text, status);
+    fputs(text, *status == 1 ? stderr : stdout);
     free(text);
     return e;
 }
@@ -143,7 +148,9 @@ static int words_run(const struct config *conf, const char *const *words, size_t
         return cli_backup(conf, words[1], n > 2 ? words[2] : NULL);
     if (cli_listing_run(conf, words, n, &status))
         return status;
-    if (!cli_confirm(conf, words, &n) || !join_confirm(conf, words, n))
+    if (is_join(words, n))
+        return join_confirm(conf, words) ? cli_join(conf, words[2]) : 1;
+    if (!cli_confirm(conf, words, &n))
         return 1;
     enum err e = command_is_misused(words, (uint32_t)n)
                      ? misuse_send(conf, words, n, &status)

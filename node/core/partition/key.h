@@ -4,7 +4,7 @@
 
 /* The key of the hash that assigns client ids to partitions. A new cluster derives it from cluster.name.
  * Each node stores the key once it has replicas, so that the name may change afterwards. A node without a
- * stored key adopts that of its peers (mesh_conf.on_partition_key). */
+ * stored key adopts that of its peers (mesh_conf.restart). */
 
 #include "proto/base/bytes.h"
 #include "proto/base/err.h"

@@ -23,6 +23,11 @@ enum err partition_key_load(struct partition_key *out, struct store *store)
     return e;
 }
 
+void partition_key_put(struct store_batch *b, const struct partition_key *key)
+{
+    store_batch_put(b, STORE_META, bytes_str(KEY_ROW), bytes_of(key->b, sizeof key->b));
+}
+
 void partition_key_store(struct shard *sh, void *unused)
 {
     const struct partition_key *key = &sh->node->conf.partitions.key;

@@ -292,8 +292,9 @@ static struct run *next_due(struct shard *sh, struct bytes *record)
 static bool may_publish(const struct shard *sh)
 {
     const struct partitions *all = sh->partitions;
-    return !all || (!mirror_is_in_doubt(sh) && source_has_room(&all->local) &&
-                    !(partitions_unknown(all, &sh->node->peers) & ~all->was_local));
+    return !all ||
+           (!mirror_is_in_doubt(sh) && source_has_room(&all->local) && !peers_is_held(&sh->node->peers) &&
+            !(partitions_unknown(all, &sh->node->peers) & ~all->was_local));
 }
 
 /* Begins the next ones, as many as may be under way. */

@@ -19,7 +19,8 @@ static bool has_only_copies(const struct shard *sh)
     return sh->partitions && (sh->partitions->local.bytes || mirror_is_behind(sh));
 }
 
-static void conns_move(struct shard *sh, const struct drain_step *d)
+/* Returns whether it has found a client. */
+static bool conns_move(struct shard *sh, const struct drain_step *d)
 {
     uint32_t n = 0;
     list_each_safe (l, &sh->conns) {
@@ -27,16 +28,18 @@ static void conns_move(struct shard *sh, const struct drain_step *d)
         if (c->is_tunnel || (c->state != CONN_OPEN && c->state != CONN_EDGE))
             continue;
         if (n++ == d->clients)
-            return;
+            break;
         COUNT(sh, CLIENT_MOVED);
         conn_redirect(c, d->reference);
     }
+    return n > 0;
 }
 
 void drain_step(struct shard *sh, void *arg)
 {
     struct drain_step *d = arg;
-    conns_move(sh, d);
-    d->left = sh->sessions.n + edges_count(sh) + has_only_copies(sh);
+    const bool had_clients = conns_move(sh, d);
+    d->left = (peers_is_held(&sh->node->peers) ? had_clients : sh->sessions.n) + edges_count(sh) +
+              has_only_copies(sh);
     shard_mesh_call(sh, d->done, free, d);
 }

@@ -29,7 +29,8 @@ struct peers {
     uint32_t link_changes; /* links that have ended or begun: clients may have been elsewhere unheard */
     uint32_t missed; /* peers of which nothing has been heard since our start, and that may be starting too */
     uint64_t absent; /* peers without a link */
-    uint32_t is_draining;       /* clients are told to go to another node */
+    uint32_t is_draining; /* clients are told to go to another node */
+    uint32_t is_held;     /* and no message is taken: the sessions are being copied to another cluster */
     uint64_t owed_n[PEERS_MAX]; /* messages that an earlier release has kept for the peer, see old_debts.h */
     uint64_t owed_bytes[PEERS_MAX];
     uint64_t sent[PEERS_MAX],
@@ -68,6 +69,10 @@ static inline uint64_t peers_wanting(const struct peers *p, uint64_t slots)
 static inline uint32_t peers_link_changes(const struct peers *p)
 {
     return __atomic_load_n(&p->link_changes, __ATOMIC_RELAXED);
+}
+static inline bool peers_is_held(const struct peers *p)
+{
+    return __atomic_load_n(&p->is_held, __ATOMIC_ACQUIRE) != 0;
 }
 static inline bool peers_any(const struct peers *p)
 {

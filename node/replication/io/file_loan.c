@@ -60,3 +60,16 @@ void file_rows_end(struct store_reader *rows)
     store_look_end(rows);
     store_close(view);
 }
+
+bool file_has_sessions(struct store *file, uint32_t partitions)
+{
+    bool is_found = false;
+    for (uint32_t i = 0; i < partitions && !is_found; i++) {
+        struct store_walk w = {.table = STORE_SESSIONS};
+        const enum err e = file_rows_begin(&w.reader, file, i);
+        is_found = e == OK ? store_walk_next(&w) : e != ERR_CLOSED;
+        if (e == OK)
+            file_rows_end(w.reader);
+    }
+    return is_found;
+}

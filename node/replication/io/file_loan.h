@@ -25,4 +25,7 @@ void file_loan_end(struct file_loan *l);
 MUST_USE enum err file_rows_begin(struct store_reader **out, struct store *file, uint32_t partition);
 void file_rows_end(struct store_reader *rows);
 
+/* Whether a copy in the store has a session. Rows that cannot be read may have one. */
+bool file_has_sessions(struct store *file, uint32_t partitions);
+
 #endif

@@ -1,46 +1,62 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The replicated store of a node that starts without a cluster. */
+/* The replicated store of a node that starts without its cluster: alone, or as a member of another one. */
+#include "cluster/raft/io/volume.h"
 #include "node/replication/io/file_loan.h"
 #include "node/replication/io/replication.h"
 #include "proto/base/log.h"
-#include "storage/walk.h"
 
 #include <limits.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
-/* Rows that cannot be read may have sessions. */
-static bool has_sessions(struct store *file)
+static const char *dir_of(char out[PATH_MAX], const struct replication_conf *conf)
 {
-    bool is_found = false;
-    for (uint32_t i = 0; i < REPLICATION_PARTITIONS && !is_found; i++) {
-        struct store_walk w = {.table = STORE_SESSIONS};
-        const enum err e = file_rows_begin(&w.reader, file, i);
-        is_found = e == OK ? store_walk_next(&w) : e != ERR_CLOSED;
-        if (e == OK)
-            file_rows_end(w.reader);
-    }
+    snprintf(out, PATH_MAX, "%s/replicated", conf->data_dir);
+    return out;
+}
+
+bool replication_is_new(const struct replication_conf *conf)
+{
+    char dir[PATH_MAX];
+    return access(dir_of(dir, conf), F_OK) != 0;
+}
+
+bool replication_has_sessions(const struct replication_conf *conf)
+{
+    char dir[PATH_MAX];
+    struct store *file;
+    if (replication_is_new(conf))
+        return false;
+    if (store_open_lmdb(&file, &(struct store_conf){dir_of(dir, conf), STORE_SYNC_ALWAYS, 0,
+                                                    conf->map_bytes_max, conf->cluster.log}) != OK)
+        return true;
+    const bool is_found = file_has_sessions(file, REPLICATION_PARTITIONS);
+    store_close(file);
     return is_found;
 }
 
 enum err replication_check_unused(const struct replication_conf *conf)
 {
     char dir[PATH_MAX], shown[LOG_ESCAPED_MAX];
-    struct store *file;
-    snprintf(dir, sizeof dir, "%s/replicated", conf->data_dir);
-    if (access(dir, F_OK) != 0)
+    if (!replication_has_sessions(conf))
         return OK;
-    const enum err e = store_open_lmdb(
-        &file, &(struct store_conf){dir, STORE_SYNC_ALWAYS, 0, conf->map_bytes_max, conf->cluster.log});
-    const bool is_used = e != OK || has_sessions(file);
-    if (e == OK)
-        store_close(file);
-    if (is_used)
-        LOG(conf->cluster.log, LOG_ERROR,
-            "store has sessions of a cluster dir=\"%s\" what=\"a single node would not find them. Start it "
-            "with its cluster settings, run "
-            "covey ctl backup, and restore that into an empty data directory. To give the sessions up, "
-            "delete this directory\"",
-            log_escape(shown, bytes_str(dir)));
-    return is_used ? ERR_EXISTS : OK;
+    LOG(conf->cluster.log, LOG_ERROR,
+        "store has sessions of a cluster dir=\"%s\" what=\"a single node would not find them. Start it "
+        "with its cluster settings, run covey ctl backup, and restore that into an empty data directory. To "
+        "give the sessions up, delete this directory\"",
+        log_escape(shown, bytes_str(dir_of(dir, conf))));
+    return ERR_EXISTS;
+}
+
+enum err replication_set_aside(const struct replication_conf *conf)
+{
+    char dir[PATH_MAX];
+    const struct volume_conf volume = {.log = conf->cluster.log, .dir = dir_of(dir, conf)};
+    enum err e = OK;
+    if (replication_has_sessions(conf))
+        e = volume_set_aside(&volume);
+    else
+        store_lmdb_remove(dir);
+    return e == OK && mkdir(dir, 0700) != 0 ? ERR_IO : e;
 }

@@ -22,7 +22,6 @@
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 enum { PARTITIONS = REPLICATION_PARTITIONS, LOOK_MS = 100, BLOB_BYTES = 4096 };
 
@@ -43,7 +42,8 @@ struct replication {
     struct leads leads;
     struct latch *handed_over; /* who waits for that, until hand_over_until_ms; NULL: nobody */
     uint64_t hand_over_until_ms;
-    bool is_asking; /* the cluster thread, for the members */
+    bool is_asking;         /* the cluster thread, for the members */
+    struct cluster_tag tag; /* by this node's store; the cluster thread reads it while it is asked */
     bool is_stopping;
     bool is_key_checked;
     struct partition_outage outage; /* as the shards were last told */
@@ -135,6 +135,7 @@ static void news_tell(struct mesh *m, void *replication)
 {
     struct replication *r = replication;
     struct cluster_news *news = mem_alloc(sizeof *news);
+    mesh_tag_merge(m, r->tag);
     mesh_info(m, &news->mesh);
     struct cluster_io_stats stats;
     cluster_io_stats(r->cluster, &stats);
@@ -191,6 +192,10 @@ static void news_take(struct replication *r, const struct cluster_news *news)
         if (key_check(&r->conf.key, PARTITIONS, host_store(r->host), r->log))
             io_call(r->io, 0, partition_key_store, NULL);
     }
+    if (host_node(r->host))
+        r->tag = (struct cluster_tag){multiraft_founded_ms(host_node(r->host)),
+                                      info->tag.has_sessions ||
+                                          file_has_sessions(host_store(r->host), PARTITIONS)};
     const struct partition_outage outage = survey_outage(&s);
     outage_tell(r, &outage);
     pthread_mutex_lock(&r->status_lock);
@@ -360,11 +365,6 @@ enum err replication_new(struct replication **out, struct partition_conf *partit
     return OK;
 }
 
-bool replication_is_new(const struct replication *r)
-{
-    return r && access(r->dir, F_OK) != 0;
-}
-
 void replication_share_port(struct replication *r, struct cluster_io_conf *cluster)
 {
     cluster->take_raft = r ? on_accept : NULL;
@@ -391,6 +391,7 @@ static enum err host_start(struct replication *r)
     conf.raft.groups = PARTITIONS;
     conf.raft.notice_ms = HANDOVER_NOTICE_MS;
     conf.raft.expect = MULTIRAFT_NO_FOUNDING;
+    conf.raft.is_founded = r->conf.is_founded;
     return host_new(&r->host, &conf);
 }
 

@@ -7,7 +7,7 @@
  *
  * The functions are called once each, in the order of this file.
  *
- * All functions but the first do nothing for NULL, which a single node has. */
+ * The functions with a struct replication do nothing for NULL, which a single node has. */
 
 #include "cluster/io/cluster_io.h"
 #include "node/core/partition/status.h"
@@ -28,16 +28,22 @@ struct replication_conf {
     uint64_t takeover_ms; /* see struct partition_conf */
     bool has_rounds;      /* see rounds.h */
     bool serves_without_majority;
+    bool is_founded; /* the node has moved to a cluster whose partitions exist */
 };
 
 /* For a node without a cluster, in place of all the rest. ERR_EXISTS, logged: its directory has replicated
  * sessions. */
 MUST_USE enum err replication_check_unused(const struct replication_conf *conf);
+/* Whether this data directory has never had a replicated store. */
+bool replication_is_new(const struct replication_conf *conf);
+/* These two are for a node that moves to another cluster, before replication_new(). Rows that cannot be read
+ * count as sessions. */
+bool replication_has_sessions(const struct replication_conf *conf);
+/* Leaves an empty folder. Replicas with sessions are kept beside it. */
+MUST_USE enum err replication_set_aside(const struct replication_conf *conf);
 /* The objects in conf outlive the replication. Fills *partitions for node_new(). */
 MUST_USE enum err replication_new(struct replication **out, struct partition_conf *partitions,
                                   const struct replication_conf *conf);
-/* Whether this data directory has never had a replicated store. */
-bool replication_is_new(const struct replication *r);
 /* Has the cluster's port pass on Raft's connections. Before cluster_io_new(). */
 void replication_share_port(struct replication *r, struct cluster_io_conf *cluster);
 /* The workers and the cluster thread run. */

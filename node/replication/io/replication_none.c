@@ -17,6 +17,18 @@ enum err replication_check_unused(const struct replication_conf *conf)
     return ERR_EXISTS;
 }
 
+bool replication_has_sessions(const struct replication_conf *conf)
+{
+    (void)conf;
+    return false;
+}
+
+enum err replication_set_aside(const struct replication_conf *conf)
+{
+    (void)conf;
+    return ERR_INVALID;
+}
+
 enum err replication_new(struct replication **out, struct partition_conf *partitions,
                          const struct replication_conf *conf)
 {
@@ -29,9 +41,9 @@ enum err replication_new(struct replication **out, struct partition_conf *partit
     return ERR_INVALID;
 }
 
-bool replication_is_new(const struct replication *r)
+bool replication_is_new(const struct replication_conf *conf)
 {
-    (void)r;
+    (void)conf;
     return false;
 }
 

@@ -275,7 +275,7 @@ static void a_node_can_leave(void **state)
     fake_fill();
     SAYS(0,
          "Leave the cluster successfully.\n"
-         "The node serves its clients alone until it is started again.\n",
+         "The node serves only clients with clean sessions until it is started again.\n",
          "leave");
     assert_true(fake.has_left);
 }

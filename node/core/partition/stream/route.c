@@ -98,7 +98,9 @@ static const char *obstacle_of(const struct shard *sh, const struct publication 
 {
     const struct partitions *all = sh->partitions;
     const char *why = NULL;
-    if (unlikely(unknown & ~(all->was_local | all->outage.is_unknown)) && !(p->by && p->by->partition))
+    if (unlikely(peers_is_held(&sh->node->peers)))
+        why = "The cluster is being merged into another one";
+    else if (unlikely(unknown & ~(all->was_local | all->outage.is_unknown)) && !(p->by && p->by->partition))
         why = "A partition has no leader, so its subscribers are not known";
     return why && (p->conn || p->pending) && !publication_hops(p->origin) ? why : NULL;
 }

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_ADMIN_COMMAND_COMMAND_CLUSTER_H
+#define COVEY_ADMIN_COMMAND_COMMAND_CLUSTER_H
+
+/* What the commands of `covey ctl cluster` share, among themselves and with node/app/cli/cli_join.c. */
+
+#include "node/admin/command.h"
+
+struct mesh;
+
+#define JOIN_DONE_TEXT "Join the cluster successfully.\n"
+/* Ends a join for which the command line has held all nodes, and has written CLUSTER_MERGE_FILE. */
+#define JOIN_MERGE_WORD "--merge"
+enum { JOIN_NEEDS_MERGE = 3 /* the status of a join, when both clusters have sessions */ };
+
+/* Runs fn on the cluster thread. False, said: there is nobody to ask. */
+bool cluster_ask(struct call *c, void (*fn)(struct mesh *m, void *arg), void *arg);
+void cluster_status_put(struct call *c);
+/* A number from 1 to `most`. */
+bool cluster_number_read(const char *text, unsigned long most, uint32_t *out);
+
+void command_join(struct call *c);
+void command_hold(struct call *c);
+
+#endif
