@@ -14,7 +14,7 @@ enum { SURVEY_MEET_MS = 3000 };
 struct survey_member {
     const char *name;
     uint64_t key;            /* among Raft's members */
-    struct net_addr address; /* port 0: it is not to be dialled */
+    struct net_addr address; /* port 0: Raft has no link to it */
     bool is_linked, is_dead;
     bool has_left;    /* it may still run, but is about to stop */
     bool is_old;      /* when it was last linked, it ran a release without partitions */

@@ -5,7 +5,8 @@
 #include "proto/base/check.h"
 #include "proto/rpc/version.h"
 
-/* A node of an older release would take Raft's connections for attacks, and is not dialled. */
+/* Raft links only to a member whose greeting has been accepted since this start: another one may be of
+ * another cluster by now. A node of an older release would take Raft's connections for attacks. */
 static struct survey_member member_of(const struct mesh_peer_info *p, uint64_t started_ms, uint64_t now_ms)
 {
     const uint64_t since_ms = p->member.since_ms > started_ms ? p->member.since_ms : started_ms;

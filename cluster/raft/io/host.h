@@ -15,7 +15,7 @@ struct event_base;
 /* A member's name decides its placement, so it should outlive the member's disk and address. */
 struct host_member {
     const char *name;
-    struct net_addr address; /* port 0: not known */
+    struct net_addr address; /* port 0: not known, and there is no link */
 };
 
 struct host_conf {

@@ -102,7 +102,7 @@ static bool on_greeting(struct link *link, struct bytes frame)
 {
     struct links *l = link->links;
     struct link *old = frame.n == GREETING_BYTES ? link_find(l, be64_get(frame.p)) : NULL;
-    if (!old || be64_get(frame.p + 8) != l->conf.self)
+    if (!old || !old->target.address.port || be64_get(frame.p + 8) != l->conf.self)
         return false;
     link->target = old->target;
     l->strangers--;

@@ -16,7 +16,7 @@ struct event_base;
 
 struct link_target {
     uint64_t member;
-    struct net_addr address; /* port 0: it is not dialled */
+    struct net_addr address; /* port 0: it is neither dialled nor accepted */
 };
 
 struct links_conf {
