@@ -29,6 +29,7 @@ void identity_init(struct mesh *m)
 {
     m->start = hash_u64(m->conf.seed, 13) | 1;
     m->cluster_id = m->conf.cluster_id;
+    m->merging_met_ms = m->cluster_id.has_moved ? m->now_ms : 0; /* its former peers may have yet to follow */
     members_tag_merge(m->members, m->cluster_id.tag);
 }
 

@@ -240,6 +240,8 @@ class Joining(UsersCase):
             until(lambda: all(self.bans(node) == {f"pair{len(pairs)}-{i}" for i in range(2)} for node in pairs[-1]), WAIT, "bans")
         all_nodes = [node for pair in pairs for node in pair]
         self.assertEqual(pairs[1][0].cli("ctl", "cluster", "join", pairs[0].addresses[0]).returncode, 0)
+        for node in pairs[1]:       # they have started again
+            node.wait_ready()
         self.open = [Api(port) for port in ports]
         self.comes(lambda: self.logins("admin", "of pair 1", range(4)), [200] * 4)
         until(lambda: all(self.bans(node) == {"pair1-0", "pair1-1"} for node in all_nodes), WAIT,

@@ -95,12 +95,13 @@ static bool join_wait(struct call *c)
     struct mesh_info info;
     if (!cluster_info(c, &info))
         return false;
-    if (is_linked(&info, &c->waiting.addr)) {
+    const bool is_late = mono_ms() >= c->waiting.until_ms + (info.awaits_merge ? RESTART_MS : 0);
+    if (is_linked(&info, &c->waiting.addr) && (is_late || !info.awaits_merge || !absent_find(&info))) {
         text_add(&c->out, JOIN_DONE_TEXT);
         cluster_status_put(c);
     } else if (is_stranger(&info, &c->waiting.addr)) {
         merge_offer(c, &info);
-    } else if (mono_ms() >= c->waiting.until_ms + (info.awaits_merge ? RESTART_MS : 0)) {
+    } else if (is_late) {
         c->status = 1;
         text_printf(&c->out, "No node with the address %s has answered yet; this one goes on trying.\n",
                     net_addr_text(text, &c->waiting.addr));
