@@ -38,7 +38,7 @@ enum err cluster_id_load(struct cluster_id *out, struct store *store)
                                    .has_backup = flags & HAS_BACKUP};
     }
     store_look_end(reader);
-    return e == ERR_NOTFOUND ? OK : e;
+    return e == ERR_NOTFOUND || e == ERR_CORRUPT ? OK : e;
 }
 
 void cluster_id_put(struct store_batch *b, const struct cluster_id *c)

@@ -25,7 +25,7 @@ struct cluster_id {
 /* In the data directory. */
 #define CLUSTER_MERGE_FILE "merge.backup"
 
-/* A store without the record gives zeros. */
+/* A record that is missing or damaged gives zeros: the replicas tell the id again. */
 MUST_USE enum err cluster_id_load(struct cluster_id *out, struct store *store);
 void cluster_id_put(struct store_batch *b, const struct cluster_id *c);
 /* For MAIL_CALL, with a struct cluster_id that is freed. */
