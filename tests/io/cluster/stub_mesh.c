@@ -173,6 +173,12 @@ void mesh_on_dial_failed(struct mesh *m, const struct net_addr *to, bool is_refu
     m->dials_failed++;
 }
 
+bool mesh_has_other_start(struct mesh *m, const struct node_id *id, uint64_t epoch)
+{
+    (void)m, (void)id, (void)epoch;
+    return false;
+}
+
 void mesh_on_datagram(struct mesh *m, const struct net_addr *from, struct bytes d)
 {
     uint32_t n = d.n < sizeof m->datagram_last - 1 ? d.n : (uint32_t)sizeof m->datagram_last - 1;
