@@ -175,7 +175,8 @@ static void json_begins_as_emqx_has_it(void **state)
     info.peers_n = 1;
     text_is(
         json_put_line, &info,
-        "{\"stopped_nodes\":[\"covey@n3\"],\"running_nodes\":[\"covey@n1\"],\"cluster\":\"covey\","
+        "{\"stopped_nodes\":[\"covey@n3\"],\"running_nodes\":[\"covey@n1\"],\"cluster\":\"covey\",\"cluster_"
+        "id\":\"\",\"has_sessions\":false,"
         "\"ready\":true,\"health\":0,\"routes\":5,\"route_seq\":17,\"clients_arbitrated\":12,"
         "\"draining\":false,\"drain_left\":0,\"partitions\":0,\"sessions_merged\":0,\"last_partition\":\"\","
         "\"members\":[{\"name\":\"covey@n1\",\"id\":\"01000000000000000000000000000000\",\"epoch\":3,"
