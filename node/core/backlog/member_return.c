@@ -114,12 +114,14 @@ void members_end(struct session *s, struct conn *c)
     }
 }
 
-static bool holds_jobs(const struct group_member *m)
+/* is_sent: only those count that the worker has been sent. */
+static bool holds_jobs(const struct group_member *m, bool is_sent)
 {
     const struct sendq *q = m->session->q;
     for (uint64_t seq = q ? sendq_low(q) : 0; q && seq < q->win.end; seq++) {
         const struct slot *slot = ring_at(&q->win, seq);
-        if (slot->is_job && slot->ids.job.member == m->number && slot->state != SLOT_DONE)
+        if (slot->is_job && slot->ids.job.member == m->number && slot->state != SLOT_DONE &&
+            (!is_sent || seq < q->sent))
             return true;
     }
     return false;
@@ -131,7 +133,7 @@ static bool holds_only_revoked(struct group_member *m)
 {
     const struct shard *sh = m->session->shard;
     const struct group_settings *set = group_settings_find(sh->settings, backlog_id_read(member_id(m)).group);
-    if (set && set->ack_timeout_ms && holds_jobs(m) && sh->now_ms >= sh->patience_ms)
+    if (set && set->ack_timeout_ms && holds_jobs(m, true) && sh->now_ms >= sh->patience_ms)
         return sh->now_ms - m->quiet_ms >= 2 * set->ack_timeout_ms + REVOKED_MARGIN_MS;
     m->quiet_ms = sh->now_ms;
     return false;
@@ -156,7 +158,7 @@ static void member_look(struct group_member *m)
     m->done_at_look = done;
     if (m->sub)
         member_wake(m);
-    else if (!holds_jobs(m))
+    else if (!holds_jobs(m, false))
         member_free(m, s->conn);
 }
 
