@@ -85,11 +85,26 @@ static void end_send(struct edge *e)
     SEND(e->shard, &e->end, end, .conn_end = e->conn_end, .drops_will = e->drops_will);
 }
 
+/* A local session would not be read yet (awaits_routes). So its DISCONNECT would lose to the client's next
+ * CONNECT, and its will would be published. The wait does not count as one for the leader. */
+static bool waits_for_routes(struct edge *e)
+{
+    struct shard *sh = e->shard;
+    if (!sh->partitions->awaits_routes || e->state != EDGE_ASKING || !e->conn)
+        return false;
+    const struct connect k = connect_of(e);
+    const uint64_t deadline_ms = sh->now_ms + sh->node->conf.partitions.claim_ms;
+    if (intent_of(e->conn, &k) == INTENT_OPEN)
+        return false;
+    e->deadline_ms = deadline_ms > e->deadline_ms ? deadline_ms : e->deadline_ms;
+    return true;
+}
+
 static void tunnel_try(struct edge *e)
 {
     struct shard *sh = e->shard;
     uint32_t peer = leader_link(sh, e->partition);
-    if (e->end.id || peer == LINKS ||
+    if (e->end.id || waits_for_routes(e) || peer == LINKS ||
         (e->state == EDGE_ASKING && importer_holds_back(sh, session_id(e->proxy))))
         return;
     e->decides = link_has_verdicts(sh->partitions, peer);
