@@ -79,6 +79,7 @@ covey_library(NAME node_core SOURCES
   partition/key.c
   partition/key_store.c
   partition/cluster_id.c
+  partition/shared_filters.c
   partition/parts.c
   partition/message.c
   partition/stream/outbox.c

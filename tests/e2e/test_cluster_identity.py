@@ -6,7 +6,7 @@ import shutil
 
 import harness
 from cluster import Cluster
-from harness import Node, until
+from harness import Node, until, wire
 from partitions import PartitionCase
 
 REFUSE = {"cluster.without_majority": "refuse"}
@@ -38,7 +38,7 @@ class IdentityCase(PartitionCase):
             client = self.stored(node, f"{prefix}{n}")
             self.assertTrue(client.connack.session_present, f"{prefix}{n}")
             self.assertEqual([client.recv_publish(f"{prefix}/news", timeout=30).payload for _ in range(2)], [bytes(5000), b"second"])
-            client.barrier()
+            client.expect_nothing()
             client.disconnect()
 
     def await_healthy(self, *nodes: Node) -> None:
@@ -238,8 +238,10 @@ class Leaving(IdentityCase):
         nodes = self.founded("n", 3)
         absent = self.stored(nodes[0], "absent")
         absent.subscribe("t", qos=1)
+        absent.subscribe("$share/workers/jobs/#", qos=1)
         absent.disconnect()
-        for node in nodes:
+        nodes[0].stop()
+        for node in nodes[1:]:
             node.kill()
         nodes[0].start()
         until(lambda: "no_quorum" in nodes[0].ask("alarms"), 60, nodes.log)
@@ -248,6 +250,20 @@ class Leaving(IdentityCase):
         for qos in (1, 2):
             publisher.publish("t", bytes([qos]), qos=qos)
             self.assertEqual(subscriber.recv_publish("t").payload, bytes([qos]))
+        publisher.publish("jobs/1", qos=1, expect=(0x80,))
         nodes.start([1, 2])
         absent = self.stored(nodes[1], "absent")
         self.assertEqual([absent.recv_publish("t", timeout=30).payload for _ in range(2)], [b"\1", b"\2"])
+
+    def test_a_disconnect_just_after_the_start_is_read_before_the_next_connect(self) -> None:
+        nodes = self.founded("n", 3)
+        for node in nodes:
+            node.stop()
+        nodes[0].start()
+        for _ in range(2):
+            client = self.connected(nodes[0], "lamp", connect={"will": wire.Will("will", b"gone", 0, True)}, timeout=30)
+            client.send(wire.disconnect())
+        client.expect_closed(timeout=30)
+        reader = self.connected(nodes[0], timeout=30)
+        reader.subscribe("will")
+        reader.expect_nothing()

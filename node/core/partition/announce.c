@@ -202,15 +202,21 @@ static bool route_take(struct cursor *c, struct route_change *out)
     return is_whole && out->filter.n && (size_t)out->filter.n + out->group.n <= UINT16_MAX;
 }
 
-static void routes_take(struct node *n, const struct shard_message *m)
+static void routes_take(struct shard *sh, const struct shard_message *m)
 {
+    struct node *n = sh->node;
     struct cursor c = cursor_of(m->routes.routes);
     const uint64_t bit = 1ull << m->routes.partition;
     const bool is_snapshot = m->kind == MESSAGE_ROUTES;
     const bool has_old = is_snapshot && !(peers_get(&n->peers.partitions_unknown) & bit);
     struct route_change r;
-    while (route_take(&c, &r))
+    if (is_snapshot)
+        shared_filters_reset(sh, m->routes.partition);
+    while (route_take(&c, &r)) {
         routes_partition_change(n->routes, m->routes.partition, &r, has_old);
+        if (r.group.n && !r.is_gone)
+            shared_filters_add(sh, m->routes.partition, r.filter);
+    }
     if (has_old)
         routes_partition_sweep(n->routes, m->routes.partition);
     if (__atomic_fetch_and(&n->peers.partitions_unknown, ~bit, __ATOMIC_RELEASE) == bit)
@@ -230,7 +236,7 @@ bool announcement_take(struct shard *sh, const struct shard_message *m, struct l
     if (!is_known && !is_newer)
         return false;
     partition_clock_hear(sh, &out->lead, m->routes.time_ms);
-    routes_take(sh->node, m);
+    routes_take(sh, m);
     known->announced = out->announced = m->routes.announcement;
     REPLY(sh, m, routes_ack, .partition = partition, .announcement = m->routes.announcement);
     return is_newer;

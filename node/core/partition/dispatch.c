@@ -65,6 +65,7 @@ enum err partitions_load(struct shard *sh)
     if (e != OK)
         return e;
     clocks_load(sh, sh->reader);
+    shared_filters_load(&sh->partitions->shared_filters, sh->reader);
     e = source_load(&sh->partitions->local, sh->reader);
     store_read_end(sh->reader);
     return e;
@@ -81,6 +82,7 @@ void partitions_fini(struct shard *sh)
     interims_fini(sh);
     flushes_drop(sh, LINKS);
     source_fini(&all->local);
+    shared_filters_fini(&all->shared_filters);
     stream_marks_fini(sh, &all->marks);
     frames_post(sh);
     endpoints_fini(&all->send_queues);

@@ -93,6 +93,13 @@ void stream_move(struct source *s, struct publication *p, const struct destinati
         source_publish(s, p, &left, pick, true);
 }
 
+/* Whether the message may wait in the outbox for the partitions whose routes are not known. */
+static bool may_wait(const struct partitions *all, const struct publication *p, uint64_t unknown)
+{
+    return !(unknown & ~(all->was_local | all->outage.is_unknown)) &&
+           !shared_filters_match(&all->shared_filters, unknown & all->outage.is_unknown, p->m.topic);
+}
+
 /* Why the publisher has to send the message again, or NULL. Nobody would repeat what a rule republishes. */
 static const char *obstacle_of(const struct shard *sh, const struct publication *p, uint64_t unknown)
 {
@@ -100,7 +107,8 @@ static const char *obstacle_of(const struct shard *sh, const struct publication 
     const char *why = NULL;
     if (unlikely(peers_is_held(&sh->node->peers)))
         why = "The cluster is being merged into another one";
-    else if (unlikely(unknown & ~(all->was_local | all->outage.is_unknown)) && !(p->by && p->by->partition))
+    else if (unlikely(unknown & ~all->was_local) && !(p->by && p->by->partition) &&
+             !may_wait(all, p, unknown))
         why = "A partition has no leader, so its subscribers are not known";
     return why && (p->conn || p->pending) && !publication_hops(p->origin) ? why : NULL;
 }
