@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/core/partition/clock.h"
+#include "node/core/partition/shared_filters.h"
 #include "node/core/partition/state.h"
 #include "node/core/session/pending.h"
 #include "node/core/shard_i.h"

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "node/core/backlog/consumer.h"
+#include "node/core/partition/shared_filters.h"
 #include "node/core/partition/tunnel/ask.h"
 #include "node/core/partition/handover.h"
 #include "node/core/partition/blobs.h"
@@ -56,6 +57,7 @@ void partitions_init(struct shard *sh)
     list_init(&all->flushes);
     list_init(&all->interims);
     importer_init(sh);
+    shared_filters_init(sh);
     mirror_init(sh);
 }
 
@@ -65,7 +67,7 @@ enum err partitions_load(struct shard *sh)
     if (e != OK)
         return e;
     clocks_load(sh, sh->reader);
-    shared_filters_load(&sh->partitions->shared_filters, sh->reader);
+    shared_filters_load(sh, sh->reader);
     e = source_load(&sh->partitions->local, sh->reader);
     store_read_end(sh->reader);
     return e;
@@ -82,7 +84,7 @@ void partitions_fini(struct shard *sh)
     interims_fini(sh);
     flushes_drop(sh, LINKS);
     source_fini(&all->local);
-    shared_filters_fini(&all->shared_filters);
+    shared_filters_fini(sh);
     stream_marks_fini(sh, &all->marks);
     frames_post(sh);
     endpoints_fini(&all->send_queues);

@@ -6,15 +6,31 @@
 #include "node/core/shard_i.h"
 #include "proto/base/check.h"
 #include "proto/base/hash.h"
+#include "proto/base/mem.h"
 #include "proto/topic/topic.h"
 #include "storage/walk.h"
+
+#include <stdlib.h>
 
 #define SHARED_PREFIX "shared/"
 
 enum { PARTITION_KEY_N = sizeof SHARED_PREFIX, FILTER_KEY_N = PARTITION_KEY_N + 8 };
 
-void shared_filters_load(struct shared_filters *all, struct store_reader *reader)
+struct shared_filters {
+    uint64_t written[64]; /* hashes of rows: a route is announced again whenever a member comes or goes */
+    /* As at the node's start: */
+    uint64_t heard;        /* partitions, a bit each */
+    struct buffer filters; /* u8 partition | be16 length, filter */
+};
+
+void shared_filters_init(struct shard *sh)
 {
+    sh->partitions->shared_filters = mem_zalloc(sizeof *sh->partitions->shared_filters);
+}
+
+void shared_filters_load(struct shard *sh, struct store_reader *reader)
+{
+    struct shared_filters *all = sh->partitions->shared_filters;
     struct store_walk w = {.reader = reader, .table = STORE_META, .prefix = bytes_str(SHARED_PREFIX)};
     bool is_whole = true;
     while (store_walk_next(&w)) {
@@ -33,13 +49,15 @@ void shared_filters_load(struct shared_filters *all, struct store_reader *reader
     all->heard = is_whole ? all->heard : 0;
 }
 
-void shared_filters_fini(struct shared_filters *all)
+void shared_filters_fini(struct shard *sh)
 {
-    buffer_fini(&all->filters);
+    buffer_fini(&sh->partitions->shared_filters->filters);
+    free(sh->partitions->shared_filters);
 }
 
-bool shared_filters_match(const struct shared_filters *all, uint64_t partitions, struct bytes topic)
+bool shared_filters_match(const struct shard *sh, uint64_t partitions, struct bytes topic)
 {
+    const struct shared_filters *all = sh->partitions->shared_filters;
     uint8_t partition;
     struct bytes filter;
     for (struct cursor c = cursor_of(buffer_bytes(&all->filters));
@@ -60,7 +78,7 @@ void shared_filters_reset(struct shard *sh, uint32_t partition)
 {
     uint8_t key[FILTER_KEY_N];
     prefix_put(key, partition);
-    memset(sh->partitions->shared_filters.written, 0, sizeof sh->partitions->shared_filters.written);
+    memset(sh->partitions->shared_filters->written, 0, sizeof sh->partitions->shared_filters->written);
     store_batch_del_prefix(&sh->persist.ops, STORE_META, bytes_of(key, PARTITION_KEY_N));
     persist_put(sh, STORE_META, bytes_of(key, PARTITION_KEY_N), bytes_str(""));
 }
@@ -68,7 +86,7 @@ void shared_filters_reset(struct shard *sh, uint32_t partition)
 void shared_filters_add(struct shard *sh, uint32_t partition, struct bytes filter)
 {
     uint8_t key[FILTER_KEY_N];
-    struct shared_filters *all = &sh->partitions->shared_filters;
+    struct shared_filters *all = sh->partitions->shared_filters;
     const uint64_t hash = hash_bytes(filter.p, filter.n, partition);
     if (all->written[hash % array_len(all->written)] == hash)
         return;

@@ -12,22 +12,16 @@
  *
  * A filter stays until the partition's next snapshot. */
 
-#include "proto/base/buffer.h"
+#include "proto/base/bytes.h"
 
 struct shard;
 struct store_reader;
 
-struct shared_filters {
-    uint64_t written[64]; /* hashes of rows: a route is announced again whenever a member comes or goes */
-    /* As at the node's start: */
-    uint64_t heard;        /* partitions, a bit each */
-    struct buffer filters; /* u8 partition | be16 length, filter */
-};
-
-void shared_filters_load(struct shared_filters *all, struct store_reader *reader);
-void shared_filters_fini(struct shared_filters *all);
+void shared_filters_init(struct shard *sh);
+void shared_filters_load(struct shard *sh, struct store_reader *reader);
+void shared_filters_fini(struct shard *sh);
 /* Whether one of these partitions may have a shared subscription for the topic. */
-bool shared_filters_match(const struct shared_filters *all, uint64_t partitions, struct bytes topic);
+bool shared_filters_match(const struct shard *sh, uint64_t partitions, struct bytes topic);
 
 /* A snapshot of the partition's routes begins. */
 void shared_filters_reset(struct shard *sh, uint32_t partition);

@@ -7,7 +7,6 @@
 
 #include "node/core/conn.h"
 #include "node/core/partition/conf.h"
-#include "node/core/partition/shared_filters.h"
 #include "node/core/partition/blobs_state.h"
 #include "node/core/partition/stream/state.h"
 #include "node/core/roam/peers.h"
@@ -131,7 +130,7 @@ struct partitions {
      * not pick a member of a shared subscription there. So tunnels wait with their messages. Other clients
      * wait with their CONNECT at first, and get errors later. */
     bool awaits_routes, holds_tunnels;
-    struct shared_filters shared_filters;
+    struct shared_filters *shared_filters;
     uint64_t started_ms; /* the shard's first turn */
     uint64_t was_local;  /* partitions that outage.is_local has had: no client waits for their routes */
 };

@@ -3,6 +3,7 @@
 #include "node/core/partition/stream/sender.h"
 
 #include "node/core/conn.h"
+#include "node/core/partition/shared_filters.h"
 #include "node/core/note.h"
 #include "node/core/deliver.h"
 #include "node/core/partition/tunnel/state.h"
@@ -94,10 +95,11 @@ void stream_move(struct source *s, struct publication *p, const struct destinati
 }
 
 /* Whether the message may wait in the outbox for the partitions whose routes are not known. */
-static bool may_wait(const struct partitions *all, const struct publication *p, uint64_t unknown)
+static bool may_wait(const struct shard *sh, const struct publication *p, uint64_t unknown)
 {
+    const struct partitions *all = sh->partitions;
     return !(unknown & ~(all->was_local | all->outage.is_unknown)) &&
-           !shared_filters_match(&all->shared_filters, unknown & all->outage.is_unknown, p->m.topic);
+           !shared_filters_match(sh, unknown & all->outage.is_unknown, p->m.topic);
 }
 
 /* Why the publisher has to send the message again, or NULL. Nobody would repeat what a rule republishes. */
@@ -107,8 +109,7 @@ static const char *obstacle_of(const struct shard *sh, const struct publication 
     const char *why = NULL;
     if (unlikely(peers_is_held(&sh->node->peers)))
         why = "The cluster is being merged into another one";
-    else if (unlikely(unknown & ~all->was_local) && !(p->by && p->by->partition) &&
-             !may_wait(all, p, unknown))
+    else if (unlikely(unknown & ~all->was_local) && !(p->by && p->by->partition) && !may_wait(sh, p, unknown))
         why = "A partition has no leader, so its subscribers are not known";
     return why && (p->conn || p->pending) && !publication_hops(p->origin) ? why : NULL;
 }
