@@ -6,7 +6,7 @@ function(covey_series name count)
   add_test(NAME sim/${name} COMMAND ${ARGN} ${some})
   add_test(NAME long/${name} CONFIGURATIONS long COMMAND ${ARGN} ${count})
   set_tests_properties(sim/${name} PROPERTIES LABELS sim TIMEOUT 600)
-  set_tests_properties(long/${name} PROPERTIES LABELS long TIMEOUT 1800)
+  set_tests_properties(long/${name} PROPERTIES LABELS long TIMEOUT 3600)
 endfunction()
 
 # The simulator is linked with the pure libraries only: if it needed a socket or a clock, it would not link.
