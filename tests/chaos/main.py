@@ -28,7 +28,7 @@ from world import ROOT
 
 RUN_SECONDS_MAX = 200
 TRIES_MAX = 3
-LATE_KINDS = {"refused", "unrest", "will"}     # what a test that stands still may see, or bring about
+LATE_KINDS = {"progress", "refused", "unrest", "will"}     # what a test that stands still may see, or bring about
 HERE = os.path.dirname(os.path.abspath(__file__))
 
 
