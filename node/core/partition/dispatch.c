@@ -103,6 +103,8 @@ static void routes_await(struct shard *sh)
     struct partitions *all = sh->partitions;
     const uint64_t unknown = partitions_unknown(all, &n->peers);
     const bool held_tunnels = all->holds_tunnels;
+    if (!all->started_ms) /* before any client can subscribe, which may be before the first tick */
+        all->started_ms = sh->now_ms;
     all->holds_tunnels = unknown & ~all->outage.is_local;
     if (held_tunnels && !all->holds_tunnels)
         tunnels_resume(sh);
@@ -156,8 +158,6 @@ void partitions_tick(struct shard *sh)
 {
     traffic_tell(sh);
     pauses_end(sh);
-    if (!sh->partitions->started_ms)
-        sh->partitions->started_ms = sh->now_ms;
     if (!sh->partitions->all_linked_ms || peers_get(&sh->node->peers.absent))
         sh->partitions->all_linked_ms = sh->now_ms;
     routes_await(sh);
