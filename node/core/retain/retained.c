@@ -25,19 +25,24 @@ static void change_given(struct shard *sh, struct publication *p)
 
 /* What a shard reads when it has stood still may have waited all that time, while its publisher has gone on
  * at another node. So it counts as made when that time began. No two shards give the same stamp. */
-static uint64_t retained_stamp(struct shard *sh, const struct publication *p)
+uint64_t retained_stamp_read(struct shard *sh, uint64_t connected_ms)
 {
     enum { OTHERS = 1 << (HLC_SHIFT - 1) /* stamps of the same millisecond */ };
     struct standstill *t = &sh->standstill;
     struct hlc *hlc = &sh->node->hlc;
-    if (p && p->conn && p->conn->is_tunnel && tunnel_of(p->conn)->stamp) {
-        hlc_see(hlc, tunnel_of(p->conn)->stamp);
-        return tunnel_of(p->conn)->stamp;
-    }
-    if (likely(sh->now_ms > t->ended_ms + WHEEL_TICK_MS) || !p || !p->conn || p->by->since_ms > t->began_ms)
+    if (likely(sh->now_ms > t->ended_ms + WHEEL_TICK_MS) || connected_ms > t->began_ms)
         return hlc_now(hlc, sh->wall_ms);
     const uint64_t ms = t->began_ms + WHEEL_TICK_MS + (uint64_t)hlc_lead_ms(hlc);
     return (ms << HLC_SHIFT) + OTHERS + (uint64_t)t->stamps++ * NODE_SHARDS_MAX + sh->number;
+}
+
+static uint64_t retained_stamp(struct shard *sh, const struct publication *p)
+{
+    if (p && p->conn && p->conn->is_tunnel && tunnel_of(p->conn)->stamp) {
+        hlc_see(&sh->node->hlc, tunnel_of(p->conn)->stamp);
+        return tunnel_of(p->conn)->stamp;
+    }
+    return retained_stamp_read(sh, p && p->conn ? p->by->since_ms : UINT64_MAX);
 }
 
 /* Returns what waits until another node has stored the change, or NULL. */

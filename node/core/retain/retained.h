@@ -31,6 +31,8 @@ struct subscription;
 /* Stores p->m as the retained message of its topic, or deletes it when the payload is empty [MQTT-3.3.1-5,
  * -6, -7]. False: a limit forbids it (p->failed says which); nothing changed. */
 bool retained_publish(struct shard *sh, struct publication *p);
+/* The stamp for a retained message that is read now from a client that has connected at that time. */
+uint64_t retained_stamp_read(struct shard *sh, uint64_t connected_ms);
 /* Deletes the message of a topic, as an operator wants it. */
 void retained_delete(struct shard *sh, struct bytes topic);
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The rules of mirrors that random runs seldom reach. The node leads the only partition, which has its own
- * mirror and that of one peer. */
+/* The rules of mirrors, and of an edge beside its leader, that random runs seldom reach. The node leads the
+ * only partition, which has its own mirror and that of one peer. */
 #include "tests/unit/core/broker.h"
 
 #include "node/core/partition/mirror/mirror.h"
@@ -13,6 +13,7 @@
 #include "node/core/retain/delayed.h"
 #include "proto/base/mem.h"
 #include "proto/mqtt/msg.h"
+#include "storage/walk.h"
 
 enum { PEER = 0, FORWARD_MS = 2000, TAKEOVER_MS = 10000, KEY_N = 17, HOUR_MS = 3600 * 1000 };
 
@@ -356,6 +357,32 @@ static void a_copy_that_a_deposed_leader_has_taken_over_is_released(void **state
     assert_int_equal(store_count(t.rows, STORE_DELAYED), 1); /* that of the node's own mirror */
 }
 
+/* The older message has waited for the node, while a newer one was retained. */
+static void a_retained_message_that_an_edge_reads_late_is_not_the_newest(void **state)
+{
+    struct client waited, later;
+    (void)state;
+    client_open(t.b, &waited, &keeper5);
+    run(500);
+    t.b->mono_ms += 5000;
+    t.b->wall_ms += 5000;
+    broker_clock_set(t.b);
+    client_open(t.b, &later, &sender5);
+    turn();
+    expect_connack(&later, SESSION_NEW);
+    client_publish(&later, RETAIN, 0, "r", "newer");
+    client_publish(&waited, RETAIN, 0, "r", "older");
+    run(500);
+    client_lose(&waited);
+    client_lose(&later);
+    assert_int_equal(broker_count(t.b, C_PUBLISH_RECEIVED), 2);
+    struct store_walk w = {.table = STORE_RETAINED};
+    assert_int_equal(store_look_begin(&w.reader, t.b->store), OK);
+    const bool has_newer = store_walk_next(&w) && memmem(w.value.p, w.value.n, "newer", 5);
+    store_look_end(w.reader);
+    assert_true(has_newer);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -369,6 +396,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_delayed_message_that_is_published_again_is_queued_once, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(a_copy_that_a_deposed_leader_has_taken_over_is_released, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(a_retained_message_that_an_edge_reads_late_is_not_the_newest, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(receipts_stay_while_a_member_is_away, setup, teardown),
     };

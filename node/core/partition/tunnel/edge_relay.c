@@ -4,6 +4,7 @@
 
 #include "node/core/access/late.h"
 #include "node/core/access/verdicts.h"
+#include "node/core/retain/retained.h"
 #include "node/core/envelope.h"
 #include "node/core/conn_i.h"
 #include "node/core/partition/tunnel/edge.h"
@@ -116,7 +117,7 @@ enum { ANSWER_NONE = 16 /* in kept.answer: the packet is not repeated, and only 
 static void publish_send(struct edge *e, const struct publish *p, struct message_judged m)
 {
     /* The stamp is given once, so that a replay brings no older retained message back. */
-    m.packet.stamp = p->m.retain ? node_stamp(e->shard->node, e->shard->wall_ms) : 0;
+    m.packet.stamp = p->m.retain ? retained_stamp_read(e->shard, e->proxy->since_ms) : 0;
     if (p->m.qos)
         packet_keep(e, m, p->m.qos == 1 ? PACKET_PUBACK : PACKET_PUBREC, p->packet_id);
     else if (m.verdict.n && m.verdict.p[0] != VERDICT_CHANGED)
