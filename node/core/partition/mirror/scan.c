@@ -29,7 +29,8 @@ static void changes_read(struct mirror_scan *s, struct store_reader *reader, str
 {
     struct cursor c = cursor_of(buffer_bytes(&s->taken));
     struct piece_entry e;
-    c.p += s->taken_at;
+    if (s->taken_at)
+        c.p += s->taken_at;
     for (uint32_t steps = 0; steps < PART_STEPS && out->n < PART_BYTES && piece_entry_take(&c, &e); steps++)
         if (e.op == PIECE_DELETE ||
             (store_get(reader, e.table, e.key, &e.value) == OK && is_copyable(e.key, e.value)))
