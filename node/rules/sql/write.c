@@ -33,6 +33,8 @@ static inline void write_byte(struct writer *w, uint8_t c)
 
 void write_bytes(struct writer *w, struct bytes b)
 {
+    if (!b.n) /* a new writer has no memory */
+        return;
     bytes_put(reserve(w, b.n), b);
     w->n += b.n;
 }
