@@ -249,7 +249,7 @@ void members_on_contact(struct members *m, const struct member_self *peer, uint6
 void members_set_reachable(struct members *m, const struct node_id *id, bool is_reachable)
 {
     struct entry *e = entry_find(m, id);
-    if (!e)
+    if (!e || e == m->v) /* a node does not probe itself */
         return;
     if (e->is_reachable && !is_reachable)
         m->urgent = *id;
