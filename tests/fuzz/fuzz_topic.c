@@ -68,7 +68,8 @@ static bool filter_check(struct bytes text, unsigned levels_max, struct topic_fi
         return false;
     CHECK(utf8_is_valid(text) && f->filter.n && f->filter.p + f->filter.n == text.p + text.n);
     CHECK(!levels_max || levels_count(f->filter) <= levels_max);
-    CHECK(f->group.n == 0 || text.n == 7 + f->group.n + 1 + f->filter.n);
+    if (bytes_starts(text, bytes_str("$share/")))
+        CHECK(text.n == 7 + f->group.n + 1 + f->filter.n);
     CHECK(f->has_wildcard ==
           (memchr(f->filter.p, '+', f->filter.n) || memchr(f->filter.p, '#', f->filter.n)));
     return true;
