@@ -215,7 +215,7 @@ void conn_close(struct conn *c, enum reason code, const char *text, enum conn_en
 /* The connection is about to be closed, and its will is not to be published. */
 void conn_drop_will(struct conn *c);
 /* Tells the client to use another server (5.0, 0x9C) and closes; reference ("": none) says which. */
-void conn_redirect(struct conn *c, const char *reference);
+void conn_redirect(struct conn *c, const char *text, const char *reference);
 
 /* ---- before a connection has a shard -------------------------------------------------------------- */
 

@@ -182,11 +182,11 @@ void conn_drop_will(struct conn *c)
         will_drop(c->session);
 }
 
-void conn_redirect(struct conn *c, const char *reference)
+void conn_redirect(struct conn *c, const char *text, const char *reference)
 {
     if (c->state == CONN_CLOSING)
         return;
-    disconnect_send(c, RC_USE_ANOTHER_SERVER, "This node is being drained", bytes_str(reference));
+    disconnect_send(c, RC_USE_ANOTHER_SERVER, text, bytes_str(reference));
     conn_end(c, CONN_END_MOVED);
 }
 

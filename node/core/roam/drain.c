@@ -19,18 +19,25 @@ static bool has_only_copies(const struct shard *sh)
     return sh->partitions && (sh->partitions->local.bytes || mirror_is_behind(sh));
 }
 
+/* Returns the connection if it is that of a client of this node, and else NULL. */
+static struct conn *client_at(struct list *link)
+{
+    struct conn *c = container_of(link, struct conn, all_link);
+    return c->is_tunnel || (c->state != CONN_OPEN && c->state != CONN_EDGE) ? NULL : c;
+}
+
 /* Returns whether it has found a client. */
 static bool conns_move(struct shard *sh, const struct drain_step *d)
 {
     uint32_t n = 0;
     list_each_safe (l, &sh->conns) {
-        struct conn *c = container_of(l, struct conn, all_link);
-        if (c->is_tunnel || (c->state != CONN_OPEN && c->state != CONN_EDGE))
+        struct conn *c = client_at(l);
+        if (!c)
             continue;
         if (n++ == d->clients)
             break;
         COUNT(sh, CLIENT_MOVED);
-        conn_redirect(c, d->reference);
+        conn_redirect(c, "This node is being drained", d->reference);
     }
     return n > 0;
 }
@@ -42,4 +49,29 @@ void drain_step(struct shard *sh, void *arg)
     d->left = (peers_is_held(&sh->node->peers) ? had_clients : sh->sessions.n) + edges_count(sh) +
               has_only_copies(sh);
     shard_mesh_call(sh, d->done, free, d);
+}
+
+uint32_t clients_shed(struct shard *sh, uint32_t most, const char *reference)
+{
+    uint32_t n = 0;
+    list_each_safe (l, &sh->conns) {
+        struct conn *c = client_at(l);
+        if (n == most)
+            break;
+        if (!c || c->settings->is_internal)
+            continue;
+        n++;
+        COUNT(sh, CLIENT_MOVED);
+        conn_redirect(c, "This node has more than its share of the clients", reference);
+    }
+    return n;
+}
+
+void listener_clients_close(struct shard *sh, const struct settings *listener)
+{
+    list_each_safe (l, &sh->conns) {
+        struct conn *c = client_at(l);
+        if (c && c->settings == listener)
+            conn_close(c, RC_ADMINISTRATIVE_ACTION, "The listener was removed", CONN_END_KICKED);
+    }
 }

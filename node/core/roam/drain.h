@@ -7,6 +7,7 @@
 
 #include "proto/base/bytes.h"
 
+struct settings;
 struct shard;
 struct mesh;
 
@@ -23,5 +24,12 @@ struct drain_step {
 };
 
 void drain_step(struct shard *sh, void *step);
+
+/* Sends away the clients that have been connected longest, except bridges and the dashboard. Returns how
+ * many.
+ */
+uint32_t clients_shed(struct shard *sh, uint32_t most, const char *reference);
+/* Disconnects the clients that were accepted with these settings. */
+void listener_clients_close(struct shard *sh, const struct settings *listener);
 
 #endif
