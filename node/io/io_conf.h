@@ -28,8 +28,10 @@ enum io_cert_name {
 struct io_tls_conf {
     const char *certfile; /* PEM, the chain in order */
     const char *keyfile;
-    const char *cafile;       /* to verify clients with; NULL or "": none */
-    const char *crlfile;      /* PEM, certificates that are revoked; NULL or "": none */
+    const char *cafile;  /* to verify clients with; NULL or "": none */
+    const char *crlfile; /* PEM, certificates that are revoked; NULL or "": none */
+    /* PEM text in place of each of these four files; NULL or "": the file counts. */
+    const char *cert, *key, *ca, *crl;
     const char *pskfile;      /* IDENTITY:KEY lines, see psk.h; NULL or "": none */
     bool has_psk_plugins;     /* who is not there may be known to a plugin */
     unsigned versions;        /* 0: both */
@@ -68,6 +70,8 @@ struct io_listener_conf {
     int backlog;              /* 0: 1024 */
     bool has_nagle;           /* small packets may wait for more: TCP_NODELAY off */
     bool is_enabled;          /* started by io_start() */
+    /* A reload may add, move and remove it, and an address that it cannot have does not stop the start. */
+    bool is_dynamic;
     const char *const *access_rules; /* see access.h; good ones */
     size_t access_rules_n;
     const char *const *proxies; /* networks that send a header of the PROXY protocol; none: nobody does */

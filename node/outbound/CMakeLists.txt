@@ -5,6 +5,7 @@ covey_library(NAME node_outbound SOURCES
   client_tls.c
   library.c
   option.c
+  pem_text.c
   DEPS node_libcurl node_schema proto_base
   LIBS PkgConfig::JANSSON OpenSSL::SSL Threads::Threads ${CMAKE_DL_LIBS})
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/outbound/client_tls.h"
 
+#include "node/outbound/pem_text.h"
 #include "proto/base/check.h"
 
 #include <openssl/err.h>
@@ -16,6 +17,37 @@ enum { PSK_BYTES_MAX = 256, PSK_IDENTITY_MAX = 128 };
 static bool has(const json_t *ssl, const char *key)
 {
     return *option_text(ssl, key, "");
+}
+
+/* ---- PEM text --------------------------------------------------------------------------------------- */
+
+/* The store is apart from that of libcurl, which may add the system's CAs to its own. */
+static const char *ca_text_use(SSL_CTX *ctx, const json_t *ssl)
+{
+    X509_STORE *store = X509_STORE_new();
+    CHECK(store);
+    const char *fault = pem_text_cas_add(store, NULL, option_text(ssl, "cacert", ""));
+    if (option_bool(ssl, "system_cas", false))
+        X509_STORE_set_default_paths(store);
+    X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN); /* as libcurl does for a file */
+    SSL_CTX_set0_verify_cert_store(ctx, store);
+    if (!fault && option_bool(ssl, "require_ocsp", false)) /* libcurl checks the response with its store */
+        fault = pem_text_cas_add(SSL_CTX_get_cert_store(ctx), NULL, option_text(ssl, "cacert", ""));
+    return fault;
+}
+
+static bool texts_use(SSL_CTX *ctx, const json_t *ssl, char error[CONNECTOR_ERROR_MAX])
+{
+    const char *fault;
+    if (has(ssl, "cacert") && (fault = ca_text_use(ctx, ssl)))
+        return option_fail(error, "ssl.cacert: %s", fault);
+    if (!has(ssl, "cert") && !has(ssl, "key"))
+        return true;
+    if ((fault = pem_text_chain_use(ctx, option_text(ssl, "cert", ""))))
+        return option_fail(error, "ssl.cert: %s", fault);
+    if ((fault = pem_text_key_use(ctx, option_text(ssl, "key", ""))))
+        return option_fail(error, "ssl.key: %s", fault);
+    return true;
 }
 
 /* ---- validation ------------------------------------------------------------------------------------- */
@@ -39,8 +71,8 @@ static bool psk_validate(const json_t *ssl, char error[CONNECTOR_ERROR_MAX])
                            PSK_BYTES_MAX);
     if (!has(ssl, "psk_identity") || strlen(option_text(ssl, "psk_identity", "")) > PSK_IDENTITY_MAX)
         return option_fail(error, "ssl.psk_identity: must have 1 to %d bytes", PSK_IDENTITY_MAX);
-    if (has(ssl, "cacertfile") || has(ssl, "capath") || has(ssl, "certfile") ||
-        option_bool(ssl, "require_ocsp", false))
+    if (has(ssl, "cacertfile") || has(ssl, "capath") || has(ssl, "certfile") || has(ssl, "cacert") ||
+        has(ssl, "cert") || option_bool(ssl, "require_ocsp", false))
         return option_fail(error, "ssl.psk: cannot be used together with certificates");
     return true;
 }
@@ -57,12 +89,27 @@ static bool ciphers_validate(const json_t *ssl, const char *key, int (*set)(SSL_
     return is_ok || option_fail(error, "ssl.%s: names no cipher that OpenSSL has", key);
 }
 
+static bool texts_validate(const json_t *ssl, char error[CONNECTOR_ERROR_MAX])
+{
+    if (!has(ssl, "cacert") && !has(ssl, "cert") && !has(ssl, "key"))
+        return true;
+    if ((has(ssl, "cacert") && (has(ssl, "cacertfile") || has(ssl, "capath"))) ||
+        (has(ssl, "cert") && has(ssl, "certfile")))
+        return option_fail(error, "ssl: has a certificate both as text and as a file");
+    SSL_CTX *ctx = SSL_CTX_new(TLS_client_method());
+    CHECK(ctx);
+    const bool is_ok = texts_use(ctx, ssl, error);
+    SSL_CTX_free(ctx);
+    return is_ok;
+}
+
 bool client_tls_validate(const json_t *connector, char error[CONNECTOR_ERROR_MAX])
 {
     const json_t *ssl = json_object_get(connector, "ssl");
     if (strlen(option_text(ssl, "alpn", "")) > UINT8_MAX)
         return option_fail(error, "ssl.alpn: longer than 255 bytes");
-    return psk_validate(ssl, error) && ciphers_validate(ssl, "ciphers", SSL_CTX_set_cipher_list, error) &&
+    return psk_validate(ssl, error) && texts_validate(ssl, error) &&
+           ciphers_validate(ssl, "ciphers", SSL_CTX_set_cipher_list, error) &&
            ciphers_validate(ssl, "ciphers_tls13", SSL_CTX_set_ciphersuites, error);
 }
 
@@ -89,7 +136,7 @@ void client_tls_prepare(CURL *e, const json_t *connector)
                              : (long)CURL_SSLVERSION_TLSv1_2);
     /* libcurl has a default for both the file and the directory, and either of them trusts the system's CAs.
      */
-    if (has(ssl, "cacertfile") || has(ssl, "capath")) {
+    if (has(ssl, "cacertfile") || has(ssl, "capath") || has(ssl, "cacert")) {
         curl_easy_setopt(e, CURLOPT_CAINFO, NULL);
         curl_easy_setopt(e, CURLOPT_CAPATH, NULL);
     }
@@ -125,7 +172,10 @@ static CURLcode on_context(CURL *e, void *ctx, void *ssl)
 {
     const struct bytes alpn = bytes_str(option_text(ssl, "alpn", ""));
     uint8_t list[UINT8_MAX + 1] = {(uint8_t)alpn.n};
+    char error[CONNECTOR_ERROR_MAX];
     (void)e;
+    if (!texts_use(ctx, ssl, error))
+        return CURLE_SSL_CERTPROBLEM;
     SSL_CTX_set_mode(ctx, SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER | SSL_MODE_ENABLE_PARTIAL_WRITE);
     if (option_bool(ssl, "system_cas", false) && SSL_CTX_set_default_verify_paths(ctx) != 1)
         return CURLE_SSL_CACERT_BADFILE;

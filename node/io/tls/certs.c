@@ -4,6 +4,7 @@
 #include "node/file/filetext.h"
 #include "node/io/tls/pem.h"
 #include "node/io/tls/psk.h"
+#include "node/outbound/pem_text.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 #include "proto/base/textfile.h"
@@ -81,6 +82,14 @@ static void log_pair_failure(const struct certs *c)
         log_failure(c, "key", conf->keyfile);
 }
 
+/* Takes the result of a function of pem_text.h. */
+static bool text_is_used(const struct certs *c, const char *key, const char *fault)
+{
+    if (fault)
+        log_failure_of(c, key, NULL, fault);
+    return !fault;
+}
+
 static void set_modes(SSL_CTX *ctx)
 {
     SSL_CTX_set_options(ctx, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_IGNORE_UNEXPECTED_EOF |
@@ -133,6 +142,9 @@ static bool set_identity(const struct certs *c, SSL_CTX *ctx)
 {
     const struct io_tls_conf *conf = c->conf;
 
+    if (is_set(conf->cert))
+        return text_is_used(c, "cert", pem_text_chain_use(ctx, conf->cert)) &&
+               text_is_used(c, "key", pem_text_key_use(ctx, conf->key));
     if (!is_set(conf->certfile) && has_keys(conf))
         return true;
     if (SSL_CTX_use_certificate_chain_file(ctx, conf->certfile) != 1) {
@@ -155,14 +167,16 @@ static bool set_revoked(const struct certs *c, SSL_CTX *ctx)
 {
     X509_STORE *store = SSL_CTX_get_cert_store(ctx);
 
-    if (!is_set(c->conf->crlfile))
+    if (!is_set(c->conf->crlfile) && !is_set(c->conf->crl))
         return true;
+    X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK);
+    if (is_set(c->conf->crl))
+        return text_is_used(c, "crl", pem_text_crls_add(store, c->conf->crl));
     if (X509_load_crl_file(X509_STORE_add_lookup(store, X509_LOOKUP_file()), c->conf->crlfile,
                            X509_FILETYPE_PEM) < 1) {
         log_pem_failure(c, "revoked", c->conf->crlfile, PEM_REVOKED);
         return false;
     }
-    X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK);
     return true;
 }
 
@@ -180,6 +194,9 @@ static bool set_verify(const struct certs *c, SSL_CTX *ctx)
     SSL_CTX_set_session_id_context(ctx, id, sizeof id - 1);
     if (mode == SSL_VERIFY_NONE)
         return true;
+    if (is_set(conf->ca))
+        return text_is_used(c, "cacert", pem_text_cas_add(SSL_CTX_get_cert_store(ctx), ctx, conf->ca)) &&
+               set_revoked(c, ctx);
     if (!is_set(conf->cafile) || SSL_CTX_load_verify_locations(ctx, conf->cafile, NULL) != 1) {
         log_pem_failure(c, "authority", conf->cafile, PEM_CERTIFICATE);
         return false;
@@ -278,17 +295,19 @@ static bool is_out_of_date(const SSL_CTX *ctx, const char *file, struct file_fau
                  date_text(X509_get0_notBefore(x), date));
     else
         return false;
-    file_fault_set(fault, file, 0, what);
+    file_fault_set(fault, is_set(file) ? file : "cert", 0, what);
     return true;
 }
 
-/* Clients refuse what is out of date, so it does not replace what they take. */
+/* Clients refuse what is out of date, so it does not replace what they take. A text may be a cluster setting
+ * that a node gets late, and must not fail its whole reload. */
 static bool is_worse(const struct certs *c, const struct io_tls_conf *conf, const SSL_CTX *fresh,
                      struct file_fault *fault)
 {
     struct file_fault ignored;
 
-    if (!is_out_of_date(fresh, conf->certfile, fault) || is_out_of_date(c->ctx, "", &ignored))
+    if (is_set(conf->cert) || !is_out_of_date(fresh, conf->certfile, fault) ||
+        is_out_of_date(c->ctx, "", &ignored))
         return false;
     LOG(c->log, LOG_ERROR, "tls certificate_out_of_date listener=%s error=\"%s\"", c->listener, fault->text);
     return true;
