@@ -32,6 +32,7 @@ covey_library(NAME node_io
     ioconn_io.c
     ioconn_tail.c
     listener.c
+  listener_set.c
     own_name.c
     access/jwks.c
   access/pool.c

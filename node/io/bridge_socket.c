@@ -11,7 +11,7 @@
 
 struct adoption {
     struct worker_call call;
-    uint32_t listener;
+    struct listener *listener;
     int fd;
 };
 
@@ -22,11 +22,11 @@ static void on_adoption(struct worker *w, struct worker_call *call)
     if (w->is_stopping)
         close(a->fd);
     else
-        acceptor_adopt(w->acceptors[a->listener], a->fd);
+        acceptor_adopt(&a->listener->acceptors[w->number], a->fd);
     free(a);
 }
 
-static int connect_to(struct io *io, uint32_t listener)
+static int connect_to(struct io *io, struct listener *listener)
 {
     int fds[2];
 
@@ -40,10 +40,10 @@ static int connect_to(struct io *io, uint32_t listener)
 
 int io_connect_bridge(struct io *io)
 {
-    return connect_to(io, io->listeners_n - 1);
+    return connect_to(io, io->for_bridges);
 }
 
 int io_connect_dashboard(struct io *io)
 {
-    return connect_to(io, io->listeners_n - 2);
+    return connect_to(io, io->for_dashboard);
 }

@@ -3,7 +3,6 @@
 
 #include "node/io/tls/certs.h"
 #include "node/io/io_private.h"
-#include "node/mail/latch.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
@@ -20,19 +19,21 @@ static enum err listeners_init(struct io *io)
 {
     const struct io_conf *conf = &io->conf;
 
-    io->listeners = mem_zalloc((conf->listeners_n + 1) * sizeof *io->listeners);
+    io->listeners = mem_zalloc((conf->listeners_n + 1) * sizeof(struct listener *));
     for (uint32_t i = 0; i < conf->listeners_n; i++) {
         for (uint32_t k = 0; k < i; k++)
             if (strcmp(conf->listeners[k].name, conf->listeners[i].name) == 0) {
                 LOG(io->log, LOG_ERROR, "listener defined_twice name=%s", conf->listeners[i].name);
                 return ERR_INVALID;
             }
-        enum err e = listener_init(&io->listeners[i], io, &conf->listeners[i]);
-        io->listeners_n = i + 1;
-        if (e != OK)
-            return e;
+        struct listener *l = listener_new(io, &conf->listeners[i]);
+        if (!l)
+            return ERR_INVALID;
+        io->listeners[io->listeners_n++] = l;
         for (uint32_t k = 0; k < io->workers_n; k++)
-            io->workers[k].acceptors[i] = &io->listeners[i].acceptors[k];
+            list_push(&io->workers[k].acceptors, &l->acceptors[k].link);
+        io->for_dashboard = io->for_bridges;
+        io->for_bridges = l;
     }
     return OK;
 }
@@ -84,7 +85,9 @@ void io_free(struct io *io)
     for (uint32_t i = 0; i < io->workers_n; i++)
         worker_fini(&io->workers[i]);
     for (uint32_t i = 0; i < io->listeners_n; i++)
-        listener_fini(&io->listeners[i]);
+        listener_free(io->listeners[i]);
+    for (struct listener *l; (l = io->removed); listener_free(l))
+        io->removed = l->next;
     pthread_mutex_destroy(&io->listener_lock);
     pthread_mutex_destroy(&io->idle_lock);
     pthread_cond_destroy(&io->idle_cond);
@@ -132,8 +135,8 @@ static void start_failed(struct io *io)
 {
     for (uint32_t i = 0; i < io->listeners_n; i++) {
         for (uint32_t k = 0; k < io->workers_n; k++)
-            acceptor_close(&io->listeners[i].acceptors[k]);
-        listener_unbind(&io->listeners[i]);
+            acceptor_close(&io->listeners[i]->acceptors[k]);
+        listener_unbind(io->listeners[i]);
     }
 }
 
@@ -143,10 +146,12 @@ enum err io_start(struct io *io)
 
     CHECK(!io->is_running);
     for (uint32_t i = 0; i < io->listeners_n; i++) {
-        if (!listener_conf(&io->listeners[i])->c.is_enabled)
+        struct listener *l = io->listeners[i];
+        if (!listener_conf(l)->c.is_enabled)
             continue;
-        e = listener_open_all(io, &io->listeners[i]);
-        if (e != OK) {
+        e = listener_open_all(io, l);
+        l->awaits_address = e != OK;
+        if (e != OK && !listener_conf(l)->c.is_dynamic) {
             start_failed(io);
             return e;
         }
@@ -208,7 +213,7 @@ void io_stop(struct io *io, uint32_t deadline_ms)
     for (uint32_t i = 0; i < n; i++)
         worker_join(&io->workers[i]);
     for (uint32_t i = 0; i < io->listeners_n; i++)
-        listener_unbind(&io->listeners[i]);
+        listener_unbind(io->listeners[i]);
 }
 
 /* ---- calls ----------------------------------------------------------------------------------------- */
@@ -224,133 +229,6 @@ void io_call(struct io *io, uint32_t worker, void (*fn)(struct shard *sh, void *
     io_post(io, worker, mailbag_call(fn, arg));
 }
 
-/* The same closure on every worker, waited for. */
-struct everywhere_call {
-    struct worker_call call;
-    struct latch *all;
-    struct acceptor *acceptor;
-    struct doors doors;
-};
-
-static void everywhere_run(struct io *io, struct everywhere_call *calls,
-                           void (*fn)(struct worker *w, struct worker_call *call))
-{
-    struct latch all;
-
-    latch_init(&all, io->workers_n);
-    for (uint32_t i = 0; i < io->workers_n; i++) {
-        calls[i].all = &all;
-        calls[i].call.fn = fn;
-        worker_post_call(&io->workers[i], &calls[i].call);
-    }
-    latch_wait(&all);
-}
-
-/* ---- listeners at run time ------------------------------------------------------------------------- */
-
-static void open_call(struct worker *w, struct worker_call *call)
-{
-    struct everywhere_call *c = container_of(call, struct everywhere_call, call);
-
-    if (w->is_stopping)
-        doors_close(&c->doors);
-    else
-        acceptor_open(c->acceptor, &c->doors);
-    latch_done(c->all);
-}
-
-static void close_call(struct worker *w, struct worker_call *call)
-{
-    struct everywhere_call *c = container_of(call, struct everywhere_call, call);
-
-    (void)w;
-    acceptor_close(c->acceptor);
-    latch_done(c->all);
-}
-
-static void follow_call(struct worker *w, struct worker_call *call)
-{
-    struct everywhere_call *c = container_of(call, struct everywhere_call, call);
-
-    for (uint32_t i = 0; i < w->io->listeners_n; i++)
-        acceptor_follow(w->acceptors[i]);
-    latch_done(c->all);
-}
-
-void io_follow(struct io *io)
-{
-    struct everywhere_call calls[NODE_SHARDS_MAX] = {0};
-
-    everywhere_run(io, calls, follow_call);
-}
-
-struct listener *io_listener_find(struct io *io, const char *name)
-{
-    for (uint32_t i = 0; i < io->listeners_n; i++)
-        if (strcmp(io->listeners[i].name, name) == 0)
-            return &io->listeners[i];
-    return NULL;
-}
-
-static enum err start_locked(struct io *io, struct listener *l)
-{
-    struct everywhere_call calls[NODE_SHARDS_MAX] = {0};
-    struct doors doors[NODE_SHARDS_MAX];
-    enum err e;
-
-    if (l->is_running)
-        return ERR_EXISTS;
-    e = listener_bind(l, doors, io->workers_n);
-    if (e != OK)
-        return e;
-    for (uint32_t i = 0; i < io->workers_n; i++) {
-        calls[i].acceptor = &l->acceptors[i];
-        calls[i].doors = doors[i];
-    }
-    everywhere_run(io, calls, open_call);
-    l->is_running = true;
-    LOG(io->log, LOG_NOTICE, "listener started name=%s address=%s", l->name, l->bind);
-    return OK;
-}
-
-static enum err stop_locked(struct io *io, struct listener *l)
-{
-    struct everywhere_call calls[NODE_SHARDS_MAX] = {0};
-
-    if (!l->is_running)
-        return ERR_NOTFOUND;
-    for (uint32_t i = 0; i < io->workers_n; i++)
-        calls[i].acceptor = &l->acceptors[i];
-    everywhere_run(io, calls, close_call);
-    listener_unbind(l);
-    LOG(io->log, LOG_NOTICE, "listener stopped name=%s address=%s", l->name, l->bind);
-    return OK;
-}
-
-static enum err listener_do(struct io *io, const char *name,
-                            enum err (*what)(struct io *io, struct listener *l))
-{
-    struct listener *l = io_listener_find(io, name);
-    enum err e;
-
-    if (!l || listener_conf(l)->c.settings->is_internal)
-        return ERR_NOTFOUND;
-    pthread_mutex_lock(&io->listener_lock);
-    e = io->is_running ? what(io, l) : ERR_CLOSED;
-    pthread_mutex_unlock(&io->listener_lock);
-    return e;
-}
-
-enum err io_listener_start(struct io *io, const char *name)
-{
-    return listener_do(io, name, start_locked);
-}
-
-enum err io_listener_stop(struct io *io, const char *name)
-{
-    return listener_do(io, name, stop_locked);
-}
-
 bool io_defers_accept(const struct io *io)
 {
     return io->defers_accept;
@@ -364,14 +242,14 @@ void io_accept_begin(struct io *io)
 void io_certs_check(struct io *io)
 {
     for (uint32_t i = 0; i < io->listeners_n; i++)
-        if (io->listeners[i].certs)
-            certs_check(io->listeners[i].certs);
+        if (io->listeners[i]->certs)
+            certs_check(io->listeners[i]->certs);
 }
 
 const char *io_certs_next(struct io *io, uint32_t *at, struct certs **certs)
 {
     while (*at < io->listeners_n) {
-        const struct listener *l = &io->listeners[(*at)++];
+        const struct listener *l = io->listeners[(*at)++];
         *certs = l->certs;
         if (l->certs && l->is_running)
             return l->name;
@@ -382,7 +260,7 @@ const char *io_certs_next(struct io *io, uint32_t *at, struct certs **certs)
 const char *io_certs_stale(struct io *io)
 {
     for (uint32_t i = 0; i < io->listeners_n; i++)
-        if (io->listeners[i].certs && certs_is_stale(io->listeners[i].certs))
-            return io->listeners[i].name;
+        if (io->listeners[i]->certs && certs_is_stale(io->listeners[i]->certs))
+            return io->listeners[i]->name;
     return NULL;
 }

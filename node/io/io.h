@@ -87,6 +87,7 @@ struct io_listener_info {
     char bind[IO_BIND_MAX]; /* "127.0.0.1:1883", "[::]:1883": with the port that it really has; a path */
     uint16_t port;
     bool is_running;
+    int bind_error;       /* errno, while a dynamic listener waits for its address; else 0 */
     uint32_t connections; /* now, with those that have not sent CONNECT yet */
     uint32_t connections_max;
     bool has_database;      /* users that are made while the node runs may come in */
@@ -102,7 +103,7 @@ struct io_listener_info {
 bool io_defers_accept(const struct io *io);
 void io_accept_begin(struct io *io);
 
-/* Any thread but a worker's; they wait for the workers. */
+/* The thread of io_reload_*(); they wait for the workers. */
 uint32_t io_listeners(const struct io *io);
 void io_listener_info(struct io *io, uint32_t i, struct io_listener_info *out);
 /* ERR_NOTFOUND: no such name; ERR_EXISTS: it runs, or the address is in use; ERR_CLOSED: the io does not run;
@@ -110,10 +111,12 @@ void io_listener_info(struct io *io, uint32_t i, struct io_listener_info *out);
 MUST_USE enum err io_listener_start(struct io *io, const char *name);
 /* Its connections stay. ERR_NOTFOUND: no such name, or it does not run; ERR_CLOSED: the io does not run. */
 MUST_USE enum err io_listener_stop(struct io *io, const char *name);
-/* Other configurations for listeners: those in confs that there are, by name; addresses stay what they are.
- * ERR_INVALID: certificates cannot be used, logged, *fault says why, nothing has changed. What confs point at
- * outlives every connection of them, see io_settings_used(). Calls of io_reload_*() come from one thread,
- * while the io runs.
+/* Call once a second. Binds the dynamic listeners that wait for their addresses, and frees removed ones. */
+void io_listeners_tend(struct io *io);
+/* Other configurations for listeners, by name. Dynamic ones are added, moved and removed as confs says; of
+ * the others only those count that there are, and their addresses stay. ERR_INVALID: certificates cannot be
+ * used, logged, *fault says why, nothing has changed. What confs point at outlives every connection of them,
+ * see io_settings_used(). Calls of io_reload_*() come from one thread, while the io runs.
  */
 struct io_reload;
 struct file_fault;

@@ -17,8 +17,11 @@ struct io {
     _Atomic bool defers_accept;
     uint32_t workers_n;
     struct worker *workers;
+    /* The admin thread's; a worker has the list of its acceptors instead. The internal ones stand last. */
     uint32_t listeners_n;
-    struct listener *listeners;
+    struct listener **listeners;
+    struct listener *removed; /* those that still have connections */
+    struct listener *for_dashboard, *for_bridges;
     pthread_mutex_t listener_lock; /* is_running and the sockets of listeners change under it */
     /* How many workers have nothing left to do while the io stops. */
     pthread_mutex_t idle_lock;
@@ -29,6 +32,17 @@ struct io {
 
 /* A worker tells that it has nothing left to do. */
 void io_on_idle(struct io *io);
+
+/* ---- listener_set.c; under listener_lock ---- */
+
+/* Takes a listener that is not bound. */
+void listener_set_add(struct io *io, struct listener *l);
+/* Closes its sockets, and disconnects its clients. */
+void listener_set_remove(struct io *io, struct listener *l);
+MUST_USE enum err listener_start(struct io *io, struct listener *l);
+enum err listener_stop(struct io *io, struct listener *l);
+/* Starts a dynamic listener. If that fails, io_listeners_tend() tries again. */
+void listener_start_or_retry(struct io *io, struct listener *l);
 
 struct listener *io_listener_find(struct io *io, const char *name); /* NULL: none */
 /* Every worker takes up what listeners have now; returns when none of them is amid a turn that began before.

@@ -61,26 +61,30 @@ void listener_conf_free(struct listener_conf *lc)
     free(lc);
 }
 
-enum err listener_init(struct listener *l, struct io *io, const struct io_listener_conf *conf)
+struct listener *listener_new(struct io *io, const struct io_listener_conf *conf)
 {
+    struct listener *l = mem_zalloc(sizeof *l);
     struct listener_conf *lc = listener_conf_new(conf);
-    enum err e = OK;
 
-    memset(l, 0, sizeof *l);
     atomic_init(&l->conf, lc);
     l->name = conf->name;
     l->kind = conf->kind;
     l->io = io;
-    if (conf->kind == IO_SSL || conf->kind == IO_WSS)
-        e = certs_new(&l->certs, conf->name, &lc->c.tls, io->log);
+    if ((conf->kind == IO_SSL || conf->kind == IO_WSS) &&
+        certs_new(&l->certs, conf->name, &lc->c.tls, io->log) != OK) {
+        listener_free(l);
+        return NULL;
+    }
     l->acceptors = mem_zalloc(io->workers_n * sizeof *l->acceptors);
     for (uint32_t i = 0; i < io->workers_n; i++)
         acceptor_init(&l->acceptors[i], l, &io->workers[i]);
-    return e;
+    return l;
 }
 
-void listener_fini(struct listener *l)
+void listener_free(struct listener *l)
 {
+    if (!l)
+        return;
     certs_free(l->certs);
     while (l->past) {
         struct listener_conf *lc = l->past;
@@ -89,9 +93,7 @@ void listener_fini(struct listener *l)
     }
     listener_conf_free(listener_conf(l));
     free(l->acceptors);
-    atomic_init(&l->conf, NULL);
-    l->certs = NULL;
-    l->acceptors = NULL;
+    free(l);
 }
 
 /* ---- sockets --------------------------------------------------------------------------------------- */
@@ -217,8 +219,10 @@ static void localhost_open(const struct listener *l, struct doors *doors, uint32
 static enum err bind_failed(struct listener *l, int error)
 {
     bind_format(l, &listener_conf(l)->c.addr);
-    LOG(l->io->log, LOG_ERROR, "listener bind_failed name=%s address=%s error=\"%s\"", l->name, l->bind,
-        strerror(error));
+    if (!l->awaits_address || error != l->bind_error)
+        LOG(l->io->log, LOG_ERROR, "listener bind_failed name=%s address=%s error=\"%s\"", l->name, l->bind,
+            strerror(error));
+    l->bind_error = error;
     return err_of_bind(error);
 }
 

@@ -29,6 +29,7 @@ struct doors {
 
 /* One worker's part of a listener, and its connections that are not yet the core's. */
 struct acceptor {
+    struct list link; /* of the worker's acceptors */
     struct listener *listener;
     struct worker *worker;
     struct event events[DOORS];
@@ -65,7 +66,10 @@ struct listener {
     struct acceptor *acceptors; /* one a worker */
     /* The rest belongs to whoever holds io's listener lock. */
     struct listener_conf *past; /* that connections may still have */
+    struct listener *next;      /* of the removed ones */
     bool is_running;
+    bool awaits_address; /* it is to run, and could not be bound */
+    int bind_error;      /* errno of the last attempt, or 0 */
     char bind[IO_BIND_MAX];
     uint16_t port;
     struct unix_socket file; /* of IO_UNIX, while it runs */
@@ -79,8 +83,9 @@ static inline struct listener_conf *listener_conf(const struct listener *l)
 struct listener_conf *listener_conf_new(const struct io_listener_conf *conf);
 void listener_conf_free(struct listener_conf *lc); /* NULL is fine */
 
-MUST_USE enum err listener_init(struct listener *l, struct io *io, const struct io_listener_conf *conf);
-void listener_fini(struct listener *l);
+/* NULL: its certificates cannot be used; logged. */
+struct listener *listener_new(struct io *io, const struct io_listener_conf *conf);
+void listener_free(struct listener *l); /* NULL is fine */
 
 /* Makes and binds sockets for n workers, logged when it cannot. The sockets listen already. A Unix socket
  * cannot be bound n times: there the workers share one, of which each has a descriptor; whoever is first

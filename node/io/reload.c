@@ -2,6 +2,7 @@
 #include "node/io/tls/certs.h"
 #include "node/io/io_private.h"
 #include "proto/base/mem.h"
+#include "proto/base/textfile.h"
 
 #include <stdlib.h>
 
@@ -10,8 +11,9 @@
 
 struct change {
     struct listener *listener;
-    struct listener_conf *conf;
-    SSL_CTX *ctx; /* of listeners with TLS */
+    struct listener_conf *conf; /* NULL: the listener is new */
+    SSL_CTX *ctx;               /* of listeners with TLS */
+    bool starts;
 };
 
 struct io_reload {
@@ -20,6 +22,27 @@ struct io_reload {
     struct change changes[];
 };
 
+static bool change_make(struct change *c, struct io *io, const struct io_listener_conf *conf,
+                        struct file_fault *fault)
+{
+    struct listener *l = io_listener_find(io, conf->name);
+
+    if (!l) {
+        *c = (struct change){.listener = listener_new(io, conf), .starts = conf->is_enabled};
+        if (!c->listener)
+            file_fault_set(fault, conf->name, 0, "its certificates cannot be used");
+        return c->listener;
+    }
+    const struct io_listener_conf *before = &listener_conf(l)->c;
+    *c = (struct change){.listener = l, .conf = listener_conf_new(conf)};
+    c->conf->c.file = before->file;
+    if (!conf->is_dynamic && !before->is_dynamic) {
+        c->conf->c.addr = before->addr;
+        c->conf->c.is_enabled = before->is_enabled;
+    }
+    return !l->certs || (c->ctx = certs_try(l->certs, &c->conf->c.tls, fault));
+}
+
 enum err io_reload_new(struct io_reload **out, struct io *io, const struct io_listener_conf *confs,
                        uint32_t n, struct file_fault *fault)
 {
@@ -27,15 +50,9 @@ enum err io_reload_new(struct io_reload **out, struct io *io, const struct io_li
 
     r->io = io;
     for (uint32_t i = 0; i < n; i++) {
-        struct listener *l = io_listener_find(io, confs[i].name);
-        struct change *c = &r->changes[r->n];
-        if (!l)
+        if (!confs[i].is_dynamic && !io_listener_find(io, confs[i].name))
             continue;
-        *c = (struct change){.listener = l, .conf = listener_conf_new(&confs[i])};
-        c->conf->c.addr = listener_conf(l)->c.addr;
-        c->conf->c.file = listener_conf(l)->c.file;
-        r->n++;
-        if (l->certs && !(c->ctx = certs_try(l->certs, &c->conf->c.tls, fault))) {
+        if (!change_make(&r->changes[r->n++], io, &confs[i], fault)) {
             io_reload_free(r);
             return ERR_INVALID;
         }
@@ -48,9 +65,11 @@ void io_reload_free(struct io_reload *r)
 {
     if (!r)
         return;
-    for (uint32_t i = 0; i < r->n; i++) {
-        listener_conf_free(r->changes[i].conf);
-        SSL_CTX_free(r->changes[i].ctx);
+    for (struct change *c = r->changes; c < r->changes + r->n; c++) {
+        if (!c->conf)
+            listener_free(c->listener);
+        listener_conf_free(c->conf);
+        SSL_CTX_free(c->ctx);
     }
     free(r);
 }
@@ -71,36 +90,74 @@ static void past_sweep(struct listener *l)
     }
 }
 
+static bool is_in_reload(const struct io_reload *r, const struct listener *l)
+{
+    for (uint32_t i = 0; i < r->n; i++)
+        if (r->changes[i].listener == l)
+            return true;
+    return false;
+}
+
+/* A listener that the operator has stopped stays so, unless the change enables it. */
+static void change_apply(struct io *io, struct change *c)
+{
+    struct listener *l = c->listener;
+    struct listener_conf *before = listener_conf(l);
+    const struct io_listener_conf *was = &before->c, *now = &c->conf->c;
+
+    if ((was->is_dynamic || now->is_dynamic) &&
+        (memcmp(&was->addr, &now->addr, sizeof now->addr) != 0 || was->is_enabled != now->is_enabled ||
+         was->backlog != now->backlog || was->has_nagle != now->has_nagle)) {
+        c->starts = now->is_enabled && (!was->is_enabled || l->is_running || l->awaits_address);
+        listener_stop(io, l);
+    }
+    if (c->ctx)
+        certs_set(l->certs, &now->tls, c->ctx);
+    atomic_store_explicit(&l->conf, c->conf, memory_order_release);
+    before->next = l->past;
+    l->past = before;
+}
+
+/* Sockets open last: a listener may take the address that another one gives up. */
 void io_reload_apply(struct io_reload *r)
 {
     struct io *io = r->io;
 
     pthread_mutex_lock(&io->listener_lock);
-    for (uint32_t i = 0; i < r->n; i++) {
-        struct change *c = &r->changes[i];
-        struct listener *l = c->listener;
-        struct listener_conf *before = listener_conf(l);
-        if (c->ctx)
-            certs_set(l->certs, &c->conf->c.tls, c->ctx);
-        atomic_store_explicit(&l->conf, c->conf, memory_order_release);
-        before->next = l->past;
-        l->past = before;
+    for (uint32_t i = io->listeners_n; i--;)
+        if (listener_conf(io->listeners[i])->c.is_dynamic && !is_in_reload(r, io->listeners[i]))
+            listener_set_remove(io, io->listeners[i]);
+    for (struct change *c = r->changes; c < r->changes + r->n; c++) {
+        if (c->conf)
+            change_apply(io, c);
+        else
+            listener_set_add(io, c->listener);
     }
     io_follow(io);
+    for (struct change *c = r->changes; c < r->changes + r->n; c++)
+        if (c->starts)
+            listener_start_or_retry(io, c->listener);
     pthread_mutex_unlock(&io->listener_lock);
     free(r);
+}
+
+static bool has_settings(struct listener *l, const struct settings *settings)
+{
+    bool is_used = listener_conf(l)->c.settings == settings;
+
+    past_sweep(l);
+    for (const struct listener_conf *lc = l->past; lc; lc = lc->next)
+        is_used |= lc->c.settings == settings;
+    return is_used;
 }
 
 bool io_settings_used(struct io *io, const struct settings *settings)
 {
     bool is_used = false;
 
-    for (uint32_t i = 0; i < io->listeners_n; i++) {
-        struct listener *l = &io->listeners[i];
-        past_sweep(l);
-        is_used |= listener_conf(l)->c.settings == settings;
-        for (const struct listener_conf *lc = l->past; lc; lc = lc->next)
-            is_used |= lc->c.settings == settings;
-    }
+    for (uint32_t i = 0; i < io->listeners_n; i++)
+        is_used |= has_settings(io->listeners[i], settings);
+    for (struct listener *l = io->removed; l; l = l->next)
+        is_used |= has_settings(l, settings);
     return is_used;
 }

@@ -12,16 +12,16 @@ static uint64_t get(const _Atomic uint64_t *v)
 uint32_t io_listeners(const struct io *io)
 {
     uint32_t n = io->listeners_n;
-    while (n && listener_conf(&io->listeners[n - 1])->c.settings->is_internal)
+    while (n && listener_conf(io->listeners[n - 1])->c.settings->is_internal)
         n--;
     return n;
 }
 
 void io_listener_info(struct io *io, uint32_t i, struct io_listener_info *out)
 {
-    struct listener *l = &io->listeners[i];
-
     CHECK(i < io->listeners_n);
+    struct listener *l = io->listeners[i];
+
     *out = (struct io_listener_info){
         .kind = l->kind,
         .name = l->name,
@@ -36,6 +36,7 @@ void io_listener_info(struct io *io, uint32_t i, struct io_listener_info *out)
     out->is_anonymous_auto = listener_conf(l)->c.settings->anonymous_is_near;
     pthread_mutex_lock(&io->listener_lock);
     out->is_running = l->is_running;
+    out->bind_error = l->awaits_address ? l->bind_error : 0;
     out->port = l->port;
     memcpy(out->bind, l->bind, sizeof out->bind);
     pthread_mutex_unlock(&io->listener_lock);

@@ -6,6 +6,7 @@
 #include "node/core/own_time.h"
 #include "node/io/grace_period.h"
 #include "node/io/io_private.h"
+#include "node/io/tls/certs.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
@@ -133,11 +134,15 @@ static void worker_tick(struct worker *w)
         own_time_look(w->shard, clock_ms(CLOCK_REALTIME_COARSE));
     shard_tick(w->shard);
     worker_cut_late(w);
-    for (uint32_t i = 0; i < w->io->listeners_n; i++)
-        acceptor_on_tick(w->acceptors[i]);
+    list_each (l, &w->acceptors)
+        acceptor_on_tick(container_of(l, struct acceptor, link));
     if (w->number == 0 && worker_is_past(w, w->certs_ms)) {
         w->certs_ms = (uint32_t)w->now_ms + WORKER_CERTS_MS;
-        io_certs_check(w->io);
+        list_each (l, &w->acceptors) {
+            struct certs *certs = container_of(l, struct acceptor, link)->listener->certs;
+            if (certs)
+                certs_check(certs);
+        }
     }
 }
 
@@ -200,9 +205,9 @@ static void worker_stop_begin(struct worker *w)
 {
     w->is_stopping = true;
     w->stop_ms = w->now_ms;
-    for (uint32_t i = 0; i < w->io->listeners_n; i++) {
-        acceptor_close(w->acceptors[i]);
-        acceptor_drop_waiting(w->acceptors[i]);
+    list_each (l, &w->acceptors) {
+        acceptor_close(container_of(l, struct acceptor, link));
+        acceptor_drop_waiting(container_of(l, struct acceptor, link));
     }
     shard_shutdown(w->shard);
 }
@@ -409,7 +414,7 @@ enum err worker_init(struct worker *w, struct io *io, uint32_t number)
         return ERR_LIMIT;
     }
     worker_input_init(w);
-    w->acceptors = mem_zalloc((io->conf.listeners_n + 1) * sizeof(struct acceptor *));
+    list_init(&w->acceptors);
     transport_env_init(&w->env);
     store_batch_init(&w->batch);
     event_assign(&w->tick_event, w->base, -1, EV_PERSIST, on_tick_event, w);
@@ -434,7 +439,6 @@ void worker_fini(struct worker *w)
     transport_env_fini(&w->env);
     event_base_free(w->base);
     close(w->fd_reserve);
-    free(w->acceptors);
     worker_input_fini(w);
     w->base = NULL;
 }

@@ -98,8 +98,8 @@ struct worker {
     bool fault_told[TRANSPORT_FAULTS];
     size_t wait_bytes;
     struct transport_env env;
-    struct acceptor **acceptors; /* one a listener */
-    int fd_reserve;              /* given up for a moment when there are no descriptors left */
+    struct list acceptors; /* one a listener, also of a removed one that has connections */
+    int fd_reserve;        /* given up for a moment when there are no descriptors left */
 
     struct store_batch batch;
     bool storing;
