@@ -166,6 +166,7 @@ covey_library(NAME node_admin SOURCES
   settings/command_settings.c
   settings/drift.c
   settings/setting_file.c
+  settings/setting_section.c
   settings/setting_status.c
   settings/setting_table.c
   sso/api_sso.c

@@ -92,14 +92,16 @@ struct admin_conf {
     const char *log_file; /* NULL: the log goes elsewhere */
     const struct admin_setting *settings;
     size_t settings_n;
-    const struct json_t *setting_faults; /* {KEY: why the cluster setting is left out}; may be NULL */
-    uint64_t token_idle_ms;              /* a login that is not used for so long ends */
+    const struct json_t *setting_faults;    /* {KEY: why the cluster setting is left out}; may be NULL */
+    const struct json_t *setting_overrides; /* {SECTION: where a key of it is overridden}; may be NULL */
+    uint64_t token_idle_ms;                 /* a login that is not used for so long ends */
     /* See reload.h. `stored` has the cluster settings (settings/setting_file.h); NULL: those of their file.
      */
     const struct admin_reload *(*reload)(void *ctx, const struct json_t *stored);
     /* Returns why a change of `key` to these settings is refused, from malloc(), or NULL. Changes nothing. */
     char *(*settings_check)(void *ctx, const struct json_t *stored, const char *key);
     void *reload_ctx;
+    bool (*key_is_secret)(const char *path); /* of a key in a section, see settings/setting_section.h */
     bool is_conf_stale; /* the parts have restarted, with the configuration from the start of the process */
     uint64_t boot_wall_ms;
     uint32_t sys_interval_ms;  /* of $SYS; 0: not published */

@@ -35,6 +35,7 @@ covey_library(NAME node_app
     config/config_groups.c
     config/config_report.c
     config/config_resolve.c
+    config/config_section.c
     config/config_show.c
     config/config_stored.c
     config/config_sso.c

@@ -2,8 +2,10 @@
 #include "node/app/generation.h"
 
 #include "node/app/config/config_load.h"
+#include "proto/base/check.h"
 #include "proto/base/mem.h"
 
+#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,7 +15,7 @@ static bool is_usable(const struct config_listener *l)
     bool tls = l->kind == LISTENER_SSL || l->kind == LISTENER_WSS;
     if (l->kind == LISTENER_UNIX)
         return l->path[0];
-    return l->enable || !tls || l->ssl.certfile[0] || l->ssl.psk_file[0] || l->ssl.has_psk_plugins;
+    return l->enable || !tls || config_has_tls_identity(&l->ssl);
 }
 
 static const struct config_listener *listener_find(const struct config *conf, const char *id)
@@ -22,6 +24,13 @@ static const struct config_listener *listener_find(const struct config *conf, co
         if (strcmp(conf->listeners[i].id, id) == 0)
             return &conf->listeners[i];
     return NULL;
+}
+
+static const char *name_keep(json_t *names, const char *id)
+{
+    if (!json_object_get(names, id))
+        CHECK(json_object_set_new(names, id, json_string(id)) == 0);
+    return json_string_value(json_object_get(names, id));
 }
 
 /* The listener without an address for the dashboard's WebSocket tool. The admin thread has checked the login.
@@ -53,7 +62,8 @@ static void bridge_listener_add(struct generation *g)
     g->listeners[g->listeners_n++] = (struct io_listener_conf){.name = s->listener, .settings = s};
 }
 
-struct generation *generation_new(const struct config *boot, const struct config *conf, struct config *owned)
+struct generation *generation_new(const struct config *boot, json_t *names, const struct config *conf,
+                                  struct config *owned)
 {
     struct generation *g = mem_zalloc(sizeof *g);
     size_t n = conf->listeners_n + 2;
@@ -64,12 +74,13 @@ struct generation *generation_new(const struct config *boot, const struct config
     for (size_t i = 0; i < conf->listeners_n; i++) {
         const struct config_listener *l = &conf->listeners[i], *known = listener_find(boot, l->id);
         uint32_t at = g->listeners_n;
-        if (!known || !is_usable(l))
+        if ((!known && !l->is_stored) || !is_usable(l))
             continue;
         g->listener_settings[at] = settings_of_listener(conf, l);
-        g->listener_settings[at].listener = known->id;
+        g->listener_settings[at].listener = name_keep(names, l->id);
         listener_conf_of(&g->listeners[at], l, &g->listener_settings[at], &g->strings[at]);
-        g->listeners[at].name = known->id;
+        g->listeners[at].name = g->listener_settings[at].listener;
+        g->listeners[at].is_dynamic |= known && known->is_stored;
         g->listeners_n++;
     }
     dashboard_listener_add(g);

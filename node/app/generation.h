@@ -18,9 +18,11 @@ struct generation {
     struct generation *next;
 };
 
-/* boot: what the node started with, which outlives everything: names of listeners are its own, and others
- * than its listeners are left out. conf may be the same. Takes owned, which is conf or NULL. */
-struct generation *generation_new(const struct config *boot, const struct config *conf, struct config *owned);
+/* boot: what the node started with, which outlives everything: others than its listeners are left out, except
+ * those of cluster settings. conf may be the same. Takes owned, which is conf or NULL. The object `names`
+ * keeps the names of listeners, and outlives the io. */
+struct generation *generation_new(const struct config *boot, struct json_t *names, const struct config *conf,
+                                  struct config *owned);
 void generation_free(struct generation *g); /* NULL is fine */
 /* Has a listener or a connection a use for it? See io_settings_used(). */
 bool generation_is_used(const struct generation *g, struct io *io);

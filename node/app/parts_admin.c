@@ -6,6 +6,7 @@
 #include "node/import/emqx_users.h"
 #include "node/admin/rules/rule_registry.h"
 #include "node/app/cluster.h"
+#include "node/app/config/config_section.h"
 #include "node/app/notify.h"
 #include "node/app/reload.h"
 #include "node/bridge/bridge_manager.h"
@@ -110,6 +111,7 @@ enum err parts_admin_start(struct parts *p)
         .ctl_socket = p->conf->node.ctl_socket,
         .reload = on_reload,
         .settings_check = on_settings_check,
+        .key_is_secret = config_section_key_is_secret,
         .reload_ctx = p,
         .is_conf_stale = p->restart.is_due,
         .authn = p->authn,

@@ -4,6 +4,7 @@
 #include "node/admin/kit/ask.h"
 #include "node/app/config/config_load.h"
 #include "node/app/config/config_show.h"
+#include "node/app/config/config_stored.h"
 #include "node/app/logger.h"
 #include "node/app/plugins.h"
 #include "node/app/setting_info.h"
@@ -26,6 +27,7 @@ struct reload {
     const char *const *env;
     struct log_sink *log;
     struct reload_parts parts;
+    json_t *listener_names; /* see generation_new() */
     struct generation *now;
     struct generation *past;    /* that connections still use */
     struct config_arena *arena; /* of result */
@@ -40,31 +42,11 @@ struct reload {
 
 /* ---- what is in force ----------------------------------------------------------------------------- */
 
-static bool is_live(const struct config_item *item)
-{
-    return item->key->flags & CONFIG_F_RELOAD;
-}
-
-/* An item as it was at the start or as it is now, whichever counts. */
-static const struct config_item *item_in_force(const struct reload *r, const struct config_item *boot)
-{
-    const struct config_item *now = is_live(boot) ? config_item_find(r->now->conf, boot->path) : NULL;
-    return now ? now : boot;
-}
-
 static void settings_show(struct reload *r)
 {
-    const struct config *boot = r->boot;
-    struct admin_setting *shown = config_arena_alloc(r->arena, (boot->items_n + 1) * sizeof *shown);
-    size_t n = 0;
-    for (size_t i = 0; i < boot->items_n; i++) {
-        const struct config_item *item = item_in_force(r, &boot->items[i]);
-        if (item->given)
-            shown[n++] = setting_info(item == &boot->items[i] ? boot : r->now->conf, item, r->arena);
-    }
-    r->result.settings = shown;
-    r->result.settings_n = n;
+    r->result.settings = settings_in_force(r->boot, r->now->conf, r->arena, &r->result.settings_n);
     r->result.setting_faults = r->now->conf->setting_faults;
+    r->result.setting_overrides = r->now->conf->setting_overrides;
     r->result.sys_interval_ms = (uint32_t)r->now->conf->sys.sys_msg_interval_ms;
     r->result.sys_heartbeat_ms = (uint32_t)r->now->conf->sys.sys_heartbeat_interval_ms;
     r->result.password_cost.memory = r->now->conf->auth.argon2_memory;
@@ -97,7 +79,7 @@ static void change_add(struct reload *r, struct admin_change **list, size_t *n,
 static void on_fixed(void *ctx, const struct config_item *before, const struct config_item *after)
 {
     struct reload *r = ctx;
-    if (before && after && is_live(before))
+    if (config_change_is_live(before, after))
         return;
     if (before && after && before->is_auto && after->is_auto)
         return;
@@ -118,26 +100,19 @@ static bool is_below(const struct config_item *item, const char *prefix)
 static void on_live(void *ctx, const struct config_item *before, const struct config_item *after)
 {
     struct reload *r = ctx;
-    if (!before || !after || !is_live(before))
+    if (!config_change_is_live(before, after))
         return;
     r->has_changed = true;
+    if (!before || !after) {
+        if ((before ? before : after)->origin != CONFIG_FROM_DEFAULT)
+            change_add(r, &r->changed, &r->result.changed_n, before, after);
+        return;
+    }
     r->has_authn_server_changed |= is_below(before, "authentication.http.");
     r->have_sources_changed |= is_below(before, "user_sources");
     r->has_authz_server_changed |= is_below(before, "authorization.http.");
     if (!before->is_auto || !after->is_auto) /* what follows from another is not told */
         change_add(r, &r->changed, &r->result.changed_n, before, after);
-}
-
-/* A cluster setting may come, go or fail without changing a value. */
-static bool stored_differ(const struct config *before, const struct config *after)
-{
-    for (size_t i = 0; i < after->items_n; i++) {
-        const struct config_item *item = &after->items[i], *old = config_item_find(before, item->path);
-        if (old && (old->origin == CONFIG_FROM_CLUSTER) != (item->origin == CONFIG_FROM_CLUSTER))
-            return true;
-    }
-    return before->setting_faults != after->setting_faults &&
-           !json_equal(before->setting_faults, after->setting_faults);
 }
 
 /* ---- checking ------------------------------------------------------------------------------------- */
@@ -386,8 +361,8 @@ static bool conf_take(struct reload *r, struct config *conf)
         false;
     config_diff(r->now->conf, conf, on_live, r);
     r->has_authz_server_changed |= r->now->conf->authorization.denies_all != conf->authorization.denies_all;
-    bool is_other = r->has_changed || stored_differ(r->now->conf, conf);
-    struct generation *g = is_other ? generation_new(r->boot, conf, conf) : r->now;
+    bool is_other = r->has_changed || config_stored_differ(r->now->conf, conf);
+    struct generation *g = is_other ? generation_new(r->boot, r->listener_names, conf, conf) : r->now;
     if (!is_other)
         config_free(conf);
     if (!fresh_make(r, g, &fresh)) {
@@ -456,8 +431,8 @@ char *reload_check(struct reload *r, const json_t *stored, const char *key)
 struct reload *reload_new(const struct config *boot, const char *const *env, struct log_sink *log)
 {
     struct reload *r = mem_zalloc(sizeof *r);
-    *r = (struct reload){.boot = boot, .env = env, .log = log};
-    r->now = generation_new(boot, boot, NULL);
+    *r = (struct reload){.boot = boot, .env = env, .log = log, .listener_names = json_object()};
+    r->now = generation_new(boot, r->listener_names, boot, NULL);
     r->arena = config_arena_new();
     r->result.is_good = true;
     settings_show(r);
@@ -490,6 +465,7 @@ void reload_free(struct reload *r)
         generation_free(g);
     }
     config_arena_free(r->arena);
+    json_decref(r->listener_names);
     free(r->changed);
     free(r->restart);
     free(r->pins);

@@ -45,8 +45,8 @@ static const char *compared_text(const struct config_item *item, struct config_a
     return text;
 }
 
-struct admin_setting setting_info(const struct config *conf, const struct config_item *item,
-                                  struct config_arena *arena)
+static struct admin_setting setting_info(const struct config *conf, const struct config_item *item,
+                                         struct config_arena *arena)
 {
     static const char *const booleans[] = {"true", "false", NULL};
     static const char *const booleans_or_auto[] = {"true", "false", "auto", NULL};
@@ -60,6 +60,8 @@ struct admin_setting setting_info(const struct config *conf, const struct config
                               .choices = key->type == CONFIG_ENUM ? key->choices : NULL,
                               .read_only = config_key_read_only(key),
                               .is_secret = (key->flags & CONFIG_F_SECRET) != 0};
+    if (m.read_only && item->is_dynamic && key->type != CONFIG_PATH)
+        m.read_only = "belongs to a listener of the cluster: change that listener";
     if (key->type == CONFIG_BOOL)
         m.choices = key->flags & CONFIG_F_AUTO ? booleans_or_auto : booleans;
     if (!matches_any(item->path, same_everywhere, array_len(same_everywhere)) ||
@@ -76,6 +78,23 @@ struct admin_setting setting_info(const struct config *conf, const struct config
         m.files_n = paths.list.n;
     }
     return m;
+}
+
+const struct admin_setting *settings_in_force(const struct config *boot, const struct config *now,
+                                              struct config_arena *arena, size_t *n)
+{
+    struct admin_setting *all = config_arena_alloc(arena, (boot->items_n + now->items_n) * sizeof *all);
+    *n = 0;
+    for (const struct config_item *old = boot->items; old < boot->items + boot->items_n; old++) {
+        const struct config_item *new = config_item_find(now, old->path);
+        const struct config_item *item = config_change_is_live(old, new) ? new : old;
+        if (item && item->given)
+            all[(*n)++] = setting_info(item == old ? boot : now, item, arena);
+    }
+    for (const struct config_item *new = now->items; new < now->items + now->items_n; new ++)
+        if (new->is_dynamic &&new->given && !config_item_find(boot, new->path))
+            all[(*n)++] = setting_info(now, new, arena);
+    return all;
 }
 
 uint32_t login_methods_of(const struct config *conf)

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/bridges/bridges.h"
 #include "node/admin/routes.h"
 #include "node/admin/walk.h"
 #include "node/bridge/bridge_manager.h"
@@ -24,6 +25,7 @@ static json_t *row(const struct api_call *c, const char *name, const struct brid
     json_put(o, "in", json_of_u64(n->passed[SIDE_REMOTE]));
     json_put(o, "dropped", json_of_u64(n->dropped[SIDE_LOCAL] + n->dropped[SIDE_REMOTE]));
     json_put(o, "retried", json_of_u64(n->retried[SIDE_LOCAL] + n->retried[SIDE_REMOTE]));
+    json_put(o, "queued", json_of_u64(bridges_queued_here(c->env, name)));
     json_put(o, "throttled", json_boolean(s->is_throttled));
     return o;
 }
@@ -49,6 +51,7 @@ API_SHAPE(bridge_shape, "bridge", API_HAS("name", STRING, "The name of the bridg
           API_HAS("in", INT, "Messages that this node has accepted from the other broker"),
           API_HAS("dropped", INT, "Messages that were given up"),
           API_HAS("retried", INT, "Messages that were sent again after a refusal"),
+          API_MAY("queued", INT, "Messages that wait on this node for the other broker; add up all nodes"),
           API_MAY("throttled", BOOL, "Whether a rate limit of the other broker slows the bridge"));
 static const struct api_field bridges_query[] = {
     WALK_PAGE_FIELDS,

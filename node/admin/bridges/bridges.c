@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/bridges/bridges.h"
 
+#include "node/admin/env.h"
 #include "node/admin/kit/alarms.h"
 #include "node/admin/kit/json.h"
 #include "node/admin/metrics/exposition.h"
@@ -109,4 +110,11 @@ uint32_t bridges_queue_length(struct io *io, uint32_t worker, const char *client
         ;
     sem_destroy(&q.is_answered);
     return q.length;
+}
+
+uint32_t bridges_queued_here(const struct admin_env *env, const char *name)
+{
+    char id[sizeof BRIDGE_ID_PREFIX + BRIDGE_NAME_MAX];
+    snprintf(id, sizeof id, BRIDGE_ID_PREFIX "%s", name);
+    return bridges_queue_length(env->conf.io, node_home(env->conf.node, bytes_str(id)), id);
 }

@@ -6,6 +6,7 @@
 
 #include "node/bridge/bridge_manager.h"
 
+struct admin_env;
 struct alarms;
 struct io;
 struct text;
@@ -16,5 +17,7 @@ json_t *bridges_why_part(const struct bridge_manager *m, struct bytes client_id)
 void bridges_metrics_put(struct text *out, const struct bridge_manager *m);
 /* Returns how many messages a session has, after waiting for the worker that is its home. */
 uint32_t bridges_queue_length(struct io *io, uint32_t worker, const char *client_id);
+/* The same for the session of a bridge, on the admin thread. */
+uint32_t bridges_queued_here(const struct admin_env *env, const char *name);
 
 #endif

@@ -174,16 +174,11 @@ void bridges_cluster_serve(const struct admin_env *env, const json_t *request,
     const json_t *idle = json_object_get(request, "bridges");
     json_t *queued = json_object(),
            *answer = json_pack("{s:o,s:o}", "bridges", enabled_names(env, NULL), "queued", queued);
-    char id[sizeof BRIDGE_ID_PREFIX + BRIDGE_NAME_MAX];
     size_t n;
     for (size_t i = 0; i < json_array_size(idle) && i < BRIDGES_MAX; i++) {
         const char *name = json_string_value(json_array_get(idle, i));
-        if (!name)
-            continue;
-        snprintf(id, sizeof id, BRIDGE_ID_PREFIX "%s", name);
-        json_put(
-            queued, name,
-            json_of_u64(bridges_queue_length(env->conf.io, node_home(env->conf.node, bytes_str(id)), id)));
+        if (name)
+            json_put(queued, name, json_of_u64(bridges_queued_here(env, name)));
     }
     char *text = json_text(answer, &n);
     done(arg, bytes_of(text, n));

@@ -2,9 +2,11 @@
 #include "node/admin/api_parts.h"
 #include "node/admin/fan.h"
 #include "node/admin/routes.h"
+#include "node/admin/settings/setting_section.h"
 #include "node/admin/settings/setting_status.h"
 #include "node/admin/settings/setting_table.h"
 #include "proto/base/mem.h"
+#include "proto/base/textfile.h"
 
 #include <stdlib.h>
 
@@ -31,6 +33,21 @@ static void keys_describe(struct api_call *c)
     json_t *rows = json_array();
     for (size_t i = 0; i < c->env->conf.settings_n; i++)
         json_push(rows, key_row(c, &c->env->conf.settings[i]));
+    api_reply(c, 200, rows);
+}
+
+static void sections_list(struct api_call *c)
+{
+    json_t *states = setting_states(c->api->settings), *rows = json_array(), *state;
+    const char *key;
+    json_object_foreach (states, key, state) {
+        json_t *section = setting_section_masked(state);
+        if (section)
+            json_push(rows, json_pack("{ss so sb}", "key", key, "value", section, "can_undo",
+                                      json_is_object(
+                                          json_object_get(setting_record(c->api->settings, key), "before"))));
+    }
+    json_decref(states);
     api_reply(c, 200, rows);
 }
 
@@ -130,14 +147,47 @@ static void setting_change(struct api_call *c, json_t *state)
     setting_put(c->api->settings, key, state, on_setting_stored, s);
 }
 
+/* The command line gives the object as a JSON text. */
+static void section_set(struct api_call *c, json_t *value)
+{
+    const char *key = api_param(c, 0);
+    const json_t *before = json_object_get(setting_record(c->api->settings, key), "now");
+    struct bytes text = json_bytes(c->body, "value");
+    text_begin(&text);
+    json_t *section = json_is_string(value)
+                          ? json_loadb((const char *)text.p, text.n, JSON_REJECT_DUPLICATES, NULL)
+                          : json_incref(value);
+    struct text missing = {0};
+    json_t *state = NULL;
+    if (!json_is_object(section))
+        api_fail(c, 400, "UPDATE_FAILED", "value: must be a JSON object with the keys of the section");
+    else if (json_dumpb(section, NULL, 0, JSON_COMPACT) > SETTING_VALUE_MAX)
+        api_fail(c, 400, "UPDATE_FAILED", "value: has more than %d bytes", SETTING_VALUE_MAX);
+    else if (!(state = setting_section_state(key, section, before, c->env->conf.key_is_secret, &missing)))
+        api_fail(c, 400, "UPDATE_FAILED", "%.*s: has no stored secret to keep; enter it again",
+                 (int)missing.n, missing.p);
+    text_fini(&missing);
+    json_decref(section);
+    if (state)
+        setting_change(c, state);
+}
+
 static void value_set(struct api_call *c)
 {
     const struct admin_setting *m = admin_setting_find(c->env, api_param(c, 0));
+    json_t *value = json_object_get(c->body, "value");
+    const bool is_secret = (m && m->is_secret) || setting_has_private_key(value);
     if (api_param_bytes(c, 0).n > SETTING_KEY_MAX)
         api_fail(c, 400, "UPDATE_FAILED", "The key is too long.");
+    else if (setting_section_kind(api_param(c, 0)) != SECTION_NONE)
+        section_set(c, value);
+    else if (!json_is_string(value))
+        api_fail(c, 400, "BAD_REQUEST",
+                 "value: must be a string, unless the key is a section with a valid name");
+    else if (json_string_length(value) > SETTING_VALUE_MAX)
+        api_fail(c, 400, "BAD_REQUEST", "value: has more than %d bytes", SETTING_VALUE_MAX);
     else
-        setting_change(
-            c, json_pack("{sO}", m && m->is_secret ? "secret" : "value", json_object_get(c->body, "value")));
+        setting_change(c, json_pack("{sO}", is_secret ? "secret" : "value", value));
 }
 
 static void value_unset(struct api_call *c)
@@ -161,18 +211,21 @@ static void value_undo(struct api_call *c)
 
 API_SHAPE(status_shape, "cluster_setting", API_HAS("key", STRING, "As mqtt.max_packet_size"),
           API_HAS("node", STRING, "The node"),
-          API_MAY("value", STRING, "The stored value; (hidden) for a secret"),
+          API_MAY("value", STRING, "The stored value; (hidden) for a secret or a section"),
           API_HAS_WORD("status", SETTING_STATUSES,
                        "overridden: the node's file or environment sets the key. unused: it does not apply"),
           API_MAY("reason", STRING, "Where the key is overridden, or why the value is not used"));
 API_SHAPE(outcome_shape, "cluster_setting_result",
           API_HAS_OF("not_in_force", ARRAY, status_shape, "The running nodes that do not follow the change"));
-API_SHAPE(value_body, "cluster_setting_value",
-          {.name = "value",
-           .type = API_STRING,
-           .flags = API_REQUIRED,
-           .max = SETTING_VALUE_MAX,
-           .help = "As in a variable of the environment: 64, 1MB, [a, b]"});
+API_SHAPE(
+    value_body, "cluster_setting_value",
+    API_HAS("value", ANY,
+            "Of a key, a string as in the environment: 64, 1MB, [a, b]. Of a section, an object with its "
+            "keys, in which ****** keeps a stored secret"));
+API_SHAPE(section_shape, "config_section",
+          API_HAS("key", STRING, "As listeners.ssl.devices or bridges.office"),
+          API_HAS("value", OBJECT, "Its keys, with ****** in place of each secret"),
+          API_HAS("can_undo", BOOL, "Whether its last change can be undone"));
 API_SHAPE(key_shape, "config_key", API_HAS("key", STRING, "As mqtt.max_packet_size"),
           API_HAS("value", STRING, "The value in force on this node"),
           API_HAS("from", STRING, "default, cluster, the file with its line, or a variable"),
@@ -203,7 +256,7 @@ const struct api_route api_routes_settings[] = {
      .run = value_set,
      .body = &value_body,
      .body_form = API_ONE,
-     .summary = "Set a key for all nodes; every node reloads its configuration",
+     .summary = "Set a key, a listener, a bridge or a login method for all nodes; every node reloads",
      .refusals = "400 UPDATE_FAILED, 503 SERVICE_UNAVAILABLE"},
     {.method = API_DELETE,
      .path = "/cluster_settings/{key}",
@@ -225,5 +278,13 @@ const struct api_route api_routes_settings[] = {
      .shape = &key_shape,
      .tag = "Configuration",
      .summary = "The keys of this node, with their values and help texts"},
+    {.method = API_GET,
+     .path = "/configs/sections",
+     .role = API_ADMIN,
+     .run = sections_list,
+     .answer = API_LIST,
+     .shape = &section_shape,
+     .tag = "Configuration",
+     .summary = "The listeners, bridges and login methods that are cluster settings"},
     {0},
 };

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/command/api_request.h"
 #include "node/admin/settings/setting_file.h"
+#include "node/admin/settings/setting_section.h"
 #include "node/admin/settings/setting_status.h"
 #include "node/admin/settings/setting_table.h"
 #include "proto/topic/utf8.h"
@@ -32,7 +33,11 @@ static void config_get(struct call *c)
         else
             setting_line_put(c, m);
     }
-    if (c->args_n == 1 && !c->out.n)
+    const json_t *state = json_object_get(setting_record(c->env->stored_settings, c->args[0]), "now");
+    json_t *section = c->args_n == 1 && !c->out.n ? setting_section_masked(state) : NULL;
+    if (section)
+        json_line_put(&c->out, section);
+    else if (c->args_n == 1 && !c->out.n)
         call_fail(c, "There is no such key or section; \"covey config keys\" lists the keys.");
 }
 
@@ -112,7 +117,8 @@ const struct command commands_settings[] = {
      config_list},
     {"config", "get", "<key>", "Show the value of a key or section, and where it comes from", 1, 1,
      COMMAND_ROWS, config_get},
-    {"config", "set", "<key> <value>", "Set a key for all nodes", 2, 2,
+    {"config", "set", "<key> <value>",
+     "Set a key for all nodes; or, as JSON, a listener, bridge or login method", 2, 2,
      COMMAND_CHANGES | COMMAND_SECRET | COMMAND_REPLICATES, config_set},
     {"config", "unset", "<key>", "Remove a cluster setting", 1, 1, COMMAND_CHANGES | COMMAND_REPLICATES,
      config_unset},

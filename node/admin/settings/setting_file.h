@@ -4,8 +4,8 @@
 
 /* The configuration is read before the store is open, and also by commands that never open it. So the file
  * `cluster_settings` of the data directory has the values of the table (setting_table.h) that the node has
- * last brought into force: {KEY: value}. A value is a string, or null for a secret that a restore has lost.
- */
+ * last brought into force: {KEY: value}. A value is a string, the object of a section, or null for a
+ * secret that a restore has lost. */
 
 #include "node/admin/kit/json.h"
 

@@ -2,7 +2,10 @@
 #include "node/admin/settings/setting_status.h"
 
 #include "node/admin/settings/setting_file.h"
+#include "node/admin/settings/setting_section.h"
 #include "node/admin/settings/setting_table.h"
+
+#include <errno.h>
 
 const struct admin_setting *admin_setting_find(const struct admin_env *env, const char *key)
 {
@@ -24,12 +27,44 @@ static void status_set(json_t *row, const char *status, const char *reason)
         json_put(row, "reason", json_of_bytes(bytes_of(reason, strcspn(reason, "\n"))));
 }
 
+/* Finds a listener that waits for its address: that of the section, or any if `key` is NULL. */
+static bool unbound_find(const struct admin_env *env, const char *key, struct io_listener_info *l)
+{
+    for (uint32_t i = 0; i < io_listeners(env->conf.io); i++) {
+        char section[SETTING_KEY_MAX + 1];
+        io_listener_info(env->conf.io, i, l);
+        const int type_n = (int)strcspn(l->name, ":");
+        snprintf(section, sizeof section, "listeners.%.*s.%s", type_n, l->name, l->name + type_n + 1);
+        if (l->bind_error && (!key || strcmp(section, key) == 0))
+            return true;
+    }
+    return false;
+}
+
+static void section_status_find(json_t *row, const struct admin_env *env, const char *key)
+{
+    const char *override = json_str(env->conf.setting_overrides, key);
+    struct io_listener_info l;
+    char why[IO_BIND_MAX + 100];
+    if (unbound_find(env, key, &l)) {
+        snprintf(why, sizeof why, "cannot listen on %s: %s", l.bind,
+                 l.bind_error == EADDRINUSE      ? "the address is in use"
+                 : l.bind_error == EADDRNOTAVAIL ? "the machine has no such address"
+                                                 : strerror(l.bind_error));
+        status_set(row, "failed", why);
+    } else {
+        status_set(row, override ? "overridden" : "in_force", override);
+    }
+}
+
 static void status_find(json_t *row, const struct admin_env *env, const char *key)
 {
     const struct admin_setting *m = admin_setting_find(env, key);
     const char *fault = json_str(env->conf.setting_faults, key);
     if (fault)
         status_set(row, "failed", fault);
+    else if (setting_section_kind(key) != SECTION_NONE)
+        section_status_find(row, env, key);
     else if (!m)
         status_set(row, "unused", "the node has no such listener");
     else if (strcmp(m->from, SETTING_ORIGIN) != 0)
@@ -69,7 +104,8 @@ json_t *setting_status_rows(const struct admin_env *env)
 
 void setting_alarms_check(struct admin_env *env, uint64_t wall_ms)
 {
-    if (!*env->settings_fault && !json_object_size(env->conf.setting_faults))
+    struct io_listener_info l;
+    if (!*env->settings_fault && !json_object_size(env->conf.setting_faults) && !unbound_find(env, NULL, &l))
         return;
     json_t *rows = setting_status_rows(env);
     for (size_t i = 0; i < json_array_size(rows); i++) {

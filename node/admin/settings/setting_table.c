@@ -5,6 +5,7 @@
 #include "node/admin/reload.h"
 #include "node/admin/rules/export_secrets.h"
 #include "node/admin/settings/setting_file.h"
+#include "node/admin/settings/setting_section.h"
 #include "node/kit/hlc.h"
 #include "node/kit/merge.h"
 #include "proto/base/check.h"
@@ -67,6 +68,10 @@ json_t *setting_states(const struct setting_table *t)
 
 static json_t *value_of_state(const json_t *state)
 {
+    if (json_str(state, "section")) {
+        json_t *section = setting_section_whole(state);
+        return section ? section : json_null();
+    }
     const char *text = json_str(state, json_str(state, "secret") ? "secret" : "value");
     return text ? json_of_str(text) : json_null();
 }

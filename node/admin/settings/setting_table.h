@@ -7,6 +7,7 @@
  *
  *     record  {"stamp", "node", "now": state, "before": the state that an undo brings back}
  *     state   {"value": string} | {"secret": string} | {"unset": true} | {}: a restore has lost the secret
+ *             | {"section": string, "secret": string}: see setting_section.h
  *
  * An export has only the state of each key that is set. */
 

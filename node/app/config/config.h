@@ -134,6 +134,7 @@ struct config_auth {
     struct config_list own_files; /* of listeners that have one: the listener's id, then the file */
     enum config_auto database;    /* users that are made while the node runs; auto: with a password_file */
     const char *jwt_secret_file;  /* at most one of these is not "" */
+    const char *jwt_secret, *jwt_public_key;
     const char *jwt_public_key_file;
     const char *jwt_jwks_file;
     const char *jwt_jwks_url;
@@ -308,7 +309,8 @@ struct config_ssl {
     const char *certfile;
     const char *keyfile;
     const char *cacertfile;
-    uint64_t versions;          /* CONFIG_TLSV1_* */
+    const char *cert, *key, *cacert, *crl; /* PEM text in place of the files */
+    uint64_t versions;                     /* CONFIG_TLSV1_* */
     struct config_list ciphers; /* names starting with TLS_ are TLS 1.3 suites; empty: OpenSSL's choice */
     enum config_verify verify;
     bool fail_if_no_peer_cert;
@@ -333,8 +335,9 @@ struct config_listener {
     const char *id;   /* "tcp:default" */
     enum config_listener_kind kind;
     bool enable;
-    bool is_loopback;                  /* only this machine can reach it */
-    bool allow_anonymous;              /* of a client that no authentication has checked */
+    bool is_stored;       /* a cluster setting is about it as a whole, so a reload applies all of its keys */
+    bool is_loopback;     /* only this machine can reach it */
+    bool allow_anonymous; /* of a client that no authentication has checked */
     bool anonymous_is_near;            /* because nobody else can connect: not through a proxy */
     const char *mountpoint;            /* "": none */
     struct config_list authentication; /* names of methods, as given */
@@ -406,12 +409,15 @@ struct config {
     struct config_item *items;
     size_t items_n;
     struct config_arena *arena;
-    struct json_t *setting_faults; /* {KEY: why the cluster setting is left out}; NULL: none is */
+    struct json_t *setting_faults;    /* {KEY: why the cluster setting is left out}; NULL: none is */
+    struct json_t *setting_overrides; /* {SECTION: a key of it that is set elsewhere, and where}; likewise */
 };
 
 /* "tcp", "ssl", "ws", "wss", "unix". */
 const char *config_listener_kind_name(enum config_listener_kind kind);
 /* Tokens are looked at: there is a file to check them with. */
 bool config_has_jwt(const struct config *conf);
+/* The listener has a certificate, or pre-shared keys. */
+bool config_has_tls_identity(const struct config_ssl *ssl);
 
 #endif

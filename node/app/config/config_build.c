@@ -26,6 +26,11 @@ struct config_item *config_build_item(struct config_build *b, const char *path)
     return NULL;
 }
 
+bool config_build_tries(const struct config_build *b, const char *path)
+{
+    return b->source->tried_key && strcmp(b->source->tried_key, path) == 0;
+}
+
 struct config_item *config_build_listener_item(struct config_build *b, size_t listener, const char *suffix)
 {
     for (size_t i = 0; i < b->conf->items_n; i++) {
@@ -62,6 +67,7 @@ static void listener_add(struct config_build *b, enum config_listener_kind kind,
     *l = (struct config_listener){.kind = kind, .bind_text = ""};
     l->name = config_arena_str(conf->arena, name);
     l->id = config_arena_printf(conf->arena, "%s:%s", word, name);
+    l->ssl.cert = l->ssl.key = l->ssl.cacert = l->ssl.crl = "";
     l->ssl.certfile = l->ssl.keyfile = l->ssl.cacertfile = l->ws.mqtt_path = "";
     for (size_t i = 0; i < config_keys_n; i++) {
         const struct config_key *key = &config_keys[i];
@@ -165,7 +171,7 @@ void config_build_set(struct config_build *b, enum config_origin origin, const c
     item->where = config_arena_str(b->conf->arena, where);
     item->given = config_arena_str(b->conf->arena, text);
     if (!config_value_parse(&v, item->key, text, b->conf->arena)) {
-        bool is_secret = item->key->flags & CONFIG_F_SECRET;
+        bool is_secret = item->key->flags & (CONFIG_F_SECRET | CONFIG_F_PEM);
         config_report_add(b->report, CONFIG_ERROR, where, path,
                           is_secret ? "%sis not %s" : "\"%s\" is not %s",
                           is_secret ? "" : log_escape(escaped, bytes_str(text)),

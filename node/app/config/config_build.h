@@ -35,6 +35,9 @@ bool config_build_listener(struct config_build *b, const char *where, const char
 void config_build_unknown(struct config_build *b, enum config_origin origin, const char *where,
                           const char *path);
 
+/* Whether the cluster setting of this key is the one that is being checked: see config_source.tried_key. */
+bool config_build_tries(const struct config_build *b, const char *path);
+
 /* Step 2 and 3: the YAML file and the environment. */
 void config_yaml_read(struct config_build *b, const char *text, size_t n);
 void config_env_read(struct config_build *b);

@@ -5,14 +5,17 @@
 #include "node/change/rewrite.h"
 #include "node/core/mount.h"
 #include "node/io/access.h"
+#include "node/io/access/authn_files.h"
 #include "node/io/access/authn_jwt.h"
 #include "node/io/access/http_fetch.h"
+#include "node/io/tls/certs.h"
 #include "node/io/unix_socket.h"
 #include "node/io/ws_origin.h"
 #include "node/kit/ip_net.h"
 #include "node/kit/node_name.h"
 #include "node/watch/topic_metrics.h"
 #include "proto/base/check.h"
+#include "proto/base/textfile.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -51,6 +54,36 @@ void config_build_file_check(struct config_build *b, const struct config_item *i
     path_is_file_check(b, item, item->text);
 }
 
+/* A start and a reload fail on TLS options that cannot be used. Those of cluster settings must fail here
+ * already, where they are left out. A certificate that is out of date is refused only when it is set. */
+static void ssl_texts_check(struct config_build *b, size_t at)
+{
+    const struct config_listener *l = &b->conf->listeners[at];
+    const struct config_ssl *s = &l->ssl;
+    const char *path =
+        config_arena_printf(b->report->arena, "listeners.%s.%s", config_listener_kind_name(l->kind), l->name);
+    const char *options = config_arena_printf(b->report->arena, "%s.ssl_options", path);
+    const bool has_files = *s->certfile || *s->cacertfile || *s->crlfile || *s->psk_file;
+    struct config_strings held;
+    struct io_listener_conf conf;
+    struct file_fault fault;
+    if ((*s->cert && *s->certfile) || (*s->key && !*s->cert) || (*s->cacert && *s->cacertfile) ||
+        (*s->crl && *s->crlfile))
+        config_report_add(b->report, CONFIG_ERROR, "", options, "%s",
+                          *s->key && !*s->cert ? "has a key without a cert"
+                                               : "has a certificate both as text and as a file");
+    if (b->report->errors || !(l->is_stored || *s->cert) ||
+        (has_files && b->source->files != CONFIG_FILES_CHECKED))
+        return;
+    listener_conf_of(&conf, l, &(struct settings){0}, &held);
+    const enum certs_verdict verdict = certs_judge(&conf.tls, &fault);
+    if (verdict == CERTS_UNUSABLE ||
+        (verdict == CERTS_OUT_OF_DATE && *s->cert && config_build_tries(b, path)))
+        config_report_add(b->report, CONFIG_ERROR, "", options, "%s", fault.text);
+    free(held.ciphers);
+    free(held.ciphersuites);
+}
+
 static void ssl_check(struct config_build *b, size_t at)
 {
     const struct config_listener *l = &b->conf->listeners[at];
@@ -58,7 +91,10 @@ static void ssl_check(struct config_build *b, size_t at)
     const struct config_item *keyfile = config_build_listener_item(b, at, "ssl_options.keyfile");
     const struct config_item *cacertfile = config_build_listener_item(b, at, "ssl_options.cacertfile");
     const struct config_item *crlfile = config_build_listener_item(b, at, "ssl_options.crlfile");
-    if (*certfile->text == 0 && !*l->ssl.psk_file && !l->ssl.has_psk_plugins)
+    if (!config_has_tls_identity(&l->ssl) && l->is_stored)
+        config_build_note(b, CONFIG_ERROR, config_build_listener_item(b, at, "ssl_options.cert"),
+                          "must be given for a listener with TLS");
+    else if (!config_has_tls_identity(&l->ssl))
         config_build_note(b, CONFIG_ERROR, certfile,
                           "must be given, or psk_file, since the listener is enabled");
     else if (*certfile->text && *keyfile->text == 0)
@@ -68,10 +104,14 @@ static void ssl_check(struct config_build *b, size_t at)
     config_build_file_check(b, cacertfile);
     config_build_file_check(b, crlfile);
     config_build_file_check(b, config_build_listener_item(b, at, "ssl_options.psk_file"));
-    if (l->ssl.verify == VERIFY_PEER && *cacertfile->text == 0)
-        config_build_note(b, CONFIG_ERROR, cacertfile, "must be given with ssl_options.verify verify_peer");
-    if (l->ssl.verify == VERIFY_NONE && *crlfile->text)
-        config_build_note(b, CONFIG_ERROR, crlfile, "needs ssl_options.verify verify_peer");
+    if (l->ssl.verify == VERIFY_PEER && *cacertfile->text == 0 && !*l->ssl.cacert)
+        config_build_note(b, CONFIG_ERROR,
+                          l->is_stored ? config_build_listener_item(b, at, "ssl_options.cacert") : cacertfile,
+                          "must be given with ssl_options.verify verify_peer");
+    if (l->ssl.verify == VERIFY_NONE && (*crlfile->text || *l->ssl.crl))
+        config_build_note(b, CONFIG_ERROR,
+                          *l->ssl.crl ? config_build_listener_item(b, at, "ssl_options.crl") : crlfile,
+                          "needs ssl_options.verify verify_peer");
     if (l->ssl.verify == VERIFY_NONE && l->ssl.peer_cert_as_username != CERT_NAME_DISABLED)
         config_build_note(b, CONFIG_ERROR,
                           config_build_listener_item(b, at, "ssl_options.peer_cert_as_username"),
@@ -80,6 +120,7 @@ static void ssl_check(struct config_build *b, size_t at)
         config_build_note(b, CONFIG_ERROR,
                           config_build_listener_item(b, at, "ssl_options.fail_if_no_peer_cert"),
                           "needs ssl_options.verify verify_peer");
+    ssl_texts_check(b, at);
 }
 
 /* Whether anything of the listener was set by the user. */
@@ -103,6 +144,19 @@ static void list_judge(struct config_build *b, size_t at, const char *key, const
     }
 }
 
+static void jwt_texts_check(struct config_build *b, size_t other_keys_n)
+{
+    const struct authn_jwt_conf jwt = authn_conf_of(b->conf, NULL).jwt;
+    const struct config_item *item =
+        config_build_item(b, *jwt.secret ? "authentication.jwt.secret" : "authentication.jwt.public_key");
+    const char *why;
+    jwt_keys_free(authn_jwt_keys_of_text(&jwt, &why));
+    if (*item->text && (other_keys_n || (*jwt.secret && *jwt.public_key)))
+        why = "cannot be set together with another secret, key or URL of jwt";
+    if (why)
+        config_build_note(b, CONFIG_ERROR, item, why);
+}
+
 static void jwt_files_check(struct config_build *b)
 {
     static const char *const files[] = {"authentication.jwt.secret_file",
@@ -124,6 +178,7 @@ static void jwt_files_check(struct config_build *b)
                                          : http_fetch_url_judge(b->conf->auth.jwt_jwks_url);
     if (fault)
         config_build_note(b, CONFIG_ERROR, url, fault);
+    jwt_texts_check(b, n + (*url->text != 0));
     config_build_file_check(b, config_build_item(b, "authentication.jwt.jwks_cacertfile"));
     if ((fault = http_fetch_proxy_judge(b->conf->auth.jwt_jwks_proxy)))
         config_build_note(b, CONFIG_ERROR, config_build_item(b, "authentication.jwt.jwks_proxy"), fault);
@@ -209,7 +264,7 @@ static void listener_check(struct config_build *b, size_t at)
     bool has_ssl = l->kind == LISTENER_SSL || l->kind == LISTENER_WSS;
     bool has_ws = l->kind == LISTENER_WS || l->kind == LISTENER_WSS;
     const char *fault;
-    if (!l->enable) {
+    if (!l->enable && !l->is_stored) { /* the workers get a stored one also while it is disabled */
         if (has_ssl && is_touched(b, at) && config_build_listener_item(b, at, "enable")->is_auto)
             config_build_note(
                 b, CONFIG_WARNING, config_build_listener_item(b, at, "enable"),
@@ -230,7 +285,7 @@ static void listener_check(struct config_build *b, size_t at)
     access_check(b, at);
     for (size_t i = 0; i < at; i++) {
         const struct config_listener *other = &b->conf->listeners[i];
-        if (other->enable && other->bind.len && config_addr_collides(&other->bind, &l->bind))
+        if (l->enable && other->enable && other->bind.len && config_addr_collides(&other->bind, &l->bind))
             config_build_note(b, CONFIG_ERROR, bind,
                               config_arena_printf(b->report->arena, "%s is taken by the listener %s on %s",
                                                   l->bind_text, other->id, other->bind_text));

@@ -52,6 +52,7 @@ static const char *const piggybacks[] = {"multiple", "single", NULL};
 #define SECRET   CONFIG_F_SECRET
 #define TREE     CONFIG_F_TREE
 #define PATHS    CONFIG_F_PATHS
+#define PEM      CONFIG_F_PEM
 
 #define MS_S   1000ull
 #define MS_H   (3600 * MS_S)

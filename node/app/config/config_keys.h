@@ -42,6 +42,7 @@ enum config_flag {
     CONFIG_F_RULES = 1u << 11,   /* texts parted by semicolons: taken as a list and a line each, too */
     CONFIG_F_SECRET = 1u << 12,  /* may hold a secret: reports and the API do not show it */
     CONFIG_F_PATHS = 1u << 13,   /* a list of files: one alone is written as it is */
+    CONFIG_F_PEM = 1u << 14,     /* a string of several lines, which reports do not quote */
 };
 
 struct config_key {

@@ -157,6 +157,7 @@ void config_free(struct config *conf)
         return;
     config_arena_free(conf->arena);
     json_decref(conf->setting_faults);
+    json_decref(conf->setting_overrides);
     free(conf->items);
     free(conf->listeners);
     free(conf);
@@ -169,6 +170,13 @@ const struct config_item *config_item_find(const struct config *conf, const char
             return &conf->items[i];
     }
     return NULL;
+}
+
+bool config_change_is_live(const struct config_item *before, const struct config_item *after)
+{
+    if ((before && before->is_dynamic) || (after && after->is_dynamic))
+        return true;
+    return before && after && before->key->flags & CONFIG_F_RELOAD;
 }
 
 void config_diff(const struct config *before, const struct config *after,

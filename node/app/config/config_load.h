@@ -66,6 +66,7 @@ struct config_item {
     enum config_origin origin;
     const char *where;               /* "default", "/etc/covey/covey.yaml:12", "COVEY_NODE__NAME" */
     bool is_auto;                    /* text was worked out */
+    bool is_dynamic;                 /* its listener is_stored */
     size_t listener;                 /* place in conf->listeners, or SIZE_MAX */
     const struct config_line *lines; /* of a CONFIG_F_TREE value in the file */
 };
@@ -73,6 +74,9 @@ struct config_item {
 /* NULL when there is no such key. Items stand in the order of the key table, listeners
  * one by one behind the rest. */
 const struct config_item *config_item_find(const struct config *conf, const char *path);
+
+/* Whether a reload applies such a change of an item. One of the two may be NULL, for "not there". */
+bool config_change_is_live(const struct config_item *before, const struct config_item *after);
 
 /* Calls fn for each item that differs between two configurations; either may be NULL for "not there". */
 void config_diff(const struct config *before, const struct config *after,

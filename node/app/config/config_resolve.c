@@ -85,7 +85,12 @@ static const char *const steps[] = {
 bool config_has_jwt(const struct config *conf)
 {
     return *conf->auth.jwt_secret_file || *conf->auth.jwt_public_key_file || *conf->auth.jwt_jwks_file ||
-           *conf->auth.jwt_jwks_url;
+           *conf->auth.jwt_jwks_url || *conf->auth.jwt_secret || *conf->auth.jwt_public_key;
+}
+
+bool config_has_tls_identity(const struct config_ssl *ssl)
+{
+    return *ssl->certfile || *ssl->cert || *ssl->psk_file || ssl->has_psk_plugins;
 }
 
 static bool step_is_configured(const struct config *conf, const struct config_listener *l, enum vet_step step)
@@ -186,7 +191,7 @@ static void listener_resolve(struct config_build *b, size_t at)
         l->bind_text = l->bind.len ? config_addr_text(&l->bind, b->conf->arena) : "";
     l->is_loopback |= l->bind.len != 0 && config_addr_is_loopback(&l->bind);
     if (config_build_listener_item(b, at, "enable")->is_auto)
-        l->enable = l->path ? *l->path != 0 : *l->ssl.certfile || *l->ssl.psk_file || l->ssl.has_psk_plugins;
+        l->enable = l->path ? *l->path != 0 : config_has_tls_identity(&l->ssl);
     if (config_build_listener_item(b, at, "max_packet_size")->is_auto)
         l->max_packet_size = b->conf->mqtt.max_packet_size;
     l->vet.has_sources = b->conf->has_user_sources;
@@ -253,6 +258,7 @@ void config_resolve(struct config_build *b)
     for (size_t i = 0; i < b->conf->items_n; i++) {
         struct config_item *item = &b->conf->items[i];
         struct config_value v;
+        item->is_dynamic = item->listener != SIZE_MAX && b->conf->listeners[item->listener].is_stored;
         config_value_fetch(item->key, &v, config_build_base(b, item));
         if (item->key->type == CONFIG_ADDR && v.addr.len == 0)
             continue;

@@ -50,7 +50,9 @@ static bool item_has_value(const struct config_item *item)
 const char *config_item_shown(const struct config_item *item)
 {
     bool is_set = item->origin != CONFIG_FROM_DEFAULT;
-    return item->key->flags & CONFIG_F_SECRET && is_set ? "(hidden)" : item->text;
+    if (item->key->flags & CONFIG_F_SECRET && is_set)
+        return "(hidden)";
+    return item->key->flags & CONFIG_F_PEM && *item->text ? "(PEM text)" : item->text;
 }
 
 void config_show(const struct config *conf, FILE *out)

@@ -2,7 +2,9 @@
 #include "node/app/config/config_stored.h"
 
 #include "node/admin/settings/setting_file.h"
+#include "node/admin/settings/setting_section.h"
 #include "node/admin/switches/switch_file.h"
+#include "node/app/config/config_section.h"
 
 static bool key_begins(const char *key, const char *prefix)
 {
@@ -12,11 +14,13 @@ static bool key_begins(const char *key, const char *prefix)
 const char *config_key_read_only(const struct config_key *key)
 {
     if (key->type == CONFIG_PATH || key->flags & CONFIG_F_PATHS || strstr(key->path, ".ssl_options."))
-        return "belongs to files of the machine: set it in the configuration file";
+        return CONFIG_NAMES_FILES;
     if (!(key->flags & CONFIG_F_RELOAD))
         return "needs a restart: set it in the configuration file";
     if (key_begins(key->path, "rule_engine."))
         return "has its own commands and pages";
+    if (strcmp(key->path, "bridges") == 0 || strcmp(key->path, "user_sources") == 0)
+        return "has a cluster setting for each member, such as bridges.NAME";
     if (key->flags & CONFIG_F_TREE && strcmp(key->path, "shared_groups") != 0)
         return "may load code or name files: set it in the configuration file";
     for (enum device_switch s = 0; s < SWITCHES; s++)
@@ -31,8 +35,10 @@ static void stored_set(struct config_build *b, const char *path, const char *tex
 {
     const struct config_key *key = config_key_find(path);
     const struct config_item *item = config_build_item(b, path);
-    const bool is_tried = b->source->tried_key && strcmp(b->source->tried_key, path) == 0;
-    if (item && item->origin != CONFIG_FROM_DEFAULT && !is_tried)
+    const bool is_tried = config_build_tries(b, path);
+    if (item && item->origin == CONFIG_FROM_CLUSTER)
+        config_section_override(b, path, "a cluster setting of its own");
+    else if (item && item->origin != CONFIG_FROM_DEFAULT && !is_tried)
         return;
     if (!key)
         config_build_unknown(b, CONFIG_FROM_CLUSTER, SETTING_ORIGIN, path);
@@ -58,7 +64,28 @@ void config_stored_apply(struct config_build *b)
     if (!b->stored)
         config_report_add(b->report, CONFIG_ERROR, SETTING_ORIGIN, SETTING_FILE, "cannot be read");
     json_object_foreach (b->stored, path, value)
-        stored_set(b, path, json_string_value(value));
+        if (setting_section_kind(path) != SECTION_NONE)
+            config_section_apply(b, path, value);
+    json_object_foreach (b->stored, path, value)
+        if (setting_section_kind(path) == SECTION_NONE)
+            stored_set(b, path, json_string_value(value));
+}
+
+static bool maps_differ(const json_t *a, const json_t *b)
+{
+    return a != b && !json_equal(a, b);
+}
+
+bool config_stored_differ(const struct config *before, const struct config *after)
+{
+    for (size_t i = 0; i < after->items_n; i++) {
+        const struct config_item *item = &after->items[i], *old = config_item_find(before, item->path);
+        if (old && ((old->origin == CONFIG_FROM_CLUSTER) != (item->origin == CONFIG_FROM_CLUSTER) ||
+                    old->is_dynamic != item->is_dynamic))
+            return true;
+    }
+    return maps_differ(before->setting_faults, after->setting_faults) ||
+           maps_differ(before->setting_overrides, after->setting_overrides);
 }
 
 /* ---- leaving out what fails ---- */
@@ -104,13 +131,15 @@ static void values_sort_out(const struct config_source *source, const json_t *va
 static bool is_of_listener(const char *path, const struct config_listener *l, struct config_arena *arena)
 {
     return key_begins(
-        path, config_arena_printf(arena, "listeners.%s.%s.", config_listener_kind_name(l->kind), l->name));
+        config_arena_printf(arena, "%s.", path),
+        config_arena_printf(arena, "listeners.%s.%s.", config_listener_kind_name(l->kind), l->name));
 }
 
 /* The leader of a partition authorizes the clients of other nodes too, so closed listeners are not enough. */
 static void access_close(struct config *conf, const char *path)
 {
-    const bool denies = key_begins(path, "authorization.") || strcmp(path, SETTING_FILE) == 0;
+    const bool denies = key_begins(path, "authorization.") || key_begins(path, "user_sources.") ||
+                        strcmp(path, SETTING_FILE) == 0;
     const bool refuses =
         denies || key_begins(path, "authentication.") || strcmp(path, "mqtt.allow_anonymous") == 0;
     for (struct config_listener *l = conf->listeners; l < conf->listeners + conf->listeners_n; l++) {

@@ -15,6 +15,8 @@ const char *config_key_read_only(const struct config_key *key);
 
 /* Sets the keys that still have their defaults. Needs the data directory. */
 void config_stored_apply(struct config_build *b);
+/* Whether a cluster setting has come, gone or failed, which need not change a value. */
+bool config_stored_differ(const struct config *before, const struct config *after);
 /* Loads a configuration that has failed with all of `values`, with as many of them as it can take. `values`
  * is NULL if their file is damaged. Returns NULL if the configuration fails without them, too. */
 struct config *config_stored_salvage(const struct config_source *source, const json_t *values,

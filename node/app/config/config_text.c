@@ -114,6 +114,8 @@ static const char *kind_text(const struct config_key *key, struct config_arena *
     case CONFIG_STRING:
         if (key->flags & CONFIG_F_TREE)
             return "maps and lists, or the same as JSON in one line";
+        if (key->flags & CONFIG_F_PEM)
+            return "a text in PEM format of at most 64KB";
         if (key->flags & CONFIG_F_URL_PATH)
             return "a path that starts with /";
         return key->min ? config_arena_printf(arena, "a text of 1 to %" PRIu64 " characters", key->max)

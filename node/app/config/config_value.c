@@ -2,11 +2,13 @@
 #include "node/app/config/config_value.h"
 
 #include "node/app/config/config_number.h"
+#include "node/outbound/pem_text.h"
 #include "proto/base/check.h"
 #include "proto/topic/utf8.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -244,6 +246,17 @@ static bool string_parse(const struct config_key *key, const char *text, const c
     return true;
 }
 
+static bool pem_parse(const struct config_key *key, const char *text, const char **out,
+                      struct config_arena *arena)
+{
+    if (strlen(text) > key->max || !utf8_is_valid(bytes_str(text)))
+        return false;
+    char *tidy = pem_text_tidy(text);
+    *out = config_arena_str(arena, tidy);
+    free(tidy);
+    return !*text || strstr(*out, "-----BEGIN ");
+}
+
 static const char *trimmed_text(const char *text, struct config_arena *arena)
 {
     struct bytes inner = trim(bytes_str(text));
@@ -275,6 +288,8 @@ bool config_value_parse(struct config_value *out, const struct config_key *key, 
                         struct config_arena *arena)
 {
     *out = (struct config_value){.s = ""};
+    if (key->flags & CONFIG_F_PEM)
+        return pem_parse(key, text, &out->s, arena);
     if (key->flags & CONFIG_F_RULES)
         text = rules_join(text, arena);
     else if (key->type != CONFIG_STRING && key->type != CONFIG_PATH && !(key->flags & CONFIG_F_PATHS))

@@ -19,10 +19,16 @@
         "file with the secret of tokens that are signed with HS256, HS384 or HS512",                                      \
         "Set one of secret_file, public_key_file and jwks_file to let clients in by JSON Web Tokens.",       \
         "/etc/covey/jwt-secret"),                                                                            \
+    KEY("authentication.jwt.secret", STRING, RELOAD | SECRET, auth.jwt_secret, "", 0, 4000, NULL,            \
+        "that secret itself, in place of secret_file",                                                       \
+        "Use it as a cluster setting, which cannot name a file.", "32-or-more-random-characters-go-here"),   \
     KEY("authentication.jwt.public_key_file", PATH, RELOAD, auth.jwt_public_key_file, "", 0, 0, NULL,        \
         "PEM file with the public key, or the certificate, of tokens that are signed with RSA, ECDSA or EdDSA",   \
         "Set one of secret_file, public_key_file and jwks_file to let clients in by JSON Web Tokens.",       \
         "/etc/covey/issuer.pem"),                                                                            \
+    KEY("authentication.jwt.public_key", STRING, RELOAD | PEM, auth.jwt_public_key, "", 0, 64 * KB, NULL,    \
+        "that public key or certificate as PEM text, in place of public_key_file",                           \
+        "Use it as a cluster setting, which cannot name a file.", "-----BEGIN PUBLIC KEY----- ..."),         \
     KEY("authentication.jwt.jwks_file", PATH, RELOAD, auth.jwt_jwks_file, "", 0, 0, NULL,                    \
         "file with a JSON Web Key Set; the kid of a token says which of its keys counts",                    \
         "Set it instead of public_key_file when your identity provider has several keys.",                   \

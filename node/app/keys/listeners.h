@@ -97,6 +97,15 @@
     LKEY(k "ssl_options.cacertfile", PATH, RELOAD, ssl.cacertfile, "", 0, 0, NULL,                           \
         "PEM file with the CAs that sign client certificates",                                               \
         "Set it together with verify: verify_peer.", "/etc/covey/ca.pem"),                                   \
+    LKEY(k "ssl_options.cert", STRING, RELOAD | PEM, ssl.cert, "", 0, 64 * KB, NULL,                         \
+        "the server's certificate and its chain as PEM text, in place of certfile",                          \
+        "Use it for a listener of the cluster, which cannot name a file.", "-----BEGIN CERTIFICATE----- ..."), \
+    LKEY(k "ssl_options.key", STRING, RELOAD | PEM | SECRET, ssl.key, "", 0, 64 * KB, NULL,                  \
+        "the private key as PEM text, in place of keyfile",                                                  \
+        "Use it for a listener of the cluster, which cannot name a file.", "-----BEGIN PRIVATE KEY----- ..."), \
+    LKEY(k "ssl_options.cacert", STRING, RELOAD | PEM, ssl.cacert, "", 0, 64 * KB, NULL,                     \
+        "the CAs that sign client certificates as PEM text, in place of cacertfile",                         \
+        "Use it for a listener of the cluster, which cannot name a file.", "-----BEGIN CERTIFICATE----- ..."), \
     LKEY(k "ssl_options.versions", SET, RELOAD, ssl.versions, "[tlsv1.2, tlsv1.3]", 0, 0, tls_versions,      \
         "TLS versions that clients may use",                                                                 \
         "Leave out tlsv1.2 when all your clients know TLS 1.3.", "[tlsv1.3]"),                               \
@@ -113,6 +122,9 @@
     LKEY(k "ssl_options.crlfile", PATH, RELOAD, ssl.crlfile, "", 0, 0, NULL,                                 \
         "PEM file with the certificates that each CA has revoked; a list that is out of date refuses all certificates of its CA", \
         "Set it to lock out devices that were stolen or retired.", "/etc/covey/crl.pem"),                    \
+    LKEY(k "ssl_options.crl", STRING, RELOAD | PEM, ssl.crl, "", 0, 64 * KB, NULL,                           \
+        "the revocation lists as PEM text, in place of crlfile",                                             \
+        "Use it for a listener of the cluster, which cannot name a file.", "-----BEGIN X509 CRL----- ..."),  \
     LKEY(k "ssl_options.peer_cert_as_username", ENUM, RELOAD, ssl.peer_cert_as_username, "disabled", 0, 0,   \
         cert_names,                                                                                          \
         "part of a verified client certificate that becomes the user name: cn, dn (the whole subject) or san (its first URI, else DNS name, else e-mail address)", \
@@ -152,7 +164,7 @@
         when_, "false")
 #define ENABLE_SSL_KEY(k)                                                                                    \
     LKEY(k "enable", BOOL, AUTO, enable, "auto", 0, 0, NULL,                                                 \
-        "whether to listen; auto is true when ssl_options.certfile, psk_file or psk_plugins is set",         \
+        "whether to listen; auto is true when ssl_options.certfile, cert, psk_file or psk_plugins is set",   \
         "Set it to false to close the port for a while without losing its settings.", "false")
 
 /* clang-format on */

@@ -19,10 +19,11 @@ struct mailbag;
 struct plugin_ops;
 struct registry;
 
-/* At most one of the three files and jwks_url is not "". */
+/* At most one of the two texts, the three files and jwks_url is not "". */
 struct authn_jwt_conf {
-    const char *secret_file;     /* for HS256 */
-    const char *public_key_file; /* PEM */
+    const char *secret, *public_key; /* in place of their files; NULL is "" */
+    const char *secret_file;         /* for HS256 */
+    const char *public_key_file;     /* PEM */
     const char *jwks_file;
     const char *jwks_url;    /* NULL is "" */
     const char *jwks_cafile; /* "": the system's CAs */

@@ -155,8 +155,23 @@ static enum err jwt_file_read(struct authn_files *f, const struct authn_conf *co
     return f->jwt_keys ? OK : ERR_INVALID;
 }
 
+struct jwt_keys *authn_jwt_keys_of_text(const struct authn_jwt_conf *conf, const char **why)
+{
+    *why = NULL;
+    if (conf->secret && *conf->secret)
+        return jwt_keys_of_secret(bytes_str(conf->secret), why);
+    return conf->public_key && *conf->public_key ? jwt_keys_of_pem(bytes_str(conf->public_key), why) : NULL;
+}
+
 static enum err jwt_read(struct authn_files *f, const struct authn_conf *conf, struct file_fault *told)
 {
+    const char *why;
+    if ((f->jwt_keys = authn_jwt_keys_of_text(&conf->jwt, &why)))
+        return OK;
+    if (why) {
+        file_fault_set(told, "authentication.jwt", 0, why);
+        return ERR_INVALID;
+    }
     enum err e = jwt_file_read(f, conf, conf->jwt.secret_file, jwt_secret_make, told);
     if (e == OK)
         e = jwt_file_read(f, conf, conf->jwt.public_key_file, jwt_keys_of_pem, told);

@@ -46,4 +46,8 @@ uint32_t authn_files_count(const struct authn_files *f, const char *path);
  * empty on purpose has a remark, as "covey passwd" leaves it. NULL: there is none. */
 const char *authn_files_lost(const struct authn_files *old, const struct authn_files *fresh);
 
+/* Returns the keys of `secret` or `public_key`. NULL: *why says what is wrong, or is NULL if neither is set.
+ */
+struct jwt_keys *authn_jwt_keys_of_text(const struct authn_jwt_conf *conf, const char **why);
+
 #endif

@@ -39,6 +39,7 @@ void authn_jwt_conf_copy(struct authn_jwt_conf *out, const struct authn_jwt_conf
     for (size_t i = 0; i < conf->claims_n; i++)
         claims[i] = mem_text(conf->claims[i]);
     *out = *conf;
+    out->secret = out->public_key = NULL;
     out->secret_file = out->public_key_file = out->jwks_file = NULL;
     out->jwks_url = out->jwks_cafile = out->jwks_proxy = out->data_dir = NULL;
     out->claims = claims;

@@ -1,0 +1,194 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/app/config/config_section.h"
+
+#include "node/admin/settings/setting_file.h"
+#include "node/admin/settings/setting_section.h"
+#include "proto/base/check.h"
+
+#include <fnmatch.h>
+#include <stdlib.h>
+
+bool config_section_key_is_secret(const char *path)
+{
+    static const char *const patterns[] = {"*.password", "*.ssl.psk", "*.ssl.key"};
+    const struct config_key *key = config_key_find(path);
+    for (size_t i = 0; !key && i < array_len(patterns); i++)
+        if (fnmatch(patterns[i], path, 0) == 0)
+            return true;
+    return key && key->flags & CONFIG_F_SECRET;
+}
+
+static void section_fail(struct config_build *b, const char *path, const char *why)
+{
+    config_report_add(b->report, CONFIG_ERROR, SETTING_ORIGIN, path, "%s", why);
+}
+
+static void override_note(struct config_build *b, const char *section, const char *where, const char *key)
+{
+    struct config *conf = b->conf;
+    if (!conf->setting_overrides)
+        conf->setting_overrides = json_object();
+    if (!json_object_get(conf->setting_overrides, section))
+        json_put(conf->setting_overrides, section,
+                 json_of_str(key ? config_arena_printf(conf->arena, "%s (%s)", where, key) : where));
+}
+
+static bool is_from_node(const struct config_item *item)
+{
+    return item && (item->origin == CONFIG_FROM_FILE || item->origin == CONFIG_FROM_ENV);
+}
+
+void config_section_override(struct config_build *b, const char *path, const char *where)
+{
+    const char *section;
+    json_t *value;
+    json_object_foreach (b->stored, section, value)
+        if (json_is_object(value) && strncmp(path, section, strlen(section)) == 0 &&
+            path[strlen(section)] == '.')
+            override_note(b, section, where, path + strlen(section) + 1);
+}
+
+/* ---- listeners and login methods: rows of the table of keys ---- */
+
+/* Returns a value as it would be written in the environment, or NULL if it cannot be. */
+static const char *field_text(const json_t *value, struct config_arena *arena)
+{
+    if (json_is_string(value))
+        return json_string_value(value);
+    if (json_is_boolean(value))
+        return json_is_true(value) ? "true" : "false";
+    if (json_is_integer(value))
+        return config_arena_printf(arena, "%" JSON_INTEGER_FORMAT, json_integer_value(value));
+    if (!json_is_array(value))
+        return NULL;
+    struct text list = {0};
+    bool is_good = true;
+    text_add(&list, "[");
+    for (size_t i = 0; is_good && i < json_array_size(value); i++) {
+        const char *word = json_string_value(json_array_get(value, i));
+        is_good = word && !strchr(word, ',');
+        const char *quote = is_good && (*word == '"' || *word == '\'') ? (*word == '"' ? "'" : "\"") : "";
+        text_printf(&list, "%s%s%s%s", i ? ", " : "", quote, is_good ? word : "", quote);
+    }
+    const char *text = is_good ? config_arena_printf(arena, "%.*s]", (int)list.n, list.p) : NULL;
+    text_fini(&list);
+    return text;
+}
+
+/* Returns the item by which the node overrides the key, or NULL. A certificate's file overrides its text. */
+static struct config_item *overriding_item(struct config_build *b, const char *path)
+{
+    struct config_item *item = config_build_item(b, path);
+    if (!is_from_node(item) && item->key->flags & CONFIG_F_PEM)
+        item = config_build_item(b, config_arena_printf(b->report->arena, "%sfile", path));
+    return is_from_node(item) ? item : NULL;
+}
+
+static void field_apply(struct config_build *b, const char *section, const char *path, const json_t *value)
+{
+    const struct config_key *key = config_key_find(path);
+    if (!key) {
+        config_build_unknown(b, CONFIG_FROM_CLUSTER, SETTING_ORIGIN, path);
+        return;
+    }
+    const struct config_item *winner = overriding_item(b, path);
+    const char *text = field_text(value, b->report->arena);
+    if (key->type == CONFIG_PATH) {
+        section_fail(b, path, CONFIG_NAMES_FILES);
+    } else if (!text) {
+        config_report_add(b->report, CONFIG_ERROR, SETTING_ORIGIN, path, "is not %s",
+                          config_value_allowed(key, b->report->arena));
+    } else if (winner && !config_build_tries(b, section)) {
+        config_section_override(b, winner->path, winner->where);
+    } else {
+        if (winner && winner->key != key)
+            config_build_set(b, CONFIG_FROM_CLUSTER, SETTING_ORIGIN, winner->path, "");
+        config_build_set(b, CONFIG_FROM_CLUSTER, SETTING_ORIGIN, path, text);
+    }
+}
+
+static void fields_apply(struct config_build *b, const char *section, const char *parent, const json_t *map)
+{
+    const char *name;
+    json_t *value;
+    json_object_foreach ((json_t *)(uintptr_t)map, name, value) {
+        const char *path = config_arena_printf(b->report->arena, "%s.%s", parent, name);
+        if (json_is_object(value) && config_key_is_section(path))
+            fields_apply(b, section, path, value);
+        else
+            field_apply(b, section, path, value);
+    }
+}
+
+static void listener_apply(struct config_build *b, const char *section, const json_t *value)
+{
+    if (!config_build_listener(b, SETTING_ORIGIN, section))
+        return;
+    const size_t at =
+        config_build_item(b, config_arena_printf(b->report->arena, "%s.bind", section))->listener;
+    b->conf->listeners[at].is_stored = true;
+    fields_apply(b, section, section, value);
+}
+
+/* ---- bridges and user sources: members of a key that holds maps ---- */
+
+static void member_paths_refuse(struct config_build *b, const char *section, const json_t *value)
+{
+    static const char *const names[] = {"password_file", "password_env", "cacertfile",
+                                        "certfile",      "keyfile",      "capath"};
+    for (size_t i = 0; i < array_len(names); i++) {
+        const bool is_of_ssl = json_object_get(json_object_get(value, "ssl"), names[i]);
+        if (is_of_ssl || json_object_get(value, names[i]))
+            section_fail(
+                b,
+                config_arena_printf(b->report->arena, "%s.%s%s", section, is_of_ssl ? "ssl." : "", names[i]),
+                CONFIG_NAMES_FILES);
+    }
+}
+
+static void member_apply(struct config_build *b, const char *section, const json_t *value, const char **text)
+{
+    const char *name = strchr(section, '.') + 1;
+    struct config_item *item =
+        config_build_item(b, config_arena_dup(b->report->arena, section, (size_t)(name - 1 - section)));
+    json_t *all = **text ? json_loads(*text, JSON_REJECT_DUPLICATES, NULL) : json_object();
+    member_paths_refuse(b, section, value);
+    if (json_object_get(all, name) && !config_build_tries(b, section)) {
+        override_note(b, section, item->where, NULL);
+    } else if (json_is_object(all)) { /* else the check of the records reports the node's own text */
+        size_t n;
+        json_put(all, name, json_deep_copy(value));
+        char *merged = json_text(all, &n);
+        *text = config_arena_dup(b->conf->arena, merged, n);
+        free(merged);
+        if (item->origin == CONFIG_FROM_DEFAULT) {
+            item->origin = CONFIG_FROM_CLUSTER;
+            item->where = SETTING_ORIGIN;
+        }
+    }
+    json_decref(all);
+}
+
+void config_section_apply(struct config_build *b, const char *section, const json_t *value)
+{
+    if (!json_is_object(value)) {
+        section_fail(b, section, "a secret of it is lost: set it again");
+        return;
+    }
+    switch (setting_section_kind(section)) {
+    case SECTION_LISTENER:
+        listener_apply(b, section, value);
+        break;
+    case SECTION_LOGIN:
+        fields_apply(b, section, section, value);
+        break;
+    case SECTION_BRIDGE:
+        member_apply(b, section, value, &b->conf->bridges);
+        break;
+    case SECTION_USER_SOURCE:
+        member_apply(b, section, value, &b->conf->user_sources);
+        break;
+    case SECTION_NONE:
+        break;
+    }
+}

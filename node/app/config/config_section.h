@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_APP_CONFIG_SECTION_H
+#define COVEY_APP_CONFIG_SECTION_H
+
+/* Cluster settings that have a whole section (node/admin/settings/setting_section.h), as a source of the
+ * configuration. The file and the environment override a listener or a login method key by key, and a bridge
+ * or a user source as a whole. */
+
+#include "node/app/config/config_build.h"
+
+#define CONFIG_NAMES_FILES "belongs to files of the machine: set it in the configuration file"
+
+/* `value` is JSON's null if a restore has lost a secret. */
+void config_section_apply(struct config_build *b, const char *section, const json_t *value);
+/* Notes that the key at `path` has its value from `where`, and not from the stored section above it. */
+void config_section_override(struct config_build *b, const char *path, const char *where);
+/* For admin_conf.key_is_secret. */
+bool config_section_key_is_secret(const char *path);
+
+#endif
