@@ -131,6 +131,11 @@ covey_library(NAME node_admin SOURCES
   metrics/families.c
   metrics/histograms.c
   monitor.c
+  nodes/api_node_control.c
+  nodes/api_rebalance.c
+  nodes/command_node_control.c
+  nodes/node_control.c
+  nodes/rebalance.c
   peers.c
   plugins/api_built_in.c
   plugins/api_plugins.c

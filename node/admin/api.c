@@ -12,6 +12,7 @@
 #include "node/admin/kit/http_reply.h"
 #include "node/admin/kit/openapi.h"
 #include "node/admin/logins.h"
+#include "node/admin/nodes/rebalance.h"
 #include "node/admin/replica/pending.h"
 #include "node/admin/rules/rule_registry.h"
 #include "node/admin/serve.h"
@@ -385,6 +386,8 @@ void api_free(struct api *a)
     __atomic_store_n(&a->is_stopping, 1, __ATOMIC_RELAXED);
     peers_stop(a->peers);
     limits_sync_free(a->limits_sync);
+    rebalance_free(a->rebalance);
+    a->rebalance = NULL;
     replica_stop(a->replica);
     devices_stop(a->devices);
     offload_free(a->import_thread);

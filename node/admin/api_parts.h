@@ -32,6 +32,7 @@ struct api {
     struct guard guard;
     struct setting_table *settings;
     struct drift *drift;
+    struct rebalance *rebalance; /* NULL: this node has had no part in the last one */
     struct history *history;
     struct monitor *monitor;
     struct event *rates;             /* of rules */

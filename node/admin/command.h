@@ -159,6 +159,7 @@ extern const struct command commands_topics[];
 extern const struct command commands_retainer[];
 extern const struct command commands_listeners[];
 extern const struct command commands_cluster[];
+extern const struct command commands_node_control[];
 extern const struct command commands_alarms[];
 extern const struct command commands_bans[];
 extern const struct command commands_overload[];

@@ -11,6 +11,8 @@ extern const struct api_route api_routes_sso[];
 extern const struct api_route api_routes_users[];
 extern const struct api_route api_routes_keys[];
 extern const struct api_route api_routes_nodes[];
+extern const struct api_route api_routes_node_control[];
+extern const struct api_route api_routes_rebalance[];
 extern const struct api_route api_routes_stats[];
 extern const struct api_route api_routes_clients[];
 extern const struct api_route api_routes_subs[];

@@ -4,6 +4,7 @@
 #include "node/admin/fan.h"
 #include "node/admin/kit/numbers.h"
 #include "node/admin/kit/process.h"
+#include "node/admin/nodes/node_control.h"
 #include "node/admin/routes.h"
 #include "proto/base/clock.h"
 
@@ -74,6 +75,18 @@ static void process_put(json_t *o)
     json_put(o, "memory_total", size_text(p.machine_bytes));
 }
 
+static void drain_put(json_t *o, const struct admin_env *env)
+{
+    struct mesh_info info;
+    const bool is_draining = cluster_view_info(env->conf.cluster, &info) && info.is_draining;
+    free(info.peers);
+    json_put(o, "draining", json_boolean(is_draining));
+    if (!is_draining)
+        return;
+    json_put(o, "drain_left", json_of_u64(info.drain_left));
+    json_put(o, "drained", json_boolean(!info.drain_left && !node_copies_are_needed(env)));
+}
+
 static json_t *node_here(struct api_call *c)
 {
     struct figures *f = &c->env->figures;
@@ -92,6 +105,7 @@ static json_t *node_here(struct api_call *c)
              json_of_u64(numbers_find(f->stats, f->stats_n, "live_connections.count")));
     json_put(o, "cluster_sessions", json_of_u64(numbers_find(f->stats, f->stats_n, "sessions.count")));
     process_put(o);
+    drain_put(o, c->env);
     if (c->env->conf.log_file)
         json_put(o, "log_path", json_of_str(c->env->conf.log_file));
     json_put(o, "peers", peers_of(c));
@@ -169,6 +183,9 @@ API_SHAPE(node_shape, "node", API_HAS("node", STRING, "Name of the node"),
           API_MAY("connections", INT, "Sessions, connected or not"),
           API_MAY("live_connections", INT, "Sessions that are connected"),
           API_MAY("cluster_sessions", INT, "Sessions of this node"),
+          API_MAY("draining", BOOL, "Whether it refuses clients, and moves its own to other nodes"),
+          API_MAY("drain_left", INT, "Then the connections and sessions that are still to be moved"),
+          API_MAY("drained", BOOL, "Then whether it may stop: it is empty, and its replicas are not needed"),
           API_MAY("load1", NUMBER, "Load of the machine"), API_MAY("load5", NUMBER, "Load of the machine"),
           API_MAY("load15", NUMBER, "Load of the machine"),
           API_MAY("max_fds", INT, "Descriptors that it may have"),

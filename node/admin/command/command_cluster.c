@@ -5,6 +5,7 @@
 #include "node/admin/command.h"
 #include "node/admin/command/cluster_text.h"
 #include "node/admin/kit/replication_view.h"
+#include "node/admin/nodes/node_control.h"
 #include "node/admin/replica/pending.h"
 #include "proto/base/clock.h"
 
@@ -12,8 +13,7 @@
 
 /* The commands about the other nodes. The cluster thread is asked and answers within a turn of its loop. */
 
-enum { POLL_MS = 100, TELL_MS = 1000, WAIT_S_MAX = 24 * 3600, RATE_MAX = 1000000 };
-enum { PROBED_MS = 60000 /* a load balancer asks /readyz more often than this */ };
+enum { POLL_MS = 100, TELL_MS = 1000, WAIT_S_MAX = 24 * 3600 };
 
 bool cluster_ask(struct call *c, void (*fn)(struct mesh *m, void *arg), void *arg)
 {
@@ -164,51 +164,12 @@ static void leave(struct call *c)
 
 /* ---- forget --------------------------------------------------------------------------------------- */
 
-struct forgetting {
-    struct node_id id;
-    enum err e;
-};
-
-static void forget_call(struct mesh *m, void *arg)
-{
-    struct forgetting *f = arg;
-    f->e = mesh_forget(m, &f->id);
-}
-
-/* How many there are of this name or id; *id is that of the last one. */
-static uint32_t members_named(const struct mesh_info *info, const char *who, struct node_id *id)
-{
-    char text[NODE_ID_TEXT_N];
-    uint32_t found = 0;
-    for (uint32_t i = 0; i < info->peers_n; i++) {
-        const struct member *m = &info->peers[i].member;
-        if (strcmp(m->name, who) != 0 && strcmp(node_id_text(text, &m->id), who) != 0)
-            continue;
-        *id = m->id;
-        found++;
-    }
-    return found;
-}
-
 static void forget(struct call *c)
 {
-    struct forgetting f = {.e = ERR_NOTFOUND};
-    struct mesh_info info;
-    if (!cluster_info(c, &info))
-        return;
-    bool is_self = strcmp(info.self.name, c->args[0]) == 0;
-    uint32_t found = members_named(&info, c->args[0], &f.id);
-    free(info.peers);
-    if (found == 1 && !cluster_ask(c, forget_call, &f))
-        return;
-    if (found > 1)
-        call_fail(c, "Several nodes have this name: give the id that \"cluster status\" shows.");
-    else if (found == 0 && is_self)
-        call_fail(c, "That is this node: it can leave.");
-    else if (f.e == ERR_EXISTS)
-        call_fail(c, "The node is alive: stop it first, or let it leave.");
-    else if (f.e != OK)
-        call_fail(c, "Not Found.");
+    bool is_unknown;
+    const char *fault = node_forget(c->env, c->args[0], &is_unknown);
+    if (fault)
+        call_fail(c, fault);
     else
         text_add(&c->out, "ok\n");
 }
@@ -265,33 +226,8 @@ static void recover(struct call *c)
 struct drain_args {
     uint32_t rate;
     uint32_t wait_s;
-    uint32_t delay_ms;
     bool is_stop, gives_copies;
 };
-
-static void drain_call(struct mesh *m, void *arg)
-{
-    const struct drain_args *a = arg;
-    mesh_drain(m, a->rate, a->delay_ms);
-}
-
-/* Is there somebody whom the clients can go to? */
-static bool has_target(const struct mesh_info *info)
-{
-    for (uint32_t i = 0; i < info->peers_n; i++)
-        if (info->peers[i].is_linked && !info->peers[i].member.is_draining)
-            return true;
-    return false;
-}
-
-static bool are_copies_needed(const struct call *c)
-{
-    const struct replication_ops *ops = c->env->conf.replication;
-    struct replication_status s = {0};
-    if (ops)
-        ops->status(ops->ctx, &s);
-    return s.is_needed;
-}
 
 static bool drain_wait(struct call *c)
 {
@@ -299,9 +235,10 @@ static bool drain_wait(struct call *c)
     uint64_t now = mono_ms();
     if (!cluster_info(c, &info))
         return false;
-    bool is_hopeless = !has_target(&info);
+    bool is_hopeless = !node_has_successor(&info);
     unsigned long long left = info.drain_left;
-    const char *copies = are_copies_needed(c) ? "; the copies of sessions on this node are still needed" : "";
+    const char *copies =
+        node_copies_are_needed(c->env) ? "; the copies of sessions on this node are still needed" : "";
     free(info.peers);
     if (left == 0 && !*copies) {
         text_add(&c->out, "All clients and sessions are moved.\n");
@@ -345,7 +282,7 @@ static bool drain_args_read(const struct call *c, struct drain_args *a)
             a->gives_copies = true;
             continue;
         }
-        bool ok = (strcmp(word, "--rate") == 0 && cluster_number_read(value, RATE_MAX, &a->rate)) ||
+        bool ok = (strcmp(word, "--rate") == 0 && cluster_number_read(value, DRAIN_RATE_MAX, &a->rate)) ||
                   (strcmp(word, "--wait") == 0 && cluster_number_read(value, WAIT_S_MAX, &a->wait_s));
         if (!ok)
             return false;
@@ -361,22 +298,20 @@ static void drain(struct call *c)
         call_fail(c, "Usage: cluster drain [--rate CLIENTS_PER_SECOND] [--wait SECONDS] [--copies] | --stop");
         return;
     }
-    if (a.is_stop)
-        a.rate = 0;
-    if (c->env->conf.replication)
-        c->env->conf.replication->give_copies(c->env->conf.replication->ctx, a.gives_copies);
-    a.delay_ms =
-        c->env->probed_ms && mono_ms() < c->env->probed_ms + PROBED_MS ? c->env->conf.drain_delay_ms : 0;
-    if (!cluster_ask(c, drain_call, &a))
+    struct node_drain d = {.rate = a.is_stop ? 0 : a.rate, .gives_copies = a.gives_copies};
+    const char *fault = node_drain_set(c->env, &d);
+    if (fault) {
+        call_fail(c, fault);
         return;
+    }
     if (a.is_stop) {
         text_add(&c->out, "ok\n");
         return;
     }
-    if (a.delay_ms)
+    if (d.delay_ms)
         text_printf(&c->out,
                     "/readyz answers 503 now. The node serves on for %u s, so that load balancers notice.\n",
-                    a.delay_ms / 1000);
+                    d.delay_ms / 1000);
     text_printf(&c->out, "Moving %u clients a second to the other nodes.\n", a.rate);
     if (a.wait_s) {
         c->waiting.told_ms = mono_ms();

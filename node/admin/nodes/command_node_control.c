@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/command/api_request.h"
+#include "node/admin/command/command_cluster.h"
+#include "node/admin/nodes/node_control.h"
+#include "node/admin/nodes/rebalance.h"
+
+/* The commands of `covey ctl cluster` that act on any node, through the API. */
+
+/* Reads "--rate N" and the one other option that may follow the first `from` arguments. NULL: misused. */
+static json_t *rate_body_new(const struct call *c, uint32_t from, uint32_t rate_max, const char *option)
+{
+    uint32_t rate = 0;
+    for (uint32_t i = from; i < c->args_n; i++)
+        if (strcmp(c->args[i], option) != 0 && (strcmp(c->args[i], "--rate") != 0 || ++i == c->args_n ||
+                                                !cluster_number_read(c->args[i], rate_max, &rate)))
+            return NULL;
+    return json_pack("{so*}", "rate", rate ? json_integer(rate) : NULL);
+}
+
+static void drain_put(struct call *c, const json_t *answer)
+{
+    if (json_int(answer, "delay", 0))
+        text_printf(&c->out,
+                    "Its /readyz answers 503 now. It serves on for %lld s, so that load balancers notice.\n",
+                    (long long)json_int(answer, "delay", 0) / 1000);
+    text_printf(&c->out, "Moving %lld clients a second to the other nodes.\n",
+                (long long)json_int(answer, "rate", 0));
+}
+
+static void drain_node(struct call *c)
+{
+    json_t *body = rate_body_new(c, 1, DRAIN_RATE_MAX, "--copies");
+    if (body) {
+        json_put(body, "copies", json_boolean(call_has(c, "--copies")));
+        api_request_named(c, API_POST, "/nodes/{}/drain", body, drain_put);
+    } else if (c->args_n == 2 && call_has(c, "--stop")) {
+        api_request_named(c, API_DELETE, "/nodes/{}/drain", NULL, NULL);
+    } else {
+        call_fail(c,
+                  "Usage: cluster drain-node <name> [--rate CLIENTS_PER_SECOND] [--copies] | <name> --stop");
+    }
+}
+
+static void plan_put(struct call *c, const json_t *plan)
+{
+    const json_t *rows = json_object_get(plan, "nodes");
+    const long long moved = json_int(plan, "disconnect", 0);
+    if (!moved)
+        text_add(&c->out, "The connections are even.\n");
+    else if (call_has(c, "--dry-run"))
+        text_printf(&c->out, "This would disconnect %lld clients.\n", moved);
+    else
+        text_printf(&c->out, "Disconnecting %lld clients, at most %lld a second on each node.\n", moved,
+                    (long long)json_int(plan, "rate", 0));
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        text_shown(&c->out, json_bytes(row, "node"));
+        text_printf(&c->out, " connections=%lld disconnect=%lld%s\n",
+                    (long long)json_int(row, "connections", 0), (long long)json_int(row, "disconnect", 0),
+                    json_bool(row, "draining", false) ? " draining" : "");
+    }
+}
+
+static void rebalance(struct call *c)
+{
+    json_t *body = rate_body_new(c, 0, REBALANCE_RATE_MAX, "--dry-run");
+    if (body && call_has(c, "--dry-run"))
+        api_request_named(c, API_GET, "/rebalance", NULL, plan_put);
+    else if (body)
+        api_request_named(c, API_POST, "/rebalance", json_incref(body), plan_put);
+    else if (c->args_n == 1 && call_has(c, "--stop"))
+        api_request_named(c, API_DELETE, "/rebalance", NULL, NULL);
+    else
+        call_fail(c, "Usage: cluster rebalance [--rate CLIENTS_PER_SECOND] [--dry-run] | --stop");
+    json_decref(body);
+}
+
+const struct command commands_node_control[] = {
+    {"cluster", "drain-node", "<name> [--rate N] [--copies] [--stop]",
+     "Drain any node, as cluster drain does this one", 1, 4, COMMAND_CHANGES, drain_node},
+    {"cluster", "rebalance", "[--rate N] [--dry-run] [--stop]",
+     "Disconnect the clients that nodes have above their share; --dry-run only counts them", 0, 3,
+     COMMAND_CHANGES, rebalance},
+    {0},
+};
