@@ -2,6 +2,7 @@
 // Runs the tests one after the other, each as [name, what it does]; started by `run`.
 import { join } from "node:path";
 import { spawnSync } from "node:child_process";
+import { administer } from "./administer.js";
 import { env, isLong, isMock, launch } from "./browser.js";
 import { builtIn } from "./built_in.js";
 import { devices } from "./devices.js";
@@ -55,7 +56,7 @@ if (isBuilt) {
   try {
     const context = { browser, serve };
     // The flow checks more with the broker. With the mock server it shows only that the mock is true to it.
-    for (const part of isMock ? [...(isLong ? [flow] : []), edges, tabs, rules, ruleEditor, devices, builtIn, looks] : [flow, rules, ruleEditor, devices, operate, sso]) {
+    for (const part of isMock ? [...(isLong ? [flow] : []), edges, tabs, rules, ruleEditor, devices, builtIn, looks] : [flow, rules, ruleEditor, devices, operate, administer, sso]) {
       const mock = isMock ? await serve({ wsPort: Number(env.BROKER_WS_PORT) }) : undefined;
       context.url = mock?.url ?? env.BROKER_URL;
       context.state = mock?.state;

@@ -42,6 +42,7 @@ export const router = createRouter({
     { path: "/rules", name: "rules", component: lazy(() => import("./pages/Rules.vue")), ...title("rules") },
     { path: "/rules/:id", name: "rule", component: lazy(() => import("./pages/RuleDetail.vue")), ...title("rules") },
     { path: "/connectors", name: "connectors", component: lazy(() => import("./pages/Connectors.vue")), ...title("connectors") },
+    { path: "/bridges", name: "bridges", component: lazy(() => import("./pages/Bridges.vue")), ...title("bridges") },
     { path: "/plugins", name: "plugins", component: lazy(() => import("./pages/Plugins.vue")), ...title("plugins") },
     { path: "/devices/:part?", name: "devices", component: lazy(() => import("./pages/Devices.vue")), ...title("devices") },
     { path: "/banned", name: "banned", component: lazy(() => import("./pages/Banned.vue")), ...title("banned") },

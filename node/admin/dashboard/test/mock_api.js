@@ -402,5 +402,8 @@ export const routes = [
   ["GET", at("/configs"), () => [200, configs()]],
   ["GET", at("/configs/keys"), () => [200, configs().map((row) => ({ ...row, default: "", help: "", allowed: "", choices: [], secret: false, can_undo: false }))]],
   ["GET", at("/configs/diff"), () => [200, []]],
+  ["GET", at("/configs/sections"), () => [200, []]],
+  ["GET", at("/rebalance"), () => [200, { disconnect: 0, rate: 100, nodes: [] }]],
+  ["GET", at("/bridges"), () => [200, [{ name: "office", node: NODES[0], state: "connected", server: "192.0.2.20:1883", out: 9120, in: 31, dropped: 0, queued: 0 }]]],
   ["GET", at("/cluster_settings"), () => [200, []]],
 ];

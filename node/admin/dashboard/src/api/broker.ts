@@ -10,6 +10,7 @@ import type {
   LoginMethods, OidcStart,
   BuiltInFeature,
 } from "./types";
+import type { BridgeRow, RebalancePlan, Section } from "./types_admin";
 
 // A browser would resolve "." and ".." as parts of the path: the API takes them behind %FF.
 const part = (name: string) => (/^\.\.?$/.test(name) ? `%FF${name}` : encodeURIComponent(name));
@@ -45,6 +46,12 @@ export const api = {
   node: (name: string) => http.get<Node>(`nodes/${part(name)}`),
   nodeStats: (name: string) => http.get<Record<string, unknown>>(`nodes/${part(name)}/stats`),
   nodeMetrics: (name: string) => http.get<Record<string, unknown>>(`nodes/${part(name)}/metrics`),
+  nodeDrain: (name: string) => http.post<unknown>(`nodes/${part(name)}/drain`, {}),
+  nodeDrainEnd: (name: string) => http.delete<void>(`nodes/${part(name)}/drain`),
+  nodeForget: (name: string) => http.delete<void>(`nodes/${part(name)}`),
+  rebalancePlan: () => http.get<RebalancePlan>("rebalance"),
+  rebalance: (plan: RebalancePlan) => http.put<void>("rebalance", plan),
+  rebalanceStop: () => http.delete<void>("rebalance"),
   cluster: () => http.get<Cluster>("cluster"),
   monitor: (node = "") => http.get<Monitor>(node ? `monitor_current/nodes/${part(node)}` : "monitor_current"),
   history: async (seconds: number, node = "", every?: number) => {
@@ -121,6 +128,8 @@ export const api = {
   listeners: () => listOf<Listener>("listeners"),
   listenerAct: (id: string, verb: "start" | "stop" | "restart") => http.post<unknown>(`listeners/${part(id)}/${verb}`),
 
+  bridges: () => listOf<BridgeRow>("bridges", { limit: 10000 }),
+
   plugins: () => listOf<Plugin>("plugins"),
   builtInFeatures: () => listOf<BuiltInFeature>("built_in_features"),
   pluginAct: (name: string, verb: "start" | "stop" | "restart") => http.put<unknown>(`plugins/${part(name)}/${verb}`),
@@ -142,6 +151,11 @@ export const api = {
   deviceUsers: (query: Query) => pageOf<DeviceUser>(DEVICE_USERS, query),
   deviceUserAdd: (user: DeviceUser & { password: string }) => http.post<DeviceUser>(DEVICE_USERS, user),
   deviceUserChange: (name: string, user: { is_superuser: boolean; password?: string }) => http.put<DeviceUser>(`${DEVICE_USERS}/${part(name)}`, user),
+  deviceUsersImport: (file: File, hash: string) => {
+    const form = new FormData();
+    form.append("filename", file);
+    return http.post<{ success: number }>(DEVICE_USERS.replace(/users$/, "import_users") + (hash ? `?hash=${part(hash)}` : ""), form);
+  },
   deviceUserDelete: (name: string) => http.delete<void>(`${DEVICE_USERS}/${part(name)}`),
 
   deviceRules: async (of: DeviceRulesOf, query: Query): Promise<Page<DeviceRules>> => {
@@ -167,10 +181,11 @@ export const api = {
 
   configuration: () => listOf<Setting>("configs"),
   configKeys: () => listOf<ConfigKey>("configs/keys"),
+  configSections: () => listOf<Section>("configs/sections"),
   configDifferences: () => listOf<ConfigDifference>("configs/diff"),
   configReload: (node: string) => http.post<unknown>(`nodes/${part(node)}/configs/reload`),
   settingStatuses: () => listOf<SettingStatus>("cluster_settings"),
-  settingSet: (key: string, value: string) => http.put<{ not_in_force: SettingStatus[] }>(`cluster_settings/${part(key)}`, { value }),
+  settingSet: (key: string, value: string | Section["value"]) => http.put<{ not_in_force: SettingStatus[] }>(`cluster_settings/${part(key)}`, { value }),
   settingUnset: (key: string) => http.delete<{ not_in_force: SettingStatus[] }>(`cluster_settings/${part(key)}`),
   settingUndo: (key: string) => http.post<{ not_in_force: SettingStatus[] }>(`cluster_settings/${part(key)}/undo`),
 };

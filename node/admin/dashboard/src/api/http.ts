@@ -68,12 +68,12 @@ async function answerOf(response: Response): Promise<unknown> {
 async function send(method: string, url: URL, body: unknown): Promise<Response> {
   const headers: Record<string, string> = { Accept: "application/json" };
   if (session.token) headers.Authorization = `Bearer ${session.token}`;
-  if (body !== undefined) headers["Content-Type"] = "application/json";
+  if (body !== undefined && !(body instanceof FormData)) headers["Content-Type"] = "application/json";
   try {
     const response = await fetch(url, {
       method,
       headers,
-      body: body === undefined ? undefined : JSON.stringify(body),
+      body: body === undefined || body instanceof FormData ? body : JSON.stringify(body),
       credentials: "same-origin", // Covey has no cookies, but a proxy that authenticates has
       cache: "no-store",
       signal: AbortSignal.timeout(method === "GET" ? TIMEOUT_MS : TIMEOUT_MS_OF_CHANGES),

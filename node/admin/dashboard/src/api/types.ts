@@ -58,6 +58,9 @@ export interface Node {
   node_status?: string; // running, stopped
   answered?: boolean; // false: there is no more to tell
   reason?: string; // then: down, no_http, no_answer
+  draining?: boolean;
+  drain_left?: number;
+  drained?: boolean; // it may stop
   version?: string;
   uptime?: number; // ms
   connections?: number;

@@ -21,7 +21,7 @@ const GROUPS = [
     ["clients", "/clients"], ["subscriptions", "/subscriptions"], ["groups", "/groups"], ["topics", "/topics"], ["topicMetrics", "/topic-metrics"],
     ["retained", "/retained"], ["delayed", "/delayed"],
   ] },
-  { key: "integration", items: [["rules", "/rules"], ["connectors", "/connectors"], ["plugins", "/plugins"]] },
+  { key: "integration", items: [["rules", "/rules"], ["connectors", "/connectors"], ["bridges", "/bridges"], ["plugins", "/plugins"]] },
   { key: "system", items: [["listeners", "/listeners"], ["devices", "/devices"], ["banned", "/banned"], ["settings", "/settings"]] },
   { key: "tools", items: [["socket", "/tools/websocket"], ["http", "/tools/http"]] },
 ] as { key: string; items: [InstanceType<typeof Icon>["name"], string][] }[];

@@ -9,6 +9,7 @@ import type { ConfigKey, SettingStatus } from "../api/types";
 import { said } from "../i18n/said";
 import { act } from "../lib/act";
 import { mayAct } from "../lib/session";
+import { savedText } from "../sections/sections";
 import Problem from "./Problem.vue";
 
 const props = defineProps<{ setting: ConfigKey }>();
@@ -26,8 +27,7 @@ const maySave = computed(() => mayChange.value && !isBusy.value && !(props.setti
 async function change(run: () => Promise<{ not_in_force: SettingStatus[] }>) {
   isBusy.value = true;
   try {
-    const nodes = (await run()).not_in_force.map((row) => row.node).join(", ");
-    await act(t(nodes ? "settings.savedExcept" : "settings.saved", { key: props.setting.key, nodes }), async () => emit("changed"));
+    await act(savedText(props.setting.key, await run()), async () => emit("changed"));
   } catch (e) {
     if (!(e instanceof ApiError)) throw e;
     error.value = e;
@@ -53,7 +53,7 @@ const save = () => maySave.value && change(() => api.settingSet(props.setting.ke
         <el-select v-if="setting.choices.length" id="setting-value" v-model="value" data-test="setting-choice">
           <el-option v-for="word in setting.choices" :key="word" :value="word" :label="word" />
         </el-select>
-        <el-input v-else id="setting-value" v-model="value" :type="setting.secret ? 'password' : 'text'" :show-password="setting.secret"
+        <el-input v-else id="setting-value" v-model="value" :type="setting.secret ? 'password' : setting.allowed.includes('PEM') ? 'textarea' : 'text'" :show-password="setting.secret"
           :autocomplete="setting.secret ? 'new-password' : 'off'" spellcheck="false" autofocus />
       </el-form-item>
       <problem v-if="error" :error="error" />

@@ -31,10 +31,10 @@ export async function jobsHit(topic: string): Promise<string> {
   return sentence("act.hitsJobs", { ...page, meta: { ...page.meta, count: page.data.reduce((n, g) => n + jobsOf(g), 0) } }, []);
 }
 
-// The backlogs that end with these subscriptions of one client: it is their last member, and the settings do not name the group.
+// The backlogs that end with these subscriptions of some clients: those are their last members, and the settings do not name the group.
 export async function jobsLostWith(topics: string[]): Promise<string> {
   const shared = topics.map((topic) => topic.replace(/^\$queue\//, "$share/$queue/")).filter((topic) => topic.startsWith("$share/"));
-  const pages = await Promise.all(shared.map((topic) => api.groups({ topic })));
-  return pages.flatMap((page) => page.data).filter((g) => g.members <= 1 && !g.settings && jobsOf(g))
+  const pages = await Promise.all([...new Set(shared)].map((topic) => api.groups({ topic })));
+  return pages.flatMap((page) => page.data).filter((g) => g.members <= shared.filter((topic) => topic === g.topic).length && !g.settings && jobsOf(g))
     .map((g) => t("group.lostWithMember", { topic: g.topic, n: count(jobsOf(g)) })).join(" ");
 }

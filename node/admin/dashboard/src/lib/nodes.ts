@@ -8,6 +8,7 @@ export function nodeKind(node: Node | undefined): "good" | "bad" {
 // How it is, as the colour and the key of the word: one that runs may have told nothing of itself.
 export function nodeState(node: Node | undefined): { kind: "good" | "warn" | "bad"; word: string } {
   if (nodeKind(node) === "bad") return { kind: "bad", word: "node.stopped" };
+  if (node?.draining) return { kind: "warn", word: "maintenance.drainingShort" };
   if (node?.answered !== false) return { kind: "good", word: "node.running" };
   return { kind: "warn", word: node.reason === "no_http" ? "node.withoutHttp" : "node.silent" };
 }

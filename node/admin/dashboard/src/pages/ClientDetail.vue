@@ -6,7 +6,7 @@ import { useRoute, useRouter } from "vue-router";
 import { api } from "../api/broker";
 import type { Client, SubscribeOptions, Subscription, Why } from "../api/types";
 import { act, isSureOf } from "../lib/act";
-import { discard, kick, protocol } from "../lib/clients";
+import { discard, isBridge, kick, protocol } from "../lib/clients";
 import { jobsLostWith } from "../lib/hits";
 import { NONE, bytes, count, duration, expiry, short, time } from "../lib/format";
 import { usePoll } from "../lib/poll";
@@ -123,8 +123,9 @@ async function remove(s: Subscription) {
     <router-link data-test="why" :to="{ path: '/why', query: { clientid: id } }">{{ t("client.why") }}</router-link>
     <span class="grow"></span>
     <template v-if="client && mayAct()">
-      <el-button v-if="client.connected !== false" type="danger" plain data-test="kick" @click="end(kick)">{{ t("client.kick") }}</el-button>
-      <el-button type="danger" plain data-test="discard" @click="end(discard)">{{ t("client.discard") }}</el-button>
+      <el-button v-if="client.connected !== false && !isBridge(client)" type="danger" plain data-test="kick" @click="end(kick)">{{ t("client.kick") }}</el-button>
+      <router-link v-if="isBridge(client)" to="/bridges">{{ t("nav.bridges") }}</router-link>
+      <el-button v-else type="danger" plain data-test="discard" @click="end(discard)">{{ t("client.discard") }}</el-button>
       <el-button type="danger" plain data-test="ban" @click="isBanning = true">{{ t("client.ban") }}</el-button>
     </template>
   </div>

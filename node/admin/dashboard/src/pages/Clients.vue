@@ -1,10 +1,10 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
 <script setup lang="ts">
-import { computed, reactive, shallowRef } from "vue";
+import { computed, reactive, ref, shallowRef } from "vue";
 import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
 import type { Client } from "../api/types";
-import { discard, kick } from "../lib/clients";
+import { discard, endSeveral, isBridge, kick } from "../lib/clients";
 import { NONE, count, short, time } from "../lib/format";
 import { useList } from "../lib/list";
 import { name } from "../lib/names";
@@ -41,6 +41,18 @@ const columns = computed(() => [
 async function end(row: Client) {
   if (await (row.connected === false ? discard : kick)(row)) await list.now();
 }
+
+// Only rows that are in sight can be chosen.
+const ticked = ref(new Set<string>());
+const choosable = computed(() => list.rows.value.filter((c) => !isBridge(c)));
+const chosen = computed(() => choosable.value.filter((c) => ticked.value.has(c.clientid)));
+const chosenOnline = computed(() => chosen.value.filter((c) => c.connected !== false));
+const tick = (id: string) => ticked.value.delete(id) || ticked.value.add(id);
+const tickAll = (isOn: unknown) => (ticked.value = new Set(isOn ? choosable.value.map((c) => c.clientid) : []));
+async function endChosen(clients: Client[], how: "kick" | "discard") {
+  if (await endSeveral(clients, how)) tickAll(false);
+  await list.now();
+}
 </script>
 
 <template>
@@ -67,7 +79,8 @@ async function end(row: Client) {
       <template #username="{ row }">{{ name(row.username) || NONE }}</template>
       <template #clientid="{ row }"><router-link :to="`/clients/${encodeURIComponent(row.clientid)}`">{{ name(row.clientid) }}</router-link></template>
       <template #connected="{ row }">
-        <state-tag :kind="row.connected === false ? 'none' : 'good'">{{ t(row.connected === false ? "client.offline" : "client.online") }}</state-tag>
+        <state-tag v-if="isBridge(row)" kind="none">{{ t("bridge.queue") }}</state-tag>
+        <state-tag v-else :kind="row.connected === false ? 'none' : 'good'">{{ t(row.connected === false ? "client.offline" : "client.online") }}</state-tag>
       </template>
       <template #ip_address="{ row }"><span class="one-line">{{ row.ip_address ? `${row.ip_address}:${row.port ?? ""}` : NONE }}</span></template>
       <template #node="{ row }"><span class="one-line">{{ row.node }}</span></template>
@@ -78,7 +91,17 @@ async function end(row: Client) {
       <template #mqueue_len="{ row }">{{ count(row.mqueue_len) }}</template>
       <template #connected_at="{ row }"><span class="one-line">{{ time(row.connected_at) }}</span></template>
       <template v-if="mayAct()" #actions="{ row }">
-        <el-button size="small" data-test="kick" @click="end(row)">{{ t(row.connected === false ? "client.discard" : "client.kick") }}</el-button>
+        <router-link v-if="isBridge(row)" to="/bridges">{{ t("nav.bridges") }}</router-link>
+        <template v-else>
+          <el-button size="small" data-test="kick" @click="end(row)">{{ t(row.connected === false ? "client.discard" : "client.kick") }}</el-button>
+          <input type="checkbox" class="tick" data-test="tick" :aria-label="t('several.choose', { id: name(row.clientid) })" :checked="ticked.has(row.clientid)"
+            @change="tick(row.clientid)" />
+        </template>
+      </template>
+      <template v-if="mayAct()" #tools>
+        <el-button v-if="chosenOnline.length" size="small" data-test="kick-chosen" @click="endChosen(chosenOnline, 'kick')">{{ t("client.kick") }} ({{ chosenOnline.length }})</el-button>
+        <el-button v-if="chosen.length" size="small" data-test="discard-chosen" @click="endChosen(chosen, 'discard')">{{ t("client.discard") }} ({{ chosen.length }})</el-button>
+        <el-button size="small" data-test="tick-all" @click="tickAll(!chosen.length)">{{ t(chosen.length ? "several.none" : "several.all") }}</el-button>
       </template>
       <template #empty>
         <router-link v-if="!isFiltered" to="/tools/websocket">{{ t("client.tryTool") }}</router-link>

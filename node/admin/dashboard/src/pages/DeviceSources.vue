@@ -11,10 +11,23 @@ import { usePoll } from "../lib/poll";
 import { mayAct } from "../lib/session";
 import DataTable from "../components/DataTable.vue";
 import StateTag from "../components/StateTag.vue";
+import { SOURCE_FORM } from "../sections/fields";
+import SectionDialog from "../sections/SectionDialog.vue";
+import SectionNotes from "../sections/SectionNotes.vue";
+import { useSections } from "../sections/sections";
 
 const { t } = useI18n();
 const sources = shallowRef<UserSource[]>([]);
-const poll = usePoll(async () => void (sources.value = await api.userSources()), 5000);
+const edited = ref<string | null>(null); // the name in the form; "": a new source
+const sections = useSections(/^user_sources\./, () => poll.now());
+const keyOf = (name: string) => `user_sources.${name}`;
+const poll = usePoll(async () => {
+  const [found] = await Promise.all([api.userSources(), sections.load()]);
+  // A stored source that is disabled, or that no node can use, must still be there to be corrected.
+  const unused = sections.stored.value.filter((s) => !found.some((one) => keyOf(one.name) === s.key))
+    .map((s) => ({ name: s.key.split(".")[1], node: "", type: s.value.type, server: s.value.server }) as UserSource);
+  sources.value = [...found, ...unused];
+}, 5000);
 const columns = computed(() => [
   { key: "name", label: t("userSource.name"), isCode: true },
   { key: "type", label: t("userSource.type") },
@@ -42,15 +55,31 @@ async function tryLogin(): Promise<void> {
   isTrying.value = false;
 }
 const refresh = (): Promise<boolean> => act(t("userSource.refreshed"), api.userSourcesRefresh);
+async function changed(): Promise<void> {
+  edited.value = null;
+  await poll.now();
+}
 </script>
 
 <template>
   <p class="hint lead">{{ t("userSource.about") }}</p>
+  <section-notes :sections="sections" />
+  <div v-if="mayAct()" class="filters"><el-button data-test="source-add" @click="edited = ''">{{ t("userSource.add") }}</el-button></div>
   <section class="card flush">
     <data-table :columns="columns" :rows="sources" :row-key="(s) => `${s.name} ${s.node}`" :caption="t('device.sources')" :is-loading="poll.isLoading.value"
       :error="poll.error.value" :empty="t('userSource.none')">
       <template #status="{ row }">
-        <state-tag :kind="row.status === 'ok' ? 'good' : 'bad'">{{ t(`userSource.status.${row.status}`) }}</state-tag> {{ row.error ? said(row.error) : "" }}
+        <state-tag v-if="!row.status" kind="none">{{ t("builtIn.off") }}</state-tag>
+        <state-tag v-else :kind="row.status === 'ok' ? 'good' : 'bad'">{{ t(`userSource.status.${row.status}`) }}</state-tag> {{ row.error ? said(row.error) : "" }}
+      </template>
+      <template v-if="mayAct()" #actions="{ row }">
+        <template v-if="sections.find(keyOf(row.name))">
+          <el-button size="small" data-test="section-change" @click="edited = row.name">{{ t("act.change") }}</el-button>
+          <el-button size="small" data-test="section-delete" @click="sections.remove(keyOf(row.name), t('loginMethod.deleteSure', { key: keyOf(row.name) }))">
+            {{ t("section.delete") }}
+          </el-button>
+        </template>
+        <span v-else class="hint">{{ t("section.inFile") }}</span>
       </template>
     </data-table>
   </section>
@@ -81,4 +110,6 @@ const refresh = (): Promise<boolean> => act(t("userSource.refreshed"), api.userS
       </data-table>
     </section>
   </template>
+  <section-dialog v-if="edited !== null" :title="edited || t('userSource.add')" :about="t('userSource.formAbout')" :prefix="keyOf(edited)" :form="SOURCE_FORM"
+    :stored="sections.find(keyOf(edited))" :taken="edited ? undefined : sources.map((s) => s.name)" @changed="changed" @close="edited = null" />
 </template>

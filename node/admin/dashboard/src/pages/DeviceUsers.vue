@@ -11,6 +11,7 @@ import { mayAct } from "../lib/session";
 import DataTable from "../components/DataTable.vue";
 import DeviceSwitch from "../components/DeviceSwitch.vue";
 import Pager from "../components/Pager.vue";
+import UserImportDialog from "../components/UserImportDialog.vue";
 
 const { t } = useI18n();
 const filter = reactive({ search: "" });
@@ -20,6 +21,7 @@ const columns = computed(() => [
   { key: "is_superuser", label: t("device.may") },
 ]);
 const edited = ref<"new" | "old" | null>(null);
+const isImporting = ref(false);
 const form = reactive({ user_id: "", password: "", is_superuser: false, topic: "" });
 const isReady = computed(() => form.user_id !== "" && (edited.value === "old" || form.password !== ""));
 
@@ -53,6 +55,7 @@ async function remove(user: DeviceUser) {
     <el-input v-model="filter.search" :placeholder="t('ban.whoHas')" :aria-label="t('ban.whoHas')" clearable @clear="list.go(1)" />
     <el-button native-type="submit" type="primary">{{ t("list.search") }}</el-button>
     <el-button v-if="mayAct()" data-test="device-add" @click="open()">{{ t("user.add") }}</el-button>
+    <el-button v-if="mayAct()" data-test="device-import" @click="isImporting = true">{{ t("userImport.title") }}</el-button>
   </form>
   <section class="card flush">
     <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="(u) => u.user_id" :caption="t('device.users')" :is-loading="list.isLoading.value"
@@ -65,6 +68,7 @@ async function remove(user: DeviceUser) {
     </data-table>
     <pager :list="list" />
   </section>
+  <user-import-dialog v-if="isImporting" @imported="isImporting = false; list.now()" @close="isImporting = false" />
   <el-dialog v-if="edited" model-value :title="t(edited === 'new' ? 'user.add' : 'user.change')" width="min(440px, 92vw)" @close="edited = null">
     <el-form label-position="top" @submit.prevent="save">
       <el-form-item :label="t('device.name')" for="device-name">

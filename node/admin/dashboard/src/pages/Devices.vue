@@ -5,13 +5,14 @@ import { computed } from "vue";
 import { useI18n } from "vue-i18n";
 import { useRoute } from "vue-router";
 import PageHead from "../components/PageHead.vue";
+import DeviceLogins from "./DeviceLogins.vue";
 import DeviceRules from "./DeviceRules.vue";
 import DeviceSources from "./DeviceSources.vue";
 import DeviceUsers from "./DeviceUsers.vue";
 
 const { t } = useI18n();
 const route = useRoute();
-const PARTS = { users: DeviceUsers, rules: DeviceRules, sources: DeviceSources };
+const PARTS = { users: DeviceUsers, rules: DeviceRules, logins: DeviceLogins, sources: DeviceSources };
 type Part = keyof typeof PARTS;
 const parts = Object.keys(PARTS) as Part[];
 const part = computed<Part>(() => parts.find((p) => p === route.params.part) ?? "users");

@@ -1,6 +1,6 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
 <script setup lang="ts">
-import { computed, shallowRef } from "vue";
+import { computed, ref, shallowRef } from "vue";
 import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
 import type { Listener } from "../api/types";
@@ -11,11 +11,23 @@ import { mayAct } from "../lib/session";
 import DataTable from "../components/DataTable.vue";
 import PageHead from "../components/PageHead.vue";
 import StateTag from "../components/StateTag.vue";
+import ListenerDialog from "../sections/ListenerDialog.vue";
+import SectionNotes from "../sections/SectionNotes.vue";
+import { useSections } from "../sections/sections";
 
 const { t, te } = useI18n();
 const listeners = shallowRef<Listener[]>([]);
+const edited = ref<string | null>(null); // the id in the form; "": a new listener
+const sections = useSections(/^listeners\.\w+\.[\w-]+$/, () => poll.now());
+const keyOf = (l: Listener) => `listeners.${l.id.replace(":", ".")}`;
 const poll = usePoll(async () => {
-  listeners.value = await api.listeners();
+  const [found] = await Promise.all([api.listeners(), sections.load()]);
+  // A stored listener that no node can use must still be there to be corrected.
+  const leftOut = sections.stored.value.filter((s) => !found.some((l) => keyOf(l) === s.key)).map((s): Listener => {
+    const [, type, name] = s.key.split(".");
+    return { id: `${type}:${name}`, type, name, bind: String(s.value.bind ?? "") };
+  });
+  listeners.value = [...found, ...leftOut];
 }, 5000);
 const columns = computed(() => [
   { key: "id", label: t("listener.id"), isCode: true },
@@ -26,7 +38,8 @@ const columns = computed(() => [
   { key: "current", label: t("overview.connections"), isNumber: true, value: (l: Listener) => l.status?.current_connections },
   { key: "max", label: t("listener.most"), isNumber: true, value: (l: Listener) => l.status?.max_connections },
 ]);
-const isRunning = (l: Listener) => l.status?.running ?? l.node_status?.some((n) => n.status?.running) ?? l.enable ?? false;
+const isRunning = (l: Listener) => Boolean(l.status?.running || l.node_status?.some((n) => n.status?.running));
+const stateOf = (l: Listener) => (!isRunning(l) ? "none" : l.status?.running === false ? "warn" : "good");
 const runsOn = (l: Listener) => (l.node_status?.length ?? 0) > 1 && isRunning(l)
   ? t("listener.onNodes", { n: l.node_status!.filter((n) => n.status?.running).length, all: l.node_status!.length }) : "";
 const DAY_MS = 24 * 60 * 60 * 1000;
@@ -39,16 +52,23 @@ async function change(l: Listener, verb: "start" | "stop" | "restart") {
   await act(t(`listener.${verb}Done`, { id: l.id }), () => api.listenerAct(l.id, verb));
   await poll.now();
 }
+async function changed() {
+  edited.value = null;
+  await poll.now();
+}
 </script>
 
 <template>
-  <page-head :title="t('nav.listeners')" />
+  <page-head :title="t('nav.listeners')">
+    <el-button v-if="mayAct()" type="primary" data-test="listener-add" @click="edited = ''">{{ t("listener.add") }}</el-button>
+  </page-head>
+  <section-notes :sections="sections" />
   <section class="card flush">
     <data-table :columns="columns" :rows="listeners" :row-key="(l) => l.id" :caption="t('nav.listeners')" :is-loading="poll.isLoading.value"
       :error="poll.error.value" :empty="t('listener.none')">
       <template #type="{ row }">{{ te(`listener.types.${row.type}`) ? t(`listener.types.${row.type}`) : row.type }}</template>
       <template #running="{ row }">
-        <state-tag :kind="isRunning(row) ? 'good' : 'none'">{{ t(isRunning(row) ? "listener.running" : "listener.stopped") }} {{ runsOn(row) }}</state-tag>
+        <state-tag :kind="stateOf(row)">{{ t(isRunning(row) ? "listener.running" : "listener.stopped") }} {{ runsOn(row) }}</state-tag>
       </template>
       <template #certificate="{ row }">
         <state-tag v-if="daysLeft(row) !== null" :kind="daysLeft(row)! < FEW_DAYS ? 'bad' : 'good'">{{ t("listener.daysLeft", { n: daysLeft(row) }) }}</state-tag>
@@ -56,11 +76,16 @@ async function change(l: Listener, verb: "start" | "stop" | "restart") {
       <template #current="{ row }">{{ count(row.status?.current_connections) }}</template>
       <template #max="{ row }">{{ most(row.status?.max_connections) }}</template>
       <template v-if="mayAct()" #actions="{ row }">
-        <el-button v-if="isRunning(row)" size="small" @click="change(row, 'restart')">{{ t("listener.restart") }}</el-button>
+        <el-button v-if="row.type !== 'unix'" size="small" data-test="section-change" @click="edited = row.id">{{ t("act.change") }}</el-button>
+        <el-button v-if="sections.find(keyOf(row))" size="small" data-test="section-delete" @click="sections.remove(keyOf(row), t('listener.deleteSure', { id: row.id, n: count(row.status?.current_connections ?? 0) }))">
+          {{ t("section.delete") }}
+        </el-button>
+        <el-button v-if="isRunning(row) && !sections.find(keyOf(row))" size="small" @click="change(row, 'restart')">{{ t("listener.restart") }}</el-button>
         <el-button size="small" data-test="toggle" @click="change(row, isRunning(row) ? 'stop' : 'start')">
           {{ t(isRunning(row) ? "listener.stop" : "listener.start") }}
         </el-button>
       </template>
     </data-table>
   </section>
+  <listener-dialog v-if="edited !== null" :id="edited" :listeners="listeners" :sections="sections" @changed="changed" @close="edited = null" />
 </template>

@@ -7,8 +7,10 @@ import type { Cluster, Monitor, Node } from "../api/types";
 import { bytesOf, count, duration, short, size } from "../lib/format";
 import { nodeState } from "../lib/nodes";
 import { usePoll } from "../lib/poll";
+import { mayAct } from "../lib/session";
 import ClusterMap from "../components/ClusterMap.vue";
 import DataTable from "../components/DataTable.vue";
+import NodeMaintenance from "../components/NodeMaintenance.vue";
 import PageHead from "../components/PageHead.vue";
 import StateTag from "../components/StateTag.vue";
 
@@ -75,4 +77,5 @@ const loads = (n: Node) => [n.load1, n.load5, n.load15].map((l) => l ?? "–").j
       <template #max_fds="{ row }">{{ count(row.max_fds) }}</template>
     </data-table>
   </section>
+  <node-maintenance v-if="mayAct() && nodes.length > 1" :nodes="nodes" @changed="poll.now" />
 </template>

@@ -3,14 +3,20 @@
 <script setup lang="ts">
 import { computed, reactive } from "vue";
 import { useI18n } from "vue-i18n";
+import FilePick from "../components/FilePick.vue";
 import { shownOf, valueAt, valuePut, type Field, type Values } from "./kinds";
 
-const props = defineProps<{ fields: Field[]; values: Values; id: string; isFixed?: boolean }>();
+// textKey: the key of a field's label, or with `option` that of one of its words. Without it they are those of connectors.
+const props = defineProps<{ fields: Field[]; values: Values; id: string; isFixed?: boolean; textKey?: (field: string, option?: string) => string }>();
 const { t, te } = useI18n();
 const shown = computed(() => shownOf(props.fields, props.values));
 const nameOf = (f: Field) => f.path.replace(/\./g, "_");
 const idOf = (f: Field) => `${props.id}-${f.path.replace(/\./g, "-")}`;
-const wordOf = (option: string) => (te(`connector.option.${option}`) ? t(`connector.option.${option}`) : option || t("connector.option.none"));
+const labelOf = (f: Field) => t(props.textKey?.(nameOf(f)) ?? `connector.field.${nameOf(f)}`);
+function wordOf(f: Field, option: string): string {
+  const key = props.textKey?.(nameOf(f), option) ?? `connector.option.${option}`;
+  return te(key) ? t(key) : option || t("connector.option.none");
+}
 
 const typed = reactive<Record<string, string>>({}); // half a header is none yet, and stays to be seen
 
@@ -37,13 +43,18 @@ function put(f: Field, text: string | boolean) {
 </script>
 
 <template>
-  <el-form-item v-for="f in shown" :key="f.path" :label="f.as === 'flag' ? undefined : t(`connector.field.${nameOf(f)}`)" :for="idOf(f)">
+  <el-form-item v-for="f in shown" :key="f.path" :label="f.as === 'flag' ? undefined : labelOf(f)" :for="idOf(f)">
     <el-checkbox v-if="f.as === 'flag'" :id="idOf(f)" :model-value="valueAt(values, f.path) === true" :disabled="isFixed" @update:model-value="put(f, Boolean($event))">
-      {{ t(`connector.field.${nameOf(f)}`) }}
+      {{ labelOf(f) }}
     </el-checkbox>
     <el-select v-else-if="f.options" :id="idOf(f)" :data-test="idOf(f)" :model-value="textOf(f) || f.options[0]" :disabled="isFixed" @update:model-value="put(f, $event)">
-      <el-option v-for="o in f.options" :key="o" :value="o" :label="wordOf(o)" />
+      <el-option v-for="o in f.options" :key="o" :value="o" :label="wordOf(f, o)" />
     </el-select>
+    <div v-else-if="f.as === 'pem'" class="pem-field">
+      <el-input :id="idOf(f)" type="textarea" :rows="3" class="code" :placeholder="f.hint" spellcheck="false" autocomplete="off" :model-value="textOf(f)"
+        @update:model-value="put(f, $event)" />
+      <file-pick :name="labelOf(f)" :data-test="`${idOf(f)}-file`" @picked="async (file) => put(f, await file.text())" />
+    </div>
     <el-input v-else-if="f.as === 'area' || f.as === 'pairs' || f.as === 'words'" :id="idOf(f)" type="textarea" autosize class="code" :placeholder="f.hint" spellcheck="false"
       :disabled="isFixed" :model-value="textOf(f)" @update:model-value="put(f, $event)" />
     <el-input v-else :id="idOf(f)" class="code" :type="f.as === 'password' ? 'password' : 'text'" :placeholder="f.hint" spellcheck="false" autocapitalize="none"

@@ -4,7 +4,7 @@
 
 export interface Field {
   path: string; // "ssl.enable"; its label is connector.field.ssl_enable
-  as?: "text" | "password" | "number" | "area" | "flag" | "pairs" | "words"; // pairs: NAME: VALUE, one a line; words: one a line
+  as?: "text" | "password" | "number" | "area" | "flag" | "pairs" | "words" | "pem"; // pairs: NAME: VALUE, one a line; words: one a line
   options?: string[]; // the first one when nothing is said
   hint?: string; // an example
   needed?: boolean;

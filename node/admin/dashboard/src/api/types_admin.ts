@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+// What the calls for listeners, bridges and the nodes' maintenance answer.
+
+// A listener, bridge, user source or login method that is a cluster setting. Its secrets are masked.
+export interface Section {
+  key: string;
+  value: Record<string, unknown>;
+  can_undo: boolean;
+}
+
+export type BridgeState = "off" | "standby" | "idle" | "connecting" | "syncing" | "connected" | "disconnected";
+
+// One bridge on one node.
+export interface BridgeRow {
+  name: string;
+  node: string;
+  state: BridgeState;
+  server: string;
+  since?: string;
+  error?: string;
+  last_drop?: string;
+  out: number;
+  in: number;
+  dropped: number;
+  queued?: number;
+}
+
+export interface RebalancePlan {
+  disconnect: number;
+  rate: number; // clients a second, of each node
+  nodes: { node: string; connections: number; disconnect: number; accept: number; left: number }[];
+}
