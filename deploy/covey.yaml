@@ -168,8 +168,8 @@ listeners:
         #nodelay: true
   ssl:
     default:
-      # Whether to listen; auto is true when ssl_options.certfile, psk_file or psk_plugins is set.
-      # Set it to false to close the port for a while without losing its settings.
+      # Whether to listen; auto is true when ssl_options.certfile, cert, psk_file or psk_plugins is
+      # set. Set it to false to close the port for a while without losing its settings.
       # Value: true or false, or auto
       #enable: auto
       #bind: 127.0.0.1:8883
@@ -208,6 +208,24 @@ listeners:
         # Example: /etc/covey/ca.pem
         #cacertfile: ""
 
+        # The server's certificate and its chain as PEM text, in place of certfile. Use it for a
+        # listener of the cluster, which cannot name a file.
+        # Value: a text in PEM format of at most 64KB (reload)
+        # Example: "-----BEGIN CERTIFICATE----- ..."
+        #cert: ""
+
+        # The private key as PEM text, in place of keyfile. Use it for a listener of the cluster,
+        # which cannot name a file.
+        # Value: a text in PEM format of at most 64KB (reload)
+        # Example: "-----BEGIN PRIVATE KEY----- ..."
+        #key: ""
+
+        # The CAs that sign client certificates as PEM text, in place of cacertfile. Use it for a
+        # listener of the cluster, which cannot name a file.
+        # Value: a text in PEM format of at most 64KB (reload)
+        # Example: "-----BEGIN CERTIFICATE----- ..."
+        #cacert: ""
+
         # TLS versions that clients may use. Leave out tlsv1.2 when all your clients know TLS 1.3.
         # Value: a list of tlsv1.2, tlsv1.3 (reload)
         # Example: [tlsv1.3]
@@ -236,6 +254,12 @@ listeners:
         # Value: the path of a file or folder (reload)
         # Example: /etc/covey/crl.pem
         #crlfile: ""
+
+        # The revocation lists as PEM text, in place of crlfile. Use it for a listener of the
+        # cluster, which cannot name a file.
+        # Value: a text in PEM format of at most 64KB (reload)
+        # Example: "-----BEGIN X509 CRL----- ..."
+        #crl: ""
 
         # Part of a verified client certificate that becomes the user name: cn, dn (the whole
         # subject) or san (its first URI, else DNS name, else e-mail address). Set it when the
@@ -334,11 +358,15 @@ listeners:
         #certfile: ""
         #keyfile: ""
         #cacertfile: ""
+        #cert: ""
+        #key: ""
+        #cacert: ""
         #versions: [tlsv1.2, tlsv1.3]
         #ciphers: []
         #verify: verify_none
         #fail_if_no_peer_cert: false
         #crlfile: ""
+        #crl: ""
         #peer_cert_as_username: disabled
         #psk_file: ""
         #psk_plugins: false
@@ -613,12 +641,24 @@ authentication:
     # Example: /etc/covey/jwt-secret
     #secret_file: ""
 
+    # That secret itself, in place of secret_file. Use it as a cluster setting, which cannot name a
+    # file.
+    # Value: a text of one line (reload)
+    # Example: 32-or-more-random-characters-go-here
+    #secret: ""
+
     # PEM file with the public key, or the certificate, of tokens that are signed with RSA, ECDSA or
     # EdDSA. Set one of secret_file, public_key_file and jwks_file to let clients in by JSON Web
     # Tokens.
     # Value: the path of a file or folder (reload)
     # Example: /etc/covey/issuer.pem
     #public_key_file: ""
+
+    # That public key or certificate as PEM text, in place of public_key_file. Use it as a cluster
+    # setting, which cannot name a file.
+    # Value: a text in PEM format of at most 64KB (reload)
+    # Example: "-----BEGIN PUBLIC KEY----- ..."
+    #public_key: ""
 
     # File with a JSON Web Key Set; the kid of a token says which of its keys counts. Set it instead
     # of public_key_file when your identity provider has several keys.
