@@ -100,6 +100,11 @@ void store_batch_if_starts(struct store_batch *b, enum store_table t, struct byt
     bytes_put(op_add(b, STORE_IF_STARTS, t, key, start.n), start);
 }
 
+void store_batch_add(struct store_batch *b, const struct store_op *op)
+{
+    bytes_put(op_add(b, op->kind, op->table, op->key, op->value.n), op->value);
+}
+
 void store_batch_append(struct store_batch *b, const struct store_batch *from)
 {
     CHECK(!b->is_open && !from->is_open && from->ops <= UINT32_MAX - b->ops);

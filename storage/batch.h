@@ -24,6 +24,10 @@ enum store_table {
     STORE_BANS,          /* who may not come in, see node/rights/bans.h */
     STORE_REQUESTS,      /* what rules send to servers, see node/rules/engine/action.h */
     STORE_GOT,           /* which QoS 2 messages sessions have had, see node/core/roam/got.h */
+    /* Release 0.2.0 does not have the tables from here on. */
+    STORE_BLOBS,   /* large messages that several queues refer to, see node/core/session/blobs.h */
+    STORE_PIECES,  /* see pieces.h */
+    STORE_JOURNAL, /* the store's own, see journal.h */
     STORE_TABLES,
 };
 
@@ -72,6 +76,8 @@ struct store_op {
     struct bytes key;
     struct bytes value;
 };
+/* Appends one operation. */
+void store_batch_add(struct store_batch *b, const struct store_op *op);
 /* Walks the operations: start with *at = 0; false behind the last. Views are into b. */
 bool store_batch_next(const struct store_batch *b, size_t *at, struct store_op *op);
 

@@ -28,6 +28,7 @@ static const struct store_ops lmdb_ops = {
     .get = lmdb_get,
     .seek = lmdb_seek,
     .next = lmdb_next,
+    .reserve = lmdb_reserve,
     .file_bytes = lmdb_file_bytes,
     .compact = lmdb_compact,
 };
@@ -155,6 +156,8 @@ enum err store_open_lmdb(struct store **out, const struct store_conf *conf)
     enum err e = dir_lock(s);
     if (e == OK)
         e = file_open(s);
+    if (e == OK && (e = store_journal_open(&s->base)) != OK)
+        open_failed(s, e, "the journal cannot be read");
     if (e != OK) {
         lmdb_close(&s->base);
         return e;

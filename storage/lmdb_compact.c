@@ -69,11 +69,13 @@ static enum err copy_make(struct lmdb_store *s, const char *dir, struct store_co
                  .dir = dir, .sync = STORE_SYNC_OFF, .map_bytes_max = s->map_bytes, .log = s->log});
     if (e != OK)
         return e;
-    e = store_look_begin(&reader, &s->base);
+    e = store_reader_new(&reader, &s->base);
     if (e == OK) {
+        reader->is_raw = true;
+        e = store_read_begin(reader);
         for (int t = 0; e == OK && t < STORE_TABLES; t++)
             e = table_copy(&(struct store_walk){.reader = reader, .table = (enum store_table)t}, to, c);
-        store_look_end(reader);
+        store_reader_free(reader);
     }
     e = e == OK ? store_sync_now(to) : e;
     *txnid = lmdb_store_of(to)->txnid;

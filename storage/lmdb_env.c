@@ -2,6 +2,7 @@
 #include "storage/lmdb_store.h"
 
 #include "proto/base/mem.h"
+#include "storage/lmdb_format.h"
 #include "storage/checksum.h"
 
 #include <errno.h>
@@ -22,6 +23,8 @@ const char *const lmdb_table_names[STORE_TABLES] = {
     [STORE_PARCELS] = "parcels",   [STORE_RETAINED_META] = "retained_meta",
     [STORE_BANS] = "bans",         [STORE_DELAYED] = "delayed",
     [STORE_REQUESTS] = "requests", [STORE_GOT] = "got",
+    [STORE_BLOBS] = "blobs",       [STORE_PIECES] = "pieces",
+    [STORE_JOURNAL] = "journal",
 };
 
 /* path with suffix behind it; the caller frees it. */
@@ -97,11 +100,11 @@ static int tables_open(struct lmdb_store *s, MDB_txn *txn)
     return MDB_SUCCESS;
 }
 
-static int format_put(struct lmdb_store *s, MDB_txn *txn)
+int lmdb_format_put(struct lmdb_store *s, MDB_txn *txn, uint32_t number)
 {
     MDB_cursor *c;
     uint8_t format[4];
-    be32_put(format, STORE_FORMAT);
+    be32_put(format, number);
     int rc = mdb_cursor_open(txn, s->dbi[STORE_META], &c);
     if (rc)
         return rc;
@@ -120,7 +123,7 @@ static enum err file_fill(struct lmdb_store *s, const char *path)
     if (!rc)
         rc = tables_open(s, txn);
     if (!rc)
-        rc = format_put(s, txn);
+        rc = lmdb_format_put(s, txn, STORE_FORMAT);
     if (!rc)
         rc = mdb_txn_commit(txn);
     else
@@ -154,11 +157,27 @@ enum err lmdb_env_create(struct lmdb_store *s)
     return e;
 }
 
-/* Every page begins with its number, so any record tells where page 0 is mapped. */
+static bool is_leaf_start(const struct lmdb_store *s, const uint8_t *at)
+{
+    struct lmdb_page_head head, stored;
+    int fd;
+    memcpy(&head, at, sizeof head);
+    return head.flags == LMDB_PAGE_LEAF && head.pgno < s->map_bytes / s->page_bytes &&
+           mdb_env_get_fd(s->env, &fd) == 0 &&
+           lmdb_file_read(fd, &stored, sizeof stored, (off_t)(head.pgno * s->page_bytes)) == sizeof stored &&
+           memcmp(&head, &stored, sizeof head) == 0;
+}
+
+/* Every page begins with its number, so any record of a leaf tells where page 0 is mapped. The map is aligned
+ * to this machine's pages, and the file may have the larger ones of another machine. */
 static void map_find(struct lmdb_store *s, const void *in_page)
 {
-    const uint8_t *page = (const uint8_t *)((uintptr_t)in_page & ~(uintptr_t)(s->page_bytes - 1));
+    const size_t machine_bytes = (size_t)sysconf(_SC_PAGESIZE);
+    const size_t step = machine_bytes < s->page_bytes ? machine_bytes : s->page_bytes;
+    const uint8_t *page = (const uint8_t *)((uintptr_t)in_page & ~(uintptr_t)(step - 1));
     size_t pgno;
+    for (size_t back = step; back < s->page_bytes && !is_leaf_start(s, page); back += step)
+        page -= step;
     memcpy(&pgno, page, sizeof(pgno));
     s->map = page - pgno * s->page_bytes;
 }
@@ -176,7 +195,8 @@ static enum err format_check(struct lmdb_store *s, MDB_txn *txn)
         return e;
     if (value.n != 4)
         return ERR_CORRUPT;
-    return be32_get(value.p) > STORE_FORMAT ? ERR_VERSION : OK;
+    s->format = be32_get(value.p);
+    return s->format > STORE_FORMAT_NEWEST ? ERR_VERSION : OK;
 }
 
 struct load {

@@ -31,7 +31,7 @@ static bool is_in_file(struct lmdb_store *s, const uint8_t *p, uint64_t n)
  * n bytes at p lie in one leaf page, or in the pages of one overflow run. */
 static bool is_in_page(struct lmdb_store *s, const uint8_t *p, uint64_t n)
 {
-    const uint8_t *page = (const uint8_t *)((uintptr_t)p & ~(uintptr_t)(s->page_bytes - 1));
+    const uint8_t *page = p - (((uintptr_t)p - (uintptr_t)s->map) & (s->page_bytes - 1));
     struct lmdb_page_head head;
     if (!is_in_file(s, page, s->page_bytes))
         return false;

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 /* Room behind the last page in use, of two kinds.
@@ -21,6 +22,8 @@
 enum { STEP_BYTES = 1 << 20, ALLOC_BYTES = 2 * STEP_BYTES, HOLE_BYTES = 16 * STEP_BYTES };
 /* So much too much may stay: commits of one size do not take and give back each time. */
 enum { SURPLUS_BYTES = 32 * STEP_BYTES };
+/* Room is reserved only while so much more is left. */
+enum { AMPLE_BYTES = 128 * STEP_BYTES };
 enum { RESERVE_SHARE = 16, RESERVE_PAGES_MIN = 48, RESERVE_PAGES_MAX = 256 };
 
 static uint64_t min_u64(uint64_t a, uint64_t b)
@@ -78,7 +81,7 @@ static void blocks_allocate(struct lmdb_store *s, int fd, uint64_t used, uint64_
 
 static void blocks_release(struct lmdb_store *s, int fd, uint64_t used)
 {
-    uint64_t keep = step_up(used + ALLOC_BYTES);
+    uint64_t keep = step_up(used + ALLOC_BYTES + s->reserved_bytes);
     if (s->alloc_end <= keep + (s->is_disk_tight ? 0 : SURPLUS_BYTES))
         return;
     if (fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)keep, (off_t)(s->alloc_end - keep)) <
@@ -114,6 +117,7 @@ void lmdb_room_make(struct lmdb_store *s, uint64_t bytes)
 {
     int fd;
     uint64_t used = used_bytes(s, &fd), most = file_bytes_most(s);
+    atomic_store(&s->base.end_bytes, used);
     blocks_allocate(s, fd, used, bytes, most);
     length_extend(s, fd, used, bytes, most);
     atomic_store_explicit(&s->room_bytes,
@@ -127,6 +131,45 @@ void lmdb_room_release(struct lmdb_store *s)
     uint64_t used = used_bytes(s, &fd);
     blocks_release(s, fd, used);
     lmdb_room_make(s, 0);
+}
+
+/* What the map and the disk have behind the last page in use. */
+static uint64_t tail_bytes(struct lmdb_store *s, uint64_t used)
+{
+    struct statvfs disk;
+    uint64_t end = file_bytes_most(s);
+    if (statvfs(s->dir, &disk) == 0)
+        end = min_u64(end, s->alloc_bytes + (uint64_t)disk.f_bavail * disk.f_frsize);
+    return end > used ? end - used : 0;
+}
+
+static bool reserve_take(struct lmdb_store *s, uint64_t bytes)
+{
+    int fd;
+    const uint64_t used = used_bytes(s, &fd), want = step_up(used + bytes + ALLOC_BYTES);
+    if (s->is_disk_tight || want + AMPLE_BYTES > s->map_bytes)
+        return false;
+    if (want <= s->alloc_bytes)
+        return true;
+    if (tail_bytes(s, used) < bytes + AMPLE_BYTES)
+        return false;
+    const int rc = blocks_take(s, fd, want + 4 * STEP_BYTES, false);
+    return rc == 0 || rc == EOPNOTSUPP;
+}
+
+/* A journal saves nothing in a store that does not sync each commit, so that one has no room for it. */
+bool lmdb_reserve(struct store *base, uint64_t bytes)
+{
+    struct lmdb_store *s = lmdb_store_of(base);
+    pthread_mutex_lock(&s->write_lock);
+    const bool is_kept =
+        !bytes || (s->sync == STORE_SYNC_ALWAYS && s->env && !s->damage.pages_n && reserve_take(s, bytes));
+    if (is_kept)
+        s->reserved_bytes = bytes;
+    if (!bytes && s->env && !s->is_damaged)
+        lmdb_room_release(s);
+    pthread_mutex_unlock(&s->write_lock);
+    return is_kept;
 }
 
 void lmdb_room_begin(struct lmdb_store *s)

@@ -44,12 +44,14 @@ struct lmdb_store {
     atomic_size_t file_bytes;    /* at least so much of the map has a file behind it */
     uint64_t alloc_bytes;        /* so much of the file has blocks on the disk */
     uint64_t alloc_end;          /* behind this there are none */
+    uint64_t reserved_bytes;     /* kept behind the last page in use; see lmdb_reserve() */
     bool is_disk_tight;          /* no more blocks could be had for the file */
     _Atomic uint64_t data_bytes; /* in pages of tables */
     _Atomic uint64_t room_bytes; /* so many may be, as far as is known */
 
     pthread_mutex_t write_lock; /* held by a commit, a sync, a recovery: all below */
     size_t txnid;               /* of the last commit that was reported as OK */
+    uint32_t format;            /* as stored */
     uint64_t recover_at_us;     /* not before, on the monotonic clock */
     uint64_t recover_interval_us;
     bool is_stepped;      /* since the last commit that changed something: a further step frees nothing */
@@ -142,6 +144,7 @@ extern const char *const lmdb_table_names[STORE_TABLES];
 enum err lmdb_env_up(struct lmdb_store *s);
 void lmdb_env_down(struct lmdb_store *s);
 enum err lmdb_env_create(struct lmdb_store *s);
+int lmdb_format_put(struct lmdb_store *s, MDB_txn *txn, uint32_t number);
 enum err lmdb_dir_sync(struct lmdb_store *s);
 
 /* The meta page of transaction txnid. ERR_CORRUPT: it is not the one in its place. */
@@ -163,7 +166,9 @@ enum err lmdb_checkpoint_drop(struct lmdb_store *s);
 void lmdb_room_begin(struct lmdb_store *s);
 /* Before a commit that writes about so many bytes: keeps room behind the last page in use. */
 void lmdb_room_make(struct lmdb_store *s, uint64_t bytes);
-/* After it: what it did not need is the disk's again. */
+/* As in struct store_ops. */
+bool lmdb_reserve(struct store *base, uint64_t bytes);
+/* After a commit: what it did not need is the disk's again. */
 void lmdb_room_release(struct lmdb_store *s);
 /* A transaction that would leave more bytes in the tables than this, or take pages past it, must not grow
  * them. */

@@ -172,6 +172,12 @@ static int room_check(const struct commit *c)
     return taken <= max || taken <= c->taken_before ? MDB_SUCCESS : MDB_MAP_FULL;
 }
 
+static uint32_t format_of(const uint64_t counts[STORE_TABLES])
+{
+    return counts[STORE_BLOBS] || counts[STORE_PIECES] || counts[STORE_JOURNAL] ? STORE_FORMAT_NEWEST
+                                                                                : STORE_FORMAT;
+}
+
 static int apply_all(void *ctx)
 {
     struct commit *c = ctx;
@@ -187,9 +193,9 @@ static int apply_all(void *ctx)
         }
     }
     int rc = counts_get(c->s, c->txn, c->counts, &c->data_bytes);
-    if (rc)
-        return rc;
-    return room_check(c);
+    if (!rc && format_of(c->counts) != c->s->format)
+        rc = lmdb_format_put(c->s, c->txn, format_of(c->counts));
+    return rc ? rc : room_check(c);
 }
 
 static int commit_txn(void *ctx)
@@ -237,12 +243,7 @@ static int step(struct lmdb_store *s)
     int rc = mdb_txn_begin(s->env, NULL, 0, &txn);
     if (rc)
         return rc;
-    MDB_cursor *c;
-    rc = mdb_cursor_open(txn, s->dbi[STORE_META], &c);
-    uint8_t format[4];
-    be32_put(format, STORE_FORMAT);
-    if (!rc)
-        rc = lmdb_put(c, STORE_META, bytes_str(STORE_FORMAT_KEY), bytes_of(format, sizeof(format)));
+    rc = lmdb_format_put(s, txn, s->format);
     if (rc)
         mdb_txn_abort(txn);
     else
@@ -271,6 +272,7 @@ static void commit_ok(struct lmdb_store *s, const struct commit *c)
 {
     txnid_load(s);
     s->is_stepped = false;
+    s->format = format_of(c->counts);
     counts_publish(s, c->counts, c->data_bytes);
     lmdb_room_release(s);
     if (s->failures) {

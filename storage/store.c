@@ -2,22 +2,58 @@
 #include "storage/store.h"
 
 #include "proto/base/check.h"
+#include "storage/journal.h"
+#include "storage/pieces.h"
 #include "storage/store_ops.h"
+
+enum { SLICE_COST = 2 << 20 };
 
 void store_close(struct store *s)
 {
     if (!s)
         return;
+    while (!store_journal_is_empty(s) && journal_flush(s->journal, UINT64_MAX) == OK)
+        continue;
+    journal_free(s->journal);
     CHECK(atomic_load(&s->readers) == 0);
     s->ops->close(s);
 }
 
 enum err store_commit(struct store *s, const struct store_batch *const *batches, unsigned n)
 {
-    const enum err e = s->ops->commit(s, batches, n);
+    return store_commit_by(s, batches, n, STORE_TO_TABLES);
+}
+
+enum err store_commit_by(struct store *s, const struct store_batch *const *batches, unsigned n,
+                         enum store_way way)
+{
+    const enum err e =
+        s->journal ? journal_commit(s->journal, batches, n, way) : s->ops->commit(s, batches, n);
     for (unsigned i = 0; e == OK && s->watcher && i < n; i++)
         s->watcher(s->watcher_ctx, batches[i]);
     return e;
+}
+
+enum err store_journal_open(struct store *s)
+{
+    journal_free(s->journal);
+    s->journal = NULL;
+    return journal_open(&s->journal, s);
+}
+
+void store_journal_limit(struct store *s, uint64_t cost)
+{
+    atomic_store(&s->journal_limit, cost);
+}
+
+bool store_journal_is_empty(struct store *s)
+{
+    return !s->journal || journal_is_empty(s->journal);
+}
+
+enum err store_journal_flush(struct store *s)
+{
+    return s->journal ? journal_flush(s->journal, SLICE_COST) : OK;
 }
 
 void store_watch(struct store *s, void (*fn)(void *ctx, const struct store_batch *b), void *ctx)
@@ -34,12 +70,17 @@ enum err store_sync_now(struct store *s)
 uint64_t store_count(struct store *s, enum store_table t)
 {
     CHECK(t < STORE_TABLES);
-    return atomic_load_explicit(&s->counts[t], memory_order_relaxed);
+    return s->journal ? journal_count(s->journal, t) : atomic_load(&s->counts[t]);
 }
 
 void store_usage(struct store *s, uint64_t *used, uint64_t *max)
 {
     s->ops->usage(s, used, max);
+}
+
+uint64_t store_end_bytes(struct store *s)
+{
+    return atomic_load(&s->end_bytes);
 }
 
 uint64_t store_file_bytes(struct store *s)
@@ -57,9 +98,7 @@ enum err store_reader_new(struct store_reader **out, struct store *s)
     enum err e = s->ops->reader_new(out, s);
     if (e != OK)
         return e;
-    (*out)->store = s;
-    (*out)->is_open = false;
-    (*out)->position = STORE_POSITION_NONE;
+    **out = (struct store_reader){.store = s, .overlay.tables = *out};
     atomic_fetch_add(&s->readers, 1);
     return OK;
 }
@@ -71,6 +110,7 @@ void store_reader_free(struct store_reader *r)
     struct store *s = r->store;
     if (r->is_open)
         store_read_end(r);
+    free(r->joined);
     s->ops->reader_free(r);
     atomic_fetch_sub(&s->readers, 1);
 }
@@ -78,7 +118,8 @@ void store_reader_free(struct store_reader *r)
 enum err store_read_begin(struct store_reader *r)
 {
     CHECK(!r->is_open);
-    enum err e = r->store->ops->read_begin(r);
+    struct journal *journal = r->is_raw ? NULL : r->store->journal;
+    enum err e = journal ? journal_read_begin(journal, &r->overlay) : r->store->ops->read_begin(r);
     if (e != OK)
         return e;
     r->is_open = true;
@@ -91,6 +132,29 @@ void store_read_end(struct store_reader *r)
     CHECK(r->is_open);
     r->is_open = false;
     r->store->ops->read_end(r);
+    for (int i = 0; i < OVERLAY_MEMTABLES; i++) {
+        memtable_unref(r->overlay.memtables[i]);
+        r->overlay.memtables[i] = NULL;
+    }
+    while (r->joined_n)
+        free(r->joined[--r->joined_n]);
+}
+
+/* An empty record may stand for a value in pieces. */
+static enum err value_join(struct store_reader *r, enum err e, enum store_table t, struct bytes key,
+                           struct bytes *value)
+{
+    if (e != OK || value->n || t >= STORE_PIECES || r->is_raw)
+        return e;
+    struct buffer whole = {0};
+    e = pieces_join(&whole, r, t, key);
+    if (whole.p) {
+        r->joined = mem_room(r->joined, r->joined_n, &r->joined_cap, sizeof *r->joined);
+        r->joined[r->joined_n++] = whole.p;
+    }
+    if (whole.p && e == OK)
+        *value = buffer_bytes(&whole);
+    return e;
 }
 
 enum err store_get(struct store_reader *r, enum store_table t, struct bytes key, struct bytes *value)
@@ -99,7 +163,9 @@ enum err store_get(struct store_reader *r, enum store_table t, struct bytes key,
     *value = bytes_of(NULL, 0);
     if (key.n == 0 || key.n > STORE_KEY_MAX)
         return ERR_NOTFOUND;
-    return r->store->ops->get(r, t, key, value);
+    const enum err e = r->overlay.memtables[0] ? overlay_get(&r->overlay, t, key, value)
+                                               : r->store->ops->get(r, t, key, value);
+    return value_join(r, e, t, key, value);
 }
 
 enum err store_seek(struct store_reader *r, enum store_table t, struct bytes from, struct bytes *key,
@@ -114,10 +180,12 @@ enum err store_seek(struct store_reader *r, enum store_table t, struct bytes fro
             return ERR_NOTFOUND;
     }
     r->position = STORE_POSITION_AT;
-    enum err e = r->store->ops->seek(r, t, from, key, value);
+    r->table = t;
+    enum err e = r->overlay.memtables[0] ? overlay_seek(&r->overlay, t, from, key, value)
+                                         : r->store->ops->seek(r, t, from, key, value);
     if (e != OK && key->n == 0)
         r->position = STORE_POSITION_END;
-    return e;
+    return value_join(r, e, t, *key, value);
 }
 
 enum err store_next(struct store_reader *r, struct bytes *key, struct bytes *value)
@@ -126,10 +194,11 @@ enum err store_next(struct store_reader *r, struct bytes *key, struct bytes *val
     *key = *value = bytes_of(NULL, 0);
     if (r->position == STORE_POSITION_END)
         return ERR_NOTFOUND;
-    enum err e = r->store->ops->next(r, key, value);
+    enum err e =
+        r->overlay.memtables[0] ? overlay_next(&r->overlay, key, value) : r->store->ops->next(r, key, value);
     if (e != OK && key->n == 0)
         r->position = STORE_POSITION_END;
-    return e;
+    return value_join(r, e, r->table, *key, value);
 }
 
 bool store_prefix_end(struct bytes prefix, uint8_t *out, struct bytes *end)

@@ -55,6 +55,29 @@ MUST_USE bool store_lmdb_move(const char *from_dir, const char *to_dir);
 /* Applies n batches in order, all or nothing. ERR_NOSPC: disk or map full; ERR_IO: write or fdatasync failed.
  */
 MUST_USE enum err store_commit(struct store *s, const struct store_batch *const *batches, unsigned n);
+
+/* ---- the journal (journal.h) ---- */
+
+enum store_way {
+    STORE_TO_TABLES,  /* as store_commit(): the journal is flushed first */
+    STORE_AT_REST,    /* into the journal if that is in use */
+    STORE_UNDER_LOAD, /* into the journal if that saves writes */
+    /* Readers see the commit, but it may become durable only with the next one that is not lazy. */
+    STORE_LAZILY,
+};
+
+MUST_USE enum err store_commit_by(struct store *s, const struct store_batch *const *batches, unsigned n,
+                                  enum store_way way);
+/* Gives a store its journal, with what a crash has left in it; store_open_lmdb() does so itself. Another call
+ * drops the journal's memory first, as a crash does. No snapshot may be open. */
+MUST_USE enum err store_journal_open(struct store *s);
+/* The stage_cost() of the changes that gather before they are flushed; 0, as at first: the journal takes no
+ * more. Any thread. */
+void store_journal_limit(struct store *s, uint64_t cost);
+bool store_journal_is_empty(struct store *s);
+/* Flushes a slice of the journal. In the thread that commits; store_close() flushes all. */
+MUST_USE enum err store_journal_flush(struct store *s);
+
 /* Makes everything committed durable now, whatever the sync mode; also what an interval timer calls. */
 MUST_USE enum err store_sync_now(struct store *s);
 /* The number of records in a table, from the last committed state: O(1). */
@@ -64,6 +87,8 @@ uint64_t store_count(struct store *s, enum store_table t);
 void store_watch(struct store *s, void (*fn)(void *ctx, const struct store_batch *b), void *ctx);
 /* Bytes used by the data, and the most there may be. */
 void store_usage(struct store *s, uint64_t *used, uint64_t *max);
+/* Where the pages in use end in its file. Only behind that a large value is sure to find adjacent pages. */
+uint64_t store_end_bytes(struct store *s);
 /* Bytes of the disk that its file takes; 0 for a store without one. */
 uint64_t store_file_bytes(struct store *s);
 

@@ -6,6 +6,7 @@
  * caller's side of the contract (a snapshot is open, tables and keys are in bounds) once for all kinds and
  * then calls these. Each kind embeds struct store and struct store_reader as the first member of its own. */
 
+#include "storage/overlay.h"
 #include "storage/store.h"
 
 #include <stdatomic.h>
@@ -23,6 +24,9 @@ struct store_ops {
     enum err (*seek)(struct store_reader *r, enum store_table t, struct bytes from, struct bytes *key,
                      struct bytes *value);
     enum err (*next)(struct store_reader *r, struct bytes *key, struct bytes *value);
+    /* Keeps room for so many more bytes, in place of what it has kept. False: room is scarce, and nothing has
+     * changed. NULL for a store that takes no commits. */
+    bool (*reserve)(struct store *s, uint64_t bytes);
     /* Both are NULL for a store without a file of its own. */
     uint64_t (*file_bytes)(struct store *s);
     enum err (*compact)(struct store *s, struct store_compaction *c);
@@ -33,6 +37,9 @@ struct store {
     _Atomic uint64_t counts[STORE_TABLES]; /* records in the last committed state, set by each commit */
     void (*watcher)(void *ctx, const struct store_batch *b);
     void *watcher_ctx;
+    _Atomic uint64_t end_bytes;
+    struct journal *journal; /* NULL: it has none */
+    _Atomic uint64_t journal_limit;
     atomic_uint readers; /* all are gone before the store is closed */
 };
 
@@ -42,15 +49,21 @@ enum store_position { STORE_POSITION_NONE, STORE_POSITION_AT, STORE_POSITION_END
 struct store_reader {
     struct store *store;
     bool is_open;
+    bool is_raw; /* it sees the tables as they are stored: no memtables, and pieces one by one */
     enum store_position position;
+    enum store_table table; /* of the position */
+    struct overlay overlay; /* in use if it has a first memtable */
+    uint8_t **joined;       /* the values of this snapshot that were put together from pieces */
+    uint32_t joined_n, joined_cap;
 };
 
 /* The key in STORE_META and the value of the record that says how this store is written. Every store has it
  * from its creation on. Format 1 is what Covey 0.1.0 writes; tests/e2e/store_format_1.tar.xz is one of its
  * stores, which every later program opens whole. Records may get new fields that older ones lack; what older
- * programs could not read right needs another number. */
+ * programs could not read right needs another number. A store has format 2 for as long as one of the tables
+ * from STORE_BLOBS on has a record. */
 #define STORE_FORMAT_KEY "format"
-enum { STORE_FORMAT = 1 };
+enum { STORE_FORMAT = 1, STORE_FORMAT_NEWEST = 2 };
 
 /* Does value go over what is stored? See store_batch_if_newer(). stored.p NULL: nothing is. */
 static inline bool store_is_newer(struct bytes stored, struct bytes value)

@@ -16,10 +16,15 @@ enum { GROUP_BATCHES_MAX = 4096, GROUP_BYTES_MAX = 64 << 20 };
  * a dying disk may take seconds. */
 enum { GIVE_UP_AFTER = 3, SYNC_RETRY_MS = 1000, LATELY_US = 10000000, FLUSH_WAIT_MS = 1000, AT_ONCE_US = 1 };
 
+/* So many commits in a row, each so soon after the last, are a load. Without any for IDLE_US the journal is
+ * flushed. */
+enum { LOAD_COMMITS = 8, LOAD_GAP_US = 100000, IDLE_US = 1000000 };
+
 struct job {
     struct store_batch *batch;
     writer_done_fn *done;
     void *ctx;
+    bool is_lazy;
 };
 
 struct queue {
@@ -50,6 +55,9 @@ struct writer {
     const struct store_batch *group[GROUP_BATCHES_MAX];
     uint64_t sync_at_us; /* 0: nothing to sync */
     bool is_sync_failing;
+    uint64_t committed_us; /* when the last commit ended */
+    uint32_t run;          /* commits without a gap */
+    uint64_t flush_at_us;  /* 0: the journal is empty */
 };
 
 static bool has_failed_lately(const struct writer *w)
@@ -57,11 +65,19 @@ static bool has_failed_lately(const struct writer *w)
     return w->failed_us && clock_us(CLOCK_MONOTONIC) < w->failed_us + LATELY_US;
 }
 
-static enum err commit(struct writer *w, unsigned n)
+static enum err commit(struct writer *w, unsigned n, bool is_lazy)
 {
     uint64_t start = clock_us(CLOCK_MONOTONIC), ops = 0;
-    enum err e = store_commit(w->store, w->group, n);
+    w->run = start - w->committed_us > LOAD_GAP_US ? 0 : w->run + (w->run < LOAD_COMMITS);
+    enum err e = store_commit_by(w->store, w->group, n,
+                                 is_lazy                  ? STORE_LAZILY
+                                 : w->run == LOAD_COMMITS ? STORE_UNDER_LOAD
+                                                          : STORE_AT_REST);
     uint64_t took = clock_us(CLOCK_MONOTONIC) - start;
+    w->committed_us = start + took;
+    w->flush_at_us = store_journal_is_empty(w->store) ? 0 : w->committed_us + IDLE_US;
+    if (is_lazy && e == OK && w->flush_at_us) /* it has not waited for the disk */
+        return OK;
     hist_add(&w->commits, took);
     for (unsigned i = 0; i < n; i++)
         ops += w->group[i]->ops;
@@ -95,7 +111,7 @@ static void commit_singly(struct writer *w, const struct job *jobs, unsigned n)
         enum err e = ERR_IO;
         if (io_errors < GIVE_UP_AFTER) {
             w->group[0] = jobs[i].batch;
-            e = commit(w, 1);
+            e = commit(w, 1, false);
         }
         io_errors = e == ERR_IO ? io_errors + 1 : 0;
         report(&jobs[i], e);
@@ -106,7 +122,7 @@ static void commit_group(struct writer *w, const struct job *jobs, unsigned n)
 {
     for (unsigned i = 0; i < n; i++)
         w->group[i] = jobs[i].batch;
-    enum err e = commit(w, n);
+    enum err e = commit(w, n, n == 1 && jobs->is_lazy);
     if (e != OK && n > 1) {
         commit_singly(w, jobs, n);
         return;
@@ -141,13 +157,30 @@ static void sync_if_due(struct writer *w)
     w->sync_at_us = e == OK ? 0 : clock_us(CLOCK_MONOTONIC) + (uint64_t)SYNC_RETRY_MS * 1000;
 }
 
-/* Waits until there is work, it is time to sync or to stop; takes what has gathered. False at the end. */
+/* A slice at a time, so that a commit that comes meanwhile waits for one at most. */
+static void flush_if_due(struct writer *w)
+{
+    if (!w->flush_at_us || clock_us(CLOCK_MONOTONIC) < w->flush_at_us)
+        return;
+    if (store_journal_flush(w->store) != OK)
+        w->flush_at_us = clock_us(CLOCK_MONOTONIC) + IDLE_US;
+    else if (store_journal_is_empty(w->store))
+        w->flush_at_us = 0;
+}
+
+/* 0 stands for never. */
+static uint64_t sooner(uint64_t a_us, uint64_t b_us)
+{
+    return a_us && (!b_us || a_us < b_us) ? a_us : b_us;
+}
+
+/* Waits until there is work, it is time to sync, to flush or to stop; takes what has gathered. False at the
+ * end. */
 static bool work_take(struct writer *w)
 {
     pthread_mutex_lock(&w->lock);
     while (!w->is_stopping) {
-        const uint64_t at_us =
-            w->due_us && (!w->sync_at_us || w->due_us < w->sync_at_us) ? w->due_us : w->sync_at_us;
+        const uint64_t at_us = sooner(w->due_us, sooner(w->sync_at_us, w->flush_at_us));
         if (!at_us) {
             pthread_cond_wait(&w->wake, &w->lock);
             continue;
@@ -174,6 +207,7 @@ static void *run(void *arg)
     while (work_take(w)) {
         commit_all(w);
         sync_if_due(w);
+        flush_if_due(w);
     }
     if (w->sync_at_us) {
         w->sync_at_us = 1;
@@ -257,7 +291,7 @@ void writer_submit_at(struct writer *w, struct store_batch *batch, uint64_t at_u
                       void *ctx)
 {
     pthread_mutex_lock(&w->lock);
-    job_push(&w->in, (struct job){batch, done, ctx});
+    job_push(&w->in, (struct job){batch, done, ctx, false});
     commit_by(w, at_us);
     pthread_mutex_unlock(&w->lock);
 }
@@ -265,6 +299,14 @@ void writer_submit_at(struct writer *w, struct store_batch *batch, uint64_t at_u
 void writer_submit(struct writer *w, struct store_batch *batch, writer_done_fn *done, void *ctx)
 {
     writer_submit_at(w, batch, AT_ONCE_US, done, ctx);
+}
+
+void writer_submit_lazy(struct writer *w, struct store_batch *batch, writer_done_fn *done, void *ctx)
+{
+    pthread_mutex_lock(&w->lock);
+    job_push(&w->in, (struct job){batch, done, ctx, true});
+    commit_by(w, AT_ONCE_US);
+    pthread_mutex_unlock(&w->lock);
 }
 
 static void on_deferred_done(void *ctx, struct store_batch *batch, enum err result)
@@ -286,7 +328,7 @@ void writer_defer(struct writer *w, const struct store_batch *batch)
     if (!q->n || q->jobs[q->n - 1].done != on_deferred_done) {
         struct store_batch *own = mem_alloc(sizeof *own);
         store_batch_init(own);
-        job_push(q, (struct job){own, on_deferred_done, w});
+        job_push(q, (struct job){own, on_deferred_done, w, false});
         w->deferred_queued++;
     }
     store_batch_append(q->jobs[q->n - 1].batch, batch);

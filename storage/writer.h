@@ -25,6 +25,8 @@ void writer_submit(struct writer *w, struct store_batch *batch, writer_done_fn *
 void writer_submit_at(struct writer *w, struct store_batch *batch, uint64_t at_us, writer_done_fn *done,
                       void *ctx);
 
+/* As writer_submit(), but with STORE_LAZILY. */
+void writer_submit_lazy(struct writer *w, struct store_batch *batch, writer_done_fn *done, void *ctx);
 /* Copies operations that start no commit: they go with the next one, in their order among the batches. */
 void writer_defer(struct writer *w, const struct store_batch *batch);
 /* How many times deferred operations could not be stored. It has grown before a later batch is reported. */

@@ -134,19 +134,17 @@ static enum err view_next(struct store_reader *base, struct bytes *key, struct b
 
 enum err rows_view_new(struct store **out, struct store *file, uint32_t group)
 {
-    static const struct store_ops ops = {view_close,
-                                         view_commit,
-                                         view_sync_now,
-                                         view_usage,
-                                         view_reader_new,
-                                         view_reader_free,
-                                         view_read_begin,
-                                         view_read_end,
-                                         view_get,
-                                         view_seek,
-                                         view_next,
-                                         NULL,
-                                         NULL};
+    static const struct store_ops ops = {.close = view_close,
+                                         .commit = view_commit,
+                                         .sync_now = view_sync_now,
+                                         .usage = view_usage,
+                                         .reader_new = view_reader_new,
+                                         .reader_free = view_reader_free,
+                                         .read_begin = view_read_begin,
+                                         .read_end = view_read_end,
+                                         .get = view_get,
+                                         .seek = view_seek,
+                                         .next = view_next};
     struct group_record record;
     struct store_reader *reader;
     enum err e = store_look_begin(&reader, file);

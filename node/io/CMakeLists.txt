@@ -15,7 +15,6 @@ covey_library(NAME node_io
     access/authn_sources_admin.c
     access/authz.c
     bridge_socket.c
-    commit_pace.c
   defer.c
     devices/known.c
     devices/registry.c

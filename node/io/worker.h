@@ -13,7 +13,7 @@
  *
  * Between two turns it holds no reference to what RCU protects: it is offline while it waits. */
 
-#include "node/io/commit_pace.h"
+#include "storage/commit_pace.h"
 #include "node/io/gather.h"
 #include "node/io/ioconn.h"
 #include "node/mail/mailbox.h"

@@ -8,11 +8,12 @@ from store_pages import NO_ROOT, PAGE
 
 Tables = dict[str, dict[bytes, bytes]]
 END, RETAINED, ORIGIN, SESSION, SUBSCRIPTION, QUEUE_STATE, QUEUE_CHUNK = 0, 1, *range(12, 17)
+TABLES = "meta sessions subs queue state retained handoff parcels seen retained_meta delayed bans requests got blobs pieces".split()
 ROW_TABLES = {1: "sessions", 2: "subs", 3: "queue", 4: "state"}
 
 
 def records(path: str) -> Tables:
-    """The records of an LMDB file that no node has open, without their checksums."""
+    """The records of an LMDB file that no node writes to, with the changes in its journal, and without their checksums."""
     with open(path, "rb") as file:
         data = file.read()
 
@@ -34,8 +35,23 @@ def records(path: str) -> Tables:
                 yield data[at - key_bytes:at], data[value:value + size]
 
     meta = max((0, PAGE), key=lambda start: number(start + 144))
-    return {name.decode(): {key: value[:-4] for key, value in walk(struct.unpack_from("=Q", table, 40)[0])}
-            for name, table in walk(number(meta + 128))}
+    tables = {name.decode(): {key: value[:-4] for key, value in walk(struct.unpack_from("=Q", table, 40)[0])}
+              for name, table in walk(number(meta + 128))}
+    for _, record in sorted(tables.pop("journal", {}).items()):
+        replay(record, tables)
+    return tables
+
+
+def replay(record: bytes, tables: Tables) -> None:
+    at = 0
+    while at < len(record):
+        table, is_put, key_bytes = struct.unpack_from(">BBH", record, at)
+        key = record[at + 4:at + 4 + key_bytes]
+        start = at + 8 + key_bytes
+        at = start + int.from_bytes(record[start - 4:start], "big")
+        tables[TABLES[table]].pop(key, None)
+        if is_put:
+            tables[TABLES[table]][key] = record[start:at]
 
 
 def partition_records(path: str) -> Tables:

@@ -6,6 +6,7 @@ import pty
 import signal
 import stat
 import subprocess
+import time
 import unittest
 
 import backups
@@ -357,16 +358,18 @@ class TestCluster(BackupCase):
         self.fill_sessions(list(nodes))
         self.assertIn("14 sessions, 25 subscriptions, 65 queued messages, 3 retained messages, 3 delayed",
                       self.ok(nodes[1], "ctl", "backup", self.path))
-        for node in nodes:
-            node.freeze()
         other = self.restored()
         copy = backups.records(os.path.join(other.data, "store"))
-        sources = [backups.sessions(backups.partition_records(os.path.join(n.data, "replicated", "store")), (CONNECTION,))
-                   for n in nodes]
         restored = backups.sessions(copy, (STAMP,))
-        self.assertEqual(set(restored), {name for source in sources for name in source})
-        for name, session in restored.items():      # a follower may be behind its leader
-            self.assertIn(session, [source.get(name) for source in sources])
+
+        def stored_sessions() -> object:
+            for node in nodes:
+                node.thaw()
+            time.sleep(0.1)
+            for node in nodes:
+                node.freeze()
+            return backups.sessions(backups.partition_records(os.path.join(nodes[0].data, "replicated", "store")), (CONNECTION,))
+        until(lambda: stored_sessions() == restored, 60, lambda: (stored_sessions(), restored))     # the file has the last rows a little later
         own = [backups.records(os.path.join(node.data, "store")) for node in nodes]
         self.assertEqual(copy["delayed"], own[0]["delayed"] | own[1]["delayed"] | own[2]["delayed"])
         self.assertEqual(copy["retained"], {key: value for key, value in own[1]["retained"].items() if key.startswith(b"kept/")})

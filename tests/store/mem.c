@@ -207,7 +207,14 @@ static void mem_close(struct store *base)
     free(s);
 }
 
+static bool mem_reserve(struct store *base, uint64_t bytes)
+{
+    (void)base, (void)bytes;
+    return true;
+}
+
 static const struct store_ops mem_ops = {
+    .reserve = mem_reserve,
     .close = mem_close,
     .commit = mem_commit,
     .sync_now = mem_sync_now,
@@ -236,6 +243,7 @@ struct store *store_new_mem(void)
     be32_put(format, STORE_FORMAT);
     s->roots[STORE_META] = mem_tree_put(NULL, bytes_str(STORE_FORMAT_KEY), bytes_of(format, sizeof(format)));
     atomic_store(&s->base.counts[STORE_META], 1);
+    CHECK(store_journal_open(&s->base) == OK);
     return &s->base;
 }
 
@@ -256,5 +264,6 @@ struct store *store_mem_clone(const struct store *base)
     roots_ref(from, s->roots);
     for (int t = 0; t < STORE_TABLES; t++)
         atomic_store(&s->base.counts[t], mem_tree_count(s->roots[t]));
+    CHECK(store_journal_open(&s->base) == OK);
     return &s->base;
 }

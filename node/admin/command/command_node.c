@@ -140,7 +140,7 @@ static void storage(struct call *c)
         [STORE_BANS] = "records.bans",         [STORE_DELAYED] = "records.delayed",
         [STORE_REQUESTS] = "records.requests", [STORE_GOT] = "records.got",
     };
-    _Static_assert(array_len(names) == STORE_TABLES, "every table has a name");
+    _Static_assert(array_len(names) == STORE_BLOBS, "every table of format 1 has a name");
     struct writer_stats w;
     uint64_t used, max;
     json_t *row = json_object();
@@ -153,7 +153,7 @@ static void storage(struct call *c)
     put_figure(row, "operations", w.ops);
     put_figure(row, "commit_us.last", w.commit_us_last);
     put_figure(row, "commit_us.max", w.commit_us_max);
-    for (int i = 0; i < STORE_TABLES; i++)
+    for (int i = 0; i < STORE_BLOBS; i++)
         put_figure(row, names[i], store_count(c->env->conf.store, (enum store_table)i));
     put_figure(row, "bytes.file", store_file_bytes(c->env->conf.store));
     replicated_put(row, c->env->conf.replication);

@@ -134,7 +134,7 @@ static inline void model_check_from(const struct model *m, struct store_reader *
 
 static inline void model_check(const struct model *m, struct store_reader *r)
 {
-    for (int t = 0; t < STORE_TABLES; t++) {
+    for (int t = 0; t < STORE_PIECES; t++) {
         model_check_from(m, r, (enum store_table)t, bytes_of(NULL, 0));
         for (size_t i = 0; i < m->n[t]; i++) {
             struct bytes value;

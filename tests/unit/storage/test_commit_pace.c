@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/io/commit_pace.h"
+#include "storage/commit_pace.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef COVEY_IO_COMMIT_PACE_H
-#define COVEY_IO_COMMIT_PACE_H
+#ifndef COVEY_STORAGE_COMMIT_PACE_H
+#define COVEY_STORAGE_COMMIT_PACE_H
 
-/* Spaces a worker's commits under steady load. A commit writes some 30 KB and syncs, however little it
- * holds. No I/O and no clock: the worker passes the time.
+/* Spaces commits under steady load. A commit writes some 30 KB and syncs, however little it
+ * holds. No I/O and no clock: the caller passes the time.
  *
  * A commit is delayed only after a run of commits without a break. Delays end at multiples of the spacing, so
- * that all workers share one commit. A delay pays if changes still arrive in its second half, or during its
- * commit. If delays do not pay, clients are waiting for their acknowledgements before they go on, and many
- * commits follow at once.
+ * that all workers share one commit, and all nodes one round. A delay pays if changes still arrive in its
+ * second half, or during its commit. If delays do not pay, clients are waiting for their acknowledgements
+ * before they go on, and many commits follow at once.
  */
 
 #include <stdbool.h>

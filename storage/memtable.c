@@ -1,0 +1,162 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "storage/memtable.h"
+
+#include "proto/base/mem.h"
+
+#include <stdalign.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { HEIGHT_MAX = 10, BLOCK_BYTES = 256 << 10 };
+
+struct block {
+    struct block *before;
+    alignas(8) uint8_t bytes[];
+};
+
+struct memtable {
+    atomic_uint refs;
+    struct memtable_node *heads[STORE_TABLES];
+    struct block *blocks;
+    uint8_t *free_at; /* the rest of the current block */
+    size_t free_n;
+    uint64_t random;
+};
+
+static uint8_t *block_add(struct memtable *m, size_t n)
+{
+    struct block *b = mem_alloc(sizeof *b + n);
+    b->before = m->blocks;
+    m->blocks = b;
+    return b->bytes;
+}
+
+static void *arena_take(struct memtable *m, size_t n)
+{
+    n = (n + 7) & ~(size_t)7;
+    if (n > BLOCK_BYTES / 8)
+        return block_add(m, n);
+    if (n > m->free_n) {
+        m->free_at = block_add(m, BLOCK_BYTES);
+        m->free_n = BLOCK_BYTES;
+    }
+    m->free_at += n;
+    m->free_n -= n;
+    return m->free_at - n;
+}
+
+static struct memtable_node *node_new(struct memtable *m, struct bytes key, uint8_t height)
+{
+    const size_t head_n = sizeof(struct memtable_node) + height * sizeof(struct memtable_node *);
+    struct memtable_node *node = memset(arena_take(m, head_n + key.n), 0, head_n);
+    node->key_n = (uint16_t)key.n;
+    node->height = height;
+    bytes_put((uint8_t *)node + head_n, key);
+    return node;
+}
+
+struct memtable *memtable_new(void)
+{
+    struct memtable *m = mem_zalloc(sizeof *m);
+    atomic_init(&m->refs, 1);
+    for (int t = 0; t < STORE_TABLES; t++)
+        m->heads[t] = node_new(m, bytes_of(NULL, 0), HEIGHT_MAX);
+    return m;
+}
+
+struct memtable *memtable_ref(struct memtable *m)
+{
+    if (m)
+        atomic_fetch_add(&m->refs, 1);
+    return m;
+}
+
+void memtable_unref(struct memtable *m)
+{
+    if (!m || atomic_fetch_sub(&m->refs, 1) > 1)
+        return;
+    for (struct block *b = m->blocks, *before; b; b = before) {
+        before = b->before;
+        free(b);
+    }
+    free(m);
+}
+
+/* As bytes_cmp(). Keys are short and begin alike, so a word at a time is quicker than a call. */
+static inline bool is_before(struct bytes a, struct bytes b)
+{
+    const uint32_t n = a.n < b.n ? a.n : b.n;
+    uint32_t at = 0;
+    for (; at + 8 <= n; at += 8)
+        if (be64_get(a.p + at) != be64_get(b.p + at))
+            return be64_get(a.p + at) < be64_get(b.p + at);
+    for (; at < n; at++)
+        if (a.p[at] != b.p[at])
+            return a.p[at] < b.p[at];
+    return a.n < b.n;
+}
+
+/* before: the last node below the key on each level. */
+static struct memtable_node *search(struct memtable_node *at, struct bytes key,
+                                    struct memtable_node *before[HEIGHT_MAX])
+{
+    struct memtable_node *next = NULL;
+    for (int level = HEIGHT_MAX - 1; level >= 0; level--) {
+        const struct memtable_node *not_before = next;
+        while ((next = atomic_load_explicit(&at->next[level], memory_order_acquire)) && next != not_before &&
+               is_before(memtable_key(next), key))
+            at = next;
+        before[level] = at;
+    }
+    return next;
+}
+
+struct memtable_node *memtable_seek(const struct memtable *m, enum store_table t, struct bytes from)
+{
+    struct memtable_node *before[HEIGHT_MAX];
+    return m ? search(m->heads[t], from, before) : NULL;
+}
+
+const struct memtable_value *memtable_get(const struct memtable *m, enum store_table t, struct bytes key,
+                                          uint64_t commit)
+{
+    const struct memtable_node *node = memtable_seek(m, t, key);
+    return node && bytes_eq(memtable_key(node), key) ? memtable_value(node, commit) : NULL;
+}
+
+/* A quarter of the nodes of each level are in the next one too. */
+static uint8_t height_draw(struct memtable *m)
+{
+    m->random = m->random * 6364136223846793005ull + 1442695040888963407ull;
+    return (uint8_t)(1 + __builtin_clzll(m->random | 1ull << (63 - 2 * (HEIGHT_MAX - 1))) / 2);
+}
+
+struct memtable_node *memtable_insert(struct memtable *m, enum store_table t, struct bytes key)
+{
+    struct memtable_node *before[HEIGHT_MAX], *node = search(m->heads[t], key, before);
+    if (node && bytes_eq(memtable_key(node), key))
+        return node;
+    node = node_new(m, key, height_draw(m));
+    for (uint8_t level = 0; level < node->height; level++) {
+        atomic_init(&node->next[level],
+                    atomic_load_explicit(&before[level]->next[level], memory_order_relaxed));
+        atomic_store_explicit(&before[level]->next[level], node, memory_order_release);
+    }
+    return node;
+}
+
+void memtable_set(struct memtable *m, struct memtable_node *node, uint64_t commit, const struct bytes *value)
+{
+    const struct bytes bytes = value ? *value : bytes_of(NULL, 0);
+    struct memtable_value *v = arena_take(m, sizeof *v + bytes.n);
+    *v = (struct memtable_value){memtable_value(node, commit - 1), commit, bytes.n, !value};
+    bytes_put(v->bytes, bytes);
+    atomic_store_explicit(&node->newest, v, memory_order_release);
+}
+
+void memtable_undo(struct memtable *m, uint64_t commit)
+{
+    for (int t = 0; t < STORE_TABLES; t++)
+        for (struct memtable_node *node = memtable_next(m->heads[t]); node; node = memtable_next(node))
+            atomic_store_explicit(&node->newest, memtable_value(node, commit - 1), memory_order_release);
+}

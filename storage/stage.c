@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "storage/stage.h"
+
+#include "storage/store_ops.h"
+
+enum { HEAD_BYTES = 1 + 1 + 2 + 4, PAGE_BYTES = 4096, RECORD_BYTES = 32 };
+
+/* value NULL: the key is deleted. A damaged record counts as one that is there. */
+static enum err change(struct stage *s, enum store_table t, struct bytes key, const struct bytes *value)
+{
+    struct memtable_node *node = memtable_insert(s->view.memtables[0], t, key);
+    const struct memtable_value *old = memtable_value(node, s->view.commit);
+    if (!old) {
+        const struct overlay below = {s->view.tables, {s->view.memtables[1]}, .commit = UINT64_MAX};
+        const enum err e = overlay_get(&below, t, key, &(struct bytes){0});
+        if (e != OK && e != ERR_NOTFOUND && e != ERR_CORRUPT)
+            return e;
+        node->is_below = e != ERR_NOTFOUND;
+    }
+    const bool was_there = old ? !old->is_deleted : node->is_below;
+    const struct bytes bytes = value ? *value : bytes_of(NULL, 0);
+    const uint64_t n = (uint64_t)key.n + bytes.n;
+    s->sums.cost += stage_cost(1, n);
+    if (!value && !was_there)
+        return OK;
+    s->sums.keys += !old;
+    s->sums.room +=
+        !value ? 0 : n + (n < PAGE_BYTES ? n + RECORD_BYTES : PAGE_BYTES); /* pages are half full at least */
+    memtable_set(s->view.memtables[0], node, s->view.commit, value);
+    s->added[t] += (value != NULL) - was_there;
+    if (s->record) {
+        uint8_t *at = buffer_add(s->record, (size_t)HEAD_BYTES + key.n + bytes.n);
+        *at++ = (uint8_t)t;
+        *at++ = value != NULL;
+        bytes_put(be32_put(bytes_put(be16_put(at, (uint16_t)key.n), key), bytes.n), bytes);
+    }
+    return OK;
+}
+
+static enum err prefix_delete(struct stage *s, enum store_table t, struct bytes prefix, uint64_t cost_max)
+{
+    struct overlay walk = s->view;
+    struct bytes key = {0}, value;
+    walk.prefix = prefix;
+    enum err e = overlay_seek(&walk, t, prefix, &key, &value);
+    while (key.n) {
+        e = s->sums.cost > cost_max ? ERR_LIMIT : change(s, t, key, NULL);
+        if (e != OK)
+            return e;
+        key.n = 0;
+        e = overlay_next(&walk, &key, &value);
+    }
+    return e == ERR_NOTFOUND ? OK : e;
+}
+
+static enum err condition_test(struct stage *s, const struct store_op *op, bool *holds)
+{
+    struct bytes stored = {0};
+    const enum err e = overlay_get(&s->view, op->table, op->key, &stored);
+    if (e != OK && e != ERR_NOTFOUND && e != ERR_CORRUPT)
+        return e;
+    if (op->kind == STORE_IF_STARTS) {
+        *holds = e == OK && bytes_starts(stored, op->value);
+        return OK;
+    }
+    *holds = e != OK || store_is_newer(stored, op->value);
+    return *holds ? change(s, op->table, op->key, &op->value) : OK;
+}
+
+static enum err batch_stage(struct stage *s, const struct store_batch *batch, uint64_t cost_max)
+{
+    struct store_op op;
+    enum err e = OK;
+    bool holds = true;
+    for (size_t at = 0; e == OK && store_batch_next(batch, &at, &op);) {
+        if (!holds)
+            holds = true;
+        else if (op.kind == STORE_PUT || op.kind == STORE_DEL)
+            e = change(s, op.table, op.key, op.kind == STORE_PUT ? &op.value : NULL);
+        else if (op.kind == STORE_DEL_PREFIX)
+            e = prefix_delete(s, op.table, op.key, cost_max);
+        else
+            e = condition_test(s, &op, &holds);
+    }
+    return e;
+}
+
+enum err stage_batches(struct stage *s, const struct store_batch *const *batches, unsigned n,
+                       uint64_t cost_max)
+{
+    enum err e = store_read_begin(s->view.tables);
+    if (e != OK)
+        return e;
+    for (unsigned i = 0; e == OK && i < n; i++)
+        e = batch_stage(s, batches[i], cost_max);
+    store_read_end(s->view.tables);
+    return e;
+}
+
+enum err stage_record(struct stage *s, struct bytes record)
+{
+    enum err e = OK;
+    for (struct cursor c = cursor_of(record); e == OK && cursor_left(&c);) {
+        struct bytes key, value;
+        uint8_t table, is_put;
+        uint32_t n;
+        if (!cursor_u8(&c, &table) || !cursor_u8(&c, &is_put) || !cursor_lenbytes(&c, &key) ||
+            !cursor_u32(&c, &n) || !cursor_bytes(&c, n, &value) || table >= STORE_JOURNAL || !key.n ||
+            key.n > STORE_KEY_MAX)
+            return ERR_CORRUPT;
+        e = change(s, (enum store_table)table, key, is_put ? &value : NULL);
+    }
+    return e;
+}
