@@ -73,7 +73,7 @@ static enum err submit(struct writer *w)
     if (!single)
         return multiraft_submit(host_node(node.host), (uint32_t)(w - writers), w->epoch, &batch, &w->index);
     w->index = w->number;
-    volume_commit(single, &batch);
+    volume_commit(single, &batch, false, false);
     return OK;
 }
 

@@ -386,6 +386,7 @@ static void on_vote(struct consensus *c, uint64_t from, uint64_t term, const Raf
     struct raft_message m = {.type = RAFT_REQUEST_VOTE,
                              .request_vote = {MESSAGE_VERSION, term, from, v->last_index, v->last_term,
                                               may_depose, v->is_pre_vote}};
+    c->timer.has_leader_stood |= from == c->timer.leader;
     /* A standby that is asked has missed its promotion, and the group may need its vote. The thesis (4.1)
      * lets a server vote whatever its own configuration says; the library does not. */
     struct raft_server *self = NULL, *servers = c->raft.configuration.servers;
@@ -414,6 +415,14 @@ static void on_timeout_now(struct consensus *c, uint64_t from, uint64_t term, co
     struct raft_message m = {.type = RAFT_TIMEOUT_NOW,
                              .timeout_now = {MESSAGE_VERSION, term, t->last_index, t->last_term}};
     receive_plain(c, &m, from);
+}
+
+void consensus_on_contact(struct consensus *c, uint64_t id)
+{
+    if (c->raft.state == RAFT_LEADER && consensus_match(c, id))
+        on_append_result(c, id, c->raft.current_term, &(RaftAppendResult){.last_index = 0});
+    else if (c->raft.state == RAFT_FOLLOWER && election_timer_on_contact(&c->timer, id, *c->conf.now_ms))
+        consensus_timer_restart(c);
 }
 
 bool consensus_receive(struct consensus *c, uint64_t from, const RaftMessage *m)

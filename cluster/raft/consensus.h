@@ -60,6 +60,9 @@ void consensus_on_deadline(struct consensus *c);
 void consensus_timer_restart(struct consensus *c);
 /* On the leader: sends heartbeats, and steps down if no majority has answered for an election timeout. */
 void consensus_heartbeat(struct consensus *c);
+/* The server is alive, though its messages are held up. That restarts the timeout of a leader's follower, and
+ * counts as a follower's answer. */
+void consensus_on_contact(struct consensus *c, uint64_t id);
 /* The connection to a server has closed. If that is the leader, the election comes early. */
 void consensus_on_disconnect(struct consensus *c, uint64_t id);
 /* The log as it is now is on disk up to index. */

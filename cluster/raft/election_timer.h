@@ -12,6 +12,7 @@ struct election_timer {
     uint64_t leader; /* the last one heard from in this term; 0 after its connection has closed */
     uint64_t heard_ms;
     bool is_leader_gone;       /* its connection has closed */
+    bool has_leader_stood;     /* for an election, so it leads no more */
     uint32_t leaderless_terms; /* since the last word of a leader */
 };
 
@@ -35,6 +36,14 @@ static inline void election_timer_on_disconnect(struct election_timer *t, uint64
 static inline uint64_t election_timer_leader(const struct election_timer *t, uint64_t now_ms)
 {
     return now_ms - t->heard_ms < t->usual_ms ? t->leader : 0;
+}
+
+/* The server is alive. True: it is the leader, and counts as heard. */
+static inline bool election_timer_on_contact(struct election_timer *t, uint64_t id, uint64_t now_ms)
+{
+    const bool is_leader = id && id == election_timer_leader(t, now_ms) && !t->has_leader_stood;
+    t->heard_ms = is_leader ? now_ms : t->heard_ms;
+    return is_leader;
 }
 
 /* A pre-vote disturbs nobody, so it is repeated quickly. */

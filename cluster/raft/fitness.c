@@ -9,6 +9,7 @@ enum {
     QUICK_COMMITS = 10, /* in a row, of half that time at most, end that */
     STUCK_MS = 1000,    /* one commit that lasts so long makes it slow too */
     PROBE_MS = 500,
+    COMMIT_BYTES_MIN = 256 << 10,
     BYTES_A_MS = 4096, /* the slowest disk that is not called slow */
 };
 
@@ -26,8 +27,18 @@ static void slow_set(struct multiraft *m, bool is_slow)
     m->is_status_changed = true;
 }
 
+/* Only a large commit shows the speed of the disk. */
+static void speed_note(struct multiraft *m)
+{
+    if (m->committing.n < COMMIT_BYTES_MIN)
+        return;
+    const uint64_t bytes = m->committing.n * m->conf.tick_ms / (m->now_ms - m->commit_began_ms + 1);
+    m->commit_bytes_max = (m->commit_bytes_max + (bytes > COMMIT_BYTES_MIN ? bytes : COMMIT_BYTES_MIN)) / 2;
+}
+
 void fitness_on_commit(struct multiraft *m)
 {
+    speed_note(m);
     const bool is_quick = !commit_is_late(m, SLOW_MS / 2);
     const bool is_contrary = m->is_slow ? is_quick : commit_is_late(m, SLOW_MS);
     if (!m->is_slow && !is_quick && !is_contrary)

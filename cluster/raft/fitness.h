@@ -7,7 +7,7 @@
 
 #include "cluster/raft/state.h"
 
-/* The commit under way has ended. */
+/* The commit under way has ended. Also adapts commit_bytes_max to the speed of the disk. */
 void fitness_on_commit(struct multiraft *m);
 /* Looks at a commit that lasts, and has a slow node commit now and then, so that it notices its recovery. */
 void fitness_tick(struct multiraft *m);

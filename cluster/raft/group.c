@@ -149,22 +149,37 @@ static uint64_t append_send(struct group *g, uint64_t to, uint64_t prev, uint64_
     return prev + n;
 }
 
+void group_sent_forget(const struct group *g, struct peer *p)
+{
+    p->sent[g->number] = (struct sent){0};
+}
+
+/* libraft repeats entries until they are acknowledged, and forgets those for which there was no room. A link
+ * keeps its frames, so a message goes on where the last one has ended. A follower that lacks entries rejects
+ * it. */
 static void on_append(void *ctx, uint64_t to, uint64_t prev, uint32_t count)
 {
     struct group *g = ctx;
-    const struct peer *p = peer_by_id(g->m, to);
+    struct peer *p = peer_by_id(g->m, to);
+    uint64_t last = prev + count;
     if (!p || !p->is_linked)
         return;
+    struct sent *sent = &p->sent[g->number];
+    if (sent->term == g->record.term && sent->index >= g->log.base &&
+        sent->index > consensus_match(g->consensus, to))
+        prev = sent->index;
     /* A standby gets no entry before this term has committed one. Else it could be the only server left with
      * that term: it would refuse its vote to one that has its promotion from an earlier term, and never stand
      * itself. */
     if (!group_config_is_voter(&g->config, to) && group_log_term(&g->log, group_commit(g)) != g->record.term)
-        count = 0;
-    uint64_t last = prev + count;
-    size_t room = count ? outbox_room(g->m, p) : 0;
+        last = prev;
+    size_t room = last > prev ? outbox_room(g->m, p) : 0;
+    const bool has_entries = room > 0;
     do
         prev = append_send(g, to, prev, last, &room);
     while (prev < last && room && g->m->fault == OK);
+    if (has_entries)
+        *sent = (struct sent){g->record.term, prev};
 }
 
 static void on_copy_needed(void *ctx, uint64_t id)
@@ -219,6 +234,8 @@ static void stop(struct group *g)
     consensus_free(g->consensus);
     g->consensus = NULL;
     buffer_fini(&g->held);
+    for (uint32_t i = 0; i < g->m->peers_n; i++)
+        group_sent_forget(g, &g->m->peers[i]);
 }
 
 void group_unload(struct group *g)
@@ -320,18 +337,21 @@ void group_end(struct group *g, uint64_t id)
 
 /* ---- commits ---- */
 
-void group_apply(struct group *g, uint64_t index, uint64_t bytes_max)
+bool group_apply(struct group *g, uint64_t index, uint64_t bytes_max)
 {
-    for (uint64_t bytes = 0; g->record.applied < index && bytes < bytes_max;) {
+    bool are_batches = true;
+    for (uint64_t bytes = 0; g->record.applied < index;) {
         uint64_t next = g->record.applied + 1;
         enum entry_kind kind = group_log_get(&g->log, next)->kind;
         struct bytes data;
         if (kind == ENTRY_END) {
             group_end(g, g->record.identity.id);
-            return;
+            return false;
         }
-        if (!group_entry_data(g, next, &data))
-            return;
+        if ((bytes >= bytes_max && bytes + group_log_get(&g->log, next)->size > SMALL_ENTRY_BYTES) ||
+            !group_entry_data(g, next, &data))
+            break;
+        are_batches &= kind == ENTRY_BATCH;
         if (kind == ENTRY_BATCH)
             ops_apply(&g->m->pending, g->log.copy, data);
         if (kind == ENTRY_CONFIG) {
@@ -343,6 +363,7 @@ void group_apply(struct group *g, uint64_t index, uint64_t bytes_max)
         g->is_dirty = true;
         bytes += data.n;
     }
+    return are_batches;
 }
 
 void group_cut(struct group *g)

@@ -34,8 +34,11 @@ bool group_entry_data(struct group *g, uint64_t index, struct bytes *data);
 uint64_t group_commit(struct group *g);
 /* When the election timeout ends. It does not run while a vote waits for this node's own disk. */
 uint64_t group_deadline_ms(const struct group *g);
-/* Adds the writes of the entries up to index to the next commit; stops early behind so many bytes. */
-void group_apply(struct group *g, uint64_t index, uint64_t bytes_max);
+/* Adds the writes of the entries up to index to the next commit; behind so many bytes only those of small
+ * ones. True: all of them were batches. */
+bool group_apply(struct group *g, uint64_t index, uint64_t bytes_max);
+/* The peer may lack entries that were sent to it. */
+void group_sent_forget(const struct group *g, struct peer *p);
 /* Cuts the log behind what is applied, as far as no server needs it or the limit demands it. */
 void group_cut(struct group *g);
 /* A commit begins with all that is pending: adds the group's record to it. */

@@ -54,6 +54,8 @@ static void message_take(struct multiraft *m, struct peer *p, const RaftMessage 
     RaftMessage__BodyCase kind = message->body_case;
     if (!g->consensus || message->group_id != g->record.identity.id)
         return;
+    if (kind == RAFT_MESSAGE__BODY_APPEND_RESULT && message->append_result->rejected)
+        group_sent_forget(g, p);
     if (kind == RAFT_MESSAGE__BODY_ENDED)
         group_end(g, message->group_id);
     else if (kind == RAFT_MESSAGE__BODY_RECOVER)
@@ -68,6 +70,29 @@ static void message_take(struct multiraft *m, struct peer *p, const RaftMessage 
         g->keep_after = message->append->keep_after;
     group_commit(g);
     lead_update(g);
+}
+
+/* Heartbeats and their answers wait behind long frames, in either direction. So a link that is busy with one
+ * counts as a word from the peer in all groups, and load causes no election. */
+static void link_on_busy(struct multiraft *m, struct peer *p)
+{
+    p->heard_ms = m->now_ms;
+    for (struct group *g = m->groups; g < m->groups + m->conf.groups; g++) {
+        if (g->consensus)
+            consensus_on_contact(g->consensus, p->disk.id);
+    }
+}
+
+void multiraft_on_partial_frame(struct multiraft *m, uint64_t member, uint64_t now_ms)
+{
+    struct peer *p = peer_by_member(m, member);
+    m->now_ms = now_ms;
+    if (m->phase != PHASE_RUNNING || m->fault != OK || !p || !p->is_heard ||
+        now_ms - p->busy_ms < m->conf.tick_ms)
+        return;
+    p->busy_ms = now_ms;
+    p->is_receipt_due = true;
+    link_on_busy(m, p);
 }
 
 static bool frame_take(struct multiraft *m, struct peer *p, const RaftFrame *frame)
@@ -93,6 +118,8 @@ static bool frame_take(struct multiraft *m, struct peer *p, const RaftFrame *fra
         return true;
     p->is_heard = m->is_witnessed = true;
     p->heard_ms = m->now_ms;
+    if (frame->is_receiving)
+        link_on_busy(m, p);
     if (frame->status && !peer_status_receive(m, p, frame->status))
         return false;
     for (size_t i = 0; i < frame->n_messages && m->fault == OK; i++)

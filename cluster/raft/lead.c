@@ -172,7 +172,8 @@ enum err multiraft_submit(struct multiraft *m, uint32_t group, uint64_t epoch,
         return ERR_CLOSED;
     if (batch->n > MULTIRAFT_BATCH_BYTES_MAX)
         return ERR_LIMIT;
-    if (group_log_bytes(&g->log, g->applied_synced) >= m->conf.window_bytes)
+    if (group_log_bytes(&g->log, g->applied_synced) >= m->conf.window_bytes ||
+        (batch->n > SMALL_ENTRY_BYTES && m->pending.n >= m->commit_bytes_max))
         return ERR_AGAIN;
     m->scratch.n = 0;
     if (!ops_encode(&m->scratch, batch))

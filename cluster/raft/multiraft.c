@@ -77,6 +77,7 @@ void multiraft_on_link(struct multiraft *m, uint64_t member, bool is_up, uint64_
     p->is_linked = p->is_status_due = is_up;
     p->fill.due_ms = now_ms; /* a piece or its answer may be lost with the link */
     buffer_reset(&p->out);
+    memset(p->sent, 0, sizeof p->sent);
     for (struct group *g = m->groups; g < m->groups + m->conf.groups; g++) {
         if (!is_up && g->consensus)
             consensus_on_disconnect(g->consensus, p->disk.id);
@@ -162,6 +163,7 @@ enum err multiraft_new(struct multiraft **out, const struct multiraft_conf *conf
                             .started_ms = now_ms,
                             .random = conf->seed,
                             .has_room = true,
+                            .commit_bytes_max = conf->window_bytes,
                             .groups = mem_alloc(conf->groups * sizeof *m->groups),
                             .peers = mem_alloc(sizeof *m->peers),
                             .peers_n = 1};
@@ -239,15 +241,45 @@ static uint64_t apply_limit(struct group *g)
     return g->apply_to;
 }
 
+/* Large entries wait while the commit is full, unless their group is falling behind. */
+static uint64_t apply_bytes_max(struct group *g)
+{
+    const struct multiraft *m = g->m;
+    const bool is_behind = group_log_bytes(&g->log, g->record.applied) > m->conf.window_bytes / 2;
+    return m->pending.n < m->commit_bytes_max || is_behind ? m->conf.window_bytes : 0;
+}
+
+/* What promises something to a peer: votes, entries, pieces of a fill. */
+static void promises_seal(struct multiraft *m)
+{
+    for (struct peer *p = m->peers + 1; p < m->peers + m->peers_n; p++)
+        witness_store(m, p);
+    struct node_record next = m->record;
+    m->sealed_generation = next.generation += m->is_witnessed;
+    node_record_put(&m->pending, &next);
+}
+
+static bool commit_may_wait(const struct multiraft *m)
+{
+    for (const struct group *g = m->groups; g < m->groups + m->conf.groups; g++) {
+        if (outbox_is_held(g))
+            return false;
+    }
+    return m->phase == PHASE_RUNNING && !m->is_dirty && !m->garbage_until && m->pending.n &&
+           m->pending.n < SMALL_ENTRY_BYTES;
+}
+
 /* Begins one commit with all that has changed. Cutting the log alone waits for a tick, so that it never
- * stands in the way of an entry. */
+ * stands in the way of an entry. A commit that only applies batches and cuts the log is lazy. */
 static void commit_begin(struct multiraft *m, bool is_tick)
 {
-    if (m->phase == PHASE_RUNNING) {
-        for (struct group *g = m->groups; g < m->groups + m->conf.groups; g++)
-            group_apply(g, apply_limit(g), m->conf.window_bytes);
+    if (m->conf.host->may_commit && commit_may_wait(m) && !m->conf.host->may_commit(m->conf.ctx))
+        return;
+    if (m->phase == PHASE_RUNNING)
         garbage_collect(m);
-    }
+    m->is_lazy = !is_commit_due(m);
+    for (struct group *g = m->groups; m->phase == PHASE_RUNNING && g < m->groups + m->conf.groups; g++)
+        m->is_lazy &= group_apply(g, apply_limit(g), apply_bytes_max(g));
     if (m->phase == PHASE_RUNNING && (is_tick || is_commit_due(m))) {
         for (struct group *g = m->groups; g < m->groups + m->conf.groups; g++)
             group_cut(g);
@@ -256,18 +288,15 @@ static void commit_begin(struct multiraft *m, bool is_tick)
         return;
     for (struct group *g = m->groups; g < m->groups + m->conf.groups; g++)
         group_seal(g);
-    for (struct peer *p = m->peers + 1; p < m->peers + m->peers_n; p++)
-        witness_store(m, p);
-    struct node_record next = m->record;
-    m->sealed_generation = next.generation += m->is_witnessed;
-    node_record_put(&m->pending, &next);
+    if (!m->is_lazy)
+        promises_seal(m);
     struct store_batch spare = m->committing;
     m->committing = m->pending;
     m->pending = spare;
     m->is_dirty = false;
     m->is_committing = true;
     m->commit_began_ms = m->now_ms;
-    m->conf.host->commit(m->conf.ctx, &m->committing);
+    m->conf.host->commit(m->conf.ctx, &m->committing, m->is_lazy);
 }
 
 void multiraft_on_commit(struct multiraft *m, enum err result, uint64_t now_ms)
@@ -275,7 +304,8 @@ void multiraft_on_commit(struct multiraft *m, enum err result, uint64_t now_ms)
     CHECK(m->is_committing);
     m->now_ms = now_ms;
     m->is_committing = false;
-    fitness_on_commit(m);
+    if (!m->is_lazy)
+        fitness_on_commit(m);
     store_batch_reset(&m->committing);
     multiraft_read_end(m);
     if (result != OK)
@@ -284,7 +314,8 @@ void multiraft_on_commit(struct multiraft *m, enum err result, uint64_t now_ms)
     if (m->phase != PHASE_STARTING && m->phase != PHASE_RUNNING)
         return;
     m->commits++;
-    m->record.generation = m->sealed_generation;
+    if (!m->is_lazy)
+        m->record.generation = m->sealed_generation;
     for (struct group *g = m->groups; g < m->groups + m->conf.groups; g++)
         group_on_commit(g);
     if (m->phase == PHASE_STARTING)

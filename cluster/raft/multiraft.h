@@ -32,8 +32,13 @@ struct multiraft_host {
     void (*send)(void *ctx, uint64_t member, struct bytes head, struct bytes body);
     /* The bytes that are queued for a member and not yet sent. */
     size_t (*backlog)(void *ctx, uint64_t member);
-    /* Commits and syncs the batch, then calls multiraft_on_commit(). The batch is lent until then. */
-    void (*commit)(void *ctx, struct store_batch *batch);
+    /* Commits and syncs the batch, then calls multiraft_on_commit(). The batch is lent until then. is_lazy:
+     * the log has all that the batch stores, so it need not be durable before the next one that is not lazy.
+     */
+    void (*commit)(void *ctx, struct store_batch *batch, bool is_lazy);
+    /* Asked before a small commit of entries. False: it is to wait for more, and the host flushes again when
+     * it may begin. May be NULL. */
+    bool (*may_commit)(void *ctx);
 };
 
 /* The defaults are those of multiraft_conf_default(). */
@@ -83,6 +88,8 @@ void multiraft_set_expect(struct multiraft *m, uint32_t expect);
 void multiraft_on_link(struct multiraft *m, uint64_t member, bool is_up, uint64_t now_ms);
 /* False: the frame is malformed; the host closes the link. */
 MUST_USE bool multiraft_on_frame(struct multiraft *m, uint64_t member, struct bytes frame, uint64_t now_ms);
+/* A part of a frame has come from the member. Its heartbeats may be behind the rest. */
+void multiraft_on_partial_frame(struct multiraft *m, uint64_t member, uint64_t now_ms);
 /* After an error the node drops all that it has in memory, is silent, and starts again from its disk. */
 void multiraft_on_commit(struct multiraft *m, enum err result, uint64_t now_ms);
 /* False: the store is so full that the rest is needed for the log and for deletions. True at the start. */
@@ -127,7 +134,8 @@ bool multiraft_event_take(struct multiraft *m, struct multiraft_event *out);
 /* Replicates a batch, which is copied; *index is its place in the log. A batch that is taken does not fail:
  * it is applied, or the leadership ends.
  *
- * ERR_CLOSED: the leadership of this epoch is over. ERR_AGAIN: the window is full until MULTIRAFT_APPLIED.
+ * ERR_CLOSED: the leadership of this epoch is over. ERR_AGAIN: the window is full, or the batch is large and
+ * the next commit has all that the disk writes in a tick; try again after MULTIRAFT_APPLIED, or after a tick.
  * ERR_LIMIT: more than MULTIRAFT_BATCH_BYTES_MAX. ERR_INVALID: a condition, or a key over OPS_KEY_MAX. */
 MUST_USE enum err multiraft_submit(struct multiraft *m, uint32_t group, uint64_t epoch,
                                    const struct store_batch *batch, uint64_t *index);

@@ -5,7 +5,7 @@
 
 static bool is_valid(const struct store_op *op)
 {
-    if (op->table >= STORE_TABLES || op->key.n > OPS_KEY_MAX)
+    if (op->table >= STORE_JOURNAL || op->key.n > OPS_KEY_MAX)
         return false;
     if (op->kind == STORE_PUT)
         return op->key.n > 0;

@@ -71,6 +71,8 @@ static void frame_send(struct multiraft *m, struct peer *p, bool has_status)
     head.boot_generation = m->boot_generation;
     head.generation = m->record.generation;
     head.is_receiver_stale = p->disk.is_stale;
+    head.is_receiving = p->is_receipt_due;
+    p->is_receipt_due = false;
     if (has_status) {
         buffer_put(&p->out, buffer_bytes(&m->status));
         p->is_status_due = false;
@@ -86,7 +88,7 @@ void outbox_flush(struct multiraft *m)
 {
     for (struct peer *p = m->peers + 1; p < m->peers + m->peers_n; p++) {
         bool has_status = p->is_status_due && m->commits >= m->status_hold_until;
-        if (p->is_linked && (has_status || p->out.n))
+        if (p->is_linked && (has_status || p->out.n || p->is_receipt_due))
             frame_send(m, p, has_status);
     }
 }

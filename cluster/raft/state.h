@@ -19,6 +19,7 @@
 #include "cluster/raft/consensus.h"
 #include "cluster/raft/multiraft.h"
 
+enum { SMALL_ENTRY_BYTES = 64 << 10 }; /* it never waits for a later commit */
 enum { STATUS_INTERVAL_MS = 1000, PEER_ALIVE_MS = 3 * STATUS_INTERVAL_MS };
 
 /* A copy as its node describes it: RaftCopy of raft.proto. */
@@ -73,6 +74,12 @@ struct peer {
     uint64_t status_sent_ms;
     uint64_t fills_wanted; /* a bit for each group */
     struct fill fill;
+    /* For each group: the entries up to `index` are in the link, or have arrived. */
+    struct sent {
+        uint64_t term, index;
+    } sent[MULTIRAFT_GROUPS_MAX];
+    uint64_t busy_ms;    /* when the link was last found busy, see inbox.c */
+    bool is_receipt_due; /* the next frame says that this node is receiving a long one */
 };
 
 /*     NONE -> STARTING -> SERVING -> HANDING_OVER       A leadership ends in any state. If the node is still
@@ -167,6 +174,8 @@ struct multiraft {
     bool is_reading;
     struct store_batch pending, committing;
     bool is_committing;
+    bool is_lazy;              /* the commit under way */
+    uint64_t commit_bytes_max; /* what the disk writes in a tick, see fitness.h */
     uint64_t commit_began_ms;
     bool is_slow;              /* see fitness.h */
     uint32_t contrary_commits; /* in a row that speak against is_slow as it is */

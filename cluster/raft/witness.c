@@ -28,6 +28,7 @@ static bool disk_change(struct multiraft *m, struct peer *p, const RaftFrame *fr
     p->disk = disk;
     p->is_heard = p->has_status = false;
     p->out.n = 0;
+    memset(p->sent, 0, sizeof p->sent);
     return true;
 }
 

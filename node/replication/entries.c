@@ -39,12 +39,7 @@ static void stage(struct entries *e, struct bytes key, const struct store_op *op
 static void carry_out(struct entries *e, struct bytes key, const struct store_op *op, size_t bytes_max)
 {
     struct store_batch *b = entry_for(e, (size_t)op->key.n + op->value.n, bytes_max);
-    if (op->kind == STORE_PUT)
-        store_batch_put(b, op->table, op->key, op->value);
-    else if (op->kind == STORE_DEL)
-        store_batch_del(b, op->table, op->key);
-    else
-        store_batch_del_prefix(b, op->table, op->key);
+    store_batch_add(b, op);
     store_batch_del(b, STORE_META, key);
 }
 
@@ -77,7 +72,7 @@ static bool staged_read(struct store_op *op, struct bytes value)
     op->kind = (enum store_op_kind)kind;
     op->table = (enum store_table)table;
     op->value = bytes_of(c.p, cursor_left(&c));
-    return kind <= STORE_DEL_PREFIX && table < STORE_TABLES && op->key.n;
+    return kind <= STORE_DEL_PREFIX && table < STORE_JOURNAL && op->key.n;
 }
 
 /* The commit record sorts before the staged rows. */

@@ -10,7 +10,7 @@
 
 enum { ENTRY_BYTES_MAX = MULTIRAFT_BATCH_BYTES_MAX / 2, ROUND_MS_MAX = 50 };
 _Static_assert(PARTITION_MESSAGE_BYTES_MAX + (512 << 10) < MULTIRAFT_BATCH_BYTES_MAX,
-               "a chunk fits into an entry");
+               "a chunk fits into an entry without pieces");
 
 struct order {
     enum { ORDER_OPEN, ORDER_CLOSE, ORDER_STORED, ORDER_ROOM, ORDER_HAND_OVER } what;
@@ -126,8 +126,12 @@ static void entries_go_on(struct leads *l, struct lead_slot *slot)
         slot->rows = NULL;
         return;
     }
-    struct store_batch *entry = &slot->entries.v[slot->submitted++];
+    struct store_batch *entry = &slot->entries.v[slot->submitted];
     enum err e = multiraft_submit(raft_of(l), lead.partition, lead.epoch, entry, &slot->index);
+    slot->is_put_off = e == ERR_AGAIN;
+    if (slot->is_put_off)
+        return;
+    slot->submitted++;
     if (e == OK || e == ERR_CLOSED) { /* MULTIRAFT_STEP_DOWN follows */
         store_batch_reset(entry);
         return;
@@ -135,6 +139,19 @@ static void entries_go_on(struct leads *l, struct lead_slot *slot)
     LOG(l->log, LOG_ERROR, "partition batch refused partition=%u bytes=%zu error=\"%s\"", lead.partition,
         entry->n, err_name(e));
     leads_resign(l, &lead, e);
+}
+
+/* Goes round, so that each large entry gets its turn. */
+static void put_off_submit(struct leads *l)
+{
+    const uint32_t first = l->put_off_next;
+    for (uint32_t i = 0; i < PARTITIONS_MAX; i++) {
+        struct lead_slot *slot = &l->of[(first + i) % PARTITIONS_MAX];
+        if (!slot->is_put_off)
+            continue;
+        entries_go_on(l, slot);
+        l->put_off_next = slot->is_put_off ? l->put_off_next : first + i + 1;
+    }
 }
 
 static void lead_open(struct leads *l, const struct multiraft_event *event)
@@ -176,6 +193,7 @@ void leads_on_event(struct leads *l, const struct multiraft_event *event)
         lead_open(l, event);
         break;
     case MULTIRAFT_APPLIED:
+        put_off_submit(l);
         if (slot->index && event->index >= slot->index)
             entries_go_on(l, slot);
         break;
@@ -231,6 +249,7 @@ void leads_flush(struct leads *l, uint64_t now_ms)
 
 void leads_tell_room(struct leads *l)
 {
+    put_off_submit(l);
     for (struct lead_slot *slot = l->of; slot < l->of + PARTITIONS_MAX; slot++) {
         if (!slot->lead.epoch || slot->rows ||
             slot->has_room == multiraft_has_room(raft_of(l), slot->lead.partition))

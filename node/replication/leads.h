@@ -36,7 +36,9 @@ struct leads {
         struct store
             *rows; /* not NULL: the entries are an earlier leader's, and the partition opens after them */
         bool has_room;
+        bool is_put_off; /* its next entry waits for a later commit */
     } of[PARTITIONS_MAX];
+    uint32_t put_off_next;
 };
 
 void leads_on_event(struct leads *l, const struct multiraft_event *event);
@@ -49,7 +51,8 @@ void leads_on_answered(struct leads *l, uint32_t partition);
 void leads_flush(struct leads *l, uint64_t now_ms);
 /* As replicator.resign(). The group starts another leadership. */
 void leads_resign(struct leads *l, const struct leadership *lead, enum err cause);
-/* Tells the shards where the room of a group has changed. */
+/* Tells the shards where the room of a group has changed, and submits entries that have waited. Once a tick.
+ */
 void leads_tell_room(struct leads *l);
 /* Tells the shards to close all partitions. The host closes the store only after they have done so. */
 void leads_close(struct leads *l);

@@ -31,8 +31,9 @@ static inline size_t rig_backlog(void *ctx, uint64_t member)
     return 0;
 }
 
-static inline void rig_commit(void *ctx, struct store_batch *batch)
+static inline void rig_commit(void *ctx, struct store_batch *batch, bool is_lazy)
 {
+    (void)is_lazy;
     ((struct raft_rig *)ctx)->batch = batch;
 }
 
@@ -44,7 +45,7 @@ static inline void rig_store(struct raft_rig *r, const struct store_batch *batch
 /* Makes the store; the node is not started. */
 static inline void rig_init(struct raft_rig *r, uint32_t voters)
 {
-    static const struct multiraft_host host = {rig_send, rig_backlog, rig_commit};
+    static const struct multiraft_host host = {rig_send, rig_backlog, rig_commit, NULL};
     *r = (struct raft_rig){.now_ms = 1000};
     multiraft_conf_default(&r->conf);
     r->conf.host = &host;

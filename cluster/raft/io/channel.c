@@ -170,6 +170,8 @@ static void on_readable(evutil_socket_t fd, short what, void *arg)
     (void)what;
     if (reason)
         c->conf.owner->on_close(c->conf.ctx, reason);
+    else if (c->is_open && (c->in_n || evbuffer_get_length(c->frames)))
+        c->conf.owner->on_partial(c->conf.ctx);
 }
 
 /* ---- life ---- */

@@ -16,6 +16,8 @@ struct channel_owner {
     void (*on_open)(void *ctx);
     /* False: the channel is to be closed. */
     bool (*on_frame)(void *ctx, struct bytes frame);
+    /* Bytes have come, and their frame is not whole yet. */
+    void (*on_partial)(void *ctx);
     /* The channel has failed or was closed by the peer. The owner frees it, here and nowhere else in these
      * functions. */
     void (*on_close)(void *ctx, const char *reason);

@@ -2,6 +2,7 @@
 #include "cluster/raft/io/host.h"
 
 #include "cluster/raft/io/links.h"
+#include "storage/commit_pace.h"
 #include "cluster/raft/io/volume.h"
 #include "cluster/raft/placement.h"
 #include "proto/base/check.h"
@@ -14,6 +15,8 @@
 
 enum { RETRY_MS = 1000, ROOM_INTERVAL_MS = 1000, CAPACITY_INTERVAL_MS = 20, RESERVE_BYTES_MAX = 512 << 20 };
 
+enum { JOURNAL_COST = 48 << 20 }; /* some 10,000 messages that are queued and acknowledged */
+
 struct host {
     struct host_conf conf;
     struct volume_conf volume_conf;
@@ -22,6 +25,10 @@ struct host {
     struct links *links;
     struct event *turn;
     bool is_in_turn, is_called, is_aside_due, is_full;
+    bool is_cramped; /* the end of the file has reached the reserve, and what is free may be scattered */
+    struct commit_pace pace;
+    bool is_delayed; /* a commit, in this turn */
+    bool is_lazy;    /* the commit under way */
     uint64_t room_due_ms;
     uint64_t capacity, capacity_due_ms; /* the file system is not asked after each commit */
     uint64_t *members;                  /* NULL: not told yet */
@@ -54,9 +61,35 @@ static size_t node_backlog(void *ctx, uint64_t member)
     return links_backlog(((struct host *)ctx)->links, member);
 }
 
-static void node_commit(void *ctx, struct store_batch *batch)
+static void node_commit(void *ctx, struct store_batch *batch, bool is_lazy)
 {
-    volume_commit(((struct host *)ctx)->volume, batch);
+    struct host *h = ctx;
+    h->is_lazy = is_lazy;
+    if (!is_lazy)
+        commit_pace_on_commit(&h->pace, clock_us(CLOCK_REALTIME));
+    volume_commit(h->volume, batch, is_lazy, h->is_cramped);
+}
+
+static uint32_t changes_count(const struct host *h)
+{
+    return h->conf.changes ? h->conf.changes(h->conf.ctx) : 0;
+}
+
+/* The time until a delayed commit. It is that of the wall clock, so that all nodes delay together: else
+ * clients that wait for their acknowledgements would look like a steady load to each of them. A clock may be
+ * set back. */
+static uint64_t delay_us(const struct host *h)
+{
+    const uint64_t left_us = h->pace.due_us - clock_us(CLOCK_REALTIME);
+    return left_us <= h->pace.spacing_us ? left_us : 0;
+}
+
+static bool node_may_commit(void *ctx)
+{
+    struct host *h = ctx;
+    commit_pace_due_us(&h->pace, clock_us(CLOCK_REALTIME), changes_count(h));
+    h->is_delayed = delay_us(h) > 0;
+    return !h->is_delayed;
 }
 
 static void on_link(void *ctx, uint64_t member, bool is_up)
@@ -72,10 +105,19 @@ static bool on_frame(void *ctx, uint64_t member, struct bytes frame)
     return !node || multiraft_on_frame(node, member, frame, mono_ms());
 }
 
+static void on_partial(void *ctx, uint64_t member)
+{
+    struct multiraft *node = host_node(ctx);
+    if (node)
+        multiraft_on_partial_frame(node, member, mono_ms());
+}
+
 static void on_commit(void *ctx, enum err result)
 {
     struct host *h = ctx;
     h->room_due_ms = 0;
+    if (!h->is_lazy)
+        commit_pace_on_result(&h->pace, changes_count(h));
     multiraft_on_commit(host_node(h), result, mono_ms());
 }
 
@@ -113,6 +155,8 @@ static void room_update(struct host *h, uint64_t now_ms)
     /* A store that was full has room again only with some to spare, so that it does not flap. */
     uint64_t reserve = reserve_bytes(capacity) + (h->is_full ? reserve_bytes(capacity) / 8 : 0);
     h->is_full = volume_used(h->volume) + reserve >= capacity;
+    h->is_cramped = !h->conf.keeps_format_1 && store_end_bytes(volume_store(h->volume)) + reserve >= capacity;
+    store_journal_limit(volume_store(h->volume), h->conf.keeps_format_1 ? 0 : JOURNAL_COST);
     multiraft_set_room(h->node, !h->is_full);
     h->room_due_ms = now_ms + ROOM_INTERVAL_MS;
 }
@@ -140,7 +184,7 @@ static void node_close(struct host *h)
 
 static enum err node_open(struct host *h)
 {
-    static const struct multiraft_host functions = {node_send, node_backlog, node_commit};
+    static const struct multiraft_host functions = {node_send, node_backlog, node_commit, node_may_commit};
     enum err e = volume_open(&h->volume, &h->volume_conf);
     if (e != OK)
         return e;
@@ -198,6 +242,7 @@ static void on_turn(evutil_socket_t fd, short what, void *arg)
     (void)fd;
     (void)what;
     h->is_in_turn = true;
+    h->is_delayed = false;
     if (h->node || node_start(h) == OK)
         room_update(h, mono_ms());
     events_pass(h);
@@ -210,13 +255,15 @@ static void on_turn(evutil_socket_t fd, short what, void *arg)
     uint64_t wait_ms = h->is_called || due_ms < now_ms ? 0
                        : due_ms - now_ms < RETRY_MS    ? due_ms - now_ms
                                                        : RETRY_MS;
-    event_add(h->turn, &(struct timeval){(time_t)(wait_ms / 1000), (suseconds_t)(wait_ms % 1000 * 1000)});
+    const uint64_t wait_us = h->is_delayed && delay_us(h) < wait_ms * 1000 ? delay_us(h) : wait_ms * 1000;
+    event_add(h->turn, &(struct timeval){(time_t)(wait_us / 1000000), (suseconds_t)(wait_us % 1000000)});
 }
 
 enum err host_new(struct host **out, const struct host_conf *conf)
 {
     struct host *h = mem_zalloc(sizeof *h);
     h->conf = *conf;
+    h->pace.spacing_us = conf->spacing_us;
     h->volume_conf =
         (struct volume_conf){conf->base, conf->raft.log, conf->dir, conf->map_bytes_max, on_commit, h};
     h->turn = event_new(conf->base, -1, 0, on_turn, h);
@@ -228,6 +275,7 @@ enum err host_new(struct host **out, const struct host_conf *conf)
                                .frame_bytes_max = MULTIRAFT_FRAME_BYTES_MAX,
                                .on_link = on_link,
                                .on_frame = on_frame,
+                               .on_partial = on_partial,
                                .ctx = h};
     h->links = links_new(&links);
     enum err e = node_start(h);
@@ -282,4 +330,9 @@ void host_set_mode(struct host *h, enum multiraft_mode mode)
     if (h->mode != mode && host_node(h))
         multiraft_set_mode(h->node, mode);
     h->mode = mode;
+}
+
+void host_keep_format_1(struct host *h, bool is_kept)
+{
+    h->conf.keeps_format_1 = is_kept;
 }

@@ -25,11 +25,16 @@ struct host_conf {
     const struct secret *secret;
     const char *dir;
     uint64_t map_bytes_max;
+    bool keeps_format_1; /* release 0.2.0 can open the file at any time: it gets no journal and no pieces */
     /* The host takes log, groups, expect and the times from this. It lowers the sizes for a small store. */
     struct multiraft_conf raft;
     /* May call the node. After MULTIRAFT_SET_ASIDE the store is closed, so the caller frees its readers then.
      */
     void (*on_event)(void *ctx, const struct multiraft_event *event);
+    /* See storage/commit_pace.h: the time between commits under steady load, and a count of the changes that
+     * this node's leaders are going to submit. 0 and NULL: no commit is delayed. */
+    uint32_t spacing_us;
+    uint32_t (*changes)(void *ctx);
     void *ctx;
 };
 
@@ -44,6 +49,8 @@ void host_accept(struct host *h, int fd);
 void host_set_expect(struct host *h, uint32_t expect);
 void host_set_members(struct host *h, const struct host_member *members, uint32_t n);
 void host_set_mode(struct host *h, enum multiraft_mode mode);
+
+void host_keep_format_1(struct host *h, bool is_kept);
 
 /* The node, to be called until the event loop goes on; the host flushes it then. NULL: the store was set
  * aside and no new one can be made yet. */

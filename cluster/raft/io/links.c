@@ -118,6 +118,13 @@ static bool on_frame(void *ctx, struct bytes frame)
     return link->is_up ? conf->on_frame(conf->ctx, link->target.member, frame) : on_greeting(link, frame);
 }
 
+static void on_partial(void *ctx)
+{
+    const struct link *link = ctx;
+    if (link->is_up)
+        link->links->conf.on_partial(link->links->conf.ctx, link->target.member);
+}
+
 static void on_close(void *ctx, const char *reason)
 {
     struct link *link = ctx;
@@ -129,7 +136,7 @@ static void on_close(void *ctx, const char *reason)
 
 static struct channel_conf channel_conf_of(struct link *link)
 {
-    static const struct channel_owner owner = {on_open, on_frame, on_close};
+    static const struct channel_owner owner = {on_open, on_frame, on_partial, on_close};
     const struct links_conf *conf = &link->links->conf;
     return (struct channel_conf){conf->base, conf->secret, &owner, link, conf->frame_bytes_max};
 }

@@ -27,6 +27,7 @@ struct links_conf {
     uint32_t frame_bytes_max;
     void (*on_link)(void *ctx, uint64_t member, bool is_up);
     bool (*on_frame)(void *ctx, uint64_t member, struct bytes frame); /* false: close the link */
+    void (*on_partial)(void *ctx, uint64_t member);                   /* a part of a frame has come */
     void *ctx;
 };
 

@@ -2,6 +2,8 @@
 #include "cluster/raft/io/volume.h"
 
 #include "proto/base/check.h"
+#include "storage/walk.h"
+#include "storage/pieces.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "storage/writer.h"
@@ -102,9 +104,30 @@ struct store *volume_store(const struct volume *v)
     return v->store;
 }
 
-void volume_commit(struct volume *v, struct store_batch *batch)
+static enum err values_split(struct volume *v, struct store_batch *batch, bool is_cramped)
 {
-    writer_submit(v->writer, batch, on_written, v);
+    enum { PAGE_VALUE_BYTES = 4000 };
+    const struct pieces_conf conf = {is_cramped ? PAGE_VALUE_BYTES : STORE_VALUE_MAX, PAGE_VALUE_BYTES,
+                                     STORE_KEY_MAX};
+    struct store_reader *reader;
+    enum err e = store_look_begin(&reader, v->store);
+    if (e != OK)
+        return e;
+    e = pieces_split(batch, reader, &conf);
+    store_look_end(reader);
+    return e;
+}
+
+void volume_commit(struct volume *v, struct store_batch *batch, bool is_lazy, bool is_cramped)
+{
+    const enum err e =
+        is_cramped || store_count(v->store, STORE_PIECES) ? values_split(v, batch, is_cramped) : OK;
+    if (e != OK)
+        on_written(v, batch, e);
+    else if (is_lazy)
+        writer_submit_lazy(v->writer, batch, on_written, v);
+    else
+        writer_submit(v->writer, batch, on_written, v);
 }
 
 uint64_t volume_capacity(const struct volume *v)

@@ -28,8 +28,9 @@ void volume_close(struct volume *v);
 MUST_USE enum err volume_set_aside(const struct volume_conf *conf);
 
 struct store *volume_store(const struct volume *v);
-/* One commit at a time. The batch is lent until on_commit(). */
-void volume_commit(struct volume *v, struct store_batch *batch);
+/* One commit at a time. The batch is lent until on_commit(), and may be rewritten. is_cramped: free pages may
+ * not be adjacent, so values are stored in pieces of a page. */
+void volume_commit(struct volume *v, struct store_batch *batch, bool is_lazy, bool is_cramped);
 /* The most that the store could hold now: its limit, or its file and the free space of the disk. */
 uint64_t volume_capacity(const struct volume *v);
 uint64_t volume_used(const struct volume *v);

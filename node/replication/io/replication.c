@@ -23,7 +23,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { PARTITIONS = REPLICATION_PARTITIONS, LOOK_MS = 100, BLOB_BYTES = 4096 };
+enum {
+    PARTITIONS = REPLICATION_PARTITIONS,
+    LOOK_MS = 100,
+    ROW_PIECE_BYTES = 32000 /* eight pages */,
+    OUTBOX_MEMORY_BYTES = 4 << 20
+};
 
 struct replication {
     struct replication_conf conf;
@@ -222,6 +227,7 @@ static void on_look(evutil_socket_t fd, short what, void *arg)
     if (!r->is_asking)
         cluster_io_call(r->cluster, news_tell, r);
     r->is_asking = true;
+    host_keep_format_1(r->host, peers_has_old(r->peers));
     leads_tell_room(&r->leads);
     file_loan_offer(&r->loan, node ? host_store(r->host) : NULL);
     if (r->handed_over && (!node || multiraft_is_handed_over(node) || mono_ms() >= r->hand_over_until_ms)) {
@@ -318,6 +324,11 @@ static void on_event(void *ctx, const struct multiraft_event *event)
     partitions_close(r);
 }
 
+static uint32_t on_changes(void *ctx)
+{
+    return (uint32_t)peers_get(&((struct replication *)ctx)->peers->partition_changes);
+}
+
 static void *thread_main(void *arg)
 {
     struct replication *r = arg;
@@ -352,7 +363,8 @@ enum err replication_new(struct replication **out, struct partition_conf *partit
                                           .claim_ms = cluster->mesh.claim_ms,
                                           .forward_ms = cluster->mesh.forward_ms,
                                           .gather_ms = conf->gather_ms,
-                                          .blob_bytes = BLOB_BYTES,
+                                          .piece_bytes = ROW_PIECE_BYTES,
+                                          .outbox_memory_bytes = OUTBOX_MEMORY_BYTES,
                                           .takeover_ms = conf->takeover_ms,
                                           .replicator = &r->replicator};
     struct mailbox *mailbox = aligned_alloc(_Alignof(struct mailbox), sizeof *mailbox);
@@ -382,9 +394,12 @@ static enum err host_start(struct replication *r)
                              .name = r->conf.cluster.mesh.name,
                              .zone = r->conf.zone,
                              .map_bytes_max = r->conf.map_bytes_max,
+                             .keeps_format_1 = true,
                              .secret = &r->secret,
                              .dir = r->dir,
                              .on_event = on_event,
+                             .spacing_us = r->conf.spacing_us,
+                             .changes = on_changes,
                              .ctx = r};
     multiraft_conf_default(&conf.raft);
     conf.raft.log = r->log;
@@ -405,7 +420,7 @@ enum err replication_start(struct replication *r, struct io *io, struct cluster_
     r->peers = peers;
     r->started_ms = mono_ms();
     r->io = io;
-    r->leads = (struct leads){.host = &host, .ctx = r, .log = r->log, .has_rounds = r->conf.has_rounds};
+    r->leads = (struct leads){.host = &host, .ctx = r, .log = r->log, .has_rounds = r->conf.spacing_us > 0};
     r->base = event_base_new();
     if (!r->base)
         return ERR_LIMIT;

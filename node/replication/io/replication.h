@@ -26,7 +26,7 @@ struct replication_conf {
     uint32_t expect;      /* 0: as many as there are seeds */
     uint32_t gather_ms;   /* see struct partition_conf */
     uint64_t takeover_ms; /* see struct partition_conf */
-    bool has_rounds;      /* see rounds.h */
+    uint32_t spacing_us;  /* between commits under steady load; 0: none, and no rounds (rounds.h) */
     bool serves_without_majority;
     bool is_founded; /* the node has moved to a cluster whose partitions exist */
 };

@@ -100,6 +100,8 @@ void disk_damage(struct disk *d)
 {
     static const enum store_table tables[] = {RECORDS_TABLE, LOG_TABLE, ROWS_TABLE};
     enum store_table table = tables[random_below(array_len(tables))];
+    while (!store_journal_is_empty(d->store)) /* so that the record is read from its table */
+        CHECK(store_journal_flush(d->store) == OK);
     struct store_reader *reader = disk_inspect(d);
     struct bytes key, value;
     enum err e = store_seek(reader, table, bytes_of(NULL, 0), &key, &value);
@@ -125,11 +127,12 @@ static uint64_t half_commit_ms(const struct node *n)
     return from + random_below((n->slow_until_ms > world.now_ms ? n->slow_ms : world.disk_ms) / 2 + 1);
 }
 
-void disk_commit_begin(void *node, struct store_batch *batch)
+void disk_commit_begin(void *node, struct store_batch *batch, bool is_lazy)
 {
     struct node *n = node;
     EXPECT(!n->batch);
     n->batch = batch;
+    n->way = is_lazy ? STORE_LAZILY : STORE_UNDER_LOAD;
     n->is_written = false;
     n->commit_ms = half_commit_ms(n) + 1;
 }
@@ -142,7 +145,8 @@ static enum err write_now(struct node *n)
         return random_below(2) ? ERR_NOSPC : ERR_IO;
     if (d->capacity && disk_used(d) + batch->n > d->capacity)
         return ERR_NOSPC;
-    CHECK(store_commit(d->store, &batch, 1) == OK);
+    store_journal_limit(d->store, d->capacity || d->is_damaged ? 0 : world.journal_cost);
+    CHECK(store_commit_by(d->store, &batch, 1, n->way) == OK);
     d->id = multiraft_id(n->raft);
     n->commits++;
     history_on_commit(n);

@@ -63,6 +63,7 @@ struct node {
     uint32_t slow_ms;
     bool is_doomed; /* loses power at the end of this turn */
     struct store_batch *batch;
+    enum store_way way;
     bool is_written; /* the commit is on the disk, and not reported yet */
     enum err result;
     uint64_t commit_ms, commits;
@@ -85,7 +86,7 @@ struct world {
     struct node nodes[NODES_MAX];
     uint32_t nodes_n;
     uint32_t latency_ms, disk_ms, write_ms; /* the most that each usually takes; write_ms 0: nobody writes */
-    uint32_t value_bytes;
+    uint32_t value_bytes, journal_cost;
     uint32_t trap_percent; /* of the frames that change a group: the sender loses power, or the link breaks */
     uint64_t acked[MULTIRAFT_GROUPS_MAX];
     uint64_t disks_lost, commits_failed, fills, recoveries, imports, elections, frames;
@@ -128,7 +129,7 @@ void disk_inspect_end(struct disk *d, struct store_reader *reader);
 struct group_record disk_group(struct disk *d, uint32_t group);
 /* Damages one record: its reads fail, or it is gone. */
 void disk_damage(struct disk *d);
-void disk_commit_begin(void *node, struct store_batch *batch);
+void disk_commit_begin(void *node, struct store_batch *batch, bool is_lazy);
 /* Moves the node's commit on, if its time has come. */
 void disk_commit_step(struct node *n);
 /* The node has died: its commit is on the disk or not. */

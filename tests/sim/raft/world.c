@@ -137,7 +137,7 @@ static void set_aside(struct node *n)
 
 void node_start(struct node *n)
 {
-    static const struct multiraft_host host = {net_send, net_backlog, disk_commit_begin};
+    static const struct multiraft_host host = {net_send, net_backlog, disk_commit_begin, NULL};
     struct multiraft_conf conf = world.conf;
     conf.host = &host;
     conf.ctx = n;
@@ -168,6 +168,7 @@ void node_die(struct node *n, enum death how, uint64_t down_ms)
     trace("n%u %s", n->number, how == DEATH_KILL ? "is killed" : "loses power");
     disk_commit_cut(n);
     multiraft_free(n->raft);
+    CHECK(store_journal_open(n->disk->store) == OK); /* lazy commits are lost */
     n->raft = NULL;
     n->is_doomed = false;
     n->stalled_until_ms = 0;
@@ -323,6 +324,7 @@ void world_init(uint64_t seed, uint32_t nodes, uint32_t groups)
                            .latency_ms = 3,
                            .disk_ms = 4,
                            .write_ms = 100,
+                           .journal_cost = seed % 4 ? 8000u << seed % 4 * 2 : 0,
                            .value_bytes = 40};
     multiraft_conf_default(&world.conf);
     world.conf.groups = groups;
