@@ -190,7 +190,7 @@ static void thread_turn(struct cluster_io *c)
 {
     int flags = EVLOOP_ONCE;
 
-    if (mailbox_sleep(&c->mailbox)) {
+    if (!mesh_has_work(c->mesh) && mailbox_sleep(&c->mailbox)) {
         rcu_thread_offline();
         c->is_offline = true;
     } else {

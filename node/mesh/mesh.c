@@ -261,6 +261,11 @@ void mesh_tick(struct mesh *m)
     fences_step(m);
 }
 
+bool mesh_has_work(const struct mesh *m)
+{
+    return retained_is_urgent(m);
+}
+
 void mesh_flush(struct mesh *m)
 {
     peers_work_events(m);

@@ -71,6 +71,8 @@ void mesh_set_time(struct mesh *m, uint64_t mono_ms, uint64_t wall_ms);
 void mesh_tick(struct mesh *m);
 /* Turns what gathered into frames, datagrams and mail. At the end of every turn. */
 void mesh_flush(struct mesh *m);
+/* Whether the next turn is to follow at once. */
+bool mesh_has_work(const struct mesh *m);
 
 /* ---- mail ----------------------------------------------------------------------------------------- */
 

@@ -351,6 +351,7 @@ void retained_tick(struct mesh *m);
  * pending, which may be NULL: see retained_confirm.h. */
 void retained_on_change(struct mesh *m, struct retained_change *c, uint32_t shard, struct pending *pending);
 void retained_flush(struct mesh *m);
+bool retained_is_urgent(const struct mesh *m);
 bool retained_is_idle(const struct mesh *m);
 bool retained_has_caught_up(const struct mesh *m); /* see mesh_info */
 /* What this node's clients have changed goes to the peers before what is mailed after it. */

@@ -308,10 +308,19 @@ bool retained_is_complete(const struct mesh *m)
     return m->retained->is_complete || !has_reachable(m);
 }
 
+/* A node that starts is not ready before its first comparison, so both sides make each turn a step of their
+ * scan. */
+bool retained_is_urgent(const struct mesh *m)
+{
+    const struct retaining *r = m->retained;
+    return r->sync && r->has_more && retained_sync_is_first_scan(r->sync);
+}
+
 static void step(struct mesh *m)
 {
     struct retaining *r = m->retained;
-    if (!r->sync || m->now_ms - r->step_ms < (retained_sync_is_far(r->sync) ? STEP_FAR_MS : STEP_EVERY_MS))
+    if (!r->sync || (m->now_ms - r->step_ms < (retained_sync_is_far(r->sync) ? STEP_FAR_MS : STEP_EVERY_MS) &&
+                     !retained_is_urgent(m)))
         return;
     r->step_ms = m->now_ms;
     r->has_more = retained_sync_step(r->sync, m->now_ms, m->wall_ms);

@@ -125,6 +125,15 @@ bool retained_sync_is_compared(const struct retained_sync *rs, uint32_t peer)
     return rs->peers[peer] && rs->peers[peer]->is_compared;
 }
 
+bool retained_sync_is_first_scan(const struct retained_sync *rs)
+{
+    for (uint32_t i = 0; rs->is_scanning && i < PEERS_MAX; i++) {
+        if (rs->peers[i] && !rs->peers[i]->is_compared)
+            return true;
+    }
+    return false;
+}
+
 bool retained_sync_is_far(const struct retained_sync *rs)
 {
     for (uint32_t i = 0; i < PEERS_MAX; i++) {

@@ -77,6 +77,8 @@ bool retained_sync_step(struct retained_sync *rs, uint64_t mono_ms, uint64_t wal
 /* Has a comparison with the peer come to its end since its conversation began? What it brought is applied
  * then, though perhaps not yet stored. */
 bool retained_sync_is_compared(const struct retained_sync *rs, uint32_t peer);
+/* Is a scan under way for a peer with which no comparison has ended yet? */
+bool retained_sync_is_first_scan(const struct retained_sync *rs);
 /* Is so much different between us and a peer that it is worth to hurry? */
 bool retained_sync_is_far(const struct retained_sync *rs);
 /* Is anything under way? */
