@@ -9,6 +9,7 @@ add_executable(covey-bench
   load/opts.c
   load/report.c
   load/run_conns.c
+  load/run_devices.c
   load/run_filters.c
   load/run_fleet.c
   load/run_store.c

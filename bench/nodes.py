@@ -92,6 +92,14 @@ mqtt: {{max_mqueue_len: 100000, max_subscriptions: 0, max_topic_levels: 128}}
         up = [m for m in self.links().values() if m.get("link") == "up" and m.get("routes_complete")]
         return len(up) == count
 
+    def is_ready(self) -> bool:
+        """By /readyz, which needs `http`."""
+        time.sleep(0.01)
+        with contextlib.suppress(OSError), contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.http, timeout=60)) as conn:
+            conn.request("GET", "/readyz")
+            return conn.getresponse().status == 200
+        return False
+
     def count(self, kind: str, name: str) -> int:
         """A number that `covey ctl broker KIND` prints: of stats or of metrics."""
         found = re.search(rf"^{re.escape(name)}\s*: (\d+)", self.ctl("broker", kind), re.M)

@@ -30,6 +30,39 @@ void broker_others_set(const char *pids)
     }
 }
 
+static const char *disks = "";
+static unsigned trail_ms;
+
+void broker_disks_set(const char *names)
+{
+    disks = names;
+}
+
+void broker_trail_set(unsigned ms)
+{
+    trail_ms = ms;
+}
+
+/* Fields 5 and 7 of a block device's statistics are its writes, and their sectors of 512 bytes. */
+static void broker_devices_get(struct broker_usage *u)
+{
+    for (const char *at = disks; *at; at += *at == ',', u->disks++) {
+        char path[128], line[512], *field = line;
+        const int n = (int)strcspn(at, ",");
+        snprintf(path, sizeof(path), "/sys/class/block/%.*s/stat", n, at);
+        FILE *f = fopen(path, "r");
+        if (!f || !fgets(line, sizeof(line), f))
+            die("cannot read %s", path);
+        fclose(f);
+        for (int i = 1; i <= 7; i++) {
+            const uint64_t value = strtoull(field, &field, 10);
+            u->disk_writes += i == 5 ? value : 0;
+            u->disk_bytes += i == 7 ? value * 512 : 0;
+        }
+        at += n;
+    }
+}
+
 static uint64_t broker_cpu_ns(pid_t pid)
 {
     clockid_t id;
@@ -113,6 +146,7 @@ static int64_t broker_written_get(pid_t pid)
 static void broker_disk_get(pid_t pid, struct broker_usage *u)
 {
     uint64_t syncs;
+    broker_devices_get(u);
     u->syncs = syncs_get(&syncs) ? (int64_t)syncs : -1;
     u->written_bytes = broker_written_get(pid);
     for (unsigned i = 0; i < others_n && u->written_bytes >= 0; i++) {
@@ -148,7 +182,7 @@ void broker_usage_add_trailing(pid_t pid, struct broker_usage *u)
     const struct timespec nap = {.tv_nsec = 20000000};
     struct broker_usage last = *u;
     unsigned quiet = 0;
-    for (unsigned i = 0; pid && i < 150 && quiet < 5; i++) {
+    for (unsigned i = 0; pid && i < 150 && (quiet < 5 || i * 20 < trail_ms); i++) {
         struct broker_usage now;
         nanosleep(&nap, NULL);
         broker_usage_get(pid, &now);
@@ -161,6 +195,8 @@ void broker_usage_add_trailing(pid_t pid, struct broker_usage *u)
     u->switches = last.switches;
     u->written_bytes = last.written_bytes;
     u->syncs = last.syncs;
+    u->disk_writes = last.disk_writes;
+    u->disk_bytes = last.disk_bytes;
 }
 
 void broker_memory_get(pid_t pid, struct broker_memory *m)

@@ -18,9 +18,10 @@ struct broker_usage {
     uint64_t cpu_ns;       /* user + system of the broker; 0 without a pid */
     uint64_t stat_user_ns; /* the same from /proc/PID/stat */
     uint64_t stat_sys_ns;
-    uint64_t switches;     /* context switches of its main thread */
-    int64_t written_bytes; /* to disks, in whole pages; -1: not known */
-    int64_t syncs;         /* -1: not counted */
+    uint64_t switches;                       /* context switches of its main thread */
+    int64_t written_bytes;                   /* to disks, in whole pages; -1: not known */
+    int64_t syncs;                           /* -1: not counted */
+    uint64_t disks, disk_writes, disk_bytes; /* the sums of the block devices that were named */
 };
 
 struct broker_memory {
@@ -42,6 +43,10 @@ void broker_usage_add_trailing(pid_t pid, struct broker_usage *u);
  */
 void broker_others_set(const char *pids);
 
+/* The writes of these block devices, names with commas between, are counted from now on. */
+void broker_disks_set(const char *names);
+/* broker_usage_add_trailing() waits at least so long. */
+void broker_trail_set(unsigned ms);
 /* Counts the syncs of `pid` and of the other processes from now on, if the system allows it. */
 void broker_syncs_watch(pid_t pid);
 

@@ -14,6 +14,11 @@ static void client_send_ack(struct client *c, enum wire_type type, uint16_t id)
     conn_commit(&c->conn, wire_ack(conn_reserve(&c->conn, 4), type, id));
 }
 
+void client_ack(struct client *c, uint16_t id)
+{
+    client_send_ack(c, WIRE_PUBACK, id);
+}
+
 static void client_on_publish(struct client *c, const struct wire_frame *f)
 {
     struct wire_publish m;
@@ -21,7 +26,7 @@ static void client_on_publish(struct client *c, const struct wire_frame *f)
         c->bench->verdict.malformed++;
         return;
     }
-    if (m.qos == 1)
+    if (m.qos == 1 && !c->ops->acks_late)
         client_send_ack(c, WIRE_PUBACK, m.id);
     else if (m.qos == 2)
         client_send_ack(c, WIRE_PUBREC, m.id);
@@ -163,14 +168,14 @@ void client_open(struct client *c, struct bench *b, const struct client_ops *ops
     c->is_up = c->has_session = false;
     c->subscribe_id = 0;
     c->subacks_due = c->pongs_due = 0;
-    struct wire_who who = {.id = id};
+    struct wire_who who = {.id = id, .will_topic = ops->has_will ? id : NULL};
     if (b->opts.username) {
         client_name(name, sizeof(name), b->opts.username, index);
         who.username = name;
         who.password = b->opts.password ? b->opts.password : "";
     }
     size_t login = who.username ? strlen(who.username) + strlen(who.password) : 0;
-    uint8_t *out = conn_reserve(&c->conn, WIRE_OVERHEAD + sizeof(id) + login);
+    uint8_t *out = conn_reserve(&c->conn, WIRE_OVERHEAD + 2 * sizeof(id) + login);
     conn_commit(&c->conn, wire_connect(out, c->version, &who, clean, (uint16_t)b->opts.keepalive_s));
 }
 

@@ -19,6 +19,7 @@ struct client_ops {
     void (*on_up)(struct client *c);                 /* CONNACK; may be NULL */
     void (*on_down)(struct client *c);               /* NULL: counts as broken */
     void (*on_subscribed)(struct client *c);         /* SUBACK; may be NULL */
+    bool has_will, acks_late; /* the latter: on_publish sees to it that client_ack() is called */
 };
 
 struct client {
@@ -38,6 +39,7 @@ void client_open(struct client *c, struct bench *b, const struct client_ops *ops
 
 /* Buffers a SUBSCRIBE to "<prefix><name>"; subacks_due counts the missing answers. */
 void client_subscribe(struct client *c, const char *name, uint8_t qos);
+void client_ack(struct client *c, uint16_t id);
 void client_ping(struct client *c);
 
 /* DISCONNECT, then closes from this side. No-op on a closed client. */

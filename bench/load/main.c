@@ -29,6 +29,9 @@ static const struct scenario scenarios[] = {
      "--count clients (5000) with kept sessions lose their connections and come again, --pubs at a time "
      "(200)",
      run_fleet},
+    {"devices",
+     "--pubs (10) send --rate messages a second (2000) to --subs devices with wills, and to --offline more",
+     run_devices},
     {"retained", "store --count (100000) retained messages, replay them to new subscribers", run_retained},
     {"dashboards",
      "--subs dashboards (100) open, each with wildcards and a part of the retained, then get updates",
@@ -127,6 +130,8 @@ int main(int argc, char **argv)
     if (b->net.is_tls)
         tls_init(b->opts.resume != 0);
     broker_others_set(b->opts.pids ? b->opts.pids : "");
+    broker_disks_set(b->opts.disks ? b->opts.disks : "");
+    broker_trail_set((unsigned)b->opts.trail_ms);
     if (b->opts.syncs && b->opts.pid)
         broker_syncs_watch((pid_t)b->opts.pid);
     s->run(b);

@@ -13,9 +13,11 @@ struct opts {
     const char *prefix;   /* of all client ids and topics; "" */
     const char *password; /* "" */
     int64_t port;
-    int64_t sub_port; /* 0: as port */
-    int64_t pid;      /* of the broker; 0: no CPU and memory figures */
-    const char *pids; /* NULL: none beside it */
+    int64_t sub_port;          /* 0: as port */
+    int64_t pid;               /* of the broker; 0: no CPU and memory figures */
+    const char *pids;          /* NULL: none beside it */
+    const char *ports, *disks; /* NULL: none */
+    int64_t offline, ack_ms, broadcast_bytes, trail_ms;
     int64_t version;
     int64_t qos, sub_qos; /* -1: the scenario's default */
     int64_t pubs, subs;   /* connections of each kind */

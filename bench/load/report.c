@@ -46,6 +46,12 @@ void report_usage(struct report *r, const char *prefix, uint64_t count, const st
     if (count && from->written_bytes >= 0 && to->written_bytes >= 0)
         report_put(r, prefix, "written_bytes_each",
                    (double)(to->written_bytes - from->written_bytes) / (double)count);
+    if (count && to->disks) {
+        report_put(r, prefix, "disk_writes_each",
+                   (double)(to->disk_writes - from->disk_writes) / (double)(count * to->disks));
+        report_put(r, prefix, "disk_bytes_each",
+                   (double)(to->disk_bytes - from->disk_bytes) / (double)(count * to->disks));
+    }
     if (count && from->syncs >= 0 && to->syncs >= 0)
         report_put(r, prefix, "syncs_each", (double)(to->syncs - from->syncs) / (double)count);
 }

@@ -26,6 +26,7 @@ void run_subs(struct bench *b);
 void run_idle(struct bench *b);
 void run_connect(struct bench *b);
 void run_fleet(struct bench *b);
+void run_devices(struct bench *b);
 void run_retained(struct bench *b);
 void run_dashboards(struct bench *b);
 void run_queue(struct bench *b);

@@ -26,12 +26,13 @@ size_t wire_connect(uint8_t *out, uint8_t version, const struct wire_who *who, i
 {
     size_t props = version < 5 ? 0 : clean ? 1 : 6;
     size_t login = who->username ? 4 + strlen(who->username) + strlen(who->password) : 0;
+    size_t will = who->will_topic ? (version >= 5) + 4 + strlen(who->will_topic) + strlen("off") : 0;
     uint8_t *p = out;
     *p++ = WIRE_CONNECT << 4;
-    p += wire_put_length(p, 10 + props + 2 + strlen(who->id) + login);
+    p += wire_put_length(p, 10 + props + 2 + strlen(who->id) + will + login);
     p += wire_put_string(p, "MQTT");
     *p++ = version;
-    *p++ = (uint8_t)((clean ? 2 : 0) | (login ? 0xc0 : 0));
+    *p++ = (uint8_t)((clean ? 2 : 0) | (will ? 0x0c : 0) | (login ? 0xc0 : 0));
     wire_put16(p, keepalive_s);
     p += 2;
     if (props) {
@@ -43,6 +44,12 @@ size_t wire_connect(uint8_t *out, uint8_t version, const struct wire_who *who, i
         }
     }
     p += wire_put_string(p, who->id);
+    if (will) {
+        if (version >= 5)
+            *p++ = 0;
+        p += wire_put_string(p, who->will_topic);
+        p += wire_put_string(p, "off");
+    }
     if (login) {
         p += wire_put_string(p, who->username);
         p += wire_put_string(p, who->password);

@@ -53,6 +53,7 @@ struct wire_layout {
 /* Who connects. username NULL: nobody in particular. */
 struct wire_who {
     const char *id, *username, *password;
+    const char *will_topic; /* of a will with QoS 1; NULL: there is none */
 };
 
 /* A session expiry interval is sent by version 5 only when `clean` is 0. */
