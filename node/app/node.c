@@ -93,7 +93,7 @@ static enum err replication_make(struct parts *p, struct node_conf *nc)
                                   .expect = (uint32_t)c->expect,
                                   .gather_ms = (uint32_t)(4 * p->conf->storage.commit_interval_us / 1000),
                                   .takeover_ms = c->takeover_delay_ms,
-                                  .has_rounds = p->conf->storage.commit_spacing_us > 0,
+                                  .spacing_us = (uint32_t)p->conf->storage.commit_spacing_us,
                                   .serves_without_majority = c->without_majority == WITHOUT_MAJORITY_SERVE};
     if (c->enable)
         cluster_conf_of(&rc.cluster, p->conf);
@@ -138,6 +138,9 @@ static enum err core_start(struct parts *p)
         .epoch = p->boot.epoch,
         .is_clustered = p->conf->cluster.enable,
         .outbox_bytes_max = p->conf->cluster.owed_size,
+        .journal_cost = 16 << 20,
+        .blob_bytes = 4096,
+        .local_blob_bytes = 1 << 20,
         .commit_ops = (uint32_t)p->conf->storage.commit_ops,
         .flush_interval_ms = (uint32_t)p->conf->storage.flush_interval_ms,
         .settings = &reload_generation(p->reload)->settings,

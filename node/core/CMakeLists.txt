@@ -62,7 +62,6 @@ covey_library(NAME node_core SOURCES
   pace.c
   partition/acl_digests.c
   partition/announce.c
-  partition/blobs.c
   partition/clock.c
   partition/dispatch.c
   partition/handover.c
@@ -82,6 +81,7 @@ covey_library(NAME node_core SOURCES
   partition/shared_filters.c
   partition/parts.c
   partition/message.c
+  partition/stream/evict.c
   partition/stream/outbox.c
   partition/partition.c
   partition/stream/receipts.c
@@ -120,6 +120,7 @@ covey_library(NAME node_core SOURCES
   roam/release.c
   roam/roster.c
   session/acks.c
+  session/blobs.c
   session/pending.c
   session/persist.c
   session/persist_defer.c

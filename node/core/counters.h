@@ -158,6 +158,7 @@
     X(SESSION_TAKEN_IN, "session.taken_in")                              \
     X(SESSION_MERGED, "session.merged")                                  \
     X(STREAM_SPILLED, "partitions.messages.spilled")                     \
+    X(STREAM_EVICTED, "partitions.messages.evicted")                     \
     X(STREAM_DUPLICATES, "partitions.messages.duplicates")               \
     X(STREAM_OVERDUE, "partitions.messages.overdue")                     \
     X(STREAM_RESETS, "partitions.streams.reset")                         \

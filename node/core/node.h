@@ -29,10 +29,14 @@ struct node_conf {
     uint32_t shards_before; /* how many there were when the store was last used; 0: as many */
     bool had_no_partitions; /* when the store was last used, so that client ids had other homes */
     uint64_t boot_wall_ms;
-    struct node_id id;          /* of the data directory */
-    uint64_t epoch;             /* of this start of it */
-    bool is_clustered;          /* other nodes may come: routes are journaled, client ids claimed */
-    uint64_t outbox_bytes_max;  /* of the unanswered messages of one source of streams; 0: no limit */
+    struct node_id id;         /* of the data directory */
+    uint64_t epoch;            /* of this start of it */
+    bool is_clustered;         /* other nodes may come: routes are journaled, client ids claimed */
+    uint64_t outbox_bytes_max; /* of the unanswered messages of one source of streams; 0: no limit */
+    uint64_t journal_cost;     /* as in store_journal_limit() */
+    uint32_t blob_bytes; /* a payload of this size for many queues is stored once, see session/blobs.h; 0:
+                            none is */
+    uint32_t local_blob_bytes;  /* in the node's own store, only if its copies would have so many bytes */
     uint32_t commit_ops;        /* so many operations are not kept waiting for company; 0: no such number */
     uint32_t flush_interval_ms; /* of changes that nobody waits for (persist_defer.h); 0: none is deferred */
     const struct settings *settings; /* the node's own defaults; see node_set_settings() */

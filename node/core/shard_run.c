@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/access/bans_change.h"
 #include "node/core/access/enhanced.h"
+#include "node/core/session/blobs.h"
 #include "node/core/access/gate.h"
 #include "node/core/access/late.h"
 #include "node/core/access/parked.h"
@@ -204,8 +205,12 @@ void shard_tick(struct shard *sh)
     while ((t = wheel_pop(&sh->wheel, sh->now_ms)))
         conn_on_timer(container_of(t, struct conn, timer));
     wave_timers(sh);
+    blobs_tick(sh, NULL);
     if (sh->number == 0 && sh->now_ms >= sh->sweep_ms)
         retained_sweep(sh);
+    if (sh->number == 0 && sh->node->conf.store)
+        store_journal_limit(sh->node->conf.store,
+                            peers_has_old(&sh->node->peers) ? 0 : sh->node->conf.journal_cost);
 }
 
 uint64_t shard_due_ms(const struct shard *sh)

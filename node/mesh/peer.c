@@ -137,6 +137,8 @@ void peer_note(struct mesh *m, struct peer *p)
     e.addr = p->addr;
     e.number = p->number;
     e.is_bare = p->is_bare || p->features & RPC_FEATURE_PARTITIONS;
+    e.reads_format_2 = p->version ? p->features & RPC_FEATURE_FORMAT_2 : p->noted.reads_format_2;
+    peers_set_old(m->view, p->number, !e.reads_format_2);
     snprintf(e.name, sizeof e.name, "%s", p->name);
     if (memcmp(&e, &p->noted, sizeof e) == 0)
         return;
@@ -147,6 +149,7 @@ void peer_note(struct mesh *m, struct peer *p)
 void peer_free(struct mesh *m, struct peer *p)
 {
     m->peers[p->number] = NULL;
+    peers_set_old(m->view, p->number, false);
     set_absent(m, p, false);
     peer_met(m, p);
     forward_drop(p);

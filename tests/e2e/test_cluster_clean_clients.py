@@ -84,15 +84,3 @@ class Presence(PartitionCase):
         shutil.rmtree(nodes[2].data)
         nodes[2].start()
         self.assertEqual(sorted(watcher.recv_publish().topic for _ in names), sorted(f"gone/{name}" for name in names))
-
-
-class Sizes(PartitionCase):
-    def test_a_message_that_is_too_large_to_replicate_is_not_acknowledged(self) -> None:
-        nodes = self.replicated({"mqtt.max_packet_size": "32MB"})
-        self.stored(nodes[0], "reader").subscribe("big", qos=1)
-        payload = bytes(16 << 20)
-        self.connected(nodes[1], timeout=60).publish("big", payload, qos=1, expect=(QUOTA,))
-        for clean in (True, False):
-            writer = self.connected(nodes[1], "writer", clean=clean, version=wire.V311, timeout=60)
-            writer.send(wire.publish("big", payload, 1, 1, version=wire.V311))
-            writer.expect_closed(allow=())

@@ -135,7 +135,7 @@ class TestNames(PartitionCase):
 
 
 class TestLargeBatches(PartitionCase):
-    def test_a_message_whose_copies_fill_more_than_one_entry_of_the_log(self) -> None:
+    def test_a_large_message_for_several_sessions_of_one_partition(self) -> None:
         nodes = self.replicated({"mqtt.max_packet_size": "20MB"}, count=2)
         names, payload = in_one_partition(6), bytes(3 << 20)
         for name in names:
@@ -143,9 +143,8 @@ class TestLargeBatches(PartitionCase):
             client.subscribe("firmware", qos=1)
             client.disconnect()
         publisher = self.stored(nodes[1], "publisher")
-        for size, code in ((len(payload), 0), (16 << 20, 0x97)):
-            publisher.send(wire.publish("firmware", bytes(size), 1, 1))
-            self.assertEqual(publisher.recv(wire.PUBACK, timeout=60).reason, code)
+        publisher.send(wire.publish("firmware", payload, 1, 1))
+        self.assertEqual(publisher.recv(wire.PUBACK, timeout=60).reason, 0)
         for name in names:
             self.assertEqual(self.stored(nodes[1], name).recv_publish("firmware", timeout=60).payload, payload)
 

@@ -83,6 +83,7 @@ struct world *world_new(uint64_t seed, uint32_t nodes, uint32_t shards)
 {
     static const struct world_timers usual = {.forward_ms = 5000,
                                               .gather_ms = 8,
+                                              .journal_cost = 32 << 10,
                                               .election_ms = 800,
                                               .lead_back_ms = 60000,
                                               .log_bytes = 32 << 20,

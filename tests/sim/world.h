@@ -34,7 +34,8 @@ struct pipe_end {
 /* The settings of a cluster that decide how its mechanisms meet. */
 struct world_timers {
     uint32_t forward_ms, gather_ms;                /* see struct partition_conf */
-    uint32_t blob_bytes;                           /* as in struct partition_conf */
+    uint32_t piece_bytes, outbox_memory_bytes;     /* likewise */
+    uint32_t blob_bytes, journal_cost;             /* as in struct node_conf */
     uint32_t election_ms, lead_back_ms, log_bytes; /* see struct multiraft_conf */
     bool has_rounds;
 };
@@ -88,6 +89,8 @@ bool world_is_safe(const struct world *w);
 uint64_t world_elections(const struct world *w);
 /* The rows of a table that all partitions have committed. */
 uint64_t world_rows(const struct world *w, enum store_table table);
+/* With empty queues: the records of blobs, and the pieces that belong to no row. */
+uint64_t world_leaks(const struct world *w);
 /* The messages that backlogs and connected sessions count as waiting. */
 uint64_t world_queued(const struct world *w);
 /* Whether a partition has committed a session of this client id. */

@@ -91,7 +91,8 @@ static struct partition_conf partitions_of(const struct world_node *n)
                                    .claim_ms = 500,
                                    .forward_ms = n->world->timers.forward_ms,
                                    .gather_ms = n->world->timers.gather_ms,
-                                   .blob_bytes = n->world->timers.blob_bytes,
+                                   .piece_bytes = n->world->timers.piece_bytes,
+                                   .outbox_memory_bytes = n->world->timers.outbox_memory_bytes,
                                    .takeover_ms = 20000,
                                    .replicator = n->replicator};
 }
@@ -102,6 +103,8 @@ void world_node_start(struct world_node *n, uint32_t shards_before)
     int64_t ahead_ms = own_time_start(n);
     struct node_conf nc = {.name = n->name,
                            .version = "0",
+                           .blob_bytes = w->timers.blob_bytes,
+                           .journal_cost = w->timers.journal_cost,
                            .shards = n->shards,
                            .seed = w->random | 1,
                            .shards_before = shards_before,
@@ -184,7 +187,7 @@ static void deferred_commit(struct world_node *n)
     if (n->disk_full || world_chance(n->world, n->world->fault_percent))
         n->deferred_lost |= n->deferring;
     else
-        CHECK(store_commit(n->store, &b, 1) == OK);
+        CHECK(store_commit_by(n->store, &b, 1, STORE_UNDER_LOAD) == OK);
     n->deferring = 0;
     store_batch_reset(&n->deferred);
 }
@@ -213,7 +216,7 @@ static void store_step(struct world_node *n, uint32_t i)
             store_mem_fail_next(n->store, ERR_NOSPC, 1);
         else if (world_chance(w, w->fault_percent))
             store_mem_fail_next(n->store, world_chance(w, 50) ? ERR_NOSPC : ERR_IO, 1);
-        enum err e = store_commit(n->store, &b, 1);
+        enum err e = store_commit_by(n->store, &b, 1, STORE_UNDER_LOAD);
         world_trace(w, "n%u shard %u commit %u ops: %s", n->number, i, b->ops, err_name(e));
         store_batch_reset(&c->batch);
         c->under_way = false;
@@ -239,7 +242,7 @@ void world_node_commit_some(struct world_node *n)
         const struct store_batch *b = &n->commits[i].batch;
         if (n->commits[i].under_way && world_chance(n->world, 50)) {
             deferred_commit(n);
-            CHECK(store_commit(n->store, &b, 1) == OK);
+            CHECK(store_commit_by(n->store, &b, 1, STORE_UNDER_LOAD) == OK);
         }
     }
 }

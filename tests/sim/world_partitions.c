@@ -50,6 +50,30 @@ uint64_t world_rows(const struct world *w, enum store_table table)
     return rows_count(w, table, NULL, NULL);
 }
 
+uint64_t world_leaks(const struct world *w)
+{
+    uint64_t n = world_rows(w, STORE_BLOBS);
+    for (uint32_t i = 0; i < w->nodes_n; i++)
+        n += store_count(w->nodes[i].store, STORE_BLOBS);
+    for (uint32_t i = 0; w->raft && i < WORLD_PARTITIONS; i++) {
+        struct store_walk pieces = {.table = STORE_PIECES};
+        struct store *rows = rows_open(w, i);
+        if (!rows)
+            continue;
+        CHECK(store_look_begin(&pieces.reader, rows) == OK);
+        while (store_walk_next(&pieces)) {
+            const uint64_t at = (uint64_t)be32_get(pieces.key.p + pieces.key.n - 4) * w->timers.piece_bytes;
+            struct bytes row;
+            n += store_get(pieces.reader, pieces.key.p[0], bytes_of(pieces.key.p + 1, pieces.key.n - 5),
+                           &row) != OK ||
+                 row.n <= 4 * w->timers.piece_bytes || row.n < at + pieces.value.n;
+        }
+        store_look_end(pieces.reader);
+        store_close(rows);
+    }
+    return n;
+}
+
 static bool is_session_of(struct bytes value, const void *client_id)
 {
     struct record_session r;

@@ -97,14 +97,26 @@ void replicas_shard_turn(struct world_node *n, uint32_t shard)
 
 /* ---- the disk ---- */
 
-static void on_commit_begin(void *ctx, struct store_batch *batch)
+static void on_commit_begin(void *ctx, struct store_batch *batch, bool is_lazy)
 {
     struct raft_node *r = ctx;
     struct world *w = r->node->world;
     CHECK(!r->batch);
     r->batch = batch;
+    r->way = is_lazy ? STORE_LAZILY : STORE_UNDER_LOAD;
+    store_journal_limit(r->file, w->timers.journal_cost);
+    if (is_lazy && w->timers.journal_cost) {
+        r->commit_ms = w->now_ms;
+        return;
+    }
     r->commit_ms = w->now_ms + r->node->disk_delay_ms +
                    world_random(w, world_chance(w, 1) ? 10 * w->raft_commit_ms : w->raft_commit_ms);
+}
+
+static bool on_may_commit(void *ctx)
+{
+    const struct world *w = ((struct raft_node *)ctx)->node->world;
+    return !w->timers.has_rounds || w->now_ms % 16 < 12;
 }
 
 /* A failed commit silences all groups of the node for a second, so it is rarer than in the node's own store.
@@ -116,7 +128,7 @@ static void commit_step(struct raft_node *r)
     if (!batch || w->now_ms < r->commit_ms || w->now_ms < r->node->disk_hangs_until_ms)
         return;
     const bool fails = world_random(w, 100 * FAULTS_DIVISOR) < w->fault_percent;
-    CHECK(fails || store_commit(r->file, &batch, 1) == OK);
+    CHECK(fails || store_commit_by(r->file, &batch, 1, r->way) == OK);
     r->batch = NULL;
     multiraft_on_commit(r->raft, fails ? ERR_IO : OK, w->now_ms);
 }
@@ -125,7 +137,7 @@ void replicas_commit_some(struct world_node *n)
 {
     const struct raft_node *r = raft_node_of(n);
     if (r->batch && world_chance(n->world, 50))
-        CHECK(store_commit(r->file, &r->batch, 1) == OK);
+        CHECK(store_commit_by(r->file, &r->batch, 1, r->way) == OK);
 }
 
 void replicas_wipe(struct world_node *n)
@@ -272,7 +284,8 @@ void replicas_fini(struct world *w)
 
 void replicas_start(struct world_node *n)
 {
-    static const struct multiraft_host raft_host = {raft_net_send, raft_net_backlog, on_commit_begin};
+    static const struct multiraft_host raft_host = {raft_net_send, raft_net_backlog, on_commit_begin,
+                                                    on_may_commit};
     static const struct leads_host leads_host = {on_raft, on_file, on_call, on_answered};
     struct raft_node *r = raft_node_of(n);
     struct world *w = n->world;
@@ -312,6 +325,7 @@ void replicas_drop(struct world_node *n)
     for (uint32_t i = 0; i < SIM_SHARDS_MAX; i++)
         calls_drop(&r->to_shard[i]);
     multiraft_free(r->raft);
+    CHECK(store_journal_open(r->file) == OK);
     r->raft = NULL;
     r->batch = NULL;
     r->members = 0;

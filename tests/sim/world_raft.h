@@ -34,6 +34,7 @@ struct raft_node {
     struct leads leads;
     struct list to_shard[SIM_SHARDS_MAX], from_shards;
     const struct store_batch *batch; /* the commit under way */
+    enum store_way way;
     uint64_t commit_ms;
     uint64_t started_ms, survey_ms;
     uint32_t members; /* the nodes that Raft has been told of, a bit each */

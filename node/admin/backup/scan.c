@@ -2,7 +2,7 @@
 #include "node/admin/backup/scan.h"
 
 #include "node/admin/command/dump.h"
-#include "node/core/partition/blobs.h"
+#include "node/core/session/blobs.h"
 #include "node/admin/kit/account_table.h"
 #include "node/admin/rules/export_secrets.h"
 #include "node/core/retain/state.h"

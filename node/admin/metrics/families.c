@@ -189,7 +189,8 @@ const struct family families[] = {
     {"cluster.partitions", "covey_cluster_partitions_total", NULL, 0,
      "Nodes that came back from another side."},
     {"partitions.messages.*", "covey_partition_messages_total", "event", 0,
-     "Messages between partitions that were spilled to an outbox, dropped as duplicates, overdue, or "
+     "Messages between partitions that were spilled to an outbox, evicted from its memory, dropped as "
+     "duplicates, overdue, or "
      "malformed."},
     {"partitions.streams.reset", "covey_partition_streams_reset_total", NULL, 0,
      "Streams between partitions that were closed with unanswered messages, which are sent again."},

@@ -121,7 +121,7 @@
         "Choose messages a second x their size x the seconds of outage to bridge.", "256MB"),                \
     KEY("cluster.owed_size", SIZE, 0, cluster.owed_size, "4GB", MB, 1024 * GB, NULL,                         \
         "bytes of messages that one partition or worker keeps for destinations that do not answer; above that, publishers get errors", \
-        "They are held in memory and on disk: lower it when memory is short.", "256MB"),                         \
+        "They are on disk: lower it when the disk is small.", "256MB"),                         \
     KEY("cluster.subscribe_barrier", ENUM, 0, cluster.subscribe_barrier, "peers", 0, 0, barriers,            \
         "whether SUBACK waits until the other nodes know the subscription (peers), or not (local)",          \
         "Use local when subscribing must be fast, and messages published elsewhere in the first moment may be missed.", \

@@ -99,8 +99,8 @@ void dead_letter_send(struct group_backlog *b, struct message_in m, uint32_t key
 static bool letter_keep(struct group_backlog *b, struct message_in m, uint32_t key)
 {
     const struct group_name name = backlog_name(b);
-    if (b->id_n == UINT16_MAX ||
-        (b->partition && (size_t)m.topic.n + m.props.n + m.payload.n > PARTITION_MESSAGE_BYTES_MAX))
+    if (b->id_n == UINT16_MAX || (b->partition && (size_t)m.topic.n + m.props.n + m.payload.n >
+                                                      partitions_message_bytes_max(&b->shard->node->peers)))
         return false;
     uint8_t *group = mem_alloc(name.group.n + 1);
     dead_letter_send(b, m, key, group_name_dead(group, name));

@@ -20,7 +20,9 @@
 struct store_batch;
 
 enum {
-    PARTITION_MESSAGE_BYTES_MAX = 15 << 20, /* larger ones fit into no entry of the log, and are refused */
+    /* A larger message fits into the log only in pieces, which release 0.2.0 cannot read. */
+    PARTITION_MESSAGE_BYTES_MAX = 15 << 20,
+    ROW_KEY_MAX = 490, /* of a row */
     /* New partitions wait so long for a member that is away. It may be restarting with sessions to import. */
     PARTITIONS_RESTART_MS = 60000,
     HANDOVER_NOTICE_MS = 500, /* a leader has so long to finish its work, see handover.h */
@@ -46,11 +48,14 @@ struct partition_conf {
     const struct partition_key *key_before; /* when the store was last used; NULL: the same key */
 
     uint32_t barrier_ms, claim_ms, forward_ms; /* as in struct mesh_conf */
-    uint32_t blob_bytes;  /* a payload of this size for many queues is stored once, see blobs.h; 0: none is */
-    uint64_t takeover_ms; /* see mirror/takeover.h */
-    uint32_t gather_ms;   /* see gather.h */
-    bool takes_clean;     /* clean sessions are replicated too, so that tests can send every client through a
-                             tunnel */
+    uint32_t piece_bytes; /* a row of more than four times this is stored in pieces (storage/pieces.h); 0:
+                             none is */
+    uint32_t
+        outbox_memory_bytes; /* of a send queue; stored messages beyond this leave the memory; 0: none does */
+    uint64_t takeover_ms;    /* see mirror/takeover.h */
+    uint32_t gather_ms;      /* see gather.h */
+    bool takes_clean; /* clean sessions are replicated too, so that tests can send every client through a
+                         tunnel */
     const struct replicator *replicator;
 };
 

@@ -8,7 +8,7 @@
 #include "node/core/partition/shared_filters.h"
 #include "node/core/partition/tunnel/ask.h"
 #include "node/core/partition/handover.h"
-#include "node/core/partition/blobs.h"
+#include "node/core/session/blobs.h"
 #include "node/core/backlog/groups.h"
 #include "node/core/backlog/member.h"
 #include "node/core/partition/acl_digests.h"
@@ -141,6 +141,16 @@ static void pauses_end(struct shard *sh)
     }
 }
 
+/* A partition without a majority holds up the messages of other subscribers for a limited time only. */
+static void stale_routes_end(struct shard *sh)
+{
+    enum { SNAPSHOT_MS = 2000 };
+    struct partitions *all = sh->partitions;
+    if (all->stale && sh->now_ms >= all->relinked_ms + SNAPSHOT_MS)
+        all->stale =
+            sh->now_ms < all->relinked_ms + TUNNEL_GRACE_MS ? partitions_leaderless(sh, all->stale) : 0;
+}
+
 static void traffic_tell(struct shard *sh)
 {
     struct partitions *all = sh->partitions;
@@ -158,6 +168,7 @@ void partitions_tick(struct shard *sh)
 {
     traffic_tell(sh);
     pauses_end(sh);
+    stale_routes_end(sh);
     if (!sh->partitions->all_linked_ms || peers_get(&sh->node->peers.absent))
         sh->partitions->all_linked_ms = sh->now_ms;
     routes_await(sh);
@@ -176,7 +187,7 @@ void partitions_tick(struct shard *sh)
         imports_tick_first(p);
         takeover_tick(p);
         receipts_tick(p);
-        blobs_tick(p);
+        blobs_tick(sh, p);
     }
 }
 
@@ -261,6 +272,11 @@ void partitions_on_link(struct shard *sh, void *link)
     all->links[peer] = now;
     if (before.state == PEER_LINK_UP)
         all->linked_ms[peer] = sh->now_ms;
+    if (now.state == PEER_LINK_UP && all->linked_ms[peer] &&
+        (before.state != PEER_LINK_UP || now.generation != before.generation)) {
+        all->stale = UINT64_MAX >> (PARTITIONS_MAX - sh->node->conf.partitions.count);
+        all->relinked_ms = sh->now_ms;
+    }
     member_remember(all, now.member);
     if (now.is_forgotten)
         member_forget(sh, now.member);
@@ -289,6 +305,8 @@ static void on_leader(struct shard *sh, const struct leader *leader)
 {
     const uint32_t partition = leader->lead.partition;
     sh->partitions->leaders[partition] = *leader;
+    if (leader_link(sh, partition) != LINKS)
+        sh->partitions->stale &= ~(1ull << partition);
     if (leader->paused_until_ms) /* MESSAGE_RESIGNED may overtake its last answers, so the endpoints stay */
         edges_on_notice(sh, partition);
     else

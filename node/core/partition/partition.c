@@ -6,10 +6,10 @@
 #include <stdlib.h>
 
 #include "node/core/backlog/groups.h"
+#include "storage/pieces.h"
 #include "node/core/session/qos0_wait.h"
 #include "node/core/partition/tunnel/ask.h"
 #include "node/core/partition/handover.h"
-#include "node/core/partition/blobs.h"
 #include "node/core/partition/mirror/takeover.h"
 #include "node/core/partition/announce.h"
 #include "node/core/partition/clock.h"
@@ -175,7 +175,6 @@ void partition_open(struct shard *sh, const struct leadership *lead, struct stor
     for (uint32_t i = 0; i < sh->partitions->forgotten_n; i++)
         partition_forget(p, sh->partitions->forgotten[i]);
     source_pump(&p->source);
-    blobs_tick(p);
 }
 
 void partition_set_room(struct shard *sh, const struct leadership *lead, bool has_room)
@@ -215,6 +214,21 @@ void partition_on_stored(struct shard *sh, const struct leadership *lead)
         batch_end(p);
 }
 
+/* A node that knows all members to be new may have sent a message that fits only in pieces. */
+static enum err rows_split(struct partition *p, struct store_batch *b)
+{
+    const struct node *n = p->shard->node;
+    const uint32_t bytes = n->conf.partitions.piece_bytes;
+    const struct pieces_conf conf = {
+        peers_has_old(&n->peers) ? PARTITION_MESSAGE_BYTES_MAX + (256 << 10) : 4 * bytes, bytes, ROW_KEY_MAX};
+    enum err e = bytes ? store_read_begin(p->reader) : OK;
+    if (!bytes || e != OK)
+        return e;
+    e = pieces_split(b, p->reader, &conf);
+    store_read_end(p->reader);
+    return e;
+}
+
 static void batch_submit(struct partition *p)
 {
     const struct replicator *replicator = p->shard->node->conf.partitions.replicator;
@@ -229,7 +243,6 @@ static void batch_submit(struct partition *p)
                                  .arg = mem_dup(&p->lead, sizeof p->lead)});
     p->queued_bytes = 0;
     persist_seal_replicated(&p->persist, &b);
-    blobs_seal(p, &b);
     /* The next leader would drop a message below a stored mark as a duplicate, so none may stay behind. */
     CHECK(!p->marks.is_raised || list_is_empty(&p->persist.sessions));
     stream_marks_seal(&p->marks, &b);
@@ -242,11 +255,18 @@ static void batch_submit(struct partition *p)
     }
     be64_put(store_batch_reserve(&b, STORE_META, number_key(), 8), p->source.number);
     partition_clock_seal(p, &b);
-    replicator->submit(replicator->ctx, &p->lead, mem_dup(&b, sizeof b));
+    p->failure = rows_split(p, &b);
+    if (p->failure == OK)
+        replicator->submit(replicator->ctx, &p->lead, mem_dup(&b, sizeof b));
+    else
+        store_batch_fini(&b);
 }
 
 void partition_end_turn(struct partition *p)
 {
+    if (p->persist.changes != p->changes_told)
+        __atomic_add_fetch(&p->shard->node->peers.partition_changes, 1, __ATOMIC_RELAXED);
+    p->changes_told = p->persist.changes;
     if (p->failure == OK && p->handover.stage == HANDOVER_DRAINING)
         source_spill(&p->source);
     while (p->failure == OK && !p->persist.in_flight && partition_batch_is_due(p))

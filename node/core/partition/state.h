@@ -7,7 +7,6 @@
 
 #include "node/core/conn.h"
 #include "node/core/partition/conf.h"
-#include "node/core/partition/blobs_state.h"
 #include "node/core/partition/stream/state.h"
 #include "node/core/roam/peers.h"
 #include "node/core/session/state.h"
@@ -55,10 +54,10 @@ struct partition {
     struct high_water_marks marks;
     struct receipts receipts;
     struct announcer announcer;
-    struct blobs blobs;
     struct handover handover;
     struct list asks; /* see tunnel/ask.h */
     uint64_t batches_sealed, batches_stored;
+    uint32_t changes_told; /* persist.changes, as peers.partition_changes has counted it */
     uint64_t queued_bytes; /* about what messages add to the next batch */
     uint64_t last_check_ms,
         next_check_ms;      /* the last and the next look at what gathers, see gather.h; 0: none is due */
@@ -112,6 +111,10 @@ struct partitions {
     struct {
         uint64_t sent, received; /* messages in streams and tunnels, since the last tick */
     } traffic[LINKS];
+    /* While a link was down, leaders may have announced routes that this node lacks. Messages go to these
+     * partitions whatever their routes say, as long as they have no leader that could announce them again. */
+    uint64_t stale;
+    uint64_t relinked_ms;
     struct source local;           /* for what is not published by a replicated session */
     struct high_water_marks marks; /* of this node as a destination */
     uint64_t *forgotten;           /* members, since this node has started */
@@ -139,6 +142,12 @@ struct partitions {
 static inline bool partition_is_full(const struct partition *p)
 {
     return p->queued_bytes > 4 << 20;
+}
+
+/* The largest message that partitions can store now. */
+static inline size_t partitions_message_bytes_max(const struct peers *peers)
+{
+    return peers_has_old(peers) ? PARTITION_MESSAGE_BYTES_MAX : STORE_VALUE_MAX;
 }
 
 /* Whether new messages wait, in streams and in tunnels. */

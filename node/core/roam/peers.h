@@ -18,6 +18,7 @@ struct peers {
     uint64_t partitions_unknown; /* replicated partitions whose routes are not known; written by the shards */
     uint64_t shards_importing;   /* shards that may have local persistent sessions; written by the shards */
     uint64_t sessions_merged;    /* by imports; written by the shards */
+    uint64_t partition_changes;  /* grows with what partitions are to store; written by the shards */
     uint64_t is_key_stored;      /* not 0: the node has stored its key, see partition/key.h */
     uint8_t slot_peer[PEER_SLOTS]; /* the number of the peer that a slot belongs to */
     uint64_t live;                 /* peers that are not dead */
@@ -28,7 +29,8 @@ struct peers {
     uint32_t count;        /* peers that live */
     uint32_t link_changes; /* links that have ended or begun: clients may have been elsewhere unheard */
     uint32_t missed; /* peers of which nothing has been heard since our start, and that may be starting too */
-    uint64_t absent; /* peers without a link */
+    uint64_t old; /* members that were not last seen with 0.3.0 or later, and so cannot read store format 2 */
+    uint64_t absent;      /* peers without a link */
     uint32_t is_draining; /* clients are told to go to another node */
     uint32_t is_held;     /* and no message is taken: the sessions are being copied to another cluster */
     uint64_t owed_n[PEERS_MAX]; /* messages that an earlier release has kept for the peer, see old_debts.h */
@@ -73,6 +75,17 @@ static inline uint32_t peers_link_changes(const struct peers *p)
 static inline bool peers_is_held(const struct peers *p)
 {
     return __atomic_load_n(&p->is_held, __ATOMIC_ACQUIRE) != 0;
+}
+static inline bool peers_has_old(const struct peers *p)
+{
+    return peers_get(&p->old) != 0;
+}
+static inline void peers_set_old(struct peers *p, uint32_t peer, bool is_old)
+{
+    if (is_old)
+        __atomic_or_fetch(&p->old, 1ull << peer, __ATOMIC_RELEASE);
+    else
+        __atomic_and_fetch(&p->old, ~(1ull << peer), __ATOMIC_RELEASE);
 }
 static inline bool peers_any(const struct peers *p)
 {

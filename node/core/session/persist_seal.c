@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/retain/retained.h"
 #include "node/core/roam/handoff.h"
+#include "node/core/session/blobs.h"
 #include "node/core/session/pending.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/persist_defer.h"
@@ -98,6 +99,7 @@ static void seal_begin(struct persist *p, struct store_batch *b)
     p->deferred_bytes = p->flush_ms = 0;
     p->changes_sealed = p->changes;
     sessions_seal(p, b);
+    blobs_seal(p, b);
 }
 
 static void seal_end(struct persist *p)

@@ -4,7 +4,7 @@
 #include "node/core/deliver.h"
 #include "node/core/session/qos0_wait.h"
 #include "node/core/partition/gather.h"
-#include "node/core/partition/blobs.h"
+#include "node/core/session/blobs.h"
 #include "node/core/backlog/backlog.h"
 #include "node/core/note.h"
 #include "node/core/partition/state.h"
@@ -116,10 +116,10 @@ static uint64_t chunk_seal(struct session *s, struct store_batch *b, uint64_t se
         struct slot *slot = sendq_find(q, stop);
         if (!slot || !is_to_store(slot))
             continue;
-        if (s->partition && blob_is_wanted(session_partition(s), slot)) {
+        if (blob_is_wanted(s, slot)) {
             if (first)
                 break;
-            blob_chunk_put(session_partition(s), b, queue_key(key, s, stop), stop, slot);
+            blob_chunk_put(s, b, queue_key(key, s, stop), stop, slot);
             slot_on_sealed(s, slot);
             chunk_add(q, stop, stop);
             return stop + 1;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/session/queue_peek.h"
 
-#include "node/core/partition/blobs.h"
+#include "node/core/session/blobs.h"
 #include "node/core/session/queue_chunk.h"
 #include "node/core/session/queue_disk.h"
 

@@ -4,6 +4,7 @@
 
 /* What a shard is about to store, and who waits for it: see persist.h. */
 
+#include "node/core/session/blobs_state.h"
 #include "proto/base/list.h"
 #include "storage/batch.h"
 
@@ -37,6 +38,7 @@ struct persist {
     uint32_t sealed_waiting_n, sealed_waiting_cap;
     struct sealed *sealed;
     uint32_t sealed_n, sealed_cap;
+    struct blobs blobs;
     uint64_t retained_sealed; /* retained changes in the batch under way */
     uint64_t retained_bytes;  /* of changes of other nodes, in the next batch */
     uint64_t retained_bytes_sealed;

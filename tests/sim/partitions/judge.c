@@ -262,7 +262,9 @@ const char *judge_missing(void)
         return "an import has not ended";
     if (world_queued(run.world))
         return "a queue counts a message that it does not have";
-    return world_rows(run.world, STORE_QUEUE) ? "a queue has a row" : NULL;
+    if (world_rows(run.world, STORE_QUEUE))
+        return "a queue has a row";
+    return world_leaks(run.world) ? "a payload is left over" : NULL;
 }
 
 void judge_count(void)

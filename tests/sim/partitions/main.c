@@ -247,6 +247,9 @@ static struct world_timers timers_draw(uint64_t dice)
     t.log_bytes = one_of(&dice, (const uint32_t[]){2 << 10, 32 << 10, 32 << 20, 32 << 20});
     t.has_rounds = one_of(&dice, (const uint32_t[]){0, 1, 1, 1});
     t.blob_bytes = one_of(&dice, (const uint32_t[]){0, 0, 1, 2}); /* payloads are numbers */
+    t.piece_bytes = one_of(&dice, (const uint32_t[]){0, 12, 20, 32000});
+    t.outbox_memory_bytes = one_of(&dice, (const uint32_t[]){1, 400, 2000, 4 << 20});
+    t.journal_cost = one_of(&dice, (const uint32_t[]){0, 16 << 10, 256 << 10, 16 << 20});
     return t;
 }
 

@@ -3,6 +3,7 @@
 #include "tests/unit/core/partition_peer.h"
 
 #include "node/core/deliver.h"
+#include "node/core/partition/stream/send_queue.h"
 
 /* The client subscribes to t with QoS 1. Returns the number of the announcement. */
 static uint64_t subscribe(void)
@@ -65,6 +66,62 @@ static void a_message_waits_until_all_routes_are_known(void **state)
     assert_int_not_equal(m.id, 0);
     PEER_SEND(answer, m.id, .number = m.publish.number);
     assert_true(packet_was_sent(PACKET_PUBACK));
+}
+
+/* The leader has taken a subscription of v while the link was down, and resigns before it has said so. */
+static void a_message_waits_for_routes_that_may_have_been_missed(void **state)
+{
+    struct peer_link link = t.b->sh->partitions->links[PEER];
+    (void)state;
+    peer_lead();
+    link.state = PEER_LINK_DOWN;
+    partitions_on_link(t.b->sh, mem_dup(&link, sizeof link));
+    link.state = PEER_LINK_UP;
+    partitions_on_link(t.b->sh, mem_dup(&link, sizeof link));
+    PEER_SEND(resigned, 1, .partition = 1, .group_id = 1);
+    tunnel_publish('v', 1);
+    commit();
+    assert_false(packet_was_sent(PACKET_PUBACK));
+    PEER_SEND(routes, 2, .partition = 1, .announcement = 1, .group_id = 1);
+    const struct shard_message m = sent_take(MESSAGE_PUBLISH, 0);
+    assert_int_not_equal(m.id, 0);
+    PEER_SEND(answer, m.id, .number = m.publish.number);
+    assert_true(packet_was_sent(PACKET_PUBACK));
+    tunnel_publish('v', 1);
+    assert_int_equal(sent_take(MESSAGE_PUBLISH, 0).id, 0);
+}
+
+static void a_long_outbox_leaves_the_memory_and_comes_back_in_order(void **state)
+{
+    enum { MESSAGES = 50, MEMORY_BYTES = 400 };
+    (void)state;
+    t.b->node->conf.partitions.outbox_memory_bytes = MEMORY_BYTES;
+    peer_lead();
+    PEER_SEND(resigned, 1, .partition = 1, .group_id = 1);
+    for (int i = 0; i < MESSAGES; i++) {
+        tunnel_publish('u', 1);
+        broker_wait(t.b, FORWARD_MS + 2 * WHEEL_TICK_MS);
+        turn();
+        commit();
+        assert_true(packet_was_sent(PACKET_PUBACK));
+        t.sent_n = 0;
+    }
+    const struct send_queue *q = t.b->sh->partitions->led[0]->source.send_queues[1];
+    assert_true(q->bytes > 5 * MEMORY_BYTES);
+    assert_in_range(q->bytes - q->evicted_bytes, 1, 2 * MEMORY_BYTES);
+    assert_int_equal(partitions_outbox_count(t.b->sh), MESSAGES);
+
+    struct shard_message last = {0};
+    PEER_SEND(routes, 2, .partition = 1, .announcement = 1, .group_id = 1);
+    for (int i = 0; i < MESSAGES; i++) {
+        const struct shard_message m = sent_take(MESSAGE_PUBLISH, 0);
+        assert_true(m.id && m.publish.number > last.publish.number);
+        last = m;
+    }
+    PEER_SEND(answer, last.id, .number = last.publish.number);
+    commit();
+    assert_int_equal(partitions_outbox_count(t.b->sh), 0);
+    assert_int_equal(store_count(t.rows, STORE_HANDOFF), 0);
 }
 
 static bool next_message_is_a_fence(void)
@@ -368,6 +425,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_deposed_source_opens_no_stream, setup, teardown),
         cmocka_unit_test_setup_teardown(a_message_keeps_its_uid_in_a_stream, setup, teardown),
         cmocka_unit_test_setup_teardown(a_message_waits_until_all_routes_are_known, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_message_waits_for_routes_that_may_have_been_missed, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(a_long_outbox_leaves_the_memory_and_comes_back_in_order, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(a_new_tunnel_puts_a_fence_into_the_stream, setup, teardown),
         cmocka_unit_test_setup_teardown(nothing_behind_a_fence_is_sent_before_a_commit, setup, teardown),
         cmocka_unit_test_setup_teardown(a_request_for_another_leadership_is_refused, setup, teardown),

@@ -175,12 +175,6 @@ static void entry_take(const struct intake *t, const struct chunk_entry *e)
     const enum slot_state state = state_of(t->piece, e->seq);
     if (e->seq < t->mark.end || e->seq < t->piece->low || state >= SLOT_RELEASED || !e->qos || e->qos > 2)
         return;
-    if (msg_record_size(e->msg) > PARTITION_MESSAGE_BYTES_MAX) {
-        COUNT(s->shard, DROPPED_STORE);
-        LOG(s->shard->node->conf.log, LOG_ERROR, "partition import dropped a message bytes=%u",
-            e->msg->payload_n);
-        return;
-    }
     slots_pad(t, e->seq);
     const bool is_in_place = keeps_number(t, e->seq);
     struct slot *slot = sendq_push(s->q, is_in_place ? UINT32_MAX : session_window_max(s));
@@ -190,6 +184,15 @@ static void entry_take(const struct intake *t, const struct chunk_entry *e)
     slot->state = is_in_place ? (uint8_t)state : SLOT_READY;
     if (slot->state == SLOT_READY)
         sendq_count_in(s->q, msg_size(e->msg));
+}
+
+/* A message that only later releases can store waits for the upgrade of the last node. */
+static bool chunks_fit(const struct shard *sh, const Covey__Tunnel__ImportPiece *piece)
+{
+    for (size_t i = 0; i < piece->n_chunks; i++)
+        if (piece->chunks[i].len > partitions_message_bytes_max(&sh->node->peers) + (128 << 10))
+            return false;
+    return true;
 }
 
 static void messages_take(struct intake *t)
@@ -273,7 +276,8 @@ void imports_on_piece(struct shard *sh, const struct shard_message *m)
         record_session_shift(&t.record, piece->now_ms - sh->wall_ms);
         be64_put(be64_put(t.key, sh->partitions->links[m->peer].member), piece->session);
         if (piece->low && piece->low < UINT64_MAX / 2 && piece->states.len <= UINT16_MAX &&
-            t.record.expiry_s && t.record.client_id.n && partition_has_id(p, t.record.client_id))
+            t.record.expiry_s && t.record.client_id.n && partition_has_id(p, t.record.client_id) &&
+            chunks_fit(sh, piece))
             result = piece_take(&t);
         record_session_fini(&t.record);
     }

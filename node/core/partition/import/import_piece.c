@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/core/partition/proto_bytes.h"
+#include "node/core/session/blobs.h"
 #include "node/core/partition/tunnel.pb-c.h"
 #include "node/core/session/session.h"
 #include "node/core/session/session_record.h"
@@ -56,7 +57,7 @@ static void subscriptions_add(Covey__Tunnel__ImportPiece *m, const struct sessio
     }
 }
 
-/* Only what is committed has a number that a restart keeps. The chunks are views of the store. */
+/* Only what is committed has a number that a restart keeps. */
 static void chunks_add(Covey__Tunnel__ImportPiece *m, const struct session *s, uint64_t from)
 {
     uint8_t key[16];
@@ -75,9 +76,13 @@ static void chunks_add(Covey__Tunnel__ImportPiece *m, const struct session *s, u
             return;
         }
         m->chunks = mem_room(m->chunks, (uint32_t)m->n_chunks, &cap, sizeof *m->chunks);
-        m->chunks[m->n_chunks++] = data_of(w.value);
-        bytes += w.value.n;
-        if (w.result != OK)
+        struct buffer chunk = {0};
+        const bool is_whole = blob_chunk_expand(w.reader, &w.value, &chunk) && w.result == OK;
+        if (!chunk.p)
+            buffer_put(&chunk, w.value);
+        m->chunks[m->n_chunks++] = (ProtobufCBinaryData){is_whole ? chunk.n : 0, chunk.p};
+        bytes += chunk.n;
+        if (!is_whole)
             LOG(s->shard->node->conf.log, LOG_ERROR, "store damaged chunk skipped client_id=\"%s\"",
                 log_escape(id, session_id(s)));
     }
@@ -102,6 +107,8 @@ struct bytes import_piece_new(const struct session *s, struct import_progress *a
     *at = (struct import_progress){m.end, at->has_subscriptions || m.has_subscriptions};
     for (size_t i = 0; i < m.n_subscriptions; i++)
         free(m.subscriptions[i].data);
+    for (size_t i = 0; i < m.n_chunks; i++)
+        free(m.chunks[i].data);
     free(m.subscriptions);
     free(m.chunks);
     free(m.states.data);

@@ -127,7 +127,8 @@ void mirror_put(struct shard *sh, struct publication *p, enum store_table table,
 {
     struct partition *home = p->by ? session_partition(p->by) : NULL;
     /* After the partition's next commit, no leader would publish such a message again. */
-    if (home && (p->m.qos == 2 || publication_is_will(p)) && value.n <= PARTITION_MESSAGE_BYTES_MAX) {
+    if (home && (p->m.qos == 2 || publication_is_will(p)) &&
+        value.n <= partitions_message_bytes_max(&sh->node->peers)) {
         interim_put(home, publication_wait(p), &(struct piece_entry){PIECE_PUT, table, key, value});
         return;
     }
@@ -155,6 +156,7 @@ static void piece_send(struct shard *sh)
         m->is_unsure = true;
         mirror_scan_restart(&m->scan);
     }
+    m->scan.bytes_max = partitions_message_bytes_max(&sh->node->peers);
     if (!m->has_piece)
         mirror_scan_piece(&m->scan, sh->reader, &m->piece);
     m->has_piece = m->piece.n || m->is_in_doubt;

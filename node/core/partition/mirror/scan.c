@@ -19,10 +19,9 @@ void mirror_scan_restart(struct mirror_scan *s)
     s->key_n = 0;
 }
 
-/* A larger row fits into no entry of the log. */
-static bool is_copyable(struct bytes key, struct bytes value)
+static bool is_copyable(const struct mirror_scan *s, struct bytes key, struct bytes value)
 {
-    return key.n <= MIRROR_KEY_MAX && value.n <= PARTITION_MESSAGE_BYTES_MAX;
+    return key.n <= MIRROR_KEY_MAX && value.n <= s->bytes_max;
 }
 
 static void changes_read(struct mirror_scan *s, struct store_reader *reader, struct buffer *out)
@@ -33,7 +32,7 @@ static void changes_read(struct mirror_scan *s, struct store_reader *reader, str
         c.p += s->taken_at;
     for (uint32_t steps = 0; steps < PART_STEPS && out->n < PART_BYTES && piece_entry_take(&c, &e); steps++)
         if (e.op == PIECE_DELETE ||
-            (store_get(reader, e.table, e.key, &e.value) == OK && is_copyable(e.key, e.value)))
+            (store_get(reader, e.table, e.key, &e.value) == OK && is_copyable(s, e.key, e.value)))
             piece_entry_add(out, &e);
     s->taken_at = s->taken.n - cursor_left(&c);
     if (s->taken_at == s->taken.n)
@@ -51,7 +50,7 @@ static bool table_compare(struct mirror_scan *s, struct store_reader *reader, st
                 piece_entry_add(out, &(struct piece_entry){.op = PIECE_END, .table = w.table});
             return true;
         }
-        if (w.result == OK && is_copyable(w.key, w.value))
+        if (w.result == OK && is_copyable(s, w.key, w.value))
             piece_entry_add(out, &(struct piece_entry){PIECE_NEXT, w.table, w.key, w.value});
         s->key_n = w.key.n < MIRROR_KEY_MAX ? (uint8_t)w.key.n : MIRROR_KEY_MAX;
         memcpy(s->key, w.key.p, s->key_n);

@@ -13,6 +13,7 @@ struct store_reader;
 
 /* A position counts the puts of struct changes. Begins as zeros. */
 struct mirror_scan {
+    size_t bytes_max; /* the caller's to set: larger rows are not copied */
     struct changes changes;
     struct buffer taken; /* from the changes */
     size_t taken_at;

@@ -136,35 +136,69 @@ static void member_add(const struct partitions *all, struct destinations *to, ui
             to->peers |= 1ull << peer;
 }
 
-/* numbers NULL: the record was of another source, and is put again with a new number. */
-static bool record_load(struct source *s, const uint8_t *numbers, struct bytes value, outbox_fn *fn)
+/* The message of a record, without its number; NULL: it is malformed. */
+static struct stream_message *record_read(const struct source *s, struct bytes value, struct destinations *to)
 {
     struct cursor c = cursor_of(value);
-    struct destinations to = {0};
     struct pick pick;
     struct bytes members;
     uint8_t count;
-    if (!cursor_u64(&c, &to.partitions) || !cursor_u8(&c, &count) ||
+    *to = (struct destinations){0};
+    if (!cursor_u64(&c, &to->partitions) || !cursor_u8(&c, &count) ||
         !cursor_bytes(&c, 8u * count, &members) || !pick_take(&c, &pick))
-        return false;
+        return NULL;
     struct msg *msg = msg_record_take(&c);
     if (!msg)
-        return false;
+        return NULL;
     if (s->partition)
         msg_shift(msg, s->partition->time_offset);
     for (uint32_t at = 0; s->partition && at < members.n; at += 8)
-        member_add(s->shard->partitions, &to, be64_get(members.p + at));
-    struct stream_message *m = stream_message_new(numbers ? be64_get(numbers) : ++s->number, msg, &pick);
+        member_add(s->shard->partitions, to, be64_get(members.p + at));
+    struct stream_message *m = stream_message_new(0, msg, &pick);
+    msg_unref(msg);
     m->delayed_id = cursor_left(&c) >= 8 ? be64_get(c.p) : 0;
-    m->is_repeat = !numbers || cursor_left(&c) % 8 != 1;
+    m->is_repeat = cursor_left(&c) % 8 != 1;
     m->is_loaded = true;
+    return m;
+}
+
+bool outbox_cursor_next(struct outbox_cursor *c)
+{
+    uint8_t from[KEY_BYTES_MAX];
+    struct store_walk *w = &c->walk;
+    struct destinations to;
+    w->table = c->source->partition ? STORE_HANDOFF : STORE_META;
+    w->behind = key_of(from, c->source, &(struct outbox_record){.number = c->next});
+    w->prefix = bytes_of(from, w->behind.n - NUMBERS_BYTES);
+    while (store_walk_next(w) && w->key.n == w->behind.n && be64_get(w->key.p + w->prefix.n) <= c->last) {
+        const uint8_t *numbers = w->key.p + w->prefix.n;
+        if (w->value.n < 8 || !(be64_get(w->value.p) >> c->partition & 1) ||
+            !(c->message = record_read(c->source, w->value, &to)))
+            continue;
+        c->message->number = be64_get(numbers);
+        c->record = mem_dup(&(struct outbox_record){1, be64_get(numbers), be64_get(numbers + 8), 0},
+                            sizeof *c->record);
+        c->next = c->message->number + 1;
+        return true;
+    }
+    return false;
+}
+
+/* numbers NULL: the record was of another source, and is put again with a new number. */
+static bool record_load(struct source *s, const uint8_t *numbers, struct bytes value, outbox_fn *fn)
+{
+    struct destinations to;
+    struct stream_message *m = record_read(s, value, &to);
+    if (!m)
+        return false;
+    m->number = numbers ? be64_get(numbers) : ++s->number;
+    m->is_repeat |= !numbers;
     struct outbox_record *r =
         numbers ? record_new(s, m->number, be64_get(numbers + 8), 0) : outbox_put(s, m, &to, false);
     s->number = r->own > s->number ? r->own : s->number;
     fn(s, m, &to, r);
     outbox_unref(s, r);
     stream_message_unref(m);
-    msg_unref(msg);
     return true;
 }
 

@@ -15,6 +15,7 @@
  * node's own STORE_META, and "outbox/" | u8 shard | be64 incarnation in front of the key. */
 
 #include "node/core/partition/state.h"
+#include "storage/walk.h"
 
 struct msg;
 
@@ -96,5 +97,20 @@ static inline bool outbox_is_committed(const struct source *s, const struct outb
 typedef void outbox_fn(struct source *source, struct stream_message *m, const struct destinations *to,
                        struct outbox_record *r);
 MUST_USE enum err outbox_load(struct source *s, struct store_reader *reader, outbox_fn *fn);
+
+/* Reads the records for one partition again, whose references were freed while they stayed in the outbox. */
+struct outbox_cursor {
+    struct source *source;
+    uint32_t partition;
+    uint64_t next, last;    /* the numbers of the messages to read */
+    struct store_walk walk; /* the caller sets its reader */
+
+    /* The caller holds the only reference of each. */
+    struct stream_message *message;
+    struct outbox_record *record;
+};
+
+/* Skips damaged records. False: there are no more. */
+bool outbox_cursor_next(struct outbox_cursor *c);
 
 #endif

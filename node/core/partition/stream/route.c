@@ -3,6 +3,7 @@
 #include "node/core/partition/stream/sender.h"
 
 #include "node/core/conn.h"
+#include "node/core/partition/message.h"
 #include "node/core/partition/shared_filters.h"
 #include "node/core/note.h"
 #include "node/core/deliver.h"
@@ -21,9 +22,9 @@ bool source_has_room(const struct source *s)
 static enum reason refusal_of(const struct source *s, const struct publication *p)
 {
     const struct settings *set = s->shard->settings;
-    const bool is_too_large =
-        (p->m.qos || set->upgrade_qos || set->queue_qos0) &&
-        (size_t)p->m.topic.n + p->m.props.n + p->m.payload.n > PARTITION_MESSAGE_BYTES_MAX;
+    const bool is_too_large = (p->m.qos || set->upgrade_qos || set->queue_qos0) &&
+                              (size_t)p->m.topic.n + p->m.props.n + p->m.payload.n >
+                                  partitions_message_bytes_max(&s->shard->node->peers);
     if (!is_too_large && ((p->by && !p->conn) || !p->m.qos || source_has_room(s)))
         return RC_SUCCESS;
     return p->conn && p->conn->version != MQTT_V5 ? RC_IMPLEMENTATION_SPECIFIC : RC_QUOTA_EXCEEDED;
@@ -74,7 +75,8 @@ void stream_publish(struct shard *sh, struct publication *p, const struct destin
     const enum reason refusal = refusal_of(s, p);
     if (refusal != RC_SUCCESS) {
         refuse(sh, p, refusal,
-               source_has_room(s) ? "It is too large to be replicated" : "The cluster has no room for it");
+               source_has_room(s) ? "It is above 15 MiB, and a node runs a release before 0.3.0"
+                                  : "The cluster has no room for it");
         return;
     }
     if (from)
@@ -125,6 +127,8 @@ void stream_route(struct shard *sh, struct publication *p, const struct match *m
         refuse(sh, p, RC_UNSPECIFIED_ERROR, obstacle);
     else
         to.partitions |= unknown;
+    if (unlikely(sh->partitions->stale) && p->m.qos && !obstacle && !sh->partitions->outage.has_no_groups)
+        to.partitions |= partitions_leaderless(sh, sh->partitions->stale);
     if (is_replicated) {
         to.partitions |= 1ull << (p->by->partition - 1); /* its newest routes are not announced yet */
         to.peers = peers_of_slots(peers, match->peers);

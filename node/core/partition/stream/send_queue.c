@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/core/conn_i.h"
+#include "node/core/partition/stream/evict.h"
 #include "node/core/deliver.h"
 #include "node/core/envelope.h"
 #include "node/core/note.h"
@@ -25,16 +26,8 @@ enum {
     /* A connected subscriber gets a message with a Message Expiry Interval of 0, as on a single node. So a
        message expires here only when it has waited for the interval's unit. */
     EXPIRY_UNIT_MS = 1000,
-};
-
-struct entry {
-    struct list link;
-    struct stream_message *m;
-    struct pending *pending;      /* the publisher's; NULL: nobody waits */
-    struct outbox_record *record; /* NULL: it is in memory only */
-    uint64_t since_ms;
-    bool was_sent;     /* and the destination keeps no mark of that */
-    bool is_unsettled; /* QoS 1 or 2 in memory only, or its publisher waits: see entry_settle() */
+    LARGE_BYTES = 1 << 20,
+    LARGE_BYTES_A_MS = 2048, /* at which a destination is expected to store a large message */
 };
 
 static struct entry *first_of(const struct list *entries)
@@ -95,6 +88,8 @@ static void entry_send(struct send_queue *q, struct entry *e)
          .origin = origin, .pick = pick_word(&e->m->pick), .envelope = out, .has_age = has_age,
          .delayed_id = has_age ? age_ms : e->m->delayed_id);
     e->was_sent |= !out.once;
+    if (msg->payload_n > LARGE_BYTES)
+        q->busy_until_ms = sh->now_ms + (q->sent_bytes + msg->payload_n) / LARGE_BYTES_A_MS;
     sh->partitions->traffic[q->end.peer].sent++;
 }
 
@@ -130,6 +125,11 @@ void send_queue_pump(struct send_queue *q)
         q->source->shard->partitions->leaders[q->destination].paused_until_ms)
         return;
     while (q->end.id && q->sent_bytes < WINDOW_BYTES && (e = first_of(&q->unsent))) {
+        if (!e->m) {
+            if (span_reload(q, e))
+                continue;
+            return;
+        }
         if (e->record && !outbox_is_committed(q->source, e->record))
             return;
         const bool is_expired = entry_is_expired(q->source->shard, e); /* [MQTT-3.3.2-5] */
@@ -195,7 +195,8 @@ static bool send_queue_is_overdue(const struct send_queue *q)
     /* Nobody is elected in place of a node's local sessions, so there is nothing to wait for. */
     const bool is_unlinked = q->destination >= DESTINATION_NODE &&
                              sh->partitions->links[q->destination - DESTINATION_NODE].state != PEER_LINK_UP;
-    return e && (is_unlinked || shard_answer_is_overdue(sh, e->since_ms));
+    return e && (is_unlinked || shard_answer_is_overdue(
+                                    sh, e->since_ms > q->busy_until_ms ? e->since_ms : q->busy_until_ms));
 }
 
 /* Whether a destination is among these partitions. */
@@ -293,6 +294,8 @@ void send_queue_push(struct send_queue *q, struct stream_message *m, struct outb
     q->source->bytes += msg_size(m->msg);
     e->is_unsettled = m->msg->qos && (!record || pending);
     q->unsettled += e->is_unsettled;
+    if (q->bytes - q->evicted_bytes > q->evict_at)
+        send_queue_evict(q);
 }
 
 bool send_queue_has_older(const struct send_queue *q, uint64_t time_ms)
@@ -305,13 +308,15 @@ void send_queue_tick(struct send_queue *q)
 {
     if (send_queue_is_overdue(q))
         send_queue_settle(q);
+    send_queue_evict(q);
 }
 
 /* A backlog passes a QoS 0 message on before the commit of its mark, so the next leader might repeat it. */
 static bool entry_may_spill_qos0(const struct send_queue *q, const struct entry *e)
 {
-    return !e->m->msg->qos && !e->record && !e->was_sent && e->m->pick.kind == PICK_MEMBER &&
-           q->source->partition->has_room && msg_size(e->m->msg) <= PARTITION_MESSAGE_BYTES_MAX;
+    return e->m && !e->m->msg->qos && !e->record && !e->was_sent && e->m->pick.kind == PICK_MEMBER &&
+           q->source->partition->has_room &&
+           msg_size(e->m->msg) <= partitions_message_bytes_max(&q->source->shard->node->peers);
 }
 
 void send_queue_spill(struct send_queue *q)
@@ -335,6 +340,10 @@ void send_queue_free(struct send_queue *q)
     send_queue_close(q);
     list_each_safe (at, &q->unsent) {
         struct entry *e = container_of(at, struct entry, link);
+        if (!e->m) {
+            span_drop(q, e);
+            continue;
+        }
         pending_drop(e->pending);
         outbox_forget(q->source, e->record);
         entry_free(q, e);
@@ -376,8 +385,8 @@ void send_queue_publish(struct send_queue *q, struct publication *p, struct stre
         return;
     }
     /* A destination drops what is not above its high-water mark, so numbers have to ascend. */
-    CHECK(list_is_empty(&q->unsent) ||
-          container_of(q->unsent.prev, struct entry, link)->m->number < m->number);
+    CHECK(list_is_empty(&q->unsent) || !entry_of(q->unsent.prev)->m ||
+          entry_of(q->unsent.prev)->m->number < m->number);
     send_queue_push(q, m, record, publisher_wait(q, p, record));
     p->receivers++;
     if (is_overdue) {

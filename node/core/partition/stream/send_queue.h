@@ -16,8 +16,10 @@ struct send_queue {
     uint32_t destination;
     struct list sent, unsent; /* of struct entry */
     uint64_t bytes, sent_bytes;
-    uint32_t unsettled; /* entries */
-    uint64_t fenced;    /* source.tunnels + 1 when the stream last had a fence; 0: it has had none */
+    uint64_t evicted_bytes, evict_at; /* see evict.h; the next eviction is due with so many bytes in memory */
+    uint64_t busy_until_ms; /* the destination may need so long for the large messages that it was sent */
+    uint32_t unsettled;     /* entries */
+    uint64_t fenced;        /* source.tunnels + 1 when the stream last had a fence; 0: it has had none */
     bool has_congested;
 };
 

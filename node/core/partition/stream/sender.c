@@ -2,6 +2,7 @@
 #include "node/core/partition/stream/sender.h"
 
 #include "node/core/deliver.h"
+#include "node/core/partition/stream/evict.h"
 #include "node/core/partition/stream/send_queue.h"
 #include "node/core/partition/tunnel/state.h"
 #include "node/core/publication.h"
@@ -23,6 +24,23 @@ static uint32_t destination_take(struct destinations *to)
     return is_here ? DESTINATION_NODE + LINK_SELF : DESTINATIONS;
 }
 
+/* Takes the partitions out of the set whose send queues are long, and gives each a record of its own. */
+static void long_queues_publish(struct source *s, struct publication *p, struct stream_message *m,
+                                struct destinations *to)
+{
+    for (uint64_t left = to->partitions; left; left &= left - 1) {
+        struct send_queue *q = send_queue_get(s, (uint32_t)__builtin_ctzll(left));
+        if (!send_queue_is_long(q))
+            continue;
+        const struct destinations one = {.partitions = left & -left};
+        struct outbox_record *record = outbox_put(s, m, &one, false);
+        to->partitions &= ~one.partitions;
+        outbox_await(s, publication_wait(p));
+        send_queue_publish(q, p, m, record);
+        outbox_unref(s, record);
+    }
+}
+
 void source_publish(struct source *s, struct publication *p, const struct destinations *to,
                     const struct pick *pick, bool by_outbox)
 {
@@ -34,7 +52,10 @@ void source_publish(struct source *s, struct publication *p, const struct destin
     m->is_repeat = p->conn && conn_is_replaying(p->conn);
     m->is_patient = p->look & DELIVER_PACED;
     m->delayed_id = p->delayed_id;
-    struct outbox_record *record = by_outbox ? outbox_put(s, m, &left, false) : NULL;
+    if (by_outbox)
+        long_queues_publish(s, p, m, &left);
+    const bool has_more = left.partitions || left.peers || left.is_here;
+    struct outbox_record *record = by_outbox && has_more ? outbox_put(s, m, &left, false) : NULL;
     if (record)
         outbox_await(s, publication_wait(p));
     for (uint32_t destination; (destination = destination_take(&left)) != DESTINATIONS;)

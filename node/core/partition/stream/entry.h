@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_CORE_PARTITION_STREAM_ENTRY_H
+#define COVEY_CORE_PARTITION_STREAM_ENTRY_H
+
+/* The entries of a send queue. */
+
+#include "node/core/partition/stream/send_queue.h"
+
+struct entry {
+    struct list link;
+    struct stream_message *m;     /* NULL: the entry stands for evicted messages, see evict.h */
+    struct pending *pending;      /* the publisher's; NULL: nobody waits */
+    struct outbox_record *record; /* NULL: it is in memory only */
+    uint64_t since_ms;
+    bool was_sent;     /* and the destination keeps no mark of that */
+    bool is_unsettled; /* QoS 1 or 2 in memory only, or its publisher waits: see entry_settle() */
+};
+
+static inline struct entry *entry_of(const struct list *link)
+{
+    return container_of((struct list *)(uintptr_t)link, struct entry, link);
+}
+
+#endif
