@@ -47,6 +47,19 @@ void mesh_join(struct mesh *m, const struct net_addr *seed)
     fake.joined = *seed;
 }
 
+void mesh_hold(struct mesh *m, uint32_t ms)
+{
+    (void)m;
+    (void)ms;
+}
+
+enum err mesh_merge(struct mesh *m, const struct net_addr *stranger)
+{
+    (void)m;
+    (void)stranger;
+    return ERR_NOTFOUND;
+}
+
 void mesh_leave(struct mesh *m)
 {
     (void)m;
