@@ -27,6 +27,14 @@ static bool is_upgrading(const struct survey *s)
     return false;
 }
 
+bool survey_is_small(const struct survey *s)
+{
+    for (uint32_t i = 0; s->is_founded && i < s->groups_n; i++)
+        if (s->groups[i].voters_n >= REPLICATION_COPIES)
+            return false;
+    return s->members_n < REPLICATION_COPIES;
+}
+
 bool survey_may_found(const struct survey *s)
 {
     for (uint32_t i = 0; i < s->members_n; i++)

@@ -34,6 +34,8 @@ struct survey {
     uint64_t unknown; /* groups whose routes this node has not had since its start */
 };
 
+/* Whether the cluster has fewer than three nodes. A voter counts even when gossip has forgotten it. */
+bool survey_is_small(const struct survey *s);
 bool survey_may_found(const struct survey *s);
 struct partition_outage survey_outage(const struct survey *s);
 void survey_status(const struct survey *s, struct replication_status *out);

@@ -79,6 +79,7 @@ void replication_json_put(json_t *o, const struct replication_ops *ops)
     json_put(all, "message", json_of_str(replication_sentence(sentence, &s)));
     for (uint32_t i = 0; i < s.partitions_n; i++)
         json_push(partitions, partition_json(&s, &s.partitions[i]));
+    json_put(all, "without_majority", json_of_str(s.refuses ? "refuse" : "serve"));
     json_put(all, "partitions", partitions);
     json_put(o, "replication", all);
 }

@@ -186,6 +186,7 @@ static void news_take(struct replication *r, const struct cluster_news *news)
     survey_members_take(&s, info, mono_ms());
     members_tell(r->host, &s);
     survey_groups_take(&s, host_node(r->host));
+    s.serves |= r->conf.serves_while_small && survey_is_small(&s);
     host_set_expect(r->host, survey_may_found(&s) ? s.expect : MULTIRAFT_NO_FOUNDING);
     if (s.is_founded && !r->is_key_checked && !peers_get(&r->peers->is_key_stored) && host_store(r->host)) {
         r->is_key_checked = true;

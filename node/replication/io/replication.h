@@ -28,7 +28,8 @@ struct replication_conf {
     uint64_t takeover_ms; /* see struct partition_conf */
     bool has_rounds;      /* see rounds.h */
     bool serves_without_majority;
-    bool is_founded; /* the node has moved to a cluster whose partitions exist */
+    bool serves_while_small; /* the same, until the cluster has three nodes */
+    bool is_founded;         /* the node has moved to a cluster whose partitions exist */
 };
 
 /* For a node without a cluster, in place of all the rest. ERR_EXISTS, logged: its directory has replicated

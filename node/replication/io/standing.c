@@ -38,8 +38,8 @@ bool standing_update(struct standing *st, const struct survey *s, const struct m
     const uint64_t commit_us_max = out->file.commits.commit_us_max;
     survey_status(s, out);
     file_describe(&out->file, host, commit_us_max);
-    out->awaits_leaders =
-        has_waited && out->state > REPLICATION_DEGRADED && !outage.is_local && !outage.is_upgrading;
+    out->awaits_leaders = has_waited && !s->serves && out->state > REPLICATION_DEGRADED && !outage.is_local &&
+                          !outage.is_upgrading;
     st->quorum_ms = has_quorum(out) ? s->up_ms : st->quorum_ms;
     out->lacks_quorum = s->up_ms >= st->quorum_ms + QUORUM_WAIT_MS;
     const bool gives = st->gives_copies && staying_count(info) >= REPLICATION_COPIES;

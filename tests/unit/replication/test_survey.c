@@ -124,6 +124,18 @@ static void a_node_that_expects_nobody_serves_at_once(void **state)
     assert_outage(0, 1);
 }
 
+static void a_cluster_is_small_only_without_a_third_member_or_voter(void **state)
+{
+    (void)state;
+    s.members_n = 1; /* the others were dead for longer than cluster.autoclean */
+    assert_false(survey_is_small(&s));
+    s.groups[0].voters_n = 2;
+    s.members_n = 3; /* the third one has just joined */
+    assert_false(survey_is_small(&s));
+    s.members_n = 2;
+    assert_true(survey_is_small(&s));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -131,6 +143,7 @@ int main(void)
         cmocka_unit_test_setup(a_partition_is_unavailable_until_its_routes_are_known, setup),
         cmocka_unit_test_setup(a_node_spills_when_cut_off_and_serves_when_the_others_are_dead, setup),
         cmocka_unit_test_setup(voters_that_have_lost_their_disks_count_as_dead, setup),
+        cmocka_unit_test_setup(a_cluster_is_small_only_without_a_third_member_or_voter, setup),
         cmocka_unit_test_setup(an_old_member_puts_off_the_founding, setup),
         cmocka_unit_test_setup(a_node_that_expects_nobody_serves_at_once, setup),
     };
