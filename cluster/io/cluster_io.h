@@ -37,11 +37,12 @@ struct cluster_io_conf {
     uint32_t seeds_n; /* "10.0.0.1:7946", "[::1]:7946", "node2:7946"; without a port: bind's */
     enum cluster_dns dns;
     const char *dns_name;
-    uint16_t dns_port;        /* for A and AAAA; 0: bind's */
-    const char *dns_servers;  /* "10.0.0.10:53,..."; NULL or "": as resolv.conf says */
-    const char *secret_file;  /* NULL or "": none, which only a loopback bind may do */
-    uint32_t resolve_ms;      /* between two resolutions while members are missing; 0: 5000 */
-    uint32_t resolve_idle_ms; /* otherwise; 0: 60000 */
+    uint16_t dns_port;            /* for A and AAAA; 0: bind's */
+    const char *dns_servers;      /* "10.0.0.10:53,..."; NULL or "": as resolv.conf says */
+    const char *secret_file;      /* NULL or "": none, which only a loopback bind may do */
+    const char *without_majority; /* the value of that key, for nodes that join by a token; may be NULL */
+    uint32_t resolve_ms;          /* between two resolutions while members are missing; 0: 5000 */
+    uint32_t resolve_idle_ms;     /* otherwise; 0: 60000 */
     /* Takes a bag for a shard. Called on the cluster thread; does not block. */
     void (*post)(void *ctx, uint32_t shard, struct mailbag *bag);
     void *post_ctx;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cluster/io/conn.h"
 
+#include "cluster/io/join_serve.h"
 #include "cluster/io/sockaddr.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
@@ -187,10 +188,14 @@ static void shake_read(struct cconn *cc)
         return;
     cc->hs_in_n = 0;
     r = handshake_on_message(&cc->hs, &cc->c->secret, cc->hs_in, answer, &answer_n);
+    if (r == HANDSHAKE_KEY && join_hello_take(cc, answer, &answer_n))
+        r = HANDSHAKE_OK;
     if (r != HANDSHAKE_OK)
         fail(cc, shake_fault(r));
     else if (answer_n && !shake_send(cc, answer, answer_n))
         fail(cc, CLUSTER_FAULT_HANDSHAKE_CLOSED);
+    else if (handshake_wants(&cc->hs) == 0 && cc->is_join)
+        join_serve(cc);
     else if (handshake_wants(&cc->hs) == 0)
         shake_end(cc);
 }

@@ -25,6 +25,7 @@ struct cconn {
     struct net_addr addr; /* of the other side */
     uint64_t deadline_ms; /* unless OPEN */
     bool write_watched;
+    bool is_join; /* it has a token in place of the secret, and never gets OPEN: join_serve.h */
     struct event read_event, write_event;
     struct handshake hs;
     uint8_t hs_in[HANDSHAKE_MESSAGE_MAX];

@@ -101,6 +101,11 @@ bool handshake_may_become(const uint8_t *b, uint32_t n)
     return memcmp(b, magic, n < sizeof magic ? n : sizeof magic) == 0;
 }
 
+const uint8_t *handshake_key_id(const uint8_t *hello)
+{
+    return hello + HELLO_AT_ID;
+}
+
 /* ---- messages -------------------------------------------------------------------------------------- */
 
 /* False: the other side sent a point of small order, which no honest one does. */

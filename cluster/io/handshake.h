@@ -68,6 +68,8 @@ void handshake_fini(struct handshake *h); /* forgets everything; harmless on zer
 uint32_t handshake_wants(const struct handshake *h);
 /* Can the beginning of a message, n bytes, still become one of ours? For giving up early. */
 bool handshake_may_become(const uint8_t *b, uint32_t n);
+/* The SECRET_ID_N bytes of a whole HELLO that name its key. */
+const uint8_t *handshake_key_id(const uint8_t *hello);
 /* The next message, whole. Writes the answer to out (HANDSHAKE_MESSAGE_MAX bytes), *out_n may be 0. */
 MUST_USE enum handshake_result handshake_on_message(struct handshake *h, const struct secret *s,
                                                     const uint8_t *msg, uint8_t *out, uint32_t *out_n);

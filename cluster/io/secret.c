@@ -10,8 +10,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { FILE_BYTES_MAX = 4096 };
-
 /* ---- keys from text -------------------------------------------------------------------------------- */
 
 static void derive(uint8_t *out, size_t n, const char *label, const uint8_t root[SECRET_KEY_N])
@@ -110,6 +108,7 @@ struct asker {
     const char *path;
     struct log_sink *log;
     struct file_fault *fault;
+    struct secret_text *text; /* gets a good file; may be NULL */
 };
 
 static enum err unreadable(const struct asker *a, int error)
@@ -146,7 +145,7 @@ static enum err parse_told(struct secret *out, const struct asker *a, struct byt
 
 static enum err load_open(struct secret *out, const struct asker *a, int fd, struct secret_mark *mark)
 {
-    uint8_t text[FILE_BYTES_MAX];
+    uint8_t text[SECRET_FILE_BYTES_MAX];
     struct stat st;
     ssize_t n;
     enum err e;
@@ -162,6 +161,10 @@ static enum err load_open(struct secret *out, const struct asker *a, int fd, str
     if (n == sizeof text) /* and perhaps more: no key of that length was meant */
         n = 0;
     e = parse_told(out, a, bytes_of(text, (size_t)n));
+    if (e == OK && a->text) {
+        memcpy(a->text->b, text, (size_t)n);
+        a->text->n = (uint32_t)n;
+    }
     sodium_memzero(text, sizeof text);
     return e;
 }
@@ -184,6 +187,24 @@ enum err secret_load(struct secret *out, const char *path, struct secret_mark *m
     struct secret_mark unused;
 
     return load(out, &(struct asker){.path = path, .log = log}, mark ? mark : &unused);
+}
+
+enum err secret_of_node(struct secret *out, const char *path, const char *cluster, struct log_sink *log)
+{
+    if (path && *path)
+        return secret_load(out, path, NULL, log);
+    secret_from_name(out, cluster ? cluster : "");
+    return OK;
+}
+
+enum err secret_text_load(struct secret_text *out, const char *path, struct log_sink *log)
+{
+    struct secret_mark unused;
+    struct secret s;
+    enum err e = load(&s, &(struct asker){.path = path, .log = log, .text = out}, &unused);
+
+    secret_fini(&s);
+    return e;
 }
 
 bool secret_judge(const char *path, struct file_fault *fault)

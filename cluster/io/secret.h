@@ -48,6 +48,17 @@ struct secret_mark {
  * secret_parse(). Logged; *out is changed on OK only, *mark (may be NULL) always. */
 MUST_USE enum err secret_load(struct secret *out, const char *path, struct secret_mark *mark,
                               struct log_sink *log);
+/* secret_load(), or secret_from_name() if `path` is NULL or "". */
+MUST_USE enum err secret_of_node(struct secret *out, const char *path, const char *cluster,
+                                 struct log_sink *log);
+
+enum { SECRET_FILE_BYTES_MAX = 4096 };
+struct secret_text {
+    uint8_t b[SECRET_FILE_BYTES_MAX];
+    uint32_t n;
+};
+/* The file as it is, if secret_load() would take it. The caller wipes *out. */
+MUST_USE enum err secret_text_load(struct secret_text *out, const char *path, struct log_sink *log);
 /* Could it be loaded? Answers false with the reason in *fault; logs nothing. */
 bool secret_judge(const char *path, struct file_fault *fault);
 /* Has the file changed since mark was taken? */

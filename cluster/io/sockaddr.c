@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cluster/io/sockaddr.h"
 
+#include "proto/base/check.h"
+
 #include <arpa/inet.h>
 #include <errno.h>
 #include <ifaddrs.h>
@@ -9,6 +11,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
+
+enum { BACKLOG = 128, UDP_BUFFER = 1 << 20 };
 
 socklen_t sockaddr_of(struct sockaddr_storage *out, const struct net_addr *a, int family)
 {
@@ -95,6 +99,44 @@ bool net_addr_parse(struct net_addr *out, const char *text, uint16_t port)
     return true;
 }
 
+/* ---- binding ---- */
+
+int net_bind(const struct net_addr *at, int type)
+{
+    struct sockaddr_storage sa;
+    socklen_t n = sockaddr_of(&sa, at, AF_UNSPEC);
+    int on = 1, off = 0, room = UDP_BUFFER, error;
+    int fd = socket(sa.ss_family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+
+    if (fd < 0)
+        return -1;
+    if (sa.ss_family == AF_INET6)
+        setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
+    if (type == SOCK_STREAM)
+        setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    else
+        setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &room, sizeof room);
+    if (bind(fd, (struct sockaddr *)&sa, n) == 0 && (type != SOCK_STREAM || listen(fd, BACKLOG) == 0))
+        return fd;
+    error = errno;
+    close(fd);
+    errno = error;
+    return -1;
+}
+
+int net_bind_try(const struct net_addr *at)
+{
+    static const int types[] = {SOCK_STREAM, SOCK_DGRAM};
+
+    for (size_t i = 0; i < array_len(types); i++) {
+        const int fd = net_bind(at, types[i]);
+        if (fd < 0)
+            return errno;
+        close(fd);
+    }
+    return 0;
+}
+
 /* ---- our own addresses ----------------------------------------------------------------------------- */
 
 bool net_local_for(struct net_addr *out, const struct net_addr *to)
@@ -113,19 +155,36 @@ bool net_local_for(struct net_addr *out, const struct net_addr *to)
     return ok;
 }
 
-bool net_local_first(struct net_addr *out, int family)
+static uint32_t locals_find(struct net_local *out, uint32_t room, int family, unsigned flags)
 {
     struct ifaddrs *all;
-    bool found = false;
+    uint32_t n = 0;
 
     if (getifaddrs(&all) != 0)
-        return false;
-    for (struct ifaddrs *i = all; i && !found; i = i->ifa_next) {
-        if (!i->ifa_addr || i->ifa_addr->sa_family != family || !(i->ifa_flags & IFF_UP) ||
-            i->ifa_flags & IFF_LOOPBACK || !sockaddr_read(out, i->ifa_addr))
+        return 0;
+    for (struct ifaddrs *i = all; i && n < room; i = i->ifa_next) {
+        const uint8_t *ip = out[n].addr.ip;
+        if (!i->ifa_addr || i->ifa_addr->sa_family != family || (i->ifa_flags & flags) != flags ||
+            i->ifa_flags & IFF_LOOPBACK || !sockaddr_read(&out[n].addr, i->ifa_addr))
             continue;
-        found = family != AF_INET6 || !(out->ip[0] == 0xfe && (out->ip[1] & 0xc0) == 0x80); /* link-local */
+        snprintf(out[n].interface, sizeof out[n].interface, "%s", i->ifa_name);
+        n += family != AF_INET6 || !(ip[0] == 0xfe && (ip[1] & 0xc0) == 0x80); /* link-local */
     }
     freeifaddrs(all);
-    return found;
+    return n;
+}
+
+bool net_local_first(struct net_addr *out, int family)
+{
+    struct net_local first;
+
+    if (!locals_find(&first, 1, family, IFF_UP))
+        return false;
+    *out = first.addr;
+    return true;
+}
+
+uint32_t net_local_list(struct net_local *out, uint32_t room, int family)
+{
+    return locals_find(out, room, family, IFF_UP | IFF_RUNNING);
 }

@@ -8,33 +8,9 @@
 #include <netinet/tcp.h>
 #include <unistd.h>
 
-enum { BACKLOG = 128, ACCEPTS_MAX = 64 /* in one turn */, BIND_TRIES = 16, UDP_BUFFER = 1 << 20 };
+enum { ACCEPTS_MAX = 64 /* in one turn */, BIND_TRIES = 16 };
 
 /* ---- binding --------------------------------------------------------------------------------------- */
-
-/* A bound socket, or -1 with errno. */
-static int socket_at(const struct net_addr *at, int type)
-{
-    struct sockaddr_storage sa;
-    socklen_t n = sockaddr_of(&sa, at, AF_UNSPEC);
-    int on = 1, off = 0, room = UDP_BUFFER, error;
-    int fd = socket(sa.ss_family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-
-    if (fd < 0)
-        return -1;
-    if (sa.ss_family == AF_INET6)
-        setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
-    if (type == SOCK_STREAM)
-        setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-    else
-        setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &room, sizeof room);
-    if (bind(fd, (struct sockaddr *)&sa, n) == 0 && (type != SOCK_STREAM || listen(fd, BACKLOG) == 0))
-        return fd;
-    error = errno;
-    close(fd);
-    errno = error;
-    return -1;
-}
 
 static void note_port(int fd, struct net_addr *at)
 {
@@ -50,12 +26,12 @@ static bool try_bind(struct cluster_io *c, const struct net_addr *want, const ch
     int error;
 
     *what = "tcp";
-    c->tcp_fd = socket_at(&at, SOCK_STREAM);
+    c->tcp_fd = net_bind(&at, SOCK_STREAM);
     if (c->tcp_fd < 0)
         return false;
     note_port(c->tcp_fd, &at);
     *what = "udp";
-    c->udp_fd = socket_at(&at, SOCK_DGRAM);
+    c->udp_fd = net_bind(&at, SOCK_DGRAM);
     if (c->udp_fd >= 0) {
         c->bound = at;
         return true;
