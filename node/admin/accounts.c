@@ -266,6 +266,15 @@ static void first_user_begin(struct accounts *a)
         put(a, ACCOUNT_USER, "admin", user, NULL, NULL);
 }
 
+void accounts_first_user_renew(struct accounts *a)
+{
+    json_t *user = json_deep_copy(first_user(a));
+    if (!user)
+        return;
+    json_put(user, "stamp", json_of_u64(node_stamp(a->env->conf.node, own_now_ms())));
+    put(a, ACCOUNT_USER, "admin", user, NULL, NULL);
+}
+
 /* ---- changes -------------------------------------------------------------------------------------- */
 
 /* Somebody goes on with the users as they are: who was taken back stays, whoever comes. */

@@ -15,6 +15,9 @@ struct accounts;
 /* Reads them. A node with HTTP and no user makes the first one (first_user.h). Before the loop runs. */
 struct accounts *accounts_new(struct admin_env *env, struct offload *offload);
 void accounts_free(struct accounts *a); /* NULL is fine; after the offload */
+/* Of two first users, the older one stays. This makes the node's own one new, so that it gives way to that of
+ * a cluster which the node is about to join. */
+void accounts_first_user_renew(struct accounts *a);
 
 /* {name: record}, borrowed. */
 const json_t *accounts_all(const struct accounts *a, enum account_kind kind);
