@@ -12,6 +12,7 @@ covey_library(NAME node_admin SOURCES
   api/api_refused.c
   api/api_rule_editor.c
   api/api_groups.c
+  api/api_join_token.c
   api/api_keys.c
   api/api_listeners.c
   api/api_login.c
@@ -53,6 +54,7 @@ covey_library(NAME node_admin SOURCES
   command/command_bridges.c
   command/command_clients.c
   command/command_cluster.c
+  command/command_enroll.c
   command/command_join.c
   command/command_delayed.c
   command/command_listeners.c
@@ -67,6 +69,7 @@ covey_library(NAME node_admin SOURCES
   command/command_watch.c
   command/command_why.c
   command/dump.c
+  command/enroll_plan.c
   command/transfer_apply.c
   ctl_server.c
   devices/api_device_rules.c

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/command.h"
 
+#include "cluster/io/join_token.h"
 #include "node/admin/accounts.h"
 #include "node/admin/backup/backup.h"
 #include "node/admin/devices/device_import.h"
@@ -11,6 +12,7 @@
 #include "proto/base/spelling.h"
 #include "proto/base/units.h"
 
+#include <stdarg.h>
 #include <stdlib.h>
 #include <stdio.h>
 
@@ -168,6 +170,17 @@ void call_fail(struct call *c, const char *line)
     text_add(&c->out, "\n");
 }
 
+void call_failf(struct call *c, const char *format, ...)
+{
+    char *line;
+    va_list args;
+    va_start(args, format);
+    CHECK(vasprintf(&line, format, args) >= 0);
+    va_end(args);
+    call_fail(c, line);
+    free(line);
+}
+
 void call_not_found(struct call *c)
 {
     c->is_not_found = true;
@@ -214,12 +227,21 @@ bool command_is_misused(const char *const *words, uint32_t n)
     return args_n < m->args_min || args_n > m->args_max;
 }
 
+/* How many of the first n words stand before a join token, which is never written down. */
+static uint32_t words_before_token(const char *const *words, uint32_t n)
+{
+    uint32_t i = 0;
+    while (i < n && !strstr(words[i], JOIN_TOKEN_PREFIX))
+        i++;
+    return i;
+}
+
 /* Who reads the log is to see what was done by hand. */
 static void call_log(const struct call *c, const struct command *m)
 {
     struct log_sink *log = c->env->conf.log;
     struct text args = {0};
-    uint32_t n = (m->flags & COMMAND_SECRET) && c->args_n ? 1 : c->args_n;
+    uint32_t n = words_before_token(c->args, (m->flags & COMMAND_SECRET) && c->args_n ? 1 : c->args_n);
     if (!(m->flags & (COMMAND_CHANGES | COMMAND_SECRET)) || !log_is_on(log, LOG_NOTICE))
         return;
     for (uint32_t i = 0; i < n; i++) {
@@ -241,7 +263,8 @@ static void call_record(const struct call *c)
         c->status)
         return;
     const bool has_secrets = m->flags & COMMAND_SECRET || strcmp(m->group, "rules") == 0;
-    const uint32_t n = has_secrets && c->args_n ? c->words_n - c->args_n + 1 : c->words_n;
+    const uint32_t n =
+        words_before_token(c->words, has_secrets && c->args_n ? c->words_n - c->args_n + 1 : c->words_n);
     for (uint32_t i = 0; i < n; i++)
         text_printf(&words, "%s%c", c->words[i], i + 1 < n ? ' ' : 0);
     timeline_add(c->env->timeline, &(struct timeline_event){
@@ -388,6 +411,7 @@ void call_fini(struct call *c)
     backup_free(c->backup);
     compaction_free(c->compaction);
     device_import_free(c->users);
+    enrollment_free(c->enrollment);
     why_ask_free(c->why);
     api_request_end(c->api);
     everywhere_free(c->everywhere);

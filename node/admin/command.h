@@ -16,6 +16,7 @@ struct call_change;
 struct command;
 struct compaction;
 struct device_import;
+struct enrollment;
 struct everywhere;
 struct transfer;
 struct why_ask;
@@ -58,6 +59,7 @@ struct call {
     struct backup *backup;         /* one that is under way */
     struct compaction *compaction; /* one that is under way */
     struct device_import *users;   /* an import of users that is under way */
+    struct enrollment *enrollment; /* a join by token that is under way */
     struct why_ask *why;           /* a question to all nodes */
     struct api_request *api;       /* a call of the HTTP API */
     struct everywhere *everywhere; /* what the other nodes say */
@@ -84,6 +86,7 @@ bool duration_read(const char *text, uint64_t *out_ms);
 bool call_has(const struct call *c, const char *option);
 /* For commands: status 1 and a line. */
 void call_fail(struct call *c, const char *line);
+void call_failf(struct call *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* For commands with --json: a line for each name in the array of nodes that have not answered. */
 void call_missing_put(struct call *c, const json_t *nodes);
 /* For commands with --json: writes the row, which it takes, with this node's name. */
@@ -133,6 +136,7 @@ struct command {
 };
 void transfer_free(struct transfer *t);      /* NULL is fine */
 void compaction_free(struct compaction *k);  /* cancels it; NULL is fine */
+void enrollment_free(struct enrollment *e);  /* NULL is fine */
 void why_ask_free(struct why_ask *a);        /* NULL is fine */
 void api_request_end(struct api_request *r); /* NULL is fine */
 void command_storage_compact(struct call *c);

@@ -49,6 +49,9 @@ struct admin_setting {
     size_t files_n;
 };
 
+/* The `from` of what `covey cluster init` or `covey cluster join` has chosen. */
+#define MEMBERSHIP_ORIGIN "covey cluster init or join"
+
 /* What the hash of a device's password takes: memory, and how often it is passed over. */
 struct password_cost {
     uint64_t memory, passes;
@@ -99,6 +102,9 @@ struct admin_conf {
     const struct admin_reload *(*reload)(void *ctx, const struct json_t *stored);
     /* Returns why a change of `key` to these settings is refused, from malloc(), or NULL. Changes nothing. */
     char *(*settings_check)(void *ctx, const struct json_t *stored, const char *key);
+    /* Stores these values and this secret (node/app/config/config_membership.h), and has the node restart
+     * with them. Returns NULL, or lines that say why not, from malloc(). */
+    char *(*membership_set)(void *ctx, const struct json_t *values, struct bytes secret);
     void *reload_ctx;
     bool is_conf_stale; /* the parts have restarted, with the configuration from the start of the process */
     uint64_t boot_wall_ms;

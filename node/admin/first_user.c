@@ -35,10 +35,7 @@ static void password_derive(char out[FIRST_PASSWORD_N + 1], const struct secret_
 
 static bool secret_read(struct secret *s, const struct admin_conf *conf)
 {
-    if (conf->secret_file && *conf->secret_file)
-        return secret_load(s, conf->secret_file, NULL, conf->log) == OK;
-    secret_from_name(s, conf->cluster_name ? conf->cluster_name : "");
-    return true;
+    return secret_of_node(s, conf->secret_file, conf->cluster_name, conf->log) == OK;
 }
 
 /* salt "": there is nobody who would need one. */

@@ -11,6 +11,7 @@ extern const struct api_route api_routes_sso[];
 extern const struct api_route api_routes_users[];
 extern const struct api_route api_routes_keys[];
 extern const struct api_route api_routes_nodes[];
+extern const struct api_route api_routes_join_token[];
 extern const struct api_route api_routes_stats[];
 extern const struct api_route api_routes_clients[];
 extern const struct api_route api_routes_subs[];

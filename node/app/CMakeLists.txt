@@ -3,6 +3,7 @@ covey_library(NAME node_app
     cli/cli.c
     cli/cli_admins.c
     cli/cli_backup.c
+    cli/cli_cluster.c
     cli/cli_command.c
     cli/cli_completion.c
     cli/cli_config.c
@@ -29,6 +30,7 @@ covey_library(NAME node_app
     config/config_hooks.c
     config/config_keys.c
     config/config_load.c
+    config/config_membership.c
     config/config_number.c
     config/config_records.c
     config/config_records_check.c
@@ -56,6 +58,7 @@ covey_library(NAME node_app
     machine/descriptors.c
     machine/memory_limit.c
     machine/start.c
+    membership.c
     node.c
     notify.c
     parts_admin.c

@@ -2,6 +2,7 @@
 #include "node/app/cluster.h"
 
 #include "cluster/io/sockaddr.h"
+#include "node/app/config/config_load.h"
 #include "node/app/config/config_value.h"
 #include "node/mesh/mesh.h"
 #include "proto/base/check.h"
@@ -46,7 +47,9 @@ void cluster_conf_of(struct cluster_io_conf *out, const struct config *conf)
 {
     static const enum cluster_dns records[] = {CLUSTER_DNS_A, CLUSTER_DNS_AAAA, CLUSTER_DNS_SRV};
     const struct config_cluster *c = &conf->cluster;
-    *out = (struct cluster_io_conf){.secret_file = c->secret_file};
+    *out = (struct cluster_io_conf){.secret_file = c->secret_file,
+                                    .without_majority =
+                                        config_item_find(conf, "cluster.without_majority")->text};
     mesh_conf_of(&out->mesh, conf);
     CHECK(sockaddr_read(&out->bind, &c->bind.u.sa));
     if (c->discovery_strategy == DISCOVERY_DNS) {

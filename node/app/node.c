@@ -11,6 +11,7 @@
 #include "node/app/logger.h"
 #include "node/app/machine/core_dumps.h"
 #include "node/app/machine/descriptors.h"
+#include "node/app/membership.h"
 #include "node/app/notify.h"
 #include "node/app/plugins.h"
 #include "node/app/reload.h"
@@ -94,7 +95,8 @@ static enum err replication_make(struct parts *p, struct node_conf *nc)
                                   .gather_ms = (uint32_t)(4 * p->conf->storage.commit_interval_us / 1000),
                                   .takeover_ms = c->takeover_delay_ms,
                                   .has_rounds = p->conf->storage.commit_spacing_us > 0,
-                                  .serves_without_majority = c->without_majority == WITHOUT_MAJORITY_SERVE};
+                                  .serves_without_majority = c->without_majority == WITHOUT_MAJORITY_SERVE,
+                                  .serves_while_small = c->without_majority == WITHOUT_MAJORITY_AUTO};
     if (c->enable)
         cluster_conf_of(&rc.cluster, p->conf);
     rc.cluster.log = p->log;
@@ -200,6 +202,18 @@ static void on_restart(void *parts, const struct mesh_restart *how)
         return;
     p->next_restart = (struct restart){*how, node_conf(p->node)->partitions.key, true};
     kill(getpid(), SIGNAL_RESTART);
+}
+
+char *parts_membership_set(void *parts, const json_t *values, struct bytes secret)
+{
+    struct parts *p = parts;
+    char *fault = NULL;
+    if (p->next_conf)
+        return mem_text("Another command is restarting the node.\n");
+    p->next_conf = membership_begin(p->conf, p->env, values, secret, &fault);
+    if (p->next_conf)
+        kill(getpid(), SIGNAL_RESTART);
+    return fault;
 }
 
 /* Its thread starts later, when there are workers to send to. */
@@ -368,9 +382,40 @@ static enum err parts_run(struct parts *p, const sigset_t *set)
     return e;
 }
 
-int node_run(const struct config *conf, const char *const *env, struct log_sink *log)
+/* Runs the parts until they are not to restart. A node that cannot start with a new membership goes on
+ * without it. */
+static enum err starts_run(const struct config *conf, const char *const *env, struct log_sink *log,
+                           const sigset_t *set)
 {
     struct parts p = {0};
+    struct config *owned = NULL;
+    bool is_new_member = false;
+    enum err e;
+    do {
+        p = (struct parts){
+            .conf = conf, .env = env, .log = log, .boot_wall_ms = wall_ms(), .restart = p.next_restart};
+        p.reload = reload_new(conf, env, log);
+        e = parts_run(&p, set);
+        if (e != OK && is_new_member) {
+            LOG(log, LOG_ERROR, "cluster membership removed what=\"the node starts as a single node\"");
+            p.next_conf = membership_undo(conf, env);
+            p.restarts = p.next_conf != NULL;
+        }
+        is_new_member = e == OK && p.next_conf;
+        if (p.next_conf) {
+            config_free(owned);
+            conf = owned = p.next_conf;
+            p.next_restart = (struct restart){0};
+            __atomic_store_n(&log->level, (int)conf->log.level, __ATOMIC_RELAXED);
+            logger_set_format(log, conf->log.format);
+        }
+    } while (p.restarts);
+    config_free(owned);
+    return e;
+}
+
+int node_run(const struct config *conf, const char *const *env, struct log_sink *log)
+{
     sigset_t set;
     if (sodium_init() < 0) {
         LOG(log, LOG_ERROR, "node no random numbers from the system");
@@ -386,12 +431,7 @@ int node_run(const struct config *conf, const char *const *env, struct log_sink 
     }
     signals_block(&set);
     descriptors_raise(log);
-    enum err e;
-    do {
-        p = (struct parts){.conf = conf, .log = log, .boot_wall_ms = wall_ms(), .restart = p.next_restart};
-        p.reload = reload_new(conf, env, log);
-        e = parts_run(&p, &set);
-    } while (p.restarts);
+    const enum err e = starts_run(conf, env, log, &set);
     LOG(log, LOG_NOTICE, "node stopped");
     return e == OK ? 0 : 1;
 }

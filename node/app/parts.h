@@ -18,6 +18,8 @@ struct restart {
 /* The parts of a running node, in the order in which they start; they end in the opposite one. */
 struct parts {
     const struct config *conf;
+    const char *const *env;
+    struct config *next_conf; /* to restart with; written by the admin thread, and read after its end */
     struct log_sink *log;
     struct reload *reload;
     struct rule_registry *rule_registry;
@@ -47,6 +49,9 @@ struct parts {
     struct restart next_restart; /* written by the cluster thread, and read after its end */
     bool is_key_stored, restarts;
 };
+
+/* For admin_conf.membership_set. */
+char *parts_membership_set(void *parts, const struct json_t *values, struct bytes secret);
 
 /* In parts_admin.c: the parts that serve operators and other brokers, which start last. */
 MUST_USE enum err parts_bridges_start(struct parts *p);

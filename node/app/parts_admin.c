@@ -110,6 +110,7 @@ enum err parts_admin_start(struct parts *p)
         .ctl_socket = p->conf->node.ctl_socket,
         .reload = on_reload,
         .settings_check = on_settings_check,
+        .membership_set = parts_membership_set,
         .reload_ctx = p,
         .is_conf_stale = p->restart.is_due,
         .authn = p->authn,

@@ -75,7 +75,7 @@ class Recipes(Case):
         self.assertIn("If deploy/quickstart has started it: deploy/quickstart --stop", printed)
 
     def test_a_node_is_added_and_taken_out(self) -> None:
-        settings = recipe("Add a node to the cluster").replace("covey@n2", "covey@n4").replace("/etc/covey/", "")
+        settings = recipe("Set up a cluster by files", "join").replace("covey@n2", "covey@n4").replace("/etc/covey/", "")
         settings = settings.replace("0.0.0.0:7946", "127.0.0.1:7949").replace("10.0.0.1", "127.0.0.1")
         ports = ("COVEY_LISTENERS__TCP__DEFAULT__BIND=127.0.0.1:1886 COVEY_LISTENERS__WS__DEFAULT__ENABLE=false "
                  "COVEY_DASHBOARD__LISTENERS__HTTP__BIND=127.0.0.1:18086")

@@ -19,6 +19,14 @@ void cluster_status_put(struct call *c);
 /* A number from 1 to `most`. */
 bool cluster_number_read(const char *text, unsigned long most, uint32_t *out);
 
+/* A token's time to live. JOIN_TTL_TEXT says what it may be. */
+bool join_ttl_read(const char *text, uint64_t *out_ms);
+#define JOIN_TTL_TEXT "A token's time to live is a duration from 1s to 7d, such as 15m."
+
+void command_init(struct call *c);
+void command_token(struct call *c);
+void command_local_sessions(struct call *c);
+void command_join_by_token(struct call *c);
 void command_join(struct call *c);
 void command_hold(struct call *c);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `covey ctl cluster join` and `cluster hold`. The command line leads a merge through its steps. */
+#include "cluster/io/join_token.h"
 #include "cluster/io/sockaddr.h"
 #include "node/admin/command/command_cluster.h"
 #include "node/admin/replica/left_out.h"
@@ -159,7 +160,9 @@ static void merge(struct call *c)
 /* Names are left to the configuration: a name server that does not answer would hold up everything here. */
 void command_join(struct call *c)
 {
-    if (!net_addr_parse(&c->waiting.addr, c->args[0], 0) || net_addr_is_any(&c->waiting.addr)) {
+    if (strstr(c->args[0], JOIN_TOKEN_PREFIX)) {
+        command_join_by_token(c);
+    } else if (!net_addr_parse(&c->waiting.addr, c->args[0], 0) || net_addr_is_any(&c->waiting.addr)) {
         call_fail(c, "The address must be IP:PORT such as 10.0.0.1:7946; names go into "
                      "cluster.static.seeds of the configuration.");
     } else if (call_has(c, "--dry-run")) {

@@ -111,6 +111,23 @@ const struct cli_command cli_commands[] = {
      "  covey ctl clients list --sort recv_msg_rate --desc --limit 10\n"
      "  covey ctl clients kick sensor-17",
      0, CLI_WORDS, cli_ctl},
+    {"cluster", NULL, "init | join TOKEN", "start a cluster with this node, or join one",
+     "Both need a running node, and restart it with its data. Run them as root or as the node's user. What "
+     "they choose is kept in the data directory; the configuration file and the environment win over it.\n\n"
+     "init       found a cluster, if need be, and print the command to join it\n"
+     "join       join the token's cluster; - reads the token from standard input\n"
+     "--address IP[:PORT]\n"
+     "           where the others reach this node (default: its address, port 7946)\n"
+     "--name NAME\n"
+     "           the node's name (default: covey@IP)\n"
+     "--ttl DURATION\n"
+     "           with init: when the token expires, at most 7d (default 1h)\n"
+     "--merge    with join: also if this node has sessions, users or other data\n"
+     "\nExamples:\n"
+     "  covey cluster init\n"
+     "  covey cluster init --address 10.0.0.1 --ttl 15m\n"
+     "  covey cluster join - < token",
+     0, CLI_WORDS, cli_cluster},
     {"restore", NULL, "FILE [PASSPHRASE-FILE]", "fill an empty data directory from a backup",
      "Reads a file of \"covey ctl backup\" or \"covey ctl export\"; - is standard input. The node must be "
      "stopped, and its data directory must have no store. A damaged or cut file changes nothing. For a "

@@ -63,6 +63,10 @@ void cli_ctl_fail(const struct config *conf, enum err e); /* says why ctl_call()
 /* As ctl_call(). *text is the caller's to free, also after an error. */
 MUST_USE enum err cli_ctl_text(const struct config *conf, const char *const *words, size_t n, char **text,
                                int *status);
+/* cli_cluster.c */
+int cli_cluster(const struct cli *cli);
+/* Runs the same for `covey ctl cluster init`, and `join` with a token. False: the words are neither. */
+bool cli_cluster_setup_run(const struct config *conf, const char *const *words, size_t n, int *status);
 /* cli_join.c */
 int cli_join(const struct config *conf, const char *address);
 /* cli_backup.c; passphrase_file may be NULL */

@@ -283,7 +283,11 @@ struct config_cluster {
     uint64_t drain_rate; /* clients a second */
     uint64_t expect;     /* 0: auto */
     const char *zone;
-    enum config_without_majority { WITHOUT_MAJORITY_SERVE, WITHOUT_MAJORITY_REFUSE } without_majority;
+    enum config_without_majority {
+        WITHOUT_MAJORITY_SERVE,
+        WITHOUT_MAJORITY_REFUSE,
+        WITHOUT_MAJORITY_AUTO
+    } without_majority;
 };
 
 struct config_http {

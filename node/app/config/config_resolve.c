@@ -2,6 +2,7 @@
 #include "node/app/config/config_build.h"
 
 #include "node/admin/switches/switch_file.h"
+#include "node/app/config/config_membership.h"
 #include "node/app/config/config_stored.h"
 #include "node/app/machine/cpus.h"
 #include "node/app/machine/memory_limit.h"
@@ -239,6 +240,7 @@ static void user_sources_resolve(struct config *conf)
 void config_resolve(struct config_build *b)
 {
     node_resolve(b);
+    config_membership_apply(b);
     config_stored_apply(b);
     switches_resolve(b);
     config_cluster_resolve(b);

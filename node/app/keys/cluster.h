@@ -113,8 +113,8 @@
         "the rack or availability zone of this node; the copies of a session are in different zones if possible", \
         "Set it on all nodes when some of them may fail together.", "eu-west-1a"),                           \
     KEY("cluster.without_majority", ENUM, 0, cluster.without_majority, "serve", 0, 0,                        \
-        ((const char *const[]){"serve", "refuse", NULL}),                                                    \
-        "whether a node that reaches too few copies of a session gives its client another one (serve), or refuses it (refuse)", \
+        ((const char *const[]){"serve", "refuse", "auto", NULL}),                                            \
+        "whether a node that reaches too few copies of a session gives its client another one (serve), or refuses it (refuse); auto is refuse from the third node on", \
         "Use refuse when clients can go to other nodes: then no message comes twice or out of order.", "refuse"), \
     KEY("cluster.ring_size", SIZE, 0, cluster.ring_size, "64MB", MB, 16 * GB, NULL,                          \
         "bytes that are kept in memory for one other node until it has them",                                \

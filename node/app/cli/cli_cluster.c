@@ -1,0 +1,294 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `covey cluster init` and `covey cluster join TOKEN`. The node does the work, and restarts
+ * (node/admin/command/command_enroll.c); this file waits for it, and says what has come of it. Only the
+ * command with the token goes to stdout. */
+#include "node/app/cli/cli_command.h"
+
+#include "cluster/io/join_token.h"
+#include "node/admin/command/command_cluster.h"
+#include "proto/base/check.h"
+#include "proto/base/clock.h"
+
+#include <sodium.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+enum {
+    LOOK_MS = 100,
+    RESTART_MS = 600000,
+    LINK_MS = 30000,
+    REPLICATE_MS = 60000,
+    SETTLE_MS = 5000,
+    WORDS_MAX = 8
+};
+enum { OPTION_LETTERS_MIN = 4 };
+enum { TOKEN_REST_MIN = 24 /* characters that are no address, and so may be a token without its start */ };
+
+/* NULL: the node has not answered with JSON. */
+static json_t *json_ask(const struct config *conf, const char *const *words, size_t n)
+{
+    char *text;
+    int status = 1;
+    json_t *o =
+        cli_ctl_text(conf, words, n, &text, &status) == OK && !status ? json_loads(text, 0, NULL) : NULL;
+    free(text);
+    return o;
+}
+
+static json_t *status_ask(const struct config *conf)
+{
+    return json_ask(conf, (const char *const[]){"cluster", "status", "--json"}, 3);
+}
+
+static bool restart_await(const struct config *conf)
+{
+    const uint64_t until_ms = mono_ms() + RESTART_MS;
+    json_t *status = NULL;
+    pid_t pid = 1;
+    fputs("The node restarts with its data. Its clients have to reconnect.\n", stderr);
+    while (!(status = status_ask(conf)) && mono_ms() < until_ms && cli_node_find(conf, &pid) && pid)
+        usleep(LOOK_MS * 1000);
+    const json_t *self = json_array_get(json_object_get(status, "members"), 0);
+    const bool is_member = self != NULL;
+    if (is_member)
+        fprintf(stderr, "It is now %s, and other nodes reach it at %s, by TCP and UDP.\n",
+                json_str(self, "name"), json_str(self, "address"));
+    else
+        fprintf(stderr, "It could not start as a member of a cluster%s. Its log says why.\n",
+                status ? ", and runs as a single node" : "");
+    json_decref(status);
+    return is_member;
+}
+
+/* A node that restarts closes the connection without a word. */
+static bool enroll(const struct config *conf, const char *const *words, size_t n)
+{
+    char *text;
+    int status = 0;
+    const enum err e = cli_ctl_text(conf, words, n, &text, &status);
+    const bool restarts = (e == OK || e == ERR_IO) && !status && !*text;
+    fputs(text, stderr);
+    free(text);
+    if (restarts)
+        return restart_await(conf);
+    if (e != OK)
+        cli_ctl_fail(conf, e);
+    if (e == ERR_CLOSED)
+        fputs("Start the node first, and then run this command again.\n", stderr);
+    return e == OK && !status;
+}
+
+/* ---- init ---- */
+
+static int token_print(const struct config *conf, const char *ttl)
+{
+    const char *const words[] = {"cluster", "token", ttl ? ttl : "--json", "--json"};
+    json_t *token = json_ask(conf, words, ttl ? 4 : 3);
+    if (!token) {
+        fputs("The node has made no token. covey ctl cluster token says why.\n", stderr);
+        return 1;
+    }
+    fprintf(stderr, "\nTo add a node, start it, and run this command %s before %.19sZ:\n\n",
+            json_bool(token, "is_loopback", false) ? "for it (on this machine only)" : "on its machine",
+            json_str(token, "expires_at"));
+    printf("%s\n", json_str(token, "command"));
+    fflush(stdout);
+    fputs("\nKeep the command secret: until then, it gives access to all data of the cluster.\n", stderr);
+    json_decref(token);
+    return 0;
+}
+
+static int init_run(const struct config *conf, const char *const *args, size_t n)
+{
+    const char *words[WORDS_MAX] = {"cluster", "init"}, *ttl = NULL;
+    size_t words_n = 2;
+    uint64_t ttl_ms;
+    for (size_t i = 0; i < n && words_n < WORDS_MAX; i++) {
+        if (i + 1 < n && strcmp(args[i], "--ttl") == 0)
+            ttl = args[++i];
+        else
+            words[words_n++] = args[i];
+    }
+    if (ttl && !join_ttl_read(ttl, &ttl_ms)) {
+        fputs(JOIN_TTL_TEXT "\n", stderr);
+        return 1;
+    }
+    return enroll(conf, words, words_n) ? token_print(conf, ttl) : 1;
+}
+
+/* ---- join ---- */
+
+/* A part of a token that a shell has split may begin with "--", so an option also needs a word behind that.
+ */
+static size_t option_words(const char *word)
+{
+    if (strcmp(word, "--name") == 0 || strcmp(word, "--address") == 0)
+        return 2;
+    return strncmp(word, "--", 2) == 0 &&
+           strspn(word + 2, "abcdefghijklmnopqrstuvwxyz-") >= OPTION_LETTERS_MIN;
+}
+
+/* Adds the options to `words`. All other arguments are parts of the token; "-" is standard input. */
+static enum err token_read(struct join_token *out, const char *const *args, size_t n, const char **words,
+                           size_t *words_n)
+{
+    struct text pasted = {0};
+    for (size_t i = 0, left = 0; i < n; i++) {
+        left = left ? left : option_words(args[i]);
+        if (left && *words_n < WORDS_MAX)
+            words[(*words_n)++] = args[i];
+        else if (strcmp(args[i], "-") == 0)
+            pasted.n +=
+                fread(text_room(&pasted, JOIN_TOKEN_INPUT_MAX + 1), 1, JOIN_TOKEN_INPUT_MAX + 1, stdin);
+        else
+            text_add(&pasted, args[i]);
+        left -= left != 0;
+    }
+    const enum err e = join_token_parse(out, bytes_of(pasted.p, pasted.n));
+    text_fini(&pasted);
+    return e;
+}
+
+/* The join by address also works when the node's file has other seeds. */
+static bool link_await(const struct config *conf, const char *seed)
+{
+    const char *const words[] = {"cluster", "join", seed};
+    bool is_linked = false;
+    int status = 0;
+    for (const uint64_t until_ms = mono_ms() + LINK_MS;
+         !is_linked && status != JOIN_NEEDS_MERGE && mono_ms() < until_ms; usleep(LOOK_MS * 1000)) {
+        char *text;
+        is_linked =
+            cli_ctl_text(conf, words, array_len(words), &text, &status) == OK && strstr(text, JOIN_DONE_TEXT);
+        free(text);
+    }
+    if (status == JOIN_NEEDS_MERGE)
+        fprintf(stderr, "Both sides have replicated sessions. To merge them: covey ctl cluster join %s\n",
+                seed);
+    else if (!is_linked)
+        fprintf(stderr,
+                "The node has no link to %s yet, and goes on trying. Check that firewalls let TCP and UDP "
+                "pass in both directions, and see covey ctl health.\n",
+                seed);
+    return is_linked;
+}
+
+/* Until a node has moved its local sessions into the partitions, they have no replicas. */
+static bool have_sessions_moved(const struct config *conf)
+{
+    const char *const words[] = {"cluster", "local-sessions", "--json", "--all-nodes"};
+    char *text;
+    int status = 1;
+    bool have_moved = cli_ctl_text(conf, words, array_len(words), &text, &status) == OK && !status;
+    for (char *rest = text, *line; have_moved && (line = strsep(&rest, "\n")) && *line;) {
+        json_t *row = json_loads(line, 0, NULL);
+        have_moved = json_int(row, "sessions", 1) == 0;
+        json_decref(row);
+    }
+    free(text);
+    return have_moved;
+}
+
+/* Returns whether each session has three replicas. */
+static bool replicas_await(const struct config *conf)
+{
+    size_t nodes = 0, stopped = 0;
+    bool is_done = false;
+    for (const uint64_t until_ms = mono_ms() + REPLICATE_MS; !is_done && !stopped && mono_ms() < until_ms;
+         usleep(LOOK_MS * 1000)) {
+        json_t *status = status_ask(conf);
+        const struct bytes state = json_bytes(json_object_get(status, "replication"), "state");
+        nodes = json_array_size(json_object_get(status, "running_nodes"));
+        stopped = json_array_size(json_object_get(status, "stopped_nodes"));
+        is_done = bytes_eq(state, bytes_str(nodes == 2 ? "degraded" : "safe")) && have_sessions_moved(conf);
+        json_decref(status);
+    }
+    fprintf(stderr, "The node has joined the cluster, which has %zu running nodes. %s\n", nodes,
+            stopped      ? "Others are down: see covey ctl health."
+            : !is_done   ? "Sessions are still being copied: see covey ctl health."
+            : nodes == 2 ? "Add a third one, so that any node may fail."
+                         : "Any one of them may fail.");
+    return is_done && nodes > 2;
+}
+
+/* Returns the status of a command whose answer is kept in *text, in place of the one before. */
+static int status_of(const struct config *conf, const char *const *words, size_t n, char **text)
+{
+    int status = 0;
+    free(*text);
+    return cli_ctl_text(conf, words, n, text, &status) == OK ? status : 0;
+}
+
+/* The cluster settings come into force, and the alarms of the join end, a moment after it. */
+static void settle_await(const struct config *conf, bool can_be_healthy)
+{
+    char *drift = NULL, *health = NULL;
+    bool differs = false;
+    for (const uint64_t until_ms = mono_ms() + SETTLE_MS; mono_ms() < until_ms; usleep(2 * LOOK_MS * 1000)) {
+        differs = status_of(conf, (const char *const[]){"config", "diff"}, 2, &drift) != 0;
+        if (!differs && (!can_be_healthy || !status_of(conf, (const char *const[]){"health"}, 1, &health)))
+            break;
+    }
+    if (differs)
+        fprintf(stderr,
+                "\nWarning: configuration, password and ACL files are not copied. The nodes differ in:\n%s",
+                drift);
+    free(drift);
+    free(health);
+}
+
+static int join_run(const struct config *conf, const char *const *args, size_t n)
+{
+    char text[JOIN_TOKEN_TEXT_N], seed[NET_ADDR_TEXT_N];
+    const char *words[WORDS_MAX] = {"cluster", "join", text};
+    size_t words_n = 3;
+    struct join_token token;
+    const enum err e = token_read(&token, args, n, words, &words_n);
+    if (e != OK) {
+        fprintf(stderr, "%s\n", join_token_why(e));
+        return 1;
+    }
+    join_token_text(text, &token);
+    if (!enroll(conf, words, words_n) || !link_await(conf, net_addr_text(seed, &token.addr)))
+        return 1;
+    settle_await(conf, replicas_await(conf));
+    return 0;
+}
+
+/* ---- which command ---- */
+
+static bool has_token(const char *const *args, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        if (strstr(args[i], JOIN_TOKEN_PREFIX) || strcmp(args[i], "-") == 0)
+            return true;
+    return n && strlen(args[0]) >= TOKEN_REST_MIN && !strpbrk(args[0], ".:");
+}
+
+bool cli_cluster_setup_run(const struct config *conf, const char *const *words, size_t n, int *status)
+{
+    if (n < 2 || strcmp(words[0], "cluster") != 0)
+        return false;
+    const bool is_init = strcmp(words[1], "init") == 0;
+    if (!is_init && (strcmp(words[1], "join") != 0 || !has_token(words + 2, n - 2)))
+        return false;
+    CHECK(sodium_init() >= 0);
+    *status = (is_init ? init_run : join_run)(conf, words + 2, n - 2);
+    return true;
+}
+
+int cli_cluster(const struct cli *cli)
+{
+    const char *verb = cli->args_n ? cli->args[0] : "";
+    const bool is_init = strcmp(verb, "init") == 0;
+    if (!is_init && strcmp(verb, "join") != 0) {
+        fputs("covey cluster: init, or join TOKEN. covey ctl cluster help lists the other commands.\n",
+              stderr);
+        return 1;
+    }
+    struct config *conf = cli_config_load(cli, CONFIG_ERRORS_IGNORED);
+    CHECK(sodium_init() >= 0);
+    const int status = conf ? (is_init ? init_run : join_run)(conf, cli->args + 1, cli->args_n - 1) : 1;
+    config_free(conf);
+    return status;
+}
