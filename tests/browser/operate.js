@@ -274,6 +274,23 @@ export function operate({ browser, url }) {
       same((await fetch(`${url}api/v5/clients`, { headers: { Authorization: `Basic ${btoa(pair)}` } })).status, 200);
       await pictures("key");
     })],
+    ["operate_add_a_node", task(browser, env.PAIR_URL, async ({ page, click, done, pictures }) => {
+      await page.context().grantPermissions(["clipboard-read", "clipboard-write"]);
+      await click(page.getByTestId("nav-nodes"));
+      await click(page.getByTestId("node-add"));
+      await click(page.getByRole("button", { name: "Copy the command" }));
+      done();
+      await page.getByText("Copied.").waitFor();
+      const copied = await page.evaluate(() => navigator.clipboard.readText());
+      check(/^covey cluster join covey1_[\w-]{44}$/.test(copied), copied);
+      await page.getByText("only nodes on the same machine can join").waitFor();
+      await pictures("add-node");
+    })],
+    ["operate_add_a_node_to_a_single_one", task(browser, url, async ({ page }) => {
+      await page.getByTestId("nav-nodes").click();
+      await page.getByTestId("node-add").click();
+      same(await page.getByTestId("node-command").innerText(), "covey cluster init");
+    }, ["409"])],
     ["operate_compare_two_nodes", task(browser, env.PAIR_URL, async ({ page, click, done, connect, pictures }) => {
       const busy = await connect("busy", { port: Number(env.PAIR_PORT), clean: false, properties: { sessionExpiryInterval: 60 } });
       const load = setInterval(() => busy.publish("load", "x"), 20);

@@ -7,6 +7,7 @@ import type { Cluster, Monitor, Node } from "../api/types";
 import { bytesOf, count, duration, short, size } from "../lib/format";
 import { nodeState } from "../lib/nodes";
 import { usePoll } from "../lib/poll";
+import AddNode from "../components/AddNode.vue";
 import ClusterMap from "../components/ClusterMap.vue";
 import DataTable from "../components/DataTable.vue";
 import PageHead from "../components/PageHead.vue";
@@ -51,7 +52,7 @@ const loads = (n: Node) => [n.load1, n.load5, n.load15].map((l) => l ?? "–").j
 </script>
 
 <template>
-  <page-head :title="t('nav.nodes')" />
+  <page-head :title="t('nav.nodes')"><add-node /></page-head>
   <cluster-map v-if="nodes.length" :nodes="nodes" :cluster="cluster" />
   <section v-if="replication" class="card" data-test="replication">
     <state-tag :kind="kinds[replication.state]">{{ t(`node.replication.${replication.state}`) }}</state-tag>
