@@ -1457,9 +1457,9 @@ cluster:
   #zone: ""
 
   # Whether a node that reaches too few copies of a session gives its client another one (serve), or
-  # refuses it (refuse). Use refuse when clients can go to other nodes: then no message comes twice
-  # or out of order.
-  # Value: one of serve, refuse
+  # refuses it (refuse); auto is refuse from the third node on. Use refuse when clients can go to
+  # other nodes: then no message comes twice or out of order.
+  # Value: one of serve, refuse, auto
   # Example: refuse
   #without_majority: serve
 
