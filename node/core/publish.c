@@ -15,6 +15,7 @@
 #include "node/core/retain/delayed_topic.h"
 #include "node/core/retain/retained.h"
 #include "node/core/session/persist.h"
+#include "node/core/session/received_id.h"
 #include "node/core/shard_i.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
@@ -194,12 +195,13 @@ static void publish_answer(struct conn *c, struct publication *pub, enum packet_
     publication_release(sh, pub, code);
 }
 
-static void qos2_remember(struct conn *c, uint16_t packet_id)
+static void qos2_remember(struct conn *c, uint16_t packet_id, uint32_t tag)
 {
     struct session *s = c->session;
     if (!s->rx2)
         s->rx2 = pidset_new();
     pidset_add(s->rx2, packet_id, (uint32_t)(c->shard->now_ms / 1000));
+    *pidset_tag(s->rx2, packet_id) = tag;
     if (!wheel_timer_is_set(&s->timer))
         session_timer_start(s);
 }
@@ -241,8 +243,8 @@ static void publish_repeated(struct conn *c, struct publication *pub, const stru
     publish_answer(c, pub, PACKET_PUBREC, RC_SUCCESS);
 }
 
-static inline __attribute__((always_inline)) bool publish_acked(struct conn *c, struct publication *pub,
-                                                                const struct match *match, bool is_again)
+static inline __attribute__((always_inline)) bool
+publish_acked(struct conn *c, struct publication *pub, const struct match *match, bool is_again, uint32_t tag)
 {
     struct session *s = c->session;
     if (pub->m.qos == 1) {
@@ -265,7 +267,7 @@ static inline __attribute__((always_inline)) bool publish_acked(struct conn *c, 
                  "Too many QoS 2 messages wait for their PUBREL");
         return true;
     }
-    qos2_remember(c, pub->packet_id);
+    qos2_remember(c, pub->packet_id, tag);
     const uint64_t topic = is_again && pub->m.retain && !match->special ? match->hash : 0;
     enum reason code = publish_route(c, pub, match);
     enum reason told = code_for(c, code);
@@ -313,6 +315,7 @@ void publish_mount(struct conn *c, struct message_in *m)
 struct admission {
     const struct match *match;
     enum ruling ruling;
+    uint32_t tag;    /* with QoS 2: of the message before plugins change it */
     bool is_changed; /* the message is not the one in the packet */
 };
 
@@ -331,6 +334,7 @@ static inline __attribute__((always_inline)) bool publish_admit(struct conn *c, 
     a->is_changed = POINT_IS_ON(sh, topic) && topic_rewrite(c, p);
     if (unlikely(c->is_mounted))
         publish_mount(c, &p->m);
+    a->tag = p->m.qos == 2 ? received_id_admit(c->session->rx2, p) : 0;
     if (POINT_IS_ON(sh, publish_in) && !late_is_again(c)) /* else it was told before it waited */
         TELL(sh, publish_in, .conn = c, .publish = p);
     const struct match *match = subs_match(&sh->subs, p->m.topic, &verdict);
@@ -363,7 +367,7 @@ static inline __attribute__((always_inline)) bool publish_take(struct conn *c, c
     } else if (p->m.qos == 0) {
         publish_route(c, &pub, a->match);
     } else {
-        go_on = publish_acked(c, &pub, a->match, p->dup);
+        go_on = publish_acked(c, &pub, a->match, p->dup, a->tag);
     }
     if (pub.pending)
         publication_fini(sh, &pub);
@@ -441,6 +445,7 @@ bool on_publish_judged(struct conn *c, uint8_t *packet, const struct frame *f)
     c->traffic.current[TRAFFIC_IN] += !late_is_again(c);
     if (c->is_mounted && !a.is_changed)
         publish_mount(c, &p.m);
+    a.tag = p.m.qos == 2 ? received_id_admit(c->session->rx2, &p) : 0;
     a.match = subs_match(&sh->subs, p.m.topic, &verdict);
     if (!publish_judge(c, &p, a.match, verdict))
         return false;

@@ -98,6 +98,33 @@ void pidset_renew(struct pidset *s, uint16_t id)
     s->old_n--;
 }
 
+uint32_t *pidset_tag(struct pidset *s, uint16_t id)
+{
+    struct pidset_item *item = s ? &s->v[place_of(s, id)] : NULL;
+    return item && item->id ? &item->tag : NULL;
+}
+
+void pidset_write(const struct pidset *s, uint8_t *ids, uint8_t *tags)
+{
+    for (uint32_t i = 0; s && s->n && i <= s->mask; i++) {
+        if (!s->v[i].id)
+            continue;
+        ids = be16_put(ids, s->v[i].id);
+        tags = be32_put(tags, s->v[i].tag);
+    }
+}
+
+struct pidset *pidset_read(struct bytes ids, struct bytes tags, uint32_t now_s)
+{
+    struct pidset *s = ids.n ? pidset_new() : NULL;
+    for (size_t i = 0; i < ids.n / 2; i++) {
+        const uint16_t id = be16_get(ids.p + 2 * i);
+        if (id && pidset_add(s, id, now_s) && i < tags.n / 4)
+            s->v[place_of(s, id)].tag = be32_get(tags.p + 4 * i);
+    }
+    return s;
+}
+
 uint16_t pidset_older(const struct pidset *s, uint32_t since_s)
 {
     for (uint32_t i = 0; i <= s->mask; i++) {

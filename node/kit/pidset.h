@@ -6,8 +6,7 @@
  * Those of earlier connections are old: the Receive Maximum is about what came by the present one
  * [MQTT-3.3.4-7]. Open addressing; memory follows the number of ids. */
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "proto/base/bytes.h"
 
 struct pidset {
     uint32_t n;
@@ -17,6 +16,7 @@ struct pidset {
         uint16_t id; /* 0: free */
         bool is_old;
         uint32_t since_s;
+        uint32_t tag; /* the user's; 0 at first */
     } * v;
 };
 
@@ -35,6 +35,12 @@ static inline uint32_t pidset_fresh(const struct pidset *s)
 {
     return s ? s->n - s->old_n : 0;
 }
+/* The tag of an id, valid until the set changes; NULL: the id is not in it. s may be NULL. */
+uint32_t *pidset_tag(struct pidset *s, uint16_t id);
+/* Writes the ids as be16, and their tags in the same order as be32. s may be NULL. */
+void pidset_write(const struct pidset *s, uint8_t *ids, uint8_t *tags);
+/* Returns a set of what pidset_write() wrote, or NULL without ids. Tags that are missing are 0. */
+struct pidset *pidset_read(struct bytes ids, struct bytes tags, uint32_t now_s);
 /* An id that came before `since_s`, or 0. */
 uint16_t pidset_older(const struct pidset *s, uint32_t since_s);
 

@@ -383,10 +383,7 @@ bool queue_load_state(struct session *s, struct bytes record)
     struct queue_state r;
     if (!queue_state_read(&r, record))
         return false;
-    if (r.ids.n)
-        s->rx2 = pidset_new();
-    for (uint32_t at = 0; at < r.ids.n; at += 2)
-        pidset_add(s->rx2, be16_get(r.ids.p + at), (uint32_t)(s->shard->now_ms / 1000));
+    s->rx2 = pidset_read(r.ids, r.tags, (uint32_t)(s->shard->now_ms / 1000));
     struct sendq *q = s->q = sendq_new(r.low);
     for (uint32_t i = 0; i < r.states.n; i++) {
         uint8_t st = r.states.p[i];

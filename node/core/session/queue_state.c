@@ -52,7 +52,7 @@ void queue_state_seal(struct session *s, struct store_batch *b, uint64_t reserve
         queued -= queued > 0;
         queued_bytes -= queued_bytes > msg_size(slot->msg) ? msg_size(slot->msg) : queued_bytes;
     }
-    uint8_t *p = store_batch_reserve(b, STORE_STATE, bytes_of(key, 8), 1 + 4 * 8 + 4 + states + 4 + 2 * ids);
+    uint8_t *p = store_batch_reserve(b, STORE_STATE, bytes_of(key, 8), 1 + 4 * 8 + 4 + states + 4 + 6 * ids);
     *p++ = QUEUE_STATE_VERSION;
     p = be64_put(p, q ? sendq_low(q) : 1);
     p = be64_put(p, q ? reserved : 1);
@@ -64,8 +64,5 @@ void queue_state_seal(struct session *s, struct store_batch *b, uint64_t reserve
         *p++ = is_sent_soon(slot, seq, soon) ? SLOT_SENT : slot->state;
     }
     p = be32_put(p, ids);
-    for (uint32_t i = 0; ids && i <= s->rx2->mask; i++) {
-        if (s->rx2->v[i].id)
-            p = be16_put(p, s->rx2->v[i].id);
-    }
+    pidset_write(s->rx2, p, p + 2 * (size_t)ids);
 }

@@ -14,6 +14,7 @@ struct queue_state {
     uint64_t queued, queued_bytes;
     struct bytes states; /* an enum slot_state for each slot from low on */
     struct bytes ids;    /* be16 packet ids */
+    struct bytes tags;   /* be32 for each id (received_id.h); earlier releases wrote none */
 };
 
 /* False: the record is malformed. */
@@ -26,7 +27,9 @@ static inline bool queue_state_read(struct queue_state *out, struct bytes record
            cursor_u64(&c, &out->reserved) && cursor_u64(&c, &out->queued) &&
            cursor_u64(&c, &out->queued_bytes) && cursor_u32(&c, &states_n) && states_n <= UINT16_MAX &&
            cursor_bytes(&c, states_n, &out->states) && cursor_u32(&c, &ids_n) && ids_n <= UINT16_MAX &&
-           cursor_bytes(&c, 2 * ids_n, &out->ids) && out->low != 0 && out->reserved >= out->low + states_n;
+           cursor_bytes(&c, 2 * ids_n, &out->ids) &&
+           cursor_bytes(&c, (uint32_t)cursor_left(&c), &out->tags) && out->low != 0 &&
+           out->reserved >= out->low + states_n;
 }
 
 /* Writes the four numbers over those of a record that queue_state_read() has accepted. */

@@ -66,13 +66,10 @@ static void mark_write(const struct intake *t)
 
 /* ---- the session ---- */
 
-static void received_ids_take(struct session *s, struct bytes ids)
+static void received_ids_take(struct session *s, struct bytes ids, struct bytes tags)
 {
     pidset_free(s->rx2);
-    s->rx2 = ids.n ? pidset_new() : NULL;
-    for (uint32_t at = 0; at + 2 <= ids.n; at += 2)
-        if (be16_get(ids.p + at))
-            pidset_add(s->rx2, be16_get(ids.p + at), (uint32_t)(s->shard->now_ms / 1000));
+    s->rx2 = pidset_read(ids, tags, (uint32_t)(s->shard->now_ms / 1000));
 }
 
 static void session_make(struct intake *t)
@@ -84,7 +81,7 @@ static void session_make(struct intake *t)
     session_restore(s, &t->record);
     s->since_ms = t->record.offline_since_ms ? t->record.offline_since_ms : sh->wall_ms;
     s->q = sendq_new(t->piece->low);
-    received_ids_take(s, bytes_from(t->piece->received_ids));
+    received_ids_take(s, bytes_from(t->piece->received_ids), bytes_from(t->piece->received_tags));
     COUNT(sh, SESSION_TAKEN_IN);
 }
 
@@ -97,7 +94,7 @@ static void session_merge(struct intake *t)
     __atomic_fetch_add(&s->shard->node->peers.sessions_merged, 1, __ATOMIC_RELAXED);
     if (s->conn || (s->awaits_edge && s->since_ms > t->record.offline_since_ms))
         return;
-    received_ids_take(s, bytes_of(NULL, 0));
+    received_ids_take(s, bytes_of(NULL, 0), bytes_of(NULL, 0));
     s->expiry_s = t->record.expiry_s > s->expiry_s ? t->record.expiry_s : s->expiry_s;
     s->since_ms = t->record.offline_since_ms > s->since_ms ? t->record.offline_since_ms : s->since_ms;
 }

@@ -22,10 +22,9 @@ static void record_add(Covey__Tunnel__ImportPiece *m, const struct session *s)
     m->record = data_new(record_session_size(&r));
     record_session_put(m->record.data, &r);
     m->received_ids = data_new(s->rx2 ? 2 * (size_t)s->rx2->n : 0);
-    uint8_t *at = m->received_ids.data;
-    for (uint32_t i = 0; m->received_ids.len && i <= s->rx2->mask; i++)
-        if (s->rx2->v[i].id)
-            at = be16_put(at, s->rx2->v[i].id);
+    m->received_tags = data_new(2 * m->received_ids.len);
+    m->has_received_tags = m->received_tags.len != 0;
+    pidset_write(s->rx2, m->received_ids.data, m->received_tags.data);
 }
 
 uint64_t import_sent_end(const struct sendq *q)
@@ -106,6 +105,7 @@ struct bytes import_piece_new(const struct session *s, struct import_progress *a
     free(m.chunks);
     free(m.states.data);
     free(m.received_ids.data);
+    free(m.received_tags.data);
     free(m.record.data);
     return encoded;
 }
