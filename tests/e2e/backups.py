@@ -70,13 +70,26 @@ def fields(message: bytes) -> dict[int, bytes | int]:
     return found
 
 
+def tags_start(state: bytes) -> int:
+    """Where the tags of the received QoS 2 ids begin in the state record of a queue."""
+    ids = 37 + int.from_bytes(state[33:37], "big")
+    return ids + 4 + 2 * int.from_bytes(state[ids:ids + 4], "big")
+
+
+def as_restored(state: bytes) -> bytes:
+    at = tags_start(state)
+    return state[:at] + b"".join(struct.pack(">I", tag | 1) for (tag,) in struct.iter_unpack(">I", state[at:]))
+
+
 def sessions(tables: Tables, without: Iterable[int] = ()) -> dict[bytes | int, dict[str, object]]:
-    """Each client id with all records of its session, apart from the session's number and the fields named."""
+    """Each client id with all records of its session, apart from the session's number, the fields named, and
+    whether its QoS 2 ids are marked as restored."""
     found: dict[bytes | int, dict[str, object]] = {}
     for number, record in tables["sessions"].items():
         own = {name: value for name, value in fields(record).items() if name not in without}
         rows = {table: {key[8:]: value for key, value in tables[table].items() if key[:8] == number}
                 for table in ("subs", "state", "queue")}
+        rows["state"] = {key: as_restored(state) for key, state in rows["state"].items()}
         found[own[1]] = {"record": own, **rows}
     return found
 

@@ -5,6 +5,7 @@
 #include "node/core/retain/retained_meta.h"
 #include "node/core/retain/state.h"
 #include "node/core/session/queue_state.h"
+#include "node/core/session/received_id.h"
 #include "node/kit/hlc.h"
 #include "node/rules/connectors/connector.h"
 #include "proto/base/check.h"
@@ -35,6 +36,18 @@ static void row_put(struct restore *r, enum store_table table, struct bytes entr
                     bytes_of(entry.p + key_n, entry.n - key_n));
 }
 
+/* Gives each received QoS 2 id of a state record a tag that says that it is restored. `s` has views of the
+ * record, which end here. */
+static void ids_mark(struct text *state, const struct queue_state *s)
+{
+    const size_t ids_n = s->ids.n / 2, tags_n = s->tags.n / 4;
+    state->n -= s->tags.n;
+    uint8_t *tags = (uint8_t *)text_room(state, 4 * ids_n);
+    for (size_t i = 0; i < ids_n; i++)
+        be32_put(tags + 4 * i, (i < tags_n ? be32_get(tags + 4 * i) : 0) | RECEIVED_ID_RESTORED);
+    state->n += 4 * ids_n;
+}
+
 /* The queue went on while it was copied: chunks may have gone or come since its state was read. */
 static void session_end(struct restore *r)
 {
@@ -47,6 +60,7 @@ static void session_end(struct restore *r)
     s.queued = t->queued;
     s.queued_bytes = t->queued_bytes;
     queue_state_update((uint8_t *)r->state.p, &s);
+    ids_mark(&r->state, &s);
     row_put(r, STORE_STATE, bytes_of(r->state.p, r->state.n), 0);
     r->state.n = 0;
 }
