@@ -4,6 +4,7 @@
 
 /* What everything on the admin thread works with: what it was started with, and its parts that others use. */
 
+#include "node/admin/backup/backup_conf.h"
 #include "node/admin/kit/alarms.h"
 #include "node/admin/kit/cluster_view.h"
 #include "node/admin/kit/figures.h"
@@ -105,6 +106,7 @@ struct admin_conf {
     uint32_t sys_interval_ms;  /* of $SYS; 0: not published */
     uint32_t sys_heartbeat_ms; /* of its uptime and datetime; 0: not published */
     struct password_cost password_cost;
+    struct backup_conf backup;
     struct sso_conf sso;
     uint32_t login_methods; /* of the enabled listeners: a bit for each enum vet_step */
     user_export_read_fn *read_user_export;

@@ -35,6 +35,7 @@ void admin_conf_follow(struct admin_conf *conf, const struct admin_reload *r)
     conf->sys_interval_ms = r->sys_interval_ms;
     conf->sys_heartbeat_ms = r->sys_heartbeat_ms;
     conf->password_cost = r->password_cost;
+    conf->backup = r->backup;
     conf->sso = r->sso;
     conf->login_methods = r->login_methods;
 }

@@ -14,7 +14,8 @@ static const char *const same_everywhere[] = {
     "authentication.*",    "authorization.*",   "auto_subscribe.*", "cluster.without_majority",
     "delayed.*",           "flapping_detect.*", "limits.*",         "mqtt.*",
     "plugins.exhook",      "plugins.mosquitto", "retainer.*",       "rewrite.*",
-    "rule_engine.actions", "rule_engine.rules", "shared_groups"};
+    "rule_engine.actions", "rule_engine.rules", "shared_groups",    "backup.interval",
+    "backup.offset",       "backup.keep"};
 static const char *const may_differ[] = {"*.argon2.*",  "*.cache*",  "*cacertfile",
                                          "*.pool_size", "*.threads", "*.remembered_passwords"};
 

@@ -12,6 +12,7 @@
  * unset) and live as long as the configuration. Values that follow from others ("auto" in the file) are
  * already worked out. Relative paths in a file are taken from the folder of the file. */
 
+#include "node/admin/backup/backup_conf.h"
 #include "node/admin/sso/sso_conf.h"
 #include "node/auth/hook_dialect.h"
 #include "node/rights/acl.h"
@@ -391,6 +392,7 @@ struct config {
     const char *auto_subscribe_topics;          /* checked */
     struct config_overload overload;
     struct config_storage storage;
+    struct backup_conf backup;
     struct config_log log;
     struct config_trace trace;
     struct config_journal journal;

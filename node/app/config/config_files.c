@@ -176,6 +176,8 @@ void config_files_judge(const struct config *conf, struct config_report *report)
     if (sodium_init() < 0) /* the node says so */
         return;
     data_dir_judge(&j);
+    if (*conf->backup.passphrase_file && !secret_judge(conf->backup.passphrase_file, &fault))
+        say(&j, CONFIG_WARNING, "backup.passphrase_file", &fault);
     rules_judge(&j);
     authn_judge(&j);
     for (size_t i = 0; i < conf->listeners_n; i++)

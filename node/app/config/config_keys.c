@@ -2,6 +2,7 @@
 #include "node/app/config/config_keys.h"
 
 #include "node/app/keys/access.h"
+#include "node/app/keys/backup.h"
 #include "node/app/keys/cluster.h"
 #include "node/app/keys/limits.h"
 #include "node/app/keys/listeners.h"
@@ -92,6 +93,7 @@ const struct config_key config_keys[] = {
     LIMITS_KEYS,
     WATCH_KEYS,
     CLUSTER_KEYS,
+    BACKUP_KEYS,
     SERVICE_KEYS,
 };
 const size_t config_keys_n = array_len(config_keys);

@@ -70,6 +70,15 @@ static void overload_resolve(struct config_build *b)
         o->critical_memory = 90 * percent;
 }
 
+static void backup_resolve(struct config_build *b)
+{
+    struct config *conf = b->conf;
+    if (is_auto(b, "backup.dir") || !*conf->backup.dir)
+        conf->backup.dir = config_arena_printf(conf->arena, "%s/backups", conf->node.data_dir);
+    if (is_auto(b, "backup.max_age"))
+        conf->backup.max_age_ms = 2 * conf->backup.interval_ms;
+}
+
 /* Methods by enum vet_step. */
 static const char *const steps[] = {
     [VET_CERTIFICATE] = "certificate",
@@ -243,6 +252,7 @@ void config_resolve(struct config_build *b)
     switches_resolve(b);
     config_cluster_resolve(b);
     overload_resolve(b);
+    backup_resolve(b);
     config_hooks_resolve(b);
     user_sources_resolve(b->conf);
     b->conf->http.bind_text = config_addr_text(&b->conf->http.bind, b->conf->arena);
