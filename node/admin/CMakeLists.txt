@@ -33,7 +33,10 @@ covey_library(NAME node_admin SOURCES
   backlog/api_backlog.c
   backlog/backlogs.c
   backup/backup.c
+  backup/backup_writer.c
   backup/check.c
+  backup/origin.c
+  backup/other_files.c
   backup/piece_serve.c
   backup/piece_wire.c
   backup/restore.c

@@ -2,9 +2,10 @@
 #include "node/admin/backup/backup.h"
 
 #include "node/admin/api_parts.h"
+#include "node/admin/backup/origin.h"
+#include "node/admin/backup/other_files.h"
 #include "node/admin/backup/piece.h"
 #include "node/admin/backup/shared.h"
-#include "node/admin/command.h"
 #include "node/admin/command/dump.h"
 #include "node/admin/peers.h"
 #include "node/admin/rules/export_secrets.h"
@@ -18,14 +19,19 @@
 enum { POLL_MS = 1, RETRY_MS = 5, PROGRESS_MS = 1000, PATIENCE_MS = 30000, NODE_NAME_MAX = 256 };
 
 struct backup {
-    struct call *call; /* NULL: it has ended while a node was asked */
+    struct admin_env *env; /* NULL: the backup was freed while a node was asked */
+    uint64_t started_ms;
+    bool skips_down_nodes;
     /* This node is the last, so that it has what the others have told it before their answers. */
     char nodes[REPLICATION_NODES_MAX][NODE_NAME_MAX];
-    uint32_t nodes_n, partitions_n;
+    uint64_t missing[REPLICATION_NODES_MAX]; /* the members that are down */
+    uint32_t nodes_n, missing_n, partitions_n;
+    json_t *lacks; /* see origin.h */
     struct replication_status status;
 
     enum piece_step step; /* PIECE_STEPS: the shared data is being read */
     uint32_t unit;        /* a node, or nodes_n plus a partition */
+    uint32_t mirror;      /* PIECE_MIRROR: which of the missing members */
     struct piece_cursor cursor;
     bool is_asked;
     uint64_t asked_ms, next_ms; /* of the last request, and the earliest time for the next */
@@ -43,13 +49,14 @@ static void free_now(struct backup *b)
 {
     export_secrets_fini(&b->secrets);
     text_fini(&b->entries);
+    json_decref(b->lacks);
     free(b);
 }
 
 void backup_free(struct backup *b)
 {
     if (b && b->is_asked)
-        b->call = NULL;
+        b->env = NULL;
     else if (b)
         free_now(b);
 }
@@ -91,6 +98,7 @@ static void progress_tell(struct backup *b)
                                         [PIECE_DRAIN] = "waiting for the outbox of",
                                         [PIECE_REQUESTS] = "requests of",
                                         [PIECE_SESSIONS] = "sessions of",
+                                        [PIECE_MIRROR] = "mirrors in",
                                         [PIECE_STEPS] = "retained messages and users of"};
     struct text text = {0};
     text_printf(&text, "%s ", doing[b->step]);
@@ -105,14 +113,62 @@ static void whole_tell(struct backup *b)
 {
     struct text text = {0};
     export_secrets_report_left_out(&b->secrets, "backup", &text);
+    backup_lacks_put(&text, b->lacks);
     notice_add(b, BACKUP_WHOLE, &text);
+}
+
+/* ---- the nodes ---- */
+
+static void node_add(struct backup *b, const char *name)
+{
+    for (uint32_t i = 0; i < b->nodes_n; i++)
+        if (strcmp(b->nodes[i], name) == 0)
+            return;
+    snprintf(b->nodes[b->nodes_n++], NODE_NAME_MAX, "%s", name);
+}
+
+/* A member that is dead would not answer for a long time, so it is skipped, or the backup fails at once. */
+static void nodes_find(struct backup *b)
+{
+    const char *own = node_conf(b->env->conf.node)->name;
+    json_t *missing = json_array();
+    struct mesh_info info = {0};
+    cluster_view_info(b->env->conf.cluster, &info);
+    b->nodes_n = b->missing_n = 0;
+    for (const struct mesh_peer_info *p = info.peers; p && p < info.peers + info.peers_n && !b->is_over;
+         p++) {
+        const bool is_down = p->member.state > MEMBER_SUSPECT && !p->is_linked;
+        if (p->is_replaced || strcmp(p->member.name, own) == 0)
+            continue;
+        if (is_down && b->skips_down_nodes) {
+            b->missing[b->missing_n++] = partition_member(&p->member.id);
+            json_push(missing, json_of_str(p->member.name));
+            continue;
+        }
+        node_add(b, p->member.name);
+        b->unit = b->nodes_n - 1;
+        if (is_down)
+            fail(b, bytes_str("it is down. Start it, remove it by covey ctl cluster forget, or back up "
+                              "without it by covey ctl backup " BACKUP_SKIP_WORD));
+    }
+    free(info.peers);
+    node_add(b, own);
+    json_put(b->lacks, "missing_nodes", missing);
+}
+
+static void origin_add(struct backup *b)
+{
+    const struct admin_conf *conf = &b->env->conf;
+    const uint32_t n = b->nodes_n + b->missing_n;
+    const char *name = n > 1 ? conf->cluster_name : node_conf(conf->node)->name;
+    backup_origin_add(&b->entries, &(struct backup_origin){b->started_ms, n, bytes_str(name), b->lacks});
 }
 
 /* ---- the order of the steps ---- */
 
 static void status_read(struct backup *b)
 {
-    const struct replication_ops *ops = b->call->env->conf.replication;
+    const struct replication_ops *ops = b->env->conf.replication;
     if (ops)
         ops->status(ops->ctx, &b->status);
 }
@@ -121,26 +177,39 @@ static void unit_begin(struct backup *b, enum piece_step step, uint32_t unit)
 {
     b->step = step;
     b->unit = unit;
-    b->cursor = (struct piece_cursor){0};
+    b->cursor = (struct piece_cursor){.at.session = step == PIECE_MIRROR ? b->missing[b->mirror] : 0};
     b->stuck_ms = 0;
+}
+
+/* Mirrors come first: a leader may take over a copy meanwhile, and then has it in its own store. */
+static void mirror_begin(struct backup *b, uint32_t mirror)
+{
+    b->mirror = mirror;
+    if (mirror < b->missing_n && b->partitions_n)
+        unit_begin(b, PIECE_MIRROR, b->nodes_n);
+    else
+        unit_begin(b, PIECE_DELAYED, 0);
 }
 
 static void unit_end(struct backup *b)
 {
     const enum piece_step step = b->step;
-    const bool has_partitions = step == PIECE_DRAIN || step == PIECE_SESSIONS;
+    const bool has_partitions = step == PIECE_MIRROR || step == PIECE_DRAIN || step == PIECE_SESSIONS;
     if (b->unit + 1 < b->nodes_n + (has_partitions ? b->partitions_n : 0)) {
         unit_begin(b, step, b->unit + 1);
+    } else if (step == PIECE_READY) {
+        status_read(b);
+        b->partitions_n = b->status.partitions_n;
+        origin_add(b);
+        mirror_begin(b, 0);
+    } else if (step == PIECE_MIRROR) {
+        mirror_begin(b, b->mirror + 1);
     } else if (step == PIECE_SESSIONS) {
         unit_begin(b, PIECE_STEPS, b->nodes_n - 1);
-        retained_fence_set(b->call->env->conf.node, &b->fence);
+        retained_fence_set(b->env->conf.node, &b->fence);
     } else {
         unit_begin(b, step + 1, 0);
     }
-    if (step != PIECE_READY)
-        return;
-    status_read(b);
-    b->partitions_n = b->status.partitions_n;
 }
 
 static void wait_on(struct backup *b, struct bytes obstacle)
@@ -185,15 +254,28 @@ static void piece_take(struct backup *b, const struct piece_answer *a)
         unit_end(b);
 }
 
+/* Until the copying begins, a node that turns out to be down can still be skipped. */
+static void silence_take(struct backup *b)
+{
+    const uint32_t unit = b->unit, nodes_n = b->nodes_n;
+    wait_on(b, bytes_str(unit < nodes_n ? "it does not answer" : "its leader does not answer"));
+    if (b->is_over || b->step != PIECE_READY || !b->skips_down_nodes)
+        return;
+    nodes_find(b);
+    b->unit = unit;
+    if (b->nodes_n != nodes_n)
+        unit_begin(b, PIECE_READY, 0);
+}
+
 static void answer_take(struct backup *b, enum err e, struct bytes answer)
 {
     struct piece_answer a;
     if (e == ERR_INVALID) {
         fail(b, bytes_str("it has a message that is too large for the link: make the backup there"));
     } else if (e != OK) {
-        wait_on(b, bytes_str(b->unit < b->nodes_n ? "it does not answer" : "its leader does not answer"));
+        silence_take(b);
     } else if (!piece_answer_read(&a, answer)) {
-        wait_on(b, bytes_str("it is starting, or runs a release without backups"));
+        wait_on(b, bytes_str("it is starting, or runs an earlier release"));
     } else if (a.result == PIECE_FAILED) {
         fail(b, a.body);
     } else {
@@ -209,7 +291,7 @@ static void on_answer(void *arg, enum err e, struct bytes answer)
 {
     struct backup *b = arg;
     b->is_asked = false;
-    if (b->call)
+    if (b->env)
         answer_take(b, e, answer);
     else
         free_now(b);
@@ -230,13 +312,21 @@ static const char *node_to_ask(struct backup *b)
     return b->status.partitions_n && leader < b->status.nodes_n ? b->status.nodes[leader].name : NULL;
 }
 
+/* As in struct scan: each node has a lane, also one that is down. */
+static uint8_t lane_of(const struct backup *b)
+{
+    if (b->step == PIECE_MIRROR)
+        return (uint8_t)(b->nodes_n + b->mirror + 1);
+    return b->unit < b->nodes_n && b->nodes_n + b->missing_n > 1 ? (uint8_t)(b->unit + 1) : 0;
+}
+
 static void piece_ask(struct backup *b)
 {
-    struct admin_env *env = b->call->env;
+    struct admin_env *env = b->env;
     const bool is_node = b->unit < b->nodes_n;
     const struct piece_request r = {.step = (uint8_t)b->step,
                                     .partition = is_node ? PIECE_OF_NODE : (uint8_t)(b->unit - b->nodes_n),
-                                    .lane = is_node && b->nodes_n > 1 ? (uint8_t)(b->unit + 1) : 0,
+                                    .lane = lane_of(b),
                                     .cursor = b->cursor};
     const char *node = node_to_ask(b);
     struct text request = {0};
@@ -258,11 +348,11 @@ static void piece_ask(struct backup *b)
 static void shared_read(struct backup *b)
 {
     struct text piece = {0};
-    if (!retained_fence_is_passed(b->call->env->conf.node, &b->fence)) {
+    if (!retained_fence_is_passed(b->env->conf.node, &b->fence)) {
         wait_on(b, bytes_str("it does not store its retained messages"));
         return;
     }
-    const enum err e = shared_scan_piece(&b->shared, b->call->env, &piece);
+    const enum err e = shared_scan_piece(&b->shared, b->env, &piece);
     text_append(&b->entries, bytes_of(piece.p, piece.n));
     text_fini(&piece);
     if (b->shared.damaged)
@@ -275,11 +365,10 @@ static void shared_read(struct backup *b)
         piece_end(b);
 }
 
-/* ---- the call ---- */
+/* ---- life ---- */
 
-static bool produce(struct call *c)
+enum backup_state backup_produce(struct backup *b, struct text *out, uint32_t *wait_ms)
 {
-    struct backup *b = c->backup;
     if (!b->is_over && !b->is_asked && mono_ms() >= b->next_ms) {
         b->asked_ms = mono_ms();
         if (b->step == PIECE_STEPS)
@@ -290,70 +379,26 @@ static bool produce(struct call *c)
     const uint64_t now_ms = mono_ms();
     if (!b->is_over && now_ms - b->told_ms >= PROGRESS_MS)
         progress_tell(b);
-    text_append(&c->out, bytes_of(b->entries.p, b->entries.n));
+    text_append(out, bytes_of(b->entries.p, b->entries.n));
     b->entries.n = 0;
-    c->wait_ms = b->is_over ? 0 : b->next_ms > now_ms ? (uint32_t)(b->next_ms - now_ms) : POLL_MS;
-    c->status = !b->is_over || b->has_failed; /* a backup that its reader abandons has failed too */
-    return !b->is_over;
+    *wait_ms = b->is_over ? 0 : b->next_ms > now_ms ? (uint32_t)(b->next_ms - now_ms) : POLL_MS;
+    return !b->is_over ? BACKUP_IS_RUNNING : b->has_failed ? BACKUP_HAS_FAILED : BACKUP_IS_WHOLE;
 }
 
-static void node_add(struct backup *b, const char *name)
+struct backup *backup_new(struct admin_env *env, const struct backup_options *o, struct file_fault *fault)
 {
-    for (uint32_t i = 0; i < b->nodes_n; i++)
-        if (strcmp(b->nodes[i], name) == 0)
-            return;
-    snprintf(b->nodes[b->nodes_n++], NODE_NAME_MAX, "%s", name);
-}
-
-/* A member that is dead would not answer for a long time, so the backup fails at once. */
-static void nodes_find(struct backup *b)
-{
-    const struct admin_env *env = b->call->env;
-    const char *own = node_conf(env->conf.node)->name;
-    struct mesh_info info = {0};
-    cluster_view_info(env->conf.cluster, &info);
-    for (const struct mesh_peer_info *p = info.peers; p && p < info.peers + info.peers_n && !b->is_over;
-         p++) {
-        if (p->is_replaced || strcmp(p->member.name, own) == 0)
-            continue;
-        node_add(b, p->member.name);
-        b->unit = b->nodes_n - 1;
-        if (p->member.state > MEMBER_SUSPECT && !p->is_linked)
-            fail(b, bytes_str("it is down. Start it, or remove it by covey ctl cluster forget"));
+    struct backup *b = mem_zalloc(sizeof *b);
+    if (o->passphrase_file && *o->passphrase_file &&
+        !export_secrets_load(&b->secrets, o->passphrase_file, fault)) {
+        free_now(b);
+        return NULL;
     }
-    free(info.peers);
-    node_add(b, own);
-}
-
-static void origin_add(struct backup *b)
-{
-    const struct admin_conf *conf = &b->call->env->conf;
-    uint8_t head[8 + 4];
-    be32_put(be64_put(head, wall_ms()), b->nodes_n);
-    dump_entry_add(&b->entries, DUMP_ORIGIN, bytes_of(head, sizeof head),
-                   bytes_str(b->nodes_n > 1 ? conf->cluster_name : node_conf(conf->node)->name));
-}
-
-void backup_start(struct call *c)
-{
-    struct file_fault fault = {""};
-    if (strcmp(c->args[0], BACKUP_STREAM_WORD) != 0) {
-        call_fail(c, "Type this in a shell: covey ctl backup <file>");
-        return;
-    }
-    struct backup *b = c->backup = mem_zalloc(sizeof *b);
-    if (c->args_n > 1 && !export_secrets_load(&b->secrets, c->args[1], &fault)) {
-        text_escaped(&c->out, bytes_str(fault.text), "");
-        call_fail(c, ".");
-        return;
-    }
-    b->call = c;
-    b->shared =
-        (struct shared_scan){.secrets = &b->secrets, .ahead_ms = piece_ahead_ms(c->env->conf.node, 0)};
+    b->env = env;
+    b->started_ms = o->started_ms;
+    b->skips_down_nodes = o->skips_down_nodes;
+    b->lacks = json_pack("{so}", "other_files", other_files_list(env->conf.data_dir, env->conf.backup.dir));
+    b->shared = (struct shared_scan){.secrets = &b->secrets, .ahead_ms = piece_ahead_ms(env->conf.node, 0)};
     nodes_find(b);
-    if (!b->is_over)
-        origin_add(b);
     unit_begin(b, PIECE_READY, 0);
-    c->produce = produce;
-    c->may_stall = true;
+    return b;
 }

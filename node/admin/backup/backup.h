@@ -2,12 +2,12 @@
 #ifndef COVEY_ADMIN_BACKUP_BACKUP_H
 #define COVEY_ADMIN_BACKUP_BACKUP_H
 
-/* The node's side of `covey ctl backup`: it gathers the pieces of all nodes and partitions (piece.h), and
- * passes them on over the control socket. The command line writes the file (node/app/cli/cli_backup.c).
+/* Gathers a backup from the pieces of all nodes and partitions (piece.h). The file is written by the command
+ * line for `covey ctl backup` (node/app/cli/cli_backup.c), and by the node for its own directory (job.h).
  *
  * Nothing stands still meanwhile, so the data is read in the direction in which messages move:
  *
- *     1. the delayed messages of each node
+ *     1. the mirrors of the members that are down, and then the delayed messages of each node
  *     2. nothing, until the messages that are in each outbox have reached their queues
  *     3. the waiting requests of rules
  *     4. the sessions of each node and of each partition
@@ -15,15 +15,19 @@
  *
  * So a message that was acknowledged before the start is met at least once, unless it is delivered first.
  *
- * The command line sends the words "backup" BACKUP_STREAM_WORD [passphrase file]. The text of the answer is a
- * sequence of entries as in a dump, without its head and end. Among them are those of enum backup_notice. */
+ * The output is a sequence of entries as in a dump, without its head and end. Among them are those of enum
+ * backup_notice. */
 
-#include <stdbool.h>
+#include "node/admin/kit/text.h"
 
+struct admin_env;
 struct backup;
-struct call;
+struct file_fault;
 
+/* The command line sends the words "backup" BACKUP_STREAM_WORD [passphrase file] [BACKUP_SKIP_WORD], and the
+ * output is the text of the answer. */
 #define BACKUP_STREAM_WORD "--stream"
+#define BACKUP_SKIP_WORD   "--skip-down-nodes"
 
 /* Each has a text for the operator. */
 enum backup_notice {
@@ -32,7 +36,18 @@ enum backup_notice {
     BACKUP_WHOLE,           /* the last entry: warnings, or nothing */
 };
 
-void backup_start(struct call *c);
+struct backup_options {
+    const char *passphrase_file; /* NULL or "": secrets are left out */
+    uint64_t started_ms;         /* wall clock; not later than the first backup_produce() */
+    bool skips_down_nodes;       /* else a member that is down makes the backup fail */
+};
+
+enum backup_state { BACKUP_IS_RUNNING, BACKUP_HAS_FAILED, BACKUP_IS_WHOLE };
+
+/* NULL: the passphrase file cannot be used, and `fault` says why. */
+struct backup *backup_new(struct admin_env *env, const struct backup_options *o, struct file_fault *fault);
+/* Appends the entries that have come. While the backup runs, call it again after *wait_ms. */
+enum backup_state backup_produce(struct backup *b, struct text *out, uint32_t *wait_ms);
 void backup_free(struct backup *b); /* NULL is fine */
 
 #endif

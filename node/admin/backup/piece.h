@@ -23,6 +23,7 @@ enum piece_step {
                     left */
     PIECE_REQUESTS,
     PIECE_SESSIONS,
+    PIECE_MIRROR, /* of a partition: its copies for the member that the cursor's session names */
     PIECE_STEPS
 };
 /* A node of 0.2.0 without HTTP has no shared tables, and makes no backup when it is told this. */

@@ -168,6 +168,7 @@ static enum piece_result node_serve(struct serving *s)
     case PIECE_SESSIONS:
         return node_scan(s, SCAN_SESSIONS);
     case PIECE_READY:
+    case PIECE_MIRROR:
     case PIECE_STEPS:
         break;
     }
@@ -224,7 +225,7 @@ static enum piece_result partition_serve(struct serving *s)
         return s->result;
     struct store *file = ops->file_begin(ops->ctx);
     if (file && ops->rows_begin(&rows, file, s->request.partition) == OK) {
-        s->result = scan_run(s, rows, SCAN_SESSIONS);
+        s->result = scan_run(s, rows, s->request.step == PIECE_MIRROR ? SCAN_MIRROR : SCAN_SESSIONS);
         ops->rows_end(rows);
     } else {
         s->result = say(s, PIECE_WAIT, "its rows cannot be read");

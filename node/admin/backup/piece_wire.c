@@ -47,7 +47,7 @@ void piece_answer_put(struct text *out, const struct piece_answer *a)
 
 bool piece_request_read(struct piece_request *out, struct bytes b)
 {
-    enum { PARTITION_KEY_MAX = 24 }; /* the longest key that a scan of a partition meets */
+    enum { PARTITION_KEY_MAX = 40 }; /* the longest key that a scan of a partition meets */
     struct cursor in = cursor_of(b);
     struct bytes head;
     if (!head_take(&in, 3, &head, &out->cursor) || cursor_left(&in))

@@ -5,6 +5,7 @@
 #include "node/core/partition/blobs.h"
 #include "node/admin/kit/account_table.h"
 #include "node/admin/rules/export_secrets.h"
+#include "node/core/partition/mirror/piece.h"
 #include "node/core/retain/state.h"
 #include "node/core/session/queue_chunk.h"
 #include "node/core/session/queue_state.h"
@@ -106,6 +107,29 @@ static bool request_add(struct scan *s, const struct store_walk *w)
     if (be64_get(key + 9) <= s->stamp)
         entry_add(s, DUMP_REQUEST, bytes_of(key, sizeof key), w->value);
     return true;
+}
+
+/* A copy in a mirror has the times of its owner. */
+static bool mirrored_add(struct scan *s, const struct store_walk *w)
+{
+    if (w->value.n < SHIFT_N)
+        return false;
+    const struct store_walk original = {.key = behind_prefix(w),
+                                        .value = bytes_of(w->value.p + SHIFT_N, w->value.n - SHIFT_N)};
+    struct scan of_owner = *s;
+    of_owner.ahead_ms -= be64_get(w->value.p);
+    of_owner.stamp = UINT64_MAX;
+    return w->table == STORE_DELAYED ? delayed_add(&of_owner, &original) : request_add(&of_owner, &original);
+}
+
+static bool mirror_copies_scan(struct scan *s)
+{
+    struct copy_key room;
+    const struct bytes owner = copy_key(&room, owner_of_member(s->at->session), nothing);
+    if (s->at->table != STORE_REQUESTS && table_scan(s, STORE_DELAYED, owner, mirrored_add))
+        return true;
+    s->at->table = STORE_REQUESTS;
+    return table_scan(s, STORE_REQUESTS, owner, mirrored_add);
 }
 
 /* ---- users, rules and their like ---- */
@@ -282,6 +306,8 @@ bool scan_piece(struct scan *s, unsigned subject)
         return table_scan(s, STORE_REQUESTS, nothing, request_add);
     case SCAN_SESSIONS:
         return sessions_scan(s);
+    case SCAN_MIRROR:
+        return mirror_copies_scan(s);
     case SCAN_RETAINED:
         return table_scan(s, STORE_RETAINED, nothing, retained_add);
     case SCAN_DEVICES:

@@ -14,6 +14,7 @@ enum scan_subject {
     SCAN_DELAYED,
     SCAN_REQUESTS,
     SCAN_SESSIONS,
+    SCAN_MIRROR, /* the delayed messages and requests that a partition keeps for a member */
     SCAN_RETAINED,
     SCAN_DEVICES,
     SCAN_ACCOUNTS, /* plus an enum account_kind */
@@ -23,7 +24,7 @@ enum { SCAN_PIECE_BYTES = 256 << 10 };
 
 /* The end of the last piece. Begins as zeros. A position in a partition is valid in each of its copies. */
 struct scan_position {
-    uint64_t session;   /* the number of the last one that was begun */
+    uint64_t session;   /* the number of the last one that was begun; with SCAN_MIRROR: the member */
     uint64_t queue_end; /* later chunks of its queue were written after its state was read */
     uint8_t table;      /* STORE_SUBS or STORE_QUEUE while that session is unfinished */
     uint16_t key_n;

@@ -354,10 +354,38 @@ static void import(struct call *c)
         c->produce = import_produce;
 }
 
+/* ---- backup --------------------------------------------------------------------------------------- */
+
+static bool stream_produce(struct call *c)
+{
+    const enum backup_state state = backup_produce(c->backup, &c->out, &c->wait_ms);
+    c->status = state != BACKUP_IS_WHOLE; /* a backup that its reader abandons has failed too */
+    return state == BACKUP_IS_RUNNING;
+}
+
+static void backup_stream(struct call *c)
+{
+    struct file_fault fault = {""};
+    const bool skips = call_has(c, BACKUP_SKIP_WORD);
+    if (strcmp(c->args[0], BACKUP_STREAM_WORD) != 0) {
+        call_fail(c, "Type this in a shell: covey ctl backup <file>");
+        return;
+    }
+    const struct backup_options options = {c->args_n - skips > 1 ? c->args[1] : NULL, wall_ms(), skips};
+    c->backup = backup_new(c->env, &options, &fault);
+    if (!c->backup) {
+        text_escaped(&c->out, bytes_str(fault.text), "");
+        call_fail(c, ".");
+        return;
+    }
+    c->produce = stream_produce;
+    c->may_stall = true;
+}
+
 const struct command commands_transfer[] = {
-    {"backup", NULL, "<file> [<passphrase file>]",
-     "Back up the node or the whole cluster, with its sessions, to a new file; - is standard output", 1, 2,
-     COMMAND_CHANGES, backup_start},
+    {"backup", NULL, "<file> [<passphrase file>] [" BACKUP_SKIP_WORD "]",
+     "Back up the node or the whole cluster, with its sessions, to a new file; - is standard output", 1, 3,
+     COMMAND_CHANGES, backup_stream},
     {"export", NULL, "<file> [<passphrase file>]",
      "Export retained and delayed messages, bans, users, API keys and rules to a new file", 1, 2,
      COMMAND_CHANGES, export},

@@ -184,6 +184,14 @@ enum err dump_next(struct dump_reader *r, enum dump_type *type, struct bytes *ou
     return OK;
 }
 
+bool dump_has_end(int fd, uint64_t bytes)
+{
+    enum { END_N = ENTRY_HEAD_N + 8 + HASH_N };
+    uint8_t head[ENTRY_HEAD_N];
+    return bytes >= HEAD_N + END_N && pread(fd, head, sizeof head, (off_t)(bytes - END_N)) == sizeof head &&
+           head[0] == DUMP_END && be32_get(head + 1) == 8;
+}
+
 void dump_close(struct dump_reader *r)
 {
     if (r->file)

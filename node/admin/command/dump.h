@@ -19,7 +19,8 @@
  *
  * An export has version 1. A backup has version 2, times of the machine's clock, and these types too:
  *
- *     ORIGIN        be64 time of its start | be32 number of nodes | name of the cluster or only node
+ *     ORIGIN        be64 time of its start | be32 number of nodes | name of the cluster or only node |
+ *                   what it lacks, if anything (node/admin/backup/origin.h)
  *     SESSION       the record in STORE_SESSIONS; its rows follow, in the order of the next three types
  *     SUBSCRIPTION  the rest of its key in STORE_SUBS | the record
  *     QUEUE_STATE   the record in STORE_STATE (node/core/session/queue_disk.h)
@@ -112,6 +113,8 @@ MUST_USE enum err dump_open(struct dump_reader *r, FILE *file, uint64_t bytes);
 /* The next entry, a view until the next call. ERR_NOTFOUND: that was all, and it is whole. ERR_CORRUPT:
  * damaged; ERR_NOMEM. */
 MUST_USE enum err dump_next(struct dump_reader *r, enum dump_type *type, struct bytes *out);
+/* Whether a file of so many bytes ends as a finished dump does. Reads only that end. */
+bool dump_has_end(int fd, uint64_t bytes);
 void dump_close(struct dump_reader *r);
 
 #endif

@@ -5,10 +5,10 @@
 #include "node/app/cli/cli_command.h"
 
 #include "node/admin/backup/backup.h"
+#include "node/admin/backup/backup_writer.h"
 #include "node/app/cli/ctl.h"
 #include "node/app/cli/ctl_rows.h"
 #include "node/app/cli/progress.h"
-#include "node/file/file_replace.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -23,21 +23,19 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-enum { FLUSH_BYTES = 1 << 20, NICENESS = 10, SLICE_NS = 20 * 1000 * 1000 };
+enum { NICENESS = 10, SLICE_NS = 20 * 1000 * 1000 };
 
 /* The name of the file while it is written; empty for a pipe. The signal handler reads it. */
 static char partial[PATH_MAX];
 
 struct run {
-    const char *path;
-    bool is_quiet;
+    struct backup_writer writer;
+    const char *path, *passphrase_file;
+    bool is_quiet, skips_down_nodes;
     FILE *answer;
-    struct dump_writer out;
-    struct transfer_counts counts;
     struct progress progress;
     uint8_t *entry;
     size_t entry_size;
-    uint64_t bytes, flushed;
     char doing[200];
 };
 
@@ -110,30 +108,8 @@ static bool output_begin(struct run *r)
         fclose(file);
         return fail(r, "", bytes_str("it is not written to a terminal; name a file, or use a pipe"));
     }
-    dump_begin(&r->out, file, DUMP_BACKUP);
+    dump_begin(&r->writer.out, file, DUMP_BACKUP);
     return true;
-}
-
-/* Pages that pile up until the last sync would delay the commits of a node on the same disk. */
-static void output_flush(struct run *r)
-{
-    if (r->bytes - r->flushed < FLUSH_BYTES || fflush(r->out.file) != 0)
-        return;
-    sync_file_range(fileno(r->out.file), 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE);
-    posix_fadvise(fileno(r->out.file), 0, (off_t)r->flushed, POSIX_FADV_DONTNEED);
-    r->flushed = r->bytes;
-}
-
-static bool output_finish(struct run *r)
-{
-    if (ferror(r->out.file) || dump_finish(&r->out) != OK)
-        return file_fail(r);
-    if (!partial[0])
-        return true;
-    int rc = renameat2(AT_FDCWD, partial, AT_FDCWD, r->path, RENAME_NOREPLACE);
-    if (rc != 0 && errno == EINVAL) /* the file system lacks the flag */
-        rc = rename(partial, r->path);
-    return (rc == 0 && file_folder_sync(r->path)) || file_fail(r);
 }
 
 /* ---- the node's answer ---- */
@@ -153,22 +129,20 @@ static bool entry_read(struct run *r, uint8_t *type, struct bytes *entry)
 
 static bool entry_write(struct run *r, uint8_t type, struct bytes entry)
 {
-    if (type >= DUMP_TYPES || !transfer_check((enum dump_type)type, entry, &r->counts))
+    const enum err e = backup_writer_put(&r->writer, type, entry);
+    if (e == ERR_CORRUPT)
         return fail(r, r->doing, bytes_str("a record is malformed"));
-    dump_put(&r->out, (enum dump_type)type, entry, bytes_of(NULL, 0));
-    r->bytes += DUMP_ENTRY_HEAD_N + entry.n;
-    output_flush(r);
-    return (r->out.failed == OK && !ferror(r->out.file)) || file_fail(r);
+    return e == OK || file_fail(r);
 }
 
 static bool whole_report(struct run *r, struct bytes warnings)
 {
-    if (!output_finish(r))
-        return false;
+    if (!backup_writer_finish(&r->writer, partial, r->path))
+        return file_fail(r);
     progress_end(&r->progress);
     if (r->is_quiet)
         return true;
-    progress_summary(partial[0] ? stdout : stderr, "Backed up", r->bytes, &r->counts);
+    progress_summary(partial[0] ? stdout : stderr, "Backed up", r->writer.bytes, &r->writer.counts);
     fflush(stdout);
     fwrite(warnings.p, 1, warnings.n, stderr);
     return true;
@@ -186,7 +160,7 @@ static bool entries_copy(struct run *r)
             snprintf(r->doing, sizeof r->doing, "%.*s", (int)entry.n, entry.p);
         else if (!entry_write(r, type, entry))
             return false;
-        progress_show(&r->progress, r->bytes, &r->counts, r->doing);
+        progress_show(&r->progress, r->writer.bytes, &r->writer.counts, r->doing);
     }
     return fail(r, "", bytes_str("the node broke off its answer"));
 }
@@ -204,14 +178,18 @@ static bool status_read(struct run *r)
     return false;
 }
 
-static bool node_ask(struct run *r, const struct config *conf, const char *passphrase_file)
+static bool node_ask(struct run *r, const struct config *conf)
 {
     char absolute[PATH_MAX];
-    const char *const words[] = {"backup", BACKUP_STREAM_WORD, absolute};
-    if (passphrase_file && !realpath(passphrase_file, absolute))
-        return fail(r, passphrase_file, bytes_str(strerror(errno)));
-    const enum err e =
-        ctl_open(conf->node.ctl_socket, words, passphrase_file ? 3 : 2, CTL_SILENCE_MAX_MS, &r->answer);
+    const char *words[4] = {"backup", BACKUP_STREAM_WORD};
+    size_t n = 2;
+    if (r->passphrase_file && !realpath(r->passphrase_file, absolute))
+        return fail(r, r->passphrase_file, bytes_str(strerror(errno)));
+    if (r->passphrase_file)
+        words[n++] = absolute;
+    if (r->skips_down_nodes)
+        words[n++] = BACKUP_SKIP_WORD;
+    const enum err e = ctl_open(conf->node.ctl_socket, words, n, CTL_SILENCE_MAX_MS, &r->answer);
     if (e != OK)
         cli_ctl_fail(conf, e);
     return e == OK && status_read(r);
@@ -235,30 +213,41 @@ static void priority_lower(void)
         syscall(SYS_sched_setattr, 0, &attr, 0);
 }
 
-static int backup_run(const struct config *conf, const char *path, const char *passphrase_file, bool is_quiet)
+static int backup_run(struct run *r, const struct config *conf)
 {
-    struct run r = {.path = path, .is_quiet = is_quiet};
     CHECK(sodium_init() >= 0);
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN);
-    progress_init(&r.progress);
+    progress_init(&r->progress);
     priority_lower();
-    const bool is_whole = output_begin(&r) && node_ask(&r, conf, passphrase_file) && entries_copy(&r);
-    dump_abandon(&r.out);
+    const bool is_whole = output_begin(r) && node_ask(r, conf) && entries_copy(r);
+    dump_abandon(&r->writer.out);
     if (!is_whole && partial[0])
         unlink(partial);
-    if (r.answer)
-        fclose(r.answer);
-    free(r.entry);
+    if (r->answer)
+        fclose(r->answer);
+    free(r->entry);
     return !is_whole;
 }
 
-int cli_backup(const struct config *conf, const char *path, const char *passphrase_file)
+int cli_backup(const struct config *conf, const char *const *args, size_t n)
 {
-    return backup_run(conf, path, passphrase_file, false);
+    struct run r = {0};
+    size_t files_n = 0;
+    for (size_t i = 0; i < n; i++) {
+        if (strcmp(args[i], BACKUP_SKIP_WORD) == 0)
+            r.skips_down_nodes = true;
+        else
+            *(files_n++ ? &r.passphrase_file : &r.path) = args[i];
+    }
+    if (r.path && files_n <= 2)
+        return backup_run(&r, conf);
+    fputs("Usage: covey ctl backup <file> [<passphrase file>] [" BACKUP_SKIP_WORD "]\n", stderr);
+    return 1;
 }
 
 int cli_backup_sessions(const struct config *conf, const char *path)
 {
-    return backup_run(conf, path, NULL, true);
+    struct run r = {.path = path, .is_quiet = true};
+    return backup_run(&r, conf);
 }

@@ -65,8 +65,8 @@ MUST_USE enum err cli_ctl_text(const struct config *conf, const char *const *wor
                                int *status);
 /* cli_join.c */
 int cli_join(const struct config *conf, const char *address);
-/* cli_backup.c; passphrase_file may be NULL */
-int cli_backup(const struct config *conf, const char *path, const char *passphrase_file);
+/* cli_backup.c; args: the words behind "backup" */
+int cli_backup(const struct config *conf, const char *const *args, size_t n);
 /* A backup of which only the sessions will be used: it reports nothing but a failure. */
 int cli_backup_sessions(const struct config *conf, const char *path);
 /* cli_restore.c */

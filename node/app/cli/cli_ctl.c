@@ -145,7 +145,7 @@ static int words_run(const struct config *conf, const char *const *words, size_t
     int status = 1;
     if (strcmp(words[0], "backup") == 0 && !command_is_misused(words, (uint32_t)n) &&
         !command_asks_for_help(words, (uint32_t)n))
-        return cli_backup(conf, words[1], n > 2 ? words[2] : NULL);
+        return cli_backup(conf, words + 1, n - 1);
     if (cli_listing_run(conf, words, n, &status))
         return status;
     if (is_join(words, n))

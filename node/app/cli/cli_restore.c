@@ -3,6 +3,7 @@
  * and moves it into the data directory when the whole file has proved sound. */
 #include "node/app/cli/cli_command.h"
 
+#include "node/admin/backup/origin.h"
 #include "node/admin/backup/restore.h"
 #include "node/app/cli/progress.h"
 #include "node/app/config/folder.h"
@@ -26,6 +27,7 @@ struct run {
     struct restore restore;
     struct progress progress;
     struct text origin; /* a line about it; empty for an export */
+    struct text notes;  /* for standard error */
 };
 
 static bool fail(const char *subject, const char *why)
@@ -61,13 +63,16 @@ static bool input_open(struct run *r, const struct cli *cli)
 static void origin_note(struct run *r, struct bytes entry)
 {
     char time[TEXT_TIME_N];
-    const uint32_t nodes = be32_get(entry.p + 8);
-    r->origin.n = 0;
-    text_add(&r->origin, nodes > 1 ? "Backup of the cluster " : "Backup of the node ");
-    text_escaped(&r->origin, bytes_of(entry.p + 12, entry.n - 12), "");
-    if (nodes > 1)
-        text_printf(&r->origin, " with %u nodes", nodes);
-    text_printf(&r->origin, ", begun at %s\n", text_time(time, be64_get(entry.p)));
+    struct backup_origin o;
+    CHECK(backup_origin_read(&o, entry));
+    r->origin.n = r->notes.n = 0;
+    backup_lacks_put(&r->notes, o.lacks);
+    json_decref(o.lacks);
+    text_add(&r->origin, o.nodes_n > 1 ? "Backup of the cluster " : "Backup of the node ");
+    text_escaped(&r->origin, o.name, "");
+    if (o.nodes_n > 1)
+        text_printf(&r->origin, " with %u nodes", o.nodes_n);
+    text_printf(&r->origin, ", begun at %s\n", text_time(time, o.started_ms));
 }
 
 /* is_at_end: all entries were sound, and the checksum was compared. */
@@ -117,6 +122,9 @@ static void report(const struct run *r, const char *verb)
     if (lacking.n)
         fwrite(lacking.p, 1, lacking.n, stdout);
     text_fini(&lacking);
+    fflush(stdout);
+    if (r->notes.n)
+        fwrite(r->notes.p, 1, r->notes.n, stderr);
 }
 
 static void run_fini(struct run *r)
@@ -125,6 +133,7 @@ static void run_fini(struct run *r)
     restore_fini(&r->restore);
     export_secrets_fini(&r->secrets);
     text_fini(&r->origin);
+    text_fini(&r->notes);
 }
 
 int cli_verify_backup(const struct cli *cli)

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_ADMIN_BACKUP_BACKUP_WRITER_H
+#define COVEY_ADMIN_BACKUP_BACKUP_WRITER_H
+
+/* Writes the entries of a backup to a file or pipe, and checks each as a restore would. It waits for the
+ * disk, so the admin thread does not use it. */
+
+#include "node/admin/command/transfer.h"
+
+/* Begins as zeros, and with dump_begin() of `out`. dump_abandon() of `out` ends it in any case. */
+struct backup_writer {
+    struct dump_writer out;
+    struct transfer_counts counts;
+    uint64_t bytes, flushed;
+};
+
+/* ERR_CORRUPT: the entry is malformed. ERR_IO, with errno. */
+MUST_USE enum err backup_writer_put(struct backup_writer *w, uint8_t type, struct bytes entry);
+/* Ends the file and syncs it. Unless `partial` is empty, renames it from there to `path`, which must not
+ * exist. False: errno says why, and `path` was not made. */
+bool backup_writer_finish(struct backup_writer *w, const char *partial, const char *path);
+
+#endif
