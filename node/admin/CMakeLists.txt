@@ -35,6 +35,7 @@ covey_library(NAME node_admin SOURCES
   backup/backup.c
   backup/backup_writer.c
   backup/check.c
+  backup/expiry.c
   backup/origin.c
   backup/other_files.c
   backup/piece_serve.c

@@ -19,6 +19,10 @@ static bool session_check(struct backup_tally *t, struct bytes entry)
         return false;
     const bool has_id = r.client_id.n && r.client_id.n <= UINT16_MAX;
     t->backlogs += bytes_starts(r.client_id, bytes_str(BACKLOG_ID_PREFIX));
+    /* As at a node's start: the time of a session without a stamp does not count. */
+    t->is_expired = r.stamp && r.offline_since_ms && r.expiry_s != SECONDS_FOREVER &&
+                    t->now_ms >= r.offline_since_ms + (uint64_t)r.expiry_s * 1000;
+    t->expired.sessions += t->is_expired;
     record_session_fini(&r);
     t->low = t->end = t->queued = t->queued_bytes = t->states_n = 0;
     t->is_in_session = true;
@@ -53,7 +57,9 @@ static bool message_count(struct backup_tally *t, const struct chunk_entry *e)
     const uint8_t state = is_new && e->seq - t->low < t->states_n ? t->states[e->seq - t->low] : SLOT_READY;
     t->end = e->seq >= t->end ? e->seq + 1 : t->end;
     t->messages += is_new && state < SLOT_RELEASED;
+    t->expired.their_messages += t->is_expired && is_new && state < SLOT_RELEASED;
     if (is_new && state == SLOT_READY) {
+        t->expired.queued += !t->is_expired && msg_is_expired(e->msg, t->now_ms);
         t->queued++;
         t->queued_bytes += msg_size(e->msg);
     }
@@ -81,12 +87,21 @@ static bool request_check(struct bytes entry)
            request_read(&r, behind(entry, REQUEST_KEY_N));
 }
 
+static void retained_count(struct backup_tally *t, struct bytes record)
+{
+    uint64_t expires_ms;
+    t->expired.retained += msg_record_expiry(record, &expires_ms) && t->now_ms >= expires_ms;
+}
+
 bool backup_check(struct backup_tally *t, enum dump_type type, struct bytes entry)
 {
     t->is_in_session &= dump_is_of_session(type);
     switch ((int)type) {
     case DUMP_ORIGIN:
         return entry.n >= 8 + 4;
+    case DUMP_RETAINED:
+        retained_count(t, entry);
+        return true;
     case DUMP_SESSION:
         return session_check(t, entry);
     case DUMP_SUBSCRIPTION:

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/backup/restore.h"
 
+#include "node/admin/backup/expiry.h"
 #include "node/core/access/bans_change.h"
 #include "node/core/retain/retained_meta.h"
 #include "node/core/retain/state.h"
@@ -126,11 +127,16 @@ enum err restore_put(struct restore *r, enum dump_type type, struct bytes entry)
     struct text opened = {0};
     if (!dump_is_of_session(type))
         session_end(r);
+    r->counts.tally.now_ms = r->now_ms - r->paused_ms;
     if (!transfer_check(type, entry, &r->counts))
         return ERR_CORRUPT;
+    if (type == DUMP_ORIGIN && r->pauses_expiry && be64_get(entry.p) < r->now_ms)
+        r->paused_ms = r->now_ms - be64_get(entry.p);
     enum err e = OK;
     if (r->secrets && transfer_has_secrets(type)) {
         e = transfer_secrets_open(r->secrets, type, entry, NULL, &opened) ? OK : ERR_DENIED;
+        entry = bytes_of(opened.p, opened.n);
+    } else if (r->paused_ms && expiry_postpone(type, entry, r->paused_ms, &opened)) {
         entry = bytes_of(opened.p, opened.n);
     }
     if (e == OK)

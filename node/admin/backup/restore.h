@@ -10,12 +10,14 @@
 #include "node/admin/rules/export_secrets.h"
 #include "storage/store.h"
 
-/* Begins as zeros but for the first four. */
+/* Begins as zeros but for the first five. */
 struct restore {
     struct store *store;            /* NULL: the entries are only checked */
     struct export_secrets *secrets; /* NULL, without a store only: sealed passwords are not opened */
     uint64_t now_ms;                /* wall clock */
     uint64_t sessions_before;       /* the highest number of a session in a store that is not empty */
+    bool pauses_expiry;             /* the time since the backup does not count */
+    uint64_t paused_ms;             /* that time */
     struct transfer_counts counts;
     struct store_batch batch;
     uint64_t session;  /* the number of the last one */

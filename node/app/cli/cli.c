@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { WAIT_DEFAULT_S = 15, WAIT_MAX_S = 86400, TYPOS_MAX = 2 };
+enum { WAIT_DEFAULT_S = 15, WAIT_MAX_S = 86400, TYPOS_MAX = 2, OPTION_PAUSE_EXPIRY = 256 };
 
 /* Words of other brokers' command lines that have no meaning here, and what to do instead. */
 #define NO_SHELL "there is no Erlang shell; \"covey ctl help\" lists what a node can be asked"
@@ -57,6 +57,11 @@ static const struct argp_option options_wait[] = {
     {"wait", 'w', "SECONDS", 0, "How long to wait until the node answers (default 15)", 0},
     {0},
 };
+static const struct argp_option options_expiry[] = {
+    {"config", 'c', "FILE", 0, "Configuration file (else $COVEY_CONFIG, else /etc/covey/covey.yaml)", 0},
+    {"pause-expiry", OPTION_PAUSE_EXPIRY, NULL, 0, "Sessions and messages do not age since the backup", 0},
+    {0},
+};
 
 int cli_version(const struct cli *cli)
 {
@@ -100,6 +105,9 @@ static error_t on_command(int key, char *arg, struct argp_state *state)
             argp_error(state, "\"%s\" is not a number of seconds from 1 to %d", arg, WAIT_MAX_S);
         else
             p->cli->wait_s = (unsigned long)seconds;
+        return 0;
+    case OPTION_PAUSE_EXPIRY:
+        p->cli->pauses_expiry = true;
         return 0;
     case ARGP_KEY_ARGS:
         p->cli->args = (const char *const *)state->argv + state->next;
@@ -153,7 +161,9 @@ static int command_run(struct parse *p, int argc, char **argv)
     fprintf(f, "covey %s: %s\v%s", c->name, c->meaning, c->help);
     fclose(f);
     struct argp argp = {
-        .options = c->flags & CLI_WAIT ? options_wait : options_plain,
+        .options = c->flags & CLI_WAIT     ? options_wait
+                   : c->flags & CLI_EXPIRY ? options_expiry
+                                           : options_plain,
         .parser = on_command,
         .args_doc = c->args,
         .doc = doc,

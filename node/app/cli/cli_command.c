@@ -116,10 +116,12 @@ const struct cli_command cli_commands[] = {
      "stopped, and its data directory must have no store. A damaged or cut file changes nothing. For a "
      "cluster, "
      "restore on one node only, start that node, and then start the others with empty data "
-     "directories.\n\nExamples:\n"
+     "directories.\n\nIt says which sessions and messages have expired since the backup. With "
+     "--pause-expiry, that time does not count.\n\nExamples:\n"
      "  covey restore /var/backups/covey.backup\n"
+     "  covey restore --pause-expiry last-night.backup\n"
      "  zstd -dc covey.backup.zst | covey restore - /etc/covey/passphrase",
-     2, 0, cli_restore},
+     2, CLI_EXPIRY, cli_restore},
     {"verify-backup", NULL, "FILE [PASSPHRASE-FILE]", "check a backup, change nothing",
      "Reads the whole file, checks each record and the checksum, and says what the file contains; - is "
      "standard "

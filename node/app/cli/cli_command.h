@@ -13,6 +13,7 @@ struct cli {
     cli_node_fn *node_run;
     const char *config_file; /* of --config; NULL: look it up */
     unsigned long wait_s;    /* of --wait */
+    bool pauses_expiry;      /* --pause-expiry */
     const char *const *args;
     size_t args_n;
 };
@@ -28,8 +29,9 @@ struct cli_command {
     int (*run)(const struct cli *cli);
 };
 
-/* CLI_WORDS: everything behind the command is its own, options too. CLI_WAIT: has --wait. */
-enum { CLI_WORDS = 1, CLI_WAIT = 2 };
+/* CLI_WORDS: everything behind the command is its own, options too. CLI_WAIT: has --wait. CLI_EXPIRY: has
+ * --pause-expiry. */
+enum { CLI_WORDS = 1, CLI_WAIT = 2, CLI_EXPIRY = 4 };
 
 extern const struct cli_command cli_commands[];
 extern const size_t cli_commands_n;

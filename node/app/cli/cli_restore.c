@@ -57,6 +57,9 @@ static bool input_open(struct run *r, const struct cli *cli)
     const enum err e = dump_open(&r->in, file, has_size ? (uint64_t)st.st_size : UINT64_MAX);
     if (e == ERR_VERSION)
         return fail(r->name, "it was written by a version of Covey that this one does not read");
+    if (e == OK && cli->pauses_expiry && r->in.version != DUMP_BACKUP)
+        return fail(r->name, "--pause-expiry needs a backup: an export does not say when it was made");
+    r->restore.pauses_expiry = cli->pauses_expiry;
     return e == OK || fail(r->name, e == ERR_IO ? strerror(errno) : "this is no backup or export of Covey");
 }
 
@@ -112,8 +115,25 @@ static bool entries_take(struct run *r)
     return e == OK || read_fail(r, e, type == DUMP_END);
 }
 
-static void report(const struct run *r, const char *verb)
+static void expired_note(struct run *r)
 {
+    const struct backup_expired *x = &r->restore.counts.tally.expired;
+    if (!x->sessions && !x->queued && !x->retained)
+        return;
+    text_printf(
+        &r->notes,
+        "Expired: %llu sessions with %llu messages, %llu other queued messages, %llu retained messages. "
+        "The node drops them.\n",
+        (unsigned long long)x->sessions, (unsigned long long)x->their_messages, (unsigned long long)x->queued,
+        (unsigned long long)x->retained);
+    if (r->origin.n && !r->restore.pauses_expiry)
+        text_add(&r->notes, "To leave out the time since the backup, restore it into an empty data directory "
+                            "with --pause-expiry.\n");
+}
+
+static void report(struct run *r, const char *verb)
+{
+    expired_note(r);
     if (r->origin.n)
         fwrite(r->origin.p, 1, r->origin.n, stdout);
     progress_summary(stdout, verb, r->in.taken, &r->restore.counts);
@@ -140,6 +160,7 @@ int cli_verify_backup(const struct cli *cli)
 {
     struct run r = {0};
     r.restore.secrets = cli->args_n > 1 ? &r.secrets : NULL;
+    r.restore.now_ms = wall_ms();
     const bool is_sound = input_open(&r, cli) && entries_take(&r);
     if (is_sound)
         report(&r, "Verified");
@@ -175,7 +196,8 @@ static bool store_build(struct run *r, const struct config *conf, const char *di
         .dir = dir, .sync = STORE_SYNC_OFF, .map_bytes_max = conf->storage.map_size};
     /* Without passwords, servers would refuse the waiting requests, and those would be dropped. */
     r->secrets.disables = true;
-    r->restore = (struct restore){.secrets = &r->secrets, .now_ms = wall_ms()};
+    r->restore.secrets = &r->secrets;
+    r->restore.now_ms = wall_ms();
     enum err e = store_open_lmdb(&r->restore.store, &sc);
     if (e != OK)
         return fail(dir, err_name(e));
