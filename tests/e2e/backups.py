@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 from store_pages import NO_ROOT, PAGE
 
 Tables = dict[str, dict[bytes, bytes]]
-END, RETAINED, ORIGIN, SESSION, SUBSCRIPTION, QUEUE_STATE, QUEUE_CHUNK = 0, 1, *range(12, 17)
+END, RETAINED, DELAYED, ORIGIN, SESSION, SUBSCRIPTION, QUEUE_STATE, QUEUE_CHUNK = 0, 1, 2, *range(12, 17)
 ROW_TABLES = {1: "sessions", 2: "subs", 3: "queue", 4: "state"}
 
 

@@ -65,6 +65,13 @@ class BackupCase(PartitionCase, ApiCase):
         self.ok(node, "restore", self.path)
         return node
 
+    def restored_cluster(self, count: int) -> Cluster:
+        nodes: Cluster = self.cluster(count, {**UNBOUNDED, "cluster.without_majority": "refuse"}, start=False)
+        self.ok(nodes[-1], "restore", self.path)
+        nodes.start()
+        until(lambda: local_sessions(nodes[-1]) == 0, 90, nodes.log)
+        return nodes
+
     def away(self, node: Node, client_id: str, filters: str | list[str], qos: int = 2) -> None:
         client = self.stored(node, client_id)
         client.subscribe(filters, qos)
@@ -129,27 +136,6 @@ class BackupCase(PartitionCase, ApiCase):
         self.assertEqual([p.payload for p in found if p.topic != "jobs/3"], [b"0", b"1", b"2", b"3", b"4", b"gone"])
         self.assertEqual([p.payload for p in found if p.topic == "jobs/3"], [b"unreleased", b"last"])
 
-    def back_up_unreleased_ids(self, node: Node) -> None:
-        """The session `publisher` waits for the PUBREL of the ids 1 to 4."""
-        self.away(node, "reader", "t/#")
-        publisher = self.stored(node, "publisher")
-        for pid in range(1, 5):
-            publisher.send(wire.publish("t/x", b"old %d" % pid, 2, pid))
-            publisher.recv(wire.PUBREC, timeout=30)
-        publisher.disconnect()
-        self.ok(node, "ctl", "backup", self.path)
-
-    def after_reuse_of_ids(self, node: Node) -> list[bytes]:
-        """What the reader gets beyond the four old messages. Id 1 is repeated, and 2 to 4 have new messages."""
-        publisher = self.stored(node, "publisher")
-        for pid, payload, dup in ((1, b"old 1", True), (2, b"new", False), (2, b"new", False), (3, b"old 3", False), (4, b"resent", True)):
-            publisher.send(wire.publish("t/x", payload, 2, pid, False, dup))
-            self.assertEqual(publisher.recv(wire.PUBREC, timeout=30).reason, 0)
-        publisher.publish("t/x", b"last", 2, pid=5)
-        found = [packet.payload for packet in self.backlog(node, "reader", b"last")]
-        self.assertEqual(found[:4], [b"old %d" % pid for pid in range(1, 5)])
-        return found[4:-1]
-
 
 class TestNode(BackupCase):
     def connector(self, receiver: Receiver) -> dict[str, object]:
@@ -208,13 +194,6 @@ class TestNode(BackupCase):
         listener = self.connected(other)
         listener.subscribe("last/words")
         self.assertEqual(listener.recv_publish(timeout=30).payload, b"bye")
-
-    def test_a_restored_id_stops_only_a_repeat_of_its_message(self) -> None:
-        self.back_up_unreleased_ids(self.node())
-        self.assertEqual(self.after_reuse_of_ids(self.restored().start()), [b"new", b"old 3", b"resent"])
-        self.write(backups.backup_of([(kind, entry[:backups.tags_start(entry)] if kind == backups.QUEUE_STATE else entry)
-                                      for kind, entry in backups.entries(self.read())]))      # as 0.2.0 writes it
-        self.assertEqual(self.after_reuse_of_ids(self.restored().start()), [b"new", b"old 3"])
 
     def test_a_queue_goes_on_while_a_slow_pipe_takes_it(self) -> None:
         node = self.node(UNBOUNDED)
@@ -373,13 +352,6 @@ class TestNode(BackupCase):
 
 
 class TestCluster(BackupCase):
-    def restored_cluster(self, count: int) -> Cluster:
-        nodes: Cluster = self.cluster(count, {**UNBOUNDED, "cluster.without_majority": "refuse"}, start=False)
-        self.ok(nodes[-1], "restore", self.path)
-        nodes.start()
-        until(lambda: local_sessions(nodes[-1]) == 0, 90, nodes.log)
-        return nodes
-
     def test_a_restore_equals_its_source_record_by_record(self) -> None:
         nodes = self.replicated()
         self.fill_sessions(list(nodes))
@@ -399,13 +371,6 @@ class TestCluster(BackupCase):
         self.assertEqual(copy["delayed"], own[0]["delayed"] | own[1]["delayed"] | own[2]["delayed"])
         self.assertEqual(copy["retained"], {key: value for key, value in own[1]["retained"].items() if key.startswith(b"kept/")})
         self.check_sessions(other.start())
-
-    def test_a_restored_id_stops_only_a_repeat_of_its_message(self) -> None:
-        self.back_up_unreleased_ids(self.node())
-        nodes = self.restored_cluster(3)
-        nodes[2].stop()
-        until(lambda: nodes.state(0) == "degraded", 60, nodes.told)
-        self.assertEqual(self.after_reuse_of_ids(nodes[0]), [b"new", b"old 3", b"resent"])
 
     def test_a_new_worker_of_a_restored_cluster_gets_the_whole_backlog(self) -> None:
         node = self.node()

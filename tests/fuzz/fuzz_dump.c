@@ -7,6 +7,7 @@
  *     B      a request for a piece, or its answer
  *     other  a type, and one entry of it follows */
 
+#include "node/admin/backup/origin.h"
 #include "node/admin/backup/piece.h"
 #include "node/admin/backup/restore.h"
 #include "proto/base/check.h"
@@ -35,6 +36,16 @@ static void file_restore(struct restore *restore, const uint8_t *data, size_t n)
     dump_close(&r);
 }
 
+static void origin_take(struct bytes entry)
+{
+    struct backup_origin o;
+    struct text lacks = {0};
+    CHECK(backup_origin_read(&o, entry));
+    backup_lacks_put(&lacks, o.lacks);
+    json_decref(o.lacks);
+    text_fini(&lacks);
+}
+
 /* A restore takes exactly the entries that a verification takes. */
 static void entries_restore(struct restore *restore, struct bytes entries)
 {
@@ -45,6 +56,8 @@ static void entries_restore(struct restore *restore, struct bytes entries)
     for (uint8_t type; e == OK && dump_entry_take(&c, &type, &entry);) {
         e = restore_put(restore, (enum dump_type)(type % DUMP_TYPES), entry);
         CHECK(e == restore_put(&verification, (enum dump_type)(type % DUMP_TYPES), entry));
+        if (e == OK && type % DUMP_TYPES == DUMP_ORIGIN)
+            origin_take(entry);
     }
     restore_fini(&verification);
     if (e != OK)
@@ -75,7 +88,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     if (n == 0)
         return 0;
     const struct bytes rest = bytes_of(data + 1, n - 1);
-    struct restore restore = {.store = store_new_mem(), .now_ms = 1};
+    struct restore restore = {.store = store_new_mem(), .now_ms = 1, .paused_ms = n % 2};
     if (data[0] == 'C')
         file_restore(&restore, data, n);
     else if (data[0] == 'E')
