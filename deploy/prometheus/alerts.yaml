@@ -41,6 +41,15 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "Commits of {{ $labels.instance }} take long: publishers wait for its disk"}
+      - alert: CoveyBackupTooOld
+        expr: covey_backup_age_seconds > (covey_backup_max_age_seconds > 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} knows of no recent backup: see covey ctl backups status"}
+      - alert: CoveyBackupFails
+        expr: increase(covey_backup_failures_total[2h]) > 0
+        labels: {severity: warning}
+        annotations: {summary: "A backup has failed on {{ $labels.instance }}: see covey ctl backups status"}
       - alert: CoveyWorkersLag
         expr: max by (instance) (covey_loop_lag_seconds) > 0.2
         for: 5m

@@ -26,22 +26,30 @@ covey_library(NAME node_admin SOURCES
   api/api_users.c
   api/api_watch.c
   api/api_why.c
+  api/download.c
   api/message.c
   api/subject.c
   api_call.c
   audit.c
   backlog/api_backlog.c
   backlog/backlogs.c
+  backup/api_backups.c
+  backup/archive.c
   backup/backup.c
+  backup/backup_dir.c
   backup/backup_writer.c
   backup/check.c
+  backup/command_backups.c
   backup/expiry.c
+  backup/job.c
   backup/origin.c
   backup/other_files.c
   backup/piece_serve.c
   backup/piece_wire.c
+  backup/plan.c
   backup/restore.c
   backup/scan.c
+  backup/schedule.c
   backup/shared.c
   bridges/bridges.c
   bridges/bridges_cluster.c

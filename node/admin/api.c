@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/api.h"
 
+#include "node/admin/api/download.h"
 #include "node/admin/api_parts.h"
 #include "node/admin/bridges/bridges_cluster.h"
 #include "node/admin/audit.h"
+#include "node/admin/backup/archive.h"
 #include "node/admin/backup/piece.h"
+#include "node/admin/backup/schedule.h"
 #include "node/admin/devices/device_import.h"
 #include "node/admin/everywhere.h"
 #include "node/admin/fan.h"
@@ -13,6 +16,7 @@
 #include "node/admin/kit/openapi.h"
 #include "node/admin/logins.h"
 #include "node/admin/replica/pending.h"
+#include "node/admin/routes.h"
 #include "node/admin/rules/rule_registry.h"
 #include "node/admin/serve.h"
 #include "node/admin/settings/drift.h"
@@ -95,7 +99,8 @@ static void request_end(struct request *r)
 static void request_answer(struct request *r, const json_t *missing)
 {
     struct api_call *c = r->call;
-    if (c->route->method != API_GET && !c->route->is_unaudited) {
+    const bool is_file = c->route->answer == API_FILE;
+    if ((c->route->method != API_GET || is_file) && !c->route->is_unaudited) {
         audit_log(c->env->conf.log, &c->who, c->route->method, r->path, c->status);
         timeline_add_call(c);
     }
@@ -106,7 +111,10 @@ static void request_answer(struct request *r, const json_t *missing)
         missing_put(req, missing, c->missing_why);
         evhttp_connection_set_closecb(evhttp_request_get_connection(req), NULL, NULL);
         r->req = NULL;
-        reply(req, c->status, c->answer);
+        if (is_file && c->status == 200)
+            download_begin(c, req);
+        else
+            reply(req, c->status, c->answer);
     }
     request_end(r);
 }
@@ -343,6 +351,7 @@ struct api *api_new(struct admin_env *env)
     env->api = a;
     list_init(&a->calls);
     list_init(&a->imports);
+    list_init(&a->downloads);
     a->offload = offload_new(env->base);
     a->trials = offload_new(env->base);
     env->accounts = a->accounts = accounts_new(env, a->offload);
@@ -358,6 +367,8 @@ struct api *api_new(struct admin_env *env)
     env->switches = a->switches = switch_table_new(env, a->offload);
     env->stored_settings = a->settings = setting_table_new(env, a->offload);
     a->drift = drift_new(a);
+    a->archive = archive_new(env);
+    a->schedule = schedule_new(a, &api_routes_backups[0]);
     accounts_watch(a->accounts, on_accounts, env->conf.rule_registry);
     static const struct timeval rates = {RATE_INTERVAL_S, 0};
     a->rates = event_new(env->base, -1, EV_PERSIST, on_rates, a);
@@ -390,11 +401,14 @@ void api_free(struct api *a)
     offload_free(a->import_thread);
     offload_free(a->offload); /* calls that wait for it go on */
     offload_free(a->trials);
+    archive_free(a->archive);
+    schedule_free(a->schedule);
     oidc_thread_free(a->oidc_thread);
     logins_free(a->logins); /* the same */
     a->logins = NULL;
     while (!list_is_empty(&a->calls))
         api_call_cut(container_of(a->calls.next, struct api_call, link));
+    downloads_end(a);
     replica_free(a->replica);
     peers_free(a->peers);
     monitor_free(a->monitor);

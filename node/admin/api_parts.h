@@ -32,6 +32,9 @@ struct api {
     struct guard guard;
     struct setting_table *settings;
     struct drift *drift;
+    struct archive *archive; /* of backups */
+    struct schedule *schedule;
+    struct list downloads;
     struct history *history;
     struct monitor *monitor;
     struct event *rates;             /* of rules */

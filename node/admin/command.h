@@ -170,6 +170,7 @@ extern const struct command commands_reload[];
 extern const struct command commands_settings[];
 extern const struct command commands_trace[];
 extern const struct command commands_transfer[];
+extern const struct command commands_backups[];
 extern const struct command commands_why[];
 extern const struct command commands_admins[];
 extern const struct command commands_rules[];

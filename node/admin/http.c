@@ -2,6 +2,7 @@
 #include "node/admin/http.h"
 
 #include "node/admin/api.h"
+#include "node/admin/api/download.h"
 #include "node/admin/front.h"
 #include "node/admin/kit/http_reply.h"
 #include "node/admin/kit/http_static.h"
@@ -181,7 +182,7 @@ static void conns_look(struct http *h)
     for (struct http_conn *c = h->conns; c < h->conns + CONNS_MAX; c++) {
         if (c->bev && is_done(c))
             conn_drop(h, c);
-        else if (c->bev && now >= c->until_ms)
+        else if (c->bev && now >= c->until_ms && !download_uses(h->api, c->bev))
             shutdown(bufferevent_getfd(c->bev), SHUT_RDWR);
     }
     if (h->is_full && h->conns_n < CONNS_MAX)

@@ -3,6 +3,7 @@
 
 #include "node/admin/api_parts.h"
 #include "node/admin/backlog/backlogs.h"
+#include "node/admin/backup/schedule.h"
 #include "node/admin/health/health.h"
 #include "node/admin/bridges/bridges.h"
 #include "node/admin/bridges/bridges_cluster.h"
@@ -239,6 +240,7 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     action_alarms_check(&env->alarms, env->conf.rule_registry, now_ms);
     bridges_alarms_check(&env->alarms, env->conf.bridges, now_ms);
     backlogs_alarms_check(env, now_ms);
+    schedule_tick(env->api->schedule, now_ms);
     alarms_end(&env->alarms, now_ms);
     tracing_tick(env);
     rule_registry_listeners_expire(env->conf.rule_registry);

@@ -136,6 +136,13 @@ class OneNode(AlertCase):
             node.configure({**node.settings, "overload_protection.enable": True, "overload_protection.max_memory": "1MB"})
             node.start()
 
+    def test_backups(self) -> None:
+        node = self.watched({"backup.max_age": "1d", "backup.dir": "/dev/null/backups"})
+        with self.raising([node], "CoveyBackupFails", "CoveyBackupTooOld"):
+            self.assertIn("The backup has failed: /dev/null/backups: Not a directory", node.cli("ctl", "backups", "create").stdout)
+            node.configure({**node.settings, "backup.max_age": "1s"})
+            node.ask("reload")
+
     def test_actions(self) -> None:
         server = Receiver(self)
         server.status = lambda body: 503

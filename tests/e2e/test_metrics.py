@@ -152,7 +152,7 @@ class Metrics(ClusterCase, ApiCase):
                                           "plugins.mosquitto": {"none": {"file": "/nowhere/none.so"}},
                                           "bridges": {"up": {"enable": False, "server": "127.0.0.1", "out": ["a"]}},
                                           **with_rule(self.http_port())}})
-        single = self.api_node({"shared_groups.g.max_attempts": 1}, change=False)
+        single = self.api_node({"shared_groups.g.max_attempts": 1, "backup.max_age": "1d"}, change=False)
         worker = self.connected(single, "worker", [(wire.SESSION_EXPIRY, 60)])
         worker.subscribe("$share/g/jobs", qos=1)
         self.connected(single).publish("jobs", b"", 1)
@@ -173,7 +173,7 @@ class Metrics(ClusterCase, ApiCase):
         port = self.http_port()
         nodes = self.cluster(2, each={0: {"dashboard.listeners.http.enable": True,
                                           "dashboard.listeners.http.bind": f"127.0.0.1:{port}",
-                                          **with_rule(self.http_port())}})
+                                          "backup.max_age": "1d", **with_rule(self.http_port())}})
         there = {name.split("{")[0] for name in self.scrape(port)} | {"covey_alarm"}
         self.assertEqual(self.scrape(port)["covey_cluster_nodes"], 2)
         with open(os.path.join(harness.ROOT, "deploy", "grafana", "covey.json"), encoding="utf-8") as file:

@@ -9,7 +9,8 @@ from tree import Tree
 TRANSLATIONS = "node/admin/dashboard/src/i18n/zh-said.json"
 SOURCES = re.compile(r"(node|proto/mqtt|proto/topic|cluster/core)/.*\.(c|h|y|re)$")
 # These files write for a terminal, the log, $SYS, Prometheus or another program. "Why" is translated by the codes of its findings.
-NOT_SHOWN = re.compile(r"node/(import|app|admin/(backup|command|metrics|dashboard))/|.*/command(_\w+)?\.c$"
+NOT_SHOWN = re.compile(r"node/(import|app|admin/(command|metrics|dashboard))/|.*/command(_\w+)?\.c$"
+                       r"|node/admin/backup/(backup|origin|piece_serve)\.c$"
                        r"|node/admin/(ctl_server|everywhere|first_user|health/alarm_help|http_health|http_metrics|kit/openapi|kit/http_static)\.c$"
                        r"|node/admin/(devices/device_command|rules/(export_secrets|metrics_rules)|why/why_(judge|findings|rules))\.c$"
                        r"|node/(watch/(trace|sys)\.[ch]|io/ws_upgrade\.c|rules/sql/(events|case)\.c)$")

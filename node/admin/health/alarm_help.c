@@ -31,6 +31,17 @@ const struct alarm_help alarm_helps[] = {
      "Compare fds with fds.max in `covey ctl vm`. Raise the limit (LimitNOFILE in the systemd unit) and "
      "restart the node, or add nodes."},
 
+    {"Backups", "backup_failed",
+     "This node's scheduled backup has failed, and there is no newer one. No older backup was deleted for "
+     "it.",
+     "Read the cause in the alarm. If the disk lacks space, free some, lower backup.keep, or move "
+     "backup.dir. "
+     "The nodes try again by themselves; `covey ctl backups create` tries now."},
+    {"Backups", "backup_old",
+     "The newest backup of the cluster is older than backup.max_age, or there is none.",
+     "Run `covey ctl backups status`, which shows the schedule and each node's last failure. Check that most "
+     "nodes run, and make a backup with `covey ctl backups create`."},
+
     {"Configuration and certificates", "configuration",
      "The last reload found an error. The previous configuration stays in force, but the node would not "
      "start again.",

@@ -16,17 +16,30 @@ static void owned_free(const void *data, size_t n, void *owned)
     free(owned);
 }
 
-void http_reply(struct evhttp_request *req, int status, const void *body, size_t n, void *owned)
+/* body_n NULL: there is no body. */
+static void reply_headers_put(struct evhttp_request *req, const uint64_t *body_n)
 {
     struct evkeyvalq *headers = evhttp_request_get_output_headers(req);
-    struct evbuffer *buf = evbuffer_new();
     char length[24];
-    CHECK(buf);
-    snprintf(length, sizeof length, "%zu", n);
     evhttp_add_header(headers, "X-Content-Type-Options", "nosniff");
     evhttp_add_header(headers, "Connection", "close");
-    if (body)
-        evhttp_add_header(headers, "Content-Length", length);
+    if (!body_n)
+        return;
+    snprintf(length, sizeof length, "%llu", (unsigned long long)*body_n);
+    evhttp_add_header(headers, "Content-Length", length);
+}
+
+void http_reply_begin(struct evhttp_request *req, uint64_t n)
+{
+    reply_headers_put(req, &n);
+    evhttp_send_reply_start(req, 200, NULL);
+}
+
+void http_reply(struct evhttp_request *req, int status, const void *body, size_t n, void *owned)
+{
+    struct evbuffer *buf = evbuffer_new();
+    CHECK(buf);
+    reply_headers_put(req, body ? &(uint64_t){n} : NULL);
     if (body && evhttp_request_get_command(req) != EVHTTP_REQ_HEAD)
         CHECK(evbuffer_add_reference(buf, body, n, owned ? owned_free : NULL, owned) == 0);
     else

@@ -159,6 +159,8 @@ static json_t *form_schema(json_t *schemas, enum api_answer form, const struct a
         return array_of(s ? reference(schemas, s) : typed("string"));
     case API_PAGE:
         return page_schema(schemas, s);
+    case API_FILE:
+        return json_pack("{ss ss}", "type", "string", "format", "binary");
     case API_NOTHING:
         break;
     }
@@ -237,9 +239,11 @@ static json_t *responses(json_t *schemas, const struct api_route *r)
         refusals_put(schemas, all, "401 UNAUTHORIZED, 403 FORBIDDEN");
     refusals_put(schemas, all, r->refusals);
     json_put(o, "description", json_of_str(schema ? "The answer" : "Done"));
-    if (schema)
+    if (r->answer == API_FILE)
+        json_put(o, "content", json_pack("{s{so}}", "application/octet-stream", "schema", schema));
+    else if (schema)
         json_put(o, "content", json_content(schema));
-    json_put(all, r->is_201 ? "201" : schema ? "200" : "204", o);
+    json_put(all, r->is_201 ? "201" : r->is_202 ? "202" : schema ? "200" : "204", o);
     if (r->also_202)
         json_put(all, "202", json_incref(o));
     return all;

@@ -45,6 +45,7 @@ enum api_answer {
     API_ONE,     /* an object of the shape */
     API_LIST,    /* an array of them */
     API_PAGE,    /* {"data": [...], "meta": {...}} */
+    API_FILE,    /* bytes, see api/download.h */
 };
 
 struct api_route {
@@ -63,6 +64,7 @@ struct api_route {
     enum api_answer answer;
     const struct api_shape *shape; /* of the answer */
     bool is_201;                   /* instead of 200: something was made */
+    bool is_202;                   /* instead of 200: something was begun */
     bool also_202;                 /* the same with status 202 */
     bool also_one;                 /* API_LIST: or one object, as the query asks */
     /* Or a file: CSV, a form with one file, or JSON together with a query. The call's body is then

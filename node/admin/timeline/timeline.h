@@ -50,7 +50,8 @@ bool timeline_takes_failed_login(struct timeline *t);
 
 /* ---- timeline_events.c: what is recorded ---- */
 
-/* A call of the HTTP API that is no GET, and has been answered. Of its body, only a name is recorded. */
+/* A call of the HTTP API that is a download or no GET, and has been answered. Of its body, only a name is
+ * recorded. */
 void timeline_add_call(const struct api_call *c);
 void timeline_add_alarm(struct timeline *t, const struct alarm *m);
 void timeline_add_reload(struct timeline *t, const struct admin_reload *r);

@@ -72,6 +72,8 @@ static const struct ctl_listing listings[] = {
            "topic metrics/messages.in.count metrics/messages.out.count metrics/messages.dropped.count "
            "create_time")},
     {ARRAY("trace", "list", "/trace", "name type status start_at end_at"), .flags = LISTING_ON_REQUEST},
+    {ARRAY("backups", "list", "/backups", "created_at node kind size name missing_nodes other_files"),
+     .flags = LISTING_ALWAYS},
     {ARRAY("config", "list", "/cluster_settings", "key value node status reason"), .flags = LISTING_ALWAYS},
     {ARRAY("config", "diff", "/configs/diff", "key groups"), .flags = LISTING_ON_REQUEST},
     {COMMAND("config", "get", "key node value from"), .flags = ONE},

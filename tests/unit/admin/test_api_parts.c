@@ -66,10 +66,11 @@ static void methods_of_a_path(void **state)
     assert_int_equal(allowed, 0);
 }
 
-/* Viewers may read all but the messages that pass or wait, and what administrators did. */
+/* Viewers may read all but the messages that pass or wait, backups, and what administrators did. */
 static bool is_hidden_from_viewers(const char *path)
 {
-    return strcmp(path, "/topic_tree") == 0 || strcmp(path, "/clients/{clientid}/queue") == 0 ||
+    return strcmp(path, "/topic_tree") == 0 || strcmp(path, "/nodes/{node}/backups/{name}") == 0 ||
+           strcmp(path, "/clients/{clientid}/queue") == 0 ||
            strcmp(path, "/shared_groups/{topic}/backlog") == 0 || strcmp(path, "/events") == 0 ||
            strcmp(path, "/shared_groups/{topic}/dead_letters") == 0;
 }
@@ -83,7 +84,8 @@ static void the_table(void **state)
             struct api_params params;
             unsigned allowed;
             assert_true(r->run && r->tag && r->summary && r->path[0] == '/');
-            assert_true(r->answer == API_NOTHING || r->answer == API_LIST /* of texts */ || r->shape);
+            assert_true(r->answer == API_NOTHING || r->answer == API_LIST /* of texts */ ||
+                        r->answer == API_FILE || r->shape);
             assert_true(r->body_form != API_ONE || r->body);
             assert_true(r->scope != API_NODE || strstr(r->path, "/{node}"));
             if (r->method == API_GET || is_hidden_from_viewers(r->path))
