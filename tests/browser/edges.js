@@ -13,8 +13,8 @@ export function edges({ browser, url, state, serve }) {
       const page = await open(browser, url);
       await logIn(page, "watch", "look-only-1");
       await page.getByRole("heading", { name: "Overview", exact: true }).waitFor();
-      const acting = /^(Kick|Discard|Delete|Stop|Start|Restart|Change|Clear past alarms|Add .*|Create .*|Remove|Ban|Lift|Reset|Begin anew|New trace|New rule|New connector|Save|Send to a server)$/;
-      for (const path of ["clients", "clients/kickme", "retained", "delayed", "topic-metrics", "slow", "rules", "connectors", "traces", "traces/late-orders", "banned", "devices/users", "devices/rules", "plugins", "listeners", "alarms", "settings/users", "settings/keys"]) {
+      const acting = /^(Kick|Discard|Delete|Stop|Start|Restart|Change|Clear past alarms|Add .*|Create .*|Remove|Ban|Lift|Reset|Begin anew|New trace|New rule|New connector|Save|Send to a server|Change schedule)$/;
+      for (const path of ["clients", "clients/kickme", "retained", "delayed", "topic-metrics", "slow", "rules", "connectors", "traces", "traces/late-orders", "backups", "banned", "devices/users", "devices/rules", "plugins", "listeners", "alarms", "settings/users", "settings/keys"]) {
         await page.goto(`${url}#/${path}`);
         await settled(page);
         await page.locator("main table tbody tr, main .facts").first().waitFor();

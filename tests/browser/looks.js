@@ -6,6 +6,7 @@ const PAGES = {
   overview: "", nodes: "nodes", node: "nodes/covey%4010.0.0.1", clients: "clients", client: "clients/sensor-0005", subscriptions: "subscriptions",
   refused: "refused", timeline: "timeline", tree: "topic-tree", topics: "topics", retained: "retained", groups: "groups", group: "groups/%24share%2Fworkers%2Forders%2F%23", delayed: "delayed", topicmetrics: "topic-metrics", slow: "slow",
   why: "why?clientid=kickme&topic=plant/1/temperature",
+  backups: "backups",
   rules: "rules", rule: "rules/hot_units", newrule: "rules/+", connectors: "connectors",
   traces: "traces", trace: "traces/late-orders", banned: "banned", devices: "devices", devicerules: "devices/rules", listeners: "listeners", plugins: "plugins", alarms: "alarms", users: "settings/users", keys: "settings/keys",
   configuration: "settings/configuration", websocket: "tools/websocket", http: "tools/http",

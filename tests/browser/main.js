@@ -3,6 +3,7 @@
 import { join } from "node:path";
 import { spawnSync } from "node:child_process";
 import { env, isLong, isMock, launch } from "./browser.js";
+import { backups } from "./backups.js";
 import { builtIn } from "./built_in.js";
 import { devices } from "./devices.js";
 import { edges } from "./edges.js";
@@ -55,7 +56,7 @@ if (isBuilt) {
   try {
     const context = { browser, serve };
     // The flow checks more with the broker. With the mock server it shows only that the mock is true to it.
-    for (const part of isMock ? [...(isLong ? [flow] : []), edges, tabs, rules, ruleEditor, devices, builtIn, looks] : [flow, rules, ruleEditor, devices, operate, sso]) {
+    for (const part of isMock ? [...(isLong ? [flow] : []), edges, tabs, rules, ruleEditor, devices, builtIn, looks] : [flow, rules, ruleEditor, devices, operate, backups, sso]) {
       const mock = isMock ? await serve({ wsPort: Number(env.BROKER_WS_PORT) }) : undefined;
       context.url = mock?.url ?? env.BROKER_URL;
       context.state = mock?.state;

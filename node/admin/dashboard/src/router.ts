@@ -46,6 +46,7 @@ export const router = createRouter({
     { path: "/devices/:part?", name: "devices", component: lazy(() => import("./pages/Devices.vue")), ...title("devices") },
     { path: "/banned", name: "banned", component: lazy(() => import("./pages/Banned.vue")), ...title("banned") },
     { path: "/listeners", name: "listeners", component: lazy(() => import("./pages/Listeners.vue")), ...title("listeners") },
+    { path: "/backups", name: "backups", component: lazy(() => import("./pages/Backups.vue")), ...title("backups") },
     { path: "/alarms", name: "alarms", component: lazy(() => import("./pages/Alarms.vue")), ...title("alarms") },
     { path: "/settings/:part?", name: "settings", component: lazy(() => import("./pages/Settings.vue")), ...title("settings") },
     { path: "/tools/websocket", name: "socket", component: lazy(() => import("./pages/ToolSocket.vue")), ...title("socket") },

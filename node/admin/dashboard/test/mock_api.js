@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the mock server knows, and its calls: [method, path, what answers (state, parts, query, body, token), open to all].
 import { randomBytes } from "node:crypto";
+import { backupRoutes } from "./mock_backups.js";
 import { deviceRoutes, devicesNew } from "./mock_devices.js";
 import { ruleRoutes, ruleWorld } from "./mock_rules.js";
 
@@ -327,6 +328,7 @@ const configs = () => [
 
 export const routes = [
   ...ruleRoutes({ at, one, found, page }),
+  ...backupRoutes({ at, ago, nodes: NODES }),
   ...deviceRoutes({ at, one, found, page }),
   ["GET", at("/login/methods"), () => [200, { password: true, oidc: false, proxy: false }], true],
   ["POST", at("/login"), login, true],

@@ -65,7 +65,7 @@ async function answerOf(response: Response): Promise<unknown> {
   }
 }
 
-async function send(method: string, url: URL, body: unknown): Promise<Response> {
+async function send(method: string, url: URL, body: unknown, isTimed = true): Promise<Response> {
   const headers: Record<string, string> = { Accept: "application/json" };
   if (session.token) headers.Authorization = `Bearer ${session.token}`;
   if (body !== undefined) headers["Content-Type"] = "application/json";
@@ -76,7 +76,7 @@ async function send(method: string, url: URL, body: unknown): Promise<Response> 
       body: body === undefined ? undefined : JSON.stringify(body),
       credentials: "same-origin", // Covey has no cookies, but a proxy that authenticates has
       cache: "no-store",
-      signal: AbortSignal.timeout(method === "GET" ? TIMEOUT_MS : TIMEOUT_MS_OF_CHANGES),
+      signal: isTimed ? AbortSignal.timeout(method === "GET" ? TIMEOUT_MS : TIMEOUT_MS_OF_CHANGES) : null,
     });
     // A proxy answers so when the node is not there.
     reach.isAway = response.status === 502 || response.status === 504;
@@ -110,7 +110,16 @@ function refused(response: Response, answer: unknown, path: string, token: strin
   return error;
 }
 
+// A file may take any time. One that breaks off is an error, and not a shorter file.
+async function file(path: string): Promise<Blob> {
+  const token = session.token;
+  const response = await send("GET", address(path, {}), undefined, false);
+  if (!response.ok) throw refused(response, await answerOf(response), path, token);
+  return response.blob().catch(() => Promise.reject(new ApiError(0, "", "")));
+}
+
 export const http = {
+  file,
   get: <T>(path: string, query: Query = {}) => request<T>("GET", path, query),
   post: <T>(path: string, body?: unknown) => request<T>("POST", path, {}, body),
   put: <T>(path: string, body?: unknown) => request<T>("PUT", path, {}, body),

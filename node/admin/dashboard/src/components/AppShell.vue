@@ -22,7 +22,7 @@ const GROUPS = [
     ["retained", "/retained"], ["delayed", "/delayed"],
   ] },
   { key: "integration", items: [["rules", "/rules"], ["connectors", "/connectors"], ["plugins", "/plugins"]] },
-  { key: "system", items: [["listeners", "/listeners"], ["devices", "/devices"], ["banned", "/banned"], ["settings", "/settings"]] },
+  { key: "system", items: [["listeners", "/listeners"], ["devices", "/devices"], ["banned", "/banned"], ["backups", "/backups"], ["settings", "/settings"]] },
   { key: "tools", items: [["socket", "/tools/websocket"], ["http", "/tools/http"]] },
 ] as { key: string; items: [InstanceType<typeof Icon>["name"], string][] }[];
 

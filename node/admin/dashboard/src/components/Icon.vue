@@ -21,6 +21,7 @@ const SHAPES = {
   plugins: "M8 4.5a1.7 1.7 0 0 1 3.4 0V6H15v3.6h1.3a1.7 1.7 0 0 1 0 3.4H15V17H4.5v-4H6a1.7 1.7 0 0 0 0-3.4H4.5V6H8z",
   devices: "M5 8V6a3 3 0 0 1 6 0M3.5 8h9v8h-9zM8 11v2M15 5v10M17 7v6",
   banned: "M10 3a7 7 0 1 1 0 14 7 7 0 0 1 0-14zM5.2 5.2l9.6 9.6",
+  backups: "M3 4h14v3.5H3zM4.5 7.5V16h11V7.5M8 11h4",
   listeners: "M10 10.5v6M6.5 17h7M7 12.5a4 4 0 1 1 6 0M4.7 14.5a7 7 0 1 1 10.6 0",
   settings: "M3 6h8M15 6h2M3 14h2M9 14h8M13 4v4M7 12v4",
   socket: "M3 7h12l-3-3M17 13H5l3 3",
