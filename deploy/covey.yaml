@@ -1519,6 +1519,49 @@ cluster:
   # Example: 1000/s
   #drain_rate: 100/s
 
+backup:
+  # Time between two scheduled backups; in a cluster the nodes take turns. Set it to have Covey make
+  # backups by itself. The first one is made at once.
+  # Value: a duration from 1s to 366d such as 500ms, 15s, 2h, or disabled (reload)
+  # Example: 1d
+  #interval: disabled
+
+  # Moves the times of the schedule, which count from midnight UTC; with an interval of 1d, 3h is
+  # 03:00 UTC. Set it to back up when the load is low.
+  # Value: a duration from 0s to 366d such as 500ms, 15s, 2h (reload)
+  # Example: 3h
+  #offset: 0s
+
+  # Scheduled backups that the cluster keeps; other files are never deleted. Raise it to go further
+  # back. The disk needs room for one more.
+  # Value: a number from 1 to 1000 (reload)
+  # Example: 30
+  #keep: 7
+
+  # Age of the last backup at which the alarm backup_old begins; auto is twice backup.interval.
+  # Lower it to hear of a missed backup sooner. Set it when another program starts the backups.
+  # Value: a duration from 1s to 49710d such as 500ms, 15s, 2h, or disabled, or auto (reload)
+  # Example: 26h
+  #max_age: auto
+
+  # Folder for the backups that this node makes; auto is backups in node.data_dir. Change it to keep
+  # backups on another disk, or on a network file system.
+  # Value: the path of a file or folder, or auto (reload)
+  # Example: /srv/covey-backups
+  #dir: auto
+
+  # A backup fails before it leaves less free space on its disk; auto is 256MB, and on the disk of
+  # the stores at least their size. Raise it when the stores may grow quickly.
+  # Value: a size from 1MB to 1024TB such as 64KB, 1MB, or auto (reload)
+  # Example: 10GB
+  #min_free_space: auto
+
+  # File with the passphrase that encrypts the passwords of connectors in these backups; without it
+  # they are left out. Set it on every node if you have connectors or secret cluster settings.
+  # Value: the path of a file or folder (reload)
+  # Example: /etc/covey/passphrase
+  #passphrase_file: ""
+
 dashboard:
   listeners:
     http:
