@@ -263,7 +263,7 @@ static enum asked whole_print(struct run *r)
     const enum asked result = ask(r, whole_words(r), &values);
     if (result != ASKED)
         return result;
-    json_t *rows = json_incref(l->path ? json_array_get(values, 0) : values);
+    json_t *rows = json_incref(json_is_array(json_array_get(values, 0)) ? json_array_get(values, 0) : values);
     json_decref(values);
     const char *unknown = o[NODE] && !all_have(rows, "node") ? "--node" : NULL;
     for (size_t i = json_array_size(rows); o[NODE] && i-- > 0;)

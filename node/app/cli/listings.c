@@ -74,6 +74,8 @@ static const struct ctl_listing listings[] = {
     {ARRAY("trace", "list", "/trace", "name type status start_at end_at"), .flags = LISTING_ON_REQUEST},
     {ARRAY("backups", "list", "/backups", "created_at node kind size name missing_nodes other_files"),
      .flags = LISTING_ALWAYS},
+    {ARRAY("backups", "status", "/backups/status", "last_backup_at next_backup_at interval keep max_age"),
+     .flags = LISTING_ON_REQUEST},
     {ARRAY("config", "list", "/cluster_settings", "key value node status reason"), .flags = LISTING_ALWAYS},
     {ARRAY("config", "diff", "/configs/diff", "key groups"), .flags = LISTING_ON_REQUEST},
     {COMMAND("config", "get", "key node value from"), .flags = ONE},

@@ -9,7 +9,7 @@
 
 enum listing_source {
     LISTING_PAGES,   /* a paged call of the HTTP API, which sorts and searches */
-    LISTING_ARRAY,   /* a call of the HTTP API that returns all rows */
+    LISTING_ARRAY,   /* a call of the HTTP API that returns all rows, or one object */
     LISTING_FIGURES, /* a call, or without a path the command: one object and one column for each node */
     LISTING_COMMAND, /* the command itself, with COMMAND_JSON */
 };
