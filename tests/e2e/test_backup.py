@@ -66,6 +66,13 @@ class BackupCase(PartitionCase, ApiCase):
         self.ok(node, "restore", self.path)
         return node
 
+    def restored_cluster(self, count: int) -> Cluster:
+        nodes: Cluster = self.cluster(count, {**UNBOUNDED, "cluster.without_majority": "refuse"}, start=False)
+        self.ok(nodes[-1], "restore", self.path)
+        nodes.start()
+        until(lambda: local_sessions(nodes[-1]) == 0, 90, nodes.log)
+        return nodes
+
     def away(self, node: Node, client_id: str, filters: str | list[str], qos: int = 2) -> None:
         client = self.stored(node, client_id)
         client.subscribe(filters, qos)
@@ -346,13 +353,6 @@ class TestNode(BackupCase):
 
 
 class TestCluster(BackupCase):
-    def restored_cluster(self, count: int) -> Cluster:
-        nodes: Cluster = self.cluster(count, {**UNBOUNDED, "cluster.without_majority": "refuse"}, start=False)
-        self.ok(nodes[-1], "restore", self.path)
-        nodes.start()
-        until(lambda: local_sessions(nodes[-1]) == 0, 90, nodes.log)
-        return nodes
-
     def test_a_restore_equals_its_source_record_by_record(self) -> None:
         nodes = self.replicated()
         self.fill_sessions(list(nodes))
