@@ -12,6 +12,7 @@ covey_library(NAME node_admin SOURCES
   api/api_refused.c
   api/api_rule_editor.c
   api/api_groups.c
+  api/api_join_token.c
   api/api_keys.c
   api/api_listeners.c
   api/api_login.c
@@ -26,18 +27,30 @@ covey_library(NAME node_admin SOURCES
   api/api_users.c
   api/api_watch.c
   api/api_why.c
+  api/download.c
   api/message.c
   api/subject.c
   api_call.c
   audit.c
   backlog/api_backlog.c
   backlog/backlogs.c
+  backup/api_backups.c
+  backup/archive.c
   backup/backup.c
+  backup/backup_dir.c
+  backup/backup_writer.c
   backup/check.c
+  backup/command_backups.c
+  backup/expiry.c
+  backup/job.c
+  backup/origin.c
+  backup/other_files.c
   backup/piece_serve.c
   backup/piece_wire.c
+  backup/plan.c
   backup/restore.c
   backup/scan.c
+  backup/schedule.c
   backup/shared.c
   bridges/bridges.c
   bridges/bridges_cluster.c
@@ -53,6 +66,7 @@ covey_library(NAME node_admin SOURCES
   command/command_bridges.c
   command/command_clients.c
   command/command_cluster.c
+  command/command_enroll.c
   command/command_join.c
   command/command_delayed.c
   command/command_listeners.c
@@ -67,6 +81,7 @@ covey_library(NAME node_admin SOURCES
   command/command_watch.c
   command/command_why.c
   command/dump.c
+  command/enroll_plan.c
   command/transfer_apply.c
   ctl_server.c
   devices/api_device_rules.c

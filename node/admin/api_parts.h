@@ -33,6 +33,9 @@ struct api {
     struct setting_table *settings;
     struct drift *drift;
     struct rebalance *rebalance; /* NULL: this node has had no part in the last one */
+    struct archive *archive; /* of backups */
+    struct schedule *schedule;
+    struct list downloads;
     struct history *history;
     struct monitor *monitor;
     struct event *rates;             /* of rules */

@@ -112,6 +112,7 @@ enum err parts_admin_start(struct parts *p)
         .reload = on_reload,
         .settings_check = on_settings_check,
         .key_is_secret = config_section_key_is_secret,
+        .membership_set = parts_membership_set,
         .reload_ctx = p,
         .is_conf_stale = p->restart.is_due,
         .authn = p->authn,

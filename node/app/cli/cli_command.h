@@ -13,6 +13,7 @@ struct cli {
     cli_node_fn *node_run;
     const char *config_file; /* of --config; NULL: look it up */
     unsigned long wait_s;    /* of --wait */
+    bool pauses_expiry;      /* --pause-expiry */
     const char *const *args;
     size_t args_n;
 };
@@ -28,8 +29,9 @@ struct cli_command {
     int (*run)(const struct cli *cli);
 };
 
-/* CLI_WORDS: everything behind the command is its own, options too. CLI_WAIT: has --wait. */
-enum { CLI_WORDS = 1, CLI_WAIT = 2 };
+/* CLI_WORDS: everything behind the command is its own, options too. CLI_WAIT: has --wait. CLI_EXPIRY: has
+ * --pause-expiry. */
+enum { CLI_WORDS = 1, CLI_WAIT = 2, CLI_EXPIRY = 4 };
 
 extern const struct cli_command cli_commands[];
 extern const size_t cli_commands_n;
@@ -63,10 +65,14 @@ void cli_ctl_fail(const struct config *conf, enum err e); /* says why ctl_call()
 /* As ctl_call(). *text is the caller's to free, also after an error. */
 MUST_USE enum err cli_ctl_text(const struct config *conf, const char *const *words, size_t n, char **text,
                                int *status);
+/* cli_cluster.c */
+int cli_cluster(const struct cli *cli);
+/* Runs the same for `covey ctl cluster init`, and `join` with a token. False: the words are neither. */
+bool cli_cluster_setup_run(const struct config *conf, const char *const *words, size_t n, int *status);
 /* cli_join.c */
 int cli_join(const struct config *conf, const char *address);
-/* cli_backup.c; passphrase_file may be NULL */
-int cli_backup(const struct config *conf, const char *path, const char *passphrase_file);
+/* cli_backup.c; args: the words behind "backup" */
+int cli_backup(const struct config *conf, const char *const *args, size_t n);
 /* A backup of which only the sessions will be used: it reports nothing but a failure. */
 int cli_backup_sessions(const struct config *conf, const char *path);
 /* cli_restore.c */

@@ -2,6 +2,7 @@
 #include "node/app/config/config_build.h"
 
 #include "node/admin/switches/switch_file.h"
+#include "node/app/config/config_membership.h"
 #include "node/app/config/config_stored.h"
 #include "node/app/machine/cpus.h"
 #include "node/app/machine/memory_limit.h"
@@ -68,6 +69,15 @@ static void overload_resolve(struct config_build *b)
         o->max_memory = 80 * percent;
     if (is_auto(b, "overload_protection.critical_memory"))
         o->critical_memory = 90 * percent;
+}
+
+static void backup_resolve(struct config_build *b)
+{
+    struct config *conf = b->conf;
+    if (is_auto(b, "backup.dir") || !*conf->backup.dir)
+        conf->backup.dir = config_arena_printf(conf->arena, "%s/backups", conf->node.data_dir);
+    if (is_auto(b, "backup.max_age"))
+        conf->backup.max_age_ms = 2 * conf->backup.interval_ms;
 }
 
 /* Methods by enum vet_step. */
@@ -244,10 +254,12 @@ static void user_sources_resolve(struct config *conf)
 void config_resolve(struct config_build *b)
 {
     node_resolve(b);
+    config_membership_apply(b);
     config_stored_apply(b);
     switches_resolve(b);
     config_cluster_resolve(b);
     overload_resolve(b);
+    backup_resolve(b);
     config_hooks_resolve(b);
     user_sources_resolve(b->conf);
     b->conf->http.bind_text = config_addr_text(&b->conf->http.bind, b->conf->arena);

@@ -66,13 +66,10 @@ static void mark_write(const struct intake *t)
 
 /* ---- the session ---- */
 
-static void received_ids_take(struct session *s, struct bytes ids)
+static void received_ids_take(struct session *s, struct bytes ids, struct bytes tags)
 {
     pidset_free(s->rx2);
-    s->rx2 = ids.n ? pidset_new() : NULL;
-    for (uint32_t at = 0; at + 2 <= ids.n; at += 2)
-        if (be16_get(ids.p + at))
-            pidset_add(s->rx2, be16_get(ids.p + at), (uint32_t)(s->shard->now_ms / 1000));
+    s->rx2 = pidset_read(ids, tags, (uint32_t)(s->shard->now_ms / 1000));
 }
 
 static void session_make(struct intake *t)
@@ -84,7 +81,7 @@ static void session_make(struct intake *t)
     session_restore(s, &t->record);
     s->since_ms = t->record.offline_since_ms ? t->record.offline_since_ms : sh->wall_ms;
     s->q = sendq_new(t->piece->low);
-    received_ids_take(s, bytes_from(t->piece->received_ids));
+    received_ids_take(s, bytes_from(t->piece->received_ids), bytes_from(t->piece->received_tags));
     COUNT(sh, SESSION_TAKEN_IN);
 }
 
@@ -97,7 +94,7 @@ static void session_merge(struct intake *t)
     __atomic_fetch_add(&s->shard->node->peers.sessions_merged, 1, __ATOMIC_RELAXED);
     if (s->conn || (s->awaits_edge && s->since_ms > t->record.offline_since_ms))
         return;
-    received_ids_take(s, bytes_of(NULL, 0));
+    received_ids_take(s, bytes_of(NULL, 0), bytes_of(NULL, 0));
     s->expiry_s = t->record.expiry_s > s->expiry_s ? t->record.expiry_s : s->expiry_s;
     s->since_ms = t->record.offline_since_ms > s->since_ms ? t->record.offline_since_ms : s->since_ms;
 }
@@ -175,12 +172,6 @@ static void entry_take(const struct intake *t, const struct chunk_entry *e)
     const enum slot_state state = state_of(t->piece, e->seq);
     if (e->seq < t->mark.end || e->seq < t->piece->low || state >= SLOT_RELEASED || !e->qos || e->qos > 2)
         return;
-    if (msg_record_size(e->msg) > PARTITION_MESSAGE_BYTES_MAX) {
-        COUNT(s->shard, DROPPED_STORE);
-        LOG(s->shard->node->conf.log, LOG_ERROR, "partition import dropped a message bytes=%u",
-            e->msg->payload_n);
-        return;
-    }
     slots_pad(t, e->seq);
     const bool is_in_place = keeps_number(t, e->seq);
     struct slot *slot = sendq_push(s->q, is_in_place ? UINT32_MAX : session_window_max(s));
@@ -190,6 +181,15 @@ static void entry_take(const struct intake *t, const struct chunk_entry *e)
     slot->state = is_in_place ? (uint8_t)state : SLOT_READY;
     if (slot->state == SLOT_READY)
         sendq_count_in(s->q, msg_size(e->msg));
+}
+
+/* A message that only later releases can store waits for the upgrade of the last node. */
+static bool chunks_fit(const struct shard *sh, const Covey__Tunnel__ImportPiece *piece)
+{
+    for (size_t i = 0; i < piece->n_chunks; i++)
+        if (piece->chunks[i].len > partitions_message_bytes_max(&sh->node->peers) + (128 << 10))
+            return false;
+    return true;
 }
 
 static void messages_take(struct intake *t)
@@ -273,7 +273,8 @@ void imports_on_piece(struct shard *sh, const struct shard_message *m)
         record_session_shift(&t.record, piece->now_ms - sh->wall_ms);
         be64_put(be64_put(t.key, sh->partitions->links[m->peer].member), piece->session);
         if (piece->low && piece->low < UINT64_MAX / 2 && piece->states.len <= UINT16_MAX &&
-            t.record.expiry_s && t.record.client_id.n && partition_has_id(p, t.record.client_id))
+            t.record.expiry_s && t.record.client_id.n && partition_has_id(p, t.record.client_id) &&
+            chunks_fit(sh, piece))
             result = piece_take(&t);
         record_session_fini(&t.record);
     }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/core/partition/proto_bytes.h"
+#include "node/core/session/blobs.h"
 #include "node/core/partition/tunnel.pb-c.h"
 #include "node/core/session/session.h"
 #include "node/core/session/session_record.h"
@@ -22,10 +23,9 @@ static void record_add(Covey__Tunnel__ImportPiece *m, const struct session *s)
     m->record = data_new(record_session_size(&r));
     record_session_put(m->record.data, &r);
     m->received_ids = data_new(s->rx2 ? 2 * (size_t)s->rx2->n : 0);
-    uint8_t *at = m->received_ids.data;
-    for (uint32_t i = 0; m->received_ids.len && i <= s->rx2->mask; i++)
-        if (s->rx2->v[i].id)
-            at = be16_put(at, s->rx2->v[i].id);
+    m->received_tags = data_new(2 * m->received_ids.len);
+    m->has_received_tags = m->received_tags.len != 0;
+    pidset_write(s->rx2, m->received_ids.data, m->received_tags.data);
 }
 
 uint64_t import_sent_end(const struct sendq *q)
@@ -56,7 +56,7 @@ static void subscriptions_add(Covey__Tunnel__ImportPiece *m, const struct sessio
     }
 }
 
-/* Only what is committed has a number that a restart keeps. The chunks are views of the store. */
+/* Only what is committed has a number that a restart keeps. */
 static void chunks_add(Covey__Tunnel__ImportPiece *m, const struct session *s, uint64_t from)
 {
     uint8_t key[16];
@@ -75,9 +75,13 @@ static void chunks_add(Covey__Tunnel__ImportPiece *m, const struct session *s, u
             return;
         }
         m->chunks = mem_room(m->chunks, (uint32_t)m->n_chunks, &cap, sizeof *m->chunks);
-        m->chunks[m->n_chunks++] = data_of(w.value);
-        bytes += w.value.n;
-        if (w.result != OK)
+        struct buffer chunk = {0};
+        const bool is_whole = blob_chunk_expand(w.reader, &w.value, &chunk) && w.result == OK;
+        if (!chunk.p)
+            buffer_put(&chunk, w.value);
+        m->chunks[m->n_chunks++] = (ProtobufCBinaryData){is_whole ? chunk.n : 0, chunk.p};
+        bytes += chunk.n;
+        if (!is_whole)
             LOG(s->shard->node->conf.log, LOG_ERROR, "store damaged chunk skipped client_id=\"%s\"",
                 log_escape(id, session_id(s)));
     }
@@ -102,10 +106,13 @@ struct bytes import_piece_new(const struct session *s, struct import_progress *a
     *at = (struct import_progress){m.end, at->has_subscriptions || m.has_subscriptions};
     for (size_t i = 0; i < m.n_subscriptions; i++)
         free(m.subscriptions[i].data);
+    for (size_t i = 0; i < m.n_chunks; i++)
+        free(m.chunks[i].data);
     free(m.subscriptions);
     free(m.chunks);
     free(m.states.data);
     free(m.received_ids.data);
+    free(m.received_tags.data);
     free(m.record.data);
     return encoded;
 }
