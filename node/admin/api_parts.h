@@ -33,7 +33,7 @@ struct api {
     struct setting_table *settings;
     struct drift *drift;
     struct rebalance *rebalance; /* NULL: this node has had no part in the last one */
-    struct archive *archive; /* of backups */
+    struct archive *archive;     /* of backups */
     struct schedule *schedule;
     struct list downloads;
     struct history *history;

@@ -87,14 +87,14 @@ const struct admin_setting *settings_in_force(const struct config *boot, const s
     struct admin_setting *all = config_arena_alloc(arena, (boot->items_n + now->items_n) * sizeof *all);
     *n = 0;
     for (const struct config_item *old = boot->items; old < boot->items + boot->items_n; old++) {
-        const struct config_item *new = config_item_find(now, old->path);
-        const struct config_item *item = config_change_is_live(old, new) ? new : old;
+        const struct config_item *fresh = config_item_find(now, old->path);
+        const struct config_item *item = config_change_is_live(old, fresh) ? fresh : old;
         if (item && item->given)
             all[(*n)++] = setting_info(item == old ? boot : now, item, arena);
     }
-    for (const struct config_item *new = now->items; new < now->items + now->items_n; new ++)
-        if (new->is_dynamic &&new->given && !config_item_find(boot, new->path))
-            all[(*n)++] = setting_info(now, new, arena);
+    for (const struct config_item *added = now->items; added < now->items + now->items_n; added++)
+        if (added->is_dynamic && added->given && !config_item_find(boot, added->path))
+            all[(*n)++] = setting_info(now, added, arena);
     return all;
 }
 
