@@ -402,9 +402,11 @@ export function edges({ browser, url, state, serve }) {
     }],
     ["edge_laptop_shows_the_whole_navigation", async () => {
       const page = await asAdmin();
-      await page.setViewportSize({ width: 1280, height: 720 });
-      const hidden = await page.locator(".side").evaluate((side) => side.scrollHeight - side.clientHeight);
-      same(hidden, 0, "what one has to scroll for");
+      for (const height of [1101, 900, 801, 720]) {
+        await page.setViewportSize({ width: 1280, height });
+        const hidden = await page.locator(".side").evaluate((side) => side.scrollHeight - side.clientHeight);
+        same(hidden, 0, `what one has to scroll for at a height of ${height}`);
+      }
       await page.goto(`${url}#/tools/websocket`);
       await page.getByTestId("as-device").click();
       const top = (id) => page.locator(id).evaluate((e) => e.getBoundingClientRect().top);

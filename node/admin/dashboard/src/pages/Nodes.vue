@@ -62,7 +62,7 @@ const loads = (n: Node) => [n.load1, n.load5, n.load15].map((l) => l ?? "–").j
   <section class="card flush">
     <data-table :columns="columns" :rows="nodes" :row-key="(n) => n.node" :caption="t('nav.nodes')" :is-loading="poll.isLoading.value"
       :error="poll.error.value" :empty="t('node.none')">
-      <template #node="{ row }"><router-link :to="`/nodes/${encodeURIComponent(row.node)}`">{{ row.node }}</router-link></template>
+      <template #node="{ row }"><router-link class="one-line" :to="`/nodes/${encodeURIComponent(row.node)}`">{{ row.node }}</router-link></template>
       <template #node_status="{ row }">
         <state-tag :kind="nodeState(row).kind">{{ t(nodeState(row).word) }}</state-tag>
       </template>

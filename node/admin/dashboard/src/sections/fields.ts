@@ -60,8 +60,8 @@ export const SOURCE_FORM: Form = {
   fields: [
     { path: "type", options: ["", "pgsql", "mysql", "redis", "ldap"], needed: true }, { path: "server", hint: "db.example.com:5432", needed: true },
     { path: "database", when: isDatabase }, ...login, { path: "ssl.enable", as: "flag" },
-    { path: "user_query", as: "area", hint: "SELECT password_hash, salt FROM mqtt_user WHERE username = ${username}", when: isDatabase },
-    { path: "acl_query", as: "area", hint: "SELECT permission, action, topic FROM mqtt_acl WHERE username = ${username}", when: isDatabase },
+    { path: "user_query", as: "area", hint: "SELECT password_hash, salt FROM mqtt_user WHERE username = ${username}\nRedis: HMGET mqtt_user:${username} password_hash salt", when: isDatabase },
+    { path: "acl_query", as: "area", hint: "SELECT permission, action, topic FROM mqtt_acl WHERE username = ${username}\nRedis: HGETALL mqtt_acl:${username}", when: isDatabase },
     { path: "password_hash_algorithm.name", options: ["sha256", "sha512", "bcrypt", "pbkdf2", "sha", "md5", "plain"], when: isDatabase },
     { path: "base_dn", hint: "uid=${username},ou=devices,dc=example,dc=com", when: isLdap }, { path: "filter", hint: "(objectClass=mqttUser)", when: isLdap },
   ],
