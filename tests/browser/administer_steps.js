@@ -34,6 +34,18 @@ export async function openTlsListener(page, { name, certFile, keyFile, nodes = 3
   return steps;
 }
 
+/** Imports device users from a CSV text, and turns passwords on.
+ * @param {Page} page @param {{csv: string, shown?: () => Promise<void>}} options */
+export async function admitDevices(page, { csv, shown }) {
+  return counted(
+    () => page.getByTestId("nav-devices").click(),
+    () => page.getByTestId("device-import").click(),
+    () => upload(page, "import-file", { name: "users.csv", mimeType: "text/csv", buffer: Buffer.from(csv) }).then(shown),
+    () => page.getByTestId("import-send").click().then(() => page.getByRole("dialog").waitFor({ state: "hidden" })),
+    () => page.getByTestId("device-switch").locator(".el-switch").click(),
+    () => confirm(page, "Turn on"));
+}
+
 /** Sets the most connections of a listener. @param {Page} page @param {string} id @param {number} most */
 export async function limitListener(page, id, most) {
   const row = page.locator(`tr[data-row='${id}']`);
