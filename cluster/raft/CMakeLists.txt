@@ -15,6 +15,7 @@ covey_library(NAME cluster_raft SOURCES
   health.c
   inbox.c
   lead.c
+  libraft_types.c
   multiraft.c
   ops.c
   outbox.c

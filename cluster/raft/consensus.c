@@ -2,6 +2,7 @@
 #include "cluster/raft/consensus.h"
 
 #include "cluster/raft/election_timer.h"
+#include "cluster/raft/libraft_types.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -24,38 +25,6 @@ struct input {
     RaftEntry *const *originals; /* of the entries; NULL: it has none */
     bool is_outdated;            /* a request of a lower term */
 };
-
-/* Messages are routed by id. The library only wants the addresses to differ. */
-static struct raft_configuration configuration_of(const struct group_config *config)
-{
-    struct raft_configuration out;
-    raft_configuration_init(&out);
-    for (uint32_t i = 0; i < config->n; i++) {
-        const struct server *s = &config->servers[i];
-        char address[] = {(char)('a' + i), 0};
-        CHECK(raft_configuration_add(&out, s->id, address, s->is_voter ? RAFT_VOTER : RAFT_STANDBY) == 0);
-    }
-    return out;
-}
-
-static struct raft_configuration configuration_decode(struct bytes data)
-{
-    struct group_config config;
-    CHECK(group_config_decode(&config, data));
-    return configuration_of(&config);
-}
-
-/* The library reads the data of configurations only. The caller frees buf.base. */
-static struct raft_entry entry_of(uint64_t term, uint32_t kind, struct bytes data)
-{
-    struct raft_entry entry = {.term = term, .type = kind == ENTRY_CONFIG ? RAFT_CHANGE : RAFT_COMMAND};
-    if (kind == ENTRY_CONFIG) {
-        struct raft_configuration configuration = configuration_decode(data);
-        CHECK(raft_configuration_encode(&configuration, &entry.buf) == 0);
-        raft_configuration_close(&configuration);
-    }
-    return entry;
-}
 
 /* ---- steps ---- */
 
@@ -217,10 +186,10 @@ void consensus_start(struct consensus **out, const struct consensus_conf *conf,
     struct raft_entry *entries = mem_alloc((log->n + 1) * sizeof *entries);
     for (uint32_t i = 0; i < log->n; i++) {
         const struct log_entry *e = group_log_get(log, log->base + 1 + i);
-        entries[i] = entry_of(e->term, e->kind, bytes_of(e->data, e->size));
+        entries[i] = libraft_entry(e->term, e->kind, bytes_of(e->data, e->size));
     }
-    struct raft_snapshot_metadata snapshot = {log->base, log->base_term, configuration_of(&record->config),
-                                              record->config_index};
+    struct raft_snapshot_metadata snapshot = {log->base, log->base_term,
+                                              libraft_configuration(&record->config), record->config_index};
     struct raft_event event = {.type = RAFT_START,
                                .start = {record->term, record->voted_for, log->copy ? &snapshot : NULL,
                                          log->base + 1, entries, log->n}};
@@ -340,7 +309,7 @@ static bool on_append(struct consensus *c, uint64_t from, uint64_t term, const R
     void *batch = n ? raft_malloc(1) : NULL; /* the library frees it unless it takes an entry */
     for (unsigned i = 0; i < n; i++) {
         entries[i] =
-            entry_of(in.originals[i]->term, in.originals[i]->kind, wire_bytes(in.originals[i]->data));
+            libraft_entry(in.originals[i]->term, in.originals[i]->kind, wire_bytes(in.originals[i]->data));
         entries[i].batch = batch;
     }
     /* A configuration proves that the one before it is committed. The library must know that, or a rollback
@@ -460,7 +429,7 @@ void consensus_submit(struct consensus *c, enum entry_kind kind, struct bytes da
     original.term = c->raft.current_term;
     original.kind = kind;
     original.data = wire_data(data);
-    struct raft_entry entry = entry_of(original.term, kind, data);
+    struct raft_entry entry = libraft_entry(original.term, kind, data);
     entry.batch = &entry; /* the library only checks that it is set */
     struct raft_event event = {.type = RAFT_SUBMIT, .submit = {&entry, 1}};
     struct input in = {group_log_last(c->conf.log) + 1, &originals, false};
@@ -489,7 +458,7 @@ bool consensus_install(struct consensus *c, uint64_t from, const RaftMessage *me
     CHECK(message->term == c->raft.current_term && c->raft.state != RAFT_LEADER);
     if (c->raft.snapshot.installing)
         return false;
-    struct raft_configuration configuration = configuration_decode(wire_bytes(p->config));
+    struct raft_configuration configuration = libraft_configuration_decode(wire_bytes(p->config));
     struct raft_message m = {.type = RAFT_INSTALL_SNAPSHOT,
                              .install_snapshot = {MESSAGE_VERSION, message->term, p->last_index, p->last_term,
                                                   configuration, p->config_index}};

@@ -2,7 +2,7 @@
 #ifndef COVEY_CLUSTER_RAFT_CONSENSUS_H
 #define COVEY_CLUSTER_RAFT_CONSENSUS_H
 
-/* Elections and log replication of one group, by libraft. consensus.c is the only file that includes the
+/* Elections and log replication of one group, by libraft. consensus.c is the only file that steps the
  * library, and has all workarounds for it (docs/internals/decisions/0058-replicated-store.md).
  *
  * The library keeps no entries and does no I/O. After each call it says through the owner's functions what to
