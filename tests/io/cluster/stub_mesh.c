@@ -114,6 +114,18 @@ void mesh_flush(struct mesh *m)
     (void)m;
 }
 
+bool mesh_has_work(const struct mesh *m)
+{
+    (void)m;
+    return false;
+}
+
+void mesh_info(struct mesh *m, struct mesh_info *out)
+{
+    (void)m;
+    *out = (struct mesh_info){0};
+}
+
 void mesh_leave(struct mesh *m)
 {
     m->is_leaving = true;
