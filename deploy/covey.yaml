@@ -1470,7 +1470,7 @@ cluster:
   #ring_size: 64MB
 
   # Bytes of messages that one partition or worker keeps for destinations that do not answer; above
-  # that, publishers get errors. They are held in memory and on disk: lower it when memory is short.
+  # that, publishers get errors. They are on disk: lower it when the disk is small.
   # Value: a size from 1MB to 1TB such as 64KB, 1MB
   # Example: 256MB
   #owed_size: 4GB
