@@ -66,13 +66,14 @@ static void methods_of_a_path(void **state)
     assert_int_equal(allowed, 0);
 }
 
-/* Viewers may read all but the messages that pass or wait, backups, and what administrators did. */
+/* Viewers may read all but the messages that pass or wait, backups, what administrators did, and the stored
+ * sections, whose queries may hold secrets. */
 static bool is_hidden_from_viewers(const char *path)
 {
     return strcmp(path, "/topic_tree") == 0 || strcmp(path, "/nodes/{node}/backups/{name}") == 0 ||
            strcmp(path, "/clients/{clientid}/queue") == 0 ||
            strcmp(path, "/shared_groups/{topic}/backlog") == 0 || strcmp(path, "/events") == 0 ||
-           strcmp(path, "/shared_groups/{topic}/dead_letters") == 0;
+           strcmp(path, "/shared_groups/{topic}/dead_letters") == 0 || strcmp(path, "/configs/sections") == 0;
 }
 
 /* Each row is complete, is found by its path, and is the only one. */
