@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The checks of tests/soak find what they are meant to find."""
+"""The soak test runs, and its checks find what they are meant to find."""
 import os
+import subprocess
 import sys
+import tempfile
 import unittest
 from collections.abc import Callable
 
-from harness import ROOT
+from harness import ROOT, program, series_size
 
 sys.path.append(os.path.join(ROOT, "tests", "soak"))
 
@@ -55,3 +57,12 @@ class Growth(unittest.TestCase):
         self.assertFalse(self.grows(lambda at: min(at, 1500) / 10))
         self.assertFalse(self.grows(lambda at: 30 + at * (at % 180 < 30)))
         self.assertFalse(self.grows(lambda at: 30 if at < 4500 else 60))
+
+
+class Whole(unittest.TestCase):
+    @unittest.skipUnless(series_size(0, 1) and os.geteuid() == 0, "only in tests/run long, as root")
+    def test_two_minutes_pass(self) -> None:
+        with tempfile.TemporaryDirectory() as folder:
+            done = subprocess.run([os.path.join(ROOT, "tests", "soak", "run"), "--hours", "0.03", "--fault-interval", "10", "--out", folder + "/out"],
+                                  env={**os.environ, "COVEY_BIN": program()}, capture_output=True, text=True, timeout=900, check=False)
+        self.assertEqual(done.stdout.splitlines()[-1:], ["1 passed, 0 failed"], done.stdout + done.stderr)

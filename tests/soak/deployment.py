@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The deployment under test: the configuration of the three nodes, HAProxy in front of them, and a Mosquitto behind their bridge."""
+"""The deployment under test: the configuration of the three nodes, HAProxy in front of them, PostgreSQL with their users,
+and a Mosquitto behind their bridge."""
+import glob
+import hashlib
 import os
 import subprocess
 
@@ -9,15 +12,21 @@ from history import REQUESTED
 
 PROXY = f"{world.SUBNET}.1"
 PORTS = {"tcp": 1883, "ssl": 8883, "ws": 8083}
-REMOTE_PORT, HTTP_PORT = 1884, 18083
+REMOTE_PORT, HTTP_PORT, DATABASE_PORT = 1884, 18083, 5432
 PREFIX = REQUESTED      # each message below it goes to the subscribers, the work queue, the rule and the bridge
-USERS = ("device", "guest")
+BUILT_IN_USER = "guest"     # the user "device" and its ACL are in PostgreSQL
 PASSWORD = "a password for the soak test"
-ACL = f"""\
-allow user device all {PREFIX}#
-allow user guest all guests/#
-deny all all
+ACL = "allow user guest all guests/#\ndeny all all\n"
+TABLES = f"""\
+CREATE TABLE mqtt_user (username TEXT PRIMARY KEY, password_hash TEXT, salt TEXT);
+CREATE TABLE mqtt_acl (username TEXT, permission TEXT, action TEXT, topic TEXT);
+INSERT INTO mqtt_user VALUES ('device', '{hashlib.sha256(f"{PASSWORD}salt".encode()).hexdigest()}', 'salt');
+INSERT INTO mqtt_acl VALUES ('device', 'allow', 'all', '{PREFIX}#');
 """
+USER_SOURCE = {"type": "pgsql", "server": f"{PROXY}:{DATABASE_PORT}", "database": "postgres", "username": "postgres",
+               "password_hash_algorithm": {"name": "sha256", "salt_position": "suffix"},
+               "user_query": "SELECT password_hash, salt FROM mqtt_user WHERE username = ${username}",
+               "acl_query": "SELECT permission, action, topic FROM mqtt_acl WHERE username = ${username}"}
 
 
 def _write(folder: str, name: str, text: str) -> str:
@@ -34,7 +43,7 @@ def make_world(folder: str, program: str) -> world.World:
     world.run(os.path.join(world.ROOT, "deploy", "make-certs"), os.path.join(folder, "certs"), PROXY)
     world.SETTINGS.clear()      # the chaos runs shorten the timers; here they have their defaults
     listeners = {kind: {"bind": f"0.0.0.0:{port}", "proxy_protocol": True, "proxy_protocol_trusted": [PROXY]} for kind, port in PORTS.items()}
-    return world.World(folder, program, settings={
+    return world.World(folder, program, settings=lambda _address: {
         **{f"listeners.{kind}.default.{key}": value for kind, keys in listeners.items() for key, value in keys.items()},
         "listeners.ssl.default.ssl_options": {"certfile": f"{folder}/certs/server.pem", "keyfile": f"{folder}/certs/server.key"},
         "dashboard.listeners.http.bind": f"0.0.0.0:{HTTP_PORT}",
@@ -44,7 +53,31 @@ def make_world(folder: str, program: str) -> world.World:
         "authentication.argon2.memory": "8MB",      # each wrong password costs a hash, which would dominate the charts
         "authorization.file": _write(folder, "acl.conf", ACL),
         "bridges.remote": {"server": f"{PROXY}:{REMOTE_PORT}", "out": [f"{PREFIX}#"]},
-        **server.SETTINGS})
+        "user_sources.fleet": USER_SOURCE,
+        "shared_groups.work-queue": {"prefetch": 20},
+        "backup.interval": "5m", "backup.keep": 2,
+        **server.settings("")})
+
+
+class Database:
+    """PostgreSQL. Its files are in memory, in a mount that only this test sees."""
+    HOME = "/var/lib/postgresql"
+
+    def __init__(self) -> None:
+        world.run("mount", "-t", "tmpfs", "none", self.HOME)
+        self._run("initdb", "-D", f"{self.HOME}/db", "-A", "trust", "--no-sync")
+        _write(f"{self.HOME}/db", "pg_hba.conf", f"host all all {world.SUBNET}.0/24 trust\n")
+        self.start()
+        self._run("psql", "-h", PROXY, "-p", str(DATABASE_PORT), "-v", "ON_ERROR_STOP=1", "-c", TABLES)
+
+    def _run(self, program: str, *words: str) -> None:
+        world.run("env", "-C", "/", "runuser", "-u", "postgres", "--", max(glob.glob(f"/usr/lib/postgresql/*/bin/{program}")), *words)
+
+    def start(self) -> None:
+        self._run("pg_ctl", "-D", f"{self.HOME}/db", "-w", "-l", f"{self.HOME}/log", "-o", f"-h {PROXY} -p {DATABASE_PORT} -k {self.HOME}", "start")
+
+    def kill(self) -> None:
+        self._run("pg_ctl", "-D", f"{self.HOME}/db", "-w", "-m", "immediate", "stop")
 
 
 def start_servers(folder: str, nodes: list[world.Node]) -> list[subprocess.Popen[bytes]]:

@@ -19,6 +19,7 @@ KEEP_ALIVE_SECONDS, RETRY_SECONDS, SESSION_SECONDS = 10, 0.5, 7200
 ONLINE_SECONDS, OFFLINE_SECONDS = (10, 60), (1, 20)
 INFLIGHT_MAX = 20
 PADDING = "x" * 200
+LARGE_PADDING, LARGE_EVERY, RETAINED_EVERY = "x" * 300_000, 1000, 10
 GUEST_INTERVAL_SECONDS, GUEST_SECONDS_MAX, GUEST_SESSION_SECONDS = 1, 30, 30
 WRONG_PASSWORD = 0x86
 
@@ -94,7 +95,9 @@ class Publisher(Device):
         while self.due <= now and not self.settling.is_set() and \
                 self.ledger.published[self.topic] - self.ledger.acknowledged[self.topic] < INFLIGHT_MAX:
             self.due += self.interval
-            self.client.publish(self.topic, f"{self.ledger.next_number(self.topic)} {now} {PADDING}", self.qos)
+            number = self.ledger.next_number(self.topic)
+            padding = LARGE_PADDING if number % LARGE_EVERY == LARGE_EVERY // 10 else PADDING
+            self.client.publish(self.topic, f"{number} {now} {padding}", self.qos, retain=number % RETAINED_EVERY == 0)
 
 
 class Subscriber(Device):

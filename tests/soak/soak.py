@@ -24,7 +24,7 @@ START_SECONDS_MAX, REPAIR_SECONDS_MAX, SETTLE_SECONDS_MAX, COMMAND_SECONDS_MAX =
 FAULT_SECONDS = (2, 30)
 # A restart would hide a leak, so the first node is never restarted. These are the nodes that a fault may hit, and how many.
 FAULTS = {"kill": ((2, 3), 1), "wipe": ((2, 3), 1), "kill2": ((2, 3), 2), "rolling": ((2, 3), 2),
-          "stall": ((1, 2, 3), 1), "isolate": ((1, 2, 3), 1), "cut": ((1, 2, 3), 2)}
+          "stall": ((1, 2, 3), 1), "isolate": ((1, 2, 3), 1), "cut": ((1, 2, 3), 2), "database": ((1, 2, 3), 1)}
 # A run in which one of these never happened has not tested it.
 EXPECTED = ("faults", "backups", "deliveries", "abandoned sessions", "denied messages", "refused logins")
 
@@ -61,6 +61,7 @@ class Soak:
         self.options, self.ledger, self.started_at = options, Ledger(), time.monotonic()
         self.world = deployment.make_world(options.folder, options.program)
         self.servers = deployment.start_servers(options.folder, self.world.nodes)
+        self.database = deployment.Database()
         self.publishers, self.subscribers = load.fleet(self.ledger, options.rate, deployment.ca_file(options.folder))
         self.devices = [*self.publishers, *self.subscribers]
         self.fault_times: list[float] = []
@@ -81,6 +82,12 @@ class Soak:
     async def unhealthy(self) -> list[str]:
         return [] if await self.world.are_linked() else ["the cluster lacks links or replicas"]
 
+    async def command(self, node: Node, *words: str) -> None:
+        """Repeats it until it succeeds."""
+        async def failure() -> list[str]:
+            return [f"ctl {words[0]} fails on {node.name}"] if await node.ctl(*words, seconds=COMMAND_SECONDS_MAX) is None else []
+        await self.require(failure, REPAIR_SECONDS_MAX)
+
     async def start(self) -> None:
         async def unready() -> list[str]:
             return [f"{s.name} has not subscribed" for s in self.subscribers if not s.ready.is_set()]
@@ -90,9 +97,7 @@ class Soak:
         for node in self.world.nodes:
             node.start()
         await self.require(self.unhealthy, START_SECONDS_MAX)
-        for user in deployment.USERS:
-            if await self.world.node(1).ctl("devices", "add", user, deployment.PASSWORD, seconds=COMMAND_SECONDS_MAX) is None:
-                raise OSError(f"the user {user} could not be added")
+        await self.command(self.world.node(1), "devices", "add", deployment.BUILT_IN_USER, deployment.PASSWORD)
         for subscriber in self.subscribers:
             subscriber.start()
         await self.require(unready, START_SECONDS_MAX)
@@ -124,13 +129,16 @@ class Soak:
 
     async def back_up(self, node: Node) -> None:
         path = os.path.join(self.options.folder, "covey.backup")
-
-        async def missing() -> list[str]:
-            return [f"the backup on {node.name} fails"] if await node.ctl("backup", path, seconds=COMMAND_SECONDS_MAX) is None else []
-        await self.require(missing, REPAIR_SECONDS_MAX)
+        await self.command(node, "backup", path)
         await asyncio.to_thread(run_command, self.options.program, "verify-backup", path)
         os.remove(path)
         self.ledger.count("backups")
+
+    async def stop_database(self, seconds: float) -> None:
+        self.say(f"the database is away for {seconds:.0f} s")
+        await asyncio.to_thread(self.database.kill)
+        await asyncio.sleep(seconds)
+        await asyncio.to_thread(self.database.start)
 
     async def inject_faults(self) -> None:
         faults = Faults(self.world, lambda _kind, _nodes, is_over, text: None if is_over else self.say(text))
@@ -139,10 +147,11 @@ class Soak:
             if self.now() >= self.options.seconds or self.ledger.violations:
                 return
             self.fault_times.append(self.now())
-            await faults.carry_out([step])
+            await (self.stop_database(step.lengths[0]) if step.kind == "database" else faults.carry_out([step]))
             self.ledger.count("faults")
             await self.require(self.unhealthy, REPAIR_SECONDS_MAX)
             await self.back_up(self.world.node(step.nodes[0]))
+            await self.command(self.world.node(step.nodes[0]), "config", "set", "mqtt.max_topic_levels", str(100 + len(self.fault_times) % 2))
             self.say(f"repaired and backed up; {self.ledger.acknowledged.total()} messages so far")
 
     async def settle(self) -> None:
