@@ -90,7 +90,7 @@ enum schema_verdict schema_value_parse(const struct schema_key *key, const json_
 json_t *schema_value_as_text(const json_t *v);
 /* Returns true unless the value is a number, a switch or a choice, which messages may quote. */
 bool schema_may_be_secret(const struct schema_key *key);
-/* Describes the values of a key: "a duration from 1ms to 1h such as 500ms, 15s". */
+/* Describes the values of a key: "a duration from 1ms to 1h". */
 const char *schema_allowed(const struct schema_key *key, char out[SCHEMA_TEXT_MAX]);
 
 #endif

@@ -223,8 +223,9 @@ const char *schema_allowed(const struct schema_key *key, char out[SCHEMA_TEXT_MA
         bound_append(out, key, key->min);
         append(out, " to ");
         bound_append(out, key, key->max);
+    } else { /* bounds show the form themselves, and fixed examples might lie beyond them */
+        append(out, types[key->type].examples);
     }
-    append(out, types[key->type].examples);
     append(out, key->flags & SCHEMA_NO_LIMIT ? ", or 0 or infinity for no limit" : "");
     append(out, key->flags & SCHEMA_OR_FALSE ? ", or false" : "");
     append(out, key->flags & SCHEMA_TEMPLATE ? ", or a template" : "");

@@ -106,9 +106,9 @@ static const char *kind_text(const struct config_key *key, struct config_arena *
     case CONFIG_DECIMAL:
         return config_arena_printf(arena, "a number from %s to %s", from, to);
     case CONFIG_DURATION:
-        return config_arena_printf(arena, "a duration from %s to %s such as 500ms, 15s, 2h", from, to);
+        return config_arena_printf(arena, "a duration from %s to %s", from, to);
     case CONFIG_SIZE:
-        return config_arena_printf(arena, "a size from %s to %s such as 64KB, 1MB", from, to);
+        return config_arena_printf(arena, "a size from %s to %s", from, to);
     case CONFIG_RATE:
         return config_arena_printf(arena, "a rate from %s to %s", from, to);
     case CONFIG_STRING:

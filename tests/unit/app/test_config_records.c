@@ -17,7 +17,7 @@ static void start_warns_of_what_a_release_ignored(void **state)
     needs_connector("http");
     SAYS(CONNECTOR "        request_timeout: banana\n        timeout: 5s\n        connect_timeout: 30\n",
          "covey.yaml:6: warning: " SRV
-         "request_timeout: ignored: \"banana\" is not a duration from 1ms to 50d such as 500ms, 15s\n"
+         "request_timeout: ignored: \"banana\" is not a duration from 1ms to 50d\n"
          "covey.yaml:7: warning: " SRV "timeout: ignored: unknown key; did you mean connect_timeout?\n"
          "covey.yaml:8: warning: " SRV
          "connect_timeout: 30 has no unit and counts as 30ms: write that, or 30s\n");

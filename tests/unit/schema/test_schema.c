@@ -126,8 +126,8 @@ static void mistakes_have_levels(void **state)
     static const char *const rows[][2] = {
         {"'wait':5000,'retry':30,'pool':'','mode':null,'ssl':[],'login':'none','headers':{'pasword':1}", ""},
         {"'wait':30", "advice wait: 30 has no unit and counts as 30ms: write that, or 30s"},
-        {"'wait':'banana'", "bad wait: \"banana\" is not a duration from 1ms to 1h such as 500ms, 15s"},
-        {"'wait':0", "bad wait: \"0\" is not a duration from 1ms to 1h such as 500ms, 15s"},
+        {"'wait':'banana'", "bad wait: \"banana\" is not a duration from 1ms to 1h"},
+        {"'wait':0", "bad wait: \"0\" is not a duration from 1ms to 1h"},
         {"'pool':'many'", "bad pool: \"many\" is not a number from 1 to 64"},
         {"'pool':65", "fatal pool: \"65\" is not a number from 1 to 64"},
         {"'pool':'65'", "fatal pool: \"65\" is not a number from 1 to 64"},
