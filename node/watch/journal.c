@@ -3,7 +3,10 @@
 #include "node/watch/journal_i.h"
 #include "node/core/own_time.h"
 
+#include "node/auth/jwt.h"
+#include "node/core/access/vet.h"
 #include "node/core/deliver.h"
+#include "node/kit/utf8_cut.h"
 #include "proto/base/check.h"
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
@@ -18,7 +21,7 @@ enum {
 };
 
 _Static_assert(sizeof(struct journal_record) + JOURNAL_CLIENT_MAX + JOURNAL_TOPIC_MAX + JOURNAL_TEXT_MAX +
-                       8 <=
+                       2 * JOURNAL_ORIGIN_MAX + 8 <=
                    JOURNAL_BYTES_MIN / JOURNAL_RINGS,
                "any record has room in a ring");
 
@@ -121,6 +124,8 @@ static uint64_t hash_of(const struct shard *sh, const struct journal_note *n)
     uint64_t h = hash_u64((uint64_t)n->what << 32 | n->detail, sh->node->conf.seed);
     if (n->text)
         h = hash_bytes(n->text, strlen(n->text), h);
+    if (n->address.n)
+        h = hash_bytes(n->address.p, n->address.n, h);
     h = hash_bytes(n->topic.p, n->topic.n, h);
     return hash_bytes(n->client.p, n->client.n, h);
 }
@@ -128,7 +133,8 @@ static uint64_t hash_of(const struct shard *sh, const struct journal_note *n)
 static bool is_same(const struct journal_record *r, const struct journal_note *n)
 {
     return r->what == n->what && r->detail == n->detail && bytes_eq(journal_client(r), n->client) &&
-           bytes_eq(journal_topic(r), n->topic) && (!n->text || bytes_eq(journal_text(r), text_of(n)));
+           bytes_eq(journal_topic(r), n->topic) && bytes_eq(journal_address(r), n->address) &&
+           bytes_eq(journal_username(r), n->username) && (!n->text || bytes_eq(journal_text(r), text_of(n)));
 }
 
 /* Answers its place. */
@@ -136,7 +142,9 @@ static uint64_t record_put(struct shard *sh, struct journal_bytes *ring, const s
 {
     struct journal *j = journal_of(sh);
     struct bytes why = text_of(n);
-    uint64_t size = (sizeof(struct journal_record) + n->client.n + n->topic.n + why.n + 7) & ~(uint64_t)7;
+    uint64_t size = (sizeof(struct journal_record) + n->client.n + n->topic.n + why.n + n->address.n +
+                     n->username.n + 7) &
+                    ~(uint64_t)7;
     uint64_t at = place_for(j, ring, size);
     struct journal_record *r = record_at(j, ring, at);
     *r = (struct journal_record){.size = size,
@@ -149,8 +157,11 @@ static uint64_t record_put(struct shard *sh, struct journal_bytes *ring, const s
                                  .topic_n = (uint16_t)n->topic.n,
                                  .text_n = (uint16_t)why.n,
                                  .what = (uint8_t)n->what,
-                                 .qos = (uint8_t)n->qos};
-    bytes_put(bytes_put(bytes_put(r->text, n->client), n->topic), why);
+                                 .qos = (uint8_t)n->qos,
+                                 .address_n = (uint8_t)n->address.n,
+                                 .username_n = (uint8_t)n->username.n};
+    uint8_t *end = bytes_put(bytes_put(bytes_put(r->text, n->client), n->topic), why);
+    bytes_put(bytes_put(end, n->address), n->username);
     return at;
 }
 
@@ -201,7 +212,8 @@ void journal_restore(struct shard *sh, const struct journal_record *from)
 {
     struct journal *j = journal_open(sh);
     if (!j || from->client_n > JOURNAL_CLIENT_MAX || from->topic_n > JOURNAL_TOPIC_MAX ||
-        from->text_n > JOURNAL_TEXT_MAX)
+        from->text_n > JOURNAL_TEXT_MAX || from->address_n > JOURNAL_ORIGIN_MAX ||
+        from->username_n > JOURNAL_ORIGIN_MAX)
         return;
     struct journal_bytes *ring = &j->rings[journal_ring_of((enum journal_what)from->what)];
     memcpy(record_at(j, ring, place_for(j, ring, from->size)), from, from->size);
@@ -274,12 +286,33 @@ static void put_of(struct shard *sh, enum journal_what what, const struct sessio
                     .what = what, .client = session_id(s), .topic = topic, .detail = detail, .text = text});
 }
 
+/* A user name may be a token, which is a secret. */
+static struct bytes username_shown(struct bytes name)
+{
+    return utf8_cut(jwt_name_shown(name), JOURNAL_ORIGIN_MAX);
+}
+
+/* The refusal that follows has no CONNECT packet at hand. */
+static void on_authenticated(struct shard *sh, const struct told_authenticated *t)
+{
+    struct journal *j = journal_of(sh);
+    j->rejected = t->answer->verdict == VET_REFUSE && !t->conn->session ? t->conn : NULL;
+    if (j->rejected)
+        *bytes_put((uint8_t *)j->rejected_username, username_shown(t->username)) = 0;
+}
+
 static void on_refused(struct shard *sh, const struct told_refused *t)
 {
+    struct journal *j = journal_of(sh);
+    const char *username = j->rejected == t->conn ? j->rejected_username : t->conn->username;
+    j->rejected = NULL;
     if (t->client_id.n)
-        journal_put(sh,
-                    &(struct journal_note){
-                        .what = JOURNAL_REFUSED, .client = t->client_id, .detail = t->code, .text = t->text});
+        journal_put(sh, &(struct journal_note){.what = JOURNAL_REFUSED,
+                                               .client = t->client_id,
+                                               .address = bytes_str(t->conn->peer.address),
+                                               .username = username_shown(bytes_str(username)),
+                                               .detail = t->code,
+                                               .text = t->text});
 }
 
 static void on_connected(struct shard *sh, const struct told_connected *t)
@@ -295,8 +328,11 @@ static void on_edge_opened(struct shard *sh, const struct told_edge_opened *t)
 
 static void on_disconnected(struct shard *sh, const struct told_disconnected *t)
 {
-    put_of(sh, JOURNAL_DISCONNECTED, t->session, bytes_of(NULL, 0), 0,
-           conn_end_text((enum conn_end)t->conn->end));
+    const bool is_taken_over = t->conn->end == CONN_END_TAKEN_OVER;
+    journal_put(sh, &(struct journal_note){.what = JOURNAL_DISCONNECTED,
+                                           .client = session_id(t->session),
+                                           .address = bytes_str(is_taken_over ? t->conn->peer.address : NULL),
+                                           .text = conn_end_text((enum conn_end)t->conn->end)});
 }
 
 static void on_connection_lost(struct shard *sh, const struct told_connection_lost *t)
@@ -328,6 +364,7 @@ void journal_attach(struct shard *sh)
     sh->points.state[FEATURE_JOURNAL] = mem_zalloc(sizeof(struct journal));
     points_on_noted(sh, FEATURE_JOURNAL, on_noted);
     points_on_dropped(sh, FEATURE_JOURNAL, on_dropped);
+    points_on_authenticated(sh, FEATURE_JOURNAL, on_authenticated);
     points_on_refused(sh, FEATURE_JOURNAL, on_refused);
     points_on_edge_opened(sh, FEATURE_JOURNAL, on_edge_opened);
     points_on_connected(sh, FEATURE_JOURNAL, on_connected);

@@ -23,6 +23,7 @@ enum {
     JOURNAL_WATCHES_MAX = 16, /* the one that ends first gives way */
     JOURNAL_CLIENT_MAX = 128,
     JOURNAL_TOPIC_MAX = 256,
+    JOURNAL_ORIGIN_MAX = 64,       /* of an address, and of a user name */
     JOURNAL_BYTES_MIN = 16 * 1024, /* of both rings; less: off */
 };
 
@@ -41,7 +42,9 @@ struct journal_record {
     uint16_t text_n;
     uint8_t what; /* enum journal_what */
     uint8_t qos;
-    uint8_t text[]; /* client id, topic, text for people */
+    uint8_t address_n;  /* of a client that was refused or taken over */
+    uint8_t username_n; /* of a client that was refused */
+    uint8_t text[];     /* client id, topic, text for people, address, user name */
 };
 static inline struct bytes journal_client(const struct journal_record *r)
 {
@@ -54,6 +57,14 @@ static inline struct bytes journal_topic(const struct journal_record *r)
 static inline struct bytes journal_text(const struct journal_record *r)
 {
     return bytes_of(r->text + r->client_n + r->topic_n, r->text_n);
+}
+static inline struct bytes journal_address(const struct journal_record *r)
+{
+    return bytes_of(journal_text(r).p + r->text_n, r->address_n);
+}
+static inline struct bytes journal_username(const struct journal_record *r)
+{
+    return bytes_of(journal_address(r).p + r->address_n, r->username_n);
 }
 
 /* Has the shard's journal told of what happens. */

@@ -32,6 +32,9 @@ struct journal {
     /* For what may come as often as messages do: a hash of what happens stands for its record, so that
      * counting it again costs a few instructions. */
     struct journal_seen again[JOURNAL_AGAIN_N];
+    /* The connection whose credentials have just been rejected, and the user name that it gave. */
+    const struct conn *rejected;
+    char rejected_username[JOURNAL_ORIGIN_MAX + 1];
     uint32_t watches_n;
     struct journal_watch *watches[JOURNAL_WATCHES_MAX];
 };
@@ -45,6 +48,7 @@ struct journal_note {
     enum journal_what what;
     struct bytes client;
     struct bytes topic;
+    struct bytes address, username;
     const char *text; /* NULL: the event's own */
     uint64_t peers;
     uint32_t detail;

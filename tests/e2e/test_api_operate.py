@@ -48,6 +48,7 @@ class Operate(ApiClusterCase):
             self.connected(nodes[0], "..", connect={"expect": 0x8A})
         row, = api.get("/refused_clients").data["data"]
         self.assertEqual((row["clientid"], row["count"], row["reason"]), ("..", 3, "This client is banned"))
+        self.assertEqual(row["address"], "127.0.0.1")
         self.assertEqual(json.loads(nodes[1].cli("ctl", "clients", "refused", "--json").stdout), row)
         self.assertEqual(api.delete("/banned/clientid/%FF..").status, 204)
         away = self.connected(nodes[0], "..", [(SESSION_EXPIRY, 600)])

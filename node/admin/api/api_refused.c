@@ -52,6 +52,8 @@ static void record_take(const struct api_call *c, struct refused_listing *l, con
     if (r->what == JOURNAL_REFUSED && is_latest) {
         json_put(row, "reason", json_of_bytes(journal_text(r)));
         json_put(row, "reason_code", json_of_u64(r->detail));
+        json_put(row, "address", json_of_bytes(journal_address(r)));
+        json_put(row, "username", json_of_bytes(journal_username(r)));
     }
     json_decref(id);
     json_decref(at);
@@ -92,15 +94,19 @@ static void list(struct api_call *c)
     c->step = step;
 }
 
-API_SHAPE(refused_shape, "refused_client",
-          API_HAS("clientid", STRING, "Client identifier, its first 128 bytes"),
-          API_HAS("node", STRING, "The node that refused it"), API_HAS("at", TIME, "When, the last time"),
-          API_HAS("count", INT, "How often"), API_HAS("reason", STRING, "Why, in English"),
-          API_HAS("reason_code", INT, "As in the CONNACK of MQTT 5"),
-          API_MAY("connected_at", TIME, "When it last got in, if that was in these minutes"));
+API_SHAPE(
+    refused_shape, "refused_client", API_HAS("clientid", STRING, "Client identifier, its first 128 bytes"),
+    API_HAS("node", STRING, "The node that refused it"), API_HAS("at", TIME, "When, the last time"),
+    API_HAS("count", INT, "How often"), API_HAS("reason", STRING, "Why, in English"),
+    API_HAS("reason_code", INT, "As in the CONNACK of MQTT 5"),
+    API_MAY("address", STRING, "Its IP address, the last time; may be empty"),
+    API_MAY("username", STRING,
+            "The first 64 bytes of its user name; empty if it gave none, or was refused before the login"),
+    API_MAY("connected_at", TIME, "When it last got in, if that was in these minutes"));
 static const struct api_field query[] = {
     WALK_PAGE_FIELDS,
-    ORDER_FIELDS("at|clientid|node|count|reason", "the client id or reason"),
+    ORDER_FIELDS("at|clientid|username|address|node|count|reason",
+                 "the client id, user name, address or reason"),
     API_MAY("node", STRING, "Only those of this node"),
     {0},
 };

@@ -125,6 +125,7 @@ API_SHAPE(event_shape, "why_event", API_HAS("at", TIME, "When, the last time"),
           API_MAY("qos", INT, "Of the message"), API_MAY("sessions", INT, "That a worker had for it"),
           API_MAY("messages", INT, "That were lost"),
           API_MAY("nodes", ARRAY, "To which it was forwarded; of a link: the other node"),
+          API_MAY("address", STRING, "Of a client that was refused or taken over"),
           API_MAY("text", STRING, "Why, in English"));
 API_SHAPE(why_shape, "why", API_MAY("clientid", STRING, "The client in question"),
           API_MAY("topic", STRING, "The topic in question"),

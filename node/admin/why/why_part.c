@@ -188,6 +188,8 @@ static json_t *event_row(const struct admin_env *env, const struct mesh_info *in
         json_put(o, "messages", json_of_u64(r->detail));
     if (r->peers)
         json_put(o, "nodes", peer_names(env, info, r->peers));
+    if (r->address_n)
+        json_put(o, "address", json_of_bytes(journal_address(r)));
     if (r->text_n)
         json_put(o, "text", json_of_bytes(journal_text(r)));
     return o;
