@@ -181,8 +181,10 @@ covey_library(NAME node_admin SOURCES
   timeline/snapshot.c
   timeline/timeline.c
   timeline/timeline_events.c
+  topics/api_topic_messages.c
   topics/api_topic_tree.c
   topics/topic_tree.c
+  topics/topic_view.c
   tracing.c
   walk.c
   watch.c

@@ -13,6 +13,7 @@
 #include "node/admin/timeline/snapshot.h"
 #include "node/admin/timeline/timeline.h"
 #include "node/admin/topics/topic_tree.h"
+#include "node/admin/topics/topic_view.h"
 #include "node/admin/watch.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -156,6 +157,7 @@ void admin_free(struct admin *a)
     bridges_cluster_stop(&a->env);
     server_free(a->server);
     topic_tree_stop(&a->env);
+    topic_views_stop(&a->env);
     timeline_free(a->env.timeline);
     if (a->stop_event)
         event_free(a->stop_event);

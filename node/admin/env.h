@@ -32,6 +32,7 @@ struct store;
 struct switch_table;
 struct timeline;
 struct topic_tree;
+struct topic_view;
 struct traces;
 struct supervisor;
 
@@ -130,6 +131,7 @@ struct admin_env {
     char settings_fault[ALARM_MESSAGE_MAX];  /* why the last change of them is not in force; "": it is */
     struct timeline *timeline;
     struct topic_tree *topic_tree;     /* NULL: nobody looks at it */
+    struct topic_view *topic_views;    /* the first; NULL: none */
     struct herald *herald;             /* NULL: $SYS is not published */
     const struct admin_reload *reload; /* the last one; NULL: there was none */
 };

@@ -42,6 +42,7 @@ extern const struct api_route api_routes_timeline[];
 extern const struct api_route api_routes_refused[];
 extern const struct api_route api_routes_queue[];
 extern const struct api_route api_routes_backlog[];
+extern const struct api_route api_routes_topic_messages[];
 extern const struct api_route api_routes_topic_tree[];
 
 #endif

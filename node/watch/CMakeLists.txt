@@ -11,5 +11,6 @@ covey_library(NAME node_watch SOURCES
   sys_load.c
   topic_metrics.c
   topic_tally.c
+  topic_watch.c
   trace.c
   DEPS node_core node_route node_kit node_auth proto_mqtt LIBS m)

@@ -5,6 +5,8 @@
 #include "node/core/publication.h"
 #include "node/kit/expand.h"
 #include "node/core/shard_i.h"
+#include "node/watch/topic_tally.h"
+#include "node/watch/topic_watch.h"
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
 
@@ -15,7 +17,7 @@
 struct topic_metrics {
     struct ptrtab all;
     struct topic_metric *first;
-    struct topic_tally *tally;
+    struct topic_loans loans;
 };
 
 static struct topic_metrics *metrics_of(const struct shard *sh)
@@ -63,10 +65,21 @@ static void on_routed(struct shard *sh, const struct told_routed *t)
         m->dropped++;
 }
 
-/* While there are none a message pays nothing for it. */
-static void listen(struct shard *sh)
+static enum answer on_publish(struct shard *sh, struct told_publish *t)
 {
+    const struct topic_loans *loans = topic_metrics_loans(sh);
+    if (loans->tally)
+        topic_tally_count(sh, loans->tally, &t->message->m);
+    topic_watch_offer(sh, loans->watches, t->message);
+    return ANSWER_GO_ON;
+}
+
+/* While there are none a message pays nothing for it. */
+void topic_metrics_listen(struct shard *sh)
+{
+    const struct topic_loans *loans = topic_metrics_loans(sh);
     bool is_on = metrics_of(sh)->all.n > 0;
+    points_on_publish(sh, FEATURE_TOPIC_METRICS, loans->tally || loans->watches ? on_publish : NULL);
     points_on_publish_taken(sh, FEATURE_TOPIC_METRICS, is_on ? on_taken : NULL);
     points_on_delivered(sh, FEATURE_TOPIC_METRICS, is_on ? on_delivered : NULL);
     points_on_routed(sh, FEATURE_TOPIC_METRICS, is_on ? on_routed : NULL);
@@ -104,7 +117,7 @@ bool topic_metrics_register(struct shard *sh, struct bytes topic, const char **w
         last = &(*last)->next;
     *last = m;
     ptrtab_add(&t->all, m);
-    listen(sh);
+    topic_metrics_listen(sh);
     return true;
 }
 
@@ -118,7 +131,7 @@ bool topic_metrics_unregister(struct shard *sh, struct bytes topic)
         at = &(*at)->next;
     *at = m->next;
     ptrtab_del(&t->all, m);
-    listen(sh);
+    topic_metrics_listen(sh);
     free(m);
     return true;
 }
@@ -196,9 +209,9 @@ static void on_end(struct shard *sh, const struct told_end *end)
     free(t);
 }
 
-struct topic_tally **topic_metrics_tally(const struct shard *sh)
+struct topic_loans *topic_metrics_loans(const struct shard *sh)
 {
-    return &metrics_of(sh)->tally;
+    return &metrics_of(sh)->loans;
 }
 
 void topic_metrics_attach(struct shard *sh)

@@ -10,6 +10,7 @@
 
 struct shard;
 struct topic_tally;
+struct topic_watch;
 
 enum { TOPIC_METRICS_MAX = 512 };
 
@@ -34,8 +35,14 @@ bool topic_metrics_register(struct shard *sh, struct bytes topic, const char **w
 bool topic_metrics_unregister(struct shard *sh, struct bytes topic); /* false: it is not there */
 /* The first; then by next. On the shard's thread. */
 const struct topic_metric *topic_metrics_first(const struct shard *sh);
-/* Where the shard keeps the tally of all topics (topic_tally.h), which is part of this feature. */
-struct topic_tally **topic_metrics_tally(const struct shard *sh);
+/* What the admin thread has lent the shard: topic_tally.h and topic_watch.h are part of this feature. */
+struct topic_loans {
+    struct topic_tally *tally;   /* NULL: none */
+    struct topic_watch *watches; /* the first; NULL: none */
+};
+struct topic_loans *topic_metrics_loans(const struct shard *sh);
+/* Registers the hooks that the topics and the loans need; to be called after a change of the loans. */
+void topic_metrics_listen(struct shard *sh);
 /* False: text is not a list of topics; why (of n bytes) says what is wrong. */
 bool topic_metrics_check(const char *topics, char *why, size_t n);
 

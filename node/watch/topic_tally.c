@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/watch/topic_tally.h"
 
-#include "node/core/publication.h"
 #include "node/core/shard_i.h"
 #include "node/watch/topic_metrics.h"
 #include "proto/base/hash.h"
@@ -46,29 +45,26 @@ static struct tallied *tallied_get(struct topic_tally *t, struct bytes topic, ui
     return r;
 }
 
-static enum answer on_publish(struct shard *sh, struct told_publish *told)
+void topic_tally_count(const struct shard *sh, struct topic_tally *t, const struct message_in *m)
 {
-    struct topic_tally *t = *topic_metrics_tally(sh);
-    const struct message_in *m = &told->message->m;
     struct tallied *r =
         tallied_get(t, m->topic, (uint32_t)hash_bytes(m->topic.p, m->topic.n, sh->node->conf.seed));
     t->has_missed |= !r;
     if (!r)
-        return ANSWER_GO_ON;
+        return;
     r->count++;
     r->payload_size = m->payload.n;
     r->qos = m->qos;
     r->retain = m->retain;
     bytes_put(r->payload,
               bytes_of(m->payload.p, m->payload.n < sizeof r->payload ? m->payload.n : sizeof r->payload));
-    return ANSWER_GO_ON;
 }
 
 void topic_tally_swap(struct shard *sh, void *tally)
 {
-    struct topic_tally **next = tally, *previous = *topic_metrics_tally(sh);
-    *topic_metrics_tally(sh) = *next;
-    points_on_publish(sh, FEATURE_TOPIC_METRICS, *next ? on_publish : NULL);
+    struct topic_tally **next = tally, *previous = topic_metrics_loans(sh)->tally;
+    topic_metrics_loans(sh)->tally = *next;
+    topic_metrics_listen(sh);
     *next = previous;
 }
 

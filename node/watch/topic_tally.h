@@ -29,6 +29,8 @@ void topic_tally_free(struct topic_tally *t); /* accepts NULL */
 /* On the shard's thread. `tally` is a struct topic_tally **: the shard takes that one, which may be NULL, and
  * leaves its previous one there. */
 void topic_tally_swap(struct shard *sh, void *tally);
+/* On the shard's thread. */
+void topic_tally_count(const struct shard *sh, struct topic_tally *t, const struct message_in *m);
 /* Calls fn for each topic, and empties the tally. Returns false if messages were missed because it was full.
  */
 bool topic_tally_drain(struct topic_tally *t, void (*fn)(void *arg, const struct tallied *topic), void *arg);

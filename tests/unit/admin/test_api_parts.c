@@ -69,7 +69,8 @@ static void methods_of_a_path(void **state)
 /* Viewers may read all but the messages that pass or wait, and what administrators did. */
 static bool is_hidden_from_viewers(const char *path)
 {
-    return strcmp(path, "/topic_tree") == 0 || strcmp(path, "/clients/{clientid}/queue") == 0 ||
+    return strcmp(path, "/topic_tree") == 0 || strcmp(path, "/topic_messages") == 0 ||
+           strcmp(path, "/clients/{clientid}/queue") == 0 ||
            strcmp(path, "/shared_groups/{topic}/backlog") == 0 || strcmp(path, "/events") == 0 ||
            strcmp(path, "/shared_groups/{topic}/dead_letters") == 0;
 }
