@@ -13,6 +13,7 @@ covey_library(NAME node_admin SOURCES
   api/api_rule_editor.c
   api/api_groups.c
   api/api_keys.c
+  api/api_limits.c
   api/api_listeners.c
   api/api_login.c
   api/api_nodes.c

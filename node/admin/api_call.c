@@ -68,8 +68,8 @@ static void call_end(struct api_call *c)
 
 static void later(struct api_call *c)
 {
-    static const struct timeval now = {0, 0};
-    CHECK(event_add(c->timer, &now) == 0);
+    const struct timeval pause = {c->step_pause_ms / 1000, c->step_pause_ms % 1000 * 1000L};
+    CHECK(event_add(c->timer, &pause) == 0);
 }
 
 static void go_on(struct api_call *c)

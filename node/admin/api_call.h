@@ -42,6 +42,7 @@ struct api_call {
     bool is_replicated; /* the call has changed data that all nodes share */
 
     bool (*step)(struct api_call *c); /* false: that was all */
+    uint32_t step_pause_ms;           /* before each step */
     bool is_waiting;
     void *state; /* of step */
     void (*state_free)(void *state);

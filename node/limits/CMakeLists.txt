@@ -3,5 +3,6 @@ covey_library(NAME node_limits SOURCES
   report.c
   owners.c
   sessions.c
+  survey.c
   usage.c
   DEPS node_core node_kit LIBS PkgConfig::SODIUM)

@@ -59,6 +59,7 @@ struct usage *limits_user_open_uncached(struct shard *sh, struct bytes name, str
         if (bytes_eq(name, bytes_str(set->except.users[i])))
             return NULL;
     struct usage *u = usage_open(&limits_of(sh)->usage, LIMIT_USER, usage_key_of_name(name));
+    usage_name_set(u, name);
     user_slot_set(slot, name, u);
     return u;
 }

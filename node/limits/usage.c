@@ -3,6 +3,7 @@
 
 #include "node/kit/ip_net.h"
 #include "node/kit/spin.h"
+#include "node/kit/utf8_cut.h"
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
 
@@ -43,12 +44,18 @@ void usage_table_init(struct usage_table *t, uint64_t seed)
     }
 }
 
+static void usage_free(struct usage *u)
+{
+    free(u->name);
+    free(u);
+}
+
 void usage_table_fini(struct usage_table *t)
 {
     for (uint32_t i = 0; i < USAGE_STRIPES; i++) {
         struct usage *u;
         for (uint32_t at = 0; (u = ptrtab_next(&t->stripes[i].entries, &at));)
-            free(u);
+            usage_free(u);
         ptrtab_fini(&t->stripes[i].entries);
     }
 }
@@ -79,6 +86,15 @@ struct usage *usage_open(struct usage_table *t, enum limit_scope scope, uint64_t
     usage_ref(u);
     spin_unlock(&stripe->lock);
     return u;
+}
+
+void usage_name_set(struct usage *u, struct bytes name)
+{
+    if (__atomic_load_n(&u->name, __ATOMIC_RELAXED))
+        return;
+    char *copy = mem_dup(name.p, utf8_cut(name, USAGE_NAME_MAX).n), *none = NULL;
+    if (!__atomic_compare_exchange_n(&u->name, &none, copy, false, __ATOMIC_RELEASE, __ATOMIC_RELAXED))
+        free(copy);
 }
 
 void usage_table_each(struct usage_table *t, void (*fn)(void *arg, const struct usage *u), void *arg)
@@ -123,7 +139,7 @@ void usage_table_sweep(struct usage_table *t, uint32_t stripe, uint64_t now_ms)
             ptrtab_del(&s->entries, unused[i]);
         spin_unlock(&s->lock);
         for (uint32_t i = 0; i < n; i++)
-            free(unused[i]);
+            usage_free(unused[i]);
     } while (n == SWEEP_FREES_MAX);
 }
 

@@ -13,6 +13,7 @@
 #include "node/kit/ptrtab.h"
 
 enum { USAGE_STRIPES = 256, USAGE_STRIPE_ENTRIES = 512, LIMIT_RATES = LIMITS - LIMIT_GAUGES };
+enum { USAGE_NAME_MAX = 128 /* bytes; a longer name is cut */ };
 
 struct usage {
     uint64_t key;
@@ -23,6 +24,7 @@ struct usage {
     uint64_t remote[LIMIT_GAUGES]; /* the sum of the other nodes */
     uint64_t due_ns[LIMIT_RATES];  /* GCRA: the monotonic time at which all that was spent is paid for */
     uint64_t spent_ms;             /* when this node last added to a rate */
+    char *name;                    /* of a user, once a client of this node has had it; else NULL. Atomic */
 };
 
 struct usage_stripe {
@@ -56,6 +58,8 @@ uint64_t usage_key_of_text(struct bytes address);
 
 /* A new reference to the entry, which is made if there is none. */
 struct usage *usage_open(struct usage_table *t, enum limit_scope scope, uint64_t key);
+/* Gives a user's entry its name, for people, unless it has one. The caller holds a reference. */
+void usage_name_set(struct usage *u, struct bytes name);
 
 static inline struct usage *usage_ref(struct usage *u) /* NULL is fine */
 {
