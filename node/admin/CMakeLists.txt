@@ -90,6 +90,7 @@ covey_library(NAME node_admin SOURCES
   herald.c
   http.c
   health/alarm_help.c
+  health/api_health.c
   health/health.c
   http_health.c
   http_metrics.c

@@ -35,6 +35,7 @@ const struct api_route *const api_tables[] = {
     api_routes_refused,
     api_routes_queue,
     api_routes_limits,
+    api_routes_health,
     api_routes_topic_messages,
     api_routes_topic_tree,
     api_routes_backlog,

@@ -41,6 +41,7 @@ extern const struct api_route api_routes_drift[];
 extern const struct api_route api_routes_timeline[];
 extern const struct api_route api_routes_refused[];
 extern const struct api_route api_routes_limits[];
+extern const struct api_route api_routes_health[];
 extern const struct api_route api_routes_queue[];
 extern const struct api_route api_routes_backlog[];
 extern const struct api_route api_routes_topic_messages[];

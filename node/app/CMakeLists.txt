@@ -44,6 +44,8 @@ covey_library(NAME node_app
     config/config_yaml.c
     cli/console.c
     cli/ctl.c
+    cli/ctl_help.c
+    cli/ctl_overview.c
     cli/ctl_rows.c
     cli/listings.c
     daemon.c
@@ -64,6 +66,7 @@ covey_library(NAME node_app
     cli/progress.c
     cli/prompt.c
     cli/table.c
+    cli/terminal.c
     boot.c
     reload.c
     setting_info.c

@@ -3,8 +3,6 @@
 #include "node/admin/command.h"
 #include "node/admin/health/health.h"
 
-#include <string.h>
-
 /* The milliseconds are for scripts, the dates, named as in the API, for people. */
 static void put(struct call *c, const struct alarm *m)
 {
@@ -36,8 +34,9 @@ static void history(struct call *c)
         put(c, m);
 }
 
-static void problem_put(struct call *c, const char *name, const char *message)
+static void problem_put(void *call, const char *name, const char *message)
 {
+    struct call *c = call;
     text_shown(&c->out, bytes_str(node_conf(c->env->conf.node)->name));
     text_add(&c->out, ": ");
     text_shown(&c->out, bytes_str(name));
@@ -49,25 +48,9 @@ static void problem_put(struct call *c, const char *name, const char *message)
     c->status = 1;
 }
 
-static bool is_found(const struct health *h, const char *alarm)
-{
-    for (const struct health_finding *f = h->findings; f < h->findings + h->n; f++)
-        if (f->alarm && strcmp(f->alarm, alarm) == 0)
-            return true;
-    return false;
-}
-
-/* The alarms that are judged now, and the others as of their last check. */
 static void health(struct call *c)
 {
-    const struct alarms *a = &c->env->alarms;
-    struct health h;
-    health_judge(c->env, &h);
-    for (const struct health_finding *f = h.findings; f < h.findings + h.n; f++)
-        problem_put(c, f->alarm ? f->alarm : "not ready", f->message);
-    for (const struct alarm *m = a->active; m < a->active + a->active_n; m++)
-        if (!is_found(&h, m->name))
-            problem_put(c, m->name, m->message);
+    health_each_problem(c->env, problem_put, c);
     if (!c->status) {
         text_shown(&c->out, bytes_str(node_conf(c->env->conf.node)->name));
         text_add(&c->out, ": healthy\n");

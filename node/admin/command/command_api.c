@@ -142,6 +142,16 @@ static void events(struct call *c)
     request(c, API_GET, "/events", NULL, newest_first, array_len(newest_first), NULL);
 }
 
+static void nodes(struct call *c)
+{
+    request(c, API_GET, "/nodes", NULL, NULL, 0, NULL);
+}
+
+static void limits_usage(struct call *c)
+{
+    request(c, API_GET, "/limits/usage", NULL, NULL, 0, NULL);
+}
+
 void command_refused_clients(struct call *c)
 {
     request(c, API_GET, "/refused_clients", NULL, NULL, 0, NULL);
@@ -265,6 +275,9 @@ const struct command commands_api[] = {
      2, COMMAND_CHANGES, dead_letters_retry},
     {"dead_letters", "del", "<subscription> [<id>]",
      "Delete all dead letters of a shared subscription, or one", 1, 2, COMMAND_CHANGES, dead_letters_delete},
+    {"limits", "usage", "", "List the users and addresses that are nearest to a limit", 0, 0, COMMAND_LOOKS,
+     limits_usage},
+    {"nodes", NULL, "", "List all nodes, with their versions and clients", 0, 0, COMMAND_LOOKS, nodes},
     {"events", "list", "",
      "List the logins, changes, bans, reloads, starts and alarms of all nodes, the latest first", 0, 0,
      COMMAND_LOOKS, events},

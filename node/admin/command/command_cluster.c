@@ -94,8 +94,8 @@ void cluster_status_put(struct call *c)
 static void status(struct call *c)
 {
     bool is_json = c->args_n && strcmp(c->args[0], "--json") == 0;
-    if (c->args_n && !is_json)
-        call_fail(c, "Usage: cluster status [--json]");
+    if (c->args_n && !is_json && !call_has(c, "--verbose"))
+        call_fail(c, "Usage: cluster status [--json|--verbose]");
     else
         status_put(c, is_json ? FORMAT_JSON : FORMAT_TEXT);
 }
@@ -202,7 +202,7 @@ static void forget(struct call *c)
     if (found == 1 && !cluster_ask(c, forget_call, &f))
         return;
     if (found > 1)
-        call_fail(c, "Several nodes have this name: give the id that \"cluster status\" shows.");
+        call_fail(c, "Several nodes have this name: give the id that \"cluster status --verbose\" shows.");
     else if (found == 0 && is_self)
         call_fail(c, "That is this node: it can leave.");
     else if (f.e == ERR_EXISTS)
@@ -386,7 +386,7 @@ static void drain(struct call *c)
 }
 
 const struct command commands_cluster[] = {
-    {"cluster", "status", "[--json]", "Show all nodes, and the links of this one to them", 0, 1,
+    {"cluster", "status", "[--json|--verbose]", "Show all nodes, and the links of this one to them", 0, 1,
      COMMAND_LOOKS, status},
     {"cluster", "metrics", "", "Show what was counted between this node and the others", 0, 0, COMMAND_ROWS,
      metrics},

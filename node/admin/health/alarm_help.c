@@ -93,7 +93,7 @@ const struct alarm_help alarm_helps[] = {
      "Start that node. If it will never return, run `covey ctl cluster forget NODE`."},
     {"Cluster", "node_unlinked/NODE",
      "The other node is alive, but the TCP connection to it is down. Messages for it wait.",
-     "Compare `covey ctl cluster status` on both nodes. Check that the firewall admits the port of "
+     "Compare `covey ctl cluster status --verbose` on both nodes. Check that the firewall admits the port of "
      "cluster.bind for TCP as well as for UDP."},
     {"Cluster", "node_name/NODE",
      "Two running nodes have the same name. The HTTP API and the dashboard reach only one of them.",
@@ -110,7 +110,7 @@ const struct alarm_help alarm_helps[] = {
     {"Cluster", "session_copies",
      "Some persistent sessions have fewer than three up-to-date replicas, so another failure could make them "
      "unavailable. A cluster of two nodes always has this alarm.",
-     "Read the line sessions of `covey ctl cluster status`. Start or replace the nodes that are down, and "
+     "Run `covey ctl nodes`. Start or replace the nodes that are down, and "
      "stop no other node until the alarm has ended."},
     {"Cluster", "no_quorum",
      "The node reaches no leader for most partitions. With cluster.without_majority: refuse, it refuses "
@@ -119,8 +119,8 @@ const struct alarm_help alarm_helps[] = {
      "`covey ctl cluster recover`."},
     {"Cluster", "seed",
      "A seed has another cluster secret or is no Covey node, or no seed answers and the node runs alone.",
-     "Read the lines seed of `covey ctl cluster status`. Correct cluster.static.seeds, the firewall or the "
-     "secret."},
+     "`covey ctl cluster status` lists the seeds that fail. Correct cluster.static.seeds, the firewall "
+     "or the secret."},
     {"Cluster", "replica_conflict",
      "Nodes changed the same user, ACL entry, ban or rule independently, as on both sides of a network "
      "partition. The stricter change won. The alarm lasts for an hour.",

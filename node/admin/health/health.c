@@ -190,3 +190,24 @@ void health_judge(struct admin_env *env, struct health *out)
     if (env->conf.replication)
         replication_judge(env->conf.replication, out);
 }
+
+static bool is_found(const struct health *h, const char *alarm)
+{
+    for (const struct health_finding *f = h->findings; f < h->findings + h->n; f++)
+        if (f->alarm && strcmp(f->alarm, alarm) == 0)
+            return true;
+    return false;
+}
+
+void health_each_problem(struct admin_env *env, void (*fn)(void *arg, const char *name, const char *message),
+                         void *arg)
+{
+    const struct alarms *a = &env->alarms;
+    struct health h;
+    health_judge(env, &h);
+    for (const struct health_finding *f = h.findings; f < h.findings + h.n; f++)
+        fn(arg, f->alarm ? f->alarm : "not ready", f->message);
+    for (const struct alarm *m = a->active; m < a->active + a->active_n; m++)
+        if (!is_found(&h, m->name))
+            fn(arg, m->name, m->message);
+}

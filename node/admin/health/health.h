@@ -23,4 +23,9 @@ struct health {
 
 void health_judge(struct admin_env *env, struct health *out);
 
+/* Calls fn for each finding, and for each other active alarm as of its last check. `name` is that of the
+ * alarm, or "not ready". A node without such a problem is healthy. */
+void health_each_problem(struct admin_env *env, void (*fn)(void *arg, const char *name, const char *message),
+                         void *arg);
+
 #endif

@@ -6,7 +6,10 @@
 #include "node/app/cli/cli_confirm.h"
 #include "node/app/cli/cli_listing.h"
 #include "node/app/cli/ctl.h"
+#include "node/app/cli/ctl_help.h"
+#include "node/app/cli/ctl_overview.h"
 #include "node/app/cli/ctl_rows.h"
+#include "node/app/cli/terminal.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -143,6 +146,10 @@ static enum err misuse_send(const struct config *conf, const char *const *words,
 static int words_run(const struct config *conf, const char *const *words, size_t n)
 {
     int status = 1;
+    if (terminal_is_output() && (ctl_help_print(words, n) || ctl_overview_print(conf, words, n)))
+        return 0;
+    if (n == 2 && strcmp(words[0], "help") == 0 && strcmp(words[1], "all") == 0)
+        n = 1; /* a pipe gets all commands anyway */
     if (strcmp(words[0], "backup") == 0 && !command_is_misused(words, (uint32_t)n) &&
         !command_asks_for_help(words, (uint32_t)n))
         return cli_backup(conf, words[1], n > 2 ? words[2] : NULL);
@@ -152,9 +159,10 @@ static int words_run(const struct config *conf, const char *const *words, size_t
         return join_confirm(conf, words) ? cli_join(conf, words[2]) : 1;
     if (!cli_confirm(conf, words, &n))
         return 1;
-    enum err e = command_is_misused(words, (uint32_t)n)
-                     ? misuse_send(conf, words, n, &status)
-                     : ctl_call(conf->node.ctl_socket, words, n, CTL_SILENCE_MAX_MS, stdout, &status);
+    enum err e =
+        command_is_misused(words, (uint32_t)n)
+            ? misuse_send(conf, words, n, &status)
+            : ctl_call(conf->node.ctl_socket, words, n, CTL_SILENCE_MAX_MS, terminal_answers(), &status);
     if (e == ERR_CLOSED && strcmp(words[0], "help") == 0)
         return help_offline(conf);
     if (e)

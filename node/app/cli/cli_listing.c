@@ -9,11 +9,11 @@
 #include "node/app/cli/ctl_rows.h"
 #include "node/app/cli/listings.h"
 #include "node/app/cli/table.h"
+#include "node/app/cli/terminal.h"
 #include "proto/base/check.h"
 #include "proto/base/spelling.h"
 
 #include <stdlib.h>
-#include <unistd.h>
 
 enum { PAGE_ROWS = 5000 };
 
@@ -99,18 +99,28 @@ static enum parsed options_read(struct run *r, const char *const *words, size_t 
 
 /* ---- printing ------------------------------------------------------------------------------------- */
 
+static bool is_by_field(const struct run *r)
+{
+    return r->listing->fields && !r->has_options;
+}
+
 static void rows_print(struct run *r, json_t *rows)
 {
     while (json_array_size(rows) > r->limit - r->printed)
         json_array_remove(rows, json_array_size(rows) - 1);
     r->printed += json_array_size(rows);
+    if (is_by_field(r)) {
+        for (size_t i = 0; i < json_array_size(rows); i++)
+            table_fields_print(r->table.columns, json_array_get(rows, i), stdout);
+        return;
+    }
     if (!r->options[JSON]) {
         table_print(&r->table, rows, stdout);
         return;
     }
     for (size_t i = 0, n; i < json_array_size(rows); i++) {
         char *line = json_text(json_array_get(rows, i), &n);
-        puts(line);
+        fprintf(terminal_answers(), "%s\n", line);
         free(line);
     }
 }
@@ -120,7 +130,7 @@ static json_t *columns_of(const struct run *r)
 {
     json_t *columns = json_array();
     const char *sort = r->options[SORT];
-    for (const char *p = r->listing->columns; p && *p; p += *p == ' ') {
+    for (const char *p = is_by_field(r) ? r->listing->fields : r->listing->columns; p && *p; p += *p == ' ') {
         const struct bytes name = bytes_of(p, strcspn(p, " "));
         json_push(columns, json_of_bytes(name));
         sort = bytes_eq(name, bytes_str(sort)) ? NULL : sort;
@@ -293,7 +303,7 @@ bool cli_listing_run(const struct config *conf, const char *const *words, size_t
     if (parsed != PARSED)
         return parsed == PARSED_WRONG;
     const bool is_default = r.listing->flags & LISTING_ALWAYS ||
-                            (isatty(STDOUT_FILENO) && !(r.listing->flags & LISTING_ON_REQUEST));
+                            (terminal_is_output() && !(r.listing->flags & LISTING_ON_REQUEST));
     if (!r.has_options && !is_default)
         return false;
     if (!r.options[SORT] && r.listing->newest_by) {
@@ -307,6 +317,8 @@ bool cli_listing_run(const struct config *conf, const char *const *words, size_t
     json_t *unused;
     const bool is_absent = result == ASKED && !r.printed && r.listing->flags & LISTING_OF_ONE;
     fflush(stdout);
+    if (is_by_field(&r) && r.printed) /* a client is at one node */
+        json_object_clear(r.missing);
     if (is_absent)
         fprintf(stderr, "Not Found.\n");
     json_object_foreach (result == ASKED_IN_VAIN ? NULL : r.missing, node, unused)

@@ -2,6 +2,7 @@
 #include "node/app/cli/console.h"
 
 #include "node/app/cli/ctl.h"
+#include "node/app/cli/terminal.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -48,7 +49,7 @@ static void line_run(const struct config *conf, char *line)
     size_t n = console_split(line, words);
     if (n == 0)
         return;
-    enum err e = ctl_call(conf->node.ctl_socket, words, n, CALL_TIMEOUT_MS, stdout, &status);
+    enum err e = ctl_call(conf->node.ctl_socket, words, n, CALL_TIMEOUT_MS, terminal_answers(), &status);
     if (e)
         printf("no answer: %s\n", err_name(e));
 }

@@ -7,6 +7,15 @@
 #define CLIENT "clientid username connected ip_address node recv_msg_rate send_msg_rate mqueue_len"
 #define SESSION \
     "clientid connected node subscriptions_cnt mqueue_len mqueue_bytes mqueue_dropped expiry_interval"
+#define SESSION_FIELDS                                                                                \
+    "created_at expiry_interval subscriptions_cnt mqueue_len mqueue_max mqueue_bytes mqueue_dropped " \
+    "inflight_cnt "                                                                                   \
+    "awaiting_rel_cnt"
+#define PRESENCE_FIELDS "clientid connected connected_at disconnected_at node session_node username "
+#define CLIENT_FIELDS                                                                                  \
+    PRESENCE_FIELDS                                                                                    \
+    "is_superuser ip_address port listener mountpoint proto_ver keepalive clean_start " SESSION_FIELDS \
+    " recv_msg_rate send_msg_rate recv_pkt recv_oct send_pkt send_oct"
 #define ALARM        "name node activate_at message"
 #define LISTENER     "id bind status/running status/current_connections status/max_connections"
 #define SUBSCRIPTION "clientid topic qos nl rh rap node"
@@ -24,13 +33,18 @@
 
 static const struct ctl_listing listings[] = {
     {PAGES("clients", "list", "/clients", CLIENT)},
-    {PAGES("clients", "show", "/clients", CLIENT), .argument = "clientid", .flags = ONE},
+    {PAGES("clients", "show", "/clients", CLIENT), .fields = CLIENT_FIELDS, .argument = "clientid",
+     .flags = LISTING_WITH_ARGUMENT | LISTING_OF_ONE},
     {PAGES("clients", "refused", "/refused_clients", "at clientid count node reason"), .newest_by = "at",
+     .flags = LISTING_ALWAYS},
+    {PAGES("limits", "usage", "/limits/usage", "scope name limit used max percent"), .flags = LISTING_ALWAYS},
+    {ARRAY("nodes", NULL, "/nodes", "node node_status version live_connections cluster_sessions memory_used"),
      .flags = LISTING_ALWAYS},
     {PAGES("events", "list", "/events", "at node event by subject text"), .newest_by = "at",
      .flags = LISTING_ALWAYS},
     {PAGES("sessions", "list", "/clients", SESSION)},
-    {PAGES("sessions", "show", "/clients", SESSION), .argument = "clientid", .flags = ONE},
+    {PAGES("sessions", "show", "/clients", SESSION), .fields = PRESENCE_FIELDS SESSION_FIELDS,
+     .argument = "clientid", .flags = LISTING_WITH_ARGUMENT | LISTING_OF_ONE},
     {PAGES("subscriptions", "list", "/subscriptions", SUBSCRIPTION)},
     {ARRAY("subscriptions", "show", "/clients/{}/subscriptions", SUBSCRIPTION),
      .flags = LISTING_ON_REQUEST | LISTING_WITH_ARGUMENT},

@@ -25,6 +25,7 @@ struct ctl_listing {
     enum listing_source source;
     const char *path;     /* "{}" stands for the argument */
     const char *columns;  /* of the table, with blanks between them */
+    const char *fields;   /* instead, without an option: one of these a line; NULL: the table */
     const char *argument; /* the query parameter that the command's argument gives; NULL: it has none */
     const char *fixed;    /* NAME=VALUE; NULL: none */
     const char

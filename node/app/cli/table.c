@@ -76,3 +76,20 @@ void table_print(struct table *t, const json_t *rows, FILE *out)
     for (size_t i = 0; i < json_array_size(rows); i++)
         row_print(t, json_array_get(rows, i), out);
 }
+
+void table_fields_print(const json_t *fields, const json_t *row, FILE *out)
+{
+    struct text cell = {0};
+    size_t width = 0;
+    for (size_t i = 0; i < json_array_size(fields); i++)
+        if (json_string_length(json_array_get(fields, i)) > width)
+            width = json_string_length(json_array_get(fields, i));
+    for (size_t i = 0; i < json_array_size(fields); i++) {
+        const char *name = json_string_value(json_array_get(fields, i));
+        if (!field_of(row, name))
+            continue;
+        cell_write(&cell, row, name);
+        fprintf(out, "%-*s  %.*s\n", (int)width, name, (int)cell.n, cell.p);
+    }
+    text_fini(&cell);
+}

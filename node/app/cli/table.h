@@ -19,5 +19,7 @@ struct table {
 
 /* Without rows, prints only the heading. What clients have chosen is escaped, so a row stays one line. */
 void table_print(struct table *t, const json_t *rows, FILE *out);
+/* Prints one row, with a line for each of these fields that it has. */
+void table_fields_print(const json_t *fields, const json_t *row, FILE *out);
 
 #endif

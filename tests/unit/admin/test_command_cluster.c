@@ -225,7 +225,7 @@ static void status_is_by_name(void **state)
     assert_true(two && three && two < three);
     assert_null(strstr(r.text, " 9 "));
     call_fini(&r.call);
-    SAYS(1, "Usage: cluster status [--json]\n", "status", "--xml");
+    SAYS(1, "Usage: cluster status [--json|--verbose]\n", "status", "--xml");
     fake.is_closed = true;
     SAYS(1, "The node is stopping.\n", "status");
 }
@@ -265,7 +265,7 @@ static void the_dead_are_forgotten_by_name_or_id(void **state)
     SAYS(1, "Not Found.\n", "forget", "00000000000000000000000000000000");
     SAYS(1, "That is this node: it can leave.\n", "forget", "covey@n1");
     memcpy(fake.peers[0].member.name, fake.peers[1].member.name, MEMBER_NAME_MAX);
-    SAYS(1, "Several nodes have this name: give the id that \"cluster status\" shows.\n", "forget",
+    SAYS(1, "Several nodes have this name: give the id that \"cluster status --verbose\" shows.\n", "forget",
          "covey@n2");
     assert_int_equal(fake.forgotten.b[0], 0);
 }

@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/app/cli/ctl_help.h"
+
+#include "node/admin/command.h"
+#include "node/app/cli/terminal.h"
+#include "proto/base/check.h"
+
+enum { SUBJECT_COLUMNS = 17, HELP_INDENT = 6 };
+
+/* `groups` has a blank before and behind each name. The last subject takes the groups that no other names. */
+static const struct subject {
+    const char *title, *groups;
+} subjects[] = {
+    {"Health", " health nodes status ping alarms events why trace "},
+    {"Clients", " clients sessions subscriptions exclusive limits slow_subs "},
+    {"Messages", " topics routes retainer delayed topic_metrics shared_groups dead_letters "},
+    {"Access", " devices auth acl ban admins api_keys "},
+    {"Integration", " rules bridges plugins "},
+    {"Configuration", " config conf reload listeners pem_cache log "},
+    {"Cluster", " cluster "},
+    {"Data", " backup backups export import data storage "},
+    {"Node", ""},
+};
+
+static const struct subject *subject_of(const char *group)
+{
+    char word[64];
+    snprintf(word, sizeof word, " %s ", group);
+    const struct subject *s = subjects;
+    while (*s->groups && !strstr(s->groups, word))
+        s++;
+    return s;
+}
+
+static bool is_first_of_group(size_t at)
+{
+    for (size_t i = 0; i < at; i++)
+        if (strcmp(command_at(i)->group, command_at(at)->group) == 0)
+            return false;
+    return true;
+}
+
+static void subjects_print(void)
+{
+    const struct command *m;
+    puts("Usage: covey ctl COMMAND [ARGUMENT...]\n");
+    for (const struct subject *s = subjects; s < subjects + array_len(subjects); s++) {
+        struct text groups = {0};
+        for (size_t i = 0; (m = command_at(i)); i++)
+            if (subject_of(m->group) == s && is_first_of_group(i))
+                text_printf(&groups, "%s%s", groups.n ? ", " : "", m->group);
+        terminal_paragraph_print(s->title, SUBJECT_COLUMNS, bytes_of(groups.p, groups.n));
+        text_fini(&groups);
+    }
+    puts("\ncovey ctl nodes          is the cluster healthy?\n"
+         "covey ctl help COMMAND   the forms of a command, such as: covey ctl help clients\n"
+         "covey ctl help all       the forms of all commands");
+}
+
+static void command_print(const struct command *m)
+{
+    printf("  %s%s%s%s%s\n", m->group, m->verb ? " " : "", m->verb ? m->verb : "", *m->args ? " " : "",
+           m->args);
+    terminal_paragraph_print("", HELP_INDENT, bytes_str(m->help));
+}
+
+static void all_print(void)
+{
+    const struct command *m;
+    for (const struct subject *s = subjects; s < subjects + array_len(subjects); s++) {
+        printf("%s%s\n", s == subjects ? "" : "\n", s->title);
+        for (size_t i = 0; (m = command_at(i)); i++)
+            if (subject_of(m->group) == s)
+                command_print(m);
+    }
+}
+
+static bool group_print(const char *group)
+{
+    const struct command *m;
+    bool is_known = false;
+    for (size_t i = 0; (m = command_at(i)); i++) {
+        if (strcmp(m->group, group) != 0)
+            continue;
+        command_print(m);
+        is_known = true;
+    }
+    return is_known;
+}
+
+bool ctl_help_print(const char *const *words, size_t n)
+{
+    if (!command_asks_for_help(words, (uint32_t)n))
+        return false;
+    const char *group = !command_asks_for_help(words, 1) ? words[0] : n > 1 ? words[1] : NULL;
+    if (!group)
+        subjects_print();
+    else if (strcmp(group, "all") == 0)
+        all_print();
+    else
+        return group_print(group);
+    return true;
+}

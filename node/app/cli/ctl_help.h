@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_APP_CLI_CTL_HELP_H
+#define COVEY_APP_CLI_CTL_HELP_H
+
+/* The help of `covey ctl` at a terminal: the subjects on one screen, and the commands of one of them on
+ * request. It needs no node. */
+
+#include <stdbool.h>
+#include <stddef.h>
+
+/* Prints the help that the words ask for. Returns false, having printed nothing, if they ask for none, or
+ * for that of an unknown command. */
+bool ctl_help_print(const char *const *words, size_t n);
+
+#endif

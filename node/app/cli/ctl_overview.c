@@ -1,0 +1,208 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/app/cli/ctl_overview.h"
+
+#include "node/admin/kit/text.h"
+#include "node/admin/list/order.h"
+#include "node/app/cli/ctl_rows.h"
+#include "node/app/cli/table.h"
+#include "node/app/cli/terminal.h"
+
+#include <stdarg.h>
+#include <stdlib.h>
+
+enum { DETAIL_INDENT = 4 };
+
+/* The answers of the API's calls of these names. */
+struct overview {
+    json_t *health, *nodes, *cluster;
+};
+
+/* NULL: the call has failed. */
+static json_t *api_get(const struct config *conf, const char *path)
+{
+    struct ctl_rows answer;
+    const bool is_good = ctl_rows_ask(&answer, conf, json_pack("[ss]", "api", path));
+    json_t *value = is_good ? json_incref(json_array_get(answer.values, 0)) : NULL;
+    ctl_rows_fini(&answer);
+    return value;
+}
+
+static bool is_word(const json_t *o, const char *field, const char *word)
+{
+    return bytes_eq(json_bytes(o, field), bytes_str(word));
+}
+
+static json_t *row_find(const json_t *rows, const char *field, const char *value)
+{
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        if (is_word(json_array_get(rows, i), field, value))
+            return json_array_get(rows, i);
+    return NULL;
+}
+
+static void __attribute__((format(printf, 2, 3))) line_print(int indent, const char *format, ...)
+{
+    va_list ap;
+    va_start(ap, format);
+    json_t *line = json_vsprintf(format, ap);
+    va_end(ap);
+    terminal_paragraph_print("", indent, bytes_str(json_string_value(line)));
+    json_decref(line);
+}
+
+/* ---- problems ------------------------------------------------------------------------------------- */
+
+/* Several nodes report the same alarm: it is one problem, with the first node's message. */
+static json_t *problems_gather(const struct overview *o)
+{
+    json_t *all = json_array(), *node, *problem;
+    size_t i, j;
+    json_array_foreach (o->health, i, node) {
+        json_array_foreach (json_object_get(node, "problems"), j, problem) {
+            json_t *known = row_find(all, "name", json_str(problem, "name"));
+            if (known &&
+                (json_str(problem, "advice") || is_word(known, "message", json_str(problem, "message")))) {
+                json_put(known, "nodes",
+                         json_sprintf("%s, %s", json_str(known, "nodes"), json_str(node, "node")));
+            } else {
+                json_put(problem, "nodes", json_of_str(json_str(node, "node")));
+                json_push(all, json_incref(problem));
+            }
+        }
+    }
+    return all;
+}
+
+static void problems_print(const json_t *problems)
+{
+    for (size_t i = 0; i < json_array_size(problems); i++) {
+        const json_t *p = json_array_get(problems, i);
+        putchar('\n');
+        line_print(0, "%s, on %s", json_str(p, "name"), json_str(p, "nodes"));
+        line_print(DETAIL_INDENT, "%s", json_str(p, "message"));
+        if (json_str(p, "advice"))
+            line_print(DETAIL_INDENT, "What to do: %s", json_str(p, "advice"));
+    }
+}
+
+static void verdict_print(const struct overview *o, size_t problems_n)
+{
+    const size_t all = json_array_size(o->nodes);
+    const char *sessions = json_str(json_object_get(o->cluster, "replication"), "message");
+    size_t running = 0, silent = 0;
+    for (size_t i = 0; i < all; i++) {
+        const json_t *node = json_array_get(o->nodes, i);
+        const bool is_running = is_word(node, "node_status", "running");
+        running += is_running;
+        silent += is_running && !row_find(o->health, "node", json_str(node, "node"));
+    }
+    if (problems_n)
+        printf("Not healthy: %zu problem%s. ", problems_n, problems_n == 1 ? "" : "s");
+    else if (silent)
+        printf("Health unknown: %zu node%s not report. ", silent, silent == 1 ? " does" : "s do");
+    else
+        printf("%s: ", running == all ? "Healthy" : "Not healthy");
+    printf("%zu of %zu node%s running.\n", running, all, all == 1 ? " is" : "s are");
+    if (sessions)
+        line_print(0, "Sessions: %s.", sessions);
+}
+
+/* ---- the table ------------------------------------------------------------------------------------ */
+
+static const char *state_of(const struct overview *o, const json_t *node, const json_t *member)
+{
+    const json_t *health = row_find(o->health, "node", json_str(node, "node"));
+    if (!is_word(node, "node_status", "running"))
+        return is_word(member, "state", "left") ? "stopped" : "down";
+    if (!json_bool(node, "answered", true))
+        return "no answer";
+    if (json_bool(member, "draining", false))
+        return "draining";
+    return row_find(json_object_get(health, "problems"), "name", "not ready") ? "not ready" : "running";
+}
+
+static json_t *uptime_text(int64_t ms)
+{
+    const long long s = ms / 1000;
+    if (s >= 86400)
+        return json_sprintf("%lldd %lldh", s / 86400, s / 3600 % 24);
+    if (s >= 3600)
+        return json_sprintf("%lldh %lldm", s / 3600, s / 60 % 60);
+    return s >= 60 ? json_sprintf("%lldm", s / 60) : json_sprintf("%llds", s);
+}
+
+static void partitions_put(json_t *row, const json_t *partitions)
+{
+    const json_t *name = json_object_get(row, "node");
+    size_t leads = 0, replicas = 0;
+    for (size_t i = 0; i < json_array_size(partitions); i++) {
+        const json_t *p = json_array_get(partitions, i), *copies = json_object_get(p, "copies");
+        leads += json_equal(json_object_get(p, "leader"), name) != 0;
+        for (size_t k = 0; k < json_array_size(copies); k++)
+            replicas += json_equal(json_array_get(copies, k), name) != 0;
+    }
+    json_put(row, "leads", json_of_u64(leads));
+    json_put(row, "replicas", json_of_u64(replicas));
+}
+
+static void nodes_print(const struct overview *o)
+{
+    const json_t *partitions = json_object_get(json_object_get(o->cluster, "replication"), "partitions");
+    const json_t *members = json_object_get(o->cluster, "members");
+    struct table t = {.columns = json_pack("[ss ss* sss s*s*]", "node", "state", "version",
+                                           members ? "address" : NULL, "uptime", "clients", "memory",
+                                           json_array_size(partitions) ? "leads" : NULL,
+                                           json_array_size(partitions) ? "replicas" : NULL)};
+    json_t *node;
+    size_t i;
+    json_array_foreach (o->nodes, i, node) {
+        const json_t *member = row_find(members, "name", json_str(node, "node"));
+        json_put(node, "state", json_of_str(state_of(o, node, member)));
+        json_put(node, "address", json_of_bytes(json_bytes(member, "address")));
+        partitions_put(node, partitions);
+        if (!json_object_get(node, "uptime"))
+            continue;
+        json_put(node, "uptime", uptime_text(json_int(node, "uptime", 0)));
+        json_put(node, "clients", json_integer(json_int(node, "live_connections", 0)));
+        const char *memory = json_str(node, "memory_used");
+        json_put(node, "memory", json_sprintf("%ldM", memory ? strtol(memory, NULL, 10) : 0));
+    }
+    putchar('\n');
+    table_print(&t, o->nodes, stdout);
+    json_decref(t.columns);
+}
+
+/* The seeds that have not led to a member of the cluster. */
+static void seeds_print(const json_t *seeds)
+{
+    for (size_t i = 0; i < json_array_size(seeds); i++) {
+        const json_t *s = json_array_get(seeds, i);
+        if (!is_word(s, "state", "member") && !is_word(s, "state", "this node"))
+            line_print(0, "Seed %s: %s.", json_str(s, "address"), json_str(s, "state"));
+    }
+}
+
+bool ctl_overview_print(const struct config *conf, const char *const *words, size_t n)
+{
+    if (!(n == 1 && strcmp(words[0], "nodes") == 0) &&
+        !(n == 2 && strcmp(words[0], "cluster") == 0 && strcmp(words[1], "status") == 0))
+        return false;
+    struct overview o = {.health = api_get(conf, "/health")};
+    o.nodes = o.health ? api_get(conf, "/nodes") : NULL;
+    o.cluster = o.nodes ? api_get(conf, "/cluster") : NULL;
+    const bool is_told = o.cluster != NULL;
+    if (is_told) {
+        order_rows(o.health, "node", ORDER_ASCENDING);
+        order_rows(o.nodes, "node", ORDER_ASCENDING);
+        json_t *problems = problems_gather(&o);
+        verdict_print(&o, json_array_size(problems));
+        seeds_print(json_object_get(o.cluster, "seed_states"));
+        nodes_print(&o);
+        problems_print(problems);
+        json_decref(problems);
+    }
+    json_decref(o.health);
+    json_decref(o.nodes);
+    json_decref(o.cluster);
+    return is_told;
+}
