@@ -30,6 +30,7 @@ export const router = createRouter({
     { path: "/timeline", name: "timeline", component: lazy(() => import("./pages/Timeline.vue")), ...title("timeline") },
     { path: "/subscriptions", name: "subscriptions", component: lazy(() => import("./pages/Subscriptions.vue")), ...title("subscriptions") },
     { path: "/topics", name: "topics", component: lazy(() => import("./pages/Topics.vue")), ...title("topics") },
+    { path: "/topics/:name", name: "topic", component: lazy(() => import("./pages/TopicDetail.vue")), ...title("topics") },
     { path: "/retained", name: "retained", component: lazy(() => import("./pages/Retained.vue")), ...title("retained") },
     { path: "/groups", name: "groups", component: lazy(() => import("./pages/SharedGroups.vue")), ...title("groups") },
     { path: "/groups/:name", name: "group", component: lazy(() => import("./pages/GroupDetail.vue")), ...title("groups") },

@@ -364,8 +364,17 @@ export const routes = [
   ["PUT", at("/mqtt/topic_metrics"), topicMetricReset],
   ["DELETE", at(`/mqtt/topic_metrics/${one}`), (s, [topic]) => (s.topicMetrics.delete(topic) ? [204] : topicMissing)],
   ["GET", at("/events"), (_s, _p, q) => page([{ at: ago(120), node: NODES[0], kind: "node", event: "started", subject: "0.1.0" }], q)],
-  ["GET", at("/refused_clients"), (_s, _p, q) => page([{ at: ago(9), node: NODES[1], clientid: "press-4", count: 12, reason: "Bad user name or password" }], q)],
+  ["GET", at("/refused_clients"), (_s, _p, q) => page([{ at: ago(9), node: NODES[1], clientid: "press-4", username: "press", address: "10.1.4.17", count: 12, reason: "Bad user name or password" }], q)],
   ["GET", at("/clients/([^/]+)/queue"), () => [200, []]],
+  ["GET", at("/limits/usage"), (_s, _p, q) => page([
+    { scope: "user", name: "plant1", limit: "max_connections", used: 100, max: 100, percent: 100 },
+    { scope: "address", name: "10.1.3.5", limit: "messages_rate", used: 870, max: 1000, percent: 87 },
+    { scope: "user", name: "plant2", limit: "max_retained_bytes", used: 1310720, max: 10485760, percent: 12.5 },
+  ], q)],
+  ["GET", at("/topic_messages"), (_s, _p, q) => [200, { cursor: "mock-40", messages: 40, data: q.after ? [] : Array.from({ length: 40 }, (_, i) => {
+    const payload = Buffer.from(JSON.stringify({ celsius: Math.round(210 + 25 * Math.sin(i / 6)) / 10, humidity: 40 + (i % 7), ok: true }));
+    return { id: `mock-${i + 1}`, at: ago(200 - i * 5), qos: 1, retain: i === 0, payload_size: payload.length, payload: payload.toString("base64"), clientid: "sensor-0005", username: "plant1" };
+  }) }]],
   ["GET", at("/topic_tree"), (s) => [200, {
     data: [...s.retained.values()].slice(0, 5).map((m) => ({ topic: m.topic, topics_below: 0, messages: 0, rate: 0, last: { ...m, at: m.publish_at, retain: true } })),
     hasnext: false, incomplete: false, nodes: NODES.length,

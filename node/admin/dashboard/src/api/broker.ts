@@ -5,7 +5,7 @@ import type {
   Alarm, ApiKey, Ban, Client, Cluster, Delayed, DeviceRule, DeviceRules, DeviceRulesOf, DeviceSwitch, DeviceUser, Listener, Login, Monitor, Node, Page, Query, Retained, Sample, Setting, SharedGroup,
   SourceTrial, UserSource,
   SlowSettings, SlowSubscription, SubscribeOptions, Subscription, Topic, TopicMetric, Trace, TracePiece, User, Why, Plugin,
-  GroupMember, QueuedMessage, RefusedClient, TimelineEvent, TopicBranch,
+  GroupMember, QueuedMessage, RefusedClient, TimelineEvent, TopicBranch, TopicMessages, LimitUsage,
   ConfigDifference, ConfigKey, SettingStatus,
   LoginMethods, OidcStart,
   BuiltInFeature,
@@ -65,6 +65,7 @@ export const api = {
   subscriptions: (query: Query) => pageOf<Subscription>("subscriptions", query),
   topics: (query: Query) => pageOf<Topic>("topics", query),
   topicTree: (query: Query) => http.get<TopicBranch>("topic_tree", query),
+  topicMessages: (topic: string, after: string) => http.get<TopicMessages>("topic_messages", { topic, after }),
   retained: (query: Query) => pageOf<Retained>("mqtt/retainer/messages", query),
   retainedGet: (topic: string) => http.get<Retained>(`mqtt/retainer/message/${part(topic)}`),
   retainedClean: (query: Query) => http.delete<void>("mqtt/retainer/messages", query),
@@ -89,7 +90,7 @@ export const api = {
   slowSettings: () => http.get<SlowSettings>("slow_subscriptions/settings"),
   slowClear: () => http.delete<void>("slow_subscriptions"),
 
-  publish: (topic: string, payload: string) => http.post<unknown>("publish", { topic, payload, qos: 0 }),
+  publish: (topic: string, payload: string, qos = 0, retain = false) => http.post<unknown>("publish", { topic, payload, qos, retain }),
   why: (query: Query) => http.get<Why>("why", query),
 
   traces: () => listOf<Trace>("trace"),

@@ -2,6 +2,8 @@
 // What the API answers, as far as the dashboard reads it. Everything that an older or newer node may leave out is
 // optional.
 
+export type { TopicMessage, TopicMessages } from "./types_topic";
+export type { LimitUsage } from "./types_limits";
 export type { Why, WhyEvent, WhyParams } from "./types_why";
 
 export type Query = Record<string, string | number | boolean | undefined>;
@@ -447,6 +449,8 @@ export interface TimelineEvent {
 
 export interface RefusedClient {
   clientid: string;
+  username?: string;
+  address?: string;
   node: string;
   at: string;
   count: number;
@@ -469,6 +473,7 @@ export interface QueuedMessage {
 export interface TopicLevel {
   topic: string;
   topics_below: number;
+  topics_below_exact?: boolean;
   messages: number;
   rate: number;
   last?: { at: string; qos: number; retain: boolean; payload_size: number; payload: string };

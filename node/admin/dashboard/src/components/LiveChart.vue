@@ -1,11 +1,11 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
 <!-- Lines over time. It is given history once and then points, one by one; what has left the window is dropped. -->
 <script setup lang="ts">
-import uPlot from "uplot";
-import { computed, onBeforeUnmount, onMounted, ref, shallowRef, watch } from "vue";
+import type uPlot from "uplot";
+import { computed, ref, shallowRef } from "vue";
 import { useI18n } from "vue-i18n";
 import { NONE, clock, day, short, spanOf, time } from "../lib/format";
-import { isDark } from "../lib/theme";
+import { PLOT_HEIGHT, chartAxis, chartColor, usePlot } from "../lib/plot";
 
 const props = defineProps<{
   title: string;
@@ -14,13 +14,11 @@ const props = defineProps<{
   windowS: number;
   marks?: { at: number; label: string; isTrouble: boolean }[]; // at: seconds since 1970
 }>();
-const { t, locale } = useI18n();
+const { t } = useI18n();
 const frame = ref<HTMLElement>();
 const last = shallowRef<(number | null)[]>([]);
-const data: (number | null)[][] = [[]];
-let plot: uPlot | undefined;
-let observer: ResizeObserver | undefined;
-const HEIGHT = 160;
+const data: (number | null)[][] = [[], ...props.lines.map(() => [])];
+const plot = usePlot(frame, options, () => data as uPlot.AlignedData);
 const POINTS_MAX = 600;
 const DAY_S = 86400;
 const WHOLE = Array.from({ length: 10 }, (_, i) => [1, 2, 5].map((n) => n * 10 ** i)).flat(); // steps of the axis
@@ -32,16 +30,11 @@ function shown(i: number): string {
   return value === null || value === undefined ? NONE : `${short(value)} ${props.unit}`.trim();
 }
 
-function color(name: string): string {
-  return getComputedStyle(document.documentElement).getPropertyValue(name).trim();
-}
-
 function options(width: number): uPlot.Options {
-  const grid = { stroke: color("--line"), width: 1 };
-  const axis = { stroke: color("--ink-3"), grid, ticks: { show: false }, font: "11px system-ui, sans-serif" };
+  const axis = chartAxis();
   return {
     width,
-    height: HEIGHT,
+    height: PLOT_HEIGHT,
     legend: { show: false },
     padding: [10, 16, 0, 0],
     cursor: { y: false, drag: { x: false, y: false }, points: { size: 5 } },
@@ -58,9 +51,9 @@ function options(width: number): uPlot.Options {
       {},
       ...props.lines.map((l, i) => ({
         label: l.label,
-        stroke: color(l.color),
+        stroke: chartColor(l.color),
         width: 1.6,
-        fill: i === 0 ? `${color(l.color)}1c` : undefined,
+        fill: i === 0 ? `${chartColor(l.color)}1c` : undefined,
         points: { show: false },
       })),
     ],
@@ -72,9 +65,9 @@ function marksDraw({ ctx, bbox }: uPlot) {
   ctx.lineWidth = devicePixelRatio;
   ctx.setLineDash([3 * devicePixelRatio, 3 * devicePixelRatio]);
   for (const mark of props.marks ?? []) {
-    const x = plot?.valToPos(mark.at, "x", true) ?? NaN;
+    const x = plot.value?.valToPos(mark.at, "x", true) ?? NaN;
     if (!(x >= bbox.left && x <= bbox.left + bbox.width)) continue;
-    ctx.strokeStyle = color(mark.isTrouble ? "--bad" : "--ink-3");
+    ctx.strokeStyle = chartColor(mark.isTrouble ? "--bad" : "--ink-3");
     ctx.beginPath();
     ctx.moveTo(x, bbox.top);
     ctx.lineTo(x, bbox.top + bbox.height);
@@ -98,14 +91,8 @@ function onCursor(u: uPlot) {
 }
 
 function draw() {
-  plot?.setData(data as uPlot.AlignedData);
+  plot.value?.setData(data as uPlot.AlignedData);
   last.value = props.lines.map((_l, i) => data[i + 1]?.at(-1) ?? null);
-}
-
-function make() {
-  plot?.destroy();
-  if (!frame.value) return;
-  plot = new uPlot(options(frame.value.clientWidth || 300), data as uPlot.AlignedData, frame.value);
 }
 
 function append(seconds: number, values: (number | null | undefined)[]) {
@@ -128,18 +115,6 @@ defineExpose({
     append(seconds, values);
     draw();
   },
-});
-
-onMounted(() => {
-  props.lines.forEach((_l, i) => (data[i + 1] ??= []));
-  make();
-  observer = new ResizeObserver(() => frame.value && plot?.setSize({ width: frame.value.clientWidth, height: HEIGHT }));
-  if (frame.value) observer.observe(frame.value);
-});
-watch([isDark, locale], make, { flush: "post" });
-onBeforeUnmount(() => {
-  observer?.disconnect();
-  plot?.destroy();
 });
 </script>
 

@@ -10,6 +10,7 @@ import { count, short, time } from "../lib/format";
 import { name, plain } from "../lib/names";
 import { previewOf } from "../lib/payload";
 import { usePoll } from "../lib/poll";
+import { topicPath } from "../lib/tabs";
 
 defineOptions({ name: "TopicBranch" });
 const ROWS = 100;
@@ -44,16 +45,16 @@ const indent = computed(() => ({ paddingLeft: `${Math.min(props.depth, 12) * 18}
       <td class="code" :data-label="t('retained.topic')">
         <div class="level" :style="indent">
           <button v-if="opens(l)" type="button" :aria-expanded="isOpen(l)" @click="emit('toggle', `${l.topic}/`)">{{ label(l) }}</button>
-          <span v-else class="leaf">{{ label(l) }}</span>
-          <span v-if="opens(l)" class="faint">{{ t((branch?.nodes ?? 1) > 1 ? "tree.topicsAtLeast" : "tree.topics", { n: count(l.topics_below) }) }}</span>
+          <router-link v-else class="leaf" :to="topicPath(l.topic)">{{ label(l) }}</router-link>
+          <span v-if="opens(l)" class="faint">{{ t(l.topics_below_exact === false ? "tree.topicsAtLeast" : "tree.topics", { n: count(l.topics_below) }) }}</span>
         </div>
       </td>
       <td class="code" :data-label="t('tree.value')">
-        <div v-if="l.last" class="value" :title="plain(previewOf(l.last))">{{ plain(previewOf(l.last)) || t("payload.empty") }}</div>
+        <router-link v-if="l.last" class="value" :to="topicPath(l.topic)" :title="plain(previewOf(l.last))">{{ plain(previewOf(l.last)) || t("payload.empty") }}</router-link>
       </td>
       <td class="number" :data-label="t('tree.rate')">{{ short(l.rate) }}</td>
       <td class="number" :data-label="t('tree.messages')">{{ count(l.messages) }}</td>
-      <td class="tight" :data-label="t('tree.at')"><span v-if="l.last">{{ time(l.last.at) }}<span v-if="l.last.retain" class="chip">{{ t("socket.retain") }}</span></span></td>
+      <td class="tight" :data-label="t('tree.at')"><span v-if="l.last">{{ time(l.last.at) }}<span v-if="l.last.retain" class="chip">{{ t("delayed.retain") }}</span></span></td>
     </tr>
     <topic-branch v-if="isOpen(l)" v-bind="props" :below="`${l.topic}/`" :depth="depth + 1" @toggle="emit('toggle', $event)" />
   </template>

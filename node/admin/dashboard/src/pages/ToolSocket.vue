@@ -76,7 +76,7 @@ const publish = () => form.topic && isOn.value && socket.publish({ ...form });
     </section>
   </div>
   <div class="two even">
-    <message-table :title="t('socket.received')" :lines="socket.received" :total="socket.totals.received" :empty="t('socket.receivedNone')" data-test="received" @clear="socket.clear('received')" />
+    <message-table :title="t('socket.received')" :lines="socket.received" :total="socket.totals.received" :empty="t('socket.receivedNone')" may-pause data-test="received" @clear="socket.clear('received')" />
     <message-table :title="t('socket.sent')" :lines="socket.sent" :total="socket.totals.sent" :empty="t('socket.sentNone')" data-test="sent" @clear="socket.clear('sent')" />
   </div>
 </template>

@@ -1,0 +1,50 @@
+<!-- SPDX-License-Identifier: Apache-2.0 -->
+<!-- One number over time, as it was published. The axes follow the values. -->
+<script setup lang="ts">
+import uPlot from "uplot";
+import { ref, watch } from "vue";
+import { chartAxis, chartColor, usePlot, PLOT_HEIGHT } from "../lib/plot";
+import { clock, day, short, time } from "../lib/format";
+
+const props = defineProps<{ label: string; points: [number, number][] }>(); // seconds since 1970, and the value
+const frame = ref<HTMLElement>();
+const pointed = ref("");
+const SPAN_S_MIN = 10;
+const DOTS_MAX = 60;
+const DAY_S = 86400;
+const data = (): uPlot.AlignedData => [props.points.map(([at]) => at), props.points.map(([, value]) => value)];
+const tickOf = (n: number, step: number) => (step >= 1000 ? short(n) : String(Number(n.toPrecision(12))));
+
+function options(width: number): uPlot.Options {
+  const axis = chartAxis();
+  const onCursor = ({ cursor }: uPlot) => {
+    const point = (cursor.left ?? -1) < 0 ? undefined : props.points[cursor.idx ?? -1];
+    pointed.value = point ? `${time(point[0])}: ${point[1]}` : "";
+  };
+  return {
+    width,
+    height: PLOT_HEIGHT,
+    legend: { show: false },
+    padding: [10, 26, 0, 0],
+    cursor: { y: false, drag: { x: false, y: false } },
+    hooks: { setCursor: [onCursor] },
+    scales: { x: { time: true, range: () => {
+      const last = props.points.at(-1)?.[0] ?? 0;
+      return [Math.min(props.points[0]?.[0] ?? 0, last - SPAN_S_MIN), last];
+    } } },
+    axes: [
+      { ...axis, size: 22, space: 90, values: (_u, ticks, _i, _space, step) => ticks.map((s) => (step >= DAY_S ? day : clock)(new Date(s * 1000))) },
+      { ...axis, space: 24, values: (_u, ticks, _i, _space, step) => ticks.map((n) => tickOf(n, step)),
+        size: (_u, labels) => 20 + 7 * Math.max(2, ...(labels ?? []).map((label) => label.length)) },
+    ],
+    series: [{}, { stroke: chartColor("--line-1"), width: 1.6, points: { show: () => props.points.length <= DOTS_MAX, size: 5, fill: chartColor("--line-1") } }],
+  };
+}
+const plot = usePlot(frame, options, data);
+watch(() => props.points, () => plot.value?.setData(data()));
+</script>
+
+<template>
+  <div ref="frame" class="plot" role="img" :aria-label="`${label}: ${points.slice(-5).map(([, value]) => value).join(', ')}`" data-test="value-chart"></div>
+  <p class="at" aria-hidden="true">{{ pointed || "\u00a0" }}</p>
+</template>
