@@ -26,6 +26,7 @@ export const router = createRouter({
     { path: "/clients", name: "clients", component: lazy(() => import("./pages/Clients.vue")), ...title("clients") },
     { path: "/clients/:id", name: "client", component: lazy(() => import("./pages/ClientDetail.vue")), ...title("clients") },
     { path: "/refused", name: "refused", component: lazy(() => import("./pages/Refused.vue")), ...title("clients") },
+    { path: "/limits", name: "limits", component: lazy(() => import("./pages/Limits.vue")), ...title("clients") },
     { path: "/topic-tree", name: "tree", component: lazy(() => import("./pages/TopicTree.vue")), ...title("topics") },
     { path: "/timeline", name: "timeline", component: lazy(() => import("./pages/Timeline.vue")), ...title("timeline") },
     { path: "/subscriptions", name: "subscriptions", component: lazy(() => import("./pages/Subscriptions.vue")), ...title("subscriptions") },

@@ -59,6 +59,7 @@ export const api = {
   clientUnsubscribe: (id: string, topic: string) => http.post<void>(`clients/${part(id)}/unsubscribe`, { topic }),
   clientQueue: (id: string) => listOf<QueuedMessage>(`clients/${part(id)}/queue`),
   clientsRefused: (query: Query) => pageOf<RefusedClient>("refused_clients", query),
+  limitUsage: (query: Query) => pageOf<LimitUsage>("limits/usage", query),
   clientKick: (id: string) => http.post<void>(`clients/${part(id)}/disconnect`),
   clientDiscard: (id: string) => http.delete<void>(`clients/${part(id)}`),
 

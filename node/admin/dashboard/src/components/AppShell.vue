@@ -36,7 +36,7 @@ const who = computed(() => plain(session.displayName || session.username));
 
 // The overview and the pages of nodes show each node's state themselves.
 const missing = computed(() => (/^\/($|nodes)/.test(route.path) ? [] : [...new Set([...missingByPath].filter(([path]) => path !== "alarms" || route.name === "alarms").flatMap(([, nodes]) => nodes))].sort()));
-const TAB_OF: Record<string, string> = { "/refused": "/clients", "/topic-tree": "/topics" };
+const TAB_OF: Record<string, string> = { "/refused": "/clients", "/limits": "/clients", "/topic-tree": "/topics" };
 const isHere = (path: string) => (TAB_OF[route.path] ?? route.path) === path || (path !== "/" && route.path.startsWith(`${path}/`));
 // Viewers see neither the timeline nor the tree of topics.
 const shown = (group: (typeof GROUPS)[number]) => group.items.filter(([key]) => key !== "timeline" || mayAct());

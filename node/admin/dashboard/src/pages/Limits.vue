@@ -1,0 +1,61 @@
+<!-- SPDX-License-Identifier: Apache-2.0 -->
+<!-- The users and addresses that are nearest to a limit. -->
+<script setup lang="ts">
+import { computed, reactive } from "vue";
+import { useI18n } from "vue-i18n";
+import { api } from "../api/broker";
+import type { LimitUsage } from "../api/types";
+import { bytes, count, short } from "../lib/format";
+import { useList } from "../lib/list";
+import { name } from "../lib/names";
+import { clientTabs } from "../lib/tabs";
+import DataTable from "../components/DataTable.vue";
+import PageHead from "../components/PageHead.vue";
+import PageTabs from "../components/PageTabs.vue";
+import Pager from "../components/Pager.vue";
+
+const NEAR_PERCENT = 80;
+const { t } = useI18n();
+const filter = reactive({ search: "" });
+const list = useList(api.limitUsage, filter, 5000, { firstOrder: { sort: "percent", order: "desc" } });
+const columns = computed(() => [
+  { key: "name", label: t("limits.who"), isCode: true },
+  { key: "scope", label: t("ban.as") },
+  { key: "limit", label: t("limits.limit") },
+  { key: "used", label: t("limits.used"), isNumber: true },
+  { key: "max", label: t("limits.max"), isNumber: true },
+  { key: "percent", label: t("group.ofLimit"), isNumber: true },
+]);
+const amount = (r: LimitUsage, n: number) => (r.limit.includes("bytes") ? bytes(n) : count(n));
+const keyOf = (r: LimitUsage) => `${r.scope} ${r.name ?? list.rows.value.indexOf(r)} ${r.limit}`;
+const level = (r: LimitUsage) => (r.percent >= 100 ? "bad" : r.percent >= NEAR_PERCENT ? "warn" : "");
+// An IPv6 network is no text that the addresses of its clients contain.
+const hasClients = (r: LimitUsage) => r.name && !(r.scope === "address" && r.name.endsWith("/64"));
+</script>
+
+<template>
+  <page-head :title="t('nav.clients')" />
+  <page-tabs :label="t('nav.clients')" :tabs="clientTabs()" />
+  <p class="hint lead">{{ t("limits.about") }}</p>
+  <form class="filters" role="search" @submit.prevent="list.go(1)">
+    <el-input v-model="filter.search" class="wide" :placeholder="t('limits.has')" :aria-label="t('limits.has')" clearable @clear="list.go(1)" />
+    <el-button native-type="submit" type="primary">{{ t("list.search") }}</el-button>
+  </form>
+  <section class="card flush">
+    <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="keyOf" :caption="t('limits.title')" :is-loading="list.isLoading.value"
+      :error="list.error.value" :empty="t(list.isFiltered.value ? 'list.noMatch' : 'limits.none')" :empty-hint="list.isFiltered.value ? '' : t('limits.noneHint')">
+      <template #name="{ row }">
+        <router-link v-if="hasClients(row)" :to="{ path: '/clients', query: { search: row.name } }">{{ name(row.name) }}</router-link>
+        <template v-else>{{ name(row.name) || t("limits.unnamed") }}</template>
+      </template>
+      <template #scope="{ row }">{{ t(`limits.scopes.${row.scope}`) }}</template>
+      <template #limit="{ row }"><span :title="`limits.${row.scope}.${row.limit}`">{{ t(`limits.keys.${row.limit}`) }}</span></template>
+      <template #used="{ row }">{{ amount(row, row.used) }}</template>
+      <template #max="{ row }">{{ amount(row, row.max) }}</template>
+      <template #percent="{ row }">
+        <span class="usage" :class="level(row)"><span class="bar" aria-hidden="true"><i :style="{ width: `${Math.min(row.percent, 100)}%` }"></i></span><span>{{ short(row.percent) }} %</span></span>
+      </template>
+    </data-table>
+    <pager :list="list" />
+  </section>
+</template>
