@@ -11,7 +11,7 @@ import { count } from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { save as fileSave } from "../lib/save";
 import { mayAct } from "../lib/session";
-import { actionIdOf, deedNew, deedOf, isWhole, ruleSave, waitingLeftOf, type Deed } from "../rules/actions";
+import { actionIdOf, deedCopy, deedNew, deedOf, isWhole, ruleSave, waitingLeftOf, type Deed } from "../rules/actions";
 import { rulesApi } from "../rules/api";
 import { useEditor } from "../rules/editor";
 import { stallsOf } from "../rules/health";
@@ -35,12 +35,13 @@ const router = useRouter();
 const route = useRoute();
 const isNew = route.params.id === "+"; // which no rule can be called
 const id = isNew ? "" : String(route.params.id);
+const original = isNew && typeof route.query.copy === "string" ? route.query.copy : ""; // the rule that this one copies
 const isConfig = ref(false); // it stands in the configuration file
 const fault = ref("");
 const isFixed = computed(() => !mayAct() || isConfig.value);
 const rule = reactive({ id: id || `rule_${Math.random().toString(36).slice(2, 6)}`, name: "", description: "", enable: true });
 const deeds = reactive<Deed[]>([]);
-const editor = useEditor(deeds, isNew);
+const editor = useEditor(deeds, isNew && !original);
 const text = ref<InstanceType<typeof SqlText>>();
 const steps = reactive({ undo: false, redo: false });
 const chosen = ref(editor.samples.heard[0]?.n ?? 0);
@@ -69,7 +70,7 @@ const textsOf = (i: number) => {
   return (outcome.value?.texts ?? []).map((all) => all.slice(from, from + templatesOf(deeds[i]).length));
 };
 const isIdName = computed(() => /^[A-Za-z0-9_-]{1,64}$/.test(rule.id));
-const maySave = computed(() => !isSaving.value && isIdName.value && !editor.problem.value && deeds.every(isWhole) && (isNew || isChanged.value));
+const maySave = computed(() => !isSaving.value && (!original || editor.isOpen.value) && isIdName.value && !editor.problem.value && deeds.every(isWhole) && (isNew || isChanged.value));
 
 async function load(r: Rule) {
   Object.assign(rule, { id: r.id, name: r.name ?? "", description: r.description ?? "", enable: r.enable });
@@ -81,8 +82,14 @@ async function load(r: Rule) {
   editor.opened(r.sql.replace(/\r\n?/g, "\n"));
   saved.value = content.value;
 }
-if (!isNew) {
-  rulesApi.rule(id).then(load).catch((e: unknown) => {
+async function copy(r: Rule) {
+  await load({ ...r, id: `${r.id.slice(0, 59)}_copy`, enable: false, origin: undefined, fault: undefined });
+  deeds.splice(0, deeds.length, ...deeds.map(deedCopy));
+  storedActions = [];
+  saved.value = "";
+}
+if (!isNew || original) {
+  rulesApi.rule(id || original).then(original ? copy : load).catch((e: unknown) => {
     if (!(e instanceof ApiError)) throw e;
     failure.value = e;
   });
@@ -159,6 +166,7 @@ onBeforeRouteLeave(() => isFixed.value || !isChanged.value || (isNew && !deeds.l
       <el-switch v-model="rule.enable" :active-text="t('rule.on')" :aria-label="t('rule.on')" :disabled="isFixed" data-test="rule-enable" />
       <el-button v-if="!isNew" size="small" :title="t('rule.yamlAbout')" data-test="rule-yaml" @click="download">YAML</el-button>
       <p v-if="!isIdName" class="form-note bad" role="alert">{{ t("rule.idRule") }}</p>
+      <p v-if="original && !rule.enable" class="hint small">{{ t("rule.copyOff") }}</p>
       <p v-if="isConfig" class="hint small">{{ t("rule.config") }}</p>
       <p v-if="fault" class="problem" role="alert">{{ said(fault) }}</p>
       <p v-if="metrics && !metrics.matched && rule.enable" class="hint small">{{ t("rule.never") }}</p>

@@ -1,18 +1,20 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
 <script setup lang="ts">
-import { computed, reactive, shallowReactive } from "vue";
+import { computed, reactive, shallowReactive, shallowRef } from "vue";
 import { useI18n } from "vue-i18n";
 import type { Page, Query } from "../api/types";
 import { said } from "../i18n/said";
 import { act, isSure } from "../lib/act";
 import { count, short, time } from "../lib/format";
 import { useList } from "../lib/list";
-import { plain } from "../lib/names";
+import { name, plain } from "../lib/names";
 import { sorted, type Order } from "../lib/order";
+import { usePoll } from "../lib/poll";
 import { mayAct } from "../lib/session";
 import { ruleRemove } from "../rules/actions";
 import { rulesApi } from "../rules/api";
 import { stallsOf } from "../rules/health";
+import { targetOf, type Servers } from "../rules/targets";
 import type { Rule, RuleHealth } from "../rules/types";
 import DataTable from "../components/DataTable.vue";
 import PageHead from "../components/PageHead.vue";
@@ -40,10 +42,15 @@ const list = useList(async (query) => {
   void figuresFetch(page.data); // the figures follow: a list with many rules is there at once
   return page;
 }, filter, 5000, { firstLimit: 20 });
+const servers = shallowRef<Servers>({ actions: [], connectors: [] });
+usePoll(async () => {
+  const [actions, connectors] = await Promise.all([rulesApi.actions(), rulesApi.connectors()]);
+  servers.value = { actions, connectors };
+}, 30000);
 const columns = computed(() => [
   { key: "enable", label: t("rule.on") },
   { key: "id", label: t("rule.rule"), isCode: true },
-  { key: "from", label: t("rule.when"), isCode: true, sort: false as const },
+  { key: "from", label: t("rule.route"), isCode: true, sort: false as const },
   { key: "matched", label: t("rule.columns.matched"), isNumber: true },
   { key: "rate", label: t("rule.columns.rate"), isNumber: true },
   { key: "filtered", label: t("rule.columns.filtered"), isNumber: true },
@@ -52,7 +59,7 @@ const columns = computed(() => [
   { key: "undone", label: t("rule.columns.undone"), isNumber: true },
   { key: "waiting", label: t("rule.columns.waiting"), isNumber: true },
 ]);
-const figure = (r: Rule, name: string) => figures.get(r.id)?.metrics[name];
+const figure = (r: Rule, metric: string) => figures.get(r.id)?.metrics[metric];
 const stalls = (r: Rule) => [...stallsOf(figures.get(r.id)).values()];
 const lastFailure = (r: Rule) => figures.get(r.id)?.last_failures[0];
 const path = (r: Rule) => `/rules/${encodeURIComponent(r.id)}`;
@@ -92,7 +99,9 @@ async function remove(r: Rule) {
           <p v-if="!stalls(row).length && lastFailure(row)" class="faint rule-reason" data-test="last-failure">{{ plain(t("rule.lastFailure", { at: time(lastFailure(row)?.at), why: said(lastFailure(row)?.reason) })) }}</p>
         </div>
       </template>
-      <template #from="{ row }">{{ plain((row.from ?? []).join(", ")) }}</template>
+      <template #from="{ row }">
+        <div class="targets"><p>{{ plain((row.from ?? []).join(", ")) }}</p><p v-for="(action, i) in row.actions" :key="i"><span class="faint">→&nbsp;</span>{{ name(targetOf(action, servers)) }}</p></div>
+      </template>
       <template #matched="{ row }">{{ count(figure(row, "matched")) }}</template>
       <template #rate="{ row }">{{ short(figure(row, "matched.rate")) }}</template>
       <template #filtered="{ row }">{{ count(figure(row, "failed.no_result")) }}</template>
@@ -101,6 +110,7 @@ async function remove(r: Rule) {
       <template #undone="{ row }"><span :class="{ bad: figure(row, 'actions.failed') }">{{ count(figure(row, "actions.failed")) }}</span></template>
       <template #waiting="{ row }"><span :class="{ bad: stalls(row).length }" data-test="waiting">{{ count(figure(row, "actions.queuing")) }}</span></template>
       <template v-if="mayAct()" #actions="{ row }">
+        <el-button size="small" data-test="rule-copy" @click="$router.push({ path: '/rules/+', query: { copy: row.id } })">{{ t("rule.copy") }}</el-button>
         <el-button v-if="row.origin !== 'config'" size="small" data-test="rule-delete" @click="remove(row)">{{ t("rule.delete") }}</el-button>
       </template>
     </data-table>

@@ -24,6 +24,7 @@ export interface Deed {
   server?: Connector; // of saved
 }
 
+const SECRET_MASK = "******";
 let count = 0;
 export const deedNew = (kind: Deed["kind"], rest: Partial<Deed> = {}): Deed => ({
   n: ++count, kind, topic: "", payload: "${payload}", qos: 0, retain: false, url: "", method: "post", body: "${payload}", headers: {}, at: "", values: {}, ...rest,
@@ -73,6 +74,13 @@ export async function deedOf(action: RuleAction): Promise<Deed> {
   return deedNew(action.function === "console" ? "console" : "other", { known: action });
 }
 
+// The deed of a rule's copy gets an action of its own. The API does not tell secrets, so an action that has one is shared instead.
+export function deedCopy(deed: Deed): Deed {
+  if (!deed.saved) return deed;
+  if (JSON.stringify(deed.saved).includes(SECRET_MASK)) return deedNew("other", { known: deed.known });
+  return { ...deed, saved: { ...deed.saved, name: "" } };
+}
+
 export const actionIdOf = (deed: Deed) => (deed.saved ? `${deed.saved.type}:${deed.saved.name}` : typeof deed.known === "string" ? deed.known : "");
 
 // How many requests wait for the actions that a save would take out of the rule.
@@ -114,7 +122,8 @@ const HTTP_DEFAULTS = { method: "post", path: "", body: "", headers: {} };
 // else, may have changed the action since the page has read it.
 async function actionSave(deed: Deed, rule: string, stored: ServerAction[], wanted: Pick<ServerAction, "type" | "connector" | "parameters">): Promise<string> {
   const now = stored.find((a) => a.type === wanted.type && a.type === deed.saved?.type && a.name === deed.saved.name);
-  const { status, status_reason, node_status, actions, rules, ...kept } = now ?? ({ name: nameNew(rule, stored), enable: true } as ServerAction);
+  const original = deed.saved?.type === wanted.type ? { resource_opts: deed.saved.resource_opts } : {};
+  const { status, status_reason, node_status, actions, rules, ...kept } = now ?? ({ ...original, name: nameNew(rule, stored), enable: true } as unknown as ServerAction);
   void [status, status_reason, node_status, actions, rules]; // told by the node, not to it
   const next = { ...kept, ...wanted } as ServerAction;
   const whole = (a: ServerAction) => JSON.stringify([a.connector, { ...(a.type === "http" ? HTTP_DEFAULTS : {}), ...a.parameters }]);
