@@ -13,6 +13,7 @@ import { ruleEditor } from "./rule_editor.js";
 import { rules } from "./rules.js";
 import { sso } from "./sso.js";
 import { tabs } from "./tabs.js";
+import { topic } from "./topic.js";
 
 // No GPU is emulated, and no script runs long enough to repay the optimizing compilers.
 const CHROMIUM_FLAGS = ["--disable-gpu", "--disable-software-rasterizer", "--js-flags=--no-opt --no-maglev --min-semi-space-size=16"];
@@ -47,6 +48,8 @@ function command(program, ...args) {
 if (isMock) {
   await test("texts", () => command("node", "--test", "test/texts.test.js"));
   await test("names", () => command("node", "--test", "test/names.test.js"));
+  await test("payloads", () => command("node", "--test", "test/payload.test.js"));
+  await test("alarm_rows", () => command("node", "--test", "test/alarm_rows.test.js"));
 }
 const isBuilt = !isMock || env.DASHBOARD_DIST || (await test("build", () => command("node", "scripts/bundle.js"), true));
 
@@ -55,7 +58,7 @@ if (isBuilt) {
   try {
     const context = { browser, serve };
     // The flow checks more with the broker. With the mock server it shows only that the mock is true to it.
-    for (const part of isMock ? [...(isLong ? [flow] : []), edges, tabs, rules, ruleEditor, devices, builtIn, looks] : [flow, rules, ruleEditor, devices, operate, sso]) {
+    for (const part of isMock ? [...(isLong ? [flow] : []), edges, tabs, rules, ruleEditor, devices, builtIn, looks] : [flow, rules, ruleEditor, devices, operate, topic, sso]) {
       const mock = isMock ? await serve({ wsPort: Number(env.BROKER_WS_PORT) }) : undefined;
       context.url = mock?.url ?? env.BROKER_URL;
       context.state = mock?.state;

@@ -28,6 +28,7 @@ export interface WhyEvent {
   topic?: string;
   qos?: number;
   nodes?: string[];
+  address?: string;
   text?: string;
 }
 

@@ -22,13 +22,13 @@ const columns = computed(() => [
   { key: "node", label: t("node.name"), isCode: true },
 ]);
 const isOfLink = (e: WhyEvent) => ["link_down", "link_up", "node_given_up"].includes(e.event);
-const newestFirst = computed(() => props.events.filter((e) => !props.ofClient || !isOfLink(e)).reverse());
+const newestFirst = computed(() => props.events.filter((e) => e.event !== "tunnel_opened" && (!props.ofClient || !isOfLink(e))).reverse());
 // Two events may be alike in all that is shown.
 const keys = computed(() => new Map(newestFirst.value.map((e, i, all) => [e, `${e.at} ${e.node} ${e.event} ${all.length - i}`])));
 const reason = (e: WhyEvent) => {
   const nodes = e.nodes?.join(", ") ?? "", text = said(e.text ?? "");
   if (isOfLink(e)) return [nodes, text].filter(Boolean).join(": ");
-  return nodes ? t("why.forwarded", { nodes }) : text;
+  return nodes ? t("why.forwarded", { nodes }) : e.address ? `${text} (${e.address})` : text;
 };
 </script>
 

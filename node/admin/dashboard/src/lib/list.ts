@@ -8,6 +8,7 @@ import { usePoll, type Poll } from "./poll";
 
 export const LIMITS = [20, 50, 100, 500];
 const SORTED_ROWS_MAX = 10000; // that the API serves
+const BY_NAME_ROWS_MAX = 2000; // sorting makes the nodes read the whole list, at every refresh
 const EXPORT_PAGE_ROWS = 5000;
 
 export interface List<T> extends Poll {
@@ -27,8 +28,9 @@ export interface List<T> extends Poll {
 }
 
 // filter: reactive, with the values that an address without parameters stands for.
+// nameField: a short list is sorted by it until somebody chooses an order.
 export function useList<T>(fetch: (query: Query) => Promise<Page<T>>, filter: Record<string, string> = {}, interval = 10000,
-  { firstLimit = 50, firstOrder = UNSORTED } = {}): List<T> {
+  { firstLimit = 50, firstOrder = UNSORTED, nameField = "" } = {}): List<T> {
   const route = useRoute();
   const router = useRouter();
   const path = route.path;
@@ -55,10 +57,21 @@ export function useList<T>(fetch: (query: Query) => Promise<Page<T>>, filter: Re
   }
   addressRead();
 
+  let isShort = false;
+  async function pageFetch(query: Query): Promise<Page<T>> {
+    if (order.sort || !nameField) return fetch({ ...query, ...(order.sort ? order : {}) });
+    const byName = { ...query, sort: nameField, order: "asc" }, wasShort = isShort;
+    const answer = await fetch(wasShort ? byName : query);
+    const { count, hasnext, missing } = answer.meta;
+    if (!wasShort && query.page === 1 && !hasnext) return { ...answer, data: sorted(answer.data, { sort: nameField, order: "asc" }) };
+    isShort = typeof count === "number" && count <= BY_NAME_ROWS_MAX && !missing?.length;
+    return isShort && !wasShort ? fetch(byName) : answer;
+  }
+
   let turn = 0;
   const poll = usePoll(async () => {
     const mine = ++turn, asked = page.value;
-    const answer = await fetch({ ...applied.value, ...(order.sort ? order : {}), page: asked, limit: limit.value });
+    const answer = await pageFetch({ ...applied.value, page: asked, limit: limit.value });
     if (mine !== turn) return;
     rows.value = answer.data;
     const n = answer.meta.count;

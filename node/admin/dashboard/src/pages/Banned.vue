@@ -16,7 +16,7 @@ import Pager from "../components/Pager.vue";
 const KINDS = ["clientid", "username", "peerhost", "peerhost_net", "clientid_re", "username_re"];
 const { t, te } = useI18n();
 const filter = reactive({ as: "", search: "" });
-const list = useList(api.bans, filter);
+const list = useList(api.bans, filter, 10000, { nameField: "who" });
 const isFiltered = list.isFiltered;
 const isAdding = ref(false);
 const columns = computed(() => [

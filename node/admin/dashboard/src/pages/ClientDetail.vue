@@ -128,7 +128,7 @@ async function remove(s: Subscription) {
       <el-button type="danger" plain data-test="ban" @click="isBanning = true">{{ t("client.ban") }}</el-button>
     </template>
   </div>
-  <section v-if="why" class="card" data-test="story"><why-verdict :why="why" /></section>
+  <section v-if="why" class="card" data-test="story"><why-verdict :why="why" of-client /></section>
   <div v-if="client" class="three">
     <facts :title="t('client.connection')" :facts="connection" />
     <facts :title="t('client.session')" :facts="sessionFacts" />

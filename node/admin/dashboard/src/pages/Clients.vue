@@ -21,7 +21,7 @@ const filter = reactive({ search: "", conn_state: "", proto_ver: "", node: "" })
 const nodes = shallowRef<string[]>([]);
 void api.nodes().then((all) => (nodes.value = all.map((n) => n.node))).catch(() => undefined);
 
-const list = useList(api.clients, filter, 5000);
+const list = useList(api.clients, filter, 5000, { nameField: "clientid" });
 const isFiltered = list.isFiltered;
 const searched = computed(() => String(list.applied.value.search));
 const columns = computed(() => [

@@ -14,7 +14,7 @@ import Pager from "../components/Pager.vue";
 
 const { t } = useI18n();
 const filter = reactive({ search: "" });
-const list = useList(api.deviceUsers, filter);
+const list = useList(api.deviceUsers, filter, 10000, { nameField: "user_id" });
 const columns = computed(() => [
   { key: "user_id", label: t("device.name"), isCode: true },
   { key: "is_superuser", label: t("device.may") },

@@ -19,6 +19,8 @@ const filter = reactive({ search: "" });
 const list = useList(api.clientsRefused, filter, 5000, { firstOrder: NEWEST_FIRST });
 const columns = computed(() => [
   { key: "clientid", label: t("client.id"), isCode: true },
+  { key: "username", label: t("client.username") },
+  { key: "address", label: t("client.address"), isCode: true },
   { key: "reason", label: t("why.reason") },
   { key: "count", label: t("why.count"), isNumber: true },
   { key: "at", label: t("refused.last") },

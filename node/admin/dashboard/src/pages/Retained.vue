@@ -11,13 +11,14 @@ import { useList } from "../lib/list";
 import { name, plainLines } from "../lib/names";
 import { fromBase64, shownPayload, type Shown } from "../lib/payload";
 import { mayAct } from "../lib/session";
+import { topicPath } from "../lib/tabs";
 import DataTable from "../components/DataTable.vue";
 import PageHead from "../components/PageHead.vue";
 import Pager from "../components/Pager.vue";
 
 const { t } = useI18n();
 const filter = reactive({ search: "", topic: "" });
-const list = useList(api.retained, filter);
+const list = useList(api.retained, filter, 10000, { nameField: "topic" });
 const open = shallowRef<{ message: Retained; shown: Shown } | null>(null);
 const columns = computed(() => [
   { key: "topic", label: t("retained.topic"), isCode: true },
@@ -58,6 +59,7 @@ async function clean() {
       <template v-if="mayAct()" #tools>
         <el-button size="small" type="danger" plain data-test="clean" @click="clean">{{ t(list.isFiltered.value ? "retained.cleanThese" : "retained.cleanAll") }}</el-button>
       </template>
+      <template #topic="{ row }"><router-link :to="topicPath(row.topic)">{{ name(row.topic) }}</router-link></template>
       <template #payload_size="{ row }">{{ bytes(row.payload_size) }}</template>
       <template #publish_at="{ row }">{{ time(row.publish_at) }}</template>
       <template #actions="{ row }">

@@ -13,7 +13,7 @@ import Pager from "../components/Pager.vue";
 
 const { t } = useI18n();
 const filter = reactive({ search: "" });
-const list = useList(api.groups, filter, 5000);
+const list = useList(api.groups, filter, 5000, { nameField: "topic" });
 const isFiltered = list.isFiltered;
 const columns = computed(() => [
   { key: "group", label: t("group.name"), isCode: true },

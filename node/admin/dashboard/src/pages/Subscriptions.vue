@@ -11,7 +11,7 @@ import Pager from "../components/Pager.vue";
 
 const { t } = useI18n();
 const filter = reactive({ search: "", match_topic: "", share_group: "", qos: "" });
-const list = useList(api.subscriptions, filter);
+const list = useList(api.subscriptions, filter, 10000, { nameField: "clientid" });
 const isFiltered = list.isFiltered;
 const columns = computed(() => [
   { key: "topic", label: t("subscription.filter"), isCode: true },

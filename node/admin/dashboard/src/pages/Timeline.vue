@@ -6,11 +6,12 @@ import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
 import type { TimelineEvent } from "../api/types";
 import { said } from "../i18n/said";
+import { alarmsJoined } from "../lib/alarmRows";
 import { NONE, spanOf, time } from "../lib/format";
 import { useList } from "../lib/list";
 import { name, plain } from "../lib/names";
 import { NEWEST_FIRST } from "../lib/order";
-import { eventName, isTrouble } from "../lib/timeline";
+import { changeText, eventName, isTrouble } from "../lib/timeline";
 import DataTable from "../components/DataTable.vue";
 import PageHead from "../components/PageHead.vue";
 import Pager from "../components/Pager.vue";
@@ -28,6 +29,7 @@ const columns = computed(() => [
   { key: "by", label: t("ban.by") },
   { key: "node", label: t("node.name"), isCode: true },
 ]);
+const rows = computed(() => alarmsJoined(list.rows.value));
 const keyOf = (e: TimelineEvent) => `${e.event} ${e.at} ${e.node} ${e.subject ?? ""}`;
 </script>
 
@@ -46,15 +48,15 @@ const keyOf = (e: TimelineEvent) => `${e.event} ${e.at} ${e.node} ${e.subject ??
     <el-button v-if="list.isFiltered.value" @click="list.clear">{{ t("list.clear") }}</el-button>
   </form>
   <section class="card flush">
-    <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="keyOf" :caption="t('nav.timeline')" :is-loading="list.isLoading.value"
+    <data-table :list="list" :columns="columns" :rows="rows" :row-key="keyOf" :caption="t('nav.timeline')" :is-loading="list.isLoading.value"
       :error="list.error.value" :empty="t('list.noMatch')">
       <template #at="{ row }"><span class="one-line">{{ time(row.at) }}</span></template>
       <template #event="{ row }"><state-tag :kind="isTrouble(row) ? 'warn' : 'none'">{{ eventName(row) }}</state-tag></template>
       <template #subject="{ row }">
-        <div><span class="code">{{ plain(row.subject ?? (row.text ? "" : NONE)) }}</span><p v-if="row.text" class="faint">{{ said(row.text) }}</p></div>
+        <div><span v-if="changeText(row)" :title="plain(row.subject ?? '')">{{ plain(changeText(row) ?? "") }}</span><span v-else class="code">{{ plain(row.subject ?? (row.text ? "" : NONE)) }}</span><p v-if="row.text" class="faint">{{ said(row.text) }}</p></div>
       </template>
       <template #by="{ row }"><span class="one-line">{{ name(row.by) || (row.address ? "" : NONE) }} <span class="faint">{{ row.address }}</span></span></template>
-      <template #node="{ row }"><span class="one-line">{{ row.node }}</span></template>
+      <template #node="{ row }"><div><p v-for="node in row.node.split(', ')" :key="node" class="one-line">{{ node }}</p></div></template>
     </data-table>
     <pager :list="list" />
   </section>

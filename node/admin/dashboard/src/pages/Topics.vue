@@ -12,7 +12,7 @@ import Pager from "../components/Pager.vue";
 
 const { t } = useI18n();
 const filter = reactive({ search: "" });
-const list = useList(api.topics, filter);
+const list = useList(api.topics, filter, 10000, { nameField: "topic" });
 const columns = computed(() => [
   { key: "topic", label: t("subscription.filter"), isCode: true },
   { key: "node", label: t("topic.nodes"), isCode: true },
