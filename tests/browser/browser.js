@@ -93,7 +93,7 @@ export async function open(browser, url, options = {}, allowed = []) {
 }
 
 export async function logIn(page, name, password) {
-  await page.getByLabel(/User name|用户名/).fill(name);
+  await page.getByLabel(/Username|用户名/).fill(name);
   await page.locator("#password").fill(password);
   await page.keyboard.press("Enter");
 }

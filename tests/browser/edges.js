@@ -13,7 +13,7 @@ export function edges({ browser, url, state, serve }) {
       const page = await open(browser, url);
       await logIn(page, "watch", "look-only-1");
       await page.getByRole("heading", { name: "Overview", exact: true }).waitFor();
-      const acting = /^(Kick|Discard|Delete|Stop|Start|Restart|Change|Clear past alarms|Add .*|Create .*|Remove|Ban|Lift|Reset|Begin anew|New trace|New rule|New connector|Save|Send to a server)$/;
+      const acting = /^(Kick|Discard|Delete|Stop|Start|Restart|Change|Clear history|Add .*|Create .*|Remove|Ban|Unban|Reset|Duplicate|New trace|New rule|New connector|Save|Send to a server)$/;
       for (const path of ["clients", "clients/kickme", "retained", "delayed", "topic-metrics", "slow", "rules", "connectors", "traces", "traces/late-orders", "banned", "devices/users", "devices/rules", "plugins", "listeners", "alarms", "settings/users", "settings/keys"]) {
         await page.goto(`${url}#/${path}`);
         await settled(page);
@@ -72,10 +72,10 @@ export function edges({ browser, url, state, serve }) {
       await page.getByText("1 to 50 of 137").waitFor();
       await page.getByTestId("page-next").click();
       await page.getByText("51 to 100 of 137").waitFor();
-      await page.getByPlaceholder("Client id, user name or address contains").fill("sensor-000");
+      await page.getByPlaceholder("Client ID, username or address contains").fill("sensor-000");
       await page.keyboard.press("Enter");
       await page.getByText("1 to 9 of 9").waitFor();
-      await page.getByPlaceholder("Client id, user name or address contains").fill("nobody");
+      await page.getByPlaceholder("Client ID, username or address contains").fill("nobody");
       await page.keyboard.press("Enter");
       await page.getByText("Nothing matches.").waitFor();
       clean(page);
@@ -124,7 +124,7 @@ export function edges({ browser, url, state, serve }) {
       check(Math.abs(new Date(end).getTime() - from - 3600000) < 60000, `an hour: ${end}`);
       same(reason, "a try");
       await row.getByTestId("lift").click();
-      await page.getByRole("dialog").getByRole("button", { name: "Lift" }).click();
+      await page.getByRole("dialog").getByRole("button", { name: "Unban" }).click();
       await row.waitFor({ state: "detached" });
       check(!state.bans.some((b) => b.who === "bad/one"), "it is gone");
       clean(page);
@@ -135,10 +135,10 @@ export function edges({ browser, url, state, serve }) {
       await page.goto(`${url}#/banned`);
       await page.getByTestId("ban-add").click();
       await page.getByRole("dialog").locator(".el-select").first().click();
-      await page.getByRole("option", { name: "Client ids like" }).click();
+      await page.getByRole("option", { name: "Client ID pattern" }).click();
       await page.locator("#ban-who").fill(".");
       await page.getByTestId("ban-save").click();
-      await page.getByText("Everybody who fits . is disconnected, on all nodes").waitFor();
+      await page.getByText("All clients that match . are disconnected on all nodes").waitFor();
       await page.getByRole("button", { name: "Cancel" }).click();
       check(!state.bans.some((b) => b.who === "."), "nobody was banned");
       clean(page);
@@ -156,7 +156,7 @@ export function edges({ browser, url, state, serve }) {
       check(await page.getByTestId("ban-save").isDisabled(), "a time in the past is none");
       await page.locator("#ban-until").fill("2999-01-01T08:00");
       await page.getByTestId("ban-save").click();
-      await page.getByText("No client of this id is connected").waitFor();
+      await page.getByText("No client with this ID is connected").waitFor();
       same(state.bans.find((b) => b.who === "sensor-0100").until, "2999-01-01T00:00:00.000Z");
       clean(page);
       await release(page);
@@ -165,7 +165,7 @@ export function edges({ browser, url, state, serve }) {
       const page = await asAdmin();
       await page.goto(`${url}#/groups`);
       const row = page.locator("tr[data-row='$share/workers/orders/#']");
-      await row.getByText("in turn").waitFor();
+      await row.getByText("round robin").waitFor();
       await row.getByTestId("members").click();
       for (const text of ["backlog nearly full", "does not acknowledge"]) await page.getByText(text).waitFor();
       await page.getByTestId("workers").getByRole("link", { name: "sensor-0005" }).click();
@@ -217,8 +217,8 @@ export function edges({ browser, url, state, serve }) {
       await page.getByText("took 500 ms or longer").waitFor();
       await page.getByRole("cell", { name: "1,840 ms" }).waitFor();
       await page.getByTestId("slow-clear").click();
-      await page.getByRole("dialog").getByRole("button", { name: "Begin anew" }).click();
-      await page.getByText("Nobody is slow.").waitFor();
+      await page.getByRole("dialog").getByRole("button", { name: "Reset" }).click();
+      await page.getByText("No slow subscribers.").waitFor();
       clean(page);
       await release(page);
     }],
@@ -232,7 +232,7 @@ export function edges({ browser, url, state, serve }) {
       await page.getByTestId("why-ask").click();
       await says("from sensor-0003 did not get through: Denied by line 3 of the ACL. kickme would get one now.");
       await page.getByText("The node covey@10.0.0.3 has not answered").waitFor();
-      await page.getByText("Plant/#, which does not match: upper and lower case count").waitFor();
+      await page.getByText("Plant/#, which does not match: topics are case-sensitive").waitFor();
       await page.getByText("A finding of a newer node.").waitFor();
       await page.getByRole("cell", { name: "Publish denied" }).waitFor();
       await page.getByRole("cell", { name: "Forwarded to covey@10.0.0.2" }).waitFor();
@@ -249,7 +249,7 @@ export function edges({ browser, url, state, serve }) {
       same(await page.locator("tr[data-row]").filter({ hasText: "covey@10.0.0.1" }).count(), 5, "its events, without links, and the subscription");
       await page.goto(`${url}#/why?clientid=nobody`);
       await says("nobody is not connected and has no session");
-      await page.getByText("The journal has nothing about it.").waitFor();
+      await page.getByText("No events recorded.").waitFor();
       clean(page);
       await release(page);
     }],
@@ -286,7 +286,7 @@ export function edges({ browser, url, state, serve }) {
       await page.goto(`${url}#/settings/configuration`);
       await page.locator("tr[data-row='node.name']").getByText("/etc/covey/covey.yaml:3").waitFor();
       same(await page.locator("tbody tr").count(), 5);
-      await page.getByText("Only what is set").click();
+      await page.getByText("Hide defaults").click();
       await until(async () => (await page.locator("tbody tr").count()) === 2, "defaults are hidden");
       await page.getByPlaceholder("Key or value contains").fill("COVEY_MQTT");
       await until(async () => (await page.locator("tbody tr").count()) === 1, "the place is searched too");
@@ -330,10 +330,10 @@ export function edges({ browser, url, state, serve }) {
       await page.getByTestId("key-add").click();
       await page.locator("#key-name").fill("robot");
       await page.getByRole("button", { name: "Create", exact: true }).click();
-      await page.getByText("only time").waitFor();
+      await page.getByText("only once").waitFor();
       const secret = await page.locator(".secret dd").nth(1).innerText();
       check(/^[0-9a-f]{32}$/.test(secret), "a secret");
-      await page.getByRole("button", { name: "I have kept it" }).click();
+      await page.getByRole("button", { name: "I have stored it" }).click();
       await page.locator("tr[data-row='robot']").waitFor();
       check(!(await page.content()).includes(secret), "it is not in the page any more");
       clean(page);
@@ -346,14 +346,14 @@ export function edges({ browser, url, state, serve }) {
       await settled(page);
       state.fails = 503;
       await page.getByRole("button", { name: "Search" }).click();
-      await page.getByText("The node could not do it: the disk is full").waitFor();
+      await page.getByText("The request failed: the disk is full").waitFor();
       state.fails = 403;
       await page.getByRole("button", { name: "Search" }).click();
-      await page.getByText("Your user may not do this.").waitFor();
+      await page.getByText("You do not have permission to do this.").waitFor();
       state.fails = 0;
       state.tokens.clear();
       await page.getByRole("button", { name: "Search" }).click();
-      await page.getByText("Your login has ended").waitFor();
+      await page.getByText("Your login has expired").waitFor();
       await logIn(page, "admin", PASSWORD);
       await page.getByRole("heading", { name: "Clients" }).waitFor();
       await release(page);
@@ -383,15 +383,15 @@ export function edges({ browser, url, state, serve }) {
       state.isNodeDead = true;
       const page = await asAdmin(url, ["status of 503"]);
       const troubles = page.getByTestId("troubles");
-      await troubles.getByText("covey@10.0.0.1 says of covey@10.0.0.3: dead, since ").waitFor();
-      await troubles.getByText("Why: suspicion timed out, the connection was lost.").first().waitFor();
+      await troubles.getByText("covey@10.0.0.1 sees covey@10.0.0.3 as dead, since ").waitFor();
+      await troubles.getByText("Reason: suspicion timed out, the connection was lost.").first().waitFor();
       await troubles.getByText("Is that node running").waitFor();
       await page.goto(`${url}#/clients`);
-      await page.getByTestId("missing").getByText("Not complete: covey@10.0.0.3 did not answer.").waitFor();
+      await page.getByTestId("missing").getByText("Incomplete: covey@10.0.0.3 did not answer.").waitFor();
       await page.goto(`${url}#/nodes/covey%4010.0.0.3`);
       await page.getByText("covey@10.0.0.3 does not answer. Is it running?").waitFor();
       same(await page.locator("main .card:visible").count(), 0, "there is nothing to show of it");
-      await page.getByRole("link", { name: "What the other nodes say of it" }).click();
+      await page.getByRole("link", { name: "See its connectivity" }).click();
       await troubles.waitFor();
       await page.getByTestId("language").click();
       await troubles.getByText("covey@10.0.0.1 认为 covey@10.0.0.3：离线").waitFor();
@@ -418,10 +418,10 @@ export function edges({ browser, url, state, serve }) {
       const page = await asAdmin(own.url, ["ERR_CONNECTION", "status of"]);
       await settled(page);
       await own.stop();
-      await page.getByText("The node does not answer. What is shown may be old").waitFor();
+      await page.getByText("The node does not answer. The data shown may be stale").waitFor();
       const again = await serve({ port: Number(new URL(own.url).port) });
       Object.assign(again.state.users.get("admin"), { password: PASSWORD, mustChange: false });
-      await page.getByText("Your login has ended").waitFor();
+      await page.getByText("Your login has expired").waitFor();
       await release(page);
       await again.stop();
     }],
@@ -441,7 +441,7 @@ export function edges({ browser, url, state, serve }) {
       await page.getByTestId("as-device").click();
       await page.locator("#port").fill("9");
       await page.getByTestId("connect").click();
-      await page.getByText("No connection to ws://127.0.0.1:9/mqtt").waitFor();
+      await page.getByText("Cannot connect to ws://127.0.0.1:9/mqtt").waitFor();
       await release(page);
     }],
     ["edge_keyboard_alone", async () => {

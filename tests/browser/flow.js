@@ -36,7 +36,7 @@ export function flow({ browser, url }) {
       check((await page.locator("main").innerText()).includes("Log in as admin"), "who is new here is told the name");
       await logIn(page, USER, "not-the-password");
       await page.getByRole("alert").waitFor();
-      check((await page.getByRole("alert").innerText()).includes("wrong"), "it says what is wrong");
+      check((await page.getByRole("alert").innerText()).includes("Wrong"), "it says what is wrong");
       check((await page.getByRole("alert").innerText()).includes("admin_password"), "and where the first password is");
     }],
     ["flow_first_login_asks_for_a_password", async () => {
@@ -46,7 +46,7 @@ export function flow({ browser, url }) {
       await page.getByText("Too short").waitFor();
       await page.locator("#password-new").fill(PASSWORD);
       await page.locator("#password-again").fill(`${PASSWORD}x`);
-      await page.getByText("not the same").waitFor();
+      await page.getByText("do not match").waitFor();
       check(await page.getByRole("button", { name: "Set password" }).isDisabled(), "the button waits");
       await page.locator("#password-again").fill(PASSWORD);
       await page.keyboard.press("Enter");
@@ -73,7 +73,7 @@ export function flow({ browser, url }) {
         await until(() => first.text.includes("SUBACK"), "mosquitto_sub subscribes");
         await page.locator(".tile", { hasText: "Connections" }).getByText("1", { exact: true }).waitFor();
         await page.reload();
-        await steps.getByRole("link", { name: "Draw a rule" }).waitFor();
+        await steps.getByRole("link", { name: "Create a rule" }).waitFor();
       } finally {
         first.kill();
       }
@@ -140,7 +140,7 @@ export function flow({ browser, url }) {
         await route.fulfill({ json: { ...cluster, replication: { state: "degraded", partitions } } });
       });
       await go("nodes");
-      await page.getByTestId("replication").getByText("Copies of sessions are missing").waitFor();
+      await page.getByTestId("replication").getByText("Replicas are missing").waitFor();
       await page.locator("tbody tr", { hasText: /1 \/ 3\s*2 \/ 3/ }).waitFor();
       await page.unrouteAll({ behavior: "wait" });
       clean();
@@ -201,11 +201,11 @@ export function flow({ browser, url }) {
       await page.locator("#mqtt-user").fill("anna");
       await page.locator("#mqtt-password").fill("wrong");
       await page.getByTestId("connect").click();
-      await tell("The broker refused the connection: user name or password is wrong (0x86)");
+      await tell("The broker refused the connection: bad username or password (0x86)");
       await page.locator(".connect .el-select").first().click();
       await page.getByRole("option", { name: "MQTT 5.0" }).click();
       await page.getByTestId("connect").click();
-      await tell("The broker refused the connection: user name or password is wrong (0x86)");
+      await tell("The broker refused the connection: bad username or password (0x86)");
       await page.locator("#mqtt-password").fill("right");
       await page.getByTestId("connect").click();
       await page.getByTestId("socket-state").getByText("connected", { exact: true }).waitFor();
@@ -238,7 +238,7 @@ export function flow({ browser, url }) {
       await other.locator(".connect").getByText("TLS", { exact: true }).click();
       await other.locator("#port").fill(env.BROKER_STRICT_PORT);
       await other.getByTestId("connect").click();
-      await problem.getByText("This broker wants a user name and a password.").waitFor();
+      await problem.getByText("This broker requires a username and a password.").waitFor();
       same(other.problems.join("\n"), "", "the browser complains");
       await release(other);
     }],
@@ -307,7 +307,7 @@ export function flow({ browser, url }) {
         await until(async () => (await jobs.locator("td").nth(3).innerText()) === "1", "it is counted");
         await go("slow");
         await page.getByTestId("off-note").getByText("slow_subs: {enable: true}").waitFor();
-        same(await page.getByText("Nobody is slow.").count(), 0, "nobody has looked");
+        same(await page.getByText("No slow subscribers.").count(), 0, "nobody has looked");
       } finally {
         member.kill();
       }
@@ -324,7 +324,7 @@ export function flow({ browser, url }) {
         await field("why-topic").fill("Test");
         await page.getByTestId("why-ask").click();
         await page.getByText("asker has no subscription that matches Test.").waitFor();
-        await page.getByText("upper and lower case count").waitFor();
+        await page.getByText("topics are case-sensitive").waitFor();
         await field("why-topic").fill("test");
         await page.getByTestId("why-ask").click();
         await page.getByText("would be sent to asker now").waitFor();
@@ -345,7 +345,7 @@ export function flow({ browser, url }) {
       const victim = subscriber("-i", "banme");
       try {
         await go("banned");
-        await page.getByText("Nobody is banned.").waitFor();
+        await page.getByText("No banned clients.").waitFor();
         await page.getByTestId("ban-add").click();
         await page.locator("#ban-who").fill("banme");
         await page.keyboard.press("Enter");
@@ -354,7 +354,7 @@ export function flow({ browser, url }) {
         const again = spawnSync("mosquitto_pub", [...mosquitto, "-i", "banme", "-t", "test", "-m", "x"]);
         check(again.status !== 0, "who is banned does not come in");
         await line.getByTestId("lift").click();
-        await page.getByRole("dialog").getByRole("button", { name: "Lift" }).click();
+        await page.getByRole("dialog").getByRole("button", { name: "Unban" }).click();
         await line.waitFor({ state: "detached" });
       } finally {
         victim.kill();

@@ -14,7 +14,7 @@ const BANNED = 0x8a;
 const SERVER_BUSY = 0x89; // on a busy machine, the check of a password may not get its turn
 
 // Runs a task with the page of an administrator, and ends its clients afterwards.
-function task(browser, url, run, allowed = []) {
+export function task(browser, url, run, allowed = []) {
   return async () => {
     await passwordSet(url);
     const page = await openAsAdmin(browser, url, allowed);
@@ -78,6 +78,7 @@ export function operate({ browser, url }) {
       await page.getByTestId("sort-clientid").waitFor();
       await search("PUMP");
       await page.getByText("Rows: 3").waitFor();
+      same(await ids(), "=1+pump Pump-2 pump-10", "a short list is sorted by name");
       await click(page.getByTestId("list-link"));
       done();
       await page.getByText("Copied.").waitFor();
@@ -107,7 +108,7 @@ export function operate({ browser, url }) {
       await search("OLD/");
       await page.getByText("Rows: 2").waitFor();
       await page.getByTestId("clean").click();
-      await page.getByText("Messages that this hits: 2 (old/1, old/2).").waitFor();
+      await page.getByText("Messages affected: 2 (old/1, old/2).").waitFor();
       await pictures("clean");
       await page.getByRole("dialog").getByRole("button", { name: "Delete" }).click();
       await page.getByText("Nothing matches.").waitFor();
@@ -119,10 +120,10 @@ export function operate({ browser, url }) {
       await page.getByText("In flight").waitFor();
       await page.getByTestId("ban").click();
       await page.getByRole("dialog").locator(".el-select").first().click();
-      await page.getByRole("option", { name: "Client ids like" }).click();
+      await page.getByRole("option", { name: "Client ID pattern" }).click();
       await page.locator("#ban-who").fill("^[.]+$|^bystander");
       await page.getByTestId("ban-save").click();
-      await page.getByText("Connected clients that this hits: 2 (.., bystander).").waitFor();
+      await page.getByText("Connected clients affected: 2 (.., bystander).").waitFor();
       await page.getByRole("button", { name: "Cancel" }).click();
       check(dots.connected, "nobody is banned");
     })],
@@ -132,6 +133,7 @@ export function operate({ browser, url }) {
       await click(page.getByTestId("nav-clients"));
       await click(page.getByTestId("tab-refused"));
       await page.locator("tr", { hasText: "press-4" }).getByText("Bad user name or password").waitFor();
+      await until(async () => /anna\s+127\.0\.0\.1/.test(await page.locator("tr", { hasText: "press-4" }).innerText()), "its user name and address are listed");
       await pictures("refused");
       await click(page.getByRole("link", { name: "press-4" }));
       await page.getByTestId("story").getByText("its last attempt to connect was refused").waitFor();
@@ -145,12 +147,13 @@ export function operate({ browser, url }) {
       for (let i = 0; i < 5; i++) twin = await connect("twin", lasting);
       await page.goto(`${url}#/clients/twin`);
       await page.getByTestId("story").getByText("Two clients seem to use it").waitFor();
+      await page.getByText("Connected from: 127.0.0.1").waitFor();
       await twin.subscribeAsync("orders/#", { qos: 1 });
       await twin.endAsync();
       await (await connect("office")).publishAsync("orders/7", "two crates", { qos: 1 });
       await page.getByTestId("story").getByText("twin is offline since").waitFor();
       await page.getByTestId("queue").getByText("two crates").waitFor();
-      await page.getByTestId("why-events").getByText("It said goodbye").waitFor();
+      await page.getByTestId("why-events").getByText("Normal disconnect").waitFor();
       same(await page.title(), "twin - Clients - Covey");
       await pictures("client");
     }, ["status of 404"])],
@@ -219,6 +222,15 @@ export function operate({ browser, url }) {
       for (let i = 0; i < 510; i++) device.publish("private/a", `\u202e${i}`);
       await page.getByTestId("received").locator("h2").getByText("510").waitFor();
       await page.getByTestId("received").getByText("\\u{202e}509").waitFor();
+      const received = page.getByTestId("received");
+      await received.getByTestId("pause").click();
+      device.publish("private/Late", "while paused");
+      await received.locator("h2").getByText("511").waitFor();
+      same(await received.getByText("while paused").count(), 0, "rows that came during the pause");
+      await received.getByTestId("pause").click();
+      await received.getByLabel("Topic or payload contains").fill("/late");
+      await until(async () => (await received.locator("tbody tr").count()) === 1, "the search leaves one row");
+      await received.getByText("while paused").waitFor();
       await pictures("websocket");
       await page.getByTestId("socket-state").getByText("connected", { exact: true }).waitFor();
     })],
@@ -230,7 +242,7 @@ export function operate({ browser, url }) {
       await click(page.getByRole("option", { name: "Network" }));
       await fill(page.locator("#ban-who"), "127.0.0.0/8");
       await click(page.getByTestId("ban-save"));
-      await page.getByText("Connected clients that this hits: 1 (inside).").waitFor();
+      await page.getByText("Connected clients affected: 1 (inside).").waitFor();
       check(inside.connected, "nobody is banned before the answer");
       await click(page.locator(".el-message-box").getByRole("button", { name: "Ban" }));
       await until(() => !inside.connected, "the client of the other node is disconnected");
@@ -239,7 +251,7 @@ export function operate({ browser, url }) {
       await page.getByRole("cell", { name: "127.0.0.0/8" }).waitFor();
       await pictures("banned");
       await page.getByTestId("lift").click();
-      await page.locator(".el-message-box").getByRole("button", { name: "Lift" }).click();
+      await page.locator(".el-message-box").getByRole("button", { name: "Unban" }).click();
       await until(() => connect("again", { port }).then(() => true, () => false), "the ban is lifted");
     })],
     ["operate_rotate_a_certificate", task(browser, env.PAIR_URL, async ({ page, click, done, pictures }) => {
@@ -280,7 +292,7 @@ export function operate({ browser, url }) {
       const figure = async (node, label) => Number(await page.locator(`tr[data-row='${node}'] td[data-label='${label}']`).innerText());
       try {
         await click(page.getByTestId("nav-nodes"));
-        await until(async () => (await figure("covey@n1", "In /s")) + (await figure("covey@n2", "In /s")) > 0, "the rates are shown");
+        await until(async () => (await figure("covey@n1", "In/s")) + (await figure("covey@n2", "In/s")) > 0, "the rates are shown");
         done();
         same(`${await figure("covey@n1", "Connections")} ${await figure("covey@n2", "Connections")}`, "0 1");
         same(await hiddenWidth(page), 0, "the table of nodes is cut off by");
@@ -304,10 +316,10 @@ export function operate({ browser, url }) {
 
       await click(page.getByTestId("nav-groups"));
       const row = page.locator(`tr[data-row='${group}']`);
-      await until(async () => /^5,2,\d+ s$/.test(await cells(row, "Waiting jobs", "With members", "Oldest job")), "depth and age are listed", 60);
+      await until(async () => /^5,2,\d+ s$/.test(await cells(row, "Ready", "Unacknowledged", "Oldest job")), "depth and age are listed", 60);
       await pictures("groups");
       await click(row.getByTestId("members"));
-      const member = (id) => cells(page.getByTestId("workers").locator("tr", { hasText: id }), "State", "Deliveries", "Jobs it holds");
+      const member = (id) => cells(page.getByTestId("workers").locator("tr", { hasText: id }), "State", "Deliveries", "Unacknowledged");
       await until(async () => (await member("hung")) === "does not acknowledge,2,2", "the hung worker shows its jobs", 60);
       same(await member("away"), "offline,–,–");
       await page.getByTestId("queue").getByText("crate 6").waitFor();
@@ -323,7 +335,7 @@ export function operate({ browser, url }) {
 
       const answer = async (button) => {
         await page.getByTestId("purge").click();
-        await page.getByText("Jobs that this hits: 7.").waitFor();
+        await page.getByText("Jobs affected: 7.").waitFor();
         await page.locator(".el-message-box").getByRole("button", { name: button }).click();
         await page.locator(".el-message-box").waitFor({ state: "detached" });
       };
@@ -406,10 +418,10 @@ export function operate({ browser, url }) {
       await page.getByRole("cell", { name: "press", exact: true }).waitFor();
       await pictures("devices");
       const press = await connect("press-1", login);
-      await turnOn("Connected clients that this hits: 1 (anonymous).");
+      await turnOn("Connected clients affected: 1 (anonymous).");
       await page.getByTestId("devices-rules").click();
       await page.getByText("allow publish and subscribe press/#").waitFor();
-      await turnOn("Connected clients that this hits: 1 (anonymous).");
+      await turnOn("Connected clients affected: 1 (anonymous).");
       const refusal = (promise) => promise.then(() => 0, (e) => e.code);
       same(await refusal(connect("again", { port })), 0x87, "without a user name");
       let code;

@@ -19,7 +19,7 @@ export function ruleEditor({ browser, url, state }) {
     await page.getByTestId("rule-add").click();
     await page.locator("#rule-id").fill(id);
   };
-  const take = (key) => page.getByRole("group", { name: "Keys of the message, to take" }).getByRole("button", { name: key }).click();
+  const take = (key) => page.getByRole("group", { name: "Keys of the message, to select" }).getByRole("button", { name: key }).click();
 
   const ofMock = [
     ["editor_a_change_that_is_taken_back_is_saved", async () => {
@@ -33,7 +33,7 @@ export function ruleEditor({ browser, url, state }) {
       await page.getByTestId("failures").getByText("the payload is no JSON").waitFor();
       await page.getByTestId("deed-http").getByTestId("deed-remove").click();
       await page.getByTestId("rule-save").click();
-      await page.getByRole("dialog").getByText("Messages waiting for an action that is removed: 7.").waitFor();
+      await page.getByRole("dialog").getByText("Messages queued for a removed action: 7.").waitFor();
       await page.getByRole("dialog").getByRole("button", { name: "Cancel" }).click();
       check(state.actions.has("http:hot_units_1"), "the action stays");
       clean();
@@ -45,9 +45,9 @@ export function ruleEditor({ browser, url, state }) {
       await page.route("**/rule_explain", async (route) => route.continue(await isAnswered));
       await page.goto(`${url}#/rules/bare`);
       await page.getByText("Nothing has matched yet").waitFor();
-      same(await page.getByText("Every message goes on").count(), 0, "a rule is not drawn before the node has read it");
+      same(await page.getByText("Every message passes").count(), 0, "a rule is not drawn before the node has read it");
       answer();
-      await page.getByText("QoS as it came").first().waitFor();
+      await page.getByText("Original QoS").first().waitFor();
       same(await field("deed-payload").inputValue(), "${payload}");
       await field("deed-topic").fill("c");
       await save();
@@ -73,7 +73,7 @@ export function ruleEditor({ browser, url, state }) {
 
   const ofBroker = [
     ["editor_a_misspelled_table_is_red_until_it_is_corrected", async () => {
-      const statement = (table) => page.getByTestId("deed-server").getByLabel("Statement").fill(`INSERT INTO ${table} (client, t) VALUES (\${clientid}, \${payload.t})`);
+      const statement = (table) => page.getByTestId("deed-server").getByLabel("SQL statement").fill(`INSERT INTO ${table} (client, t) VALUES (\${clientid}, \${payload.t})`);
       await create("to_table");
       await field("filter").fill("oven/#");
       await page.getByTestId("listen").click();
@@ -95,7 +95,7 @@ export function ruleEditor({ browser, url, state }) {
       await page.getByTestId("heard").first().waitFor();
 
       for (const t of [2, 3, 4]) publish("oven/1", `{"t": ${t}}`, "-i", "oven-7");
-      const why = /relation "haet" does not exist.*Messages waiting on disk: 3\./;
+      const why = /relation "haet" does not exist.*Messages queued on disk: 3\./;
       await page.getByTestId("stalled").getByText(why).waitFor();
       await page.locator(".step.is-bad").getByText(why).waitFor();
       await picture(page, "editor-stalled");
@@ -109,7 +109,7 @@ export function ruleEditor({ browser, url, state }) {
       await page.getByRole("link", { name: "to_table" }).click();
       await statement("heat");
       await save();
-      await page.getByText("3 done, 0 failed, 0 waiting").waitFor();
+      await page.getByText("3 succeeded, 0 failed, 0 queued").waitFor();
       same(await page.locator(".step.is-bad, [data-test='stalled']").count(), 0, "nothing is red");
       same(rows(), "oven-7|2\noven-7|3\noven-7|4\n");
       clean();

@@ -104,7 +104,7 @@ export function rules({ browser, url, state }) {
         await field("deed-url").fill(`${mine.url}/in`);
         await page.getByTestId("deed-republish").getByTestId("sent").getByText('{"t": 31.5, "unit": "oven"}').waitFor();
         await page.getByTestId("probe").click();
-        await page.getByText("answers.").waitFor();
+        await page.getByText("is reachable.").waitFor();
         await picture(page, "rules-drawn");
         await page.getByTestId("rule-save").click();
         await page.getByText("too_hot is saved.").waitFor();
@@ -148,7 +148,7 @@ export function rules({ browser, url, state }) {
         await until(() => alerts.text.includes("SUBACK"), "mosquitto_sub subscribes");
         await create();
         await page.getByRole("group", { name: "Keys of the message, to compare" }).getByRole("button", { name: /^t / }).click();
-        await page.getByText("Goes on").waitFor();
+        await page.getByText("Passes", { exact: true }).waitFor();
         await isSql('SELECT *\nFROM "plant/#"\nWHERE payload.t > 31');
         await page.getByTestId("add-http").click();
         await page.getByText("Fill this in to save the rule").waitFor();
@@ -182,7 +182,7 @@ export function rules({ browser, url, state }) {
       await page.getByTestId("sql-problem").getByText("line 1, column 15: expected").waitFor();
       check(await page.getByTestId("rule-save").isDisabled(), "what is wrong is not saved");
       await write('SELECT * FROM "t" WHERE payload.m = "auto"');
-      await page.getByText("A text stands in single quotes: 'auto'").waitFor();
+      await page.getByText("Put a string in single quotes: 'auto'").waitFor();
       await write("FOREACH payload.l AS x\nDO x.v AS v, CASE WHEN x.v > 1 THEN 'many' ELSE 'one' END AS size\nFROM \"t/1\"");
       await until(async () => (await field("each").count()) === 1, "FOREACH is drawn");
       same(await field("each").inputValue(), "payload.l AS x\nDO x.v AS v, CASE WHEN x.v > 1 THEN 'many' ELSE 'one' END AS size");
@@ -228,7 +228,7 @@ export function rules({ browser, url, state }) {
       same(state.rules.get("hot_units").sql, 'SELECT payload.celsius AS t, topic\nFROM "plant/+/+/state" -- every unit\nWHERE payload.celsius > 25\n  AND payload.ok = true');
       same(state.actions.get("http:hot_units_1").parameters.path, "/heat/${topic}", "its action is kept");
       await page.goto(`${url}#/rules/orders`);
-      await page.getByText("stands in the configuration file").waitFor();
+      await page.getByText("is defined in the configuration file").waitFor();
       same(await page.getByTestId("rule-save").count(), 0, "what stands in the file is not changed here");
       clean();
     }],
@@ -241,7 +241,7 @@ export function rules({ browser, url, state }) {
         await page.locator("#connector-url").fill(mine.url);
         await page.locator("#connector-headers").fill("X-Key: 5");
         await page.getByTestId("connector-probe").click();
-        await page.getByText("answers.").waitFor();
+        await page.getByText("is reachable.").waitFor();
         await page.getByTestId("connector-save").click();
         const row = page.locator("tr[data-row='http:mine']");
         await row.getByText("connected", { exact: true }).waitFor();

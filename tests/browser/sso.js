@@ -43,7 +43,7 @@ export function sso({ browser }) {
       await settled(page);
       await picture(page, "login-sso");
       await atProvider(page, "anna", "ops");
-      await heading(page, "What changed");
+      await heading(page, "Events");
       same(page.url(), `${url}#/timeline`, "the code has left the address");
       await page.getByText("anna@example.com (oidc:id-anna)").waitFor();
       await page.getByTestId("user").getByText("anna@example.com").click();

@@ -57,6 +57,7 @@ test("sentences of the node are translated with their values, and names stay", a
     ["The user has too many connections (limits.user.max_connections)", "该用户的连接数过多（limits.user.max_connections）"],
     ["Denied: no entry of the ACL allows it", "拒绝：访问控制中没有允许该操作的条目"],
     ["3 of 16 partitions have no leader: start the nodes that are down", "16 个分区中有 3 个没有领导者：请启动已宕机的节点"],
+    ["Sessions: 3 of 16 partitions have no leader: start the nodes that are down", "会话：16 个分区中有 3 个没有领导者：请启动已宕机的节点"],
     ["The plugin rule does not run: its process has ended with status 1.", "插件 rule 未运行：其进程已退出，状态码 1"],
     ['relation "haet" does not exist', 'relation "haet" does not exist'],
   ]) assert.equal(said(english), chinese);

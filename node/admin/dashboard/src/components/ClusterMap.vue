@@ -46,7 +46,9 @@ function word(p: Peer): string {
 function more(from: string, p: Peer): string {
   const why = [p.state === "alive" ? "" : p.why, p.link === "up" ? "" : p.link_ended].filter(Boolean).map((text) => said(text)).join(", ");
   const says = t("peer.says", { from, to: p.name, state: word(p) });
-  const since = p.since ? `, ${t("peer.since", { time: time(p.since) })}` : "";
+  // `since` is the time of the member's state; the beginning of a drain or of a catch-up is not known.
+  const at = p.state !== "alive" || kind(p) === "good" ? p.since : p.link === "down" ? p.link_since : undefined;
+  const since = at ? `, ${t("peer.since", { time: time(at) })}` : "";
   return why ? `${says}${since}. ${t("peer.because", { why })}` : `${says}${since}.`;
 }
 

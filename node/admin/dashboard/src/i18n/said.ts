@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 // The node gives reasons and errors in English. zh-said.json has their Chinese; tests/tidy finds those that it lacks.
 // zh-joined.json has single words, and the sentences that the node joins from several strings.
+// en-said.json has the usual terms for some sentences, which scripts and older nodes know as they are.
 import { i18n } from ".";
 import { plain } from "../lib/names";
 import { translator } from "../lib/translate";
+import en from "./en-said.json";
 import joined from "./zh-joined.json";
 import zh from "./zh-said.json";
 
+const inEnglish = new Map(Object.entries(en));
 let inChinese: ((text: string) => string) | undefined;
 
 // Returns a text of the node as a page shows it.
 export function said(text = ""): string {
-  return plain(i18n.global.locale.value === "zh" ? (inChinese ??= translator({ ...zh, ...joined }))(text) : text);
+  return plain(i18n.global.locale.value === "zh" ? (inChinese ??= translator({ ...zh, ...joined }))(text) : inEnglish.get(text) ?? text);
 }

@@ -10,6 +10,7 @@ interface Pattern {
 const LENGTH_MAX = 1000;
 const DEPTH_MAX = 6;
 const SEPARATORS: Record<string, string> = { ": ": "\uff1a", "; ": "\uff1b", ", ": "\uff0c", " or ": " \u6216 " };
+const HEADS = ["Denied", "Sessions"]; // single words before a colon that are no names
 const lower = (text: string) => text.replace(/[A-Z]/g, (c) => c.toLowerCase());
 
 // Returns the texts between the pieces, if the text consists of all of them in their order.
@@ -54,7 +55,7 @@ export function translator(table: Record<string, string>): (text: string) => str
       const at = text.indexOf(separator);
       if (at < 0) continue;
       const parts = [text.slice(0, at), text.slice(at + separator.length)];
-      const [head, rest] = parts.map((part) => (part === "Denied" ? (exact.get("denied") ?? part) : translated(part, depth + 1)));
+      const [head, rest] = parts.map((part) => (HEADS.includes(part) ? (exact.get(lower(part)) ?? part) : translated(part, depth + 1)));
       return head === parts[0] && rest === parts[1] ? whole : `${head}${own}${rest}`;
     }
     return whole;
