@@ -34,7 +34,7 @@ node:
   # A busy worker waits this long before it reads its connections again, which saves processor time;
   # a worker with little to do answers at once. Set it to 0 for the lowest latency under load. Raise
   # it to save more processor time.
-  # Value: a duration from 0s to 10ms such as 500ms, 15s, 2h
+  # Value: a duration from 0s to 10ms
   # Example: 500us
   #gather_interval: 200us
 
@@ -53,7 +53,7 @@ node:
   # Longest time that a stop takes to disconnect clients and to store the messages in flight. Raise
   # it when many clients are connected. The service manager must wait longer than that before it
   # kills the node.
-  # Value: a duration from 0s to 1h such as 500ms, 15s, 2h
+  # Value: a duration from 0s to 1h
   # Example: 30s
   #shutdown_timeout: 15s
 
@@ -103,7 +103,7 @@ listeners:
 
       # Largest MQTT packet that clients of this listener may send; auto is mqtt.max_packet_size.
       # Set it when the clients of this listener send larger messages than the others.
-      # Value: a size from 64B to 256MB such as 64KB, 1MB, or auto (reload)
+      # Value: a size from 64B to 256MB, or auto (reload)
       # Example: 10MB
       #max_packet_size: auto
 
@@ -152,7 +152,7 @@ listeners:
 
       # How long Covey waits for the header of the PROXY protocol. Raise it when the log says
       # reason=proxy_header for connections of your proxy.
-      # Value: a duration from 100ms to 1h such as 500ms, 15s, 2h (reload)
+      # Value: a duration from 100ms to 1h (reload)
       # Example: 10s
       #proxy_protocol_timeout: 3s
       tcp_options:
@@ -257,7 +257,7 @@ listeners:
         #psk_plugins: false
 
         # How long a client may take for the TLS handshake. Raise it for slow devices and networks.
-        # Value: a duration from 100ms to 1h such as 500ms, 15s, 2h (reload)
+        # Value: a duration from 100ms to 1h (reload)
         # Example: 30s
         #handshake_timeout: 15s
   ws:
@@ -289,7 +289,7 @@ listeners:
 
         # Largest WebSocket frame; it may hold several MQTT packets, or a part of one. Lower it to
         # refuse larger frames sooner than mqtt.max_packet_size does.
-        # Value: a size from 125B to 4GB such as 64KB, 1MB, or infinity (reload)
+        # Value: a size from 125B to 4GB, or infinity (reload)
         # Example: 1MB
         #max_frame_size: 16MB
 
@@ -399,7 +399,7 @@ mqtt:
 
   # Largest MQTT packet that a client may send, with its topic and properties. Raise it when clients
   # send pictures or files. A packet that is too large ends the connection.
-  # Value: a size from 64B to 256MB such as 64KB, 1MB (reload)
+  # Value: a size from 64B to 256MB (reload)
   # Example: 10MB
   #max_packet_size: 1MB
 
@@ -464,7 +464,7 @@ mqtt:
 
   # Time for a new connection to send its CONNECT packet, and for a client to finish a
   # re-authentication (AUTH) that it has begun. Raise it for devices on slow networks.
-  # Value: a duration from 100ms to 1h such as 500ms, 15s, 2h (reload)
+  # Value: a duration from 100ms to 1h (reload)
   # Example: 30s
   #idle_timeout: 15s
 
@@ -495,19 +495,19 @@ mqtt:
 
   # How long Covey keeps a QoS 2 message that waits for its PUBREL. Raise it when publishers stay
   # offline for longer: a message that they send again after that counts as a new one.
-  # Value: a duration from 1s to 49710d such as 500ms, 15s, 2h, or infinity (reload)
+  # Value: a duration from 1s to 49710d, or infinity (reload)
   # Example: 1h
   #await_rel_timeout: 300s
 
   # How long Covey keeps the session of an MQTT 3 client that is offline and has clean session off.
   # Raise it when devices stay offline for longer. MQTT 5 clients ask for a time themselves.
-  # Value: a duration from 1s to 49710d such as 500ms, 15s, 2h, or infinity (reload)
+  # Value: a duration from 1s to 49710d, or infinity (reload)
   # Example: 7d
   #session_expiry_interval: 2h
 
   # Longest time for which Covey keeps the session of a client that is offline, whatever the client
   # asks for. Set it so that sessions of devices that are gone for good do not pile up.
-  # Value: a duration from 0s to 49710d such as 500ms, 15s, 2h, or infinity (reload)
+  # Value: a duration from 0s to 49710d, or infinity (reload)
   # Example: 30d
   #max_session_expiry_interval: infinity
 
@@ -519,7 +519,7 @@ mqtt:
 
   # Bytes of messages that may wait for one client; Covey drops new ones while there are so many.
   # Raise it together with mqtt.max_mqueue_len when messages are large.
-  # Value: a size from 1B to 1TB such as 64KB, 1MB, or 0 or infinity for no limit (reload)
+  # Value: a size from 1B to 1TB, or 0 or infinity for no limit (reload)
   # Example: 256MB
   #max_mqueue_bytes: 64MB
 
@@ -531,13 +531,13 @@ mqtt:
 
   # Bytes of jobs that may wait for one shared subscription; Covey refuses new ones while there are
   # so many. Raise it together with mqtt.max_backlog_len.
-  # Value: a size from 1B to 1TB such as 64KB, 1MB, or 0 or infinity for no limit (reload)
+  # Value: a size from 1B to 1TB, or 0 or infinity for no limit (reload)
   # Example: 2GB
   #max_backlog_bytes: 256MB
 
   # The age of a shared subscription's oldest job at which an alarm begins. Lower it when jobs are
   # urgent.
-  # Value: a duration from 1s to 49710d such as 500ms, 15s, 2h, or infinity (reload)
+  # Value: a duration from 1s to 49710d, or infinity (reload)
   # Example: 1m
   #backlog_alarm_age: 10m
 
@@ -549,7 +549,7 @@ mqtt:
 
   # Bytes of messages that may wait for one bridge; Covey drops new ones while there are so many.
   # Raise it together with mqtt.max_bridge_mqueue_len.
-  # Value: a size from 1B to 1TB such as 64KB, 1MB, or 0 or infinity for no limit (reload)
+  # Value: a size from 1B to 1TB, or 0 or infinity for no limit (reload)
   # Example: 2GB
   #max_bridge_mqueue_bytes: 256MB
 
@@ -576,7 +576,7 @@ mqtt:
 
   # Keep-alive interval that MQTT 5 clients must use instead of their own. Set it to notice sooner
   # that a client is gone.
-  # Value: a duration from 1s to 65535s such as 500ms, 15s, 2h, or disabled (reload)
+  # Value: a duration from 1s to 65535s, or disabled (reload)
   # Example: 60s
   #server_keepalive: disabled
 
@@ -589,7 +589,7 @@ mqtt:
   # Bytes that may wait for the socket of a client that reads slowly, before Covey drops QoS 0
   # messages to it. Raise it when clients miss QoS 0 messages that come in bursts
   # (messages.dropped.slow_reader).
-  # Value: a size from 4KB to 1GB such as 64KB, 1MB (reload)
+  # Value: a size from 4KB to 1GB (reload)
   # Example: 4MB
   #max_outbuf: 1MB
 
@@ -647,7 +647,7 @@ authentication:
 
     # How often Covey fetches jwks_url; a key that the issuer has withdrawn counts for so long at
     # most. Lower it when withdrawn keys must stop working sooner.
-    # Value: a duration from 1s to 1d such as 500ms, 15s, 2h (reload)
+    # Value: a duration from 1s to 1d (reload)
     # Example: 1m
     #jwks_refresh_interval: 5m
 
@@ -684,7 +684,7 @@ authentication:
 
     # By how much clocks may differ when Covey looks at the times of a token. Raise it when new
     # tokens are refused because the issuer's clock is ahead.
-    # Value: a duration from 0s to 1h such as 500ms, 15s, 2h (reload)
+    # Value: a duration from 0s to 1h (reload)
     # Example: 10s
     #leeway: 0s
   http:
@@ -733,7 +733,7 @@ authentication:
       #cacertfile: ""
     # Time for the whole answer. Lower it when clients should be refused sooner while the server is
     # slow.
-    # Value: a duration from 10ms to 1m such as 500ms, 15s, 2h (reload)
+    # Value: a duration from 10ms to 1m (reload)
     # Example: 1s
     #request_timeout: 5s
 
@@ -757,7 +757,7 @@ authentication:
 
     # How long an answer counts for the same client with the same password; 0s: Covey asks each
     # time. Raise it when clients reconnect often. For so long the server cannot lock them out.
-    # Value: a duration from 0s to 1h such as 500ms, 15s, 2h (reload)
+    # Value: a duration from 0s to 1h (reload)
     # Example: 5m
     #cache_ttl: 0s
 
@@ -780,7 +780,7 @@ authentication:
   argon2:
     # Memory that it takes to check a password which covey passwd has stored; more memory slows down
     # guessing. Lower it on a small machine. It counts for passwords that are set from then on.
-    # Value: a size from 64KB to 1GB such as 64KB, 1MB (reload)
+    # Value: a size from 64KB to 1GB (reload)
     # Example: 16MB
     #memory: 64MB
 
@@ -842,7 +842,7 @@ authorization:
 
     # How long Covey caches a verdict of the ACL. There is seldom a reason: a changed ACL counts at
     # once.
-    # Value: a duration from 1ms to 1d such as 500ms, 15s, 2h (reload)
+    # Value: a duration from 1ms to 1d (reload)
     # Example: 10m
     #ttl: 1m
   http:
@@ -892,7 +892,7 @@ authorization:
       #cacertfile: ""
     # Time for the whole answer, waiting for a free thread included; for so long at most Covey does
     # not read from the client. Lower it when clients should wait less for a slow server.
-    # Value: a duration from 10ms to 1m such as 500ms, 15s, 2h (reload)
+    # Value: a duration from 10ms to 1m (reload)
     # Example: 1s
     #request_timeout: 5s
 
@@ -904,7 +904,7 @@ authorization:
 
     # How long an answer counts for the same connection and topic; 0s: Covey asks about each packet.
     # Lower it when changes on the server should be felt sooner.
-    # Value: a duration from 0s to 1h such as 500ms, 15s, 2h (reload)
+    # Value: a duration from 0s to 1h (reload)
     # Example: 10s
     #cache_ttl: 1m
 
@@ -927,7 +927,7 @@ retainer:
 
   # Largest payload that is retained; a larger message reaches only those who are subscribed. Raise
   # it together with mqtt.max_packet_size.
-  # Value: a size from 1B to 256MB such as 64KB, 1MB, or 0 or infinity for no limit (reload)
+  # Value: a size from 1B to 256MB, or 0 or infinity for no limit (reload)
   # Example: 10MB
   #max_payload_size: 1MB
 
@@ -939,7 +939,7 @@ retainer:
 
   # How long Covey keeps a retained message that has no expiry of its own. Set it when an old value
   # is worse than none.
-  # Value: a duration from 1s to 49710d such as 500ms, 15s, 2h, or 0 or infinity for no limit (reload)
+  # Value: a duration from 1s to 49710d, or 0 or infinity for no limit (reload)
   # Example: 7d
   #msg_expiry_interval: 0
 
@@ -1063,14 +1063,14 @@ limits:
 
     # Size of the retained messages that one user has published; further ones are not retained. Set
     # it so that one user cannot fill the store.
-    # Value: a size from 1B to 64TB such as 64KB, 1MB, or infinity (reload)
+    # Value: a size from 1B to 64TB, or infinity (reload)
     # Example: 10MB
     #max_retained_bytes: infinity
 
     # Size of the messages that wait for all sessions of one user, and of its delayed messages;
     # further ones are dropped. Set it so that the offline sessions of one user cannot fill the
     # store.
-    # Value: a size from 1B to 64TB such as 64KB, 1MB, or infinity (reload)
+    # Value: a size from 1B to 64TB, or infinity (reload)
     # Example: 100MB
     #max_queued_bytes: infinity
 
@@ -1112,14 +1112,14 @@ limits:
 
     # Size of the retained messages that one address has published; further ones are not retained.
     # Set it so that one address cannot fill the store.
-    # Value: a size from 1B to 64TB such as 64KB, 1MB, or infinity (reload)
+    # Value: a size from 1B to 64TB, or infinity (reload)
     # Example: 10MB
     #max_retained_bytes: infinity
 
     # Size of the messages that wait for all sessions of one address, and of its delayed messages;
     # further ones are dropped. Set it so that the offline sessions of one address cannot fill the
     # store.
-    # Value: a size from 1B to 64TB such as 64KB, 1MB, or infinity (reload)
+    # Value: a size from 1B to 64TB, or infinity (reload)
     # Example: 100MB
     #max_queued_bytes: infinity
 
@@ -1144,7 +1144,7 @@ slow_subs:
 
   # Time from when the node took a message until its PUBACK or PUBREC, above which a client is slow.
   # Raise it when clients far away fill the list.
-  # Value: a duration from 1ms to 1d such as 500ms, 15s, 2h (reload)
+  # Value: a duration from 1ms to 1d (reload)
   # Example: 2s
   #threshold: 500ms
 
@@ -1155,7 +1155,7 @@ slow_subs:
 
   # How long a client stays in the list after its last slow message. Raise it to see in the morning
   # who was slow at night.
-  # Value: a duration from 1s to 1d such as 500ms, 15s, 2h (reload)
+  # Value: a duration from 1s to 1d (reload)
   # Example: 12h
   #expire_interval: 300s
 
@@ -1173,12 +1173,12 @@ flapping_detect:
 
   # Time within which ended connections are counted. Change it together with
   # flapping_detect.max_count.
-  # Value: a duration from 1s to 1d such as 500ms, 15s, 2h (reload)
+  # Value: a duration from 1s to 1d (reload)
   # Example: 5m
   #window_time: 1m
 
   # How long such a client is banned. Raise it for clients that do not get better.
-  # Value: a duration from 1s to 365d such as 500ms, 15s, 2h (reload)
+  # Value: a duration from 1s to 365d (reload)
   # Example: 1h
   #ban_time: 5m
 
@@ -1189,44 +1189,44 @@ overload_protection:
   #enable: false
 
   # How late a worker may be before it refuses new clients. Lower it when messages must arrive fast.
-  # Value: a duration from 10ms to 1h such as 500ms, 15s, 2h (reload)
+  # Value: a duration from 10ms to 1h (reload)
   # Example: 200ms
   #max_lag: 500ms
 
   # How late a worker may be before it drops QoS 0 messages of its clients as well. Lower it when
   # messages must arrive fast.
-  # Value: a duration from 10ms to 1h such as 500ms, 15s, 2h (reload)
+  # Value: a duration from 10ms to 1h (reload)
   # Example: 1s
   #critical_lag: 2s
 
   # Memory of the process at which new clients are refused; auto is 80 % of what it may use. Lower
   # it when other programs need the memory.
-  # Value: a size from 1MB to 64TB such as 64KB, 1MB, or auto (reload)
+  # Value: a size from 1MB to 64TB, or auto (reload)
   # Example: 4GB
   #max_memory: auto
 
   # Memory of the process at which QoS 0 messages are dropped as well; auto is 90 % of what it may
   # use. Lower it when other programs need the memory.
-  # Value: a size from 1MB to 64TB such as 64KB, 1MB, or auto (reload)
+  # Value: a size from 1MB to 64TB, or auto (reload)
   # Example: 5GB
   #critical_memory: auto
 
   # How long the load must be well below a limit before Covey does everything again. Raise it when
   # the alarm comes and goes.
-  # Value: a duration from 0s to 1h such as 500ms, 15s, 2h (reload)
+  # Value: a duration from 0s to 1h (reload)
   # Example: 30s
   #cooldown: 5s
 
 sys_topics:
   # How often Covey publishes its counters under $SYS. Lower it to see changes sooner, or disable it
   # when nobody reads them.
-  # Value: a duration from 1s to 1d such as 500ms, 15s, 2h, or disabled (reload)
+  # Value: a duration from 1s to 1d, or disabled (reload)
   # Example: 10s
   #sys_msg_interval: 1m
 
   # How often Covey publishes uptime and time under $SYS. Lower it when a program watches them to
   # see that the node is there.
-  # Value: a duration from 1s to 1d such as 500ms, 15s, 2h, or disabled (reload)
+  # Value: a duration from 1s to 1d, or disabled (reload)
   # Example: 5s
   #sys_heartbeat_interval: 30s
 
@@ -1267,13 +1267,13 @@ storage:
 
   # With storage.sync: interval, the most that a power cut may cost. Raise it when the disk is still
   # too slow.
-  # Value: a duration from 1ms to 1h such as 500ms, 15s, 2h
+  # Value: a duration from 1ms to 1h
   # Example: 5s
   #sync_interval: 1s
 
   # The most that the store may grow to; auto is 64 GB. Lower it to leave room on the disk for
   # others, raise it when covey ctl storage says that the store is nearly full.
-  # Value: a size from 1MB to 64TB such as 64KB, 1MB, or auto
+  # Value: a size from 1MB to 64TB, or auto
   # Example: 200GB
   #map_size: auto
 
@@ -1285,20 +1285,20 @@ storage:
 
   # How long operations gather before a commit starts, while others are on their way. Lower it for
   # faster acknowledgements, raise it for fewer writes.
-  # Value: a duration from 0s to 1s such as 500ms, 15s, 2h
+  # Value: a duration from 0s to 1s
   # Example: 5ms
   #commit_interval: 2ms
 
   # Time between two commits under steady load; a node with little to store commits at once. Set it
   # to 0 for the fastest acknowledgements under load. Raise it for fewer writes.
-  # Value: a duration from 0s to 1s such as 500ms, 15s, 2h
+  # Value: a duration from 0s to 1s
   # Example: 20ms
   #commit_spacing: 8ms
 
   # Longest time for which changes that nobody waits for stay in memory, such as retained messages
   # with QoS 0; a crash loses them. Raise it to spare flash memory. With 0, Covey writes every
   # change at once.
-  # Value: a duration from 0s to 1h such as 500ms, 15s, 2h
+  # Value: a duration from 0s to 1h
   # Example: 5m
   #flush_interval: 30s
 
@@ -1370,19 +1370,19 @@ cluster:
 
   # When a dead node is taken out of the cluster; until then the others expect it back. Raise it
   # when a repair may take longer.
-  # Value: a duration from 1m to 49d such as 500ms, 15s, 2h
+  # Value: a duration from 1m to 49d
   # Example: 7d
   #autoclean: 24h
 
   # How often each node probes one other. Lower it to find dead nodes sooner; a node that only
   # stalls is then sooner taken for dead.
-  # Value: a duration from 50ms to 1m such as 500ms, 15s, 2h
+  # Value: a duration from 50ms to 1m
   # Example: 500ms
   #probe_interval: 1s
 
   # How long a node waits for the answer to a probe before it asks others to probe. Raise it above
   # the usual round trip between your nodes.
-  # Value: a duration from 10ms to 1m such as 500ms, 15s, 2h
+  # Value: a duration from 10ms to 1m
   # Example: 800ms
   #probe_timeout: 400ms
 
@@ -1405,7 +1405,7 @@ cluster:
   #suspicion_max_multiplier: 6
 
   # How often a node tells news of members. Lower it to spread news faster, with more packets.
-  # Value: a duration from 10ms to 10s such as 500ms, 15s, 2h
+  # Value: a duration from 10ms to 10s
   # Example: 100ms
   #gossip_interval: 200ms
 
@@ -1422,7 +1422,7 @@ cluster:
 
   # How often two nodes compare all that they know of members. Lower it to repair sooner what gossip
   # has missed.
-  # Value: a duration from 1s to 1h such as 500ms, 15s, 2h
+  # Value: a duration from 1s to 1h
   # Example: 10s
   #push_pull_interval: 30s
 
@@ -1433,13 +1433,13 @@ cluster:
   #awareness_max: 8
 
   # How often an idle link to another node is pinged. Change it together with cluster.silence.
-  # Value: a duration from 20ms to 1m such as 500ms, 15s, 2h
+  # Value: a duration from 20ms to 1m
   # Example: 1s
   #ping_interval: 500ms
 
   # How long a link may be silent before it is broken and made anew; more than 2 x
   # cluster.ping_interval. Raise it when links break although the network is only slow.
-  # Value: a duration from 50ms to 10m such as 500ms, 15s, 2h
+  # Value: a duration from 50ms to 10m
   # Example: 3s
   #silence: 1400ms
 
@@ -1465,13 +1465,13 @@ cluster:
 
   # Bytes that are kept in memory for one other node until it has them. Choose messages a second x
   # their size x the seconds of outage to bridge.
-  # Value: a size from 1MB to 16GB such as 64KB, 1MB
+  # Value: a size from 1MB to 16GB
   # Example: 256MB
   #ring_size: 64MB
 
   # Bytes of messages that one partition or worker keeps for destinations that do not answer; above
   # that, publishers get errors. They are held in memory and on disk: lower it when memory is short.
-  # Value: a size from 1MB to 1TB such as 64KB, 1MB
+  # Value: a size from 1MB to 1TB
   # Example: 256MB
   #owed_size: 4GB
 
@@ -1484,32 +1484,32 @@ cluster:
 
   # How long SUBACK waits for the other nodes at most. Raise it above the round trip between your
   # nodes.
-  # Value: a duration from 1ms to 1m such as 500ms, 15s, 2h
+  # Value: a duration from 1ms to 1m
   # Example: 500ms
   #subscribe_barrier_timeout: 250ms
 
   # How long a CONNECT waits for the node that has the client's older connection. Raise it when one
   # connection for each client id matters more than connecting fast.
-  # Value: a duration from 10ms to 1m such as 500ms, 15s, 2h
+  # Value: a duration from 10ms to 1m
   # Example: 2s
   #claim_timeout: 500ms
 
   # How long PUBACK and PUBREC wait for the nodes of the subscribers. Keep it below the time after
   # which your publishers give up.
-  # Value: a duration from 100ms to 10m such as 500ms, 15s, 2h
+  # Value: a duration from 100ms to 10m
   # Example: 2s
   #forward_timeout: 5s
 
   # How long a node is offline before others take over its delayed messages and requests of rules.
   # Keep it above the time that a restart takes: requests may be sent twice otherwise.
-  # Value: a duration from 1s to 7d such as 500ms, 15s, 2h
+  # Value: a duration from 1s to 7d
   # Example: 10m
   #takeover_delay: 1m
 
   # How long a node that is drained answers /readyz with 503 before it moves its clients; it does
   # not wait if nobody has asked /readyz for a minute. Keep it above the time that your load
   # balancer takes to notice.
-  # Value: a duration from 0s to 1h such as 500ms, 15s, 2h
+  # Value: a duration from 0s to 1h
   # Example: 30s
   #drain_delay: 10s
 
@@ -1561,7 +1561,7 @@ dashboard:
       #keyfile: ""
   # Time without use after which a login to dashboard or API ends; it ends after a day at the
   # latest. Lower it where others can use the same browser.
-  # Value: a duration from 1m to 1d such as 500ms, 15s, 2h
+  # Value: a duration from 1m to 1d
   # Example: 10m
   #token_expired_time: 60m
   sso:
@@ -1666,7 +1666,7 @@ dashboard:
 trace:
   # Size at which a trace ends; its file is NAME.log in the folder trace of node.data_dir. Raise it
   # to trace a busy client for longer.
-  # Value: a size from 4KB to 1TB such as 64KB, 1MB
+  # Value: a size from 4KB to 1TB
   # Example: 1GB
   #max_file_size: 64MB
 
@@ -1678,7 +1678,7 @@ journal:
 
   # Memory of each worker for the journal, rounded to a power of two; an event takes about 100
   # bytes. Raise it to look further back. A change empties the journal.
-  # Value: a size from 16KB to 1GB such as 64KB, 1MB (reload)
+  # Value: a size from 16KB to 1GB (reload)
   # Example: 16MB
   #size: 2MB
 
@@ -1713,7 +1713,7 @@ log:
   rotation:
     # Size at which the log file becomes FILE.1, and a new one begins; infinity is never. Use
     # infinity when logrotate does it.
-    # Value: a size from 1KB to 1TB such as 64KB, 1MB, or infinity
+    # Value: a size from 1KB to 1TB, or infinity
     # Example: infinity
     #size: 50MB
 
