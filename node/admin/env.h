@@ -4,6 +4,7 @@
 
 /* What everything on the admin thread works with: what it was started with, and its parts that others use. */
 
+#include "node/admin/backup/backup_conf.h"
 #include "node/admin/kit/alarms.h"
 #include "node/admin/kit/cluster_view.h"
 #include "node/admin/kit/figures.h"
@@ -49,6 +50,9 @@ struct admin_setting {
     const char *const *files; /* whose contents are compared in place of that value */
     size_t files_n;
 };
+
+/* The `from` of what `covey cluster init` or `covey cluster join` has chosen. */
+#define MEMBERSHIP_ORIGIN "covey cluster init or join"
 
 /* What the hash of a device's password takes: memory, and how often it is passed over. */
 struct password_cost {
@@ -100,12 +104,16 @@ struct admin_conf {
     const struct admin_reload *(*reload)(void *ctx, const struct json_t *stored);
     /* Returns why a change of `key` to these settings is refused, from malloc(), or NULL. Changes nothing. */
     char *(*settings_check)(void *ctx, const struct json_t *stored, const char *key);
+    /* Stores these values and this secret (node/app/config/config_membership.h), and has the node restart
+     * with them. Returns NULL, or lines that say why not, from malloc(). */
+    char *(*membership_set)(void *ctx, const struct json_t *values, struct bytes secret);
     void *reload_ctx;
     bool is_conf_stale; /* the parts have restarted, with the configuration from the start of the process */
     uint64_t boot_wall_ms;
     uint32_t sys_interval_ms;  /* of $SYS; 0: not published */
     uint32_t sys_heartbeat_ms; /* of its uptime and datetime; 0: not published */
     struct password_cost password_cost;
+    struct backup_conf backup;
     struct sso_conf sso;
     uint32_t login_methods; /* of the enabled listeners: a bit for each enum vet_step */
     user_export_read_fn *read_user_export;

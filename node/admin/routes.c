@@ -32,6 +32,7 @@ const struct api_route *const api_tables[] = {
     api_routes_settings,
     api_routes_drift,
     api_routes_timeline,
+    api_routes_backups,
     api_routes_refused,
     api_routes_queue,
     api_routes_limits,
@@ -42,5 +43,6 @@ const struct api_route *const api_tables[] = {
     api_routes_sso,
     api_routes_built_in,
     api_routes_user_sources,
+    api_routes_join_token,
     NULL,
 };

@@ -6,6 +6,7 @@ import pty
 import signal
 import stat
 import subprocess
+import time
 import unittest
 
 import backups
@@ -64,6 +65,13 @@ class BackupCase(PartitionCase, ApiCase):
         node: Node = self.node({**UNBOUNDED, **(settings or {})}, start=False)
         self.ok(node, "restore", self.path)
         return node
+
+    def restored_cluster(self, count: int) -> Cluster:
+        nodes: Cluster = self.cluster(count, {**UNBOUNDED, "cluster.without_majority": "refuse"}, start=False)
+        self.ok(nodes[-1], "restore", self.path)
+        nodes.start()
+        until(lambda: local_sessions(nodes[-1]) == 0, 90, nodes.log)
+        return nodes
 
     def away(self, node: Node, client_id: str, filters: str | list[str], qos: int = 2) -> None:
         client = self.stored(node, client_id)
@@ -345,28 +353,23 @@ class TestNode(BackupCase):
 
 
 class TestCluster(BackupCase):
-    def restored_cluster(self, count: int) -> Cluster:
-        nodes: Cluster = self.cluster(count, {**UNBOUNDED, "cluster.without_majority": "refuse"}, start=False)
-        self.ok(nodes[-1], "restore", self.path)
-        nodes.start()
-        until(lambda: local_sessions(nodes[-1]) == 0, 90, nodes.log)
-        return nodes
-
     def test_a_restore_equals_its_source_record_by_record(self) -> None:
         nodes = self.replicated()
         self.fill_sessions(list(nodes))
         self.assertIn("14 sessions, 25 subscriptions, 65 queued messages, 3 retained messages, 3 delayed",
                       self.ok(nodes[1], "ctl", "backup", self.path))
-        for node in nodes:
-            node.freeze()
         other = self.restored()
         copy = backups.records(os.path.join(other.data, "store"))
-        sources = [backups.sessions(backups.partition_records(os.path.join(n.data, "replicated", "store")), (CONNECTION,))
-                   for n in nodes]
         restored = backups.sessions(copy, (STAMP,))
-        self.assertEqual(set(restored), {name for source in sources for name in source})
-        for name, session in restored.items():      # a follower may be behind its leader
-            self.assertIn(session, [source.get(name) for source in sources])
+
+        def stored_sessions() -> object:
+            for node in nodes:
+                node.thaw()
+            time.sleep(0.1)
+            for node in nodes:
+                node.freeze()
+            return backups.sessions(backups.partition_records(os.path.join(nodes[0].data, "replicated", "store")), (CONNECTION,))
+        until(lambda: stored_sessions() == restored, 60, lambda: (stored_sessions(), restored))     # the file has the last rows a little later
         own = [backups.records(os.path.join(node.data, "store")) for node in nodes]
         self.assertEqual(copy["delayed"], own[0]["delayed"] | own[1]["delayed"] | own[2]["delayed"])
         self.assertEqual(copy["retained"], {key: value for key, value in own[1]["retained"].items() if key.startswith(b"kept/")})

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/backup/restore.h"
 
+#include "node/admin/backup/expiry.h"
 #include "node/core/access/bans_change.h"
 #include "node/core/retain/retained_meta.h"
 #include "node/core/retain/state.h"
 #include "node/core/session/queue_state.h"
+#include "node/core/session/received_id.h"
 #include "node/kit/hlc.h"
 #include "node/rules/connectors/connector.h"
 #include "proto/base/check.h"
@@ -35,6 +37,18 @@ static void row_put(struct restore *r, enum store_table table, struct bytes entr
                     bytes_of(entry.p + key_n, entry.n - key_n));
 }
 
+/* Gives each received QoS 2 id of a state record a tag that says that it is restored. `s` has views of the
+ * record, which end here. */
+static void ids_mark(struct text *state, const struct queue_state *s)
+{
+    const size_t ids_n = s->ids.n / 2, tags_n = s->tags.n / 4;
+    state->n -= s->tags.n;
+    uint8_t *tags = (uint8_t *)text_room(state, 4 * ids_n);
+    for (size_t i = 0; i < ids_n; i++)
+        be32_put(tags + 4 * i, (i < tags_n ? be32_get(tags + 4 * i) : 0) | RECEIVED_ID_RESTORED);
+    state->n += 4 * ids_n;
+}
+
 /* The queue went on while it was copied: chunks may have gone or come since its state was read. */
 static void session_end(struct restore *r)
 {
@@ -47,6 +61,7 @@ static void session_end(struct restore *r)
     s.queued = t->queued;
     s.queued_bytes = t->queued_bytes;
     queue_state_update((uint8_t *)r->state.p, &s);
+    ids_mark(&r->state, &s);
     row_put(r, STORE_STATE, bytes_of(r->state.p, r->state.n), 0);
     r->state.n = 0;
 }
@@ -112,11 +127,16 @@ enum err restore_put(struct restore *r, enum dump_type type, struct bytes entry)
     struct text opened = {0};
     if (!dump_is_of_session(type))
         session_end(r);
+    r->counts.tally.now_ms = r->now_ms - r->paused_ms;
     if (!transfer_check(type, entry, &r->counts))
         return ERR_CORRUPT;
+    if (type == DUMP_ORIGIN && r->pauses_expiry && be64_get(entry.p) < r->now_ms)
+        r->paused_ms = r->now_ms - be64_get(entry.p);
     enum err e = OK;
     if (r->secrets && transfer_has_secrets(type)) {
         e = transfer_secrets_open(r->secrets, type, entry, NULL, &opened) ? OK : ERR_DENIED;
+        entry = bytes_of(opened.p, opened.n);
+    } else if (r->paused_ms && expiry_postpone(type, entry, r->paused_ms, &opened)) {
         entry = bytes_of(opened.p, opened.n);
     }
     if (e == OK)

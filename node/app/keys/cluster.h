@@ -113,15 +113,15 @@
         "the rack or availability zone of this node; the copies of a session are in different zones if possible", \
         "Set it on all nodes when some of them may fail together.", "eu-west-1a"),                           \
     KEY("cluster.without_majority", ENUM, 0, cluster.without_majority, "serve", 0, 0,                        \
-        ((const char *const[]){"serve", "refuse", NULL}),                                                    \
-        "whether a node that reaches too few copies of a session gives its client another one (serve), or refuses it (refuse)", \
+        ((const char *const[]){"serve", "refuse", "auto", NULL}),                                            \
+        "whether a node that reaches too few copies of a session gives its client another one (serve), or refuses it (refuse); auto is refuse from the third node on", \
         "Use refuse when clients can go to other nodes: then no message comes twice or out of order.", "refuse"), \
     KEY("cluster.ring_size", SIZE, 0, cluster.ring_size, "64MB", MB, 16 * GB, NULL,                          \
         "bytes that are kept in memory for one other node until it has them",                                \
         "Choose messages a second x their size x the seconds of outage to bridge.", "256MB"),                \
     KEY("cluster.owed_size", SIZE, 0, cluster.owed_size, "4GB", MB, 1024 * GB, NULL,                         \
         "bytes of messages that one partition or worker keeps for destinations that do not answer; above that, publishers get errors", \
-        "They are held in memory and on disk: lower it when memory is short.", "256MB"),                         \
+        "They are on disk: lower it when the disk is small.", "256MB"),                         \
     KEY("cluster.subscribe_barrier", ENUM, 0, cluster.subscribe_barrier, "peers", 0, 0, barriers,            \
         "whether SUBACK waits until the other nodes know the subscription (peers), or not (local)",          \
         "Use local when subscribing must be fast, and messages published elsewhere in the first moment may be missed.", \
