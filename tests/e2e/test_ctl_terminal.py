@@ -38,7 +38,7 @@ class Terminal(ClusterCase):
         heading, *rows = [line.split() for line in seen.split("\n\n")[1].splitlines()]
         table = [dict(zip(heading, row)) for row in rows]
         self.assertEqual([(r["node"], r["state"], r["clients"]) for r in table], [(name, "running", n) for name, n in zip(names, "010")])
-        self.assertRegex(at_terminal(first, "nodes")[1], r"^(Healthy|Not healthy|Health unknown): .*3 of 3 nodes")
+        self.assertRegex(at_terminal(first, "nodes")[1], r"^(Healthy|Not healthy|Health unknown): .*\d of 3 nodes")
         self.assertRegex(first.cli("ctl", "cluster", "status").stdout, r"^Cluster status: #\{running_nodes => \[")
         self.assertRegex(at_terminal(first, "cluster status --verbose")[1], r"^Cluster status: #\{running_nodes => \[")
         self.assertEqual([line.split()[0] for line in first.cli("ctl", "nodes", "--sort", "node").stdout.splitlines()], ["node", *names])

@@ -121,7 +121,7 @@ const struct alarm_help alarm_helps[] = {
     {"Cluster", "session_copies",
      "Some persistent sessions have fewer than three up-to-date replicas, so another failure could make them "
      "unavailable. A cluster of two nodes always has this alarm.",
-     "Run `covey ctl nodes`. Start or replace the nodes that are down, and "
+     "Start or replace the nodes that `covey ctl nodes` shows as down, and "
      "stop no other node until the alarm has ended."},
     {"Cluster", "no_quorum",
      "The node reaches no leader for most partitions. With cluster.without_majority: refuse, it refuses "

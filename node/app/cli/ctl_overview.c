@@ -93,7 +93,7 @@ static void verdict_print(const struct overview *o, size_t problems_n)
     for (size_t i = 0; i < all; i++) {
         const json_t *node = json_array_get(o->nodes, i);
         const bool is_running = is_word(node, "node_status", "running");
-        running += is_running;
+        running += is_running && json_bool(node, "answered", true);
         silent += is_running && !row_find(o->health, "node", json_str(node, "node"));
     }
     if (problems_n)
@@ -102,7 +102,7 @@ static void verdict_print(const struct overview *o, size_t problems_n)
         printf("Health unknown: %zu node%s not report. ", silent, silent == 1 ? " does" : "s do");
     else
         printf("%s: ", running == all ? "Healthy" : "Not healthy");
-    printf("%zu of %zu node%s running.\n", running, all, all == 1 ? " is" : "s are");
+    printf("%zu of %zu node%s %s running.\n", running, all, all == 1 ? "" : "s", running == 1 ? "is" : "are");
     if (sessions)
         line_print(0, "Sessions: %s.", sessions);
 }
