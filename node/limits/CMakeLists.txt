@@ -5,4 +5,4 @@ covey_library(NAME node_limits SOURCES
   sessions.c
   survey.c
   usage.c
-  DEPS node_core node_kit LIBS PkgConfig::SODIUM)
+  DEPS node_core node_kit node_auth LIBS PkgConfig::SODIUM)

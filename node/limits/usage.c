@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/limits/usage.h"
 
+#include "node/auth/jwt.h"
 #include "node/kit/ip_net.h"
 #include "node/kit/spin.h"
 #include "node/kit/utf8_cut.h"
@@ -92,7 +93,8 @@ void usage_name_set(struct usage *u, struct bytes name)
 {
     if (__atomic_load_n(&u->name, __ATOMIC_RELAXED))
         return;
-    char *copy = mem_dup(name.p, utf8_cut(name, USAGE_NAME_MAX).n), *none = NULL;
+    const struct bytes shown = utf8_cut(jwt_name_shown(name), USAGE_NAME_MAX);
+    char *copy = mem_dup(shown.p, shown.n), *none = NULL;
     if (!__atomic_compare_exchange_n(&u->name, &none, copy, false, __ATOMIC_RELEASE, __ATOMIC_RELAXED))
         free(copy);
 }

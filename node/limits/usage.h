@@ -58,7 +58,8 @@ uint64_t usage_key_of_text(struct bytes address);
 
 /* A new reference to the entry, which is made if there is none. */
 struct usage *usage_open(struct usage_table *t, enum limit_scope scope, uint64_t key);
-/* Gives a user's entry its name, for people, unless it has one. The caller holds a reference. */
+/* Gives a user's entry its name, for people, unless it has one; a token is hidden. The caller holds a
+ * reference. */
 void usage_name_set(struct usage *u, struct bytes name);
 
 static inline struct usage *usage_ref(struct usage *u) /* NULL is fine */

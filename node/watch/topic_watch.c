@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/watch/topic_watch.h"
 
+#include "node/auth/jwt.h"
 #include "node/core/own_time.h"
 #include "node/core/publication.h"
 #include "node/core/session/session.h"
@@ -73,7 +74,7 @@ void topic_watch_offer(const struct shard *sh, struct topic_watch *first, const 
         m.payload.n = TOPIC_HISTORY_PAYLOAD_MAX;
     if (p->by) {
         m.client_id = session_id(p->by);
-        m.username = bytes_str(p->by->username);
+        m.username = jwt_name_shown(bytes_str(p->by->username));
     }
     topic_history_push(&w->history, seen_message_new(&m));
 }

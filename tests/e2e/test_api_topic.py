@@ -96,6 +96,16 @@ class Topic(ApiClusterCase):
                 is_over.set()
             publishing.result()
 
+    def check_token_as_name(self, nodes: Any, api: Api) -> None:
+        def users() -> set[str]:
+            return {row.get("name") for row in api.get("/limits/usage").data["data"] if row["scope"] == "user"}
+
+        part = base64.urlsafe_b64encode(b'{"sub":"%s"}' % (b"x" * 200)).decode().rstrip("=")
+        self.look(api, "signed")
+        self.connected(nodes[1], connect={"username": ".".join([part] * 3)}).publish("signed", b"1", 1)
+        self.assertEqual([m["username"] for m in self.look(api, "signed")["data"]], ["(token)"])
+        until(lambda: "(token)" in users(), WAIT, users)
+
     def test_three_nodes(self) -> None:
         nodes, api = self.api_cluster(with_http=(0,), settings={"limits.user.max_connections": 4, "limits.address.max_connections": 1000})
         nodes.await_state("safe")
@@ -105,6 +115,7 @@ class Topic(ApiClusterCase):
         viewer = Api(api.port, key=(key["api_key"], key["api_secret"]))
         self.assertEqual((viewer.get("/topic_messages", topic="t/1").status, viewer.get("/limits/usage").status), (403, 200))
         self.check_limits(nodes, api)
+        self.check_token_as_name(nodes, api)
 
 
 if __name__ == "__main__":

@@ -27,7 +27,7 @@ const columns = computed(() => [
   { key: "percent", label: t("group.ofLimit"), isNumber: true },
 ]);
 const amount = (r: LimitUsage, n: number) => (r.limit.includes("bytes") ? bytes(n) : count(n));
-const keyOf = (r: LimitUsage) => `${r.scope} ${r.name ?? list.rows.value.indexOf(r)} ${r.limit}`;
+const keyOf = (r: LimitUsage) => String(list.rows.value.indexOf(r)); // names may be missing, cut or hidden
 const level = (r: LimitUsage) => (r.percent >= 100 ? "bad" : r.percent >= NEAR_PERCENT ? "warn" : "");
 // An IPv6 network is no text that the addresses of its clients contain.
 const hasClients = (r: LimitUsage) => r.name && !(r.scope === "address" && r.name.endsWith("/64"));
