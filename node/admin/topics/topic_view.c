@@ -135,6 +135,8 @@ const struct topic_view *topic_view_look(struct admin_env *env, struct bytes top
 
 void topic_views_stop(struct admin_env *env)
 {
-    while (env->topic_views)
-        view_end(env->topic_views);
+    for (struct topic_view *v = env->topic_views, *next; v; v = next) {
+        next = v->next;
+        view_end(v);
+    }
 }

@@ -178,7 +178,7 @@ int cli_ctl(const struct cli *cli)
     char files[FILES_MAX][PATH_MAX];
     struct cli_admins admins;
     const char **own = cli->args_n ? mem_dup(cli->args, cli->args_n * sizeof *own) : NULL;
-    size_t n = cli->args_n ? cli->args_n : 1;
+    size_t n = own ? cli->args_n : 1;
     struct config *conf = cli_config_load(cli, CONFIG_ERRORS_IGNORED);
     const char *const *words = conf && own ? words_sent(conf, own, &n, &admins, files) : help;
     const int status = conf && words ? words_run(conf, words, n) : 1;
