@@ -71,8 +71,8 @@ const loads = (n: Node) => [n.load1, n.load5, n.load15].map((l) => l ?? "–").j
       <template #sent_msg_rate="{ row }">{{ short(row.sent_msg_rate) }}</template>
       <template #leads="{ row }">{{ share(leads(row)) }}</template>
       <template #copies="{ row }">{{ share(copies(row)) }}</template>
-      <template #loads="{ row }">{{ loads(row) }}</template>
-      <template #memory="{ row }">{{ size(row.memory_used) }} / {{ size(row.memory_total) }}</template>
+      <template #loads="{ row }"><span class="may-wrap">{{ loads(row) }}</span></template>
+      <template #memory="{ row }"><span class="may-wrap"><span class="one-line">{{ size(row.memory_used) }} /</span> <span class="one-line">{{ size(row.memory_total) }}</span></span></template>
       <template #max_fds="{ row }">{{ count(row.max_fds) }}</template>
     </data-table>
   </section>
