@@ -27,7 +27,7 @@ export function changeText(e: TimelineEvent): string | null {
   const operation = method === "POST" || object === "plugin" || object === "trace" ? OPERATIONS.exec(rest)?.[1] : undefined;
   const isOther = method === "POST" ? rest.startsWith("/") : method === "PUT" && /\/(metrics\/reset|enable\/\w+)$/.test(rest);
   if (isOther && !operation) return null;
-  const name = (operation ? rest.replace(OPERATIONS, "") : rest).slice(1);
+  const name = (operation ? rest.replace(OPERATIONS, "") : rest).slice(1).replace(/^(\S+) \1$/, "$1"); // path and body may both have it
   const text = t(`timeline.did.${operation ?? VERBS[method]}`, { what: t(`timeline.objects.${object}`), name }).trim();
   return enable ? `${text} (${t(enable === "true" ? "key.on" : "key.off")})` : text;
 }
