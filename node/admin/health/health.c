@@ -70,7 +70,8 @@ static void replication_judge(const struct replication_ops *ops, struct health *
               (unsigned long long)(s.file.used_bytes >> 20));
     if (s.file.is_slow)
         found(h, (struct health_finding){.alarm = "disk_slow"},
-              "The last commit took %llu ms. Nodes with a quicker disk lead in this one's place",
+              "Several commits were slow; the last one took %llu ms. Nodes with a quicker disk lead in this "
+              "one's place",
               (unsigned long long)(s.file.commits.commit_us_last / 1000));
     if (s.state != REPLICATION_SAFE && (s.nodes_n > 1 || s.expect > 1))
         found(h, (struct health_finding){.alarm = "session_copies"}, "Sessions: %s",
