@@ -14,6 +14,7 @@ covey_library(NAME node_admin SOURCES
   api/api_groups.c
   api/api_join_token.c
   api/api_keys.c
+  api/api_limits.c
   api/api_listeners.c
   api/api_login.c
   api/api_nodes.c
@@ -104,6 +105,7 @@ covey_library(NAME node_admin SOURCES
   herald.c
   http.c
   health/alarm_help.c
+  health/api_health.c
   health/health.c
   http_health.c
   http_metrics.c
@@ -202,8 +204,10 @@ covey_library(NAME node_admin SOURCES
   timeline/snapshot.c
   timeline/timeline.c
   timeline/timeline_events.c
+  topics/api_topic_messages.c
   topics/api_topic_tree.c
   topics/topic_tree.c
+  topics/topic_view.c
   tracing.c
   walk.c
   watch.c

@@ -70,7 +70,8 @@ static void replication_judge(const struct replication_ops *ops, struct health *
               (unsigned long long)(s.file.used_bytes >> 20));
     if (s.file.is_slow)
         found(h, (struct health_finding){.alarm = "disk_slow"},
-              "The last commit took %llu ms. Nodes with a quicker disk lead in this one's place",
+              "Several commits were slow; the last one took %llu ms. Nodes with a quicker disk lead in this "
+              "one's place",
               (unsigned long long)(s.file.commits.commit_us_last / 1000));
     if (s.state != REPLICATION_SAFE && (s.nodes_n > 1 || s.expect > 1))
         found(h, (struct health_finding){.alarm = "session_copies"}, "Sessions: %s",
@@ -189,4 +190,25 @@ void health_judge(struct admin_env *env, struct health *out)
         cluster_judge(env->conf.cluster, out);
     if (env->conf.replication)
         replication_judge(env->conf.replication, out);
+}
+
+static bool is_found(const struct health *h, const char *alarm)
+{
+    for (const struct health_finding *f = h->findings; f < h->findings + h->n; f++)
+        if (f->alarm && strcmp(f->alarm, alarm) == 0)
+            return true;
+    return false;
+}
+
+void health_each_problem(struct admin_env *env, void (*fn)(void *arg, const char *name, const char *message),
+                         void *arg)
+{
+    const struct alarms *a = &env->alarms;
+    struct health h;
+    health_judge(env, &h);
+    for (const struct health_finding *f = h.findings; f < h.findings + h.n; f++)
+        fn(arg, f->alarm ? f->alarm : "not ready", f->message);
+    for (const struct alarm *m = a->active; m < a->active + a->active_n; m++)
+        if (!is_found(&h, m->name))
+            fn(arg, m->name, m->message);
 }

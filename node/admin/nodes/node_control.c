@@ -85,7 +85,7 @@ const char *node_forget(struct admin_env *env, const char *who, bool *is_unknown
     if (fault || f.e == OK)
         return fault;
     if (f.found > 1)
-        return "Several nodes have this name: give the id that \"cluster status\" shows.";
+        return "Several nodes have this name: give the id that \"cluster status --verbose\" shows.";
     if (f.found == 0 && f.is_self)
         return "That is this node: it can leave.";
     *is_unknown = f.e != ERR_EXISTS;

@@ -70,7 +70,8 @@ static void methods_of_a_path(void **state)
  * sections, whose queries may hold secrets. */
 static bool is_hidden_from_viewers(const char *path)
 {
-    return strcmp(path, "/topic_tree") == 0 || strcmp(path, "/nodes/{node}/backups/{name}") == 0 ||
+    return strcmp(path, "/topic_tree") == 0 || strcmp(path, "/topic_messages") == 0 ||
+           strcmp(path, "/nodes/{node}/backups/{name}") == 0 ||
            strcmp(path, "/clients/{clientid}/queue") == 0 ||
            strcmp(path, "/shared_groups/{topic}/backlog") == 0 || strcmp(path, "/events") == 0 ||
            strcmp(path, "/shared_groups/{topic}/dead_letters") == 0 || strcmp(path, "/configs/sections") == 0;
