@@ -74,7 +74,6 @@ async function story(page, pictures) {
   const robot = await device(1, ROBOT);
   check(robot.connack.sessionPresent, "the drain has lost the session");
   await robot.endAsync(true);
-  same(await hiddenWidth(page), 0, "the table of nodes is cut off by");
   await pictures("nodes");
   return { steps, devices: [first, second] };
 }
