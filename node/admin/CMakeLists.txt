@@ -148,6 +148,11 @@ covey_library(NAME node_admin SOURCES
   metrics/families.c
   metrics/histograms.c
   monitor.c
+  nodes/api_node_control.c
+  nodes/api_rebalance.c
+  nodes/command_node_control.c
+  nodes/node_control.c
+  nodes/rebalance.c
   peers.c
   plugins/api_built_in.c
   plugins/api_plugins.c
@@ -183,6 +188,7 @@ covey_library(NAME node_admin SOURCES
   settings/command_settings.c
   settings/drift.c
   settings/setting_file.c
+  settings/setting_section.c
   settings/setting_status.c
   settings/setting_table.c
   sso/api_sso.c

@@ -32,7 +32,8 @@ struct api {
     struct guard guard;
     struct setting_table *settings;
     struct drift *drift;
-    struct archive *archive; /* of backups */
+    struct rebalance *rebalance; /* NULL: this node has had no part in the last one */
+    struct archive *archive;     /* of backups */
     struct schedule *schedule;
     struct list downloads;
     struct history *history;

@@ -6,6 +6,8 @@ const struct api_route *const api_tables[] = {
     api_routes_users,
     api_routes_keys,
     api_routes_nodes,
+    api_routes_node_control,
+    api_routes_rebalance,
     api_routes_stats,
     api_routes_clients,
     api_routes_subs,

@@ -14,7 +14,7 @@ export function edges({ browser, url, state, serve }) {
       await logIn(page, "watch", "look-only-1");
       await page.getByRole("heading", { name: "Overview", exact: true }).waitFor();
       const acting = /^(Kick|Discard|Delete|Stop|Start|Restart|Change|Clear history|Add .*|Create .*|Remove|Ban|Unban|Reset|Duplicate|New trace|New rule|New connector|Save|Send to a server|Change schedule)$/;
-      for (const path of ["clients", "clients/kickme", "retained", "delayed", "topic-metrics", "slow", "rules", "connectors", "traces", "traces/late-orders", "backups", "banned", "devices/users", "devices/rules", "plugins", "listeners", "alarms", "settings/users", "settings/keys"]) {
+      for (const path of ["clients", "clients/kickme", "retained", "delayed", "topic-metrics", "slow", "rules", "connectors", "traces", "traces/late-orders", "backups", "banned", "devices/users", "devices/rules", "plugins", "listeners", "bridges", "alarms", "settings/users", "settings/keys"]) {
         await page.goto(`${url}#/${path}`);
         await settled(page);
         await page.locator("main table tbody tr, main .facts").first().waitFor();
@@ -402,9 +402,11 @@ export function edges({ browser, url, state, serve }) {
     }],
     ["edge_laptop_shows_the_whole_navigation", async () => {
       const page = await asAdmin();
-      await page.setViewportSize({ width: 1280, height: 720 });
-      const hidden = await page.locator(".side").evaluate((side) => side.scrollHeight - side.clientHeight);
-      same(hidden, 0, "what one has to scroll for");
+      for (const height of [1101, 900, 801, 720]) {
+        await page.setViewportSize({ width: 1280, height });
+        const hidden = await page.locator(".side").evaluate((side) => side.scrollHeight - side.clientHeight);
+        same(hidden, 0, `what one has to scroll for at a height of ${height}`);
+      }
       await page.goto(`${url}#/tools/websocket`);
       await page.getByTestId("as-device").click();
       const top = (id) => page.locator(id).evaluate((e) => e.getBoundingClientRect().top);

@@ -7,9 +7,11 @@ import type { Cluster, Monitor, Node } from "../api/types";
 import { bytesOf, count, duration, short, size } from "../lib/format";
 import { nodeState } from "../lib/nodes";
 import { usePoll } from "../lib/poll";
+import { mayAct } from "../lib/session";
 import AddNode from "../components/AddNode.vue";
 import ClusterMap from "../components/ClusterMap.vue";
 import DataTable from "../components/DataTable.vue";
+import NodeMaintenance from "../components/NodeMaintenance.vue";
 import PageHead from "../components/PageHead.vue";
 import StateTag from "../components/StateTag.vue";
 
@@ -60,7 +62,7 @@ const loads = (n: Node) => [n.load1, n.load5, n.load15].map((l) => l ?? "–").j
   <section class="card flush">
     <data-table :columns="columns" :rows="nodes" :row-key="(n) => n.node" :caption="t('nav.nodes')" :is-loading="poll.isLoading.value"
       :error="poll.error.value" :empty="t('node.none')">
-      <template #node="{ row }"><router-link :to="`/nodes/${encodeURIComponent(row.node)}`">{{ row.node }}</router-link></template>
+      <template #node="{ row }"><router-link class="one-line" :to="`/nodes/${encodeURIComponent(row.node)}`">{{ row.node }}</router-link></template>
       <template #node_status="{ row }">
         <state-tag :kind="nodeState(row).kind">{{ t(nodeState(row).word) }}</state-tag>
       </template>
@@ -76,4 +78,5 @@ const loads = (n: Node) => [n.load1, n.load5, n.load15].map((l) => l ?? "–").j
       <template #max_fds="{ row }">{{ count(row.max_fds) }}</template>
     </data-table>
   </section>
+  <node-maintenance v-if="mayAct() && nodes.length > 1" :nodes="nodes" @changed="poll.now" />
 </template>
