@@ -79,18 +79,19 @@ void topic_level_write(const struct topic_level *l, struct text *out)
 }
 
 /* `head` lacks payload_n and the payload. */
-static void value_set(struct topic_tree *t, struct topic_level *l, struct topic_value head,
+static void value_set(struct topic_tree *t, struct topic_level *l, const struct topic_value *head,
                       const uint8_t *payload)
 {
-    head.payload_n =
-        head.payload_size < TOPIC_TALLY_PAYLOAD_MAX ? (uint16_t)head.payload_size : TOPIC_TALLY_PAYLOAD_MAX;
-    if (!l->value && !bytes_take(t, sizeof head + TOPIC_TALLY_PAYLOAD_MAX))
+    const uint32_t n =
+        head->payload_size < TOPIC_TALLY_PAYLOAD_MAX ? head->payload_size : TOPIC_TALLY_PAYLOAD_MAX;
+    if (!l->value && !bytes_take(t, sizeof *head + TOPIC_TALLY_PAYLOAD_MAX))
         return;
     for (struct topic_level *up = l; !l->value && up; up = up->parent)
         up->topics_n++;
-    l->value = mem_realloc(l->value, sizeof head + head.payload_n);
-    *l->value = head;
-    bytes_put(l->value->payload, bytes_of(payload, head.payload_n));
+    l->value = mem_realloc(l->value, sizeof *head + n);
+    *l->value = *head;
+    l->value->payload_n = (uint16_t)n;
+    bytes_put(l->value->payload, bytes_of(payload, n));
 }
 
 /* ---- growing -------------------------------------------------------------------------------------- */
@@ -102,7 +103,7 @@ static void on_tallied(void *arg, const struct tallied *r)
     if (l)
         value_set(
             t, l,
-            (struct topic_value){
+            &(struct topic_value){
                 .at_ms = t->now_wall_ms, .payload_size = r->payload_size, .qos = r->qos, .retain = r->retain},
             r->payload);
     for (; l; l = l->parent) {
@@ -124,10 +125,10 @@ static bool on_retained(void *arg, struct bytes topic, struct bytes record)
     struct topic_level *l = level_get(t, topic, MAY_CREATE);
     if (l && !l->value)
         value_set(t, l,
-                  (struct topic_value){.at_ms = own_time_shown(node, created_ms),
-                                       .payload_size = m.payload.n,
-                                       .qos = m.qos,
-                                       .retain = true},
+                  &(struct topic_value){.at_ms = own_time_shown(node, created_ms),
+                                        .payload_size = m.payload.n,
+                                        .qos = m.qos,
+                                        .retain = true},
                   m.payload.p);
     return true;
 }
