@@ -97,9 +97,10 @@ struct admin_conf {
     const char *log_file; /* NULL: the log goes elsewhere */
     const struct admin_setting *settings;
     size_t settings_n;
-    const struct json_t *setting_faults;    /* {KEY: why the cluster setting is left out}; may be NULL */
-    const struct json_t *setting_overrides; /* {SECTION: where a key of it is overridden}; may be NULL */
-    uint64_t token_idle_ms;                 /* a login that is not used for so long ends */
+    const struct json_t *setting_faults; /* {KEY: why the cluster setting is left out}; may be NULL */
+    const struct json_t
+        *setting_overrides; /* {KEY: where another key overrides it, or a part}; may be NULL */
+    uint64_t token_idle_ms; /* a login that is not used for so long ends */
     /* See reload.h. `stored` has the cluster settings (settings/setting_file.h); NULL: those of their file.
      */
     const struct admin_reload *(*reload)(void *ctx, const struct json_t *stored);

@@ -271,6 +271,17 @@ class Logins(SectionCase, JwtCase):
         self.assertEqual(server.asked[0][2]["X-Key"], "1234")
         stays.publish("still/here", qos=1)
 
+    def test_the_key_file_of_a_node_wins_over_any_stored_key(self) -> None:
+        self.folder = scratch()
+        node = self.api_node({"authentication.jwt.public_key_file": self.make_key("ES256", "issuer")})
+        claims = {"exp": int(time.time()) + 600}
+        for key, value in (("authentication.jwt", {"secret": SECRET.decode()}), ("authentication.jwt.secret", SECRET.decode())):
+            [row] = node.api.put(f"/cluster_settings/{key}", {"value": value}).data["not_in_force"]
+            self.assertEqual(row["status"], "overridden", row)
+            self.assertIn("public_key_file", row["reason"])
+            self.assertEqual(self.code(node, username="x", password=self.token(claims, "ES256", self.path("issuer"))), 0)
+            self.assertEqual(self.code(node, username="x", password=self.token(claims)), BAD_PASSWORD)
+
     def test_a_lost_secret_refuses_clients(self) -> None:
         source, lacking = self.api_node(), self.node()
         self.put(source, "authentication.jwt", {"secret": SECRET.decode()})

@@ -87,20 +87,19 @@ class OneNode(SettingsCase):
         self.assertIn("http is not configured", self.ctl(node, "config", "unset", "authentication.http.url", status=1))
 
     def test_a_setting_that_fails_neither_stops_the_node_nor_opens_it(self) -> None:
-        node = self.node()
+        node, methods = self.node({"authentication.jwt.secret": "s" * 32}), "listeners.tcp.default.authentication"
         self.ctl(node, "config", "set", "overload_protection.max_lag", "1500ms")
         self.ctl(node, "config", "set", "mqtt.max_inflight", "7")
-        self.ctl(node, "config", "set", "authentication.jwt.jwks_url", "https://127.0.0.1:1/keys")
+        self.ctl(node, "config", "set", methods, "[jwt]")
         self.ctl(node, "config", "set", "mqtt.allow_anonymous", "true")
         self.assertEqual(self.code(node), 0)
         node.stop()
-        node.configure({**node.settings, "overload_protection.critical_lag": "1s",
-                        "authentication.jwt.secret_file": write(os.path.join(node.dir, "jwt"), "s" * 32)})
+        node.configure({**node.settings, "overload_protection.critical_lag": "1s", "authentication.jwt.secret": ""})
         node.start()
         self.assertIn("must not be less than", self.alarm(node, "cluster_setting/overload_protection.max_lag"))
-        self.assertIn("together with a file", self.alarm(node, "cluster_setting/authentication.jwt.jwks_url"))
+        self.assertIn("jwt is not configured", self.alarm(node, f"cluster_setting/{methods}"))
         self.assertEqual((self.code(node), self.value(node, "mqtt.max_inflight")), (DENIED, "7  # cluster"))
-        self.ctl(node, "config", "unset", "authentication.jwt.jwks_url")
+        self.ctl(node, "config", "unset", methods)
         self.assertEqual(self.code(node), 0)
         node.stop()
         write(os.path.join(node.data, "cluster_settings"), '{"mqtt.max_in')

@@ -60,7 +60,8 @@ static void section_status_find(json_t *row, const struct admin_env *env, const 
 static void status_find(json_t *row, const struct admin_env *env, const char *key)
 {
     const struct admin_setting *m = admin_setting_find(env, key);
-    const char *fault = json_str(env->conf.setting_faults, key);
+    const char *fault = json_str(env->conf.setting_faults, key),
+               *rival = json_str(env->conf.setting_overrides, key);
     if (fault)
         status_set(row, "failed", fault);
     else if (setting_section_kind(key) != SECTION_NONE)
@@ -68,7 +69,7 @@ static void status_find(json_t *row, const struct admin_env *env, const char *ke
     else if (!m)
         status_set(row, "unused", "the node has no such listener");
     else if (strcmp(m->from, SETTING_ORIGIN) != 0)
-        status_set(row, "overridden", m->from);
+        status_set(row, "overridden", rival ? rival : m->from);
     else
         status_set(row, "in_force", NULL);
 }

@@ -416,7 +416,7 @@ struct config {
     size_t items_n;
     struct config_arena *arena;
     struct json_t *setting_faults;    /* {KEY: why the cluster setting is left out}; NULL: none is */
-    struct json_t *setting_overrides; /* {SECTION: a key of it that is set elsewhere, and where}; likewise */
+    struct json_t *setting_overrides; /* {KEY: the key that overrides it or a part, and where}; likewise */
 };
 
 /* "tcp", "ssl", "ws", "wss", "unix". */

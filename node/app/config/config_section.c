@@ -75,13 +75,44 @@ static const char *field_text(const json_t *value, struct config_arena *arena)
     return text;
 }
 
+/* A node has one source of keys for tokens. Returns the item of its own one, if `path` is such a source. */
+static struct config_item *own_jwt_source(struct config_build *b, const char *path)
+{
+    static const char *const sources[] = {"secret",          "secret_file", "public_key",
+                                          "public_key_file", "jwks_file",   "jwks_url"};
+    struct config_item *own = NULL;
+    bool is_source = false;
+    for (size_t i = 0; i < array_len(sources); i++) {
+        struct config_item *item =
+            config_build_item(b, config_arena_printf(b->report->arena, "authentication.jwt.%s", sources[i]));
+        is_source |= strcmp(item->path, path) == 0;
+        own = is_from_node(item) && *item->given ? item : own;
+    }
+    return is_source ? own : NULL;
+}
+
 /* Returns the item by which the node overrides the key, or NULL. A certificate's file overrides its text. */
 static struct config_item *overriding_item(struct config_build *b, const char *path)
 {
     struct config_item *item = config_build_item(b, path);
     if (!is_from_node(item) && item->key->flags & CONFIG_F_PEM)
         item = config_build_item(b, config_arena_printf(b->report->arena, "%sfile", path));
-    return is_from_node(item) ? item : NULL;
+    return is_from_node(item) ? item : own_jwt_source(b, path);
+}
+
+void config_section_key_set(struct config_build *b, const char *setting, const char *path, const char *text)
+{
+    const struct config_item *winner = overriding_item(b, path);
+    const bool is_rival = winner && strcmp(winner->path, path) != 0;
+    if (!winner || config_build_tries(b, setting)) {
+        if (is_rival)
+            config_build_set(b, CONFIG_FROM_CLUSTER, SETTING_ORIGIN, winner->path, "");
+        config_build_set(b, CONFIG_FROM_CLUSTER, SETTING_ORIGIN, path, text);
+    } else if (strcmp(setting, path) != 0) {
+        config_section_override(b, winner->path, winner->where);
+    } else if (is_rival) {
+        override_note(b, setting, winner->where, winner->path);
+    }
 }
 
 static void field_apply(struct config_build *b, const char *section, const char *path, const json_t *value)
@@ -91,20 +122,14 @@ static void field_apply(struct config_build *b, const char *section, const char 
         config_build_unknown(b, CONFIG_FROM_CLUSTER, SETTING_ORIGIN, path);
         return;
     }
-    const struct config_item *winner = overriding_item(b, path);
     const char *text = field_text(value, b->report->arena);
-    if (key->type == CONFIG_PATH) {
+    if (key->type == CONFIG_PATH)
         section_fail(b, path, CONFIG_NAMES_FILES);
-    } else if (!text) {
+    else if (!text)
         config_report_add(b->report, CONFIG_ERROR, SETTING_ORIGIN, path, "is not %s",
                           config_value_allowed(key, b->report->arena));
-    } else if (winner && !config_build_tries(b, section)) {
-        config_section_override(b, winner->path, winner->where);
-    } else {
-        if (winner && winner->key != key)
-            config_build_set(b, CONFIG_FROM_CLUSTER, SETTING_ORIGIN, winner->path, "");
-        config_build_set(b, CONFIG_FROM_CLUSTER, SETTING_ORIGIN, path, text);
-    }
+    else
+        config_section_key_set(b, section, path, text);
 }
 
 static void fields_apply(struct config_build *b, const char *section, const char *parent, const json_t *map)

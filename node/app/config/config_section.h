@@ -14,6 +14,9 @@
 void config_section_apply(struct config_build *b, const char *section, const json_t *value);
 /* Notes that the key at `path` has its value from `where`, and not from the stored section above it. */
 void config_section_override(struct config_build *b, const char *path, const char *where);
+/* Sets a key of the cluster setting `setting`, which is its section or the key itself, unless the node
+ * overrides it. */
+void config_section_key_set(struct config_build *b, const char *setting, const char *path, const char *text);
 /* For admin_conf.key_is_secret. */
 bool config_section_key_is_secret(const char *path);
 

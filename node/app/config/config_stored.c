@@ -49,7 +49,7 @@ static void stored_set(struct config_build *b, const char *path, const char *tex
     else if (item && !text)
         config_report_add(b->report, CONFIG_ERROR, SETTING_ORIGIN, path, "its value is lost: set it again");
     else if (item)
-        config_build_set(b, CONFIG_FROM_CLUSTER, SETTING_ORIGIN, path, text);
+        config_section_key_set(b, path, path, text);
 }
 
 void config_stored_apply(struct config_build *b)
