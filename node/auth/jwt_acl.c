@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/auth/acl_conditions.h"
 #include "node/auth/jwt_i.h"
 #include "proto/base/mem.h"
 
@@ -49,13 +50,13 @@ static bool topic_write(struct lines *out, const json_t *topic, const char **why
             put(out, "\\", 1);
         put(out, s, 1);
     }
-    put_text(out, "\"\n");
+    put_text(out, "\"");
     return true;
 }
 
 /* topics: one, or a list of them. */
 static bool rules_write(struct lines *out, const char *permission, const char *action, const json_t *topics,
-                        const char **why)
+                        const char *conditions, const char **why)
 {
     size_t n = json_is_array(topics) ? json_array_size(topics) : 1;
     for (size_t i = 0; i < n; i++) {
@@ -64,6 +65,8 @@ static bool rules_write(struct lines *out, const char *permission, const char *a
         put_text(out, action);
         if (!topic_write(out, json_is_array(topics) ? json_array_get(topics, i) : topics, why))
             return false;
+        put_text(out, conditions);
+        put_text(out, "\n");
     }
     return true;
 }
@@ -91,7 +94,7 @@ static bool lists_write(struct lines *out, json_t *lists, const char **why)
         const char *action = action_of(name);
         if (!action)
             return fail(why, "The client's ACL has a member that is not pub, sub or all");
-        if (!rules_write(out, "allow", action, topics, why))
+        if (!rules_write(out, "allow", action, topics, "", why))
             return false;
     }
     return true;
@@ -99,29 +102,13 @@ static bool lists_write(struct lines *out, json_t *lists, const char **why)
 
 /* ---- [{"permission": ..., "action": ..., "topic": ...}, ...] -------------------------------------- */
 
-/* A condition that leaves nothing out is none. */
-static bool leaves_nothing_out(const char *name, const json_t *value)
-{
-    unsigned seen = 0;
-    if (strcmp(name, "retain") == 0)
-        return json_is_string(value) && strcmp(json_string_value(value), "all") == 0;
-    if (strcmp(name, "qos") != 0)
-        return false;
-    for (size_t i = 0; i < json_array_size(value); i++) {
-        json_int_t qos = json_integer_value(json_array_get(value, i));
-        if (json_is_integer(json_array_get(value, i)) && qos >= 0 && qos <= 2)
-            seen |= 1u << qos;
-    }
-    return seen == 7;
-}
-
 static bool members_judge(json_t *rule, const char **why)
 {
-    static const char *const known[] = {"permission", "action", "topic", "topics"};
+    static const char *const known[] = {"permission", "action", "topic", "topics", "qos", "retain"};
     const char *name;
     json_t *value;
     json_object_foreach (rule, name, value) {
-        bool is_known = leaves_nothing_out(name, value);
+        bool is_known = false;
         for (size_t i = 0; i < sizeof known / sizeof *known; i++)
             is_known |= strcmp(name, known[i]) == 0;
         if (!is_known)
@@ -139,7 +126,11 @@ static bool rule_write(struct lines *out, json_t *rule, const char **why)
         return fail(why, "The client's ACL has an entry without permission, action or topic");
     if (strcmp(permission, "allow") != 0 && strcmp(permission, "deny") != 0)
         return fail(why, "The client's ACL has a permission that is not allow or deny");
-    return members_judge(rule, why) && rules_write(out, permission, action, one ? one : many, why);
+    char conditions[ACL_CONDITIONS_N];
+    if (!acl_conditions_of(rule, action, conditions))
+        return fail(why, "The client's ACL has an entry with a condition that is not known");
+    return members_judge(rule, why) &&
+           rules_write(out, permission, action, one ? one : many, conditions, why);
 }
 
 static bool list_write(struct lines *out, const json_t *rules, const char **why)

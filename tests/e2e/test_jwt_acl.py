@@ -65,10 +65,20 @@ class Shapes(RulesCase):
         self.may_publish(client, "t/secret", "Denied by ACL entry 1 of the token")
         self.may_publish(self.with_rules(node, LISTS, "d"), "u", "Denied: the token does not allow it")
 
+    def test_conditions_on_qos_and_retain(self):
+        client = self.with_rules(self.secret_node(), [
+            {"permission": "deny", "action": "publish", "topic": "t/2", "retain": True},
+            {"permission": "allow", "action": "all", "topic": "t/#", "qos": [1]}, {"permission": "deny", "action": "all", "topic": "#"}])
+        self.may_publish(client, "t/2")
+        client.publish("t/2", b"x", qos=1, retain=True, expect=[NOT_AUTHORIZED])
+        for qos, code in ((0, NOT_AUTHORIZED), (1, 1), (2, NOT_AUTHORIZED)):
+            client.subscribe("t/1", qos=qos, expect=[code])
+
     def test_what_is_not_understood_is_not_let_in(self):
         node = self.secret_node()
         for acl, said in (("all", "neither"), ({"pub": ["a/#/b"]}, "no topic filter"), ({"pub": ["$share/g/a"]}, "no topic filter"),
-                          ([{**RULES[0], "qos": [1]}], "condition"), ({"pub": ["x\nallow all all"]}, "control character"), ([{}], "without")):
+                          ([{**RULES[0], "qos": [3]}], "condition"), ([{**RULES[0], "zone": "a"}], "condition"),
+                          ({"pub": ["x\nallow all all"]}, "control character"), ([{}], "without")):
             self.is_refused(node, self.token({"acl": acl}), said=said)
 
     def test_another_claim_or_none(self):

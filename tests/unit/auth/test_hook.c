@@ -90,7 +90,7 @@ static void what_an_allowed_client_may_and_until_when(void **state)
     static const char *const bad[] = {
         "\"acl\":[{\"permission\":\"deny\"}]",
         "\"acl\":\"deny all\"",
-        "\"acl\":[{\"permission\":\"deny\",\"action\":\"publish\",\"topic\":\"a\",\"qos\":[1]}]",
+        "\"acl\":[{\"permission\":\"deny\",\"action\":\"publish\",\"topic\":\"a\",\"qos\":[3]}]",
         "\"expire_at\":\"2030-01-01\"",
         "\"expire_at\":1800000000000", /* milliseconds */
         "\"expire_at\":0",

@@ -59,6 +59,10 @@ static void rules_keep_their_order(void **state)
                 "deny all publish \"a/secret\"\nallow all all \"a/#\"\nallow all all eq \"b/+\"\n"
                 "allow all subscribe \"c\"\n",
                 false);
+    assert_text("{\"acl\": [{\"permission\": \"deny\", \"action\": \"publish\", \"topics\": [\"a\", \"b\"],"
+                " \"qos\": [1, 2], \"retain\": true}]}",
+                "deny all publish \"a\" qos=1,2 retain=true\ndeny all publish \"b\" qos=1,2 retain=true\n",
+                false);
     assert_text("{\"acl\": []}", "", false);
 }
 
@@ -109,11 +113,11 @@ static void what_is_not_understood_is_refused(void **state)
         "{\"acl\": [{\"action\": \"publish\", \"topic\": \"a\"}]}",
         ("{\"acl\": [{\"permission\": \"allow\", \"action\": \"publish\", \"topic\": \"a\", \"topics\": "
          "[\"b\"]}]}"),
-        "{\"acl\": [{\"permission\": \"allow\", \"action\": \"publish\", \"topic\": \"a\", \"qos\": [1]}]}",
+        "{\"acl\": [{\"permission\": \"allow\", \"action\": \"publish\", \"topic\": \"a\", \"qos\": [3]}]}",
         ("{\"acl\": [{\"permission\": \"allow\", \"action\": \"publish\", \"topic\": \"a\", \"qos\": [0, 1, "
-         "\"2\"]}]}"),
+         "\"two\"]}]}"),
         ("{\"acl\": [{\"permission\": \"allow\", \"action\": \"publish\", \"topic\": \"a\", \"retain\": "
-         "true}]}"),
+         "7}]}"),
         ("{\"acl\": [{\"permission\": \"allow\", \"action\": \"publish\", \"topic\": \"a\", \"ipaddr\": "
          "\"::1\"}]}"),
     };
