@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/import/emqx_i.h"
 #include "node/import/terms.h"
+#include "node/auth/acl_conditions.h"
 #include "node/kit/pattern.h"
 #include "proto/base/check.h"
 #include "proto/topic/topic.h"
@@ -13,6 +14,7 @@ struct entry {
     struct import_place at;
     bool allows;
     const char *action;
+    char conditions[ACL_CONDITIONS_N];
     const struct term *topics; /* NULL: every topic */
 };
 
@@ -100,18 +102,20 @@ static void topic_take(const struct entry *r, struct import_acl_entry entry, con
         entry.filter.n = 0;
         entry.is_literal = false;
     }
-    if (!r->allows) /* in version 4 a wildcard also matches $SYS */
+    if (!r->allows &&
+        !*r->conditions) /* in version 4, which has no conditions, a wildcard also matches $SYS */
         import_acl_add_wide_denial(r->e->i, &entry);
-    else if (!why)
+    else if (!why || !r->allows)
         import_acl_add(r->e->i, &entry);
 }
 
 static void subject_take(const struct entry *r, const char *who, struct bytes name)
 {
-    struct import_acl_entry entry = {.allows = r->allows, .who = who, .user = name, .action = r->action};
+    struct import_acl_entry entry = {
+        .allows = r->allows, .who = who, .user = name, .action = r->action, .conditions = r->conditions};
     const char *no_match = import_get(r->e->i, "authorization.no_match");
     if (!r->topics) { /* to version 5 every topic is "#", which leaves those with $ to no_match */
-        if (r->allows && !r->e->is_4 && no_match && strcmp(no_match, "deny") == 0)
+        if (*r->conditions || (r->allows && !r->e->is_4 && no_match && strcmp(no_match, "deny") == 0))
             entry.filter = bytes_str("#");
         import_acl_add(r->e->i, &entry);
     } else if (r->topics->kind != TERM_LIST) {
@@ -195,6 +199,40 @@ static void who_take(const struct entry *r, const struct term *who)
 
 /* ---- entries -------------------------------------------------------------------------------------- */
 
+/* Adds {qos, 1}, {qos, [0, 1]} or {retain, false} to an entry in EMQX's JSON. */
+static bool condition_add(json_t *entry, const struct term *condition)
+{
+    const struct term *name = term_member(condition, 0), *value = term_member(condition, 1);
+    if (!value || value->next)
+        return false;
+    if (term_is(name, "retain"))
+        return !json_object_get(entry, "retain") &&
+               json_object_set_new(entry, "retain",
+                                   json_stringn((const char *)value->text.p, value->text.n)) == 0;
+    if (!term_is(name, "qos"))
+        return false;
+    if (!json_object_get(entry, "qos"))
+        json_object_set_new(entry, "qos", json_array());
+    for (const struct term *t = value->kind == TERM_LIST ? value->first : value; t; t = t->next)
+        if (json_array_append_new(json_object_get(entry, "qos"),
+                                  json_stringn((const char *)t->text.p, t->text.n)) != 0)
+            return false;
+    return true;
+}
+
+/* The action is {publish, [CONDITION, ..]} or the like. */
+static bool conditions_read(struct entry *r, const struct term *action)
+{
+    const struct term *list = term_member(action, 1);
+    json_t *entry = json_object();
+    bool is_known = list && list->kind == TERM_LIST && !list->next;
+    for (const struct term *t = is_known ? list->first : NULL; t; t = t->next)
+        is_known &= condition_add(entry, t);
+    is_known = is_known && acl_conditions_of(entry, r->action, r->conditions);
+    json_decref(entry);
+    return is_known;
+}
+
 static void entry_take(struct emqx *e, const struct term *t)
 {
     struct entry r = {.e = e, .at = t->at, .allows = term_is(term_member(t, 0), "allow"), .action = "all"};
@@ -212,8 +250,8 @@ static void entry_take(struct emqx *e, const struct term *t)
         return;
     }
     r.topics = term_is(topics, "all") ? NULL : topics;
-    if (plain != action) {
-        stricter(&r, "it depends on the QoS or on the retain flag");
+    if (plain != action && !conditions_read(&r, action)) {
+        stricter(&r, "it has a condition that Covey does not know");
         if (r.allows)
             return;
     }

@@ -198,12 +198,13 @@ void import_users_settle(struct import *i);
 /* An entry of acl.conf: "allow user NAME all FILTER". */
 struct import_acl_entry {
     bool allows;
-    const char *who;     /* "all", "anonymous", "client" and so on; NULL: "user" */
-    struct bytes user;   /* the name behind who */
-    const char *on;      /* the listener to which the entry applies: "tcp:default"; NULL: all */
-    const char *action;  /* "publish", "subscribe", "all" */
-    struct bytes filter; /* n 0: every topic */
-    bool is_literal;     /* the filter as it stands: eq */
+    const char *who;        /* "all", "anonymous", "client" and so on; NULL: "user" */
+    struct bytes user;      /* the name behind who */
+    const char *on;         /* the listener to which the entry applies: "tcp:default"; NULL: all */
+    const char *action;     /* "publish", "subscribe", "all" */
+    struct bytes filter;    /* n 0: every topic */
+    bool is_literal;        /* the filter as it stands: eq */
+    const char *conditions; /* as " qos=1"; they need a filter. NULL: none */
 };
 void import_acl_add(struct import *i, const struct import_acl_entry *entry);
 /* Adds a denial of a broker whose wildcards also match a first level that begins with $. */

@@ -148,6 +148,8 @@ void import_acl_add(struct import *i, const struct import_acl_entry *r)
         put_str(&t, " eq");
     if (r->filter.n)
         put_word(&t, r->filter);
+    if (r->filter.n && r->conditions)
+        put_str(&t, r->conditions);
     put_str(&t, "\n");
     acl_append(i, t.p);
     free(t.p);

@@ -291,7 +291,7 @@ class Emqx(Imported):
         said = self.bring("emqx", conf, os.path.join(os.path.dirname(conf), "users.csv"))
         for line in ("emqx.conf:4: node.cookie is left out", "emqx.conf:6: listeners.tcp.default.acceptors is left out",
                      "emqx.conf:33: log is left out", "emqx.conf:34: bridges is left out", "acl.conf:5: this ACL entry denies more",
-                     "acl.conf:8: this ACL entry is left out"):
+                     "acl.conf:12: this ACL entry is left out"):
             self.assertIn(line, said)
         self.assertNotIn("is disabled", said)
         for line in ("max_inflight: 7\n", "idle_timeout: 20000ms\n", "no_match: deny\n"):
@@ -309,6 +309,9 @@ class Emqx(Imported):
             question("may_publish", PUMP, "frost", answer=True),
             question("may_publish", PUMP, "secret", answer=False),
             question("may_publish", PUMP, "only/0", answer=False),
+            question("may_publish", PUMP, "only/1", answer=True),
+            question("may_publish", PUMP, "only/2", answer=False),
+            question("may_publish", PUMP, "only/3", answer=False),
             question("may_publish", SCREEN, "gate/screen one", "gate", answer=True),
             question("sees", SCREEN, "#", ["notice/1"], answer=(True, ["notice/1"])),
             question("sees", PUMP, "water/#", ["water/1/level"], answer=(False, [])),
