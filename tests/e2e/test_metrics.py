@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import shutil
 import unittest
 
 import yaml
@@ -71,6 +72,10 @@ class Metrics(ClusterCase, ApiCase):
         self.assertEqual(answer.status, 200)
         self.assertTrue(answer.headers["Content-Type"].startswith("text/plain"))
         return parse(answer.bytes.decode())
+
+    def test_the_limit_of_the_store_is_at_most_its_disk(self):
+        node = self.api_node({"storage.map_size": "8TB"}, change=False)
+        self.assertLessEqual(self.scrape(node.http_port)["covey_storage_max_bytes"], shutil.disk_usage(node.data).total)
 
     def test_one_node(self):
         node = self.api_node(change=False)

@@ -49,9 +49,8 @@ static void store_judge(struct admin_env *env, struct health *h)
                                       .not_ready = "what clients send cannot be stored, see the log"},
               "Some of what clients send cannot be stored; %llu commits have failed, the log says why",
               (unsigned long long)w.failed_lately);
-    store_usage(env->conf.store, &used, &max);
-    const uint64_t on_disk = used + figures_disk_free(&env->figures);
-    room_judge(h, "store", used, on_disk < max ? on_disk : max);
+    figures_store_usage(&env->figures, &used, &max);
+    room_judge(h, "store", used, max);
 }
 
 static void replication_judge(const struct replication_ops *ops, struct health *h)

@@ -83,11 +83,19 @@ static void replicated_commits_add(const struct replication_ops *ops, struct wri
     out->commits_took.sum_us += w->commits_took.sum_us;
 }
 
-uint64_t figures_disk_free(const struct figures *f)
+/* Bytes that the file system of the data directory has left; INT64_MAX: not known. */
+static uint64_t disk_free(const struct figures *f)
 {
     struct statvfs disk;
     return f->data_dir && statvfs(f->data_dir, &disk) == 0 ? (uint64_t)disk.f_bavail * disk.f_frsize
                                                            : INT64_MAX;
+}
+
+void figures_store_usage(const struct figures *f, uint64_t *used, uint64_t *max)
+{
+    store_usage(f->store, used, max);
+    const uint64_t on_disk = *used + disk_free(f);
+    *max = on_disk < *max ? on_disk : *max;
 }
 
 void figures_writer(struct figures *f, struct writer_stats *out)
@@ -105,13 +113,13 @@ static void add_storage(struct figures *f)
     struct writer_stats w;
     uint64_t used, max;
     figures_writer(f, &w);
-    store_usage(f->store, &used, &max);
+    figures_store_usage(f, &used, &max);
     stat_add(f, "retained.count", store_count(f->store, STORE_RETAINED));
     stat_add(f, "delayed.count", store_count(f->store, STORE_DELAYED));
     stat_add(f, "storage.bytes.used", used);
     stat_add(f, "storage.bytes.max", max);
     if (f->data_dir)
-        stat_add(f, "storage.disk.free", figures_disk_free(f));
+        stat_add(f, "storage.disk.free", disk_free(f));
     metric_add(f, "storage.commits", w.commits);
     metric_add(f, "storage.commits.failed", w.commits_failed);
     metric_add(f, "storage.operations", w.ops);

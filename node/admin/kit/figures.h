@@ -39,7 +39,7 @@ void figures_gather(struct figures *f);
 
 /* Of the writer; commit_us_max since the start. */
 void figures_writer(struct figures *f, struct writer_stats *out);
-/* Bytes that the file system of the data directory has left; INT64_MAX: not known. */
-uint64_t figures_disk_free(const struct figures *f);
+/* The bytes of the node's own store, and how many storage.map_size and the disk allow. */
+void figures_store_usage(const struct figures *f, uint64_t *used, uint64_t *max);
 
 #endif
