@@ -325,7 +325,7 @@ struct window_item *window_newest_load(struct window *w)
     struct scan l = {.w = w};
     uint32_t newest_shard = WINDOW_SHARDS_MAX;
     uint64_t stamp = 0;
-    if (w->newest || store_read_begin(w->reader) != OK)
+    if (w->newest || !(is_full(w) || w->skipped_n) || store_read_begin(w->reader) != OK)
         return NULL;
     for (uint32_t shard = 0; shard < WINDOW_SHARDS_MAX; shard++) {
         if (!scan_seek_in(&l, shard, stamp))

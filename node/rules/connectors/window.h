@@ -59,9 +59,9 @@ static inline uint32_t window_client(const struct request *r)
 
 /* Loads stored requests while there is room. Returns true if it stopped early and should be called again. */
 bool window_fill(struct window *w);
-/* Loads the newest stored request out of turn, as w->newest. Returns NULL if the window has it already.
- * Nothing else is loaded until that item is dropped. If it is still stored then, it is loaded again in its
- * turn. */
+/* Loads the newest stored request out of turn, as w->newest. Returns NULL if the window has it already, or
+ * has left none out: window_fill() then loads new requests in their order. Nothing else is loaded until that
+ * item is dropped. If it is still stored then, it is loaded again in its turn. */
 struct window_item *window_newest_load(struct window *w);
 /* Renders an outdated request again with request_retarget_partly(). */
 void window_item_update(struct window *w, struct window_item *i);

@@ -174,11 +174,30 @@ static void one_request_per_client_is_ready(void **state)
     assert_null(ready_set_next(&l, 130));
 }
 
+static void the_newest_overtakes_only_a_window_without_room(void **state)
+{
+    struct store *s = store_new_mem();
+    struct window w = {.action_key = ACTION};
+    uint64_t stamp = 0;
+    (void)state;
+    assert_int_equal(store_reader_new(&w.reader, s), OK);
+    requests_add(s, &stamp, 1, 1);
+    window_fill(&w);
+    requests_add(s, &stamp, 2, 1);
+    assert_null(window_newest_load(&w));
+    requests_add(s, &stamp, OF_EACH, 1);
+    window_fill(&w);
+    assert_int_equal(stamp_of(window_newest_load(&w)), stamp);
+    window_fini(&w);
+    store_close(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_once_and_in_order),
         cmocka_unit_test(blocked_client_is_overtaken),
+        cmocka_unit_test(the_newest_overtakes_only_a_window_without_room),
         cmocka_unit_test(one_request_per_client_is_ready),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
