@@ -301,7 +301,11 @@ class TestNode(BackupCase):
         self.addCleanup(os.close, ours)
         self.addCleanup(os.close, theirs)
         self.assertEqual(self.spawned(node, "ctl", "backup", self.path, stderr=theirs).wait(60), 0)
-        self.assertIn(b"0.0 MB, 0 sessions, 0 messages", os.read(ours, 4096))
+        shown = b""
+        os.write(theirs, b"END")
+        while not shown.endswith(b"END"):
+            shown += os.read(ours, 4096)
+        self.assertIn(b"0.0 MB, 0 sessions, 0 messages", shown)
         self.assertIn(b"not written to a terminal", self.spawned(node, "ctl", "backup", "-", stdout=theirs).communicate(timeout=60)[1])
 
     def test_requests_wait_until_the_missing_passwords_are_entered(self) -> None:

@@ -1,13 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """`covey ctl`: what operators' hands and scripts expect of it, word for word where they parse it."""
-import os
 import re
-import subprocess
 import unittest
 
 import harness
 import wire
 from harness import Case, until
+from test_ctl_listings import at_terminal
 
 SESSION = [(wire.SESSION_EXPIRY, 3600)]
 
@@ -161,25 +160,15 @@ class Topics(Ctl):
         self.ctl("retainer", "clean")
         self.assertEqual(self.ctl("retainer", "topics"), "")
 
-    def at_terminal(self, answer, *words):
-        """What the command says to somebody who answers, and its status."""
-        keyboard, terminal = os.openpty()
-        self.addCleanup(os.close, keyboard)
-        process = subprocess.Popen([harness.program(), "--config", self.running.conf, "ctl", *words], stdin=terminal,
-                                   stdout=subprocess.DEVNULL, stderr=terminal, env=harness.environment())
-        os.close(terminal)
-        os.write(keyboard, answer.encode())
-        return process.wait(30), os.read(keyboard, 4096).decode()
-
     def test_what_concerns_all_is_asked_for(self):
         client = self.connected(self.running, "one")
         client.publish("r/1", b"x", retain=True, qos=1)
-        for words in (("retainer", "clean"), ("retainer", "clean", "#"), ("ban", "add", "clientid_re", ".")):
-            status, said = self.at_terminal("\n", *words)
+        for words in ("retainer clean", "retainer clean #", "ban add clientid_re ."):
+            status, said = at_terminal(self.running, words, "\n")
             self.assertEqual((status, "on all nodes" in said), (1, True), said)
         self.assertEqual(self.ctl("retainer", "topics"), "r/1\n")
         self.assertIn("connected=true", self.ctl("clients", "show", "one"))
-        self.assertEqual(self.at_terminal("y\n", "retainer", "clean")[0], 0)
+        self.assertEqual(at_terminal(self.running, "retainer clean", "y\n")[0], 0)
         self.assertEqual(self.ctl("retainer", "topics"), "")
 
 
