@@ -275,13 +275,29 @@ void share_deliver(struct shard *sh, struct publication *p, struct route *r)
     deliver(sh, p, r, PEER_NONE);
 }
 
+static struct route *route_matched(struct shard *sh, const struct publication *p, uint32_t route_id)
+{
+    enum topic_verdict verdict;
+    const struct match *match = subs_match(&sh->subs, p->m.topic, &verdict);
+    for (uint32_t i = 0; match && i < match->shared_n; i++)
+        if (match->shared[i]->id == route_id)
+            return match->shared[i];
+    return NULL;
+}
+
 void share_deliver_here(struct shard *sh, struct publication *p, uint32_t route_id, uint32_t pick)
 {
     const struct sublist *l = subs_list(&sh->subs, route_id);
     const struct route *r = l->n ? sublist_items(l)[0]->route : NULL;
     /* While the message was on its way the group may have gone and its id be another route's. */
-    if (r && route_is_shared(r) && topic_match(route_filter(r), p->m.topic))
+    if (r && route_is_shared(r) && topic_match(route_filter(r), p->m.topic)) {
         to_member(sh, p, &sh->subs, r, pick);
+        return;
+    }
+    /* This shard's last member has gone. A node that has forwarded the job picks another one itself. */
+    struct route *left = p->m.qos && !p->rx ? route_matched(sh, p, route_id) : NULL;
+    if (left)
+        share_deliver(sh, p, left);
 }
 
 /* ---- with other nodes ----------------------------------------------------------------------------- */
@@ -327,8 +343,10 @@ void share_arrive(struct shard *sh, struct partition *at, struct publication *p,
         job_arrive(sh, at, p, pick);
     else if (r && at)
         to_member(sh, p, &at->subs, r, pick->member);
-    else if (r)
+    else if (r && __atomic_load_n(&r->shards, __ATOMIC_ACQUIRE))
         share_deliver_on_node(sh, p, r, pick->member);
+    else if (r) /* this node's last member has gone while the message was in its stream */
+        share_deliver(sh, p, r);
 }
 
 void redispatch_drop(void *arg)

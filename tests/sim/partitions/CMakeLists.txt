@@ -7,3 +7,6 @@ covey_series(handovers 60 sim_partitions --handovers --seeds)
 covey_series(mirrors 40 sim_partitions --mirrors --seeds)
 covey_series(imports 60 sim_partitions --imports --seeds)
 covey_series(sick 40 sim_partitions --sick --seeds)
+# A clean worker leaves while jobs are on their way to it, and the backlog has no leader.
+add_test(NAME sim/worker_leaves COMMAND sim_partitions --from 6115 --seeds 1)
+set_tests_properties(sim/worker_leaves PROPERTIES LABELS sim TIMEOUT 600)
