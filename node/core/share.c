@@ -285,6 +285,21 @@ static struct route *route_matched(struct shard *sh, const struct publication *p
     return NULL;
 }
 
+static void count_no_member(struct shard *sh, struct publication *p)
+{
+    COUNT(sh, DROPPED_NO_SUBSCRIBERS);
+    note_message(sh, p, JOURNAL_NO_SUBSCRIBERS, NULL);
+}
+
+/* The member that was picked has gone while the message was on its way. r NULL: its group has gone too. */
+static void pick_again(struct shard *sh, struct publication *p, struct route *r)
+{
+    if (r)
+        share_deliver(sh, p, r);
+    if (!p->receivers && !p->refused && !p->failed)
+        count_no_member(sh, p);
+}
+
 void share_deliver_here(struct shard *sh, struct publication *p, uint32_t route_id, uint32_t pick)
 {
     const struct sublist *l = subs_list(&sh->subs, route_id);
@@ -294,10 +309,8 @@ void share_deliver_here(struct shard *sh, struct publication *p, uint32_t route_
         to_member(sh, p, &sh->subs, r, pick);
         return;
     }
-    /* This shard's last member has gone. A node that has forwarded the job picks another one itself. */
-    struct route *left = p->m.qos && !p->rx ? route_matched(sh, p, route_id) : NULL;
-    if (left)
-        share_deliver(sh, p, left);
+    if (!p->rx) /* a node that has forwarded the job picks another member itself */
+        pick_again(sh, p, p->m.qos ? route_matched(sh, p, route_id) : NULL);
 }
 
 /* ---- with other nodes ----------------------------------------------------------------------------- */
@@ -341,12 +354,12 @@ void share_arrive(struct shard *sh, struct partition *at, struct publication *p,
     struct route *r = share_route_of(match, pick->filter, pick->group);
     if (pick->kind != PICK_MEMBER)
         job_arrive(sh, at, p, pick);
-    else if (r && at)
+    else if (r && at && subs_list(&at->subs, r->id)->n)
         to_member(sh, p, &at->subs, r, pick->member);
-    else if (r && __atomic_load_n(&r->shards, __ATOMIC_ACQUIRE))
+    else if (r && !at && __atomic_load_n(&r->shards, __ATOMIC_ACQUIRE))
         share_deliver_on_node(sh, p, r, pick->member);
-    else if (r) /* this node's last member has gone while the message was in its stream */
-        share_deliver(sh, p, r);
+    else /* a job for replicated members goes by their backlog, and never names one of a partition */
+        pick_again(sh, p, at ? NULL : r);
 }
 
 void redispatch_drop(void *arg)
@@ -369,8 +382,7 @@ void share_redispatch(struct shard *sh, void *arg)
     if (r)
         deliver(sh, &p, r, d->not_peer);
     if (!p.receivers) {
-        COUNT(sh, DROPPED_NO_SUBSCRIBERS);
-        note_message(sh, &p, JOURNAL_NO_SUBSCRIBERS, NULL);
+        count_no_member(sh, &p);
         p.failed = p.failed ? p.failed : d->otherwise;
     }
     publication_answer_late(sh, &p);
