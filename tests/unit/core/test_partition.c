@@ -93,13 +93,14 @@ static void a_message_waits_for_routes_that_may_have_been_missed(void **state)
 
 static void a_long_outbox_leaves_the_memory_and_comes_back_in_order(void **state)
 {
-    enum { MESSAGES = 50, MEMORY_BYTES = 400 };
+    enum { MESSAGES = 50, BURST = 5, MEMORY_BYTES = 400 };
     (void)state;
     t.b->node->conf.partitions.outbox_memory_bytes = MEMORY_BYTES;
     peer_lead();
     PEER_SEND(resigned, 1, .partition = 1, .group_id = 1);
-    for (int i = 0; i < MESSAGES; i++) {
-        tunnel_publish('u', 1);
+    for (int i = 0; i < MESSAGES; i += BURST) {
+        for (int k = 0; k < BURST; k++) /* these get consecutive numbers in the outbox */
+            tunnel_publish('u', 1);
         broker_wait(t.b, FORWARD_MS + 2 * WHEEL_TICK_MS);
         turn();
         commit();
@@ -149,6 +150,16 @@ static bool is_sent_at_once(uint64_t number, const char *topic, bool is_fence)
     PEER_SEND(publish, STREAM, .number = number, .is_fence = is_fence,
               .envelope = {.topic = bytes_str(topic), .qos = 1});
     return packet_was_sent(PACKET_PUBLISH);
+}
+
+static void a_message_whose_group_has_ended_on_its_way_is_counted(void **state)
+{
+    (void)state;
+    PEER_SEND(stream_open, STREAM, .is_for_node = true, .source = 7, .incarnation = 1);
+    PEER_SEND(
+        publish, STREAM, .number = 1,
+        .envelope = {.topic = bytes_str("t"), .qos = 1, .filter = bytes_str("t"), .group = bytes_str("g")});
+    assert_int_equal(t.b->sh->counters.v[C_DROPPED_NO_SUBSCRIBERS], 1);
 }
 
 static void nothing_behind_a_fence_is_sent_before_a_commit(void **state)
@@ -430,6 +441,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_long_outbox_leaves_the_memory_and_comes_back_in_order, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(a_new_tunnel_puts_a_fence_into_the_stream, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_message_whose_group_has_ended_on_its_way_is_counted, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(nothing_behind_a_fence_is_sent_before_a_commit, setup, teardown),
         cmocka_unit_test_setup_teardown(a_request_for_another_leadership_is_refused, setup, teardown),
         cmocka_unit_test_setup_teardown(a_late_request_ends_no_newer_connection, setup, teardown),
