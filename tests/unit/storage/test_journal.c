@@ -115,7 +115,7 @@ static void history_commit(struct history *h, struct store *s, struct random *r)
     store_batch_put(&h->lazy, STORE_META, bytes_str("last"), bytes_of(number, sizeof number));
 }
 
-/* What is left is the last durable commit, or a whole lazy one behind it. */
+/* A crash leaves the last durable commit, or a whole lazy one behind it. */
 static void history_crash(struct history *h, struct store *s)
 {
     struct store_op op;
@@ -177,6 +177,21 @@ static void random_commits_failures_and_crashes(void **state)
     (void)state;
     for (uint64_t seed = 1; seed <= series_size(4, 200); seed++)
         run_model(seed);
+}
+
+/* A memtable of this size takes several commits to flush, and old records are deleted in some of them. */
+static void a_crash_during_a_flush_loses_nothing(void **state)
+{
+    enum { COMMITS_A_MEMTABLE = LIMIT / 5000, STEP = 25 };
+    (void)state;
+    for (uint32_t commits = COMMITS_A_MEMTABLE; commits < 3 * COMMITS_A_MEMTABLE; commits += STEP) {
+        struct store *s = journaled(store_new_mem());
+        for (uint32_t i = commits; i; i--) /* the oldest records have the keys that are flushed last */
+            commit_ten(s, 10 * i, "queued", STORE_UNDER_LOAD);
+        assert_int_equal(store_journal_open(s), OK);
+        assert_int_equal(store_count(s, STORE_QUEUE), 10 * commits);
+        store_close(s);
+    }
 }
 
 /* ---- in LMDB ---- */
@@ -304,6 +319,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(random_commits_failures_and_crashes),
+        TEST(a_crash_during_a_flush_loses_nothing),
         TEST(a_record_that_is_deleted_meanwhile_never_reaches_its_table),
         TEST(the_journal_stays_short),
         TEST(only_a_store_with_a_journal_has_format_2),
