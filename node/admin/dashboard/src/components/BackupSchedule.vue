@@ -1,12 +1,11 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
 <!-- The form of the schedule. Each field is a cluster setting. -->
 <script setup lang="ts">
-import { reactive, ref, shallowRef } from "vue";
+import { reactive } from "vue";
 import { useI18n } from "vue-i18n";
 import type { BackupStatus } from "../api/backups";
 import { api } from "../api/broker";
-import { ApiError } from "../api/http";
-import { act } from "../lib/act";
+import { useSubmit } from "../lib/submit";
 import { duration } from "../lib/format";
 import Problem from "./Problem.vue";
 
@@ -16,8 +15,7 @@ const emit = defineEmits<{ changed: []; close: [] }>();
 const { t } = useI18n();
 const before = { keep: props.status.keep, offset: props.status.offset, interval: props.status.interval };
 const form = reactive({ ...before, interval: before.interval || DAY });
-const error = shallowRef<ApiError | null>(null);
-const isBusy = ref(false);
+const { isBusy, error, submit } = useSubmit(() => emit("changed"));
 
 const withOwn = (usual: number[], own: number) => [...new Set([...usual, own])].sort((a, b) => a - b);
 const intervals = withOwn([0, HOUR, 6 * HOUR, 12 * HOUR, DAY, 7 * DAY], before.interval);
@@ -26,23 +24,15 @@ const timeOfDay = (s: number) => `${new Date(s * 1000).toISOString().slice(11, 1
 const asSetting = (s: number) => (s && s % DAY === 0 ? `${s / DAY}d` : s % HOUR === 0 ? `${s / HOUR}h` : `${s}s`);
 
 // The interval comes last, because it starts the first backup.
-async function save() {
+const save = (): Promise<void> => submit(async () => {
   const values = { keep: String(form.keep), offset: asSetting(form.offset), interval: form.interval ? asSetting(form.interval) : "disabled" };
   let message = t("backup.scheduleSaved");
-  isBusy.value = true;
-  try {
-    for (const key of (["keep", "offset", "interval"] as const).filter((k) => form[k] !== before[k])) {
-      const nodes = (await api.settingSet(`backup.${key}`, values[key])).not_in_force.map((row) => row.node).join(", ");
-      if (nodes) message = t("settings.savedExcept", { key: `backup.${key}`, nodes });
-    }
-    await act(message, async () => emit("changed"));
-  } catch (e) {
-    if (!(e instanceof ApiError)) throw e;
-    error.value = e;
-  } finally {
-    isBusy.value = false;
+  for (const key of (["keep", "offset", "interval"] as const).filter((k) => form[k] !== before[k])) {
+    const nodes = (await api.settingSet(`backup.${key}`, values[key])).not_in_force.map((row) => row.node).join(", ");
+    if (nodes) message = t("settings.savedExcept", { key: `backup.${key}`, nodes });
   }
-}
+  return message;
+});
 </script>
 
 <template>

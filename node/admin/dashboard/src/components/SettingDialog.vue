@@ -1,13 +1,12 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
 <!-- The form of one key. The node describes the key, and checks the value. -->
 <script setup lang="ts">
-import { computed, ref, shallowRef } from "vue";
+import { computed, ref } from "vue";
 import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
-import { ApiError } from "../api/http";
 import type { ConfigKey, SettingStatus } from "../api/types";
 import { said } from "../i18n/said";
-import { act } from "../lib/act";
+import { useSubmit } from "../lib/submit";
 import { mayAct } from "../lib/session";
 import { savedText } from "../sections/sections";
 import Problem from "./Problem.vue";
@@ -16,25 +15,14 @@ const props = defineProps<{ setting: ConfigKey }>();
 const emit = defineEmits<{ changed: []; close: [] }>();
 const { t } = useI18n();
 const value = ref(props.setting.secret ? "" : (props.setting.stored ?? props.setting.value));
-const error = shallowRef<ApiError | null>(null);
-const isBusy = ref(false);
+const { isBusy, error, submit } = useSubmit(() => emit("changed"));
 const mayChange = computed(() => mayAct() && !props.setting.read_only);
 const isOverridden = computed(() => !["default", "cluster"].includes(props.setting.from));
 const isStored = computed(() => props.setting.stored !== undefined);
 // A secret is never shown, so an empty field must not wipe it.
 const maySave = computed(() => mayChange.value && !isBusy.value && !(props.setting.secret && !value.value));
 
-async function change(run: () => Promise<{ not_in_force: SettingStatus[] }>) {
-  isBusy.value = true;
-  try {
-    await act(savedText(props.setting.key, await run()), async () => emit("changed"));
-  } catch (e) {
-    if (!(e instanceof ApiError)) throw e;
-    error.value = e;
-  } finally {
-    isBusy.value = false;
-  }
-}
+const change = (run: () => Promise<{ not_in_force: SettingStatus[] }>): Promise<void> => submit(async () => savedText(props.setting.key, await run()));
 const save = () => maySave.value && change(() => api.settingSet(props.setting.key, value.value));
 </script>
 

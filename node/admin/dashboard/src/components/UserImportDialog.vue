@@ -3,8 +3,7 @@
 import { ref, shallowRef } from "vue";
 import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
-import { ApiError } from "../api/http";
-import { act } from "../lib/act";
+import { useSubmit } from "../lib/submit";
 import { count } from "../lib/format";
 import FilePick from "./FilePick.vue";
 import Problem from "./Problem.vue";
@@ -15,21 +14,11 @@ const emit = defineEmits<{ imported: []; close: [] }>();
 const { t } = useI18n();
 const file = shallowRef<File | null>(null);
 const hash = ref<string>();
-const error = shallowRef<ApiError | null>(null);
-const isBusy = ref(false);
+const { isBusy, error, submit } = useSubmit(() => emit("imported"));
 
 async function send(): Promise<void> {
-  if (!file.value || isBusy.value) return;
-  isBusy.value = true;
-  try {
-    const { success } = await api.deviceUsersImport(file.value, hash.value ?? "");
-    await act(t("userImport.done", { n: count(success) }), async () => emit("imported"));
-  } catch (e) {
-    if (!(e instanceof ApiError)) throw e;
-    error.value = e;
-  } finally {
-    isBusy.value = false;
-  }
+  const chosen = file.value;
+  if (chosen) await submit(async () => t("userImport.done", { n: count((await api.deviceUsersImport(chosen, hash.value ?? "")).success) }));
 }
 </script>
 

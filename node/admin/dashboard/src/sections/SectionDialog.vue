@@ -4,10 +4,9 @@
 import { computed, reactive, ref, shallowRef, watch } from "vue";
 import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
-import { ApiError } from "../api/http";
 import type { ConfigKey, SettingStatus } from "../api/types";
 import type { Section } from "../api/types_admin";
-import { act } from "../lib/act";
+import { useSubmit } from "../lib/submit";
 import Problem from "../components/Problem.vue";
 import FieldForm from "../rules/FieldForm.vue";
 import { isFilled, valueAt, valuePut, type Values } from "../rules/kinds";
@@ -24,8 +23,7 @@ const values = reactive(valuesOf([...props.form.fields, ...props.form.more], pro
 const fields = computed(() => props.form.fields.filter((f) => isEditable(f, values)));
 const more = computed(() => props.form.more.filter((f) => isEditable(f, values)));
 const hasMore = ref(more.value.some((f) => valueAt(values, f.path) !== undefined));
-const error = shallowRef<ApiError | null>(null);
-const isBusy = ref(false);
+const { isBusy, error, submit } = useSubmit(() => emit("changed"));
 const textKey = (field: string, option?: string) => (option === undefined ? `section.field.${field}` : `section.option.${field}_${option}`);
 
 const nameFault = computed(() => (props.taken?.includes(name.value) ? t("section.nameTaken") : /^[\w-]{0,64}$/.test(name.value) ? "" : t("section.nameRule")));
@@ -41,17 +39,7 @@ watch(() => props.first, (now, before) => {
   for (const [path, value] of Object.entries(now ?? {})) if (valueAt(values, path) === before?.[path]) valuePut(values, path, value);
 });
 
-async function change(run: () => Promise<{ not_in_force: SettingStatus[] }>): Promise<void> {
-  isBusy.value = true;
-  try {
-    await act(savedText(key.value, await run()), async () => emit("changed"));
-  } catch (e) {
-    if (!(e instanceof ApiError)) throw e;
-    error.value = e;
-  } finally {
-    isBusy.value = false;
-  }
-}
+const change = (run: () => Promise<{ not_in_force: SettingStatus[] }>): Promise<void> => submit(async () => savedText(key.value, await run()));
 const save = () => maySave.value && change(() => api.settingSet(key.value, sectionOf([...props.form.fields, ...props.form.more], values)));
 
 // Fields of another type must not be sent.
