@@ -13,6 +13,7 @@ import DataTable from "../components/DataTable.vue";
 import PageHead from "../components/PageHead.vue";
 import StateTag from "../components/StateTag.vue";
 import { BRIDGE_FORM } from "../sections/fields";
+import SectionButtons from "../sections/SectionButtons.vue";
 import SectionDialog from "../sections/SectionDialog.vue";
 import SectionNotes from "../sections/SectionNotes.vue";
 import { useSections } from "../sections/sections";
@@ -75,13 +76,8 @@ async function changed() {
       <template #in="{ row }">{{ count(row.in) }}</template>
       <template #dropped="{ row }">{{ count(row.dropped) }}</template>
       <template v-if="mayAct()" #actions="{ row }">
-        <template v-if="sections.find(keyOf(row.name))">
-          <el-button size="small" data-test="section-change" @click="edited = row.name">{{ t("act.change") }}</el-button>
-          <el-button size="small" data-test="section-delete" @click="sections.remove(keyOf(row.name), t('bridge.deleteSure', { name: row.name, n: count(row.queued) }))">
-            {{ t("section.delete") }}
-          </el-button>
-        </template>
-        <span v-else class="hint">{{ t("section.inFile") }}</span>
+        <section-buttons :sections="sections" :setting="keyOf(row.name)" :question="t('bridge.deleteSure', { name: row.name, n: count(row.queued) })"
+          @edit="edited = row.name" />
       </template>
     </data-table>
   </section>

@@ -12,6 +12,7 @@ import { mayAct } from "../lib/session";
 import DataTable from "../components/DataTable.vue";
 import StateTag from "../components/StateTag.vue";
 import { SOURCE_FORM } from "../sections/fields";
+import SectionButtons from "../sections/SectionButtons.vue";
 import SectionDialog from "../sections/SectionDialog.vue";
 import SectionNotes from "../sections/SectionNotes.vue";
 import { useSections } from "../sections/sections";
@@ -73,13 +74,8 @@ async function changed(): Promise<void> {
         <state-tag v-else :kind="row.status === 'ok' ? 'good' : 'bad'">{{ t(`userSource.status.${row.status}`) }}</state-tag> {{ row.error ? said(row.error) : "" }}
       </template>
       <template v-if="mayAct()" #actions="{ row }">
-        <template v-if="sections.find(keyOf(row.name))">
-          <el-button size="small" data-test="section-change" @click="edited = row.name">{{ t("act.change") }}</el-button>
-          <el-button size="small" data-test="section-delete" @click="sections.remove(keyOf(row.name), t('loginMethod.deleteSure', { key: keyOf(row.name) }))">
-            {{ t("section.delete") }}
-          </el-button>
-        </template>
-        <span v-else class="hint">{{ t("section.inFile") }}</span>
+        <section-buttons :sections="sections" :setting="keyOf(row.name)" :question="t('loginMethod.deleteSure', { key: keyOf(row.name) })"
+          @edit="edited = row.name" />
       </template>
     </data-table>
   </section>
