@@ -46,8 +46,8 @@ class KubeCase(unittest.TestCase):
     def get(self, *words: str) -> Any:
         return json.loads(self.kubectl("get", *words, "--output", "json"))
 
-    def helm(self, verb: str, values: dict[str, Any], *options: str, check: bool = True) -> subprocess.CompletedProcess[str]:
-        done = call("helm", verb, "covey", CHART, "--namespace", self.namespace, "--values", "-", *options,
+    def helm(self, verb: str, values: dict[str, Any], *options: str, chart: str = CHART, check: bool = True) -> subprocess.CompletedProcess[str]:
+        done = call("helm", verb, "covey", chart, "--namespace", self.namespace, "--values", "-", *options,
                     stdin=json.dumps({**SMALL, **values}), check=check)
         self.assertNotIn("PodSecurity", done.stderr)
         return done

@@ -7,11 +7,20 @@ import time
 from collections.abc import Iterator
 
 from fleet import Fleet
-from kube import KubeCase, on_machine
+from harness import LAST_RELEASE, ROOT, scratch
+from kube import KubeCase, call, on_machine
 
 SESSIONS, STAYING = 10000, 40
 OPEN = {"users": {"allowAnonymous": True}}
 NEXT = {**OPEN, "image": {"tag": "next"}}
+RELEASED = {**OPEN, "image": {"tag": "released"}}
+
+
+def released_chart() -> str:
+    folder = scratch()
+    call("git", "-C", ROOT, "archive", "--output", f"{folder}/chart.tar", f"{LAST_RELEASE}:deploy/helm")
+    call("tar", "-C", folder, "-xf", f"{folder}/chart.tar")
+    return f"{folder}/covey"
 
 
 class TestScenario(KubeCase):
@@ -40,6 +49,9 @@ class TestScenario(KubeCase):
         """The number of partitions of which each node has a copy."""
         return collections.Counter(name for partition in self.status("covey-0")["replication"]["partitions"] for name in partition["copies"])
 
+    def versions(self) -> set[str]:
+        return {self.kubectl("exec", f"covey-{n}", "--", "covey", "--version") for n in range(3)}
+
     def memory_max(self) -> int:
         """The most memory that a node has outside of its mapped files, in MiB."""
         pods = self.kubectl("get", "pods", "--output", "name").split()
@@ -62,7 +74,7 @@ class TestScenario(KubeCase):
 
     def test_nothing_that_is_acknowledged_is_lost(self) -> None:
         started = time.monotonic()
-        self.helm("install", OPEN)
+        self.helm("install", RELEASED, chart=released_chart())
         self.await_pods()
         print(f"\n    helm install: three pods are ready after {time.monotonic() - started:.0f} s", flush=True)
         self.fleet = Fleet(self.address(), SESSIONS, STAYING)
@@ -71,7 +83,12 @@ class TestScenario(KubeCase):
             self.fleet.start()
 
         secret = self.get("secret", "covey-cluster")["data"]
-        with self.step("rolling upgrade"):
+        before = self.versions()
+        with self.step("rolling upgrade from the last release and its chart"):
+            self.helm("upgrade", OPEN, "--reuse-values")
+        self.assertEqual(len(before | self.versions()), 2)
+        self.assertEqual(before & self.versions(), set())
+        with self.step("rolling upgrade within this version"):
             self.helm("upgrade", NEXT)
         self.assertEqual({pod["spec"]["containers"][0]["image"] for pod in self.get("pods")["items"]}, {"covey:next"})
         self.assertEqual(self.get("secret", "covey-cluster")["data"], secret)
