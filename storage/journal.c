@@ -262,7 +262,8 @@ enum err journal_commit(struct journal *j, const struct store_batch *const *batc
         ops += batches[i]->ops;
         bytes += batches[i]->n;
     }
-    /* What is acknowledged from the journal has its room in the file, whoever fills the disk later. */
+    /* A commit that is acknowledged from the journal has its room in the file, whoever fills the disk later.
+     */
     if (stage_cost(ops, bytes) < limit && is_worth_a_record(j, ops, bytes, way) &&
         s->ops->reserve(s, SPARE_BYTES + j->in_active.room + j->in_frozen.room + 3 * bytes + 64 * ops)) {
         const enum err e = record_commit(j, batches, n, way == STORE_LAZILY, limit);

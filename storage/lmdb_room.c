@@ -133,7 +133,7 @@ void lmdb_room_release(struct lmdb_store *s)
     lmdb_room_make(s, 0);
 }
 
-/* What the map and the disk have behind the last page in use. */
+/* The bytes that the map and the disk have behind the last page in use. */
 static uint64_t tail_bytes(struct lmdb_store *s, uint64_t used)
 {
     struct statvfs disk;

@@ -22,7 +22,7 @@ struct stage {
     int64_t added[STORE_TABLES]; /* records; below 0: fewer than before */
 };
 
-/* What changes weigh when they are flushed, in bytes. Several of them share a page. */
+/* The cost of flushing changes, in bytes. Several of them share a page. */
 static inline uint64_t stage_cost(uint64_t ops, uint64_t bytes)
 {
     return 512 * ops + bytes;

@@ -40,12 +40,13 @@ const char *join_token_text(char out[JOIN_TOKEN_TEXT_N], const struct join_token
 /* Skips what stands before the prefix, and the spaces, line breaks, quotes and invisible characters that
  * pasting adds. ERR_NOTFOUND: no prefix. ERR_CORRUPT: mistyped or truncated. ERR_LIMIT: too long. */
 MUST_USE enum err join_token_parse(struct join_token *out, struct bytes text);
-/* What such an error means, for people. */
+/* The message for an error of a token. */
 const char *join_token_why(enum err e);
 
-/* What the new node dials with. */
+/* The secret with which the new node dials. */
 void join_secret_of_token(struct secret *out, const struct join_token *t);
-/* What a member accepts it with, if the cluster's key `from` has made a token with this id. */
+/* The secret with which a member accepts the new node, if the cluster's key `from` has made a token with this
+ * id. */
 void join_secret_of_id(struct secret *out, const struct secret_key *from, const uint8_t id[SECRET_ID_N]);
 
 #endif

@@ -249,7 +249,7 @@ static uint64_t apply_bytes_max(struct group *g)
     return m->pending.n < m->commit_bytes_max || is_behind ? m->conf.window_bytes : 0;
 }
 
-/* What promises something to a peer: votes, entries, pieces of a fill. */
+/* Seals the writes that a peer relies on: votes, entries, pieces of a fill. */
 static void promises_seal(struct multiraft *m)
 {
     for (struct peer *p = m->peers + 1; p < m->peers + m->peers_n; p++)

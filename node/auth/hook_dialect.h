@@ -8,7 +8,7 @@
 #include "node/auth/hook.h"
 
 enum hook_dialect { HOOK_DIALECT_NONE, HOOK_DIALECT_EMQX5, HOOK_DIALECT_EMQX4, HOOK_DIALECT_GO_AUTH };
-/* What go-auth looks at besides the status: nothing, the body "ok", or {"ok": true}. */
+/* The part of a response that go-auth reads besides the status: nothing, the body "ok", or {"ok": true}. */
 enum hook_response_mode { RESPONSE_STATUS, RESPONSE_TEXT, RESPONSE_JSON };
 enum hook_request { REQUEST_LOGIN, REQUEST_SUPERUSER, REQUEST_ACL };
 

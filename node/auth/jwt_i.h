@@ -2,7 +2,7 @@
 #ifndef COVEY_AUTH_JWT_I_H
 #define COVEY_AUTH_JWT_I_H
 
-/* What the files of jwt.h share with each other, and with the other files of this folder. */
+/* Internal declarations of jwt.h, for the files of this folder. */
 
 #include "node/auth/jwt.h"
 

@@ -35,7 +35,7 @@ struct oidc_expected {
     const char *issuer, *client_id, *nonce;
     const char *username_claim, *groups_claim; /* names or paths; "": none is read */
 };
-/* What is known of the person. Start with {0}. */
+/* The claims about the person who logs in. Start with {0}. */
 struct oidc_claims {
     struct sso_person person;
     bool has_groups; /* the claim has come, perhaps empty, or none is expected */

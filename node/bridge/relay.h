@@ -26,7 +26,7 @@ enum relay_event {
     RELAY_THROTTLED     /* is_throttled has changed */
 };
 
-/* What a bridge has learned about one broker as the destination of messages. */
+/* A bridge's record of one broker as the destination of messages. */
 struct relay_destination {
     uint64_t accepted; /* messages acknowledged with success */
     struct throttle throttle;

@@ -62,7 +62,7 @@ static uint64_t edge_of(struct conn *c)
     return c->is_tunnel ? tunnel_of(c)->edge : 0;
 }
 
-/* What an edge's connection has in common with one that has its session here. The edge gives the topic
+/* The set-up that an edge's connection shares with one that has its session here. The edge gives the topic
  * aliases of a tunnel, because it may withhold a message that defines one. */
 static void conn_begin(struct conn *c, const struct connect *k, const struct mount *mount)
 {

@@ -10,7 +10,7 @@
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
 
-/* What a listener's settings and the standard say against this CONNECT; RC_SUCCESS: nothing. */
+/* The reason for which the listener's settings or the standard refuse this CONNECT; RC_SUCCESS: none. */
 static enum reason connect_judge(const struct conn *c, const struct connect *k, const char **text)
 {
     const struct settings *set = c->settings;

@@ -67,7 +67,7 @@ void share_deliver(struct shard *sh, struct publication *p, struct route *r);
 /* A message for a shared subscription has reached a partition, or with NULL the local sessions. */
 void share_arrive(struct shard *sh, struct partition *at, struct publication *p, const struct match *match,
                   const struct pick *pick);
-/* What the strategy hash_clientid knows a publisher by. It is the same on all nodes. */
+/* A publisher's key under the strategy hash_clientid. It is the same on all nodes. */
 uint64_t share_client_hash(const struct session *publisher);
 /* How many members have a connection, on the nodes that this one reaches. */
 uint32_t share_online(const struct shard *sh, const struct route *r);

@@ -14,7 +14,7 @@ static const char jwt_keys[] =
     "mechanism enable enabled use_jwks algorithm secret secret_base64_encoded public_key endpoint from "
     "acl_claim_name verify_claims verify_claims.* on_missing_jwt";
 
-/* What is set, once everything is understood. */
+/* A setting that is written once all of the input is understood. */
 struct token_key {
     const char *key, *value;
     struct bytes content; /* of the file `value`, if the importer has to write it */

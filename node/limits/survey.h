@@ -2,7 +2,7 @@
 #ifndef COVEY_LIMITS_SURVEY_H
 #define COVEY_LIMITS_SURVEY_H
 
-/* What each user and address uses of the limits that are set, for people. A survey has a beginning and an
+/* The usage of the configured limits by each user and address, for reports. A survey has a beginning and an
  * end, because a rate is the growth of a total. Any thread. */
 
 #include "node/core/settings.h"

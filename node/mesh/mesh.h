@@ -28,7 +28,7 @@ struct rpc_admin;
 
 enum { MESH_ADDRESS_MAX = 256 };
 
-/* What a node has to start again with, before its peers accept it. */
+/* The values with which a node has to restart before its peers accept it. */
 struct mesh_restart {
     uint64_t epoch_above;
     struct partition_key key;

@@ -2,7 +2,7 @@
 #ifndef COVEY_RETRY_MQTT_FAILURE_H
 #define COVEY_RETRY_MQTT_FAILURE_H
 
-/* What the reason codes of another MQTT broker say about a message, for bridges and MQTT actions. */
+/* The meaning of another MQTT broker's reason codes for a message, for bridges and MQTT actions. */
 
 #include "node/retry/suspicion.h"
 #include "proto/mqtt/packet.h"

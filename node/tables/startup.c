@@ -74,7 +74,7 @@ void startup_on_answer(struct tables_peer *p, const json_t *answer, enum identit
         startup_fill_begin(t);
 }
 
-/* What the peers have answered so far. */
+/* The peers' answers so far. */
 struct census {
     uint32_t linked;
     uint32_t contacted; /* have named their cluster, or have no tables */

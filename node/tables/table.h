@@ -2,8 +2,8 @@
 #ifndef COVEY_TABLES_TABLE_H
 #define COVEY_TABLES_TABLE_H
 
-/* What a shared table supplies to the engine (tables.h). A table keeps and stores its own records. The engine
- * sees them as items: JSON objects whose "kind" no other table uses. */
+/* The interface of a shared table to the engine (tables.h). A table keeps and stores its own records. The
+ * engine sees them as items: JSON objects whose "kind" no other table uses. */
 
 #include "node/tables/json_fields.h"
 

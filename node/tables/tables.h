@@ -36,7 +36,7 @@ enum tables_state {
     TABLES_FILLING, /* the node had no records, and has only a part of them */
 };
 
-/* What the engine tells its host. */
+/* The events that the engine reports to its host. */
 enum tables_event {
     TABLES_FILL_BEGINS,
     TABLES_ARE_CURRENT,

@@ -35,7 +35,8 @@ bool topic_metrics_register(struct shard *sh, struct bytes topic, const char **w
 bool topic_metrics_unregister(struct shard *sh, struct bytes topic); /* false: it is not there */
 /* The first; then by next. On the shard's thread. */
 const struct topic_metric *topic_metrics_first(const struct shard *sh);
-/* What the admin thread has lent the shard: topic_tally.h and topic_watch.h are part of this feature. */
+/* The objects that the admin thread has lent the shard: topic_tally.h and topic_watch.h are part of this
+ * feature. */
 struct topic_loans {
     struct topic_tally *tally;   /* NULL: none */
     struct topic_watch *watches; /* the first; NULL: none */

@@ -16,7 +16,7 @@ static struct bytes bytes_from(ProtobufCBinaryData d)
     return bytes_of(d.data, d.len);
 }
 
-/* What the message of a session points to. */
+/* The buffers that a session's protobuf message points to. */
 struct session_parts {
     uint8_t *will; /* the caller's to free */
     Covey__Record__Identity identity;

@@ -2,7 +2,7 @@
 #ifndef COVEY_PROTO_RPC_CLUSTER_TAG_H
 #define COVEY_PROTO_RPC_CLUSTER_TAG_H
 
-/* What a node tells others about its cluster, in greetings and in gossip. */
+/* The identity of a node's cluster, as it is sent in greetings and in gossip. */
 
 #include <stdbool.h>
 #include <stdint.h>

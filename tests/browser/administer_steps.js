@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What an operator does by mouse, from any page of an administrator. Each function waits until the page shows the result, and
+// An operator's tasks by mouse, from any page of an administrator. Each function waits until the page shows the result, and
 // returns its number of steps: a step is a click or a filled field.
 import { readFileSync } from "node:fs";
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What tests watch processes with: their time on a processor, and their output."""
+"""Observers of processes: their time on a processor, and their output."""
 import contextlib
 import glob
 import subprocess

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What `covey ctl` prints on a pseudo-terminal, and that a pipe gets none of it."""
+"""The output of `covey ctl` on a pseudo-terminal, and the plain output that a pipe gets."""
 import json
 import re
 import unittest

@@ -37,7 +37,7 @@ class BehindHaproxy(SickCase):
         return str(self.nodes.addresses[i].partition(":")[0])
 
     def started(self, *command: str) -> list[str]:
-        """What it prints, as it comes."""
+        """The command's output, as it comes."""
         output = Output(["ip", "netns", "exec", self.bridge.hub, *command])
         self.addCleanup(output.end)
         lines: list[str] = output.lines

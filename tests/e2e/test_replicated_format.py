@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a cluster of 0.2.0 stored opens whole, and all of it is delivered."""
+"""The data directories of a cluster of 0.2.0 open whole, and all their messages are delivered."""
 import os
 import shutil
 import tarfile

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What has changed between a backup and its restore, and what a backup lacks."""
+"""Restores after changes since the backup, and the files that a backup lacks."""
 import pathlib
 
 import backups
@@ -23,7 +23,7 @@ class PacketIds(BackupCase):
         self.ok(node, "ctl", "backup", self.path)
 
     def after_reuse_of_ids(self, node: Node) -> list[bytes]:
-        """What the reader gets beyond the four old messages. Id 1 is repeated, and 2 to 4 have new messages."""
+        """The messages that the reader gets beyond the four old ones. Id 1 is repeated, and 2 to 4 have new messages."""
         publisher = self.stored(node, "publisher")
         for pid, payload, dup in ((1, b"old 1", True), (2, b"new", False), (2, b"new", False), (3, b"old 3", False), (4, b"resent", True)):
             publisher.send(wire.publish("t/x", payload, 2, pid, False, dup))

@@ -20,7 +20,7 @@ def reasons(letter: wire.Packet) -> list[str]:
 
 
 class Rules(Workers):
-    """What holds on a single node and in a cluster. A subclass says which nodes the clients use."""
+    """The tests that hold on a single node and in a cluster. A subclass says which nodes the clients use."""
 
     def nodes(self, settings: dict[str, object] | None = None) -> list[Node]:
         raise NotImplementedError

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the tests of user sources share: real databases with the users and ACL entries of EMQX 5, behind one interface."""
+"""Fixtures for the tests of user sources: real databases with the users and ACL entries of EMQX 5, behind one interface."""
 import hashlib
 import subprocess
 import types

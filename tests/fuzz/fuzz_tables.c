@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What other nodes send about the shared tables, in the form of this and of the last release. Each line of
- * the input is a request, or else the answer to the node's own request. */
+/* The frames that other nodes send about the shared tables, in the form of this and of the last release. Each
+ * line of the input is a request, or else the answer to the node's own request. */
 
 #include "tests/unit/tables/world.h"
 

@@ -44,7 +44,7 @@ def tls_client(address: str, has_certificate: bool) -> Client:
 
 
 class TestRendering(unittest.TestCase):
-    """What the values make, without access to a cluster."""
+    """The manifests that the values render, without access to a cluster."""
 
     def rendered(self, values: dict[str, Any], chart: str = CHART) -> dict[str, Any]:
         text = call("helm", "template", "covey", chart, "--values", "-", stdin=json.dumps(values)).stdout

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What node/replication/io and cluster/raft/io do for a real node. */
+/* The simulator's stand-in for node/replication/io and cluster/raft/io. */
 #include "tests/sim/world_raft.h"
 
 #include "cluster/raft/placement.h"

@@ -2,7 +2,7 @@
 #ifndef COVEY_ADMIN_COMMAND_COMMAND_CLUSTER_H
 #define COVEY_ADMIN_COMMAND_COMMAND_CLUSTER_H
 
-/* What the commands of `covey ctl cluster` share, among themselves and with node/app/cli/cli_join.c. */
+/* Functions that the commands of `covey ctl cluster` share, also with node/app/cli/cli_join.c. */
 
 #include "node/admin/command.h"
 

@@ -4,7 +4,7 @@
 #include "node/admin/health/health.h"
 #include "node/admin/routes.h"
 
-/* What `covey ctl health` says, as JSON. */
+/* The report of `covey ctl health`, as JSON. */
 
 static void problem_add(void *problems, const char *name, const char *message)
 {

@@ -2,8 +2,8 @@
 #ifndef COVEY_APP_CONFIG_MEMBERSHIP_H
 #define COVEY_APP_CONFIG_MEMBERSHIP_H
 
-/* What `covey cluster init` and `covey cluster join` have chosen for this node, as a source of the
- * configuration. It ranks above the defaults, and below the file and the environment.
+/* The settings that `covey cluster init` and `covey cluster join` have chosen for this node, as a source of
+ * the configuration. It ranks above the defaults, and below the file and the environment.
  *
  * The data directory is the one place where every node may write. Its file `cluster_membership` has
  * {KEY: value}, and `cluster_secret` the secret. */

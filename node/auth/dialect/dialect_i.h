@@ -2,7 +2,7 @@
 #ifndef COVEY_AUTH_DIALECT_DIALECT_I_H
 #define COVEY_AUTH_DIALECT_DIALECT_I_H
 
-/* What the files of the dialects share. */
+/* Functions that the dialects share. */
 
 #include "node/auth/dialect/dialect.h"
 

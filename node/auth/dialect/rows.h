@@ -2,7 +2,7 @@
 #ifndef COVEY_AUTH_DIALECT_ROWS_H
 #define COVEY_AUTH_DIALECT_ROWS_H
 
-/* What a database has answered: a table of byte strings with named columns. A cell whose p is NULL is SQL's
+/* The result of a database query: a table of byte strings with named columns. A cell whose p is NULL is SQL's
  * NULL; any other cell has a NUL byte behind it. */
 
 #include "proto/base/bytes.h"

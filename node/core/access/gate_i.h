@@ -23,7 +23,7 @@ struct verdict {
     bool is_open; /* no rule fits: a server may be asked, else this holds */
 };
 
-/* What a client does, as verdicts are remembered: a request of acl.h, with QoS and retain where they matter.
+/* The key of a cached verdict: a request of acl.h, with QoS and retain where they matter.
  */
 static inline uint8_t gate_kind(const struct gate *g, enum acl_action action, unsigned qos, bool retain)
 {

@@ -7,7 +7,7 @@
 #include "node/rights/acl.h"
 #include "proto/record/record.h"
 
-/* What rules look at of a session besides its client id and user name. Of each life of a connection. */
+/* A session's identity for ACL rules, besides its client id and user name. Each login makes a new one. */
 struct gate_ident {
     uint64_t number; /* on this shard, never used again */
     uint64_t edge;   /* the member that authorizes its packets and deliveries; 0: the node of the session */
@@ -22,7 +22,7 @@ struct gate_ident {
     uint8_t text[];  /* the certificate's name, and that of the listener */
 };
 
-/* What is stored of it, as views. i may be NULL. */
+/* The stored part of an identity, as views. i may be NULL. */
 struct record_identity gate_ident_record(const struct gate_ident *i);
 void gate_ident_free(struct gate_ident *i); /* NULL is fine */
 

@@ -2,7 +2,7 @@
 #ifndef COVEY_CORE_ACCESS_VERDICTS_H
 #define COVEY_CORE_ACCESS_VERDICTS_H
 
-/* What an edge has decided about a packet, as it travels with that packet to the leader.
+/* An edge's verdict on a packet, as it travels with that packet to the leader.
  *
  *     PUBLISH      nothing: it is allowed
  *                  u8 VERDICT_DENIED | u8 reason code | reason string with its NUL, or nothing

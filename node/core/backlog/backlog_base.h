@@ -2,7 +2,7 @@
 #ifndef COVEY_CORE_BACKLOG_BACKLOG_BASE_H
 #define COVEY_CORE_BACKLOG_BACKLOG_BASE_H
 
-/* What all parts of a backlog use: its name, its settings and its turn. */
+/* The base that all parts of a backlog use: its name, its settings and its turn. */
 
 #include "node/core/backlog/backlog_id.h"
 #include "node/core/backlog/state.h"

@@ -2,7 +2,8 @@
 #ifndef COVEY_CORE_BACKLOG_TOTALS_H
 #define COVEY_CORE_BACKLOG_TOTALS_H
 
-/* What a backlog counts. The jobs that it has received are those that have ended and those that it has. */
+/* The counters of a backlog. The jobs that it has received are those that have ended and those that it has.
+ */
 
 #include <stdint.h>
 

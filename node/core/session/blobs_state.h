@@ -2,7 +2,7 @@
 #ifndef COVEY_CORE_SESSION_BLOBS_STATE_H
 #define COVEY_CORE_SESSION_BLOBS_STATE_H
 
-/* What a partition's leader, or a shard, knows of its blobs, see blobs.h. */
+/* The state of the blobs of a partition or a shard, see blobs.h. */
 
 #include <stdbool.h>
 #include <stdint.h>

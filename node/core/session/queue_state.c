@@ -4,8 +4,8 @@
 #include "node/core/session/session.h"
 #include "storage/batch.h"
 
-/* What waits only for this batch is sent as soon as that is stored, and counts as sent: after a sudden end of
- * the node nobody else could tell that the client may have it. Where this ends. */
+/* The end of the messages that wait only for this batch. They are sent as soon as it is stored, and count as
+ * sent: after a sudden end of the node nobody else could tell that the client may have them. */
 static uint64_t sent_soon(const struct session *s)
 {
     const struct sendq *q = s->q;

@@ -11,7 +11,7 @@
 enum vet_verdict authn_jwt(const struct authn_jwt_conf *conf, const struct jwt_keys *keys, uint64_t now_s,
                            const struct vet_ask *q, struct vet_answer *out);
 
-/* What becomes of a token that fits no key of the set from jwks_url. */
+/* The outcome for a token that fits no key of the set from jwks_url. */
 enum jwks_miss {
     JWKS_MISS_WAITS,   /* VET_WAIT: the set is to be fetched again */
     JWKS_MISS_RETRIES, /* the set cannot be fetched now: with an unknown kid, the client is told to try again

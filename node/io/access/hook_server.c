@@ -186,7 +186,7 @@ static void text_wipe(char *text)
     free(text);
 }
 
-/* What has come of one request. */
+/* The outcome of one request. */
 struct exchange {
     bool has_failed;
     bool is_down; /* the failure is not of this request alone */

@@ -42,7 +42,7 @@ struct watch {
     uint8_t data[];
 };
 
-/* What a reading has found. */
+/* A change that a query of the source has found. */
 struct change {
     struct watch *watch;
     enum lookup_result result;

@@ -29,7 +29,7 @@ void refresher_free(struct refresher *r); /* all watches have ended */
 /* Has the clients of a user read again soon, or all clients if its p is NULL. Returns their number. */
 uint32_t refresher_ask(struct refresher *r, struct bytes username);
 
-/* What is known of a client that has logged in. */
+/* The login data of a connected client. */
 struct watched_login {
     uint32_t shard;
     struct login login;    /* with the name that the client has given; the password is not kept */

@@ -15,7 +15,7 @@ struct cluster_news {
     uint32_t seeded; /* as cluster_io_stats.seeds */
 };
 
-/* What another thread wants of the replication thread. */
+/* A request of another thread to the replication thread. */
 struct request {
     uintptr_t mail;
     enum {

@@ -84,7 +84,7 @@ static void a_token_lasts_while_its_key_is_in_the_secret(void **state)
     assert_false(join_token_is_of(&t, &after));
 }
 
-/* What a member with this secret makes of the token's HELLO. */
+/* The verdict of a member with this secret on the token's HELLO. */
 static enum handshake_result hello_judge(const struct join_token *t, const char *secret)
 {
     uint8_t random[HANDSHAKE_RANDOM_N] = {1}, hello[HANDSHAKE_HELLO_N], reply[HANDSHAKE_MESSAGE_MAX];

@@ -27,7 +27,7 @@ struct source {
     struct send_queue *send_queues[DESTINATIONS];
 };
 
-/* What a destination remembers of its sources, see stream/receiver.h. */
+/* A destination's high-water marks, one for each source; see stream/receiver.h. */
 struct high_water_marks {
     struct high_water_mark **v;
     uint32_t n, cap;

@@ -19,7 +19,7 @@ enum { CONNACK_WAIT_MS = 5000 };
 
 static const char no_leader[] = "The nodes that store this session do not answer";
 
-/* What a CONNECT wants of the stored session. */
+/* The effect that a CONNECT is to have on the stored session. */
 enum connect_intent { INTENT_OPEN, INTENT_RESUME_ONLY, INTENT_DISCARD };
 
 static enum connect_intent intent_of(const struct conn *c, const struct connect *k)

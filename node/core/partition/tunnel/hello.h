@@ -9,7 +9,7 @@
 #include "node/core/partition/tunnel/state.h"
 #include "proto/mqtt/packet.h"
 
-/* What an edge has decided about a CONNECT. */
+/* An edge's decisions about a CONNECT. */
 struct hello_decided {
     uint64_t connection;
     uint64_t edge; /* its member; 0: it leaves authorization to the leader */

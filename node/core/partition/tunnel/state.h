@@ -86,7 +86,7 @@ static inline bool conn_is_replaying(struct conn *c)
     return c->is_tunnel && tunnel_of(c)->is_replay;
 }
 
-/* What an edge has decided about the packet that is being read; NULL: this node decides. */
+/* The edge's verdict on the packet that is being read; NULL: this node decides. */
 static inline const struct bytes *conn_verdict(struct conn *c)
 {
     return c->is_tunnel ? tunnel_of(c)->verdict : NULL;

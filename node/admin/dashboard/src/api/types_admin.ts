@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the calls for listeners, bridges and the nodes' maintenance answer.
+// The responses of the calls for listeners, bridges and the nodes' maintenance.
 
 // A listener, bridge, user source or login method that is a cluster setting. Its secrets are masked.
 export interface Section {

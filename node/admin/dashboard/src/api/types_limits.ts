@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What a user or an address uses of one limit.
+// The usage of one limit by a user or an address.
 
 export interface LimitUsage {
   scope: "user" | "address";

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the charts share: the look of their axes, and a plot that follows its frame, the theme and the language.
+// The common parts of the charts: the look of their axes, and a plot that follows its frame, the theme and the language.
 import uPlot from "uplot";
 import { onBeforeUnmount, onMounted, shallowRef, watch, type Ref, type ShallowRef } from "vue";
 import { i18n } from "../i18n";
