@@ -21,9 +21,9 @@ struct peers;
 
 enum {
     PEERS_PIECE_BYTES = 128 * 1024,
-    PEERS_ANSWER_BYTES_MAX = 64 << 20,
-    PEERS_CALLS_MAX = 64,    /* under way, of each kind */
-    PEERS_SILENCE_MS = 4000, /* less than a connection of HTTP may last */
+    PEERS_ANSWER_BYTES_MAX = 320 << 20, /* a piece of a backup with the largest message that MQTT allows */
+    PEERS_CALLS_MAX = 64,               /* under way, of each kind */
+    PEERS_SILENCE_MS = 4000,            /* less than a connection of HTTP may last */
 };
 
 struct peers_conf {

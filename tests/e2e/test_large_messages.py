@@ -42,7 +42,8 @@ class AboveAnEntry(LargeCase):
         nodes[0].kill()
         nodes.await_state("degraded")
         nodes.start([0])
-        self.ok(nodes[1], "ctl", "backup", self.path)
+        for node, path in ((nodes[1], self.path), (nodes[2], self.path + "2")):     # one of them gets the message over a link
+            self.ok(node, "ctl", "backup", path)
         self.expect(nodes[2], "reader", payload, b"next")
         self.expect(self.restored(LARGE).start(), "reader", payload, b"next")
 

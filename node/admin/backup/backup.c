@@ -271,7 +271,7 @@ static void answer_take(struct backup *b, enum err e, struct bytes answer)
 {
     struct piece_answer a;
     if (e == ERR_INVALID) {
-        fail(b, bytes_str("it has a message that is too large for the link: make the backup there"));
+        fail(b, bytes_str("its answer is malformed"));
     } else if (e != OK) {
         silence_take(b);
     } else if (!piece_answer_read(&a, answer)) {
