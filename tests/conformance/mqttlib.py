@@ -53,7 +53,7 @@ def check_reason_string(pkt):
 class Client:
     def __init__(self, host="127.0.0.1", port=1883, version=V5, ws=False, sock=None, timeout=TIMEOUT, **ws_options):
         self.version, self.timeout = version, timeout
-        self.inbox, self.buffer, self.eof, self.seen = deque(), b"", False, []
+        self.inbox, self.buffer, self.eof, self.seen = deque(), bytearray(), False, []
         self.next_pid, self.aliases, self.connack, self.id = 0, {}, None, None
         if sock is None and ws:
             sock = WebSocket(host, port, timeout=timeout, **ws_options)
