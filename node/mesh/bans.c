@@ -15,6 +15,8 @@ void bans_on_reset(struct mesh *m, struct peer *p)
 {
     if (!(p->features & RPC_FEATURE_BANS))
         return;
+    if (p->meeting == PEER_NEVER_LINKED)
+        p->meeting = PEER_AWAITED;
     if (!p->is_known) {
         p->is_known = true;
         mesh_call(m, 0, bans_on_stranger, NULL, NULL);
@@ -23,6 +25,22 @@ void bans_on_reset(struct mesh *m, struct peer *p)
     ask->to = p->id;
     ask->life = p->life;
     mesh_call(m, 0, bans_tell_all, free, ask);
+}
+
+void mesh_peer_met(struct mesh *m, const char *node)
+{
+    bool is_awaiting = false;
+    for (uint32_t i = 0; i < m->peers_end; i++) {
+        struct peer *p = m->peers[i];
+        if (!p || p->meeting != PEER_AWAITED)
+            continue;
+        if (strcmp(peer_name(p), node) == 0)
+            p->meeting = PEER_MET;
+        else
+            is_awaiting = true;
+    }
+    if (!is_awaiting)
+        mesh_call(m, 0, bans_let_go, NULL, NULL);
 }
 
 void bans_tell(struct mesh *m, struct ban_mail *mail)

@@ -230,6 +230,9 @@ void mesh_admin_hook(struct mesh *m, void (*fn)(void *ctx, const char *from, con
                      void *ctx);
 /* False: there is no link to a node of this name, or it is too old. */
 bool mesh_admin_send(struct mesh *m, const char *node, const struct rpc_admin *a);
+/* The peer of this name has named its cluster (node/tables/identity.c). Bans are held until all peers that
+ * have been linked have done so: a join would drop those that were taken earlier, and nobody resends them. */
+void mesh_peer_met(struct mesh *m, const char *node);
 
 /* Counters, for ctl and metrics. */
 #define MESH_COUNTERS(X)                                        \

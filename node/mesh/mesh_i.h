@@ -65,6 +65,7 @@ struct peer {
 
     struct roster_entry noted; /* as it was last stored */
     bool is_known;             /* it was met before, or stood in the list of members at our start */
+    enum { PEER_NEVER_LINKED, PEER_AWAITED, PEER_MET } meeting; /* see mesh_peer_met() */
     bool is_missed; /* from that list, and may be starting as we are: it is waited for, see peers_meet_step()
                      */
     bool is_bare;   /* while its routes are not here: no local persistent session there has subscribed */

@@ -155,22 +155,13 @@ static void items_return(struct tables_peer *p, const struct table *table, const
     p->queued += json_array_size(p->outbox) - before;
 }
 
-static void peers_met_check(struct tables *t)
-{
-    bool are_met = !t->are_peers_met;
-    list_each (l, &t->peers)
-        are_met &= !tables_peer_of(l)->is_linked || tables_peer_of(l)->is_met;
-    if (!are_met)
-        return;
-    t->are_peers_met = true;
-    tables_emit(t, TABLES_PEERS_MET);
-}
-
 static void answer_take(struct tables_peer *p, const json_t *answer)
 {
     struct tables *t = p->tables;
     enum identity_rank rank;
     const bool has_crossed = message_merge(t, answer, &rank);
+    if (!p->is_met)
+        t->conf.ops->on_met(t->conf.ctx, p->name);
     p->is_met = t->startup.has_heard = true;
     p->is_of_home = rank == IDENTITY_SAME;
     tables_each (table, t)
@@ -182,7 +173,6 @@ static void answer_take(struct tables_peer *p, const json_t *answer)
         p->fetch.n = p->fetch.at = 0;
         p->compare_ms = t->view.now_ms + PEER_PAUSE_MS;
     }
-    peers_met_check(t);
     startup_on_answer(p, answer, rank);
 }
 

@@ -63,7 +63,6 @@ static void link_begin(struct tables_peer *p)
     p->fetch.n = p->fetch.at = 0;
     p->failures = 0;
     p->pause_until_ms = p->compare_ms = p->fetch_until_ms = 0;
-    p->tables->are_peers_met = false;
 }
 
 /* Of two nodes with one name, the linked one counts. */

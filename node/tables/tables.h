@@ -43,7 +43,6 @@ enum tables_event {
     TABLES_FIRST_CONTACT, /* the peers have answered once, or are not waited for any more */
     TABLES_NEWCOMER_BEGINS,
     TABLES_NEWCOMER_ENDS, /* the host stores these two, for tables_conf.is_newcomer */
-    TABLES_PEERS_MET,     /* each linked peer has named its cluster */
     TABLES_JOINED,        /* the node has joined a cluster in which it has never been */
 };
 
@@ -72,6 +71,8 @@ struct tables_ops {
     bool (*needs_records)(void *ctx);
     /* Does the node have records that are in none of the tables? */
     bool (*has_other_records)(void *ctx);
+    /* The peer has named its cluster, for the first time over this link. */
+    void (*on_met)(void *ctx, const char *node);
 };
 
 struct tables_conf {

@@ -78,7 +78,7 @@ struct tables {
     struct list waiters;
     struct identity identity;
     struct startup startup;
-    bool are_peers_met, is_stopped;
+    bool is_stopped;
 };
 
 #define tables_each(table_, t)                                                                          \

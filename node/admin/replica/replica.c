@@ -110,13 +110,22 @@ static void on_event(void *ctx, enum tables_event event)
     case TABLES_NEWCOMER_ENDS:
         stored_newcomer_end(conf->writer);
         break;
-    case TABLES_PEERS_MET:
-        io_call(conf->io, 0, bans_let_go, NULL);
-        break;
     case TABLES_JOINED:
         io_call(conf->io, 0, bans_leave_out, NULL);
         break;
     }
+}
+
+static void met_tell(struct mesh *m, void *node)
+{
+    mesh_peer_met(m, *(const char **)node);
+}
+
+static void on_met(void *ctx, const char *node)
+{
+    const struct cluster_view_ops *cluster = ((const struct replica *)ctx)->env->conf.cluster;
+    const enum err e = cluster->ask(cluster->ctx, met_tell, &node);
+    (void)e; /* the mesh has stopped, and exchanges no more bans */
 }
 
 /* The oldest record is the same on all nodes of a cluster. */
@@ -282,7 +291,7 @@ struct replica *replica_new(struct api *api)
 {
     static const struct timeval every = {1, 0};
     static const struct tables_ops ops = {request_send, on_event,      origin_get, identity_write,
-                                          records_save, needs_records, has_bans};
+                                          records_save, needs_records, has_bans,   on_met};
     struct replica *r = mem_zalloc(sizeof *r);
     struct admin_env *env = api->env;
     struct tables_conf conf = {

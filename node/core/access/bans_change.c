@@ -425,8 +425,7 @@ void bans_leave_out(struct shard *sh, void *unused)
     }
     for (uint32_t i = 1; i < sh->node->conf.shards; i++)
         shard_call(sh, i, forget, NULL);
-    forget(sh, NULL);
-    bans_let_go(sh, unused);
+    forget(sh, unused);
 }
 
 /* ---- time ----------------------------------------------------------------------------------------- */

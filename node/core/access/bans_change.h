@@ -59,7 +59,7 @@ void bans_tell_all(struct shard *sh, void *arg);
 /* A node that joins a cluster brings no bans that it has made before, and no more do the nodes of a cluster
  * that joins another one. Whose count is found out when a link is there (node/tables/identity.c).
  * bans_hold(), before the shards run, and bans_on_stranger(), when a node is linked that this one has never
- * met: nothing goes between this node and others until one of the last two is called on shard 0, or
+ * met: nothing goes between this node and others until bans_let_go() is called on shard 0, or
  * BANS_HOLD_MS after there was something to be said. */
 enum { BANS_HOLD_MS = 5000 };
 void bans_hold(struct node *n);

@@ -127,6 +127,11 @@ static inline void world_on_event(void *ctx, enum tables_event event)
         ((struct world_node *)ctx)->is_current = event == TABLES_ARE_CURRENT;
 }
 
+static inline void world_on_met(void *ctx, const char *node)
+{
+    (void)ctx, (void)node;
+}
+
 static inline void world_origin(void *ctx, struct tables_origin *out)
 {
     const json_t *user =
@@ -173,7 +178,7 @@ static inline struct tables *world_see(int i)
 static inline void world_node_start(int i, uint64_t first_user, uint64_t started_ms)
 {
     static const struct tables_ops ops = {world_send, world_on_event, world_origin, world_identity_store,
-                                          world_save, world_no,       world_no};
+                                          world_save, world_no,       world_no,     world_on_met};
     struct world_node *n = &world.nodes[i];
     struct tables_conf conf = {.tables_n = WORLD_TABLES, .ops = &ops, .ctx = n, .identity.nodes = 1};
     n->started_ms = started_ms;
