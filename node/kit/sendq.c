@@ -12,7 +12,7 @@ struct sendq *sendq_new(uint64_t first_seq)
 {
     struct sendq *q = mem_zalloc(sizeof *q);
     q->win.first = q->win.end = q->tail.first = q->tail.end = first_seq;
-    q->sent = q->next = q->sealed = q->committed = q->load_at = first_seq;
+    q->sent = q->next = q->sealed = q->committed = q->began = q->load_at = first_seq;
     return q;
 }
 

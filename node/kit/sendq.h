@@ -77,6 +77,7 @@ struct sendq {
     uint64_t sealed;            /* below: in the store or in the batch under way */
     uint64_t committed;         /* below: in the store */
     uint64_t reserved;          /* durable bound of sequence numbers */
+    uint64_t began;             /* `next` when the queue was made or loaded */
     uint64_t load_at;           /* chunks from here on were not read back yet */
     uint64_t next_at_last_look; /* see shard_seal_is_overdue() and queue_has_overdue() */
     struct chunk *chunks;       /* known to be in the store, ascending */
@@ -124,6 +125,19 @@ static inline void sendq_count_out(struct sendq *q, const struct slot *slot)
     }
     q->queued -= q->queued > 0;
     q->queued_bytes -= q->queued_bytes > bytes ? bytes : q->queued_bytes;
+}
+
+enum { SENDQ_RESERVE_MIN = 64, SENDQ_RESERVE_MAX = 4096 };
+
+/* How many numbers are reserved behind `next`: as many as the queue has used since it began. A restart or a
+ * failover leaves them as a gap, which takes slots and stored states while a message before it is in flight.
+ * The result never falls, so neither does `reserved`. */
+static inline uint32_t sendq_reserve(const struct sendq *q)
+{
+    const uint64_t used = q->next - q->began;
+    return used < SENDQ_RESERVE_MIN   ? SENDQ_RESERVE_MIN
+           : used < SENDQ_RESERVE_MAX ? (uint32_t)used
+                                      : SENDQ_RESERVE_MAX;
 }
 
 static inline uint16_t sendq_packet_id(uint64_t seq)

@@ -12,8 +12,7 @@
 #include <stdlib.h>
 
 enum {
-    RESERVE_LOW = 1024, /* ask for more sequence numbers when fewer are left */
-    BATCH_LOADED = 1,   /* what was in the store at the start */
+    BATCH_LOADED = 1, /* what was in the store at the start */
     SUB_KEY_N = 24,
 };
 
@@ -293,7 +292,7 @@ void persist_hurry(struct shard *sh)
 bool persist_reserve(struct session *s)
 {
     struct sendq *q = s->q;
-    if (q->next + RESERVE_LOW >= q->reserved) {
+    if (q->next + sendq_reserve(q) / 4 >= q->reserved) {
         persist_touch(s);
         if (q->next >= q->reserved)
             session_await_store(s, NULL);

@@ -116,6 +116,10 @@ static bool queue_send(struct session *s)
         uint64_t seq = q->sent;
         if (unlikely(s->conn->awaits_commit) && !qos0_wait_send(s->conn, seq))
             return true;
+        if (unlikely(sendq_has_disk_part(q)) && q->win.first == q->win.end) {
+            queue_refill(s);
+            continue;
+        }
         if (seq - sendq_low(q) >= UINT16_MAX || !queue_fetch(s, seq))
             return false;
         struct slot *slot = ring_at(&q->win, seq);

@@ -15,8 +15,7 @@
 
 enum {
     CHUNK_BYTES_MAX = 64 << 10,
-    RESERVE_AHEAD = 4096, /* sequence numbers made durable at once */
-    PROBES = 8192,        /* behind a damaged page every number is tried, then more and more are left out */
+    PROBES = 8192, /* behind a damaged page every number is tried, then more and more are left out */
     KEY_N = 16,
 };
 
@@ -158,7 +157,7 @@ void queue_seal(struct session *s, struct store_batch *b, struct sealed *out)
         q->sealed = out->to = end;
         q->must_store = false;
         chunks_drop(s, b);
-        out->reserved = q->next + RESERVE_AHEAD;
+        out->reserved = q->next + sendq_reserve(q);
     }
     if (s->state_dirty || b->ops > ops)
         queue_state_seal(s, b, out->reserved);
@@ -303,7 +302,7 @@ static enum err chunk_seek(struct session *s, struct bytes *key, struct bytes *v
         return e;
     q->is_damaged = true;
     log_corrupt(s);
-    uint64_t low = sendq_low(q) > RESERVE_AHEAD ? sendq_low(q) - RESERVE_AHEAD : 1;
+    uint64_t low = sendq_low(q) > SENDQ_RESERVE_MAX ? sendq_low(q) - SENDQ_RESERVE_MAX : 1;
     uint64_t from = q->load_at < low ? low : q->load_at + 1;
     for (uint64_t seq = from; seq < q->tail.first; seq += 1 + (seq - from) / PROBES) {
         e = store_seek(r, STORE_QUEUE, queue_key(buf, s, seq), key, value);
@@ -319,8 +318,17 @@ static bool is_chunk_of(const struct session *s, struct bytes key)
     return key.n == KEY_N && be64_get(key.p) == s->number;
 }
 
+/* Moves the empty window forward to seq. */
+static void window_move(struct sendq *q, uint64_t seq)
+{
+    if (seq > q->win.end)
+        q->win.first = q->win.end = q->sent = seq;
+}
+
+enum gap_treatment { GAP_GETS_SLOTS, GAP_IS_SKIPPED };
+
 /* Reads the next chunk of the disk-only part; false when there is none before the tail. */
-static bool chunk_load(struct session *s)
+static bool chunk_load(struct session *s, enum gap_treatment gap)
 {
     struct store_reader *r = queue_reader(s);
     struct bytes key, value;
@@ -333,6 +341,8 @@ static bool chunk_load(struct session *s)
     e = chunk_seek(s, &key, &value);
     if ((e == OK || e == ERR_CORRUPT) && is_chunk_of(s, key) && be64_get(key.p + 8) < s->q->tail.first) {
         found = true;
+        if (gap == GAP_IS_SKIPPED)
+            window_move(s->q, be64_get(key.p + 8));
         chunk_take(s, be64_get(key.p + 8), e == OK ? value : bytes_of(NULL, 0));
     }
     store_read_end(r);
@@ -366,7 +376,7 @@ bool queue_fetch(struct session *s, uint64_t seq)
         bool on_disk = ring_has(&q->win, seq) || sendq_has_disk_part(q);
         if (on_disk) {
             const bool is_passed = ring_has(&q->win, seq) && q->load_at > seq; /* it was never stored */
-            if (is_passed || !chunk_load(s))
+            if (is_passed || !chunk_load(s, GAP_GETS_SLOTS))
                 give_up(s, seq);
             continue;
         }
@@ -376,6 +386,12 @@ bool queue_fetch(struct session *s, uint64_t seq)
         *ring_push(&q->win) = *from;
     }
     return true;
+}
+
+void queue_refill(struct session *s)
+{
+    if (!chunk_load(s, GAP_IS_SKIPPED))
+        window_move(s->q, s->q->tail.first);
 }
 
 bool queue_load_state(struct session *s, struct bytes record)
@@ -391,7 +407,7 @@ bool queue_load_state(struct session *s, struct bytes record)
         slot->state = st == SLOT_SENT ? SLOT_RESEND : st <= SLOT_DONE ? st : SLOT_DONE;
         slot->qos = st == SLOT_RELEASED ? 2 : 0;
     }
-    q->next = q->tail.first = q->tail.end = q->sealed = q->committed = q->reserved = r.reserved;
+    q->next = q->tail.first = q->tail.end = q->sealed = q->committed = q->reserved = q->began = r.reserved;
     q->load_at = 0;
     q->queued = (uint32_t)r.queued;
     q->queued_bytes = r.queued_bytes;
@@ -412,8 +428,8 @@ void queue_recover(struct session *s, struct store_reader *r)
         return;
     struct sendq *q = s->q = sendq_new(first);
     /* Behind all that was reserved, as far as can be told. */
-    q->next = q->tail.first = q->tail.end = last + 3 * RESERVE_AHEAD;
-    q->sealed = q->committed = q->reserved = q->next;
+    q->next = q->tail.first = q->tail.end = last + 3 * SENDQ_RESERVE_MAX;
+    q->sealed = q->committed = q->reserved = q->began = q->next;
     q->is_damaged = true;
 }
 

@@ -286,6 +286,63 @@ static void a_number_is_not_used_again(void **state)
     broker_free(b);
 }
 
+static uint32_t window_slots(struct broker *b)
+{
+    return session_find(b->sh, bytes_str("guest"))->q->win.mask + 1;
+}
+
+/* Each start leaves a gap in the queue's numbers, and the client acknowledges nothing. */
+static void restarts_do_not_bloat_the_window(void **state)
+{
+    enum { RESTARTS = 20 };
+    struct broker *b = broker_new();
+    struct client c, s;
+    (void)state;
+    open_subscribed(b, &c, &guest);
+    client_lose(&c);
+    for (int i = 0; i < RESTARTS; i++) {
+        open_sender(b, &s, &sender);
+        client_publish(&s, QOS1, 7, "t", "kept");
+        broker_commit(b);
+        client_lose(&s);
+        power_cycle(b, 0);
+    }
+    client_open(b, &c, &guest);
+    broker_commit(b);
+    expect_connack(&c, 1);
+    for (int i = 0; i < RESTARTS; i++)
+        expect_publish(&c, QOS1, "t", "kept");
+    assert_in_range(window_slots(b), RESTARTS, 2048);
+    client_lose(&c);
+    broker_free(b);
+}
+
+static void a_gap_behind_no_message_takes_no_slots(void **state)
+{
+    struct broker *b = broker_new();
+    struct client c, s;
+    (void)state;
+    open_subscribed(b, &c, &guest);
+    open_sender(b, &s, &sender);
+    client_publish(&s, QOS1, 7, "t", "before");
+    broker_commit(b);
+    client_ack(&c, 0x40, expect_publish(&c, QOS1, "t", "before"));
+    client_lose(&c);
+    client_lose(&s);
+    broker_commit(b);
+    power_cycle(b, 0);
+    client_open(b, &c, &guest);
+    open_sender(b, &s, &sender);
+    client_publish(&s, QOS1, 7, "t", "after");
+    broker_commit(b);
+    expect_connack(&c, 1);
+    assert_int_equal(expect_publish(&c, QOS1, "t", "after"), 2 + SENDQ_RESERVE_MIN);
+    assert_in_range(window_slots(b), 1, 8);
+    client_lose(&c);
+    client_lose(&s);
+    broker_free(b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -297,6 +354,8 @@ int main(void)
         cmocka_unit_test(a_client_that_is_back_is_mourned_before),
         cmocka_unit_test(the_claim_is_as_old_as_it_was),
         cmocka_unit_test(a_number_is_not_used_again),
+        cmocka_unit_test(restarts_do_not_bloat_the_window),
+        cmocka_unit_test(a_gap_behind_no_message_takes_no_slots),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
