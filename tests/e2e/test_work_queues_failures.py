@@ -9,7 +9,7 @@ from typing import Any
 
 from harness import Node, scratch, until, wire
 from partitions import PartitionCase
-from workers import GROUP, Worker, Workers, connect, done, jobs_have, never, submit, work
+from workers import GROUP, STORED, Worker, Workers, connect, done, jobs_have, never, submit, work
 
 WAIT = 40
 
@@ -339,6 +339,24 @@ class TestCluster(Rules, PartitionCase):
         work(workers, lambda: jobs <= set(done(*workers)))
         cluster.await_state("degraded")
         self.keys_stay(nodes, workers, seen, 1000)
+
+    def test_the_jobs_of_a_clean_worker_outlive_a_node_without_a_quorum(self) -> None:
+        cluster = self.replicated({**jobs_have(prefetch=8), "cluster.without_majority": "serve"})
+        cluster[1].kill()
+        cluster[2].kill()
+        connect(cluster[0], "local", STORED, clean=False).close()       # succeeds once the node serves alone
+        worker = self.worker(cluster[0], "hung", takes=lambda job: job < 3)
+        publisher = self.publisher(cluster[0])
+        self.assertEqual(submit(publisher, range(3)), [0, 1, 2])
+        work([worker], lambda: len(worker.done) == 3)
+        worker.client.send(wire.pingreq()).wait(wire.PINGRESP)
+        self.assertEqual(submit(publisher, range(3, 6)), [3, 4, 5])
+        work([worker], lambda: len(worker.got) == 6)
+        cluster[0].kill()
+        cluster.start().await_state("safe")
+        other = self.worker(cluster[1], "other")
+        work([other], lambda: len(other.done) >= 3)
+        self.assertEqual(done(other), [3, 4, 5])
 
 
 del Rules

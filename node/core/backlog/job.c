@@ -124,15 +124,21 @@ static void on_handoff_stored(struct shard *sh, void *arg, enum reason code)
         persist_await(sh, pending_new_call(on_handoff_stored, mail_drop, m));
 }
 
+static uint64_t handoff_write(struct shard *sh, const struct pick *pick, const struct msg *msg,
+                              enum handoff_how how)
+{
+    const size_t n = 4 + pick_size(pick) + msg_record_size(msg);
+    uint8_t *value = mem_alloc(n);
+    msg_record_put(pick_put(be32_put(value, HANDOFF_TO_BACKLOG), pick), msg);
+    const uint64_t number = handoff_put(sh, bytes_of(value, n), how);
+    free(value);
+    return number;
+}
+
 static void handoff_send(struct shard *sh, struct job_mail *m)
 {
-    const struct pick *pick = &m->pick;
-    const size_t n = 4 + pick_size(pick) + msg_record_size(m->msg);
-    uint8_t *value = mem_alloc(n);
-    msg_record_put(pick_put(be32_put(value, HANDOFF_TO_BACKLOG), pick), m->msg);
     m->handoff =
-        handoff_put(sh, bytes_of(value, n), pick->kind == PICK_BACKLOG ? HANDOFF_ONCE : HANDOFF_KEPT);
-    free(value);
+        handoff_write(sh, &m->pick, m->msg, m->pick.kind == PICK_BACKLOG ? HANDOFF_ONCE : HANDOFF_KEPT);
     persist_await(sh, pending_new_call(on_handoff_stored, mail_drop, m));
     persist_hurry(sh);
 }
@@ -152,6 +158,14 @@ static void to_shard(struct shard *sh, struct publication *p, const struct pick 
     mail_send(sh, m);
 }
 
+void job_keep(struct shard *sh, struct publication *p, struct slot *slot, struct group_name name)
+{
+    const struct pick pick = {.filter = name.filter, .group = name.group, .kind = PICK_MEMBER};
+    slot->pending = handoff_pending(handoff_write(sh, &pick, slot->msg, HANDOFF_KEPT));
+    persist_await(sh, publication_wait(p));
+    persist_hurry(sh);
+}
+
 static bool job_load(struct node *n, struct cursor value)
 {
     struct pick pick;
@@ -163,8 +177,12 @@ static bool job_load(struct node *n, struct cursor value)
     struct shard *sh = n->shards[node_home(n, backlog_id_put(id, name))];
     struct publication p = publication_of_msg(msg, sh->wall_ms);
     p.hold = p.handoff = 1;
+    const bool was_kept = pick.kind == PICK_MEMBER && sh->partitions;
     pick.kind = PICK_REQUEUED;
-    backlog_put(sh, NULL, &p, &pick);
+    if (was_kept)
+        job_requeue(sh, NULL, &p, name);
+    else
+        backlog_put(sh, NULL, &p, &pick);
     publication_fini(sh, &p);
     msg_unref(msg);
     free(id);

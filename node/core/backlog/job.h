@@ -14,6 +14,7 @@
 struct consumer;
 struct node;
 struct publication;
+struct slot;
 
 /* Whether the route can have a backlog at all. */
 bool route_takes_backlog(const struct route *r);
@@ -43,5 +44,10 @@ void job_arrive(struct shard *sh, struct partition *at, struct publication *p, c
 
 /* Puts the handoffs that a start finds into their backlogs. handoff_load() follows, and commits that. */
 MUST_USE enum err jobs_load(struct node *n);
+
+/* Stores a job that has bypassed its group's backlog, and is in this slot of a clean member. The publisher of
+ * p waits for that commit. The record is deleted when the slot ends; a start that finds it requeues the job.
+ */
+void job_keep(struct shard *sh, struct publication *p, struct slot *slot, struct group_name name);
 
 #endif

@@ -253,14 +253,26 @@ static bool is_passed_over(const struct group_member *m, const struct publicatio
            backlog_is_reachable(s->shard, route_name(m->sub->route));
 }
 
+/* Without a quorum, jobs bypass their backlog. A clean member has them in memory only. */
+static void direct_job_secure(struct group_member *m, struct publication *p, uint64_t seq)
+{
+    struct session *s = m->session;
+    struct slot *slot = s->q ? sendq_find(s->q, seq) : NULL;
+    if (slot && slot->is_job && slot->msg && slot->qos == 1 && backlog_is_wanted(s->shard, m->sub->route))
+        job_keep(s->shard, p, slot, route_name(m->sub->route));
+}
+
 static void job_deliver_direct(struct group_member *m, struct publication *p)
 {
+    const uint64_t seq = m->session->q ? m->session->q->next : 1;
     const bool is_too_large = !job_fits(m, p) && member_has_takers(m, 2);
     p->member = session_is_persistent(m->session) ? 0 : m->number;
     const bool is_declined = is_too_large || !job_deliver(m, p);
     p->member = 0;
     if (unlikely(is_declined) && member_has_takers(m, 2))
         job_submit(m->session->shard, p, route_name(m->sub->route));
+    else if (!is_declined && m->session->shard->partitions)
+        direct_job_secure(m, p, seq);
 }
 
 void member_deliver(struct shard *sh, struct publication *p, struct subscription *sub)

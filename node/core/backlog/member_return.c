@@ -59,7 +59,7 @@ static void slot_give_back(struct group_member *m, struct slot *slot)
     slot->pending = NULL;
     slot->is_job = 0;
     slot_clear(slot);
-    if (is_waiting)
+    if (is_waiting || !slot->is_leased)
         pending_release(sh, claim, RC_UNSPECIFIED_ERROR);
     else /* the backlog takes the job back when the member leaves */
         pending_drop(claim);

@@ -133,11 +133,16 @@ static void on_noted(struct shard *sh, uint64_t number, enum reason code)
     handoff_forget(sh, number);
 }
 
+struct pending *handoff_pending(uint64_t number)
+{
+    return pending_new_handoff(on_noted, number);
+}
+
 struct pending *handoff_note(struct shard *sh, const struct msg *m, uint32_t to)
 {
     struct handoff h = {.to = to};
     record_put(sh, &h, m, HANDOFF_KEPT);
-    return pending_new_handoff(on_noted, h.number);
+    return handoff_pending(h.number);
 }
 
 static struct bytes served_key(uint8_t buf[LONG_KEY_N], uint64_t number, uint32_t piece)

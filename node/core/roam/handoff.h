@@ -51,6 +51,8 @@ void handoff_give(struct shard *sh, struct publication *p, uint64_t shards);
 /* Its record is to be deleted. */
 void handoff_forget(struct shard *sh, uint64_t number);
 
+/* A pending whose release deletes the record. */
+struct pending *handoff_pending(uint64_t number);
 /* m is mailed to the shard without waiting for a commit, and nobody would send it again: a will. Until the
  * pending is released it is on disk as well; HANDOFF_KEPT. */
 struct pending *handoff_note(struct shard *sh, const struct msg *m, uint32_t to);
