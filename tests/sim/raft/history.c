@@ -223,6 +223,20 @@ static void vote_check(struct node *n, const RaftMessage *m, uint64_t candidate)
         fail("n%u sends a vote of group %u that is not on its disk", n->number, m->group);
 }
 
+/* A replica that is dropped in this turn is still on the disk, but no longer in memory. */
+static bool entry_is_readable(const struct group *g, const struct group_record *stored,
+                              struct store_reader *reader, uint64_t index)
+{
+    struct group_log log = {0};
+    struct bytes data;
+    if (g->log.copy == stored->copy)
+        return group_log_read(&g->log, reader, index, &data) == OK;
+    const bool is_readable = index <= stored->base || (group_log_load(&log, reader, stored) == OK &&
+                                                       group_log_read(&log, reader, index, &data) == OK);
+    group_log_fini(&log);
+    return is_readable;
+}
+
 static void ack_check(struct node *n, const RaftMessage *m)
 {
     const struct group *g = &n->raft->groups[m->group];
@@ -231,9 +245,8 @@ static void ack_check(struct node *n, const RaftMessage *m)
         return;
     struct group_record record = disk_group(n->disk, m->group);
     struct store_reader *reader = disk_inspect(n->disk);
-    struct bytes data;
     bool is_stored = record.term == m->term && record.last_index >= index &&
-                     (n->disk->is_damaged || group_log_read(&g->log, reader, index, &data) == OK);
+                     (n->disk->is_damaged || entry_is_readable(g, &record, reader, index));
     disk_inspect_end(n->disk, reader);
     if (!is_stored)
         fail("n%u acknowledges entry %" PRIu64 " of group %u, which is not on its disk", n->number, index,
