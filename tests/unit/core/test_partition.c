@@ -152,14 +152,30 @@ static bool is_sent_at_once(uint64_t number, const char *topic, bool is_fence)
     return packet_was_sent(PACKET_PUBLISH);
 }
 
-static void a_message_whose_group_has_ended_on_its_way_is_counted(void **state)
+/* The peer has picked a clean member of $share/g/t on this node, which has none any more. */
+static void job_for_a_member_that_left(void)
 {
-    (void)state;
     PEER_SEND(stream_open, STREAM, .is_for_node = true, .source = 7, .incarnation = 1);
     PEER_SEND(
         publish, STREAM, .number = 1,
         .envelope = {.topic = bytes_str("t"), .qos = 1, .filter = bytes_str("t"), .group = bytes_str("g")});
+}
+
+static void a_message_whose_group_has_ended_on_its_way_is_counted(void **state)
+{
+    (void)state;
+    job_for_a_member_that_left();
     assert_int_equal(t.b->sh->counters.v[C_DROPPED_NO_SUBSCRIBERS], 1);
+}
+
+static void a_job_whose_member_has_left_goes_to_the_rest_of_its_group(void **state)
+{
+    static const char packet[] = "\x82\x0f\0\1\0\x0a$share/g/t\1";
+    (void)state;
+    PEER_SEND(packet, TUNNEL, .packet = bytes_of(packet, sizeof packet - 1));
+    commit();
+    job_for_a_member_that_left();
+    assert_int_equal(t.b->sh->counters.v[C_DROPPED_NO_SUBSCRIBERS], 0);
 }
 
 static void nothing_behind_a_fence_is_sent_before_a_commit(void **state)
@@ -442,6 +458,8 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(a_new_tunnel_puts_a_fence_into_the_stream, setup, teardown),
         cmocka_unit_test_setup_teardown(a_message_whose_group_has_ended_on_its_way_is_counted, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(a_job_whose_member_has_left_goes_to_the_rest_of_its_group, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(nothing_behind_a_fence_is_sent_before_a_commit, setup, teardown),
         cmocka_unit_test_setup_teardown(a_request_for_another_leadership_is_refused, setup, teardown),
