@@ -3,6 +3,7 @@
 
 #include "proto/base/check.h"
 
+#include <float.h>
 #include <stdio.h>
 
 /* Writes SQL from a JSON tree. The tree is untrusted input: anything malformed sets is_invalid, and the
@@ -159,6 +160,8 @@ static void value(struct text *t, const struct value *e)
         snprintf(buf, sizeof buf, "[%lld..%lld]", (long long)v->list[0].i,
                  (long long)v->list[0].i + v->n - 1);
         put(t, buf);
+    } else if (v && v->kind == VALUE_FLOAT && v->f > DBL_MAX) { /* JSON would have null */
+        put(t, "1e999");
     } else if (v && (v->kind == VALUE_BOOL || (value_is_number(v) && value_number(v) >= 0))) {
         write_json(&t->w, v);
     } else {
