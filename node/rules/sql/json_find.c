@@ -266,6 +266,8 @@ static const uint8_t *object_scan(struct scanner *s, const uint8_t *p, bool is_r
 bool json_outline(struct arena *a, struct bytes text, struct json_outline *out)
 {
     struct scanner s = {.arena = a, .out = out};
+    if (!text.n) /* its pointer may be NULL */
+        return false;
     const uint8_t *p = text.p, *end = p + text.n;
     while (end > p && (end[-1] == ' ' || end[-1] == '\n' || end[-1] == '\r' || end[-1] == '\t'))
         end--;
