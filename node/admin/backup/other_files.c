@@ -13,36 +13,13 @@
 
 enum { OTHER_FILES_MAX = 20 };
 
-/* Files that a backup has in another form or that a restored node makes anew, and backups and exports. */ /*
-clang-format off */
-static const char *const own_files[] = {"store",
-                                        "store-lock",
-                                        "lock",
-                                        "compacting",
-                                        "restoring",
-                                        "replicated*",
-                                        SETTING_FILE,
-                                        "device_switches",
-                                        "devices-import*",
-                                        "cluster_membership",
-                                        "cluster_secret",
-                                        "admin_password",
-                                        "logins",
-                                        "jwks-cache",
-                                        "timeline",
-                                        "journal",
-                                        "snapshot",
-                                        "log",
-                                        "trace",
-                                        "covey.pid",
-                                        "left-out*",
-                                        "backups",
-                                        "*.backup*",
-                                        "*.dump",
-                                        "*.new",
-                                        "lost+found",
-                                        ".*",
-                                        "plugins/*/.*"}; /* clang-format on */
+/* Files that a backup has in another form or that a restored node makes anew, and backups and exports. */
+/* clang-format off */
+static const char *const own_files[] = {
+    "store", "store-lock", "lock", "compacting", "restoring", "replicated*", SETTING_FILE, "device_switches", "devices-import*",
+    "cluster_membership", "cluster_secret", "admin_password", "logins", "jwks-cache", "timeline", "journal",
+    "snapshot", "log", "trace", "covey.pid", "left-out*", "backups", "*.backup*", "*.dump", "*.new", "lost+found", ".*", "plugins/*/.*"};
+/* clang-format on */
 
 struct file_search {
     const char *data_dir;
