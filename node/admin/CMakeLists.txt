@@ -129,6 +129,7 @@ covey_library(NAME node_admin SOURCES
   kit/multipart.c
   kit/offload.c
   kit/openapi.c
+  kit/heap.c
   kit/process.c
   kit/replication_view.c
   kit/retained_walk.c

@@ -68,7 +68,7 @@ class Listings(ApiClusterCase):
         for words in listings(first):
             with self.subTest(words):
                 self.rows(first, words)
-        for words in ("status", "broker", "vm", "storage", "auth", "cluster metrics", "log level", "log handlers list", "retainer info",
+        for words in ("status", "broker", "vm", "vm heap", "storage", "auth", "cluster metrics", "log level", "log handlers list", "retainer info",
                       "olp", "rules show r", "topics show t/0"):
             self.assertEqual({row["node"] for row in self.rows(first, words)}, set(names), words)
         self.assertEqual([(r["topic"], r["node"]) for r in self.rows(first, "subscriptions show Pump-2 --sort topic")],

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/command.h"
 #include "node/core/partition/status.h"
+#include "node/admin/kit/heap.h"
 #include "node/admin/kit/process.h"
 #include "node/io/tls/certs.h"
 #include "proto/base/check.h"
@@ -113,6 +114,16 @@ static void vm(struct call *c)
     json_put(row, "load1", json_real(p.load[0]));
     json_put(row, "load5", json_real(p.load[1]));
     json_put(row, "load15", json_real(p.load[2]));
+    row_put(c, FIGURE_WIDTH, row);
+}
+
+static void vm_heap(struct call *c)
+{
+    const struct heap_info h = heap_info();
+    json_t *row = json_object();
+    json_put(row, "allocator", json_string(h.allocator));
+    put_figure(row, "heap.allocated", h.allocated_bytes);
+    put_figure(row, "heap.free", h.free_bytes);
     row_put(c, FIGURE_WIDTH, row);
 }
 
@@ -235,6 +246,8 @@ const struct command commands_node[] = {
      broker_metrics},
     {"vm", NULL, "", "Show memory, threads and open files of the process", 0, 0, COMMAND_ROWS, vm},
     {"vm", "memory", "", "Same as vm", 0, 0, COMMAND_ROWS, vm},
+    {"vm", "heap", "", "Show how much memory is allocated, and how much the allocator keeps free", 0, 0,
+     COMMAND_ROWS, vm_heap},
     {"memory", NULL, "", "Same as vm", 0, 0, COMMAND_ROWS, vm},
     {"storage", NULL, "", "Show the size of the store, and how long its commits take", 0, 0, COMMAND_ROWS,
      storage},

@@ -113,6 +113,7 @@ static const struct ctl_listing listings[] = {
     {FIGURES("auth", NULL, NULL)},
     {FIGURES("vm", NULL, NULL)},
     {FIGURES("vm", "memory", NULL)},
+    {FIGURES("vm", "heap", NULL)},
     {FIGURES("memory", NULL, NULL)},
     {FIGURES("storage", NULL, NULL)},
 };
