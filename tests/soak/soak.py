@@ -65,9 +65,10 @@ class Soak:
         self.publishers, self.subscribers = load.fleet(self.ledger, options.rate, deployment.ca_file(options.folder))
         self.devices = [*self.publishers, *self.subscribers]
         self.fault_times: list[float] = []
-        self.sampled_seconds = 0.0
-        self.charts = {"memory": growth.Chart("anonymous memory (MB)", 1), "descriptors": growth.Chart("file descriptors", 3),
-                       "store": growth.Chart("store size (MB)", 1), "latency": growth.Chart("latency (ms)", 10)}
+        self.sampled_seconds, self.allocator = 0.0, "unknown"
+        self.charts = {"memory": growth.Chart("anonymous memory (MB)", 1), "heap": growth.Chart("allocated heap (MB)", 3),
+                       "descriptors": growth.Chart("file descriptors", 3), "store": growth.Chart("store size (MB)", 1),
+                       "latency": growth.Chart("latency (ms)", 10)}
 
     def now(self) -> float:
         return time.monotonic() - self.started_at
@@ -116,6 +117,10 @@ class Soak:
             for kilobytes in re.findall(r"RssAnon:\s+(\d+)", file.read()):
                 self.charts["memory"].add(node.name, self.now(), int(kilobytes) / 1024)
             self.charts["descriptors"].add(node.name, self.now(), len(os.listdir(f"/proc/{node.process.pid}/fd")))
+        # A leak that fills memory which the allocator has kept free does not show in the resident memory.
+        if heap := re.match(r"allocator +: (\w+)\nheap\.allocated +: (\d+)", await node.ctl("vm", "heap") or ""):
+            self.allocator = heap[1]
+            self.charts["heap"].add(node.name, self.now(), int(heap[2]) / 2**20)
         if sizes := re.findall(r"(?m)^(?:replicated\.)?bytes\.used +: (\d+)$", await node.ctl("storage") or ""):
             self.charts["store"].add(node.name, self.now(), sum(map(int, sizes)) / 2**20)
 
@@ -191,8 +196,11 @@ class Soak:
         growth.write_table(os.path.join(self.options.folder, "samples.csv"), charts)
         growth.write_charts(os.path.join(self.options.folder, "charts.svg"), charts, seconds, self.fault_times)
         failures = self.ledger.violations + [f"the run had no {name}" for name in EXPECTED if not self.ledger.counts[name]]
+        if self.allocator == "unknown":
+            failures.append("no node has reported its heap")
         if seconds >= growth.JUDGED_SECONDS_MIN:
-            failures += growth.findings(charts)
+            # Nine tenths of a sanitizer's resident memory are its quarantine of freed blocks and its shadow memory.
+            failures += growth.findings([c for c in charts if self.allocator != "sanitizer" or c is not self.charts["memory"]])
         else:
             print(f"Growth is not judged in a run of less than {growth.JUDGED_SECONDS_MIN // 60} minutes.")
         print(f"{self.ledger.acknowledged.total()} acknowledged messages, " + ", ".join(f"{n} {name}" for name, n in sorted(self.ledger.counts.items())))
