@@ -23,7 +23,7 @@ bool ws_origin_is_valid(const char *text)
 
 static bool is_same(struct bytes a, struct bytes b)
 {
-    return a.n == b.n && strncasecmp((const char *)a.p, (const char *)b.p, a.n) == 0;
+    return a.n == b.n && (b.n == 0 || strncasecmp((const char *)a.p, (const char *)b.p, b.n) == 0);
 }
 
 bool ws_origin_allows(const struct io_ws_conf *conf, struct bytes origin, struct bytes host,

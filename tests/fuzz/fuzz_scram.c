@@ -53,7 +53,10 @@ static void check_verifier(struct bytes text)
     if (!scram_verifier_parse(&v, copy))
         return;
     scram_verifier_write(&v, again);
-    CHECK(scram_verifier_parse(&w, again) && memcmp(&v, &w, sizeof v) == 0);
+    CHECK(scram_verifier_parse(&w, again) && w.iterations == v.iterations);
+    CHECK(bytes_eq(bytes_of(w.salt, w.salt_n), bytes_of(v.salt, v.salt_n)));
+    CHECK(memcmp(w.stored_key, v.stored_key, SCRAM_KEY_N) == 0);
+    CHECK(memcmp(w.server_key, v.server_key, SCRAM_KEY_N) == 0);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)

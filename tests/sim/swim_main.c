@@ -260,13 +260,12 @@ int main(int argc, char **argv)
         false_deaths += r.false_deaths;
     }
     qsort(known, o.seeds, sizeof *known, by_size);
-    uint64_t most = known[o.seeds - 1];
+    const uint64_t p50 = known[o.seeds / 2], p99 = known[(o.seeds * 99 - 1) / 100], most = known[o.seeds - 1];
     printf("| nodes | loss | slow | runs | dead known to all: p50 | p99 | most | false deaths | datagrams/s "
            "| bytes/s |\n"
            "| %llu | %llu %% | %llu %% | %llu | %.1f s | %.1f s | %.1f s | %llu | %.1f | %.0f |\n",
            (unsigned long long)o.nodes, (unsigned long long)o.loss, (unsigned long long)o.slow,
-           (unsigned long long)o.seeds, (double)known[o.seeds / 2] / 1000,
-           (double)known[(o.seeds * 99 - 1) / 100] / 1000, (double)most / 1000,
+           (unsigned long long)o.seeds, (double)p50 / 1000, (double)p99 / 1000, (double)most / 1000,
            (unsigned long long)false_deaths, r.packets_s, r.bytes_s);
     free(known);
     return most > o.known_max_ms || false_deaths > o.false_max;

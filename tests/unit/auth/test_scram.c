@@ -378,7 +378,10 @@ static void inventions_have_the_kinds_that_occur(void **state)
         struct scram_verifier before = invented(name, &kinds), after = invented(name, &more);
         assert_int_equal(before.iterations, 5000);
         assert_int_equal(before.salt_n, 24);
-        bool is_same = memcmp(&before, &after, sizeof before) == 0;
+        char before_text[SCRAM_VERIFIER_TEXT_MAX + 1], after_text[SCRAM_VERIFIER_TEXT_MAX + 1];
+        scram_verifier_write(&before, before_text);
+        scram_verifier_write(&after, after_text);
+        bool is_same = strcmp(before_text, after_text) == 0;
         kept += is_same;
         fresh += after.iterations == 6000;
         assert_int_equal(is_same, after.iterations == 5000);

@@ -54,11 +54,13 @@ static inline struct route_item item_of(char text[2][24], uint32_t i)
 
 static inline uint32_t number_of(const struct route_item *item)
 {
-    uint32_t i;
-    char text[32] = {0};
+    static const char prefix[] = "some/filter/";
+    char text[32] = {0}, *end;
     assert_true(item->filter.n < sizeof text);
     memcpy(text, item->filter.p, item->filter.n);
-    assert_int_equal(sscanf(text, "some/filter/%u/+", &i), 1);
+    assert_memory_equal(text, prefix, sizeof prefix - 1);
+    const uint32_t i = (uint32_t)strtoul(text + sizeof prefix - 1, &end, 10);
+    assert_string_equal(end, "/+");
     assert_true(i < ROUTES && (item->group.n > 0) == (i % 7 == 0));
     return i;
 }

@@ -139,8 +139,7 @@ static inline uint32_t read_prop_number(const struct read_packet *r, uint8_t id)
 {
     const struct read_prop *prop = read_find(r, id);
 
-    if (!prop)
-        fail_msg("property %02x is missing", id);
+    assert_non_null(prop);
     return prop->number;
 }
 

@@ -33,6 +33,7 @@ static inline void failing_disk_set(const char *what)
 {
     const char *control = getenv("COVEY_TEST_DISK_FAULT");
     char temp[80];
+    assert_non_null(control);
     unlink(control);
     if (!what)
         return;
