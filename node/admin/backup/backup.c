@@ -244,7 +244,7 @@ static bool is_entries(struct bytes body)
 static void piece_take(struct backup *b, const struct piece_answer *a)
 {
     if (b->step != PIECE_READY && !is_entries(a->body)) {
-        fail(b, bytes_str("its answer is malformed"));
+        fail(b, bytes_str("the entries in its answer are malformed"));
         return;
     }
     if (b->step != PIECE_READY)
