@@ -128,6 +128,8 @@ class TestScenario(KubeCase):
 
         faults = self.fleet.verify()
         self.assertEqual(faults[:20], [], f"{len(faults)} faults")
+        self.assertLess(self.memory_max(), 256, "the chart requests no more, also when all devices return")
+        self.assert_no_restarts()
         devices = self.fleet.devices
         print(f"    all {len(devices)} sessions are present; {sum(len(d.acknowledged) for d in devices)} messages to single devices and "
               f"{len(self.fleet.broadcasts)} to all were acknowledged; none is lost or out of order, no QoS 2 message came twice", flush=True)
