@@ -155,6 +155,7 @@ covey_library(NAME node_admin SOURCES
   nodes/node_control.c
   nodes/rebalance.c
   peers.c
+  presence.c
   plugins/api_built_in.c
   plugins/api_plugins.c
   plugins/command_plugins.c

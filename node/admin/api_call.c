@@ -2,6 +2,7 @@
 #include "node/admin/api_call.h"
 
 #include "node/admin/api_parts.h"
+#include "node/admin/presence.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -63,6 +64,9 @@ static void call_end(struct api_call *c)
         list_del(&c->link);
     if (!c->status)
         api_fail(c, 500, "INTERNAL_ERROR", "There is no answer.");
+    if (c->route->scope == API_CLIENT && c->status == 404)
+        json_put(c->answer, "presence",
+                 json_integer(presence_confirm(c->env, api_param_bytes(c, 0), c->presence)));
     c->done(c, c->done_arg);
 }
 
@@ -92,6 +96,8 @@ void api_call_run(struct api_call *c, void (*done)(struct api_call *c, void *arg
 {
     c->done = done;
     c->done_arg = arg;
+    if (c->route->scope == API_CLIENT)
+        c->presence = presence_get(c->env, api_param_bytes(c, 0));
     c->route->run(c);
     if (!c->step) {
         call_end(c);

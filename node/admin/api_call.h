@@ -39,6 +39,7 @@ struct api_call {
     int status;
     json_t *answer;     /* NULL: none */
     uint32_t retry_s;   /* for Retry-After; 0: none */
+    unsigned presence;  /* of API_CLIENT: the bits of presence.h before run() */
     bool is_replicated; /* the call has changed data that all nodes share */
 
     bool (*step)(struct api_call *c); /* false: that was all */

@@ -2,6 +2,7 @@
 #include "node/admin/command.h"
 
 #include "cluster/io/join_token.h"
+#include "node/admin/presence.h"
 #include "node/admin/accounts.h"
 #include "node/admin/backup/backup.h"
 #include "node/admin/devices/device_import.h"
@@ -186,6 +187,15 @@ void call_not_found(struct call *c)
 {
     c->is_not_found = true;
     call_fail(c, "Not Found.");
+}
+
+void call_run_here(struct call *c)
+{
+    const bool has_client = c->command->flags & COMMAND_CLIENT;
+    c->presence = has_client ? presence_get(c->env, bytes_str(c->args[0])) : PRESENCE_CERTAIN;
+    c->command->run(c);
+    if (has_client && c->is_not_found)
+        c->presence = presence_confirm(c->env, bytes_str(c->args[0]), c->presence);
 }
 
 /* The command that the words name: one with their second word as its verb, else one without verb. Of two with
@@ -380,7 +390,7 @@ static void call_run(struct call *c)
         c->of_node = node_conf(c->env->conf.node)->name;
     if (!c->listing.place) /* else it goes on with what it was asked before */
         call_log(c, m);
-    m->run(c);
+    call_run_here(c);
     everywhere_follow(c);
 }
 

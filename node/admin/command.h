@@ -48,6 +48,7 @@ struct call {
     bool is_remote;      /* another node asks: what this one has is all that it wants */
     const char *of_node; /* see call_lists(); NULL: of all nodes */
     bool is_not_found;   /* see call_not_found() */
+    unsigned presence;   /* with is_not_found: the bits of presence.h */
     bool may_stall;      /* its reader may take any time, as the next program in a pipe does */
     struct text out;     /* taken and emptied by whoever sends it */
     /* Adds more to out; false: that was all. NULL: there is no more. */
@@ -93,6 +94,8 @@ void call_missing_put(struct call *c, const json_t *nodes);
 void call_row_put(struct call *c, json_t *row);
 /* For commands: what was asked for is not on this node. */
 void call_not_found(struct call *c);
+/* Runs the command of the call on this node. */
+void call_run_here(struct call *c);
 
 /* For commands that list what each shard has: on to the next one when this one is through. False: there is
  * none. */
@@ -121,6 +124,8 @@ enum command_flags {
     COMMAND_JSON = 64,       /* may end in the two words "--json --all-nodes", and then writes a row a line */
     COMMAND_NEEDS_ALL =
         128, /* with COMMAND_NODES or COMMAND_LISTS: fails if any node fails or does not answer */
+    COMMAND_CLIENT = 256, /* its first argument is a client id; it waits for a leader, see presence.h */
+    COMMAND_FINDS_CLIENT = COMMAND_FINDS | COMMAND_CLIENT,
     COMMAND_ROWS = COMMAND_NODES | COMMAND_JSON,
 };
 

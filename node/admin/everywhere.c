@@ -2,6 +2,8 @@
 #include "node/admin/everywhere.h"
 
 #include "node/admin/api_parts.h"
+#include "proto/base/clock.h"
+#include "node/admin/presence.h"
 #include "node/admin/fan.h"
 #include "proto/base/mem.h"
 
@@ -18,6 +20,9 @@ struct everywhere {
     json_t *place; /* in the listing of that node; NULL: its beginning */
     bool is_asked;
     bool is_found;
+    unsigned presence; /* of the nodes that have not found it */
+    uint64_t since_ms; /* monotonic */
+    bool is_paused;    /* before all nodes are asked again */
 };
 
 static void free_now(struct everywhere *e)
@@ -55,6 +60,7 @@ static void answer_take(struct everywhere *e, const json_t *answer)
             e->call->status = (int)json_int(answer, "status", 1);
         e->is_found = true;
     }
+    e->presence |= (unsigned)json_int(answer, "presence", PRESENCE_CERTAIN);
     if (is_found && place) {
         json_decref(e->place);
         e->place = json_incref((json_t *)(uintptr_t)place);
@@ -125,9 +131,34 @@ static bool is_over(const struct everywhere *e)
     return is_done || e->at == json_array_size(e->nodes);
 }
 
+static bool produce(struct call *c);
+
+/* The command has run on this node. The others are next. */
+static void round_begin(struct call *c, struct everywhere *e)
+{
+    e->here = c->produce;
+    e->at = 0;
+    e->is_paused = false;
+    e->presence = c->presence;
+    if (c->command->flags & COMMAND_FINDS) {
+        e->is_found = !c->is_not_found;
+        if (c->is_not_found) { /* "Not Found." is said when nobody has found it */
+            c->out.n = 0;
+            c->status = 0;
+            c->is_not_found = false;
+        }
+    }
+    c->produce = produce;
+}
+
 static bool produce(struct call *c)
 {
     struct everywhere *e = c->everywhere;
+    if (e->is_paused) {
+        c->produce = NULL;
+        call_run_here(c);
+        round_begin(c, e);
+    }
     if (e->here && e->here(c))
         return true;
     e->here = NULL;
@@ -137,6 +168,12 @@ static bool produce(struct call *c)
         c->wait_ms = ASK_AGAIN_MS;
     if (e->is_asked || !is_over(e))
         return true;
+    if (!e->is_found && !json_array_size(e->missing) &&
+        presence_is_unsettled(c->env, e->presence, e->since_ms)) {
+        e->is_paused = true;
+        c->wait_ms = PRESENCE_PAUSE_MS;
+        return true;
+    }
     if ((c->command->flags & COMMAND_FINDS) && !e->is_found)
         call_not_found(c);
     if ((c->command->flags & COMMAND_NEEDS_ALL) && json_array_size(e->missing))
@@ -160,13 +197,8 @@ void everywhere_follow(struct call *c)
         return;
     }
     struct everywhere *e = c->everywhere = mem_zalloc(sizeof *e);
-    *e = (struct everywhere){.call = c, .here = c->produce, .nodes = names, .missing = json_array()};
-    if (is_one) { /* "Not Found." is said when nobody has found it */
-        c->out.n = 0;
-        c->status = 0;
-        c->is_not_found = false;
-    }
-    c->produce = produce;
+    *e = (struct everywhere){.call = c, .nodes = names, .missing = json_array(), .since_ms = mono_ms()};
+    round_begin(c, e);
 }
 
 /* ---- serving -------------------------------------------------------------------------------------- */
@@ -213,6 +245,8 @@ json_t *everywhere_serve(struct admin_env *env, const json_t *request)
     json_put(o, "text", json_of_bytes(bytes_of(c.out.p, c.out.n)));
     json_put(o, "status", json_integer(c.status));
     json_put(o, "is_found", json_boolean(!c.is_not_found));
+    if (c.is_not_found)
+        json_put(o, "presence", json_integer(c.presence));
     if (is_more)
         json_put(o, "place", place_of(&c.listing));
     call_fini(&c);

@@ -9,6 +9,7 @@
  *     {"status": 200, "answer": {"text": ..., "status": 0, "is_found": true, "place": ..., absent at the
  * end}}
  *
+ * A node that has not found a client adds "presence" (presence.h).
  * With "of_node" beside "words", a listing has only the clients of that node (call_lists()).
  * A node of an older version may answer otherwise; it is named. */
 

@@ -2,6 +2,8 @@
 #include "node/admin/fan.h"
 
 #include "node/admin/api_parts.h"
+#include "proto/base/clock.h"
+#include "node/admin/presence.h"
 #include "node/admin/list/row_window.h"
 #include "node/admin/serve.h"
 #include "proto/base/mem.h"
@@ -15,6 +17,8 @@ struct fan {
     json_t *parts;
     json_t *missing;
     uint32_t waiting;
+    unsigned presence; /* API_CLIENT: of the nodes that have answered */
+    uint64_t since_ms; /* monotonic */
     /* API_PAGE. Which rows of a node are wanted depends on those of the nodes before it, so they are asked
      * one after the other; but all at once for the first page and for a sorted list, of which they skip
      * nothing. */
@@ -272,6 +276,10 @@ static void part_take(const struct part *p, int status, json_t *answer)
     struct fan *f = p->fan;
     if (status == 200 && is_unfiltered(p, answer))
         return;
+    if (f->head->route->scope == API_CLIENT) {
+        f->presence |= (unsigned)json_int(answer, "presence", PRESENCE_CERTAIN);
+        json_object_del(answer, "presence");
+    }
     if (!status) {
         json_push(f->missing, json_of_str(part_node(p)));
     } else if (f->at_once && status == 200) {
@@ -409,10 +417,46 @@ static void page_next(struct fan *f)
         page_end(f);
 }
 
+static void all_begin(struct fan *f);
+
+static bool pause_end(struct api_call *c)
+{
+    api_reply(c, 204, NULL);
+    return false;
+}
+
+static void pause_begin(struct api_call *c)
+{
+    c->step = pause_end;
+    c->step_pause_ms = PRESENCE_PAUSE_MS;
+}
+
+/* The pause is a call, so that the node ends it when it stops. */
+static const struct api_route pause_route = {.scope = API_HERE, .run = pause_begin};
+
+static void on_pause(struct api_call *c, void *arg)
+{
+    struct fan *f = arg;
+    if (c->status == 204) {
+        json_array_clear(f->parts);
+        f->presence = 0;
+        all_begin(f);
+    } else {
+        api_reply(f->head, c->status, json_incref(c->answer));
+        fan_end(f);
+    }
+    api_call_free(c);
+}
+
 static void all_end(struct fan *f)
 {
     size_t i;
     json_t *answer;
+    if (f->head->route->scope == API_CLIENT &&
+        presence_is_unsettled(f->head->env, f->presence, f->since_ms)) {
+        api_call_run(api_call_new(f->head->api, &pause_route), on_pause, f);
+        return;
+    }
     if (!f->at_once) {
         parts_merge(f);
         fan_end(f);
@@ -475,6 +519,7 @@ void fan_run(struct api_call *head, void (*done)(void *arg, const json_t *missin
     const char *one = node_wanted(head);
     struct fan *f = mem_zalloc(sizeof *f);
     *f = (struct fan){.head = head, .done = done, .arg = arg, .parts = json_array(), .missing = json_array()};
+    f->since_ms = mono_ms();
     if (one && !fan_node_state(head, one)) {
         api_fail(head, 404, "NOT_FOUND", "There is no node of this name.");
         fan_end(f);

@@ -130,7 +130,7 @@ class Topics(Case):
         alias.send(publish("old/b", b"1", props_=[(ALIAS, 1)]), publish("", b"2", props_=[(ALIAS, 1)]))
         sub.recv_publish("new/a", timeout=WAIT)
         self.assertEqual([sub.recv_publish("new/b", timeout=WAIT).payload for _ in range(2)], [b"1", b"2"])
-        out = node.cli("ctl", "subscriptions", "list").stdout
+        out = node.cli("ctl", "subscriptions", "show", sub.id).stdout
         self.assertIn(" -> topic:new/#", out)
 
     def test_subscribed_by_connecting(self):

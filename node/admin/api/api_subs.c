@@ -302,8 +302,8 @@ static const struct api_field topics_query[] = {
 };
 
 /* A call for one client, wherever it is. */
-#define OF_CLIENT(method_, path_, role_, run_)                                                    \
-    .method = method_, .path = "/clients/{clientid}/" path_, .scope = API_FINDING, .role = role_, \
+#define OF_CLIENT(method_, path_, role_, run_)                                                   \
+    .method = method_, .path = "/clients/{clientid}/" path_, .scope = API_CLIENT, .role = role_, \
     .run = run_, .tag = "Clients", .refusals = "404 CLIENTID_NOT_FOUND"
 
 const struct api_route api_routes_subs[] = {

@@ -19,6 +19,7 @@ enum api_scope {
     API_NODE,    /* the node that the path names by {node} */
     API_ALL,     /* every node; the parts are merged, of a page one node after the other */
     API_FINDING, /* every node; the best answer counts: a success over "not found" over what failed */
+    API_CLIENT, /* the same for the client that the path names first; it waits for a leader, see presence.h */
 };
 
 enum api_role {

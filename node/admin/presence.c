@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/presence.h"
+
+#include "node/admin/kit/ask.h"
+#include "node/core/partition/state.h"
+#include "node/core/partition/status.h"
+#include "node/core/session/session.h"
+#include "node/core/shard_i.h"
+#include "proto/base/clock.h"
+
+struct question {
+    struct bytes client_id;
+    unsigned bits;
+};
+
+static void on_question(struct shard *sh, void *arg)
+{
+    struct question *q = arg;
+    if (!sh->partitions)
+        return;
+    const struct session *s = session_find_any(sh, q->client_id);
+    q->bits = (sh->partitions->led[node_partition(sh->node, q->client_id)] ? PRESENCE_LEADER : 0U) |
+              (session_find_proxy(sh, q->client_id) ? PRESENCE_EDGE : 0U) |
+              (s && s->conn ? PRESENCE_ATTACHED : 0U);
+}
+
+unsigned presence_get(const struct admin_env *env, struct bytes client_id)
+{
+    struct question q = {client_id, PRESENCE_CERTAIN};
+    if (env->conf.replication)
+        shard_ask(env->conf.io, node_home(env->conf.node, client_id), on_question, &q);
+    return q.bits;
+}
+
+unsigned presence_confirm(const struct admin_env *env, struct bytes client_id, unsigned before)
+{
+    const unsigned after = presence_get(env, client_id);
+    return (before & after) | ((before | after) & PRESENCE_EDGE);
+}
+
+bool presence_is_unsettled(const struct admin_env *env, unsigned all, uint64_t since_ms)
+{
+    const struct replication_ops *ops = env->conf.replication;
+    struct replication_status status;
+    if (!ops || all & PRESENCE_ATTACHED || all == PRESENCE_LEADER ||
+        mono_ms() - since_ms >= PRESENCE_WAIT_MS_MAX)
+        return false;
+    ops->status(ops->ctx, &status);
+    return status.state <= REPLICATION_UNAVAILABLE; /* in the other states, no leader is about to come */
+}
