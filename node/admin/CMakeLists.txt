@@ -31,6 +31,7 @@ covey_library(NAME node_admin SOURCES
   api/download.c
   api/message.c
   api/subject.c
+  api/fan_parts.c
   api_call.c
   audit.c
   backlog/api_backlog.c

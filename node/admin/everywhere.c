@@ -2,9 +2,9 @@
 #include "node/admin/everywhere.h"
 
 #include "node/admin/api_parts.h"
-#include "proto/base/clock.h"
-#include "node/admin/presence.h"
 #include "node/admin/fan.h"
+#include "node/admin/presence.h"
+#include "proto/base/clock.h"
 #include "proto/base/mem.h"
 
 #include <stdlib.h>

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/fan.h"
 
+#include "node/admin/api/fan_parts.h"
 #include "node/admin/api_parts.h"
-#include "proto/base/clock.h"
-#include "node/admin/presence.h"
 #include "node/admin/list/row_window.h"
+#include "node/admin/presence.h"
 #include "node/admin/serve.h"
+#include "proto/base/clock.h"
 #include "proto/base/mem.h"
 
 #include <stdlib.h>
@@ -66,49 +67,6 @@ json_t *fan_rows(const struct api_call *head)
     return all;
 }
 
-/* A success over what was not found, that over a failure. */
-static int worth(int64_t status)
-{
-    return status < 300 ? 3 : status == 404 ? 1 : 2;
-}
-
-/* What is not found may be at a node that did not answer. */
-static json_t *answer_with_missing(const json_t *answer, const json_t *missing)
-{
-    json_t *o = json_copy((json_t *)(uintptr_t)answer);
-    json_put(o, "missing", json_incref((json_t *)(uintptr_t)missing));
-    return o;
-}
-
-static void parts_choose(struct api_call *head, const json_t *parts, const json_t *missing)
-{
-    const json_t *best = NULL;
-    size_t i;
-    json_t *part;
-    json_array_foreach ((json_t *)(uintptr_t)parts, i, part) {
-        if (!best || worth(json_int(part, "status", 500)) > worth(json_int(best, "status", 500)))
-            best = part;
-    }
-    int status = (int)json_int(best, "status", 500);
-    json_t *answer = json_object_get(best, "answer");
-    if (json_is_null(answer))
-        api_reply(head, status, NULL);
-    else if (status == 404 && json_array_size(missing) && json_is_object(answer))
-        api_reply(head, status, answer_with_missing(answer, missing));
-    else
-        api_reply(head, status, json_incref(answer));
-}
-
-static bool has_success(const json_t *parts)
-{
-    size_t i;
-    json_t *part;
-    json_array_foreach ((json_t *)(uintptr_t)parts, i, part)
-        if (json_int(part, "status", 500) < 300)
-            return true;
-    return false;
-}
-
 /* Nobody has answered; of one node that was meant it is said why. */
 static void unanswered(const struct fan *f)
 {
@@ -126,7 +84,7 @@ static void parts_merge(struct fan *f)
     head->parts = f->parts;
     if (json_array_size(f->parts) == 0)
         unanswered(f);
-    else if (head->route->scope != API_ALL || !has_success(f->parts))
+    else if (head->route->scope != API_ALL || !parts_have_success(f->parts))
         parts_choose(head, f->parts, f->missing);
     else if (head->route->merge)
         head->route->merge(head);
