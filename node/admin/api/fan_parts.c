@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/api/fan_parts.h"
 
-/* A success over what was not found, that over a failure. */
+/* The rank of a status among the answers: a success is best, then a failure, then "not found". */
 static int worth(int64_t status)
 {
     return status < 300 ? 3 : status == 404 ? 1 : 2;
 }
 
-/* What is not found may be at a node that did not answer. */
+/* A 404 names the nodes that did not answer, because one of them may have the object. */
 static json_t *answer_with_missing(const json_t *answer, const json_t *missing)
 {
     json_t *o = json_copy((json_t *)(uintptr_t)answer);

@@ -2,7 +2,7 @@
 #ifndef COVEY_ADMIN_HEAP_H
 #define COVEY_ADMIN_HEAP_H
 
-/* What the memory allocator knows of this process. */
+/* The size of this process's heap, as the memory allocator reports it. */
 
 #include <stdint.h>
 
