@@ -26,18 +26,23 @@ class LargeCase(BackupCase):
         self.assertTrue([client.recv_publish(timeout=120).payload for _ in payloads] == list(payloads), client_id)
         client.disconnect()
 
+    def expect_retained(self, node: Node, payload: bytes) -> None:
+        client = self.connected(node, timeout=120)
+        client.subscribe("big")
+        self.assertTrue(client.recv_publish(timeout=120).payload == payload)
+
     def leaderships(self, nodes: Cluster) -> int:
         return sum(int(node.log().count("raft lead ")) for node in nodes)
 
 
 class AboveAnEntry(LargeCase):
     def test_it_outlives_a_failover_and_a_backup(self) -> None:
-        """With QoS 2 it is in the outbox too, and with RETAIN in a row of its own."""
+        """With QoS 2 it is in the outbox too."""
         nodes, payload = self.replicated(LARGE), payload_of(series_size(17_000_000, 200_000_000))
         self.await_spread(nodes)
         self.away(nodes[1], "reader", "big")
         writer = self.connected(nodes[0], "writer", clean=False, version=wire.V311, timeout=120)
-        writer.publish("big", payload, qos=2, retain=True)
+        writer.publish("big", payload, qos=2)
         writer.publish("big", b"next", qos=2)
         nodes[0].kill()
         nodes.await_state("degraded")
@@ -46,6 +51,18 @@ class AboveAnEntry(LargeCase):
             self.ok(node, "ctl", "backup", path)
         self.expect(nodes[2], "reader", payload, b"next")
         self.expect(self.restored(LARGE).start(), "reader", payload, b"next")
+
+    def test_it_stays_retained_over_a_failover_and_a_backup(self) -> None:
+        settings, payload = {**LARGE, "retainer.max_payload_size": "32MB"}, payload_of(17_000_000)
+        nodes = self.replicated(settings)
+        self.await_spread(nodes)
+        self.connected(nodes[0], "writer", clean=False, version=wire.V311, timeout=120).publish("big", payload, qos=2, retain=True)
+        nodes[0].kill()
+        nodes.await_state("degraded")
+        self.expect_retained(nodes[2], payload)
+        nodes.start([0])
+        self.ok(nodes[1], "ctl", "backup", self.path)
+        self.expect_retained(self.restored(settings).start(), payload)
 
     def test_what_release_0_1_0_has_queued_is_there_after_the_upgrade(self) -> None:
         nodes: Cluster = self.cluster(3, {"mqtt.max_packet_size": "32MB"}, start=False)
