@@ -34,7 +34,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(HERE)
 LOGS = os.path.join(ROOT, "build", "test-logs")
 SECONDS_MAX = 2400      # for one part
-LONG_SECONDS_MAX = 7200     # for the long series of all C tests
+LONG_SECONDS_MAX = 7200     # for the long series of all C tests, and for clang-tidy on every file
 SHOWN_LINES_MAX = 200   # of a failing part's log
 LISTED_MAX = 20         # failed tests of one part, at the end
 CTEST_PASSED = re.compile(r" +Start +\d+: | *\d+/\d+ Test +#\d+: .* Passed ")    # lines that would hide a failure
@@ -274,7 +274,7 @@ class Runner:
         job = Job(name, self.prefix)
         command = [script_path(name), *extra] + (["-k", self.args.k] if self.args.k else []) + self.args.rest
         prefix = sanitizer_prefix() if preset in ("asan", "tsan", "fuzz") else []
-        code = job.run(prefix + command, environment(binary))
+        code = job.run(prefix + command, environment(binary), LONG_SECONDS_MAX if name == "all-lint" else SECONDS_MAX)
         counts = last_line_counts(job.log)
         if self.args.k and counts and not (counts.passed or counts.failed or counts.skipped):
             return      # no test of this part has the word in its name

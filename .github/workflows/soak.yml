@@ -36,7 +36,7 @@ jobs:
   long:
     name: tests/run long
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 300
     steps:
       - uses: actions/checkout@v4
         with:
