@@ -30,20 +30,21 @@ json_t *buckets_want(struct bucket_fetch *f)
     return want;
 }
 
-void buckets_take(struct bucket_fetch *f, const struct table *table, const json_t *part)
+bool buckets_take(struct bucket_fetch *f, const struct table *table, const json_t *part)
 {
     const struct bytes theirs = json_bytes(part, "buckets");
     const int64_t n = json_int(part, "records", 0), ours = table_count(table);
     const uint64_t in_each = (uint64_t)(n > ours ? n : ours) / TABLE_BUCKETS + 1;
     char hex[HEX_N + 1];
     if (theirs.n != TABLE_BUCKETS * HEX_N)
-        return;
+        return false;
     *f = (struct bucket_fetch){.step = in_each < STEP_RECORDS ? (uint32_t)(STEP_RECORDS / in_each) : 1};
     for (uint32_t i = 0; i < TABLE_BUCKETS; i++) {
         hex_write(hex, table, i);
         if (memcmp(hex, theirs.p + (size_t)i * HEX_N, HEX_N) != 0)
             f->todo[f->n++] = (uint16_t)i;
     }
+    return !buckets_are_open(f);
 }
 
 void buckets_describe(const struct table *table, json_t *part)

@@ -167,13 +167,14 @@ static void answer_take(struct tables_peer *p, const json_t *answer)
     tables_each (table, t)
         if (table->crosses_clusters ? has_crossed : p->is_of_home)
             items_return(p, table, table_part(table, answer));
+    bool is_level = false;
     if (p->is_of_home) {
-        buckets_take(&p->fetch, t->bulk, table_part(t->bulk, answer));
+        is_level = buckets_take(&p->fetch, t->bulk, table_part(t->bulk, answer));
     } else { /* one of the two joins the other soon, and then there is more to compare */
         p->fetch.n = p->fetch.at = 0;
         p->compare_ms = t->view.now_ms + PEER_PAUSE_MS;
     }
-    startup_on_answer(p, answer, rank);
+    startup_on_answer(p, answer, rank, is_level);
 }
 
 static void request_end(struct tables_peer *p)

@@ -48,25 +48,35 @@ void startup_fill_begin(struct tables *t)
         newcomer_begin(t);
 }
 
-void startup_on_answer(struct tables_peer *p, const json_t *answer, enum identity_rank rank)
+/* A peer that has ceased to be a newcomer may have got records since they were compared. An answer with the
+ * items of some buckets says nothing of the others, so another comparison follows at once. */
+static void fetch_restart(struct tables_peer *p, bool has_items)
+{
+    p->is_fetched = false;
+    p->fetch_until_ms = 0;
+    if (has_items) {
+        p->fetch.n = p->fetch.at = 0;
+        p->compare_ms = 0;
+    }
+}
+
+void startup_on_answer(struct tables_peer *p, const json_t *answer, enum identity_rank rank, bool is_level)
 {
     struct tables *t = p->tables;
     const uint64_t now_ms = t->view.now_ms;
     const json_t *part = table_part(t->bulk, answer);
     const bool is_newcomer = json_bool(answer, "newcomer", false);
-    if (part && p->is_newcomer && !is_newcomer) { /* the peer may have got records since the last fetch */
-        p->is_fetched = false;
-        p->fetch_until_ms = 0;
-    }
+    const bool has_items = json_object_get(part, "items") != NULL;
+    if (part && p->is_newcomer && !is_newcomer)
+        fetch_restart(p, has_items);
     p->is_newcomer = is_newcomer || (p->is_newcomer && !part);
     if (p->is_newcomer)
         p->compare_ms = now_ms + PEER_PAUSE_MS;
     if (p->is_fetched || (!part && p->fetch_until_ms))
         return;
-    const bool has_items = json_object_get(part, "items") != NULL;
     const bool is_ahead = has_items
                               ? rank != IDENTITY_SAME || !p->fetch_until_ms || buckets_are_open(&p->fetch)
-                              : json_int(part, "records", 0) > 0 && rank != IDENTITY_OURS;
+                              : json_int(part, "records", 0) > 0 && rank != IDENTITY_OURS && !is_level;
     p->is_fetched = !is_ahead;
     if (is_ahead && (has_items || !p->fetch_until_ms))
         p->fetch_until_ms = now_ms + TABLES_HEAR_MS;

@@ -120,7 +120,8 @@ void exchange_send(struct tables *t);
 /* buckets.c */
 bool buckets_are_open(const struct bucket_fetch *f);
 json_t *buckets_want(struct bucket_fetch *f);
-void buckets_take(struct bucket_fetch *f, const struct table *table, const json_t *part);
+/* Notes the buckets that differ. Returns true if the part describes the peer's buckets, and none differs. */
+bool buckets_take(struct bucket_fetch *f, const struct table *table, const json_t *part);
 void buckets_describe(const struct table *table, json_t *part);
 json_t *buckets_items(const struct table *table, const json_t *want);
 
@@ -140,7 +141,8 @@ bool identity_meet(struct tables *t, const json_t *message);
 /* startup.c */
 void startup_init(struct tables *t);
 void startup_fill_begin(struct tables *t);
-void startup_on_answer(struct tables_peer *p, const json_t *answer, enum identity_rank rank);
+/* is_level: the answer describes the peer's records, and this node has them all by now. */
+void startup_on_answer(struct tables_peer *p, const json_t *answer, enum identity_rank rank, bool is_level);
 void startup_poll(struct tables *t);
 
 #endif

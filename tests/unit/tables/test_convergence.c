@@ -185,12 +185,98 @@ static void tables_converge_and_no_revocation_is_undone(void **state)
     }
 }
 
+static bool has_calls(void)
+{
+    for (int at = 0; at < WORLD_NODES * WORLD_NODES; at++)
+        if (world.nodes[at / WORLD_NODES].calls[at % WORLD_NODES].peer)
+            return true;
+    return false;
+}
+
+/* Delivers calls in random order until none is left. No time passes. */
+static void calls_drain(void)
+{
+    for (int step = 0; has_calls(); step++) {
+        if (step == 100 * STEPS)
+            fail_msg("seed %u: the nodes never stop asking each other", seed);
+        world_deliver(below(WORLD_NODES), below(WORLD_NODES));
+    }
+}
+
+static void current_check(void)
+{
+    for (int i = 0; i < WORLD_NODES; i++)
+        if (!world.nodes[i].is_current)
+            fail_msg("seed %u: node %d waits for records, and none are coming", seed, i);
+}
+
+static void new_cluster_start(void)
+{
+    rng = seed;
+    world_begin();
+    world.needs_records = true;
+    for (int i = 0; i < WORLD_NODES; i++)
+        world_node_start(i, 1, world.now_ms);
+}
+
+static void links_raise(void)
+{
+    for (int i = 0; i < WORLD_NODES; i++)
+        for (int k = 0; k < i; k++)
+            world_link_set(i, k, true);
+}
+
+/* Each peer describes the same records, and the node has fetched them from the one that answered first. */
+static void a_node_that_has_fetched_all_records_serves_at_once(void **state)
+{
+    (void)state;
+    for (seed = 1; seed <= series_size(10, 200); seed++) {
+        new_cluster_start();
+        for (int i = 1; i < WORLD_NODES; i++)
+            for (int k = 1; k < i; k++)
+                world_link_set(i, k, true);
+        for (int name = 0; name < NAMES; name++)
+            change(1, BULK, name, DEED_MAKE);
+        calls_drain();
+        for (int k = 1; k < WORLD_NODES; k++)
+            world_link_set(0, k, true);
+        calls_drain();
+        assert_int_equal(world_count(&world.nodes[0].tables[BULK]), NAMES);
+        current_check();
+        world_end();
+    }
+}
+
+/* The first records are made while the nodes of a new cluster still ask each other. */
+static void the_first_records_keep_no_node_waiting(void **state)
+{
+    (void)state;
+    for (seed = 1; seed <= series_size(50, 1000); seed++) {
+        new_cluster_start();
+        links_raise();
+        for (int step = 0, name = 0; step < STEPS; step++) {
+            const int what = below(60), i = below(WORLD_NODES);
+            if (what == 0 && name < NAMES)
+                change(i, BULK, name++, DEED_MAKE);
+            else if (what == 1)
+                time_pass(300);
+            else
+                world_deliver(i, below(WORLD_NODES));
+        }
+        calls_drain();
+        current_check();
+        world_end();
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(nodes_without_records_never_win),
         cmocka_unit_test(nodes_that_shared_records_without_an_id_stay_one_cluster),
         cmocka_unit_test(tables_converge_and_no_revocation_is_undone),
+        cmocka_unit_test(a_node_that_has_fetched_all_records_serves_at_once),
+        cmocka_unit_test(the_first_records_keep_no_node_waiting),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

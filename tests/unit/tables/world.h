@@ -43,6 +43,7 @@ static struct world {
     struct world_node nodes[WORLD_NODES];
     uint64_t links[WORLD_NODES][WORLD_NODES]; /* since when; 0: down */
     bool is_relinking;
+    bool needs_records; /* the nodes check clients against the shared records */
     uint64_t now_ms, stamp;
 } world;
 
@@ -153,6 +154,12 @@ static inline bool world_save(void *ctx)
     return true;
 }
 
+static inline bool world_needs_records(void *ctx)
+{
+    (void)ctx;
+    return world.needs_records;
+}
+
 static inline bool world_no(void *ctx)
 {
     (void)ctx;
@@ -177,8 +184,8 @@ static inline struct tables *world_see(int i)
 /* first_user: the stamp of the node's first user; 0: the node has no HTTP. */
 static inline void world_node_start(int i, uint64_t first_user, uint64_t started_ms)
 {
-    static const struct tables_ops ops = {world_send, world_on_event, world_origin, world_identity_store,
-                                          world_save, world_no,       world_no,     world_on_met};
+    static const struct tables_ops ops = {world_send, world_on_event,      world_origin, world_identity_store,
+                                          world_save, world_needs_records, world_no,     world_on_met};
     struct world_node *n = &world.nodes[i];
     struct tables_conf conf = {.tables_n = WORLD_TABLES, .ops = &ops, .ctx = n, .identity.nodes = 1};
     n->started_ms = started_ms;
