@@ -66,7 +66,7 @@ MORE_SCRIPTS = {
     "sizes": ("release", ["--long"], "the end-to-end tests that have a full size, with that size"),
     "all-mutants": ("sim", [], "all deliberate bugs"),
     "pictures": ("release", ["--long"], "the dashboard in a browser, with a picture of every page"),
-    "all-lint": ("asan", ["--all"], "lint, also on the files that have not changed"),
+    "all-lint": ("asan", ["--all"], "lint on all files, with the full analysis of clang-tidy"),
     "fuzzing": ("fuzz", [], "every fuzz target under libFuzzer, for half a minute"),
     "chaos-series": ("release", ["--long"], "chaos runs with all faults, with five nodes, and with faults of a minute"),
     "models": ("release", ["--long"], "the models with all their variants"),

@@ -24,6 +24,10 @@ WRONG = os.path.join(ROOT, "tests", "lint", "known.txt")
 ASSERTS = os.path.join(ROOT, "tests", "lint", "asserts.h")
 KNOWN = os.path.join(ROOT, "build", "lint")
 GCC_OPTIONS_IGNORED = "--extra-arg=-Qunused-arguments"     # the commands of the build are those of gcc
+# The static analyzer takes nearly all of the time, in proportion to the nodes that it may explore in one function.
+# Its default is 225,000, and this is the number of its shallow mode.
+SHORT_ANALYSIS = [f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=75000")]
+HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}  # the analyzer's graph is large, and read at random
 
 
 def read_wrong():
@@ -52,14 +56,16 @@ def digest(entry):
     return hashlib.sha256(text).hexdigest()
 
 
-def lint(entry):
-    mark = os.path.join(KNOWN, digest(entry))
-    if os.path.exists(mark):
+def lint(entry, is_short):
+    full_mark = os.path.join(KNOWN, digest(entry))
+    mark = full_mark + ".short" if is_short else full_mark
+    if os.path.exists(full_mark) or os.path.exists(mark):
         return ""
     is_unit_test = re.match(r"tests/(unit|io)/(.*/)?test_", os.path.relpath(entry["file"], ROOT))
     more = ["--extra-arg=-include" + ASSERTS] if is_unit_test else []
+    more += SHORT_ANALYSIS if is_short else []
     result = subprocess.run(["clang-tidy", "-p", KNOWN, "--quiet", GCC_OPTIONS_IGNORED, *more, entry["file"]],
-                            capture_output=True, text=True, check=False)
+                            capture_output=True, text=True, check=False, env={**os.environ, **HUGE_PAGES})
     found = findings(result.stdout)
     if result.returncode == 0 or (found and found <= read_wrong()):
         open(mark, "w").close()
@@ -71,6 +77,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("-k", metavar="NAME", default="", help="only files whose path contains NAME")
     parser.add_argument("--files-from", metavar="FILE", help="only those named in FILE, a line each; -: standard input")
+    parser.add_argument("--short", action="store_true", help="the static analyzer explores a third as much of each function")
     args = parser.parse_args()
     only = None
     if args.files_from:
@@ -87,7 +94,7 @@ def main():
                and (only is None or os.path.relpath(path, ROOT) in only)]
     passed = failed = 0
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count() or 1) as pool:
-        for entry, problems in zip(entries, pool.map(lint, entries)):
+        for entry, problems in zip(entries, pool.map(lambda entry: lint(entry, args.short), entries)):
             passed, failed = (passed, failed + 1) if problems else (passed + 1, failed)
             if problems:
                 print(f"FAIL {os.path.relpath(entry['file'], ROOT)}\n{problems}", flush=True)
