@@ -160,6 +160,15 @@ static struct session *take_over(struct session *s, struct bytes id)
     return session_find_in(sh, partition, id);
 }
 
+/* QoS 2 ids of earlier connections do not count against the Receive Maximum of this one. The store has to say
+ * so too, because the connection outlives a change of its partition's leader. */
+static void received_ids_age(struct session *s)
+{
+    if (pidset_fresh(s->rx2) && session_is_persistent(s))
+        persist_touch(s);
+    pidset_age(s->rx2);
+}
+
 /* The session that the CONNECT asks for: s, taken over if need be, or a new one [MQTT-3.1.2-4, -5,
  * -6]. */
 static struct session *session_get(struct conn *c, const struct connect *k, struct bytes id,
@@ -187,7 +196,7 @@ static struct session *session_get(struct conn *c, const struct connect *k, stru
         /* What the client has discarded may still be in the store, and come back. */
         c->out_held |= is_new && sh->persist.has_failed && connect_expiry_s(c->settings, k) > 0;
         COUNT(sh, SESSION_RESUMED);
-        pidset_age(s->rx2);
+        received_ids_age(s);
         return s;
     }
     /* After a failed commit an earlier one of this id may still be in the store. */

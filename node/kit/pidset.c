@@ -110,7 +110,7 @@ void pidset_write(const struct pidset *s, uint8_t *ids, uint8_t *tags)
         if (!s->v[i].id)
             continue;
         ids = be16_put(ids, s->v[i].id);
-        tags = be32_put(tags, s->v[i].tag);
+        tags = be32_put(tags, s->v[i].tag | (s->v[i].is_old ? PIDSET_TAG_MAX + 1u : 0));
     }
 }
 
@@ -119,8 +119,13 @@ struct pidset *pidset_read(struct bytes ids, struct bytes tags, uint32_t now_s)
     struct pidset *s = ids.n ? pidset_new() : NULL;
     for (size_t i = 0; i < ids.n / 2; i++) {
         const uint16_t id = be16_get(ids.p + 2 * i);
-        if (id && pidset_add(s, id, now_s) && i < tags.n / 4)
-            s->v[place_of(s, id)].tag = be32_get(tags.p + 4 * i);
+        if (!id || !pidset_add(s, id, now_s) || i >= tags.n / 4)
+            continue;
+        struct pidset_item *item = &s->v[place_of(s, id)];
+        const uint32_t written = be32_get(tags.p + 4 * i);
+        item->tag = written & PIDSET_TAG_MAX;
+        item->is_old = written > PIDSET_TAG_MAX;
+        s->old_n += item->is_old;
     }
     return s;
 }

@@ -8,6 +8,8 @@
 
 #include "proto/base/bytes.h"
 
+enum { PIDSET_TAG_MAX = INT32_MAX };
+
 struct pidset {
     uint32_t n;
     uint32_t old_n;
@@ -16,7 +18,7 @@ struct pidset {
         uint16_t id; /* 0: free */
         bool is_old;
         uint32_t since_s;
-        uint32_t tag; /* the user's; 0 at first */
+        uint32_t tag; /* the user's, up to PIDSET_TAG_MAX; 0 at first */
     } * v;
 };
 
@@ -37,7 +39,8 @@ static inline uint32_t pidset_fresh(const struct pidset *s)
 }
 /* The tag of an id, valid until the set changes; NULL: the id is not in it. s may be NULL. */
 uint32_t *pidset_tag(struct pidset *s, uint16_t id);
-/* Writes the ids as be16, and their tags in the same order as be32. s may be NULL. */
+/* Writes the ids as be16, and their tags in the same order as be32, with the highest bit set for an old id.
+ * s may be NULL. */
 void pidset_write(const struct pidset *s, uint8_t *ids, uint8_t *tags);
 /* Returns a set of what pidset_write() wrote, or NULL without ids. Tags that are missing are 0. */
 struct pidset *pidset_read(struct bytes ids, struct bytes tags, uint32_t now_s);

@@ -98,6 +98,20 @@ class TestLosses(TrafficCase):
             nodes.start([lost])
             nodes.await_state("safe")
 
+    def test_a_new_leader_counts_only_the_qos_2_ids_of_the_present_connection(self) -> None:
+        nodes = self.replicated({"mqtt.receive_maximum": 5})
+        for lost, name in enumerate(in_one_partition(3)):       # one of the nodes is the leader
+            client = self.connected(nodes[lost - 1], name, [(wire.SESSION_EXPIRY, 600)])
+            for pid in range(1, 6):
+                client.send(wire.publish("t", b"x", 2, pid)).expect_ack(wire.PUBREC, pid)
+            client.close()
+            client = self.connected(nodes[lost - 1], name, [(wire.SESSION_EXPIRY, 600)], clean=False)
+            nodes[lost].kill()
+            for pid in range(11, 16):
+                client.send(wire.publish("t", b"x", 2, pid)).expect_ack(wire.PUBREC, pid)
+            client.send(wire.publish("t", b"x", 2, 16)).expect_disconnect(0x93)
+            nodes.start([lost])
+
     def test_a_rolling_restart_closes_only_the_clients_of_the_node_that_stops(self) -> None:
         nodes = self.replicated()
         publishers, subscribers = self.devices(nodes)

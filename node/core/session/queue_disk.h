@@ -12,7 +12,7 @@
  *     STORE_STATE  key    be64 session
  *                  value  u8 version | be64 low | be64 reserved | be64 queued | be64 queued_bytes |
  *                         be32 n, n x u8 slot states from low on |
- *                         be32 n, n x be16 received QoS 2 ids, n x be32 their tags (optional) */
+ *                         be32 n, n x be16 received QoS 2 ids, n x be32 their tags (pidset.h; optional) */
 
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"

@@ -19,7 +19,7 @@ enum { RECEIVED_ID_RESTORED = 1, RECEIVED_ID_HAS_DIGEST = 2 };
 static inline uint32_t received_id_tag(const struct message_in *m)
 {
     const uint64_t hash = hash_bytes(m->payload.p, m->payload.n, hash_bytes(m->topic.p, m->topic.n, 0));
-    return (uint32_t)hash << 2 | RECEIVED_ID_HAS_DIGEST;
+    return ((uint32_t)hash << 2 | RECEIVED_ID_HAS_DIGEST) & PIDSET_TAG_MAX;
 }
 
 /* Deletes the packet's id if it is restored, and belongs to another message. Returns the tag of the packet's

@@ -130,28 +130,34 @@ static void tunnel_pubrec(void)
 }
 
 /* The Hello of a client of partition 0, with MQTT 3.1.1 and a persistent session; from malloc(). */
-static struct bytes hello_of(uint64_t id)
+static struct bytes hello_of(uint64_t client, uint64_t connection)
 {
     uint8_t body[] = "\0\4MQTT\4\0\0\0\0\2?a";
     const struct bytes whole = bytes_of(body, sizeof body - 1);
-    body[12] = (uint8_t)('0' + id);
+    body[12] = (uint8_t)('0' + client);
     while (node_partition(t.b->node, bytes_of(body + 12, 2)) != 0)
         body[13]++;
     struct connect k;
     struct fault fault;
     assert_true(decode_connect(body, whole.n, &k, &fault));
     return hello_new(&(struct conn){.shard = t.b->sh, .settings = &t.b->settings}, &k, whole,
-                     &(struct hello_decided){.connection = id});
+                     &(struct hello_decided){.connection = connection});
 }
 
-static void tunnel_open(uint64_t id)
+/* last: the connection that the client's session had before; 0: none. */
+static void tunnel_open_for(uint64_t client, uint64_t id, uint64_t last)
 {
-    const struct bytes hello = hello_of(id);
-    PEER_SEND(open, id, .to = lead, .hello = hello);
+    const struct bytes hello = hello_of(client, id);
+    PEER_SEND(open, id, .to = lead, .hello = hello, .last_connection = last);
     free((void *)(uintptr_t)hello.p);
     assert_false(packet_was_sent(PACKET_CONNACK));
     commit();
     assert_true(packet_was_sent(PACKET_CONNACK));
+}
+
+static void tunnel_open(uint64_t id)
+{
+    tunnel_open_for(id, id, 0);
 }
 
 static int setup(void **state)

@@ -251,6 +251,34 @@ static void a_stored_queue_counts_only_its_stored_messages(void **state)
 }
 
 /* Release 0.2.0 has stored such counts. */
+/* How many of the session's QoS 2 ids a new leader would count against the Receive Maximum. */
+static uint32_t stored_ids_fresh(void)
+{
+    struct store_walk states = {.table = STORE_STATE};
+    struct queue_state stored;
+    commit();
+    assert_int_equal(store_look_begin(&states.reader, t.rows), OK);
+    assert_true(store_walk_next(&states) && queue_state_read(&stored, states.value));
+    struct pidset *ids = pidset_read(stored.ids, stored.tags, 0);
+    store_look_end(states.reader);
+    assert_true(pidset_has(ids, 1));
+    const uint32_t fresh = pidset_fresh(ids);
+    pidset_free(ids);
+    return fresh;
+}
+
+static void a_new_leader_counts_no_id_of_an_earlier_connection(void **state)
+{
+    (void)state;
+    peer_lead();
+    tunnel_publish('u', 2);
+    assert_int_equal(stored_ids_fresh(), 1);
+    PEER_SEND(end, TUNNEL, .conn_end = CONN_END_LOST);
+    commit();
+    tunnel_open_for(TUNNEL, TUNNEL + 1, TUNNEL);
+    assert_int_equal(stored_ids_fresh(), 0);
+}
+
 static void a_count_of_messages_that_are_not_there_ends(void **state)
 {
     (void)state;
@@ -323,7 +351,7 @@ static void a_malformed_message_resets_its_stream(void **state)
 /* Whether the leader goes on with the client's connection in a new tunnel. */
 static bool is_reopened(const struct leadership *to, uint64_t tunnel)
 {
-    const struct bytes hello = hello_of(TUNNEL);
+    const struct bytes hello = hello_of(TUNNEL, TUNNEL);
     PEER_SEND(reopen, tunnel, .to = *to, .hello = hello);
     free((void *)(uintptr_t)hello.p);
     return sent_take(MESSAGE_PACKETS, 0).id == tunnel;
@@ -342,7 +370,7 @@ static void a_request_for_another_leadership_is_refused(void **state)
 static void a_late_request_ends_no_newer_connection(void **state)
 {
     (void)state;
-    const struct bytes hello = hello_of(TUNNEL);
+    const struct bytes hello = hello_of(TUNNEL, TUNNEL);
     PEER_SEND(open, 21, .to = lead, .hello = hello);
     free((void *)(uintptr_t)hello.p);
     commit();
@@ -447,6 +475,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_mark_is_stored_only_with_all_messages_below_it, setup, teardown),
         cmocka_unit_test_setup_teardown(a_malformed_message_resets_its_stream, setup, teardown),
         cmocka_unit_test_setup_teardown(a_stored_queue_counts_only_its_stored_messages, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_new_leader_counts_no_id_of_an_earlier_connection, setup, teardown),
         cmocka_unit_test_setup_teardown(decisions_about_streams_are_counted, setup, teardown),
         cmocka_unit_test_setup_teardown(a_count_of_messages_that_are_not_there_ends, setup, teardown),
         cmocka_unit_test_setup_teardown(a_deposed_source_opens_no_stream, setup, teardown),

@@ -109,6 +109,27 @@ static void what_came_by_this_connection(void **state)
     pidset_free(s);
 }
 
+static void age_and_tag_are_read_as_written(void **state)
+{
+    uint8_t ids[2 * 2], tags[2 * 4];
+    (void)state;
+    struct pidset *s = pidset_new();
+    pidset_add(s, 7, 1);
+    pidset_age(s);
+    pidset_add(s, 8, 1);
+    *pidset_tag(s, 7) = 5;
+    *pidset_tag(s, 8) = PIDSET_TAG_MAX;
+    pidset_write(s, ids, tags);
+    pidset_free(s);
+    s = pidset_read(bytes_of(ids, sizeof ids), bytes_of(tags, sizeof tags), 1);
+    assert_int_equal(*pidset_tag(s, 7), 5);
+    assert_int_equal(*pidset_tag(s, 8), PIDSET_TAG_MAX);
+    assert_int_equal(pidset_fresh(s), 1);
+    pidset_del(s, 8);
+    assert_int_equal(pidset_fresh(s), 0);
+    pidset_free(s);
+}
+
 static void none_is_empty(void **state)
 {
     (void)state;
@@ -123,6 +144,7 @@ int main(void)
         cmocka_unit_test(holds_as_an_array_does),
         cmocka_unit_test(holds_every_id),
         cmocka_unit_test(what_came_by_this_connection),
+        cmocka_unit_test(age_and_tag_are_read_as_written),
         cmocka_unit_test(none_is_empty),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
