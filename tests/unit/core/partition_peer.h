@@ -33,13 +33,13 @@ static struct {
     unsigned sent_n;
 } t;
 
-static void on_submit(void *ctx, const struct leadership *by, struct store_batch *batch)
+static inline void on_submit(void *ctx, const struct leadership *by, struct store_batch *batch)
 {
     (void)ctx, (void)by;
     t.batch = batch;
 }
 
-static void frame_note(const struct shard_frame *f)
+static inline void frame_note(const struct shard_frame *f)
 {
     struct shard_message m;
     for (struct cursor c = cursor_of(bytes_of(f->body, f->n)); message_take(&c, &m);) {
@@ -51,7 +51,7 @@ static void frame_note(const struct shard_frame *f)
 }
 
 /* Runs the shard until it rests; nothing is committed. */
-static void turn(void)
+static inline void turn(void)
 {
     for (struct mailbag *own = NULL;; shard_on_mail(t.b->sh, own)) {
         broker_turn_end(t.b->sh);
@@ -67,7 +67,7 @@ static void turn(void)
     }
 }
 
-static void commit(void)
+static inline void commit(void)
 {
     for (struct store_batch *batch; (batch = t.batch); turn()) {
         const struct store_batch *committed = batch;
@@ -80,7 +80,7 @@ static void commit(void)
 }
 
 /* Takes the oldest message of a kind out of those that were sent. Its id is 0 if there is none. */
-static struct shard_message sent_take(enum message_kind kind, unsigned packet_type)
+static inline struct shard_message sent_take(enum message_kind kind, unsigned packet_type)
 {
     for (struct sent *m = t.sent; m < t.sent + t.sent_n; m++) {
         const struct shard_message found = m->m;
@@ -92,12 +92,12 @@ static struct shard_message sent_take(enum message_kind kind, unsigned packet_ty
     return (struct shard_message){0};
 }
 
-static bool packet_was_sent(enum packet_type type)
+static inline bool packet_was_sent(enum packet_type type)
 {
     return sent_take(MESSAGE_PACKETS, type).id != 0;
 }
 
-static void frame_send(void)
+static inline void frame_send(void)
 {
     struct shard_frame *f = mem_zalloc(sizeof *f + t.frame.n);
     f->n = (uint32_t)t.frame.n;
@@ -110,27 +110,35 @@ static void frame_send(void)
 #define PEER_SEND(name, id, ...) \
     (message_##name##_put(&t.frame, id, &(MESSAGE_TYPE(name)){__VA_ARGS__}), frame_send())
 
+/* The peer announces that it leads partition 1, which has a subscriber of u. */
+static inline void peer_lead(void)
+{
+    static const char route[] = "\0\0\0\0\0\0\1u\0\0";
+    PEER_SEND(routes, 1, .partition = 1, .announcement = 1, .group_id = 1,
+              .routes = bytes_of(route, sizeof route - 1));
+}
+
 /* The client's packets have topics of one letter, and the packet id 1. */
-static void tunnel_subscribe(char topic, uint8_t qos)
+static inline void tunnel_subscribe(char topic, uint8_t qos)
 {
     const uint8_t packet[] = {PACKET_SUBSCRIBE << 4 | 2, 6, 0, 1, 0, 1, (uint8_t)topic, qos};
     PEER_SEND(packet, TUNNEL, .packet = bytes_of(packet, sizeof packet));
 }
 
-static void tunnel_publish(char topic, uint8_t qos)
+static inline void tunnel_publish(char topic, uint8_t qos)
 {
     const uint8_t packet[] = {PACKET_PUBLISH << 4 | qos << 1, qos ? 5 : 3, 0, 1, (uint8_t)topic, 0, 1};
     PEER_SEND(packet, TUNNEL, .packet = bytes_of(packet, 2u + packet[1]));
 }
 
-static void tunnel_pubrec(void)
+static inline void tunnel_pubrec(void)
 {
     const uint8_t packet[] = {PACKET_PUBREC << 4, 2, 0, 1};
     PEER_SEND(packet, TUNNEL, .packet = bytes_of(packet, sizeof packet));
 }
 
 /* The Hello of a client of partition 0, with MQTT 3.1.1 and a persistent session; from malloc(). */
-static struct bytes hello_of(uint64_t client, uint64_t connection)
+static inline struct bytes hello_of(uint64_t client, uint64_t connection)
 {
     uint8_t body[] = "\0\4MQTT\4\0\0\0\0\2?a";
     const struct bytes whole = bytes_of(body, sizeof body - 1);
@@ -145,7 +153,7 @@ static struct bytes hello_of(uint64_t client, uint64_t connection)
 }
 
 /* last: the connection that the client's session had before; 0: none. */
-static void tunnel_open_for(uint64_t client, uint64_t id, uint64_t last)
+static inline void tunnel_open_for(uint64_t client, uint64_t id, uint64_t last)
 {
     const struct bytes hello = hello_of(client, id);
     PEER_SEND(open, id, .to = lead, .hello = hello, .last_connection = last);
@@ -155,12 +163,12 @@ static void tunnel_open_for(uint64_t client, uint64_t id, uint64_t last)
     assert_true(packet_was_sent(PACKET_CONNACK));
 }
 
-static void tunnel_open(uint64_t id)
+static inline void tunnel_open(uint64_t id)
 {
     tunnel_open_for(id, id, 0);
 }
 
-static int setup(void **state)
+static inline int setup(void **state)
 {
     static const struct replicator replicator = {.submit = on_submit};
     const struct peer_link link = {.peer = PEER, .state = PEER_LINK_UP, .member = 1, .generation = 1};
@@ -180,7 +188,7 @@ static int setup(void **state)
     return 0;
 }
 
-static int teardown(void **state)
+static inline int teardown(void **state)
 {
     (void)state;
     commit();

@@ -45,14 +45,6 @@ static void a_link_that_is_down_for_a_moment_keeps_new_routes(void **state)
     assert_int_not_equal(sent_take(MESSAGE_ROUTE_CHANGES, 0).id, 0);
 }
 
-/* The peer announces that it leads partition 1, which has a subscriber of u. */
-static void peer_lead(void)
-{
-    static const char route[] = "\0\0\0\0\0\0\1u\0\0";
-    PEER_SEND(routes, 1, .partition = 1, .announcement = 1, .group_id = 1,
-              .routes = bytes_of(route, sizeof route - 1));
-}
-
 /* Partition 1 might have a member of a shared subscription, and the message would have to pick one. */
 static void a_message_waits_until_all_routes_are_known(void **state)
 {
@@ -251,34 +243,6 @@ static void a_stored_queue_counts_only_its_stored_messages(void **state)
 }
 
 /* Release 0.2.0 has stored such counts. */
-/* How many of the session's QoS 2 ids a new leader would count against the Receive Maximum. */
-static uint32_t stored_ids_fresh(void)
-{
-    struct store_walk states = {.table = STORE_STATE};
-    struct queue_state stored;
-    commit();
-    assert_int_equal(store_look_begin(&states.reader, t.rows), OK);
-    assert_true(store_walk_next(&states) && queue_state_read(&stored, states.value));
-    struct pidset *ids = pidset_read(stored.ids, stored.tags, 0);
-    store_look_end(states.reader);
-    assert_true(pidset_has(ids, 1));
-    const uint32_t fresh = pidset_fresh(ids);
-    pidset_free(ids);
-    return fresh;
-}
-
-static void a_new_leader_counts_no_id_of_an_earlier_connection(void **state)
-{
-    (void)state;
-    peer_lead();
-    tunnel_publish('u', 2);
-    assert_int_equal(stored_ids_fresh(), 1);
-    PEER_SEND(end, TUNNEL, .conn_end = CONN_END_LOST);
-    commit();
-    tunnel_open_for(TUNNEL, TUNNEL + 1, TUNNEL);
-    assert_int_equal(stored_ids_fresh(), 0);
-}
-
 static void a_count_of_messages_that_are_not_there_ends(void **state)
 {
     (void)state;
@@ -475,7 +439,6 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_mark_is_stored_only_with_all_messages_below_it, setup, teardown),
         cmocka_unit_test_setup_teardown(a_malformed_message_resets_its_stream, setup, teardown),
         cmocka_unit_test_setup_teardown(a_stored_queue_counts_only_its_stored_messages, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_new_leader_counts_no_id_of_an_earlier_connection, setup, teardown),
         cmocka_unit_test_setup_teardown(decisions_about_streams_are_counted, setup, teardown),
         cmocka_unit_test_setup_teardown(a_count_of_messages_that_are_not_there_ends, setup, teardown),
         cmocka_unit_test_setup_teardown(a_deposed_source_opens_no_stream, setup, teardown),
