@@ -96,6 +96,10 @@ class Cluster:
         status = self.status(i)
         return dict(collections.Counter(p["leader"] for p in status["replication"]["partitions"])) if status else {}
 
+    def leaderships(self) -> int:
+        """How often a node has become the leader of a partition so far."""
+        return sum(int(node.log().count("raft lead ")) for node in self.nodes)
+
     def links(self, i):
         """name -> what node i believes of the others; of two with one name, the one that has not gone."""
         status = self.status(i)

@@ -23,12 +23,28 @@ class Broadcast(BackupCase):
     def broadcast(self, nodes: Cluster, size: int) -> None:
         """The queue of each offline device gets a small message, a large one and another small one."""
         self.payloads = [b"before", random.Random(1).randbytes(size), b"after"]
-        self.await_spread(nodes)
         for n in range(DEVICES):
             self.away(nodes[n % 3], f"device{n}", "fleet")
         publisher = self.connected(nodes[0], timeout=60)
         for payload in self.payloads:
             publisher.publish("fleet", payload, qos=1)
+
+    def broadcast_without_election(self, size: int) -> tuple[Cluster, Device]:
+        """Three nodes after a broadcast, and a client that has been connected meanwhile. A leader that is deposed before its commit
+        counts a blob that its successor writes again, so counts are exact only without an election. A stalled disk can cause one."""
+        for _ in range(3):
+            nodes, other = self.replicated(), Device("other", 1)
+            other.connect(nodes[1])
+            self.addCleanup(other.leave)
+            self.await_spread(nodes)
+            before = nodes.leaderships()
+            self.broadcast(nodes, size)
+            if nodes.leaderships() == before:
+                return nodes, other
+            other.leave()
+            for node in nodes:
+                node.kill()
+        raise AssertionError("each of three broadcasts has caused an election")
 
     def fetch(self, node: Node, numbers: range) -> None:
         for n in numbers:
@@ -37,10 +53,7 @@ class Broadcast(BackupCase):
             device.disconnect()
 
     def test_it_is_stored_once_outlives_a_failover_and_is_deleted(self) -> None:
-        nodes, other = self.replicated(), Device("other", 1)
-        other.connect(nodes[1])
-        self.addCleanup(other.leave)
-        self.broadcast(nodes, 900_000)
+        nodes, other = self.broadcast_without_election(900_000)
         other.to_publish = 10
         run([other], lambda: other.published == 10 and not other.flights)
         self.assertEqual(blobs(nodes, "stored"), 16)
@@ -53,8 +66,7 @@ class Broadcast(BackupCase):
         until(lambda: blobs([nodes[1], nodes[2]], "deleted") >= 16, 60, nodes.log)
 
     def test_a_backup_has_it_for_each_device(self) -> None:
-        nodes = self.replicated()
-        self.broadcast(nodes, 40_000)
+        nodes, _ = self.broadcast_without_election(40_000)
         self.assertEqual(blobs(nodes, "stored"), 16)
         self.assertIn(f"{3 * DEVICES} queued messages", self.ok(nodes[1], "ctl", "backup", self.path))
         self.fetch(self.restored().start(), range(DEVICES))
@@ -63,5 +75,6 @@ class Broadcast(BackupCase):
         nodes: Cluster = self.cluster(3, {"cluster.without_majority": "refuse"}, start=False)
         nodes[2].program = released(LAST_RELEASE)
         nodes.start().await_state("safe")
+        self.await_spread(nodes)
         self.broadcast(nodes, 5000)
         self.assertEqual(blobs([nodes[0], nodes[1]], "stored"), 0)

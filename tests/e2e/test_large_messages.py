@@ -31,9 +31,6 @@ class LargeCase(BackupCase):
         client.subscribe("big")
         self.assertTrue(client.recv_publish(timeout=120).payload == payload)
 
-    def leaderships(self, nodes: Cluster) -> int:
-        return sum(int(node.log().count("raft lead ")) for node in nodes)
-
 
 class AboveAnEntry(LargeCase):
     def test_it_outlives_a_failover_and_a_backup(self) -> None:
@@ -148,9 +145,9 @@ class SlowLinks(LargeCase):
         for node in nodes:
             subprocess.run(["tc", "-n", node.space, "qdisc", "add", "dev", "eth0", "root", "tbf", "rate", "8mbit", "burst", "32k", "latency", "100ms"],
                            check=True)
-        terms, before = self.leaderships(nodes), sent()
+        terms, before = nodes.leaderships(), sent()
         self.connected(nodes[0], "writer", STORED, clean=False, timeout=120).publish("big", payload, qos=1)
-        self.assertEqual(self.leaderships(nodes), terms)
+        self.assertEqual(nodes.leaderships(), terms)
         self.assertLess(sent() - before, 5 * len(payload))
         self.expect(nodes[0], "reader", payload)
 
