@@ -101,11 +101,11 @@ class TestLosses(TrafficCase):
     def test_a_new_leader_counts_only_the_qos_2_ids_of_the_present_connection(self) -> None:
         nodes = self.replicated({"mqtt.receive_maximum": 5})
         for lost, name in enumerate(in_one_partition(3)):       # one of the nodes is the leader
-            client = self.connected(nodes[lost - 1], name, [(wire.SESSION_EXPIRY, 600)])
+            client = self.connected(nodes[lost - 1], name, STORED)
             for pid in range(1, 6):
                 client.send(wire.publish("t", b"x", 2, pid)).expect_ack(wire.PUBREC, pid)
             client.close()
-            client = self.connected(nodes[lost - 1], name, [(wire.SESSION_EXPIRY, 600)], clean=False)
+            client = self.connected(nodes[lost - 1], name, STORED, clean=False)
             nodes[lost].kill()
             for pid in range(11, 16):
                 client.send(wire.publish("t", b"x", 2, pid)).expect_ack(wire.PUBREC, pid)
