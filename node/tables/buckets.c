@@ -22,6 +22,11 @@ bool buckets_are_open(const struct bucket_fetch *f)
     return f->at < f->n;
 }
 
+void buckets_forget(struct bucket_fetch *f)
+{
+    f->n = f->at = 0;
+}
+
 json_t *buckets_want(struct bucket_fetch *f)
 {
     json_t *want = json_array();

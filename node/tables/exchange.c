@@ -171,7 +171,7 @@ static void answer_take(struct tables_peer *p, const json_t *answer)
     if (p->is_of_home) {
         is_level = buckets_take(&p->fetch, t->bulk, table_part(t->bulk, answer));
     } else { /* one of the two joins the other soon, and then there is more to compare */
-        p->fetch.n = p->fetch.at = 0;
+        buckets_forget(&p->fetch);
         p->compare_ms = t->view.now_ms + PEER_PAUSE_MS;
     }
     startup_on_answer(p, answer, rank, is_level);

@@ -21,7 +21,7 @@ static void outbox_drop(struct tables_peer *p)
     p->in_flight = 0;
     p->settled = p->queued;
     p->wants_all = true;
-    p->fetch.n = p->fetch.at = 0;
+    buckets_forget(&p->fetch);
 }
 
 bool tables_peer_is_paused(const struct tables_peer *p)
@@ -60,7 +60,7 @@ static void link_begin(struct tables_peer *p)
 {
     p->is_request_stale = p->wants_all = true;
     p->is_legacy = p->is_fetched = p->is_met = false;
-    p->fetch.n = p->fetch.at = 0;
+    buckets_forget(&p->fetch);
     p->failures = 0;
     p->pause_until_ms = p->compare_ms = p->fetch_until_ms = 0;
 }

@@ -55,7 +55,7 @@ static void fetch_restart(struct tables_peer *p, bool has_items)
     p->is_fetched = false;
     p->fetch_until_ms = 0;
     if (has_items) {
-        p->fetch.n = p->fetch.at = 0;
+        buckets_forget(&p->fetch);
         p->compare_ms = 0;
     }
 }

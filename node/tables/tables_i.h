@@ -119,6 +119,7 @@ void exchange_send(struct tables *t);
 
 /* buckets.c */
 bool buckets_are_open(const struct bucket_fetch *f);
+void buckets_forget(struct bucket_fetch *f);
 json_t *buckets_want(struct bucket_fetch *f);
 /* Notes the buckets that differ. Returns true if the part describes the peer's buckets, and none differs. */
 bool buckets_take(struct bucket_fetch *f, const struct table *table, const json_t *part);
