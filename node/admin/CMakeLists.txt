@@ -131,6 +131,7 @@ covey_library(NAME node_admin SOURCES
   kit/offload.c
   kit/openapi.c
   kit/heap.c
+  kit/heap_trimmer.c
   kit/process.c
   kit/replication_view.c
   kit/retained_walk.c

@@ -5,6 +5,7 @@
 #include "node/admin/api.h"
 #include "node/admin/herald.h"
 #include "node/admin/http.h"
+#include "node/admin/kit/heap_trimmer.h"
 #include "node/admin/reload.h"
 #include "node/admin/rules/rule_registry.h"
 #include "node/admin/ctl_server.h"
@@ -35,6 +36,7 @@ struct admin {
     struct http *http; /* NULL: not wanted */
     struct watch *watch;
     struct snapshot *snapshot;
+    struct heap_trimmer *heap_trimmer;
     pthread_t thread;
     bool has_thread;
 };
@@ -106,6 +108,7 @@ static enum err admin_open(struct admin *a)
     a->snapshot = snapshot_new(&a->env);
     a->env.herald = herald_new(&a->env);
     a->watch = watch_new(&a->env);
+    a->heap_trimmer = heap_trimmer_new(a->env.base);
     switch_table_apply(a->env.switches);
     setting_table_apply(a->env.stored_settings);
     if (a->env.conf.is_conf_stale)
@@ -149,6 +152,7 @@ void admin_free(struct admin *a)
         pthread_join(a->thread, NULL);
     }
     rule_registry_sources_stop(a->env.conf.rule_registry); /* the workers still take what has come */
+    heap_trimmer_free(a->heap_trimmer);
     snapshot_free(a->snapshot);
     watch_free(a->watch);
     herald_free(a->env.herald);

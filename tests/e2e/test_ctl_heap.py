@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`covey ctl vm heap` tells the memory that a node uses from the memory that its allocator keeps."""
+"""`covey ctl vm heap` tells the memory that a node uses from the memory that its allocator keeps, and the latter
+returns to the system."""
 import json
+import re
 
 from harness import Case, Node, until
 
@@ -9,6 +11,11 @@ FILTERS, FILTER_BYTES = 200, 50_000
 
 def allocated(node: Node) -> int:
     return int(json.loads(node.cli("ctl", "vm", "heap", "--json").stdout)["heap.allocated"])
+
+
+def resident(node: Node) -> int:
+    with open(f"/proc/{node.process.pid}/status", encoding="ascii") as file:
+        return int(re.findall(r"RssAnon:\s+(\d+)", file.read())[0]) * 1024
 
 
 class Heap(Case):
@@ -22,3 +29,15 @@ class Heap(Case):
         self.assertGreater(allocated(node), before + FILTERS * FILTER_BYTES)
         client.close()
         until(lambda: allocated(node) < before + FILTERS * FILTER_BYTES / 2, 10, "the subscriptions are freed")
+
+    def test_memory_that_is_freed_between_blocks_in_use_returns_to_the_system(self) -> None:
+        node = self.node({"node.workers": 1})
+        if "glibc" not in node.cli("ctl", "vm", "heap").stdout:
+            self.skipTest("a sanitizer keeps freed memory on purpose")
+        leaves, stays = self.connected(node, "leaves"), self.connected(node, "stays")
+        for i in range(FILTERS):
+            leaves.subscribe([f"{i}-{k}".ljust(FILTER_BYTES, "x") for k in range(4)])
+            stays.subscribe([str(i).ljust(FILTER_BYTES // 10, "y")])
+        peak = resident(node)
+        leaves.close()
+        until(lambda: resident(node) < peak - 2 * FILTERS * FILTER_BYTES, 40, "half of the freed memory is returned")

@@ -3,6 +3,7 @@
 
 #include "node/admin/api_parts.h"
 #include "node/admin/devices/import_prepare.h"
+#include "node/admin/kit/heap.h"
 #include "node/core/node.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -33,17 +34,6 @@ struct device_import {
 
 static void begin(struct device_import *m);
 
-/* The C library keeps freed memory that lies between the users, unless it is asked for it. */
-#ifdef __GLIBC__
-#include <malloc.h>
-static void memory_give_back(void)
-{
-    malloc_trim(0);
-}
-#else
-static void memory_give_back(void) {}
-#endif
-
 static void import_free(struct device_import *m)
 {
     text_fini(&m->state.why);
@@ -58,7 +48,7 @@ static void import_free(struct device_import *m)
 static void finish(struct device_import *m)
 {
     struct api *api = m->api;
-    memory_give_back();
+    heap_trim();
     m->state.why = m->prepare.why;
     m->state.is_refused = m->prepare.is_refused;
     m->state.is_done = true;

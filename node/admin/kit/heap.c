@@ -31,3 +31,27 @@ struct heap_info heap_info(void)
 }
 
 #endif
+
+#ifdef __GLIBC__
+
+/* Unless they are set, glibc raises both thresholds with the largest block that was freed, up to 32 and 64
+ * MiB. */
+enum { MMAP_THRESHOLD_BYTES = 2 << 20, TRIM_THRESHOLD_BYTES = 2 * MMAP_THRESHOLD_BYTES };
+
+void heap_limit_reserve(void)
+{
+    mallopt(M_MMAP_THRESHOLD, MMAP_THRESHOLD_BYTES);
+    mallopt(M_TRIM_THRESHOLD, TRIM_THRESHOLD_BYTES);
+}
+
+void heap_trim(void)
+{
+    malloc_trim(0);
+}
+
+#else
+
+void heap_limit_reserve(void) {}
+void heap_trim(void) {}
+
+#endif

@@ -2,7 +2,7 @@
 #ifndef COVEY_ADMIN_HEAP_H
 #define COVEY_ADMIN_HEAP_H
 
-/* The size of this process's heap, as the memory allocator reports it. */
+/* This process's heap: its size, as the memory allocator reports it, and the return of freed memory. */
 
 #include <stdint.h>
 
@@ -13,5 +13,11 @@ struct heap_info {
 };
 /* glibc walks its lists of free blocks, and other threads may wait meanwhile. So metrics do not call this. */
 struct heap_info heap_info(void);
+
+/* Limits the freed memory that glibc keeps at the end of each arena, where heap_trim() does not reach. */
+void heap_limit_reserve(void);
+/* Returns the free pages between allocated blocks to the system. A thread that allocates may wait meanwhile.
+ */
+void heap_trim(void);
 
 #endif
