@@ -2,20 +2,15 @@
 """`covey ctl vm heap` tells the memory that a node uses from the memory that its allocator keeps, and the latter
 returns to the system."""
 import json
-import re
 
 from harness import Case, Node, until
+from hostile import memory_kb
 
 FILTERS, FILTER_BYTES = 200, 50_000
 
 
 def allocated(node: Node) -> int:
     return int(json.loads(node.cli("ctl", "vm", "heap", "--json").stdout)["heap.allocated"])
-
-
-def resident(node: Node) -> int:
-    with open(f"/proc/{node.process.pid}/status", encoding="ascii") as file:
-        return int(re.findall(r"RssAnon:\s+(\d+)", file.read())[0]) * 1024
 
 
 class Heap(Case):
@@ -38,6 +33,6 @@ class Heap(Case):
         for i in range(FILTERS):
             leaves.subscribe([f"{i}-{k}".ljust(FILTER_BYTES, "x") for k in range(4)])
             stays.subscribe([str(i).ljust(FILTER_BYTES // 10, "y")])
-        peak = resident(node)
+        peak = memory_kb(node, "RssAnon") * 1024
         leaves.close()
-        until(lambda: resident(node) < peak - 2 * FILTERS * FILTER_BYTES, 40, "half of the freed memory is returned")
+        until(lambda: memory_kb(node, "RssAnon") * 1024 < peak - 2 * FILTERS * FILTER_BYTES, 40, "half of the freed memory is returned")
