@@ -359,3 +359,21 @@ class InACluster(SourceCase, PartitionCase):
         self.store.delete("anna")
         other.ask("auth", "refresh", "anna")
         lamp.expect_disconnect(DENIED, timeout=40)
+
+    def test_no_node_ends_when_a_row_of_many_clients_changes(self) -> None:
+        self.store.add("fleet")
+        self.store.allow("fleet", "old")
+        nodes = self.replicated({"user_sources": {"db": {**self.store.record, "request_timeout": "30s"}}})
+        fleet = {"username": "fleet", "password": b"secret"}
+        persistent = [self.stored(nodes[n % 3], f"stored{n}", **fleet) for n in range(30)]
+        clean = [self.login(nodes[n % 3], "fleet") for n in range(30)]
+        self.store.allow("fleet", "new")
+        nodes[0].ask("auth", "refresh", "fleet")
+        for client in persistent:
+            client.expect_disconnect(0x98, timeout=40)
+        for client in clean:
+            until(lambda: self.may(client, "new"), 30, nodes.log)
+            client.disconnect()
+        for n in range(30):
+            self.assertTrue(self.may(self.stored(nodes[n % 3], f"stored{n}", **fleet), "new"))
+        self.assertEqual([node.stop() for node in nodes], [0, 0, 0])

@@ -36,7 +36,7 @@ void own_acl_replace(struct conn *c, struct acl *acl, bool is_superuser)
 {
     struct conn_extra *x = conn_extra_get(c);
     acl_unref(x->acl);
-    x->acl = acl;
+    x->acl = acl_ref(acl);
     c->is_superuser = is_superuser;
     if (acl)
         gate_owner_note(c->shard, acl);

@@ -21,9 +21,9 @@ struct own_acl_watch {
 bool own_acl_may_change(const struct own_acl_watch *w);
 /* Disconnects a client that has no rights any more. */
 void own_acl_revoke(struct conn *c, const char *why);
-/* Replaces the connection's own ACL and its superuser flag, for all packets and deliveries from now on. Takes
- * the reference to `acl`, which may be NULL. A client whose session is at a partition's leader is
- * disconnected instead, so that it logs in again. */
+/* Replaces the connection's own ACL and its superuser flag, for all packets and deliveries from now on. The
+ * caller keeps its reference to `acl`, which may be NULL. A client whose session is at a partition's leader
+ * is disconnected instead, so that it logs in again. */
 void own_acl_replace(struct conn *c, struct acl *acl, bool is_superuser);
 
 void own_acl_on_denied(const struct conn *c);    /* NULL is fine */
