@@ -121,6 +121,11 @@ uint32_t node_home(const struct node *n, struct bytes client_id)
     return node_home_among(n, client_id, n->conf.shards);
 }
 
+uint32_t node_home_for_new_id(const struct node *n, uint32_t shard)
+{
+    return n->conf.partitions.count ? shard % n->conf.partitions.count : shard;
+}
+
 uint32_t node_home_before(const struct node *n, struct bytes client_id)
 {
     if (n->conf.partitions.key_before)

@@ -73,6 +73,9 @@ void node_set_settings(struct node *n, const struct settings *settings);
 struct shard *node_shard(struct node *n, uint32_t number);
 /* The shard that a client id lives on. Any thread. */
 uint32_t node_home(const struct node *n, struct bytes client_id);
+/* The shard that serves a CONNECT without a client id, which `shard` has accepted. It is the home of some
+ * ids: with partitions, a shard whose number no partition has is the home of none. Any thread. */
+uint32_t node_home_for_new_id(const struct node *n, uint32_t shard);
 /* The partition of a client id's persistent session, on a node that replicates sessions. Any thread. */
 uint32_t node_partition(const struct node *n, struct bytes client_id);
 /* What the shards know of the other nodes; the cluster thread writes it. */
