@@ -17,9 +17,8 @@ endif()
 # With sanitizers it takes longer to optimise a test than to run it; what it tests is optimised.
 add_compile_options(-O0)
 covey_prefer_compile_time()
-if(COVEY_UNITY) # a test's stub takes the place of a function whose batch is linked for the sake of others
-  add_link_options(-Wl,--allow-multiple-definition)
-endif()
+# A test's stub takes the place of a function whose object is linked for the sake of other functions.
+add_link_options(-Wl,--allow-multiple-definition)
 # ThreadSanitizer looks at those that have threads.
 set(covey_threaded admin app clusterio io kit mail mqtt rules/connectors rules/engine storage)
 # The libraries of these areas start no thread but the store's writer, so a test has threads only if it names one.

@@ -10,7 +10,7 @@
 
 /* ---- a mesh that does as it is told ----------------------------------------------------------------
  *
- * These stand in for those of node/mesh, which is not linked: the cluster thread is, too, but is not started.
+ * These stand in for those of node/mesh. The cluster thread is not started.
  */
 
 static struct fake {
