@@ -1,8 +1,8 @@
 #!/usr/bin/python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""clang-tidy over C files, with the checks of .clang-tidy. One file is one test; a file whose
+"""clang-tidy over C files, with the checks of .clang-tidy. A file whose
 result is known (same file, same headers, same checks) is not looked at again. Findings that were looked at and are
-wrong stand in known.txt. Ends with `N passed, M failed`."""
+wrong stand in known.txt. Ends with `N checked, M failed`."""
 import argparse
 import concurrent.futures
 import hashlib
@@ -24,9 +24,7 @@ WRONG = os.path.join(ROOT, "tests", "lint", "known.txt")
 ASSERTS = os.path.join(ROOT, "tests", "lint", "asserts.h")
 KNOWN = os.path.join(ROOT, "build", "lint")
 GCC_OPTIONS_IGNORED = "--extra-arg=-Qunused-arguments"     # the commands of the build are those of gcc
-# The static analyzer takes nearly all of the time, in proportion to the nodes that it may explore in one function.
-# Its default is 225,000, and this is the number of its shallow mode.
-SHORT_ANALYSIS = [f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=75000")]
+WITHOUT_ANALYZER = "--checks=-clang-analyzer-*"     # the path analyzer takes nearly all of the time
 HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}  # the analyzer's graph is large, and read at random
 
 
@@ -56,14 +54,14 @@ def digest(entry):
     return hashlib.sha256(text).hexdigest()
 
 
-def lint(entry, is_short):
+def lint(entry, is_without_analyzer):
     full_mark = os.path.join(KNOWN, digest(entry))
-    mark = full_mark + ".short" if is_short else full_mark
+    mark = full_mark + ".without-analyzer" if is_without_analyzer else full_mark
     if os.path.exists(full_mark) or os.path.exists(mark):
         return ""
     is_unit_test = re.match(r"tests/(unit|io)/(.*/)?test_", os.path.relpath(entry["file"], ROOT))
     more = ["--extra-arg=-include" + ASSERTS] if is_unit_test else []
-    more += SHORT_ANALYSIS if is_short else []
+    more += [WITHOUT_ANALYZER] if is_without_analyzer else []
     result = subprocess.run(["clang-tidy", "-p", KNOWN, "--quiet", GCC_OPTIONS_IGNORED, *more, entry["file"]],
                             capture_output=True, text=True, check=False, env={**os.environ, **HUGE_PAGES})
     found = findings(result.stdout)
@@ -77,7 +75,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("-k", metavar="NAME", default="", help="only files whose path contains NAME")
     parser.add_argument("--files-from", metavar="FILE", help="only those named in FILE, a line each; -: standard input")
-    parser.add_argument("--short", action="store_true", help="the static analyzer explores a third as much of each function")
+    parser.add_argument("--without-analyzer", action="store_true", help="leave out the path analyzer")
     args = parser.parse_args()
     only = None
     if args.files_from:
@@ -94,11 +92,11 @@ def main():
                and (only is None or os.path.relpath(path, ROOT) in only)]
     passed = failed = 0
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count() or 1) as pool:
-        for entry, problems in zip(entries, pool.map(lambda entry: lint(entry, args.short), entries)):
+        for entry, problems in zip(entries, pool.map(lambda entry: lint(entry, args.without_analyzer), entries)):
             passed, failed = (passed, failed + 1) if problems else (passed + 1, failed)
             if problems:
                 print(f"FAIL {os.path.relpath(entry['file'], ROOT)}\n{problems}", flush=True)
-    print(f"{passed} passed, {failed} failed")
+    print(f"{passed} checked, {failed} failed")
     return 1 if failed or not passed else 0
 
 

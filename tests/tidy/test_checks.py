@@ -123,11 +123,10 @@ def build(root):
 
 
 def unity_build(root: str) -> None:
-    """A build that has both sources of the good tree in one batch, and that tree as the commit of tests/lint/base."""
+    """A build that has both sources of the good tree in one batch."""
     batch = os.path.join(root, "build/release/unity/batch.c")
     entry = {"file": batch, "directory": root, "command": f"cc -I. -Wshadow -Wno-shadow -c {batch}"}
     write(root, {**GOOD, batch: '#include "proto/base/a.c"\n#include "proto/mqtt/m.c"\n', "build/release/compile_commands.json": json.dumps([entry])})
-    subprocess.run("git init -q && git add . && mkdir tests/lint && git write-tree >tests/lint/base", shell=True, cwd=root, check=True)
 
 
 def write(root, files):
