@@ -27,8 +27,6 @@ from faults import KINDS, LOST_DISK
 from world import ROOT
 
 RUN_SECONDS_MAX = 200
-TRIES_MAX = 3
-LATE_KINDS = {"progress", "refused", "unrest", "will"}     # what a test that stands still may see, or bring about
 HERE = os.path.dirname(os.path.abspath(__file__))
 
 
@@ -47,19 +45,22 @@ class Scenario:
     nodes: int = 3
     longest: float = 0
     features: bool = False
+    workers: str = "2"      # of the first node, the second, ...; then from the beginning
 
     def __str__(self) -> str:
         faults = "" if self.faults == ",".join(kinds_of(self.without_majority)) else f" --faults {self.faults}"
         mode = "--serve " if self.without_majority == "serve" else ""
         more = f" --nodes {self.nodes}" * (self.nodes != 3) + f" --longest {self.longest:g}" * bool(self.longest) + " --features" * self.features
+        more += f" --workers {self.workers}" * (self.workers != "2")
         return f"{mode}--seed {self.seed}{faults} --seconds {self.seconds:g}{more}"
 
 
 # What runs without options: at most a minute on two cores, and clean.
-SHORT_SET = [Scenario(1, "calm", 2), Scenario(17, "stall", 2.5), Scenario(3, "wipe", 1, features=True)]
+SHORT_SET = [Scenario(1, "calm", 2, workers="20"), Scenario(17, "stall", 2.5), Scenario(3, "wipe", 1, features=True, workers="12,1,3")]
 # With --long. Faults of a minute outlast the grace of tunnels, and the time after which a node counts as dead.
 LONG_SET = [*(Scenario(seed, ",".join(kinds_of("refuse")), 5, nodes=nodes, features=seed > 2) for nodes in (3, 5) for seed in range(1, 5)),
             *(Scenario(seed, ",".join(kinds_of("serve")), 5, without_majority="serve") for seed in (1, 2)),
+            *(Scenario(5, ",".join(kinds_of("refuse")), 5, workers=workers) for workers in ("1", "3", "12", "20", "20,1,12")),
             *(Scenario(1, kind, 1, longest=25) for kind in ("full", "slow", "cut")),
             *(Scenario(1, kind, 1, nodes=nodes, longest=60) for kind, nodes in (("kill", 3), ("isolate", 3), ("stall", 3), ("kill2", 5)))]
 
@@ -76,33 +77,16 @@ class Result:
     scenario: Scenario
     lines: list[str]
     failed: bool
-    late_seconds: float     # the longest time in which the test itself stood still
-    is_proven: bool = False     # some of it has nothing to do with the time
     excused: Counter[str] = field(default_factory=Counter)      # by the names of checker.EXCEPTIONS
     unjudged: Counter[str] = field(default_factory=Counter)     # by the names of checker.UNJUDGED
 
-    def says_nothing(self) -> bool:
-        """The test did not get to run, and that may be why it failed."""
-        return self.failed and self.late_seconds > 0 and not self.is_proven
-
 
 def run_one(scenario: Scenario, prefix: list[str], program: str, keep: bool) -> Result:
-    """A run that says nothing is repeated."""
-    for _ in range(TRIES_MAX - 1):
-        result = try_one(scenario, prefix, program, keep)
-        if not result.says_nothing():
-            return result
-        print(f"     seed {scenario.seed}: the machine was too busy, the test stood still for {result.late_seconds:g} s: again",
-              flush=True)
-    return try_one(scenario, prefix, program, keep)
-
-
-def try_one(scenario: Scenario, prefix: list[str], program: str, keep: bool) -> Result:
     started = time.monotonic()
     folder = tempfile.mkdtemp(prefix="covey-chaos-")
     command = [*prefix, "/usr/bin/python3", "-B", os.path.join(HERE, "one.py"), folder, program, str(scenario.seed),
                scenario.faults, str(scenario.seconds), scenario.log_level, scenario.without_majority, str(scenario.nodes),
-               str(scenario.longest), *["--features"] * scenario.features]
+               str(scenario.longest), scenario.workers, *["--features"] * scenario.features]
     seconds_max = RUN_SECONDS_MAX + 2 * (scenario.seconds + scenario.longest)
     try:
         done = subprocess.run(command, capture_output=True, text=True, timeout=seconds_max, check=False)
@@ -130,9 +114,10 @@ def result_of(scenario: Scenario, events: list[history.Event], trouble: str, sta
              f"{verdict} ({time.monotonic() - started:.0f} s)"]
     if failed:
         lines += [f"     {line}" for line in [*trouble.splitlines()[-12:], *story.tell(events, judgement)]]
+        if late := max((e.seconds for e in events if isinstance(e, history.Late)), default=0.0):
+            lines.append(f"     the machine was busy: the test itself stood still for {late:g} s")
         lines.append(f"     again: tests/chaos/run {scenario}")
-    late = max((e.seconds for e in events if isinstance(e, history.Late)), default=0.0)
-    return Result(scenario, lines, failed, late, bool(set(kinds) - LATE_KINDS), judgement.excused, judgement.unjudged)
+    return Result(scenario, lines, failed, judgement.excused, judgement.unjudged)
 
 
 def check_checker() -> bool:
@@ -151,6 +136,7 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--nodes", type=int, default=3, choices=range(3, 8), metavar="N", help="in the cluster (3)")
     parser.add_argument("--longest", type=float, default=0, metavar="N", help="each fault lasts about so many seconds, instead of up to 5")
     parser.add_argument("--features", action="store_true", help="with client certificates, a mountpoint, an ACL, a token plugin and limits")
+    parser.add_argument("--workers", default="2", metavar="N,N", help="of each node, or of the first, the second, ... (2)")
     parser.add_argument("--long", action="store_true", help="the set of `tests/run long` instead of the short one")
     parser.add_argument("--jobs", type=int, default=1, metavar="N", help="runs side by side (1)")
     parser.add_argument("--serve", action="store_const", const="serve", default="refuse", dest="without_majority",
@@ -166,10 +152,11 @@ def arguments() -> argparse.Namespace:
 
 
 def scenarios_of(args: argparse.Namespace) -> list[Scenario]:
-    if not (args.runs or args.seed or args.faults or args.without_majority == "serve" or args.nodes != 3 or args.longest or args.features):
+    if not (args.runs or args.seed or args.faults or args.without_majority == "serve" or args.nodes != 3 or args.longest or args.features or
+            args.workers != "2"):
         return [s for s in (LONG_SET if args.long else SHORT_SET) if args.k in s.faults]
     return [Scenario((args.seed or 1) + i, args.faults or ",".join(kinds_of(args.without_majority)), args.seconds, args.log,
-                     args.without_majority, args.nodes, args.longest, args.features) for i in range(args.runs or 1)]
+                     args.without_majority, args.nodes, args.longest, args.features, args.workers) for i in range(args.runs or 1)]
 
 
 def runner_of(args: argparse.Namespace) -> Callable[[Scenario], Result] | None:

@@ -6,6 +6,7 @@ to FOLDER/history.
 """
 import argparse
 import asyncio
+import itertools
 import os
 import re
 import sys
@@ -176,13 +177,18 @@ def main() -> int:
     parser.add_argument("without_majority")
     parser.add_argument("nodes", type=int)
     parser.add_argument("longest", type=float)
+    parser.add_argument("workers")
     parser.add_argument("--features", action="store_true")
     args = parser.parse_args()
     features = Features(args.folder) if args.features else None
     common = {**server.settings(MOUNTPOINT if features else ""), "log.level": args.log_level, "cluster.without_majority": args.without_majority}
     may_be_full = "full" in args.faults
+    workers = itertools.cycle(map(int, args.workers.split(",")))
+
+    def settings(address: str) -> dict[str, Any]:
+        return {**common, "node.workers": next(workers), **(features.settings(address) if features else {})}
     world = World(args.folder, args.program, args.nodes, disk_mb=DISK_MB if may_be_full else 0, clocks="clock" in args.faults,
-                  slow_disks="slow" in args.faults, settings=lambda address: {**common, **(features.settings(address) if features else {})})
+                  slow_disks="slow" in args.faults, settings=settings)
     run = Run(world, args.seed, faults.plan(args.seed, args.faults, args.seconds, args.nodes, args.longest),
               PAYLOAD_BYTES_FULL if may_be_full else PAYLOAD_BYTES, features)
     try:
