@@ -161,6 +161,7 @@ static enum err transact(struct journal *j, uint64_t slice_cost, bool may_end)
     uint8_t key[8];
     const struct store_batch *batch = &j->batch;
     const struct place at = j->frozen ? slice_put(j, slice_cost) : j->place;
+    const uint64_t flush_cost = stage_cost(j->batch.ops, j->batch.n);
     const bool is_flushed = j->frozen && at.table == STORE_TABLES;
     const bool is_last = is_flushed && may_end && !j->in_active.keys, has_record = !is_last && j->unwritten.n;
     const uint64_t trimmed = j->flushed - j->first < TRIM_RECORDS ? j->flushed - j->first : TRIM_RECORDS;
@@ -171,7 +172,9 @@ static enum err transact(struct journal *j, uint64_t slice_cost, bool may_end)
         store_batch_del(&j->batch, STORE_JOURNAL, record_key(key, number));
     if (has_record)
         store_batch_put(&j->batch, STORE_JOURNAL, record_key(key, j->next), buffer_bytes(&j->unwritten));
+    atomic_fetch_add(&j->store->flush_cost_begun, flush_cost);
     const enum err e = j->store->ops->commit(j->store, &batch, 1);
+    atomic_fetch_add(&j->store->flush_cost_ended, flush_cost);
     store_batch_reset(&j->batch);
     if (e != OK)
         return e;

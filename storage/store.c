@@ -56,6 +56,12 @@ enum err store_journal_flush(struct store *s)
     return s->journal ? journal_flush(s->journal, SLICE_COST) : OK;
 }
 
+struct store_flushes store_journal_flushes(struct store *s)
+{
+    const uint64_t ended = atomic_load(&s->flush_cost_ended);
+    return (struct store_flushes){atomic_load(&s->flush_cost_begun), ended};
+}
+
 void store_watch(struct store *s, void (*fn)(void *ctx, const struct store_batch *b), void *ctx)
 {
     s->watcher = fn;

@@ -77,6 +77,12 @@ void store_journal_limit(struct store *s, uint64_t cost);
 bool store_journal_is_empty(struct store *s);
 /* Flushes a slice of the journal. In the thread that commits; store_close() flushes all. */
 MUST_USE enum err store_journal_flush(struct store *s);
+/* The stage_cost() of all slices of the journal so far. A commit waits for the slice that is being flushed,
+ * and may flush more itself. Any thread. */
+struct store_flushes {
+    uint64_t begun, ended;
+};
+struct store_flushes store_journal_flushes(struct store *s);
 
 /* Makes everything committed durable now, whatever the sync mode; also what an interval timer calls. */
 MUST_USE enum err store_sync_now(struct store *s);

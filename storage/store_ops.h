@@ -40,7 +40,8 @@ struct store {
     _Atomic uint64_t end_bytes;
     struct journal *journal; /* NULL: it has none */
     _Atomic uint64_t journal_limit;
-    atomic_uint readers; /* all are gone before the store is closed */
+    _Atomic uint64_t flush_cost_begun, flush_cost_ended; /* see struct store_flushes */
+    atomic_uint readers;                                 /* all are gone before the store is closed */
 };
 
 /* The reader's position: none, at a record, or behind the last. */

@@ -15,7 +15,8 @@ enum {
 
 bool commit_is_late(const struct multiraft *m, uint32_t ms)
 {
-    return m->now_ms - m->commit_began_ms >= ms + m->committing.n / BYTES_A_MS;
+    const uint64_t flushed = store_journal_flushes(m->conf.store).begun - m->flushed_before;
+    return m->now_ms - m->commit_began_ms >= ms + (m->committing.n + flushed) / BYTES_A_MS;
 }
 
 static void slow_set(struct multiraft *m, bool is_slow)

@@ -296,6 +296,7 @@ static void commit_begin(struct multiraft *m, bool is_tick)
     m->is_dirty = false;
     m->is_committing = true;
     m->commit_began_ms = m->now_ms;
+    m->flushed_before = store_journal_flushes(m->conf.store).ended;
     m->conf.host->commit(m->conf.ctx, &m->committing, m->is_lazy);
 }
 

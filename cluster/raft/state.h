@@ -177,6 +177,7 @@ struct multiraft {
     bool is_lazy;              /* the commit under way */
     uint64_t commit_bytes_max; /* what the disk writes in a tick, see fitness.h */
     uint64_t commit_began_ms;
+    uint64_t flushed_before;   /* store_flushes.ended at that moment */
     bool is_slow;              /* see fitness.h */
     uint32_t contrary_commits; /* in a row that speak against is_slow as it is */
     uint64_t garbage_until;    /* there may be garbage until the count of commits has passed this */

@@ -112,6 +112,43 @@ static void a_full_window_waits_for_the_disk(void **state)
     assert_int_equal(submit(), OK);
 }
 
+/* Lets a commit of one small row last for `ms`. The store flushes its journal at the beginning of it. */
+static void small_commit_last(uint64_t ms)
+{
+    row_add(0, 1);
+    assert_int_equal(submit(), OK);
+    multiraft_flush(rig.node, rig.now_ms);
+    assert_non_null(rig.batch);
+    rig_store(&rig, rig.batch);
+    for (const uint64_t until_ms = rig.now_ms + ms; rig.now_ms < until_ms; rig.now_ms += 50)
+        multiraft_flush(rig.node, rig.now_ms);
+    rig.batch = NULL;
+    multiraft_on_commit(rig.node, OK, rig.now_ms);
+}
+
+static void a_commit_that_flushes_the_journal_has_the_time_for_that(void **state)
+{
+    enum { ROWS = 10000, ROW_BYTES = 1000 };
+    (void)state;
+    assert_int_equal(store_journal_open(rig.conf.store), OK);
+    store_journal_limit(rig.conf.store, UINT32_MAX);
+    for (uint32_t i = 0; i < ROWS; i++)
+        row_add(i, ROW_BYTES);
+    assert_int_equal(
+        store_commit_by(rig.conf.store, &(const struct store_batch *){&batch}, 1, STORE_UNDER_LOAD), OK);
+    store_batch_reset(&batch);
+    assert_false(store_journal_is_empty(rig.conf.store));
+
+    small_commit_last(rig.conf.hang_ms + 500);
+    assert_true(store_journal_is_empty(rig.conf.store));
+    assert_int_equal(rig.node->phase, PHASE_RUNNING);
+    assert_false(rig.node->is_slow);
+
+    settle();
+    small_commit_last(1500);
+    assert_true(rig.node->is_slow);
+}
+
 static void a_dropped_copy_is_deleted_in_small_commits(void **state)
 {
     enum { ROWS = 2000, ROW_BYTES = 1000 };
@@ -174,6 +211,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(the_longest_key_and_the_largest_batch_are_stored, leading, ended),
         cmocka_unit_test_setup_teardown(what_cannot_be_replicated_is_refused_whole, leading, ended),
         cmocka_unit_test_setup_teardown(a_full_window_waits_for_the_disk, leading, ended),
+        cmocka_unit_test_setup_teardown(a_commit_that_flushes_the_journal_has_the_time_for_that, leading,
+                                        ended),
         cmocka_unit_test_setup_teardown(a_dropped_copy_is_deleted_in_small_commits, leading, ended),
         cmocka_unit_test_setup_teardown(a_store_with_another_number_of_groups_is_refused, stored, ended),
         cmocka_unit_test_setup_teardown(a_store_of_a_newer_program_is_refused, stored, ended),
