@@ -23,9 +23,10 @@ def secret():
 
 
 class Cluster:
-    """settings: for all nodes; each: for each by index. With a bridge (netns.py) every node has a network namespace."""
+    """settings: for all nodes; each: for each by index. With a bridge (netns.py) every node has a network namespace. The nodes keep
+    their data below `disk`, if that folder is given."""
 
-    def __init__(self, count=3, settings=None, each=None, start=True, bridge=None):
+    def __init__(self, count=3, settings=None, each=None, start=True, bridge=None, disk=None):
         self.locks = [Port() for _ in range(count)]
         self.bridge = bridge
         self.addresses = [f"{bridge.subnet}.{10 + i}:7946" if bridge else f"127.0.0.1:{lock.number}"
@@ -39,7 +40,7 @@ class Cluster:
                     own["cluster.secret_file"] = secret()
                 space = bridge.space(self.addresses[i].rpartition(":")[0]) if bridge else None
                 self.nodes.append(Node({**own, **(settings or {}), **((each or {}).get(i, {}))}, start=False,
-                                       space=space))
+                                       space=space, data=disk and os.path.join(disk, f"n{i + 1}")))
             if start:
                 self.start()
         except BaseException:
@@ -140,6 +141,8 @@ class Cluster:
 
     def remove(self):
         for node in self.nodes:
+            node.begin_removal()
+        for node in self.nodes:
             node.remove()
             if node.space:
                 self.bridge.drop(node.space)
@@ -164,6 +167,11 @@ class ClusterCase(Case):
         self.addCleanup(nodes.remove)
         self.addCleanup(self._show_logs, nodes)
         return nodes
+
+    def quiet_disk(self) -> str:
+        """For a test that expects no election. What other tests write makes the machine's disk slow, and a node with a slow disk
+        hands its partitions over."""
+        return str(self.mounted("4g"))
 
     def _show_logs(self, nodes):
         if self.has_failed():

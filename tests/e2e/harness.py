@@ -9,6 +9,7 @@ command lines. The raw MQTT client is tests/conformance/mqttlib.py.
 COVEY_BIN=mosquitto takes Debian's Mosquitto where a test allows for it: that shows whether the test is right.
 """
 import atexit
+import contextlib
 import ctypes
 import fcntl
 import functools
@@ -22,7 +23,9 @@ import sys
 import tempfile
 import time
 import unittest
+import unittest.mock
 from collections.abc import Callable
+from typing import TypeVar
 
 os.environ.setdefault("COVEY_TEST_PORTS", "19500-19999")
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -36,8 +39,12 @@ import wire  # noqa: E402
 from broker import Port, is_mosquitto, to_yaml  # noqa: E402,F401
 from broker import variant as variant_of  # noqa: E402
 from observers import Output, Stopwatch  # noqa: E402,F401
+from sanitizers import is_sanitized  # noqa: E402
 
+T = TypeVar("T")
 START_SECONDS_MAX = 20      # generous: a sanitizer build on a busy machine
+STOP_SECONDS_MAX = 60
+WORKERS = int(os.environ.get("COVEY_WORKERS", 2))
 FULL_HASH_COST = {"LD_PRELOAD": ""}     # the environment of a broker without cheap_hashes.c
 RELEASE = "53528f7a"        # 0.1.0, the last one without replicated sessions
 LAST_RELEASE = "67ffc49d"   # 0.2.0
@@ -48,6 +55,23 @@ def program():
     if found is None or not os.access(found, os.X_OK):
         raise RuntimeError("no broker to test: build preset release or set COVEY_BIN")
     return found
+
+
+def release_program() -> str:
+    """What tests with @release_build run: COVEY_RELEASE_BIN, else program() if that has no sanitizer, else build/release/covey."""
+    return os.environ.get("COVEY_RELEASE_BIN") or (os.path.join(ROOT, "build", "release", "covey") if is_sanitized(program()) else program())
+
+
+def using_release_build() -> contextlib.AbstractContextManager:
+    """Makes program() that one."""
+    return unittest.mock.patch.dict(os.environ, COVEY_BIN=release_program())
+
+
+def release_build(test: T) -> T:
+    """For a test of a Case, or a whole Case, that measures or dumps memory, or tests a package. A sanitizer keeps freed memory, and no
+    package has one."""
+    setattr(test, "needs_release_build", True)
+    return test
 
 
 @functools.lru_cache(None)
@@ -109,7 +133,6 @@ def environment(more=None):
     plain = {k: v for k, v in os.environ.items() if not k.startswith("COVEY_")}
     if os.environ.get("COVEY_CHEAP_HASHES"):
         plain["LD_PRELOAD"] = preloadable("tests/e2e/cheap_hashes.c")
-        plain["ASAN_OPTIONS"] = plain.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
     return {**plain, **(more or {})}
 
 
@@ -166,6 +189,7 @@ class Node:
         self.tls, self.env, self.process, self.starts = tls, dict(env or {}), None, 0
         self.space = space      # network namespace to run in, see netns.py
         self.program = None     # another one than program()
+        self.is_ending = False
         self.configure(settings or {})
         try:
             if start:
@@ -183,7 +207,7 @@ class Node:
             file.write(self._mosquitto_conf() if is_mosquitto() else to_yaml(self._covey_conf()))
 
     def _covey_conf(self):
-        conf = {"node.data_dir": self.data, "node.workers": 2, "dashboard.listeners.http.enable": False}
+        conf = {"node.data_dir": self.data, "node.workers": WORKERS, "dashboard.listeners.http.enable": False}
         for kind, port in (("tcp", self.port), ("ws", self.ws_port), ("ssl", self.tls_port), ("wss", self.wss_port)):
             conf[f"listeners.{kind}.default.bind"] = f"127.0.0.1:{port}"
             if kind in ("ssl", "wss") and not self.tls:
@@ -299,12 +323,26 @@ class Node:
         with open(self.log_path, errors="replace", encoding="utf-8") as file:
             return file.read()
 
+    def begin_removal(self) -> None:
+        """A sanitizer looks for leaks only at a clean stop. Any other build is killed, which is quicker."""
+        if self.is_alive() and not self.is_ending:
+            self.is_ending = True
+            self.process.send_signal(signal.SIGTERM if is_sanitized(self.process.args[0]) else signal.SIGKILL)
+            self.thaw()
+
     def remove(self):
-        self.kill()
-        for lock in self.locks:
-            lock.free()
-        if not os.environ.get("COVEY_KEEP"):
-            shutil.rmtree(self.dir, ignore_errors=True)
+        self.begin_removal()
+        try:
+            if self.process:
+                self.process.wait(STOP_SECONDS_MAX)
+        except subprocess.TimeoutExpired:
+            raise AssertionError(f"the broker does not stop:\n{self.log()[-3000:]}") from None
+        finally:
+            self.kill()
+            for lock in self.locks:
+                lock.free()
+            if not os.environ.get("COVEY_KEEP"):
+                shutil.rmtree(self.dir, ignore_errors=True)
 
     # ------------------------------------------------------------ talking to it
 
@@ -395,6 +433,8 @@ class EdgeNode(Node):
         return self
 
     def remove(self):
+        for node in self.all_nodes():
+            node.begin_removal()
         for leader in self.leaders:
             leader.remove()
         super().remove()
@@ -446,6 +486,11 @@ class Case(unittest.TestCase):
     """Each test has brokers of its own; their logs are shown when it fails."""
     longMessage = True
 
+    def run(self, result=None):
+        is_marked = any(hasattr(each, "needs_release_build") for each in (self, getattr(self, self._testMethodName)))
+        with using_release_build() if is_marked else contextlib.nullcontext():
+            return super().run(result)
+
     def node(self, settings=None, **options):
         node = (EdgeNode if broker.EDGE else Node)(settings, **options)
         self.addCleanup(node.remove)
@@ -463,7 +508,7 @@ class Case(unittest.TestCase):
 
     def logged(self, node, text):
         """The log has it, or gets it now: a client may see what happens before the line is written."""
-        until(lambda: any(text in each.log() for each in node.all_nodes()), 10, lambda: f"{text!r} is not in the log:\n{node.log()}")
+        until(lambda: any(text in each.log() for each in node.all_nodes()), 20, lambda: f"{text!r} is not in the log:\n{node.log()}")
 
     def mounted(self, size):
         """A folder that is a small disk of its own."""

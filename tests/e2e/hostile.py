@@ -7,6 +7,7 @@
     # afterwards: served once more, alive, and its memory never grew by more than that
 """
 import contextlib
+import json
 import resource
 import socket
 import struct
@@ -16,6 +17,7 @@ import harness
 import wire
 from harness import Case, Stopwatch
 from mqttlib import unique
+from sanitizers import is_sanitized
 from wire import V5
 
 ROUND_TRIP_SECONDS_MAX = 1.0
@@ -23,8 +25,19 @@ ROUND_TRIP_SECONDS_MAX = 1.0
 
 def memory_kb(node, field):
     """VmRSS, or VmHWM, the largest VmRSS since reset_peak()."""
+    assert node.process.args[0] == harness.release_program(), "a test that measures memory needs @release_build"
     with open(f"/proc/{node.process.pid}/status", encoding="ascii") as file:
         return next(int(line.split()[1]) for line in file if line.startswith(field + ":"))
+
+
+def heap_bytes(node: harness.Node) -> int:
+    """What the node has allocated, with any allocator."""
+    return int(json.loads(node.cli("ctl", "vm", "heap", "--json").stdout)["heap.allocated"])
+
+
+def assert_growth_below(node: harness.Node, grown_mb: float, mb_max: float) -> None:
+    """`tests/run hostile` repeats the attacks with the ASan build in the place of the release build. ASan keeps freed memory."""
+    assert grown_mb < mb_max or is_sanitized(node.process.args[0]), f"memory has grown by {grown_mb:.1f} MB, {mb_max} allowed"
 
 
 def reset_peak(node):
@@ -82,7 +95,7 @@ class HostileCase(Case):
         watch.check()
         self.grown_mb = (memory_kb(node, "VmHWM") - before) / 1024
         print(f"    memory +{self.grown_mb:.1f} MB of {grow_mb_max}, slowest round trip {watch.slowest * 1000:.0f} ms")
-        self.assertLess(self.grown_mb, grow_mb_max, "MB of memory")
+        assert_growth_below(node, self.grown_mb, grow_mb_max)
 
     def raw_socket(self, node, port=None, receive_buffer=None, source=None, timeout=10):
         """A bare TCP connection, closed at the end of the test."""

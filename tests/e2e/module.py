@@ -13,6 +13,15 @@ sys.pycache_prefix = os.path.join(os.path.dirname(os.path.abspath(__file__)), ".
 sys.dont_write_bytecode = False
 
 import harness  # noqa: E402,F401  (sets the paths and ports before the tests are imported)
+from sanitizers import Reports  # noqa: E402
+
+REPORTS = Reports()
+
+
+def report_error():
+    """What sanitizers have reported since the last call, as the error of a test; None if they have not."""
+    texts = REPORTS.take()
+    return (AssertionError, AssertionError("\n".join(["a sanitizer has reported:", *texts])), None) if texts else None
 
 
 class Result(unittest.TextTestResult):
@@ -21,14 +30,26 @@ class Result(unittest.TextTestResult):
         self.started, self.passed = {}, 0
 
     def addSuccess(self, test):
-        self.passed += 1
-        super().addSuccess(test)
+        if error := report_error():
+            self.addFailure(test, error)
+        else:
+            self.passed += 1
+            super().addSuccess(test)
+
+    def addReports(self, test):
+        if error := report_error():
+            self.addFailure(test, error)
+
+    def stopTestRun(self):
+        self.addReports(unittest.FunctionTestCase(report_error, description="at the end of the module"))
+        super().stopTestRun()
 
     def startTest(self, test):
         self.started[test.id()] = time.monotonic()
         super().startTest(test)
 
     def stopTest(self, test):
+        self.addReports(test)
         print(f"    {time.monotonic() - self.started[test.id()]:.1f} s", flush=True)
         super().stopTest(test)
 
@@ -48,7 +69,7 @@ def load(module, word):
 
 def main():
     faulthandler.register(signal.SIGUSR1)
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))   # so that what the tests started is ended
+    signal.signal(signal.SIGTERM, signal.default_int_handler)   # unittest would take SystemExit for the error of one test, and go on
     suite = load(sys.argv[1], sys.argv[2] if len(sys.argv) > 2 else None)
     if not suite.countTestCases():
         print("RESULT 0 0 0")

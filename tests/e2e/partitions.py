@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable, Iterable
 
 from cluster import Cluster, ClusterCase
-from harness import Node, Raw, until, wire
+from harness import Node, Raw, T, until, wire
 
 STORED = [(wire.SESSION_EXPIRY, 3600)]
 WINDOW = 5
@@ -18,11 +18,25 @@ def local_sessions(node: Node) -> int:
     return next(int(line.split(":")[1]) for line in node.cli("ctl", "storage").stdout.splitlines() if line.startswith("records.sessions"))
 
 
+def admitted(attempt: Callable[[], T | None], node: Node, after_fault: bool) -> T:
+    """What attempt() returns for a CONNECT that is accepted. Only after a fault may the node refuse one with "try again"."""
+    results: list[T | None] = []
+
+    def is_over() -> bool:
+        results.append(attempt())
+        return bool(results[-1]) or not after_fault
+    until(is_over, 60, node.log)
+    assert results[-1], f"a CONNECT was refused while there was no fault:\n{node.log()[-3000:]}"
+    if len(results) > 1:
+        print(f"    {len(results) - 1} refused CONNECTs after a fault")
+    return results[-1]
+
+
 class PartitionCase(ClusterCase):
-    def replicated(self, settings: dict[str, object] | None = None, count: int = 3) -> Cluster:
+    def replicated(self, settings: dict[str, object] | None = None, count: int = 3, disk: str | None = None) -> Cluster:
         """Nodes whose partitions have all their copies."""
         self.needs_covey()
-        nodes: Cluster = self.cluster(count, {"cluster.without_majority": "refuse", **(settings or {})})
+        nodes: Cluster = self.cluster(count, {"cluster.without_majority": "refuse", **(settings or {})}, disk=disk)
         return nodes
 
     def await_spread(self, nodes: Cluster) -> None:
@@ -53,9 +67,8 @@ class Device:
         self.answered, self.longest_pause = time.monotonic(), 0.0
         self.left, self.longest_outage, self.tries = time.monotonic(), 0.0, 0
 
-    def connect(self, node: Node) -> None:
-        """A CONNECT that meets a change of leader is refused with "try again"."""
-        until(lambda: self.try_connect(node), 60, node.log)
+    def connect(self, node: Node, after_fault: bool = False) -> None:
+        admitted(lambda: self.try_connect(node), node, after_fault)
 
     def try_connect(self, node: Node) -> bool:
         try:

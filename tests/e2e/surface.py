@@ -122,7 +122,7 @@ def surface() -> dict[str, list[str]]:
         def get(path: str) -> str:
             with urllib.request.urlopen(f"http://127.0.0.1:{port.number}{path}", timeout=30) as answer:
                 return answer.read().decode()
-        until(lambda: node.accepts(port.number), 10, "HTTP")
+        until(lambda: node.accepts(port.number), 20, "HTTP")
         lists = {"flags": flags(), "keys": keys(), "ctl": ctl_words(node), "http": http_calls(json.loads(get("/api-docs/swagger.json"))),
                  "metrics": metrics(get("/metrics")), "sys": sys_topics(node), "messages": messages()}
         return {name: sorted(set(items) - {""}) for name, items in lists.items()}

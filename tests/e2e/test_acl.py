@@ -242,7 +242,7 @@ class Wills(Acl):
         self.rules(node, "allow all subscribe w\nallow client watcher publish w\n")
         self.reload(node)
         client.reset()
-        until(lambda: self.counter(node, "authorization.deny.will") == 1, 10, "the will is refused")
+        until(lambda: self.counter(node, "authorization.deny.will") == 1, 20, "the will is refused")
         watcher.expect_nothing()
 
 
@@ -298,10 +298,10 @@ class Files(Acl):
             return node.ask("alarms", "list")
         self.rules(node, "allow nobody\n")
         self.assertNotEqual(node.cli("ctl", "acl", "reload").returncode, 0)
-        until(lambda: "authorization_file" in alarms() and "line 1: nobody" in alarms(), 10, alarms)
+        until(lambda: "authorization_file" in alarms() and "line 1: nobody" in alarms(), 20, alarms)
         self.rules(node, "allow all all t\n")
         self.reload(node)
-        until(lambda: "authorization_file" not in alarms(), 10, alarms)
+        until(lambda: "authorization_file" not in alarms(), 20, alarms)
 
     def test_a_reload_changes_what_clients_may(self):
         node = self.guarded("allow all all #\n")

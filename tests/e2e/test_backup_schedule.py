@@ -11,7 +11,8 @@ from typing import Any
 
 import backups
 from api import Api, ApiClusterCase
-from harness import Node, until
+from harness import Node, release_build, until
+from hostile import memory_kb
 from test_backup import UNBOUNDED, BackupCase
 
 DAY = 86400
@@ -46,8 +47,7 @@ def path_of(row: Row) -> str:
 
 
 def resident_peak(node: Node) -> int:
-    lines = pathlib.Path(f"/proc/{node.process.pid}/status").read_text(encoding="ascii").splitlines()
-    return next(int(line.split()[1]) << 10 for line in lines if line.startswith("VmHWM"))
+    return int(memory_kb(node, "VmHWM")) << 10
 
 
 class ScheduleCase(BackupCase, ApiClusterCase):
@@ -157,6 +157,7 @@ class OneNode(ScheduleCase):
         self.assertEqual(node.api.raw("DELETE", path_of(row)).status, 204)
         self.assertEqual((os.listdir(folder_of(node)), node.api.get("/backups").data), (["notes"], []))
 
+    @release_build
     def test_a_download_holds_little_memory_and_may_break_off(self) -> None:
         path = planted(pathlib.Path(self.folder), "covey@127.0.0.1", 60, "manual")
         small = path.read_bytes()
@@ -178,7 +179,7 @@ class OneNode(ScheduleCase):
             return response
         left, stalled = begun(), begun()
         left.close()
-        self.assertLess(resident_peak(node) - before, 400 << 20, "the file is in memory")       # a sanitizer keeps freed pieces
+        self.assertLess(resident_peak(node) - before, 400 << 20, "the file is in memory")
         path.unlink()
         self.assertLess(sum(map(len, iter(lambda: stalled.read(1 << 20), b""))), row["size"] // 2)
         self.assertEqual(node.api.get("/backups/status").status, 200)

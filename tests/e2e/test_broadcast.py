@@ -30,21 +30,15 @@ class Broadcast(BackupCase):
             publisher.publish("fleet", payload, qos=1)
 
     def broadcast_without_election(self, size: int) -> tuple[Cluster, Device]:
-        """Three nodes after a broadcast, and a client that has been connected meanwhile. A leader that is deposed before its commit
-        counts a blob that its successor writes again, so counts are exact only without an election. A stalled disk can cause one."""
-        for _ in range(3):
-            nodes, other = self.replicated(), Device("other", 1)
-            other.connect(nodes[1])
-            self.addCleanup(other.leave)
-            self.await_spread(nodes)
-            before = nodes.leaderships()
-            self.broadcast(nodes, size)
-            if nodes.leaderships() == before:
-                return nodes, other
-            other.leave()
-            for node in nodes:
-                node.kill()
-        raise AssertionError("each of three broadcasts has caused an election")
+        """Three nodes after a broadcast, and a client that has been connected meanwhile."""
+        nodes, other = self.replicated(disk=self.quiet_disk()), Device("other", 1)
+        other.connect(nodes[1])
+        self.addCleanup(other.leave)
+        self.await_spread(nodes)
+        before = nodes.leaderships()
+        self.broadcast(nodes, size)
+        self.assertEqual(nodes.leaderships(), before, "the broadcast has caused an election")
+        return nodes, other
 
     def fetch(self, node: Node, numbers: range) -> None:
         for n in numbers:

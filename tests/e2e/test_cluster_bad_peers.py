@@ -10,23 +10,25 @@ import threading
 import unittest
 
 from cluster import Cluster, ClusterCase, secret
-from harness import Port, until
+from harness import Port, release_build, until, using_release_build
+from hostile import assert_growth_below, memory_kb
 from mqttlib import unique
 from streams import WAIT
 from wire import *  # noqa: F403
 
-RSS_GROWTH_MAX = 32 << 20
+GROWTH_MB_MAX = 32
 
 
 def rss(node):
-    with open(f"/proc/{node.process.pid}/smaps_rollup", encoding="utf-8") as file:
-        return next(int(line.split()[1]) * 1024 for line in file if line.startswith("Rss:"))
+    return memory_kb(node, "VmRSS") / 1024
 
 
+@release_build
 class BadPeers(ClusterCase):
     @classmethod
     def setUpClass(cls):
-        cls.nodes = Cluster(3, {"cluster.secret_file": secret()})
+        with using_release_build():
+            cls.nodes = Cluster(3, {"cluster.secret_file": secret()})
         cls.addClassCleanup(cls.nodes.remove)
 
     def setUp(self):
@@ -84,7 +86,7 @@ class BadPeers(ClusterCase):
         self.assertTrue(self.target.is_alive())
         self.assertTrue(self.nodes.is_linked(0), self.nodes.told())
         self.assertNotIn("link down", self.target.log()[log:])
-        self.assertLess(rss(self.target) - memory, RSS_GROWTH_MAX)
+        assert_growth_below(self.target, rss(self.target) - memory, GROWTH_MB_MAX)
 
     def test_row_30_noise_on_the_port(self):
         noise = random.Random(1)
@@ -200,6 +202,7 @@ class Recorded(ClusterCase):
         self.connected(nodes[0])
 
 
+@release_build
 class Stopped(ClusterCase):
     def test_row_30_a_peer_that_stops_reading(self):
         """Under a flood to its subscribers: memory stays within the ring, and others' subscribers wait for nothing."""
@@ -217,7 +220,7 @@ class Stopped(ClusterCase):
                 if n % 10 == 0:
                     other.publish(topic + "/near", b"%d" % n, 1)
                     self.assertEqual(near.recv_publish().payload, b"%d" % n)
-            self.assertLess(rss(nodes[0]) - memory, RSS_GROWTH_MAX)
+            assert_growth_below(nodes[0], rss(nodes[0]) - memory, GROWTH_MB_MAX)
         finally:
             nodes[2].thaw()
         nodes.await_linked()

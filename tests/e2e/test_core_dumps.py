@@ -7,7 +7,7 @@ import subprocess
 import unittest
 
 import harness
-from harness import Case, until
+from harness import Case, release_build, until
 
 UID = 10001
 
@@ -52,6 +52,7 @@ class CoreDumps(Case):
         self.assertTrue(os.WIFSIGNALED(ended))
         return os.WCOREDUMP(ended)
 
+    @release_build      # a sanitizer turns core dumps off
     def test_nothing_is_left(self):
         node = self.node_of_a_user()
         self.assertEqual(self.core_limit(node), ["0", "0"])
@@ -77,6 +78,7 @@ class CoreDumps(Case):
         self.assertRegex(text, r"[1-9]")
         self.assertEqual(node.stop(), 0)
 
+    @release_build
     def test_where_it_is_configured_everything_is_as_it_was(self):
         node = self.node_of_a_user(**{"node.core_dumps": True})
         self.assertEqual(self.core_limit(node), ["unlimited", "unlimited"])

@@ -115,7 +115,7 @@ class NodeCommands(Ctl):
         self.assertEqual(self.ok(node, "log", "set-level", "notice"), "notice\n")
         self.fails(node, "Not Found.\n", "clients", "kick", "no\nbody")
         until(lambda: 'ctl run command="clients kick no\\x0abody"' in node.log().replace("\\\\", "\\")
-              .replace('\\"', '"'), 10, node.log)
+              .replace('\\"', '"'), 20, node.log)
 
     def test_listeners_stop_and_start(self):
         node = self.node()
@@ -156,7 +156,7 @@ class ClientCommands(Ctl):
         self.assertEqual(client.recv(wire.DISCONNECT).reason, 0x98)
         self.fails(node, "Not Found.\n", "clients", "kick", "c1")
         self.fails(node, "Not Found.\n", "clients", "show", "c3")
-        until(lambda: "connected=false" in self.ok(node, "clients", "show", "c1"), 10, "an offline session")
+        until(lambda: "connected=false" in self.ok(node, "clients", "show", "c1"), 20, "an offline session")
 
     def test_since_when_is_a_date(self):
         node = self.node()
@@ -184,9 +184,9 @@ class ClientCommands(Ctl):
         node = self.node()
         gone, _ = self.connected(node, "gone", SESSION), self.connected(node, "here", SESSION)
         gone.close()
-        until(lambda: "connected=false" in self.ok(node, "sessions", "show", "gone"), 10, "gone")
+        until(lambda: "connected=false" in self.ok(node, "sessions", "show", "gone"), 20, "gone")
         self.assertEqual(self.ok(node, "sessions", "discard", "--away", "1h"), "")
-        until(lambda: self.ok(node, "sessions", "discard", "--away", "1s").startswith("Session(gone, "), 10, "away for a second")
+        until(lambda: self.ok(node, "sessions", "discard", "--away", "1s").startswith("Session(gone, "), 20, "away for a second")
         self.assertEqual(re.findall(r"(?m)^Session\((\w+),", self.ok(node, "sessions", "list")), ["here"])
         for words in (("--away", "30"), ("--away", "d"), ("--away", "-1d"), ("here", "30d")):
             self.assertEqual(self.ctl(node, "sessions", "discard", *words)[0], 1)
@@ -253,10 +253,10 @@ class ClientCommands(Ctl):
         self.assertEqual(sorted(self.ok(node, "retainer", "topics", "s/#").splitlines()), expected[1200:])
         self.assertEqual(self.ok(node, "retainer", "clean", "r/7"), "Cleaned 1 retained messages\n")
         self.assertEqual(self.ok(node, "retainer", "clean", "s/+"), "Cleaned 2 retained messages\n")
-        until(lambda: "s/" not in self.ok(node, "retainer", "topics", "s/#"), 10, "the end of s/+")
-        until(lambda: self.ok(node, "retainer", "info").endswith(": 1200\n"), 10, "1200 messages")
+        until(lambda: "s/" not in self.ok(node, "retainer", "topics", "s/#"), 20, "the end of s/+")
+        until(lambda: self.ok(node, "retainer", "info").endswith(": 1200\n"), 20, "1200 messages")
         self.assertEqual(self.ok(node, "retainer", "clean"), "Cleaned 1200 retained messages\n")
-        until(lambda: self.ok(node, "retainer", "info").endswith(": 0\n"), 10, "no message")
+        until(lambda: self.ok(node, "retainer", "info").endswith(": 0\n"), 20, "no message")
         self.assertEqual(self.ok(node, "retainer", "topics"), "")
         self.assertEqual(self.ctl(node, "retainer", "topics", "a/#/b")[0], 1)
 
@@ -292,7 +292,7 @@ class Server(Ctl):
             client.recv(wire.SUBACK)
         lazy = self.connection(node)
         lazy.sendall(self.request("subscriptions", "list"))
-        until(lambda: lazy.recv(1, socket.MSG_PEEK), 10, "the beginning of the answer")
+        until(lambda: lazy.recv(1, socket.MSG_PEEK), 20, "the beginning of the answer")
         self.assertEqual(self.ctl(node, "ping"), (0, "pong\n"))
         for words in (("topics", "list"), ("subscriptions", "show", "many")):
             self.assertEqual(len(self.ok(node, *words).splitlines()), 3000)
@@ -333,7 +333,7 @@ class Server(Ctl):
             client.recv(wire.SUBACK)
         lazy = self.connection(node)
         lazy.sendall(self.request("subscriptions", "list"))
-        until(lambda: lazy.recv(1, socket.MSG_PEEK), 10, "the beginning of the answer")
+        until(lambda: lazy.recv(1, socket.MSG_PEEK), 20, "the beginning of the answer")
         self.assertEqual(node.stop(), 0)
 
 

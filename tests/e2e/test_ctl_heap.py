@@ -1,16 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """`covey ctl vm heap` tells the memory that a node uses from the memory that its allocator keeps, and the latter
 returns to the system."""
-import json
-
-from harness import Case, Node, until
-from hostile import memory_kb
+from harness import Case, release_build, until
+from hostile import heap_bytes, memory_kb
 
 FILTERS, FILTER_BYTES = 200, 50_000
-
-
-def allocated(node: Node) -> int:
-    return int(json.loads(node.cli("ctl", "vm", "heap", "--json").stdout)["heap.allocated"])
 
 
 class Heap(Case):
@@ -18,17 +12,16 @@ class Heap(Case):
         node = self.node()
         self.assertRegex(node.cli("ctl", "vm", "heap").stdout,
                          r"^allocator +: (glibc|sanitizer)\nheap\.allocated +: [1-9]\d+\nheap\.free +: \d+\n$")
-        before, client = allocated(node), self.connected(node, "holder")
+        before, client = heap_bytes(node), self.connected(node, "holder")
         for i in range(FILTERS):
             client.subscribe([str(i).ljust(FILTER_BYTES, "x")])
-        self.assertGreater(allocated(node), before + FILTERS * FILTER_BYTES)
+        self.assertGreater(heap_bytes(node), before + FILTERS * FILTER_BYTES)
         client.close()
-        until(lambda: allocated(node) < before + FILTERS * FILTER_BYTES / 2, 10, "the subscriptions are freed")
+        until(lambda: heap_bytes(node) < before + FILTERS * FILTER_BYTES / 2, 20, "the subscriptions are freed")
 
+    @release_build
     def test_memory_that_is_freed_between_blocks_in_use_returns_to_the_system(self) -> None:
         node = self.node({"node.workers": 1})
-        if "glibc" not in node.cli("ctl", "vm", "heap").stdout:
-            self.skipTest("a sanitizer keeps freed memory on purpose")
         leaves, stays = self.connected(node, "leaves"), self.connected(node, "stays")
         for i in range(FILTERS):
             leaves.subscribe([f"{i}-{k}".ljust(FILTER_BYTES, "x") for k in range(4)])

@@ -94,7 +94,7 @@ class Clients(Ctl):
         self.assertIn(", connected=true, ", shown)
         self.assertEqual(self.ctl("clients", "kick", "first"), "ok\n")
         client.expect_disconnect(0x98, reason_string=False)
-        until(lambda: len(self.lines("clients", "list")) == 1, 10, "one client left")
+        until(lambda: len(self.lines("clients", "list")) == 1, 20, "one client left")
 
     def test_not_found(self):
         self.assertIn("Not Found.", self.ctl("clients", "show", "nobody", code=1))

@@ -11,7 +11,7 @@ from typing import Any
 
 import harness
 from api import cluster_password
-from harness import until
+from harness import release_build, until
 from hostile import memory_kb, reset_peak
 from test_devices import ON, USERS, DevicesCase
 from test_passwords import BCRYPT_HASH
@@ -154,17 +154,15 @@ class OneNode(ImportCase):
             self.assertEqual(self.imported(self.broker, file()), "Users: 1200\nok\n")
         self.assertEqual(self.listed().split(), sorted(f"{kind}-{name}" for kind in range(3) for name in names))
 
+    @release_build
     def test_memory_does_not_grow_with_the_file(self) -> None:
         """The last line is bad, so all is read and no user stays."""
-        with open(f"/proc/{self.broker.process.pid}/maps", encoding="utf-8") as maps:
-            is_sanitized = any(name in line for line in maps for name in ("libasan", "libtsan"))
-        count = 3000 if is_sanitized else 100000
+        count = 100000
         reset_peak(self.broker)     # the password of the first user was hashed at the start
         before_kb = memory_kb(self.broker, "VmRSS")
         file = "".join(f"{i % count:0200}:{BCRYPT_HASH}\n" for i in range(count + 1)).encode()
         self.assertIn(f"users.csv:{count + 1}: ", self.imported(self.broker, file, status=1))
-        if not is_sanitized:    # a sanitizer holds freed memory back
-            self.assertLess(memory_kb(self.broker, "VmHWM") - before_kb, 13000, f"kB for a file of {len(file)} bytes")
+        self.assertLess(memory_kb(self.broker, "VmHWM") - before_kb, 13000, f"kB for a file of {len(file)} bytes")
 
 
 class AllOrNone(ImportCase):

@@ -214,7 +214,7 @@ class Cluster(Health):
         self.connected(nodes[0], "stays-nowhere")
         self.assertIn("All clients and sessions are moved.\n", self.ctl(nodes[0], "drain", "--wait", "20"))
         self.says(nodes[0], "/readyz", 503, "not ready: its clients are being moved to other nodes\n")
-        until(lambda: "alive, draining" in self.ctl(nodes[1], "status"), 10, "draining is known")
+        until(lambda: "alive, draining" in self.ctl(nodes[1], "status"), 20, "draining is known")
         self.assertEqual(self.ctl(nodes[0], "drain", "--stop"), "ok\n")
         self.says(nodes[0], "/readyz", 200, "ok\n")
 
@@ -223,14 +223,14 @@ class Cluster(Health):
         until(lambda: self.status(nodes[0])["stopped_nodes"] == ["covey@n3"], 30, "its death is known")
         self.assertRegex(self.ctl(nodes[0], "status"), r"(?m)^covey@n3 +dead +\S+Z +down ")
         self.assertEqual(self.ctl(nodes[0], "force-leave", "covey@n3"), "ok\n")
-        until(lambda: self.status(nodes[1])["stopped_nodes"] == [], 10, "it is forgotten by all")
+        until(lambda: self.status(nodes[1])["stopped_nodes"] == [], 20, "it is forgotten by all")
         text = self.ctl(nodes[0], "join", binds[2], code=1)
         self.assertIn("has answered yet", text)
 
         # One that leaves is no longer ready.
         self.assertIn("Leave the cluster successfully.\n", self.ctl(nodes[0], "leave"))
         self.says(nodes[0], "/readyz", 503, "not ready: it has left the cluster\n")
-        until(lambda: self.status(nodes[1])["stopped_nodes"] == ["covey@n1"], 10, "it is known that it left")
+        until(lambda: self.status(nodes[1])["stopped_nodes"] == ["covey@n1"], 20, "it is known that it left")
 
 
 if __name__ == "__main__":

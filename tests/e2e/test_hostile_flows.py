@@ -6,6 +6,7 @@ import random
 import re
 
 import harness  # noqa: F401  (finds the others)
+from harness import release_build
 from hostile import HostileCase
 from mqttlib import Closed, unique
 from wire import *  # noqa: F403
@@ -20,6 +21,7 @@ class Acknowledgements(HostileCase):
     def session(self, client_id=None, **options):
         return self.connected(self.broker, client_id, [(SESSION_EXPIRY, 300)], clean=False, **options)
 
+    @release_build
     def test_row_11_beyond_the_receive_maximum(self):
         """QoS 2 without PUBREL, one more than was announced, on many connections: 0x93 each, and nothing is kept of the
         one too many."""
@@ -41,6 +43,7 @@ class Acknowledgements(HostileCase):
             self.assertEqual(set(got) | {b"x"}, {b"x"})
             self.assertLessEqual(len(got), count * maximum)
 
+    @release_build
     def test_row_12_storm_of_wrong_acks(self):
         """100,000 acknowledgements of ids that were never used, in all kinds: 0x92 where the standard has an answer, and
         the messages that are in flight stay in flight."""
@@ -102,6 +105,7 @@ class Acknowledgements(HostileCase):
             sub.expect_nothing()
             sub.disconnect()
 
+    @release_build
     def test_row_14_all_ids_in_flight(self):
         """65,535 unacknowledged messages to one client: no id is used twice, the next message waits for one that is free
         again. The same number of open QoS 2 ids from a client."""
@@ -147,6 +151,7 @@ class Names(HostileCase):
     def setUp(self):
         self.broker = self.node({"log.level": "debug", "sys_topics.sys_msg_interval": "1s"})
 
+    @release_build
     def test_row_15_client_ids(self):
         """Every one is a name and nothing else: as many sessions as ids, each taken over only by itself, none a pattern,
         none a level of a topic."""
@@ -204,6 +209,7 @@ class Reserved(HostileCase):
     def setUp(self):
         self.broker = self.node({"mqtt.max_packet_size": 100_000, "retainer.max_payload_size": 1000, "mqtt.max_qos_allowed": 1})
 
+    @release_build
     def test_row_16_wills(self):
         """A will with a wildcard, to a topic that clients may not write to, of a QoS that is not allowed, larger than a
         packet may be: refused at CONNECT, or not published; a large retained one is published and not stored."""
@@ -233,6 +239,7 @@ class Reserved(HostileCase):
             late.expect_nothing()
             self.assertFalse([p for p in watcher.drain_from(late) if b"evil" in (p.payload or b"")])
 
+    @release_build
     def test_row_18_reserved_topics(self):
         """PUBLISH to $SYS/... and $share/... in every version, QoS and with RETAIN: refused or dropped, told to v5 where
         there is an acknowledgement, never delivered, never stored."""

@@ -7,7 +7,7 @@ import re
 import threading
 import time
 
-from harness import Stopwatch, series_size, until
+from harness import Stopwatch, release_build, series_size, until
 from hostile import HostileCase, cpu_seconds, descriptors_wanted, memory_kb, reset
 from mqttlib import unique
 from wire import *  # noqa: F403
@@ -24,6 +24,7 @@ class Announced(HostileCase):
         descriptors_wanted(CROWD + 500)
         self.broker = self.node({"mqtt.max_packet_size": 268435456, "mqtt.idle_timeout": "60s"})
 
+    @release_build
     def test_row_03_before_connect(self):
         with self.attack(self.broker, 100) as watch:
             crowd = self.crowd(self.broker, CROWD, b"\x10\xff\xff\xff\x7f\x00\x04MQTT\x05")
@@ -33,6 +34,7 @@ class Announced(HostileCase):
                 reset(sock)
             watch.check()
 
+    @release_build
     def test_row_03_after_connect(self):
         """The beginning of a large PUBLISH, with its topic and some of its payload."""
         hello = b"\x10\x0c\0\4MQTT\4\2\0\0\0\0"
@@ -46,6 +48,7 @@ class Announced(HostileCase):
                 reset(sock)
             watch.check()
 
+    @release_build
     def test_row_03_with_the_usual_limit(self):
         """The size is refused on its header, before any of the bytes: 0x95."""
         broker = self.node()
@@ -57,6 +60,7 @@ class Announced(HostileCase):
             sock.sendall(b"\x10\xff\xff\xff\x7f")
             self.assert_closed(sock, 2)
 
+    @release_build
     def test_a_packet_of_256_mb(self):
         """One that really comes, to the last byte: taken and delivered, in no more memory than it and its delivery
         need, and given back."""
@@ -86,6 +90,7 @@ class Announced(HostileCase):
 
 
 class Topics(HostileCase):
+    @release_build
     def test_row_09_slashes(self):
         """65,535 slashes as topic, filter, retained topic and will: refused by the limit on levels, which is told; and
         with that limit as high as it goes, taken, without recursion and in proportion."""
@@ -119,6 +124,7 @@ class Topics(HostileCase):
             late.barrier()
             self.assertLess(stopwatch.seconds(), 5)
 
+    @release_build
     def test_row_09_a_million_subscriptions(self):
         """That differ in the last level, by one client: 250 bytes each are allowed. Only the long series has a million."""
         count, batch, topic = series_size(200_000, 1_000_000), 20_000, unique()
@@ -147,6 +153,7 @@ class Topics(HostileCase):
 class Readers(HostileCase):
     """Row 19: subscribers that do not read, or nearly not."""
 
+    @release_build
     def test_row_19_never_reads(self):
         """500 MB for a client with a closed window: QoS 0 beyond mqtt.max_outbuf is dropped; another subscriber of the
         same topic gets every message."""
@@ -175,6 +182,7 @@ class Readers(HostileCase):
             reader.join(60)
             self.assertEqual(got[0], messages * size)
 
+    @release_build
     def test_row_19_never_reads_qos_1(self):
         """The same with QoS 1 to a session: the queue holds mqtt.max_mqueue_len messages. The broker may drop the oldest
         for a new one, or refuse the new one with 0x97; what it acknowledged and did not drop arrives, in order."""
@@ -204,6 +212,7 @@ class Readers(HostileCase):
             else:
                 self.assertEqual(found, taken)
 
+    @release_build
     def test_row_19_ten_thousand_slow_readers(self):
         """10,000 subscribers with small windows that read a byte a second; 60 KB for each. 40 KB of each may stay in the
         broker. Everybody else is served. Only the long series has so many."""
@@ -235,6 +244,7 @@ class Readers(HostileCase):
                 reset(sock)
             watch.check(3)
 
+    @release_build
     def test_row_19_keep_alive_ends_a_dead_peer(self):
         """A client that neither reads nor sends, as if its machine were gone, with its buffers full: after 1.5 times the
         keep alive its will is there and its connection gone."""
@@ -276,6 +286,7 @@ class KeepAlive(HostileCase):
 
 
 class Takeover(HostileCase):
+    @release_build
     def test_row_21_storm(self):
         """One client id, 4,000 connections in turn from two addresses, with a session, a will and a subscription: the
         last one has the session, no message is lost, nothing grows."""

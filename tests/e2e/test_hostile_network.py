@@ -6,7 +6,7 @@ import random
 import ssl
 
 import websocket
-from harness import Stopwatch, tls_context
+from harness import Stopwatch, release_build, tls_context
 from hostile import HostileCase, descriptors_wanted, reset
 from mqttlib import Client, unique
 from websocket import BINARY, CLOSE, CONT, PING, TEXT
@@ -29,6 +29,7 @@ class Ports(HostileCase):
             tls.do_handshake()
         return outgoing.read()
 
+    @release_build
     def test_row_22_slow_handshakes(self):
         """500 handshakes that stop: before the first byte, within the ClientHello, after it, and one byte now and then.
         They end with the time limit; a good client has its handshake meanwhile."""
@@ -50,6 +51,7 @@ class Ports(HostileCase):
             self.assertLess(stopwatch.seconds(), 15)
             good.expect_nothing()
 
+    @release_build
     def test_row_22_tls_to_the_plain_port(self):
         with self.attack(self.broker, 5):
             for port in (self.broker.port, self.broker.ws_port):
@@ -58,6 +60,7 @@ class Ports(HostileCase):
                 got = self.assert_closed(sock, 4)
                 self.assertFalse(got.startswith(b"\x16"), got)
 
+    @release_build
     def test_row_22_plain_to_the_tls_port(self):
         with self.attack(self.broker, 5):
             for port in (self.broker.tls_port, self.broker.wss_port):
@@ -68,6 +71,7 @@ class Ports(HostileCase):
                     got = self.assert_closed(sock, 4)
                     self.assertTrue(got[:1] in (b"", b"\x15"), got)     # nothing or a TLS alert
 
+    @release_build
     def test_row_22_http_to_mqtt_and_mqtt_to_websocket(self):
         with self.attack(self.broker, 5):
             for data in (b"GET / HTTP/1.1\r\nHost: x\r\n\r\n", b"POST /mqtt HTTP/1.1\r\n\r\n", b"\r\n\r\n"):
@@ -88,6 +92,7 @@ class Ports(HostileCase):
         self.assert_closed(sock, 4)
         self.logged(self.broker, f"127.0.0.1:{port}")
 
+    @release_build
     def test_row_22_renegotiation_and_junk_after_the_handshake(self):
         """Records that do not decrypt, in the middle of a session: that connection ends, its will is published."""
         with self.attack(self.broker, 5) as watch:
@@ -107,6 +112,7 @@ class WebSocket(HostileCase):
         self.addCleanup(client.close)
         return client
 
+    @release_build
     def test_row_23_broken_frames(self):
         """Each ends its connection with the close code of RFC 6455: 1002 for a broken protocol, 1003 for text, 1009 for
         what is too large."""
@@ -136,6 +142,7 @@ class WebSocket(HostileCase):
                         self.assertIn(client.sock.close_code, (code, 1002, 1007), name)
             watch.check()
 
+    @release_build
     def test_row_23_large_frame_on_many_connections(self):
         """A frame as large as is allowed (16 MB) announced on 2,000 connections, of which nothing comes: 10 KB each."""
         descriptors_wanted(3000)
@@ -151,6 +158,7 @@ class WebSocket(HostileCase):
                 reset(socket_.sock)
             watch.check()
 
+    @release_build
     def test_row_23_fragments_of_one_byte(self):
         """A packet of 20,000 bytes in as many fragments, with empty ones between."""
         with self.attack(self.broker, 10):
@@ -163,6 +171,7 @@ class WebSocket(HostileCase):
             client.sock.sock.sendall(frames + b"\x80\x81\0\0\0\0" + data[-1:])
             self.assertEqual(client.recv_publish(topic).raw, data)
 
+    @release_build
     def test_row_23_ping_flood(self):
         """A million pings of a client that does not read the pongs: the broker stops reading or drops some, and does not
         pile them up."""
@@ -180,6 +189,7 @@ class WebSocket(HostileCase):
                 pass
             watch.check()
 
+    @release_build
     def test_row_23_upgrades(self):
         """Wrong path, no subprotocol, not GET, no key, wrong version, a header that never ends, one that comes slowly."""
         with self.attack(self.broker, 10) as watch:

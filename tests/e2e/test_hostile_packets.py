@@ -5,7 +5,7 @@ import random
 import time
 
 import test_data            # of tests/conformance: every field of every packet that holds a string
-from harness import Stopwatch
+from harness import Stopwatch, release_build
 from hostile import HostileCase
 from mqttlib import unique
 from wire import *  # noqa: F403
@@ -22,6 +22,7 @@ class Lengths(HostileCase):
     def setUp(self):
         self.broker = self.node({"mqtt.idle_timeout": "1s"})
 
+    @release_build
     def test_row_01_remaining_length(self):
         """Five continuation bytes and over-long encodings are known to be wrong at once, a packet that never comes whole
         ends with the time limit: for CONNECT mqtt.idle_timeout, later the keep alive."""
@@ -59,6 +60,7 @@ class Lengths(HostileCase):
                 break
         self.assertLess(stopwatch.seconds(), 4)
 
+    @release_build
     def test_row_02_first_packet(self):
         """Not CONNECT, twice CONNECT, wrong flags, names and levels."""
         good = connect("x")
@@ -83,6 +85,7 @@ class Lengths(HostileCase):
         body = data[2:] if data[1] < 0x80 else data[3:]
         return [(n, bytes([data[0]]) + varint(n) + body[:n]) for n in range(len(body)) if n not in whole]
 
+    @release_build
     def test_row_04_cut_packets(self):
         """Strings, properties and filters that are cut at every byte, and lengths that point behind the end."""
         with self.attack(self.broker, 5):
@@ -128,6 +131,7 @@ class Texts(HostileCase):
     def setUp(self):
         self.broker = self.node()
 
+    @release_build
     def test_row_05_bad_strings_everywhere(self):
         """Ill-formed UTF-8, surrogates and U+0000 in each string field of each packet, a sample of the table that the
         conformance tests go through entirely."""
@@ -141,6 +145,7 @@ class Texts(HostileCase):
                     with self.subTest(field=field, string=bad):
                         self.refused(self.broker, build(bad, V5), 0x81)
 
+    @release_build
     def test_row_06_topics_of_publish(self):
         cases = [(publish(t, b"x", q, 1 if q else None), {0x81, 0x82, 0x90}) for t in ("a/+", "#", "a#b", "+", "a/b/#") for q in (0, 1, 2)]
         cases += [(publish("", b"x"), {0x82}), (publish("", b"x", 1, 1), {0x82}), (publish("t", props_=[(ALIAS, 0)]), {0x94}),
@@ -158,6 +163,7 @@ class Texts(HostileCase):
                 client.publish("t", props=[(ALIAS, alias)])
             client.expect_nothing()
 
+    @release_build
     def test_row_07_filters(self):
         """Protocol errors, whatever good ones are beside them, in SUBSCRIBE and UNSUBSCRIBE."""
         with self.attack(self.broker, 5):
@@ -184,6 +190,7 @@ class Properties(HostileCase):
 
     COUNT = 100_000
 
+    @release_build
     def test_row_10_many_user_properties(self):
         """100,000 in one packet: passed on whole, in order, in linear time; also in CONNECT, will and SUBSCRIBE."""
         pairs = [(USER_PROPERTY, (chr(97 + n % 26), chr(97 + n // 26 % 26))) for n in range(self.COUNT)]
@@ -205,6 +212,7 @@ class Properties(HostileCase):
             self.connected(self.broker, connect={"will": Will(topic, b"will", props=pairs)}).close()
             self.assertEqual(sub.recv_publish(topic).props, pairs)
 
+    @release_build
     def test_row_10_property_twice_or_unknown(self):
         single = {CONNECT: FULL_CONNECT[:-1] + [(AUTH_METHOD, "x")], PUBLISH: [p for p in FULL_PUBLISH if p[0] != USER_PROPERTY]}
         unknown = [varint(i) + b"\0\0\0\0" for i in (0, 4, 5, 6, 7, 0x0A, 0x14, 0x1B, 0x2B, 0x7E, 0x7F, 128, 16384, 268435455)]
@@ -221,6 +229,7 @@ class Properties(HostileCase):
                              disconnect(0, [raw]), ack(PUBREL, 1, 0, [raw])):
                     self.refused(self.broker, data, 0x81)
 
+    @release_build
     def test_random_bytes(self):
         """Noise from a fixed seed, before and after CONNECT: whatever it is taken for, the broker stays."""
         rng = random.Random(20)

@@ -257,7 +257,7 @@ class Disk(HostileCase):
 
         def stores():
             return self.try_publish(pub, "fill", b"%06d" % 999_999)
-        until(stores, 10, "with room again it does not store again")
+        until(stores, 20, "with room again it does not store again")
         node.kill()
         node.start()
         self.collect(node, accepted + [999_999])

@@ -134,7 +134,7 @@ class SlowLinks(LargeCase):
         """At 8 Mbit/s the entry takes longer than the longest election timeout."""
         bridge = netns.Bridge("10.86.0")
         self.addCleanup(bridge.remove)
-        nodes: Cluster = self.cluster(3, {**REFUSE, **LARGE}, bridge=bridge)
+        nodes: Cluster = self.cluster(3, {**REFUSE, **LARGE}, bridge=bridge, disk=self.quiet_disk())
         payload = payload_of(1_500_000)
         self.await_spread(nodes)
         self.away(nodes[0], "reader", "big", 1)

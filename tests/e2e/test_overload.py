@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """A node that has more to do than it can: what it gives up first, and that it comes back."""
-import os
 import time
 import unittest
 
-from harness import Case, until
+from harness import Case, release_build, until
+from hostile import memory_kb
 from mqttlib import unique
 from test_bans import metric, stat
 from wire import *  # noqa: F403
@@ -15,8 +15,7 @@ BUSY = 0x89
 
 
 def resident(node):
-    with open(f"/proc/{node.process.pid}/statm", encoding="ascii") as file:
-        return int(file.read().split()[1]) * os.sysconf("SC_PAGESIZE")
+    return memory_kb(node, "VmRSS") << 10
 
 
 class Overload(Case):
@@ -43,6 +42,7 @@ class Overload(Case):
         self.assertGreaterEqual(metric(node, "client.refused.server_busy"), 1)
         self.logged(node, "worker load worker=")
 
+    @release_build
     def test_memory_refuses_then_sheds(self):
         node = self.node(ON)
         start = resident(node)

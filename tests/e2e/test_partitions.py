@@ -72,7 +72,7 @@ class TestLosses(TrafficCase):
                   f"{max(d.longest_pause for d in stayed):.2f} s")
             for device in moved:
                 device.leave()
-                device.connect(nodes[1])
+                device.connect(nodes[1], after_fault=True)
             nodes.start([lost])
             nodes.await_state("safe")
             self.assert_all_arrives(publishers, subscribers[:4])
@@ -181,7 +181,7 @@ class TestFullStores(PartitionCase):
         count = next(number for number in range(2000) if not is_taken(number))
         self.assertGreater(count, 20)
         for n, reader in enumerate(readers):
-            reader.connect(nodes[(n + 1) % 3])
+            reader.connect(nodes[(n + 1) % 3], after_fault=True)
         run(readers, lambda: all(set(range(count)) <= set(reader.got["big"]) for reader in readers))
         until(lambda: is_taken(2000), 60, nodes.log)
         run(readers, lambda: all(2000 in reader.got["big"] for reader in readers))
@@ -232,7 +232,7 @@ class TestWithoutMajority(PartitionCase):
         nodes.start([1])
         device = Device("keeper", 1)
         self.addCleanup(device.leave)
-        device.connect(nodes[0])
+        device.connect(nodes[0], after_fault=True)
         until(lambda: nodes.sessions(0, "keeper") + nodes.sessions(1, "keeper") == 1, 20, nodes.log)
 
     def test_the_survivor_of_two_serves_and_its_sessions_are_imported(self) -> None:

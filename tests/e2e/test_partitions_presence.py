@@ -146,7 +146,7 @@ class Tools(VerdictCase):
             text = "".join(pathlib.Path(path).read_text(encoding="utf-8") for path in paths)
             return [text.count("received PUBLISH"), text.count(" dropped ")]
 
-        until(lambda: counts() == [len(IDS)] * 2, 10, counts)
+        until(lambda: counts() == [len(IDS)] * 2, 20, counts)
         self.assertEqual(nodes[1].cli("ctl", "trace", "start", "topic", "x", "--all-nodes").returncode, 1)
 
     def test_any_node_lists_and_deletes_all_delayed_messages(self) -> None:

@@ -147,7 +147,7 @@ class Failover(VerdictCase, ApiClusterCase):
                     found += [name] if second.recv().reason != QUOTA else []
             return found
 
-        until(lambda: not admitted(), 15, admitted)     # nodes tell each other their counts twice a second
+        until(lambda: not admitted(), 20, admitted)     # nodes tell each other their counts twice a second
 
     def test_no_connect_is_refused_while_leaders_change(self) -> None:
         nodes = self.spread()

@@ -328,13 +328,13 @@ class TestFailures(PluginCase):
             pub = self.connected(node)
             pub.publish(topic, b"1", qos=1)
             pub.publish("x", b"1", qos=1)
-            until(lambda n=node: self.state(n) == "running", 10, node.log)
+            until(lambda n=node: self.state(n) == "running", 20, node.log)
 
     def test_last_words_are_kept(self) -> None:
         """What a plugin prints just before it ends, much and without an end of line."""
         node = self.with_plugins({"probe": probe(on_failure="ignore")})
         self.connected(node).publish("exit/x", (b"m" * 3000 + b"\n") * 3 + b"last words", qos=1)
-        until(lambda: "last words" in node.ask("plugins", "show", "probe"), 10, node.log)
+        until(lambda: "last words" in node.ask("plugins", "show", "probe"), 20, node.log)
 
     def test_plugin_that_cannot_be_loaded(self) -> None:
         node = self.with_plugins({"none": {"file": "/nowhere/none.so", "on_failure": "ignore"},

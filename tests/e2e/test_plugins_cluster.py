@@ -93,7 +93,7 @@ class PluginsOfACluster(ApiClusterCase):
             self.addCleanup(client.close)
             return client.connect(username="bob", password=b"right", expect=None).reason == 0
 
-        until(knows_bob, 10, nodes[2].log)
+        until(knows_bob, 20, nodes[2].log)
         bob = self.connected(nodes[2], connect={"username": "bob", "password": b"right"})
         bob.publish("open/x", b"1", qos=1)
         bob.publish("secret/x", b"1", qos=1, expect=(0x87,))
@@ -113,7 +113,7 @@ class PluginsOfACluster(ApiClusterCase):
         self.assertEqual(api.put("/plugins/dynsec/stop").status, 204)
         until(lambda: states() == ["stopped"] * 3, 20, lambda: str(states()))
         sent = traffic.sent
-        until(lambda: traffic.sent > sent + 10 or traffic.fault, 10, lambda: "traffic stands still")
+        until(lambda: traffic.sent > sent + 10 or traffic.fault, 20, lambda: "traffic stands still")
         traffic.is_over.set()
         traffic.join(20)
         self.assertIsNone(traffic.fault)

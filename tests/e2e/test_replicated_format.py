@@ -64,7 +64,7 @@ class TestReplicatedFormat1(PartitionCase):
 class TestLibraries(PartitionCase):
     def test_an_lmdb_with_another_format_is_refused(self) -> None:
         self.needs_covey()
-        node = self.node(env={"LD_PRELOAD": preloadable("tests/e2e/other_lmdb.c"), "ASAN_OPTIONS": "verify_asan_link_order=0"}, start=False)
+        node = self.node(env={"LD_PRELOAD": preloadable("tests/e2e/other_lmdb.c")}, start=False)
         node.spawn()
         self.assertNotEqual(node.process.wait(30), 0)
         self.assertIn("store needs LMDB 0.9 found=1.0.0", node.log())

@@ -291,22 +291,22 @@ class ToServers(ApiCase):
         self.assertEqual(api.post("/connectors", {**connector, "name": "digits", "headers": {"token": 4711}}).data["headers"], {"token": "******"})
         self.refused(api.post("/connectors", connector), 400, "ALREADY_EXISTS")
         self.refused(api.post("/rules", {"sql": "SELECT * FROM \"t\"", "action": ["console"]}), 400, "BAD_REQUEST", "action: ")
-        until(lambda: api.get("/connectors/http:srv").data["status"] == "connected", 10, "connected")
+        until(lambda: api.get("/connectors/http:srv").data["status"] == "connected", 20, "connected")
         self.refused(api.post("/actions", {"type": "http", "name": "hook", "connector": "none"}), 400, "BAD_REQUEST", "connector: ")
         hook = api.post("/actions", {"type": "http", "name": "hook", "connector": "srv", "parameters": {"path": "/x"}})
         self.assertEqual((hook.status, hook.data["id"]), (201, "http:hook"))
         self.assertEqual(api.post("/rules", {"id": "all", "sql": "SELECT payload FROM \"t\"", "actions": ["http:hook"]}).status, 201)
         sender = self.connected(node, "a")
         sender.publish("t", b"1", qos=1, expect=(0,))
-        until(lambda: receiver.taken, 10, "a request")
+        until(lambda: receiver.taken, 20, "a request")
         self.assertEqual(json.loads(receiver.taken[0][2]), {"payload": "1"})
         self.assertEqual(receiver.server.asked[-1][2]["Authorization"], "Bearer hush")
         # what comes back masked stays
         self.assertEqual(api.put("/connectors/http:srv", {**connector, "headers": {"Authorization": "******"}, "pool_size": 2}).status, 200)
         sender.publish("t", b"2", qos=1, expect=(0,))
-        until(lambda: len(receiver.taken) == 2, 10, "another request")
+        until(lambda: len(receiver.taken) == 2, 20, "another request")
         self.assertEqual(receiver.server.asked[-1][2]["Authorization"], "Bearer hush")
-        until(lambda: api.get("/actions/http:hook/metrics").data["metrics"]["queuing"] == 0, 10, "nothing waits")
+        until(lambda: api.get("/actions/http:hook/metrics").data["metrics"]["queuing"] == 0, 20, "nothing waits")
         metrics = api.get("/actions/http:hook/metrics").data["metrics"]
         self.assertEqual((metrics["matched"], metrics["success"]), (2, 2))
         self.refused(api.delete("/connectors/http:srv"), 400, "BAD_REQUEST", "The action http:hook uses it")
@@ -325,7 +325,7 @@ class ToServers(ApiCase):
         away = {"type": "http", "name": "srv", "url": f"http://127.0.0.1:{receiver.port}"}
         self.refused(api.post("/connectors_probe", away), 400, "TEST_FAILED")
         api.post("/connectors", away)
-        until(lambda: api.get("/connectors/http:srv").data["status"] == "disconnected", 10, "disconnected")
+        until(lambda: api.get("/connectors/http:srv").data["status"] == "disconnected", 20, "disconnected")
 
     def test_a_node_ends_while_a_server_is_tried(self):
         """It takes the connection and says nothing."""

@@ -127,7 +127,7 @@ class ToMySql(ToServer):
         node = self.rule("mysql", {"server": f"127.0.0.1:{server.port}", "database": "plant", "username": "root"},
                          {"sql": "REPLACE INTO last VALUES (${clientid}, ${n})"})
         lock = server.begin("BEGIN; UPDATE plant.last SET n = 1 WHERE client = 'a'; SELECT SLEEP(4); ROLLBACK")
-        until(lambda: "SLEEP" in " ".join(server.ask("SHOW FULL PROCESSLIST")), 10, "the lock")
+        until(lambda: "SLEEP" in " ".join(server.ask("SHOW FULL PROCESSLIST")), 20, "the lock")
         self.publish(self.connected(node, "a"), [7])
         self.publish(self.connected(node, "b"), [8])
         until(lambda: server.ask("SELECT n FROM plant.last ORDER BY client") == ["7", "8"], 30, node.log)

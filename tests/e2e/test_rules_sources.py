@@ -98,7 +98,7 @@ class Sources(ApiCase):
                          [{"id": "mqtt:in", "type": "mqtt", "name": "in", "connector": "head", "enable": True, "rules": ["forward"]}])
         until(lambda: api.get("/sources/mqtt:in").data["status"] == "connected", 20, lambda: api.get("/sources/mqtt:in").data)
         self.connected(head, "s").publish("cmd/1", b"1", qos=1, expect=(0,))
-        until(lambda: api.get("/rules/forward/metrics").data["metrics"]["passed"] == 1, 10, node.log)
+        until(lambda: api.get("/rules/forward/metrics").data["metrics"]["passed"] == 1, 20, node.log)
         self.assertEqual(api.get("/sources/mqtt:in/metrics").data["metrics"]["received"], 1)
         self.refused(api.delete("/connectors/mqtt:head"), 400, "BAD_REQUEST", "The source mqtt:in uses it")
         tried = api.post("/rule_test", {"sql": FORWARD["sql"], "context": {"event_type": "$sources/mqtt:in", "payload": "x"}})

@@ -165,7 +165,7 @@ class Slow(ApiCase):
         until(lambda: self.of(receiver, "a") == list(range(10)), 40, node.log)
         hanging[0] = 1000
         self.publish(self.connected(node, "a"), [10])
-        until(lambda: hanging[0] < 1000, 10, "a request")
+        until(lambda: hanging[0] < 1000, 20, "a request")
         begin = time.monotonic()
         node.stop()
         self.assertLess(time.monotonic() - begin, 8)

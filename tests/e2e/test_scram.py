@@ -131,7 +131,7 @@ class Entrance(ScramCase):
         node = self.users_node(settings={"mqtt.idle_timeout": "3s"})
         client, _, _ = self.begin(node, "anna", "secret")
         client.expect_closed(timeout=40, allow=())
-        until(lambda: self.metric(node, "client.connect_timeout") == 1, 10, "a time-out")
+        until(lambda: self.metric(node, "client.connect_timeout") == 1, 20, "a time-out")
         self.enter(node)
 
     def test_gone_in_the_middle(self):

@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Disks that fill up or fail: no acknowledgement that is not true, service goes on for what needs no disk, and
-storing goes on by itself when it can. And: starting does not take longer when more is stored."""
+storing goes on by itself when it can. And: a start does not load the stored messages."""
 import os
-import time
 import unittest
 
 import harness
 import wire
 from harness import Case, until
+from hostile import heap_bytes
 
 SESSION = [(wire.SESSION_EXPIRY, 3600)]
 UNLIMITED = {"mqtt.max_mqueue_len": 0, "mqtt.max_mqueue_bytes": 0}
@@ -241,26 +241,13 @@ class Start(Storage):
             client.seen.clear()
         node.stop()
 
-    def seconds(self, node):
-        """From the start of the process until a session that was kept is connected."""
-        began = time.monotonic()
-        node.start()
-        with node.client() as client:
-            client.connect("sleeper0", SESSION, clean=False)
-            took = time.monotonic() - began
-        node.kill()
-        return took
-
-    def test_start_does_not_take_longer_with_200000_messages(self):
+    def test_a_start_leaves_200000_messages_on_the_disk(self):
+        """bench/cluster measures the time."""
         empty, full = self.node(self.SETTINGS), self.node(self.SETTINGS)
         empty.stop()
         self.stored(full)
-        pairs = [(self.seconds(empty), self.seconds(full)) for _ in range(10)]     # in turns, so that both meet the same load
-        without, with_messages = map(min, zip(*pairs))
-        print(f"start: {without * 1000:.0f} ms with nothing, {with_messages * 1000:.0f} ms with "
-              f"{self.MESSAGES * self.SESSIONS} messages", flush=True)
-        self.assertLess(with_messages, without + 0.1)
-        full.start()
+        without, with_messages = (heap_bytes(node.start()) for node in (empty, full))
+        self.assertLess(with_messages - without, 4 * self.MESSAGES * self.SESSIONS, "not even a pointer for each")
         client = self.connected(full, "sleeper7", SESSION, clean=False)
         self.assertEqual([client.recv_publish().payload for _ in range(100)], [b"%d" % n for n in range(100)])
 

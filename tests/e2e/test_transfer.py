@@ -132,7 +132,7 @@ class Whole(Transfer):
         self.assertTrue(os.path.exists(path))
         api = Api(node.http_port, self.login(node, "admin", password).data["token"])
         self.assertEqual(api.post("/users/admin/change_pwd", {"old_pwd": password, "new_pwd": PASSWORD}).status, 204)
-        until(lambda: not os.path.exists(path), 10, "the file to go")
+        until(lambda: not os.path.exists(path), 20, "the file to go")
 
     def test_empty_and_relative(self):
         node = self.started()

@@ -5,8 +5,8 @@ import hashlib
 import pathlib
 
 from api import ApiCase
-from harness import certs, scratch, until, wire
-from partitions import STORED, PartitionCase
+from harness import Raw, certs, scratch, until, wire
+from partitions import STORED, PartitionCase, admitted
 from test_passwords import passwd
 from test_scram import ScramCase
 from user_sources import BAD_PASSWORD, DENIED, UNAVAILABLE, Directory, Keys, MySql, Postgres, SourceCase, sha256
@@ -344,16 +344,16 @@ class InACluster(SourceCase, PartitionCase):
         self.login(other, "boss").publish("t/open", b"kept", qos=1)
         nodes[leader].kill()
 
-        def again() -> object:
+        def again() -> Raw | None:
             client = self.connected(edge, "lamp", STORED, False, {**anna, "expect": None}, timeout=40)
             return client if client.connack.reason == 0 else None
-        lamp = until(again, 90, nodes.log)
+        lamp = admitted(again, edge, after_fault=True)
         self.assertEqual(lamp.recv_publish("t/open").payload, b"kept")
         self.assertFalse(self.may(lamp, "t/new"))
         self.store.allow("anna", "t/new")
         other.ask("auth", "refresh", "anna")
         lamp.expect_disconnect(0x98, timeout=40)
-        lamp = until(again, 90, nodes.log)
+        lamp = admitted(again, edge, after_fault=False)
         self.assertTrue(lamp.connack.session_present)
         self.assertTrue(self.may(lamp, "t/new"))
         self.store.delete("anna")

@@ -158,7 +158,7 @@ class TestCluster(Rules, PartitionCase):
         shutil.rmtree(nodes[lost].data)
         for worker in living:
             worker.takes = lambda job: True
-            worker.reconnect(nodes[lost - 1])
+            worker.reconnect(nodes[lost - 1], after_fault=True)
         work(living, lambda: set(done(*living)) == set(range(300)))
         self.assertEqual(jobs, list(range(300)))
 

@@ -8,8 +8,8 @@ import unittest
 from typing import Any
 
 from harness import Node, scratch, until, wire
-from partitions import PartitionCase
-from workers import GROUP, STORED, Worker, Workers, connect, done, jobs_have, never, submit, work
+from partitions import STORED, PartitionCase
+from workers import GROUP, Worker, Workers, connect, done, jobs_have, never, submit, work
 
 WAIT = 40
 
@@ -344,7 +344,7 @@ class TestCluster(Rules, PartitionCase):
         cluster = self.replicated({**jobs_have(prefetch=8), "cluster.without_majority": "serve"})
         cluster[1].kill()
         cluster[2].kill()
-        connect(cluster[0], "local", STORED, clean=False).close()       # succeeds once the node serves alone
+        connect(cluster[0], "local", STORED, clean=False, after_fault=True).close()       # succeeds once the node serves alone
         worker = self.worker(cluster[0], "hung", takes=lambda job: job < 3)
         publisher = self.publisher(cluster[0])
         self.assertEqual(submit(publisher, range(3)), [0, 1, 2])

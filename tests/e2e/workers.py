@@ -6,15 +6,13 @@ import time
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from harness import Case, Node, Raw, until, wire
+from harness import Case, Node, Raw, wire
+from partitions import STORED, TRY_AGAIN, admitted
 
 GROUP = "$share/jobs/orders/#"
-STORED = [(wire.SESSION_EXPIRY, 3600)]
-TRY_AGAIN = (0x88, 0x9C)
 
 
-def connect(node: Node, name: str, props: list[tuple[int, int]], clean: bool, username: str | None = None) -> Raw:
-    """A CONNECT that meets a change of leader is refused with "try again"."""
+def connect(node: Node, name: str, props: list[tuple[int, int]], clean: bool, username: str | None = None, after_fault: bool = False) -> Raw:
     def attempt() -> Raw | None:
         client: Raw = node.client(timeout=30)
         client.send(wire.connect(name, clean=clean, props_=props, username=username))
@@ -23,7 +21,7 @@ def connect(node: Node, name: str, props: list[tuple[int, int]], clean: bool, us
         if connack.reason:
             client.close()
         return None if connack.reason else client
-    client: Raw = until(attempt, 60, node.log)
+    client: Raw = admitted(attempt, node, after_fault)
     return client
 
 
@@ -43,9 +41,9 @@ class Worker:
         self.client = connect(node, name, self.props, clean=not is_persistent, username=username)
         self.client.subscribe(subscription, qos=qos)
 
-    def reconnect(self, node: Node) -> None:
+    def reconnect(self, node: Node, after_fault: bool = False) -> None:
         self.client.close()
-        self.client = connect(node, self.name, self.props, clean=False, username=self.username)
+        self.client = connect(node, self.name, self.props, clean=False, username=self.username, after_fault=after_fault)
 
     def step(self) -> None:
         for pkt in self.client.poll(0.0005):
