@@ -105,11 +105,11 @@ def sys_topics(node: Node) -> Iterator[str]:
 
 
 def messages() -> Iterator[str]:
-    """Fields of protobuf messages between nodes and on disk, by their numbers."""
+    """Fields of protobuf messages between nodes and on disk, by their numbers. Those of a nested message count as the outer one's."""
     for path in (path for top in ("proto", "cluster", "node") for path in glob.glob(os.path.join(ROOT, top, "**", "*.proto"), recursive=True)):
         with open(path, encoding="utf-8") as file:
             text = re.sub(r"//[^\n]*", "", file.read())
-        for message, body in re.findall(r"message (\w+) \{(.*?)\}", text, re.S):
+        for message, body in re.findall(r"message (\w+) \{((?:[^{}]|\{[^{}]*\})*)\}", text):
             for label, kind, number in re.findall(r"(?:(repeated|optional|required) )?(\w+) \w+ = (\d+)", body):
                 yield f"{message} {number} {(label + ' ' if label == 'repeated' else '') + kind}"
 
