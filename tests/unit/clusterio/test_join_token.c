@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cluster/io/handshake.h"
+#include "cluster/io/join_grant.h"
 #include "cluster/io/join_token.h"
 #include "cluster/io/sockaddr.h"
+#include "tests/unit/hex.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -112,6 +114,36 @@ static void only_the_unchanged_token_of_this_cluster_gets_an_answer(void **state
     assert_int_equal(hello_judge(&t, OLD_KEY), HANDSHAKE_FORGED);
 }
 
+/* Nodes of earlier releases make and take these tokens and grants, so the values never change. */
+static void a_token_and_its_link_key_are_as_released(void **state)
+{
+    const struct join_token v4 = token_of("10.0.0.1:7946"), v6 = token_of("[fd00::1]:65535");
+    char text[JOIN_TOKEN_TEXT_N];
+    struct secret dialled;
+    (void)state;
+    assert_string_equal(join_token_text(text, &v4), "covey1_a0nSAAAAAAdVzZiibEHyrJv2irzujG2mCgAAAR8KpgyO");
+    assert_string_equal(join_token_text(text, &v6),
+                        "covey1_a0nSAAAAAAdVzZiibEHyrJv2irzujG2m_QAAAAAAAAAAAAAAAAAAAf__Ntse");
+    join_secret_of_token(&dialled, &v4);
+    assert_hex(bytes_of(dialled.keys[0].link, SECRET_KEY_N),
+               "2747be1ae48d44d18d567a660d06c5792c574c7e11d4e30f3d25ff3c21c00395");
+}
+
+static void a_grant_is_as_released(void **state)
+{
+    const struct member member = {.addr = net_addr_v4(10, 0, 0, 1, 7946), .name = "n"};
+    uint8_t members[JOIN_MEMBER_MAX], out[JOIN_GRANT_MAX];
+    const struct join_grant grant = {
+        .cluster = bytes_str("c"),
+        .without_majority = bytes_str("w"),
+        .secret = bytes_str("s"),
+        .members = bytes_of(members, (size_t)(join_member_put(members, &member) - members))};
+    (void)state;
+    assert_hex(bytes_of(out, join_grant_put(out, &grant)),
+               "01000163000177000173001500000000000000000000ffff0a0000011f0a00016e");
+    assert_hex(bytes_of(out, join_grant_put(out, &(struct join_grant){.is_expired = true})), "00");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -119,6 +151,8 @@ int main(void)
         cmocka_unit_test(every_typo_and_truncation_is_noticed),
         cmocka_unit_test(a_token_lasts_while_its_key_is_in_the_secret),
         cmocka_unit_test(only_the_unchanged_token_of_this_cluster_gets_an_answer),
+        cmocka_unit_test(a_token_and_its_link_key_are_as_released),
+        cmocka_unit_test(a_grant_is_as_released),
     };
     return sodium_init() < 0 ? 1 : cmocka_run_group_tests(tests, NULL, NULL);
 }

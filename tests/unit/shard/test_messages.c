@@ -3,15 +3,8 @@
  * last release read and write these bytes during an upgrade. A new kind needs a new line. */
 #include "proto/base/buffer.h"
 #include "proto/shard/messages.h"
+#include "tests/unit/hex.h"
 
-#include <setjmp.h>
-#include <sodium.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
-#define U64(byte)                        "00000000000000" byte
 #define HEAD(kind, code, number, length) kind code U64("1d") U64(number) "000000" length
 #define LEAD                             "05" U64("06") U64("07")
 #define ENVELOPE                         "0a080a01741201701801"
@@ -39,16 +32,15 @@ static void put_again(struct buffer *out, const struct shard_message *m)
 /* The frame has these bytes, and decoding them loses nothing. */
 static void bytes_check(const char *released)
 {
-    char hex[256];
     struct shard_message m;
     struct buffer again = {0};
     struct cursor c = cursor_of(buffer_bytes(&frame));
-    assert_string_equal(sodium_bin2hex(hex, sizeof hex, frame.p, frame.n), released);
+    assert_hex(buffer_bytes(&frame), released);
     assert_false(shard_frame_is_whole(bytes_of(frame.p, frame.n - 1)));
     assert_true(message_take(&c, &m));
     assert_true(message_decode(&m));
     put_again(&again, &m);
-    assert_string_equal(sodium_bin2hex(hex, sizeof hex, again.p, again.n), released);
+    assert_hex(buffer_bytes(&again), released);
     is_pinned[m.kind] = true;
     buffer_fini(&again);
     buffer_fini(&frame);
@@ -96,6 +88,7 @@ static void tunnels_pin(void)
     PIN(HEAD("2b", "00", "00", "00"), sync, 0);
     PIN(HEAD("2c", "00", "00", "00"), synced, 0);
     PIN(HEAD("0d", "03", "00", "00"), end, .conn_end = 3);
+    PIN(HEAD("0d", "03", "01", "00"), end, .conn_end = 3, .drops_will = 1);
     PIN(HEAD("0e", "00", "02", "00"), edge_credit, .bytes = 2);
     PIN(HEAD("0f", "00", "00", "00"), edge_reset, 0);
     PIN(HEAD("10", "01", "02", "00"), named, .has_session = true, .last_connection = 2);
@@ -134,6 +127,10 @@ static void backlogs_pin(void)
     PIN(HEAD("20", "06", "00", "00"), leave, .is_by_broker = true, .is_idle = true);
     PIN(HEAD("2d", "01", "02", "0a") ENVELOPE, injected, .is_will = true, .will_delay_s = 2,
         .envelope = envelope);
+    PIN(HEAD("1f", "02", "02", "08") U64("00"), job_done, .result = JOB_DECLINED, .job = 2);
+    PIN(HEAD("1f", "03", "02", "08") U64("00"), job_done, .result = JOB_REJECTED, .job = 2);
+    PIN(HEAD("20", "04", "00", "00"), leave, .is_idle = true);
+    PIN(HEAD("1e", "01", "00", "1b") LEAD "00000000000000000000", join, .to = lead, .is_persistent = true);
     PIN(HEAD("28", "00", "00", "0a") ENVELOPE, job_qos0, .envelope = envelope);
 }
 

@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The bytes inside claims and messages between shards, as they are released. A line here never changes: nodes
+ * of earlier releases read and write these bytes during an upgrade. */
+#include "node/core/access/owner.h"
+#include "node/core/access/verdicts.h"
+#include "node/core/conn.h"
+#include "node/core/partition/proto_bytes.h"
+#include "node/core/partition/tunnel.pb-c.h"
+#include "tests/unit/hex.h"
+
+static const struct bytes a = {(const uint8_t *)"a", 1}, bc = {(const uint8_t *)"bc", 2};
+
+static void an_owner_keeps_its_bytes(void **state)
+{
+    const struct owner owner = {.proof = OWNER_USER, .is_free = true, .username = a, .mountpoint = bc};
+    uint8_t packed[32];
+    struct owner decoded;
+    (void)state;
+    owner_put(packed, &owner);
+    assert_hex(bytes_of(packed, owner_size(&owner)), "0301000000016100000000000000026263");
+    assert_true(owner_read(&decoded, bytes_of(packed, owner_size(&owner))));
+    assert_true(decoded.proof == OWNER_USER && decoded.is_free && bytes_eq(decoded.username, a) &&
+                !decoded.cert_name.n && bytes_eq(decoded.mountpoint, bc));
+}
+
+static void verdicts_on_a_publish_keep_their_bytes(void **state)
+{
+    struct buffer denied = {0}, changed = {0};
+    struct gate_ruling why;
+    (void)state;
+    verdict_put_denied(&denied, &(struct gate_ruling){RC_QUOTA_EXCEEDED, "no"});
+    assert_hex(buffer_bytes(&denied), "01976e6f00");
+    assert_int_equal(verdict_read(buffer_bytes(&denied), &why), VERDICT_DENIED);
+    assert_int_equal(why.code, RC_QUOTA_EXCEEDED);
+    assert_string_equal(why.text, "no");
+    assert_true(verdict_put_changed(
+        &changed, &(struct publish){.m = {.topic = a, .payload = bc, .qos = 1}, .packet_id = 7}));
+    assert_hex(buffer_bytes(&changed), "0332080001610007006263");
+    assert_int_equal(verdict_read(buffer_bytes(&changed), &why), VERDICT_CHANGED);
+    assert_int_equal(verdict_read(bytes_of("\2", 1), &why), VERDICT_TAKEN);
+    assert_int_equal(verdict_read(bytes_of(NULL, 0), &why), VERDICT_ALLOWED);
+    buffer_fini(&changed);
+    buffer_fini(&denied);
+}
+
+static void verdicts_on_filters_keep_their_bytes(void **state)
+{
+    struct buffer out = {0};
+    struct subscribe_item item;
+    (void)state;
+    verdict_put_filter(&out, &(struct subscribe_item){.filter = a, .qos = 2},
+                       (struct filter_verdict){.is_granted = true});
+    verdict_put_filter(&out, &(struct subscribe_item){.filter = bc, .qos = 1, .no_local = true},
+                       (struct filter_verdict){.denied = "no"});
+    assert_hex(buffer_bytes(&out), "0102000161000002010002626300036e6f00");
+    struct cursor c = cursor_of(buffer_bytes(&out));
+    struct filter_verdict v = verdict_take_filter(&c, &item);
+    assert_true(v.is_granted && !v.denied && bytes_eq(item.filter, a) && item.qos == 2 && !item.no_local);
+    v = verdict_take_filter(&c, &item);
+    assert_true(!v.is_granted && bytes_eq(item.filter, bc) && item.qos == 1 && item.no_local);
+    assert_string_equal(v.denied, "no");
+    buffer_fini(&out);
+}
+
+static void packed_check(const ProtobufCMessage *m, const char *released)
+{
+    uint8_t packed[128];
+    assert_hex(bytes_of(packed, protobuf_c_message_pack(m, packed)), released);
+}
+
+static void the_hello_of_a_tunnel_keeps_its_bytes(void **state)
+{
+    Covey__Tunnel__Hello m = COVEY__TUNNEL__HELLO__INIT;
+    (void)state;
+    m.connection = 1;
+    m.connect = data_of(a);
+    m.port = 5;
+    m.has_edge = m.has_will_topic = m.has_is_will_granted = m.has_waited_ms = true;
+    m.edge = 16;
+    m.will_topic = data_of(bc);
+    m.is_will_granted = true;
+    m.waited_ms = 19;
+    packed_check(&m.base, "09" FIXED64("01") "1201611a00220028058101" FIXED64("10") "8a01026263900101980113");
+}
+
+static void a_piece_of_an_import_keeps_its_bytes(void **state)
+{
+    Covey__Tunnel__ImportPiece m = COVEY__TUNNEL__IMPORT_PIECE__INIT;
+    (void)state;
+    m.session = 1;
+    m.stamp = 2;
+    m.low = 4;
+    m.received_ids = data_of(bc);
+    m.end = 8;
+    m.now_ms = 11;
+    m.has_received_tags = true;
+    m.received_tags = data_of(bytes_str("tags"));
+    packed_check(&m.base, "09" FIXED64("01") "11" FIXED64("02") "1a0020042a00320262634008480059" FIXED64(
+                              "0b") "620474616773");
+}
+
+/* MESSAGE_END and MESSAGE_CLOSE carry them. */
+static void the_ends_of_a_connection_keep_their_numbers(void **state)
+{
+    static const enum conn_end in_order[] = {
+        CONN_END_NONE,       CONN_END_CLIENT,    CONN_END_LOST,     CONN_END_KEEP_ALIVE,
+        CONN_END_NO_CONNECT, CONN_END_REFUSED,   CONN_END_FAULT,    CONN_END_TAKEN_OVER,
+        CONN_END_KICKED,     CONN_END_TRANSPORT, CONN_END_SHUTDOWN, CONN_END_MOVED,
+        CONN_END_BANNED,     CONN_END_EXPIRED,   CONN_END_CUT_OFF,  CONN_END_STORE};
+    (void)state;
+    for (unsigned number = 0; number < sizeof in_order / sizeof *in_order; number++)
+        assert_int_equal(in_order[number], number);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_owner_keeps_its_bytes),
+        cmocka_unit_test(verdicts_on_a_publish_keep_their_bytes),
+        cmocka_unit_test(verdicts_on_filters_keep_their_bytes),
+        cmocka_unit_test(the_hello_of_a_tunnel_keeps_its_bytes),
+        cmocka_unit_test(a_piece_of_an_import_keeps_its_bytes),
+        cmocka_unit_test(the_ends_of_a_connection_keep_their_numbers),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
