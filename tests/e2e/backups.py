@@ -12,8 +12,8 @@ TABLES = "meta sessions subs queue state retained handoff parcels seen retained_
 ROW_TABLES = {1: "sessions", 2: "subs", 3: "queue", 4: "state"}
 
 
-def records(path: str) -> Tables:
-    """The records of an LMDB file that no node writes to, with the changes in its journal, and without their checksums."""
+def raw_records(path: str) -> Tables:
+    """The records of an LMDB file that no node writes to, without their checksums. The journal is one of the tables."""
     with open(path, "rb") as file:
         data = file.read()
 
@@ -35,8 +35,13 @@ def records(path: str) -> Tables:
                 yield data[at - key_bytes:at], data[value:value + size]
 
     meta = max((0, PAGE), key=lambda start: number(start + 144))
-    tables = {name.decode(): {key: value[:-4] for key, value in walk(struct.unpack_from("=Q", table, 40)[0])}
-              for name, table in walk(number(meta + 128))}
+    return {name.decode(): {key: value[:-4] for key, value in walk(struct.unpack_from("=Q", table, 40)[0])}
+            for name, table in walk(number(meta + 128))}
+
+
+def records(path: str) -> Tables:
+    """As raw_records(), with the changes of the journal applied."""
+    tables = raw_records(path)
     for _, record in sorted(tables.pop("journal", {}).items()):
         replay(record, tables)
     return tables

@@ -30,8 +30,8 @@ def connected(node: Node, client_id: str) -> Raw:
     return client
 
 
-def fill(nodes: Cluster) -> None:
-    for n, (name, topic_filter) in enumerate([*((name, "t/#") for name in READERS), ("worker", "$share/g/jobs"), ("patient", "later")]):
+def fill(nodes: Cluster | list[Node], delayed_topic: str = "later") -> None:
+    for n, (name, topic_filter) in enumerate([*((name, "t/#") for name in READERS), ("worker", "$share/g/jobs"), ("patient", delayed_topic)]):
         client = connected(nodes[n % 3], name)
         client.subscribe(topic_filter, qos=2)
         client.disconnect()
@@ -41,7 +41,7 @@ def fill(nodes: Cluster) -> None:
     for payload in JOBS:
         writer.publish("jobs", payload, 1)
     writer.publish("state", b"retained", 1, retain=True)
-    writer.publish(f"$delayed/{DELAY_SECONDS}/later", b"delayed", 1)
+    writer.publish(f"$delayed/{DELAY_SECONDS}/{delayed_topic}", b"delayed", 1)
     writer.send(wire.publish("t/x", OPEN, 2, OPEN_PID))
     writer.expect_ack(wire.PUBREC, OPEN_PID, 0)
     writer.disconnect()
