@@ -47,7 +47,8 @@ STOP_SECONDS_MAX = 60
 WORKERS = int(os.environ.get("COVEY_WORKERS", 2))
 FULL_HASH_COST = {"LD_PRELOAD": ""}     # the environment of a broker without cheap_hashes.c
 RELEASE = "53528f7a"        # 0.1.0, the last one without replicated sessions
-LAST_RELEASE = "67ffc49d"   # 0.2.0
+RELEASE_0_2_0 = "67ffc49d"  # the last one without blobs, pieces, a journal and cluster settings
+LAST_RELEASE = "a666f9dc"   # 0.3.0
 
 
 def program():

@@ -4,7 +4,7 @@ import random
 from collections.abc import Iterable
 
 from cluster import Cluster
-from harness import LAST_RELEASE, Node, released, until
+from harness import RELEASE_0_2_0, Node, released, until
 from partitions import Device, run
 from test_backup import BackupCase
 
@@ -67,7 +67,7 @@ class Broadcast(BackupCase):
 
     def test_each_queue_has_a_copy_while_a_member_could_not_read_a_blob(self) -> None:
         nodes: Cluster = self.cluster(3, {"cluster.without_majority": "refuse"}, start=False)
-        nodes[2].program = released(LAST_RELEASE)
+        nodes[2].program = released(RELEASE_0_2_0)
         nodes.start().await_state("safe")
         self.await_spread(nodes)
         self.broadcast(nodes, 5000)

@@ -5,7 +5,7 @@ import json
 import os
 
 from api import PASSWORD, Api, ApiClusterCase
-from harness import Node, released, until
+from harness import RELEASE_0_2_0, Node, released, until
 from wire import SESSION_EXPIRY
 
 WAIT = 30
@@ -217,11 +217,11 @@ class ThreeNodes(SettingsCase):
         self.ctl(nodes[1], "import", saved)
         until(lambda: self.value(nodes[0], "mqtt.max_mqueue_len") == "7  # cluster", WAIT, nodes.log)
 
-    def test_a_node_of_the_last_release_is_named_and_follows_after_its_upgrade(self) -> None:
+    def test_a_node_of_0_2_0_is_named_and_follows_after_its_upgrade(self) -> None:
         nodes = self.cluster(2, start=False, each={1: {"dashboard.listeners.http.enable": True,
                                                        "dashboard.listeners.http.bind": f"127.0.0.1:{self.http_port()}"}})
         new, old = nodes
-        old.program = released("67ffc49d")
+        old.program = released(RELEASE_0_2_0)
         nodes.start()
         self.assertIn(f"Not in force on {nodes.name(1)}: ", self.ctl(new, "config", "set", "mqtt.allow_anonymous", "false"))
         self.assertEqual(self.ctl(new, "config", "diff"), "")

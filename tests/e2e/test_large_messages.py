@@ -6,7 +6,7 @@ import subprocess
 
 import netns
 from cluster import Cluster
-from harness import LAST_RELEASE, RELEASE, Node, released, series_size, until, wire
+from harness import RELEASE, RELEASE_0_2_0, Node, released, series_size, until, wire
 from partitions import STORED, Device, run
 from test_backup import BackupCase, figures
 
@@ -75,7 +75,7 @@ class AboveAnEntry(LargeCase):
 
     def test_it_is_not_acknowledged_while_a_member_could_not_store_it(self) -> None:
         nodes: Cluster = self.cluster(3, {**REFUSE, "mqtt.max_packet_size": "32MB"}, start=False)
-        nodes[2].program = released(LAST_RELEASE)
+        nodes[2].program = released(RELEASE_0_2_0)
         nodes.start().await_state("safe")
         self.away(nodes[0], "reader", "big")
         payload = bytes(16 << 20)
@@ -86,7 +86,7 @@ class AboveAnEntry(LargeCase):
 
 
 class OnOneNode(LargeCase):
-    def test_it_is_stored_once_and_the_last_release_waits_until_it_is_gone(self) -> None:
+    def test_it_is_stored_once_and_release_0_2_0_waits_until_it_is_gone(self) -> None:
         node, payload, names = self.node({"node.workers": 2}), payload_of(700_000), [f"device{n}" for n in range(60)]
         for name in names:
             self.away(node, name, "fleet")
@@ -94,7 +94,7 @@ class OnOneNode(LargeCase):
         self.assertLess(figures(node)["bytes.used"], 3 * len(payload))
         self.assertIn("60 queued messages", self.ok(node, "ctl", "backup", self.path))
         node.kill()
-        node.program = released(LAST_RELEASE)
+        node.program = released(RELEASE_0_2_0)
         self.assertNotEqual(node.spawn().process.wait(30), 0)
         self.assertIn("written by a newer version", node.log())
         node.program = None
@@ -105,7 +105,7 @@ class OnOneNode(LargeCase):
         until(lambda: figures(node)["bytes.used"] < len(payload), 60, node.log)
         self.connected(node).publish("fleet", b"small", qos=1)
         node.stop()
-        node.program = released(LAST_RELEASE)
+        node.program = released(RELEASE_0_2_0)
         self.expect(node.start(), names[0], b"small")
 
 

@@ -1,15 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Clusters of both releases are upgraded node by node. The sessions of 0.1.0 are imported into the partitions."""
+"""Clusters of the last three releases upgrade node by node. The sessions of 0.1.0 are imported into the partitions."""
 import collections
 import contextlib
 import signal
 import threading
 from collections.abc import Callable
 
+import replicated_format_1
 from cluster import Cluster
-from harness import LAST_RELEASE, RELEASE, released, until
-from partitions import Device, PartitionCase, local_sessions, run
+from harness import LAST_RELEASE, RELEASE, RELEASE_0_2_0, released, until
+from partitions import Device, local_sessions, run
 from test_partitions_verdicts import DENIED, acl_file
+from test_replicated_format import FilledCase
 from wire import CONNACK, PUBACK, SESSION_EXPIRY, SUBACK, connect, publish, subscribe
 
 BACKLOG = 300
@@ -41,7 +43,7 @@ class Intruder(threading.Thread):
         self.join()
 
 
-class TestRollingUpgrade(PartitionCase):
+class TestRollingUpgrade(FilledCase):
     def old_cluster(self, release: str = RELEASE, **settings: object) -> Cluster:
         self.needs_covey()
         nodes: Cluster = self.cluster(3, {"mqtt.max_mqueue_len": 0, **settings}, start=False)
@@ -98,9 +100,29 @@ class TestRollingUpgrade(PartitionCase):
         self.upgrade_under_traffic(self.old_cluster(), "upgrading")
 
     def test_node_by_node_from_0_2_0(self) -> None:
-        """With an ACL, which at no moment lets through what it denies."""
+        self.upgrade_with_acl(RELEASE_0_2_0)
+
+    def test_node_by_node_from_the_last_release(self) -> None:
+        self.upgrade_with_acl(LAST_RELEASE)
+
+    def test_a_node_of_the_last_release_shares_settings_blobs_and_backups(self) -> None:
+        nodes: Cluster = self.cluster(3, replicated_format_1.SETTINGS, start=False)
+        nodes[0].program = released(LAST_RELEASE)
+        self.await_spread(nodes.start())
+        nodes.await_state("safe")
+        for setter, reader, value in ((nodes[0], nodes[1], "7"), (nodes[1], nodes[0], "8")):
+            setter.cli("ctl", "config", "set", "mqtt.max_inflight", value).check_returncode()
+            until(lambda: f": {value}  # cluster" in reader.ask("config", "get", "mqtt.max_inflight"), 30, nodes.log)
+        replicated_format_1.fill(nodes)
+        self.assertGreater(sum(node.counted("partitions.blobs.stored") for node in nodes[1:]), 0)
+        for node in nodes[:2]:
+            self.assertIn(f"{len(replicated_format_1.READERS) + 3} sessions", node.cli("ctl", "backup", f"{node.dir}/backup").stdout)
+        self.assert_whole(nodes)
+
+    def upgrade_with_acl(self, release: str) -> None:
+        """The ACL at no moment lets through what it denies."""
         acl = acl_file("deny all all closed/#\nallow all all\n")
-        nodes = self.old_cluster(LAST_RELEASE, **{"cluster.without_majority": "refuse", "authorization.file": str(acl)})
+        nodes = self.old_cluster(release, **{"cluster.without_majority": "refuse", "authorization.file": str(acl)})
         nodes.await_state("safe")
         intruder = Intruder(nodes)
         intruder.start()

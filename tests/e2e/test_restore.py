@@ -91,7 +91,7 @@ class Lacking(BackupCase):
         lacking = "Not in the backup: dynsec.json, plugins/auth/users.db. Copy these files of the data directory yourself.\n"
         self.assertEqual(node.cli("ctl", "backup", self.path).stderr, lacking)
         self.assertEqual(self.node(start=False).cli("restore", self.path).stderr, lacking)
-        self.assertEqual(harness.covey("verify-backup", self.path, other=harness.released(harness.LAST_RELEASE)).returncode, 0)
+        self.assertEqual(harness.covey("verify-backup", self.path, other=harness.released(harness.RELEASE_0_2_0)).returncode, 0)
 
     def test_a_backup_without_a_node_has_its_sessions_and_its_mirror(self) -> None:
         receiver = Receiver(self)

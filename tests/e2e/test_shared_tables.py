@@ -4,12 +4,11 @@ import glob
 import os
 
 from cluster import Cluster
-from harness import Node, released, until
+from harness import LAST_RELEASE, RELEASE_0_2_0, Node, released, until
 from test_devices import CHEAP, DENIED, DevicesCase
 from wire import SESSION_EXPIRY
 
 WAIT = 30
-LAST_RELEASE = "67ffc49d"
 
 
 class TablesCase(DevicesCase):
@@ -77,10 +76,16 @@ class Release(TablesCase):
         for node in nodes:
             until(lambda n=node: tables(n) == (users, entries), WAIT, lambda n=node: f"{tables(n)}\n{nodes.log()}")
 
-    def test_a_cluster_upgrades_node_by_node_and_keeps_its_revocations(self) -> None:
+    def test_a_cluster_of_0_2_0_upgrades_node_by_node_and_keeps_its_revocations(self) -> None:
+        self.upgrade_with_revocations(RELEASE_0_2_0)
+
+    def test_a_cluster_of_the_last_release_upgrades_node_by_node_and_keeps_its_revocations(self) -> None:
+        self.upgrade_with_revocations(LAST_RELEASE)
+
+    def upgrade_with_revocations(self, release: str) -> None:
         nodes = self.cluster(2, {**CHEAP, "authorization.built_in_database": True}, each={i: self.http() for i in range(2)}, start=False)
         new, old = nodes
-        new.program = old.program = released(LAST_RELEASE)
+        new.program = old.program = released(release)
         nodes.start()
         until(lambda: self.code(old) == self.code(new) == 0, WAIT, nodes.log)
         self.run_all(old, "devices add anna a-password", "devices add gone a-password", "acl add allow user anna publish secret")
@@ -112,7 +117,7 @@ class Release(TablesCase):
             self.skipTest("only 0.2.0 keeps a copy of the ACL")
         nodes = self.cluster(2, {"authorization.built_in_database": True, "authorization.no_match": "allow"}, start=False)
         new, plain = nodes
-        plain.program = released(LAST_RELEASE)
+        plain.program = released(RELEASE_0_2_0)
         nodes.start()
         self.run_all(new, "acl add deny all publish secret")
         client = self.connected(plain)
