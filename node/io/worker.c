@@ -308,18 +308,20 @@ static void worker_turn(struct worker *w)
 static void *worker_main(void *arg)
 {
     struct worker *w = arg;
-    int phase;
 
     prctl(PR_SET_TIMERSLACK, WORKER_TIMER_SLACK_NS);
     rcu_register_thread();
     worker_begin_turn(w);
     w->tick_ms = w->now_ms;
     worker_mail(w); /* what is to hold for the first client, too */
-    while ((phase = atomic_load_explicit(&w->phase, memory_order_acquire)) != WORKER_ENDS) {
-        if (phase == WORKER_STOPPING && !w->is_stopping) {
+    for (;;) {
+        const int phase = atomic_load_explicit(&w->phase, memory_order_acquire);
+        if (phase != WORKER_RUNS && !w->is_stopping) { /* a late worker never sees WORKER_STOPPING */
             worker_stop_begin(w);
             worker_end_turn(w);
         }
+        if (phase == WORKER_ENDS)
+            break;
         if (w->is_stopping)
             worker_look_idle(w);
         worker_turn(w);
