@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """A reload or a stop takes away what connections, questions or threads of the node are using."""
-from harness import Case
+from harness import Case, wire
+from hook_server import AskedCase
+from test_plugins_closed import witness
 
 WAIT = 30
-SHUTTING_DOWN = 0x8B
+DENIED, SHUTTING_DOWN = 0x87, 0x8B
 
 
 class Stop(Case):
@@ -16,3 +18,19 @@ class Stop(Case):
             self.assertEqual(node.stop(), 0)
             for client in clients:
                 client.expect_disconnect(SHUTTING_DOWN, timeout=WAIT)
+
+
+class RemovedServer(AskedCase):
+    def test_a_plugin_judges_the_will_that_a_removed_server_has_not(self) -> None:
+        plugin = {"plugins.mosquitto": {"p": witness()}}
+        node = self.asked_node(None, plugin, request_timeout="60s")
+        self.server.answer = lambda *_: None
+        waiting = {topic: node.client(timeout=WAIT) for topic in ("open/w", "secret/w")}
+        for topic, client in waiting.items():
+            self.addCleanup(client.close)
+            client.send(wire.connect(topic, will=wire.Will(topic, b"bye")))
+            self.wait_asked(topic)
+        node.configure(plugin)
+        self.assertEqual(node.cli("ctl", "reload").returncode, 0)
+        self.server.hangs.set()
+        self.assertEqual([client.recv(wire.CONNACK, WAIT).reason for client in waiting.values()], [0, DENIED])

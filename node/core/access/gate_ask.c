@@ -230,6 +230,7 @@ static bool is_answered(struct shard *sh, const struct session *s, uint8_t kind,
            recall_find(&asks->recall, s->ident->number, kind, hash, topic, sh->now_ms);
 }
 
+/* ops NULL: a reload has removed the server since its failure was found to count. */
 static struct verdict verdict_of(const struct ask_ops *ops, enum hook_outcome said, struct verdict v)
 {
     switch (said) {
@@ -240,7 +241,7 @@ static struct verdict verdict_of(const struct ask_ops *ops, enum hook_outcome sa
     case HOOK_FAILED:
     case HOOK_LEFT_ALONE:
     case HOOK_QUEUE_FULL:
-        if (!ops->failure_ignores)
+        if (!ops || !ops->failure_ignores)
             return (struct verdict){.by = VERDICT_NO_SERVER};
         break;
     case HOOK_NOT_ASKED:
@@ -415,7 +416,7 @@ bool gate_will_is_open(const struct conn *c)
     case HOOK_FAILED:
     case HOOK_LEFT_ALONE:
     case HOOK_QUEUE_FULL:
-        return ops && ops->failure_ignores;
+        return !ops || ops->failure_ignores;
     case HOOK_NOT_ASKED:
     case HOOK_SAID_IGNORE:
     case HOOK_SAID_NOTHING:
