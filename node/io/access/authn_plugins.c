@@ -64,6 +64,7 @@ void authn_plugins_ask(const struct plugin_ops *ops, const struct vet_ask *q, st
     *a = (struct asking){out, done, arg};
     p->waiter = a;
     p->done = on_said;
+    const uint32_t shard = q->shard; /* another thread may finish the call and free q at once */
     ops->call(ops->ctx, p);
-    ops->flush(ops->ctx, q->shard);
+    ops->flush(ops->ctx, shard);
 }
