@@ -145,7 +145,7 @@ static enum vet_verdict step_run(struct authn *a, const struct authn_files *f, e
     case VET_HTTP:
         return http(a, pace->asking, q, out);
     case VET_PLUGINS:
-        return authn_plugins(a->conf.plugins, out);
+        return authn_plugins(a->plugins, out);
     case VET_PASSWORD_FILE:
     case VET_DATABASE:
         return password(a, f, step, q, out, pace);
@@ -229,7 +229,7 @@ static bool job_push(struct authn *a, struct job *j, enum vet_verdict *v)
 {
     if (is_at(j, VET_PLUGINS)) {
         j->authn = a;
-        authn_plugins_ask(a->conf.plugins, &j->ask, &j->answer, on_plugins_said, j);
+        authn_plugins_ask(a->plugins, &j->ask, &j->answer, on_plugins_said, j);
         return true;
     }
     if (is_at(j, VET_SOURCES) && !j->login.user.hash) {
@@ -410,6 +410,7 @@ enum err authn_new(struct authn **out, const struct authn_conf *conf)
 {
     struct authn *a = mem_zalloc(sizeof *a);
     a->conf = *conf;
+    a->plugins = conf->plugins;
     a->registry = conf->registry;
     a->ops = (struct vet_ops){
         .ctx = a, .ask = on_ask, .rights = on_rights, .scram = on_scram, .scram_free = authn_scram_free};

@@ -57,7 +57,7 @@ struct authn_conf {
     bool allows_link_local; /* for these */
     uint32_t threads;
     uint32_t remembered_max;          /* passwords */
-    const struct plugin_ops *plugins; /* asked by the method plugins; NULL: there are none */
+    const struct plugin_ops *plugins; /* for the method plugins, or NULL; of authn_new() alone */
     struct registry *registry;        /* the users that are made while the node runs; of authn_new() alone */
     struct log_sink *log;
 };

@@ -12,7 +12,7 @@
 #include <pthread.h>
 
 struct authn {
-    struct authn_conf conf;
+    struct authn_conf conf; /* the admin thread's: a reload replaces it */
     struct vet_ops ops;
     uint8_t scram_seed[SCRAM_KEY_N]; /* where the password file has none */
     struct remember *remember;
@@ -22,6 +22,7 @@ struct authn {
     struct hasher *hasher;
     struct pool *passwords; /* each waits for the hasher */
     pthread_mutex_t lock;
+    const struct plugin_ops *plugins;
     struct registry *registry;
     struct authn_files *files; /* under lock */
     bool is_stale;             /* under lock: the last reload failed */

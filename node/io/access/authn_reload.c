@@ -66,9 +66,7 @@ void authn_set(struct authn *a, const struct authn_conf *conf, struct authn_file
     struct authn_files *old = a->files;
     a->files = files;
     pthread_mutex_unlock(&a->lock);
-    const struct plugin_ops *plugins = a->conf.plugins;
     a->conf = *conf;
-    a->conf.plugins = plugins;
     remember_reset(a->remember);
     authn_files_unref(a, old);
 }

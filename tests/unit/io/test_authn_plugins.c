@@ -5,17 +5,23 @@
 #include "node/core/settings.h"
 #include "node/io/access/authn.h"
 #include "node/plugins/hooks/plugins.h"
+#include "proto/base/check.h"
 
+#include <pthread.h>
 #include <setjmp.h>
 #include <sodium.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stddef.h>
 #include <cmocka.h>
+
+enum { RELOADS = 20000 };
 
 static const struct authn_conf conf = {
     .jwt = {.secret_file = "", .public_key_file = "", .jwks_file = "", .username_claim = "", .acl_claim = ""},
     .http.server.url = "",
     .threads = 1};
+static atomic_bool has_reloaded;
 
 static bool on_checks_clients(void *ctx)
 {
@@ -71,8 +77,36 @@ static void a_login_is_not_used_after_plugins_have_got_it(void **state)
     authn_free(a);
 }
 
+/* As the configuration of a reload, `conf` has no plugins. */
+static void *reloads_run(void *authn)
+{
+    for (uint32_t i = 0; i < RELOADS; i++) {
+        struct authn_files *files;
+        CHECK(authn_read(authn, &conf, &files, NULL) == OK);
+        authn_set(authn, &conf, files);
+    }
+    has_reloaded = true;
+    return NULL;
+}
+
+static void plugins_are_asked_about_every_login_during_reloads(void **state)
+{
+    struct authn *a = authn_started();
+    pthread_t admin;
+    uint32_t unasked = 0;
+    (void)state;
+    assert_int_equal(pthread_create(&admin, NULL, reloads_run, a), 0);
+    while (!has_reloaded)
+        unasked += login_ask(a) != VET_WAIT;
+    pthread_join(admin, NULL);
+    authn_stop(a);
+    authn_free(a);
+    assert_int_equal(unasked, 0);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(a_login_is_not_used_after_plugins_have_got_it)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(a_login_is_not_used_after_plugins_have_got_it),
+                                       cmocka_unit_test(plugins_are_asked_about_every_login_during_reloads)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
