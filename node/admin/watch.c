@@ -230,6 +230,7 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     process_look(env, now_ms);
     config_look(env, now_ms);
     io_listeners_tend(env->conf.io);
+    authn_sources_sweep(env->conf.authn);
     setting_alarms_check(env, now_ms);
     drift_alarms_check(env->api->drift, now_ms);
     log_look(env, now_ms);

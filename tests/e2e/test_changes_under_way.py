@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """A reload or a stop takes away what connections, questions or threads of the node are using."""
-from harness import Case, wire
+from harness import Case, until, wire
 from hook_server import AskedCase
 from test_plugins_closed import witness
+from user_sources import Keys, SourceCase
 
 WAIT = 30
 DENIED, SHUTTING_DOWN = 0x87, 0x8B
@@ -34,3 +35,18 @@ class RemovedServer(AskedCase):
         self.assertEqual(node.cli("ctl", "reload").returncode, 0)
         self.server.hangs.set()
         self.assertEqual([client.recv(wire.CONNACK, WAIT).reason for client in waiting.values()], [0, DENIED])
+
+
+class RemovedSource(SourceCase):
+    kind = Keys
+
+    def test_its_connections_to_the_database_are_closed(self) -> None:
+        def connections() -> int:
+            return len(self.store.server.ask("CLIENT", "LIST", options=("-a", "hush"))) - 1     # the other one is that of this question
+        self.store.add("anna")
+        node = self.node_with()
+        self.login(node, "anna")
+        self.assertGreater(connections(), 0)
+        node.configure({})
+        self.assertEqual(node.cli("ctl", "reload").returncode, 0)
+        until(lambda: connections() == 0, WAIT, node.log)

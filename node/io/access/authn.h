@@ -105,6 +105,8 @@ void authn_server_set(struct authn *a, struct hook_pool *server);
  * read again. */
 MUST_USE enum err authn_sources_new(struct authn *a, const struct authn_conf *conf, struct hook_pool **out);
 void authn_sources_set(struct authn *a, struct hook_pool *sources);
+/* Frees the sources that a reload has replaced, with their connections, once nobody uses them. */
+void authn_sources_sweep(struct authn *a);
 /* Returns the rows of GET /user_sources. Any thread, as the next two. */
 json_t *authn_sources_list(struct authn *a);
 /* Has the rows of a user's connected clients read again, or of all if its p is NULL. Returns their number. */

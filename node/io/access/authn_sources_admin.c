@@ -10,6 +10,11 @@ void authn_sources_set(struct authn *a, struct hook_pool *sources)
     refresher_ask(a->sources.refresher, bytes_of(NULL, 0));
 }
 
+void authn_sources_sweep(struct authn *a)
+{
+    hook_pools_sweep(&a->sources.sets);
+}
+
 json_t *authn_sources_list(struct authn *a)
 {
     struct hook_pool *p = hook_pools_take(&a->sources.sets);

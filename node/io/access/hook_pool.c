@@ -116,7 +116,7 @@ void hook_pools_fini(struct hook_pools *h)
     pthread_mutex_destroy(&h->lock);
 }
 
-static void past_sweep(struct hook_pools *h)
+void hook_pools_sweep(struct hook_pools *h)
 {
     struct hook_pool **at = &h->past;
     while (*at) {
@@ -136,7 +136,7 @@ void hook_pools_set(struct hook_pools *h, struct hook_pool *p)
     struct hook_pool *before = h->now;
     h->now = p;
     pthread_mutex_unlock(&h->lock);
-    past_sweep(h);
+    hook_pools_sweep(h);
     if (!before)
         return;
     before->next = h->past;

@@ -47,11 +47,13 @@ struct hook_pools {
 };
 
 void hook_pools_init(struct hook_pools *h);
-/* Ends all threads; requests under way are given up. The owner's, as the next two. */
+/* Ends all threads; requests under way are given up. The owner's, as the next three. */
 void hook_pools_stop(struct hook_pools *h);
 void hook_pools_fini(struct hook_pools *h); /* they have ended; references do not matter any more */
 /* p is in force from now on, started; NULL: no server is. Takes p. */
 void hook_pools_set(struct hook_pools *h, struct hook_pool *p);
+/* Frees the past ones that have ended. hook_pools_set() does that too. */
+void hook_pools_sweep(struct hook_pools *h);
 /* A reference to the one in force, or NULL. Any thread. */
 struct hook_pool *hook_pools_take(struct hook_pools *h);
 /* The server in force has not answered several times in a row. Any thread. */
