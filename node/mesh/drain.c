@@ -49,21 +49,30 @@ static void step_send(struct mesh *m, uint32_t shard, const struct peer *target,
     mesh_call(m, shard, drain_step, free, d);
 }
 
-/* Shares what may be moved now among the shards, in turns when it is less than one for each. */
+/* Shares what may be moved now among the shards that are not empty, in turns when it is less than one for
+ * each. The other shards get a step too, which tells whether they are still empty. */
 static void steps_send(struct mesh *m, const struct peer *target)
 {
     m->drain_credit += m->drain_per_s * DRAIN_MS;
     uint32_t clients = m->drain_credit / 1000;
     m->drain_credit %= 1000;
+    const uint32_t first = m->drain_next;
+    uint32_t sharers = 0;
+    for (uint32_t i = 0; i < m->shards_n; i++)
+        sharers += !m->draining[i].is_busy && m->draining[i].left;
     for (uint32_t i = 0; i < m->shards_n; i++) {
-        uint32_t shard = (m->drain_next + i) % m->shards_n, share = clients / (m->shards_n - i);
-        share += clients % (m->shards_n - i) != 0;
+        const uint32_t shard = (first + i) % m->shards_n;
         if (m->draining[shard].is_busy)
-            continue; /* its share is for the others */
+            continue;
+        uint32_t share = 0;
+        if (m->draining[shard].left) {
+            share = (clients + sharers - 1) / sharers;
+            sharers--;
+        }
         step_send(m, shard, target, share);
         clients -= share;
+        m->drain_next = share ? shard + 1 : m->drain_next;
     }
-    m->drain_next++;
 }
 
 static void left_reset(struct mesh *m)
