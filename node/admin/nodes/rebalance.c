@@ -101,8 +101,11 @@ static void on_rebalance_step(evutil_socket_t fd, short what, void *arg)
     const uint32_t due = r->credit / 1000 < r->left ? r->credit / 1000 : r->left;
     uint32_t done = 0;
     r->credit %= 1000;
-    for (uint32_t i = 0; i < shards && done < due; i++)
-        done += shard_shed(r, (r->next_shard + i) % shards, (due - done + shards - i - 1) / (shards - i));
+    /* A second round makes up for the shards that had fewer clients than their share, or none. */
+    for (uint32_t i = 0; i < 2 * shards && done < due; i++) {
+        const uint32_t sharers = i < shards ? shards - i : 1;
+        done += shard_shed(r, (r->next_shard + i) % shards, (due - done + sharers - 1) / sharers);
+    }
     r->next_shard += due > 0;
     r->left = due && !done ? 0 : r->left - done;
     if (r->left)
