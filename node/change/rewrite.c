@@ -18,6 +18,7 @@ struct rule {
 };
 
 struct rewrite {
+    char *text; /* a copy, of which the rules have views */
     struct rule *rules;
     uint32_t n;
     uint8_t out[2 * EXPAND_BYTES_MAX]; /* what stays in front, and what is made */
@@ -75,12 +76,13 @@ bool rewrite_check(const char *text, char *why, size_t n)
 
 struct rewrite *rewrite_new(const char *text)
 {
-    struct rewrite *out = NULL;
     struct bytes rule;
     char why[200];
-    for (size_t at = 0; text && rule_next(text, &at, &rule);) {
-        if (!out)
-            out = mem_zalloc(sizeof *out);
+    if (!text || !rule_next(text, &(size_t){0}, &rule))
+        return NULL;
+    struct rewrite *out = mem_zalloc(sizeof *out);
+    out->text = mem_text(text);
+    for (size_t at = 0; rule_next(out->text, &at, &rule);) {
         out->rules = mem_realloc(out->rules, (out->n + 1) * sizeof *out->rules);
         CHECK(rule_parse(rule, &out->rules[out->n], why, sizeof why));
         out->n++;
@@ -95,6 +97,7 @@ void rewrite_free(struct rewrite *r)
     for (uint32_t i = 0; i < r->n; i++)
         pattern_free(r->rules[i].pattern);
     free(r->rules);
+    free(r->text);
     free(r);
 }
 

@@ -18,7 +18,7 @@ enum rewrite_action { REWRITE_PUBLISH = 1, REWRITE_SUBSCRIBE = 2 };
 
 /* False: text is not rules; why (of n bytes) says what is wrong. */
 bool rewrite_check(const char *text, char *why, size_t n);
-/* The rules of a checked text; NULL: there are none. For one thread. */
+/* The rules of a checked text, which is copied; NULL: there are none. For one thread. */
 struct rewrite *rewrite_new(const char *text);
 void rewrite_free(struct rewrite *r); /* NULL is fine */
 

@@ -21,6 +21,18 @@ class Stop(Case):
                 client.expect_disconnect(SHUTTING_DOWN, timeout=WAIT)
 
 
+class Reloads(Case):
+    def test_rewrites_outlive_the_configuration_that_has_brought_them(self) -> None:
+        node = self.node()
+        for inflight in (10, 11, 12):
+            node.configure({"rewrite.rules": "publish old/# ^old/(.+)$ new/$1", "mqtt.max_inflight": inflight})
+            self.assertEqual(node.cli("ctl", "reload").returncode, 0)
+        client = self.connected(node, timeout=WAIT)
+        client.subscribe("#")
+        client.publish("old/x")
+        self.assertEqual(client.recv_publish(timeout=WAIT).topic, "new/x")
+
+
 class RemovedServer(AskedCase):
     def test_a_plugin_judges_the_will_that_a_removed_server_has_not(self) -> None:
         plugin = {"plugins.mosquitto": {"p": witness()}}
