@@ -153,6 +153,8 @@ static int file_read(struct passwd *p)
     struct users users;
     struct users_fault fault;
     enum err e = filetext_read(&t, p->file, USERS_FILE_BYTES_MAX);
+    if (p->create && e == OK)
+        filetext_fini(&t);
     if (p->create)
         return e == ERR_NOTFOUND ? 0 : fail(p->file, e == OK ? "is there already" : filetext_why(e));
     if (e == ERR_NOTFOUND)
