@@ -37,6 +37,7 @@ if(COVEY_SANITIZE)
   add_compile_options(-fsanitize=${COVEY_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
   # With sanitizers gcc omits --as-needed, and every test program would load all 50 libraries of the broker.
   add_link_options(-fsanitize=${COVEY_SANITIZE} -Wl,--as-needed -Wl,--build-id=none)
+  add_link_options(-no-pie) # each start would relocate the 600,000 pointers in the sanitizers' tables
 endif()
 # For code that takes longer to compile than to run in the tests: the rest of the calling folder. AddressSanitizer makes
 # the same checks there by calls instead of inline code, which compiles in 70 % of the time.
