@@ -8,7 +8,7 @@ Failures = Iterator[tuple[str, str]]        # (test, its error)
 
 UNITTEST = re.compile(r"^={70}\n(?:FAIL|ERROR): \S+ \((\S+)\)(.*)\n(?:.*\n)??-{70}\n((?:.*\n)*?)\n(?=={70}\n|-{70}\nRan )", re.M)
 # tidy, lint, chaos, model, browser and conformance write a line with FAIL, and the reason in it or below it.
-FAIL_LINE = re.compile(r"^(\w+: )?FAIL:? (.*?)(?: \([\d.]+ s\))?\n(?!ok |FAIL|\d+ passed|\d+ s\b)(?:\1)?(.*)|^FAIL:? (.*)", re.M)
+FAIL_LINE = re.compile(r"^(\w+: )?FAIL:? (.*?)(?: \([\d.]+ s\))?\n(?!ok |FAIL|\d+ (?:passed|checked)|\d+ s\b)(?:\1)?(.*)|^FAIL:? (.*)", re.M)
 MUTANT = re.compile(r"^(\S+)\n    FAILED: (.*)", re.M)
 UNFINISHED = re.compile(r"^(\w+): (over its time budget of .*|did not finish)$", re.M)
 COMPILER = re.compile(r"^FAILED: (.*)\n(?:(?!FAILED: ).*\n)*?(.*(?:\berror:|undefined reference).*)", re.M)

@@ -1,19 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 """Builds Covey in the ways that the tests need it and runs them, part by part. Started by tests/run.
 
-Without PART all parts run, in rows side by side: those that mostly wait, for brokers, browsers and containers, and
-beside them those that compute. The latter run at a lower priority, so that the former meet no busier machine.
-`quick` and `long` are other sets of parts: see quick_rows() and long_rows().
+Without PART all parts run, in stages. Builds, linters and the C tests come first, since they keep all processors busy.
+Real nodes run only afterwards: on a saturated machine they would have elections that no test expects. The rows of a
+stage run side by side. `quick` and `long` are other sets of parts: see WHOLE, LONG_RUN and quick_stages().
 
 A part is either the C tests of one kind (`unit`, `fuzz`, `sim`, ...: the first word of their ctest names), or an
 executable tests/PART/run, which gets the broker to test in COVEY_BIN and ends with the line `N passed, M failed`
-(`, K skipped` may follow). A part that passes prints one line; the log of a part that fails is shown.
+(`, K skipped` may follow). What is no test, such as a build or a linted file, counts as `N checked, M failed`, and is
+in the totals only if it fails. A part that passes prints one line; the log of a part that fails is shown.
 The failed tests of all parts are listed once more at the end, before the totals.
 """
 import argparse
 import concurrent.futures
 import contextlib
-import copy
 import functools
 import glob
 import json
@@ -29,12 +29,13 @@ import traceback
 import xml.etree.ElementTree
 
 import failures
+from conformance import sanitizers
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(HERE)
 LOGS = os.path.join(ROOT, "build", "test-logs")
 SECONDS_MAX = 2400      # for one part
-LONG_SECONDS_MAX = 7200     # for the long series of all C tests, and for clang-tidy on every file
+LONG_SECONDS_MAX = 7200     # for one part of the long series
 SHOWN_LINES_MAX = 200   # of a failing part's log
 LISTED_MAX = 20         # failed tests of one part, at the end
 CTEST_PASSED = re.compile(r" +Start +\d+: | *\d+/\d+ Test +#\d+: .* Passed ")    # lines that would hide a failure
@@ -44,29 +45,36 @@ SCRIPTS = {
     "tidy": ("release", [], "rules of the source tree"),
     "conformance": ("asan", ["-j", "6"], "the MQTT standards, statement by statement"),
     "races": ("tsan", ["-j", "6"], "the same clients against a broker built with ThreadSanitizer"),
-    "e2e": ("release", [], "whole brokers: clients, command line, crashes, disks, TLS"),
-    "edge": ("release", ["--edge", "few"], "some of the conformance tests through the edge of replicated sessions"),
+    "e2e": ("asan", [], "whole brokers: clients, command line, crashes, disks, TLS"),
+    "operator": ("asan", [], "three nodes under traffic while rows, users, settings and members change"),
+    "edge": ("asan", ["--edge", "few"], "some of the conformance tests through the edge of replicated sessions"),
     "chaos": ("release", [], "three nodes and all kinds of clients while nodes, links, disks and clocks fail"),
-    "browser": ("release", [], "the dashboard in a browser"),
+    "browser": ("asan", [], "the dashboard in a browser"),
     "mutants": ("sim", ["--some"], "deliberate bugs that the simulators have to find: one for each, or those of -k"),
     "model": ("release", [], "the models of replicated sessions, checked by spin"),
     "deploy": ("release", [], "the image, three containers, the Debian package, the manifests for Kubernetes"),
-    "lint": ("asan", [], "clang-tidy on the files that have changed since the last release, flake8, ESLint, types"),
+    "lint": ("asan", [], "clang-tidy on the files that the first release did not have, flake8, ESLint, types"),
+    "programs": ("asan", [], "build the earlier releases and the variants that end-to-end tests start"),
 }
 # Parts of `quick` and `long`, and those that run only by name.
 MORE_SCRIPTS = {
     "smoke": ("quick", ["test_smoke"], "a real node: publish and subscribe, ctl, HTTP, a restart"),
-    "kills": ("release", ["test_crash", "--kills", "200"], "kill -9 under load, 200 times"),
+    "kills": ("asan", ["test_crash", "--kills", "200"], "kill -9 under load, 200 times"),
     "image": ("release", ["--from-source", "-k", "test_image"], "the image with all stages of its Dockerfile"),
     "kubernetes": ("release", [], "the chart and the manifests on a real Kubernetes; in no other run"),
     "platforms": (None, [], "bare Debians 12 and 13, and arm64 under emulation; in no other run"),
-    "edges": ("release", ["--edge", "all"], "all conformance tests through an edge, over TCP, TLS and WebSocket"),
-    "features": ("release", ["--edge", "still"], "the end-to-end tests of what a client can observe, through an edge"),
+    "edges": ("asan", ["--edge", "all"], "all conformance tests through an edge, over TCP, TLS and WebSocket"),
+    "features": ("asan", ["--edge", "still"], "the end-to-end tests of what a client can observe, through an edge"),
     "moving": ("asan", ["--edge", "moving"], "the same while leaders change every second"),
-    "sizes": ("release", ["--long"], "the end-to-end tests that have a full size, with that size"),
+    "sizes": ("asan", ["--long"], "the end-to-end tests that have a full size, with that size"),
+    "hostile": ("asan", ["--measured"], "the end-to-end tests with hostile input that measure memory, under ASan"),
+    "workers": ("asan", ["--clusters", "--workers", "20"], "the end-to-end tests of clusters with 20 workers a node"),
+    "cluster-races": ("tsan", ["--clusters"], "the end-to-end tests of clusters under ThreadSanitizer"),
+    "operator-races": ("tsan", [], "the operator test under ThreadSanitizer"),
+    "operator-series": ("asan", ["--long"], "the operator test with many seeds"),
     "all-mutants": ("sim", [], "all deliberate bugs"),
-    "pictures": ("release", ["--long"], "the dashboard in a browser, with a picture of every page"),
-    "all-lint": ("asan", ["--all"], "lint on all files, with the full analysis of clang-tidy"),
+    "pictures": ("asan", ["--long"], "the dashboard in a browser, with a picture of every page"),
+    "all-lint": ("asan", ["--all"], "lint on all files, with the path analyzer of clang-tidy"),
     "fuzzing": ("fuzz", [], "every fuzz target under libFuzzer, for half a minute"),
     "chaos-series": ("release", ["--long"], "chaos runs with all faults, with five nodes, and with faults of a minute"),
     "models": ("release", ["--long"], "the models with all their variants"),
@@ -75,14 +83,18 @@ SUITES = {"quick": "unit tests, tidy and a smoke test: one build, no root",
           "long": "the long series, of which a run without PART has only the first seeds or rounds"}
 # Directory of a part's `run` where it is not the part's name.
 SCRIPT_PATH = {"races": "conformance/run", "mutants": "sim/mutants/run", "smoke": "e2e/run", "kills": "e2e/run", "sizes": "e2e/run",
-               "features": "e2e/run", "moving": "e2e/run",
+               "features": "e2e/run", "moving": "e2e/run", "hostile": "e2e/run", "workers": "e2e/run", "cluster-races": "e2e/run",
+               "programs": "e2e/build-programs", "operator-races": "operator/run", "operator-series": "operator/run",
                "image": "deploy/run", "models": "model/run", "edge": "conformance/run", "edges": "conformance/run",
                "all-mutants": "sim/mutants/run", "pictures": "browser/run", "all-lint": "lint/run",
                "fuzzing": "fuzz/run", "chaos-series": "chaos/run"}
-# Rows of parts that wait more than they compute: all others run beside them.
-WAITING = (("e2e", "chaos", "edge", "conformance", "races"), ("deploy", "browser"))
-# Linux weighs processes by session before it looks at each one's niceness.
-STEP_BACK = ["sh", "-c", '{ echo 5 >/proc/self/autogroup; } 2>/dev/null; exec nice -n 5 "$@"', "sh"]
+# Stages, each of rows, each of parts. "c" stands for all kinds of C tests.
+WHOLE = [[("tidy", "lint", "model"), ("c", "tsan", "seeds", "mutants", "programs")],
+         [("e2e",), ("deploy", "browser")],
+         [("operator", "chaos"), ("conformance", "races", "edge")]]
+LONG_RUN = [[("build", "programs", "image", "series"), ("models", "all-mutants", "fuzzing", "all-lint")],
+            [("kills", "sizes", "hostile", "workers", "cluster-races", "edges", "features", "moving", "chaos-series", "operator-series",
+              "operator-races", "pictures")]]
 # C tests that have threads run under ThreadSanitizer as well.
 TSAN_KINDS = ("unit", "io")
 # ctest has the tests long/... only in this configuration.
@@ -107,9 +119,8 @@ def environment(binary=None):
     # What is compiled once is not compiled again in another folder: a test builds a fresh clone.
     # CCACHE_DEPEND saves a run of the preprocessor for each file that the cache does not have.
     env.update(CCACHE_BASEDIR=ROOT, CCACHE_NOHASHDIR="1", CCACHE_DEPEND="1")
-    env.setdefault("ASAN_OPTIONS", "detect_stack_use_after_return=1:strict_string_checks=1:abort_on_error=1")
-    env.setdefault("UBSAN_OPTIONS", "print_stacktrace=1:abort_on_error=1")
-    env.setdefault("TSAN_OPTIONS", "halt_on_error=1:abort_on_error=1:second_deadlock_stack=1")
+    for name, options in sanitizers.OPTIONS.items():
+        env.setdefault(name, options)
     if binary:
         env.setdefault("COVEY_BIN", binary)
         env.setdefault("COVEY_BUILD", os.path.dirname(binary))
@@ -117,8 +128,9 @@ def environment(binary=None):
 
 
 class Counts:
-    def __init__(self, passed=0, failed=0, skipped=0):
+    def __init__(self, passed=0, failed=0, skipped=0, checked=0):
         self.passed, self.failed, self.skipped = passed, failed, skipped
+        self.checked = checked      # not tests, so add() leaves them out
 
     def add(self, other):
         self.passed += other.passed
@@ -126,7 +138,11 @@ class Counts:
         self.skipped += other.skipped
 
     def __str__(self):
-        return f"{self.passed} passed, {self.failed} failed" + (f", {self.skipped} skipped" if self.skipped else "")
+        words = [f"{self.checked} checked"] * bool(self.checked) + [f"{self.passed} passed"] * bool(self.passed or not self.checked)
+        return ", ".join([*words, f"{self.failed} failed", *[f"{self.skipped} skipped"] * bool(self.skipped)])
+
+    def is_empty(self):
+        return not (self.passed or self.failed or self.skipped or self.checked)
 
 
 class Job:
@@ -134,8 +150,8 @@ class Job:
     is_cancelled = False        # all of them end
     lock = threading.Lock()     # of what is counted and printed
 
-    def __init__(self, name, prefix=()):
-        self.name, self.prefix = name, prefix
+    def __init__(self, name):
+        self.name = name
         self.started, self.cpu_seconds = time.monotonic(), 0.0
         self.log = os.path.join(LOGS, f"{name}.log")
         self.failures = []      # (test, its error)
@@ -146,7 +162,7 @@ class Job:
         with open(self.log, "ab") as out:
             out.write(("$ " + " ".join(command) + "\n").encode())
             out.flush()
-            process = subprocess.Popen([*self.prefix, *command], stdout=out, stderr=subprocess.STDOUT, cwd=ROOT,
+            process = subprocess.Popen(command, stdout=out, stderr=subprocess.STDOUT, cwd=ROOT,
                                        stdin=subprocess.DEVNULL, env=env or environment(), start_new_session=True)
             if self._ends(process, seconds, lambda: self.is_cancelled):
                 return process.returncode
@@ -185,8 +201,8 @@ class Job:
     def text(self, counts):
         """One line; the log as well when something has failed."""
         took = f"{time.monotonic() - self.started:6.1f} s, {self.cpu_seconds:6.1f} s of processors"
-        text = f"{self.name:<14} {str(counts):<32} {took}\n"
-        if counts.failed or not counts.passed + counts.skipped:
+        text = f"{self.name:<16} {str(counts):<36} {took}\n"
+        if counts.failed or counts.is_empty():
             with open(self.log, errors="replace") as file:
                 lines = [line for line in file.read().splitlines() if not CTEST_PASSED.match(line)]
             if len(lines) > SHOWN_LINES_MAX:
@@ -199,17 +215,11 @@ class Runner:
     """Runs parts one after the other."""
 
     def __init__(self, args):
-        self.args, self.prefix = args, []
+        self.args = args
         self.total = Counts()
         self.built = {}
         self.build_locks = {}       # by preset: two rows may need the same one
         self.jobs = []      # those that are reported
-
-    def beside(self):
-        """Another one, which steps back and shares what is counted and built."""
-        other = copy.copy(self)
-        other.prefix = STEP_BACK
-        return other
 
     def report(self, job, counts, junit=None):
         if counts.failed:
@@ -225,10 +235,10 @@ class Runner:
         """Configures and builds a preset once; its folder. One that does not build counts as a failed test."""
         with self.build_locks.setdefault(preset, threading.Lock()):
             if preset not in self.built:
-                job = Job(f"build-{preset}", self.prefix)
+                job = Job(f"build-{preset}")
                 code = job.run(["cmake", "--preset", preset]) or job.run(["cmake", "--build", "--preset", preset])
                 self.built[preset] = None if code else os.path.join(ROOT, "build", preset)
-                self.report(job, Counts(0, 1) if code else Counts(1, 0))
+                self.report(job, Counts(0, 1) if code else Counts(checked=1))
         if self.built[preset] is None:
             raise Failed(f"preset {preset} does not build")
         return self.built[preset]
@@ -241,7 +251,7 @@ class Runner:
         return [k for k in KINDS if k in found] + sorted(found - set(KINDS))
 
     def ctest(self, name, preset, pattern, options=()):
-        folder, job = self.build(preset), Job(name, self.prefix)
+        folder, job = self.build(preset), Job(name)
         junit = os.path.join(LOGS, f"{name}.xml")
         if os.path.exists(junit):
             os.remove(junit)
@@ -271,12 +281,15 @@ class Runner:
         preset, extra, _ = {**SCRIPTS, **MORE_SCRIPTS}[name]
         preset = other_preset or preset
         binary = preset and os.path.join(self.build(preset), "covey")
-        job = Job(name, self.prefix)
+        env = environment(binary)
+        if SCRIPT_PATH.get(name, f"{name}/run") == "e2e/run" and preset in ("asan", "tsan"):
+            env.setdefault("COVEY_RELEASE_BIN", binary if name == "hostile" else os.path.join(self.build("release"), "covey"))
+        job = Job(name)
         command = [script_path(name), *extra] + (["-k", self.args.k] if self.args.k else []) + self.args.rest
         prefix = sanitizer_prefix() if preset in ("asan", "tsan", "fuzz") else []
-        code = job.run(prefix + command, environment(binary), LONG_SECONDS_MAX if name == "all-lint" else SECONDS_MAX)
+        code = job.run(prefix + command, env, SECONDS_MAX if name in SCRIPTS else LONG_SECONDS_MAX)
         counts = last_line_counts(job.log)
-        if self.args.k and counts and not (counts.passed or counts.failed or counts.skipped):
+        if self.args.k and counts and counts.is_empty():
             return      # no test of this part has the word in its name
         if counts is None or (code and not counts.failed):
             counts = Counts(0, 1)
@@ -290,6 +303,11 @@ class Runner:
         elif name == "build":
             for preset in ("release", "asan", "tsan", "sim"):
                 self.build(preset)
+        elif name == "c":
+            for kind in self.kinds("asan"):
+                self.part(kind)
+        elif name == "series":
+            self.ctest("long", "asan", "^long/", LONG)
         elif name == "tsan":
             self.ctest("tsan", "tsan", "^(" + "|".join(TSAN_KINDS) + ")/")
         elif name == "seeds":
@@ -313,39 +331,25 @@ class Runner:
                 traceback.print_exc(file=file)
             self.report(job, Counts(0, 1))
 
-    def computing(self):
-        """The names of the parts that are in no row of WAITING."""
-        yield "tidy"
-        with contextlib.suppress(Failed):
-            yield from self.kinds("asan") + ["tsan"]
-        yield "seeds"
-        yield from (name for name in SCRIPTS if name != "tidy" and not any(name in row for row in WAITING))
+    def quick_stages(self):
+        return [[[lambda: self.build("quick")]],
+                [[lambda: self.ctest("unit", "quick", "^unit/")], [lambda: self.script("smoke"), lambda: self.script("tidy", "quick")]]]
 
-    def whole_rows(self):
-        self.row([lambda: self.build("release")])      # what all rows need
-        beside = self.beside()
-        return [*(self.steps(names) for names in WAITING), beside.steps(beside.computing())]
-
-    def quick_rows(self):
-        self.row([lambda: self.build("quick")])
-        return [[lambda: self.ctest("unit", "quick", "^unit/")],
-                [lambda: self.script("smoke"), lambda: self.script("tidy", "quick")]]
-
-    def long_rows(self):
-        self.row(functools.partial(self.build, preset) for preset in ("release", "asan"))
-        beside = self.beside()
-        return [self.steps(["kills", "sizes", "image", "edges", "features", "moving", "chaos-series", "pictures"]),
-                [lambda: beside.ctest("long", "asan", "^long/", LONG), *beside.steps(["models", "all-mutants", "fuzzing", "all-lint"])]]
+    def stages(self):
+        if self.args.parts == ["quick"]:
+            return self.quick_stages()
+        names = {(): WHOLE, ("long",): LONG_RUN}.get(tuple(self.args.parts), [[self.args.parts]])
+        return [[self.steps(row) for row in stage] for stage in names]
 
     def run(self):
-        suites = {(): self.whole_rows, ("quick",): self.quick_rows, ("long",): self.long_rows}
-        with concurrent.futures.ThreadPoolExecutor(len(WAITING) + 1) as pool:
-            try:
-                rows = suites.get(tuple(self.args.parts), lambda: [self.steps(self.args.parts)])()
-                for done in [pool.submit(self.row, steps) for steps in rows]:
-                    done.result()
-            finally:
-                Job.is_cancelled = True
+        for rows in self.stages():
+            with concurrent.futures.ThreadPoolExecutor(len(rows)) as pool:
+                try:
+                    for done in [pool.submit(self.row, steps) for steps in rows]:
+                        done.result()
+                except BaseException:
+                    Job.is_cancelled = True
+                    raise
 
 
 def machine_cpu_seconds() -> float:
@@ -385,17 +389,25 @@ def junit_counts(path):
 
 def last_line_counts(log):
     with open(log, errors="replace") as file:
-        found = re.findall(r"^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$", file.read(), re.M)
-    return Counts(*(int(n or 0) for n in found[-1])) if found else None
+        text = file.read()
+    tests = re.findall(r"^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$", text, re.M)
+    checks = re.findall(r"^(\d+) checked, (\d+) failed$", text, re.M)
+    if not tests and not checks:
+        return None
+    counts = Counts(*(int(n or 0) for n in tests[-1])) if tests else Counts()
+    if checks:
+        counts.checked, counts.failed = int(checks[-1][0]), counts.failed + int(checks[-1][1])
+    return counts
 
 
 def arguments():
-    texts = {**KINDS, **{n: s[2] for n, s in {**SCRIPTS, **MORE_SCRIPTS}.items()}, "build": "only build"}
+    texts = {**KINDS, **{n: s[2] for n, s in {**SCRIPTS, **MORE_SCRIPTS}.items()}, "build": "only build",
+             "series": "the C tests that have a series, with all its seeds"}
     parser = argparse.ArgumentParser(
         prog="tests/run", formatter_class=argparse.RawDescriptionHelpFormatter,
         description="Installs what is missing, builds, and runs the tests. Without PART: every test, as CI does; needs root.\n\n" +
-        "".join(f"  {n:<12} {t}\n" for n, t in SUITES.items()) + "\nparts:\n" +
-        "".join(f"  {n:<12} {t}\n" for n, t in texts.items()),
+        "".join(f"  {n:<16} {t}\n" for n, t in SUITES.items()) + "\nparts:\n" +
+        "".join(f"  {n:<16} {t}\n" for n, t in texts.items()),
         epilog="Logs are kept in build/test-logs. Options behind -- go to the part's own program:\n"
                "  tests/run e2e -k crash -- --kills 500")
     parser.add_argument("parts", nargs="*", metavar="PART")
@@ -430,7 +442,7 @@ def main():
     runner.run()
     cpu_seconds = sum(job.cpu_seconds for job in runner.jobs)
     print("".join(job.failures_text() for job in runner.jobs), end="")
-    print(f"{'all':<14} {'':<32} {time.monotonic() - started:6.1f} s, {cpu_seconds:6.1f} s of processors"
+    print(f"{'all':<16} {'':<36} {time.monotonic() - started:6.1f} s, {cpu_seconds:6.1f} s of processors"
           f" ({machine_cpu_seconds() - machine_before:.0f} s on the whole machine)")
     if args.parts != ["build"] and not runner.total.failed and all(job.name.startswith("build-") for job in runner.jobs):
         print("no test ran")

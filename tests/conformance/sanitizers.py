@@ -11,6 +11,7 @@ process, waits for it or still knows of it.
 import atexit
 import functools
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -22,6 +23,8 @@ OPTIONS = {
     "UBSAN_OPTIONS": "print_stacktrace=1:abort_on_error=1",
     "TSAN_OPTIONS": "halt_on_error=1:abort_on_error=1:handle_abort=1:second_deadlock_stack=1",
 }
+# Not a finding: ASan says this when OpenSSL moves a handshake that waits for a plugin to a stack of its own.
+OTHER_STACK = re.compile(r"==\d+==WARNING: ASan is ignoring requested __asan_handle_no_return.*\nFalse positive .*\nFor details .*\n")
 
 
 @functools.lru_cache(None)
@@ -46,6 +49,6 @@ class Reports:
         for name in sorted(os.listdir(self.folder)):
             path = os.path.join(self.folder, name)
             with open(path, encoding="utf-8", errors="replace") as file:
-                texts.append(file.read())
+                texts.append(OTHER_STACK.sub("", file.read()))
             os.remove(path)
         return [text for text in texts if text]

@@ -23,9 +23,7 @@ import sys
 import tempfile
 import time
 import unittest
-import unittest.mock
 from collections.abc import Callable
-from typing import TypeVar
 
 os.environ.setdefault("COVEY_TEST_PORTS", "19500-19999")
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -37,61 +35,15 @@ import netns  # noqa: E402
 import mqttlib  # noqa: E402
 import wire  # noqa: E402
 from broker import Port, is_mosquitto, to_yaml  # noqa: E402,F401
-from broker import variant as variant_of  # noqa: E402
 from observers import Output, Stopwatch  # noqa: E402,F401
+from programs import LAST_RELEASE, RELEASE, RELEASE_0_2_0, program, released, variant  # noqa: E402,F401
+from programs import release_build, release_program, using_release_build  # noqa: E402,F401
 from sanitizers import is_sanitized  # noqa: E402
 
-T = TypeVar("T")
 START_SECONDS_MAX = 20      # generous: a sanitizer build on a busy machine
 STOP_SECONDS_MAX = 60
 WORKERS = int(os.environ.get("COVEY_WORKERS", 2))
 FULL_HASH_COST = {"LD_PRELOAD": ""}     # the environment of a broker without cheap_hashes.c
-RELEASE = "53528f7a"        # 0.1.0, the last one without replicated sessions
-RELEASE_0_2_0 = "67ffc49d"  # the last one without blobs, pieces, a journal and cluster settings
-LAST_RELEASE = "a666f9dc"   # 0.3.0
-
-
-def program():
-    found = broker.program()
-    if found is None or not os.access(found, os.X_OK):
-        raise RuntimeError("no broker to test: build preset release or set COVEY_BIN")
-    return found
-
-
-def release_program() -> str:
-    """What tests with @release_build run: COVEY_RELEASE_BIN, else program() if that has no sanitizer, else build/release/covey."""
-    return os.environ.get("COVEY_RELEASE_BIN") or (os.path.join(ROOT, "build", "release", "covey") if is_sanitized(program()) else program())
-
-
-def using_release_build() -> contextlib.AbstractContextManager:
-    """Makes program() that one."""
-    return unittest.mock.patch.dict(os.environ, COVEY_BIN=release_program())
-
-
-def release_build(test: T) -> T:
-    """For a test of a Case, or a whole Case, that measures or dumps memory, or tests a package. A sanitizer keeps freed memory, and no
-    package has one."""
-    setattr(test, "needs_release_build", True)
-    return test
-
-
-@functools.lru_cache(None)
-def variant(target: str) -> str:
-    """Builds another executable of the build folder of program(), such as covey-minimal; its path."""
-    return variant_of(program(), target)
-
-
-@functools.lru_cache(None)
-def released(commit: str = RELEASE) -> str:
-    """The program of a release: the one that COVEY_RELEASED names, or a build of its commit in build/released."""
-    if os.environ.get("COVEY_RELEASED"):
-        return os.environ["COVEY_RELEASED"]
-    if subprocess.run(["git", "cat-file", "-e", commit], cwd=ROOT, capture_output=True, check=False).returncode:
-        raise unittest.SkipTest(f"no commit {commit} in this tree")
-    done = subprocess.run([os.path.join(ROOT, "tests", "e2e", "build-released"), commit], capture_output=True, text=True, check=False)
-    if done.returncode:
-        raise AssertionError(done.stdout + done.stderr)
-    return done.stdout.strip()
 
 
 def scratch(prefix="covey-e2e-"):

@@ -4,10 +4,12 @@ import collections
 import select
 import time
 from collections.abc import Callable, Iterable
+from typing import TypeVar
 
 from cluster import Cluster, ClusterCase
-from harness import Node, Raw, T, until, wire
+from harness import Node, Raw, until, wire
 
+T = TypeVar("T")
 STORED = [(wire.SESSION_EXPIRY, 3600)]
 WINDOW = 5
 TRY_AGAIN = (0x88, 0x9C)

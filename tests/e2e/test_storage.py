@@ -246,8 +246,9 @@ class Start(Storage):
         empty, full = self.node(self.SETTINGS), self.node(self.SETTINGS)
         empty.stop()
         self.stored(full)
-        without, with_messages = (heap_bytes(node.start()) for node in (empty, full))
-        self.assertLess(with_messages - without, 4 * self.MESSAGES * self.SESSIONS, "not even a pointer for each")
+        empty.start()
+        full.start()
+        until(lambda: heap_bytes(full) - heap_bytes(empty) < 4 * self.MESSAGES * self.SESSIONS, 20, "not even a pointer for each")
         client = self.connected(full, "sleeper7", SESSION, clean=False)
         self.assertEqual([client.recv_publish().payload for _ in range(100)], [b"%d" % n for n in range(100)])
 

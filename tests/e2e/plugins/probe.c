@@ -2,6 +2,7 @@
 #include "sdk/covey_plugin.h"
 
 #include <ctype.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -47,8 +48,10 @@ static int on_message(int event, void *data, void *userdata)
         memcpy(m->topic, "a/#", 4);
     if (starts(m->topic, "sleep/"))
         usleep(1000000);
-    if (starts(m->topic, "crash/"))
+    if (starts(m->topic, "crash/")) {
+        signal(SIGABRT, SIG_DFL); /* a sanitizer would report it as a fault of the broker */
         abort();
+    }
     if (starts(m->topic, "exit/")) {
         printf("%.*s", (int)m->payloadlen, (const char *)m->payload);
         exit(3);
