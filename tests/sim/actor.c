@@ -16,7 +16,8 @@ enum { VERSION = 5, WAIT_MS = 20000, TRIES_MAX = 3 };
 struct stage *stage_new(uint64_t seed, uint32_t nodes)
 {
     struct stage *s = mem_zalloc(sizeof *s);
-    s->world = world_new(seed, nodes % UNFOUNDED, 1 + (uint32_t)(seed % 3));
+    s->world =
+        world_new(seed, (struct world_size){nodes % UNFOUNDED, 1 + (uint32_t)(seed % 3), WORLD_PARTITIONS});
     if (nodes & UNFOUNDED)
         world_set_founded(s->world, false);
     stage_whole(s);

@@ -20,10 +20,10 @@ __attribute__((format(printf, 2, 3))) void sim_fail(struct sim *s, const char *f
         vsnprintf(s->verdict, sizeof s->verdict, fmt, ap);
     va_end(ap);
 }
-struct sim *sim_new(uint64_t seed, uint32_t nodes, uint32_t shards)
+struct sim *sim_new(uint64_t seed, struct world_size size)
 {
     struct sim *s = mem_zalloc(sizeof *s);
-    s->world = world_new(seed, nodes, shards);
+    s->world = world_new(seed, size);
     s->messages = mem_zalloc(sizeof *s->messages * MESSAGES_MAX);
     s->messages_n = 1;
     for (unsigned i = 0; i < CLIENTS; i++) {

@@ -13,7 +13,7 @@ enum { CLIENTS = 5, TOPICS = 4, FILTERS = 6, OPEN_MAX = 12 };
 
 struct sim;
 
-struct sim *sim_new(uint64_t seed, uint32_t nodes, uint32_t shards);
+struct sim *sim_new(uint64_t seed, struct world_size size);
 void sim_free(struct sim *s);
 struct world *sim_world(struct sim *s);
 

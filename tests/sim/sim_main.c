@@ -13,7 +13,8 @@ struct options {
     uint64_t seeds;
     uint64_t steps;
     uint64_t shards; /* 0: by the seed */
-    uint64_t nodes;
+    bool has_mixed_shards;
+    uint64_t nodes, partitions;
     bool calm;          /* no faults of the cluster */
     const char *faults; /* names; NULL: as they come */
     uint64_t expiry_s;  /* 0: long */
@@ -37,6 +38,12 @@ static error_t on_option(int key, char *arg, struct argp_state *state)
         return 0;
     case 'k':
         o->shards = strtoull(arg, NULL, 10);
+        return 0;
+    case 'K':
+        o->has_mixed_shards = true;
+        return 0;
+    case 'p':
+        o->partitions = strtoull(arg, NULL, 10);
         return 0;
     case 'N':
         o->nodes = strtoull(arg, NULL, 10);
@@ -67,9 +74,9 @@ static error_t on_option(int key, char *arg, struct argp_state *state)
 /* The same history for the same seed; answers whether every promise was kept. */
 static bool run_seed(const struct options *o, uint64_t seed, uint64_t *acked)
 {
-    uint32_t shards = (uint32_t)(o->shards ? o->shards : 1 + seed % 3);
+    uint32_t shards = o->has_mixed_shards ? SHARDS_MIXED : (uint32_t)(o->shards ? o->shards : 1 + seed % 3);
     uint32_t nodes = (uint32_t)o->nodes;
-    struct sim *s = sim_new(seed, nodes, shards);
+    struct sim *s = sim_new(seed, (struct world_size){nodes, shards, (uint32_t)o->partitions});
     struct world *w = sim_world(s);
     if (o->trace)
         world_trace_live(w);
@@ -88,7 +95,7 @@ static bool run_seed(const struct options *o, uint64_t seed, uint64_t *acked)
             continue;
         if (world_random(w, o->steps / 3) == 0)
             sim_crash(s, (uint32_t)world_random(w, nodes),
-                      o->shards ? shards : 1 + (uint32_t)world_random(w, 3));
+                      o->shards || o->has_mixed_shards ? shards : 1 + (uint32_t)world_random(w, 3));
         if (nodes > 1 && world_random(w, 60) == 0)
             sim_trouble(s);
     }
@@ -116,7 +123,9 @@ int main(int argc, char **argv)
         {"seeds", 'n', "N", 0, "how many (100)", 0},
         {"steps", 'm', "N", 0, "steps of each before the drain (1500)", 0},
         {"shards", 'k', "N", 0, "always so many shards (otherwise 1 to 3, changing at crashes)", 0},
-        {"nodes", 'N', "N", 0, "nodes of the cluster, 1 to 5 (1)", 0},
+        {"mixed-shards", 'K', NULL, 0, "each node has 1, 3, 12 or 20 shards, changing at each start", 0},
+        {"nodes", 'N', "N", 0, "nodes of the cluster, 1 to 20 (1)", 0},
+        {"partitions", 'p', "N", 0, "of the cluster (4)", 0},
         {"calm", 'c', NULL, 0, "no crashes and no faults of the network", 0},
         {"faults", 'F', "NAMES", 0, "these instead: links,power,starts,stalls,deaths,stops,disks,clocks,hops",
          0},
@@ -129,7 +138,7 @@ int main(int argc, char **argv)
     static const struct argp argp = {
         options, on_option, NULL, "A node under random clients, faults and crashes, from a seed.",
         NULL,    NULL,      NULL};
-    struct options o = {.from = 1, .seeds = 100, .steps = 1500, .nodes = 1};
+    struct options o = {.from = 1, .seeds = 100, .steps = 1500, .nodes = 1, .partitions = WORLD_PARTITIONS};
     argp_parse(&argp, argc, argv, 0, NULL, &o);
     uint64_t failed = 0, passed = 0, acked = 0;
     for (uint64_t i = 0; i < o.seeds && !(o.first && failed); i++) {

@@ -79,7 +79,7 @@ void world_trace_live(struct world *w)
 
 /* ---- life ----------------------------------------------------------------------------------------- */
 
-struct world *world_new(uint64_t seed, uint32_t nodes, uint32_t shards)
+struct world *world_new(uint64_t seed, struct world_size size)
 {
     static const struct world_timers usual = {.forward_ms = 5000,
                                               .gather_ms = 8,
@@ -88,18 +88,22 @@ struct world *world_new(uint64_t seed, uint32_t nodes, uint32_t shards)
                                               .lead_back_ms = 60000,
                                               .log_bytes = 32 << 20,
                                               .has_rounds = true};
-    return world_new_timed(seed, nodes, shards, &usual);
+    return world_new_timed(seed, size, &usual);
 }
 
-struct world *world_new_timed(uint64_t seed, uint32_t nodes, uint32_t shards,
-                              const struct world_timers *timers)
+struct world *world_new_timed(uint64_t seed, struct world_size size, const struct world_timers *timers)
 {
-    CHECK(sodium_init() >= 0 && shards >= 1 && shards <= SIM_SHARDS_MAX && nodes >= 1 &&
-          nodes <= SIM_NODES_MAX);
+    const uint32_t nodes = size.nodes;
+    CHECK(sodium_init() >= 0 && size.shards <= SIM_SHARDS_MAX && nodes >= 1 && nodes <= SIM_NODES_MAX);
+    CHECK(size.partitions >= 1 && size.partitions <= PARTITIONS_MAX);
     struct world *w = mem_zalloc(sizeof *w);
     w->random = seed * 0x9E3779B97F4A7C15ull | 1;
     w->now_ms = 1000;
     w->nodes_n = nodes;
+    w->partitions_n = size.partitions;
+    w->has_mixed_shards = size.shards == SHARDS_MIXED;
+    w->streams_max = nodes <= 5 ? 64 : 3 * nodes * nodes;
+    w->streams = mem_zalloc(w->streams_max * sizeof(struct stream *));
     w->timers = *timers;
     w->raft_commit_ms = 6;
     w->raft_break_percent = 50;
@@ -110,11 +114,11 @@ struct world *world_new_timed(uint64_t seed, uint32_t nodes, uint32_t shards,
     w->trace = mem_zalloc(sizeof *w->trace);
     w->trace->hash = 0xcbf29ce484222325ull;
     for (uint32_t i = 0; i < nodes; i++)
-        world_node_init(&w->nodes[i], w, i, shards);
+        world_node_init(&w->nodes[i], w, i);
     if (nodes > 1)
         replicas_init(w);
     for (uint32_t i = 0; i < nodes; i++)
-        world_node_start(&w->nodes[i], 0);
+        world_node_start(&w->nodes[i], size.shards);
     return w;
 }
 
@@ -125,6 +129,7 @@ void world_free(struct world *w)
     net_free(w);
     if (w->raft)
         replicas_fini(w);
+    free(w->streams);
     free(w->trace);
     free(w);
 }
@@ -240,16 +245,13 @@ void world_up(struct world *w, uint32_t node, enum world_return how)
     if (how == WORLD_OTHER_ADDRESS)
         n->addr.ip[15] = (uint8_t)(100 + w->next_address++);
     world_trace(w, "node %u UP", node);
-    world_node_start(n, n->shards);
+    world_node_start(n, w->has_mixed_shards ? SHARDS_MIXED : n->shards);
 }
 
 void world_crash(struct world *w, uint32_t node, uint32_t shards)
 {
-    struct world_node *n = &w->nodes[node];
-    uint32_t before = n->shards;
-    world_trace(w, "CRASH of node %u, back with %u shards", node, shards);
+    world_trace(w, "CRASH of node %u", node);
     world_down(w, node);
-    n->shards = shards;
     w->now_ms += 50;
-    world_node_start(n, before);
+    world_node_start(&w->nodes[node], shards);
 }

@@ -13,7 +13,13 @@
 #include "tests/store/mem.h"
 #include "tests/sim/wire.h"
 
-enum { SIM_NODES_MAX = 5, SIM_SHARDS_MAX = 4, WORLD_PARTITIONS = 4 };
+enum { SIM_NODES_MAX = 20, SIM_SHARDS_MAX = 20, WORLD_PARTITIONS = 4 /* in most worlds */ };
+/* As a number of shards: each node has 1, 3, 12 or 20, drawn anew at each of its starts. */
+enum { SHARDS_MIXED = 0 };
+
+struct world_size {
+    uint32_t nodes, shards, partitions;
+};
 
 struct world;
 struct world_node;
@@ -41,9 +47,8 @@ struct world_timers {
 };
 
 /* A world with the product's default timers. */
-struct world *world_new(uint64_t seed, uint32_t nodes, uint32_t shards);
-struct world *world_new_timed(uint64_t seed, uint32_t nodes, uint32_t shards,
-                              const struct world_timers *timers);
+struct world *world_new(uint64_t seed, struct world_size size);
+struct world *world_new_timed(uint64_t seed, struct world_size size, const struct world_timers *timers);
 void world_free(struct world *w);
 
 uint64_t world_random(struct world *w, uint64_t below);

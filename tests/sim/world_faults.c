@@ -41,7 +41,7 @@ void world_break(struct world *w, uint32_t a, uint32_t b)
     world_trace(w, "BREAK %u - %u", a, b);
     if (world_chance(w, w->raft_break_percent))
         raft_net_break(w, a, b);
-    for (unsigned i = 0; i < STREAMS_MAX; i++) {
+    for (unsigned i = 0; i < w->streams_max; i++) {
         struct stream *s = w->streams[i];
         if (!s || !((s->ends[0].node == a && s->ends[1].node == b) ||
                     (s->ends[0].node == b && s->ends[1].node == a)))

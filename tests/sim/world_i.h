@@ -7,7 +7,7 @@
 #include "node/mesh/mesh.h"
 #include "tests/sim/world.h"
 
-enum { PIPES_MAX = 128, BOOT_WALL_MS = 1700000000, STREAMS_MAX = 64, STOP_MS = 1200 };
+enum { PIPES_MAX = 128, BOOT_WALL_MS = 1700000000, STOP_MS = 1200 };
 
 struct commit {
     struct store_batch batch;
@@ -70,12 +70,14 @@ struct stream {
 struct world {
     uint64_t random;
     uint64_t now_ms;
-    uint32_t nodes_n;
+    uint32_t nodes_n, partitions_n;
+    bool has_mixed_shards;
     unsigned fault_percent;
     struct world_node nodes[SIM_NODES_MAX];
     struct pipe_end *pipes[PIPES_MAX];
     struct datagram *datagrams;
-    struct stream *streams[STREAMS_MAX];
+    struct stream **streams;
+    uint32_t streams_max; /* a dial fails when so many are open */
     bool cut[SIM_NODES_MAX][SIM_NODES_MAX];
     uint32_t slow_ms[SIM_NODES_MAX][SIM_NODES_MAX]; /* what goes from one to the other takes so much longer */
     uint32_t bytes_per_s[SIM_NODES_MAX][SIM_NODES_MAX]; /* of a connection, at most; 0: no limit */
@@ -101,9 +103,9 @@ struct world {
 };
 
 /* ---- world_node.c --------------------------------------------------------------------------------- */
-void world_node_init(struct world_node *n, struct world *w, uint32_t number, uint32_t shards);
+void world_node_init(struct world_node *n, struct world *w, uint32_t number);
 void world_node_fini(struct world_node *n);
-void world_node_start(struct world_node *n, uint32_t shards_before);
+void world_node_start(struct world_node *n, uint32_t shards);
 void world_node_drop(struct world_node *n); /* what was not committed goes with it */
 void world_node_turn(struct world_node *n);
 void world_node_commit_some(struct world_node *n); /* of what is under way, and nobody hears of it */

@@ -59,7 +59,7 @@ void net_mesh_drop(struct world_node *n)
     struct world *w = n->world;
     if (!n->mesh)
         return;
-    for (unsigned i = 0; i < STREAMS_MAX; i++) {
+    for (unsigned i = 0; i < w->streams_max; i++) {
         struct stream *s = w->streams[i];
         for (unsigned k = 0; s && k < 2; k++) {
             if (s->ends[k].node != n->number)
@@ -85,7 +85,7 @@ static void stream_free(struct world *w, unsigned i)
 
 void net_free(struct world *w)
 {
-    for (unsigned i = 0; i < STREAMS_MAX; i++)
+    for (unsigned i = 0; i < w->streams_max; i++)
         if (w->streams[i])
             stream_free(w, i);
     while (w->datagrams) {
@@ -147,9 +147,9 @@ static void dial(struct world_node *n, const struct net_addr *to)
     struct world *w = n->world;
     struct world_node *other = node_at(w, to);
     unsigned i = 0;
-    while (i < STREAMS_MAX && w->streams[i])
+    while (i < w->streams_max && w->streams[i])
         i++;
-    if (i == STREAMS_MAX || !other || !other->mesh || w->cut[n->number][other->number] ||
+    if (i == w->streams_max || !other || !other->mesh || w->cut[n->number][other->number] ||
         w->cut[other->number][n->number]) {
         mesh_on_dial_failed(n->mesh, to, false);
         return;
@@ -219,7 +219,7 @@ static void end_turn(struct world *w, struct stream *s, unsigned k)
 static void streams_turn(struct world_node *n)
 {
     struct world *w = n->world;
-    for (unsigned i = 0; i < STREAMS_MAX; i++) {
+    for (unsigned i = 0; i < w->streams_max; i++) {
         struct stream *s = w->streams[i];
         for (unsigned k = 0; s && k < 2; k++)
             if (s->ends[k].node == n->number && s->ends[k].is_open)
@@ -234,7 +234,7 @@ static void streams_out(struct world_node *n)
     struct world *w = n->world;
     while (mesh_wire_take(n->mesh))
         ;
-    for (unsigned i = 0; i < STREAMS_MAX; i++) {
+    for (unsigned i = 0; i < w->streams_max; i++) {
         struct stream *s = w->streams[i];
         for (unsigned k = 0; s && k < 2; k++)
             if (s->ends[k].node == n->number && s->ends[k].is_open && !s->is_broken)

@@ -43,19 +43,20 @@ static void log_write(struct log_sink *sink, enum log_level level, const char *l
     world_trace(node->world, "n%u: %.*s", node->number, (int)n, line);
 }
 
-static struct node_id id_of(uint32_t number)
+/* Each disk of each node has an id of its own. The seeds that mutants name depend on these ids. */
+static struct node_id id_of(const struct world_node *n)
 {
+    const uint32_t number = n->number + n->wipes * (n->world->nodes_n <= 5 ? 5 : SIM_NODES_MAX);
     struct node_id id;
     for (unsigned i = 0; i < NODE_ID_N; i += 8)
         be64_put(id.b + i, hash_u64(number + 1, i));
     return id;
 }
 
-void world_node_init(struct world_node *n, struct world *w, uint32_t number, uint32_t shards)
+void world_node_init(struct world_node *n, struct world *w, uint32_t number)
 {
     n->world = w;
     n->number = number;
-    n->shards = shards;
     n->settings = settings_make();
     n->store = store_new_mem();
     n->log = (struct log_sink){.level = LOG_DEBUG, .write = log_write};
@@ -86,7 +87,7 @@ static int64_t own_time_start(struct world_node *n)
 
 static struct partition_conf partitions_of(const struct world_node *n)
 {
-    return (struct partition_conf){.count = n->replicator ? WORLD_PARTITIONS : 0,
+    return (struct partition_conf){.count = n->replicator ? n->world->partitions_n : 0,
                                    .barrier_ms = 250,
                                    .claim_ms = 500,
                                    .forward_ms = n->world->timers.forward_ms,
@@ -97,9 +98,13 @@ static struct partition_conf partitions_of(const struct world_node *n)
                                    .replicator = n->replicator};
 }
 
-void world_node_start(struct world_node *n, uint32_t shards_before)
+void world_node_start(struct world_node *n, uint32_t shards)
 {
+    static const uint32_t mixed[] = {1, 3, 12, 20};
     struct world *w = n->world;
+    const uint32_t shards_before = n->shards;
+    n->shards = shards == SHARDS_MIXED ? mixed[world_random(w, array_len(mixed))] : shards;
+    world_trace(w, "node %u has %u shards", n->number, n->shards);
     int64_t ahead_ms = own_time_start(n);
     struct node_conf nc = {.name = n->name,
                            .version = "0",
@@ -109,7 +114,7 @@ void world_node_start(struct world_node *n, uint32_t shards_before)
                            .seed = w->random | 1,
                            .shards_before = shards_before,
                            .boot_wall_ms = world_node_own_ms(n),
-                           .id = id_of(n->number + n->wipes * SIM_NODES_MAX),
+                           .id = id_of(n),
                            .partitions = partitions_of(n),
                            .epoch = ++n->epoch,
                            .is_clustered = w->nodes_n > 1,

@@ -31,7 +31,7 @@ static uint64_t rows_count(const struct world *w, enum store_table table,
                            bool (*passes)(struct bytes value, const void *arg), const void *arg)
 {
     uint64_t n = 0;
-    for (uint32_t i = 0; w->raft && i < WORLD_PARTITIONS; i++) {
+    for (uint32_t i = 0; w->raft && i < w->partitions_n; i++) {
         struct store_walk all = {.table = table};
         struct store *rows = rows_open(w, i);
         if (!rows)
@@ -55,7 +55,7 @@ uint64_t world_leaks(const struct world *w)
     uint64_t n = world_rows(w, STORE_BLOBS);
     for (uint32_t i = 0; i < w->nodes_n; i++)
         n += store_count(w->nodes[i].store, STORE_BLOBS);
-    for (uint32_t i = 0; w->raft && i < WORLD_PARTITIONS; i++) {
+    for (uint32_t i = 0; w->raft && i < w->partitions_n; i++) {
         struct store_walk pieces = {.table = STORE_PIECES};
         struct store *rows = rows_open(w, i);
         if (!rows)
@@ -154,7 +154,7 @@ static bool runs(const struct world *w, uint64_t raft_id)
 bool world_is_safe(const struct world *w)
 {
     const uint32_t wanted = w->nodes_n < CONFIG_VOTERS ? w->nodes_n : CONFIG_VOTERS;
-    for (uint32_t i = 0; i < WORLD_PARTITIONS; i++) {
+    for (uint32_t i = 0; i < w->partitions_n; i++) {
         const struct group *g = group_led(w, i);
         if (!g || g->config_index > g->applied_synced || g->config.n != wanted)
             return false;

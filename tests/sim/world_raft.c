@@ -182,7 +182,7 @@ static void survey_run(struct raft_node *r)
     s = (struct survey){.expect = w->nodes_n,
                         .serves = w->serves,
                         .up_ms = w->now_ms - r->started_ms,
-                        .groups_n = WORLD_PARTITIONS,
+                        .groups_n = w->partitions_n,
                         .unknown = peers_get(&node_peers(r->node->node)->partitions_unknown)};
     r->survey_ms = w->now_ms + SURVEY_MS;
     mesh_info(r->node->mesh, &info);
@@ -248,7 +248,7 @@ bool replicas_is_busy(const struct world *w)
         bool is_busy = !list_is_empty(&r->from_shards);
         for (uint32_t i = 0; i < SIM_SHARDS_MAX; i++)
             is_busy |= !list_is_empty(&r->to_shard[i]);
-        for (uint32_t i = 0; i < WORLD_PARTITIONS; i++)
+        for (uint32_t i = 0; i < w->partitions_n; i++)
             is_busy |= r->leads.of[i].entries.n > 0;
         if (is_busy)
             return true;
@@ -298,7 +298,7 @@ void replicas_start(struct world_node *n)
     conf.member = n->member;
     conf.seed = world_random(w, UINT64_MAX);
     conf.wall_ms = world_node_clock_ms(n);
-    conf.groups = WORLD_PARTITIONS;
+    conf.groups = w->partitions_n;
     conf.notice_ms = HANDOVER_NOTICE_MS;
     conf.expect = MULTIRAFT_NO_FOUNDING;
     conf.election_ms = w->timers.election_ms;

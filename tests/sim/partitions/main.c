@@ -11,11 +11,14 @@
 
 static const char usage[] =
     "covey-sim-partitions [--from SEED] [--seeds N] [--trace]\n"
+    "                     [--nodes N] [--partitions N] [--mixed-shards]\n"
     "                     [--imports | --breaks | --handovers | --mirrors | --sick]\n"
     "\n"
     "Replicated sessions on Raft under random faults. The seed chooses the number of nodes, the\n"
     "timers, cluster.without_majority, and which kinds of faults there are: changes of leaders;\n"
     "links too; nodes and their disks too; long outages too. Stops at the first finding.\n"
+    "Without --nodes there are 3 or 5, and without --partitions 4.\n"
+    "With --mixed-shards each node has 1, 3, 12 or 20 shards, changing at each start.\n"
     "With --imports the sessions are local at first, and are imported under faults.\n"
     "With --breaks the only faults are broken connections between nodes, which double nothing.\n"
     "With --handovers leaders only hand over, which loses and doubles nothing with any QoS.\n"
@@ -36,7 +39,13 @@ enum {
 
 struct run run;
 
-/* One node is in trouble at a time, or two of five. */
+static struct {
+    uint64_t nodes; /* 0: by the seed */
+    uint64_t partitions;
+    bool has_mixed_shards;
+} options = {.partitions = WORLD_PARTITIONS};
+
+/* One node is in trouble at a time, or two of five or more. */
 static struct {
     uint64_t until_ms; /* 0: none is */
     uint64_t next_ms;
@@ -79,7 +88,7 @@ static void node_trouble(uint32_t node, uint32_t other)
         return;
     }
     world_kill(w, node);
-    if (what == 1 && w->nodes_n == SIM_NODES_MAX && world_chance(w, 50)) {
+    if (what == 1 && w->nodes_n >= 5 && world_chance(w, 50)) {
         world_kill(w, other);
         run.ailing |= 1u << other;
     }
@@ -161,8 +170,8 @@ static void faults_step(void)
     if (run.is_ending || run.has_sick_node)
         return;
     if (!run.has_only_breaks && !world_random(w, run.stage == STAGE_IMPORTING ? 15 : 150))
-        (run.has_only_handovers ? world_hand_over
-                                : world_depose)(w, (uint32_t)world_random(w, WORLD_PARTITIONS));
+        (run.has_only_handovers ? world_hand_over : world_depose)(w,
+                                                                  (uint32_t)world_random(w, w->partitions_n));
     /* A fault begins when all nodes have been linked for a while, so that short ones do not add up. */
     if (trouble.until_ms || !world_is_linked(w))
         trouble.next_ms = w->now_ms + 500 + world_random(w, 1500);
@@ -258,8 +267,11 @@ static void world_make(uint64_t seed)
     static const struct group_settings impatient = {
         .name = "g", .ack_timeout_ms = 1000, .dead_letter_topic = ""};
     const struct world_timers timers = timers_draw(seed);
-    struct world *w = run.world =
-        world_new_timed(seed, seed / 4 % 4 ? 3 : 5, 1 + (uint32_t)(seed / 16 % 3), &timers);
+    const uint32_t nodes = seed / 4 % 4 ? 3 : 5, shards = 1 + (uint32_t)(seed / 16 % 3);
+    const struct world_size size = {.nodes = options.nodes ? (uint32_t)options.nodes : nodes,
+                                    .shards = options.has_mixed_shards ? SHARDS_MIXED : shards,
+                                    .partitions = (uint32_t)options.partitions};
+    struct world *w = run.world = world_new_timed(seed, size, &timers);
     w->raft_break_percent = run.has_only_breaks || run.has_only_handovers ? 0 : w->raft_break_percent;
     for (uint32_t i = 0; seed % 3 == 0 && i < w->nodes_n; i++) {
         w->nodes[i].settings.backlogs.groups = &impatient;
@@ -328,11 +340,15 @@ int main(int argc, char **argv)
     const char *mode = "";
     bool is_tracing = false;
     for (int i = 1; i < argc; i++) {
-        uint64_t *number = strcmp(argv[i], "--from") == 0    ? &from
-                           : strcmp(argv[i], "--seeds") == 0 ? &seeds
-                                                             : NULL;
+        uint64_t *number = strcmp(argv[i], "--from") == 0         ? &from
+                           : strcmp(argv[i], "--seeds") == 0      ? &seeds
+                           : strcmp(argv[i], "--nodes") == 0      ? &options.nodes
+                           : strcmp(argv[i], "--partitions") == 0 ? &options.partitions
+                                                                  : NULL;
         if (strcmp(argv[i], "--trace") == 0) {
             is_tracing = true;
+        } else if (strcmp(argv[i], "--mixed-shards") == 0) {
+            options.has_mixed_shards = true;
         } else if (!strcmp(argv[i], "--imports") || !strcmp(argv[i], "--breaks") ||
                    !strcmp(argv[i], "--handovers") || !strcmp(argv[i], "--mirrors") ||
                    !strcmp(argv[i], "--sick")) {
