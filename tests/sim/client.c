@@ -29,6 +29,7 @@ struct sim *sim_new(uint64_t seed, struct world_size size)
     for (unsigned i = 0; i < CLIENTS; i++) {
         struct client *c = &s->clients[i];
         snprintf(c->id, sizeof c->id, "c%u", i);
+        memcpy(c->client_id, c->id, sizeof c->id);
         c->version = world_chance(s->world, 50) ? 5 : 4;
         c->returns = i < 3 || world_chance(s->world, 50);
         c->next_id = (uint16_t)(1 + world_random(s->world, 65535));
@@ -122,6 +123,15 @@ void sim_step(struct sim *s)
 void sim_expiry(struct sim *s, uint32_t expiry_s)
 {
     s->expiry_s = expiry_s;
+}
+
+void sim_drop_ids(struct sim *s)
+{
+    for (struct client *c = s->clients + 2; c < s->clients + CLIENTS; c++) {
+        c->has_no_id = c->version == 5 || !c->returns; /* 3.1.1 does not tell the assigned id */
+        if (c->has_no_id)
+            c->client_id[0] = 0;
+    }
 }
 
 void sim_read_all(struct sim *s)

@@ -38,6 +38,9 @@ void sim_trouble(struct sim *s);
 void sim_trouble_end(struct sim *s);
 /* Sessions of MQTT 5 live so long without a connection; a client that is away for half of it starts clean. */
 void sim_expiry(struct sim *s, uint32_t expiry_s);
+/* Up to three clients connect without a client id. Those that return to their session use the assigned one.
+ */
+void sim_drop_ids(struct sim *s);
 /* Faults with a beginning and an end, by their names: a list with commas (plan.c). False: no such name. */
 bool sim_plan(struct sim *s, const char *names);
 uint64_t sim_acked(const struct sim *s);

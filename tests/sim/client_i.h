@@ -52,7 +52,9 @@ struct open_publish {
 };
 
 struct client {
-    char id[8];
+    char id[8];                  /* in traces and verdicts */
+    char client_id[WIRE_ID_MAX]; /* of its CONNECT; empty: the broker assigns one */
+    bool has_no_id;              /* none of its own */
     int version;
     bool returns;    /* asks for its session when it comes again */
     bool persistent; /* its session outlives the present connection */

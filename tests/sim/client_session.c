@@ -79,6 +79,10 @@ void client_on_connack(struct sim *s, struct client *c, const struct wire_packet
     world_trace(s->world, "%s CONNACK code=%u present=%d", c->id, k->code, k->session_present);
     if (k->code)
         return;
+    if ((c->version == 5 && !c->client_id[0]) != (k->assigned_id[0] != 0)) /* [MQTT-3.2.2-16] */
+        sim_fail(s, "%s is assigned the client id \"%s\"", c->id, k->assigned_id);
+    if (k->assigned_id[0])
+        memcpy(c->client_id, k->assigned_id, sizeof c->client_id);
     c->online = true;
     c->must_clean = false;
     if (!c->persistent)
@@ -101,8 +105,13 @@ void client_connect(struct sim *s, struct client *c, bool clean)
     clean |= c->must_clean || (is_short(s, c) && world_now_ms(s->world) - c->gone_ms >= s->expiry_s * 500ull);
     /* Clean Session of 3.1.1 is for both ends of the session. */
     c->persistent = c->returns && !(clean && c->version == 4);
-    struct wire_connect k = {
-        .version = c->version, .clean = clean, .id = c->id, .expiry_s = c->persistent ? s->expiry_s : 0};
+    /* A session that is left behind must end by itself, or its queue would remain. */
+    if (c->has_no_id && clean && (!c->returns || is_short(s, c)))
+        c->client_id[0] = 0;
+    struct wire_connect k = {.version = c->version,
+                             .clean = clean,
+                             .id = c->client_id,
+                             .expiry_s = c->persistent ? s->expiry_s : 0};
     if (c->pipe)
         pipe_free(c->pipe);
     uint32_t node = (uint32_t)world_random(s->world, world_nodes(s->world));
@@ -112,7 +121,7 @@ void client_connect(struct sim *s, struct client *c, bool clean)
     }
     c->moves += node != c->node;
     c->node = node;
-    c->pipe = pipe_new(s->world, node, c->id);
+    c->pipe = pipe_new(s->world, node, c->client_id);
     c->connect_ms = world_now_ms(s->world);
     c->connect_troubles = sim_troubles(s);
     c->online = false;

@@ -51,7 +51,7 @@ void judge_turn(struct sim *s)
 
 void judge_clean_start(struct sim *s, struct client *c)
 {
-    c->must_clean = world_has_stored(s->world, c->id);
+    c->must_clean = world_has_stored(s->world, c->client_id);
     if (c->must_clean && c->connect_troubles != UINT64_MAX && c->connect_troubles == sim_troubles(s) &&
         !world_has_cut(s->world, c->node))
         sim_fail(s, "the stored session of %s has outlived its clean start", c->id);

@@ -19,6 +19,7 @@ struct options {
     const char *faults; /* names; NULL: as they come */
     uint64_t expiry_s;  /* 0: long */
     uint64_t flush_ms;
+    bool has_no_ids;
     bool first;
     bool trace;
 };
@@ -60,6 +61,9 @@ static error_t on_option(int key, char *arg, struct argp_state *state)
     case 'd':
         o->flush_ms = strtoull(arg, NULL, 10);
         return 0;
+    case 'i':
+        o->has_no_ids = true;
+        return 0;
     case '1':
         o->first = true;
         return 0;
@@ -86,6 +90,8 @@ static bool run_seed(const struct options *o, uint64_t seed, uint64_t *acked)
     }
     if (o->expiry_s)
         sim_expiry(s, (uint32_t)o->expiry_s);
+    if (o->has_no_ids)
+        sim_drop_ids(s);
     world_defer(w, (uint32_t)o->flush_ms);
     sim_gather(s);
     sim_faults(s, seed % 4 == 0 && !o->faults ? 5 : 0);
@@ -131,6 +137,7 @@ int main(int argc, char **argv)
          0},
         {"expiry", 'x', "SECONDS", 0, "of the sessions of MQTT 5 (1000000)", 0},
         {"flush", 'd', "MS", 0, "storage.flush_interval (0)", 0},
+        {"no-ids", 'i', NULL, 0, "some clients connect without a client id", 0},
         {"first", '1', NULL, 0, "end with the first seed that fails", 0},
         {"trace", 't', NULL, 0, "print everything that happens", 0},
         {0},

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+enum { ASSIGNED_CLIENT_ID = 18, REASON_STRING = 31 }; /* properties */
+
 void wbuf_free(struct wbuf *b)
 {
     free(b->p);
@@ -187,6 +189,37 @@ static void take_publish(struct wire_packet *k, int version, const uint8_t *p, s
     copy_text(k->payload, sizeof k->payload, p + at, n - at);
 }
 
+/* The size of the value at p, of a property that a CONNACK to a simulated client may have. */
+static size_t property_size(unsigned id, const uint8_t *p, size_t n)
+{
+    static const uint8_t sizes[] = {
+        [17] = 4, [19] = 2, [33] = 2, [34] = 2, [36] = 1, [37] = 1, [39] = 4, [40] = 1, [41] = 1, [42] = 1};
+    if ((id == ASSIGNED_CLIENT_ID || id == REASON_STRING) && n >= 2)
+        return 2 + ((size_t)p[0] << 8 | p[1]);
+    return id < sizeof sizes ? sizes[id] : 0;
+}
+
+static void take_connack(struct wire_packet *k, int version, const uint8_t *p, size_t n)
+{
+    size_t props = 0;
+    if (n < 2)
+        die("a short CONNACK");
+    k->session_present = p[0] & 1;
+    k->code = p[1];
+    size_t at = 2 + (version == 5 ? get_varint(p + 2, n - 2, &props) : 0);
+    if (at + props != n)
+        die("a CONNACK of a wrong length");
+    while (at < n) {
+        const unsigned id = p[at++];
+        const size_t size = property_size(id, p + at, n - at);
+        if (!size || at + size > n)
+            die("bad CONNACK properties");
+        if (id == ASSIGNED_CLIENT_ID)
+            copy_text(k->assigned_id, sizeof k->assigned_id, p + at + 2, size - 2);
+        at += size;
+    }
+}
+
 bool wire_take(struct wbuf *b, int version, struct wire_packet *k)
 {
     size_t body_n, used = b->n ? get_varint(b->p + 1, b->n - 1, &body_n) : 0;
@@ -200,10 +233,7 @@ bool wire_take(struct wbuf *b, int version, struct wire_packet *k)
         k->retain = b->p[0] & 1;
         take_publish(k, version, p, body_n);
     } else if (k->type == 2) {
-        if (body_n < 2)
-            die("a short CONNACK");
-        k->session_present = p[0] & 1;
-        k->code = p[1];
+        take_connack(k, version, p, body_n);
     } else if (k->type >= 4 && k->type <= 11) {
         if (body_n < 2)
             die("a short acknowledgement");

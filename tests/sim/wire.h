@@ -9,6 +9,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+enum { WIRE_ID_MAX = 32 }; /* a client id with its NUL */
+
 struct wbuf {
     uint8_t *p;
     size_t n;
@@ -41,7 +43,8 @@ struct wire_packet {
     unsigned qos;
     bool dup, retain, session_present;
     uint16_t id;
-    uint8_t code; /* CONNACK, acknowledgements; of SUBACK the first */
+    uint8_t code;                  /* CONNACK, acknowledgements; of SUBACK the first */
+    char assigned_id[WIRE_ID_MAX]; /* of a CONNACK of 5.0; empty: it has none */
     char topic[64];
     char payload[64];
 };

@@ -56,8 +56,8 @@ bool world_chance(struct world *w, unsigned percent);
 uint64_t world_now_ms(const struct world *w);
 uint32_t world_nodes(const struct world *w);
 
-/* A new connection to a node, to the home shard of the id; the caller frees it with pipe_free() after
- * pipe_drop(). The node is up. */
+/* A new connection to a node, which is up. Any shard accepts it, and passes it on as node/io/ioconn.c does.
+ * The id may be empty. The caller frees it with pipe_free() after pipe_drop(). */
 struct pipe_end *pipe_new(struct world *w, uint32_t node, const char *client_id);
 /* The client is gone; what was on its way up may be lost. */
 void pipe_drop(struct pipe_end *p);

@@ -39,7 +39,7 @@ struct incoming {
 
 struct client {
     uint32_t number;
-    char id[16];
+    char id[WIRE_ID_MAX]; /* empty: the broker assigns one */
     int version;
     struct pipe_end *pipe;
     uint64_t start;    /* of the pipe's node */
@@ -95,6 +95,13 @@ void clients_init(void)
         clients[i].version = client_role(i) == CLEAN_PUBLISHER || world_chance(run.world, 60) ? 5 : 4;
         snprintf(clients[i].id, sizeof clients[i].id, "c%u-%u", i, (unsigned)world_random(run.world, 1000));
     }
+}
+
+void clients_drop_ids(void)
+{
+    for (struct client *c = clients; c < clients + CLIENTS; c++)
+        if (is_clean(c) || c->version == 5)
+            c->id[0] = 0;
 }
 
 void clients_fini(void)
@@ -293,6 +300,8 @@ static void on_connack(struct client *c, const struct wire_packet *p)
     if (p->code) /* the broker closes the connection */
         return;
     progress_answered(c->number);
+    if (!c->id[0] && !is_clean(c)) /* without it, the client would not find its session */
+        memcpy(c->id, p->assigned_id, sizeof c->id);
     if (judge_has_forked(c->number) && !p->session_present)
         session_forget(c);
     else if (c->has_session && !p->session_present)

@@ -11,7 +11,7 @@
 
 static const char usage[] =
     "covey-sim-partitions [--from SEED] [--seeds N] [--trace]\n"
-    "                     [--nodes N] [--partitions N] [--mixed-shards]\n"
+    "                     [--nodes N] [--partitions N] [--mixed-shards] [--no-ids]\n"
     "                     [--imports | --breaks | --handovers | --mirrors | --sick]\n"
     "\n"
     "Replicated sessions on Raft under random faults. The seed chooses the number of nodes, the\n"
@@ -19,6 +19,7 @@ static const char usage[] =
     "links too; nodes and their disks too; long outages too. Stops at the first finding.\n"
     "Without --nodes there are 3 or 5, and without --partitions 4.\n"
     "With --mixed-shards each node has 1, 3, 12 or 20 shards, changing at each start.\n"
+    "With --no-ids some clients connect without a client id.\n"
     "With --imports the sessions are local at first, and are imported under faults.\n"
     "With --breaks the only faults are broken connections between nodes, which double nothing.\n"
     "With --handovers leaders only hand over, which loses and doubles nothing with any QoS.\n"
@@ -42,7 +43,7 @@ struct run run;
 static struct {
     uint64_t nodes; /* 0: by the seed */
     uint64_t partitions;
-    bool has_mixed_shards;
+    bool has_mixed_shards, has_no_ids;
 } options = {.partitions = WORLD_PARTITIONS};
 
 /* One node is in trouble at a time, or two of five or more. */
@@ -306,6 +307,8 @@ static void seed_run(uint64_t seed, const char *mode, bool is_tracing)
     judge_init();
     progress_init();
     clients_init();
+    if (options.has_no_ids)
+        clients_drop_ids();
     requests_init();
     if (has_imports)
         world_set_founded(run.world, false);
@@ -349,6 +352,8 @@ int main(int argc, char **argv)
             is_tracing = true;
         } else if (strcmp(argv[i], "--mixed-shards") == 0) {
             options.has_mixed_shards = true;
+        } else if (strcmp(argv[i], "--no-ids") == 0) {
+            options.has_no_ids = true;
         } else if (!strcmp(argv[i], "--imports") || !strcmp(argv[i], "--breaks") ||
                    !strcmp(argv[i], "--handovers") || !strcmp(argv[i], "--mirrors") ||
                    !strcmp(argv[i], "--sick")) {

@@ -75,6 +75,8 @@ static inline bool client_is_worker(uint32_t client)
     return client_role(client) == WORKER || client_role(client) == CLEAN_WORKER;
 }
 void clients_init(void);
+/* Clean clients connect without a client id. So do persistent ones of 5.0, until one is assigned to them. */
+void clients_drop_ids(void);
 void clients_fini(void);
 void clients_step(void);
 /* All are connected, and no packet of theirs waits for an answer. */
