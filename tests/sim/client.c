@@ -57,7 +57,7 @@ struct world *sim_world(struct sim *s)
 }
 uint64_t sim_acked(const struct sim *s)
 {
-    return s->acked;
+    return s->totals.acked;
 }
 uint64_t sim_delivered(const struct sim *s)
 {
@@ -189,12 +189,6 @@ void sim_drain(struct sim *s)
     const char *differs = s->verdict[0] ? NULL : world_disagreement(s->world);
     if (differs)
         sim_fail(s, "%s", differs);
-    for (uint32_t n = 1; n < s->messages_n; n++) {
-        const struct message *m = &s->messages[n];
-        for (unsigned i = 0; i < CLIENTS; i++) {
-            if (m->acked && m->wanted[i] && !m->got[i])
-                sim_fail(s, "%s never got message %u, which was acknowledged", s->clients[i].id, n);
-        }
-    }
+    judge_owed(s);
     judge_rest(s);
 }

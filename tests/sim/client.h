@@ -3,13 +3,31 @@
 #define COVEY_SIM_CLIENT_H
 
 /* Simulated clients that follow the protocol, and the promises they are judged by: each message that was
- * acknowledged reaches every persistent session that had confirmed a matching subscription before it was
+ * acknowledged reaches every session that had confirmed a matching subscription before it was
  * sent; QoS 2 never twice; the order of a publisher's messages on a topic; nothing that no subscription asked
  * for. */
 
 #include "tests/sim/world.h"
 
 enum { CLIENTS = 5, TOPICS = 4, FILTERS = 6, OPEN_MAX = 12 };
+
+/* What the judge lets pass because of a clean start. */
+enum excuse {
+    EXCUSED_STORED_SESSION,
+    EXCUSED_DEATH,
+    EXCUSED_DOUBLE,
+    UNJUDGED_NO_CONNACK,
+    UNJUDGED_DISCARDED,
+    UNJUDGED_ENDED,
+    EXCUSES
+};
+
+struct sim_totals {
+    uint64_t acked;
+    uint64_t judged;       /* pairs of an acknowledged message and a subscriber */
+    uint64_t clean_starts; /* with a CONNACK */
+    uint64_t excused[EXCUSES];
+};
 
 struct sim;
 
@@ -43,6 +61,8 @@ void sim_expiry(struct sim *s, uint32_t expiry_s);
 void sim_drop_ids(struct sim *s);
 /* Faults with a beginning and an end, by their names: a list with commas (plan.c). False: no such name. */
 bool sim_plan(struct sim *s, const char *names);
+void sim_totals_add(struct sim_totals *sum, const struct sim *s);
+void sim_totals_print(const struct sim_totals *t);
 uint64_t sim_acked(const struct sim *s);
 uint64_t sim_delivered(const struct sim *s);
 

@@ -15,12 +15,13 @@ static void do_publish(struct sim *s, struct client *c)
     *m = (struct message){.publisher = (uint8_t)me,
                           .topic = (uint8_t)world_random(s->world, TOPICS),
                           .qos = (uint8_t)world_random(s->world, 3),
-                          .sent_at = ++s->event};
+                          .sent_at = ++s->event,
+                          .sent_ms = world_now_ms(s->world)};
     m->stint = c->sessions + (m->qos ? 0 : c->moves);
     for (unsigned i = 0; i < CLIENTS; i++) {
         const struct client *r = &s->clients[i];
         for (unsigned f = 0; f < FILTERS; f++) {
-            m->wanted[i] |= m->qos && sim_matches[f][m->topic] && owed_to(r, &r->subs[f]);
+            m->wanted[i] |= m->qos && sim_matches[f][m->topic] && owed_to(&r->subs[f]);
             m->is_asked[i] |=
                 sim_matches[f][m->topic] && r->subs[f].state == SUB_ACTIVE && r->subs[f].is_known;
         }

@@ -27,7 +27,7 @@ struct message {
     uint32_t stint; /* of its publisher in one session; with QoS 0, at one node */
     bool acked;
     bool resent; /* by its publisher: it may come after younger ones, and more than once with QoS 1 */
-    uint64_t sent_at;
+    uint64_t sent_at, sent_ms;
     bool wanted[CLIENTS];   /* promised to this client once it is acked */
     bool is_asked[CLIENTS]; /* the client had a SUBACK for it when it was sent */
     bool got_qos2[CLIENTS];
@@ -58,6 +58,7 @@ struct client {
     int version;
     bool returns;    /* asks for its session when it comes again */
     bool persistent; /* its session outlives the present connection */
+    bool is_clean;   /* its last CONNECT has asked for a clean start */
     bool online, must_be_present;
     struct pipe_end *pipe;
     uint32_t node;             /* of the pipe, or the last one */
@@ -80,7 +81,8 @@ struct sim {
     struct message *messages;
     uint32_t messages_n;
     uint64_t event;
-    uint64_t acked, delivered;
+    uint64_t delivered;
+    struct sim_totals totals;
     bool draining;
     unsigned publish_percent; /* of a client in a step */
     uint32_t expiry_s;        /* of sessions of 5.0 */
@@ -106,13 +108,17 @@ void plan_turn(struct sim *s);
 
 /* ---- judge.c -------------------------------------------------------------------------------------- */
 /* Owed to a subscription when it is published now. */
-bool owed_to(const struct client *r, const struct sub *sub);
+bool owed_to(const struct sub *sub);
 /* Subscriptions that every node knows by now, and clients that wait in vain. */
 void judge_turn(struct sim *s);
-/* A CONNACK for a clean session. */
-void judge_clean_start(struct sim *s, struct client *c);
+/* A CONNACK for a clean start. */
+void judge_clean_start(struct sim *s, struct client *c, bool is_present);
+/* The client's session ends, so the messages that it has not got are no longer owed. */
+void judge_session_end(struct sim *s, const struct client *c, enum excuse why);
 void judge_double(struct sim *s, struct client *c, uint32_t number);
 void judge_order(struct sim *s, struct client *c, uint32_t number, unsigned qos);
+/* In the end: each client has got what it is owed. */
+void judge_owed(struct sim *s);
 /* In the end: nothing is left on the disks. */
 void judge_rest(struct sim *s);
 

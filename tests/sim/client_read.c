@@ -20,7 +20,7 @@ static void on_ack(struct sim *s, struct client *c, const struct wire_packet *k)
     bool refused = k->code >= 0x80;
     if (k->type == PUBREC && !refused) {
         m->acked = true;
-        s->acked += !o->released;
+        s->totals.acked += !o->released;
         o->released = true;
         o->sent_ms = world_now_ms(s->world);
         wire_ack(&c->pipe->up, PUBREL, o->id);
@@ -28,7 +28,7 @@ static void on_ack(struct sim *s, struct client *c, const struct wire_packet *k)
     }
     if (k->type == PUBACK && !refused) {
         m->acked = true;
-        s->acked++;
+        s->totals.acked++;
     }
     world_trace(s->world, "%s type %u for %u code=0x%02x", c->id, k->type, o->message, k->code);
     memmove(o, o + 1, sizeof *o * (--c->open_n - i));

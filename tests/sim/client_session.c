@@ -27,8 +27,8 @@ static void session_reset(struct sim *s, struct client *c)
     memset(c->rx2, 0, sizeof c->rx2);
     memset(c->last, 0, sizeof c->last);
     c->must_be_present = false;
+    judge_session_end(s, c, UNJUDGED_ENDED);
     for (uint32_t i = 1; i < s->messages_n; i++) {
-        s->messages[i].wanted[me] = false;
         s->messages[i].got[me] = 0;
         s->messages[i].got_qos2[me] = false;
     }
@@ -44,10 +44,9 @@ static void session_waive(struct sim *s, struct client *c)
         if (c->subs[f].state != SUB_NONE)
             c->subs[f].state = SUB_ENDING;
     }
-    for (uint32_t i = 1; i < s->messages_n; i++) {
-        s->messages[i].wanted[me] = false;
+    judge_session_end(s, c, UNJUDGED_DISCARDED);
+    for (uint32_t i = 1; i < s->messages_n; i++)
         s->messages[i].got_qos2[me] = false;
-    }
     publishes_forget(c); /* its own half is discarded as well */
     memset(c->rx2, 0, sizeof c->rx2);
 }
@@ -85,8 +84,8 @@ void client_on_connack(struct sim *s, struct client *c, const struct wire_packet
         memcpy(c->client_id, k->assigned_id, sizeof c->client_id);
     c->online = true;
     c->must_clean = false;
-    if (!c->persistent)
-        judge_clean_start(s, c);
+    if (c->is_clean)
+        judge_clean_start(s, c, k->session_present);
     if (c->must_be_present && !k->session_present)
         sim_fail(s, "session of %s is lost after its SUBACK", c->id);
     if (!k->session_present) {
@@ -125,6 +124,7 @@ void client_connect(struct sim *s, struct client *c, bool clean)
     c->connect_ms = world_now_ms(s->world);
     c->connect_troubles = sim_troubles(s);
     c->online = false;
+    c->is_clean = clean;
     if (clean)
         session_waive(s, c);
     world_trace(s->world, "%s CONNECT v%d clean=%d persistent=%d node=%u", c->id, c->version, clean,
@@ -136,6 +136,7 @@ void client_gone(struct sim *s, struct client *c)
 {
     bool was_online = c->online;
     c->online = false;
+    s->totals.excused[UNJUDGED_NO_CONNACK] += !was_online && c->is_clean && c->returns;
     c->gone_ms = world_now_ms(s->world);
     if (!c->persistent && was_online) {
         session_reset(s, c);

@@ -2,12 +2,14 @@
 #include "proto/base/check.h"
 #include "tests/sim/client_i.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-/* The judge. A fault of the cluster excuses only the two exceptions of docs/operations/guarantees.md that
- * hold without local sessions: a subscription that a node has not heard of, and a clean start that reaches no
- * leader. */
+/* The judge. A fault of the cluster excuses only what docs/operations/guarantees.md names for a cluster
+ * without local sessions: a subscription that a node has not heard of, a clean start whose leader does not
+ * answer in time, and messages that a clean subscriber misses when a node dies. All that passes because of a
+ * clean start is counted. */
 
 enum {
     REST_MS = 90000,
@@ -15,9 +17,9 @@ enum {
     PUBACK_MS = 8000,   /* cluster.forward_timeout, and a commit */
 };
 
-bool owed_to(const struct client *r, const struct sub *sub)
+bool owed_to(const struct sub *sub)
 {
-    return r->persistent && sub->state == SUB_ACTIVE && sub->qos && sub->is_known;
+    return sub->state == SUB_ACTIVE && sub->qos && sub->is_known;
 }
 
 /* A node that runs answers in time, whatever has become of the others. A persistent publisher may have to
@@ -49,20 +51,46 @@ void judge_turn(struct sim *s)
     }
 }
 
-void judge_clean_start(struct sim *s, struct client *c)
+/* The edge has waited for the leader as long as it does, and a fault explains that. */
+static bool is_leader_late(const struct sim *s, const struct client *c)
 {
-    c->must_clean = world_has_stored(s->world, c->client_id);
-    if (c->must_clean && c->connect_troubles != UINT64_MAX && c->connect_troubles == sim_troubles(s) &&
-        !world_has_cut(s->world, c->node))
+    return world_now_ms(s->world) >= c->connect_ms + WORLD_CLAIM_MS &&
+           (c->connect_troubles == UINT64_MAX || c->connect_troubles != sim_troubles(s) ||
+            world_has_cut(s->world, c->node));
+}
+
+void judge_clean_start(struct sim *s, struct client *c, bool is_present)
+{
+    s->totals.clean_starts++;
+    if (is_present) /* [MQTT-3.2.2-2] */
+        sim_fail(s, "%s has found a session after its clean start", c->id);
+    c->must_clean = !c->persistent && world_has_stored(s->world, c->client_id);
+    if (c->must_clean && is_leader_late(s, c))
+        s->totals.excused[EXCUSED_STORED_SESSION]++;
+    else if (c->must_clean)
         sim_fail(s, "the stored session of %s has outlived its clean start", c->id);
+}
+
+void judge_session_end(struct sim *s, const struct client *c, enum excuse why)
+{
+    const unsigned me = client_index(s, c);
+    for (struct message *m = s->messages + 1; m < s->messages + s->messages_n; m++) {
+        if (m->acked && m->wanted[me])
+            ++*(m->got[me] ? &s->totals.judged : &s->totals.excused[why]);
+        m->wanted[me] = false;
+    }
 }
 
 void judge_double(struct sim *s, struct client *c, uint32_t number)
 {
     const struct message *m = &s->messages[number];
-    /* A clean session gets a QoS 2 message before the store has it; when the store refuses, it comes again.
-     */
-    if (m->got_qos2[client_index(s, c)] && (c->persistent || !s->faulty))
+    if (!m->got_qos2[client_index(s, c)])
+        return;
+    /* A clean session gets a QoS 2 message before the store has it. When the store refuses, the publisher
+     * sends it again. */
+    if (!c->persistent && s->faulty && m->resent)
+        s->totals.excused[EXCUSED_DOUBLE]++;
+    else
         sim_fail(s, "%s got message %u twice with QoS 2", c->id, number);
 }
 
@@ -77,6 +105,23 @@ void judge_order(struct sim *s, struct client *c, uint32_t number, unsigned qos)
     *last = number > *last ? number : *last;
 }
 
+void judge_owed(struct sim *s)
+{
+    for (uint32_t n = 1; n < s->messages_n; n++) {
+        const struct message *m = &s->messages[n];
+        for (unsigned i = 0; m->acked && i < CLIENTS; i++) {
+            if (!m->wanted[i])
+                continue;
+            if (m->got[i])
+                s->totals.judged++;
+            else if (!s->clients[i].persistent && m->sent_ms <= world_death_ms(s->world))
+                s->totals.excused[EXCUSED_DEATH]++;
+            else
+                sim_fail(s, "%s never got message %u, which was acknowledged", s->clients[i].id, n);
+        }
+    }
+}
+
 void judge_rest(struct sim *s)
 {
     const char *left;
@@ -89,4 +134,32 @@ void judge_rest(struct sim *s)
         }
         sim_step(s);
     }
+}
+
+void sim_totals_add(struct sim_totals *sum, const struct sim *s)
+{
+    sum->acked += s->totals.acked;
+    sum->judged += s->totals.judged;
+    sum->clean_starts += s->totals.clean_starts;
+    for (unsigned why = 0; why < EXCUSES; why++)
+        sum->excused[why] += s->totals.excused[why];
+}
+
+void sim_totals_print(const struct sim_totals *t)
+{
+    static const char *const texts[EXCUSES] = {
+        [EXCUSED_STORED_SESSION] =
+            "excused: clean starts that left the stored session, as its leader did not answer in time",
+        [EXCUSED_DEATH] =
+            "excused: messages that a clean subscriber missed when a node died or counted as dead",
+        [EXCUSED_DOUBLE] = "excused: QoS 2 messages that a clean subscriber got again after a failed commit",
+        [UNJUDGED_NO_CONNACK] = "not judged: whether a clean start without a CONNACK has deleted the session",
+        [UNJUDGED_DISCARDED] =
+            "not judged: deliveries that were due when their client asked for a clean start",
+        [UNJUDGED_ENDED] = "not judged: deliveries that were due when their clean session ended",
+    };
+    printf("%" PRIu64 " messages acknowledged; %" PRIu64 " deliveries and %" PRIu64 " clean starts judged\n",
+           t->acked, t->judged, t->clean_starts);
+    for (unsigned why = 0; why < EXCUSES; why++)
+        printf("%6" PRIu64 " %s\n", t->excused[why], texts[why]);
 }

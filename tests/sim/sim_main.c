@@ -76,7 +76,7 @@ static error_t on_option(int key, char *arg, struct argp_state *state)
 }
 
 /* The same history for the same seed; answers whether every promise was kept. */
-static bool run_seed(const struct options *o, uint64_t seed, uint64_t *acked)
+static bool run_seed(const struct options *o, uint64_t seed, struct sim_totals *totals)
 {
     uint32_t shards = o->has_mixed_shards ? SHARDS_MIXED : (uint32_t)(o->shards ? o->shards : 1 + seed % 3);
     uint32_t nodes = (uint32_t)o->nodes;
@@ -116,7 +116,7 @@ static bool run_seed(const struct options *o, uint64_t seed, uint64_t *acked)
                (unsigned long long)sim_acked(s), (unsigned long long)sim_delivered(s),
                (unsigned long long)world_trace_hash(w));
     }
-    *acked += sim_acked(s);
+    sim_totals_add(totals, s);
     bool kept = verdict == NULL;
     sim_free(s);
     return kept;
@@ -147,14 +147,15 @@ int main(int argc, char **argv)
         NULL,    NULL,      NULL};
     struct options o = {.from = 1, .seeds = 100, .steps = 1500, .nodes = 1, .partitions = WORLD_PARTITIONS};
     argp_parse(&argp, argc, argv, 0, NULL, &o);
-    uint64_t failed = 0, passed = 0, acked = 0;
+    uint64_t failed = 0, passed = 0;
+    struct sim_totals totals = {0};
     for (uint64_t i = 0; i < o.seeds && !(o.first && failed); i++) {
-        if (run_seed(&o, o.from + i, &acked))
+        if (run_seed(&o, o.from + i, &totals))
             passed++;
         else
             failed++;
     }
-    printf("%llu messages acknowledged\n", (unsigned long long)acked);
+    sim_totals_print(&totals);
     printf("%llu passed, %llu failed\n", (unsigned long long)passed, (unsigned long long)failed);
     return failed ? 1 : 0;
 }

@@ -16,6 +16,7 @@
 enum { SIM_NODES_MAX = 20, SIM_SHARDS_MAX = 20, WORLD_PARTITIONS = 4 /* in most worlds */ };
 /* As a number of shards: each node has 1, 3, 12 or 20, drawn anew at each of its starts. */
 enum { SHARDS_MIXED = 0 };
+enum { WORLD_CLAIM_MS = 500 }; /* cluster.claim_timeout */
 
 struct world_size {
     uint32_t nodes, shards, partitions;
@@ -149,6 +150,9 @@ bool world_reaches(const struct world *w, uint32_t from, uint32_t to);
 bool world_is_linked(const struct world *w);
 /* How often it has ceased to be whole. */
 uint64_t world_breaches(const struct world *w);
+/* The last time that a node of a cluster was down or counted as dead, or that the cluster was not whole again
+ * after that. 0: never. */
+uint64_t world_death_ms(const struct world *w);
 /* NULL: all nodes agree on members, routes and the holders of sessions; otherwise what differs. To be asked
  * when it is whole and quiet. */
 const char *world_disagreement(struct world *w);

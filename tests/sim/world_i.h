@@ -95,6 +95,8 @@ struct world {
     bool serves;                 /* cluster.without_majority: serve */
     bool is_unfounded;
     bool is_whole;
+    bool has_death; /* since it was last whole */
+    uint64_t death_ms;
     uint64_t breaches;
     uint64_t timeouts;
     uint8_t next_address;

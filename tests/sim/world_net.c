@@ -342,11 +342,30 @@ static uint64_t timeouts_count(const struct world *w)
     return n;
 }
 
+static bool counts_as_alive(const struct world_node *a, const struct world_node *b)
+{
+    const struct peer *p = world_is_up(b->world, b->number) ? peer_of(a, b) : NULL;
+    return world_is_up(b->world, b->number) && !(p && p->is_dead);
+}
+
+static void death_note(struct world *w)
+{
+    w->has_death = (w->has_death && !w->is_whole) || !pairs_all(w, counts_as_alive);
+    if (w->has_death)
+        w->death_ms = w->now_ms;
+}
+
+uint64_t world_death_ms(const struct world *w)
+{
+    return w->death_ms;
+}
+
 void net_look_whole(struct world *w)
 {
     if (w->nodes_n == 1) /* what one node promises holds over its death */
         return;
     links_note(w);
+    death_note(w);
     bool linked = pairs_all(w, is_linked);
     uint64_t timeouts = timeouts_count(w);
     if (timeouts > w->timeouts) {

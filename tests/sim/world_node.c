@@ -89,7 +89,7 @@ static struct partition_conf partitions_of(const struct world_node *n)
 {
     return (struct partition_conf){.count = n->replicator ? n->world->partitions_n : 0,
                                    .barrier_ms = 250,
-                                   .claim_ms = 500,
+                                   .claim_ms = WORLD_CLAIM_MS,
                                    .forward_ms = n->world->timers.forward_ms,
                                    .gather_ms = n->world->timers.gather_ms,
                                    .piece_bytes = n->world->timers.piece_bytes,
