@@ -323,9 +323,9 @@ static void on_suback(struct client *c, const struct wire_packet *p)
     c->is_subscribed = true;
     /* A node that the SUBACK has not reached in time may not know the subscription. */
     bool is_known = run.troubled_ms < c->subscribe_ms;
-    if (is_clean(c) && (run.faults > FAULTS_LINKS || client_is_worker(c->number)))
-        judge_not_owed(c->number, client_is_worker(c->number) ? 0 : topics_of(c), UNJUDGED_CLEAN);
-    else if (is_known)
+    if (client_role(c->number) == CLEAN_WORKER) /* the jobs are owed to the persistent members */
+        return;
+    if (is_known)
         judge_subscribed(c->number, topics_of(c));
     else if (!is_publishing && !is_clean(c))
         c->is_subscribed = false;
@@ -393,6 +393,8 @@ static void hang_up(struct client *c)
     const uint64_t pause_ms = world_random(run.world, world_chance(run.world, 20) ? 3000 : 30);
     c->again_ms = run.world->now_ms + pause_ms;
     progress_pauses(c->number, pause_ms);
+    if (client_role(c->number) == CLEAN_SUBSCRIBER)
+        judge_session_ended(c->number);
     if (is_clean(c))
         session_forget(c);
 }

@@ -13,9 +13,9 @@
  * - the request of an acknowledged message reaches the server, and at rest no mirror has a row
  * - a session that is being imported may get or send a message twice or out of order, but loses none
  *
- * A clean subscriber is owed messages, and a delayed one only once, as long as no node ends or counts as
- * dead. With `serve`, nothing is owed to or by a client after it has had a local session. All that is not
- * judged is counted. */
+ * A clean subscriber is owed each message, unless a node dies or counts as dead before it has arrived. It
+ * gets a delayed one only once in runs in which no node ends. With `serve`, nothing is owed to or by a client
+ * after it has had a local session. All that is not judged is counted. */
 #include "tests/sim/partitions/sim.h"
 
 #include <stdio.h>
@@ -27,6 +27,7 @@ struct message {
     bool is_local;            /* its publisher had a local session */
     bool is_forked;           /* its publisher has had a local session beside its stored one */
     bool is_requested;
+    uint64_t sent_ms;
     uint64_t due_ms; /* 0: it is not delayed */
     uint32_t session;
     uint32_t owed, received;           /* clients, a bit each */
@@ -42,6 +43,7 @@ struct will {
 static struct {
     struct message messages[MESSAGES_MAX];
     uint32_t messages_n;
+    uint32_t before_death_n; /* so many were published until world_death_ms() */
     uint32_t topics[CLIENTS];
     uint32_t topics_unjudged[UNJUDGED_KINDS][CLIENTS];
     uint32_t forked;                      /* clients, a bit each */
@@ -93,6 +95,7 @@ uint32_t judge_published(uint32_t client, uint32_t session, uint32_t topic, unsi
     struct message *m = &judge.messages[judge.messages_n];
     *m = (struct message){
         .client = (uint8_t)client, .topic = (uint8_t)topic, .qos = (uint8_t)qos, .session = session};
+    m->sent_ms = run.world->now_ms;
     m->is_local = is_local;
     m->is_exact = run.stage != STAGE_IMPORTING;
     for (uint32_t i = 0; i < CLIENTS; i++) {
@@ -159,6 +162,31 @@ void judge_subscribed(uint32_t client, uint32_t topics)
 void judge_not_owed(uint32_t client, uint32_t topics, enum unjudged why)
 {
     judge.topics_unjudged[why][client] |= topics;
+}
+
+static void clean_excuse(struct message *m, uint32_t client)
+{
+    const uint32_t excused = m->owed & ~m->received & 1u << client;
+    m->unjudged[UNJUDGED_CLEAN] |= excused;
+    m->owed &= ~excused;
+}
+
+void judge_session_ended(uint32_t client)
+{
+    judge.topics_unjudged[UNJUDGED_SUBSCRIPTION][client] = judge.topics[client] = 0;
+    for (uint32_t i = 0; i < judge.messages_n; i++)
+        clean_excuse(&judge.messages[i], client);
+}
+
+void judge_deaths(void)
+{
+    const uint64_t death_ms = world_death_ms(run.world);
+    for (;
+         judge.before_death_n < judge.messages_n && judge.messages[judge.before_death_n].sent_ms <= death_ms;
+         judge.before_death_n++)
+        for (uint32_t i = 0; i < CLIENTS; i++)
+            if (client_role(i) == CLEAN_SUBSCRIBER)
+                clean_excuse(&judge.messages[judge.before_death_n], i);
 }
 
 void judge_done(uint32_t message)

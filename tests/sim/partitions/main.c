@@ -201,6 +201,7 @@ static void step(void)
     if (run.has_mirrors)
         requests_step();
     world_step(run.world);
+    judge_deaths();
     clients_step();
     balance_step();
 }
@@ -372,7 +373,7 @@ int main(int argc, char **argv)
            seeds, t->acked, t->delivered, t->wills, t->connections, t->leaders, t->disks_lost);
     printf("%" PRIu64 " deliveries judged. Not judged: %" PRIu64
            " for subscriptions made during a fault, %" PRIu64
-           " for clean subscribers while nodes end, %" PRIu64 " after a local session; the order of %" PRIu64
+           " for clean subscribers when a node died, %" PRIu64 " after a local session; the order of %" PRIu64
            " during imports\n",
            t->judged, t->unjudged[UNJUDGED_SUBSCRIPTION], t->unjudged[UNJUDGED_CLEAN],
            t->unjudged[UNJUDGED_LOCAL], t->unjudged[UNJUDGED_IMPORT]);

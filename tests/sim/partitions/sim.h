@@ -16,7 +16,7 @@ enum faults { FAULTS_LEADERS, FAULTS_LINKS, FAULTS_NODES, FAULTS_OUTAGES, FAULT_
 /* Why the judge says nothing about a message and one of its subscribers. */
 enum unjudged {
     UNJUDGED_SUBSCRIPTION, /* the SUBACK came while a node was out of reach */
-    UNJUDGED_CLEAN,        /* the subscriber is clean, and nodes end or count as dead in this run */
+    UNJUDGED_CLEAN,        /* the subscriber is clean, and a node died or counted as dead before it came */
     UNJUDGED_LOCAL,  /* the publisher or the subscriber has had a local session for want of a majority */
     UNJUDGED_IMPORT, /* order and duplicates, while sessions are imported */
     UNJUDGED_KINDS,
@@ -123,6 +123,10 @@ void judge_acked(uint32_t message);
 void judge_subscribed(uint32_t client, uint32_t topics);
 /* The client has subscribed to these topics, and is not owed their messages. */
 void judge_not_owed(uint32_t client, uint32_t topics, enum unjudged why);
+/* The session of the clean subscriber has ended. */
+void judge_session_ended(uint32_t client);
+/* At each step: a death excuses the messages that a clean subscriber has not got yet. */
+void judge_deaths(void);
 /* The client has been given a local session beside its stored one. */
 void judge_forked(uint32_t client);
 bool judge_has_forked(uint32_t client);
