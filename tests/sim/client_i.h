@@ -66,7 +66,7 @@ struct client {
     uint64_t connect_ms;       /* when it began to connect */
     uint64_t connect_troubles; /* sim_troubles() then */
     bool must_clean;           /* its clean start has reached no leader, so it asks for one again */
-    uint64_t gone_ms;          /* when its last connection ended */
+    uint64_t gone_ms;          /* when its last connection with a CONNACK ended */
     struct sub subs[FILTERS];
     struct open_publish open[OPEN_MAX];
     uint32_t open_n;

@@ -12,6 +12,12 @@ static bool is_short(const struct sim *s, const struct client *c)
     return c->version == 5 && s->expiry_s < 1000;
 }
 
+/* The client cannot tell exactly when the broker has begun to count, so it counts on half of the expiry. */
+static bool may_have_expired(const struct sim *s, const struct client *c)
+{
+    return is_short(s, c) && world_now_ms(s->world) - c->gone_ms >= s->expiry_s * 500ull;
+}
+
 static void publishes_forget(struct client *c)
 {
     memset(c->open, 0, sizeof c->open);
@@ -86,7 +92,7 @@ void client_on_connack(struct sim *s, struct client *c, const struct wire_packet
     c->must_clean = false;
     if (c->is_clean)
         judge_clean_start(s, c, k->session_present);
-    if (c->must_be_present && !k->session_present)
+    if (c->must_be_present && !k->session_present && !may_have_expired(s, c))
         sim_fail(s, "session of %s is lost after its SUBACK", c->id);
     if (!k->session_present) {
         session_reset(s, c);
@@ -101,7 +107,7 @@ void client_on_connack(struct sim *s, struct client *c, const struct wire_packet
 
 void client_connect(struct sim *s, struct client *c, bool clean)
 {
-    clean |= c->must_clean || (is_short(s, c) && world_now_ms(s->world) - c->gone_ms >= s->expiry_s * 500ull);
+    clean |= c->must_clean || may_have_expired(s, c);
     /* Clean Session of 3.1.1 is for both ends of the session. */
     c->persistent = c->returns && !(clean && c->version == 4);
     /* A session that is left behind must end by itself, or its queue would remain. */
@@ -137,7 +143,8 @@ void client_gone(struct sim *s, struct client *c)
     bool was_online = c->online;
     c->online = false;
     s->totals.excused[UNJUDGED_NO_CONNACK] += !was_online && c->is_clean && c->returns;
-    c->gone_ms = world_now_ms(s->world);
+    if (was_online)
+        c->gone_ms = world_now_ms(s->world);
     if (!c->persistent && was_online) {
         session_reset(s, c);
         publishes_forget(c);

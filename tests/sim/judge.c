@@ -156,7 +156,7 @@ void sim_totals_print(const struct sim_totals *t)
         [UNJUDGED_NO_CONNACK] = "not judged: whether a clean start without a CONNACK has deleted the session",
         [UNJUDGED_DISCARDED] =
             "not judged: deliveries that were due when their client asked for a clean start",
-        [UNJUDGED_ENDED] = "not judged: deliveries that were due when their clean session ended",
+        [UNJUDGED_ENDED] = "not judged: deliveries that were due when their session ended or expired",
     };
     printf("%" PRIu64 " messages acknowledged; %" PRIu64 " deliveries and %" PRIu64 " clean starts judged\n",
            t->acked, t->judged, t->clean_starts);
