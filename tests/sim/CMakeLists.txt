@@ -4,8 +4,12 @@ set(COVEY_SEEDS_PERCENT 2 CACHE STRING "how many of the seeds of a series its te
 function(covey_series name count)
   math(EXPR some "(${count} * ${COVEY_SEEDS_PERCENT} + 99) / 100")
   add_test(NAME sim/${name} COMMAND ${ARGN} ${some})
-  add_test(NAME long/${name} CONFIGURATIONS long COMMAND ${ARGN} ${count})
   set_tests_properties(sim/${name} PROPERTIES LABELS sim TIMEOUT 600)
+  covey_long_series(${name} ${count} ${ARGN})
+endfunction()
+# Only long/NAME, for a series whose first seed alone would take too long.
+function(covey_long_series name count)
+  add_test(NAME long/${name} CONFIGURATIONS long COMMAND ${ARGN} ${count})
   set_tests_properties(long/${name} PROPERTIES LABELS long TIMEOUT 3600)
 endfunction()
 
@@ -34,6 +38,15 @@ covey_series(deferred_cluster 100 sim --flush 3000 --nodes 3 --steps 600 --seeds
 covey_series(calm 100 sim --nodes 3 --calm --steps 600 --seeds)
 covey_series(planned 50 sim --nodes 3 --steps 5000 --faults links,power,starts,stalls,stops,disks,clocks,hops --seeds)
 covey_series(five 10 sim --nodes 5 --steps 5000 --faults links,deaths,stalls,hops --seeds)
+# Nodes with 1, 3, 12 and 20 shards, and clients without a client id.
+set(mixed --mixed-shards --no-ids)
+covey_series(mixed 200 sim ${mixed} --steps 800 --seeds)
+covey_series(mixed_cluster 200 sim ${mixed} --nodes 3 --steps 600 --seeds)
+covey_series(mixed_expiry 100 sim ${mixed} --nodes 3 --expiry 1 --steps 600 --seeds)
+covey_series(mixed_planned 20 sim ${mixed} --nodes 3 --steps 5000 --faults links,power,starts,stalls,stops,disks,clocks,hops --seeds)
+covey_series(nine 10 sim ${mixed} --nodes 9 --partitions 16 --steps 1500 --seeds)
+covey_long_series(twenty 4 sim ${mixed} --nodes 20 --partitions 16 --steps 3000
+  --faults links,power,starts,stalls,deaths,stops,disks,clocks,hops --seeds)
 # What must hold in a cluster, by name: PROGRAM SOURCE NAME..
 covey_library(NAME sim_stage SOURCES actor.c scenario.c DEPS sim_world)
 function(covey_scenarios program source)
