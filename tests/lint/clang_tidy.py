@@ -23,7 +23,7 @@ FOLDERS = ("proto", "storage", "cluster", "node", "bench", "tests")
 WRONG = os.path.join(ROOT, "tests", "lint", "known.txt")
 ASSERTS = os.path.join(ROOT, "tests", "lint", "asserts.h")
 KNOWN = os.path.join(ROOT, "build", "lint")
-GCC_OPTIONS_IGNORED = "--extra-arg=-Qunused-arguments"     # the commands of the build are those of gcc
+GCC_OPTIONS_IGNORED = ["--extra-arg=-Qunused-arguments", "--extra-arg=-Wno-error"]      # the commands of the build are those of gcc
 WITHOUT_ANALYZER = "--checks=-clang-analyzer-*"     # the path analyzer takes nearly all of the time
 HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}  # the analyzer's graph is large, and read at random
 
@@ -62,7 +62,7 @@ def lint(entry, is_without_analyzer):
     is_unit_test = re.match(r"tests/(unit|io)/(.*/)?test_", os.path.relpath(entry["file"], ROOT))
     more = ["--extra-arg=-include" + ASSERTS] if is_unit_test else []
     more += [WITHOUT_ANALYZER] if is_without_analyzer else []
-    result = subprocess.run(["clang-tidy", "-p", KNOWN, "--quiet", GCC_OPTIONS_IGNORED, *more, entry["file"]],
+    result = subprocess.run(["clang-tidy", "-p", KNOWN, "--quiet", *GCC_OPTIONS_IGNORED, *more, entry["file"]],
                             capture_output=True, text=True, check=False, env={**os.environ, **HUGE_PAGES})
     found = findings(result.stdout)
     if result.returncode == 0 or (found and found <= read_wrong()):
