@@ -1,0 +1,54 @@
+# SPDX-License-Identifier: Apache-2.0
+"""One cluster and its steps. The process must be alone in its namespaces: its end also ends the nodes and the servers."""
+import asyncio
+import json
+import time
+import traceback
+from typing import Any
+
+import inventory
+import server
+import steps  # noqa: F401
+from driver import Failure, Operator
+from installation import Installation
+from plan import Step
+
+DISK_MB = 1024      # in memory, so that a busy disk moves no leader
+# A node that waits for the processor must not count as late or dead, which costs clients their connections. No load balancer watches a drain.
+TIMERS = {"cluster.forward_timeout": "30s", "cluster.silence": "10s", "cluster.suspicion_multiplier": 30, "cluster.drain_delay": "100ms"}
+
+
+async def surface(op: Operator) -> dict[str, list[str]]:
+    node = op.members()[0]
+    openapi, help_text = op.site.request(node, "GET", "/api-docs/swagger.json").data, (await op.site.call(node, "help")).text
+    return {"offered": sorted(inventory.offered(openapi, help_text, inventory.reloadable_keys(op.site.program))),
+            "used": sorted(inventory.used(openapi, help_text, op.calls, op.keys))}
+
+
+async def live(site: Installation, planned: list[Step]) -> dict[str, Any]:
+    op = Operator(site, site.world.nodes)
+    result: dict[str, Any] = {"taken": 0, "failure": ""}
+    webhook = server.Server(0, op.on_request)
+    webhook.stays = True
+    serving = asyncio.create_task(webhook.live())
+    try:
+        await op.set_up()
+        for step in planned:
+            result["taken"] += 1
+            started = time.monotonic()
+            await op.take(step)
+            print(f"{step} ({time.monotonic() - started:.1f} s)", flush=True)
+        result.update(await surface(op))
+        await op.shut_down()
+    except Exception as error:
+        result["failure"] = await op.node_failure() or (str(error) if isinstance(error, Failure) else traceback.format_exc())
+    serving.cancel()
+    return {**result, "met": op.met, "messages": op.fleet.ledger.acknowledged.total()}
+
+
+def run(folder: str, program: str, workers: int, planned: list[Step]) -> None:
+    """Writes result.json."""
+    site = Installation(folder, program, {"node.workers": workers, **TIMERS, **server.settings("")}, disk_mb=DISK_MB)
+    result = asyncio.run(live(site, planned))
+    with open(site.path("result.json"), "w", encoding="utf-8") as file:
+        json.dump(result, file)
