@@ -12,7 +12,8 @@ import paho.mqtt.client as mqtt
 from paho.mqtt.packettypes import PacketTypes
 from paho.mqtt.properties import Properties
 
-from deployment import PASSWORD, PORTS, PREFIX, PROXY, REMOTE_PORT
+from backends import REMOTE_PORT
+from deployment import PASSWORD, PORTS, PREFIX, PROXY
 from ledger import Flow, Ledger
 
 KEEP_ALIVE_SECONDS, RETRY_SECONDS, SESSION_SECONDS = 10, 0.5, 7200

@@ -1,32 +1,38 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One run: start the deployment and the clients, inject faults, sample resources, let everything settle, and judge."""
+"""One run: start the deployment and the clients, inject faults, take the operator's steps, sample resources, let everything settle, and judge."""
 import asyncio
 import contextlib
+import itertools
 import os
 import random
 import re
-import signal
 import threading
 import time
 from collections.abc import Awaitable, Callable, Iterator
 from dataclasses import dataclass
 
 import deployment
+import expected
 import growth
 import load
+import plan
 import server
+import steps  # noqa: F401
+from driver import Failure, Operator
 from faults import Faults, Step
+from fleet import TRAFFIC
 from ledger import Ledger
 from world import Node, run as run_command
 
 SAMPLE_SECONDS = 5
 START_SECONDS_MAX, REPAIR_SECONDS_MAX, SETTLE_SECONDS_MAX, COMMAND_SECONDS_MAX = 60, 300, 300, 120
 FAULT_SECONDS = (2, 30)
+STEPS_PER_FAULT = 3
 # A restart would hide a leak, so the first node is never restarted. These are the nodes that a fault may hit, and how many.
 FAULTS = {"kill": ((2, 3), 1), "wipe": ((2, 3), 1), "kill2": ((2, 3), 2), "rolling": ((2, 3), 2),
           "stall": ((1, 2, 3), 1), "isolate": ((1, 2, 3), 1), "cut": ((1, 2, 3), 2), "database": ((1, 2, 3), 1)}
 # A run in which one of these never happened has not tested it.
-EXPECTED = ("faults", "backups", "deliveries", "abandoned sessions", "denied messages", "refused logins")
+EXPECTED = ("faults", "steps", "backups", "deliveries", "abandoned sessions", "denied messages", "refused logins")
 
 
 @dataclass(frozen=True)
@@ -39,7 +45,7 @@ class Options:
     seed: int
 
 
-def steps(seed: int) -> Iterator[Step]:
+def faults_of(seed: int) -> Iterator[Step]:
     """Every kind of fault comes once before any comes again."""
     dice = random.Random(seed)
     while True:
@@ -59,9 +65,10 @@ async def until(problems: Callable[[], Awaitable[list[str]]], seconds: float) ->
 class Soak:
     def __init__(self, options: Options) -> None:
         self.options, self.ledger, self.started_at = options, Ledger(), time.monotonic()
-        self.world = deployment.make_world(options.folder, options.program)
-        self.servers = deployment.start_servers(options.folder, self.world.nodes)
-        self.database = deployment.Database()
+        self.site = deployment.install(options.folder, options.program)
+        self.world = self.site.world
+        self.proxy = deployment.start_proxy(options.folder, self.world.nodes)
+        self.operator = Operator(self.site, self.world.nodes[1:])
         self.publishers, self.subscribers = load.fleet(self.ledger, options.rate, deployment.ca_file(options.folder))
         self.devices = [*self.publishers, *self.subscribers]
         self.fault_times: list[float] = []
@@ -94,10 +101,11 @@ class Soak:
             return [f"{s.name} has not subscribed" for s in self.subscribers if not s.ready.is_set()]
 
         async def unbridged() -> list[str]:
-            return [] if re.search(r"\bconnected\b", await self.world.node(1).ctl("bridges", "list") or "") else ["the bridge is not connected"]
-        for node in self.world.nodes:
-            node.start()
-        await self.require(self.unhealthy, START_SECONDS_MAX)
+            bridges = await self.world.node(1).ctl("bridges", "list") or ""
+            return [] if re.search(r"\bremote\b.*\bconnected\b", bridges) else ["the bridge is not connected"]
+        await self.operator.sql(deployment.TABLES)
+        await self.operator.set_up()
+        await self.operator.change("settings", ("config set bridges.remote", deployment.BRIDGE))
         await self.command(self.world.node(1), "devices", "add", deployment.BUILT_IN_USER, deployment.PASSWORD)
         for subscriber in self.subscribers:
             subscriber.start()
@@ -141,13 +149,21 @@ class Soak:
 
     async def stop_database(self, seconds: float) -> None:
         self.say(f"the database is away for {seconds:.0f} s")
-        await asyncio.to_thread(self.database.kill)
+        await asyncio.to_thread(self.operator.database.kill)
         await asyncio.sleep(seconds)
-        await asyncio.to_thread(self.database.start)
+        await asyncio.to_thread(self.operator.database.start)
+
+    async def operate(self, changes: Iterator[plan.Step]) -> None:
+        await self.operator.recover()
+        for change in itertools.islice(changes, STEPS_PER_FAULT):
+            self.say(f"step {change}")
+            await self.operator.take(change)
+            self.ledger.count("steps")
 
     async def inject_faults(self) -> None:
+        changes = plan.endless(self.options.seed)
         faults = Faults(self.world, lambda _kind, _nodes, is_over, text: None if is_over else self.say(text))
-        for step in steps(self.options.seed):
+        for step in faults_of(self.options.seed):
             await asyncio.sleep(min(self.options.fault_interval, self.options.seconds - self.now()))
             if self.now() >= self.options.seconds or self.ledger.violations:
                 return
@@ -156,32 +172,32 @@ class Soak:
             self.ledger.count("faults")
             await self.require(self.unhealthy, REPAIR_SECONDS_MAX)
             await self.back_up(self.world.node(step.nodes[0]))
-            await self.command(self.world.node(step.nodes[0]), "config", "set", "mqtt.max_topic_levels", str(100 + len(self.fault_times) % 2))
             self.say(f"repaired and backed up; {self.ledger.acknowledged.total()} messages so far")
+            await self.operate(changes)
 
     async def settle(self) -> None:
         async def outstanding() -> list[str]:
             return self.ledger.outstanding() or await self.world.left_over()
         self.say("waiting for the last messages")
+        self.operator.fleet.is_paused = True
         for device in self.devices:
             device.settling.set()
         for problem in await until(outstanding, SETTLE_SECONDS_MAX):
             self.ledger.violation(problem)
 
-    async def stop_nodes(self) -> None:
-        """A sanitizer reports its leaks by the exit status."""
-        for node in self.world.nodes:
-            assert node.process
-            node.send(signal.SIGTERM)
-            if status := await asyncio.to_thread(node.process.wait, COMMAND_SECONDS_MAX):
-                self.ledger.violation(f"{node.name} has stopped with status {status}: see {node.log_path}")
+    def on_request(self, topic: str, number: int) -> None:
+        if topic.startswith(TRAFFIC):
+            self.operator.on_request(topic, number)
+        else:
+            self.ledger.arrive("rule", topic, number)
 
     async def live(self) -> None:
-        webhook = server.Server(self.options.seed, lambda topic, number: self.ledger.arrive("rule", topic, number))
+        webhook = server.Server(self.options.seed, self.on_request)
         webhook.stays = True
-        await self.start()
         async with asyncio.TaskGroup() as group:
-            serving, sampling, visiting = map(group.create_task, (webhook.live(), self.sample(), load.guests(self.ledger)))
+            serving = group.create_task(webhook.live())
+            await self.start()
+            sampling, visiting = map(group.create_task, (self.sample(), load.guests(self.ledger)))
             await self.inject_faults()
             visiting.cancel()
             sampling.cancel()
@@ -189,7 +205,7 @@ class Soak:
             serving.cancel()
         for device in self.devices:
             device.ending.set()
-        await self.stop_nodes()
+        await self.operator.shut_down()
 
     def report(self) -> int:
         charts, seconds = list(self.charts.values()), self.sampled_seconds or self.now()
@@ -204,14 +220,13 @@ class Soak:
         else:
             print(f"Growth is not judged in a run of less than {growth.JUDGED_SECONDS_MIN // 60} minutes.")
         print(f"{self.ledger.acknowledged.total()} acknowledged messages, " + ", ".join(f"{n} {name}" for name, n in sorted(self.ledger.counts.items())))
+        print(*expected.counted(self.operator.met), sep="\n")
         print(*(f"FAIL {text}" for text in failures), f"Charts, samples and logs are in {self.options.folder}",
               "0 passed, 1 failed" if failures else "1 passed, 0 failed", sep="\n")
         return 1 if failures else 0
 
 
-def run(options: Options) -> int:
-    """The process must be alone in its namespaces: its end also ends the nodes and the servers."""
-    os.makedirs(options.folder)
+async def _run(options: Options) -> int:
     soak = Soak(options)
 
     def on_thread_error(failure: threading.ExceptHookArgs) -> None:
@@ -219,7 +234,17 @@ def run(options: Options) -> int:
         soak.ledger.violation(f"a client of the test has failed: {failure.exc_value!r}")
     threading.excepthook = on_thread_error
     try:
-        asyncio.run(soak.live())
-    except* (OSError, KeyboardInterrupt) as group:
+        await soak.live()
+    except* (OSError, Failure, asyncio.CancelledError) as group:        # Ctrl-C cancels
         soak.ledger.violations[:0] = [str(error) or "interrupted" for error in group.exceptions]
+    if ended := await soak.operator.node_failure():
+        soak.ledger.violations.insert(0, ended)
+    for node in soak.site.nodes:
+        node.kill()
     return soak.report()
+
+
+def run(options: Options) -> int:
+    """The process must be alone in its namespaces: its end also ends the nodes and the servers."""
+    os.makedirs(options.folder)
+    return asyncio.run(_run(options))
