@@ -273,7 +273,7 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     (void)what;
     list_each_safe (l, &p->asked) {
         struct exchange *x = container_of(l, struct exchange, link);
-        if (now_ms - x->heard_ms >= PEERS_SILENCE_MS)
+        if (now_ms >= x->heard_ms + PEERS_SILENCE_MS) /* a callback may have begun it after now_ms */
             asked_end(x, ERR_CLOSED);
     }
     list_each_safe (l, &p->answering) {
