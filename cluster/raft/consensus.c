@@ -261,6 +261,11 @@ void consensus_timer_restart(struct consensus *c)
         c->raft.election_timer_start = *c->conf.now_ms;
 }
 
+void consensus_timer_delay(struct consensus *c, uint64_t ms)
+{
+    c->raft.election_timer_start += ms;
+}
+
 void consensus_heartbeat(struct consensus *c)
 {
     step_to_all(c, &(struct raft_event){.type = RAFT_TIMEOUT}, &(struct input){0});

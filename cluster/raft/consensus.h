@@ -58,6 +58,8 @@ MUST_USE bool consensus_receive(struct consensus *c, uint64_t from, const RaftMe
 void consensus_on_deadline(struct consensus *c);
 /* Lets the election timeout count from now. */
 void consensus_timer_restart(struct consensus *c);
+/* The last `ms` do not count for the election timeout, nor for a leader's wait for a majority. */
+void consensus_timer_delay(struct consensus *c, uint64_t ms);
 /* On the leader: sends heartbeats, and steps down if no majority has answered for an election timeout. */
 void consensus_heartbeat(struct consensus *c);
 /* The server is alive, though its messages are held up. That restarts the timeout of a leader's follower, and

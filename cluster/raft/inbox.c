@@ -86,7 +86,7 @@ static void link_on_busy(struct multiraft *m, struct peer *p)
 void multiraft_on_partial_frame(struct multiraft *m, uint64_t member, uint64_t now_ms)
 {
     struct peer *p = peer_by_member(m, member);
-    m->now_ms = now_ms;
+    multiraft_now_set(m, now_ms);
     if (m->phase != PHASE_RUNNING || m->fault != OK || !p || !p->is_heard ||
         now_ms - p->busy_ms < m->conf.tick_ms)
         return;
@@ -130,7 +130,7 @@ static bool frame_take(struct multiraft *m, struct peer *p, const RaftFrame *fra
 bool multiraft_on_frame(struct multiraft *m, uint64_t member, struct bytes packed, uint64_t now_ms)
 {
     struct peer *p = peer_by_member(m, member);
-    m->now_ms = now_ms;
+    multiraft_now_set(m, now_ms);
     if (m->phase != PHASE_RUNNING || m->fault != OK || !p || p == multiraft_self(m))
         return true;
     RaftFrame *frame = raft_frame__unpack(NULL, packed.n, packed.p);

@@ -47,7 +47,7 @@ static void peer_fini(struct peer *p)
 void multiraft_set_members(struct multiraft *m, const uint64_t *members, uint32_t n, uint64_t now_ms)
 {
     uint32_t kept = 1;
-    m->now_ms = now_ms;
+    multiraft_now_set(m, now_ms);
     m->has_members = true;
     for (struct peer *p = m->peers + 1; p < m->peers + m->peers_n; p++) {
         uint32_t i = 0;
@@ -71,7 +71,7 @@ void multiraft_set_members(struct multiraft *m, const uint64_t *members, uint32_
 void multiraft_on_link(struct multiraft *m, uint64_t member, bool is_up, uint64_t now_ms)
 {
     struct peer *p = peer_by_member(m, member);
-    m->now_ms = now_ms;
+    multiraft_now_set(m, now_ms);
     if (!p || p == multiraft_self(m))
         return;
     p->is_linked = p->is_status_due = is_up;
@@ -303,7 +303,7 @@ static void commit_begin(struct multiraft *m, bool is_tick)
 void multiraft_on_commit(struct multiraft *m, enum err result, uint64_t now_ms)
 {
     CHECK(m->is_committing);
-    m->now_ms = now_ms;
+    multiraft_now_set(m, now_ms);
     m->is_committing = false;
     if (!m->is_lazy)
         fitness_on_commit(m);
@@ -357,7 +357,7 @@ static void turn(struct multiraft *m, bool is_tick)
 
 void multiraft_flush(struct multiraft *m, uint64_t now_ms)
 {
-    m->now_ms = now_ms;
+    multiraft_now_set(m, now_ms);
     if (!m->has_members)
         return;
     if (m->phase == PHASE_RUNNING && m->is_committing && commit_is_late(m, m->conf.hang_ms))

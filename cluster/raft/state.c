@@ -3,6 +3,20 @@
 
 #include "cluster/raft/placement.h"
 
+void multiraft_now_set(struct multiraft *m, uint64_t now_ms)
+{
+    const uint64_t due_ms = m->tick_due_ms > m->now_ms ? m->tick_due_ms : m->now_ms;
+    m->now_ms = now_ms;
+    if (m->phase != PHASE_RUNNING || now_ms <= due_ms)
+        return;
+    if (m->is_committing)
+        m->commit_began_ms += now_ms - due_ms;
+    for (struct group *g = m->groups; g < m->groups + m->conf.groups; g++) {
+        if (g->consensus)
+            consensus_timer_delay(g->consensus, now_ms - due_ms);
+    }
+}
+
 uint64_t multiraft_random(struct multiraft *m)
 {
     uint64_t x;

@@ -220,6 +220,10 @@ uint32_t multiraft_copy_new(struct multiraft *m);
 /* Notes that a copy was dropped. */
 void multiraft_on_garbage(struct multiraft *m);
 
+/* Sets now_ms. The time by which a tick is overdue is this thread's own delay: it has sent no heartbeat, and
+ * has looked for no answer and no result of a commit. So that time counts against neither peers nor disk. */
+void multiraft_now_set(struct multiraft *m, uint64_t now_ms);
+
 /* These return NULL if there is no such peer. */
 struct peer *peer_by_member(const struct multiraft *m, uint64_t member);
 struct peer *peer_by_id(const struct multiraft *m, uint64_t id);

@@ -147,6 +147,25 @@ static void a_slow_node_steps_aside(uint64_t seed)
     steps_aside(n, &n->slow_until_ms);
 }
 
+/* As when the machine of all three stands still, or gives their threads no processor. */
+static void nodes_that_stall_together_blame_neither_peers_nor_disks(uint64_t seed)
+{
+    cluster(seed, 3, 4);
+    world_run(world.conf.lead_back_ms + 10000);
+    const uint64_t elections = world.elections;
+    world.write_ms = 4;
+    for (uint32_t ms = 900; ms < 2700; ms += 400) {
+        commits_await(1000);
+        for (uint32_t i = 0; i < 3; i++)
+            NODE(i)->stalled_until_ms = world.now_ms + ms;
+        world_run(ms + 50);
+        for (uint32_t i = 0; i < 3; i++)
+            EXPECT(NODE(i)->raft->phase == PHASE_RUNNING && !NODE(i)->raft->is_slow);
+        world_run(3000);
+        EXPECT(world.elections == elections);
+    }
+}
+
 static void a_node_that_returns_deposes_nobody(uint64_t seed)
 {
     cluster(seed, 3, 1);
@@ -327,6 +346,7 @@ const struct scenario scenarios_leaders[] = {
     SCENARIO(a_full_node_steps_aside_and_has_no_veto),
     SCENARIO(a_full_majority_stops_writes),
     SCENARIO(a_slow_node_steps_aside),
+    SCENARIO(nodes_that_stall_together_blame_neither_peers_nor_disks),
     SCENARIO(a_node_that_returns_deposes_nobody),
     SCENARIO(the_first_choice_leads_again_when_it_has_kept_up),
     SCENARIO(a_node_that_stops_hands_over_its_leads),
