@@ -7,7 +7,7 @@ import subprocess
 import netns
 from cluster import Cluster
 from harness import RELEASE, RELEASE_0_2_0, Node, released, series_size, until, wire
-from partitions import STORED, Device, run
+from partitions import STORED, Device, local_sessions, run
 from test_backup import BackupCase, figures
 
 QUOTA = 0x97
@@ -71,7 +71,9 @@ class AboveAnEntry(LargeCase):
         for node in nodes:
             node.stop()
             node.program = None
-        self.expect(nodes.start()[1], "reader", payload)
+        nodes.start()
+        until(lambda: local_sessions(nodes[0]) == 0, 120, nodes.log)    # a CONNECT would wait only 5 s for the import
+        self.expect(nodes[1], "reader", payload)
 
     def test_it_is_not_acknowledged_while_a_member_could_not_store_it(self) -> None:
         nodes: Cluster = self.cluster(3, {**REFUSE, "mqtt.max_packet_size": "32MB"}, start=False)
