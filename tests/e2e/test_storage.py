@@ -225,8 +225,8 @@ class Start(Storage):
     MESSAGES, SESSIONS = 10000, 20
     SETTINGS = {**UNLIMITED, "mqtt.receive_maximum": 65535, "storage.sync": "off", "log.level": "warning"}
 
-    def stored(self, node):
-        """MESSAGES for each of SESSIONS that are away."""
+    def stored(self, node, messages):
+        """So many messages for each of SESSIONS that are away."""
         for number in range(self.SESSIONS):
             with node.client() as client:
                 client.connect(f"sleeper{number}", SESSION, clean=False)
@@ -234,7 +234,7 @@ class Start(Storage):
                 client.disconnect()
         client = self.connected(node, version=wire.V311)
         window = 500
-        for first in range(0, self.MESSAGES, window):
+        for first in range(0, messages, window):
             client.send(*(wire.publish("q/1", b"%d" % n, 1, n + 1, version=wire.V311) for n in range(first, first + window)))
             for _ in range(window):
                 client.wait(wire.PUBACK, timeout=60)
@@ -244,11 +244,10 @@ class Start(Storage):
     def test_a_start_leaves_200000_messages_on_the_disk(self):
         """bench/cluster measures the time."""
         empty, full = self.node(self.SETTINGS), self.node(self.SETTINGS)
-        empty.stop()
-        self.stored(full)
-        empty.start()
-        full.start()
-        until(lambda: heap_bytes(full) - heap_bytes(empty) < 4 * self.MESSAGES * self.SESSIONS, 20, "not even a pointer for each")
+        self.stored(empty, 0)
+        self.stored(full, self.MESSAGES)
+        without, with_messages = (heap_bytes(node.start()) for node in (empty, full))
+        self.assertLess(with_messages - without, 4 * self.MESSAGES * self.SESSIONS, "not even a pointer for each")
         client = self.connected(full, "sleeper7", SESSION, clean=False)
         self.assertEqual([client.recv_publish().payload for _ in range(100)], [b"%d" % n for n in range(100)])
 
