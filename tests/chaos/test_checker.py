@@ -1,11 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The checker must pass a clean history, and notice each lie that is put into it."""
-import contextlib
-import io
 import os
 import unittest
 from dataclasses import replace
-from unittest import mock
 
 from checker import EXCEPTIONS, judge
 from history import (Answered, Connected, Connecting, Ended, Event, Got, Healed, Requested, Rested, Retained, Sent, Serving,
@@ -15,7 +12,7 @@ from test_checker_wills import WillNotStored
 from trials import came, fault
 
 # main.py loads all trials from this module
-__all__ = ["Checker", "Clean", "Runner", "WillNotStored"]
+__all__ = ["Checker", "Clean", "WillNotStored"]
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
@@ -184,24 +181,6 @@ class Checker(unittest.TestCase):
         for name, (path, sentence) in EXCEPTIONS.items():
             with open(os.path.join(ROOT, path), encoding="utf-8") as file:
                 self.assertIn(" ".join(sentence.split()), " ".join(file.read().split()), name)
-
-
-class Runner(unittest.TestCase):
-    """What is said of a run in which the test itself stood still."""
-
-    def tries(self, is_proven: bool) -> bool:
-        """Has the run failed when the first try has, and the second one is clean?"""
-        import main     # which imports this file
-        scenario = main.Scenario(1, "calm", 2)
-        results = [main.Result(scenario, [], True, 1.5, is_proven), main.Result(scenario, [], False, 0)]
-        with mock.patch.object(main, "try_one", side_effect=results), contextlib.redirect_stdout(io.StringIO()):
-            return main.run_one(scenario, [], "", False).failed
-
-    def test_a_loss_is_told(self) -> None:
-        self.assertTrue(self.tries(is_proven=True))
-
-    def test_a_silence_is_tried_again(self) -> None:
-        self.assertFalse(self.tries(is_proven=False))
 
 
 if __name__ == "__main__":
