@@ -71,8 +71,11 @@ class SickCase(PartitionCase):
         absent.disconnect()
         for _ in range(20):
             self.connected(nodes[0]).publish("big", bytes(500_000), qos=1)
+        nodes[2].freeze()       # it may still be writing those messages
         ballast, room = pathlib.Path(folder, "ballast"), os.statvfs(folder)
-        ballast.write_bytes(bytes(room.f_bavail * room.f_frsize - (1 << 20)))
+        with ballast.open("wb") as file:
+            os.posix_fallocate(file.fileno(), 0, room.f_bavail * room.f_frsize - (1 << 20))
+        nodes[2].thaw()
         publisher = self.connected(nodes[0], timeout=30)
         until(lambda: publisher.publish("big", bytes(50_000), qos=1) and "raft room_low" in nodes[2].log(), 60, nodes[2].log)
         return ballast
