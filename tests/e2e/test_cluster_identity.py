@@ -231,6 +231,11 @@ class Leaving(IdentityCase):
     def test_a_node_that_has_left_counts_as_no_replica(self) -> None:
         nodes = self.founded("n", 3)
         self.assertIn("serves only clients with clean sessions", nodes[2].ask("cluster", "leave"))
+        for words in (("cluster", "join", nodes.addresses[0]), ("backup", f"{nodes[2].dir}/backup")):
+            done = nodes[2].cli("ctl", *words)
+            self.assertEqual(done.returncode, 1, done)
+            self.assertIn("node has left the cluster. Restart it", done.stdout + done.stderr)
+            self.assertNotIn("would give up", done.stdout + done.stderr)
         until(lambda: nodes.state(0) == "degraded", 30, nodes.told)
         self.connected(nodes[2]).barrier()
 

@@ -147,7 +147,9 @@ static void nodes_find(struct backup *b)
         }
         node_add(b, p->member.name);
         b->unit = b->nodes_n - 1;
-        if (is_down)
+        if (info.self.state == MEMBER_LEFT)
+            fail(b, bytes_str("this node has left the cluster. Restart it, or back up on another node"));
+        else if (is_down)
             fail(b, bytes_str("it is down. Start it, remove it by covey ctl cluster forget, or back up "
                               "without it by covey ctl backup " BACKUP_SKIP_WORD));
     }

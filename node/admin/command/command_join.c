@@ -157,9 +157,22 @@ static void merge(struct call *c)
                                       : "No node of another cluster has this address.");
 }
 
+/* Fails the call on a node that has left, since that dials nobody. */
+static bool has_left_check(struct call *c)
+{
+    struct mesh_info info = {0};
+    cluster_view_info(c->env->conf.cluster, &info);
+    free(info.peers);
+    if (info.self.state == MEMBER_LEFT)
+        call_fail(c, "This node has left the cluster. Restart it, and it is a member again.");
+    return info.self.state == MEMBER_LEFT;
+}
+
 /* Names are left to the configuration: a name server that does not answer would hold up everything here. */
 void command_join(struct call *c)
 {
+    if (has_left_check(c))
+        return;
     if (strstr(c->args[0], JOIN_TOKEN_PREFIX)) {
         command_join_by_token(c);
     } else if (!net_addr_parse(&c->waiting.addr, c->args[0], 0) || net_addr_is_any(&c->waiting.addr)) {
