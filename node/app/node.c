@@ -295,10 +295,11 @@ static void leave(struct mesh *m, void *arg)
 static void parts_stop(struct parts *p)
 {
     if (p->restarts)
-        notify_free_silently(p->notify);
+        notify_stop_silently(p->notify);
     else
-        notify_free(p->notify);
+        notify_stop(p->notify);
     admin_free(p->admin);
+    notify_free(p->notify);
     bridge_manager_free(p->bridges);
     replication_hand_over(p->replication, CLUSTER_STOP_MS);
     if (p->cluster && p->io) {

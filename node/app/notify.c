@@ -149,8 +149,10 @@ static uint64_t feed_ms_of_env(void)
     return us && us < 3000 ? 1 : us / 3000;
 }
 
-static void notify_drop(struct notify *n)
+void notify_free(struct notify *n)
 {
+    if (!n)
+        return;
     close(n->fd);
     pthread_cond_destroy(&n->wake);
     pthread_mutex_destroy(&n->lock);
@@ -192,8 +194,17 @@ void notify_start(struct notify *n)
     tell(n, ready);
 }
 
+/* A reload may still run when the node has said that it stops. */
+static void tell_unless_stopping(struct notify *n, const char *text)
+{
+    pthread_mutex_lock(&n->lock);
+    if (!n->is_stopping)
+        tell(n, text);
+    pthread_mutex_unlock(&n->lock);
+}
+
 /* Type=notify-reload compares the time with that of its signal. */
-void notify_reload_begins(const struct notify *n)
+void notify_reload_begins(struct notify *n)
 {
     char text[64];
     struct timespec ts;
@@ -202,13 +213,13 @@ void notify_reload_begins(const struct notify *n)
     clock_gettime(CLOCK_MONOTONIC, &ts);
     snprintf(text, sizeof text, "RELOADING=1\nMONOTONIC_USEC=%llu",
              (unsigned long long)ts.tv_sec * 1000000 + (unsigned long long)ts.tv_nsec / 1000);
-    tell(n, text);
+    tell_unless_stopping(n, text);
 }
 
-void notify_reload_ends(const struct notify *n)
+void notify_reload_ends(struct notify *n)
 {
     if (n)
-        tell(n, ready);
+        tell_unless_stopping(n, ready);
 }
 
 static void notify_end(struct notify *n, const char *state)
@@ -223,15 +234,14 @@ static void notify_end(struct notify *n, const char *state)
         pthread_join(n->thread, NULL);
     if (state)
         tell(n, state);
-    notify_drop(n);
 }
 
-void notify_free_silently(struct notify *n)
+void notify_stop_silently(struct notify *n)
 {
     notify_end(n, NULL);
 }
 
-void notify_free(struct notify *n)
+void notify_stop(struct notify *n)
 {
     notify_end(n, "STOPPING=1\nSTATUS=Saying goodbye to clients");
 }

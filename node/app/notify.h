@@ -22,11 +22,13 @@ struct notify *notify_new(struct io *io, const struct cluster_view_ops *view, st
 /* The node has started. Without a thread to be had (logged) it is ready at once, and there is no watchdog. */
 void notify_start(struct notify *n);
 /* Any thread. */
-void notify_reload_begins(const struct notify *n);
-void notify_reload_ends(const struct notify *n);
+void notify_reload_begins(struct notify *n);
+void notify_reload_ends(struct notify *n);
 /* Ends the thread and tells nothing, because the node starts again in this process. NULL is fine. */
-void notify_free_silently(struct notify *n);
+void notify_stop_silently(struct notify *n);
 /* Tells that the node stops; ends the thread. NULL is fine. */
+void notify_stop(struct notify *n);
+/* After one of those two, when no thread reloads any more. NULL is fine. */
 void notify_free(struct notify *n);
 
 #endif

@@ -4,6 +4,7 @@ import ctypes
 import os
 import re
 import shutil
+import signal
 import socket
 import subprocess
 import unittest
@@ -66,6 +67,18 @@ class Notify(Case):
         kinds = [line for line in manager.said if line in ("READY=1", "RELOADING=1")]
         self.assertEqual(kinds, ["READY=1", "RELOADING=1", "READY=1"])
         self.assertRegex("\n".join(manager.said), r"\nMONOTONIC_USEC=[0-9]+\n")
+
+    def test_a_stop_during_a_reload(self):
+        """The long ACL makes the reload last."""
+        manager, acl = Manager(self), os.path.join(harness.scratch(), "acl.conf")
+        with open(acl, "w", encoding="ascii") as file:
+            file.writelines(f"allow user u{n} all t/{n}/#\n" for n in range(50000))
+        node = self.node({"authorization.file": acl}, env={"NOTIFY_SOCKET": manager.address})
+        manager.wait_for("READY=1")
+        node.process.send_signal(signal.SIGHUP)
+        manager.wait_for("RELOADING=1")
+        self.assertEqual(node.stop(), 0)
+        self.assertEqual([line for line in manager.look() if line.endswith("=1")][-1], "STOPPING=1")
 
     def test_ready_means_that_clients_can_connect(self):
         manager = Manager(self)
