@@ -143,12 +143,37 @@ static void retained_by_a_node_that_stays_away(struct stage *s)
     expect_stored(s, 2, 0);
 }
 
+/* Two edges give the same stamp within a millisecond, and one node may lead the sessions of both clients. */
+static void retained_at_once_at_all_nodes(struct stage *s)
+{
+    enum { PUBLISHERS = 9, TOPICS = 100 };
+    struct actor *pubs[PUBLISHERS];
+    char text[16];
+    for (uint32_t i = 0; i < PUBLISHERS; i++) {
+        snprintf(text, sizeof text, "pub%u", i);
+        actor_connect(pubs[i] = actor_new(s, text), i % NODES, true);
+    }
+    for (uint32_t topic = 0; topic < TOPICS; topic++) {
+        snprintf(text, sizeof text, "r/%u", topic);
+        for (uint32_t i = 0; i < NODES; i++) {
+            struct actor *pub = pubs[i + NODES * world_random(s->world, PUBLISHERS / NODES)];
+            actor_retain(pub, text, pub->id);
+        }
+        stage_run(s, 50);
+    }
+    stage_run(s, 5000);
+    const char *differs = world_disagreement(s->world);
+    if (differs)
+        stage_fail(s, "%s", differs);
+}
+
 static const struct scenario scenarios[] = {
     {"retained_by_a_clean_publisher", retained_by_a_clean_publisher, NODES},
     {"retained_by_a_persistent_publisher", retained_by_a_persistent_publisher, NODES},
     {"retained_with_qos_2_and_repeated", retained_with_qos_2_and_repeated, NODES},
     {"retained_without_a_second_disk", retained_without_a_second_disk, NODES},
     {"retained_by_a_node_that_stays_away", retained_by_a_node_that_stays_away, NODES},
+    {"retained_at_once_at_all_nodes", retained_at_once_at_all_nodes, NODES},
 };
 
 int main(int argc, char **argv)

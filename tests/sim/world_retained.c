@@ -51,13 +51,13 @@ static const char *tables_compare(struct world *w, uint32_t a, uint32_t b, enum 
     const char *differs = NULL;
     table_begin(&t[0], &w->nodes[a], which);
     table_begin(&t[1], &w->nodes[b], which);
-    while (!differs) {
+    for (;;) {
         for (int i = 0; i < 2 && which == STORE_RETAINED_META; i++)
             table_skip(&t[i]);
         if (t[0].e != t[1].e ||
             (t[0].e == OK && (!bytes_eq(t[0].key, t[1].key) || !is_same(which, t[0].value, t[1].value))))
             differs = w->disagreement;
-        if (t[0].e != OK)
+        if (differs || t[0].e != OK)
             break;
         for (int i = 0; i < 2; i++)
             t[i].e = store_next(t[i].reader, &t[i].key, &t[i].value);

@@ -36,13 +36,19 @@ uint64_t retained_stamp_read(struct shard *sh, uint64_t connected_ms)
     return (ms << HLC_SHIFT) + OTHERS + (uint64_t)t->stamps++ * NODE_SHARDS_MAX + sh->number;
 }
 
-static uint64_t retained_stamp(struct shard *sh, const struct publication *p)
+/* Two edges may give the same stamp, so this node's tag would not tell their changes apart. The id of the
+ * client's connection does. */
+static struct retained_change *change_stamped(struct shard *sh, const struct publication *p, struct bytes key,
+                                              uint32_t record_n)
 {
-    if (p && p->conn && p->conn->is_tunnel && tunnel_of(p->conn)->stamp) {
-        hlc_see(&sh->node->hlc, tunnel_of(p->conn)->stamp);
-        return tunnel_of(p->conn)->stamp;
-    }
-    return retained_stamp_read(sh, p && p->conn ? p->by->since_ms : UINT64_MAX);
+    const uint64_t of_edge = p && p->conn && p->conn->is_tunnel ? tunnel_of(p->conn)->stamp : 0;
+    if (!of_edge)
+        return retained_change_new(sh, key, record_n,
+                                   retained_stamp_read(sh, p && p->conn ? p->by->since_ms : UINT64_MAX));
+    hlc_see(&sh->node->hlc, of_edge);
+    struct retained_change *c = retained_change_new(sh, key, record_n, of_edge);
+    c->node = p->by->connection;
+    return c;
 }
 
 /* Returns what waits until another node has stored the change, or NULL. */
@@ -63,7 +69,7 @@ static void put(struct shard *sh, struct publication *p, struct bytes key, const
     uint32_t n = msg ? (uint32_t)msg_record_size(msg) : 0;
     struct store_batch *b = &sh->persist.ops;
     if (sh->node->conf.is_clustered) {
-        struct retained_change *c = retained_change_new(sh, key, n, retained_stamp(sh, p));
+        struct retained_change *c = change_stamped(sh, p, key, n);
         if (msg)
             msg_record_put(retained_change_record(c), msg);
         retained_change_put(sh, c);

@@ -8,6 +8,8 @@
  *     key    be16 bucket | key of the message in STORE_RETAINED
  *     value  be64 stamp (hlc.h) | be64 tag of the life of the node that changed it | be64 fades
  *
+ * For a stamp that an edge has given, the tag is the id of the client's connection.
+ *
  * Stamp and tag rank a change (STORE_IF_NEWER). It fades at a time that every node works out alike: a message
  * that does not expire never; what was deleted, or expires, 24 h after the change or when it expires,
  * whatever is later. Until then the record stays, also without a message, as a tombstone: it keeps an older
