@@ -69,7 +69,7 @@ struct mounted_props {
     size_t cap;
 };
 
-/* The last time that the shard did not get to run for long, see retained_stamp(). */
+/* The last time that the shard did not get to run for long, see retained_stamp_read(). */
 struct standstill {
     uint64_t began_ms; /* wall clock: its last turn before */
     uint64_t ended_ms; /* monotonic */
