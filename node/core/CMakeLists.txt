@@ -5,6 +5,7 @@ add_custom_command(OUTPUT ${generated}
 set_source_files_properties(${generated} PROPERTIES COMPILE_OPTIONS "-w;-I${CMAKE_CURRENT_BINARY_DIR}")
 covey_library(NAME node_core SOURCES
   access/bans_change.c
+  access/bans_enforce.c
   access/enhanced.c
   access/gate.c
   access/gate_ask.c
@@ -14,6 +15,9 @@ covey_library(NAME node_core SOURCES
   access/own_acl.c
   access/owner.c
   access/parked.c
+  access/review.c
+  access/review_denial.c
+  access/review_walk.c
   access/ruling.c
   access/verdicts.c
   access/vet.c

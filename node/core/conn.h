@@ -15,6 +15,7 @@
  * ...; honour c->read_paused } A CLOSING connection has no session any more; the I/O layer writes what it
  * can, closes, and calls conn_fini(). It may do so at once or later, and must do so within a bounded time. */
 
+#include "node/core/access/credential.h"
 #include "node/kit/outbuf.h"
 #include "node/core/settings.h"
 #include "node/kit/traffic.h"
@@ -33,7 +34,6 @@ struct identity;
 struct enhanced;
 struct exchange;
 struct acl;
-struct own_acl_watch;
 struct late;
 struct edge;
 struct qos0_wait;
@@ -98,9 +98,9 @@ struct conn_extra {
     void *going;                /* what a feature keeps of messages that it is asked about (told_reach) */
     struct identity *identity;  /* NULL: the transport knows nothing of it; owned */
     struct acl *acl;            /* rules that came with it, from its token; NULL: none; a reference */
-    struct own_acl_watch *watch;  /* reads its rights from user sources again; NULL: nobody does */
-    uint64_t until_ms;            /* own time: it ends then; 0: at no such time */
-    struct edge *edge;            /* NULL: the connection has nothing to do with a partition's leader */
+    char *login_name;           /* see vet_login_name_keep(); NULL: none; owned */
+    uint64_t until_ms;          /* own time: it ends then; 0: at no such time */
+    struct edge *edge;          /* NULL: the connection has nothing to do with a partition's leader */
     struct group_member *members; /* its shared subscriptions, see backlog/member.h */
     struct qos0_wait *qos0_wait;  /* NULL: no message waits, see session/qos0_wait.h */
     bool is_edge_full;            /* the edge takes no packets now */
@@ -123,6 +123,7 @@ struct conn {
     struct alias_out *alias_out;
     struct replay *replay; /* retained messages still to be sent */
     char *username;        /* NULL: none */
+    struct credential credential;
     uint64_t recv_packets, recv_bytes, send_packets, send_bytes;
     struct traffic traffic;   /* of PUBLISH packets */
     uint32_t keep_alive_ms;   /* 0: none; already multiplied */
@@ -132,6 +133,7 @@ struct conn {
     uint8_t version;          /* enum mqtt_version */
     uint8_t end;              /* enum conn_end */
     uint8_t will_asked;       /* enum hook_outcome, see gate_ask.h */
+    uint8_t review_round;     /* reviews.round when its login began */
     uint8_t problem_info : 1;
     uint8_t read_paused : 1;   /* the I/O layer must not read */
     uint8_t write_blocked : 1; /* set by the I/O layer: the socket would not take more; cleared by it too */

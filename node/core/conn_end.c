@@ -2,7 +2,6 @@
 #include "node/core/access/enhanced.h"
 #include "node/core/access/late.h"
 #include "node/core/session/qos0_wait.h"
-#include "node/core/access/own_acl.h"
 #include "node/core/access/parked.h"
 #include "node/core/conn.h"
 #include "node/core/conn_i.h"
@@ -36,7 +35,7 @@ void conn_fini(struct conn *c)
     free(conn_extra(c)->identity);
     free(conn_extra(c)->auth_method);
     acl_unref(conn_extra(c)->acl);
-    own_acl_watch_end(conn_extra(c)->watch);
+    free(conn_extra(c)->login_name);
     free(c->extra);
     c->extra = NULL;
 }

@@ -4,7 +4,9 @@
 #include "node/core/conn_i.h"
 #include "node/core/connack.h"
 #include "node/core/mount.h"
+#include "node/core/access/own_acl.h"
 #include "node/core/access/owner.h"
+#include "node/core/access/review_walk.h"
 #include "node/core/pace.h"
 #include "node/core/partition/tunnel/edge.h"
 #include "node/core/publication.h"
@@ -102,6 +104,7 @@ void connect_open_edge(struct conn *c, const struct connect *k, struct session *
     proxy->clean_start = k->clean_start;
     pace_init(c);
     gate_on_attach(proxy, c, 0);
+    reviews_on_open(c);
 }
 
 static void conn_open(struct conn *c, const struct connect *k, const struct mount *mount)
@@ -125,11 +128,13 @@ void connect_reopen(struct conn *c, const struct connect *k, struct session *s)
 {
     conn_open(c, k, s->mount);
     session_take_flow(s, c, k);
-    const bool is_stored = s->ident && !s->ident->is_partial && s->ident->edge == edge_of(c);
+    const struct own_rights stored = own_rights_of_session(s), now = own_rights_of_conn(c);
+    const bool is_stored =
+        s->ident && !s->ident->is_partial && s->ident->edge == edge_of(c) && own_rights_equal(&stored, &now);
     s->will_granted |= c->will_asked == HOOK_SAID_ALLOW || c->will_asked == HOOK_RECALLED;
     gate_on_attach(s, c, edge_of(c));
     session_link(s, c);
-    if (!is_stored) /* a leader of an older release has had the session */
+    if (!is_stored) /* a leader of an older release has had the session, or the rights have changed */
         persist_session(s);
     TELL(c->shard, session_reopened, .session = s);
 }
@@ -174,9 +179,12 @@ static void received_ids_age(struct session *s)
 /* The session that the CONNECT asks for: s, taken over if need be, or a new one [MQTT-3.1.2-4, -5,
  * -6]. */
 static struct session *session_get(struct conn *c, const struct connect *k, struct bytes id,
-                                   struct session *s, bool *present)
+                                   struct session *s, const struct owner *who, bool *present)
 {
     struct shard *sh = c->shard;
+    const bool is_of_deleted_user = s && owner_is_replaced(s, c, who);
+    if (is_of_deleted_user)
+        will_drop(s);
     if (s && (s->conn || s->awaits_edge))
         s = take_over(s, id);
     else if (s)
@@ -188,7 +196,7 @@ static struct session *session_get(struct conn *c, const struct connect *k, stru
         session_end(s);
         s = NULL;
     }
-    if (s && k->clean_start) {
+    if (s && (k->clean_start || is_of_deleted_user)) {
         COUNT(sh, SESSION_DISCARDED);
         session_end(s);
         s = NULL;
@@ -292,7 +300,7 @@ static bool will_take(struct conn *c, struct connect *k, struct bytes id, const 
 /* Nothing of a session of somebody else is touched. False: refused. */
 static bool owner_check(struct conn *c, const struct session *s, const struct owner *who)
 {
-    return !s || session_is_over(s) || owner_lets(s, who) ||
+    return !s || session_is_over(s) || owner_lets(s, who) || owner_is_replaced(s, c, who) ||
            connect_refuse(c, RC_CLIENT_ID_NOT_VALID, owner_is_other);
 }
 
@@ -382,7 +390,7 @@ bool connect_accept(struct conn *c, struct connect *k, const struct connack *dec
     if (c->is_tunnel && s && s->connection == stamp && s->awaits_edge)
         session_take_again(s, &a.session_present);
     else
-        s = session_get(c, k, id, s, &a.session_present);
+        s = session_get(c, k, id, s, &who, &a.session_present);
     bool is_resumed = a.session_present;
     owner_set(s, &who);
     conn_open(c, k, mount);
@@ -401,8 +409,10 @@ bool connect_accept(struct conn *c, struct connect *k, const struct connack *dec
     a.session_present = a.session_present && k->version != MQTT_V31;
     connack_send(c, &a); /* [MQTT-3.2.0-1] */
     session_attach(s, c);
-    if (c->state == CONN_OPEN)
+    if (c->state == CONN_OPEN) {
+        reviews_on_open(c);
         connack_hold(c, !is_resumed);
+    }
     if (c->state == CONN_OPEN)
         TELL(c->shard, connected, .conn = c, .is_resumed = is_resumed);
     return c->state == CONN_OPEN;

@@ -141,6 +141,7 @@
     X(AUTH_SUCCESS, "authentication.success")                            \
     X(AUTH_ANONYMOUS, "authentication.success.anonymous")                \
     X(AUTH_FAILURE, "authentication.failure")                            \
+    X(AUTH_REVOKED, "authentication.revoked")                            \
     X(AUTH_HTTP_ALLOW, "authentication.http.allow")                      \
     X(AUTH_HTTP_DENY, "authentication.http.deny")                        \
     X(AUTH_HTTP_IGNORE, "authentication.http.ignore")                    \

@@ -4,6 +4,7 @@
 #include "node/core/access/verdicts.h"
 #include "node/core/conn_i.h"
 #include "node/core/access/late.h"
+#include "node/core/access/review_denial.h"
 #include "node/core/access/ruling.h"
 #include "node/core/mount.h"
 #include "node/core/note.h"
@@ -340,6 +341,8 @@ static inline __attribute__((always_inline)) bool publish_admit(struct conn *c, 
     const struct match *match = subs_match(&sh->subs, p->m.topic, &verdict);
     if (!publish_judge(c, p, match, verdict))
         return false;
+    if (unlikely(sh->reviews.had_sources) && review_holds_publish(c, p, match))
+        return publish_hold(c, p, a->is_changed);
     if (unlikely(sh->gate.asks.ops != NULL) && !late_is_past_server(c) && gate_ask_publish(c, p, &match))
         return publish_hold(c, p, a->is_changed);
     a->ruling = POINT_IS_ON(sh, permit) ? ruling_publish(c, p, &match) : RULING_NONE;
@@ -463,7 +466,7 @@ void publish_ahead(struct conn *c, uint8_t *p, size_t n)
 {
     struct shard *sh = c->shard;
     struct frame f;
-    if (sh->gate.asks.ops) /* the server is asked before */
+    if (sh->gate.asks.ops || !late_is_past_server(c)) /* the server, or a user source, is asked before */
         return;
     while (frame_peek(p, n, &f) == FRAME_OK && f.first >> 4 == PACKET_PUBLISH) {
         enum topic_verdict verdict = TOPIC_OK;

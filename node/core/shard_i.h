@@ -108,6 +108,7 @@ struct shard {
     struct ptrtab proxies;   /* sessions with is_proxy, by client id */
     struct ptrtab sessions;  /* by client id */
     struct slotmap session_slots; /* the same, for listings */
+    struct slotmap proxy_slots;   /* the proxies, for reviews */
     uint64_t session_next;
     struct subs subs;
     struct persist persist;
@@ -137,6 +138,7 @@ struct shard {
     struct claims claims;
     struct vets vets;
     struct gate gate;
+    struct reviews reviews;
     struct list releases;          /* that wait for a will, see release.h */
     struct old_debts *old_debts;   /* NULL: there are none */
     struct partitions *partitions; /* NULL: sessions are not replicated */

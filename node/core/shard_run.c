@@ -5,6 +5,7 @@
 #include "node/core/access/gate.h"
 #include "node/core/access/late.h"
 #include "node/core/access/parked.h"
+#include "node/core/access/review_walk.h"
 #include "node/core/backlog/groups.h"
 #include "node/core/conn_i.h"
 #include "node/core/exclusive.h"
@@ -60,6 +61,7 @@ struct shard *shard_new(struct node *node, uint32_t number)
     list_init(&sh->frames);
     claims_init(&sh->claims);
     vets_init(&sh->vets);
+    reviews_init(&sh->reviews);
     gate_init(&sh->gate, node->conf.acl, node->conf.acl_slots, node->conf.asks);
     if (sh->settings->hides_sys)
         gate_renew(sh);
@@ -88,6 +90,7 @@ static void sessions_free(struct shard *sh)
     ptrtab_fini(&sh->sessions);
     ptrtab_fini(&sh->proxies);
     slotmap_fini(&sh->session_slots);
+    slotmap_fini(&sh->proxy_slots);
 }
 
 void shard_free(struct shard *sh)
@@ -116,6 +119,7 @@ void shard_free(struct shard *sh)
     forward_fini(sh);
     claims_fini(&sh->claims);
     vets_fini(&sh->vets);
+    reviews_fini(&sh->reviews);
     gate_fini(&sh->gate);
     releases_fini(sh);
     free(sh->old_debts);
@@ -192,6 +196,7 @@ void shard_tick(struct shard *sh)
     sh->tick_ms = sh->now_ms;
     if (unlikely(sh->old_debts != NULL))
         old_debts_tick(sh);
+    reviews_tick(sh);
     if (sh->partitions)
         partitions_tick(sh);
     if (sh->groups)

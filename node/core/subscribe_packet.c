@@ -3,6 +3,7 @@
 #include "node/core/access/verdicts.h"
 #include "node/core/conn_i.h"
 #include "node/core/access/late.h"
+#include "node/core/access/review_denial.h"
 #include "node/core/access/ruling.h"
 #include "node/core/exclusive.h"
 #include "node/core/mount.h"
@@ -183,6 +184,8 @@ static bool subscribe_read(struct conn *c, const uint8_t *body, uint32_t n, stru
         return conn_fault(c, &f);
     if (conn_verdict(c))
         return true;
+    if (unlikely(c->shard->reviews.had_sources) && review_holds_subscribe(c, sub))
+        return false;
     if (unlikely(c->shard->gate.asks.ops != NULL) && !late_is_past_server(c) && gate_ask_subscribe(c, sub))
         return false;
     return !POINT_IS_ON(c->shard, permit_filters) || !ruling_subscribe(c, sub);

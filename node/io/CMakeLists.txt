@@ -10,6 +10,7 @@ covey_library(NAME node_io
     access/authn_life.c
     access/authn_plugins.c
     access/authn_reload.c
+  access/authn_review.c
   access/authn_scram.c
     access/authn_sources.c
     access/authn_sources_admin.c
@@ -21,7 +22,8 @@ covey_library(NAME node_io
     devices/registry_merge.c
   devices/registry_rules.c
   devices/registry_store.c
-    access/hasher.c
+    access/credentials.c
+  access/hasher.c
     access/hook_pool.c
     access/hook_server.c
     access/http_fetch.c

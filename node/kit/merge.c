@@ -44,6 +44,14 @@ bool merge_history_is_valid(struct bytes history)
            (history.n - 1) % MERGE_MARK_BYTES == 0;
 }
 
+uint64_t merge_history_last(struct bytes history, uint64_t key)
+{
+    for (uint32_t at = 1; merge_history_is_valid(history) && at < history.n; at += MERGE_MARK_BYTES)
+        if (be64_get(history.p + at) == key)
+            return be64_get(history.p + at + 16);
+    return 0;
+}
+
 static void marks_read(struct marks *m, struct bytes history)
 {
     for (const uint8_t *at = history.p + 1; at < history.p + history.n; at += MERGE_MARK_BYTES)

@@ -70,6 +70,8 @@ uint64_t merge_hash(struct bytes text);
 struct bytes merge_history_empty(void);
 /* Returns true if `history` is well-formed. Anything else counts as no history. */
 bool merge_history_is_valid(struct bytes history);
+/* Returns the stamp of the last change of a part, or 0 if the history has none. */
+uint64_t merge_history_last(struct bytes history, uint64_t key);
 /* Writes the history of `after`, a change that this node makes to `before` (NULL: the record is new). */
 void merge_history_make(struct merge_history *out, const struct merge_version *before,
                         const struct merge_version *after);

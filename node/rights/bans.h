@@ -26,6 +26,8 @@ enum {
     BANS_PATTERNS_MAX = 64, /* likewise */
 };
 
+#define BAN_BY_FLAPPING "flapping detector" /* the `by` of such a ban */
+
 /* "clientid", "username", "peerhost", "peerhost_net", "clientid_re", "username_re". */
 const char *ban_as_name(enum rpc_ban_as as);
 /* False: none of them. */

@@ -100,7 +100,7 @@ static void ban(struct shard *sh, void *arg)
     char why[128], id[LOG_ESCAPED_MAX];
     struct rpc_ban b = {.as = BAN_CLIENT_ID,
                         .who = bytes_of(v->id, v->id_n),
-                        .by = bytes_str("flapping detector"),
+                        .by = bytes_str(BAN_BY_FLAPPING),
                         .reason = bytes_str("flapping is detected"),
                         .until_ms = own_time_clock(sh) + v->ban_ms};
     const struct ban *old = bans_get(&sh->bans, b.as, b.who);

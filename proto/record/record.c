@@ -33,6 +33,9 @@ static void identity_message(Covey__Record__Identity *m, const struct record_ide
     m->is_acl_whole = r->is_acl_whole;
     m->acl = data_of(r->acl);
     m->edge = r->edge;
+    m->credential = r->credential;
+    m->login_name = data_of(r->login_name);
+    m->is_user_deleted = r->is_user_deleted;
 }
 
 static struct record_identity identity_from(const Covey__Record__Identity *m)
@@ -47,7 +50,10 @@ static struct record_identity identity_from(const Covey__Record__Identity *m)
                                     .cert_name = bytes_from(m->cert_name),
                                     .listener = bytes_from(m->listener),
                                     .acl = bytes_from(m->acl),
-                                    .edge = m->edge};
+                                    .edge = m->edge,
+                                    .credential = m->credential,
+                                    .login_name = bytes_from(m->login_name),
+                                    .is_user_deleted = m->is_user_deleted};
 }
 
 static Covey__Record__Session session_message(const struct record_session *r, struct session_parts *parts)

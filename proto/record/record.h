@@ -19,9 +19,9 @@ enum owner_proof {
 /* The fields are those of Identity in record.proto. */
 struct record_identity {
     bool is_known;
-    bool is_superuser, has_acl, is_acl_whole;
-    struct bytes address, cert_name, listener, acl;
-    uint64_t edge;
+    bool is_superuser, has_acl, is_acl_whole, is_user_deleted;
+    struct bytes address, cert_name, listener, acl, login_name;
+    uint64_t edge, credential;
 };
 
 struct record_session {

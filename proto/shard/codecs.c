@@ -239,6 +239,11 @@ CODEC job_codec(struct codec *c, struct message_job *m)
     body_envelope(c, &m->envelope);
 }
 
+CODEC rights_codec(struct codec *c, struct message_rights *m)
+{
+    body_rest(c, &m->hello);
+}
+
 CODEC injected_codec(struct codec *c, struct message_injected *m)
 {
     code_flag(c, 1, &m->is_will);

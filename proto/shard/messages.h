@@ -137,6 +137,11 @@ struct message_credit {
     uint64_t bytes;
 };
 
+/* The client's own rights have changed. Needs RPC_FEATURE_RIGHTS. */
+struct message_rights {
+    struct bytes hello;
+};
+
 /* From a plugin at the edge: a message for this client alone, or its new will. */
 struct message_injected {
     bool is_will;
@@ -289,7 +294,8 @@ struct message_job {
     X(42, NOTED, noted, noted)                      \
     X(43, SYNC, sync, empty)                        \
     X(44, SYNCED, synced, empty)                    \
-    X(45, INJECTED, injected, injected)
+    X(45, INJECTED, injected, injected)             \
+    X(46, RIGHTS, rights, rights)
 
 enum message_kind {
 #define X(number, KIND, name, type) MESSAGE_##KIND = (number),

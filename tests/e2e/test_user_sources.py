@@ -352,9 +352,6 @@ class InACluster(SourceCase, PartitionCase):
         self.assertFalse(self.may(lamp, "t/new"))
         self.store.allow("anna", "t/new")
         other.ask("auth", "refresh", "anna")
-        lamp.expect_disconnect(0x98, timeout=40)
-        lamp = admitted(again, edge, after_fault=False)
-        self.assertTrue(lamp.connack.session_present)
         self.assertTrue(self.may(lamp, "t/new"))
         self.store.delete("anna")
         other.ask("auth", "refresh", "anna")
@@ -369,9 +366,7 @@ class InACluster(SourceCase, PartitionCase):
         clean = [self.login(nodes[n % 3], "fleet") for n in range(30)]
         self.store.allow("fleet", "new")
         nodes[0].ask("auth", "refresh", "fleet")
-        for client in persistent:
-            client.expect_disconnect(0x98, timeout=40)
-        for client in clean:
+        for client in persistent + clean:
             until(lambda: self.may(client, "new"), 30, nodes.log)
             client.disconnect()
         for n in range(30):

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/api_call.h"
 #include "node/admin/api_parts.h"
+#include "node/admin/kit/ask.h"
 #include "node/admin/routes.h"
 #include "node/auth/dialect/query.h"
+#include "node/core/access/review_walk.h"
 #include "node/io/access/authn.h"
 #include "proto/base/mem.h"
 
@@ -25,7 +27,15 @@ static struct bytes text_or_none(const json_t *body, const char *name)
 
 static void sources_refresh(struct api_call *c)
 {
-    const uint32_t n = authn_sources_refresh(c->env->conf.authn, text_or_none(c->body, "username"));
+    const struct bytes username = text_or_none(c->body, "username");
+    uint32_t n = 0;
+    authn_sources_refresh(c->env->conf.authn, username);
+    for (uint32_t i = 0; i < io_workers(c->env->conf.io); i++) {
+        struct refresh refresh = {.username = username};
+        while (!refresh.is_done)
+            shard_ask(c->env->conf.io, i, reviews_refresh, &refresh);
+        n += refresh.clients;
+    }
     api_reply(c, 200,
               json_pack("[{so sI}]", "node", json_of_str(api_node_name(c)), "clients", (json_int_t)n));
 }
@@ -148,6 +158,7 @@ const struct api_route api_routes_user_sources[] = {
      .answer = API_LIST,
      .shape = &refreshed_shape,
      .tag = "Devices",
-     .summary = "Read the rows of connected clients again; the clients of a deleted user are disconnected"},
+     .summary = "Read the rows of clients and offline sessions again; the clients of a deleted user are "
+                "disconnected"},
     {0},
 };

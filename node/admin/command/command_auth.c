@@ -30,7 +30,7 @@ const struct command commands_auth[] = {
     {"auth", "test", "<user> [--client <id>] [--password <password>] [--address <ip>] [--cert <name>]",
      "Try a login against the user sources, and show each step", 1, 9, COMMAND_SECRET, command_auth_test},
     {"auth", "refresh", "[<user>]",
-     "Read the rows of connected clients from the user sources again, on all nodes", 0, 1, COMMAND_CHANGES,
+     "Read the rows of clients and sessions from the user sources again, on all nodes", 0, 1, COMMAND_CHANGES,
      command_auth_refresh},
     {0},
 };

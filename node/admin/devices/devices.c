@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/devices/devices.h"
 
-#include "node/admin/devices/device_leave.h"
 #include "node/admin/kit/account_merge.h"
+#include "node/admin/kit/ask.h"
 #include "node/admin/replica/conflicts.h"
+#include "node/core/access/review_walk.h"
 #include "node/core/node.h"
 #include "node/io/access/acl_file.h"
 #include "node/io/devices/registry_merge.h"
@@ -161,9 +162,23 @@ static void on_revert(void *ctx, const json_t *now, const json_t *before)
     rules_follow(d);
 }
 
-/* As registry_merge(). A user who goes by it is added to gone. */
-static bool record_merge(const struct devices *d, const struct registry_record *m, struct change *c,
-                         json_t *gone)
+static void on_users_changed(struct shard *sh, void *unused)
+{
+    (void)unused;
+    reviews_tick(sh);
+}
+
+/* The clients of a deleted user go at once, and not at their worker's next tick. */
+static void clients_follow(const struct devices *d, uint32_t changes_before)
+{
+    if (registry_user_changes(d->conf.registry) == changes_before)
+        return;
+    for (uint32_t i = 0; i < io_workers(d->conf.io); i++)
+        shard_ask(d->conf.io, i, on_users_changed, NULL);
+}
+
+/* As registry_merge(). */
+static bool record_merge(const struct devices *d, const struct registry_record *m, struct change *c)
 {
     static const char *const tables[REGISTRY_KINDS] = {"acl_of_client", "acl_of_user", "acl_of_all",
                                                        "device"};
@@ -171,11 +186,8 @@ static bool record_merge(const struct devices *d, const struct registry_record *
     enum registry_kind table = m->kind;
     uint8_t room[REGISTRY_NAME_MAX], *at = room;
     struct bytes name = bytes_keep(&at, m->name); /* m may point into the record that it replaces */
-    bool was_user = table == REGISTRY_USER && registry_find(r, table, name);
     struct merge_effect merged = registry_merge(r, m, &c->batch);
     const struct registry_record *now = registry_known(r, table, name);
-    if (was_user && !registry_find(r, table, name))
-        json_push(gone, json_of_bytes(name));
     if (merged.is_conflict)
         conflicts_add(d->conf.conflicts, d->conf.log, tables[table], name);
     if (merged.is_combined && now) { /* the other nodes get it; a failure of the store does not revert it */
@@ -212,7 +224,7 @@ void devices_put(struct devices *d, struct registry_record *v, uint32_t n,
 {
     struct node *node = d->conf.node;
     struct change *c = change_new(&d->changes);
-    json_t *gone = json_array();
+    const uint32_t user_changes = registry_user_changes(d->conf.registry);
     struct merge_history history;
     bool are_rules = false;
     for (uint32_t i = 0; i < n; i++) {
@@ -223,7 +235,7 @@ void devices_put(struct devices *d, struct registry_record *v, uint32_t n,
         are_rules |= v[i].kind != REGISTRY_USER;
         json_t *past = before ? device_item(before) : NULL;
         json_t *item = device_item(&v[i]); /* before the merge: v may look into what it replaces */
-        if (record_merge(d, &v[i], c, gone)) {
+        if (record_merge(d, &v[i], c)) {
             change_add(c, item, past);
         } else { /* there are as many as there may be */
             json_decref(item);
@@ -233,7 +245,7 @@ void devices_put(struct devices *d, struct registry_record *v, uint32_t n,
     }
     if (are_rules)
         rules_follow(d);
-    device_users_leave(d->conf.io, gone);
+    clients_follow(d, user_changes);
     struct put *p = mem_alloc(sizeof *p);
     *p = (struct put){d, done, arg, OK};
     change_submit(c, on_put, p);
@@ -246,16 +258,17 @@ void devices_merge(struct devices *d, const json_t *items)
     struct merge_history history;
     bool are_rules = false;
     size_t i;
-    json_t *item, *gone = json_array();
+    json_t *item;
+    const uint32_t user_changes = registry_user_changes(d->conf.registry);
     json_array_foreach ((json_t *)(uintptr_t)items, i, item) {
         if (!item_read(item, &m, &history))
             continue;
         node_stamp_see(d->conf.node, m.stamp);
-        are_rules |= record_merge(d, &m, c, gone) && m.kind != REGISTRY_USER;
+        are_rules |= record_merge(d, &m, c) && m.kind != REGISTRY_USER;
     }
     if (are_rules && registry_state(d->conf.registry) != REGISTRY_FILLING)
         rules_follow(d);
-    device_users_leave(d->conf.io, gone);
+    clients_follow(d, user_changes);
     change_submit(c, NULL, NULL);
 }
 

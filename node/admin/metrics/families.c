@@ -133,6 +133,8 @@ const struct family families[] = {
      "Clients that a method let in."},
     {"authentication.failure", "covey_authentication_failure_total", NULL, 0,
      "Clients that no method let in, or one refused."},
+    {"authentication.revoked", "covey_authentication_revoked_total", NULL, 0,
+     "Connections that were ended because their login is no longer valid."},
     {"authentication.http.*", "covey_authentication_http_total", "outcome", 0,
      "Questions to the server of authentication.http, by what became of them."},
     {"authorization.http.*", "covey_authorization_http_total", "outcome", 0,

@@ -151,6 +151,7 @@ struct config_auth {
     struct config_hook http;
     uint64_t threads;
     uint64_t remembered;
+    enum config_auto password_change;
     uint64_t argon2_memory;
     uint64_t argon2_passes;
 };

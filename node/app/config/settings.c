@@ -337,6 +337,9 @@ struct authn_conf authn_conf_of(const struct config *conf, struct log_sink *log)
                  .threads = (uint32_t)c->http.pool_size},
         .sources = conf->user_sources,
         .allows_link_local = conf->rules_link_local,
+        .password_change = c->password_change == CONFIG_AUTO  ? PASSWORD_CHANGE_ENDS_SOURCES
+                           : c->password_change == CONFIG_YES ? PASSWORD_CHANGE_ENDS_ALL
+                                                              : PASSWORD_CHANGE_ENDS_NONE,
         .threads = (uint32_t)c->threads,
         .remembered_max = (uint32_t)c->remembered,
         .log = log,

@@ -15,6 +15,9 @@
     KEY("authentication.built_in_database", ENUM, RELOAD, auth.database, "auto", 0, 0, autos,                \
         "let in the users that the dashboard, the API and covey ctl devices have made; auto: where there is a password_file", \
         "Set it to true to let them in without a password file. Clients without a user name are out then.", "true"), \
+    KEY("authentication.disconnect_on_password_change", ENUM, RELOAD, auth.password_change, "auto", 0, 0, autos, \
+        "end a connection when its user gets another password; auto: only for users of user sources, where a new user of the same name looks the same", \
+        "Set it to true to shut out whoever has an old password, and to false if devices get their new password by MQTT.", "true"), \
     KEY("authentication.jwt.secret_file", PATH, RELOAD, auth.jwt_secret_file, "", 0, 0, NULL,                \
         "file with the secret of tokens that are signed with HS256, HS384 or HS512",                                      \
         "Set one of secret_file, public_key_file and jwks_file to let clients in by JSON Web Tokens.",       \

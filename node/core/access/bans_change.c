@@ -2,15 +2,12 @@
 #include "node/core/access/bans_change.h"
 
 #include "node/auth/jwt.h"
-#include "node/core/conn.h"
 #include "node/core/own_time.h"
 #include "node/core/session/persist.h"
-#include "node/core/session/session.h"
 #include "node/core/shard_i.h"
 #include "node/kit/pattern.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
-#include "proto/mqtt/packet.h"
 #include "storage/walk.h"
 
 #include <sodium.h>
@@ -18,73 +15,6 @@
 #include <stdlib.h>
 
 enum { KEY_N = 16, LIST_STEP = 500, SWEEP_EVERY_MS = 10000 };
-
-/* ---- clients -------------------------------------------------------------------------------------- */
-
-static void log_banned(const struct conn *c, struct bytes client_id, const struct rpc_ban *b)
-{
-    char id[LOG_ESCAPED_MAX], who[LOG_ESCAPED_MAX];
-    LOG(c->shard->node->conf.log, LOG_NOTICE, "client banned peer=%s:%u client_id=\"%s\" as=%s who=\"%s\"",
-        c->peer.address, c->peer.port, log_escape(id, client_id), ban_as_name(b->as),
-        log_escape(who, jwt_name_shown(b->who)));
-}
-
-bool ban_stops(struct conn *c, const struct connect *k)
-{
-    struct shard *sh = c->shard;
-    struct ban_subject s = {.client_id = k->client_id, .address = c->peer.address};
-    if (c->username) /* whoever checked it says so */
-        s.username = bytes_str(c->username);
-    else if (k->has_username)
-        s.username = k->username;
-    const struct rpc_ban *b = bans_find(&sh->bans, &s, sh->wall_ms);
-    if (!b)
-        return false;
-    log_banned(c, k->client_id, b);
-    return true;
-}
-
-static void conn_ban(struct conn *c)
-{
-    conn_close(c, RC_ADMINISTRATIVE_ACTION, "Banned", CONN_END_BANNED);
-}
-
-static void conn_check(struct conn *c)
-{
-    struct ban_subject s = {.address = c->peer.address};
-    if (c->state != CONN_OPEN || !c->session)
-        return;
-    s.client_id = session_id(c->session);
-    if (c->username)
-        s.username = bytes_str(c->username);
-    const struct rpc_ban *b = bans_find(&c->shard->bans, &s, c->shard->wall_ms);
-    if (!b)
-        return;
-    log_banned(c, s.client_id, b);
-    conn_ban(c);
-}
-
-/* Those who are connected and would not be let in any more. */
-static void enforce(struct shard *sh, const struct rpc_bans *m)
-{
-    bool has_others = false;
-    for (uint32_t i = 0; i < m->n; i++) {
-        const struct rpc_ban *b = &m->items[i];
-        if (!ban_is_on(b, sh->wall_ms))
-            continue;
-        if (b->as != BAN_CLIENT_ID) {
-            has_others = true;
-            continue;
-        }
-        struct session *s = session_find_any(sh, b->who);
-        if (s && s->conn)
-            conn_check(s->conn);
-    }
-    if (!has_others)
-        return;
-    list_each_safe (l, &sh->conns)
-        conn_check(container_of(l, struct conn, all_link));
-}
 
 /* ---- changes -------------------------------------------------------------------------------------- */
 
@@ -199,7 +129,7 @@ static void spread(struct shard *sh, const struct rpc_bans *m)
     for (uint32_t i = 1; i < sh->node->conf.shards; i++)
         tell(sh, i, rpc_buf_bytes(&buf));
     rpc_buf_fini(&buf);
-    enforce(sh, m);
+    bans_enforce(sh, m);
 }
 
 uint64_t bans_conflicts(const struct node *n)
@@ -237,7 +167,7 @@ void bans_arrive(struct shard *sh, struct ban_mail *mail)
         if (sh->number == 0)
             spread(sh, &m);
         else
-            enforce(sh, &m);
+            bans_enforce(sh, &m);
     }
     free(mail);
 }

@@ -16,12 +16,19 @@ struct ban_changes;
 struct conn;
 struct connect;
 struct node;
+struct session;
 struct shard;
 struct store_batch;
 
 /* A CONNECT: RC_BANNED and logged, or not. Before any work of authentication, and again when that has given
  * the client another user name. */
 bool ban_stops(struct conn *c, const struct connect *k);
+/* Returns true if the session's client is banned, so that its will is not published. */
+bool ban_stops_will(const struct session *s);
+/* Disconnects the client of an open connection if it is banned. */
+void ban_check(struct conn *c);
+/* Disconnects the clients that these new bans are about. */
+void bans_enforce(struct shard *sh, const struct rpc_bans *m);
 
 /* Validates b->who, and rewrites an address into `text` in the form in which it is compared. False: why (of n
  * bytes) says what is wrong. Any thread. */

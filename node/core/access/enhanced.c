@@ -246,6 +246,7 @@ bool enhanced_on_timer(struct conn *c)
 bool enhanced_begin(struct conn *c, const struct connect *k, const uint8_t *body, uint32_t n)
 {
     c->is_enhanced = 1;
+    c->review_round = c->shard->reviews.round;
     enhanced_new(c, body, n);
     if (!is_own(c, k->auth_method))
         c->extra->auth_method = mem_dup(k->auth_method.p, k->auth_method.n);

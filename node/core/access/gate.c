@@ -3,7 +3,6 @@
 #include "node/core/own_time.h"
 
 #include "node/auth/jwt.h"
-#include "node/core/access/own_acl.h"
 #include "node/core/mount.h"
 #include "node/core/note.h"
 #include "node/core/publication.h"
@@ -191,6 +190,13 @@ bool gate_remembers(struct shard *sh, const struct session *s, uint8_t kind, uin
     return sh->gate.hit != NULL;
 }
 
+struct verdict gate_peek(struct shard *sh, struct session *s, uint8_t kind, uint64_t match_hash,
+                         struct bytes topic)
+{
+    return gate_remembers(sh, s, kind, match_hash, topic) ? sh->gate.hit->verdict
+                                                          : gate_judge_topic(sh, s, kind, topic);
+}
+
 /* The topic is not compared once more: of this hash it was the one that was just found. */
 static inline const struct gate_slot *hit_take(struct gate *g, const struct session *s, uint8_t kind,
                                                uint64_t hash)
@@ -287,6 +293,8 @@ const char *gate_why(const struct shard *sh, const struct acl *own, struct verdi
         return "Denied by the authorization server";
     if (verdict.by == VERDICT_HIDDEN)
         return "Denied: $SYS is hidden from clients with a mountpoint";
+    if (verdict.by == VERDICT_NO_USER)
+        return "Denied: the user of this session has been deleted";
     if (verdict.by == VERDICT_NO_SERVER)
         return "Denied: the authorization server does not answer";
     return acl_why(verdict.by == VERDICT_OWN ? own : sh->gate.acl, verdict.rule);
@@ -337,7 +345,6 @@ const char *gate_publish(struct shard *sh, struct session *s, const struct match
     if (likely(verdict.allows))
         return NULL;
     COUNT(sh, ACL_DENIED_PUBLISH);
-    own_acl_on_denied(s->conn);
     const char *why = refusal_why(sh, s->ident->own, verdict);
     if (unlikely(
             refusal_log_is_due(sh))) { /* a client that is denied all the time costs no more than another */
@@ -367,7 +374,6 @@ const char *gate_subscribe(struct shard *sh, struct session *s, struct bytes fil
     if (verdict.allows || (is_by_rules && sh->settings->acl_lets_subscribe))
         return NULL;
     COUNT(sh, ACL_DENIED_SUBSCRIBE);
-    own_acl_on_denied(s->conn);
     struct acl_client c = gate_client(sh, s);
     return refuse(sh, &c, s->ident->own, "subscribe", filter, verdict);
 }
@@ -417,7 +423,8 @@ static bool lets_reach(struct shard *sh, struct session *s, struct bytes topic, 
     if (likely(verdict.allows) || (verdict.is_open && is_granted))
         return true;
     /* The node that passes the message to the client decides. */
-    if (verdict.by != VERDICT_HIDDEN && (s->ident->is_partial || gate_is_foreign(sh, s)))
+    if (verdict.by != VERDICT_HIDDEN && verdict.by != VERDICT_NO_USER &&
+        (s->ident->is_partial || gate_is_foreign(sh, s)))
         return true;
     COUNT(sh, ACL_DENIED_DELIVERY); /* not logged: nobody did wrong */
     const char *why = refusal_why(sh, s->ident->own, verdict);

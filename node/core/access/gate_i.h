@@ -14,6 +14,7 @@ enum verdict_by {
     VERDICT_SERVER,    /* the authorization server has said so */
     VERDICT_NO_SERVER, /* it does not answer */
     VERDICT_HIDDEN,    /* $SYS is hidden from clients with a mountpoint */
+    VERDICT_NO_USER,   /* the session's user has been deleted */
 };
 
 struct verdict {
@@ -42,6 +43,9 @@ struct bytes gate_topic(struct shard *sh, const struct session *s, struct bytes 
  * for it. */
 bool gate_remembers(struct shard *sh, const struct session *s, uint8_t kind, uint64_t match_hash,
                     struct bytes topic);
+/* The cached verdict, or else that of the rules. Nothing is counted, and no server is asked. */
+struct verdict gate_peek(struct shard *sh, struct session *s, uint8_t kind, uint64_t match_hash,
+                         struct bytes topic);
 /* A client has brought these rules. */
 void gate_owner_note(struct shard *sh, const struct acl *own);
 /* What rules look at, of a session and of a client that is not yet let in; address is for what is in it. */

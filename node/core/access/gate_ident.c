@@ -1,26 +1,35 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/access/gate_ident.h"
 
+#include "node/core/access/review.h"
+
 #include <stdlib.h>
 
 struct record_identity gate_ident_record(const struct gate_ident *i)
 {
     if (!i || i->is_partial)
         return (struct record_identity){0};
-    return (struct record_identity){.is_known = true,
-                                    .is_superuser = i->is_superuser,
-                                    .has_acl = i->own != NULL,
-                                    .is_acl_whole = i->own && acl_decides(i->own, acl_rules(i->own)),
-                                    .address = bytes_of(i->address, i->has_address ? ACL_ADDRESS_N : 0),
-                                    .cert_name = bytes_of(i->text, i->cert_name_n),
-                                    .listener = bytes_of(i->text + i->cert_name_n, i->listener_n),
-                                    .acl = acl_text(i->own),
-                                    .edge = i->edge};
+    return (struct record_identity){
+        .is_known = true,
+        .is_superuser = i->is_superuser,
+        .has_acl = i->own != NULL,
+        .is_acl_whole = i->own && acl_decides(i->own, acl_rules(i->own)),
+        .address = bytes_of(i->address, i->has_address ? ACL_ADDRESS_N : 0),
+        .cert_name = bytes_of(i->text, i->cert_name_n),
+        .listener = bytes_of(i->text + i->cert_name_n, i->listener_n),
+        .acl = acl_text(i->own),
+        .edge = i->edge,
+        .credential = credential_pack(i->credential),
+        .login_name = bytes_of(i->text + i->cert_name_n + i->listener_n + 1, i->login_name_n),
+        .is_user_deleted = i->is_user_deleted};
 }
 
 void gate_ident_free(struct gate_ident *i)
 {
-    if (i)
-        acl_unref(i->own);
+    if (!i)
+        return;
+    if (i->review)
+        i->review->session = NULL;
+    acl_unref(i->own);
     free(i);
 }

@@ -32,18 +32,23 @@ static struct bytes listener_of(const struct conn *c)
 /* Takes the reference to `own`, which may be NULL. */
 static void ident_set(struct session *s, const struct record_identity *r, struct acl *own)
 {
-    struct gate_ident *i = mem_alloc(sizeof *i + r->cert_name.n + r->listener.n);
+    struct gate_ident *i = mem_alloc(sizeof *i + r->cert_name.n + r->listener.n + 1 + r->login_name.n);
     *i = (struct gate_ident){.number = ++s->shard->gate.ident_next,
                              .edge = r->edge,
                              .has_address = r->address.n == ACL_ADDRESS_N,
                              .is_superuser = r->is_superuser,
                              .cert_name_n = (uint16_t)r->cert_name.n,
                              .listener_n = (uint16_t)r->listener.n,
+                             .login_name_n = (uint16_t)r->login_name.n,
                              .is_partial = !r->is_known,
+                             .is_user_deleted = r->is_user_deleted,
+                             .credential = credential_unpack(r->credential),
                              .own = own};
     if (i->has_address)
         bytes_put(i->address, r->address);
-    bytes_put(bytes_put(i->text, r->cert_name), r->listener);
+    uint8_t *end = bytes_put(bytes_put(i->text, r->cert_name), r->listener);
+    *end = 0;
+    bytes_put(end + 1, r->login_name);
     gate_ident_free(s->ident);
     s->ident = i;
 }
@@ -57,7 +62,9 @@ static void ident_set_of_conn(struct session *s, const struct conn *c, uint64_t 
         .address = bytes_of(address, acl_address(c->peer.address, address) ? sizeof address : 0),
         .cert_name = cert_name_of(c),
         .listener = listener_of(c),
-        .edge = edge};
+        .edge = edge,
+        .credential = credential_pack(c->credential),
+        .login_name = bytes_str(conn_extra(c)->login_name)};
     ident_set(s, &r, acl_ref(conn_extra(c)->acl));
 }
 
@@ -83,11 +90,12 @@ void gate_ident_restore(struct session *s, const struct record_identity *r)
     struct acl_fault fault;
     struct acl *own =
         r->has_acl ? acl_parse_own(r->acl.n ? r->acl : bytes_str(""), r->is_acl_whole, &fault) : NULL;
-    if (!r->is_known || (r->has_acl && !own) || (r->cert_name.n | r->listener.n) > UINT16_MAX) {
+    if (!r->is_known || (r->has_acl && !own) ||
+        (r->cert_name.n | r->listener.n | r->login_name.n) > UINT16_MAX) {
         acl_unref(own);
         return;
     }
-    if (own)
+    if (own || r->is_user_deleted)
         gate_owner_note(s->shard, own);
     ident_set(s, r, own);
 }
@@ -189,6 +197,8 @@ struct verdict gate_judge_topic(struct shard *sh, struct session *s, unsigned re
     struct acl_client c = gate_client(sh, s);
     if (is_hidden(sh, s, topic))
         return (struct verdict){.by = VERDICT_HIDDEN};
+    if (s->ident->is_user_deleted)
+        return (struct verdict){.by = VERDICT_NO_USER};
     return s->ident->is_superuser ? of_superuser : judge_topic(sh, &c, s->ident->own, request, topic);
 }
 
@@ -199,6 +209,8 @@ struct verdict gate_judge_filter(struct shard *sh, struct session *s, unsigned r
     *is_whole = true;
     if (is_hidden(sh, s, filter))
         return (struct verdict){.by = VERDICT_HIDDEN};
+    if (s->ident->is_user_deleted)
+        return (struct verdict){.by = VERDICT_NO_USER};
     return s->ident->is_superuser ? of_superuser
                                   : judge_filter(sh, &c, s->ident->own, request, filter, is_whole);
 }
@@ -206,7 +218,8 @@ struct verdict gate_judge_filter(struct shard *sh, struct session *s, unsigned r
 uint64_t gate_digest(const struct shard *sh)
 {
     const struct gate *g = &sh->gate;
-    return (g->acl && !g->is_stand_in ? acl_digest(g->acl) : 0) << 3 | (uint64_t)gate_asks_others(g) << 2 |
+    const uint64_t of_file = g->acl && !g->is_stand_in ? acl_digest(g->acl) : 0;
+    return (of_file + sh->reviews.changes.acl_sources) << 3 | (uint64_t)gate_asks_others(g) << 2 |
            (uint64_t)sh->settings->acl_lets_unmatched << 1 | 1;
 }
 

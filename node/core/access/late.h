@@ -2,10 +2,11 @@
 #ifndef COVEY_CORE_LATE_H
 #define COVEY_CORE_LATE_H
 
-/* A PUBLISH or SUBSCRIBE that cannot be worked off yet, since somebody has to be asked about it: the
- * authorization server (gate_ask.h), then features (ANSWER_LATER, see points.h). Its connection is not read
- * any more, the packet stays the I/O layer's, and is fed again when the answers are there. So order is kept,
- * and who asks too much is held back. Whoever was asked is then called once more, and finds what it has kept.
+/* A PUBLISH or SUBSCRIBE that cannot be worked off yet, since somebody has to be asked about it: user
+ * sources (review_denial.h), the authorization server (gate_ask.h), then features (ANSWER_LATER, see
+ * points.h). Its connection is not read any more, the packet stays the I/O layer's, and is fed again when the
+ * answers are there. So order is kept, and who asks too much is held back. Whoever was asked is then called
+ * once more, and finds what it has kept.
  *
  *     conn_extra->late:  NULL --late_hold()--> waits --late_ready()--> ready --packet fed, late_take()-->
  * NULL

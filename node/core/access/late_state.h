@@ -15,7 +15,7 @@ struct late {
     struct late *last;   /* of the first one: the last that is behind it, or itself */
     uint32_t n;          /* likewise: how many there are */
     void (*drop)(struct late *l); /* the connection has ended: frees it, now or when its answers are there */
-    bool is_of_server;            /* the authorization server is asked, else features */
+    bool is_of_server;            /* user sources or the authorization server are asked, else features */
     bool is_ready;
     bool is_ahead; /* its packet was not looked at before */
 };

@@ -2,31 +2,31 @@
 #ifndef COVEY_CORE_ACCESS_OWN_ACL_H
 #define COVEY_CORE_ACCESS_OWN_ACL_H
 
-/* The rights that a connection has from user sources, and their changes while it lasts. Everything here runs
- * on the client's own node, on the shard of its connection. */
+/* The rights that a client has from its login, and their changes while its session lasts. */
 
-#include <stdbool.h>
+#include "node/core/access/credential.h"
+#include "proto/base/bytes.h"
 
 struct acl;
 struct conn;
+struct session;
 
-/* Whoever reads a connection's rights again embeds this, and hands it over in a vet_answer. */
-struct own_acl_watch {
-    struct conn *conn;                          /* set by the core; NULL before and after the connection */
-    void (*on_denied)(struct own_acl_watch *w); /* a PUBLISH or SUBSCRIBE was denied */
-    void (*on_end)(struct own_acl_watch *w);    /* the core's last use of it */
+struct own_rights {
+    struct acl *acl; /* the entries of its token, then those of user sources; NULL: none */
+    struct credential credential;
+    bool is_superuser;
+    bool is_user_deleted; /* of a session without a connection: it may do nothing */
 };
 
-/* Returns false while the connection has had no CONNACK, and once it is closing. */
-bool own_acl_may_change(const struct own_acl_watch *w);
-/* Disconnects a client that has no rights any more. */
-void own_acl_revoke(struct conn *c, const char *why);
-/* Replaces the connection's own ACL and its superuser flag, for all packets and deliveries from now on. The
- * caller keeps its reference to `acl`, which may be NULL. A client whose session is at a partition's leader
- * is disconnected instead, so that it logs in again. */
-void own_acl_replace(struct conn *c, struct acl *acl, bool is_superuser);
+/* The ACL in the result is borrowed. */
+struct own_rights own_rights_of_conn(const struct conn *c);
+struct own_rights own_rights_of_session(const struct session *s);
+bool own_rights_equal(const struct own_rights *a, const struct own_rights *b);
+/* Gives the session and its connection other rights, for all packets and deliveries from now on. Tells those
+ * who have a copy: the store, the keeper of the will, or the leader. The caller keeps its reference. */
+void own_rights_set(struct session *s, const struct own_rights *rights);
 
-void own_acl_on_denied(const struct conn *c);    /* NULL is fine */
-void own_acl_watch_end(struct own_acl_watch *w); /* NULL is fine */
+/* The text of an own ACL before the entries of user sources. NULL is fine. */
+struct bytes own_acl_token_text(const struct acl *acl);
 
 #endif

@@ -37,6 +37,9 @@ void owner_put(uint8_t *out, const struct owner *o);
 bool owner_read(struct owner *o, struct bytes packed);
 /* May who have this session? */
 bool owner_lets(const struct session *s, const struct owner *who);
+/* Returns true if the session's user has been deleted, and `who`, the client of c, is somebody else. That
+ * client may have the client id, and gets nothing of the session. */
+bool owner_is_replaced(const struct session *s, const struct conn *c, const struct owner *who);
 /* who has the session from now on; its user name and mountpoint are set by the caller. */
 void owner_set(struct session *s, const struct owner *who);
 

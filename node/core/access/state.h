@@ -3,8 +3,10 @@
 #define COVEY_CORE_ACCESS_STATE_H
 
 /* What a shard keeps of this folder: clients that wait to be let in (vet.h), what is known of their rights
- * (gate.h, gate_ask.h), and changes of bans on their way (bans_change.h). */
+ * (gate.h, gate_ask.h), reviews of their logins (review_walk.h), and changes of bans on their way
+ * (bans_change.h). */
 
+#include "node/core/access/vet_changes.h"
 #include "node/kit/recall.h"
 #include "proto/base/list.h"
 #include "proto/mqtt/reason.h"
@@ -22,6 +24,38 @@ struct rpc_arena;
 struct vets {
     struct list waiting; /* struct parked */
     uint64_t next;
+};
+
+/* The first two lanes are queues of sessions, and the next four walk all sessions. */
+enum review_lane_id {
+    REVIEW_DUE,
+    REVIEW_RETRY,     /* a user source has failed */
+    REVIEW_LOCAL,     /* users of password files and of the built-in database; it asks no source */
+    REVIEW_BANNED,    /* connections, against the bans */
+    REVIEW_CONNECTED, /* clients with rights from user sources */
+    REVIEW_STORED,    /* the same, offline */
+    REVIEW_PACKETS,   /* it only counts the questions for which a packet waits */
+    REVIEW_LANES
+};
+
+struct review_lane {
+    uint32_t at, end; /* in `places`, or the places of a walk */
+    uint32_t *places; /* of a queue */
+    uint32_t n, cap;
+    bool must_wrap; /* the walk goes to the last place, and then from the first one to `end` */
+    uint64_t began_ms, ended_ms;
+    uint32_t under_way, failed; /* questions; the failed ones since the last tick */
+};
+
+struct reviews {
+    struct vet_changes changes;
+    struct review_lane lanes[REVIEW_LANES];
+    struct list denials; /* packets that wait, the oldest first; see review_denial.h */
+    uint64_t retry_ms;
+    uint64_t users_settled_ms, sources_settled_ms; /* until then, the last change counts as recent */
+    uint8_t round;                                 /* counts the changes and the requests */
+    bool had_sources;                              /* at any time, so that a packet may wait for one */
+    bool is_called;                                /* the next slice is on its way */
 };
 
 /* What a shard knows of answers. */

@@ -7,10 +7,10 @@
 #include "node/core/access/bans_change.h"
 #include "node/core/conn_i.h"
 #include "node/core/access/enhanced.h"
-#include "node/core/access/own_acl.h"
 #include "node/core/access/parked.h"
 #include "node/core/shard_i.h"
 #include "proto/base/check.h"
+#include "proto/base/mem.h"
 
 #include <stdlib.h>
 
@@ -18,8 +18,6 @@ void vet_answer_fini(struct vet_answer *a)
 {
     free(a->username);
     acl_unref(a->acl);
-    own_acl_watch_end(a->watch);
-    a->watch = NULL;
     a->username = NULL;
     a->acl = NULL;
 }
@@ -133,11 +131,38 @@ static bool rights_wait(struct conn *c, const struct connect *k, const uint8_t *
     return true;
 }
 
+/* A connection keeps the settings with which it was accepted, and a source may be newer than these. */
+static bool may_have_source_rights(const struct conn *c)
+{
+    return c->settings->vet.has_sources ||
+           (c->shard->reviews.changes.has_sources && !c->settings->is_internal);
+}
+
+static void credential_take(struct conn *c, const struct connect *k, const struct vet_answer *a)
+{
+    if (c->settings->is_internal)
+        return;
+    c->credential = a->credential;
+    c->credential.has_assigned_id = !k->client_id.n;
+    if (c->credential.kind == CREDENTIAL_UNKNOWN)
+        c->credential.kind = CREDENTIAL_OTHER;
+    vet_login_name_keep(c, k);
+}
+
+void vet_login_name_keep(struct conn *c, const struct connect *k)
+{
+    if (c->credential.kind == CREDENTIAL_SOURCE && c->username && k->has_username &&
+        !bytes_eq(k->username, bytes_str(c->username)))
+        conn_extra_get(c)->login_name = mem_dup(k->username.p, k->username.n);
+}
+
 bool vet_take(struct conn *c, struct connect *k, uint8_t *body, uint32_t n, struct vet_answer *a)
 {
     if (a->verdict == VET_NEXT)
         answer_nobody(c, k, a);
-    if (unlikely(c->settings->vet.has_sources) && a->verdict != VET_REFUSE && !a->has_source_rights &&
+    if (!a->has_source_rights)
+        a->credential.has_token_acl = a->acl != NULL;
+    if (unlikely(may_have_source_rights(c)) && a->verdict != VET_REFUSE && !a->has_source_rights &&
         rights_wait(c, k, body, n, a))
         return true;
     if (unlikely(c->shard->gate.acl != NULL) && a->verdict != VET_REFUSE &&
@@ -156,10 +181,7 @@ bool vet_take(struct conn *c, struct connect *k, uint8_t *body, uint32_t n, stru
         conn_extra_get(c)->until_ms = own_time_of(c->shard->node, a->until_ms);
         c->extra->acl = a->acl;
     }
-    if (a->watch) {
-        conn_extra_get(c)->watch = a->watch;
-        a->watch->conn = c;
-    }
+    credential_take(c, k, a);
     c->is_superuser = (a->verdict == VET_ACCEPT && a->is_superuser) || c->settings->is_internal;
     if (c->username && ban_stops(c, k))
         return connect_refuse_banned(c);
@@ -172,6 +194,7 @@ bool vet_begin(struct conn *c, struct connect *k, uint8_t *body, uint32_t n)
     const struct vet_ops *ops = sh->node->conf.vet;
     struct vet_answer a = {.verdict = VET_NEXT, .code = RC_NOT_AUTHORIZED};
     uint32_t *is_gone = NULL;
+    c->review_round = sh->reviews.round;
     if (c->settings->vet.n) {
         const struct vet_ask ask = ask_of(c, k);
         CHECK(ops != NULL);

@@ -10,6 +10,8 @@
  * who answers at once, or later from another thread. Then the CONNECT is parked. */
 
 #include "node/auth/hook.h"
+#include "node/core/access/credential.h"
+#include "node/core/access/vet_changes.h"
 #include "node/core/settings.h"
 #include "proto/mqtt/reason.h"
 
@@ -17,7 +19,7 @@ struct acl;
 struct conn;
 struct connect;
 struct identity;
-struct own_acl_watch;
+struct review;
 struct shard;
 struct vets;
 
@@ -58,8 +60,8 @@ struct vet_answer {
     uint8_t idle;            /* methods of the chain that check nobody at this time */
     enum hook_outcome asked; /* of a server that was to be asked */
     struct acl *acl;         /* rules about it (acl_parse_own()); NULL: none. A reference, the receiver's */
-    struct own_acl_watch *watch; /* see own_acl.h; NULL: none. The receiver's */
-    bool has_source_rights;      /* vet_ops.rights has nothing to add */
+    struct credential credential; /* with VET_ACCEPT; zeros, if the method cannot look a user up by name */
+    bool has_source_rights;       /* vet_ops.rights has nothing to add */
 };
 /* Drops what is the receiver's. */
 void vet_answer_fini(struct vet_answer *a);
@@ -94,6 +96,13 @@ struct vet_ops {
     enum vet_verdict (*scram)(void *ctx, const struct vet_scram_ask *q, struct vet_scram **x,
                               struct vet_reply *reply, struct vet_answer *out);
     void (*scram_free)(struct vet_scram *x); /* NULL is fine */
+    /* Any shard's thread, as the next two. NULL: no login is reviewed. */
+    struct vet_changes (*changes)(void *ctx);
+    /* Answers a review (review.h) at once, as far as that is possible without a user source. */
+    void (*review)(void *ctx, struct review *r);
+    /* Takes a review, and hands it to reviews_on_answer() on its shard. Only after changes() has had sources.
+     */
+    void (*review_later)(void *ctx, struct review *r);
 };
 
 /* The CONNECT was judged well formed. Goes on with connect_vetted(), or refuses, or parks it. False: the
@@ -102,6 +111,8 @@ bool vet_begin(struct conn *c, struct connect *k, uint8_t *body, uint32_t n);
 /* The answer about a CONNECT: goes on with connect_vetted(), or refuses. k looks into body. Takes
  * what is the receiver's. False: the connection is closing. */
 bool vet_take(struct conn *c, struct connect *k, uint8_t *body, uint32_t n, struct vet_answer *a);
+/* Keeps the name in the CONNECT if a user source has replaced it, because a review asks for that name. */
+void vet_login_name_keep(struct conn *c, const struct connect *k);
 /* Counts the answer and, when it refuses, logs it. client_id, username: as the client says. */
 void vet_note(const struct conn *c, struct bytes client_id, struct bytes username,
               const struct vet_answer *a);

@@ -401,6 +401,7 @@ void partitions_on_frame(struct shard *sh, struct shard_frame *frame)
         [MESSAGE_SYNC] = asks_on_sync,
         [MESSAGE_SYNCED] = tunnel_on_message,
         [MESSAGE_INJECTED] = tunnel_on_message,
+        [MESSAGE_RIGHTS] = tunnel_on_message,
     };
     struct shard_message m = {.peer = (uint8_t)frame->peer, .from = frame->from};
     for (struct cursor c = cursor_of(bytes_of(frame->body, frame->n)); message_take(&c, &m);) {

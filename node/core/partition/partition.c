@@ -11,6 +11,7 @@
 #include "node/core/partition/tunnel/ask.h"
 #include "node/core/partition/handover.h"
 #include "node/core/partition/mirror/takeover.h"
+#include "node/core/access/review_walk.h"
 #include "node/core/partition/announce.h"
 #include "node/core/partition/clock.h"
 #include "node/core/partition/gather.h"
@@ -137,6 +138,7 @@ static enum err rows_load(struct partition *p)
     e = e == OK ? retained_rows_load(p, reader) : e;
     e = e == OK ? source_load(&p->source, reader) : e;
     store_look_end(reader);
+    reviews_on_load(p->shard);
     return e == OK ? sessions_load_partition(p) : e;
 }
 

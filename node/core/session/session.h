@@ -56,7 +56,7 @@ struct session {
     uint32_t subs_n;       /* there is room for the next power of two */
     uint32_t expiry_s;     /* after the connection's end; SECONDS_FOREVER: never */
     uint32_t hash;
-    uint32_t slot;         /* in the shard's session_slots */
+    uint32_t slot;         /* in the shard's session_slots, or proxy_slots */
     uint32_t collected_at; /* see deliver.c */
     uint32_t dropped;      /* messages that its bounds refused */
     uint32_t wave;         /* the last one that it was served by, see wave.c */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/access/gate.h"
+#include "node/core/access/review_walk.h"
 #include "node/core/backlog/backlog.h"
 #include "node/core/backlog/member.h"
 #include "node/core/conn.h"
@@ -245,6 +246,7 @@ void session_detach(struct session *s, const struct conn *c)
     s->reports_loss = 0;
     session_unlink(s);
     TELL(s->shard, disconnected, .session = s, .conn = c, .connected_ms = connected_ms);
+    reviews_on_detach(s, c);
     session_go_offline(s);
 }
 
@@ -254,6 +256,7 @@ void session_give_up_edge(struct session *s)
     s->since_ms = s->shard->wall_ms;
     COUNT(s->shard, CLIENT_LOST);
     TELL(s->shard, connection_lost, .session = s);
+    reviews_on_edge_lost(s);
     session_go_offline(s);
 }
 

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/session/will.h"
 
+#include "node/core/access/bans_change.h"
 #include "node/core/access/gate.h"
+#include "node/core/access/review.h"
 #include "node/core/conn.h"
 #include "node/core/publication.h"
 #include "node/core/publication_route.h"
@@ -110,7 +112,9 @@ void will_publish(struct session *s)
     untell(s);
     s->will = NULL;                                                   /* [MQTT-3.1.2-10] */
     const struct message_in m = msg_view(w->msg, w->msg->created_ms); /* its expiry starts now */
-    if (gate_lets_will(sh, s, &m) && !(sh->gate.asks.will_hold && sh->gate.asks.will_hold(s, &m)))
+    if (ban_stops_will(s) || review_stops_will(s))
+        COUNT(sh, ACL_DENIED_WILL);
+    else if (gate_lets_will(sh, s, &m) && !(sh->gate.asks.will_hold && sh->gate.asks.will_hold(s, &m)))
         will_route(s, &m, s->number);
     msg_unref(w->msg);
     free(w);

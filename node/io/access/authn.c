@@ -7,8 +7,10 @@
 #include "node/io/access/authn_i.h"
 #include "node/io/access/authn_jwt.h"
 #include "node/io/access/authn_plugins.h"
+#include "node/io/access/authn_review.h"
 #include "node/io/access/authn_scram.h"
 #include "node/io/access/authn_sources.h"
+#include "node/io/access/credentials.h"
 #include "node/io/access/hasher.h"
 #include "node/io/access/hook_pool.h"
 #include "node/io/access/jwks.h"
@@ -65,6 +67,15 @@ static enum vet_verdict refuse(struct vet_answer *out, enum reason code, const c
     return VET_REFUSE;
 }
 
+static enum vet_verdict password_accept(enum vet_step step, const struct registry_account *u,
+                                        struct vet_answer *out)
+{
+    out->is_superuser = u->is_superuser;
+    out->credential =
+        step == VET_DATABASE ? credential_of_built_in(u->hash, u->created) : credential_of_file(u->hash);
+    return VET_ACCEPT;
+}
+
 static enum vet_verdict password(struct authn *a, const struct authn_files *f, enum vet_step step,
                                  const struct vet_ask *q, struct vet_answer *out, const struct pace *pace)
 {
@@ -81,13 +92,12 @@ static enum vet_verdict password(struct authn *a, const struct authn_files *f, e
         return u.is_known ? refuse(out, RC_BAD_USER_NAME_OR_PASSWORD, "Bad user name or password") : VET_NEXT;
     if (!u.is_known && known_later(&places, step, &q->settings->vet, q->username))
         return VET_NEXT;
-    struct remember_tag tag = remember_tag_of(a->remember, q->username, u.hash, q->password);
-    out->is_superuser = u.is_known && u.is_superuser;
+    struct remember_tag tag = remember_tag_of(a->remember, q->username, u.account.hash, q->password);
     if (u.is_known && remember_has(a->remember, &tag))
-        return VET_ACCEPT;
+        return password_accept(step, &u.account, out);
     if (!pace->has_time)
         return VET_WAIT;
-    bool fits = hasher_verify(a->hasher, u.hash, q->password);
+    bool fits = hasher_verify(a->hasher, u.account.hash, q->password);
     if (!u.is_known)
         return VET_NEXT;
     if (!fits && u.is_unsure)
@@ -95,7 +105,7 @@ static enum vet_verdict password(struct authn *a, const struct authn_files *f, e
     if (!fits)
         return refuse(out, RC_BAD_USER_NAME_OR_PASSWORD, "Bad user name or password");
     remember_add(a->remember, &tag);
-    return VET_ACCEPT;
+    return password_accept(step, &u.account, out);
 }
 
 /* What the transport has proven needs no other proof; the name is its own, whatever the client calls itself.
@@ -291,7 +301,7 @@ static void job_run(struct authn *a, struct job *j, const struct pace *pace)
     if (v == VET_WAIT && (v = job_queue(a, j, pace)) == VET_WAIT)
         return;
     if (v == VET_ACCEPT && pace->sources)
-        v = authn_sources_rights(&a->sources, pace->sources, &j->ask, v, &j->answer);
+        v = authn_sources_rights(pace->sources, &j->ask, v, &j->answer);
     job_answer(a, j, v);
 }
 
@@ -338,8 +348,7 @@ static void on_source_job(void *ctx, struct pool_job *p)
     else if (__atomic_load_n(&j->is_gone, __ATOMIC_RELAXED))
         job_answer(set->owner, j, VET_REFUSE);
     else
-        job_answer(set->owner, j,
-                   authn_sources_rights(&set->owner->sources, set, &j->ask, j->answer.verdict, &j->answer));
+        job_answer(set->owner, j, authn_sources_rights(set, &j->ask, j->answer.verdict, &j->answer));
 }
 
 static void on_job_dropped(void *ctx, struct pool_job *p)
@@ -403,7 +412,7 @@ static struct hook_pool *sources_new(struct authn *a, const struct authn_conf *c
 static enum err sources_start(struct authn *a, struct hook_pool *p)
 {
     const enum err e = hook_pool_start(p);
-    return e == OK && p ? refresher_start(a->sources.refresher, a->post, a->post_ctx) : e;
+    return e == OK && p ? refresher_start(a->sources.refresher) : e;
 }
 
 enum err authn_new(struct authn **out, const struct authn_conf *conf)
@@ -412,8 +421,16 @@ enum err authn_new(struct authn **out, const struct authn_conf *conf)
     a->conf = *conf;
     a->plugins = conf->plugins;
     a->registry = conf->registry;
-    a->ops = (struct vet_ops){
-        .ctx = a, .ask = on_ask, .rights = on_rights, .scram = on_scram, .scram_free = authn_scram_free};
+    a->ops = (struct vet_ops){.ctx = a,
+                              .ask = on_ask,
+                              .rights = on_rights,
+                              .scram = on_scram,
+                              .scram_free = authn_scram_free,
+                              .changes = authn_changes,
+                              .review = authn_review,
+                              .review_later = authn_review_later};
+    a->changes.users = 1; /* the stored sessions are reviewed at the start */
+    a->password_change = conf->password_change;
     randombytes_buf(a->scram_seed, sizeof a->scram_seed);
     pthread_mutex_init(&a->lock, NULL);
     a->remember = remember_new(conf->remembered_max);
@@ -430,8 +447,8 @@ enum err authn_new(struct authn **out, const struct authn_conf *conf)
     hook_pools_set(&a->http, authn_http_new(&conf->http, a, on_request_job, on_job_dropped, conf->log));
     a->sources = (struct authn_sources){.remember = a->remember, .hasher = a->hasher};
     hook_pools_init(&a->sources.sets);
-    hook_pools_set(&a->sources.sets, sources_new(a, conf));
-    a->sources.refresher = refresher_new(&a->sources.sets);
+    authn_sources_set(a, sources_new(a, conf));
+    a->sources.refresher = refresher_new(&a->sources.sets, authn_review_with_sources, a);
     enum err e = authn_files_read(&a->files, conf, NULL);
     if (e != OK) {
         authn_free(a);

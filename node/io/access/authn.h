@@ -46,6 +46,9 @@ struct authn_http_conf {
     uint32_t threads;     /* that may wait for answers at one time */
 };
 
+/* Whose connections end when their user gets another password. */
+enum password_change { PASSWORD_CHANGE_ENDS_NONE, PASSWORD_CHANGE_ENDS_SOURCES, PASSWORD_CHANGE_ENDS_ALL };
+
 struct authn_conf {
     const char *const *password_files; /* the first that has a user counts */
     size_t password_files_n;
@@ -55,6 +58,7 @@ struct authn_conf {
     struct authn_http_conf http;
     const char *sources;    /* the JSON of user_sources, which is valid; NULL or "": none */
     bool allows_link_local; /* for these */
+    enum password_change password_change;
     uint32_t threads;
     uint32_t remembered_max;          /* passwords */
     const struct plugin_ops *plugins; /* for the method plugins, or NULL; of authn_new() alone */
@@ -101,18 +105,23 @@ void authn_set(struct authn *a, const struct authn_conf *conf, struct authn_file
 struct hook_pool;
 MUST_USE enum err authn_server_new(struct authn *a, const struct authn_conf *conf, struct hook_pool **out);
 void authn_server_set(struct authn *a, struct hook_pool *server);
-/* The same for other user sources; *out is set after an error too. The rights of their connected clients are
- * read again. */
+/* The same for other user sources; *out is set after an error too. The logins of all clients are then
+ * reviewed. */
 MUST_USE enum err authn_sources_new(struct authn *a, const struct authn_conf *conf, struct hook_pool **out);
 void authn_sources_set(struct authn *a, struct hook_pool *sources);
 /* Frees the sources that a reload has replaced, with their connections, once nobody uses them. */
 void authn_sources_sweep(struct authn *a);
 /* Returns the rows of GET /user_sources. Any thread, as the next two. */
 json_t *authn_sources_list(struct authn *a);
-/* Has the rows of a user's connected clients read again, or of all if its p is NULL. Returns their number. */
-uint32_t authn_sources_refresh(struct authn *a, struct bytes username);
+/* Ends the use of a user's cached rows, or of all if its p is NULL. */
+void authn_sources_refresh(struct authn *a, struct bytes username);
 /* Tries a login (node/io/sources/trial.h), and blocks. Returns NULL if there are no sources. */
 json_t *authn_sources_try(struct authn *a, const struct login *login);
+/* How many clients have lost their user in a source within the last minutes. Any thread. */
+struct authn_deletions {
+    uint32_t connections, sessions; /* the latter offline */
+};
+struct authn_deletions authn_deletions(struct authn *a);
 /* The last reload failed: what was read before is in force. Any thread. */
 bool authn_is_stale(struct authn *a);
 

@@ -8,6 +8,7 @@
 #include "node/io/access/authn_files.h"
 #include "node/io/access/authn_sources.h"
 #include "node/io/access/hook_pool.h"
+#include "node/kit/uidset.h"
 
 #include <pthread.h>
 
@@ -24,8 +25,13 @@ struct authn {
     pthread_mutex_t lock;
     const struct plugin_ops *plugins;
     struct registry *registry;
-    struct authn_files *files; /* under lock */
-    bool is_stale;             /* under lock: the last reload failed */
+    struct authn_files *files;  /* under lock */
+    bool is_stale;              /* under lock: the last reload failed */
+    struct vet_changes changes; /* under lock, as the next three; without those of the registry */
+    struct uidset left_files;   /* users that a reload has taken out of the password files, or changed */
+    struct authn_deletions deletions;
+    uint64_t deletions_until_ms;
+    enum password_change password_change; /* atomic */
     void (*post)(void *ctx, uint32_t shard, struct mailbag *bag);
     void *post_ctx;
 };

@@ -57,6 +57,7 @@ void authn_free(struct authn *a)
     if (a->files)
         authn_files_free(a->files);
     remember_free(a->remember);
+    uidset_fini(&a->left_files);
     pthread_mutex_destroy(&a->lock);
     free(a);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/io/access/authn_i.h"
 #include "node/io/access/authn_jwt.h"
+#include "node/io/access/authn_review.h"
 #include "node/io/access/jwks.h"
 #include "node/io/access/remember.h"
 #include "proto/base/textfile.h"
@@ -62,9 +63,12 @@ enum err authn_read(struct authn *a, const struct authn_conf *conf, struct authn
 void authn_set(struct authn *a, const struct authn_conf *conf, struct authn_files *files)
 {
     jwks_set(a->jwks, &conf->jwt);
+    authn_review_files_note(a, a->files, files);
+    __atomic_store_n(&a->password_change, conf->password_change, __ATOMIC_RELAXED);
     pthread_mutex_lock(&a->lock);
     struct authn_files *old = a->files;
     a->files = files;
+    a->changes.users++;
     pthread_mutex_unlock(&a->lock);
     a->conf = *conf;
     remember_reset(a->remember);

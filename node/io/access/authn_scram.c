@@ -2,6 +2,7 @@
 #include "node/io/access/authn_scram.h"
 
 #include "node/auth/scram.h"
+#include "node/io/access/credentials.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -11,6 +12,7 @@ enum { NONCE_BYTES = 18, NONCE_TEXT_N = 24 };
 
 struct vet_scram {
     struct scram scram;
+    struct credential credential;
     uint32_t name_n;
     char name[]; /* ends with NUL */
 };
@@ -32,7 +34,8 @@ static const char nobody[] =
 /* That of the user, or one as if there were such a user. The same is done for everybody: how long it takes
  * says nothing. */
 static enum scram_user verifier_find(struct scram_verifier *out, const struct users *users,
-                                     const uint8_t seed[SCRAM_KEY_N], struct bytes name)
+                                     const uint8_t seed[SCRAM_KEY_N], struct bytes name,
+                                     struct credential *credential)
 {
     struct scram_verifier invented, real;
     const struct user *u = users_find(users, name);
@@ -41,6 +44,7 @@ static enum scram_user verifier_find(struct scram_verifier *out, const struct us
     scram_verifier_invent(&invented, users->has_scram_seed ? users->scram_seed : seed, name,
                           &users->scram_kinds);
     *out = is_real ? real : invented;
+    *credential = credential_of_file(is_real ? u->hash : nobody);
     return is_real ? SCRAM_USER_REAL : SCRAM_USER_INVENTED;
 }
 
@@ -62,8 +66,8 @@ static enum vet_verdict first(const struct authn_files *files, const uint8_t see
     randombytes_buf(random, sizeof random);
     sodium_bin2base64(nonce, sizeof nonce, random, sizeof random, sodium_base64_VARIANT_ORIGINAL);
     const struct authn_users *file = authn_files_users(files, q->listener, name);
-    enum scram_user user = verifier_find(&v, &file->users, seed, name);
     *x = mem_alloc(sizeof **x + f.name_n + 1);
+    enum scram_user user = verifier_find(&v, &file->users, seed, name, &(*x)->credential);
     (*x)->name_n = f.name_n;
     memcpy((*x)->name, f.name, f.name_n + 1);
     reply->n = scram_begin(&(*x)->scram, &f, &v, user, bytes_str(nonce), (char *)reply->data);
@@ -76,6 +80,7 @@ static enum vet_verdict last(const struct vet_scram_ask *q, struct vet_scram *x,
     out->username = mem_dup(x->name, x->name_n);
     switch (scram_finish(&x->scram, q->data, (char *)reply->data, &reply->n)) {
     case SCRAM_OK:
+        out->credential = x->credential;
         return VET_ACCEPT;
     case SCRAM_WRONG:
         return refuse(out, RC_BAD_USER_NAME_OR_PASSWORD, "Bad user name or password");

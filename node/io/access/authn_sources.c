@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/io/access/authn_sources.h"
 
+#include "node/io/access/credentials.h"
 #include "node/io/access/hasher.h"
 #include "node/io/access/remember.h"
 #include "node/rights/identity.h"
@@ -42,51 +43,64 @@ static struct login login_of(const struct vet_ask *q)
                            [LOGIN_PASSWORD] = q->password}};
 }
 
-static struct own_acl_watch *watch_of(struct authn_sources *a, const struct vet_ask *q, const char *home,
-                                      const struct vet_answer *answer)
-{
-    return rights_watch_new(
-        a->refresher,
-        &(struct watched_login){.shard = q->shard,
-                                .login = login_of(q),
-                                .username = answer->username ? bytes_str(answer->username) : q->username,
-                                .home = home,
-                                .is_superuser = *home && answer->is_superuser});
-}
-
-/* Ends `pending`. The watch tells authn_sources_rights() which source has admitted the client. */
-static enum vet_verdict login_end(struct authn_sources *a, const struct vet_ask *q,
-                                  struct source_login *pending, bool fits, struct vet_answer *out)
+/* Ends `pending`. The credential tells authn_sources_rights() which source has admitted the client. */
+static enum vet_verdict login_end(struct source_login *pending, bool fits, struct vet_answer *out)
 {
     if (fits) {
         out->method = "user_sources";
         out->username = pending->user.name;
         out->is_superuser = pending->user.is_superuser;
-        out->watch = watch_of(a, q, pending->home, out);
+        out->credential = pending->credential;
         pending->user.name = NULL;
     }
     source_user_fini(&pending->user);
     return fits ? VET_ACCEPT : password_refuse(out);
 }
 
+/* Returns true if the password is right, as far as that shows without a slow hash. */
+static bool fits_at_once(struct authn_sources *a, const struct vet_ask *q, const struct source_user *u)
+{
+    if (!u->hash || !q->password.p)
+        return u->is_verified;
+    if (!stored_hash_is_slow(u->hash))
+        return stored_hash_verify(u->hash, q->password);
+    const struct remember_tag tag = remember_tag_of(a->remember, q->username, u->hash, q->password);
+    return remember_has(a->remember, &tag);
+}
+
+/* A cached row may have an old password. It stays in use if the source fails. */
+static enum lookup_result user_read_again(struct inquiry *i, enum lookup_result cached, struct source_user *u)
+{
+    struct inquiry again = *i;
+    struct source_user fresh;
+    again.cache = SOURCE_CACHE_WRITE;
+    const enum lookup_result result = inquiry_user(&again, &fresh);
+    source_user_fini(result == LOOKUP_UNAVAILABLE ? &fresh : u);
+    if (result == LOOKUP_UNAVAILABLE)
+        return cached;
+    *u = fresh;
+    *i = again;
+    return result;
+}
+
 enum vet_verdict authn_sources_ask(struct authn_sources *a, struct source_set *set, const struct vet_ask *q,
                                    struct source_login *pending, struct vet_answer *out)
 {
     struct inquiry i = {.lookup.login = login_of(q), .set = set, .cache = SOURCE_CACHE_READ};
-    const struct source_user *u = &pending->user;
-    const enum lookup_result result = inquiry_user(&i, &pending->user);
+    struct source_user *u = &pending->user;
+    enum lookup_result result = inquiry_user(&i, u);
+    if (set->confs.v[i.at].cache_ms &&
+        (result == LOOKUP_REFUSED || (result == LOOKUP_OK && u->hash && !fits_at_once(a, q, u))))
+        result = user_read_again(&i, result, u);
     if (result != LOOKUP_OK) {
-        source_user_fini(&pending->user);
+        source_user_fini(u);
         out->method = "user_sources";
         return result == LOOKUP_NO_USER ? VET_NEXT : inquiry_refuse(&i, result, out);
     }
-    memcpy(pending->home, set->confs.v[i.at].name, sizeof pending->home);
-    if (!u->hash || !q->password.p)
-        return login_end(a, q, pending, u->is_verified, out);
-    if (!stored_hash_is_slow(u->hash))
-        return login_end(a, q, pending, stored_hash_verify(u->hash, q->password), out);
-    const struct remember_tag tag = remember_tag_of(a->remember, q->username, u->hash, q->password);
-    return remember_has(a->remember, &tag) ? login_end(a, q, pending, true, out) : VET_WAIT;
+    pending->credential = credential_of_source(set->confs.v[i.at].name, u);
+    const bool fits = fits_at_once(a, q, u);
+    return !fits && u->hash && q->password.p && stored_hash_is_slow(u->hash) ? VET_WAIT
+                                                                             : login_end(pending, fits, out);
 }
 
 enum vet_verdict authn_sources_verify(struct authn_sources *a, const struct vet_ask *q,
@@ -98,13 +112,13 @@ enum vet_verdict authn_sources_verify(struct authn_sources *a, const struct vet_
         remember_has(a->remember, &tag) || hasher_verify(a->hasher, pending->user.hash, q->password);
     if (fits)
         remember_add(a->remember, &tag);
-    return login_end(a, q, pending, fits, out);
+    return login_end(pending, fits, out);
 }
 
 /* Sources without users have an ACL for everybody, which a superuser does not need. */
 static bool set_has_rights(const struct source_set *set, const struct vet_answer *answer)
 {
-    bool has_rights = answer->watch != NULL;
+    bool has_rights = answer->credential.kind == CREDENTIAL_SOURCE;
     for (uint32_t i = 0; !answer->is_superuser && i < set->confs.n; i++)
         has_rights |= !set->confs.v[i].has_users;
     return has_rights;
@@ -113,32 +127,40 @@ static bool set_has_rights(const struct source_set *set, const struct vet_answer
 bool authn_sources_have_rights(struct authn_sources *a, const struct vet_answer *answer)
 {
     struct hook_pool *p = hook_pools_take(&a->sets);
-    const bool has_rights = p ? set_has_rights(hook_pool_ctx(p), answer) : answer->watch != NULL;
+    const bool has_rights =
+        p ? set_has_rights(hook_pool_ctx(p), answer) : answer->credential.kind == CREDENTIAL_SOURCE;
     hook_pool_unref(p);
     return has_rights;
 }
 
-enum vet_verdict authn_sources_rights(struct authn_sources *a, struct source_set *set,
-                                      const struct vet_ask *q, enum vet_verdict v, struct vet_answer *out)
+uint32_t authn_sources_home(const struct source_set *set, struct credential credential)
+{
+    for (uint32_t i = 0; credential.kind == CREDENTIAL_SOURCE && i < set->confs.n; i++)
+        if (set->confs.v[i].has_users && credential_origin_of(set->confs.v[i].name) == credential.origin)
+            return i;
+    return SOURCES_MAX;
+}
+
+enum vet_verdict authn_sources_rights(struct source_set *set, const struct vet_ask *q, enum vet_verdict v,
+                                      struct vet_answer *out)
 {
     out->has_source_rights = true;
+    out->credential.has_token_acl = out->acl != NULL;
     if (!set_has_rights(set, out))
         return v;
-    if (!out->watch)
-        out->watch = watch_of(a, q, "", out);
-    const struct watched_login *who = rights_watch_login(out->watch);
-    const uint32_t home = source_set_find(set, who->home);
-    if (*who->home && home == SOURCES_MAX) /* a reload has removed it in the meantime */
+    const uint32_t home = authn_sources_home(set, out->credential);
+    if (out->credential.kind == CREDENTIAL_SOURCE && home == SOURCES_MAX) /* a reload has just removed it */
         return source_refuse(out, RC_SERVER_UNAVAILABLE, "A user source does not answer; try again");
-    struct inquiry i = {.lookup.login = who->login, .set = set, .cache = SOURCE_CACHE_READ};
-    struct source_rights rights = {.is_superuser = who->is_superuser};
+    struct inquiry i = {.lookup.login = login_of(q), .set = set, .cache = SOURCE_CACHE_READ};
+    struct source_rights rights = {.is_superuser = out->is_superuser};
     struct acl *acl = NULL;
-    i.lookup.login.v[LOGIN_USERNAME] = who->username;
+    i.lookup.login.v[LOGIN_PASSWORD] = bytes_of(NULL, 0);
+    if (out->username)
+        i.lookup.login.v[LOGIN_USERNAME] = bytes_str(out->username);
     enum lookup_result result = inquiry_rights(&i, home, &rights);
     if (result == LOOKUP_OK)
         result = inquiry_acl_make(&i, out->acl, &rights, &acl);
     if (result == LOOKUP_OK) {
-        rights_watch_start(out->watch, out->acl, &rights);
         acl_unref(out->acl);
         out->acl = acl;
         out->is_superuser = rights.is_superuser;

@@ -18,7 +18,7 @@ struct authn_sources {
 /* A user who has been found, and whose password is still to be checked. Begins as zeros. */
 struct source_login {
     struct source_user user;
-    char home[ACL_SOURCE_NAME_MAX + 1];
+    struct credential credential;
 };
 
 /* Finds the user, on a thread of the set. VET_WAIT: `pending` needs authn_sources_verify(). */
@@ -28,8 +28,10 @@ enum vet_verdict authn_sources_ask(struct authn_sources *a, struct source_set *s
 enum vet_verdict authn_sources_verify(struct authn_sources *a, const struct vet_ask *q,
                                       struct source_login *pending, struct vet_answer *out);
 /* Adds the rights to an answer with the verdict `v`, on a thread of the set. Returns `v` or VET_REFUSE. */
-enum vet_verdict authn_sources_rights(struct authn_sources *a, struct source_set *set,
-                                      const struct vet_ask *q, enum vet_verdict v, struct vet_answer *out);
+enum vet_verdict authn_sources_rights(struct source_set *set, const struct vet_ask *q, enum vet_verdict v,
+                                      struct vet_answer *out);
+/* Returns the number of the source that has given this credential, or SOURCES_MAX. */
+uint32_t authn_sources_home(const struct source_set *set, struct credential credential);
 /* Returns true if authn_sources_rights() would ask a source about the client of this answer. */
 bool authn_sources_have_rights(struct authn_sources *a, const struct vet_answer *answer);
 /* Hands a job to the threads of the sources. Returns VET_WAIT, or the verdict on a job that stays the

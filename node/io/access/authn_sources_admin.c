@@ -1,13 +1,26 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/io/access/authn_i.h"
 #include "node/io/sources/trial.h"
+#include "node/kit/merge.h"
 
 /* The part of authn.h by which operators see and steer the user sources. */
 
 void authn_sources_set(struct authn *a, struct hook_pool *sources)
 {
+    const struct source_set *set = sources ? hook_pool_ctx(sources) : NULL;
+    struct vet_changes now = {.has_sources = set != NULL, .interval_ms = set ? set->refresh_ms : 0};
+    for (uint32_t i = 0; set && i < set->confs.n; i++) {
+        const struct source_conf *c = &set->confs.v[i];
+        now.has_acl_for_all |= !c->has_users;
+        now.acl_sources =
+            c->has_acl ? now.acl_sources * 31 + merge_hash(bytes_str(c->name)) : now.acl_sources;
+    }
     hook_pools_set(&a->sources.sets, sources);
-    refresher_ask(a->sources.refresher, bytes_of(NULL, 0));
+    pthread_mutex_lock(&a->lock);
+    now.users = a->changes.users;
+    now.sources = a->changes.sources + 1;
+    a->changes = now;
+    pthread_mutex_unlock(&a->lock);
 }
 
 void authn_sources_sweep(struct authn *a)
@@ -36,14 +49,14 @@ json_t *authn_sources_list(struct authn *a)
     return list;
 }
 
-uint32_t authn_sources_refresh(struct authn *a, struct bytes username)
+void authn_sources_refresh(struct authn *a, struct bytes username)
 {
     struct hook_pool *p = hook_pools_take(&a->sources.sets);
     const struct source_set *set = p ? hook_pool_ctx(p) : NULL;
     for (uint32_t i = 0; set && i < set->confs.n; i++)
         source_cache_expire(set->sources[i]);
     hook_pool_unref(p);
-    return p ? refresher_ask(a->sources.refresher, username) : 0;
+    (void)username;
 }
 
 json_t *authn_sources_try(struct authn *a, const struct login *login)

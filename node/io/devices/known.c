@@ -5,11 +5,11 @@
 
 bool known_find(struct known *out, const struct known_places *p, enum vet_step step, struct bytes name)
 {
-    out->is_known = out->is_superuser = out->is_unsure = false;
+    *out = (struct known){0};
     if (step == VET_DATABASE) {
         enum registry_state state = registry_state(p->registry);
         enum registry_answer answer =
-            p->registry ? registry_user(p->registry, name, out->hash, &out->is_superuser) : REGISTRY_EMPTY;
+            p->registry ? registry_user(p->registry, name, &out->account) : REGISTRY_EMPTY;
         out->is_known = answer == REGISTRY_KNOWN && state != REGISTRY_FILLING;
         out->is_unsure = state != REGISTRY_CURRENT;
         return answer != REGISTRY_EMPTY || out->is_unsure;
@@ -18,7 +18,7 @@ bool known_find(struct known *out, const struct known_places *p, enum vet_step s
         return false;
     const struct user *u = users_find(p->users, name);
     out->is_known = u != NULL;
-    snprintf(out->hash, sizeof out->hash, "%s", u ? u->hash : p->dummy);
+    snprintf(out->account.hash, sizeof out->account.hash, "%s", u ? u->hash : p->dummy);
     return true;
 }
 

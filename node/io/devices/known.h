@@ -15,9 +15,8 @@ struct known_places {
 };
 
 struct known {
-    char hash[REGISTRY_HASH_MAX]; /* of somebody unknown: another's, so that the check takes as long */
+    struct registry_account account; /* of somebody unknown: another's, so that the check takes as long */
     bool is_known;
-    bool is_superuser;
     bool is_unsure; /* the node has not caught up with its cluster: the user or the password may be new */
 };
 

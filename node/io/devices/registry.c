@@ -36,6 +36,7 @@ struct registry {
     uint64_t digests[REGISTRY_BUCKETS];
     uint64_t stamp_max;
     _Atomic enum registry_state state;
+    _Atomic uint32_t user_changes;
 };
 
 /* ---- records -------------------------------------------------------------------------------------- */
@@ -155,6 +156,7 @@ static void put(struct registry *r, const struct registry_record *m)
     bool is_there;
     uint32_t at = place_of(t, m->name, &is_there);
     if (is_there) {
+        r->user_changes += m->kind == REGISTRY_USER;
         count_out(r, t->v[at]);
         free(t->v[at]);
     } else {
@@ -167,6 +169,7 @@ static void put(struct registry *r, const struct registry_record *m)
 
 static void drop(struct registry *r, struct table *t, uint32_t at)
 {
+    r->user_changes++;
     count_out(r, t->v[at]);
     free(t->v[at]);
     memmove(t->v + at, t->v + at + 1, (--t->n - at) * sizeof(struct entry *));
@@ -285,31 +288,43 @@ enum registry_state registry_state(const struct registry *r)
 void registry_state_set(struct registry *r, enum registry_state state)
 {
     r->state = state;
+    r->user_changes++;
 }
 
-enum registry_answer registry_user(struct registry *r, struct bytes name, char hash[REGISTRY_HASH_MAX],
-                                   bool *is_superuser)
+uint32_t registry_user_changes(const struct registry *r)
 {
-    enum registry_answer answer = REGISTRY_EMPTY;
-    const struct entry *e = NULL;
+    return r ? r->user_changes : 0;
+}
+
+static void account_copy(struct registry_account *out, const struct registry_record *m)
+{
+    memcpy(out->hash, m->value.p, m->value.n + 1); /* a NUL stands behind it */
+    out->is_superuser = m->is_superuser;
+    out->created = registry_created(m);
+}
+
+bool registry_account_find(struct registry *r, struct bytes name, struct registry_account *out)
+{
+    pthread_rwlock_rdlock(&r->lock);
+    const struct registry_record *m = registry_find(r, REGISTRY_USER, name);
+    if (m)
+        account_copy(out, m);
+    pthread_rwlock_unlock(&r->lock);
+    return m != NULL;
+}
+
+enum registry_answer registry_user(struct registry *r, struct bytes name, struct registry_account *out)
+{
     pthread_rwlock_rdlock(&r->lock);
     const struct table *t = &r->tables[REGISTRY_USER];
-    bool is_there = false;
-    uint32_t at = t->n > t->gone ? place_of(t, name, &is_there) : 0;
-    if (is_there && !t->v[at]->m.is_gone) {
-        e = t->v[at];
-        answer = REGISTRY_KNOWN;
-        *is_superuser = e->m.is_superuser;
-    }
-    for (uint32_t i = 0; !e && t->n > t->gone && i < t->n; i++)
-        if (!t->v[i]->m.is_gone) {
-            e = t->v[i];
-            answer = REGISTRY_STRANGER;
-        }
-    if (e)
-        snprintf(hash, REGISTRY_HASH_MAX, "%s", (const char *)e->m.value.p); /* a NUL stands behind it */
+    const struct registry_record *own = registry_find(r, REGISTRY_USER, name), *m = own;
+    for (uint32_t i = 0; !m && t->n > t->gone && i < t->n; i++)
+        m = t->v[i]->m.is_gone ? NULL : &t->v[i]->m;
+    if (m)
+        account_copy(out, m);
     pthread_rwlock_unlock(&r->lock);
-    return answer;
+    out->is_superuser = own && out->is_superuser;
+    return own ? REGISTRY_KNOWN : m ? REGISTRY_STRANGER : REGISTRY_EMPTY;
 }
 
 const struct registry_record *registry_known(const struct registry *r, enum registry_kind kind,

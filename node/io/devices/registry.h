@@ -74,11 +74,19 @@ enum registry_state {
 enum registry_state registry_state(const struct registry *r); /* NULL is current */
 void registry_state_set(struct registry *r, enum registry_state state);
 
-/* Any thread. Is there such a user? Then hash and *is_superuser are his. REGISTRY_STRANGER: hash is somebody
- * else's, so that a check of it takes as long. */
+struct registry_account {
+    char hash[REGISTRY_HASH_MAX];
+    bool is_superuser;
+    uint64_t created; /* the stamp at which it was created again after a deletion; 0: never, or not known */
+};
+/* Any thread. Returns false if there is no such user. */
+bool registry_account_find(struct registry *r, struct bytes name, struct registry_account *out);
+/* The same for a login. REGISTRY_STRANGER: the hash is somebody else's, so that a check of it takes as long.
+ */
 enum registry_answer { REGISTRY_EMPTY, REGISTRY_STRANGER, REGISTRY_KNOWN };
-enum registry_answer registry_user(struct registry *r, struct bytes name, char hash[REGISTRY_HASH_MAX],
-                                   bool *is_superuser);
+enum registry_answer registry_user(struct registry *r, struct bytes name, struct registry_account *out);
+/* Any thread. Differs after each change that may concern a client that has logged in. NULL is fine. */
+uint32_t registry_user_changes(const struct registry *r);
 
 /* Any thread. Does the name take a place among the users, if only as a tombstone? */
 bool registry_has_user_place(struct registry *r, struct bytes name);

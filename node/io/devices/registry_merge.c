@@ -52,6 +52,11 @@ void registry_history_make(struct registry_record *after, const struct registry_
     free(now_parts);
 }
 
+uint64_t registry_created(const struct registry_record *user)
+{
+    return merge_history_last(user->history, PART_EXISTS);
+}
+
 /* out->record begins as the live one of the two versions, if there is only one. */
 static void user_build(struct registry_combined *out)
 {

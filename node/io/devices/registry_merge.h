@@ -12,6 +12,9 @@
 void registry_history_make(struct registry_record *after, const struct registry_record *before,
                            struct merge_history *room);
 
+/* `created` of struct registry_account, for a user that exists. */
+uint64_t registry_created(const struct registry_record *user);
+
 struct registry_combined {
     struct registry_record record; /* points into this struct and into both versions */
     struct merge_result result;

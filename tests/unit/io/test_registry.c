@@ -61,20 +61,19 @@ static void the_later_change_wins_in_any_order(void **state)
 static void a_stranger_costs_as_much_as_a_user(void **state)
 {
     struct registry *r = registry_new(NULL);
-    char text[REGISTRY_HASH_MAX];
-    bool is_superuser = false;
+    struct registry_account found;
     (void)state;
-    assert_int_equal(registry_user(r, bytes_str("greta"), text, &is_superuser), REGISTRY_EMPTY);
+    assert_int_equal(registry_user(r, bytes_str("greta"), &found), REGISTRY_EMPTY);
     merge(r, gone("anna", 1));
     struct registry_record chief = user("chief", 1);
     chief.is_superuser = true;
     merge(r, chief);
-    assert_int_equal(registry_user(r, bytes_str("greta"), text, &is_superuser), REGISTRY_STRANGER);
-    assert_string_equal(text, hash);
-    assert_false(is_superuser);
-    assert_int_equal(registry_user(r, bytes_str("chief"), text, &is_superuser), REGISTRY_KNOWN);
-    assert_true(is_superuser);
-    assert_int_equal(registry_user(r, bytes_str("anna"), text, &is_superuser), REGISTRY_STRANGER);
+    assert_int_equal(registry_user(r, bytes_str("greta"), &found), REGISTRY_STRANGER);
+    assert_string_equal(found.hash, hash);
+    assert_false(found.is_superuser);
+    assert_int_equal(registry_user(r, bytes_str("chief"), &found), REGISTRY_KNOWN);
+    assert_true(found.is_superuser);
+    assert_int_equal(registry_user(r, bytes_str("anna"), &found), REGISTRY_STRANGER);
     registry_free(r);
 }
 

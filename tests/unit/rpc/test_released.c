@@ -64,7 +64,8 @@ static void features_keep_their_bits(void **state)
                                         [13] = RPC_FEATURE_VERDICTS,
                                         [14] = RPC_FEATURE_JOB_RESULTS,
                                         [15] = RPC_FEATURE_JOB_KEYS,
-                                        [16] = RPC_FEATURE_FORMAT_2};
+                                        [16] = RPC_FEATURE_FORMAT_2,
+                                        [17] = RPC_FEATURE_RIGHTS};
     (void)state;
     for (unsigned bit = 0; bit < sizeof features / sizeof *features; bit++)
         if (features[bit])

@@ -132,6 +132,7 @@ static void backlogs_pin(void)
     PIN(HEAD("20", "04", "00", "00"), leave, .is_idle = true);
     PIN(HEAD("1e", "01", "00", "1b") LEAD "00000000000000000000", join, .to = lead, .is_persistent = true);
     PIN(HEAD("28", "00", "00", "0a") ENVELOPE, job_qos0, .envelope = envelope);
+    PIN(HEAD("2e", "00", "00", "02") "6263", rights, .hello = bc);
 }
 
 static void each_kind_has_its_released_bytes(void **state)

@@ -14,6 +14,7 @@
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
 #include "proto/base/mem.h"
+#include "proto/rpc/version.h"
 
 enum { CONNACK_WAIT_MS = 5000 };
 
@@ -68,6 +69,7 @@ static void edge_free(struct edge *e)
     connect_forget(e);
     free((void *)(uintptr_t)e->hello.p);
     ptrtab_del(&e->shard->proxies, e->proxy);
+    slotmap_del(&e->shard->proxy_slots, e->proxy->slot);
     session_free(e->proxy);
     free(e);
 }
@@ -203,6 +205,7 @@ bool edge_begin(struct conn *c, const struct connect *k, struct bytes body, uint
     e->proxy->is_proxy = 1;
     e->proxy->will_granted = decided.is_will_granted;
     ptrtab_add(&sh->proxies, e->proxy);
+    e->proxy->slot = slotmap_add(&sh->proxy_slots, e->proxy);
     list_init(&e->wait_link);
     list_init(&e->kept);
     conn_extra_get(c)->edge = e;
@@ -211,6 +214,20 @@ bool edge_begin(struct conn *c, const struct connect *k, struct bytes body, uint
     edge_wait(e);
     tunnel_try(e);
     return true;
+}
+
+/* A leader of an earlier release takes rights only when a tunnel opens, so it gets a new tunnel. */
+void edge_on_rights(struct edge *e)
+{
+    const struct bytes old = e->hello;
+    e->hello = hello_with_rights(old, e->conn);
+    free((void *)(uintptr_t)old.p);
+    if (e->end.id && e->shard->partitions->links[e->end.peer].features & RPC_FEATURE_RIGHTS) {
+        SEND(e->shard, &e->end, rights, .hello = e->hello);
+    } else if (e->end.id) {
+        tunnel_lose(e);
+        tunnel_try(e);
+    }
 }
 
 /* The ACL may have changed since the CONNECT. */

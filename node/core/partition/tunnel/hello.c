@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "node/core/access/enhanced.h"
+#include "node/core/access/vet.h"
 #include "node/core/partition/proto_bytes.h"
 #include "node/core/partition/tunnel.pb-c.h"
 #include "node/core/shard_i.h"
@@ -70,17 +71,24 @@ static struct bytes listener_pack(const struct settings *set, const char *node)
     return proto_pack(&m.base);
 }
 
-static void rights_put(Covey__Tunnel__Hello *m, Covey__Tunnel__Identity *identity, const struct conn *c)
+static void rights_put(Covey__Tunnel__Hello *m, const struct conn *c)
+{
+    const struct acl *acl = conn_extra(c)->acl;
+    m->has_is_superuser = m->is_superuser = c->is_superuser;
+    m->has_acl = m->has_acl_is_whole = acl != NULL;
+    m->acl = data_of(acl_text(acl));
+    m->acl_is_whole = acl && acl_decides(acl, acl_rules(acl));
+    m->credential = credential_pack(c->credential);
+    m->has_credential = m->credential != 0;
+}
+
+static void login_put(Covey__Tunnel__Hello *m, Covey__Tunnel__Identity *identity, const struct conn *c)
 {
     const struct conn_extra *x = conn_extra(c);
     m->username = c->username;
-    m->has_is_superuser = m->is_superuser = c->is_superuser;
     m->has_is_address_counted = m->is_address_counted = c->is_address_counted;
     m->has_will_asked = c->will_asked != 0;
     m->will_asked = c->will_asked;
-    m->has_acl = m->has_acl_is_whole = x->acl != NULL;
-    m->acl = data_of(acl_text(x->acl));
-    m->acl_is_whole = x->acl && acl_decides(x->acl, acl_rules(x->acl));
     if (!x->identity)
         return;
     identity->cert_name = data_of(x->identity->cert_name);
@@ -117,7 +125,8 @@ struct bytes hello_new(const struct conn *c, const struct connect *k, struct byt
     m.auth_method = data_of(a.auth_method);
     m.has_auth_data = a.auth_data.p != NULL;
     m.auth_data = data_of(a.auth_data);
-    rights_put(&m, &identity, c);
+    login_put(&m, &identity, c);
+    rights_put(&m, c);
     struct bytes encoded = proto_pack(&m.base);
     free(m.listener.data);
     free(connect);
@@ -132,6 +141,17 @@ struct bytes hello_with_wait(struct bytes encoded, uint32_t waited_ms)
     m->waited_ms = waited_ms;
     const struct bytes out = proto_pack(&m->base);
     covey__tunnel__hello__free_unpacked(m, NULL);
+    return out;
+}
+
+struct bytes hello_with_rights(struct bytes encoded, const struct conn *c)
+{
+    Covey__Tunnel__Hello *old = covey__tunnel__hello__unpack(NULL, encoded.n, encoded.p);
+    CHECK(old != NULL); /* hello_new() has made it */
+    Covey__Tunnel__Hello m = *old;
+    rights_put(&m, c);
+    const struct bytes out = proto_pack(&m.base);
+    covey__tunnel__hello__free_unpacked(old, NULL);
     return out;
 }
 
@@ -168,6 +188,17 @@ bool hello_read(struct hello *h, struct bytes encoded)
 void hello_fini(struct hello *h)
 {
     covey__tunnel__hello__free_unpacked(h->held, NULL);
+}
+
+bool hello_rights(const struct hello *h, struct own_rights *out)
+{
+    const Covey__Tunnel__Hello *m = h->held;
+    struct acl_fault fault;
+    *out = (struct own_rights){
+        .acl = m->has_acl ? acl_parse_own(optional_bytes(true, m->acl), m->acl_is_whole, &fault) : NULL,
+        .credential = credential_unpack(m->credential),
+        .is_superuser = m->is_superuser != 0};
+    return out->acl || !m->has_acl;
 }
 
 static bool settings_read(struct settings *set, const Covey__Tunnel__Listener *m)
@@ -226,12 +257,11 @@ bool hello_conn_init(struct shard *sh, const struct hello *h, struct tunnel *t)
 {
     const Covey__Tunnel__Hello *m = h->held;
     struct conn_peer peer = {.port = (uint16_t)m->port};
-    struct acl_fault fault;
-    struct acl *acl =
-        m->has_acl ? acl_parse_own(optional_bytes(true, m->acl), m->acl_is_whole, &fault) : NULL;
-    struct listener_copy *l = acl || !m->has_acl ? listener_copy_get(sh, bytes_from(m->listener)) : NULL;
+    struct own_rights rights;
+    struct listener_copy *l =
+        hello_rights(h, &rights) ? listener_copy_get(sh, bytes_from(m->listener)) : NULL;
     if (!l) {
-        acl_unref(acl);
+        acl_unref(rights.acl);
         return false;
     }
     struct conn *c = &t->conn;
@@ -244,11 +274,13 @@ bool hello_conn_init(struct shard *sh, const struct hello *h, struct tunnel *t)
     c->version = (uint8_t)h->connect.version;
     c->packet_size_max = h->connect.packet_size_max;
     c->username = m->username ? mem_text(m->username) : NULL;
-    c->is_superuser = m->is_superuser != 0;
+    c->is_superuser = rights.is_superuser;
+    c->credential = rights.credential;
+    vet_login_name_keep(c, &h->connect);
     c->is_address_counted = m->is_address_counted != 0;
     c->will_asked = (uint8_t)m->will_asked;
     conn_set_identity(c, m->identity ? identity_of(m->identity) : NULL);
-    if (acl)
-        conn_extra_get(c)->acl = acl;
+    if (rights.acl)
+        conn_extra_get(c)->acl = rights.acl;
     return true;
 }

@@ -5,6 +5,7 @@
 /* The Hello of tunnel.proto: a CONNECT that its edge has authenticated, with all that the leader needs to go
  * on with it. */
 
+#include "node/core/access/own_acl.h"
 #include "node/core/partition/state.h"
 #include "node/core/partition/tunnel/state.h"
 #include "proto/mqtt/packet.h"
@@ -24,6 +25,8 @@ struct bytes hello_new(const struct conn *c, const struct connect *k, struct byt
 
 /* Copies a Hello, and adds the time that its CONNECT has waited. The result is from malloc(). */
 struct bytes hello_with_wait(struct bytes encoded, uint32_t waited_ms);
+/* Copies a Hello, with the rights that c has now. The result is from malloc(). */
+struct bytes hello_with_rights(struct bytes encoded, const struct conn *c);
 
 struct hello {
     uint64_t connection;
@@ -37,6 +40,8 @@ struct hello {
 /* False: it is malformed. On true, end with hello_fini(). */
 bool hello_read(struct hello *h, struct bytes encoded);
 void hello_fini(struct hello *h);
+/* Reads the client's own rights, with a reference to the ACL. False: they are not understood. */
+bool hello_rights(const struct hello *h, struct own_rights *out);
 
 /* Initializes t->conn as the edge's connection was after authentication. False: its settings or its rights
  * are not understood, and t is untouched. */

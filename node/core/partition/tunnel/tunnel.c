@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <sys/uio.h>
 
+#include "node/core/access/own_acl.h"
 #include "node/core/conn_i.h"
 #include "node/core/deliver.h"
 #include "node/core/envelope.h"
@@ -14,6 +15,7 @@
 #include "node/core/session/session.h"
 #include "node/core/session/will.h"
 #include "node/core/shard_i.h"
+#include "node/rights/acl.h"
 #include "proto/mqtt/packet.h"
 #include "proto/base/mem.h"
 
@@ -287,6 +289,18 @@ static void injected_take(struct conn *c, const struct message_injected *m)
     publication_fini(c->shard, &p);
 }
 
+static void rights_take(struct conn *c, const struct message_rights *m)
+{
+    struct hello hello;
+    struct own_rights rights;
+    if (c->state != CONN_OPEN || !hello_read(&hello, m->hello))
+        return;
+    if (hello_rights(&hello, &rights))
+        own_rights_set(c->session, &rights);
+    acl_unref(rights.acl);
+    hello_fini(&hello);
+}
+
 void tunnel_on_message(struct shard *sh, const struct shard_message *m)
 {
     struct endpoint *e = endpoint_find(&sh->partitions->tunnels, m);
@@ -303,6 +317,8 @@ void tunnel_on_message(struct shard *sh, const struct shard_message *m)
         t->syncs -= t->syncs > 0;
     } else if (m->kind == MESSAGE_INJECTED) {
         injected_take(&t->conn, &m->injected);
+    } else if (m->kind == MESSAGE_RIGHTS) {
+        rights_take(&t->conn, &m->rights);
     } else if (m->kind == MESSAGE_END) {
         end_take(t, &m->end);
     } else if (m->kind == MESSAGE_WITHHELD) {

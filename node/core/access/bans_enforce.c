@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The part of bans_change.h that holds bans against CONNECTs, connections and wills. */
+#include "node/auth/jwt.h"
+#include "node/core/access/bans_change.h"
+#include "node/core/access/gate_ident.h"
+#include "node/core/access/review_walk.h"
+#include "node/core/conn.h"
+#include "node/core/session/session.h"
+#include "node/core/shard_i.h"
+#include "proto/base/check.h"
+#include "proto/mqtt/packet.h"
+
+static void log_banned(const struct conn *c, struct bytes client_id, const struct rpc_ban *b)
+{
+    char id[LOG_ESCAPED_MAX], who[LOG_ESCAPED_MAX];
+    LOG(c->shard->node->conf.log, LOG_NOTICE, "client banned peer=%s:%u client_id=\"%s\" as=%s who=\"%s\"",
+        c->peer.address, c->peer.port, log_escape(id, client_id), ban_as_name(b->as),
+        log_escape(who, jwt_name_shown(b->who)));
+}
+
+bool ban_stops(struct conn *c, const struct connect *k)
+{
+    struct shard *sh = c->shard;
+    struct ban_subject s = {.client_id = k->client_id, .address = c->peer.address};
+    if (c->username) /* whoever checked it says so */
+        s.username = bytes_str(c->username);
+    else if (k->has_username)
+        s.username = k->username;
+    const struct rpc_ban *b = bans_find(&sh->bans, &s, sh->wall_ms);
+    if (!b)
+        return false;
+    log_banned(c, k->client_id, b);
+    return true;
+}
+
+/* A client that flaps has done nothing wrong, and others should learn that it is gone. */
+static bool ban_covers_will(const struct rpc_ban *b)
+{
+    return b && !bytes_eq(b->by, bytes_str(BAN_BY_FLAPPING));
+}
+
+bool ban_stops_will(const struct session *s)
+{
+    char address[IP_TEXT_N] = "";
+    if (likely(!s->shard->bans.all.n))
+        return false;
+    if (s->ident && s->ident->has_address)
+        ip_text(address, s->ident->address);
+    const struct ban_subject subject = {session_id(s), bytes_str(s->username), address};
+    return ban_covers_will(bans_find(&s->shard->bans, &subject, s->shard->wall_ms));
+}
+
+static void conn_ban(struct conn *c, const struct rpc_ban *b)
+{
+    if (ban_covers_will(b))
+        conn_drop_will(c);
+    conn_close(c, RC_ADMINISTRATIVE_ACTION, "Banned", CONN_END_BANNED);
+}
+
+void ban_check(struct conn *c)
+{
+    struct ban_subject s = {.address = c->peer.address};
+    if (c->state != CONN_OPEN || !c->session)
+        return;
+    s.client_id = session_id(c->session);
+    if (c->username)
+        s.username = bytes_str(c->username);
+    const struct rpc_ban *b = bans_find(&c->shard->bans, &s, c->shard->wall_ms);
+    if (!b)
+        return;
+    log_banned(c, s.client_id, b);
+    conn_ban(c, b);
+}
+
+void bans_enforce(struct shard *sh, const struct rpc_bans *m)
+{
+    bool has_others = false;
+    for (uint32_t i = 0; i < m->n; i++) {
+        const struct rpc_ban *b = &m->items[i];
+        if (!ban_is_on(b, sh->wall_ms))
+            continue;
+        if (b->as != BAN_CLIENT_ID) {
+            has_others = true;
+            continue;
+        }
+        struct session *s = session_find_any(sh, b->who);
+        if (s && s->conn)
+            ban_check(s->conn);
+    }
+    if (has_others)
+        reviews_on_ban(sh);
+}

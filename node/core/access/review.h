@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_CORE_ACCESS_REVIEW_H
+#define COVEY_CORE_ACCESS_REVIEW_H
+
+/* A review judges a login again, so that a connection, a stored session and a will have the rights that a new
+ * CONNECT would get (decision 95). The client's own node reviews a connection. The node that has a session
+ * reviews it while it is offline.
+ *
+ * This file has one review. vet_ops answers it, and review_walk.h decides when a session gets one. */
+
+#include "node/core/access/own_acl.h"
+#include "node/kit/ip_net.h"
+#include "proto/base/list.h"
+#include "proto/mqtt/reason.h"
+
+struct shard;
+
+struct review {
+    /* The question. The texts are views, or lie behind a copy from review_new(). */
+    struct bytes client_id, username, cert_name;
+    struct bytes login_name; /* the name in the CONNECT, which a user source may have replaced */
+    const char *listener;
+    char address[IP_TEXT_N];
+    uint32_t shard;
+    bool is_connected;
+    bool is_of_other_node; /* the client has logged in there, perhaps by another password file */
+    bool is_urgent;        /* a packet waits for the answer */
+
+    /* The present rights, which the answer changes. It has a reference to the ACL. */
+    struct own_rights rights;
+    const char *refusal; /* static; why the login would be refused now, or NULL */
+    enum reason code;    /* for the DISCONNECT */
+    bool is_incomplete;  /* a user source has failed, or has not been asked */
+
+    struct list link; /* for whoever answers */
+    /* Only the shard touches these. */
+    struct session *session; /* NULL: it has ended, or has another login by now */
+    uint8_t lane;            /* see review_walk.c */
+    uint8_t data[];
+};
+
+/* Reviews a session without I/O, and applies the answer. Returns false if user sources have to be asked too.
+ * The session may end. */
+bool review_now(struct session *s);
+/* Returns true if a review without I/O refuses the login of a session whose will is due. Changes nothing. */
+bool review_stops_will(const struct session *s);
+/* Returns the question for vet_ops.review_later. The session has no other one under way. */
+struct review *review_new(struct session *s);
+/* Applies the answer to r->session, if that is still there, and frees r. The session may end. */
+void review_end(struct review *r);
+/* Frees a review whose answer nobody will read. Its shard does not run at the same time on another thread. */
+void review_drop(void *review);
+
+#endif
