@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/watch/inspect.h"
+#include "node/core/access/gate_ident.h"
 #include "node/core/own_time.h"
 #include "node/core/session/queue_peek.h"
 
@@ -117,6 +118,7 @@ static void put_session(struct inspect_buf *out, const struct session *s)
     r->version = s->version;
     r->clean_start = s->clean_start;
     r->holds_queue = holds_queue(s);
+    r->is_user_deleted = !s->conn && s->ident && s->ident->is_user_deleted;
     if (s->q) {
         r->inflight = s->q->inflight;
         r->queued = s->q->queued;

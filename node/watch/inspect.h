@@ -60,7 +60,8 @@ struct inspect_session {
     bool clean_start;
     bool is_superuser; /* authorization lets it do everything; of this connection */
     bool holds_queue;  /* it is a bridge, or a member of a work queue: messages for others end with it */
-    uint8_t version;   /* enum mqtt_version */
+    bool is_user_deleted;
+    uint8_t version; /* enum mqtt_version */
     uint16_t node_n;
     char address[46];
     uint8_t text[]; /* client id, user name, mountpoint, node, listener with a NUL */

@@ -187,17 +187,21 @@ static void sessions_discard(struct call *c)
     act(c, act_discard);
 }
 
-/* ---- those of clients that are away for long -------------------------------------------------------- */
+/* ---- those of clients that are away for long, or whose user is deleted ------------------------------ */
 
 struct away_call {
     struct listing *l;
     uint64_t until_ms; /* they went then or before */
+    bool is_purge;     /* instead: their user is deleted */
+    const char *user;  /* of a purge; NULL: any */
     enum inspect result;
 };
 
-static bool is_abandoned(const struct inspect_session *s, uint64_t until_ms)
+static bool is_abandoned(const struct inspect_session *s, const struct away_call *x)
 {
-    return s->since_ms <= until_ms && !s->holds_queue;
+    if (x->is_purge)
+        return s->is_user_deleted && (!x->user || bytes_eq(inspect_session_username(s), bytes_str(x->user)));
+    return s->since_ms <= x->until_ms && !s->holds_queue;
 }
 
 static void away_call(struct shard *sh, void *arg)
@@ -208,7 +212,7 @@ static void away_call(struct shard *sh, void *arg)
     size_t at = 0;
     x->result = inspect_sessions(sh, &x->l->place, &offline, &x->l->buf);
     while ((s = inspect_next(&x->l->buf, &at)))
-        if (is_abandoned(s, x->until_ms))
+        if (is_abandoned(s, x))
             act_discard(sh, &(struct act){.client_id = inspect_session_id(s)});
 }
 
@@ -221,20 +225,34 @@ static bool away_read(const struct call *c, uint64_t *ms)
     return strcmp(c->args[0], "--away") == 0 && duration_read(time, ms) && time[n - 1] >= 'a';
 }
 
-static bool produce_away(struct call *c)
+static bool produce_discarded(struct call *c, struct away_call x)
 {
-    struct listing *l = &c->listing;
-    struct away_call x = {.l = l};
+    struct listing *l = x.l = &c->listing;
     const struct inspect_session *s;
-    uint64_t away_ms, now_ms = wall_ms();
     size_t at = 0;
-    x.until_ms = away_read(c, &away_ms) && away_ms < now_ms ? now_ms - away_ms : 0;
     l->buf.n = 0;
     shard_ask(c->env->conf.io, l->shard, away_call, &x);
     while ((s = inspect_next(&l->buf, &at)))
-        if (is_abandoned(s, x.until_ms))
+        if (is_abandoned(s, &x))
             put_session(&c->out, s);
     return call_shards_go_on(c, x.result);
+}
+
+static bool produce_away(struct call *c)
+{
+    uint64_t away_ms, now_ms = wall_ms();
+    return produce_discarded(
+        c, (struct away_call){.until_ms = away_read(c, &away_ms) && away_ms < now_ms ? now_ms - away_ms : 0});
+}
+
+static bool produce_purged(struct call *c)
+{
+    return produce_discarded(c, (struct away_call){.is_purge = true, .user = c->args_n ? c->args[0] : NULL});
+}
+
+static void sessions_purge(struct call *c)
+{
+    c->produce = produce_purged;
 }
 
 static void sessions_discard_away(struct call *c)
@@ -263,5 +281,7 @@ const struct command commands_clients[] = {
     {"sessions", "discard", "--away <time>",
      "Delete the sessions that have been offline for this time, such as 30d", 2, 2,
      COMMAND_CHANGES | COMMAND_LISTS, sessions_discard_away},
+    {"sessions", "purge", "[<user>]", "Delete the sessions of deleted users, with their messages", 0, 1,
+     COMMAND_CHANGES | COMMAND_LISTS, sessions_purge},
     {0},
 };
