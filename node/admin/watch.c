@@ -7,6 +7,7 @@
 #include "node/admin/health/health.h"
 #include "node/admin/bridges/bridges.h"
 #include "node/admin/bridges/bridges_cluster.h"
+#include "node/admin/kit/numbers.h"
 #include "node/admin/kit/process.h"
 #include "node/admin/metrics/expiries.h"
 #include "node/admin/plugins/watch_plugins.h"
@@ -103,6 +104,23 @@ static void user_sources_look(struct admin_env *env, uint64_t wall_ms)
     json_decref(sources);
 }
 
+/* A source that has lost its data, or a query with a wrong condition, looks like many deleted users. */
+static void deletions_look(struct admin_env *env, uint64_t wall_ms)
+{
+    enum { MANY = 5, SHARE = 4 /* one in so many */ };
+    const struct authn_deletions d = authn_deletions(env->conf.authn);
+    struct figures *f = &env->figures;
+    if (d.connections < MANY && d.sessions < MANY)
+        return;
+    figures_gather(f);
+    const uint64_t connected = d.connections + numbers_find(f->stats, f->stats_n, "live_connections.count");
+    if ((d.connections >= MANY && d.connections >= connected / SHARE) ||
+        (d.sessions >= MANY && d.sessions >= numbers_find(f->stats, f->stats_n, "sessions.count") / SHARE))
+        alarm_on(&env->alarms, wall_ms, "users_deleted",
+                 "A user source no longer has the users of %u connections and %u offline sessions",
+                 (unsigned)d.connections, (unsigned)d.sessions);
+}
+
 static void secrets_look(struct admin_env *env, uint64_t wall_ms)
 {
     const struct admin_conf *conf = &env->conf;
@@ -111,6 +129,7 @@ static void secrets_look(struct admin_env *env, uint64_t wall_ms)
     expiries_look(&(struct expiries){env->conf.io, env->https_certs}, &env->alarms, wall_ms);
     plugins_alarms(&env->alarms, conf->supervisor, wall_ms);
     user_sources_look(env, wall_ms);
+    deletions_look(env, wall_ms);
     if (authn_is_server_down(conf->authn))
         alarm_on(&env->alarms, wall_ms, "authentication_server",
                  "The server of authentication.http does not answer; the log says why");

@@ -90,6 +90,11 @@ const struct alarm_help alarm_helps[] = {
      "The node takes keys from authentication.jwt.jwks_url, and checks neither the issuer nor the audience. "
      "It admits the tokens that the provider has issued for other services and tenants.",
      "Set iss and aud in authentication.jwt.verify_claims, and reload."},
+    {"Authentication servers", "users_deleted",
+     "A user source has lost the users of at least a quarter of this node's connections or sessions within "
+     "five minutes. Their connections have ended, and their sessions get no messages.",
+     "If nobody has deleted them, restore the rows or correct the query, and run `covey ctl auth refresh`. "
+     "The alarm ends after five minutes."},
     {"Authentication servers", "user_source",
      "A database or directory with users does not answer, or rejects a query. Clients that need it cannot "
      "log in.",
