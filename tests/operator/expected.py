@@ -27,24 +27,7 @@ def _both(check: int, step: str, symptom: str, fault: str) -> list[Expected]:
     return [Expected(check, step, client, symptom, fault) for client in ("clean", "persistent")]
 
 
-SENT_AWAY = r"disconnected: (0x98|closed)$"
-THROWN_OUT = r"disconnected: (0x87|closed)$"
-STAYS = "is still connected, and its login is refused"
-
 EXPECTED = [
-    Expected(3, "acl_row", "persistent", SENT_AWAY, "a new row disconnects the clients that gain a right"),
-    Expected(3, "superuser_row", "persistent", SENT_AWAY, "the clients of a new superuser are disconnected"),
-    *_both(2, "password_row", f"^sold-.* {STAYS}", "a changed password in a user source ends no connection"),
-    *_both(3, "unusable_row", f"^meter-.* {THROWN_OUT}", "an allowing row that Covey cannot use disconnects its user"),
-    Expected(6, "unusable_row", "", "cannot log in", "such a row refuses logins without an alarm"),
-    *_both(3, "failing_query", THROWN_OUT, "an error of the query counts as a deleted user"),
-    Expected(6, "failing_query", "", "cannot log in", "such an error refuses logins without an alarm"),
-    *_both(2, "acl_source", r"^(greta|hans|fritz|solo|worker-greta)\S* lacks", "a new source of ACLs does not reach connected clients"),
-    Expected(3, "acl_source", "persistent", SENT_AWAY, "a new source of ACLs disconnects the clients that gain a right"),
-    *_both(2, "user_password", f"^hans-.* {STAYS}", "a changed password of a built-in user ends no connection"),
-    *_both(2, "superuser", "^hans-.* lacks", "the clients of a built-in user do not become superusers"),
-    *_both(2, "superuser", "^hans-.* has", "the clients of a built-in user stay superusers"),
-    *_both(2, "password_file", f"^fritz-.* {STAYS}", "a user who is deleted from the password file stays connected"),
     Expected(5, "watches", "", "^topic_metrics unregister .* changed nothing", "topic_metrics register reaches all nodes, and unregister only one"),
     Expected(5, "mistyped_listener", "", r"refused call .* in (settings|configuration|listeners)", "an address that no node has closes a working listener"),
     Expected(5, "stopped_listener", "", r"(restart has changed .*|differ) in listeners", "a stopped listener opens again at a restart"),
