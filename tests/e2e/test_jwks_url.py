@@ -112,10 +112,12 @@ class JwksUrl(JwtCase):
         issuer.publish({**self.jwk("second"), "kid": "first"})
         self.comes_in(node, self.signed("second", kid="first")).barrier()
 
-    def test_a_warning_and_an_alarm_until_a_claim_is_fixed_or_that_is_waived(self) -> None:
+    def test_a_warning_and_an_alarm_until_iss_or_aud_is_fixed_or_that_is_waived(self) -> None:
         node = self.jwt_node(jwks_url=self.issuer().url)
         first = dict(node.settings)
-        cases: list[tuple[dict[str, object], bool]] = [({"verify_claims": ["aud=covey"]}, False), ({"verify_claims": ["sub=${username}"]}, True),
+        cases: list[tuple[dict[str, object], bool]] = [({"verify_claims": ["aud=covey"]}, False), ({"verify_claims": ["aud=${username}"]}, True),
+                                                       ({"verify_claims": ["scope=mqtt", "iss=https://login.example.com"]}, False),
+                                                       ({"verify_claims": ["scope=mqtt", "issuer=x", "app.aud=covey"]}, True),
                                                        ({"allow_any_audience": True}, False)]
         for keys, is_open in [({}, True), *cases]:
             node.configure({**first, **{f"authentication.jwt.{k}": v for k, v in keys.items()}})

@@ -57,7 +57,7 @@
         "Set it so that a token is good for one client only, or for this service only.",                     \
         "[\"aud=covey\", \"client=${clientid}\"]"),                                                          \
     KEY("authentication.jwt.allow_any_audience", BOOL, RELOAD, auth.jwt_allow_any_audience, "false", 0, 0, NULL, \
-        "neither warn nor raise the alarm jwt_claims when jwks_url is set and verify_claims has no fixed value", \
+        "neither warn nor raise the alarm jwt_claims when jwks_url is set and verify_claims fixes neither iss nor aud", \
         "Set it when the keys at jwks_url sign tokens for this broker only.", "true"),                       \
     KEY("authentication.jwt.username_claim", STRING, RELOAD, auth.jwt_username_claim, "", 0, 100, NULL,      \
         "claim of the token that becomes the user name; empty: the name that the client gives",              \

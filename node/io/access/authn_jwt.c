@@ -27,9 +27,11 @@ const char *authn_jwt_claim_judge(const char *claim)
 
 bool authn_jwt_admits_strangers(const struct authn_jwt_conf *conf)
 {
-    for (size_t i = 0; i < conf->claims_n; i++)
-        if (!strstr(conf->claims[i], "=${"))
+    for (size_t i = 0; i < conf->claims_n; i++) {
+        const char *claim = conf->claims[i];
+        if ((strncmp(claim, "iss=", 4) == 0 || strncmp(claim, "aud=", 4) == 0) && !strstr(claim, "=${"))
             return false;
+    }
     return conf->jwks_url && *conf->jwks_url && !conf->allows_any_audience;
 }
 

@@ -27,8 +27,9 @@ enum vet_verdict authn_jwt_by_url(const struct authn_jwt_conf *conf, struct jwks
 void authn_jwt_conf_copy(struct authn_jwt_conf *out, const struct authn_jwt_conf *conf);
 void authn_jwt_conf_fini(struct authn_jwt_conf *copy);
 
-/* Returns true if the keys are from a URL, no claim must have a fixed value, and that is not waived. A public
- * provider signs the tokens of all its customers and their services with the same keys [RFC 7519 4.1.3]. */
+/* Returns true if the keys are from a URL, neither iss nor aud must have a fixed value, and that is not
+ * waived. A public provider signs the tokens of all its customers and their services with the same keys [RFC
+ * 7519 4.1.3]. */
 bool authn_jwt_admits_strangers(const struct authn_jwt_conf *conf);
 
 /* What is wrong with a claim of the configuration; NULL: nothing. */
