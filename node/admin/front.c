@@ -125,10 +125,18 @@ static bool who_read(struct api_call *c, const char *authorization)
     return refuse(c, 401, "UNAUTHORIZED", "Log in, or give an API key.");
 }
 
+/* The settings below dashboard decide who may log in, so they need a person, as the users do. */
+static bool changes_dashboard_setting(const struct api_call *c)
+{
+    return c->route->method != API_GET &&
+           bytes_starts(bytes_str(c->route->path), bytes_str("/cluster_settings/{key}")) &&
+           bytes_starts(api_param_bytes(c, 0), bytes_str("dashboard"));
+}
+
 static bool is_permitted(struct api_call *c)
 {
     const struct api_who *who = &c->who;
-    enum api_role wanted = c->route->role;
+    enum api_role wanted = changes_dashboard_setting(c) ? API_PERSON : c->route->role;
     if (wanted == API_OPEN || (wanted == API_SELF && who->is_person))
         return true;
     if (wanted == API_SELF || (wanted == API_PERSON && !who->is_person))
