@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/api/fan_parts.h"
 #include "node/admin/api_call.h"
 #include "node/admin/kit/when.h"
 #include "node/admin/routes.h"
@@ -197,7 +198,8 @@ static void log_piece(struct api_call *c)
     char path[4096];
     int64_t position = json_int(c->query, "position", 0);
     size_t most = (size_t)json_int(c->query, "bytes", PIECE_BYTES);
-    if (traces_find(c->env->conf.traces, api_param(c, 0)) == TRACES_MAX) {
+    const uint32_t number = traces_find(c->env->conf.traces, api_param(c, 0));
+    if (number == TRACES_MAX) {
         not_found(c);
         return;
     }
@@ -211,9 +213,20 @@ static void log_piece(struct api_call *c)
     json_put(o, "items", json_of_bytes(bytes_of((const uint8_t *)p, whole)));
     json_put(meta, "position", json_of_u64((uint64_t)position + whole));
     json_put(meta, "bytes", json_of_u64(whole));
+    json_put(meta, "has_payloads",
+             json_boolean(traces_rule(c->env->conf.traces, number)->payload != TRACE_PAYLOAD_HIDDEN));
     json_put(o, "meta", meta);
     free(p);
     api_reply(c, 200, o);
+}
+
+/* Only the node that was called knows the caller's role. An earlier release does not say whether its file has
+ * payloads. */
+static void log_merge(struct api_call *c)
+{
+    parts_choose(c, c->parts, NULL);
+    if (c->who.role < API_ADMIN && json_bool(json_object_get(c->answer, "meta"), "has_payloads", true))
+        api_fail(c, 403, "FORBIDDEN", "A trace that may have payloads is for administrators only.");
 }
 
 /* ---- the table ------------------------------------------------------------------------------------ */
@@ -240,7 +253,8 @@ API_SHAPE(trace_body, "trace_new",
 API_SHAPE(stopped_shape, "trace_stopped", API_HAS("name", STRING, "Its name"),
           API_HAS("enable", BOOL, "false"));
 API_SHAPE(meta_shape, "trace_meta", API_HAS("position", INT, "Where the next piece begins"),
-          API_HAS("bytes", INT, "Of this piece"));
+          API_HAS("bytes", INT, "Of this piece"),
+          API_MAY("has_payloads", BOOL, "Whether the trace records payloads"));
 API_SHAPE(piece_shape, "trace_log", API_HAS("items", STRING, "Lines of the file"),
           API_HAS_OF("meta", OBJECT, meta_shape, "Where it is"));
 static const struct api_field piece_query[] = {
@@ -267,14 +281,15 @@ const struct api_route api_routes_trace[] = {
      .refusals = "404 NOT_FOUND"},
     {.method = API_GET,
      .path = "/trace/{name}/log",
-     .scope = API_FINDING,
+     .scope = API_ALL,
      .role = API_VIEWER,
      .run = log_piece,
+     .merge = log_merge,
      .query = piece_query,
      .answer = API_ONE,
      .shape = &piece_shape,
      .refusals = "404 NOT_FOUND",
      .tag = "Trace",
-     .summary = "A part of a node's trace file"},
+     .summary = "A part of a node's trace file; with payloads only for administrators"},
     {0},
 };
