@@ -149,9 +149,16 @@ void jwt_fini(struct jwt *t)
 enum jwt_result jwt_check(const struct jwt_keys *keys, struct bytes token, uint64_t now_s, uint32_t leeway_s,
                           struct jwt *out)
 {
+    *out = (struct jwt){0};
+    return token.n > JWT_BYTES_MAX ? JWT_NONE : jwt_check_any_size(keys, token, now_s, leeway_s, out);
+}
+
+enum jwt_result jwt_check_any_size(const struct jwt_keys *keys, struct bytes token, uint64_t now_s,
+                                   uint32_t leeway_s, struct jwt *out)
+{
     struct parts p;
     *out = (struct jwt){0};
-    if (token.n > JWT_BYTES_MAX || !token.n || !parts_read(token, &p))
+    if (!token.n || !parts_read(token, &p))
         return JWT_NONE;
     json_t *header = object_read(p.part[0]);
     if (!header)

@@ -136,12 +136,13 @@ static void groups_take(struct sso_person *p, json_t *claim)
 }
 
 /* At many providers anybody can enter any e-mail address. Some send the boolean as a string. */
-static char *username_take(const json_t *claims, const char *name)
+static void username_take(struct oidc_claims *c, const json_t *claims, const char *name)
 {
-    const json_t *verified = json_object_get(claims, "email_verified");
-    if (strcmp(name, "email") == 0 && !json_is_true(verified) && !string_equals(verified, "true"))
-        return NULL;
-    return string_copy(jwt_claim_find(claims, name));
+    const json_t *verified = json_object_get(claims, "email_verified"), *value = jwt_claim_find(claims, name);
+    if (strcmp(name, "email") != 0 || json_is_true(verified) || string_equals(verified, "true"))
+        c->person.username = string_copy(value);
+    else if (json_is_string(value))
+        snprintf(c->unverified_email, sizeof c->unverified_email, "%s", json_string_value(value));
 }
 
 static void claims_take(struct oidc_claims *c, const struct oidc_expected *e, const json_t *claims)
@@ -151,8 +152,9 @@ static void claims_take(struct oidc_claims *c, const struct oidc_expected *e, co
     if (!c->has_groups)
         groups_take(&c->person, groups);
     c->has_groups |= groups || !*e->groups_claim;
+    c->has_linked_groups |= json_object_get(json_object_get(claims, "_claim_names"), e->groups_claim) != NULL;
     if (!c->person.username)
-        c->person.username = username_take(claims, e->username_claim);
+        username_take(c, claims, e->username_claim);
     for (size_t i = 0; i < array_len(names) && !c->person.name; i++)
         c->person.name = string_copy(json_object_get(claims, names[i]));
 }
@@ -173,11 +175,20 @@ static const char *id_claims_judge(const struct jwt *t, const struct oidc_expect
     return NULL;
 }
 
+const char *oidc_id_token_alg_judge(struct bytes token)
+{
+    struct jwt_keys *none = jwt_keys_empty();
+    struct jwt t;
+    jwt_check_any_size(none, token, 0, 0, &t);
+    jwt_keys_free(none);
+    return t.fault == JWT_FAULT_NO_SECRET ? jwt_fault_text(t.fault) : NULL;
+}
+
 const char *oidc_id_token_read(struct oidc_claims *out, const struct oidc_expected *e,
                                const struct jwt_keys *keys, struct bytes token, uint64_t now_s)
 {
     struct jwt t;
-    if (jwt_check(keys, token, now_s, OIDC_LEEWAY_S, &t) != JWT_OK)
+    if (jwt_check_any_size(keys, token, now_s, OIDC_LEEWAY_S, &t) != JWT_OK)
         return jwt_fault_text(t.fault);
     const char *why = id_claims_judge(&t, e);
     if (!why) {
@@ -191,6 +202,14 @@ const char *oidc_id_token_read(struct oidc_claims *out, const struct oidc_expect
 bool oidc_needs_userinfo(const struct oidc_claims *c, const struct oidc_expected *e)
 {
     return !c->has_groups || (!c->person.username && (*e->username_claim || !c->person.name));
+}
+
+const char *oidc_userinfo_format_judge(struct bytes response)
+{
+    json_t *o = response_parse(response);
+    const bool is_json = o != NULL;
+    json_decref(o);
+    return is_json ? NULL : "The UserInfo response is not JSON, and Covey does not read a signed one";
 }
 
 const char *oidc_userinfo_read(struct oidc_claims *c, const struct oidc_expected *e, struct bytes response)

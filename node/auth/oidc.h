@@ -38,13 +38,19 @@ struct oidc_expected {
 /* The claims about the person who logs in. Start with {0}. */
 struct oidc_claims {
     struct sso_person person;
-    bool has_groups; /* the claim has come, perhaps empty, or none is expected */
+    bool has_groups;            /* the claim has come, perhaps empty, or none is expected */
+    bool has_linked_groups;     /* the ID token only says where the groups are (Core 1.0, 5.6.2) */
+    char unverified_email[256]; /* would be the user name if the provider had verified it; "": none */
 };
+/* Refuses an ID token that no published key can verify, because it is signed with a secret. */
+const char *oidc_id_token_alg_judge(struct bytes token);
 /* Validates the ID token (OpenID Connect Core 1.0, 3.1.3.7), and takes its claims. */
 const char *oidc_id_token_read(struct oidc_claims *out, const struct oidc_expected *e,
                                const struct jwt_keys *keys, struct bytes token, uint64_t now_s);
 /* Returns true if the ID token lacks a claim that the UserInfo endpoint may have. */
 bool oidc_needs_userinfo(const struct oidc_claims *c, const struct oidc_expected *e);
+/* Refuses a UserInfo response that is not JSON, such as a signed one. */
+const char *oidc_userinfo_format_judge(struct bytes response);
 /* Adds the claims that the ID token lacked. */
 const char *oidc_userinfo_read(struct oidc_claims *c, const struct oidc_expected *e, struct bytes response);
 

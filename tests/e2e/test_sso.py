@@ -118,7 +118,8 @@ class RealProvider(SsoCase, ApiClusterCase):
 
 
 class FakeProvider(http.server.ThreadingHTTPServer):
-    """Answers each path with what `answers` has for it, once `is_open` is set. Its issuer ends with a slash."""
+    """Answers each path with what `answers` has for it, once `is_open` is set: a status, bytes, or a value for JSON. Its issuer ends with
+    a slash."""
 
     def __init__(self, is_tls: bool) -> None:
         super().__init__(("127.0.0.1", 0), FakeHandler)
@@ -152,8 +153,9 @@ class FakeHandler(http.server.BaseHTTPRequestHandler):
         form = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
         self.server.requests.append((name, self.headers.get("Authorization"), dict(urllib.parse.parse_qsl(form))))
         self.server.is_open.wait(2 * WAIT)
-        body = json.dumps(self.server.answers.get(name)).encode()
-        self.send_response(200 if name in self.server.answers else 404)
+        answer = self.server.answers.get(name, 404)
+        body = answer if isinstance(answer, bytes) else json.dumps(answer).encode()
+        self.send_response(answer if isinstance(answer, int) else 200)
         self.send_header("Content-Type", "application/jwk-set+json" if name == "jwks_uri" else "application/json")
         self.send_header("Cache-Control", "max-age=0")
         self.send_header("Content-Length", str(len(body)))
@@ -213,6 +215,35 @@ class OddProviders(SsoCase, JwtCase):
         self.assertEqual(self.provider.requests[-1][:2], ("userinfo_endpoint", "Bearer opaque"))
         self.refused(self.login(access_token="a\r\nX-More: 1"), 403, "NO_ROLE")
         self.assertEqual(self.provider.requests[-1][0], "jwks_uri")
+
+    def test_usual_answers_admit_or_name_the_cause(self) -> None:
+        self.begin()
+        answers = self.provider.answers
+        root = {"groups": None, "email": "root@example.com"}
+        answers["userinfo_endpoint"] = {"sub": "anna"}
+        for verified in (None, False):
+            with self.subTest("an address that is not verified", verified=verified):
+                self.says(self.login(**root, email_verified=verified), 403, "NO_ROLE", "root@example.com does not count because")
+        with self.subTest("linked groups"):
+            self.says(self.login(groups=None, _claim_names={"groups": "src1"}), 403, "NO_ROLE", "only a link to the groups")
+        with self.subTest("a large ID token"):
+            self.admitted(self.login(groups=[f"/company/department-{i}/team-of-the-late-shift" for i in range(400)] + ["ops"]), 0)
+        with self.subTest("signed UserInfo"):
+            answers["userinfo_endpoint"] = self.token({"sub": "anna", "groups": ["ops"]}, "ES256", "key")
+            self.admitted(self.login(), 0)
+            self.says(self.login(groups=None), 401, "SSO_REFUSED", "signed")
+            self.says(self.login(groups=["sales"]), 403, "NO_ROLE", "[sales]; The UserInfo response is not JSON")
+        with self.subTest("refused UserInfo"):
+            answers["userinfo_endpoint"] = 401
+            self.admitted(self.login(**root, email_verified=True), 0)
+            self.says(self.login(**root), 503, "PROVIDER_UNAVAILABLE", "HTTP 401")
+        with self.subTest("UserInfo of another person"):
+            answers["userinfo_endpoint"] = {"sub": "ben"}
+            self.says(self.login(), 401, "SSO_REFUSED", "subject of the ID token")
+        with self.subTest("no signing key"):
+            answers["jwks_uri"] = {}
+            self.says(self.login("HS256", CLIENT_SECRET.encode()), 401, "SSO_REFUSED", "signed with a secret (HMAC)")
+            self.says(self.login(), 503, "PROVIDER_UNAVAILABLE", "jwks_uri")
 
     def test_tls_and_the_discovery_document(self) -> None:
         self.begin(is_tls=True)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The input is each of: a discovery document, a token response, a UserInfo response, a proxy's groups. */
+/* The input is each of: a discovery document, a token response, an ID token, a UserInfo response, a proxy's
+ * groups. */
 
 #include "node/auth/oidc.h"
 #include "proto/base/check.h"
@@ -39,8 +40,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     if (!oidc_tokens_read(&tokens, input))
         CHECK(tokens.id_token && (!tokens.access_token || !strpbrk(tokens.access_token, "\r\n")));
     oidc_tokens_fini(&tokens);
+    if (oidc_id_token_alg_judge(input))
+        CHECK(memchr(data, '.', n));
     if (oidc_userinfo_read(&claims, &expected, input))
         CHECK(!claims.person.groups_n && !claims.person.username);
+    else
+        CHECK(!oidc_userinfo_format_judge(input));
     char *groups = mem_dup(n ? (const void *)data : "", n);
     sso_person_groups_split(&claims.person, groups, ',');
     free(groups);

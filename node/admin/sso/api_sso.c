@@ -30,7 +30,23 @@ static void sso_refuse(struct api_call *c, int status, const char *code, const c
     api_reply(c, status, api_error(code, why));
 }
 
-static void no_role_refuse(struct api_call *c, const struct sso_person *p)
+/* Says which claims that might have matched an entry are missing, and why. */
+static void missing_claims_add(struct text *why, const struct oidc_flow *f)
+{
+    if (*f->claims.unverified_email && !f->claims.person.username)
+        text_printf(
+            why, "; the address %s does not count because the provider has not verified it (email_verified)",
+            f->claims.unverified_email);
+    if (f->claims.has_linked_groups && !f->claims.has_groups)
+        text_add(
+            why,
+            "; the provider has sent only a link to the groups (_claim_names) because there are too many");
+    if (f->lacks_userinfo)
+        text_printf(why, "; %s", f->why);
+}
+
+/* flow NULL: the person has come through the proxy. */
+static void no_role_refuse(struct api_call *c, const struct sso_person *p, const struct oidc_flow *flow)
 {
     struct text groups = {0}, why = {0};
     uint32_t shown = 0;
@@ -40,6 +56,8 @@ static void no_role_refuse(struct api_call *c, const struct sso_person *p)
     text_add(&groups, shown < p->groups_n ? ", ...]" : "]");
     text_printf(&why, "No entry of dashboard.sso matches the user %.255s, whose groups are %.*s",
                 p->username ? p->username : p->subject, (int)groups.n, groups.p);
+    if (flow)
+        missing_claims_add(&why, flow);
     text_printf(&why, "%c", 0);
     text_fini(&groups);
     sso_refuse(c, 403, "NO_ROLE", why.p);
@@ -58,18 +76,18 @@ static void stale_logins_end(struct api *a, const char *user, const char *entry)
     json_decref(ended);
 }
 
-/* Returns true if the call goes on. */
-static bool person_admit(struct api_call *c, const char *method, const struct sso_person *p)
+/* flow NULL: the person has come through the proxy. Returns true if the call goes on. */
+static bool person_admit(struct api_call *c, const struct sso_person *p, const struct oidc_flow *flow)
 {
     const struct sso_roles *roles = &c->env->conf.sso.roles;
     const char *entry = sso_entry_find(roles, p);
     struct token_sso sso = {0};
     char token[TOKEN_TEXT_N];
-    sso_person_id(p, method, c->who.name);
+    sso_person_id(p, flow ? SSO_METHOD_OIDC : SSO_METHOD_PROXY, c->who.name);
     sso_person_name(p, c->who.display_name);
     stale_logins_end(c->api, c->who.name, entry);
     if (!entry) {
-        no_role_refuse(c, p);
+        no_role_refuse(c, p, flow);
         return false;
     }
     snprintf(sso.name, sizeof sso.name, "%s", c->who.display_name);
@@ -147,9 +165,18 @@ static void oidc_job_done(void *arg)
     api_call_wake(j->call);
 }
 
+/* Some providers refuse or sign UserInfo. A missing claim gives no rights, so the ID token is enough if it
+ * admits the person. It also decides if it has the groups or their link. */
+static bool id_token_decides(const struct oidc_claims *claims, const struct sso_roles *roles)
+{
+    return claims->has_groups || claims->has_linked_groups || sso_entry_find(roles, &claims->person);
+}
+
 static bool oidc_job_answer(struct api_call *c)
 {
-    const struct oidc_job *j = c->state;
+    struct oidc_job *j = c->state;
+    if (j->flow.lacks_userinfo && id_token_decides(&j->flow.claims, &c->env->conf.sso.roles))
+        j->flow.outcome = OIDC_OK;
     if (!j->has_run)
         api_fail(c, 503, "BUSY", "Too many logins wait for the identity provider: try again.");
     else if (j->flow.outcome == OIDC_UNAVAILABLE)
@@ -159,7 +186,7 @@ static bool oidc_job_answer(struct api_call *c)
     else if (j->started)
         api_reply(c, 200, json_incref(j->started));
     else
-        return person_admit(c, SSO_METHOD_OIDC, &j->flow.claims.person);
+        return person_admit(c, &j->flow.claims.person, &j->flow);
     return false;
 }
 
@@ -198,7 +225,7 @@ static void proxy_run(struct api_call *c)
     else if ((why = proxy_login_read(conf, c->headers, c->who.address, &person)))
         sso_refuse(c, 401, "SSO_REFUSED", why);
     else
-        person_admit(c, SSO_METHOD_PROXY, &person);
+        person_admit(c, &person, NULL);
     sso_person_fini(&person);
 }
 

@@ -242,7 +242,9 @@ static bool id_token_verify(struct oidc_flow *f, const struct oidc_expected *e, 
 {
     struct http_fetched r;
     struct jwt_keys *keys = NULL;
-    const char *why = NULL;
+    const char *why = oidc_id_token_alg_judge(bytes_str(token));
+    if (why) /* a provider that signs with a secret may publish no key set */
+        return flow_fail(f, OIDC_REFUSED, "%s", why);
     bool ok =
         provider_ask(f, (struct http_fetch){.url = f->provider.jwks_uri, .accept = JWKS_MEDIA_TYPES}, &r);
     if (ok && !(keys = jwt_keys_of_published_jwks(fetched_body(&r), &why)))
@@ -263,8 +265,10 @@ static void userinfo_ask(struct oidc_flow *f, const struct oidc_expected *e, con
     if (!provider_ask(
             f, (struct http_fetch){.url = f->provider.userinfo_endpoint, .credentials = terminated(&header)},
             &r)) {
-        if (f->claims.has_groups) /* some providers refuse this request, and a missing name gives no rights */
-            f->outcome = OIDC_OK;
+        f->lacks_userinfo = true;
+    } else if ((why = oidc_userinfo_format_judge(fetched_body(&r)))) {
+        flow_fail(f, OIDC_REFUSED, "%s", why);
+        f->lacks_userinfo = true;
     } else if ((why = oidc_userinfo_read(&f->claims, e, fetched_body(&r)))) {
         flow_fail(f, OIDC_REFUSED, "%s", why);
     }

@@ -18,7 +18,8 @@ struct oidc_flow {
     struct oidc_provider provider;
     struct oidc_claims claims;
     enum oidc_outcome outcome;
-    char why[400]; /* for people, unless the outcome is OIDC_OK */
+    bool lacks_userinfo; /* only UserInfo has failed: `claims` has the person of the ID token */
+    char why[400];       /* for people, unless the outcome is OIDC_OK */
 };
 
 void oidc_flow_init(struct oidc_flow *f, const struct oidc_conf *conf, const bool *is_stopping);
@@ -26,7 +27,7 @@ void oidc_flow_fini(struct oidc_flow *f);
 
 /* Returns {"url", "state", "nonce", "code_verifier"}, or NULL: see the outcome. */
 json_t *oidc_flow_start(struct oidc_flow *f);
-/* Redeems the code. With OIDC_OK, f->claims has the person. */
+/* Redeems the code. With OIDC_OK or lacks_userinfo, f->claims has the person. */
 void oidc_flow_finish(struct oidc_flow *f, const char *code, const char *verifier, const char *nonce);
 
 #endif

@@ -36,7 +36,7 @@
         "Change it only to a claim that users cannot choose themselves.", "preferred_username"),             \
     KEY("dashboard.oidc.groups_claim", STRING, RELOAD, sso.oidc.groups_claim, "groups", 0, 200, NULL,        \
         "claim with the user's groups, in the ID token or in UserInfo; it may be a path with dots; empty: none", \
-        "Change it when the provider has another name for it.", "realm_access.roles"),                       \
+        "Change it when the provider has another name for it.", "roles"),                                    \
     KEY("dashboard.oidc.cacertfile", PATH, RELOAD, sso.oidc.cafile, "", 0, 0, NULL,                          \
         "PEM file with the CAs that sign the provider's certificate; empty: those of the system",            \
         "Set it when the certificate is from your own CA.", "/etc/covey/ca.pem"),                            \
