@@ -144,6 +144,9 @@ covey_library(NAME node_admin SOURCES
   list/search.c
   list/top_k.c
   list/row_window.c
+  login/api_logins.c
+  login/revocations.c
+  login/revoker.c
   logins.c
   metrics/expiries.c
   metrics/exposition.c

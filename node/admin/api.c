@@ -14,6 +14,7 @@
 #include "node/admin/front.h"
 #include "node/admin/kit/http_reply.h"
 #include "node/admin/kit/openapi.h"
+#include "node/admin/login/revoker.h"
 #include "node/admin/logins.h"
 #include "node/admin/nodes/rebalance.h"
 #include "node/admin/replica/pending.h"
@@ -376,6 +377,7 @@ struct api *api_new(struct admin_env *env)
     CHECK(a->rates && event_add(a->rates, &rates) == 0);
     a->tokens = tokens_new(env->conf.token_idle_ms);
     a->logins = logins_new(&env->conf, a->tokens, env->base);
+    a->revoker = revoker_new(a);
     a->history = history_new();
     if (env->conf.cluster) {
         a->peers = peers_new(&(struct peers_conf){env, a->offload, api_serve, on_linked, a});
@@ -417,6 +419,7 @@ void api_free(struct api *a)
     monitor_free(a->monitor);
     history_free(a->history);
     event_free(a->rates);
+    revoker_free(a->revoker);
     tokens_free(a->tokens);
     switch_table_free(a->switches);
     setting_table_free(a->settings);

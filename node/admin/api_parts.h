@@ -28,6 +28,7 @@ struct api {
     struct switch_table *switches;
     struct tokens *tokens;
     struct logins *logins;
+    struct revoker *revoker;
     struct oidc_thread *oidc_thread; /* NULL until the first login by OpenID Connect */
     struct guard guard;
     struct setting_table *settings;

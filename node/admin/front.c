@@ -37,24 +37,31 @@ static bool is_admin(const json_t *record)
     return role && strcmp(role, "administrator") == 0;
 }
 
-/* The role follows the settings in force, so taking an entry out of them ends its logins. */
-static bool who_by_sso(struct api_call *c, const char *user, const struct token_sso *sso)
+/* The role follows the settings in force. */
+static bool who_by_sso(const struct api *a, const char *user, int64_t since, const struct token_sso *sso,
+                       struct api_who *who)
 {
-    enum sso_role role = sso_conf_role(&c->env->conf.sso, user, sso->entry);
-    snprintf(c->who.display_name, sizeof c->who.display_name, "%s", role == SSO_NO_ROLE ? "" : sso->name);
-    c->who.role = role == SSO_ADMINISTRATOR ? API_PERSON : API_VIEWER;
+    enum sso_role role = sso_conf_role(&a->env->conf.sso, user, since, sso->entry);
+    snprintf(who->display_name, sizeof who->display_name, "%s", role == SSO_NO_ROLE ? "" : sso->name);
+    who->role = role == SSO_ADMINISTRATOR ? API_PERSON : API_VIEWER;
     return role != SSO_NO_ROLE;
 }
 
-static bool who_by_account(struct api_call *c, const char *user, int64_t since)
+static bool who_by_account(const struct api *a, const char *user, int64_t since, struct api_who *who)
 {
-    const json_t *record = account_find(c->api->accounts, ACCOUNT_USER, user);
+    const json_t *record = account_find(a->accounts, ACCOUNT_USER, user);
     if (!record || json_int(record, "since", 0) != since /* of another password */ ||
-        c->env->conf.sso.is_only)
+        a->env->conf.sso.is_only)
         return false;
-    c->who.role = is_admin(record) ? API_PERSON : API_VIEWER;
-    c->who.must_change = json_bool(record, "must_change", false);
+    who->role = is_admin(record) ? API_PERSON : API_VIEWER;
+    who->must_change = json_bool(record, "must_change", false);
     return true;
+}
+
+bool front_login_accept(const struct api *a, const char *user, int64_t since, const struct token_sso *sso,
+                        struct api_who *who)
+{
+    return sso ? who_by_sso(a, user, since, sso, who) : who_by_account(a, user, since, who);
 }
 
 static bool who_by_token(struct api_call *c, const char *token)
@@ -64,7 +71,7 @@ static bool who_by_token(struct api_call *c, const char *token)
     int64_t since = 0;
     const char *user = token_user(c->api->tokens, token, now_ms, &since);
     const struct token_sso *sso = token_sso_find(c->api->tokens, token);
-    if (!user || !(sso ? who_by_sso(c, user, sso) : who_by_account(c, user, since)))
+    if (!user || !front_login_accept(c->api, user, since, sso, who))
         return refuse_unknown(c, "BAD_TOKEN", "The token is wrong or has expired: log in.");
     snprintf(who->name, sizeof who->name, "%s", user);
     who->is_person = true;

@@ -7,6 +7,8 @@
 
 #include "node/admin/api_call.h"
 
+struct token_sso;
+
 enum { FRONT_BODY_BYTES_MAX = 2 << 20 };
 
 /* What is known of a request, for the checks below; borrowed. */
@@ -23,5 +25,8 @@ struct front_request {
 /* Fills in the call that a request asks for, allocated by api_call_new(). False: it is refused, c->status and
  * c->answer say how. */
 bool front_read(struct api_call *c, const struct front_request *r);
+/* Returns true if this node accepts a login with these fields of a token, and then gives `who` its role. */
+bool front_login_accept(const struct api *a, const char *user, int64_t since, const struct token_sso *sso,
+                        struct api_who *who);
 
 #endif

@@ -4,6 +4,7 @@
 const struct api_route *const api_tables[] = {
     api_routes_login,
     api_routes_users,
+    api_routes_logins,
     api_routes_keys,
     api_routes_nodes,
     api_routes_node_control,

@@ -7,6 +7,7 @@
 #include "node/admin/kit/route.h"
 
 extern const struct api_route api_routes_login[];
+extern const struct api_route api_routes_logins[];
 extern const struct api_route api_routes_sso[];
 extern const struct api_route api_routes_users[];
 extern const struct api_route api_routes_keys[];

@@ -245,6 +245,20 @@ class OddProviders(SsoCase, JwtCase):
             self.says(self.login("HS256", CLIENT_SECRET.encode()), 401, "SSO_REFUSED", "signed with a secret (HMAC)")
             self.says(self.login(), 503, "PROVIDER_UNAVAILABLE", "jwks_uri")
 
+    def test_a_login_ends_with_its_issuer_and_by_its_name(self) -> None:
+        self.begin()
+        port = self.target.http_port
+        anna = self.admitted(self.login(), port)
+        self.change(self.target, {"dashboard.oidc.scope": "openid"})
+        self.assertEqual(anna.get("/current_user").status, 200)
+        for issuer in (f"{self.provider.issuer}other", self.provider.issuer):
+            self.change(self.target, {"dashboard.oidc.issuer": issuer})
+            self.refused(anna.get("/current_user"), 401, "BAD_TOKEN")
+        anna, ben = (self.admitted(self.login(sub=name), port) for name in ("anna", "ben"))
+        self.assertEqual(ben.delete("/dashboard_logins/oidc:anna").data, {"ended": 1})
+        self.refused(anna.get("/current_user"), 401, "BAD_TOKEN")
+        self.assertEqual([(row["username"], row["method"]) for row in ben.get("/dashboard_logins").data], [("oidc:ben", "oidc")])
+
     def test_tls_and_the_discovery_document(self) -> None:
         self.begin(is_tls=True)
         api, discovery = self.target.open, self.provider.discovery
@@ -331,6 +345,11 @@ class Proxy(SsoCase, ApiClusterCase):
         until(lambda: Api(ports[1], later).get("/current_user").status == 200, WAIT, "the older node has the logins")
         self.refused(Api(ports[1], namesake.token).get("/current_user"), 401, "BAD_TOKEN")
         self.assertEqual({row["node"] for row in namesake.get("/built_in_features").data}, {"covey@n1"})
+        self.assertEqual(namesake.delete("/dashboard_logins/admin").data, {"ended": 1})
+        self.refused(Api(ports[1], later).get("/current_user"), 401, "BAD_TOKEN")
+        again = Api(ports[1]).raw("POST", "/api/v5/login", json.dumps({"username": "admin", "password": PASSWORD}),
+                                  {"Content-Type": "application/json"}).data["token"]
+        until(lambda: Api(ports[0], again).get("/current_user").status == 200, WAIT, "a later login at the older node is valid")
 
     def test_sso_only_leaves_api_keys_and_ctl(self) -> None:
         node = self.api_node(proxy_settings())

@@ -2,6 +2,7 @@
 #include "node/admin/api/api_login.h"
 
 #include "node/admin/api_parts.h"
+#include "node/admin/login/revoker.h"
 #include "node/admin/logins.h"
 #include "node/admin/routes.h"
 #include "node/admin/secret.h"
@@ -62,7 +63,15 @@ bool login_reply(struct api_call *c, const char *token)
     json_put(o, "version", json_of_str(node_conf(c->env->conf.node)->version));
     json_put(o, "license", license);
     api_reply(c, 200, o);
+    token_stamp_set(c->api->tokens, token, revoker_login_stamp(c->api->revoker));
     return token_tell(c, token);
+}
+
+static bool passwords_are_on(struct api_call *c)
+{
+    if (c->env->conf.sso.is_only)
+        api_fail(c, 403, "SSO_ONLY", "Passwords are switched off: use single sign-on.");
+    return !c->env->conf.sso.is_only;
 }
 
 /* The password was compared; the user may have gone meanwhile, or have got another one. */
@@ -72,6 +81,8 @@ static bool login_finish(struct api_call *c)
     const json_t *record = account_find(c->api->accounts, ACCOUNT_USER, c->who.name);
     const char *hash = json_str(record, "hash");
     char token[TOKEN_TEXT_N];
+    if (!passwords_are_on(c))
+        return false;
     if (!s->is_right || !hash || strcmp(hash, s->hash) != 0) {
         secret_refuse(c, 401, "BAD_USERNAME_OR_PWD", "Wrong user name or password.");
         return false;
@@ -89,9 +100,7 @@ static void login(struct api_call *c)
     const json_t *record = account_find(c->api->accounts, ACCOUNT_USER, user);
     snprintf(c->who.name, sizeof c->who.name, "%s", user);
     c->who.is_person = true;
-    if (c->env->conf.sso.is_only)
-        api_fail(c, 403, "SSO_ONLY", "Passwords are switched off: use single sign-on.");
-    else if (secret_may_try(c, user))
+    if (passwords_are_on(c) && secret_may_try(c, user))
         secret_run(c, json_str(c->body, "password"), json_str(record, "hash"), NULL, login_finish);
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/accounts.h"
 #include "node/admin/command.h"
+#include "node/admin/command/api_request.h"
 
 /* `covey ctl admins`: the users of the dashboard and the API, for who has lost a password. Passwords come as
  * hashes, which the command line makes. */
@@ -80,6 +81,21 @@ static void del(struct call *c)
         put(c, NULL);
 }
 
+static void logins_list(struct call *c)
+{
+    api_request_named(c, API_GET, "/dashboard_logins", NULL, NULL);
+}
+
+static void ended_logins_put(struct call *c, const json_t *answer)
+{
+    text_printf(&c->out, "%lld ended\n", (long long)json_int(answer, "ended", 0));
+}
+
+static void logins_end(struct call *c)
+{
+    api_request_named(c, API_DELETE, "/dashboard_logins/{}", NULL, ended_logins_put);
+}
+
 const struct command commands_admins[] = {
     {"admins", "list", "", "List the users of the dashboard and the API", 0, 0, COMMAND_LOOKS, list},
     {"admins", "add", "<name> [<password> [<description> [<role>]]]",
@@ -89,5 +105,9 @@ const struct command commands_admins[] = {
      COMMAND_SECRET | COMMAND_REPLICATES, passwd},
     {"admins", "del", "<name>", "Delete a user, and end the user's logins", 1, 1,
      COMMAND_CHANGES | COMMAND_REPLICATES, del},
+    {"admins", "logins", "", "List the people who are logged in, by password or by single sign-on", 0, 0,
+     COMMAND_LOOKS, logins_list},
+    {"admins", "logout", "<name>", "End all logins of one person, such as anna or oidc:SUBJECT", 1, 1,
+     COMMAND_CHANGES | COMMAND_REPLICATES, logins_end},
     {0},
 };

@@ -14,6 +14,7 @@ struct token {
     uint8_t hash[HASH_N];
     char user[TOKEN_USER_BYTES_MAX + 1];
     int64_t since;
+    int64_t stamp;
     struct token_sso sso; /* entry "": a login with a password */
     int64_t made_ms;      /* of another node: perhaps before this machine was there */
     int64_t used_ms;
@@ -205,6 +206,7 @@ static json_t *living_item(const struct token *k, int64_t now_ms)
     json_t *record = json_object();
     json_put(record, "user", json_of_str(k->user));
     json_put(record, "since", json_integer(k->since));
+    json_put(record, "stamp", json_integer(k->stamp));
     json_put(record, "age", json_integer(now_ms - k->made_ms));
     json_put(record, "idle", json_integer(now_ms - k->used_ms));
     if (*k->sso.entry) {
@@ -274,6 +276,9 @@ static void living_merge(struct tokens *t, const uint8_t hash[HASH_N], const jso
         k->used_ms = now_ms - idle;
     }
     sso_merge(k, record);
+    const int64_t stamp = json_int(record, "stamp", 0); /* earlier releases drop it too */
+    if (stamp > 0 && stamp < TOKEN_STAMP_MAX)
+        k->stamp = stamp;
     if (k->used_ms < now_ms - idle)
         k->used_ms = now_ms - idle;
     k->told_ms = k->used_ms;
@@ -300,10 +305,10 @@ void token_merge(struct tokens *t, const json_t *item, uint64_t now_ms)
 
 /* ---- single sign-on ------------------------------------------------------------------------------- */
 
-void token_make_sso(struct tokens *t, const char *user, const struct token_sso *sso, uint64_t now_ms,
-                    char out[TOKEN_TEXT_N])
+void token_make_sso(struct tokens *t, const char *user, int64_t since, const struct token_sso *sso,
+                    uint64_t now_ms, char out[TOKEN_TEXT_N])
 {
-    token_make(t, user, 0, now_ms, out);
+    token_make(t, user, since, now_ms, out);
     t->v[t->n - 1].sso = *sso;
 }
 
@@ -318,13 +323,44 @@ json_t *tokens_sso_end(struct tokens *t, const char *user, const char *kept_entr
     json_t *items = json_array();
     for (uint32_t i = t->n; i-- > 0;) {
         const struct token *k = &t->v[i];
-        struct ended e = {.made_ms = k->made_ms};
         if (!*k->sso.entry || strcmp(k->user, user) != 0 ||
             (kept_entry && strcmp(k->sso.entry, kept_entry) == 0))
             continue;
-        memcpy(e.hash, k->hash, HASH_N);
-        json_push(items, ended_item(&e, (int64_t)now_ms));
-        end(t, i);
+        json_push(items, token_end_at(t, i, now_ms));
     }
     return items;
+}
+
+/* ---- all logins ----------------------------------------------------------------------------------- */
+
+void token_stamp_set(struct tokens *t, const char *text, int64_t stamp)
+{
+    struct token *k = token_find(t, text);
+    if (k)
+        k->stamp = stamp;
+}
+
+uint32_t tokens_count(struct tokens *t, uint64_t now_ms)
+{
+    expire(t, (int64_t)now_ms);
+    return t->n;
+}
+
+struct token_view token_at(const struct tokens *t, uint32_t i, uint64_t now_ms)
+{
+    const struct token *k = &t->v[i];
+    return (struct token_view){.user = k->user,
+                               .sso = *k->sso.entry ? &k->sso : NULL,
+                               .since = k->since,
+                               .stamp = k->stamp,
+                               .age_ms = (int64_t)now_ms - k->made_ms,
+                               .idle_ms = (int64_t)now_ms - k->used_ms};
+}
+
+json_t *token_end_at(struct tokens *t, uint32_t i, uint64_t now_ms)
+{
+    struct ended e = {.made_ms = t->v[i].made_ms};
+    memcpy(e.hash, t->v[i].hash, HASH_N);
+    end(t, i);
+    return ended_item(&e, (int64_t)now_ms);
 }

@@ -2,6 +2,7 @@
 #include "node/admin/replica/table_list.h"
 
 #include "node/admin/api_parts.h"
+#include "node/admin/login/revoker.h"
 #include "node/admin/settings/setting_table.h"
 #include "node/admin/switches/switch_table.h"
 #include "node/tables/legacy.h"
@@ -52,11 +53,12 @@ static bool accounts_have(void *accounts, const json_t *item)
                       json_object_get(item, "record"));
 }
 
-/* ---- logins and wrong passwords ---- */
+/* ---- logins, their revocations, and wrong passwords ---- */
 
 static void logins_items(void *api, const bool *buckets, json_t *out)
 {
     (void)buckets;
+    revoker_items(((struct api *)api)->revoker, out);
     tokens_items(((struct api *)api)->tokens, mono_ms(), out);
 }
 
@@ -78,6 +80,7 @@ static void logins_take(void *api, const json_t *items)
         else if (is_of_kind(item, "success"))
             guard_on_success(&a->guard, json_str(item, "name"), user ? user : "");
     }
+    revoker_merge(a->revoker, items);
 }
 
 /* ---- the samples of the dashboard's charts ---- */

@@ -92,7 +92,8 @@ static bool person_admit(struct api_call *c, const struct sso_person *p, const s
     }
     snprintf(sso.name, sizeof sso.name, "%s", c->who.display_name);
     snprintf(sso.entry, sizeof sso.entry, "%s", entry);
-    token_make_sso(c->api->tokens, c->who.name, &sso, mono_ms(), token);
+    token_make_sso(c->api->tokens, c->who.name, flow ? sso_issuer_since(flow->conf.issuer) : SSO_ANY_ISSUER,
+                   &sso, mono_ms(), token);
     c->who.role = sso_entry_role(roles, entry) == SSO_ADMINISTRATOR ? API_PERSON : API_VIEWER;
     return login_reply(c, token);
 }
@@ -179,6 +180,8 @@ static bool oidc_job_answer(struct api_call *c)
         j->flow.outcome = OIDC_OK;
     if (!j->has_run)
         api_fail(c, 503, "BUSY", "Too many logins wait for the identity provider: try again.");
+    else if (strcmp(j->flow.conf.issuer, c->env->conf.sso.oidc.issuer) != 0)
+        sso_refuse(c, 401, "SSO_REFUSED", "The identity provider was changed during the login");
     else if (j->flow.outcome == OIDC_UNAVAILABLE)
         sso_refuse(c, 503, "PROVIDER_UNAVAILABLE", j->flow.why);
     else if (j->flow.outcome == OIDC_REFUSED)
@@ -273,7 +276,7 @@ const struct api_route api_routes_sso[] = {
      .is_unaudited = true,
      .tag = "Login",
      .summary = "Begin a login at the OpenID Connect provider",
-     .refusals = "404 NOT_CONFIGURED, 503 BUSY, 503 PROVIDER_UNAVAILABLE"},
+     .refusals = "401 SSO_REFUSED, 404 NOT_CONFIGURED, 503 BUSY, 503 PROVIDER_UNAVAILABLE"},
     {.method = API_POST,
      .path = "/login/oidc",
      .role = API_OPEN,

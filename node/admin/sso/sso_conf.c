@@ -2,16 +2,31 @@
 #include "node/admin/sso/sso_conf.h"
 
 #include "node/file/filetext.h"
+#include "node/kit/merge.h"
 
 #include <ctype.h>
 #include <string.h>
 
 enum { SECRET_FILE_BYTES_MAX = 4096 };
 
-enum sso_role sso_conf_role(const struct sso_conf *conf, const char *user, const char *entry)
+const char *sso_user_method(const char *user)
 {
-    bool is_on = bytes_starts(bytes_str(user), bytes_str(SSO_METHOD_OIDC ":")) ? *conf->oidc.issuer != 0
-                                                                               : conf->proxy.from_n != 0;
+    if (bytes_starts(bytes_str(user), bytes_str(SSO_METHOD_OIDC ":")))
+        return SSO_METHOD_OIDC;
+    return strchr(user, ':') ? SSO_METHOD_PROXY : SSO_METHOD_PASSWORD;
+}
+
+int64_t sso_issuer_since(const char *issuer)
+{
+    return (int64_t)(merge_hash(bytes_str(issuer)) >> 1 | 1);
+}
+
+enum sso_role sso_conf_role(const struct sso_conf *conf, const char *user, int64_t since, const char *entry)
+{
+    const char *issuer = conf->oidc.issuer;
+    bool is_on = strcmp(sso_user_method(user), SSO_METHOD_OIDC) == 0
+                     ? *issuer && (since == SSO_ANY_ISSUER || since == sso_issuer_since(issuer))
+                     : conf->proxy.from_n != 0;
     return is_on ? sso_entry_role(&conf->roles, entry) : SSO_NO_ROLE;
 }
 

@@ -34,12 +34,19 @@ struct sso_conf {
     struct proxy_login_conf proxy;
 };
 
-#define SSO_METHOD_OIDC  "oidc"
-#define SSO_METHOD_PROXY "proxy"
+#define SSO_METHOD_PASSWORD "password"
+#define SSO_METHOD_OIDC     "oidc"
+#define SSO_METHOD_PROXY    "proxy"
 enum { PROXY_SECRET_MIN = 16 };
 
+/* Returns the method by which a user of this name logs in. The names of local users have no colon. */
+const char *sso_user_method(const char *user);
+/* The `since` of a login by OpenID Connect, which binds the login to its issuer. Logins of 0.3.0 and those by
+ * the proxy have SSO_ANY_ISSUER. */
+enum { SSO_ANY_ISSUER = 0 };
+int64_t sso_issuer_since(const char *issuer);
 /* Returns the role that the settings give to a user "METHOD:SUBJECT" whom `entry` has admitted. */
-enum sso_role sso_conf_role(const struct sso_conf *conf, const char *user, const char *entry);
+enum sso_role sso_conf_role(const struct sso_conf *conf, const char *user, int64_t since, const char *entry);
 
 /* Reads a file with a secret of at least bytes_min, without the white space around it. Returns what is wrong,
  * or NULL. *out is to be ended in both cases. */

@@ -78,6 +78,8 @@ static const struct ctl_listing listings[] = {
            "user_id is_superuser"),
      .argument = "like_user_id", .flags = LISTING_ON_REQUEST},
     {ARRAY("admins", "list", "/users", "username role description")},
+    {ARRAY("admins", "logins", "/dashboard_logins", "username display_name method role logins last_used_at"),
+     .flags = LISTING_ALWAYS},
     {ARRAY("api_keys", "list", "/api_key", "name api_key role enable expired_at desc"),
      .flags = LISTING_ALWAYS},
     {ARRAY("listeners", NULL, "/listeners", LISTENER), .flags = LISTING_ON_REQUEST},

@@ -212,7 +212,7 @@ static void tokens_of_single_sign_on_die_after_8_hours(void **state)
     struct tokens *t = tokens_new(TOKEN_LIFE_MS), *other = tokens_new(TOKEN_LIFE_MS);
     char ann[TOKEN_TEXT_N];
     (void)state;
-    token_make_sso(t, "oidc:1", &(struct token_sso){"Ann", "ops"}, 0, ann);
+    token_make_sso(t, "oidc:1", 0, &(struct token_sso){"Ann", "ops"}, 0, ann);
     json_t *item = token_item(t, ann, 0), *stripped = json_deep_copy(item);
     json_object_del(json_object_get(stripped, "record"), "sso_entry");
     token_merge(other, stripped, 0);
