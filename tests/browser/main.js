@@ -8,6 +8,7 @@ import { backups } from "./backups.js";
 import { builtIn } from "./built_in.js";
 import { devices } from "./devices.js";
 import { edges } from "./edges.js";
+import { logins } from "./logins.js";
 import { flow } from "./flow.js";
 import { looks } from "./looks.js";
 import { operate } from "./operate.js";
@@ -60,7 +61,7 @@ if (isBuilt) {
   try {
     const context = { browser, serve };
     // The flow checks more with the broker. With the mock server it shows only that the mock is true to it.
-    for (const part of isMock ? [...(isLong ? [flow] : []), edges, tabs, rules, ruleEditor, devices, builtIn, looks] : [flow, rules, ruleEditor, devices, operate, topic, backups, administer, sso]) {
+    for (const part of isMock ? [...(isLong ? [flow] : []), edges, tabs, logins, rules, ruleEditor, devices, builtIn, looks] : [flow, rules, ruleEditor, devices, operate, topic, backups, administer, sso]) {
       const mock = isMock ? await serve({ wsPort: Number(env.BROKER_WS_PORT) }) : undefined;
       context.url = mock?.url ?? env.BROKER_URL;
       context.state = mock?.state;

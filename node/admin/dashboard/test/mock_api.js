@@ -132,6 +132,8 @@ function nodeOne(state, [name]) {
   return found(NODES.includes(name) && node(state, name, NODES.indexOf(name)));
 }
 
+const tokensOf = (state, name) => [...state.tokens].filter(([, user]) => user.username === name).map(([token]) => token);
+
 function login(state, _parts, _query, body) {
   if (state.retryS) return [429, { code: "TOO_MANY_REQUESTS", message: "Too many wrong passwords." }];
   const user = state.users.get(body.username);
@@ -402,6 +404,9 @@ export const routes = [
   ["GET", at("/alarms"), (s, _p, q) => page(s.alarms.filter((a) => (q.activated === "false") === Boolean(a.deactivate_at)), q)],
   ["DELETE", at("/alarms"), (s) => [204, void (s.alarms = s.alarms.filter((a) => !a.deactivate_at))]],
   ["GET", at("/users"), (s) => [200, [...s.users.values()].map(({ username, role, description }) => ({ username, role, description, backend: "local" }))]],
+  ["GET", at("/dashboard_logins"), (s) => [200, [...new Set(s.tokens.values())].map((user) => (
+    { username: user.username, method: "password", role: user.role, logins: tokensOf(s, user.username).length, last_used_at: ago(0) }))]],
+  ["DELETE", at(`/dashboard_logins/${one}`), (s, [name]) => [200, { ended: tokensOf(s, name).filter((token) => s.tokens.delete(token)).length }]],
   ["POST", at("/users"), userAdd],
   ["PUT", at(`/users/${one}`), (s, [name], _q, body) => found(s.users.has(name) && Object.assign(s.users.get(name), body))],
   ["DELETE", at(`/users/${one}`), (s, [name]) => removed(s.users.delete(name))],

@@ -7,7 +7,7 @@ import type {
   SlowSettings, SlowSubscription, SubscribeOptions, Subscription, Topic, TopicMetric, Trace, TracePiece, User, Why, Plugin,
   GroupMember, QueuedMessage, RefusedClient, TimelineEvent, TopicBranch, TopicMessages, LimitUsage,
   ConfigDifference, ConfigKey, SettingStatus,
-  LoginMethods, OidcStart,
+  DashboardLogin, LoginMethods, OidcStart,
   BuiltInFeature,
 } from "./types";
 import type { BridgeRow, RebalancePlan, Section } from "./types_admin";
@@ -144,6 +144,8 @@ export const api = {
   userAdd: (user: User & { password: string }) => http.post<User>("users", user),
   userChange: (name: string, user: { description: string; role: string }) => http.put<User>(`users/${part(name)}`, user),
   userDelete: (name: string) => http.delete<void>(`users/${part(name)}`),
+  dashboardLogins: () => listOf<DashboardLogin>("dashboard_logins"),
+  dashboardLoginsEnd: (name: string) => http.delete<{ ended: number }>(`dashboard_logins/${part(name)}`),
 
   deviceSwitches: () => listOf<DeviceSwitch>("device_switches"),
   deviceSwitchSet: (name: string, enable: boolean) => http.put<void>(`device_switches/${name}`, { enable }),

@@ -293,6 +293,15 @@ export interface User {
   backend?: string;
 }
 
+export interface DashboardLogin {
+  username: string;
+  display_name?: string;
+  method: "password" | "oidc" | "proxy";
+  role?: string;
+  logins: number;
+  last_used_at: string;
+}
+
 export interface DeviceUser {
   user_id: string;
   is_superuser: boolean;

@@ -9,6 +9,7 @@ import { usePoll } from "../lib/poll";
 import { mayAct, session } from "../lib/session";
 import DataTable from "../components/DataTable.vue";
 import PasswordFields from "../components/PasswordFields.vue";
+import SettingsLogins from "./SettingsLogins.vue";
 
 const { t, te } = useI18n();
 const users = shallowRef<User[]>([]);
@@ -56,6 +57,7 @@ async function remove(user: User) {
       </template>
     </data-table>
   </section>
+  <settings-logins v-if="mayAct()" />
   <el-dialog v-if="edited" model-value :title="t(edited === 'new' ? 'user.add' : 'user.change')" width="min(440px, 92vw)" @close="edited = null">
     <el-form label-position="top" @submit.prevent="save">
       <el-form-item :label="t('user.name')" for="user-name">
