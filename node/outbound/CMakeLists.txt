@@ -4,6 +4,7 @@ covey_library(NAME node_outbound SOURCES
   client.c
   client_tls.c
   library.c
+  lifetime.c
   option.c
   pem_text.c
   DEPS node_libcurl node_schema proto_base

@@ -3,6 +3,7 @@
 
 #include "node/outbound/address.h"
 #include "node/outbound/client_tls.h"
+#include "node/outbound/lifetime.h"
 #include "proto/base/clock.h"
 
 #include <poll.h>
@@ -18,7 +19,10 @@ static curl_socket_t on_socket(void *arg, curlsocktype purpose, struct curl_sock
     (void)purpose;
     if (!conf->allows_link_local && address_is_link_local(&a->addr))
         return CURL_SOCKET_BAD;
-    return socket(a->family, a->socktype | SOCK_CLOEXEC, a->protocol);
+    const int fd = socket(a->family, a->socktype | SOCK_CLOEXEC, a->protocol);
+    if (fd >= 0 && lifetime_applies(conf->connector))
+        tcp_keepalive_set(fd, conf->connector);
+    return fd;
 }
 
 /* libcurl calls this at least once a second. A result other than 0 aborts the transfer. */
@@ -81,6 +85,12 @@ uint32_t client_retry_after_ms(CURL *e)
     return (uint32_t)(seconds < CLIENT_RETRY_AFTER_S_MAX ? seconds : CLIENT_RETRY_AFTER_S_MAX) * 1000;
 }
 
+/* libcurl keeps the connections of HTTP requests, and counts their lifetime in seconds. */
+static void lifetime_limit_set(CURL *e, CURLoption option, int64_t max_ms)
+{
+    curl_easy_setopt(e, option, max_ms ? (long)(max_ms / 1000) : (long)INT32_MAX);
+}
+
 void client_prepare(CURL *e, const struct connector_conf *conf)
 {
     const json_t *c = conf->connector;
@@ -97,6 +107,10 @@ void client_prepare(CURL *e, const struct connector_conf *conf)
     curl_easy_setopt(e, CURLOPT_XFERINFODATA, conf);
     curl_easy_setopt(e, CURLOPT_OPENSOCKETFUNCTION, on_socket);
     curl_easy_setopt(e, CURLOPT_OPENSOCKETDATA, conf);
+    if (lifetime_applies(c)) {
+        lifetime_limit_set(e, CURLOPT_MAXLIFETIME_CONN, option_int(c, "connection_max_age"));
+        lifetime_limit_set(e, CURLOPT_MAXAGE_CONN, option_int(c, "connection_max_idle"));
+    }
     client_tls_prepare(e, c);
 }
 

@@ -2,6 +2,7 @@
 #include "node/outbound/mysql_client.h"
 
 #include "node/outbound/address.h"
+#include "node/outbound/lifetime.h"
 #include "proto/base/clock.h"
 
 #include <mariadb/errmsg.h>
@@ -102,6 +103,7 @@ MYSQL *mysql_client_connect(const struct connector_conf *conf, char error[CONNEC
         const bool is_in = log_in(conf, conn, is_named ? host : all.text[i], port);
         /* Unless it verifies the certificate, the library goes on without TLS if the server has none. */
         if (is_in && (!has_tls || lib.mysql_get_ssl_cipher(conn))) {
+            tcp_keepalive_set((int)lib.mysql_get_socket(conn), conf->connector);
             error[0] = 0;
             return conn;
         }

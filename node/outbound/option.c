@@ -83,6 +83,28 @@ void option_server_split(const json_t *o, uint16_t port_default, char host[OPTIO
     snprintf(host, OPTION_HOST_MAX, "%.*s", is_bracketed ? n - 2 : n, server + is_bracketed);
 }
 
+json_t *option_servers_split(const json_t *o)
+{
+    json_t *servers = json_array();
+    for (const char *at = option_text(o, "server", "");; at += 1 + strspn(at + 1, " ")) {
+        const size_t n = strcspn(at, ",");
+        json_array_append_new(servers, json_pack("{ss%}", "server", at, n));
+        at += n;
+        if (!*at)
+            return servers;
+    }
+}
+
+bool option_servers_validate(const json_t *o, char error[CONNECTOR_ERROR_MAX])
+{
+    json_t *servers = option_servers_split(o);
+    bool is_valid = true;
+    for (size_t i = 0; is_valid && i < json_array_size(servers); i++)
+        is_valid = option_server_validate(json_array_get(servers, i), error);
+    json_decref(servers);
+    return is_valid;
+}
+
 bool option_verifies_peer(const json_t *ssl)
 {
     return strcmp(option_text(ssl, "verify", ""), "verify_none") != 0;

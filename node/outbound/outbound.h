@@ -45,6 +45,10 @@ bool option_server_validate(const json_t *o, char error[CONNECTOR_ERROR_MAX]);
 /* Splits "server" into host and port. An IPv6 address loses its brackets. */
 enum { OPTION_HOST_MAX = 256 };
 void option_server_split(const json_t *o, uint16_t port_default, char host[OPTION_HOST_MAX], uint16_t *port);
+/* For a "server" that may list several, with commas between them: returns a new array that has an object with
+ * one "server" for each. */
+json_t *option_servers_split(const json_t *o);
+bool option_servers_validate(const json_t *o, char error[CONNECTOR_ERROR_MAX]);
 /* Returns true unless "ssl.verify" is verify_none. */
 bool option_verifies_peer(const json_t *ssl);
 /* Formats `error` and returns false. */

@@ -2,6 +2,7 @@
 #include "node/outbound/pgsql_client.h"
 
 #include "node/outbound/address.h"
+#include "node/outbound/lifetime.h"
 #include "proto/base/clock.h"
 
 #include <curl/curl.h>
@@ -24,6 +25,7 @@
     X(PQfreeCancel)         \
     X(PQgetCancel)          \
     X(PQisBusy)             \
+    X(PQsetNoticeProcessor) \
     X(PQsetnonblocking)     \
     X(PQsocket)             \
     X(PQstatus)
@@ -36,9 +38,8 @@ static struct library library = PGSQL_LIBRARY(functions, lib);
 enum { CANCELS_MAX = 64 }; /* threads that wait for a server which hangs */
 
 /* Sets *has_answered once the server has taken the TCP connection. */
-static bool handshake(const struct connector_conf *conf, PGconn *conn, bool *has_answered)
+static bool handshake(const struct connector_conf *conf, PGconn *conn, uint64_t until_ms, bool *has_answered)
 {
-    const uint64_t until_ms = mono_ms() + option_connect_ms(conf->connector);
     PostgresPollingStatusType next = PGRES_POLLING_WRITING;
     while (lib.PQstatus(conn) != CONNECTION_BAD &&
            (next == PGRES_POLLING_READING || next == PGRES_POLLING_WRITING) &&
@@ -81,11 +82,28 @@ static const char *root_file(const json_t *ssl)
     return of_openssl ? of_openssl : of_system ? of_system : "";
 }
 
-static PGconn *connect_start(const json_t *c, const char *host, const char *address, uint16_t number)
+/* What a connection to any host of the list must meet. */
+struct target {
+    const char *session_attrs; /* of libpq; "": its default */
+    uint32_t connect_ms;
+};
+
+/* libpq would print the server's notices to stderr, in the middle of the log. */
+static void on_notice(void *arg, const char *message)
+{
+    (void)arg, (void)message;
+}
+
+static PGconn *connect_start(const json_t *c, const struct target *t, const char *host, const char *address,
+                             uint16_t number)
 {
     const json_t *ssl = json_object_get(c, "ssl");
-    char port[8];
+    char port[8], idle[8], interval[8], probes[8], user_timeout[12];
     snprintf(port, sizeof port, "%u", number);
+    snprintf(idle, sizeof idle, "%d", TCP_KEEPALIVE_IDLE_S);
+    snprintf(interval, sizeof interval, "%d", TCP_KEEPALIVE_INTERVAL_S);
+    snprintf(probes, sizeof probes, "%d", TCP_KEEPALIVE_PROBES);
+    snprintf(user_timeout, sizeof user_timeout, "%d", tcp_user_timeout_ms(c));
     const struct {
         const char *name, *value;
     } options[] = {
@@ -103,6 +121,11 @@ static PGconn *connect_start(const json_t *c, const char *host, const char *addr
         {"sslkey", option_text(ssl, "keyfile", "")},
         {"client_encoding", "UTF8"},
         {"application_name", "covey"},
+        {"target_session_attrs", t->session_attrs},
+        {"keepalives_idle", idle},
+        {"keepalives_interval", interval},
+        {"keepalives_count", probes},
+        {"tcp_user_timeout", user_timeout},
     };
     enum { OPTIONS_N = sizeof options / sizeof options[0] };
     const char *names[OPTIONS_N + 1] = {NULL}, *values[OPTIONS_N + 1] = {NULL};
@@ -110,23 +133,25 @@ static PGconn *connect_start(const json_t *c, const char *host, const char *addr
         names[i] = options[i].name;
         values[i] = options[i].value;
     }
-    return lib.PQconnectStartParams(names, values, 0);
+    PGconn *conn = lib.PQconnectStartParams(names, values, 0);
+    lib.PQsetNoticeProcessor(conn, on_notice, NULL);
+    return conn;
 }
 
-/* Like libpq, tries each address of the name until a server answers. */
-PGconn *pgsql_client_connect(const struct connector_conf *conf, char error[CONNECTOR_ERROR_MAX])
+/* Tries each address of the name until a server answers, or until one has the session attributes. */
+static PGconn *host_connect(const struct connector_conf *conf, const struct target *t, const json_t *server,
+                            char error[CONNECTOR_ERROR_MAX])
 {
     char host[OPTION_HOST_MAX];
     struct addresses all;
     uint16_t port;
     bool has_answered = false;
-    option_server_split(conf->connector, 5432, host, &port);
-    if (!library_load(&library, error) ||
-        !address_resolve(host, conf->allows_link_local, &all, error, CONNECTOR_ERROR_MAX))
+    option_server_split(server, 5432, host, &port);
+    if (!address_resolve(host, conf->allows_link_local, &all, error, CONNECTOR_ERROR_MAX))
         return NULL;
-    for (size_t i = 0; i < all.n && !has_answered; i++) {
-        PGconn *conn = connect_start(conf->connector, host, all.text[i], port);
-        if (handshake(conf, conn, &has_answered)) {
+    for (size_t i = 0; i < all.n && (!has_answered || *t->session_attrs); i++) {
+        PGconn *conn = connect_start(conf->connector, t, host, all.text[i], port);
+        if (handshake(conf, conn, mono_ms() + t->connect_ms, &has_answered)) {
             error[0] = 0;
             return conn;
         }
@@ -134,6 +159,24 @@ PGconn *pgsql_client_connect(const struct connector_conf *conf, char error[CONNE
         lib.PQfinish(conn);
     }
     return NULL;
+}
+
+/* libpq gets one host at a time: without blocking, it would never give up on a host that is silent. */
+PGconn *pgsql_client_connect(const struct connector_conf *conf, enum pgsql_use use,
+                             char error[CONNECTOR_ERROR_MAX])
+{
+    if (!library_load(&library, error))
+        return NULL;
+    json_t *servers = option_servers_split(conf->connector);
+    const size_t n = json_array_size(servers);
+    const char *usual = use == PGSQL_WRITE && n > 1 ? "read-write" : "";
+    const struct target t = {.session_attrs = option_text(conf->connector, "target_session_attrs", usual),
+                             .connect_ms = (uint32_t)(option_connect_ms(conf->connector) / n)};
+    PGconn *conn = NULL;
+    for (size_t i = 0; !conn && i < n; i++)
+        conn = host_connect(conf, &t, json_array_get(servers, i), error);
+    json_decref(servers);
+    return conn;
 }
 
 bool pgsql_client_flush(const struct connector_conf *conf, PGconn *conn, uint64_t until_ms)

@@ -11,8 +11,11 @@
 /* For a file that calls further functions of libpq; see library.h. */
 #define PGSQL_LIBRARY(names_, lib_) LIBRARY("libpq.so.5", "libpq5", names_, lib_)
 
-/* Returns a connection for PQfinish(). On failure returns NULL and fills `error`. */
-PGconn *pgsql_client_connect(const struct connector_conf *conf, char error[CONNECTOR_ERROR_MAX]);
+enum pgsql_use { PGSQL_READ, PGSQL_WRITE };
+/* Returns a connection for PQfinish(), to the first host of "server" that suits the use and the record's
+ * "target_session_attrs". The hosts share the connect timeout. On failure returns NULL and fills `error`. */
+PGconn *pgsql_client_connect(const struct connector_conf *conf, enum pgsql_use use,
+                             char error[CONNECTOR_ERROR_MAX]);
 /* Sends what is buffered. Returns false on a timeout or a closed connection, as the next one does. */
 bool pgsql_client_flush(const struct connector_conf *conf, PGconn *conn, uint64_t until_ms);
 /* Waits until PQgetResult() would not block. */

@@ -85,15 +85,25 @@ bool redis_client_run(struct redis_client *r, const char *const *words)
     return is_ok;
 }
 
+/* A user with `nopass` takes any password. If the server rejects a name that comes without a password, the
+ * connection stays that of the default user. */
+static bool user_select(struct redis_client *r)
+{
+    const json_t *c = r->conf.connector;
+    const char *username = option_text(c, "username", ""), *password = option_text(c, "password", "");
+    const char *const words[] = {"AUTH", *username ? username : password, *username ? password : NULL, NULL};
+    if ((!*username && !*password) || redis_client_run(r, words))
+        return true;
+    return !*password && (strncmp(r->error, "WRONGPASS", 9) == 0 || strncmp(r->error, "ERR", 3) == 0);
+}
+
 /* Selects no database unless needed: that takes a permission, and some proxies lack the command. */
 static bool log_in(struct redis_client *r)
 {
     const json_t *c = r->conf.connector;
-    const char *username = option_text(c, "username", ""), *password = option_text(c, "password", "");
     char database[24];
     snprintf(database, sizeof database, "%lld", (long long)option_int(c, "database"));
-    const char *const words[] = {"AUTH", *username ? username : password, *username ? password : NULL, NULL};
-    if (*password && !redis_client_run(r, words))
+    if (!user_select(r))
         return false;
     return !option_int(c, "database") || redis_client_run(r, (const char *const[]){"SELECT", database, NULL});
 }

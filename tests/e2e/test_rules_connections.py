@@ -7,7 +7,7 @@ from typing import Any
 
 from actions import ActionCase, node_with_mount
 from harness import Port, certs, scratch, until
-from servers import Database, Kafka, MariaDb
+from servers import Database, Kafka, MariaDb, Redis, TcpProxy
 from test_rules import Receiver
 
 ROW = {"sql": "INSERT INTO came VALUES (${payload.v})"}
@@ -59,6 +59,46 @@ class Connections(ActionCase):
             self.assertEqual(db.ask("SELECT n FROM plant.came"), [])
         with self.subTest("the second address"):
             self.arrives(self.node_with_two_addresses({"server": f"db.test:{db.port}", "database": "plant"}))
+
+    def test_postgres_writes_to_the_first_host_that_takes_writes(self) -> None:
+        self.kind = "pgsql"
+        standby, primary, closed = Database(self), Database(self), Port()
+        self.addCleanup(closed.free)
+        primary.ask("CREATE TABLE came (n int)")
+        standby.ask("ALTER DATABASE postgres SET default_transaction_read_only = on")
+        hosts = ", ".join(f"127.0.0.1:{port.number}" for port in (closed, standby.lock, primary.lock))
+        node = self.node({**self.settings({"server": hosts, "database": "postgres"}, out=ROW), "user_sources": {"db": {
+            "type": "pgsql", "server": hosts, "database": "postgres", "username": "postgres", "request_timeout": "30s",
+            "target_session_attrs": "read-write", "acl_query": "SELECT 'allow' AS permission, 'all' AS action, '#' AS topic FROM came RIGHT JOIN"
+                                                               " (SELECT 1) one ON false"}}})
+        self.arrives(node)
+
+    def test_connections_are_replaced(self) -> None:
+        """A failover behind a proxy reaches a busy connection, and an idle one is closed."""
+        self.kind = "redis"
+        old, new = Redis(self), Redis(self)
+        proxy = TcpProxy(self, old.port)
+        node = self.node_to({"server": proxy.address, "connection_max_age": "2s"}, out={"command_template": ["INCR", "n"]})
+        self.arrives(node)
+        client = self.connected(node, "b")
+        proxy.target = new.port
+        until(lambda: self.send(client, "out", [1]) or new.ask("EXISTS", "n") == ["1"], self.patience_s, node.log)
+        proxy = TcpProxy(self, old.port)
+        self.arrives(self.node_to({"server": proxy.address, "connection_max_idle": "3s", "connection_max_age": "infinity"},
+                                  out={"command_template": ["INCR", "n"]}))
+        until(lambda: not proxy.flows, self.patience_s, "the end of the connection")
+
+    def test_an_http_connection_is_replaced(self) -> None:
+        self.kind = "http"
+        server: Any = http.server.ThreadingHTTPServer(("127.0.0.1", 0), HeldRequest)
+        server.ports, server.gate = [], threading.Event()
+        server.gate.set()
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        node = self.node_to({"url": f"http://127.0.0.1:{server.server_port}", "pool_size": 1, "connection_max_age": "1s"}, out={})
+        client = self.connected(node, "a")
+        until(lambda: self.send(client, "out", [1]) or len(set(server.ports)) > 1, self.patience_s, node.log)
 
     def test_the_http_pool_stays_open_between_bursts(self) -> None:
         self.kind = "http"

@@ -42,8 +42,8 @@ struct connection {
 
 static void *on_open(const struct connector_conf *conf, char error[CONNECTOR_ERROR_MAX])
 {
-    const struct connection c = {conf,
-                                 library_load(&library, error) ? pgsql_client_connect(conf, error) : NULL};
+    const struct connection c = {
+        conf, library_load(&library, error) ? pgsql_client_connect(conf, PGSQL_READ, error) : NULL};
     return c.pg ? mem_dup(&c, sizeof c) : NULL;
 }
 

@@ -2,6 +2,7 @@
 #include "node/io/sources/source_conf.h"
 
 #include "node/io/sources/driver.h"
+#include "node/outbound/lifetime.h"
 #include "node/outbound/ssl_keys.h"
 
 #include <ctype.h>
@@ -23,7 +24,9 @@ static const char *const positions[] = {"prefix", "suffix", "disable", NULL};
 static const struct schema_key keys[] = {
     KEY("type", CHOICE, "the kind of database", .flags = SCHEMA_REQUIRED, .choices = types),
     KEY("enable", SWITCH, "whether the source is asked", .def = "true"),
-    KEY("server", STRING, "HOST or HOST:PORT", .flags = SCHEMA_REQUIRED),
+    KEY("server", STRING, "HOST or HOST:PORT; for PostgreSQL also several, with commas between them", .flags = SCHEMA_REQUIRED),
+    KEY("target_session_attrs", CHOICE, "PostgreSQL: the kind of server that is used, as in libpq; any if absent",
+        WORDS("any", "read-write", "read-only", "primary", "standby")),
     KEY("database", TEXT, "name of the database; for Redis, its number"),
     KEY("username", TEXT, "user name of Covey at the server; for LDAP, the DN with which it searches"),
     KEY("password", TEXT, "password of that user"),
@@ -62,6 +65,7 @@ static const struct schema_key keys[] = {
     KEY("acl_acc_attribute", STRING, "LDAP, go-auth: the attribute of a group with its kinds of access"),
     KEY("pool_size", INT, "logins that are checked at a time; of several sources, the smallest value counts", .def = "8", .min = 1, .max = 64),
     KEY("request_timeout", DURATION, "how long connecting or a query may take", .def = "5s", .min = 100, .max = 60000),
+    LIFETIME_KEYS,
     KEY("cache_ttl", DURATION, "how long rows are used without asking again", .def = "0s", .min = 0, .max = DAY_MS),
     KEY("stale_ttl", DURATION, "how long rows are used while the database does not answer", .def = "0s", .min = 0, .max = 30 * DAY_MS),
     KEY("refresh_interval", DURATION, "how often the rows of connected clients are read again; of several sources, the shortest counts",
@@ -280,11 +284,14 @@ static void server_check(struct checker *c)
 {
     json_t *o = c->conf->record;
     const char *database = option_text(o, "database", "");
+    const bool is_pgsql = c->conf->dialect.type == DATABASE_PGSQL;
     char error[CONNECTOR_ERROR_MAX];
     if (!driver_find(c->conf->dialect.type))
         refuse(c, "type", "this build of Covey leaves this kind of database out");
-    if (!option_server_validate(o, error))
+    if (!(is_pgsql ? option_servers_validate : option_server_validate)(o, error))
         refuse(c, "server", "must be HOST or HOST:PORT");
+    if (!is_pgsql && json_object_get(c->given, "target_session_attrs"))
+        refuse(c, "target_session_attrs", "is only for PostgreSQL");
     if (c->conf->dialect.type != DATABASE_REDIS)
         return;
     if (strlen(database) > 9 || database[strspn(database, "0123456789")])

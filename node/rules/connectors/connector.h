@@ -90,6 +90,9 @@ struct connector_type {
     void (*send)(void *instance, struct send_job *const *jobs, uint32_t n);
     /* Optional. Called about once a second, also without jobs, to keep a connection alive. */
     void (*keep_alive)(void *instance);
+    /* Optional. Closes the connection, which has reached a limit of node/outbound/lifetime.h. The next send()
+     * opens another one. */
+    void (*disconnect)(void *instance);
     /* Checks that the server is reachable. On failure returns false and fills `error`. */
     bool (*probe)(void *instance, char error[CONNECTOR_ERROR_MAX]);
 };

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/rules/connectors/keys.h"
 
+#include "node/outbound/lifetime.h"
 #include "node/rules/connectors/connector.h"
 #include "proto/base/check.h"
 #include "proto/base/spelling.h"
@@ -89,6 +90,7 @@ static const struct schema_key http_connector[] = {
     KEY("url", STRING, "the http:// or https:// URL of the server, without placeholders", REQUIRED),
     KEY("headers", MAP, "headers of all requests, such as Authorization"),
     KEY("pool_size", INT, "connections of each action", .def = "8", .min = 1, .max = HTTP_POOL_MAX),
+    LIFETIME_KEYS,
     PROXY_KEYS,
     {0},
 };
@@ -113,6 +115,7 @@ static const struct schema_key influxdb_connector[] = {
     KEY("database", TEXT, "database; version 1 needs it"),
     KEY("username", TEXT, "user name, for version 1"),
     PASSWORD_KEY,
+    LIFETIME_KEYS,
     PROXY_KEYS,
     KEY("parameters", SECTION, "where EMQX has the keys of the login and the database"),
     KEY("parameters.influxdb_type", CHOICE, "overrides influxdb_type", INFLUXDB_TYPES),
@@ -189,13 +192,15 @@ static const struct schema_key mysql_connector[] = {
     KEY("database", TEXT, "name of the database", REQUIRED),
     KEY("username", TEXT, "user name", .def = "root"),
     PASSWORD_KEY,
+    LIFETIME_KEYS,
     {0},
 };
 static const struct schema_key pgsql_connector[] = {
-    SERVER_KEY("5432"),
+    SERVER_KEY("5432. Of several, with commas between them, the first that takes writes is used"),
     KEY("database", TEXT, "name of the database", REQUIRED),
     KEY("username", TEXT, "user name", .def = "postgres"),
     PASSWORD_KEY,
+    LIFETIME_KEYS,
     {0},
 };
 static const struct schema_key sql_action[] = {
@@ -210,6 +215,7 @@ static const struct schema_key redis_connector[] = {
     KEY("database", INT, "number of the database", .def = "0"),
     KEY("username", TEXT, "user name"),
     PASSWORD_KEY,
+    LIFETIME_KEYS,
     {0},
 };
 static const struct schema_key redis_action[] = {

@@ -88,8 +88,9 @@ static void statement_drop(struct mysql *m)
     m->sql = NULL;
 }
 
-static void disconnect(struct mysql *m)
+static void disconnect(void *instance)
 {
+    struct mysql *m = instance;
     statement_drop(m);
     if (m->conn)
         lib.mysql_close(m->conn);
@@ -279,5 +280,6 @@ const struct connector_type connector_mysql = {
     .open = mysql_open,
     .close = mysql_destroy,
     .send = mysql_send,
+    .disconnect = disconnect,
     .probe = mysql_probe,
 };

@@ -61,8 +61,9 @@ static void description_drop(struct pgsql *p)
     p->described = NULL;
 }
 
-static void disconnect(struct pgsql *p)
+static void disconnect(void *instance)
 {
+    struct pgsql *p = instance;
     description_drop(p);
     if (p->conn)
         lib.PQfinish(p->conn);
@@ -74,7 +75,7 @@ static bool ensure_connected(struct pgsql *p, char error[CONNECTOR_ERROR_MAX])
     if (p->conn && lib.PQstatus(p->conn) == CONNECTION_OK)
         return true;
     disconnect(p);
-    p->conn = library_load(&library, error) ? pgsql_client_connect(&p->conf, error) : NULL;
+    p->conn = library_load(&library, error) ? pgsql_client_connect(&p->conf, PGSQL_WRITE, error) : NULL;
     return p->conn != NULL;
 }
 
@@ -255,10 +256,11 @@ static bool pgsql_probe(void *instance, char error[CONNECTOR_ERROR_MAX])
 const struct connector_type connector_pgsql = {
     .name = "pgsql",
     .is_sequential = true,
-    .validate = option_server_validate,
+    .validate = option_servers_validate,
     .action_parse = action_parse,
     .open = pgsql_open,
     .close = pgsql_close,
     .send = pgsql_send,
+    .disconnect = disconnect,
     .probe = pgsql_probe,
 };

@@ -2,6 +2,7 @@
 #include "node/rules/connectors/sender.h"
 
 #include "node/core/node.h"
+#include "node/outbound/lifetime.h"
 #include "node/rules/connectors/poison.h"
 #include "node/rules/connectors/stored_queue.h"
 #include "node/rules/connectors/window.h"
@@ -26,6 +27,7 @@ struct sender {
     struct sender_conf conf;
     json_t *connector, *parameters;
     void *instance;
+    struct lifetime lifetime; /* of the instance's connection, which may be younger; zeros: it has none */
     struct window window;
     struct poison_detector poison_detector;
     const struct window_item *canary; /* may overtake the requests of its client; or NULL */
@@ -298,6 +300,22 @@ static const struct window_item *canary_pick(struct sender *r)
     return r->has_suspects ? poison_pick_canary(&r->poison_detector, &r->window) : NULL;
 }
 
+static void connection_use_note(struct sender *r)
+{
+    r->lifetime.used_ms = mono_ms();
+    if (!r->lifetime.opened_ms)
+        r->lifetime.opened_ms = r->lifetime.used_ms;
+}
+
+static void connection_expire(struct sender *r)
+{
+    if (!r->conf.type->disconnect || !r->lifetime.opened_ms ||
+        !lifetime_is_over(&r->lifetime, r->connector, mono_ms()))
+        return;
+    r->conf.type->disconnect(r->instance);
+    r->lifetime = (struct lifetime){0};
+}
+
 /* Sends one round. Returns true if another should follow at once, to find out who caused a refusal. */
 static bool round_send(struct sender *r, struct send_job *const *jobs, uint32_t n, struct round_result *s)
 {
@@ -305,6 +323,7 @@ static bool round_send(struct sender *r, struct send_job *const *jobs, uint32_t 
     sender_monitor_inflight_set(&r->monitor, n);
     poison_round_begin(&r->poison_detector, jobs, n);
     r->conf.type->send(r->instance, jobs, n);
+    connection_use_note(r);
     const bool has_refusal = failures_process(r, s);
     r->has_suspects = false;
     for (uint32_t k = 0; k < r->window.items_n; k++)
@@ -356,12 +375,14 @@ static void *run(void *arg)
     r->instance = r->conf.type->open(&conf);
     if (!is_stopping(r)) {
         bool is_reachable = r->conf.type->probe(r->instance, error);
+        connection_use_note(r);
         sender_monitor_state_set(&r->monitor, is_reachable ? CONNECTOR_CONNECTED : CONNECTOR_DISCONNECTED,
                                  error);
     }
     while (!is_stopping(r)) {
         sender_monitor_log(&r->monitor);
         round_run(r);
+        connection_expire(r);
         if (r->conf.type->keep_alive)
             r->conf.type->keep_alive(r->instance);
     }

@@ -41,6 +41,24 @@ static void servers(void **state)
         expect_server(bad[i], NULL, 0);
 }
 
+static void lists_of_servers(void **state)
+{
+    static const char *const bad[] = {"a,", ",a", "a,,b", "a,b:x", "a, "};
+    char error[CONNECTOR_ERROR_MAX];
+    json_t *o = json_pack("{ss}", "server", "a:1, [::1]:2,c"), *found = option_servers_split(o);
+    json_t *expected = json_pack("[{ss} {ss} {ss}]", "server", "a:1", "server", "[::1]:2", "server", "c");
+    (void)state;
+    assert_true(option_servers_validate(o, error));
+    assert_true(json_equal(found, expected));
+    for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
+        json_object_set_new(o, "server", json_string(bad[i]));
+        assert_false(option_servers_validate(o, error));
+    }
+    json_decref(o);
+    json_decref(found);
+    json_decref(expected);
+}
+
 /* Expects record_normalize() to turn `given` into `expected`. */
 static void expect_normalized(enum record_kind kind, const char *type, const char *given,
                               const char *expected)
@@ -123,7 +141,8 @@ static void misspelt_options(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(servers), cmocka_unit_test(normalization),
-                                       cmocka_unit_test(numbers), cmocka_unit_test(misspelt_options)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(servers), cmocka_unit_test(lists_of_servers),
+                                       cmocka_unit_test(normalization), cmocka_unit_test(numbers),
+                                       cmocka_unit_test(misspelt_options)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
