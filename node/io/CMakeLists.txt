@@ -40,7 +40,9 @@ covey_library(NAME node_io
     proxy_header.c
     reload.c
     access/remember.c
+    sources/connection_pool.c
     sources/driver.c
+    sources/failed_queries.c
     sources/refresher.c
     sources/row_cache.c
     sources/source.c

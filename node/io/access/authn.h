@@ -111,10 +111,18 @@ MUST_USE enum err authn_sources_new(struct authn *a, const struct authn_conf *co
 void authn_sources_set(struct authn *a, struct hook_pool *sources);
 /* Frees the sources that a reload has replaced, with their connections, once nobody uses them. */
 void authn_sources_sweep(struct authn *a);
-/* Returns the rows of GET /user_sources. Any thread, as the next two. */
+/* Returns the rows of GET /user_sources. Any thread, as the next six. */
 json_t *authn_sources_list(struct authn *a);
 /* Ends the use of a user's cached rows, or of all if its p is NULL. */
 void authn_sources_refresh(struct authn *a, struct bytes username);
+/* Returns true if a source has a stale_ttl. */
+bool authn_sources_have_stale_rows(struct authn *a);
+/* After a refresh of all users: drops the cached rows of each source that is not in an outage. Blocks. */
+void authn_sources_settle(struct authn *a);
+/* Returns a new array with the tags of the cached rows that have changed (node/io/sources/row_cache.h). */
+json_t *authn_sources_changes_take(struct authn *a);
+/* Drops the cached rows with the tags that another node has taken. */
+void authn_sources_forget(struct authn *a, const json_t *tags);
 /* Tries a login (node/io/sources/trial.h), and blocks. Returns NULL if there are no sources. */
 json_t *authn_sources_try(struct authn *a, const struct login *login);
 /* How many clients have lost their user in a source within the last minutes. Any thread. */

@@ -122,7 +122,7 @@ static struct user_now user_at_home(struct reviewer *j)
     if (!j->inquiry.set)
         return user_is(USER_UNREAD);
     const uint32_t home = authn_sources_home(j->inquiry.set, had);
-    return home == SOURCES_MAX ? user_is(USER_NO_METHOD) : user_in_source(j, home, SOURCE_CACHE_WRITE);
+    return home == SOURCES_MAX ? user_is(USER_NO_METHOD) : user_in_source(j, home, SOURCE_CACHE_RENEW);
 }
 
 /* Looks for a user who may have moved to another method or source. */
@@ -251,7 +251,7 @@ static void rights_read(struct reviewer *j, const struct user_now *u)
     struct review *r = j->review;
     struct source_rights found = {.is_superuser = u->is_superuser};
     struct acl *of_token = token_acl_of(&r->rights), *acl = NULL;
-    j->inquiry.cache = SOURCE_CACHE_WRITE;
+    j->inquiry.cache = SOURCE_CACHE_RENEW;
     j->inquiry.lookup.login.v[LOGIN_USERNAME] = r->username;
     enum lookup_result result = inquiry_rights(&j->inquiry, u->source, &found);
     if (result == LOOKUP_OK)

@@ -1,9 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/io/access/authn_i.h"
+#include "node/io/sources/row_cache.h"
 #include "node/io/sources/trial.h"
 #include "node/kit/merge.h"
 
 /* The part of authn.h by which operators see and steer the user sources. */
+
+/* The sources that a reload leaves as they are keep their cached rows. */
+static void caches_hand_over(const struct source_set *from, const struct source_set *to)
+{
+    for (uint32_t i = 0; i < to->confs.n; i++) {
+        const uint32_t before = source_set_find(from, to->confs.v[i].name);
+        if (before != SOURCES_MAX && json_equal(from->confs.v[before].record, to->confs.v[i].record))
+            source_cache_share(to->sources[i], from->sources[before]);
+    }
+}
 
 void authn_sources_set(struct authn *a, struct hook_pool *sources)
 {
@@ -15,6 +26,10 @@ void authn_sources_set(struct authn *a, struct hook_pool *sources)
         now.acl_sources =
             c->has_acl ? now.acl_sources * 31 + merge_hash(bytes_str(c->name)) : now.acl_sources;
     }
+    struct hook_pool *before = hook_pools_take(&a->sources.sets);
+    if (before && sources)
+        caches_hand_over(hook_pool_ctx(before), hook_pool_ctx(sources));
+    hook_pool_unref(before);
     hook_pools_set(&a->sources.sets, sources);
     pthread_mutex_lock(&a->lock);
     now.users = a->changes.users;
@@ -35,28 +50,90 @@ json_t *authn_sources_list(struct authn *a)
     json_t *list = json_array();
     for (uint32_t i = 0; set && i < set->confs.n; i++) {
         const struct source_conf *c = &set->confs.v[i];
-        char error[CONNECTOR_ERROR_MAX];
-        const bool is_failing = source_is_failing(set->sources[i], error);
-        json_array_append_new(list,
-                              json_pack("{ss ss ss ss sb sb ss so*}", "name", c->name, "type",
-                                        option_text(c->record, "type", ""), "dialect",
-                                        option_text(c->record, "dialect", ""), "server",
-                                        option_text(c->record, "server", ""), "authenticates", c->has_users,
-                                        "authorizes", c->has_acl, "status", is_failing ? "failing" : "ok",
-                                        "error", is_failing ? json_string(error) : NULL));
+        struct source_health h;
+        source_health_get(set->sources[i], &h);
+        json_array_append_new(
+            list,
+            json_pack("{ss ss ss ss sb sb ss sb so* so*}", "name", c->name, "type",
+                      option_text(c->record, "type", ""), "dialect", option_text(c->record, "dialect", ""),
+                      "server", option_text(c->record, "server", ""), "authenticates", c->has_users,
+                      "authorizes", c->has_acl, "status", h.is_failing ? "failing" : "ok", "reachable",
+                      h.is_reachable, "silent_ms",
+                      h.silent_ms == UINT64_MAX ? NULL : json_integer((json_int_t)h.silent_ms), "error",
+                      h.is_failing ? json_string(h.error) : NULL));
     }
     hook_pool_unref(p);
     return list;
 }
 
-void authn_sources_refresh(struct authn *a, struct bytes username)
+/* Calls fn for each source that has a cache. */
+static void cached_sources_each(struct authn *a, void (*fn)(struct source *s, void *arg), void *arg)
 {
     struct hook_pool *p = hook_pools_take(&a->sources.sets);
     const struct source_set *set = p ? hook_pool_ctx(p) : NULL;
     for (uint32_t i = 0; set && i < set->confs.n; i++)
-        source_cache_expire(set->sources[i]);
+        if (source_cache_find(set->sources[i]))
+            fn(set->sources[i], arg);
     hook_pool_unref(p);
-    (void)username;
+}
+
+/* Whoever names a user knows that its rows have changed, so they go even during an outage. */
+static void on_cache_refresh(struct source *s, void *arg)
+{
+    const struct bytes *username = arg;
+    if (username->p)
+        row_cache_forget_user(source_cache_find(s), *username);
+    else
+        row_cache_expire(source_cache_find(s));
+}
+
+void authn_sources_refresh(struct authn *a, struct bytes username)
+{
+    cached_sources_each(a, on_cache_refresh, &username);
+}
+
+bool authn_sources_have_stale_rows(struct authn *a)
+{
+    struct hook_pool *p = hook_pools_take(&a->sources.sets);
+    const struct source_set *set = p ? hook_pool_ctx(p) : NULL;
+    bool has_some = false;
+    for (uint32_t i = 0; set && i < set->confs.n; i++)
+        has_some |= set->confs.v[i].stale_ms != 0;
+    hook_pool_unref(p);
+    return has_some;
+}
+
+static void on_cache_settle(struct source *s, void *arg)
+{
+    (void)arg;
+    source_cache_settle(s);
+}
+
+void authn_sources_settle(struct authn *a)
+{
+    cached_sources_each(a, on_cache_settle, NULL);
+}
+
+static void on_cache_changes(struct source *s, void *tags)
+{
+    row_cache_changes_take(source_cache_find(s), tags);
+}
+
+json_t *authn_sources_changes_take(struct authn *a)
+{
+    json_t *tags = json_array();
+    cached_sources_each(a, on_cache_changes, tags);
+    return tags;
+}
+
+static void on_cache_forget(struct source *s, void *tags)
+{
+    row_cache_forget(source_cache_find(s), tags);
+}
+
+void authn_sources_forget(struct authn *a, const json_t *tags)
+{
+    cached_sources_each(a, on_cache_forget, (void *)(uintptr_t)tags);
 }
 
 json_t *authn_sources_try(struct authn *a, const struct login *login)

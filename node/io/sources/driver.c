@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/io/sources/driver.h"
 
+#include <string.h>
+
 /* CMakeLists.txt defines each DRIVER_OF_* as the address of the driver, or as NULL. */
 const struct driver *driver_find(enum database_type type)
 {
@@ -11,4 +13,15 @@ const struct driver *driver_find(enum database_type type)
         [DATABASE_LDAP] = DRIVER_OF_LDAP,
     };
     return drivers[type];
+}
+
+/* Translated messages have quotation marks outside ASCII. */
+void driver_error_redact(char *error)
+{
+    size_t n = 0;
+    while (error[n] && (uint8_t)error[n] < 0x80 && !strchr(":\"'", error[n]))
+        n++;
+    while (n && error[n - 1] == ' ')
+        n--;
+    error[n] = 0;
 }

@@ -10,11 +10,12 @@
 
 enum driver_result {
     DRIVER_OK,
-    DRIVER_BAD_VALUE, /* the server rejects a value of the client */
+    DRIVER_BAD_VALUE, /* the server rejects a value of the client; the class of an error is no proof of that
+                       */
     DRIVER_FAILED,    /* the server rejects the query */
     /* After these two, the connection must be closed. */
     DRIVER_TOO_LARGE, /* the answer exceeds the limits of rows.h */
-    DRIVER_LOST,      /* there is no answer */
+    DRIVER_LOST,      /* there is no answer, or the server takes no queries at all */
 };
 
 struct driver {
@@ -24,10 +25,14 @@ struct driver {
     enum driver_result (*ask)(void *connection, const struct query *q, struct rows *out,
                               char error[CONNECTOR_ERROR_MAX]);
     void (*close)(void *connection);
+    const char *ping; /* the only word of a query that shows whether the server answers */
 };
 
 /* Returns NULL if this build leaves the driver out (cmake/CoveyFeatures.cmake). */
 const struct driver *driver_find(enum database_type type);
+
+/* Cuts an error message before the first value that it quotes, which may be a password or a hash. */
+void driver_error_redact(char *error);
 
 extern const struct driver driver_pgsql, driver_mysql, driver_redis, driver_ldap;
 

@@ -11,6 +11,7 @@
 #include <openldap.h>
 #include <pthread.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* LDAP. libldap only encodes and decodes the protocol. The connection is libcurl's, so TLS and timeouts work
  * as they do for connectors, and libldap reaches it through a layer of its socket buffer (lber-sockbuf(3)).
@@ -38,6 +39,9 @@ static struct {
 } lib;
 static const char *const names[] = {FUNCTIONS(LIBRARY_NAME)};
 static struct library library = LIBRARY(SONAME_LDAP, "libldap", names, lib);
+
+/* slapd closes an anonymous connection at a request of 256 KB, which would count as an outage. */
+enum { SEARCH_BYTES_MAX = 128 << 10 };
 
 struct connection {
     const struct connector_conf *conf;
@@ -185,12 +189,26 @@ static bool entry_add(const struct connection *c, LDAPMessage *entry, struct row
     return fits;
 }
 
+/* Returns true if a value of the client is part of the search's base. Only go-auth has group_dn, for ACLs. */
+static bool base_has_placeholder(const struct connection *c, const struct query *q)
+{
+    const json_t *o = c->conf->connector;
+    const bool is_go_auth = strcmp(option_text(o, "dialect", ""), "go-auth") == 0;
+    const char *key = is_go_auth && strcmp(q->purpose, "acl") == 0 ? "group_dn" : "base_dn";
+    return strstr(option_text(o, key, ""), is_go_auth ? "%s" : "${") != NULL;
+}
+
+/* A server also answers noSuchObject for a base that the source's own user may not read. */
 static enum driver_result search(const struct connection *c, const struct query *q, struct rows *out,
                                  char error[CONNECTOR_ERROR_MAX])
 {
     static char no_attributes[] = LDAP_NO_ATTRS;
     char *attributes[QUERY_WORDS_MAX] = {no_attributes};
     LDAPMessage *answer = NULL;
+    if (q->words[1].n + q->words[2].n > SEARCH_BYTES_MAX) {
+        option_fail(error, "a value is too long for a search");
+        return DRIVER_BAD_VALUE;
+    }
     for (uint32_t i = 3; i < q->n; i++)
         attributes[i - 3] = (char *)(uintptr_t)q->words[i].p;
     const int code = lib.ldap_search_ext_s(c->ld, (const char *)q->words[1].p, LDAP_SCOPE_SUBTREE,
@@ -204,10 +222,21 @@ static enum driver_result search(const struct connection *c, const struct query 
     lib.ldap_msgfree(answer);
     if (!fits || code == LDAP_SIZELIMIT_EXCEEDED || has_read_too_much(c))
         return DRIVER_TOO_LARGE;
-    if (code == LDAP_SUCCESS || code == LDAP_NO_SUCH_OBJECT)
+    if (code == LDAP_SUCCESS || (code == LDAP_NO_SUCH_OBJECT && base_has_placeholder(c, q)))
         return DRIVER_OK;
     const enum driver_result result = failure("the search", code, error);
-    return code == LDAP_INVALID_DN_SYNTAX ? DRIVER_BAD_VALUE : result;
+    return code == LDAP_INVALID_DN_SYNTAX && base_has_placeholder(c, q) ? DRIVER_BAD_VALUE : result;
+}
+
+static enum driver_result root_dse_read(const struct connection *c, char error[CONNECTOR_ERROR_MAX])
+{
+    static char no_attributes[] = LDAP_NO_ATTRS;
+    char *attributes[] = {no_attributes, NULL};
+    LDAPMessage *answer = NULL;
+    const int code = lib.ldap_search_ext_s(c->ld, "", LDAP_SCOPE_BASE, "(objectClass=*)", attributes, 0, NULL,
+                                           NULL, NULL, 1, &answer);
+    lib.ldap_msgfree(answer);
+    return code == LDAP_SUCCESS ? DRIVER_OK : failure("the search", code, error);
 }
 
 static enum driver_result on_ask(void *connection, const struct query *q, struct rows *out,
@@ -215,6 +244,8 @@ static enum driver_result on_ask(void *connection, const struct query *q, struct
 {
     struct connection *c = connection;
     request_begin(c);
+    if (cell_is(q->words[0], "ping"))
+        return root_dse_read(c, error);
     if (cell_is(q->words[0], "bind"))
         return client_bind(c, q, out, error);
     const enum driver_result result = c->is_own_user ? DRIVER_OK : own_bind(c, error);
@@ -246,4 +277,4 @@ static void *on_open(const struct connector_conf *conf, char error[CONNECTOR_ERR
     return NULL;
 }
 
-const struct driver driver_ldap = {on_open, on_ask, on_close};
+const struct driver driver_ldap = {on_open, on_ask, on_close, "ping"};

@@ -14,6 +14,7 @@
 
 #define FUNCTIONS(X)            \
     X(mysql_close)              \
+    X(mysql_error)              \
     X(mysql_fetch_fields)       \
     X(mysql_free_result)        \
     X(mysql_stmt_bind_param)    \
@@ -55,11 +56,19 @@ struct cell {
     char text[CELL_MAX];
 };
 
+/* Without autocommit, a connection would read the snapshot of its first query for ever, and hold its locks.
+ */
 static void *on_open(const struct connector_conf *conf, char error[CONNECTOR_ERROR_MAX])
 {
     const struct connection c = {
         .conf = conf, .mysql = library_load(&library, error) ? mysql_client_connect(conf, error) : NULL};
-    return c.mysql ? mem_dup(&c, sizeof c) : NULL;
+    if (!c.mysql)
+        return NULL;
+    if (mysql_client_query(conf, c.mysql, "SET autocommit = 1"))
+        return mem_dup(&c, sizeof c);
+    option_fail(error, "%.150s", lib.mysql_error(c.mysql));
+    lib.mysql_close(c.mysql);
+    return NULL;
 }
 
 /* In this order, closing the statement does not read the rest of its rows. */
@@ -83,12 +92,13 @@ static void call_finish(const struct connection *c, int status, int *result,
 static enum driver_result failure(const struct connection *c, char error[CONNECTOR_ERROR_MAX])
 {
     const unsigned code = lib.mysql_stmt_errno(c->stmt);
-    if (code == ER_CANT_AGGREGATE_2COLLATIONS || code == ER_INVALID_CHARACTER_STRING ||
-        code == ER_IMPOSSIBLE_STRING_CONVERSION) {
-        option_fail(error, "a value does not fit the character set of its column (error %u)", code);
-        return DRIVER_BAD_VALUE;
-    }
     option_fail(error, "%.150s", lib.mysql_stmt_error(c->stmt));
+    if (code == ER_INVALID_CHARACTER_STRING)
+        driver_error_redact(error);
+    if (code == ER_CANT_AGGREGATE_2COLLATIONS || code == ER_CANT_AGGREGATE_3COLLATIONS ||
+        code == ER_CANT_AGGREGATE_NCOLLATIONS || code == ER_INVALID_CHARACTER_STRING ||
+        code == ER_IMPOSSIBLE_STRING_CONVERSION)
+        return DRIVER_BAD_VALUE;
     const bool is_lost = (code >= CR_MIN_ERROR && code <= CR_MAX_ERROR) || code == ER_SERVER_SHUTDOWN ||
                          code == ER_CONNECTION_KILLED || code == ER_UNKNOWN_COM_ERROR || !code;
     return is_lost ? DRIVER_LOST : DRIVER_FAILED;
@@ -172,10 +182,10 @@ static enum driver_result rows_fetch(const struct connection *c, struct rows *ou
     return fetched == MYSQL_NO_DATA ? DRIVER_OK : failure(c, error);
 }
 
-static enum driver_result on_ask(void *connection, const struct query *q, struct rows *out,
-                                 char error[CONNECTOR_ERROR_MAX])
+/* DRIVER_BAD_VALUE stands for any error about character sets. */
+static enum driver_result statement_run(struct connection *c, const struct query *q, struct rows *out,
+                                        char error[CONNECTOR_ERROR_MAX])
 {
-    struct connection *c = connection;
     my_bool failed;
     c->until_ms = mono_ms() + option_request_ms(c->conf->connector);
     c->stmt = lib.mysql_stmt_init(c->mysql);
@@ -195,4 +205,30 @@ static enum driver_result on_ask(void *connection, const struct query *q, struct
     return result;
 }
 
-const struct driver driver_mysql = {on_open, on_ask, on_close};
+/* Every character set has ASCII. So the values have caused an error only if one of them has other characters,
+ * and the statement works with a digit in its place. */
+static enum driver_result cause_find(struct connection *c, const struct query *q)
+{
+    char error[CONNECTOR_ERROR_MAX];
+    struct query control = *q; /* borrows the words */
+    struct rows rows = {0};
+    bool is_ascii = true;
+    for (uint32_t i = 1; i < q->n; i++)
+        for (uint32_t k = 0; k < q->words[i].n; k++)
+            if (q->words[i].p[k] >= 0x80) {
+                control.words[i] = bytes_str("0");
+                is_ascii = false;
+            }
+    const enum driver_result result = is_ascii ? DRIVER_FAILED : statement_run(c, &control, &rows, error);
+    rows_fini(&rows);
+    return result == DRIVER_OK ? DRIVER_BAD_VALUE : result == DRIVER_BAD_VALUE ? DRIVER_FAILED : result;
+}
+
+static enum driver_result on_ask(void *connection, const struct query *q, struct rows *out,
+                                 char error[CONNECTOR_ERROR_MAX])
+{
+    const enum driver_result result = statement_run(connection, q, out, error);
+    return result == DRIVER_BAD_VALUE ? cause_find(connection, q) : result;
+}
+
+const struct driver driver_mysql = {on_open, on_ask, on_close, "SELECT 1"};

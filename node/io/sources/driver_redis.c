@@ -2,9 +2,11 @@
 #include "node/io/sources/driver.h"
 
 #include "node/outbound/redis_client.h"
+#include "proto/base/check.h"
 #include "proto/base/mem.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <strings.h>
 
 /* Redis and Valkey. HGET and HMGET give one row whose columns are the fields, HGETALL a row of two columns
@@ -48,6 +50,17 @@ static bool reply_add(const struct query *q, const redisReply *reply, struct row
     return fits;
 }
 
+/* A client's name may lead to a key of another type. The keys of a user who has been found must not. */
+static enum driver_result failure(const struct query *q, const char *message)
+{
+    static const char *const outages[] = {"NOAUTH ", "LOADING ", "BUSY ", "MASTERDOWN ", "CLUSTERDOWN "};
+    for (size_t i = 0; i < array_len(outages); i++)
+        if (strncmp(message, outages[i], strlen(outages[i])) == 0)
+            return DRIVER_LOST;
+    return strncmp(message, "WRONGTYPE", 9) == 0 && strcmp(q->purpose, "user") == 0 ? DRIVER_BAD_VALUE
+                                                                                    : DRIVER_FAILED;
+}
+
 static enum driver_result on_ask(void *connection, const struct query *q, struct rows *out,
                                  char error[CONNECTOR_ERROR_MAX])
 {
@@ -66,9 +79,9 @@ static enum driver_result on_ask(void *connection, const struct query *q, struct
         return DRIVER_LOST;
     }
     enum driver_result result;
-    if (reply->type == REDIS_REPLY_ERROR) { /* a client's name may lead to a key of another type */
+    if (reply->type == REDIS_REPLY_ERROR) {
         option_fail(error, "%.150s", reply->str);
-        result = strncmp(reply->str, "WRONGTYPE", 9) == 0 ? DRIVER_BAD_VALUE : DRIVER_FAILED;
+        result = failure(q, reply->str);
     } else {
         result = reply_add(q, reply, out) ? DRIVER_OK : DRIVER_TOO_LARGE;
     }
@@ -76,4 +89,4 @@ static enum driver_result on_ask(void *connection, const struct query *q, struct
     return result;
 }
 
-const struct driver driver_redis = {on_open, on_ask, on_close};
+const struct driver driver_redis = {on_open, on_ask, on_close, "PING"};

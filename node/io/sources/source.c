@@ -2,7 +2,8 @@
 #include "node/io/sources/source.h"
 
 #include "node/auth/hook.h"
-#include "node/io/sources/driver.h"
+#include "node/io/sources/connection_pool.h"
+#include "node/io/sources/failed_queries.h"
 #include "node/io/sources/row_cache.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
@@ -10,39 +11,46 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum {
-    IDLE_MAX = 64,
-    FAILED_QUERY_MS = 60000, /* for so long, a failed query counts against the source */
+    FAILED_QUERY_MS =
+        60000, /* for so long, a failed query that no client repeats counts against the source */
+    PING_INTERVAL_MS = 3000,
+    REPEAT_INTERVAL_MS = 2000,
+    CONTROL_INTERVAL_MS = 1000,
     LOG_INTERVAL_MS = 10000,
 };
 
 struct source {
     const struct source_conf *conf;
-    const struct driver *driver;
     struct connector_conf outbound;
+    struct connection_pool *pool;
+    struct query ping; /* borrows its word */
     struct log_sink *log;
-    struct row_cache *cache; /* NULL: nothing is kept */
-    int is_stopping;         /* atomic */
-    uint64_t expired_ms;     /* atomic; see source_cache_expire() */
-    pthread_mutex_t lock;    /* for all below */
+    struct row_cache *cache;  /* NULL: nothing is kept */
+    int is_stopping;          /* atomic */
+    uint64_t repeat_after_ms; /* of the thread that probes */
+    pthread_mutex_t lock;     /* for all below */
     struct breaker breaker;
-    void *idle[IDLE_MAX];
-    uint32_t idle_n;
-    bool has_answered;          /* at the last attempt */
-    uint64_t failing_until_ms;  /* UINT64_MAX while the server is away */
-    const char *failed_purpose; /* of the query that the server has rejected, or NULL */
+    bool is_away;         /* the last attempt has got no answer */
+    uint64_t answered_ms; /* 0: never */
+    struct failed_queries failed;
+    struct query control; /* a recent query that has found a user; no words: there was none */
+    uint64_t control_after_ms;
     uint64_t log_after_ms;
-    char error[CONNECTOR_ERROR_MAX]; /* the last one */
+    char error[CONNECTOR_ERROR_MAX]; /* why the server was last away */
 };
 
 struct source *source_new(const struct source_conf *conf, bool allows_link_local, struct log_sink *log)
 {
+    const struct driver *driver = driver_find(conf->dialect.type);
     struct source *s = mem_zalloc(sizeof *s);
     s->conf = conf;
-    s->driver = driver_find(conf->dialect.type);
     s->outbound = (struct connector_conf){
         .connector = conf->record, .is_stopping = &s->is_stopping, .allows_link_local = allows_link_local};
+    s->pool = connection_pool_new(driver, &s->outbound);
+    s->ping = (struct query){.purpose = "ping", .words = {bytes_str(driver->ping)}, .n = 1};
     s->log = log;
     s->cache = conf->cache_ms || conf->stale_ms ? row_cache_new() : NULL;
     pthread_mutex_init(&s->lock, NULL);
@@ -54,174 +62,266 @@ void source_stop(struct source *s)
     __atomic_store_n(&s->is_stopping, 1, __ATOMIC_RELAXED);
 }
 
-/* ---- connections ---------------------------------------------------------------------------------- */
-
-static void *idle_take(struct source *s)
-{
-    pthread_mutex_lock(&s->lock);
-    void *connection = s->idle_n ? s->idle[--s->idle_n] : NULL;
-    pthread_mutex_unlock(&s->lock);
-    return connection;
-}
-
-static void idle_add(struct source *s, void *connection)
-{
-    pthread_mutex_lock(&s->lock);
-    const bool has_room = s->idle_n < IDLE_MAX;
-    if (has_room)
-        s->idle[s->idle_n++] = connection;
-    pthread_mutex_unlock(&s->lock);
-    if (!has_room)
-        s->driver->close(connection);
-}
-
-static void idle_close(struct source *s)
-{
-    for (void *connection; (connection = idle_take(s));)
-        s->driver->close(connection);
-}
-
 void source_free(struct source *s)
 {
-    idle_close(s);
-    row_cache_free(s->cache);
+    connection_pool_free(s->pool);
+    row_cache_unref(s->cache);
+    failed_queries_expire(&s->failed, UINT64_MAX);
+    query_fini(&s->control);
     pthread_mutex_destroy(&s->lock);
     free(s);
 }
 
-/* Takes the connection, which may be NULL. What has ended one connection has probably ended the idle ones
- * too. */
-static enum driver_result connection_ask(struct source *s, void *connection, const struct query *q,
-                                         struct rows *out, char error[CONNECTOR_ERROR_MAX])
+/* ---- attempts ------------------------------------------------------------------------------------- */
+
+/* One query to the server, and its outcome. */
+struct attempt {
+    const struct query *query;
+    bool has_passed; /* its values have worked before */
+    bool is_probe;   /* of the breaker */
+    enum driver_result result;
+    bool is_sent;
+    char error[CONNECTOR_ERROR_MAX];
+};
+
+static bool attempt_has_failed(const struct attempt *a)
 {
-    if (!connection)
-        return DRIVER_LOST;
-    const enum driver_result result = q ? s->driver->ask(connection, q, out, error) : DRIVER_OK;
-    if (result != DRIVER_OK)
-        rows_fini(out);
-    if (result == DRIVER_LOST || result == DRIVER_TOO_LARGE)
-        s->driver->close(connection);
-    else
-        idle_add(s, connection);
-    if (result == DRIVER_LOST)
-        idle_close(s);
-    return result;
+    return a->result == DRIVER_LOST || a->result == DRIVER_FAILED;
 }
 
-/* An idle connection may have died, as when the server has restarted. Then a new one repeats the query. */
-static enum driver_result server_ask(struct source *s, const struct query *q, struct rows *out,
-                                     char error[CONNECTOR_ERROR_MAX])
+static void attempt_run(struct source *s, struct attempt *a, struct rows *out)
 {
-    const uint64_t until_ms = mono_ms() + option_request_ms(s->conf->record);
-    const enum driver_result result = connection_ask(s, idle_take(s), q, out, error);
-    if (result != DRIVER_LOST || connector_is_late(&s->outbound, until_ms))
-        return result;
-    return connection_ask(s, s->driver->open(&s->outbound, error), q, out, error);
+    a->result = connection_pool_ask(s->pool, a->query, out, &a->is_sent, a->error);
+    if (a->result == DRIVER_BAD_VALUE && a->has_passed)
+        a->result = DRIVER_FAILED;
 }
 
-/* ---- health --------------------------------------------------------------------------------------- */
+static void attempt_run_without_rows(struct source *s, struct attempt *a)
+{
+    struct rows rows = {0};
+    attempt_run(s, a, &rows);
+    rows_fini(&rows);
+}
+
+/* Under the lock. A server that refuses the ping has answered it. A connected client repeats its query at the
+ * next refresh. A query with a password cannot be repeated, so only the ping tells when its timeout is over.
+ */
+static void failed_queries_update(struct source *s, const struct attempt *a, uint64_t now_ms)
+{
+    if (a->query == &s->ping || !a->is_sent || (a->result == DRIVER_LOST && a->query->secrets))
+        return;
+    if (!attempt_has_failed(a)) {
+        failed_queries_del(&s->failed, a->query);
+        return;
+    }
+    struct failed_query f = {.query = *a->query,
+                             .has_passed = a->has_passed,
+                             .until_ms =
+                                 now_ms + FAILED_QUERY_MS + (a->has_passed ? s->conf->refresh_ms : 0)};
+    memcpy(f.error, a->error, sizeof f.error);
+    failed_queries_add(&s->failed, &f);
+}
 
 /* Only a server that is away opens the breaker: a client may be able to make a query fail. */
-static void outcome_note(struct source *s, const char *purpose, enum driver_result result, bool is_probe,
-                         const char *error)
+static void attempt_note(struct source *s, const struct attempt *a)
 {
     const uint64_t now_ms = mono_ms();
-    const bool has_failed = result == DRIVER_LOST || result == DRIVER_FAILED;
+    const bool is_away = a->result == DRIVER_LOST;
     char escaped[LOG_ESCAPED_MAX];
+    if (connector_is_late(&s->outbound, UINT64_MAX))
+        return;
     pthread_mutex_lock(&s->lock);
-    const bool is_back = result != DRIVER_LOST && s->failing_until_ms == UINT64_MAX;
-    const bool is_logged = has_failed && now_ms >= s->log_after_ms;
-    breaker_note(&s->breaker, result != DRIVER_LOST, is_probe, now_ms);
-    s->has_answered = result != DRIVER_LOST;
-    if (has_failed) {
-        s->failing_until_ms = s->has_answered ? now_ms + FAILED_QUERY_MS : UINT64_MAX;
-        s->failed_purpose = purpose;
-        snprintf(s->error, sizeof s->error, "%s", error);
-    } else if (is_back || (s->failed_purpose && strcmp(s->failed_purpose, purpose) == 0)) {
-        s->failing_until_ms = 0;
-    }
+    const bool is_back = s->is_away && !is_away;
+    const bool is_logged =
+        (a->query == &s->ping ? is_away : attempt_has_failed(a)) && now_ms >= s->log_after_ms;
+    breaker_note(&s->breaker, !is_away, a->is_probe, now_ms);
+    failed_queries_update(s, a, now_ms);
+    s->is_away = is_away;
+    if (is_away)
+        memcpy(s->error, a->error, sizeof s->error);
+    else
+        s->answered_ms = now_ms;
     s->log_after_ms = is_logged ? now_ms + LOG_INTERVAL_MS : s->log_after_ms;
     pthread_mutex_unlock(&s->lock);
     if (is_logged)
         LOG(s->log, LOG_ERROR, "auth source fails source=%s error=\"%s\"", s->conf->name,
-            log_escape(escaped, bytes_str(error)));
+            log_escape(escaped, bytes_str(a->error)));
     else if (is_back)
         LOG(s->log, LOG_NOTICE, "auth source answers again source=%s", s->conf->name);
 }
 
-/* With `q` NULL, only connects. */
-static enum driver_result guarded_ask(struct source *s, const struct query *q, struct rows *out,
-                                      char error[CONNECTOR_ERROR_MAX])
+/* Returns false, and gives the attempt its outcome, if the breaker is open. */
+static bool attempt_is_let(struct source *s, struct attempt *a)
 {
-    bool is_probe;
     pthread_mutex_lock(&s->lock);
-    const bool is_let = breaker_lets(&s->breaker, mono_ms(), &is_probe);
-    memcpy(error, s->error, sizeof s->error);
+    const bool is_let = breaker_lets(&s->breaker, mono_ms(), &a->is_probe);
+    a->has_passed |= failed_queries_has_passed(&s->failed, a->query);
+    memcpy(a->error, s->error, sizeof a->error);
     pthread_mutex_unlock(&s->lock);
-    if (!is_let)
-        return DRIVER_LOST;
-    const enum driver_result result = server_ask(s, q, out, error);
-    if (!connector_is_late(&s->outbound, UINT64_MAX))
-        outcome_note(s, q ? q->purpose : "", result, is_probe, error);
-    return result;
+    a->result = DRIVER_LOST;
+    return is_let;
+}
+
+/* ---- health --------------------------------------------------------------------------------------- */
+
+void source_health_get(struct source *s, struct source_health *out)
+{
+    pthread_mutex_lock(&s->lock);
+    const bool is_out = s->is_away || breaker_is_open(&s->breaker);
+    failed_queries_expire(&s->failed, mono_ms());
+    *out = (struct source_health){.is_failing = is_out || s->failed.n,
+                                  .is_reachable = s->answered_ms && !s->is_away,
+                                  .silent_ms = s->answered_ms ? mono_ms() - s->answered_ms : UINT64_MAX};
+    memcpy(out->error, is_out || !s->failed.n ? s->error : s->failed.v[0].error, sizeof out->error);
+    pthread_mutex_unlock(&s->lock);
+}
+
+/* The ping also goes out while the breaker is open, so that all nodes see the end of an outage at once. */
+static void server_ping(struct source *s)
+{
+    const uint64_t asked_ms = mono_ms();
+    struct attempt a = {.query = &s->ping};
+    struct source_health health;
+    attempt_is_let(s, &a);
+    attempt_run_without_rows(s, &a);
+    attempt_note(s, &a);
+    source_health_get(s, &health);
+    if (s->cache && !health.is_failing)
+        row_cache_settle(s->cache, asked_ms);
+}
+
+/* Returns true if the oldest failed query works again. A failure here neither renews the entry nor counts for
+ * the breaker, and a query that runs into the timeout gets a longer pause. */
+static bool failed_query_repeat(struct source *s)
+{
+    const uint64_t began_ms = mono_ms();
+    struct failed_query f;
+    pthread_mutex_lock(&s->lock);
+    const bool is_due = !s->is_away && began_ms >= s->repeat_after_ms && failed_queries_find(&s->failed, &f);
+    pthread_mutex_unlock(&s->lock);
+    if (!is_due)
+        return false;
+    struct attempt a = {.query = &f.query, .has_passed = f.has_passed};
+    attempt_run_without_rows(s, &a);
+    if (attempt_has_failed(&a))
+        s->repeat_after_ms = mono_ms() + REPEAT_INTERVAL_MS + 2 * (mono_ms() - began_ms);
+    else
+        attempt_note(s, &a);
+    query_fini(&f.query);
+    return !attempt_has_failed(&a);
 }
 
 void source_probe(struct source *s)
 {
-    char error[CONNECTOR_ERROR_MAX];
-    struct rows none = {0};
+    connection_pool_sweep(s->pool);
     pthread_mutex_lock(&s->lock);
-    const bool is_well = s->has_answered && !breaker_is_open(&s->breaker);
+    const bool needs_ping =
+        s->is_away || breaker_is_open(&s->breaker) || mono_ms() >= s->answered_ms + PING_INTERVAL_MS;
     pthread_mutex_unlock(&s->lock);
-    if (!is_well)
-        guarded_ask(s, NULL, &none, error);
-}
-
-bool source_is_failing(struct source *s, char error[CONNECTOR_ERROR_MAX])
-{
-    pthread_mutex_lock(&s->lock);
-    const bool is_failing = mono_ms() < s->failing_until_ms || breaker_is_open(&s->breaker);
-    memcpy(error, s->error, sizeof s->error);
-    pthread_mutex_unlock(&s->lock);
-    return is_failing;
+    if (needs_ping)
+        server_ping(s);
+    for (uint32_t i = 0; i < FAILED_QUERIES_MAX; i++)
+        if (!failed_query_repeat(s))
+            break;
 }
 
 /* ---- queries -------------------------------------------------------------------------------------- */
 
-void source_cache_expire(struct source *s)
+static void control_set(struct source *s, const struct query *q)
 {
-    __atomic_store_n(&s->expired_ms, mono_ms(), __ATOMIC_RELAXED);
+    const uint64_t now_ms = mono_ms();
+    pthread_mutex_lock(&s->lock);
+    if (now_ms >= s->control_after_ms && !q->secrets) {
+        query_fini(&s->control);
+        query_copy(&s->control, q);
+        s->control_after_ms = now_ms + CONTROL_INTERVAL_MS;
+    }
+    pthread_mutex_unlock(&s->lock);
 }
 
-static bool cache_find(struct source *s, const struct query *q, uint64_t age_max_ms, uint64_t since_ms,
-                       struct rows *out)
+/* A rejected value makes the user unknown, and lets the next method decide. So the driver's verdict holds
+ * only while a user who was found before can still be looked up. */
+static void control_check(struct source *s, struct attempt *a)
 {
-    const uint64_t now_ms = mono_ms(), oldest_ms = now_ms > age_max_ms ? now_ms - age_max_ms : 0;
-    return age_max_ms && row_cache_find(s->cache, q, oldest_ms > since_ms ? oldest_ms : since_ms, out);
+    struct query control;
+    pthread_mutex_lock(&s->lock);
+    query_copy(&control, &s->control);
+    pthread_mutex_unlock(&s->lock);
+    if (!control.n)
+        return;
+    struct attempt check = {.query = &control, .has_passed = true};
+    attempt_run_without_rows(s, &check);
+    attempt_note(s, &check);
+    if (attempt_has_failed(&check)) {
+        a->result = check.result;
+        memcpy(a->error, check.error, sizeof a->error);
+    }
+    query_fini(&control);
+}
+
+static bool query_is_for_user(const struct query *q)
+{
+    return strcmp(q->purpose, "user") == 0;
+}
+
+static void server_ask(struct source *s, struct attempt *a, struct rows *out)
+{
+    if (!attempt_is_let(s, a))
+        return;
+    attempt_run(s, a, out);
+    attempt_note(s, a);
+    if (query_is_for_user(a->query) && a->result == DRIVER_BAD_VALUE)
+        control_check(s, a);
+    else if (query_is_for_user(a->query) && a->result == DRIVER_OK && !rows_are_null(out))
+        control_set(s, a->query);
 }
 
 /* A bind is never cached. Nor is the absence of a user, who may be added in a moment. */
-enum lookup_result source_fetch(struct source *s, const struct query *q, enum source_cache cache,
-                                struct rows *out, char why[LOOKUP_WHY_N])
+enum lookup_result source_fetch(struct source *s, struct lookup *l, const struct query *q,
+                                enum source_cache cache, struct rows *out)
 {
     const bool is_cached = s->cache && strcmp(q->purpose, "bind") != 0;
     const bool reads_cache = is_cached && cache == SOURCE_CACHE_READ;
     const uint64_t asked_ms = mono_ms();
-    char error[CONNECTOR_ERROR_MAX];
-    if (reads_cache &&
-        cache_find(s, q, s->conf->cache_ms, __atomic_load_n(&s->expired_ms, __ATOMIC_RELAXED), out))
+    struct attempt a = {.query = q, .has_passed = cache == SOURCE_CACHE_RENEW};
+    if (reads_cache && row_cache_find(s->cache, q, ROW_CACHE_FRESH, s->conf->cache_ms, out))
         return LOOKUP_OK;
-    const enum driver_result result = guarded_ask(s, q, out, error);
-    const bool is_outage = result == DRIVER_LOST || result == DRIVER_FAILED;
-    if (is_outage && reads_cache && cache_find(s, q, s->conf->stale_ms, 0, out))
+    server_ask(s, &a, out);
+    const bool is_outage = attempt_has_failed(&a);
+    if (is_outage && reads_cache && row_cache_find(s->cache, q, ROW_CACHE_STALE, s->conf->stale_ms, out))
         return LOOKUP_OK;
-    const bool is_kept = result == DRIVER_OK && (strcmp(q->purpose, "user") != 0 || !rows_are_null(out));
-    if (is_cached && !is_outage)
-        row_cache_set(s->cache, q, is_kept ? out : NULL, asked_ms);
-    if (result == DRIVER_OK)
+    if (is_cached && !is_outage) {
+        const bool is_kept = a.result == DRIVER_OK && (!query_is_for_user(q) || !rows_are_null(out));
+        row_cache_set(s->cache, &l->login, q, is_kept ? out : NULL, asked_ms);
+    }
+    if (a.result == DRIVER_OK)
         return LOOKUP_OK;
-    snprintf(why, LOOKUP_WHY_N, "%s",
-             result == DRIVER_TOO_LARGE ? "the answer has more than 10,000 rows or 32 columns, or is too long"
-                                        : error);
-    return is_outage ? LOOKUP_UNAVAILABLE : result == DRIVER_BAD_VALUE ? LOOKUP_BAD_VALUE : LOOKUP_BAD_ROW;
+    snprintf(l->why, sizeof l->why, "%s",
+             a.result == DRIVER_TOO_LARGE
+                 ? "the answer has more than 10,000 rows or 32 columns, or is too long"
+                 : a.error);
+    return is_outage ? LOOKUP_UNAVAILABLE : a.result == DRIVER_BAD_VALUE ? LOOKUP_BAD_VALUE : LOOKUP_BAD_ROW;
+}
+
+/* ---- the cache ------------------------------------------------------------------------------------ */
+
+struct row_cache *source_cache_find(struct source *s)
+{
+    return s->cache;
+}
+
+void source_cache_share(struct source *s, const struct source *same)
+{
+    row_cache_unref(s->cache);
+    s->cache = row_cache_ref(same->cache);
+}
+
+/* The state of the source may be seconds old, so a ping decides. */
+void source_cache_settle(struct source *s)
+{
+    pthread_mutex_lock(&s->lock);
+    const bool is_away = s->is_away;
+    pthread_mutex_unlock(&s->lock);
+    if (s->conf->stale_ms && !is_away)
+        server_ping(s);
 }

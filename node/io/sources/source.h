@@ -2,19 +2,20 @@
 #ifndef COVEY_IO_SOURCES_SOURCE_H
 #define COVEY_IO_SOURCES_SOURCE_H
 
-/* One user source: its idle connections, its circuit breaker and its cache. A thread takes a connection for
- * one query, so there are never more connections than threads that ask. Any thread, unless it says otherwise.
- */
+/* One user source: its connections, its health with the circuit breaker, and its cache. Any thread, unless it
+ * says otherwise. */
 
 #include "node/io/sources/source_conf.h"
 #include "node/outbound/outbound.h"
 #include "proto/base/log.h"
 
+struct row_cache;
 struct source;
 
 enum source_cache {
     SOURCE_CACHE_READ,  /* a login: recent rows count, and older ones during an outage */
     SOURCE_CACHE_WRITE, /* only the database counts */
+    SOURCE_CACHE_RENEW, /* the same, for values that have passed at a login: any error is an outage */
 };
 
 /* `conf` outlives the source. Does not connect. */
@@ -22,14 +23,27 @@ struct source *source_new(const struct source_conf *conf, bool allows_link_local
 void source_stop(struct source *s); /* gives up the queries under way, and fails all later ones */
 void source_free(struct source *s); /* nobody uses it any more */
 
-/* Runs a query as lookup.fetch does (node/auth/dialect/dialect.h). Blocks. */
-enum lookup_result source_fetch(struct source *s, const struct query *q, enum source_cache cache,
-                                struct rows *out, char why[LOOKUP_WHY_N]);
-/* Connects if the source has no connection, so that its state is known without logins. Blocks. */
+/* Runs a query as l->fetch does (node/auth/dialect/dialect.h). Blocks. */
+enum lookup_result source_fetch(struct source *s, struct lookup *l, const struct query *q,
+                                enum source_cache cache, struct rows *out);
+/* Keeps the source's state current without logins: closes old connections, pings a server that has not
+ * answered lately, and repeats the queries that have failed. One thread calls it about once a second. Blocks.
+ */
 void source_probe(struct source *s);
-/* From now on, what the cache has counts only during an outage. */
-void source_cache_expire(struct source *s);
-/* Returns true, and the reason, if the server is away or the last query has failed. */
-bool source_is_failing(struct source *s, char error[CONNECTOR_ERROR_MAX]);
+
+struct source_health {
+    bool is_failing;                 /* the server is away, or a query has failed and has not worked since */
+    bool is_reachable;               /* the server has answered the last attempt */
+    uint64_t silent_ms;              /* since its last answer; UINT64_MAX: there was none */
+    char error[CONNECTOR_ERROR_MAX]; /* why it is failing */
+};
+void source_health_get(struct source *s, struct source_health *out);
+
+/* Returns the cache, or NULL if the source keeps no rows. */
+struct row_cache *source_cache_find(struct source *s);
+/* Has `s` use the cache of a source with the same record. Only before `s` is asked for the first time. */
+void source_cache_share(struct source *s, const struct source *same);
+/* Drops the rows that row_cache_expire() has left for an outage, unless there is one. Blocks. */
+void source_cache_settle(struct source *s);
 
 #endif

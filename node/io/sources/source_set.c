@@ -69,7 +69,7 @@ static enum lookup_result on_fetch(struct lookup *l, const struct query *q, stru
 {
     struct inquiry *i = container_of(l, struct inquiry, lookup);
     const uint64_t began_ms = mono_ms();
-    const enum lookup_result result = source_fetch(i->set->sources[i->at], q, i->cache, out, l->why);
+    const enum lookup_result result = source_fetch(i->set->sources[i->at], l, q, i->cache, out);
     if (i->on_query)
         i->on_query(i, q, result, out, mono_ms() - began_ms);
     return result;
