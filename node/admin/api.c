@@ -21,6 +21,7 @@
 #include "node/admin/routes.h"
 #include "node/admin/rules/rule_registry.h"
 #include "node/admin/serve.h"
+#include "node/admin/health/source_peers.h"
 #include "node/admin/settings/drift.h"
 #include "node/admin/settings/setting_table.h"
 #include "node/admin/sso/api_sso.h"
@@ -302,6 +303,10 @@ void api_serve(void *ctx, struct bytes request, void (*done)(void *arg, struct b
         json_decref(o);
         return;
     }
+    if (source_peers_serve(a->source_peers, o, done, arg)) {
+        json_decref(o);
+        return;
+    }
     if (json_object_get(o, "limits")) {
         json_decref(o);
         limits_sync_serve(a->env, done, arg);
@@ -369,6 +374,7 @@ struct api *api_new(struct admin_env *env)
     env->switches = a->switches = switch_table_new(env, a->offload);
     env->stored_settings = a->settings = setting_table_new(env, a->offload);
     a->drift = drift_new(a);
+    a->source_peers = source_peers_new(a);
     a->archive = archive_new(env);
     a->schedule = schedule_new(a, &api_routes_backups[0]);
     accounts_watch(a->accounts, on_accounts, env->conf.rule_registry);
@@ -424,6 +430,7 @@ void api_free(struct api *a)
     switch_table_free(a->switches);
     setting_table_free(a->settings);
     drift_free(a->drift);
+    source_peers_free(a->source_peers);
     devices_free(a->devices);
     accounts_free(a->accounts);
     free(a);

@@ -33,6 +33,7 @@ struct api {
     struct guard guard;
     struct setting_table *settings;
     struct drift *drift;
+    struct source_peers *source_peers;
     struct rebalance *rebalance; /* NULL: this node has had no part in the last one */
     struct archive *archive;     /* of backups */
     struct schedule *schedule;

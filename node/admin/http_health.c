@@ -17,9 +17,12 @@ static void livez(struct admin_env *env, const char *query, struct http_answer *
 
 /* ---- readiness ------------------------------------------------------------------------------------ */
 
+/* With `http-check disable-on-404`, HAProxy sends a server no new clients, and leaves it the connected ones.
+ */
 static void readyz(struct admin_env *env, const char *query, struct http_answer *out)
 {
     const bool excludes_sessions = http_query_is(query, "exclude", "sessions");
+    const int status_of_logins = http_query_is(query, "user_sources", "404") ? 404 : 503;
     struct health h;
     env->probed_ms = mono_ms();
     health_judge(env, &h);
@@ -28,7 +31,7 @@ static void readyz(struct admin_env *env, const char *query, struct http_answer 
             continue;
         text_add(&out->body, out->status == 200 ? "not ready: " : "; ");
         text_shown(&out->body, bytes_str(*f->not_ready ? f->not_ready : f->message));
-        out->status = 503;
+        out->status = f->is_of_logins && out->status != 503 ? status_of_logins : 503;
     }
     text_add(&out->body, out->status == 200 ? "ok\n" : "\n");
 }

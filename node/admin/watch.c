@@ -5,6 +5,7 @@
 #include "node/admin/backlog/backlogs.h"
 #include "node/admin/backup/schedule.h"
 #include "node/admin/health/health.h"
+#include "node/admin/health/source_peers.h"
 #include "node/admin/bridges/bridges.h"
 #include "node/admin/bridges/bridges_cluster.h"
 #include "node/admin/kit/numbers.h"
@@ -95,12 +96,14 @@ static void log_look(struct admin_env *env, uint64_t wall_ms)
 static void user_sources_look(struct admin_env *env, uint64_t wall_ms)
 {
     json_t *sources = authn_sources_list(env->conf.authn);
-    bool is_failing = false;
-    for (size_t i = 0; i < json_array_size(sources); i++)
-        is_failing |= strcmp(json_str(json_array_get(sources, i), "status"), "ok") != 0;
-    if (is_failing)
+    const char *failing = NULL;
+    for (size_t i = 0; !failing && i < json_array_size(sources); i++)
+        if (strcmp(json_str(json_array_get(sources, i), "status"), "ok") != 0)
+            failing = json_str(json_array_get(sources, i), "name");
+    if (failing)
         alarm_on(&env->alarms, wall_ms, "user_source",
-                 "A user source does not answer, or its query fails; covey ctl auth sources says why");
+                 "The user source %s does not answer, or its query fails; covey ctl auth sources says why",
+                 failing);
     json_decref(sources);
 }
 
@@ -250,6 +253,7 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     config_look(env, now_ms);
     io_listeners_tend(env->conf.io);
     authn_sources_sweep(env->conf.authn);
+    source_peers_tick(env->api->source_peers);
     setting_alarms_check(env, now_ms);
     drift_alarms_check(env->api->drift, now_ms);
     log_look(env, now_ms);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/api_call.h"
 #include "node/admin/api_parts.h"
+#include "node/admin/health/health.h"
 #include "node/admin/kit/ask.h"
 #include "node/admin/routes.h"
 #include "node/auth/dialect/query.h"
@@ -15,8 +16,11 @@
 static void sources_list(struct api_call *c)
 {
     json_t *rows = authn_sources_list(c->env->conf.authn);
-    for (size_t i = 0; i < json_array_size(rows); i++)
+    const bool is_ready = health_is_ready(c->env);
+    for (size_t i = 0; i < json_array_size(rows); i++) {
         json_put(json_array_get(rows, i), "node", json_of_str(api_node_name(c)));
+        json_put(json_array_get(rows, i), "node_ready", json_boolean(is_ready));
+    }
     api_reply(c, 200, rows);
 }
 
@@ -25,19 +29,62 @@ static struct bytes text_or_none(const json_t *body, const char *name)
     return json_str(body, name) ? json_bytes(body, name) : bytes_of(NULL, 0);
 }
 
+struct sources_refresh {
+    struct api_call *call;
+    struct authn *authn;
+    uint32_t clients_n;
+};
+
+static void refresh_settle(void *arg)
+{
+    authn_sources_settle(((struct sources_refresh *)arg)->authn);
+}
+
+static void refresh_settled(void *arg)
+{
+    api_call_wake(((struct sources_refresh *)arg)->call);
+}
+
+static bool refresh_reply(struct api_call *c)
+{
+    const struct sources_refresh *r = c->state;
+    api_reply(
+        c, 200,
+        json_pack("[{so sI}]", "node", json_of_str(api_node_name(c)), "clients", (json_int_t)r->clients_n));
+    return false;
+}
+
+/* Returns the number of connected clients whose rows are to be read. */
+static uint32_t reviews_request(struct io *io, struct bytes username)
+{
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < io_workers(io); i++) {
+        struct refresh refresh = {.username = username};
+        while (!refresh.is_done)
+            shard_ask(io, i, reviews_refresh, &refresh);
+        n += refresh.clients;
+    }
+    return n;
+}
+
+/* The answer waits until the cached rows are gone, so that an outage right after it does not revive them. If
+ * the thread is busy, the source's next answer drops them. */
 static void sources_refresh(struct api_call *c)
 {
     const struct bytes username = text_or_none(c->body, "username");
-    uint32_t n = 0;
-    authn_sources_refresh(c->env->conf.authn, username);
-    for (uint32_t i = 0; i < io_workers(c->env->conf.io); i++) {
-        struct refresh refresh = {.username = username};
-        while (!refresh.is_done)
-            shard_ask(c->env->conf.io, i, reviews_refresh, &refresh);
-        n += refresh.clients;
+    struct authn *authn = c->env->conf.authn;
+    struct sources_refresh *r = c->state = mem_alloc(sizeof *r);
+    authn_sources_refresh(authn, username);
+    *r = (struct sources_refresh){
+        .call = c, .authn = authn, .clients_n = reviews_request(c->env->conf.io, username)};
+    c->state_free = free;
+    if (username.p || !authn_sources_have_stale_rows(authn) ||
+        !offload_run(c->api->trials, refresh_settle, refresh_settled, r)) {
+        refresh_reply(c);
+        return;
     }
-    api_reply(c, 200,
-              json_pack("[{so sI}]", "node", json_of_str(api_node_name(c)), "clients", (json_int_t)n));
+    c->step = refresh_reply;
+    c->is_waiting = true;
 }
 
 /* ---- a trial login -------------------------------------------------------------------------------- */
@@ -97,10 +144,14 @@ API_SHAPE(user_source_shape, "user_source", API_HAS("node", STRING, "The node th
           API_HAS("name", STRING, "Its name in user_sources"),
           API_HAS_WORD("type", "pgsql|mysql|redis|ldap", "The kind of database"),
           API_HAS_WORD("dialect", "emqx5|emqx4|go-auth", "The broker for which its queries were made"),
-          API_HAS("server", STRING, "HOST or HOST:PORT"),
+          API_HAS("server", STRING, "HOST or HOST:PORT, or several"),
           API_HAS("authenticates", BOOL, "Whether it checks passwords"),
           API_HAS("authorizes", BOOL, "Whether it gives clients an ACL"),
-          API_HAS_WORD("status", "ok|failing", "failing: it does not answer, or its last query has failed"),
+          API_HAS_WORD("status", "ok|failing",
+                       "failing: it does not answer, or a query has failed and has not worked since"),
+          API_MAY("reachable", BOOL, "Whether it has answered the node's last attempt"),
+          API_MAY("silent_ms", INT, "The time since its last answer, if there was one"),
+          API_MAY("node_ready", BOOL, "Whether the node's /readyz answers 200"),
           API_MAY("error", STRING, "Why it is failing"));
 API_SHAPE(login_shape, "user_source_login", API_MAY("username", STRING, "The user name"),
           API_MAY("password", STRING, "The password; without one, all else is checked"),

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/health/health.h"
 
+#include "node/admin/api_parts.h"
+#include "node/admin/health/source_peers.h"
 #include "node/admin/kit/replication_view.h"
 #include "node/io/access/authn.h"
 #include "node/io/access/acl_file.h"
@@ -177,6 +179,16 @@ static void tables_judge(struct admin_env *env, struct health *h)
         not_ready(h, "the node is new, and waits for the first answers of its cluster");
 }
 
+static void sources_judge(const struct source_peers *peers, struct health *h)
+{
+    const struct source_gap *gap = source_peers_gap(peers);
+    if (gap)
+        found(h,
+              (struct health_finding){.not_ready = "it cannot reach a user source that other nodes reach",
+                                      .is_of_logins = true},
+              "It cannot reach the user source %s, which %s reaches", gap->source, gap->node);
+}
+
 void health_judge(struct admin_env *env, struct health *out)
 {
     out->n = 0;
@@ -185,10 +197,22 @@ void health_judge(struct admin_env *env, struct health *out)
     tables_judge(env, out);
     if (env->conf.authn && authn_lacks_jwks(env->conf.authn))
         not_ready(out, "it has not fetched the keys at authentication.jwt.jwks_url");
+    if (env->api)
+        sources_judge(env->api->source_peers, out);
     if (env->conf.cluster)
         cluster_judge(env->conf.cluster, out);
     if (env->conf.replication)
         replication_judge(env->conf.replication, out);
+}
+
+bool health_is_ready(struct admin_env *env)
+{
+    struct health h;
+    health_judge(env, &h);
+    for (const struct health_finding *f = h.findings; f < h.findings + h.n; f++)
+        if (f->not_ready)
+            return false;
+    return true;
 }
 
 static bool is_found(const struct health *h, const char *alarm)

@@ -12,6 +12,7 @@ struct health_finding {
     const char *not_ready; /* why /readyz answers 503; "": as the message says; NULL: the node takes clients
                               all the same */
     bool is_of_sessions;   /* it concerns only persistent sessions */
+    bool is_of_logins;     /* it concerns only logins by user sources; connected clients should stay */
     char message[ALARM_MESSAGE_MAX];
 };
 
@@ -22,6 +23,8 @@ struct health {
 };
 
 void health_judge(struct admin_env *env, struct health *out);
+/* Returns true if /readyz would answer 200. */
+bool health_is_ready(struct admin_env *env);
 
 /* Calls fn for each finding, and for each other active alarm as of its last check. `name` is that of the
  * alarm, or "not ready". A node without such a problem is healthy. */

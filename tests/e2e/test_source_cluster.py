@@ -1,0 +1,111 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Three nodes and their user sources: a node that alone cannot reach a source, and the rows that nodes keep for an outage."""
+import pathlib
+import socket
+import subprocess
+import types
+from typing import Any
+
+from api import Api, ApiClusterCase
+from harness import Node, Port, Raw, accepts, die_with_parent, scratch, until
+from servers import TcpProxy, found
+from user_sources import DENIED, UNAVAILABLE, Postgres, SourceCase
+
+GUIDE = pathlib.Path(__file__).parents[2] / "docs/guide/proxies.md"
+
+
+class SourcesOfThreeNodes(SourceCase, ApiClusterCase):
+    kind = Postgres
+
+    def haproxy(self, nodes: Any, http_ports: list[int]) -> tuple[Any, str]:
+        """With the health check of the guide. Returns something to connect to as to a node, and the socket with the statistics."""
+        port, folder = Port(), scratch()
+        self.addCleanup(port.free)
+        lines = GUIDE.read_text(encoding="utf-8").split("```haproxy\n")[1].split("```")[0].splitlines()
+        self.assertIn("on-marked-down shutdown-sessions", lines[-1])
+        lines = [line.replace(":1883", f"127.0.0.1:{port.number}") for line in lines if not line.startswith("    server ")]
+        lines += [f"    server n{i} 127.0.0.1:{node.port} check port {http} inter 300ms on-marked-down shutdown-sessions"
+                  for i, (node, http) in enumerate(zip(nodes, http_ports))]
+        lines = ["global", f"    stats socket {folder}/stats", "    maxconn 100", *lines, "    timeout check 20s", ""]
+        pathlib.Path(folder, "conf").write_text("\n".join(lines), encoding="utf-8")
+        process = subprocess.Popen([found(self, "/usr/sbin/haproxy"), "-q", "-db", "-f", folder + "/conf"], preexec_fn=die_with_parent)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        until(lambda: accepts(port.number), 20, "HAProxy")
+        return types.SimpleNamespace(client=lambda **options: Raw(port=port.number, **options)), folder + "/stats"
+
+    @staticmethod
+    def states(stats: str) -> list[str]:
+        with socket.socket(socket.AF_UNIX) as sock:
+            sock.connect(stats)
+            sock.sendall(b"show stat\n")
+            return [line.split(",")[17] for line in sock.makefile() if line.startswith("covey,n")]
+
+    def test_a_node_that_alone_cannot_reach_a_source(self) -> None:
+        self.store.add("anna")
+        self.store.allow("anna", "t")
+        proxies, ports = [TcpProxy(self, self.store.tls_port) for _ in range(3)], [self.http_port() for _ in range(3)]
+        nodes = self.cluster(3, each={i: {"dashboard.listeners.http.enable": True, "dashboard.listeners.http.bind": f"127.0.0.1:{ports[i]}",
+                                          "user_sources": {"db": {**self.store.record, "server": proxies[i].address, "request_timeout": "30s"}}}
+                                      for i in range(3)})
+
+        def statuses() -> list[int]:
+            return [Api(port).raw("GET", "/readyz").status for port in ports]
+        until(lambda: statuses() == [200] * 3, 60, nodes.log)
+        front, stats = self.haproxy(nodes, ports)
+        clients = [self.login(front, "anna") for _ in range(3)]
+        proxies[2].cut()
+        until(lambda: statuses() == [200, 200, 503], 40, nodes.log)
+        self.assertRegex(nodes[2].ask("health"), "cannot reach the user source db, which covey@n[12] reaches")
+        until(lambda: self.states(stats) == ["UP", "UP", "NOLB"], 30, lambda: self.states(stats))
+        self.assertEqual([self.code(front, "anna") for _ in range(6)], [0] * 6)
+        self.assertTrue(all(self.may(client, "t") for client in clients))
+
+        def settles(condition: Any) -> None:
+            """The first two nodes stay ready all the time."""
+            def is_done() -> bool:
+                now = statuses()
+                self.assertEqual(now[:2], [200, 200])
+                return bool(now[2] == 200 and condition())
+            until(is_done, 40, nodes.log)
+        for proxy in proxies[:2]:
+            proxy.cut()
+        settles(lambda: nodes[0].ask("auth", "sources").count("failing") == 3)
+        for proxy in proxies:
+            proxy.target = self.store.tls_port
+        settles(lambda: nodes[0].ask("auth", "sources").count("db ok") == 3)
+        self.assertTrue(all(self.may(client, "t") for client in clients))
+
+    def test_stale_rows_admit_no_deleted_user(self) -> None:
+        proxy = TcpProxy(self, self.store.tls_port)
+        source = {**self.store.record, "server": proxy.address, "request_timeout": "30s", "stale_ttl": "7d", "refresh_interval": "2s"}
+        nodes = self.cluster(3, {"user_sources": {"db": source}})
+        names = ["kept", "named", "read", "any"]
+        for name in names:
+            self.store.add(name)
+
+        def codes(name: str) -> list[int]:
+            return [self.code(node, name) for node in nodes]
+        self.assertEqual([codes(name) for name in names], [[0] * 3] * 4)
+        client = self.login(nodes[0], "read")
+        for name in ("named", "read"):
+            self.store.delete(name)
+        nodes[0].ask("auth", "refresh", "named")
+        client.expect_disconnect(DENIED, timeout=40)
+        proxy.cut()
+        self.assertEqual(codes("named"), [UNAVAILABLE] * 3)
+        until(lambda: codes("read") == [UNAVAILABLE] * 3, 20, nodes.log)
+
+        nodes[0].ask("auth", "refresh")     # during the outage
+        other: Node = nodes[1]
+        other.configure({**other.settings, "user_sources": {"db": source, "more": {**source, "stale_ttl": "1h"}}})
+        self.assertEqual(other.cli("ctl", "reload").returncode, 0)
+        self.assertEqual(codes("kept"), [0] * 3)
+
+        proxy.target = self.store.tls_port
+        until(lambda: nodes[0].ask("auth", "sources").count("db ok") == 3, 40, nodes.log)
+        self.assertEqual(codes("any"), [0] * 3)
+        self.store.delete("any")
+        nodes[0].ask("auth", "refresh")
+        proxy.cut()
+        self.assertEqual(codes("any"), [UNAVAILABLE] * 3)
