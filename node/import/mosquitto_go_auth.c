@@ -11,7 +11,7 @@
 static const char go_auth_tunings[] =
     "log_* cache cache_* auth_cache_seconds acl_cache_seconds auth_jitter_seconds "
     "acl_jitter_seconds retry_count hasher hasher_* prefixes strip_prefix";
-static const char backend_tunings[] = "connect_tries max_life_time allow_native_passwords hasher hasher_*";
+static const char backend_tunings[] = "connect_tries allow_native_passwords hasher hasher_*";
 static const char backend_prefixes[] =
     "pg_* mysql_* redis_* ldap_* jwt_* http_* files_* sqlite_* mongo_* grpc_* js_* "
     "plugin_* password_path acl_path";
@@ -71,7 +71,7 @@ static const char *backend_line_take(struct backend *b, const struct line *l, co
             : NULL;
     for (size_t k = 0; k < array_len(names); k++)
         key = import_is_among(name, names[k][0]) ? names[k][1] : key;
-    if (import_is_among(name, "host port url sslmode register disable_superuser") ||
+    if (import_is_among(name, "host port url sslmode register disable_superuser max_life_time") ||
         import_is_among(name, backend_tunings) ||
         (strcmp(name, "protocol") == 0 && strcmp(l->value, "tcp") == 0) ||
         (strcmp(name, "mode") == 0 && strcmp(l->value, "cluster") != 0))
@@ -102,6 +102,14 @@ static void server_take(struct backend *b)
         import_source_set(b->record, "ssl.verify", "verify_none");
 }
 
+/* go-auth counts seconds, and ignores what is no number above 0. */
+static void max_age_take(struct backend *b)
+{
+    const char *seconds = backend_option(b, "max_life_time", "");
+    if (!seconds[strspn(seconds, "0123456789")] && seconds[strspn(seconds, "0")])
+        import_source_set(b->record, "connection_max_age", import_text(b->m->i, "%ss", seconds));
+}
+
 static bool is_registered(const struct backend *b, const char *check)
 {
     const char *list = backend_option(b, "register", check);
@@ -118,6 +126,7 @@ static const char *backend_convert(struct backend *b, const char *type)
     import_source_set(b->record, "type", type);
     import_source_set(b->record, "dialect", "go-auth");
     server_take(b);
+    max_age_take(b);
     import_source_set(b->record, "database", strcmp(type, "redis") == 0 ? "1" : NULL);
     import_source_set(b->record, "hasher_salt_encoding",
                       (has_own_hasher ? backend_option : plugin_option)(b, "hasher_salt_encoding", NULL));

@@ -169,6 +169,9 @@ class WhatWillNotWork(Written):
 
     def test_backends_and_options_of_go_auth(self) -> None:
         plugin = TWO + "auth_plugin /go-auth.so\nauth_opt_backends redis, mongo\nauth_opt_redis_host db\nauth_opt_disable_superuser true\n"
+        self.run_import("mosquitto", {"m.conf": TWO + "auth_plugin /go-auth.so\nauth_opt_backends postgres\nauth_opt_pg_max_life_time 300\n"
+                                                      "auth_opt_pg_userquery SELECT hash FROM account WHERE name = $1\n"})
+        self.assertEqual(self.sources()["pgsql"]["connection_max_age"], "300s")
         self.run_import("mosquitto", {"m.conf": plugin})
         self.assert_broken("the backend mongo of go-auth is left out")
         self.assertEqual((self.sources()["redis"]["database"], self.sources()["redis"]["superusers"]), ("1", "false"))
