@@ -97,9 +97,16 @@ static void user_sources_look(struct admin_env *env, uint64_t wall_ms)
 {
     json_t *sources = authn_sources_list(env->conf.authn);
     const char *failing = NULL;
-    for (size_t i = 0; !failing && i < json_array_size(sources); i++)
-        if (strcmp(json_str(json_array_get(sources, i), "status"), "ok") != 0)
-            failing = json_str(json_array_get(sources, i), "name");
+    for (size_t i = 0; i < json_array_size(sources); i++) {
+        const json_t *source = json_array_get(sources, i);
+        char name[ALARM_NAME_MAX];
+        if (!failing && strcmp(json_str(source, "status"), "failing") == 0)
+            failing = json_str(source, "name");
+        snprintf(name, sizeof name, "user_source_row/%s", json_str(source, "name"));
+        if (json_str(source, "unusable_row"))
+            alarm_on(&env->alarms, wall_ms, name, "Covey cannot use a row: %s",
+                     json_str(source, "unusable_row"));
+    }
     if (failing)
         alarm_on(&env->alarms, wall_ms, "user_source",
                  "The user source %s does not answer, or its query fails; covey ctl auth sources says why",

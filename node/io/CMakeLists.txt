@@ -49,6 +49,7 @@ covey_library(NAME node_io
     sources/source_conf.c
     sources/source_set.c
     sources/trial.c
+    sources/unusable_rows.c
     stats.c
     tls/cert_name.c
     tls/certs.c

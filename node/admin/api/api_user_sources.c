@@ -147,12 +147,13 @@ API_SHAPE(user_source_shape, "user_source", API_HAS("node", STRING, "The node th
           API_HAS("server", STRING, "HOST or HOST:PORT, or several"),
           API_HAS("authenticates", BOOL, "Whether it checks passwords"),
           API_HAS("authorizes", BOOL, "Whether it gives clients an ACL"),
-          API_HAS_WORD("status", "ok|failing",
+          API_HAS_WORD("status", "ok|failing|unusable_row",
                        "failing: it does not answer, or a query has failed and has not worked since"),
           API_MAY("reachable", BOOL, "Whether it has answered the node's last attempt"),
           API_MAY("silent_ms", INT, "The time since its last answer, if there was one"),
           API_MAY("node_ready", BOOL, "Whether the node's /readyz answers 200"),
-          API_MAY("error", STRING, "Why it is failing"));
+          API_MAY("error", STRING, "Why it is failing"),
+          API_MAY("unusable_row", STRING, "A row that Covey cannot use, and why"));
 API_SHAPE(login_shape, "user_source_login", API_MAY("username", STRING, "The user name"),
           API_MAY("password", STRING, "The password; without one, all else is checked"),
           API_MAY("clientid", STRING, "The client id"),
@@ -163,10 +164,13 @@ API_SHAPE(login_step_shape, "user_source_step", API_HAS("source", STRING, "The s
           API_HAS("query", ARRAY, "The statement and its parameters, or the words of the command"),
           API_HAS("duration_ms", INT, "How long the query took"), API_HAS("rows", INT, "Rows in the answer"),
           API_MAY("error", STRING, "Why it has failed"));
+API_SHAPE(left_out_shape, "user_source_left_out", API_HAS("source", STRING, "The source of the row"),
+          API_HAS("reason", STRING, "The row, and why Covey cannot use it"));
 API_SHAPE(login_result_shape, "user_source_result",
           API_HAS_WORD("verdict", "accepted|found|wrong_password|unknown|refused|unavailable",
                        "found: no password was given. unknown: the listener's next method decides"),
           API_HAS_OF("steps", ARRAY, login_step_shape, "The queries, in their order"),
+          API_MAY_OF("left_out", ARRAY, left_out_shape, "The first 100 allowing rows that are left out"),
           API_MAY("source", STRING, "The source that has decided"),
           API_MAY("reason", STRING, "Why the client is refused, in English"),
           API_MAY("hash", STRING, "How the password is checked"),

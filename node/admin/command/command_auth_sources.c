@@ -33,6 +33,7 @@ static void sources_put(struct call *c, const json_t *rows)
         member_put(&c->out, " server=", row, "server", "");
         member_put(&c->out, " node=", row, "node", "");
         member_put(&c->out, ": ", row, "error", "");
+        member_put(&c->out, ": ", row, "unusable_row", "");
         text_add(&c->out, "\n");
     }
 }
@@ -77,6 +78,7 @@ static void trial_put(struct call *c, const json_t *answer)
                     {"refused", "Refused."},
                     {"unavailable", "Refused for now: a source does not answer, or its query fails."}};
     const json_t *steps = json_object_get(answer, "steps"), *acl = json_object_get(answer, "acl");
+    const json_t *left_out = json_object_get(answer, "left_out");
     struct text *out = &c->out;
     for (size_t i = 0; i < json_array_size(steps); i++) {
         const json_t *step = json_array_get(steps, i);
@@ -94,6 +96,10 @@ static void trial_put(struct call *c, const json_t *answer)
     if (acl)
         text_add(out, json_array_size(acl) ? "ACL:\n" : "ACL: no entries\n");
     lines_put(out, acl);
+    for (size_t i = 0; i < json_array_size(left_out); i++) {
+        member_put(out, "Warning: in ", json_array_get(left_out, i), "source", ", ");
+        member_put(out, "", json_array_get(left_out, i), "reason", "\n");
+    }
     member_put(out, "Reason: ", answer, "reason", "\n");
     for (size_t i = 0; i < array_len(verdicts); i++) {
         if (strcmp(json_str(answer, "verdict"), verdicts[i].verdict) == 0) {

@@ -99,6 +99,11 @@ const struct alarm_help alarm_helps[] = {
      "A database or directory with users does not answer, or rejects a query. Clients that need it cannot "
      "log in.",
      "Run `covey ctl auth sources`, which gives the cause. Check the server, the network and the query."},
+    {"Authentication servers", "user_source_row/SOURCE",
+     "The user source has a row that Covey cannot use. A row that allows is left out. Any other one refuses "
+     "the logins that it concerns, and connected clients gain no rights.",
+     "Correct the row that the alarm names; `covey ctl auth test USER` shows more. The alarm ends by "
+     "itself."},
 
     {"Cluster", "node_down/NODE",
      "The other node has crashed or is unreachable, and the cluster has declared it dead.",

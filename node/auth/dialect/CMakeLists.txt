@@ -1,5 +1,6 @@
 covey_library(NAME node_auth_dialect SOURCES
   acl_lines.c
+  acl_narrow.c
   dialect.c
   emqx.c
   go_auth.c

@@ -4,12 +4,17 @@
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 #include "proto/base/placeholder.h"
+#include "proto/base/textfile.h"
 #include "proto/topic/topic.h"
 #include "proto/topic/utf8.h"
 
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
 /* Writes the entries of other brokers as lines of Covey's ACL, so that none allows more than it did there. */
 
-static void lines_append(struct acl_lines *lines, struct bytes text)
+void acl_lines_append(struct acl_lines *lines, struct bytes text)
 {
     if (lines->n + text.n >= lines->cap) {
         lines->cap = 2 * (lines->n + text.n) + 128;
@@ -21,7 +26,73 @@ static void lines_append(struct acl_lines *lines, struct bytes text)
 
 void acl_lines_put(struct acl_lines *lines, const char *text)
 {
-    lines_append(lines, bytes_str(text));
+    acl_lines_append(lines, bytes_str(text));
+}
+
+static int line_cmp(const void *a, const void *b)
+{
+    return bytes_cmp(*(const struct bytes *)a, *(const struct bytes *)b);
+}
+
+void acl_lines_sort(struct acl_lines *lines, size_t from)
+{
+    if (lines->n == from)
+        return;
+    char *copy = mem_dup(lines->p + from, lines->n - from);
+    struct text_lines text = {.rest = bytes_of(copy, lines->n - from)};
+    struct bytes *v = NULL;
+    uint32_t n = 0, cap = 0;
+    for (struct bytes line; text_line_next(&text, &line); v[n++] = line)
+        v = mem_room(v, n, &cap, sizeof *v);
+    for (uint32_t start = 0, end = 0; start < n; start = ++end) {
+        while (end < n && bytes_starts(v[end], bytes_str("allow ")))
+            end++;
+        qsort(v + start, end - start, sizeof *v, line_cmp);
+    }
+    lines->n = from;
+    for (uint32_t i = 0; i < n; i++) {
+        acl_lines_append(lines, v[i]);
+        acl_lines_put(lines, "\n");
+    }
+    free(v);
+    free(copy);
+}
+
+/* Adds the start of a cell, up to the end of a character. */
+static void cell_show(struct acl_lines *out, struct bytes cell)
+{
+    enum { SHOWN_MAX = 60 };
+    uint32_t n = cell.n < SHOWN_MAX ? cell.n : SHOWN_MAX;
+    while (n && n < cell.n && (cell.p[n] & 0xc0) == 0x80)
+        n--;
+    acl_lines_append(out, cell.p ? bytes_of(cell.p, n) : bytes_str("NULL"));
+    acl_lines_put(out, n < cell.n ? "..." : "");
+}
+
+void row_reject(struct lookup *l, const struct acl_entry *e, const char *fmt, ...)
+{
+    char fault[LOOKUP_WHY_N / 2], why[LOOKUP_WHY_N];
+    struct acl_lines name = {0};
+    va_list args;
+    va_start(args, fmt);
+    vsnprintf(fault, sizeof fault, fmt, args);
+    va_end(args);
+    for (size_t i = 0; i < array_len(e->cells); i++) {
+        if (e->cells[i].p) {
+            cell_show(&name, e->cells[i]);
+            acl_lines_put(&name, ", ");
+        }
+    }
+    cell_show(&name, e->topic);
+    snprintf(why, sizeof why,
+             e->allows ? "the row (%.100s) is left out: %s" : "the row (%.100s) refuses logins: %s", name.p,
+             fault);
+    free(name.p);
+    if (l->on_unusable)
+        l->on_unusable(l, e->allows, why);
+    if (!e->allows && !l->has_bad_row)
+        memcpy(l->why, why, sizeof why);
+    l->has_bad_row |= !e->allows;
 }
 
 /* Returns the length of the placeholder that the other broker fills at this place of the topic, or 0. */
@@ -57,6 +128,7 @@ static bool lookalikes_settle(const struct acl_entry *e, bool *is_eq)
     return !has_lookalike || !has_pattern;
 }
 
+/* A topic leaves room for the $SYS that acl_entry_add() may put before it. */
 static const char *topic_fault(struct bytes topic)
 {
     struct topic_filter f;
@@ -65,9 +137,11 @@ static const char *topic_fault(struct bytes topic)
     for (uint32_t i = 0; i < topic.n; i++)
         if (topic.p[i] < ' ')
             return "has a control character";
-    if (topic_filter_parse(topic, 0, &f) != TOPIC_OK)
+    if (topic.n > UINT16_MAX - strlen("$SYS") || topic_filter_parse(topic, 0, &f) != TOPIC_OK)
         return "is no topic filter";
-    return f.group.n ? "begins with $share; an ACL entry is about the filter behind the group" : NULL;
+    return f.group.n
+               ? "begins with $share, $queue or $exclusive; an ACL entry is about the filter behind that"
+               : NULL;
 }
 
 /* The filter is `start` and then the entry's topic. Without either, the line is about every topic. */
@@ -81,7 +155,7 @@ static void line_put(struct acl_lines *out, const struct acl_entry *e, bool is_e
         acl_lines_put(out, start);
         for (uint32_t i = 0; i < e->topic.n; i++) {
             acl_lines_put(out, e->topic.p[i] == '"' || e->topic.p[i] == '\\' ? "\\" : "");
-            lines_append(out, bytes_of(e->topic.p + i, 1));
+            acl_lines_append(out, bytes_of(e->topic.p + i, 1));
         }
         acl_lines_put(out, "\"");
     }
@@ -95,17 +169,38 @@ void acl_rest_add(struct acl_lines *out, struct acl_entry e)
     line_put(out, &e, false, "");
 }
 
-enum lookup_result acl_entry_add(struct lookup *l, struct acl_lines *out, struct acl_entry e)
+/* Mosquitto asks go-auth about a shared subscription with its prefix, and never about a message with one.
+ * Covey's ACL is about the filter behind the group. Returns false if the entry can match nothing. */
+static bool share_prefix_cut(struct acl_entry *e)
 {
+    const struct bytes prefix = bytes_str("$share/");
+    struct bytes group;
+    uint32_t at = prefix.n;
+    if (!bytes_starts(e->topic, prefix) || !topic_level_next(e->topic, &at, &group))
+        return true;
+    if (cell_is(e->topic, "$share/#"))
+        e->topic = group;
+    else if (group.n && !cell_is(group, "#") && at < e->topic.n)
+        e->topic = bytes_of(e->topic.p + at, e->topic.n - at);
+    return strcmp(e->action, "subscribe_only") == 0;
+}
+
+void acl_entry_add(struct lookup *l, struct acl_lines *out, struct acl_entry e)
+{
+    const struct acl_entry as_stored = e;
+    if (l->dialect->kind == DIALECT_GO_AUTH && !share_prefix_cut(&e))
+        return;
     bool is_eq = e.knows_eq && bytes_starts(e.topic, bytes_str("eq "));
     if (is_eq)
         e.topic = bytes_of(e.topic.p + 3, e.topic.n - 3);
     const char *fault = topic_fault(e.topic);
     if (!fault && !is_eq && !lookalikes_settle(&e, &is_eq))
         fault = "has a placeholder that this dialect does not fill";
-    if (fault)
-        return lookup_fail(l, LOOKUP_BAD_ROW, "the topic \"%.*s\" %s", e.topic.n < 80 ? (int)e.topic.n : 80,
-                           e.topic.n ? (const char *)e.topic.p : "", fault);
+    if (fault) {
+        row_reject(l, &as_stored, "the topic %s", fault);
+        return;
+    }
+    is_eq |= cell_is(e.topic, "eq"); /* before a condition, the parser would take it for the keyword */
     /* In an ACL of EMQX, a wildcard at the start may also match $SYS. A denial keeps that reach. */
     const bool is_wide = !e.allows && !is_eq && (e.topic.p[0] == '#' || e.topic.p[0] == '+');
     if (is_wide && e.topic.p[0] == '#' && !(e.conditions && *e.conditions))
@@ -116,5 +211,4 @@ enum lookup_result acl_entry_add(struct lookup *l, struct acl_lines *out, struct
         e.topic = bytes_of(e.topic.p + !is_all, e.topic.n - !is_all);
         line_put(out, &e, false, is_all ? "$SYS/" : "$SYS");
     }
-    return LOOKUP_OK;
 }

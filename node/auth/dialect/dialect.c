@@ -87,15 +87,23 @@ bool dialect_has_acl(const struct dialect *d)
     return *d->acl_query || d->type == DATABASE_LDAP || d->kind == DIALECT_GO_AUTH;
 }
 
+/* Reports an answer that cannot be used as a whole. */
+static enum lookup_result answer_report(struct lookup *l, enum lookup_result result)
+{
+    if (result == LOOKUP_BAD_ROW && l->on_unusable)
+        l->on_unusable(l, false, l->why);
+    return result;
+}
+
 enum lookup_result dialect_user(struct lookup *l, struct source_user *out)
 {
     *out = (struct source_user){0};
     if (l->dialect->type == DATABASE_LDAP)
-        return directory_user(l, out);
-    return l->dialect->kind == DIALECT_GO_AUTH ? go_auth_user(l, out) : emqx_user(l, out);
+        return answer_report(l, directory_user(l, out));
+    return answer_report(l, l->dialect->kind == DIALECT_GO_AUTH ? go_auth_user(l, out) : emqx_user(l, out));
 }
 
-enum lookup_result dialect_superuser(struct lookup *l, bool *is_superuser)
+static enum lookup_result superuser_ask(struct lookup *l, bool *is_superuser)
 {
     const struct dialect *d = l->dialect;
     struct rows rows;
@@ -117,9 +125,23 @@ enum lookup_result dialect_superuser(struct lookup *l, bool *is_superuser)
     return result;
 }
 
+enum lookup_result dialect_superuser(struct lookup *l, bool *is_superuser)
+{
+    return answer_report(l, superuser_ask(l, is_superuser));
+}
+
+/* Only the tables of EMQX have an order. Other rows are sorted, so that equal rows give equal lines. */
 enum lookup_result dialect_acl(struct lookup *l, struct acl_lines *out)
 {
-    if (l->dialect->type == DATABASE_LDAP)
-        return directory_acl(l, out);
-    return l->dialect->kind == DIALECT_GO_AUTH ? go_auth_acl(l, out) : emqx_acl_read(l, out);
+    const struct dialect *d = l->dialect;
+    const size_t from = out->n;
+    l->has_bad_row = false;
+    const enum lookup_result result = d->type == DATABASE_LDAP     ? directory_acl(l, out)
+                                      : d->kind == DIALECT_GO_AUTH ? go_auth_acl(l, out)
+                                                                   : emqx_acl_read(l, out);
+    if (d->type == DATABASE_LDAP || d->type == DATABASE_REDIS || d->kind == DIALECT_GO_AUTH)
+        acl_lines_sort(out, from);
+    if (answer_report(l, result) == LOOKUP_BAD_ROW)
+        acl_lines_put(out, ACL_LINE_UNKNOWN "\n");
+    return result == LOOKUP_OK && l->has_bad_row ? LOOKUP_BAD_ROW : result;
 }

@@ -4,7 +4,7 @@
 
 /* Users and ACLs in a database that was made for another broker. A dialect says which queries to ask, and
  * turns their rows into a user or into ACL lines (node/rights/acl.h). It does no I/O: the rows come from a
- * callback. A row that is not understood is never skipped; it fails the lookup. */
+ * callback. A row that Covey cannot use is left out if it allows; any other one fails the lookup. */
 
 #include "node/auth/dialect/query.h"
 #include "node/auth/dialect/rows.h"
@@ -35,7 +35,7 @@ enum lookup_result {
     LOOKUP_NO_USER,
     LOOKUP_REFUSED,     /* the user is disabled or ambiguous, or has no password that could match */
     LOOKUP_BAD_VALUE,   /* the database rejects a value of the client, as a name for a column of numbers */
-    LOOKUP_BAD_ROW,     /* a row is not understood, or there are too many */
+    LOOKUP_BAD_ROW,     /* a row that may be a denial is not understood, or there are too many */
     LOOKUP_UNAVAILABLE, /* the database does not answer, or the query fails */
 };
 
@@ -47,8 +47,11 @@ struct lookup {
      * results. An LDAP search has the columns dn, attribute and value; each entry begins with a row that has
      * only a dn. A bind has one row if the password is right. */
     enum lookup_result (*fetch)(struct lookup *l, const struct query *q, struct rows *out);
+    /* Is told of each row that is left out, and of each cause of LOOKUP_BAD_ROW. May be NULL. */
+    void (*on_unusable)(struct lookup *l, bool is_left_out, const char *why);
     char
         why[LOOKUP_WHY_N]; /* for operators, after any result but LOOKUP_OK; never has a password or a hash */
+    bool has_bad_row;      /* internal to dialect_acl() */
 };
 
 struct source_user {
@@ -65,6 +68,11 @@ struct acl_lines {
     size_t n, cap;
 };
 void acl_lines_put(struct acl_lines *lines, const char *text);
+/* Takes from the text of a client's ACL what the client has lost, when `fresh` lacks a row that may be a
+ * denial. `current` has the entries of a token and then the parts of sources, and `fresh` only the latter.
+ * The result keeps the token's entries, and beyond them allows only what both texts allow. Returns false, and
+ * adds nothing to `out`, if the client has lost nothing. */
+bool acl_lines_narrow(struct bytes current, struct bytes fresh, struct acl_lines *out);
 
 /* Returns true if the dialect has a query for users, or for ACLs. */
 bool dialect_has_users(const struct dialect *d);
@@ -75,7 +83,7 @@ bool dialect_has_acl(const struct dialect *d);
 enum lookup_result dialect_user(struct lookup *l, struct source_user *out);
 /* Sets *is_superuser if a query of its own says so. */
 enum lookup_result dialect_superuser(struct lookup *l, bool *is_superuser);
-/* Adds the client's ACL entries. */
+/* Adds the client's ACL entries. After LOOKUP_BAD_ROW, `out` has the usable ones, for acl_lines_narrow(). */
 enum lookup_result dialect_acl(struct lookup *l, struct acl_lines *out);
 
 #endif

@@ -34,15 +34,25 @@ struct acl_entry {
     enum topic_placeholders placeholders;
     bool knows_eq;          /* a topic that begins with "eq " is compared as text */
     const char *conditions; /* see acl_conditions.h; or NULL */
+    struct bytes cells[2];  /* with the topic, they name the row for operators; may be NULL */
 };
-enum lookup_result acl_entry_add(struct lookup *l, struct acl_lines *out, struct acl_entry entry);
+/* Adds the entry, or rejects its row. */
+void acl_entry_add(struct lookup *l, struct acl_lines *out, struct acl_entry entry);
+/* Reports the row of an entry as unusable. Unless the entry allows, dialect_acl() will fail. */
+__attribute__((format(printf, 3, 4))) void row_reject(struct lookup *l, const struct acl_entry *e,
+                                                      const char *fmt, ...);
 /* Adds an entry without a topic, which allows or denies everything that is still open. */
 void acl_rest_add(struct acl_lines *out, struct acl_entry entry);
+void acl_lines_append(struct acl_lines *lines, struct bytes text);
+/* Sorts each run of allowing lines behind the offset `from`, which changes no verdict. */
+void acl_lines_sort(struct acl_lines *lines, size_t from);
+/* This line stands for all entries of a source whose answer cannot be used as a whole. */
+#define ACL_LINE_UNKNOWN "# unknown"
 
 enum lookup_result emqx_user(struct lookup *l, struct source_user *out);
 enum lookup_result emqx_acl_read(struct lookup *l, struct acl_lines *out);
 /* Adds an entry in the JSON of EMQX 5, unless it is about another client. */
-enum lookup_result emqx_rule_add(struct lookup *l, struct acl_lines *out, const json_t *rule);
+void emqx_rule_add(struct lookup *l, struct acl_lines *out, const json_t *rule);
 
 enum lookup_result go_auth_user(struct lookup *l, struct source_user *out);
 enum lookup_result go_auth_superuser(struct lookup *l, bool *is_superuser);

@@ -41,11 +41,11 @@ static enum lookup_result topics_allow(struct lookup *l, struct acl_lines *out, 
 {
     const char *const actions[] = {e.action, also};
     struct rows rows;
-    enum lookup_result result = lookup_ask(l, "acl", template, &rows);
+    const enum lookup_result result = lookup_ask(l, "acl", template, &rows);
     for (uint32_t i = 0; i < rows_count(&rows); i++) {
         e.topic = rows_cell(&rows, i, 0);
-        for (size_t k = 0; result == LOOKUP_OK && k < array_len(actions) && (e.action = actions[k]); k++)
-            result = acl_entry_add(l, out, e);
+        for (size_t k = 0; k < array_len(actions) && (e.action = actions[k]); k++)
+            acl_entry_add(l, out, e);
     }
     rows_fini(&rows);
     return result;

@@ -168,34 +168,31 @@ enum lookup_result directory_superuser(struct lookup *l, bool *is_superuser)
 
 /* ---- ACLs ----------------------------------------------------------------------------------------- */
 
-static enum lookup_result values_allow(struct lookup *l, struct acl_lines *out, const struct rows *rows,
-                                       uint32_t entry, const char *attribute, const char *action)
+static void values_allow(struct lookup *l, struct acl_lines *out, const struct rows *rows, uint32_t entry,
+                         const char *attribute, const char *action)
 {
     const bool is_5 = l->dialect->kind == DIALECT_EMQX5;
     struct acl_entry e = {.allows = true,
                           .action = action,
                           .placeholders = is_5 ? TOPIC_DOLLAR : TOPIC_AS_IT_STANDS,
-                          .knows_eq = is_5};
-    enum lookup_result result = LOOKUP_OK;
-    while (result == LOOKUP_OK && (e.topic = value_next(rows, &entry, attribute)).p)
-        result = acl_entry_add(l, out, e);
-    return result;
+                          .knows_eq = is_5,
+                          .cells = {rows_cell(rows, entry, DN), bytes_str(attribute)}};
+    while ((e.topic = value_next(rows, &entry, attribute)).p)
+        acl_entry_add(l, out, e);
 }
 
 /* A value is one entry in JSON, or a list of them. */
-static enum lookup_result rules_add(struct lookup *l, struct acl_lines *out, struct bytes value)
+static void rules_add(struct lookup *l, struct acl_lines *out, struct bytes value)
 {
     json_t *rules = json_loadb((const char *)value.p, value.n, 0, NULL);
-    enum lookup_result result = LOOKUP_OK;
     if (!rules)
-        result =
-            lookup_fail(l, LOOKUP_BAD_ROW, "a value of %.60s is not JSON", l->dialect->ldap.rule_attribute);
+        row_reject(l, &(struct acl_entry){.topic = value}, "a value of %.60s is not JSON",
+                   l->dialect->ldap.rule_attribute);
     else if (json_is_object(rules))
-        result = emqx_rule_add(l, out, rules);
-    for (size_t i = 0; result == LOOKUP_OK && i < json_array_size(rules); i++)
-        result = emqx_rule_add(l, out, json_array_get(rules, i));
+        emqx_rule_add(l, out, rules);
+    for (size_t i = 0; i < json_array_size(rules); i++)
+        emqx_rule_add(l, out, json_array_get(rules, i));
     json_decref(rules);
-    return result;
 }
 
 static enum lookup_result entry_acl(struct lookup *l, struct acl_lines *out)
@@ -211,27 +208,28 @@ static enum lookup_result entry_acl(struct lookup *l, struct acl_lines *out)
     if (result == LOOKUP_OK && entries_count(&rows) > 1)
         result = lookup_fail(l, LOOKUP_BAD_ROW, "the search has found more than one entry");
     for (size_t i = 0; result == LOOKUP_OK && i < array_len(actions); i++)
-        result = values_allow(l, out, &rows, 0, attributes[i], actions[i]);
+        values_allow(l, out, &rows, 0, attributes[i], actions[i]);
     for (uint32_t row = 0;
          result == LOOKUP_OK && (value = value_next(&rows, &row, d->ldap.rule_attribute)).p;)
-        result = rules_add(l, out, value);
+        rules_add(l, out, value);
     rows_fini(&rows);
     return result;
 }
 
 /* A group without the attribute of access allows all three kinds. */
-static enum lookup_result group_allow(struct lookup *l, struct acl_lines *out, const struct rows *rows,
-                                      uint32_t entry)
+static void group_allow(struct lookup *l, struct acl_lines *out, const struct rows *rows, uint32_t entry)
 {
     const struct bytes access = value_first(rows, entry, l->dialect->ldap.access_attribute);
-    if (access.n > 9 || (access.n && strspn((const char *)access.p, "0123456789") != access.n))
-        return lookup_fail(l, LOOKUP_BAD_ROW, "the access of a group is not a number");
+    if (access.n > 9 || (access.n && strspn((const char *)access.p, "0123456789") != access.n)) {
+        row_reject(
+            l, &(struct acl_entry){.allows = true, .topic = access, .cells = {rows_cell(rows, entry, DN)}},
+            "the access of a group is not a number");
+        return;
+    }
     const unsigned long bits = access.n ? strtoul((const char *)access.p, NULL, 10) : 7;
-    enum lookup_result result = LOOKUP_OK;
-    for (unsigned i = 0; result == LOOKUP_OK && i < GO_AUTH_ACCESSES; i++)
+    for (unsigned i = 0; i < GO_AUTH_ACCESSES; i++)
         if (bits & 1u << i)
-            result = values_allow(l, out, rows, entry, l->dialect->ldap.topic_attribute, go_auth_actions[i]);
-    return result;
+            values_allow(l, out, rows, entry, l->dialect->ldap.topic_attribute, go_auth_actions[i]);
 }
 
 static enum lookup_result groups_acl(struct lookup *l, struct acl_lines *out)
@@ -244,10 +242,11 @@ static enum lookup_result groups_acl(struct lookup *l, struct acl_lines *out)
         acl_rest_add(out, (struct acl_entry){.allows = true});
     if (!is_checked || !*d->ldap.group_dn)
         return LOOKUP_OK;
-    enum lookup_result result = search(l, "acl", d->ldap.group_dn, d->ldap.group_filter, attributes, &rows);
-    for (uint32_t row = 0; result == LOOKUP_OK && row < rows_count(&rows); row++)
+    const enum lookup_result result =
+        search(l, "acl", d->ldap.group_dn, d->ldap.group_filter, attributes, &rows);
+    for (uint32_t row = 0; row < rows_count(&rows); row++)
         if (begins_entry(&rows, row))
-            result = group_allow(l, out, &rows, row);
+            group_allow(l, out, &rows, row);
     rows_fini(&rows);
     return result;
 }

@@ -256,14 +256,17 @@ static void rights_read(struct reviewer *j, const struct user_now *u)
     enum lookup_result result = inquiry_rights(&j->inquiry, u->source, &found);
     if (result == LOOKUP_OK)
         result = inquiry_acl_make(&j->inquiry, of_token, &found, &acl);
-    if (result == LOOKUP_OK) {
+    if (result == LOOKUP_BAD_ROW) {
+        acl = source_rights_narrow(r->rights.acl, &found);
+        found.is_superuser &= r->rights.is_superuser;
+    }
+    if (result == LOOKUP_OK || result == LOOKUP_BAD_ROW) {
         acl_unref(r->rights.acl);
         r->rights.acl = acl;
-    }
-    /* A superuser has no ACL, so it stays one until its rows can be read. */
-    if (result == LOOKUP_OK)
         r->rights.is_superuser = found.is_superuser;
-    r->is_incomplete |= result != LOOKUP_OK && result != LOOKUP_BAD_ROW;
+    } else {
+        r->is_incomplete = true;
+    }
     acl_unref(of_token);
     free(found.lines.p);
 }

@@ -61,6 +61,7 @@ json_t *authn_sources_list(struct authn *a)
                       h.is_reachable, "silent_ms",
                       h.silent_ms == UINT64_MAX ? NULL : json_integer((json_int_t)h.silent_ms), "error",
                       h.is_failing ? json_string(h.error) : NULL));
+        source_set_row_show(set, i, json_array_get(list, i));
     }
     hook_pool_unref(p);
     return list;

@@ -63,6 +63,7 @@ static void *refresher_run(void *arg)
         if (mono_ms() >= probe_ms) {
             for (uint32_t i = 0; i < set->confs.n; i++)
                 source_probe(set->sources[i]);
+            source_set_recheck(set);
             probe_ms = mono_ms() + PROBE_EVERY_MS;
         }
         hook_pool_unref(pool);

@@ -10,6 +10,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+enum {
+    RECHECK_MS = 3000,
+    RECHECK_BLIND_MS = 60000, /* for a query that cannot be repeated, since it needs the client's password */
+};
+
 static void on_set_stop(void *ctx)
 {
     const struct source_set *set = ctx;
@@ -20,8 +25,10 @@ static void on_set_stop(void *ctx)
 static void on_set_free(void *ctx)
 {
     struct source_set *set = ctx;
-    for (uint32_t i = 0; i < set->confs.n; i++)
+    for (uint32_t i = 0; i < set->confs.n; i++) {
         source_free(set->sources[i]);
+        unusable_rows_free(set->unusable[i]);
+    }
     source_confs_fini(&set->confs);
     free(set);
     curl_global_cleanup();
@@ -42,6 +49,7 @@ struct hook_pool *source_set_new(const struct source_set_conf *conf)
     for (uint32_t i = 0; i < set->confs.n; i++) {
         const struct source_conf *c = &set->confs.v[i];
         set->sources[i] = source_new(c, conf->allows_link_local, conf->log);
+        set->unusable[i] = unusable_rows_new();
         threads = c->pool_size < threads ? c->pool_size : threads;
         if (c->refresh_ms && (!set->refresh_ms || c->refresh_ms < set->refresh_ms))
             set->refresh_ms = c->refresh_ms;
@@ -75,9 +83,26 @@ static enum lookup_result on_fetch(struct lookup *l, const struct query *q, stru
     return result;
 }
 
-static struct lookup *lookup_at(struct inquiry *i, uint32_t at)
+static void on_unusable(struct lookup *l, bool is_left_out, const char *why)
+{
+    struct inquiry *i = container_of(l, struct inquiry, lookup);
+    const bool is_blind = i->question == SOURCE_ASKS_USER && i->set->confs.v[i->at].needs_password;
+    unusable_rows_add(
+        i->set->unusable[i->at],
+        &(struct unusable_row){.why = why,
+                               .is_left_out = is_left_out,
+                               .question = i->question,
+                               .login = l->login,
+                               .due_ms = mono_ms() + (is_blind ? RECHECK_BLIND_MS : RECHECK_MS)});
+    if (is_left_out && i->on_left_out)
+        i->on_left_out(i, why);
+}
+
+static struct lookup *lookup_at(struct inquiry *i, uint32_t at, enum source_question question)
 {
     i->at = at;
+    i->question = question;
+    i->lookup.on_unusable = on_unusable;
     i->lookup.dialect = &i->set->confs.v[at].dialect;
     i->lookup.fetch = on_fetch;
     return &i->lookup;
@@ -86,7 +111,7 @@ static struct lookup *lookup_at(struct inquiry *i, uint32_t at)
 /* A name that cannot be in its column is the name of no user. */
 enum lookup_result inquiry_user_at(struct inquiry *i, uint32_t at, struct source_user *out)
 {
-    const enum lookup_result result = dialect_user(lookup_at(i, at), out);
+    const enum lookup_result result = dialect_user(lookup_at(i, at, SOURCE_ASKS_USER), out);
     return result == LOOKUP_BAD_VALUE ? LOOKUP_NO_USER : result;
 }
 
@@ -100,39 +125,67 @@ enum lookup_result inquiry_user(struct inquiry *i, struct source_user *out)
     return result;
 }
 
-/* Adds the ACLs that stand before the file, or those that stand behind it. */
+/* The first source with a row that refuses logins. */
+struct row_refusal {
+    uint32_t at; /* SOURCES_MAX: there is none */
+    char why[LOOKUP_WHY_N];
+};
+
+/* Adds the ACLs that stand before the file, or those that stand behind it. Goes on after LOOKUP_BAD_ROW. */
 static enum lookup_result acls_add(struct inquiry *i, uint32_t home, bool is_after_file,
-                                   struct acl_lines *out)
+                                   struct acl_lines *out, struct row_refusal *refusal)
 {
-    enum lookup_result result = LOOKUP_OK;
-    for (uint32_t at = 0; result == LOOKUP_OK && at < i->set->confs.n; at++) {
+    for (uint32_t at = 0; at < i->set->confs.n; at++) {
         const struct source_conf *c = &i->set->confs.v[at];
         if (!c->has_acl || c->is_after_file != is_after_file || (c->has_users && at != home))
             continue;
         acl_lines_put(out, is_after_file ? "after_file\nsource " : "source ");
         acl_lines_put(out, c->name);
         acl_lines_put(out, "\n");
-        result = dialect_acl(lookup_at(i, at), out);
+        const enum lookup_result result = dialect_acl(lookup_at(i, at, SOURCE_ASKS_ACL), out);
+        if (result != LOOKUP_OK && result != LOOKUP_BAD_ROW)
+            return result;
+        if (result == LOOKUP_BAD_ROW && refusal->at == SOURCES_MAX) {
+            refusal->at = at;
+            memcpy(refusal->why, i->lookup.why, LOOKUP_WHY_N);
+        }
     }
-    return result;
+    return LOOKUP_OK;
 }
 
 enum lookup_result inquiry_rights(struct inquiry *i, uint32_t home, struct source_rights *rights)
 {
+    struct row_refusal refusal = {.at = SOURCES_MAX};
     enum lookup_result result = LOOKUP_OK;
     if (home != SOURCES_MAX && !rights->is_superuser)
-        result = dialect_superuser(lookup_at(i, home), &rights->is_superuser);
+        result = dialect_superuser(lookup_at(i, home, SOURCE_ASKS_SUPERUSER), &rights->is_superuser);
     if (result != LOOKUP_OK || rights->is_superuser)
         return result;
-    result = acls_add(i, home, false, &rights->lines);
-    return result == LOOKUP_OK ? acls_add(i, home, true, &rights->lines) : result;
+    result = acls_add(i, home, false, &rights->lines, &refusal);
+    if (result == LOOKUP_OK)
+        result = acls_add(i, home, true, &rights->lines, &refusal);
+    if (result != LOOKUP_OK) {
+        free(rights->lines.p);
+        rights->lines = (struct acl_lines){0};
+    }
+    if (result != LOOKUP_OK || refusal.at == SOURCES_MAX)
+        return result;
+    i->at = refusal.at;
+    memcpy(i->lookup.why, refusal.why, LOOKUP_WHY_N);
+    return LOOKUP_BAD_ROW;
+}
+
+/* Returns true if the ACL of a token leaves nothing for the sources to decide. */
+static bool own_acl_is_whole(const struct acl *a)
+{
+    return a && acl_decides(a, acl_rules(a));
 }
 
 /* An ACL without entries is not the same as none: with it, authorization.no_match applies. */
 enum lookup_result inquiry_acl_make(struct inquiry *i, struct acl *of_token,
                                     const struct source_rights *rights, struct acl **out)
 {
-    if (!rights->lines.p || (of_token && acl_decides(of_token, acl_rules(of_token)))) {
+    if (!rights->lines.p || own_acl_is_whole(of_token)) {
         *out = acl_ref(of_token);
         return LOOKUP_OK;
     }
@@ -148,6 +201,20 @@ enum lookup_result inquiry_acl_make(struct inquiry *i, struct acl *of_token,
     return LOOKUP_BAD_ROW;
 }
 
+/* A client without an ACL, such as a former superuser, gets an empty one, so that no_match applies to it. */
+struct acl *source_rights_narrow(struct acl *current, const struct source_rights *rights)
+{
+    struct acl_lines lines = {0};
+    struct acl_fault fault;
+    acl_lines_put(&lines, "");
+    const bool is_changed =
+        rights->lines.p && !own_acl_is_whole(current) &&
+        (acl_lines_narrow(acl_text(current), bytes_str(rights->lines.p), &lines) || !current);
+    struct acl *narrowed = is_changed ? acl_parse_own(bytes_str(lines.p), false, &fault) : NULL;
+    free(lines.p);
+    return narrowed ? narrowed : acl_ref(current);
+}
+
 void inquiry_log(const struct inquiry *i)
 {
     const uint64_t now_ms = mono_ms();
@@ -158,4 +225,39 @@ void inquiry_log(const struct inquiry *i)
     LOG(i->set->log, LOG_WARNING, "auth source refuses source=%s username=\"%s\" reason=\"%s\"",
         i->set->confs.v[i->at].name, log_escape(name, jwt_name_shown(i->lookup.login.v[LOGIN_USERNAME])),
         log_escape(why, bytes_str(i->lookup.why)));
+}
+
+/* ---- unusable rows -------------------------------------------------------------------------------- */
+
+static bool on_recheck(void *inquiry, const struct unusable_row *row)
+{
+    struct inquiry *i = inquiry;
+    struct lookup *l = lookup_at(i, i->at, row->question);
+    struct source_user user = {0};
+    struct acl_lines lines = {0};
+    l->login = row->login;
+    const enum lookup_result result = row->question == SOURCE_ASKS_USER ? dialect_user(l, &user)
+                                      : row->question == SOURCE_ASKS_ACL
+                                          ? dialect_acl(l, &lines)
+                                          : dialect_superuser(l, &user.is_superuser);
+    source_user_fini(&user);
+    free(lines.p);
+    return result != LOOKUP_UNAVAILABLE;
+}
+
+void source_set_recheck(struct source_set *set)
+{
+    for (uint32_t at = 0; at < set->confs.n; at++)
+        unusable_rows_recheck(set->unusable[at], mono_ms(), on_recheck,
+                              &(struct inquiry){.set = set, .cache = SOURCE_CACHE_WRITE, .at = at});
+}
+
+void source_set_row_show(const struct source_set *set, uint32_t at, json_t *element)
+{
+    char text[UNUSABLE_ROW_TEXT_N];
+    if (!unusable_rows_describe(set->unusable[at], text))
+        return;
+    json_object_set_new(element, "unusable_row", json_string(text));
+    if (strcmp(option_text(element, "status", ""), "ok") == 0)
+        json_object_set_new(element, "status", json_string("unusable_row"));
 }

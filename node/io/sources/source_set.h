@@ -7,12 +7,14 @@
 
 #include "node/io/access/hook_pool.h"
 #include "node/io/sources/source.h"
+#include "node/io/sources/unusable_rows.h"
 
 struct authn;
 
 struct source_set {
     struct source_confs confs;
     struct source *sources[SOURCES_MAX];
+    struct unusable_rows *unusable[SOURCES_MAX];
     struct authn *owner;
     struct log_sink *log;
     uint64_t refresh_ms;   /* the shortest of the sources; 0: never */
@@ -31,6 +33,11 @@ struct source_set_conf {
 struct hook_pool *source_set_new(const struct source_set_conf *conf);
 /* Returns the number of the source with this name, or SOURCES_MAX. */
 uint32_t source_set_find(const struct source_set *set, const char *name);
+/* Repeats at most one query of each source that has met an unusable row, so that the alarm ends once the row
+ * is corrected. Blocks. Call it about once a second. */
+void source_set_recheck(struct source_set *set);
+/* Adds an unusable row of the source number `at`, if it has one, to its element of GET /user_sources. */
+void source_set_row_show(const struct source_set *set, uint32_t at, json_t *element);
 
 /* Questions about one client. They block. */
 struct inquiry {
@@ -40,7 +47,10 @@ struct inquiry {
     /* Is told of each query with its result, or NULL. */
     void (*on_query)(struct inquiry *i, const struct query *q, enum lookup_result result,
                      const struct rows *rows, uint64_t took_ms);
-    uint32_t at; /* the number of the source that was asked last */
+    /* Is told of each row that is left out, or NULL. */
+    void (*on_left_out)(struct inquiry *i, const char *why);
+    uint32_t at; /* the number of the source that was asked last, or that has caused the failure */
+    enum source_question question; /* what it was asked last */
 };
 
 /* Asks one source for the user. The caller calls source_user_fini() whatever the result is. */
@@ -53,12 +63,17 @@ struct source_rights {
     bool is_superuser;
 };
 /* Adds what the source `home` says about its user, and the ACLs of all sources without users. `home` is
- * SOURCES_MAX for a client that another method has admitted. A superuser needs no ACL. */
+ * SOURCES_MAX for a client that another method has admitted. A superuser needs no ACL. After
+ * LOOKUP_BAD_ROW, `rights` has all usable lines; after another failure it has none. */
 enum lookup_result inquiry_rights(struct inquiry *i, uint32_t home, struct source_rights *rights);
 /* Makes the client's own ACL: the entries of its token, if it has some, and then those of the sources. Sets
  * *out to a reference or to NULL. */
 enum lookup_result inquiry_acl_make(struct inquiry *i, struct acl *of_token,
                                     const struct source_rights *rights, struct acl **out);
+/* Makes the ACL of a client that stays after LOOKUP_BAD_ROW: `current`, which may be NULL, less what the
+ * client has lost by `rights`. It allows nothing that `current` does not. Returns a reference or NULL,
+ * and `current` if nothing is lost or nothing is known. */
+struct acl *source_rights_narrow(struct acl *current, const struct source_rights *rights);
 /* Logs why the inquiry has failed, at most once a second. */
 void inquiry_log(const struct inquiry *i);
 

@@ -7,6 +7,8 @@
 
 #include <stdlib.h>
 
+enum { LEFT_OUT_SHOWN_MAX = 100 };
+
 struct trial {
     struct inquiry inquiry;
     json_t *answer;
@@ -44,6 +46,21 @@ static void on_trial_query(struct inquiry *i, const struct query *q, enum lookup
                                     q->purpose, "query", words, "duration_ms", (json_int_t)took_ms, "rows",
                                     (json_int_t)rows_count(rows), "error",
                                     result == LOOKUP_OK ? NULL : printable_new(bytes_str(i->lookup.why))));
+}
+
+/* Some dialects read a row once for each kind of access. */
+static void on_trial_left_out(struct inquiry *i, const char *why)
+{
+    const struct trial *t = container_of(i, struct trial, inquiry);
+    json_t *rows = json_object_get(t->answer, "left_out");
+    json_t *row =
+        json_pack("{ss so}", "source", i->set->confs.v[i->at].name, "reason", printable_new(bytes_str(why)));
+    bool is_shown = json_array_size(rows) < LEFT_OUT_SHOWN_MAX;
+    for (size_t k = 0; is_shown && k < json_array_size(rows); k++)
+        is_shown = !json_equal(row, json_array_get(rows, k));
+    if (is_shown)
+        json_array_append(rows, row);
+    json_decref(row);
 }
 
 static const char *failure_verdict(const struct trial *t, enum lookup_result result)
@@ -93,8 +110,9 @@ json_t *source_trial_run(struct source_set *set, const struct login *login)
     struct trial t = {.inquiry = {.lookup.login = *login,
                                   .set = set,
                                   .cache = SOURCE_CACHE_WRITE,
-                                  .on_query = on_trial_query},
-                      .answer = json_pack("{s[]}", "steps")};
+                                  .on_query = on_trial_query,
+                                  .on_left_out = on_trial_left_out},
+                      .answer = json_pack("{s[] s[]}", "steps", "left_out")};
     struct source_user user;
     enum lookup_result result = inquiry_user(&t.inquiry, &user);
     const char *verdict = result == LOOKUP_OK ? user_verdict(&t, &user) : "unknown";

@@ -312,12 +312,14 @@ export interface UserSource {
   name: string;
   type: string;
   server: string;
-  status: "ok" | "failing";
+  status: "ok" | "failing" | "unusable_row";
   error?: string;
+  unusable_row?: string;
 }
 export interface SourceTrial {
   verdict: "accepted" | "found" | "wrong_password" | "unknown" | "refused" | "unavailable";
   steps: { source: string; query: string[]; duration_ms: number; rows: number }[];
+  left_out?: { source: string; reason: string }[];
   reason?: string;
   hash?: string;
   username?: string;

@@ -72,6 +72,7 @@ async function changed(): Promise<void> {
       <template #status="{ row }">
         <state-tag v-if="!row.status" kind="none">{{ t("builtIn.off") }}</state-tag>
         <state-tag v-else :kind="row.status === 'ok' ? 'good' : 'bad'">{{ t(`userSource.status.${row.status}`) }}</state-tag> {{ row.error ? said(row.error) : "" }}
+        {{ row.unusable_row ? said(row.unusable_row) : "" }}
       </template>
       <template v-if="mayAct()" #actions="{ row }">
         <section-buttons :sections="sections" :setting="keyOf(row.name)" :question="t('loginMethod.deleteSure', { key: keyOf(row.name) })"
@@ -92,6 +93,7 @@ async function changed(): Promise<void> {
     <section class="card" data-test="source-verdict" aria-live="polite">
       <h2><state-tag :kind="KINDS[trial.verdict]">{{ t(`userSource.verdict.${trial.verdict}`) }}</state-tag></h2>
       <p v-if="trial.reason">{{ said(trial.reason) }}</p>
+      <p v-for="(row, number) in trial.left_out" :key="number">{{ row.source }}: {{ said(row.reason) }}</p>
       <p v-if="trial.hash">{{ t("userSource.hash", { kind: trial.hash }) }}</p>
       <p v-if="trial.username">{{ t("userSource.named", { name: trial.username }) }}</p>
       <p v-if="trial.is_superuser">{{ t("userSource.superuser") }}</p>
