@@ -74,7 +74,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
                                     .hash = {.name = "sha256"},
                                     .has_superusers = true,
                                     .ldap = {"dc=a", template, false, "p", "s", "pub", "sub", "all", "rule",
-                                             "", "dc=g", template, "all", "acc"}};
+                                             "", "dc=g", template, "all", "acc", data[2] & 8 ? "uid" : ""}};
     struct database d = {
         {.dialect = &dialect, .login = {{name, bytes_str("id"), bytes_str("127.0.0.1")}}, .fetch = on_fetch},
         rest,

@@ -4,6 +4,7 @@
 #include "node/auth/users.h"
 #include "proto/base/mem.h"
 
+#include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,14 +29,15 @@ enum lookup_result lookup_run(struct lookup *l, struct query *q, struct rows *ou
     return result;
 }
 
+static enum query_syntax syntax_of(const struct dialect *d)
+{
+    return d->type == DATABASE_PGSQL ? QUERY_PGSQL : d->type == DATABASE_MYSQL ? QUERY_MYSQL : QUERY_REDIS;
+}
+
 enum lookup_result lookup_ask(struct lookup *l, const char *purpose, const char *template, struct rows *out)
 {
-    const enum database_type type = l->dialect->type;
-    const enum query_syntax syntax = type == DATABASE_PGSQL   ? QUERY_PGSQL
-                                     : type == DATABASE_MYSQL ? QUERY_MYSQL
-                                                              : QUERY_REDIS;
     struct query q = {.purpose = purpose};
-    const char *fault = query_fill(&q, l->dialect->kind, syntax, template, &l->login);
+    const char *fault = query_fill(&q, l->dialect->kind, syntax_of(l->dialect), template, &l->login);
     if (!fault)
         return lookup_run(l, &q, out);
     *out = (struct rows){0};
@@ -65,9 +67,52 @@ enum lookup_result user_name_set(struct lookup *l, struct source_user *u, struct
     return LOOKUP_OK;
 }
 
+bool name_is_alike(struct bytes a, struct bytes b)
+{
+    for (uint32_t i = 0, k = 0;; i++, k++) {
+        while (i < a.n && a.p[i] == ' ')
+            i++;
+        while (k < b.n && b.p[k] == ' ')
+            k++;
+        if (i == a.n || k == b.n)
+            return i == a.n && k == b.n;
+        if (tolower(a.p[i]) != tolower(b.p[k]))
+            return false;
+    }
+}
+
+static bool is_in_identifier(char c)
+{
+    return isalnum((uint8_t)c) || c == '_' || c == '{';
+}
+
+/* A query that has the word "username" selects or compares that column on purpose; a mere * does not. A query
+ * that ignores the client's name has nothing but that column to tell who the client is. */
+bool dialect_locates_name(const struct dialect *d)
+{
+    struct query q = {0};
+    if (d->type == DATABASE_LDAP)
+        return directory_locates_name(d);
+    for (const char *p = d->user_query; (p = strcasestr(p, "username")); p++)
+        if ((p == d->user_query || !is_in_identifier(p[-1])) && !is_in_identifier(p[strlen("username")]))
+            return true;
+    query_fill(&q, d->kind, syntax_of(d), d->user_query, &(struct login){0});
+    query_fini(&q);
+    return !(q.used & 1u << LOGIN_USERNAME);
+}
+
+enum lookup_result user_name_read(struct lookup *l, struct source_user *u, const struct rows *rows)
+{
+    const struct bytes name = rows_named(rows, 0, "username");
+    const bool is_own =
+        name.p && (name_is_alike(name, l->login.v[LOGIN_USERNAME]) || dialect_locates_name(l->dialect));
+    return is_own ? user_name_set(l, u, name) : LOOKUP_OK;
+}
+
 void source_user_fini(struct source_user *u)
 {
     free(u->name);
+    free(u->revision);
     stored_hash_free(u->hash);
     *u = (struct source_user){0};
 }

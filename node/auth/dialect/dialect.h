@@ -27,6 +27,7 @@ struct dialect {
         const char *publish_attribute, *subscribe_attribute, *all_attribute, *rule_attribute;
         const char *superuser_filter, *group_dn, *group_filter, *topic_attribute,
             *access_attribute; /* go-auth */
+        const char *username_attribute;
     } ldap;
 };
 
@@ -57,6 +58,9 @@ struct lookup {
 struct source_user {
     char *name; /* the user's name as the database spells it, or NULL; owned */
     char *hash; /* see stored_hash.h; owned. NULL if a bind checks the password */
+    /* If a bind checks the password: a text that changes with the password, and when the entry is made anew.
+     * It is the same at all replicas. Owned. NULL if the server gives nothing of the kind. */
+    char *revision;
     bool is_superuser;
     bool is_verified; /* a bind has accepted the password */
 };
@@ -77,6 +81,9 @@ bool acl_lines_narrow(struct bytes current, struct bytes fresh, struct acl_lines
 /* Returns true if the dialect has a query for users, or for ACLs. */
 bool dialect_has_users(const struct dialect *d);
 bool dialect_has_acl(const struct dialect *d);
+/* Returns true if the settings say where a user's name is stored. That name then replaces the client's.
+ * Otherwise a stored name does so only if it is another spelling of the client's. */
+bool dialect_locates_name(const struct dialect *d);
 
 /* Finds the user. A login with a password is also checked by a bind, where that is the method. The caller
  * calls source_user_fini() whatever the result is. */

@@ -19,6 +19,10 @@ enum lookup_result lookup_ask(struct lookup *l, const char *purpose, const char 
 enum lookup_result user_hash_set(struct lookup *l, struct source_user *u, struct bytes stored, char *hash);
 /* Copies the user's own name, unless its p is NULL. */
 enum lookup_result user_name_set(struct lookup *l, struct source_user *u, struct bytes name);
+/* The same for the column "username" of the first row, if that column has the user's name. */
+enum lookup_result user_name_read(struct lookup *l, struct source_user *u, const struct rows *rows);
+/* Returns true if the names differ only in spaces, and in the case of ASCII letters. */
+bool name_is_alike(struct bytes a, struct bytes b);
 
 /* The placeholders that the other broker fills in a topic. */
 enum topic_placeholders {
@@ -61,6 +65,7 @@ enum lookup_result go_auth_acl(struct lookup *l, struct acl_lines *out);
 enum { GO_AUTH_ACCESSES = 3 };
 extern const char *const go_auth_actions[GO_AUTH_ACCESSES];
 
+bool directory_locates_name(const struct dialect *d);
 enum lookup_result directory_user(struct lookup *l, struct source_user *out);
 enum lookup_result directory_superuser(struct lookup *l, bool *is_superuser);
 enum lookup_result directory_acl(struct lookup *l, struct acl_lines *out);

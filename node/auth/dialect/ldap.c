@@ -2,8 +2,10 @@
 #include "node/auth/dialect/dialect_i.h"
 
 #include "proto/base/check.h"
+#include "proto/base/mem.h"
 
 #include <ctype.h>
+#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -11,7 +13,7 @@
 /* Users and ACLs in an LDAP directory. EMQX keeps the ACL in the user's entry, and go-auth in groups. */
 
 enum { DN, ATTRIBUTE, VALUE }; /* the columns of a search */
-enum { ATTRIBUTE_N = 64 };
+enum { ATTRIBUTE_N = 64, NAME_ATTRIBUTES_MAX = 8 };
 
 /* `attributes` ends with NULL; empty ones are left out. */
 static enum lookup_result search(struct lookup *l, const char *purpose, const char *base, const char *filter,
@@ -58,43 +60,167 @@ static struct bytes value_first(const struct rows *rows, uint32_t entry, const c
     return value_next(rows, &entry, attribute);
 }
 
-/* ---- users ---------------------------------------------------------------------------------------- */
+/* ---- the name of a user --------------------------------------------------------------------------- */
 
-/* Finds the attribute that a template compares with the whole user name, as in "(uid=${username})". */
-static bool name_attribute_find(const char *template, const char *comparison, char out[ATTRIBUTE_N])
+/* The attributes that may have the user's name. */
+struct name_attributes {
+    char v[NAME_ATTRIBUTES_MAX][ATTRIBUTE_N];
+    uint32_t n;
+    bool has_other_use; /* the name is also a part of a value, as in "(mail=${username}@example.com)" */
+};
+
+static const char *name_placeholder(const struct dialect *d)
 {
-    const char *end = strstr(template, comparison), *start = end;
-    if (!end || !strchr("), ", end[strlen(comparison)]))
-        return false;
-    while (start > template && (isalnum((uint8_t)start[-1]) || start[-1] == '-'))
-        start--;
-    snprintf(out, ATTRIBUTE_N, "%.*s", (int)(end - start), start);
-    return start < end;
+    return d->kind == DIALECT_EMQX5 ? "${username}" : d->kind == DIALECT_EMQX4 ? "%u" : "%s";
 }
 
-/* A server ignores case and some spaces. So a client has many names for one entry, and Covey takes the
- * entry's. */
-static bool is_alike(struct bytes a, struct bytes b)
+/* Adds the attributes that a template compares with the whole name. `ends` are the characters behind a value.
+ */
+static void name_attributes_add(struct name_attributes *a, const char *template, const char *placeholder,
+                                const char *ends)
 {
-    for (uint32_t i = 0, k = 0;; i++, k++) {
-        while (i < a.n && a.p[i] == ' ')
-            i++;
-        while (k < b.n && b.p[k] == ' ')
-            k++;
-        if (i == a.n || k == b.n)
-            return i == a.n && k == b.n;
-        if (tolower(a.p[i]) != tolower(b.p[k]))
-            return false;
+    for (const char *at = template; (at = strstr(at, placeholder)); at++) {
+        const char *start = at - (at > template && at[-1] == '='), *end = start;
+        while (end < at && start > template && (isalnum((uint8_t)start[-1]) || start[-1] == '-'))
+            start--;
+        if (start == end || (start > template && !strchr("(, ", start[-1])) ||
+            !strchr(ends, at[strlen(placeholder)]) || a->n == NAME_ATTRIBUTES_MAX) {
+            a->has_other_use = true;
+            continue;
+        }
+        snprintf(a->v[a->n], ATTRIBUTE_N, "%.*s", (int)(end - start), start);
+        a->n += !a->n || strcasecmp(a->v[a->n], a->v[0]) != 0;
     }
 }
 
-static struct bytes own_name(const struct lookup *l, const struct rows *rows, const char *attribute)
+static struct name_attributes name_attributes_of(const struct dialect *d)
 {
-    struct bytes name;
-    for (uint32_t row = 0; (name = value_next(rows, &row, attribute)).p;)
-        if (is_alike(name, l->login.v[LOGIN_USERNAME]))
-            return name;
-    return value_first(rows, 0, attribute);
+    struct name_attributes a = {0};
+    if (*d->ldap.username_attribute) {
+        snprintf(a.v[a.n++], ATTRIBUTE_N, "%s", d->ldap.username_attribute);
+    } else {
+        name_attributes_add(&a, d->ldap.filter, name_placeholder(d), ")");
+        name_attributes_add(&a, d->ldap.base_dn, name_placeholder(d), ", ");
+    }
+    return a;
+}
+
+bool directory_locates_name(const struct dialect *d)
+{
+    const struct name_attributes a = name_attributes_of(d);
+    return a.n == 1 && !a.has_other_use;
+}
+
+/* Searches for the entry of a client that has got its name. With username_attribute, the filter may not find
+ * the entry by that name, or may find another one. */
+static enum lookup_result own_entry_search(struct lookup *l, const char *purpose,
+                                           const char *const *attributes, struct rows *out)
+{
+    const struct dialect *d = l->dialect;
+    char by_name[2 * ATTRIBUTE_N];
+    snprintf(by_name, sizeof by_name, "(%.*s=%s)", ATTRIBUTE_N, d->ldap.username_attribute,
+             name_placeholder(d));
+    return search(l, purpose, d->ldap.base_dn, *d->ldap.username_attribute ? by_name : d->ldap.filter,
+                  attributes, out);
+}
+
+/* Two entries with one name would be one user. */
+static enum lookup_result name_check_unique(struct lookup *l, struct bytes name, struct bytes dn)
+{
+    const struct bytes given = l->login.v[LOGIN_USERNAME];
+    struct rows rows;
+    l->login.v[LOGIN_USERNAME] = name;
+    enum lookup_result result = own_entry_search(l, "user", (const char *const[]){NULL}, &rows);
+    l->login.v[LOGIN_USERNAME] = given;
+    if (result == LOOKUP_OK && (entries_count(&rows) != 1 || !bytes_eq(rows_cell(&rows, 0, DN), dn)))
+        result =
+            lookup_fail(l, LOOKUP_BAD_ROW, "a search for the name of the entry %.100s does not find only it",
+                        (const char *)dn.p);
+    rows_fini(&rows);
+    return result;
+}
+
+static bool attribute_is_among(const char *attribute, const char *const *list)
+{
+    while (*list && strcasecmp(*list, attribute) != 0)
+        list++;
+    return *list != NULL;
+}
+
+/* A server ignores case and some spaces, so a client has many spellings for one entry, and gets the entry's.
+ * It also answers with its own name for an attribute, such as uid for userid. So all values count but those
+ * of `others`, which the search has asked for besides. */
+static enum lookup_result entry_name_read(struct lookup *l, const struct rows *rows,
+                                          const char *const *others, struct source_user *out)
+{
+    const struct dialect *d = l->dialect;
+    const struct bytes dn = rows_cell(rows, 0, DN);
+    struct bytes name = {0};
+    uint32_t n = 0;
+    for (uint32_t row = 1; !begins_entry(rows, row); row++) {
+        const char *attribute = (const char *)rows_cell(rows, row, ATTRIBUTE).p;
+        if (attribute_is_among(attribute, others) && strcasecmp(attribute, d->ldap.username_attribute) != 0)
+            continue;
+        name = rows_cell(rows, row, VALUE);
+        n++;
+        if (name_is_alike(name, l->login.v[LOGIN_USERNAME]))
+            return user_name_set(l, out, name);
+    }
+    if (*d->ldap.username_attribute) {
+        const enum lookup_result result =
+            n == 1 ? name_check_unique(l, name, dn)
+                   : lookup_fail(l, LOOKUP_BAD_ROW, "the entry %.100s has %u values of %.60s, and needs one",
+                                 (const char *)dn.p, (unsigned)n, d->ldap.username_attribute);
+        return result == LOOKUP_OK ? user_name_set(l, out, name) : result;
+    }
+    if (n == 1 && directory_locates_name(d)) /* the server has matched it, by its rules for Unicode */
+        return user_name_set(l, out, name);
+    return !n || name_attributes_of(d).has_other_use
+               ? LOOKUP_OK
+               : lookup_fail(l, LOOKUP_REFUSED,
+                             "no name of the entry is spelled like this one; set username_attribute");
+}
+
+/* ---- users ---------------------------------------------------------------------------------------- */
+
+/* The identity of an entry and the time of its password, in OpenLDAP, Active Directory and 389 Directory
+ * Server. All of them are replicated. */
+#define REVISION_ATTRIBUTES \
+    "entryUUID", "pwdChangedTime", "objectGUID", "pwdLastSet", "nsUniqueId", "pwdUpdateTime"
+
+static char *revision_make(const struct rows *rows)
+{
+    static const char *const attributes[] = {REVISION_ATTRIBUTES};
+    uint8_t digest[16];
+    char text[2 * sizeof digest + 1];
+    crypto_generichash_state state;
+    bool is_known = false;
+    crypto_generichash_init(&state, NULL, 0, sizeof digest);
+    for (size_t i = 0; i < array_len(attributes); i++) {
+        const struct bytes value = value_first(rows, 0, attributes[i]);
+        crypto_generichash_update(&state, value.p ? value.p : (const uint8_t *)"",
+                                  value.n + 1); /* with the NUL */
+        is_known |= value.p != NULL;
+    }
+    crypto_generichash_final(&state, digest, sizeof digest);
+    return is_known ? mem_text(sodium_bin2hex(text, sizeof text, digest, sizeof digest)) : NULL;
+}
+
+/* Returns the attribute by which an administrator has disabled the entry, or NULL. Anybody can cause a
+ * lockout by wrong passwords, so that does not count: it is a real time in pwdAccountLockedTime, and not the
+ * year 0. */
+static const char *disabling_attribute(const struct rows *rows)
+{
+    enum { ACCOUNTDISABLE = 2 };
+    const struct bytes enabled = value_first(rows, 0, "isEnabled");
+    const struct bytes control = value_first(rows, 0, "userAccountControl");
+    if (enabled.p && !cell_is_true(enabled))
+        return "isEnabled";
+    if (bytes_starts(value_first(rows, 0, "pwdAccountLockedTime"), bytes_str("00000101")))
+        return "pwdAccountLockedTime";
+    if (control.p && strtoull((const char *)control.p, NULL, 10) & ACCOUNTDISABLE)
+        return "userAccountControl";
+    return cell_is_true(value_first(rows, 0, "nsAccountLock")) ? "nsAccountLock" : NULL;
 }
 
 /* A bind with an empty password is anonymous, and a server may accept it (RFC 4513, 5.1.2). */
@@ -113,42 +239,47 @@ static enum lookup_result password_bind(struct lookup *l, struct bytes dn, struc
     return result;
 }
 
-static enum lookup_result user_of_entry(struct lookup *l, const struct rows *rows, const char *name_attribute,
+static enum lookup_result user_of_entry(struct lookup *l, const struct rows *rows, const char *const *others,
                                         struct source_user *out)
 {
     const struct dialect *d = l->dialect;
-    const struct bytes enabled = value_first(rows, 0, "isEnabled");
     if (entries_count(rows) == 0)
         return lookup_fail(l, LOOKUP_NO_USER, "the search has found no entry");
     if (entries_count(rows) > 1)
         return lookup_fail(l, LOOKUP_REFUSED, "the search has found more than one entry");
-    if (enabled.p && !cell_is_true(enabled))
-        return lookup_fail(l, LOOKUP_REFUSED, "the user is disabled by isEnabled");
+    if (disabling_attribute(rows))
+        return lookup_fail(l, LOOKUP_REFUSED, "the user is disabled by %s", disabling_attribute(rows));
     out->is_superuser = d->has_superusers && cell_is_true(value_first(rows, 0, d->ldap.superuser_attribute));
-    const enum lookup_result result = user_name_set(l, out, own_name(l, rows, name_attribute));
+    const enum lookup_result result = entry_name_read(l, rows, others, out);
     if (result != LOOKUP_OK)
         return result;
-    if (d->ldap.binds)
+    if (d->ldap.binds) {
+        out->revision = revision_make(rows);
         return password_bind(l, rows_cell(rows, 0, DN), out);
+    }
     const struct bytes hash = value_first(rows, 0, d->ldap.password_attribute);
     return user_hash_set(l, out, hash, stored_hash_of_ldap(hash));
 }
 
+/* A server ignores the attributes that it does not know. */
 enum lookup_result directory_user(struct lookup *l, struct source_user *out)
 {
     const struct dialect *d = l->dialect;
-    const bool is_emqx = d->kind != DIALECT_GO_AUTH;
-    const char *comparison = is_emqx ? "=${username}" : "=%s";
-    char name[ATTRIBUTE_N] = "";
+    const struct name_attributes names = name_attributes_of(d);
+    const char *attributes[] = {[NAME_ATTRIBUTES_MAX] = d->ldap.binds ? "" : d->ldap.password_attribute,
+                                d->kind != DIALECT_GO_AUTH ? "isEnabled" : "",
+                                d->kind == DIALECT_EMQX5 ? d->ldap.superuser_attribute : "",
+                                "pwdAccountLockedTime",
+                                "userAccountControl",
+                                "nsAccountLock",
+                                REVISION_ATTRIBUTES,
+                                NULL};
     struct rows rows;
-    if (!name_attribute_find(d->ldap.filter, comparison, name))
-        name_attribute_find(d->ldap.base_dn, comparison, name);
-    const char *const attributes[] = {name, d->ldap.binds ? "" : d->ldap.password_attribute,
-                                      is_emqx ? "isEnabled" : "",
-                                      d->kind == DIALECT_EMQX5 ? d->ldap.superuser_attribute : "", NULL};
+    for (uint32_t i = 0; i < NAME_ATTRIBUTES_MAX; i++)
+        attributes[i] = i < names.n ? names.v[i] : "";
     enum lookup_result result = search(l, "user", d->ldap.base_dn, d->ldap.filter, attributes, &rows);
     if (result == LOOKUP_OK)
-        result = user_of_entry(l, &rows, name, out);
+        result = user_of_entry(l, &rows, attributes + NAME_ATTRIBUTES_MAX, out);
     rows_fini(&rows);
     return result;
 }
@@ -204,7 +335,7 @@ static enum lookup_result entry_acl(struct lookup *l, struct acl_lines *out)
                                       d->kind == DIALECT_EMQX5 ? d->ldap.rule_attribute : "", NULL};
     struct rows rows;
     struct bytes value;
-    enum lookup_result result = search(l, "acl", d->ldap.base_dn, d->ldap.filter, attributes, &rows);
+    enum lookup_result result = own_entry_search(l, "acl", attributes, &rows);
     if (result == LOOKUP_OK && entries_count(&rows) > 1)
         result = lookup_fail(l, LOOKUP_BAD_ROW, "the search has found more than one entry");
     for (size_t i = 0; result == LOOKUP_OK && i < array_len(actions); i++)

@@ -51,6 +51,7 @@ static const struct schema_key keys[] = {
     KEY("hasher_salt_encoding", CHOICE, "how the salt of PBKDF2 is stored, in the dialect go-auth", .def = "base64", WORDS("base64", "utf-8")),
     KEY("base_dn", STRING, "LDAP: the entry below which users are searched"),
     KEY("filter", STRING, "LDAP: the filter that finds one user", .def = "(objectClass=mqttUser)"),
+    KEY("username_attribute", STRING, "LDAP: the attribute with the name that the client gets; if absent, the one that the filter compares"),
     KEY("method", CHOICE, "LDAP: bind as the user, or compare the hash of the password", .def = "bind", WORDS("bind", "hash")),
     KEY("password_attribute", STRING, "LDAP: the attribute with the hash", .def = "userPassword"),
     KEY("is_superuser_attribute", STRING, "LDAP: the attribute that marks a superuser", .def = "isSuperuser"),
@@ -114,6 +115,7 @@ static struct dialect dialect_of(const json_t *o)
         .has_superusers = option_bool(o, "superusers", true),
         .ldap = {.base_dn = option_text(o, "base_dn", ""),
                  .filter = option_text(o, "filter", ""),
+                 .username_attribute = option_text(o, "username_attribute", ""),
                  .binds = strcmp(option_text(o, "method", ""), "bind") == 0,
                  .password_attribute = option_text(o, "password_attribute", ""),
                  .superuser_attribute = option_text(o, "is_superuser_attribute", ""),
@@ -208,16 +210,41 @@ static void keys_refuse(struct checker *c, const char *const *names, const char 
 
 static const char *const query_keys[] = {"user_query", "superuser_query", "acl_query", NULL};
 
+static bool is_attribute(const char *text)
+{
+    size_t n = 0;
+    while (isalnum((uint8_t)text[n]) || text[n] == '-')
+        n++;
+    return n < 64 && !text[n];
+}
+
+/* `base_uses` is what template_check() returns for base_dn. */
+static void name_attribute_check(struct checker *c, unsigned base_uses)
+{
+    const struct dialect *d = &c->conf->dialect;
+    if (!is_attribute(d->ldap.username_attribute))
+        refuse(c, "username_attribute", "must be the name of one attribute");
+    else if (*d->ldap.username_attribute && !c->conf->has_users)
+        refuse(c, "username_attribute", "is only for a source that checks passwords");
+    else if (*d->ldap.username_attribute && c->is_good && base_uses & 1u << LOGIN_USERNAME)
+        refuse(c, "username_attribute", "needs a base_dn without the user name");
+    else if (c->is_good && c->conf->has_users && !dialect_locates_name(d))
+        schema_report_add(c->report, SCHEMA_ADVICE, "filter",
+                          "does not compare one attribute with the whole user name, so one entry has several "
+                          "names; set username_attribute, so that bans and limits hold for all of them");
+}
+
 static void directory_check(struct checker *c)
 {
     const struct dialect *d = &c->conf->dialect;
     keys_refuse(c, query_keys, "is not for LDAP, which has base_dn and filter");
-    const unsigned used =
-        template_check(c, "base_dn", QUERY_LDAP_DN) | template_check(c, "filter", QUERY_LDAP_FILTER);
+    const unsigned base_uses = template_check(c, "base_dn", QUERY_LDAP_DN);
+    const unsigned used = base_uses | template_check(c, "filter", QUERY_LDAP_FILTER);
     if (!*d->ldap.base_dn)
         refuse(c, "base_dn", "must be given");
     else if (!used)
         refuse(c, "filter", "must have a placeholder for the user, unless base_dn has one");
+    name_attribute_check(c, base_uses);
     if (*d->ldap.superuser_filter && !template_check(c, "superuser_filter", QUERY_LDAP_FILTER))
         refuse(c, "superuser_filter", "must have a placeholder for the user");
     template_check(c, "group_dn", QUERY_LDAP_DN);
@@ -242,6 +269,8 @@ static void queries_check(struct checker *c)
     static const enum query_syntax syntaxes[] = {
         [DATABASE_PGSQL] = QUERY_PGSQL, [DATABASE_MYSQL] = QUERY_MYSQL, [DATABASE_REDIS] = QUERY_REDIS};
     const struct dialect *d = &c->conf->dialect;
+    keys_refuse(c, (const char *const[]){"username_attribute", NULL},
+                "is only for LDAP; let user_query select the column username");
     if (d->type == DATABASE_REDIS && d->kind == DIALECT_GO_AUTH) {
         keys_refuse(c, query_keys, "is not for go-auth with Redis, which has fixed keys");
         return;
@@ -256,7 +285,7 @@ static void queries_check(struct checker *c)
     if (!*d->user_query && !*d->acl_query)
         refuse(c, "user_query", "must be given, unless acl_query is");
     if (c->is_good && d->type == DATABASE_MYSQL && used & 1u << LOGIN_USERNAME &&
-        !selects_username(d->user_query))
+        !(selects_username(d->user_query) && dialect_locates_name(d)))
         schema_report_add(
             c->report, SCHEMA_ADVICE, "user_query",
             "MySQL may find \"anna\" for \"ANNA \"; also select the column username, so that bans and "
