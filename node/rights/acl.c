@@ -20,6 +20,8 @@ void acl_unref(struct acl *a)
 {
     if (!a || __atomic_sub_fetch(&a->refs, 1, __ATOMIC_ACQ_REL))
         return;
+    if (a->is_shared)
+        acl_shared_del(a);
     for (uint32_t i = a->starts[ACL_USER_RE]; a->order && i < a->n; i++)
         pattern_free(a->rules[a->order[i]].pattern);
     for (uint32_t i = 0; !a->order && i < a->n; i++)

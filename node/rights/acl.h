@@ -110,7 +110,7 @@ struct acl *acl_parse_joined(struct bytes made, struct bytes text, enum acl_effe
 /* The text that a was made of, without what was joined to it. NULL: there is none. */
 struct bytes acl_text(const struct acl *a);
 /* The same of one client's rules, which its token brings. is_whole: what none of them allows is denied; else
- * where none fits others decide. */
+ * where none fits others decide. Equal texts give references to one ACL. Any thread. */
 struct acl *acl_parse_own(struct bytes text, bool is_whole, struct acl_fault *fault);
 struct acl *acl_ref(struct acl *a); /* NULL is fine; any thread */
 void acl_unref(struct acl *a);      /* the same */

@@ -15,8 +15,10 @@ struct acl {
     bool is_partial; /* where no rule fits, it says nothing */
     bool is_incomplete;
     bool has_conditions;
-    char *text;      /* what the rules' views look into */
-    uint32_t made_n; /* bytes of it that are not the file's */
+    bool is_shared;          /* it is in the table of acl_shared.c */
+    struct acl *next_shared; /* in its bucket */
+    char *text;              /* what the rules' views look into */
+    uint32_t made_n;         /* bytes of it that are not the file's */
     uint32_t text_n;
     uint64_t digest;
     char *unquoted; /* words without their quotes */
@@ -27,6 +29,13 @@ struct acl {
     uint32_t certs_end;            /* from n on: rules about certificates in the order of the file */
     struct acl_count *counts;      /* n + 1 */
 };
+
+/* Returns a reference to the shared ACL with this text, or NULL. */
+struct acl *acl_shared_find(struct bytes text, bool is_partial);
+/* Takes a client's ACL that was just parsed. Returns it, or an equal one that another thread has added. */
+struct acl *acl_shared_add(struct acl *a);
+/* Removes a shared ACL that has lost its last reference. */
+void acl_shared_del(const struct acl *a);
 
 /* Does what the rule says about topics fit this topic, or cover this filter? */
 bool acl_covers(const struct acl_rule *r, const struct acl_client *c, struct bytes filter);

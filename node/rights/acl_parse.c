@@ -446,8 +446,12 @@ struct acl *acl_parse_joined(struct bytes made, struct bytes text, enum acl_effe
 
 struct acl *acl_parse_own(struct bytes text, bool is_whole, struct acl_fault *fault)
 {
-    struct acl *a = acl_new(ACL_DENY);
+    struct acl *a = acl_shared_find(text, !is_whole);
+    if (a)
+        return a;
+    a = acl_new(ACL_DENY);
     a->is_own = true;
     a->is_partial = !is_whole;
-    return parse(a, none, text, fault);
+    a = parse(a, none, text, fault);
+    return a ? acl_shared_add(a) : NULL;
 }
