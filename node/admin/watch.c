@@ -131,6 +131,17 @@ static void deletions_look(struct admin_env *env, uint64_t wall_ms)
                  (unsigned)d.connections, (unsigned)d.sessions);
 }
 
+static void responses_look(struct admin_env *env, uint64_t wall_ms)
+{
+    char why[HOOK_FAULT_N];
+    if (authn_server_has_fault(env->conf.authn, why))
+        alarm_on(&env->alarms, wall_ms, "authentication_response",
+                 "The server of authentication.http has given no usable response: %s", why);
+    if (authz_has_fault(env->conf.authz, why))
+        alarm_on(&env->alarms, wall_ms, "authorization_response",
+                 "The server of authorization.http has given no usable response: %s", why);
+}
+
 static void secrets_look(struct admin_env *env, uint64_t wall_ms)
 {
     const struct admin_conf *conf = &env->conf;
@@ -140,6 +151,7 @@ static void secrets_look(struct admin_env *env, uint64_t wall_ms)
     plugins_alarms(&env->alarms, conf->supervisor, wall_ms);
     user_sources_look(env, wall_ms);
     deletions_look(env, wall_ms);
+    responses_look(env, wall_ms);
     if (authn_is_server_down(conf->authn))
         alarm_on(&env->alarms, wall_ms, "authentication_server",
                  "The server of authentication.http does not answer; the log says why");

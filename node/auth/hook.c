@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 /* ---- templates ------------------------------------------------------------------------------------ */
 
@@ -216,6 +217,34 @@ char *hook_query_of_body(const char *body)
 
 /* ---- answers -------------------------------------------------------------------------------------- */
 
+/* Takes `acl`. */
+static bool acl_is_understood(json_t *acl)
+{
+    char *text;
+    const char *why;
+    bool is_whole;
+    const bool is_understood = acl_lines(acl, &text, &is_whole, &why);
+    free(text);
+    json_decref(acl);
+    return is_understood;
+}
+
+/* Removes the allowing entries that are not understood from a list: from the whole ACL if `action` is NULL,
+ * and otherwise from the topics of its member with that name. */
+static void entries_leave_out(json_t *list, const char *action, struct hook_reply *r)
+{
+    for (size_t i = json_array_size(list); i--;) {
+        json_t *entry = json_array_get(list, i);
+        const char *permission = action ? "allow" : json_string_value(json_object_get(entry, "permission"));
+        if (!permission || strcasecmp(permission, "allow") != 0 ||
+            acl_is_understood(action ? json_pack("{s[O]}", action, entry) : json_pack("[O]", entry)))
+            continue;
+        free(r->left_out);
+        r->left_out = json_dumps(entry, JSON_COMPACT | JSON_ENCODE_ANY | JSON_ENSURE_ASCII);
+        json_array_remove(list, i);
+    }
+}
+
 /* What limits a client that may come in. Without understanding it the client would have more than it is to.
  */
 static const char *limits_read(const json_t *o, struct hook_reply *r)
@@ -228,14 +257,19 @@ static const char *limits_read(const json_t *o, struct hook_reply *r)
             return "expire_at is no Unix time in seconds";
         r->until_s = (uint64_t)s;
     }
-    json_t *acl = json_object_get(o, "acl");
+    json_t *acl = json_object_get(o, "acl"), *topics;
+    const char *action;
+    entries_leave_out(acl, NULL, r);
+    json_object_foreach (acl, action, topics)
+        entries_leave_out(topics, action, r);
     return json_is_null(acl) || acl_lines(acl, &r->acl, &r->is_acl_whole, &why) ? NULL : why;
 }
 
 void hook_reply_fini(struct hook_reply *r)
 {
     free(r->acl);
-    r->acl = NULL;
+    free(r->left_out);
+    r->acl = r->left_out = NULL;
 }
 
 struct hook_reply hook_reply_read(long status, struct bytes body)

@@ -55,6 +55,7 @@ struct hook_reply {
     bool is_partial;      /* the same: the superuser request has failed, so the reply is not to be cached */
     char *acl;            /* the same: what the client may, see jwt_acl(); NULL: nothing is said of it */
     bool is_acl_whole;
+    char *left_out; /* the same: the first allowing entry that is not understood, and not in `acl`; or NULL */
     uint64_t until_s;  /* the same: Unix time at which the client is to go; 0: none */
     const char *fault; /* of what would have limited a client that is allowed, which is denied for it; NULL */
 };

@@ -82,6 +82,14 @@ const struct alarm_help alarm_helps[] = {
      "The server of authorization.http does not respond. authorization.http.on_failure decides about "
      "publishing and subscribing meanwhile.",
      "Read the cause in the log, and check the server and the network. The node retries every five seconds."},
+    {"Authentication servers", "authentication_response",
+     "Within the last minute, a request to the server of authentication.http has failed, or Covey could not "
+     "use its response or an ACL entry in it.",
+     "Read the cause in the alarm, and correct the server."},
+    {"Authentication servers", "authorization_response",
+     "Within the last minute, a request to the server of authorization.http has failed, or Covey could not "
+     "use its response.",
+     "Read the cause in the alarm, and correct the server."},
     {"Authentication servers", "jwks_server",
      "The node cannot fetch the keys from authentication.jwt.jwks_url. The previous keys stay in force, so "
      "tokens that are signed with a newer key are refused.",

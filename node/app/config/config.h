@@ -127,6 +127,7 @@ struct config_hook {
     enum config_http_failure failure;
     enum hook_dialect dialect;
     enum hook_response_mode response_mode;
+    bool is_strict;
     const char *superuser_url, *superuser_body; /* of authentication; NULL elsewhere */
 };
 

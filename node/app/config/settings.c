@@ -291,6 +291,7 @@ static struct hook_server_conf hook_server_conf_of(const char *name, const struc
                                      .timeout_ms = (uint32_t)c->timeout_ms,
                                      .dialect = c->dialect,
                                      .response_mode = c->response_mode,
+                                     .is_strict = c->is_strict,
                                      .superuser_url = c->superuser_url,
                                      .superuser_body = c->superuser_body};
 }

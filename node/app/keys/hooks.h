@@ -17,6 +17,9 @@
     KEY(k "response_mode", ENUM, RELOAD, field_.response_mode, "status", 0, 0, response_modes,               \
         "what allows with the dialect go-auth: a status of 2xx, or also the text ok, or also JSON whose field ok is true", \
         "Set it as http_response_mode of go-auth was.", "json"),                                             \
+    KEY(k "strict", BOOL, RELOAD, field_.is_strict, "false", 0, 0, NULL,                                     \
+        "whether a malformed response, or a status other than 200 and 204, counts as no response instead of ignore; for the dialects none and emqx5", \
+        "Set it unless the server answers 404 or the like for clients that it does not know.", "true"),      \
     KEY(k "method", ENUM, RELOAD, field_.method, "post", 0, 0, http_methods,                                 \
         "HTTP method of the question",                                                                       \
         "Use get when the server reads the question from the URL.", "get"),                                  \

@@ -85,6 +85,8 @@ struct file_fault;
 MUST_USE enum err authn_reload(struct authn *a, struct file_fault *fault);
 /* The server of the method http does not answer. Any thread. */
 bool authn_is_server_down(struct authn *a);
+/* hook_server_has_fault() of that server. Any thread. */
+bool authn_server_has_fault(struct authn *a, char why[HOOK_FAULT_N]);
 /* The last request for the keys of jwks_url has failed. Any thread. */
 bool authn_is_jwks_failing(struct authn *a);
 /* The same, and the node has no earlier keys: no token can get in. */

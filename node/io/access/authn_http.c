@@ -116,6 +116,7 @@ static struct hook_reply reply_copy(const struct hook_reply *r)
 {
     struct hook_reply copy = *r;
     copy.acl = r->acl ? mem_text(r->acl) : NULL;
+    copy.left_out = NULL;
     return copy;
 }
 

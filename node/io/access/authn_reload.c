@@ -13,6 +13,11 @@ bool authn_is_server_down(struct authn *a)
     return hook_pools_is_down(&a->http);
 }
 
+bool authn_server_has_fault(struct authn *a, char why[HOOK_FAULT_N])
+{
+    return hook_pools_has_fault(&a->http, why);
+}
+
 bool authn_is_jwks_failing(struct authn *a)
 {
     return jwks_is_failing(a->jwks);

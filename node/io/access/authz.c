@@ -163,6 +163,11 @@ bool authz_is_down(struct authz *a)
     return hook_pools_is_down(&a->pools);
 }
 
+bool authz_has_fault(struct authz *a, char why[HOOK_FAULT_N])
+{
+    return hook_pools_has_fault(&a->pools, why);
+}
+
 /* ---- life ----------------------------------------------------------------------------------------- */
 
 struct authz *authz_new(const struct authz_conf *conf, uint32_t shards, struct log_sink *log)

@@ -41,5 +41,7 @@ void authz_server_set(struct authz *a, struct hook_pool *server);
 bool authz_is_on(struct authz *a);
 /* It has not answered several times in a row. */
 bool authz_is_down(struct authz *a);
+/* hook_server_has_fault() of the server. */
+bool authz_has_fault(struct authz *a, char why[HOOK_FAULT_N]);
 
 #endif

@@ -159,3 +159,11 @@ bool hook_pools_is_down(struct hook_pools *h)
     hook_pool_unref(p);
     return is_down;
 }
+
+bool hook_pools_has_fault(struct hook_pools *h, char why[HOOK_FAULT_N])
+{
+    struct hook_pool *p = hook_pools_take(h);
+    const bool has_fault = p && hook_server_has_fault(p->server, why);
+    hook_pool_unref(p);
+    return has_fault;
+}

@@ -58,5 +58,7 @@ void hook_pools_sweep(struct hook_pools *h);
 struct hook_pool *hook_pools_take(struct hook_pools *h);
 /* The server in force has not answered several times in a row. Any thread. */
 bool hook_pools_is_down(struct hook_pools *h);
+/* hook_server_has_fault() of the server in force. Any thread. */
+bool hook_pools_has_fault(struct hook_pools *h, char why[HOOK_FAULT_N]);
 
 #endif

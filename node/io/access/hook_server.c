@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/io/access/hook_server.h"
 
+#include "node/rights/acl.h"
 #include "proto/base/clock.h"
+#include "proto/base/hash.h"
 #include "proto/base/mem.h"
+#include "proto/base/textfile.h"
 #include "proto/topic/utf8.h"
 
 #include <curl/curl.h>
@@ -12,7 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { ANSWER_MAX = 64 * 1024, TELL_EVERY_MS = 1000 };
+enum { ANSWER_MAX = 64 * 1024, TELL_EVERY_MS = 1000, FAULT_MS = 60000 };
 
 /* The templates of one kind of request. */
 struct endpoint {
@@ -31,6 +34,9 @@ struct hook_server {
     pthread_mutex_t lock;
     struct breaker breaker; /* under lock, like the rest */
     uint64_t warned_ms;
+    char fault[HOOK_FAULT_N]; /* of the last request that had one */
+    uint64_t fault_subject;   /* a hash of the user and the topic of that request */
+    uint64_t fault_until_ms;
 };
 
 /* ---- life ----------------------------------------------------------------------------------------- */
@@ -122,6 +128,15 @@ bool hook_server_is_down(struct hook_server *h)
     return is_down;
 }
 
+bool hook_server_has_fault(struct hook_server *h, char why[HOOK_FAULT_N])
+{
+    pthread_mutex_lock(&h->lock);
+    const bool has_fault = mono_ms() < h->fault_until_ms && !breaker_is_open(&h->breaker);
+    memcpy(why, h->fault, HOOK_FAULT_N);
+    pthread_mutex_unlock(&h->lock);
+    return has_fault;
+}
+
 /* ---- one request ---------------------------------------------------------------------------------- */
 
 /* A thread keeps its connection. */
@@ -189,8 +204,8 @@ static void text_wipe(char *text)
 /* The outcome of one request. */
 struct exchange {
     bool has_failed;
-    bool is_down; /* the failure is not of this request alone */
-    char why[80];
+    bool is_down;            /* the failure is not of this request alone */
+    char why[HOOK_FAULT_N];  /* what was wrong, also with a response that counts; "": nothing */
     struct hook_reply reply; /* unless it has failed */
 };
 
@@ -199,6 +214,22 @@ struct exchange {
 static bool is_status_of_outage(long status)
 {
     return status >= 502 && status <= 504;
+}
+
+/* Notes what is wrong with a response that has a meaning all the same. */
+static void reply_judge(const struct hook_server *h, long status, struct exchange *x)
+{
+    const bool is_other_status = x->reply.answer == HOOK_IGNORE && status != 200;
+    x->has_failed = h->conf.is_strict && (is_other_status || x->reply.is_malformed);
+    if (is_other_status && (x->has_failed || status >= 500))
+        snprintf(x->why, sizeof x->why, "status %ld", status);
+    else if (x->reply.is_malformed)
+        snprintf(x->why, sizeof x->why, "the response has no result that is allow, deny or ignore");
+    else if (x->reply.fault)
+        snprintf(x->why, sizeof x->why, "%s", x->reply.fault);
+    else if (x->reply.left_out)
+        snprintf(x->why, sizeof x->why, "this ACL entry is left out: %.120s", x->reply.left_out);
+    x->is_down = x->has_failed && is_status_of_outage(status);
 }
 
 static struct exchange exchange_of(const struct hook_server *h, CURLcode code, long status,
@@ -216,6 +247,7 @@ static struct exchange exchange_of(const struct hook_server *h, CURLcode code, l
     } else {
         x.reply = hook_dialect_reply(h->conf.dialect, h->conf.response_mode, status,
                                      is_too_long ? bytes_of(NULL, 0) : bytes_of(b->p, b->n));
+        reply_judge(h, status, &x);
     }
     return x;
 }
@@ -273,12 +305,59 @@ static void outcome_note(struct hook_server *h, bool has_answered, bool is_probe
     bool was_open = breaker_is_open(&h->breaker);
     breaker_note(&h->breaker, has_answered, is_probe, mono_ms());
     bool is_open = breaker_is_open(&h->breaker);
+    if (was_open && !is_open)
+        h->fault_until_ms = 0;
     pthread_mutex_unlock(&h->lock);
     if (is_open && !was_open)
         LOG(h->log, LOG_ERROR, "%s server does not answer, it is left alone for a while error=\"%s\"",
             h->conf.name, why);
     if (was_open && !is_open)
         LOG(h->log, LOG_NOTICE, "%s server answers again", h->conf.name);
+}
+
+/* `why` is "" after a good response. */
+static void fault_note(struct hook_server *h, const struct hook_values *v, const char *why)
+{
+    const uint64_t subject = hash_bytes(v->topic.p, v->topic.n, hash_bytes(v->username.p, v->username.n, 0));
+    pthread_mutex_lock(&h->lock);
+    if (*why) {
+        snprintf(h->fault, sizeof h->fault, "%s", why);
+        h->fault_subject = subject;
+        h->fault_until_ms = mono_ms() + FAULT_MS;
+    } else if (subject == h->fault_subject) {
+        h->fault_until_ms = 0;
+    }
+    pthread_mutex_unlock(&h->lock);
+}
+
+static bool acl_text_is_valid(struct bytes text)
+{
+    struct acl_fault fault;
+    struct acl *a = acl_parse_own(text, false, &fault);
+    const bool is_valid = a != NULL;
+    acl_unref(a);
+    return is_valid;
+}
+
+/* Removes the allowing lines with an invalid topic from the ACL of a reply. Such a denial stays, and so
+ * refuses the client. */
+static void reply_acl_check(struct exchange *x)
+{
+    struct text_lines lines = {.rest = bytes_str(x->reply.acl)};
+    char *end = x->reply.acl;
+    if (!end || acl_text_is_valid(lines.rest))
+        return;
+    for (struct bytes line; text_line_next(&lines, &line);) {
+        const struct bytes whole = bytes_of(line.p, (size_t)(lines.rest.p - line.p));
+        const bool is_valid = acl_text_is_valid(whole), allows = bytes_starts(line, bytes_str("allow "));
+        if (!is_valid)
+            snprintf(x->why, sizeof x->why,
+                     allows ? "this ACL entry is left out: %.*s" : "this ACL entry refuses the client: %.*s",
+                     (int)line.n, (const char *)line.p);
+        if (is_valid || !allows)
+            end = (char *)memmove(end, whole.p, whole.n) + whole.n;
+    }
+    *end = 0;
 }
 
 /* JSON cannot say what is no UTF-8. */
@@ -289,13 +368,16 @@ static bool is_sayable(const struct hook_server *h, const struct hook_values *v)
 
 /* As in EMQX 4 and go-auth, a client for which this request fails is an ordinary one. */
 static void superuser_ask(struct hook_server *h, const struct hook_values *v, uint64_t until_ms,
-                          struct hook_reply *reply)
+                          struct exchange *login)
 {
+    struct hook_reply *reply = &login->reply;
     uint64_t now_ms = mono_ms();
     struct exchange x = request(h, &h->superuser, v, now_ms < until_ms ? (uint32_t)(until_ms - now_ms) : 1);
     reply->is_superuser = !x.has_failed && x.reply.answer == HOOK_ALLOW;
     reply->is_partial = x.has_failed;
     hook_reply_fini(&x.reply);
+    if (*x.why)
+        snprintf(login->why, sizeof login->why, "the superuser request: %.120s", x.why);
     if (x.has_failed && warning_is_due(h))
         LOG(h->log, LOG_WARNING, "%s superuser request failed error=\"%s\"", h->conf.name, x.why);
 }
@@ -324,12 +406,15 @@ enum hook_outcome hook_server_ask(struct hook_server *h, const struct hook_value
         outcome_note(h, !x.is_down, is_probe, x.why);
     if (x.has_failed && !x.is_down && warning_is_due(h))
         LOG(h->log, LOG_WARNING, "%s request failed error=\"%s\"", h->conf.name, x.why);
+    if (!x.has_failed && (x.reply.is_malformed || x.reply.fault))
+        malformed_tell(h, x.reply.fault);
+    if (!v->action.p)
+        reply_acl_check(&x);
+    if (x.reply.answer == HOOK_ALLOW && h->superuser.url)
+        superuser_ask(h, &sent, until_ms, &x);
+    fault_note(h, v, x.why);
     if (x.has_failed)
         return HOOK_FAILED;
     *reply = x.reply;
-    if (reply->is_malformed || reply->fault)
-        malformed_tell(h, reply->fault);
-    if (reply->answer == HOOK_ALLOW && h->superuser.url)
-        superuser_ask(h, &sent, until_ms, reply);
     return hook_outcome_of(reply);
 }

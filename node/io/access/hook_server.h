@@ -21,6 +21,7 @@ struct hook_server_conf {
     uint32_t timeout_ms;
     enum hook_dialect dialect;
     enum hook_response_mode response_mode;
+    bool is_strict;            /* a response that counts as "ignore" without saying so is a failure */
     const char *superuser_url; /* asked about each client that url allows; NULL or "": none */
     const char *superuser_body;
 };
@@ -43,5 +44,9 @@ enum hook_outcome hook_server_ask(struct hook_server *h, const struct hook_value
 void hook_server_thread_end(void);
 /* The server has not answered several times in a row. Any thread. */
 bool hook_server_is_down(struct hook_server *h);
+enum { HOOK_FAULT_N = 160 };
+/* Returns true, and the cause, if a request has failed or its response was not understood within the last
+ * minute, and has not succeeded since. Returns false while the server is down. Any thread. */
+bool hook_server_has_fault(struct hook_server *h, char why[HOOK_FAULT_N]);
 
 #endif
