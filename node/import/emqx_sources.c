@@ -127,6 +127,14 @@ bool emqx_is_database(const char *name)
     return import_is_among(name, "postgresql mysql redis ldap");
 }
 
+/* After a bind, EMQX up to 5.9 makes nobody a superuser. Only later versions have a key for the attribute. */
+static const struct hocon_item *bind_without_superusers(const struct conversion *c)
+{
+    const struct hocon_item *method = hocon_find(&c->e->conf, c->under, "method.type");
+    const bool names_attribute = hocon_find(&c->e->conf, c->under, "method.is_superuser_attribute") != NULL;
+    return method && strcmp(method->value, "bind") == 0 && !names_attribute ? method : NULL;
+}
+
 const char *emqx_source_take(struct emqx *e, enum emqx_source use, const char *database, const char *under)
 {
     const enum import_source_use ours = use == EMQX_SOURCE_USERS ? IMPORT_SOURCE_USERS : IMPORT_SOURCE_ACL;
@@ -138,12 +146,18 @@ const char *emqx_source_take(struct emqx *e, enum emqx_source use, const char *d
                       strcmp(database, "ldap") == 0 && use == EMQX_SOURCE_USERS ? "hash" : NULL);
     import_source_set(c.record, "username", strcmp(database, "mysql") == 0 ? "root" : NULL);
     import_source_set(c.record, "acl_after_file", use == EMQX_SOURCE_ACL_AFTER_FILE ? "true" : NULL);
+    const struct hocon_item *plain_bind = bind_without_superusers(&c);
+    import_source_set(c.record, "superusers", plain_bind ? "false" : NULL);
     const char *why = condition && *condition->value ? "Covey has no precondition" : source_convert(&c);
     why = why ? why : source_fault(&c, ours);
     if (!why) {
         import_source_add(e->i, c.record, ours);
         source_items_done(&c);
     }
+    if (!why && plain_bind)
+        import_note_add(e->i, plain_bind->at,
+                        "an LDAP bind makes nobody a superuser, as in EMQX up to 5.9; to obey isSuperuser, "
+                        "set superusers to true in user_sources");
     json_decref(c.record);
     return why;
 }
