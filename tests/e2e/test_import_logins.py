@@ -160,6 +160,12 @@ class WhatWillNotWork(Written):
         self.assert_broken("acl.conf denies everything in the place of the ACL in mongodb")
         self.assertEqual(self.sources()["redis-acl"]["acl_after_file"], "true")
 
+    def test_a_bind_makes_no_superuser_unless_it_names_the_attribute(self) -> None:
+        ldap = 'mechanism = password_based, backend = ldap, server = db, base_dn = "uid=${username},dc=test", method.type = '
+        for method, superusers in (("bind", "false"), ("bind, method.is_superuser_attribute = admin", None), ("hash", None)):
+            self.run_import("emqx", {"emqx.conf": f"authentication = [{{{ldap}{method}}}]\n"})
+            self.assertEqual(self.sources()["ldap"].get("superusers"), superusers)
+
     def test_variables_of_a_chart_change_the_shipped_file_of_a_plugin(self) -> None:
         self.run_import("emqx", {"values.yaml": "replicaCount: 3\nimage: {tag: 4.4.19}\nemqxConfig:\n  EMQX_LOADED_PLUGINS: emqx_recon,emqx_auth_mysql\n"
                                                 "  EMQX_AUTH__MYSQL__SERVER: db:3306\n"})

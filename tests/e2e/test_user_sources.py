@@ -109,15 +109,15 @@ def sql_dialects_check(self: SourceCase, first: str, second: str) -> None:
 
 
 def sql_failures_check(self: SourceCase, many: str) -> None:
-    """Neither a failing query nor a row that is not understood lets anybody in."""
+    """Neither a failing query nor a denial that is not understood lets anybody in."""
     for name in ("carl", "dora", "emil"):
         self.store.add(name)
-    self.store.allow("carl", "a/#/b")
+    self.store.deny("carl", "a/#/b")
     self.store.ask("INSERT INTO mqtt_user (username) VALUES ('nohash');"
                    f"INSERT INTO mqtt_acl (username, permission, action, topic) SELECT 'dora', 'allow', 'all', 't' FROM {many}")
     node = self.node_with()
     self.assertEqual([self.code(node, name) for name in ("carl", "dora", "nohash", "emil")], [DENIED, DENIED, BAD_PASSWORD, 0])
-    self.assertIn('Reason: the topic "a/#/b" is no topic filter', node.ask("auth", "test", "carl"))
+    self.assertIn('Reason: the row (deny, all, a/#/b) refuses logins: the topic is no topic filter', node.ask("auth", "test", "carl"))
     self.assertIn("more than 10,000 rows", node.ask("auth", "test", "dora"))
     self.store.ask("ALTER TABLE mqtt_acl RENAME TO away")
     try:

@@ -33,6 +33,9 @@ class Store:
     def allow(self, name: str, topic: str) -> None:
         raise NotImplementedError
 
+    def revoke(self, name: str, topic: str) -> None:
+        raise NotImplementedError
+
     def delete(self, name: str) -> None:
         raise NotImplementedError
 
@@ -53,6 +56,12 @@ class Sql(Store):
 
     def allow(self, name: str, topic: str) -> None:
         self.ask(f"INSERT INTO mqtt_acl (username, permission, action, topic) VALUES ({quoted(name)}, 'allow', 'all', {quoted(topic)})")
+
+    def deny(self, name: str, topic: str) -> None:
+        self.ask(f"INSERT INTO mqtt_acl (username, permission, action, topic) VALUES ({quoted(name)}, 'deny', 'all', {quoted(topic)})")
+
+    def revoke(self, name: str, topic: str) -> None:
+        self.ask(f"DELETE FROM mqtt_acl WHERE username = {quoted(name)} AND topic = {quoted(topic)}")
 
     def delete(self, name: str) -> None:
         self.ask(f"DELETE FROM mqtt_user WHERE username = {quoted(name)}")
@@ -100,13 +109,18 @@ class Keys(Store):
     def allow(self, name: str, topic: str) -> None:
         self.ask("HSET", f"mqtt_acl:{name}", topic, "all")
 
+    def revoke(self, name: str, topic: str) -> None:
+        self.ask("HDEL", f"mqtt_acl:{name}", topic)
+
     def delete(self, name: str) -> None:
         self.ask("DEL", f"mqtt_user:{name}")
 
 
 class Directory(Store):
+    program: Any = Slapd
+
     def __init__(self, case: Any) -> None:
-        self.server = Slapd(case)
+        self.server = self.program(case)
         self.tls_port = self.server.tls.number
         self.at = {"type": "ldap", "server": f"127.0.0.1:{self.server.port}", "username": Slapd.ADMIN, "password": Slapd.PASSWORD}
         self.record = {**self.at, "base_dn": "dc=test", "filter": "(&(objectClass=device)(uid=${username}))"}
@@ -120,6 +134,9 @@ class Directory(Store):
 
     def allow(self, name: str, topic: str) -> None:
         self.server.change(self.dn(name), "modify", ("add", "mqttPubSubTopic"), ("mqttPubSubTopic", topic))
+
+    def revoke(self, name: str, topic: str) -> None:
+        self.server.change(self.dn(name), "modify", ("delete", "mqttPubSubTopic"), ("mqttPubSubTopic", topic))
 
     def delete(self, name: str) -> None:
         self.server.change(self.dn(name), "delete")

@@ -2,9 +2,10 @@
 /* Queries and rows of user sources. The first three bytes choose the dialect, the database and the number of
  * columns. The rest is lines: the template, the user name, and then the cells that each query gets as its
  * answer, with ~ for NULL. A user name never changes the shape of a query, and no row adds a line that is no
- * entry. */
+ * valid entry. */
 
 #include "node/auth/dialect/dialect.h"
+#include "node/rights/acl.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -53,10 +54,15 @@ static void shape_check(const struct dialect *d, struct bytes name)
     query_fini(&given);
 }
 
-static void lines_check(const char *line)
+static void lines_check(const char *text, enum lookup_result result)
 {
-    for (; line && *line; line = strchr(line, '\n') + 1)
-        CHECK(strncmp(line, "allow all ", 10) == 0 || strncmp(line, "deny all ", 9) == 0);
+    struct acl_fault fault;
+    for (const char *line = text; *line; line = strchr(line, '\n') + 1)
+        CHECK(strncmp(line, "allow all ", 10) == 0 || strncmp(line, "deny all ", 9) == 0 ||
+              (result == LOOKUP_BAD_ROW && strcmp(line, "# unknown\n") == 0));
+    struct acl *a = acl_parse_own(bytes_str(text), false, &fault);
+    CHECK(a != NULL);
+    acl_unref(a);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
@@ -85,8 +91,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     if (dialect_user(&d.lookup, &user) == LOOKUP_OK && !stored_hash_is_slow(user.hash))
         (void)stored_hash_verify(user.hash, name);
     dialect_superuser(&d.lookup, &user.is_superuser);
-    dialect_acl(&d.lookup, &lines);
-    lines_check(lines.p);
+    acl_lines_put(&lines, "");
+    const enum lookup_result result = dialect_acl(&d.lookup, &lines);
+    lines_check(lines.p, result);
     source_user_fini(&user);
     free(lines.p);
     free(template);
