@@ -131,6 +131,15 @@ static bool is_over(const struct everywhere *e)
     return is_done || e->at == json_array_size(e->nodes);
 }
 
+/* A node that has not answered is not asked in later rounds: it may have run the command. */
+static bool is_next_missing(const struct everywhere *e)
+{
+    for (size_t i = 0; i < json_array_size(e->missing); i++)
+        if (json_array_get(e->missing, i) == json_array_get(e->nodes, e->at))
+            return true;
+    return false;
+}
+
 static bool produce(struct call *c);
 
 /* The command has run on this node. The others are next. */
@@ -162,14 +171,15 @@ static bool produce(struct call *c)
     if (e->here && e->here(c))
         return true;
     e->here = NULL;
+    while (is_next_missing(e))
+        node_end(e);
     if (!e->is_asked && !is_over(e))
         node_ask(e);
     if (e->is_asked)
         c->wait_ms = ASK_AGAIN_MS;
     if (e->is_asked || !is_over(e))
         return true;
-    if (!e->is_found && !json_array_size(e->missing) &&
-        presence_is_unsettled(c->env, e->presence, e->since_ms)) {
+    if (!e->is_found && presence_is_unsettled(c->env, e->presence, e->since_ms)) {
         e->is_paused = true;
         c->wait_ms = PRESENCE_PAUSE_MS;
         return true;
