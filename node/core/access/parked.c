@@ -21,22 +21,30 @@ struct parked *parked_new(struct list *waiting, struct conn *c, uint64_t token, 
     return p;
 }
 
-/* The answers come about in the order of the questions. */
-struct parked *parked_take(struct list *waiting, uint64_t token)
+/* From both ends: most answers are to the oldest questions, and under overload to the newest. */
+static struct parked *parked_find(struct list *waiting, uint64_t token)
 {
-    list_each (l, waiting) {
-        struct parked *p = container_of(l, struct parked, link);
-        if (p->token != token)
-            continue;
-        list_del(&p->link);
-        if (p->conn) {
-            p->conn->extra->parked = NULL;
-            conn_extra_trim(p->conn);
-            conn_pace(p->conn);
-        }
-        return p;
+    for (struct list *a = waiting->next, *b = waiting->prev; a != waiting; a = a->next, b = b->prev) {
+        if (container_of(a, struct parked, link)->token == token)
+            return container_of(a, struct parked, link);
+        if (container_of(b, struct parked, link)->token == token)
+            return container_of(b, struct parked, link);
     }
     return NULL;
+}
+
+struct parked *parked_take(struct list *waiting, uint64_t token)
+{
+    struct parked *p = parked_find(waiting, token);
+    if (!p)
+        return NULL;
+    list_del(&p->link);
+    if (p->conn) {
+        p->conn->extra->parked = NULL;
+        conn_extra_trim(p->conn);
+        conn_pace(p->conn);
+    }
+    return p;
 }
 
 void parked_forget(struct conn *c)

@@ -188,6 +188,7 @@ static struct job *job_new(const struct vet_ask *q, uint32_t at_step)
     struct job *j = mem_alloc(sizeof *j + n);
     uint8_t *at = j->data;
     *j = (struct job){.shard = q->shard, .at = at_step, .n = n, .ask = *q, .settings = *q->settings};
+    j->pooled = (struct pool_job){.source = usage_key_of_text(q->peerhost), .is_gone = &j->is_gone};
     j->ask.settings = &j->settings;
     j->settings.listener = (const char *)bytes_keep(&at, listener).p;
     j->ask.client_id = bytes_keep(&at, q->client_id);
@@ -239,7 +240,7 @@ static bool job_push(struct authn *a, struct job *j, enum vet_verdict *v)
 {
     if (is_at(j, VET_PLUGINS)) {
         j->authn = a;
-        authn_plugins_ask(a->plugins, &j->ask, &j->answer, on_plugins_said, j);
+        authn_plugins_ask(a->plugins, &j->ask, &j->answer, &j->is_gone, on_plugins_said, j);
         return true;
     }
     if (is_at(j, VET_SOURCES) && !j->login.user.hash) {
@@ -248,7 +249,7 @@ static bool job_push(struct authn *a, struct job *j, enum vet_verdict *v)
     }
     if (!is_at(j, VET_HTTP)) {
         static const char busy[] = "Too many clients wait for their passwords to be checked";
-        struct pool_job *out = pool_push_from(a->passwords, &j->pooled, usage_key_of_text(j->ask.peerhost));
+        struct pool_job *out = pool_push_evicting(a->passwords, &j->pooled);
         struct job *refused = out ? container_of(out, struct job, pooled) : NULL;
         if (refused == j)
             *v = refuse(&j->answer, RC_SERVER_BUSY, busy);
@@ -301,7 +302,9 @@ static void job_run(struct authn *a, struct job *j, const struct pace *pace)
     if (v == VET_WAIT && (v = job_queue(a, j, pace)) == VET_WAIT)
         return;
     if (v == VET_ACCEPT && pace->sources)
-        v = authn_sources_rights(pace->sources, &j->ask, v, &j->answer);
+        v = __atomic_load_n(&j->is_gone, __ATOMIC_RELAXED)
+                ? refuse(&j->answer, RC_SERVER_UNAVAILABLE, NULL)
+                : authn_sources_rights(pace->sources, &j->ask, v, &j->answer);
     job_answer(a, j, v);
 }
 

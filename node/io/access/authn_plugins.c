@@ -41,7 +41,7 @@ static void on_said(struct plugin_call *p)
 
 /* To plugins a password is text: one with a NUL in it would be another one. */
 void authn_plugins_ask(const struct plugin_ops *ops, const struct vet_ask *q, struct vet_answer *out,
-                       void (*done)(void *arg, enum vet_verdict v), void *arg)
+                       const uint32_t *is_gone, void (*done)(void *arg, enum vet_verdict v), void *arg)
 {
     bool is_text = !q->password.p || !memchr(q->password.p, 0, q->password.n);
     struct plugin_call *p = plugin_call_new(
@@ -63,6 +63,7 @@ void authn_plugins_ask(const struct plugin_ops *ops, const struct vet_ask *q, st
     struct asking *a = mem_alloc(sizeof *a);
     *a = (struct asking){out, done, arg};
     p->waiter = a;
+    p->is_gone = is_gone;
     p->done = on_said;
     const uint32_t shard = q->shard; /* another thread may finish the call and free q at once */
     ops->call(ops->ctx, p);

@@ -12,6 +12,6 @@ struct plugin_ops;
 enum vet_verdict authn_plugins(const struct plugin_ops *ops, struct vet_answer *out);
 /* done(arg, v) comes once, on any thread, perhaps before this returns; *out has the rest. q is copied. */
 void authn_plugins_ask(const struct plugin_ops *ops, const struct vet_ask *q, struct vet_answer *out,
-                       void (*done)(void *arg, enum vet_verdict v), void *arg);
+                       const uint32_t *is_gone, void (*done)(void *arg, enum vet_verdict v), void *arg);
 
 #endif

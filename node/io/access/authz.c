@@ -66,6 +66,8 @@ static bool on_ask(void *ctx, struct gate_question *q)
     struct server *s = ctx;
     struct job *j = mem_alloc(sizeof *j);
     *j = (struct job){.until_ms = mono_ms() + s->timeout_ms, .ask = q};
+    if (q->connect) /* the wills of CONNECTs take turns with the packets of connected clients */
+        j->pooled = (struct pool_job){.source = 1, .is_gone = &q->is_gone};
     bool is_taken = hook_pool_push(s->pool, &j->pooled);
     if (!is_taken)
         free(j);

@@ -3,19 +3,33 @@
 #define COVEY_IO_POOL_H
 
 /* Threads that work off what would hold up a worker: a bounded queue. Jobs of one source are taken in
- * their order, and the sources take turns (stochastic fair queueing: sources that share a hash share a turn).
- */
+ * their order, and each source gets one turn in a round (stochastic fair queueing: sources that share a hash
+ * share a turn).
+ *
+ * A queue that has not been empty for POOL_BACKLOG_MS serves the newest logins first (adaptive LIFO). In the
+ * order of arrival, each login would reach a thread just when its client gives up. */
 
 #include "proto/base/err.h"
 #include "proto/base/list.h"
 
 #include <stdint.h>
 
+enum { POOL_BACKLOG_MS = 500 };
+
 struct pool;
 
 /* Part of what is to be done; whoever runs it owns it from then on. */
 struct pool_job {
     struct list link;
+    uint64_t source; /* such as the client's address */
+    /* Of a login: is set when its client has gone, and run() then returns at once. Atomic. NULL: the job is
+     * no login, and keeps its place in the order. */
+    const uint32_t *is_gone;
+};
+
+struct pool_load {
+    uint32_t jobs;       /* that wait or run */
+    uint64_t backlog_ms; /* for how long the queue has not been empty */
 };
 
 struct pool_conf {
@@ -32,10 +46,11 @@ struct pool *pool_new(const struct pool_conf *conf);
 MUST_USE enum err pool_start(struct pool *p);
 /* Any thread. False: the queue is full, j stays the caller's. */
 bool pool_push(struct pool *p, struct pool_job *j);
-/* Pushes j as a job of the source with this number; pool_push() has one source for all. When the queue is
- * full, the source with the most jobs loses its newest one. Returns the job that found no room, which is then
- * the caller's and may be j, or NULL. Any thread. */
-struct pool_job *pool_push_from(struct pool *p, struct pool_job *j, uint64_t source);
+/* The same, but when the queue is full, the source with the most jobs loses its newest one. Returns the job
+ * that found no room, which is then the caller's and may be j, or NULL. */
+struct pool_job *pool_push_evicting(struct pool *p, struct pool_job *j);
+/* Any thread. */
+struct pool_load pool_load(struct pool *p);
 /* No job is pushed any more: the threads work off what waits, and end. Does not wait for it. Any thread. */
 void pool_end(struct pool *p);
 /* After pool_end(): they have. */

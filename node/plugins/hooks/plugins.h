@@ -30,6 +30,7 @@ struct plugin_call {
     struct plugin_request q; /* points into memory that the call owns */
     uint32_t shard;
     uint32_t is_cancelled;      /* atomic; set when nobody waits for the verdict any more */
+    const uint32_t *is_gone;    /* of a login, atomic: its client has left, so no further plugin is asked */
     bool is_allowed_by_default; /* the result if no plugin decides */
 
     /* The callee's fields. */

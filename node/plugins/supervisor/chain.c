@@ -138,6 +138,10 @@ static bool is_coming(const struct plugin *p)
 /* Sends the call to the next plugin, or completes it. */
 static void advance(struct supervisor *sup, struct plugin_call *call)
 {
+    if (unlikely(call->is_gone != NULL) && __atomic_load_n(call->is_gone, __ATOMIC_RELAXED)) {
+        refuse(sup, call, PLUGIN_DENY, RC_NOT_AUTHORIZED, "");
+        return;
+    }
     for (size_t i = 0; call->remaining_events && i < ORDER_N; i++) {
         if (!(call->remaining_events >> order[i] & 1))
             continue;

@@ -8,6 +8,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <time.h>
 #include <cmocka.h>
 
 enum { JOBS = 100 };
@@ -85,7 +86,7 @@ static struct pool *pool_of(struct seen *s, uint32_t threads, uint32_t queue_max
 static void first_come_first_served(void **state)
 {
     struct seen s;
-    struct job jobs[JOBS];
+    struct job jobs[JOBS] = {0};
     (void)state;
     struct pool *p = pool_of(&s, 1, JOBS);
     for (uint32_t i = 0; i < JOBS; i++) {
@@ -109,17 +110,18 @@ static void sources_take_turns_and_the_greediest_makes_room(void **state)
 {
     enum { FLOOD = 50, OTHERS = 10 };
     struct seen s;
-    struct job jobs[FLOOD + OTHERS];
+    struct job jobs[FLOOD + OTHERS] = {0};
     uint32_t admitted = 0, early = 0;
     (void)state;
     struct pool *p = pool_of(&s, 1, FLOOD);
     for (uint32_t i = 0; i < FLOOD + OTHERS; i++)
         jobs[i].number = i;
     for (uint32_t i = 0; i < FLOOD; i++)
-        assert_null(pool_push_from(p, &jobs[i].pooled, 0));
-    assert_ptr_equal(pool_push_from(p, &jobs[FLOOD].pooled, 0), &jobs[FLOOD].pooled);
+        assert_null(pool_push_evicting(p, &jobs[i].pooled));
+    assert_ptr_equal(pool_push_evicting(p, &jobs[FLOOD].pooled), &jobs[FLOOD].pooled);
     for (uint32_t i = FLOOD; i < FLOOD + OTHERS; i++) {
-        struct pool_job *out = pool_push_from(p, &jobs[i].pooled, i);
+        jobs[i].pooled.source = i;
+        struct pool_job *out = pool_push_evicting(p, &jobs[i].pooled);
         if (out == &jobs[i].pooled)
             continue;
         admitted++;
@@ -139,7 +141,7 @@ static void sources_take_turns_and_the_greediest_makes_room(void **state)
 static void a_full_queue_takes_no_more(void **state)
 {
     struct seen s;
-    struct job jobs[6];
+    struct job jobs[6] = {0};
     (void)state;
     struct pool *p = pool_of(&s, 2, 3);
     assert_int_equal(pool_start(p), OK);
@@ -160,10 +162,58 @@ static void a_full_queue_takes_no_more(void **state)
     assert_int_equal(s.ended, 2);
 }
 
+/* Pushes n jobs, and lets one thread run them when the queue has a backlog. */
+static void backlog_run(struct seen *s, struct job *jobs, uint32_t n)
+{
+    struct pool *p = pool_of(s, 1, n);
+    for (uint32_t i = 0; i < n; i++) {
+        jobs[i].number = i;
+        assert_true(pool_push(p, &jobs[i].pooled));
+    }
+    while (pool_load(p).backlog_ms < POOL_BACKLOG_MS)
+        nanosleep(&(struct timespec){.tv_nsec = 20000000}, NULL);
+    assert_int_equal(pool_load(p).jobs, n);
+    open_up(s);
+    assert_int_equal(pool_start(p), OK);
+    wait_for(s, &s->done_n, n);
+    assert_int_equal(pool_load(p).backlog_ms, 0);
+    pool_stop(p);
+    pool_free(p);
+}
+
+static void a_backlog_drops_abandoned_logins_and_serves_the_newest(void **state)
+{
+    static const uint32_t is_gone[] = {1, 1, 0, 0, 0}, logins[] = {0, 1, 4, 3, 2}, others[] = {0, 1, 2, 3, 4};
+    struct seen s;
+    struct job jobs[5] = {0};
+    (void)state;
+    backlog_run(&s, jobs, 5);
+    assert_memory_equal(s.done, others, sizeof others);
+    for (uint32_t i = 0; i < 5; i++)
+        jobs[i].pooled.is_gone = &is_gone[i];
+    backlog_run(&s, jobs, 5);
+    assert_memory_equal(s.done, logins, sizeof logins);
+}
+
+/* The newest logins are of one source. The seed may put some of the ten others into its lane, but not all. */
+static void a_backlog_still_gives_each_source_its_turn(void **state)
+{
+    enum { OTHERS = 10 };
+    static const uint32_t is_gone = 0;
+    struct seen s;
+    struct job jobs[JOBS] = {0};
+    (void)state;
+    for (uint32_t i = 0; i < JOBS; i++)
+        jobs[i].pooled = (struct pool_job){.source = i < OTHERS ? i + 1 : 0, .is_gone = &is_gone};
+    backlog_run(&s, jobs, JOBS);
+    assert_int_equal(s.done[0], JOBS - 1);
+    assert_in_range(s.done[1], OTHERS / 2, OTHERS - 1);
+}
+
 static void what_waits_at_the_end_is_dropped(void **state)
 {
     struct seen s;
-    struct job jobs[4];
+    struct job jobs[4] = {0};
     (void)state;
     struct pool *p = pool_of(&s, 1, 10);
     for (uint32_t i = 0; i < 4; i++)
@@ -180,7 +230,7 @@ static void what_waits_at_the_end_is_dropped(void **state)
 static void one_that_ends_works_off_what_waits(void **state)
 {
     struct seen s;
-    struct job jobs[4];
+    struct job jobs[4] = {0};
     (void)state;
     struct pool *p = pool_of(&s, 2, 10);
     assert_int_equal(pool_start(p), OK);
@@ -206,6 +256,8 @@ int main(void)
         cmocka_unit_test(first_come_first_served),
         cmocka_unit_test(sources_take_turns_and_the_greediest_makes_room),
         cmocka_unit_test(a_full_queue_takes_no_more),
+        cmocka_unit_test(a_backlog_drops_abandoned_logins_and_serves_the_newest),
+        cmocka_unit_test(a_backlog_still_gives_each_source_its_turn),
         cmocka_unit_test(what_waits_at_the_end_is_dropped),
         cmocka_unit_test(one_that_ends_works_off_what_waits),
     };
