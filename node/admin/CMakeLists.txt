@@ -107,6 +107,7 @@ covey_library(NAME node_admin SOURCES
   health/alarm_help.c
   health/api_health.c
   health/health.c
+  health/login_alarm.c
   health/source_peers.c
   http_health.c
   http_metrics.c

@@ -5,6 +5,7 @@
 #include "node/admin/backlog/backlogs.h"
 #include "node/admin/backup/schedule.h"
 #include "node/admin/health/health.h"
+#include "node/admin/health/login_alarm.h"
 #include "node/admin/health/source_peers.h"
 #include "node/admin/bridges/bridges.h"
 #include "node/admin/bridges/bridges_cluster.h"
@@ -38,6 +39,7 @@ enum { NEARLY_PERCENT = 90 };
 struct watch {
     struct admin_env *env;
     struct event *tick;
+    struct login_alarm logins;
 };
 
 static bool is_nearly(uint64_t used, uint64_t max)
@@ -261,7 +263,7 @@ static void cluster_look(struct admin_env *env, uint64_t wall_ms)
 
 static void on_tick(evutil_socket_t fd, short what, void *arg)
 {
-    const struct watch *w = arg;
+    struct watch *w = arg;
     struct admin_env *env = w->env;
     uint64_t now_ms = wall_ms();
     (void)fd;
@@ -278,6 +280,7 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     log_look(env, now_ms);
     acl_look(env, now_ms);
     secrets_look(env, now_ms);
+    login_alarm_check(&w->logins, env, now_ms);
     cluster_look(env, now_ms);
     bridges_cluster_tick(env);
     conflicts_alarms(&env->conflicts, &env->alarms, bans_conflicts(env->conf.node), now_ms);

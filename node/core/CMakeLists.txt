@@ -12,6 +12,7 @@ covey_library(NAME node_core SOURCES
   access/gate_ident.c
   access/gate_judge.c
   access/late.c
+  access/login_order.c
   access/own_acl.c
   access/owner.c
   access/parked.c

@@ -37,6 +37,7 @@ struct acl;
 struct late;
 struct edge;
 struct qos0_wait;
+struct login_entry;
 
 /* CONN_EDGE: as OPEN, but the session is at the leader of its partition, see partition/tunnel/edge.h. */
 enum conn_state { CONN_NEW, CONN_OPEN, CONN_CLOSING, CONN_EDGE };
@@ -90,6 +91,7 @@ struct conn_extra {
     struct conn *conn;
     struct list congested_link; /* in the shard's list of those that may not publish for now */
     struct parked *parked;      /* the CONNECT waits, see parked.h */
+    struct login_entry *login;  /* its place in the order of CONNECTs, see login_order.h; NULL: it has none */
     struct enhanced *enhanced;  /* of enhanced authentication, while it goes on; NULL: none */
     struct late *late;          /* its next packet waits to be allowed, see late.h; NULL: it does not */
     struct exchange *exchange;  /* of that: a feature is asked, and nobody reads meanwhile; NULL: none is */
@@ -154,6 +156,7 @@ struct conn {
     uint8_t is_delegated : 1; /* of a tunnel: its edge authorizes and counts its packets and deliveries */
     uint8_t
         replaces_remote : 1; /* another node has closed a connection of the same user and client id for it */
+    uint8_t login_step : 2;  /* enum login_step, see login_order.h */
     uint16_t receive_used;   /* QoS 1 and 2 from the client not yet acknowledged [MQTT-3.3.4-7] */
     uint16_t alias_out_max;  /* the client's Topic Alias Maximum */
     struct conn_peer peer;
@@ -200,6 +203,12 @@ size_t conn_feed_judged(struct conn *c, uint8_t *packet, size_t n);
  * asks for more than the packet size that is allowed; grow buffers as bytes come, not to this size at once.
  */
 size_t conn_need(const uint8_t *p, size_t n);
+
+/* Whether the CONNECT waits, and the end of the transport would now mean that its client has given up. The
+ * n bytes at p have come behind the CONNECT. While this holds, the I/O layer reads on despite read_paused,
+ * keeps the bytes, and calls conn_on_lost() at the end. It does not hold for a client that goes on without
+ * waiting for its CONNACK: that client's packets count although it has closed the connection. */
+bool conn_is_abandonable(const struct conn *c, const uint8_t *p, size_t n);
 
 /* The transport is gone or broke its own rules (end: CONN_END_LOST or CONN_END_TRANSPORT). Afterwards c is
  * CLOSING; the will and the session are dealt with. Does nothing when it is CLOSING already. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/access/enhanced.h"
 #include "node/core/access/late.h"
+#include "node/core/access/login_order.h"
 #include "node/core/session/qos0_wait.h"
 #include "node/core/access/parked.h"
 #include "node/core/conn.h"
@@ -85,6 +86,8 @@ static struct session *conn_stop(struct conn *c)
     if (c->awaits_commit)
         qos0_wait_drop(c);
     parked_forget(c);
+    if (conn_extra(c)->login)
+        login_order_forget(c);
     late_forget(c);
     if (c->pace)
         pace_end(c);

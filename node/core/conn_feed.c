@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/access/enhanced.h"
 #include "node/core/access/late.h"
+#include "node/core/access/login_order.h"
 #include "node/core/conn.h"
 #include "node/core/backlog/member.h"
 #include "node/core/conn_i.h"
@@ -12,6 +13,11 @@
 #include "proto/base/check.h"
 
 /* What comes in: packets are told apart, and each goes to its handler. */
+
+enum {
+    GIVE_UP_MS_MIN = 1000,    /* a client that leaves sooner may never have meant to wait */
+    GIVE_UP_BYTES_MAX = 4096, /* that are searched for a PUBLISH */
+};
 
 static inline __attribute__((always_inline)) bool dispatch(struct conn *c, uint8_t *p, const struct frame *f,
                                                            bool is_judged)
@@ -152,6 +158,20 @@ size_t conn_need(const uint8_t *p, size_t n)
         return n + 1;
     size_t size = (size_t)f.header_n + f.body_n;
     return size > n ? size : n + 1;
+}
+
+/* Libraries send PINGREQ or SUBSCRIBE while they wait for the CONNACK, and DISCONNECT when they give up. The
+ * cluster's answer is quick, and a client that half-closes at once still gets it. */
+bool conn_is_abandonable(const struct conn *c, const uint8_t *p, size_t n)
+{
+    struct frame f;
+    if (c->state != CONN_NEW || n > GIVE_UP_BYTES_MAX ||
+        ((n || c->login_step == LOGIN_DONE) && login_waited_ms(c) < GIVE_UP_MS_MIN))
+        return false;
+    for (size_t at = 0; at < n; at += (size_t)f.header_n + f.body_n)
+        if (p[at] >> 4 == PACKET_PUBLISH || frame_peek(p + at, n - at, &f) != FRAME_OK)
+            return false;
+    return true;
 }
 
 enum conn_peek conn_peek(const uint8_t *p, size_t n, const struct settings *settings, struct bytes *client_id)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/access/gate.h"
 #include "node/core/access/gate_ask.h"
+#include "node/core/access/login_order.h"
 #include "node/core/conn_i.h"
 #include "node/core/connack.h"
 #include "node/core/mount.h"
@@ -104,6 +105,7 @@ void connect_open_edge(struct conn *c, const struct connect *k, struct session *
     proxy->clean_start = k->clean_start;
     pace_init(c);
     gate_on_attach(proxy, c, 0);
+    login_order_win(c);
     reviews_on_open(c);
 }
 
@@ -297,11 +299,15 @@ static bool will_take(struct conn *c, struct connect *k, struct bytes id, const 
     return v == TOPIC_OK || connect_refuse(c, RC_TOPIC_NAME_INVALID, topic_verdict_text(v));
 }
 
-/* Nothing of a session of somebody else is touched. False: refused. */
+/* Nothing of a session of somebody else, or of a later CONNECT, is touched. tunnel_open.c checks the order
+ * for tunnels. False: refused. */
 static bool owner_check(struct conn *c, const struct session *s, const struct owner *who)
 {
-    return !s || session_is_over(s) || owner_lets(s, who) || owner_is_replaced(s, c, who) ||
-           connect_refuse(c, RC_CLIENT_ID_NOT_VALID, owner_is_other);
+    if (!s || session_is_over(s))
+        return true;
+    if (!owner_lets(s, who) && !owner_is_replaced(s, c, who))
+        return connect_refuse(c, RC_CLIENT_ID_NOT_VALID, owner_is_other);
+    return c->is_tunnel || !login_is_superseded(s, login_waited_ms(c), 0) || login_refuse_superseded(c);
 }
 
 /* False: a feature has refused the CONNECT. */
@@ -393,6 +399,7 @@ bool connect_accept(struct conn *c, struct connect *k, const struct connack *dec
         s = session_get(c, k, id, s, &who, &a.session_present);
     bool is_resumed = a.session_present;
     owner_set(s, &who);
+    login_order_note(s, login_waited_ms(c));
     conn_open(c, k, mount);
     if (c->is_tunnel) {
         s->connection = stamp;
@@ -409,6 +416,7 @@ bool connect_accept(struct conn *c, struct connect *k, const struct connack *dec
     a.session_present = a.session_present && k->version != MQTT_V31;
     connack_send(c, &a); /* [MQTT-3.2.0-1] */
     session_attach(s, c);
+    login_order_win(c);
     if (c->state == CONN_OPEN) {
         reviews_on_open(c);
         connack_hold(c, !is_resumed);

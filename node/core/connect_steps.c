@@ -3,6 +3,7 @@
 #include "node/core/access/bans_change.h"
 #include "node/core/access/enhanced.h"
 #include "node/core/access/gate_ask.h"
+#include "node/core/access/login_order.h"
 #include "node/core/conn_i.h"
 #include "node/core/partition/tunnel/edge.h"
 #include "node/core/publication.h"
@@ -53,11 +54,40 @@ static enum reason connect_judge(const struct conn *c, const struct connect *k, 
     return code;
 }
 
+static bool login_begin(struct conn *c, struct connect *k, uint8_t *body, uint32_t n)
+{
+    if (unlikely(c->shard->login_order.n))
+        login_order_add(c, k->client_id);
+    const bool go_on = k->auth_method.p ? enhanced_begin(c, k, body, n) : vet_begin(c, k, body, n);
+    if (unlikely(c->login_step != LOGIN_DONE) && c->state == CONN_NEW)
+        login_order_add(c, k->client_id);
+    return go_on;
+}
+
+/* The CONNECT is well formed, and has its final client id. */
+static bool connect_begin(struct conn *c, struct connect *k, uint8_t *body, uint32_t n)
+{
+    const char *text = NULL;
+    c->shard->connecting = k->client_id;
+    TELL(c->shard, connect, .conn = c, .connect = k);
+    if (ban_stops(c, k))
+        return connect_refuse_banned(c);
+    if (POINT_IS_ON(c->shard, screen)) {
+        struct told_screen t = {.conn = c, .client_id = k->client_id};
+        if (points_ask_screen(c->shard, &t) == ANSWER_REFUSED)
+            return connect_refuse(c, RC_BANNED, t.text);
+    }
+    if (unlikely(c->shard->overload.level != LOAD_NORMAL))
+        return connect_refuse(c, RC_SERVER_BUSY,
+                              "This node has more to do than it can: try again later, or another one");
+    enum reason code = connect_judge(c, k, &text);
+    return code == RC_SUCCESS ? login_begin(c, k, body, n) : connect_refuse(c, code, text);
+}
+
 bool on_connect(struct conn *c, uint8_t *body, uint32_t n)
 {
     struct connect k;
     struct fault f;
-    const char *text = NULL;
     COUNT(c->shard, CONNECT_RECEIVED);
     if (!decode_connect(body, n, &k, &f)) {
         c->version = (uint8_t)k.version;
@@ -69,24 +99,7 @@ bool on_connect(struct conn *c, uint8_t *body, uint32_t n)
     }
     c->version = (uint8_t)k.version;
     c->packet_size_max = k.packet_size_max;
-    c->shard->connecting = k.client_id;
-    TELL(c->shard, connect, .conn = c, .connect = &k);
-    if (ban_stops(c, &k))
-        return connect_refuse_banned(c);
-    if (POINT_IS_ON(c->shard, screen)) {
-        struct told_screen t = {.conn = c, .client_id = k.client_id};
-        if (points_ask_screen(c->shard, &t) == ANSWER_REFUSED)
-            return connect_refuse(c, RC_BANNED, t.text);
-    }
-    if (unlikely(c->shard->overload.level != LOAD_NORMAL))
-        return connect_refuse(c, RC_SERVER_BUSY,
-                              "This node has more to do than it can: try again later, or another one");
-    enum reason code = connect_judge(c, &k, &text);
-    if (code != RC_SUCCESS)
-        return connect_refuse(c, code, text);
-    if (k.auth_method.p)
-        return enhanced_begin(c, &k, body, n);
-    return vet_begin(c, &k, body, n);
+    return connect_begin(c, &k, body, n);
 }
 
 struct connect connect_again(struct shard *sh, uint8_t *body, uint32_t n)
@@ -101,6 +114,7 @@ struct connect connect_again(struct shard *sh, uint8_t *body, uint32_t n)
 bool connect_vetted(struct conn *c, struct connect *k, const uint8_t *body, uint32_t n)
 {
     const struct ask_ops *server = c->shard->gate.asks.ops;
+    c->login_step = LOGIN_AT_WILL;
     if (k->has_will && server && gate_ask_will(c, server, k, connect_username(c, k), body, n))
         return true;
     return connect_will_asked(c, k, body, n);
@@ -125,6 +139,8 @@ static bool connect_granted(struct conn *c, struct connect *k, const uint8_t *bo
 
 bool connect_asked(struct conn *c, struct connect *k, const uint8_t *body, uint32_t n)
 {
+    if (login_order_hold(c, body, n))
+        return true;
     if (c->shard->partitions && !edge_admits(c, k))
         return false;
     if (k->client_id.n && claim_is_needed(c->shard, k->client_id))

@@ -18,7 +18,7 @@ static bool refuse(struct shard *sh, struct publication *p, enum reason code, co
 /* Whoever is asked may have changed it, or published something else, after which another match stands where
  * this one was. False: refused. */
 static bool __attribute__((cold, noinline))
-features_ask(struct shard *sh, struct publication *p, const struct match **match)
+publish_features_ask(struct shard *sh, struct publication *p, const struct match **match)
 {
     struct told_publish t = {.message = p, .code = RC_NOT_AUTHORIZED, .text = "This node refuses it"};
     enum topic_verdict verdict = TOPIC_OK;
@@ -41,7 +41,7 @@ enum reason publication_route_special(struct shard *sh, struct publication *p, c
 {
     if (unlikely(match->special == TOPIC_DELAYED))
         return delayed_publish(sh, p);
-    if (POINT_IS_ON(sh, publish) && !features_ask(sh, p, &match))
+    if (POINT_IS_ON(sh, publish) && !publish_features_ask(sh, p, &match))
         return (enum reason)p->failed;
     if (unlikely(match->watched_n)) {
         const uint64_t made = sh->subs.made;

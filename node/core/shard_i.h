@@ -137,6 +137,7 @@ struct shard {
     uint64_t uid_next;
     struct claims claims;
     struct vets vets;
+    struct login_order login_order;
     struct gate gate;
     struct reviews reviews;
     struct list releases;          /* that wait for a will, see release.h */

@@ -4,6 +4,7 @@
 #include "node/core/session/blobs.h"
 #include "node/core/access/gate.h"
 #include "node/core/access/late.h"
+#include "node/core/access/login_order.h"
 #include "node/core/access/parked.h"
 #include "node/core/access/review_walk.h"
 #include "node/core/backlog/groups.h"
@@ -62,6 +63,7 @@ struct shard *shard_new(struct node *node, uint32_t number)
     claims_init(&sh->claims);
     vets_init(&sh->vets);
     reviews_init(&sh->reviews);
+    login_order_init(&sh->login_order);
     gate_init(&sh->gate, node->conf.acl, node->conf.acl_slots, node->conf.asks);
     if (sh->settings->hides_sys)
         gate_renew(sh);
@@ -120,6 +122,7 @@ void shard_free(struct shard *sh)
     claims_fini(&sh->claims);
     vets_fini(&sh->vets);
     reviews_fini(&sh->reviews);
+    login_order_fini(&sh->login_order);
     gate_fini(&sh->gate);
     releases_fini(sh);
     free(sh->old_debts);
@@ -204,6 +207,7 @@ void shard_tick(struct shard *sh)
     pace_tick(sh);
     outpool_tick(&sh->outpool);
     TELL(sh, tick, 0);
+    login_order_tick(sh);
     bans_tick(sh);
     delayed_tick(sh);
     exclusive_tick(sh);

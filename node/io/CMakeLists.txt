@@ -14,6 +14,7 @@ covey_library(NAME node_io
   access/authn_scram.c
     access/authn_sources.c
     access/authn_sources_admin.c
+    access/authn_waits.c
     access/authz.c
     bridge_socket.c
   defer.c

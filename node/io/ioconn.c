@@ -54,6 +54,7 @@ struct ioconn *ioconn_new(struct acceptor *a, struct listener_conf *conf, int fd
     ic->watching = 0;
     ic->resume = 0;
     ic->was_open = 0;
+    ic->is_early = 0;
     list_init(&ic->again);
     wait_link(ic, transport ? WAIT_HANDSHAKE : WAIT_CONNECT);
     atomic_fetch_add_explicit(&a->worker->stats.connections, 1, memory_order_relaxed);
@@ -199,7 +200,7 @@ static void attach(struct ioconn *ic, struct worker *w, uint8_t *p, size_t n)
     ioconn_feed(ic, p, n);
     if (ic->u.core.state == CONN_CLOSING)
         return;
-    if (!ic->u.core.read_paused)
+    if (!ic->u.core.read_paused || ic->u.core.state == CONN_NEW)
         ioconn_watch(ic, SOCKETS_READ);
     if (transport_has_input(ic->transport))
         worker_again(w, ic);

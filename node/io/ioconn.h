@@ -56,6 +56,7 @@ struct ioconn {
     uint8_t watching; /* SOCKETS_READ, SOCKETS_WRITE */
     uint8_t resume;   /* conn_on_writable() is due */
     uint8_t was_open; /* its transport, when last looked at */
+    uint8_t is_early; /* the tail has what the client sent before its CONNACK, if anything */
 };
 
 /* ---- life ------------------------------------------------------------------------------------------ */

@@ -28,6 +28,7 @@ void ioconn_feed(struct ioconn *ic, uint8_t *p, size_t n)
     }
     /* Paused with whole packets left: they are fed again, without reading, when it goes on. */
     need = c->read_paused || used == n ? 0 : conn_need(p + used, n - used);
+    ic->is_early = unlikely(c->read_paused) && (c->state == CONN_NEW || ic->is_early);
     if (!ioconn_tail_keep(ic, p + used, n - used, need))
         lost(ic, CONN_END_LOST);
 }
@@ -36,6 +37,12 @@ void ioconn_feed(struct ioconn *ic, uint8_t *p, size_t n)
 static void progress_note(struct ioconn *ic)
 {
     ic->u.core.rx_ms = ic->worker->now_ms;
+}
+
+static void early_keep(struct ioconn *ic, const uint8_t *p, size_t n)
+{
+    if (!ioconn_tail_keep(ic, p, n, 0))
+        lost(ic, CONN_END_LOST);
 }
 
 static void core_read(struct ioconn *ic)
@@ -47,14 +54,18 @@ static void core_read(struct ioconn *ic)
 
     if (c->state == CONN_CLOSING)
         return;
-    if (unlikely(c->read_paused)) { /* most pauses are over before anything comes */
+    /* Most pauses are over before anything comes. A waiting CONNECT is read on, to see its client leave. */
+    if (unlikely(c->read_paused) &&
+        !conn_is_abandonable(c, ic->tail ? ic->tail->bytes : NULL, ioconn_tail_n(ic))) {
         if (ic->watching & SOCKETS_READ)
             ioconn_watch(ic, ic->watching & ~SOCKETS_READ);
         return;
     }
     r = ioconn_gather(ic, &p, &n);
     if (likely(r > 0)) {
-        if (likely(!ic->tail || n >= ic->tail->need))
+        if (unlikely(c->read_paused))
+            early_keep(ic, p, n);
+        else if (likely(!ic->tail || n >= ic->tail->need))
             ioconn_feed(ic, p, n);
         else if (!ioconn_tail_keep(ic, p, n, ic->tail->need))
             lost(ic, CONN_END_LOST);
@@ -65,7 +76,7 @@ static void core_read(struct ioconn *ic)
         lost(ic, CONN_END_TRANSPORT);
     } else if (r != TRANSPORT_AGAIN) {
         lost(ic, CONN_END_LOST);
-    } else if (transport_has_partial(ic->transport)) {
+    } else if (transport_has_partial(ic->transport) && !c->read_paused) {
         progress_note(ic);
     }
     if (unlikely(ic->transport) && c->state != CONN_CLOSING) {
@@ -179,6 +190,8 @@ static void core_write(struct ioconn *ic)
         ic->u.core.write_blocked = 1;
         ioconn_watch(ic, transport_wants_read(ic->transport) ? ic->watching & ~SOCKETS_WRITE
                                                              : ic->watching | SOCKETS_WRITE);
+    } else if (ic->is_early && ic->tail) { /* the client has left, and its packets are fed before the end */
+        ioconn_watch(ic, ic->watching & ~SOCKETS_WRITE);
     } else {
         lost(ic, CONN_END_LOST);
     }

@@ -22,6 +22,7 @@ struct claim_wait {
     uint64_t stamp;
     uint64_t ask_all_ms; /* monotonic: the arbiter and the holder that it named have until then */
     uint64_t since_ms;
+    uint32_t login_ms; /* that the CONNECT had waited by then */
     uint64_t until_ms;
     uint64_t asked; /* AT_ALL: peers that were told, a bit each */
     uint64_t none;  /* of them: have released it */
@@ -31,8 +32,8 @@ struct claim_wait {
     bool is_given_up; /* its connection has ended: it is not made newer than another claim */
     bool has_left;    /* a node has answered that it has no such session */
     bool is_granted;
-    bool is_sure;                  /* and the arbiter had heard from every member what it holds */
-    bool is_denied, was_same_user; /* as in struct claim_answer */
+    bool is_sure; /* and the arbiter had heard from every member what it holds */
+    bool is_denied, is_superseded, was_same_user; /* as in struct claim_answer */
     uint8_t state;
     struct node_id holder;
     struct rpc_release next; /* the newest claim elsewhere; without its client id. token 0: there is none */
@@ -45,6 +46,11 @@ struct claim_wait {
 static struct bytes owner_of(const struct claim_wait *w)
 {
     return bytes_of(w->client_id + w->client_id_n, w->owner_n);
+}
+
+static uint32_t waited_ms(const struct mesh *m, const struct claim_wait *w)
+{
+    return w->login_ms + (uint32_t)(m->now_ms - w->since_ms);
 }
 
 static void wait_free(struct claim_wait *w)
@@ -79,6 +85,7 @@ static void wait_end(struct mesh *m, struct claim_wait *w)
                                    .stamp = w->stamp,
                                    .is_outdated = w->next.token != 0,
                                    .is_denied = w->is_denied,
+                                   .is_superseded = w->is_superseded,
                                    .was_same_user = w->was_same_user};
     mesh_call(m, w->shard, claim_on_answer, free, mem_dup(&a, sizeof a));
     list_del(&w->link);
@@ -98,7 +105,8 @@ static void release_send(struct mesh *m, struct peer *p, struct claim_wait *w)
                             .to = m->conf.id,
                             .token = w->token,
                             .clean_start = w->clean_start,
-                            .owner = owner_of(w)};
+                            .owner = owner_of(w),
+                            .waited_ms = waited_ms(m, w)};
     release_tell(m, p, &r);
 }
 
@@ -194,6 +202,7 @@ static void on_done(struct mesh *m, struct claim_wait *w, struct peer *p, const 
     w->was_same_user |= r->was_same_user;
     if (r->is_denied) {
         w->is_denied = true;
+        w->is_superseded = r->is_superseded;
         wait_end(m, w);
         return;
     }
@@ -258,18 +267,19 @@ bool claim_defers(struct mesh *m, const struct rpc_release *r)
 
 /* ---- the claim ------------------------------------------------------------------------------------ */
 
-static struct rpc_claim claim_of(const struct claim_wait *w)
+static struct rpc_claim claim_of(const struct mesh *m, const struct claim_wait *w)
 {
     return (struct rpc_claim){.client_id = id_of(w),
                               .stamp = w->stamp,
                               .token = w->token,
                               .clean_start = w->clean_start,
-                              .owner = owner_of(w)};
+                              .owner = owner_of(w),
+                              .waited_ms = waited_ms(m, w)};
 }
 
 static void claim_send(struct mesh *m, struct peer *p, const struct claim_wait *w)
 {
-    struct rpc_claim c = claim_of(w);
+    struct rpc_claim c = claim_of(m, w);
     ids_send(m, p); /* what was said of the id before comes first */
     rpc_buf_reset(&m->scratch);
     rpc_claim_put(&m->scratch, &c);
@@ -299,6 +309,7 @@ static void claim_begin_here(struct mesh *m, const struct claim_order *o)
     w->stamp = mesh_stamp(m);
     w->ask_all_ms = m->now_ms + ASK_ALL_MS;
     w->since_ms = m->now_ms;
+    w->login_ms = o->waited_ms;
     w->until_ms = m->now_ms + m->conf.claim_ms;
     w->shard = o->shard;
     w->clean_start = o->clean_start;
@@ -311,7 +322,7 @@ static void claim_begin_here(struct mesh *m, const struct claim_order *o)
     LOG(m->conf.log, LOG_DEBUG, "cluster claim token=%llx arbiter=%s", (unsigned long long)w->token,
         node_id_eq(arbiter, &m->conf.id) ? "self" : "peer");
     if (node_id_eq(arbiter, &m->conf.id)) {
-        struct rpc_claim c = claim_of(w);
+        struct rpc_claim c = claim_of(m, w);
         struct grant g = ids_decide_here(m, &c);
         on_grant(m, w, &g);
         return;

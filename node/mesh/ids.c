@@ -31,7 +31,8 @@ static void release_send(struct mesh *m, const struct arbiter_verdict *v, const 
                             .to = v->winner,
                             .token = c->token,
                             .clean_start = c->clean_start,
-                            .owner = c->owner};
+                            .owner = c->owner,
+                            .waited_ms = c->waited_ms};
     release_to(m, &v->holder, &r);
 }
 

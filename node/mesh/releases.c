@@ -25,6 +25,7 @@ void releases_answer(struct mesh *m, struct release *r)
                                              .client_id = release_id(r),
                                              .has_left = r->has_left,
                                              .is_denied = r->is_denied,
+                                             .is_superseded = r->is_superseded,
                                              .was_same_user = r->was_same_user});
     free(r);
 }
@@ -49,6 +50,7 @@ void releases_ask(struct mesh *m, const struct rpc_release *asked)
     *r = (struct release){.claimant = asked->to,
                           .token = asked->token,
                           .stamp = asked->stamp,
+                          .waited_ms = asked->waited_ms,
                           .done = on_released,
                           .clean_start = asked->clean_start,
                           .claims_again = claimant && claimant->features & RPC_FEATURE_CLAIM_AGAIN,

@@ -99,6 +99,7 @@ struct rpc_claim {
     uint64_t token;
     bool clean_start;
     struct bytes owner;
+    uint32_t waited_ms;
 };
 void rpc_claim_put(struct rpc_buf *b, const struct rpc_claim *m);
 bool rpc_claim_read(struct rpc_claim *m, struct bytes body, struct rpc_arena *a);
@@ -125,6 +126,7 @@ struct rpc_release {
     bool clean_start;
     bool is_nowhere;
     struct bytes owner;
+    uint32_t waited_ms;
 };
 void rpc_release_put(struct rpc_buf *b, const struct rpc_release *m);
 bool rpc_release_read(struct rpc_release *m, struct bytes body, struct rpc_arena *a);
@@ -163,6 +165,7 @@ struct rpc_released {
     bool is_refused;
     bool is_denied;
     bool was_same_user;
+    bool is_superseded;
 };
 void rpc_released_put(struct rpc_buf *b, const struct rpc_released *m);
 bool rpc_released_read(struct rpc_released *m, struct bytes body, struct rpc_arena *a);

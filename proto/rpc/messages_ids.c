@@ -14,6 +14,7 @@ void rpc_claim_put(struct rpc_buf *b, const struct rpc_claim *m)
     p.token = m->token;
     p.clean_start = m->clean_start;
     p.owner = rpc_data(m->owner);
+    p.waited_ms = m->waited_ms;
     rpc_pack(b, &p.base);
 }
 
@@ -22,7 +23,8 @@ bool rpc_claim_read(struct rpc_claim *m, struct bytes body, struct rpc_arena *a)
     const Covey__Rpc__Claim *p = rpc_unpack(&covey__rpc__claim__descriptor, body, a);
     if (!p || !rpc_is_client_id(p->client_id))
         return false;
-    *m = (struct rpc_claim){rpc_view(p->client_id), p->stamp, p->token, p->clean_start, rpc_view(p->owner)};
+    *m = (struct rpc_claim){rpc_view(p->client_id), p->stamp,           p->token,
+                            p->clean_start,         rpc_view(p->owner), p->waited_ms};
     return true;
 }
 
@@ -69,6 +71,7 @@ void rpc_release_put(struct rpc_buf *b, const struct rpc_release *m)
     p.to = rpc_data(node_id_bytes(&m->to));
     p.clean_start = m->clean_start;
     p.is_nowhere = m->is_nowhere;
+    p.waited_ms = m->waited_ms;
     p.owner = rpc_data(m->owner);
     rpc_pack(b, &p.base);
 }
@@ -83,7 +86,8 @@ bool rpc_release_read(struct rpc_release *m, struct bytes body, struct rpc_arena
                               .token = p->token,
                               .clean_start = p->clean_start,
                               .is_nowhere = p->is_nowhere,
-                              .owner = rpc_view(p->owner)};
+                              .owner = rpc_view(p->owner),
+                              .waited_ms = p->waited_ms};
     return node_id_read(&m->to, rpc_view(p->to));
 }
 
@@ -156,6 +160,7 @@ void rpc_released_put(struct rpc_buf *b, const struct rpc_released *m)
     p.is_refused = m->is_refused;
     p.is_denied = m->is_denied;
     p.was_same_user = m->was_same_user;
+    p.is_superseded = m->is_superseded;
     rpc_pack(b, &p.base);
 }
 
@@ -172,6 +177,7 @@ bool rpc_released_read(struct rpc_released *m, struct bytes body, struct rpc_are
                                .has_left = p->has_left,
                                .is_refused = p->is_refused,
                                .is_denied = p->is_denied,
-                               .was_same_user = p->was_same_user};
+                               .was_same_user = p->was_same_user,
+                               .is_superseded = p->is_superseded};
     return true;
 }

@@ -49,7 +49,7 @@ class Presence(VerdictCase):
         for client, name in zip(given_up, IDS):
             self.addCleanup(client.close)
             client.send(wire.connect(name, clean=False, props_=STORED))
-        time.sleep(1.5)     # the wait counts from the end of the claim of the client id, which takes half a second here
+        time.sleep(1.5)     # the CONNECTs wait for the leader, behind claims of their client ids that take half a second here
         newer = [self.stored(nodes[0], name) for name in IDS[:6]]
         nodes.mend(2)
         self.assertEqual([client.recv(wire.CONNACK).reason for client in given_up], [0x88] * 6)

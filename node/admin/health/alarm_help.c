@@ -90,6 +90,11 @@ const struct alarm_help alarm_helps[] = {
      "Within the last minute, a request to the server of authorization.http has failed, or Covey could not "
      "use its response.",
      "Read the cause in the alarm, and correct the server."},
+    {"Authentication servers", "logins_waiting",
+     "A login has waited for two seconds, or logins have queued for that long. The node serves the newest "
+     "first, at the rate of the method that the alarm names.",
+     "After many clients have reconnected at once, the alarm ends by itself. If it stays, make the server or "
+     "its query faster, raise its pool_size, or add nodes."},
     {"Authentication servers", "jwks_server",
      "The node cannot fetch the keys from authentication.jwt.jwks_url. The previous keys stay in force, so "
      "tokens that are signed with a newer key are refused.",

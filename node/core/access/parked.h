@@ -3,7 +3,8 @@
 #define COVEY_CORE_PARKED_H
 
 /* A CONNECT that waits: for whoever checks its client (vet.h), or for the cluster (claim.h). Its connection
- * stays NEW and is not read meanwhile; it may end while it waits, and the answer then finds nobody. */
+ * stays NEW and is not fed meanwhile; it may end while it waits (conn_is_abandonable()), and the answer then
+ * finds nobody. */
 
 #include "node/core/conn.h"
 #include "proto/base/bytes.h"

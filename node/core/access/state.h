@@ -58,6 +58,16 @@ struct reviews {
     bool is_called;                                /* the next slice is on its way */
 };
 
+/* See login_order.h. */
+struct login_order {
+    struct list *buckets; /* struct login_entry, by client id; NULL: no login has waited yet */
+    uint32_t n;
+    struct list held;                                /* struct parked */
+    uint64_t token;                                  /* of the last of them */
+    uint64_t count_ms;                               /* when the slow logins are counted next */
+    uint32_t slow_methods, slow_exchange, slow_will; /* as in struct slow_logins; atomic */
+};
+
 /* What a shard knows of answers. */
 struct asks {
     const struct ask_ops *ops; /* NULL: no server is asked */

@@ -2,6 +2,7 @@
 #include "node/core/roam/claim.h"
 
 #include "node/core/conn_i.h"
+#include "node/core/access/login_order.h"
 #include "node/core/access/owner.h"
 #include "node/core/access/parked.h"
 #include "node/core/mount.h"
@@ -53,6 +54,7 @@ bool claim_begin(struct conn *c, const struct connect *k, const uint8_t *body, u
     struct claim_order *o = mem_alloc(sizeof *o + k->client_id.n + owner_size(&who));
     *o = (struct claim_order){.token = token,
                               .shard = sh->number,
+                              .waited_ms = login_waited_ms(c),
                               .clean_start = k->clean_start,
                               .client_id_n = (uint16_t)k->client_id.n,
                               .owner_n = (uint32_t)owner_size(&who)};
@@ -71,7 +73,10 @@ void claim_on_answer(struct shard *sh, void *arg)
         return;
     if (p->conn && a.is_denied) {
         connect_again(sh, p->body, p->n);
-        connect_refuse(p->conn, RC_CLIENT_ID_NOT_VALID, owner_is_other);
+        if (a.is_superseded)
+            login_refuse_superseded(p->conn);
+        else
+            connect_refuse(p->conn, RC_CLIENT_ID_NOT_VALID, owner_is_other);
     } else if (p->conn && a.is_outdated) {
         conn_close(p->conn, RC_SESSION_TAKEN_OVER, NULL, CONN_END_TAKEN_OVER);
     } else if (p->conn) {

@@ -2,7 +2,7 @@
 #ifndef COVEY_CORE_CLAIM_H
 #define COVEY_CORE_CLAIM_H
 
-/* One connection per client id in the cluster, the shards' side. A CONNECT waits, unread, until the cluster
+/* One connection per client id in the cluster, the shards' side. A CONNECT is parked until the cluster
  * thread has claimed its id: then the node that held it before has released it (release.h). The cluster
  * thread bounds the wait.
  *
@@ -24,7 +24,8 @@ struct shard;
 struct claim_order {
     uint64_t token;
     uint32_t shard;
-    bool is_given_up; /* of an earlier order: its connection has ended */
+    uint32_t waited_ms; /* since the CONNECT arrived */
+    bool is_given_up;   /* of an earlier order: its connection has ended */
     bool clean_start;
     uint16_t client_id_n;
     uint32_t owner_n;
@@ -37,6 +38,7 @@ struct claim_answer {
     uint64_t stamp;
     bool is_outdated;   /* its client has connected to another node since */
     bool is_denied;     /* the id's session, on another node, belongs to somebody else */
+    bool is_superseded; /* with is_denied: the reason is that session's later CONNECT, see login_order.h */
     bool was_same_user; /* another node has closed a connection of this user for it */
 };
 void claim_on_answer(struct shard *sh, void *answer);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/roam/release.h"
 
+#include "node/core/access/login_order.h"
 #include "node/core/access/owner.h"
 #include "node/core/conn_i.h"
 #include "node/core/partition/stream/sender.h"
@@ -91,7 +92,6 @@ static void deny(struct session *s, struct release *r)
         hlc_see(&s->shard->node->hlc, r->stamp);
     claim_tell_held(s);
     will_tell(s);
-    s->was_contested = 1;
     r->is_denied = true;
     answer(s->shard, r);
 }
@@ -115,6 +115,12 @@ static void release_now(struct shard *sh, void *release)
     struct session *s = session_find(sh, release_id(r));
     r->has_left = !s && r->owner_n;
     if (s && is_denied(s, r)) {
+        s->was_contested = 1;
+        deny(s, r);
+        return;
+    }
+    if (s && login_is_superseded(s, r->waited_ms, CONNECTS_APART_MS)) {
+        r->is_superseded = true;
         deny(s, r);
         return;
     }

@@ -10,7 +10,8 @@
  *
  * A claim of somebody else than the session's owner is denied. The arbiter has given the id to the claimant
  * by then, so this node takes it back with a newer stamp. Until the arbiter hears of that it may order a
- * release without a CONNECT, and so a contested session yields only to a claim that says who makes it. */
+ * release without a CONNECT, and so a contested session yields only to a claim that says who makes it.
+ * A CONNECT that arrived before the session's last one is denied too (login_order.h). */
 
 #include "cluster/core/member.h"
 #include "proto/base/bytes.h"
@@ -26,12 +27,14 @@ struct release {
     uint64_t token; /* of a CONNECT that waits at the claimant; 0: none does */
     uint64_t stamp; /* of the claim */
     uint64_t since_ms;
+    uint32_t waited_ms; /* since the CONNECT arrived at the claimant; 0: not known */
     void (*done)(struct mesh *m, void *release);
     bool clean_start;
     bool claims_again;    /* the claimant can be told that its claim is too old */
     bool had_connection;  /* out */
     uint64_t newer_stamp; /* out: this node keeps the id, by a claim with this stamp; 0: it does not */
     bool is_denied;       /* out */
+    bool is_superseded;   /* out, with is_denied */
     bool was_same_user;   /* out: of the connection that it had */
     bool has_left;        /* out: this node has no such session, whatever the arbiter thinks */
     uint32_t client_id_n, owner_n;

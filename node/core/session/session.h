@@ -53,6 +53,7 @@ struct session {
         uint64_t connection; /* of a replicated one: the id of its last connection */
     };
     uint32_t link_changes; /* shard_link_changes() when its client last came */
+    uint32_t arrived_ms;   /* monotonic, the low bits: when its last CONNECT arrived; 0: not known */
     uint32_t subs_n;       /* there is room for the next power of two */
     uint32_t expiry_s;     /* after the connection's end; SECONDS_FOREVER: never */
     uint32_t hash;

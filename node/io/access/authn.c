@@ -303,7 +303,7 @@ static void job_run(struct authn *a, struct job *j, const struct pace *pace)
         return;
     if (v == VET_ACCEPT && pace->sources)
         v = __atomic_load_n(&j->is_gone, __ATOMIC_RELAXED)
-                ? refuse(&j->answer, RC_SERVER_UNAVAILABLE, NULL)
+                ? VET_REFUSE
                 : authn_sources_rights(pace->sources, &j->ask, v, &j->answer);
     job_answer(a, j, v);
 }

@@ -14,6 +14,13 @@ struct asking {
     void *arg;
 };
 
+static uint32_t asking_n; /* atomic */
+
+uint32_t authn_plugins_waiting(void)
+{
+    return __atomic_load_n(&asking_n, __ATOMIC_RELAXED);
+}
+
 enum vet_verdict authn_plugins(const struct plugin_ops *ops, struct vet_answer *out)
 {
     if (ops && ops->checks_clients(ops->ctx))
@@ -27,6 +34,7 @@ static void on_said(struct plugin_call *p)
     struct asking a = *(struct asking *)p->waiter;
     enum vet_verdict v = p->verdict == PLUGIN_ALLOW ? VET_ACCEPT : VET_NEXT;
     free(p->waiter);
+    __atomic_sub_fetch(&asking_n, 1, __ATOMIC_RELAXED);
     a.out->method = "plugins";
     if (p->verdict == PLUGIN_DENY || p->verdict == PLUGIN_DISCONNECT) {
         a.out->code = p->code;
@@ -62,6 +70,7 @@ void authn_plugins_ask(const struct plugin_ops *ops, const struct vet_ask *q, st
         q->shard);
     struct asking *a = mem_alloc(sizeof *a);
     *a = (struct asking){out, done, arg};
+    __atomic_add_fetch(&asking_n, 1, __ATOMIC_RELAXED);
     p->waiter = a;
     p->is_gone = is_gone;
     p->done = on_said;

@@ -13,5 +13,7 @@ enum vet_verdict authn_plugins(const struct plugin_ops *ops, struct vet_answer *
 /* done(arg, v) comes once, on any thread, perhaps before this returns; *out has the rest. q is copied. */
 void authn_plugins_ask(const struct plugin_ops *ops, const struct vet_ask *q, struct vet_answer *out,
                        const uint32_t *is_gone, void (*done)(void *arg, enum vet_verdict v), void *arg);
+/* The questions of this process that have no answer yet. Any thread. */
+uint32_t authn_plugins_waiting(void);
 
 #endif

@@ -152,6 +152,14 @@ struct hook_pool *hook_pools_take(struct hook_pools *h)
     return p;
 }
 
+struct pool_load hook_pools_load(struct hook_pools *h)
+{
+    struct hook_pool *p = hook_pools_take(h);
+    const struct pool_load load = p ? pool_load(p->pool) : (struct pool_load){0};
+    hook_pool_unref(p);
+    return load;
+}
+
 bool hook_pools_is_down(struct hook_pools *h)
 {
     struct hook_pool *p = hook_pools_take(h);

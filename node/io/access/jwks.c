@@ -376,6 +376,14 @@ bool jwks_wait(struct jwks *k, struct pool_job *job)
     return is_taken;
 }
 
+uint32_t jwks_waiting(struct jwks *k)
+{
+    pthread_mutex_lock(&k->lock);
+    const uint32_t n = k->waiting_n;
+    pthread_mutex_unlock(&k->lock);
+    return n;
+}
+
 bool jwks_is_failing(struct jwks *k)
 {
     pthread_mutex_lock(&k->lock);

@@ -37,6 +37,8 @@ void jwks_unlock(struct jwks *k);
 /* Takes a job until the set has been fetched again. Returns false, and leaves the job to the caller, if it is
  * too soon for another request or too many jobs wait. */
 bool jwks_wait(struct jwks *k, struct pool_job *job);
+/* The number of jobs that wait so. */
+uint32_t jwks_waiting(struct jwks *k);
 /* Returns true if the last request has failed. */
 bool jwks_is_failing(struct jwks *k);
 

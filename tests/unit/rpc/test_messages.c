@@ -212,13 +212,13 @@ static void results_round(void **state)
 static void claim_grant_release_round(void **state)
 {
     struct codec *c = *state;
-    struct rpc_claim claim = {bytes_str("client"), 5, 6, true, {0}}, claim_out;
+    struct rpc_claim claim = {bytes_str("client"), 5, 6, true, {0}, 11}, claim_out;
     struct rpc_grant grant = {7, 8, true, id, bytes_str("client"), 77, 3, true, true}, grant_out;
-    struct rpc_release release = {bytes_str("client"), 9, 10, id, true, true, {0}}, release_out;
+    struct rpc_release release = {bytes_str("client"), 9, 10, id, true, true, {0}, 12}, release_out;
     rpc_claim_put(&c->buf, &claim);
     assert_true(rpc_claim_read(&claim_out, whole(c), c->arena));
     assert_true(bytes_eq(claim_out.client_id, claim.client_id) && claim_out.stamp == 5 &&
-                claim_out.token == 6 && claim_out.clean_start);
+                claim_out.token == 6 && claim_out.clean_start && claim_out.waited_ms == 11);
     assert_true(cut_everywhere(c, claim_any) > 0);
     rpc_buf_reset(&c->buf);
     rpc_grant_put(&c->buf, &grant);
@@ -237,7 +237,7 @@ static void claim_grant_release_round(void **state)
     assert_true(rpc_release_read(&release_out, whole(c), c->arena));
     assert_true(bytes_eq(release_out.client_id, release.client_id) && release_out.stamp == 9 &&
                 release_out.token == 10 && node_id_eq(&release_out.to, &id) && release_out.clean_start &&
-                release_out.is_nowhere);
+                release_out.is_nowhere && release_out.waited_ms == 12);
     assert_true(cut_everywhere(c, release_any) > 0);
 }
 

@@ -6,6 +6,7 @@
 
 #include "node/core/access/enhanced.h"
 #include "node/core/access/gate.h"
+#include "node/core/access/login_order.h"
 #include "node/core/conn_i.h"
 #include "node/core/partition/tunnel/hello.h"
 #include "node/core/partition/import/import_out.h"
@@ -199,7 +200,7 @@ bool edge_begin(struct conn *c, const struct connect *k, struct bytes body, uint
                        .connect = mem_dup(body.p, body.n),
                        .connect_n = body.n,
                        .stamp = stamp,
-                       .arrived_ms = sh->now_ms,
+                       .arrived_ms = sh->now_ms - login_waited_ms(c),
                        .deadline_ms = sh->now_ms + wait_ms,
                        .partition = (uint8_t)node_partition(sh->node, id)};
     e->proxy->is_proxy = 1;

@@ -8,6 +8,7 @@
 #include "node/core/envelope.h"
 #include "node/core/conn_i.h"
 #include "node/core/partition/tunnel/edge.h"
+#include "node/core/partition/tunnel/hello.h"
 #include "node/core/shard_i.h"
 #include "node/kit/pidset.h"
 #include "proto/base/mem.h"
@@ -246,8 +247,10 @@ void edge_hand_over(struct edge *e)
     for (uint32_t i = 0; e->open && e->open->n && i <= e->open->mask; i++)
         if (e->open->v[i].id)
             be16_put(buffer_add(&ids, 2), e->open->v[i].id);
+    const struct bytes hello = hello_with_wait(e->hello, (uint32_t)(e->shard->now_ms - e->arrived_ms));
     SEND(e->shard, &e->end, reopen, .to = leadership_known(e->shard, e->partition), .passed = e->passed,
-         .hello = e->hello, .open_ids = buffer_bytes(&ids), .subscribes = buffer_bytes(&e->subscribes));
+         .hello = hello, .open_ids = buffer_bytes(&ids), .subscribes = buffer_bytes(&e->subscribes));
+    free((void *)(uintptr_t)hello.p);
     buffer_fini(&ids);
     list_each_safe (l, &e->kept) {
         struct kept *k = container_of(l, struct kept, link);

@@ -13,9 +13,6 @@ struct pidset;
 /* Bytes that either end of a tunnel may send before the other one has given credit for them. */
 enum { TUNNEL_WINDOW_BYTES = 256 << 10, TUNNEL_CREDIT_BYTES = TUNNEL_WINDOW_BYTES / 4 };
 
-/* A leader can tell the order of two CONNECTs for one session if they are so far apart. */
-enum { CONNECTS_APART_MS = 250 };
-
 enum edge_state { EDGE_ASKING, EDGE_DISCARDING, EDGE_OPENING, EDGE_OPEN, EDGE_CLOSED };
 
 /* The client's end of a tunnel, see edge.h. */
@@ -61,7 +58,6 @@ struct tunnel {
     struct list input;           /* packets that wait while reading is paused */
     const struct bytes *verdict; /* on the packet that is being read; NULL: the edge has made none */
     uint64_t edge;               /* as in struct gate_ident */
-    uint64_t arrived_ms;         /* own time: when the CONNECT came to the edge; 0: not known */
     uint64_t stamp;              /* of the retained message that is being read */
     int64_t credit;              /* bytes that may be sent */
     uint32_t consumed;           /* bytes that were read, and for which the edge has no credit yet */

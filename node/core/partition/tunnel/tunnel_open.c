@@ -2,6 +2,7 @@
 /* How a tunnel begins at the leader: for a CONNECT, or for the connection of an earlier tunnel. */
 #include <stdlib.h>
 
+#include "node/core/access/login_order.h"
 #include "node/core/conn_i.h"
 #include "node/core/deliver.h"
 #include "node/core/mount.h"
@@ -93,7 +94,8 @@ static void reopen(struct tunnel *t, struct session *s, const struct hello *hell
     COUNT(c->shard, TUNNELS_REOPENED);
     LOG(c->shard->node->conf.log, LOG_DEBUG, "partition tunnel reopened client_id=\"%s\" passed=%llu",
         log_escape(id, session_id(s)), (unsigned long long)h->passed);
-    t->arrived_ms = 0;
+    if (hello->waited_ms) /* an edge of 0.3.0 does not say */
+        login_order_note(s, hello->waited_ms);
     connect_reopen(c, &hello->connect, s);
     if (s->q)
         queue_hand_over(s, h);
@@ -124,25 +126,24 @@ static void connect(struct tunnel *t, const struct session *s, struct hello *hel
         connect_accept(&t->conn, &hello->connect, &hello->connack, hello->connection);
 }
 
-/* Whether the session has a connection whose CONNECT came after this one. The client has then given this one
- * up. */
-static bool is_superseded(const struct tunnel *t, const struct session *s, const struct hello *hello)
+/* Whether the session's last CONNECT came after this one. The client has then given this one up. */
+static bool is_superseded(const struct session *s, const struct hello *hello)
 {
-    return hello->waited_ms && s && s->conn && s->connection != hello->connection &&
-           tunnel_of(s->conn)->arrived_ms > t->arrived_ms + CONNECTS_APART_MS;
+    return s && s->connection != hello->connection &&
+           login_is_superseded(s, hello->waited_ms, CONNECTS_APART_MS);
 }
 
 static struct tunnel *tunnel_new(struct partition *p, const struct hello *hello,
                                  const struct shard_message *m)
 {
     struct tunnel *t = mem_alloc(sizeof *t);
-    *t = (struct tunnel){
-        .partition = p, .credit = TUNNEL_WINDOW_BYTES, .arrived_ms = p->shard->wall_ms - hello->waited_ms};
+    *t = (struct tunnel){.partition = p, .credit = TUNNEL_WINDOW_BYTES};
     list_init(&t->input);
     if (!hello_conn_init(p->shard, hello, t)) {
         free(t);
         return NULL;
     }
+    t->conn.rx_ms -= hello->waited_ms; /* when the CONNECT came to the edge */
     p->source.tunnels++;
     endpoint_accept(&p->shard->partitions->tunnels, &t->end, m);
     p->shard->connecting = hello->client_id;
@@ -170,9 +171,8 @@ void tunnel_on_open(struct shard *sh, const struct shard_message *m)
         REPLY(sh, m, leader_reset, .is_unused = true);
     else if (is_reopen)
         reopen(t, s, &hello, &m->reopen);
-    else if (is_superseded(t, s, &hello))
-        connect_refuse(&t->conn, RC_SERVER_UNAVAILABLE,
-                       "The client has connected again while this CONNECT waited");
+    else if (is_superseded(s, &hello))
+        login_refuse_superseded(&t->conn);
     else if (m->kind == MESSAGE_DISCARD)
         discard(t, &hello);
     else
