@@ -6,6 +6,7 @@ set_source_files_properties(${generated} PROPERTIES COMPILE_OPTIONS "-w;-I${CMAK
 covey_library(NAME node_core SOURCES
   access/bans_change.c
   access/bans_enforce.c
+  access/client_id.c
   access/enhanced.c
   access/gate.c
   access/gate_ask.c

@@ -157,8 +157,9 @@ struct conn {
     uint8_t
         replaces_remote : 1; /* another node has closed a connection of the same user and client id for it */
     uint8_t login_step : 2;  /* enum login_step, see login_order.h */
-    uint16_t receive_used;   /* QoS 1 and 2 from the client not yet acknowledged [MQTT-3.3.4-7] */
-    uint16_t alias_out_max;  /* the client's Topic Alias Maximum */
+    uint8_t is_id_assigned : 1; /* its CONNECT had no client id, and got one by client_id.h */
+    uint16_t receive_used;      /* QoS 1 and 2 from the client not yet acknowledged [MQTT-3.3.4-7] */
+    uint16_t alias_out_max;     /* the client's Topic Alias Maximum */
     struct conn_peer peer;
 };
 

@@ -369,8 +369,8 @@ bool connect_accept(struct conn *c, struct connect *k, const struct connack *dec
     struct connack a = *decided;
     struct bytes id = k->client_id.n ? k->client_id : a.assigned_client_id;
     a.session_expiry_s = connect_expiry_s(set, k);
-    if (id.n == 0) {
-        id = connect_id_assign(c->shard, assigned);
+    if (id.n == 0 || c->is_id_assigned) {
+        id = id.n ? id : connect_id_assign(c->shard, assigned);
         a.assigned_client_id = id; /* [MQTT-3.1.3-7] */
     }
     const char *why;

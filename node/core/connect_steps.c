@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The steps of a CONNECT until it is known where its session is. conn_i.h lists them. */
 #include "node/core/access/bans_change.h"
+#include "node/core/access/client_id.h"
 #include "node/core/access/enhanced.h"
 #include "node/core/access/gate_ask.h"
 #include "node/core/access/login_order.h"
@@ -10,6 +11,9 @@
 #include "node/core/roam/claim.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
+
+#include <sodium.h>
+#include <stdlib.h>
 
 /* The reason for which the listener's settings or the standard refuse this CONNECT; RC_SUCCESS: none. */
 static enum reason connect_judge(const struct conn *c, const struct connect *k, const char **text)
@@ -28,7 +32,8 @@ static enum reason connect_judge(const struct conn *c, const struct connect *k, 
             "Client Identifiers that begin with " BACKLOG_ID_PREFIX " are reserved for shared subscriptions";
         return RC_CLIENT_ID_NOT_VALID;
     }
-    if (k->client_id.n == 0 && (k->version == MQTT_V31 || (k->version == MQTT_V311 && !k->clean_start))) {
+    if ((k->client_id.n == 0 || c->is_id_assigned) &&
+        (k->version == MQTT_V31 || (k->version == MQTT_V311 && !k->clean_start))) {
         *text = "An empty Client Identifier needs Clean Session"; /* [MQTT-3.1.3-8] of 3.1.1 */
         return RC_CLIENT_ID_NOT_VALID;
     }
@@ -84,6 +89,25 @@ static bool connect_begin(struct conn *c, struct connect *k, uint8_t *body, uint
     return code == RC_SUCCESS ? login_begin(c, k, body, n) : connect_refuse(c, code, text);
 }
 
+/* Goes on with a copy of the CONNECT that has the listener's client id, so that nothing sees the client's. */
+static bool connect_begin_renamed(struct conn *c, const struct connect *sent, const uint8_t *body, uint32_t n)
+{
+    struct fault f;
+    struct bytes id;
+    if (!client_id_derive(c->settings, conn_extra(c)->identity, sent, &id, &f)) {
+        c->shard->connecting = sent->client_id;
+        return connect_refuse(c, f.code, f.text);
+    }
+    c->is_id_assigned = sent->client_id.n == 0;
+    uint8_t *copy = client_id_replace(body, &n, sent, id);
+    struct connect k = connect_again(c->shard, copy, n);
+    const bool go_on = connect_begin(c, &k, copy, n);
+    c->shard->connecting = bytes_of(NULL, 0);
+    sodium_memzero(copy, n);
+    free(copy);
+    return go_on;
+}
+
 bool on_connect(struct conn *c, uint8_t *body, uint32_t n)
 {
     struct connect k;
@@ -99,7 +123,8 @@ bool on_connect(struct conn *c, uint8_t *body, uint32_t n)
     }
     c->version = (uint8_t)k.version;
     c->packet_size_max = k.packet_size_max;
-    return connect_begin(c, &k, body, n);
+    return likely(c->settings->id_from == ID_FROM_CLIENT) ? connect_begin(c, &k, body, n)
+                                                          : connect_begin_renamed(c, &k, body, n);
 }
 
 struct connect connect_again(struct shard *sh, uint8_t *body, uint32_t n)
@@ -114,6 +139,10 @@ struct connect connect_again(struct shard *sh, uint8_t *body, uint32_t n)
 bool connect_vetted(struct conn *c, struct connect *k, const uint8_t *body, uint32_t n)
 {
     const struct ask_ops *server = c->shard->gate.asks.ops;
+    if (c->settings->id_from == ID_FROM_USERNAME && !bytes_eq(k->client_id, connect_username(c, k)))
+        return connect_refuse(
+            c, RC_CLIENT_ID_NOT_VALID,
+            "The User Name becomes the Client Identifier, and is not the authenticated name");
     c->login_step = LOGIN_AT_WILL;
     if (k->has_will && server && gate_ask_will(c, server, k, connect_username(c, k), body, n))
         return true;

@@ -104,6 +104,9 @@ struct vet_chain {
     bool has_sources; /* user sources may have rights for a client, whichever method admits it */
 };
 
+/* Where a listener takes client ids from, see access/client_id.h. */
+enum id_from { ID_FROM_CLIENT, ID_FROM_USERNAME, ID_FROM_CERTIFICATE };
+
 struct settings {
     const char *listener;   /* "tcp:default" */
     uint16_t port;          /* that it is bound to; 0: none */
@@ -112,6 +115,7 @@ struct settings {
     bool is_internal;       /* the listener has no address, and its clients are superusers without a login */
     bool is_for_bridges;    /* the internal listener of this node's own bridges */
     struct vet_chain vet;
+    enum id_from id_from;
     const char *mountpoint;   /* of its clients, see mount.h; NULL or "": none */
     uint32_t packet_size_max; /* bytes after which a packet is refused, fixed header included */
     uint16_t client_id_bytes_max;

@@ -25,6 +25,11 @@ enum io_cert_name {
     IO_CERT_SAN /* first URI, else DNS name, else e-mail */
 };
 
+/* Which parts of a verified certificate name the client: enum io_cert_name. */
+struct io_cert_names {
+    uint8_t user, client_id;
+};
+
 struct io_tls_conf {
     const char *certfile; /* PEM, the chain in order */
     const char *keyfile;
@@ -38,7 +43,7 @@ struct io_tls_conf {
     const char *ciphers;      /* TLS 1.2, OpenSSL's syntax; NULL or "": OpenSSL's choice */
     const char *ciphersuites; /* TLS 1.3; the same */
     enum io_tls_verify verify;
-    enum io_cert_name user_from;   /* what of a verified certificate is the user name */
+    struct io_cert_names names;
     uint32_t handshake_timeout_ms; /* 0: 15 s */
 };
 

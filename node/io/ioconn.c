@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/io/ioconn_private.h"
 
+#include "node/core/access/client_id.h"
 #include "node/io/tls/key_ask.h"
 #include "node/io/transport_proxy.h"
 #include "node/limits/limits.h"
@@ -319,6 +320,11 @@ static void wait_look(struct ioconn *ic, uint8_t *p, size_t n)
     case CONN_PEEK_ID:
         home = node_home(w->io->node, client_id);
         break;
+    }
+    if (unlikely(settings->id_from != ID_FROM_CLIENT)) {
+        struct identity *identity = transport_identity(ic->transport);
+        home = client_id_home(w->io->node, settings, identity, bytes_of(p, n), home);
+        free(identity);
     }
     if (unlikely(is_given_up(ic, p, n))) {
         ioconn_cut(ic);

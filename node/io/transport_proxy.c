@@ -117,9 +117,8 @@ static void proxy_free(struct transport *t, struct transport_env *env)
 
 static struct identity *proxy_identity(struct transport *t)
 {
-    struct identity *i = proxy_of(t)->identity;
-    proxy_of(t)->identity = NULL;
-    return i;
+    const struct identity *i = proxy_of(t)->identity;
+    return i ? identity_copy(i, i->certificate) : NULL;
 }
 
 static const struct transport_ops proxy_ops = {"proxy",    proxy_recv,     proxy_send, proxy_shutdown,

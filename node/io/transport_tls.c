@@ -18,7 +18,7 @@ enum { TLS_HANDSHAKE_RECORD = 0x16 };
 struct tls {
     struct transport t;
     SSL *ssl;
-    uint8_t user_from;     /* enum io_cert_name */
+    struct io_cert_names names;
     bool has_first : 1;    /* the first byte has come */
     bool is_plaintext : 1; /* and was no TLS */
     bool is_eof : 1;       /* the other side of the filter below has ended */
@@ -434,12 +434,12 @@ static struct identity *tls_identity(struct transport *t)
         return identity_new(bytes_of(NULL, 0), psk, true);
     if (!cert || SSL_get_verify_result(tls->ssl) != X509_V_OK)
         return NULL;
-    return cert_identity(cert, (enum io_cert_name)tls->user_from);
+    return cert_identity(cert, tls->names);
 }
 
-static SSL *ssl_new(struct certs *certs, enum io_cert_name *user_from)
+static SSL *ssl_new(struct certs *certs, struct io_cert_names *names)
 {
-    SSL_CTX *ctx = certs_ref(certs, user_from);
+    SSL_CTX *ctx = certs_ref(certs, names);
     SSL *ssl = SSL_new(ctx);
 
     if (ssl && certs_psks(ctx)) {
@@ -457,15 +457,13 @@ struct transport *transport_tls_new(struct certs *certs, int fd, struct transpor
     static const struct transport_ops ops = {"tls",    tls_recv,     tls_send, tls_shutdown,
                                              tls_free, tls_identity, tls_asks};
     struct tls *tls = calloc(1, sizeof *tls);
-    enum io_cert_name user_from = 0;
 
     if (tls)
-        tls->ssl = ssl_new(certs, &user_from);
+        tls->ssl = ssl_new(certs, &tls->names);
     if (!tls || !tls->ssl) {
         free(tls);
         return NULL;
     }
-    tls->user_from = (uint8_t)user_from;
     tls->t = (struct transport){.ops = &ops, .below = below, .fd = fd};
     const struct psks *keys = certs_psks(SSL_get_SSL_CTX(tls->ssl));
     if (keys && psks_may_ask(keys) && ASYNC_is_capable()) {

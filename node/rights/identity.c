@@ -35,10 +35,12 @@ struct identity *identity_new(struct bytes cert_name, struct bytes user, bool is
 
 struct identity *identity_copy(const struct identity *i, struct bytes certificate)
 {
-    struct identity *copy = mem_zalloc(sizeof *copy + i->cert_name.n + i->user.n + certificate.n);
+    struct identity *copy =
+        mem_zalloc(sizeof *copy + i->cert_name.n + i->user.n + i->client_id.n + certificate.n);
     uint8_t *at = copy->text;
     copy->cert_name = keep(&at, i->cert_name);
     copy->user = keep(&at, i->user);
+    copy->client_id = keep(&at, i->client_id);
     copy->is_psk = i->is_psk;
     if (certificate.n)
         copy->certificate = bytes_keep(&at, certificate);

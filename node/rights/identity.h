@@ -10,6 +10,7 @@
 struct identity {
     struct bytes cert_name;   /* common name of the certificate; p NULL: there is none */
     struct bytes user;        /* user name that the certificate or the key stands for; p NULL: none */
+    struct bytes client_id;   /* that the certificate stands for; p NULL: none */
     struct bytes certificate; /* DER; p NULL: there is none, or it is not kept */
     bool is_psk;              /* user is the identity of a key */
     uint8_t text[];

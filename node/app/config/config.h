@@ -75,6 +75,7 @@ struct config_node {
 struct config_mqtt {
     uint64_t max_packet_size;
     uint64_t max_clientid_len;
+    bool use_username_as_clientid;
     uint64_t max_topic_levels;
     uint64_t max_qos_allowed;
     uint64_t max_topic_alias;          /* that a client may use; 0: none */
@@ -325,6 +326,7 @@ struct config_ssl {
     const char *psk_file;
     bool has_psk_plugins;
     enum config_cert_name peer_cert_as_username;
+    enum config_cert_name peer_cert_as_clientid;
     uint64_t handshake_timeout_ms;
 };
 
@@ -350,6 +352,7 @@ struct config_listener {
     struct config_list authentication; /* names of methods, as given */
     const char *password_file;         /* "": the node's */
     struct vet_chain vet;
+    bool use_username_as_clientid;
     bool nodelay;
     struct config_list access_rules;
     bool proxy_protocol;

@@ -116,6 +116,10 @@ static void ssl_check(struct config_build *b, size_t at)
         config_build_note(b, CONFIG_ERROR,
                           config_build_listener_item(b, at, "ssl_options.peer_cert_as_username"),
                           "needs ssl_options.verify verify_peer");
+    if (l->ssl.verify == VERIFY_NONE && l->ssl.peer_cert_as_clientid != CERT_NAME_DISABLED)
+        config_build_note(b, CONFIG_ERROR,
+                          config_build_listener_item(b, at, "ssl_options.peer_cert_as_clientid"),
+                          "needs ssl_options.verify verify_peer");
     if (l->ssl.verify == VERIFY_NONE && l->ssl.fail_if_no_peer_cert)
         config_build_note(b, CONFIG_ERROR,
                           config_build_listener_item(b, at, "ssl_options.fail_if_no_peer_cert"),

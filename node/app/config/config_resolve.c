@@ -204,6 +204,8 @@ static void listener_resolve(struct config_build *b, size_t at)
         l->enable = l->path ? *l->path != 0 : config_has_tls_identity(&l->ssl);
     if (config_build_listener_item(b, at, "max_packet_size")->is_auto)
         l->max_packet_size = b->conf->mqtt.max_packet_size;
+    if (config_build_listener_item(b, at, "use_username_as_clientid")->is_auto)
+        l->use_username_as_clientid = b->conf->mqtt.use_username_as_clientid;
     l->vet.has_sources = b->conf->has_user_sources;
     for (size_t i = 0; i < l->authentication.n; i++)
         step_resolve(b, at, l->authentication.v[i]);

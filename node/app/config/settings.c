@@ -157,6 +157,9 @@ struct settings settings_of_listener(const struct config *conf, const struct con
     s.anonymous_allowed = l->allow_anonymous;
     s.anonymous_is_near = l->anonymous_is_near;
     s.vet = l->vet;
+    s.id_from = l->ssl.peer_cert_as_clientid != CERT_NAME_DISABLED ? ID_FROM_CERTIFICATE
+                : l->use_username_as_clientid                      ? ID_FROM_USERNAME
+                                                                   : ID_FROM_CLIENT;
     s.mountpoint = l->mountpoint;
     s.packet_size_max = clamp32(l->max_packet_size);
     s.messages_rate_max = limit64(l->messages_rate);
@@ -254,7 +257,8 @@ void listener_conf_of(struct io_listener_conf *out, const struct config_listener
                 .crl = l->ssl.crl,
                 .pskfile = l->ssl.psk_file,
                 .has_psk_plugins = l->ssl.has_psk_plugins,
-                .user_from = cert_name_of(l->ssl.peer_cert_as_username),
+                .names = {.user = (uint8_t)cert_name_of(l->ssl.peer_cert_as_username),
+                          .client_id = (uint8_t)cert_name_of(l->ssl.peer_cert_as_clientid)},
                 .versions = (l->ssl.versions & CONFIG_TLSV1_2 ? IO_TLS_1_2 : 0u) |
                             (l->ssl.versions & CONFIG_TLSV1_3 ? IO_TLS_1_3 : 0u),
                 .ciphers = held->ciphers,

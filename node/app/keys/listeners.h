@@ -31,6 +31,9 @@
     LKEY(k "allow_anonymous", BOOL, RELOAD | AUTO, allow_anonymous, "auto", 0, 0, NULL,                      \
         "let in clients that no authentication method has checked; auto is mqtt.allow_anonymous",            \
         "Set it to true only where everybody who reaches the port may publish and subscribe.", "true"),      \
+    LKEY(k "use_username_as_clientid", BOOL, RELOAD | AUTO, use_username_as_clientid, "auto", 0, 0, NULL,    \
+        "replace each client id by the user name; auto is mqtt.use_username_as_clientid",                    \
+        "Set it to false for a listener of back ends, which share a user.", "false"),                        \
     LKEY(k "authentication", LIST, RELOAD, authentication, "[auto]", 0, 8, NULL,                             \
         "methods that check the listener's clients, in their order: certificate, psk, jwt, password_file, built_in_database, user_sources, http, plugins; auto: all that are configured", \
         "Set it when the clients of this listener prove who they are in another way than the others.",       \
@@ -129,6 +132,10 @@
         cert_names,                                                                                          \
         "part of a verified client certificate that becomes the user name: cn, dn (the whole subject) or san (its first URI, else DNS name, else e-mail address)", \
         "Set it when the certificate alone proves who a client is.", "cn"),                                  \
+    LKEY(k "ssl_options.peer_cert_as_clientid", ENUM, RELOAD, ssl.peer_cert_as_clientid, "disabled", 0, 0,   \
+        cert_names,                                                                                          \
+        "part of a verified client certificate that replaces the client id: cn, dn or san, as for peer_cert_as_username; clients without it are refused", \
+        "Set it when each device has its own certificate. It overrides use_username_as_clientid.", "cn"),    \
     LKEY(k "ssl_options.psk_file", PATH, RELOAD, ssl.psk_file, "", 0, 0, NULL,                               \
         "file with a line IDENTITY:KEY for each client that uses TLS-PSK, the key in hexadecimal digits; the identity becomes the user name", \
         "Use it for devices that are too small for certificates.", "/etc/covey/psk"),                        \

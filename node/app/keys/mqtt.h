@@ -17,6 +17,9 @@
     KEY("mqtt.max_clientid_len", INT, RELOAD, mqtt.max_clientid_len, "65535", 23, 65535, NULL,               \
         "longest client id, in bytes",                                                                       \
         "Lower it to refuse ids that cannot be yours.", "64"),                                               \
+    KEY("mqtt.use_username_as_clientid", BOOL, RELOAD, mqtt.use_username_as_clientid, "false", 0, 0, NULL,   \
+        "replace each client id by the user name, and refuse clients without one",                           \
+        "Switch it on when each user has one device, and the ACL relies on the client id.", "true"),         \
     KEY("mqtt.max_topic_levels", INT, RELOAD, mqtt.max_topic_levels, "128", 1, 65535, NULL,                  \
         "most levels of a topic or a topic filter; a/b/c has three",                                         \
         "Lower it to refuse topics that cannot be yours.", "10"),                                            \

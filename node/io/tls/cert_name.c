@@ -57,7 +57,7 @@ static struct bytes alternative(X509 *cert)
     return out;
 }
 
-static struct bytes user_name(X509 *cert, enum io_cert_name from)
+static struct bytes name_of(X509 *cert, enum io_cert_name from)
 {
     switch (from) {
     case IO_CERT_NONE:
@@ -95,11 +95,14 @@ static struct identity *certificate_add(struct identity *i, X509 *cert)
     return copy;
 }
 
-struct identity *cert_identity(X509 *cert, enum io_cert_name user_from)
+struct identity *cert_identity(X509 *cert, struct io_cert_names from)
 {
-    struct bytes cn = common_name(cert), user = user_name(cert, user_from);
-    struct identity *i = identity_new(cn, user, false);
-    text_free(cn);
-    text_free(user);
+    const struct identity names = {.cert_name = common_name(cert),
+                                   .user = name_of(cert, (enum io_cert_name)from.user),
+                                   .client_id = name_of(cert, (enum io_cert_name)from.client_id)};
+    struct identity *i = identity_copy(&names, bytes_of(NULL, 0));
+    text_free(names.cert_name);
+    text_free(names.user);
+    text_free(names.client_id);
     return __atomic_load_n(&keeps_certificates, __ATOMIC_RELAXED) ? certificate_add(i, cert) : i;
 }

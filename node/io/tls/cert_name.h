@@ -11,7 +11,7 @@
 struct identity;
 
 /* From malloc(). A name that is not there, or is none that a client may have, is left out. */
-struct identity *cert_identity(X509 *cert, enum io_cert_name user_from);
+struct identity *cert_identity(X509 *cert, struct io_cert_names from);
 /* Any thread. Sets whether identities made from now on include the certificate, which only plugins read. */
 void cert_identity_keep_certificates(bool is_kept);
 

@@ -421,13 +421,13 @@ void certs_free(struct certs *c)
     free(c);
 }
 
-SSL_CTX *certs_ref(struct certs *c, enum io_cert_name *user_from)
+SSL_CTX *certs_ref(struct certs *c, struct io_cert_names *names)
 {
     SSL_CTX *ctx;
 
     pthread_mutex_lock(&c->lock);
     ctx = c->ctx;
-    *user_from = c->conf->user_from;
+    *names = c->conf->names;
     SSL_CTX_up_ref(ctx);
     pthread_mutex_unlock(&c->lock);
     return ctx;

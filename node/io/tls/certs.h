@@ -27,9 +27,9 @@ MUST_USE enum err certs_new(struct certs **out, const char *listener, const stru
                             struct log_sink *log);
 void certs_free(struct certs *c); /* NULL is fine; connections keep what they use */
 
-/* A reference to what is in use now: SSL_CTX_free() it. *user_from: what of a client's certificate is its
- * user name. Any thread. */
-SSL_CTX *certs_ref(struct certs *c, enum io_cert_name *user_from);
+/* A reference to what is in use now: SSL_CTX_free() it. *names: of the configuration in use. Any
+ * thread. */
+SSL_CTX *certs_ref(struct certs *c, struct io_cert_names *names);
 /* What a listener with this configuration would use; NULL: its files cannot be used, logged, and *fault says
  * why. Any thread. */
 SSL_CTX *certs_try(struct certs *c, const struct io_tls_conf *conf, struct file_fault *fault);

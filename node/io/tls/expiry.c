@@ -36,7 +36,7 @@ static void note_cert(struct expiry *e, enum expiry_part part, const X509 *x)
 
 struct expiry expiry_of(struct certs *c)
 {
-    enum io_cert_name unused;
+    struct io_cert_names unused;
     SSL_CTX *ctx = certs_ref(c, &unused);
     struct expiry e = {{0}, {0}};
     STACK_OF(X509) *chain = NULL;

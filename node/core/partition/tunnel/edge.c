@@ -183,7 +183,7 @@ bool edge_begin(struct conn *c, const struct connect *k, struct bytes body, uint
         return false;
     struct hello_decided decided = {.connection = (shard_random(sh) ^ sh->node->tag) | 1,
                                     .edge = sh->partitions->links[LINK_SELF].member,
-                                    .assigned_id = assigned_id};
+                                    .assigned_id = c->is_id_assigned ? id : assigned_id};
     struct connect own = *k;
     if (intent != INTENT_DISCARD && !connect_mount_check(c, k, id))
         return true;
