@@ -28,9 +28,7 @@ static void stricter(const struct entry *r, const char *why)
 
 const char *emqx_placeholders_fit(struct emqx *e, struct bytes text)
 {
-    const char *id = e->ids == IDS_OF_CLIENTS      ? "${clientid}"
-                     : e->ids == IDS_ARE_USERNAMES ? "${username}"
-                                                   : NULL;
+    const char *id = e->has_other_ids ? NULL : "${clientid}";
     const char *const words[][2] = {{"%cida", NULL},
                                     {"%cna", NULL},
                                     {"%c", id},
@@ -159,14 +157,12 @@ static void name_take(const struct entry *r, const char *who, const struct term 
         unknown_take(r, "Covey cannot use its regular expression");
     } else if (who[0] == 'a' && !import_is_address(r->e->i, text->text)) {
         unknown_take(r, "it has no address such as 10.0.0.0/8");
-    } else if (who[0] == 'c' && r->e->ids == IDS_ASSIGNED) {
+    } else if (who[0] == 'c' && r->e->has_other_ids) {
         unknown_take(r, "EMQX gave clients their ids, and here they choose them");
+    } else if (who[0] == 'u') {
+        subject_take(r, is_re ? "user_re" : "user", text->text);
     } else {
-        bool is_by_name = who[0] == 'u' || (who[0] == 'c' && r->e->ids == IDS_ARE_USERNAMES);
-        if (is_by_name)
-            subject_take(r, is_re ? "user_re" : "user", text->text);
-        if (!is_by_name || (who[0] == 'c' && !r->allows)) /* a client without a name kept its id */
-            subject_take(r, is_re ? "client_re" : who, text->text);
+        subject_take(r, is_re ? "client_re" : who, text->text);
     }
 }
 
@@ -275,8 +271,5 @@ bool emqx_acl_ban(struct emqx *e, const char *kind, const char *who)
         (denial.who[0] == 'a' && !import_is_address(e->i, denial.user)))
         return false;
     import_acl_add(e->i, &denial);
-    denial.who = denial.who[0] == 'c' && e->ids == IDS_ARE_USERNAMES ? "user" : NULL;
-    if (denial.who)
-        import_acl_add(e->i, &denial);
     return true;
 }

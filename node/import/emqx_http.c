@@ -34,7 +34,7 @@ static bool are_placeholders_known(const struct emqx *e, const struct use *use, 
     for (const char *p = text; (p = strstr(p, "${")); p++)
         if (!import_is_among(p, "${username}* ${peerhost}* ${cert_common_name}*") &&
             !import_is_among(p, use->placeholders) &&
-            !(import_is_among(p, "${clientid}*") && e->ids == IDS_OF_CLIENTS))
+            !(import_is_among(p, "${clientid}*") && !e->has_other_ids))
             return false;
     return true;
 }

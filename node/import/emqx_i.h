@@ -14,9 +14,6 @@ struct emqx_hash {
     const char *iterations;
 };
 
-/* The origin of client ids in EMQX. In Covey the client always chooses. */
-enum emqx_ids { IDS_OF_CLIENTS, IDS_ARE_USERNAMES, IDS_ASSIGNED };
-
 enum emqx_kind { EMQX_SETTINGS, EMQX_VARIABLES, EMQX_COMPOSE, EMQX_ACL, EMQX_USERS };
 
 /* A file of the command line, or one that a Compose file mounts. */
@@ -50,9 +47,9 @@ struct emqx {
     bool has_settings_file;      /* not only variables */
     bool has_cluster_hocon;      /* the settings that the dashboard of version 5 has saved */
     bool is_4;
-    bool is_5; /* surely: neither is set if the files fit both */
-    enum emqx_ids ids;
-    bool has_exhook; /* a server of hooks is enabled */
+    bool is_5;          /* surely: neither is set if the files fit both */
+    bool has_other_ids; /* EMQX gave clients their ids in a way that Covey lacks, so here they choose them */
+    bool has_exhook;    /* a server of hooks is enabled */
     struct import_place
         other_logins;               /* version 4: a plugin that is left out checked clients; file NULL: no */
     const char *plugin_logins;      /* version 4: ", " and the method that a plugin has become; NULL: none */

@@ -70,8 +70,7 @@ static const char *claim_of(struct emqx *e, const char *path)
     if (!value || !*name || strpbrk(name, "=.") || (plain && plain->is_list))
         return NULL;
     for (const char *p = value; (p = strstr(p, "${")); p++)
-        if (!import_is_among(p, "${username}*") &&
-            !(import_is_among(p, "${clientid}*") && e->ids == IDS_OF_CLIENTS))
+        if (!import_is_among(p, "${username}*") && !(import_is_among(p, "${clientid}*") && !e->has_other_ids))
             return NULL;
     const char *claim = import_text(e->i, "%s=%s", name, value);
     return strpbrk(claim, ",[]") || import_has_control(bytes_str(claim)) ? NULL : claim;

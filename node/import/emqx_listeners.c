@@ -71,21 +71,47 @@ const struct hocon_item *emqx_zone_take(struct emqx *e, const struct import_list
     return item;
 }
 
-static enum emqx_ids ids_take(struct emqx *e, const struct import_listener *l, bool has_tls)
+/* A key of the zone, unless it has the value that turns it off. */
+static const struct hocon_item *zone_take_unless(struct emqx *e, const struct import_listener *l,
+                                                 const char *name, const char *off)
 {
-    static const char *const assigning[] = {"clientid_override", "peer_cert_as_clientid"};
-    const struct hocon_item *item = NULL;
-    enum emqx_ids ids = IDS_OF_CLIENTS;
-    for (size_t k = 0; k < (has_tls ? 2u : 1u) && ids == IDS_OF_CLIENTS; k++)
-        if ((item = emqx_zone_take(e, l, assigning[k])) && strcmp(item->value, "disabled") != 0)
-            ids = IDS_ASSIGNED;
-    if (ids == IDS_OF_CLIENTS && (item = emqx_zone_take(e, l, "use_username_as_clientid")) &&
-        strcmp(item->value, "false") != 0)
-        ids = emqx_is_on(item) ? IDS_ARE_USERNAMES : IDS_ASSIGNED;
-    if (ids != IDS_OF_CLIENTS)
-        import_leave_out(e->i, item->at, item->name,
-                         "clients choose their ids here, so the ACL allows nothing by client id");
-    return ids;
+    const struct hocon_item *item = emqx_zone_take(e, l, name);
+    return item && strcmp(item->value, off) != 0 ? item : NULL;
+}
+
+static void ids_leave_out(struct emqx *e, const struct hocon_item *item)
+{
+    e->has_other_ids = true;
+    import_widen(e->i, item->at,
+                 "%s is left out; clients choose their ids here, so the ACL allows nothing by client id, but "
+                 "${clientid} in the ACL of a token or a server's answer is the id that the client chose",
+                 item->name);
+}
+
+/* In EMQX, clientid_override wins over the user name, and that over the certificate. */
+static void ids_take(struct emqx *e, const struct import_listener *l, bool has_tls)
+{
+    const struct hocon_item *verify = hocon_find(&e->conf, l->under, "ssl_options.verify");
+    const bool has_certificates = has_tls && verify && strcmp(verify->value, "verify_none") != 0;
+    const bool has_proxy = emqx_is_on(hocon_find(&e->conf, l->under, "proxy_protocol"));
+    const struct hocon_item *override = zone_take_unless(e, l, "clientid_override", "disabled");
+    const struct hocon_item *name = zone_take_unless(e, l, "use_username_as_clientid", "false");
+    const struct hocon_item *cert =
+        has_certificates || has_proxy ? zone_take_unless(e, l, "peer_cert_as_clientid", "disabled") : NULL;
+    if (override) {
+        ids_leave_out(e, override);
+    } else if (name && emqx_is_on(name)) {
+        set(e, l, "use_username_as_clientid", "true");
+        import_note_add(e->i, name->at,
+                        "clients without a user name are refused; EMQX let them in under another id");
+    } else if (!name && cert && has_certificates && import_is_among(cert->value, "cn dn")) {
+        set(e, l, "ssl_options.peer_cert_as_clientid", cert->value);
+        if (!emqx_is_on(hocon_find(&e->conf, l->under, "ssl_options.fail_if_no_peer_cert")))
+            import_note_add(e->i, cert->at,
+                            "clients without a certificate are refused; EMQX let them choose their ids");
+    } else if (name || cert) {
+        ids_leave_out(e, name ? name : cert);
+    }
 }
 
 /* ---- addresses ------------------------------------------------------------------------------------ */
@@ -324,10 +350,8 @@ void emqx_listeners(struct emqx *e)
                 listener_add(e, &kinds[k], *under);
     }
     hocon_leave_out(&e->conf, "listeners.quic", "listeners.quic", "Covey does not speak MQTT over QUIC");
-    for (unsigned n = 0; n < i->listeners_n; n++) { /* one ACL serves all listeners */
-        enum emqx_ids ids = ids_take(e, &i->listeners[n], kind_of(&i->listeners[n])->has_tls);
-        e->ids = n == 0 || ids == e->ids ? ids : IDS_ASSIGNED;
-    }
+    for (unsigned n = 0; n < i->listeners_n; n++) /* first for all, since one ACL serves them */
+        ids_take(e, &i->listeners[n], kind_of(&i->listeners[n])->has_tls);
     for (unsigned n = 0; n < i->listeners_n; n++)
         listener_take(e, &i->listeners[n], kind_of(&i->listeners[n]));
 }

@@ -27,7 +27,7 @@ static const char *variable_convert(const struct emqx *e, enum plugin_request_ki
                                            {"%a", "${peerhost}", "012"}, {"%C", "${cert_common_name}", "012"},
                                            {"%P", "${password}", "01"},  {"%t", "${topic}", "2"},
                                            {"%m", "${mountpoint}", "2"}, {"%A", "${access}", "2"}};
-    if (strcmp(value, "%c") == 0 && e->ids != IDS_OF_CLIENTS)
+    if (strcmp(value, "%c") == 0 && e->has_other_ids)
         return NULL;
     for (size_t k = 0; k < array_len(names); k++)
         if (strcmp(value, names[k][0]) == 0 && strchr(names[k][2], '0' + (int)kind))

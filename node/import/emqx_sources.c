@@ -102,7 +102,7 @@ static const char *source_fault(const struct conversion *c, enum import_source_u
     json_object_foreach (c->record, name, value)
         has_id |= json_is_string(value) &&
                   (strstr(json_string_value(value), "${clientid}") || strstr(json_string_value(value), "%c"));
-    if (has_id && c->e->ids != IDS_OF_CLIENTS)
+    if (has_id && c->e->has_other_ids)
         return "EMQX gave clients their ids, and here they choose them";
     return import_source_check(c->e->i, c->record, use);
 }

@@ -129,7 +129,7 @@ static bool has_same_users(const struct access *a, const struct access *b)
 static bool has_same_acl(const struct access *a, const struct access *b)
 {
     return is_same_file(a->acl, b->acl) && is_same_file(a->dynsec, b->dynsec) && !a->plugin == !b->plugin &&
-           a->go_auth == b->go_auth && (a->id_is_username == b->id_is_username || (!a->acl && !a->dynsec));
+           a->go_auth == b->go_auth;
 }
 
 /* The first listener with users gives them to the node. Each other set of users gets a file of its own. */

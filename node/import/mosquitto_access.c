@@ -93,14 +93,14 @@ bool mosquitto_filter_check(struct import *i, struct import_place at, struct imp
 }
 
 /* "%c" as ${clientid:path}, since Mosquitto lets a value have slashes. */
-static struct bytes pattern_of(struct import *i, struct bytes rest, bool id_is_username)
+static struct bytes pattern_of(struct import *i, struct bytes rest)
 {
     const char *out = "";
     while (rest.n) {
         uint32_t n = 0;
         while (n < rest.n && !(n + 1 < rest.n && import_has_percent(bytes_of(rest.p + n, 2))))
             n++;
-        bool is_id = n < rest.n && rest.p[n + 1] == 'c' && !id_is_username;
+        bool is_id = n < rest.n && rest.p[n + 1] == 'c';
         out = import_text(i, "%s%.*s%s", out, (int)n, (const char *)rest.p,
                           n == rest.n ? ""
                           : is_id     ? "${clientid:path}"
@@ -164,7 +164,6 @@ enum { ENTRIES_MAX = 1000000 };
 struct reader {
     struct import *i;
     struct import_place at;
-    const struct access *access;
     const char *on;
     struct entry *v;
     uint32_t n;
@@ -205,7 +204,7 @@ static void topic_take(struct reader *r, struct bytes rest, bool is_pattern)
     if (!mosquitto_filter_check(r->i, r->at, &entry) || !oddness_settle(r->i, r->at, &entry, is_pattern))
         return;
     if (is_pattern)
-        entry.filter = pattern_of(r->i, entry.filter, r->access->id_is_username);
+        entry.filter = pattern_of(r->i, entry.filter);
     entry.who = is_pattern ? "all" : r->user.n ? NULL : "anonymous";
     entry.user = is_pattern ? bytes_of("", 0) : r->user;
     entry_add(r, entry, is_pattern);
@@ -245,13 +244,12 @@ static void wildcards_deny(const struct reader *r)
         .who = "user_re", .user = bytes_str("[+#]"), .on = r->on, .action = "all"};
     import_acl_add(r->i, &denial);
     denial.who = "client_re";
-    if (!r->access->id_is_username)
-        import_acl_add(r->i, &denial);
+    import_acl_add(r->i, &denial);
 }
 
 void mosquitto_acl(struct import *i, const struct access *a, const char *on)
 {
-    struct reader r = {.i = i, .access = a, .on = on, .user = bytes_of("", 0)};
+    struct reader r = {.i = i, .on = on, .user = bytes_of("", 0)};
     struct bytes line;
     uint32_t n;
     const char *text = import_read(i, a->acl->at, a->acl->value, &n);

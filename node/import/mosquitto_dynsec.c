@@ -181,7 +181,7 @@ static bool entry_read(const struct dynsec *d, const json_t *acl, struct import_
         return false;
     for (uint32_t at = 0; entry->filter.n && topic_level_next(topic, &at, &level);) {
         if (d->has_placeholders && !entry->is_literal && (is(level, "%u") || is(level, "%c"))) {
-            level = bytes_str(is(level, "%u") || d->access->id_is_username ? "${username}" : "${clientid}");
+            level = bytes_str(is(level, "%u") ? "${username}" : "${clientid}");
         } else if (import_has_control(level) || import_has_word(level) || import_has_percent(level)) {
             level = bytes_str("+");
             is_odd = true;

@@ -26,7 +26,6 @@ struct access {
     const struct line *passwords, *acl, *dynsec;
     const struct line *plugin;  /* one that is left out */
     const struct line *go_auth; /* mosquitto-go-auth, whose databases are user sources */
-    bool id_is_username;
 };
 
 struct listener {

@@ -119,8 +119,6 @@ static void go_auth_take(struct mosquitto *m, struct listener *l)
     struct access *a = &l->access;
     const char *why = a->plugin || a->passwords || a->acl || a->dynsec
                           ? "it stands beside other users or rights"
-                      : mosquitto_is_on(mosquitto_find(m, l->owner, "use_username_as_clientid"))
-                          ? "its topics may have client ids, which clients choose here"
                           : mosquitto_go_auth(m, a->go_auth);
     if (!why)
         return;
@@ -189,14 +187,10 @@ static void logins_take(struct mosquitto *m, struct listener *l, bool is_local)
     const struct line *as_id = mosquitto_take(m, l->owner, "use_username_as_clientid");
     const struct line *empty_ids = mosquitto_take(m, access_owner(m, l), "allow_zero_length_clientid");
     bool has_users = l->access.passwords || l->access.dynsec;
-    l->access.id_is_username = mosquitto_is_on(as_id);
-    l->made->admits_anonymous =
-        anonymous_take(m, l, is_local) && !l->access.plugin && !l->access.go_auth && !mosquitto_is_on(as_id);
+    l->made->admits_anonymous = anonymous_take(m, l, is_local) && !l->access.plugin && !l->access.go_auth;
     l->made->methods = l->access.go_auth ? "user_sources" : has_users ? NULL : "";
     if (mosquitto_is_on(as_id))
-        import_note_add(m->i, as_id->at,
-                        "clients keep their own ids, so a user may have several sessions; the ACL has the "
-                        "user name for %%c, and clients need a password or a certificate");
+        set(m, l, "use_username_as_clientid", "true");
     if (empty_ids && !mosquitto_is_on(empty_ids))
         import_widen(m->i, empty_ids->at, "clients without a client id get one; there is no such setting");
 }

@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Listeners that take the client id from the user name or the certificate."""
+import pathlib
 from typing import Any
 
 from harness import Node, Raw, tls_context, wire
 from partitions import STORED
 from programs import LAST_RELEASE, released
 from test_identity import IdentityCase
-from test_import_logins import SECRET, token
+from test_import_closed import Written
+from test_import_logins import ADVICE, PORTS, SECRET, token, who
 from test_partitions_verdicts import IDS, VerdictCase, acl_file
 
 BAD_ID, DENIED, BANNED, TAKEN_OVER = 0x85, 0x87, 0x8A, 0x8E
@@ -113,3 +115,27 @@ class ThreeNodes(VerdictCase):
                 second = self.connected(nodes[1], name, props, connect={"username": name})
                 self.connected(nodes[0], "other", props, connect={"username": name})
                 self.assertEqual([client.expect_closed()[0].reason for client in (first, second)], [TAKEN_OVER] * 2)
+
+
+class Imported(Written):
+    def test_the_acl_of_a_token_has_the_id_that_emqx_gave(self) -> None:
+        self.run_import("emqx", {"cluster.hocon": f'''{PORTS}mqtt.use_username_as_clientid = true
+            authentication = [{{mechanism = jwt, algorithm = hmac-based, secret = "{SECRET}", from = password}}]
+            authorization {{no_match = deny, sources = []}}'''})
+        self.assertIn(ADVICE, self.said)
+        self.start_covey()
+        acl: Any = {"all": ["dev/${clientid}/#"]}
+        eve = self.client(who("eve", token(acl=acl)), "anna")
+        self.assertEqual([may(eve, "dev/anna/cmd"), may(eve, "dev/eve/x")], [False, True])
+
+    def test_a_database_acl_is_taken(self) -> None:
+        self.run_import("emqx", {"cluster.hocon": PORTS + '''mqtt.use_username_as_clientid = true
+            authorization.sources = [{type = postgresql, server = "127.0.0.1:1", database = d, username = u,
+                                      query = "SELECT permission, action, topic FROM acl WHERE clientid = ${clientid}"}]'''})
+        self.assertIn("clientid = ${clientid}", pathlib.Path(self.new, "covey.yaml").read_text(encoding="utf-8"))
+        self.run_import("mosquitto", {"m.conf": (
+            "listener {port} 127.0.0.1\nuse_username_as_clientid true\nauth_plugin /go-auth.so\nauth_opt_backends postgres\nauth_opt_pg_host 127.0.0.1\n"
+            "auth_opt_pg_dbname d\nauth_opt_pg_user u\nauth_opt_pg_password x\nauth_opt_pg_sslmode require\n"
+            "auth_opt_pg_userquery SELECT hash FROM account WHERE name = $1\nauth_opt_pg_aclquery SELECT topic FROM acls WHERE name = $1 AND rw = $2\n")})
+        written = pathlib.Path(self.new, "covey.yaml").read_text(encoding="utf-8")
+        self.assertRegex(written, "(?s)use_username_as_clientid: true.*FROM acls|FROM acls.*use_username_as_clientid: true")

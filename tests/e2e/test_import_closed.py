@@ -325,10 +325,16 @@ class OfEmqx(Written):
             with self.subTest(entry):
                 self.assertEqual(self.of_acl(entry), lines)
 
-    def test_nothing_is_allowed_by_an_id_that_emqx_gave(self) -> None:
+    def test_only_an_id_that_covey_gives_as_emqx_did_allows_something(self) -> None:
         acl = '{allow, all, publish, ["d/${clientid}"]}.\n{allow, {clientid, "boss"}, all, ["x"]}.'
-        self.assertEqual(self.of_acl(acl, "mqtt.use_username_as_clientid = true"), ["allow all publish d/${username}", "allow user boss all x"])
-        self.assertEqual(self.of_acl(acl, f"{self.TLS}mqtt.peer_cert_as_clientid = cn"), [])
+        kept = ["allow all publish d/${clientid}", "allow client boss all x"]
+        self.assertEqual(self.of_acl(acl, "mqtt.use_username_as_clientid = true"), kept)
+        verify = f"{self.TLS}listeners.ssl.default.ssl_options.verify = verify_peer\n"
+        self.assertEqual(self.of_acl(acl, f"{verify}mqtt.peer_cert_as_clientid = cn"), kept)
+        self.assertEqual(self.setting("listeners.ssl.default.ssl_options.peer_cert_as_clientid"), "cn")
+        for line in (f"{verify}mqtt.peer_cert_as_clientid = md5", 'mqtt.clientid_override = "username"'):
+            self.assertEqual(self.of_acl(acl, line), [])
+            self.assertRegex(self.said, "MORE MAY COME IN.*clients choose their ids")
 
     def test_every_part_of_an_export_is_taken_or_named(self) -> None:
         stored = base64.b64encode(b"salt" + hashlib.sha256(b"saltone").hexdigest().encode()).decode()
