@@ -113,7 +113,7 @@ static enum err admin_open(struct admin *a)
     setting_table_apply(a->env.stored_settings);
     if (a->env.conf.is_conf_stale)
         admin_reload(&a->env);
-    if (!a->env.conf.may_lack_switches)
+    if (!a->env.conf.awaits_contact)
         io_accept_begin(a->env.conf.io);
     a->has_thread = pthread_create(&a->thread, NULL, admin_main, a) == 0;
     return a->has_thread ? OK : ERR_LIMIT;

@@ -79,7 +79,8 @@ struct admin_conf {
     const struct cluster_view_ops *cluster;    /* NULL: the node is alone; else it outlives the admin */
     const char *cluster_name;
     bool had_members;        /* the store knew other nodes at the start */
-    bool may_lack_switches;  /* the node has never met another one, and accepts no client before it has */
+    bool awaits_contact;     /* the node accepts no client before its first contact (node/tables/startup.c) */
+    bool may_lack_switches;  /* the node has never met another one, and so waits longer for that contact */
     const char *secret_file; /* of the cluster; NULL or "": none */
     uint32_t drain_delay_ms;
     uint32_t drain_rate; /* clients a second where the command names none */

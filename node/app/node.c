@@ -242,13 +242,14 @@ static enum err cluster_make(struct parts *p)
     return cluster_io_new(&p->cluster, &cc);
 }
 
-/* A new node may lack a switch of its cluster (node/tables/startup.c). With the shared ACL in
- * force, it refuses all clients until it has the records. */
-static bool may_lack_switches(const struct parts *p)
+/* A node that starts may lack settings and switches of its cluster (node/tables/startup.c). With the shared
+ * ACL in force, it refuses all clients until it has the records, and need not hold them too. */
+static void contact_plan(struct parts *p)
 {
-    return registry_state(p->registry) == REGISTRY_BEHIND && !parts_have_members(p) &&
-           !acl_has_made(p->acl_file) &&
-           (p->conf->auth.database == CONFIG_AUTO || p->conf->authorization.database == CONFIG_AUTO);
+    p->awaits_contact = p->conf->cluster.enable && !acl_has_made(p->acl_file);
+    p->may_lack_switches =
+        p->awaits_contact && !parts_have_members(p) &&
+        (p->conf->auth.database == CONFIG_AUTO || p->conf->authorization.database == CONFIG_AUTO);
 }
 
 static enum err io_part_start(struct parts *p)
@@ -264,10 +265,10 @@ static enum err io_part_start(struct parts *p)
         .commit_interval_ms = (uint32_t)((p->conf->storage.commit_interval_us + 999) / 1000),
         .commit_spacing_us = (uint32_t)p->conf->storage.commit_spacing_us,
         .gather_interval_us = (uint32_t)p->conf->node.gather_interval_us,
-        .defers_accept = true, /* until the switches are in force */
+        .defers_accept = true, /* until the cluster's settings and switches are in force */
         .log = p->log,
     };
-    p->may_lack_switches = may_lack_switches(p); /* before the first link adds a member */
+    contact_plan(p); /* before the first link adds a member */
     enum err e = io_new(&p->io, &ic);
     if (e == OK)
         e = authn_start(p->authn, to_worker, p);

@@ -43,7 +43,7 @@ struct parts {
     struct notify *notify; /* NULL: no service manager listens */
     uint64_t boot_wall_ms;
     struct boot boot;
-    bool may_lack_switches;
+    bool awaits_contact, may_lack_switches; /* see admin_conf */
     struct cluster_id cluster_id;
     struct restart restart;      /* that has caused this start */
     struct restart next_restart; /* written by the cluster thread, and read after its end */

@@ -103,6 +103,7 @@ enum err parts_admin_start(struct parts *p)
         .replication = replication_ops(p->replication),
         .cluster_name = p->conf->cluster.name,
         .had_members = parts_have_members(p),
+        .awaits_contact = p->awaits_contact,
         .may_lack_switches = p->may_lack_switches,
         .secret_file = p->conf->cluster.secret_file,
         .drain_delay_ms = (uint32_t)p->conf->cluster.drain_delay_ms,

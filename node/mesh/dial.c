@@ -85,14 +85,17 @@ void dial_describe(struct mesh *m, struct mesh_info *out)
     out->has_seeds_set = m->seeds != NULL;
     for (uint32_t i = 0; m->seeds && i < m->seeds_n; i++) {
         const struct seed *s = &m->seeds[i];
+        const enum seed_state state = s->is_self                          ? SEED_SELF
+                                      : identity_is_stranger(m, &s->addr) ? SEED_FOREIGN
+                                      : is_member_at(m, &s->addr)         ? SEED_MEMBER
+                                                                          : s->failure;
         out->seeds_own += s->is_self;
+        out->is_dialing |= state == SEED_NEW || state == SEED_REFUSING;
         if (i < MESH_SEEDS_SHOWN_MAX)
-            out->seeds[i] =
-                (struct mesh_seed_info){s->addr, s->is_self                          ? SEED_SELF
-                                                 : identity_is_stranger(m, &s->addr) ? SEED_FOREIGN
-                                                 : is_member_at(m, &s->addr)         ? SEED_MEMBER
-                                                                                     : s->failure};
+            out->seeds[i] = (struct mesh_seed_info){s->addr, state};
     }
+    for (uint32_t i = 0; i < m->peers_end; i++)
+        out->is_dialing |= m->peers[i] && !m->peers[i]->wire && !m->peers[i]->was_silent;
 }
 
 bool mesh_wants_seeds(const struct mesh *m)
@@ -203,6 +206,7 @@ void mesh_on_dial_failed(struct mesh *m, const struct net_addr *to, bool is_refu
         struct peer *p = m->peers[i];
         if (!p || p->wire || !net_addr_eq(&p->addr, to))
             continue;
+        p->was_silent |= !is_refused;
         p->dial_ms = m->now_ms + (is_gone(m, p) ? KNOCK_MS : wait_take(&p->dial_wait_ms));
     }
 }

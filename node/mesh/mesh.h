@@ -217,6 +217,7 @@ struct mesh_info {
     char last_partition[192];    /* "" : none yet */
     uint32_t seeds_own;          /* seeds that have turned out to be this node */
     bool has_seeds_set;
+    bool is_dialing; /* a seed or a peer has no link, and no call has found it silent yet */
     struct mesh_seed_info seeds[MESH_SEEDS_SHOWN_MAX]; /* the first of seeds_n */
     uint32_t peers_n;
     struct mesh_peer_info *peers; /* the caller's to free */

@@ -48,6 +48,7 @@ struct peer {
     char mqtt_address[MESH_ADDRESS_MAX]; /* where clients may be sent; "": not known */
     uint64_t dial_ms;                    /* monotonic: not before */
     uint32_t dial_wait_ms;
+    bool was_silent;      /* a call has found nobody at its address */
     bool is_called;       /* and there is no connection yet */
     uint64_t unlinked_ms; /* monotonic */
     uint32_t version;

@@ -10,7 +10,10 @@
  *
  * A newcomer checks clients against the shared records, and has never had all of them. Silence cannot tell a
  * new cluster from one that is out of reach, so a newcomer waits without a time limit: until it has the
- * records of a peer that is no newcomer, or all expected peers have answered as newcomers. */
+ * records of a peer that is no newcomer, or all expected peers have answered as newcomers.
+ *
+ * The first contact brings the cluster's settings and switches, and the host accepts no client before it. The
+ * first peer that answers may have been away too, so the contact needs each peer that can be reached. */
 
 enum {
     OTHER_SEEDS_MS = 3000, /* the first contact's wait for seeds without a link, once a peer has answered */
@@ -140,19 +143,30 @@ static bool is_waiting(struct tables *t, const struct census *c)
         return true;
     if (t->view.uptime_ms < TABLES_HEAR_MS && (c->has_unheard || !(c->has_fetched || t->view.is_ready)))
         return true;
+    if (t->conf.had_members && t->view.is_dialing && t->view.uptime_ms < OTHER_SEEDS_MS)
+        return true;
     return newcomer_waits(t, c);
+}
+
+static bool has_contact(const struct tables *t, const struct census *c)
+{
+    const bool have_linked_answered = c->contacted == c->linked;
+    if (c->contacted >= t->view.expected)
+        return true;
+    if (have_linked_answered && !t->view.is_dialing && !t->conf.waits_for_absent_peers)
+        return true;
+    return t->view.uptime_ms >= (c->contacted && have_linked_answered ? OTHER_SEEDS_MS : TABLES_HEAR_MS);
 }
 
 void startup_poll(struct tables *t)
 {
     struct startup *s = &t->startup;
     const struct census c = census_take(t);
-    const uint64_t contact_ms = c.contacted && c.contacted == c.linked ? OTHER_SEEDS_MS : TABLES_HEAR_MS;
     if (s->state != TABLES_CURRENT && !is_waiting(t, &c)) {
         s->state = TABLES_CURRENT;
         tables_emit(t, TABLES_ARE_CURRENT);
     }
-    if (!s->has_contact && (c.contacted >= t->view.expected || t->view.uptime_ms >= contact_ms)) {
+    if (!s->has_contact && has_contact(t, &c)) {
         s->has_contact = true;
         tables_emit(t, TABLES_FIRST_CONTACT);
     }

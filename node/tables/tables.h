@@ -82,6 +82,7 @@ struct tables_conf {
     void *ctx;
     struct tables_identity identity;
     bool is_newcomer, had_members; /* as stored */
+    bool waits_for_absent_peers;   /* the first contact also waits for peers that are known to be down */
     struct log_sink *log;
 };
 
@@ -93,13 +94,14 @@ struct tables_link {
 };
 
 struct tables_view {
-    uint64_t now_ms; /* monotonic */
-    uint64_t uptime_ms;
+    uint64_t now_ms;    /* monotonic */
+    uint64_t uptime_ms; /* since tables_new() */
     uint64_t wall_ms;
     bool is_ready;     /* the node has looked for its seeds */
     uint32_t expected; /* the other nodes that the seeds or the membership name */
     const struct tables_link *links;
     uint32_t links_n;
+    bool is_dialing; /* an expected node has no link, and is not known to be down */
 };
 
 /* The state begins as TABLES_BEHIND. */

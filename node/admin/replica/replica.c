@@ -19,6 +19,8 @@
 
 /* Two nodes that dial each other at once replace their first link within this time. */
 enum { RELINK_MS = 1000 };
+/* Before the first contact, clients wait, and no event reports a call that has failed. */
+static const struct timeval tick_before_contact = {0, 50000}, tick_usual = {1, 0};
 _Static_assert((int)MEMBER_NAME_MAX <= TABLES_NAME_MAX, "the engine keeps whole names");
 
 struct replica {
@@ -27,7 +29,9 @@ struct replica {
     struct tables *tables;
     struct event *tick;
     struct event *settle;
-    bool has_id; /* the store has the id of the cluster */
+    struct event *contact;
+    uint64_t started_ms; /* later than the node's start, by the time that the store takes to load */
+    bool has_id;         /* the store has the id of the cluster */
 };
 
 /* A request of the engine that is in flight. */
@@ -53,14 +57,17 @@ static void view_give(struct replica *r)
         links[i] = (struct tables_link){p->member.name, p->linked_since_ms, p->is_linked,
                                         !p->is_linked && p->member.state != MEMBER_LEFT && is_recent};
     }
+    const bool has_unresolved_seed = stats.seeds > info.seeds_n;
     const uint32_t expected = seeds > info.peers_n ? seeds : info.peers_n;
     tables_see(r->tables, &(struct tables_view){.now_ms = mono_ms(),
-                                                .uptime_ms = admin_uptime_ms(r->env),
+                                                .uptime_ms = mono_ms() - r->started_ms,
                                                 .wall_ms = wall_ms(),
                                                 .is_ready = is_running && info.is_ready,
                                                 .expected = is_running ? expected : UINT32_MAX,
                                                 .links = links,
-                                                .links_n = info.peers_n});
+                                                .links_n = info.peers_n,
+                                                .is_dialing = !is_running || !info.has_seeds_set ||
+                                                              has_unresolved_seed || info.is_dialing});
     free(links);
     free(info.peers);
 }
@@ -101,8 +108,7 @@ static void on_event(void *ctx, enum tables_event event)
         LOG(conf->log, LOG_INFO, "cluster tables current");
         break;
     case TABLES_FIRST_CONTACT:
-        if (conf->may_lack_switches)
-            io_accept_begin(conf->io);
+        event_active(r->contact, EV_TIMEOUT, 0);
         break;
     case TABLES_NEWCOMER_BEGINS:
         stored_newcomer_begin(conf->writer);
@@ -287,21 +293,34 @@ static void on_settle(evutil_socket_t fd, short what, void *arg)
     tables_settle(((struct replica *)arg)->tables);
 }
 
+/* Runs in the loop, which begins when the node's stored settings are in force. */
+static void on_contact(evutil_socket_t fd, short what, void *arg)
+{
+    const struct replica *r = arg;
+    (void)fd, (void)what;
+    io_accept_begin(r->env->conf.io);
+    CHECK(event_add(r->tick, &tick_usual) == 0);
+}
+
 struct replica *replica_new(struct api *api)
 {
-    static const struct timeval every = {1, 0};
     static const struct tables_ops ops = {request_send, on_event,      origin_get, identity_write,
                                           records_save, needs_records, has_bans,   on_met};
     struct replica *r = mem_zalloc(sizeof *r);
     struct admin_env *env = api->env;
-    struct tables_conf conf = {
-        .ops = &ops, .ctx = r, .had_members = env->conf.had_members, .log = env->conf.log};
+    struct tables_conf conf = {.ops = &ops,
+                               .ctx = r,
+                               .had_members = env->conf.had_members,
+                               .waits_for_absent_peers = env->conf.may_lack_switches,
+                               .log = env->conf.log};
     table_list_fill(&conf, api);
     stored_state_load(&conf, env->conf.store);
-    *r = (struct replica){.api = api, .env = env, .has_id = conf.identity.id[0] != 0};
+    *r =
+        (struct replica){.api = api, .env = env, .started_ms = mono_ms(), .has_id = conf.identity.id[0] != 0};
     r->tick = event_new(env->base, -1, EV_PERSIST, on_tick, r);
     r->settle = evtimer_new(env->base, on_settle, r);
-    CHECK(r->tick && r->settle && event_add(r->tick, &every) == 0);
+    r->contact = evtimer_new(env->base, on_contact, r);
+    CHECK(r->tick && r->settle && r->contact && event_add(r->tick, &tick_before_contact) == 0);
     LOG(env->conf.log, LOG_INFO, "cluster tables awaited");
     r->tables = tables_new(&conf);
     accounts_teller_set(api->accounts, replica_tell_all, r);
@@ -318,6 +337,7 @@ void replica_stop(struct replica *r)
         return;
     event_del(r->tick);
     event_del(r->settle);
+    event_del(r->contact);
     tables_stop(r->tables);
 }
 
@@ -328,5 +348,6 @@ void replica_free(struct replica *r)
     tables_free(r->tables);
     event_free(r->tick);
     event_free(r->settle);
+    event_free(r->contact);
     free(r);
 }

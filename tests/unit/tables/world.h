@@ -35,14 +35,15 @@ struct world_node {
     struct world_call calls[WORLD_NODES]; /* by the node that is asked */
     uint64_t started_ms;
     bool is_legacy; /* refuses this release's requests, and so do its peers */
-    bool is_current;
+    bool is_current, has_contact;
     uint32_t saves;
 };
 
 static struct world {
     struct world_node nodes[WORLD_NODES];
     uint64_t links[WORLD_NODES][WORLD_NODES]; /* since when; 0: down */
-    bool is_relinking;
+    bool is_relinking, is_dialing;
+    bool had_members;
     bool needs_records; /* the nodes check clients against the shared records */
     uint64_t now_ms, stamp;
 } world;
@@ -124,6 +125,7 @@ static inline void world_send(void *ctx, struct tables_peer *peer, const char *n
 
 static inline void world_on_event(void *ctx, enum tables_event event)
 {
+    ((struct world_node *)ctx)->has_contact |= event == TABLES_FIRST_CONTACT;
     if (event == TABLES_ARE_CURRENT || event == TABLES_FILL_BEGINS)
         ((struct world_node *)ctx)->is_current = event == TABLES_ARE_CURRENT;
 }
@@ -177,7 +179,7 @@ static inline struct tables *world_see(int i)
                 (struct tables_link){world.nodes[k].name, world.links[i][k], world.links[i][k] != 0,
                                      !world.links[i][k] && world.is_relinking};
     tables_see(n->engine, &(struct tables_view){world.now_ms, world.now_ms - n->started_ms, world.now_ms,
-                                                true, count, links, count});
+                                                true, count, links, count, world.is_dialing});
     return n->engine;
 }
 
@@ -188,6 +190,8 @@ static inline void world_node_start(int i, uint64_t first_user, uint64_t started
                                           world_save, world_needs_records, world_no,     world_on_met};
     struct world_node *n = &world.nodes[i];
     struct tables_conf conf = {.tables_n = WORLD_TABLES, .ops = &ops, .ctx = n, .identity.nodes = 1};
+    conf.had_members = world.had_members;
+    conf.waits_for_absent_peers = !world.had_members;
     n->started_ms = started_ms;
     for (int k = 0; k < WORLD_TABLES; k++) {
         n->tables[k].kind = k == SMALL ? ACCOUNT_KEY : ACCOUNT_RULE;
