@@ -127,6 +127,7 @@ covey_library(NAME node_admin SOURCES
   kit/http_reply.c
   kit/http_static.c
   kit/json.c
+  kit/list_text.c
   kit/numbers.c
   kit/multipart.c
   kit/offload.c

@@ -44,7 +44,7 @@ struct admin_setting {
     const char *def, *help, *allowed;
     const char *const *choices; /* ends with NULL; NULL: the key takes more than a few words */
     const char *read_only;      /* why it cannot be a cluster setting; NULL: it can */
-    bool is_secret;
+    bool is_secret, takes_list;
     /* The value that all nodes have to agree on. NULL: they may differ, or the key has its default. */
     const char *compared;
     const char *const *files; /* whose contents are compared in place of that value */

@@ -60,7 +60,8 @@ static struct admin_setting setting_info(const struct config *conf, const struct
                               .allowed = config_value_allowed(key, arena),
                               .choices = key->type == CONFIG_ENUM ? key->choices : NULL,
                               .read_only = config_key_read_only(key),
-                              .is_secret = (key->flags & CONFIG_F_SECRET) != 0};
+                              .is_secret = (key->flags & CONFIG_F_SECRET) != 0,
+                              .takes_list = config_key_takes_list(key)};
     if (m.read_only && item->is_dynamic && key->type != CONFIG_PATH)
         m.read_only = "belongs to a listener of the cluster: change that listener";
     if (key->type == CONFIG_BOOL)

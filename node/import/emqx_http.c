@@ -52,9 +52,8 @@ static const char *item_check(struct emqx *e, const struct use *use, const struc
     if (item->is_unsure || !are_placeholders_known(e, use, item->value))
         return import_text(e->i, "Covey cannot fill a placeholder of %s", name);
     if (import_is_among(name, "headers.*") && !is_of_connection(name + strlen("headers.")) &&
-        (strpbrk(item->value, ",[]") || strstr(item->value, "${") ||
-         import_has_control(bytes_str(item->value))))
-        return import_text(e->i, "%s has a comma, a bracket or a placeholder", name);
+        (strstr(item->value, "${") || import_has_control(bytes_str(item->value))))
+        return import_text(e->i, "%s has a placeholder or a control character", name);
     if (import_is_among(name, "ssl.certfile ssl.keyfile") && *item->value)
         return "Covey shows the server no certificate";
     if (strcmp(name, "ssl.cacertfile") == 0 && *item->value &&

@@ -73,7 +73,7 @@ static const char *claim_of(struct emqx *e, const char *path)
         if (!import_is_among(p, "${username}*") && !(import_is_among(p, "${clientid}*") && !e->has_other_ids))
             return NULL;
     const char *claim = import_text(e->i, "%s=%s", name, value);
-    return strpbrk(claim, ",[]") || import_has_control(bytes_str(claim)) ? NULL : claim;
+    return import_has_control(bytes_str(claim)) ? NULL : claim;
 }
 
 static const char *jwt_fault(struct emqx *e, const char *under, const char *const *claims)

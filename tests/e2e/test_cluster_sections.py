@@ -168,7 +168,7 @@ class Refusals(SectionCase):
                 ("listeners.tcp.x", {"bind": f"127.0.0.1:{node.port}"}, "is taken by the listener tcp:default"),
                 ("listeners.tcp.x", {"bind": f"127.0.0.1:{node.http_port}"}, "is taken by the listener tcp:x"),
                 ("listeners.tcp.x", {**at, "bnid": "1"}, "did you mean listeners.tcp.x.bind"),
-                ("listeners.tcp.x", {**at, "access_rules": ["allow all, deny all"]}, "is not a list"),
+                ("listeners.tcp.x", {**at, "access_rules": ["allow all, deny all"]}, "must be allow or deny"),
                 ("listeners.tcp.x", {**at, "mountpoint": "x" * 70000}, "more than 65535 bytes"),
                 ("listeners.tcp.x", "[]", "must be a JSON object"),
                 ("listeners.unix.x", at, "must be a string"),

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/api_parts.h"
 #include "node/admin/fan.h"
+#include "node/admin/kit/list_text.h"
 #include "node/admin/routes.h"
 #include "node/admin/settings/setting_section.h"
 #include "node/admin/settings/setting_status.h"
@@ -172,10 +173,21 @@ static void section_set(struct api_call *c, json_t *value)
         setting_change(c, state);
 }
 
+/* A list is stored as a text, which nodes of all releases read. Returns the body's value. */
+static json_t *value_take(struct api_call *c, const struct admin_setting *m)
+{
+    const json_t *value = json_object_get(c->body, "value");
+    char *text = m && m->takes_list && json_is_array(value) ? list_text_of_array(value) : NULL;
+    if (text)
+        json_put(c->body, "value", json_of_str(text));
+    free(text);
+    return json_object_get(c->body, "value");
+}
+
 static void value_set(struct api_call *c)
 {
     const struct admin_setting *m = admin_setting_find(c->env, api_param(c, 0));
-    json_t *value = json_object_get(c->body, "value");
+    json_t *value = value_take(c, m);
     const bool is_secret = (m && m->is_secret) || setting_has_private_key(value);
     if (api_param_bytes(c, 0).n > SETTING_KEY_MAX)
         api_fail(c, 400, "UPDATE_FAILED", "The key is too long.");
@@ -217,11 +229,10 @@ API_SHAPE(status_shape, "cluster_setting", API_HAS("key", STRING, "As mqtt.max_p
           API_MAY("reason", STRING, "Where the key is overridden, or why the value is not used"));
 API_SHAPE(outcome_shape, "cluster_setting_result",
           API_HAS_OF("not_in_force", ARRAY, status_shape, "The running nodes that do not follow the change"));
-API_SHAPE(
-    value_body, "cluster_setting_value",
-    API_HAS("value", ANY,
-            "Of a key, a string as in the environment: 64, 1MB, [a, b]. Of a section, an object with its "
-            "keys, in which ****** keeps a stored secret"));
+API_SHAPE(value_body, "cluster_setting_value",
+          API_HAS("value", ANY,
+                  "Of a key, a string as in the environment: 64, 1MB, [a, b]. Of a list, also an array of "
+                  "strings. Of a section, an object with its keys, in which ****** keeps a stored secret"));
 API_SHAPE(section_shape, "config_section",
           API_HAS("key", STRING, "As listeners.ssl.devices or bridges.office"),
           API_HAS("value", OBJECT, "Its keys, with ****** in place of each secret"),

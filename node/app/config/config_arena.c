@@ -49,6 +49,13 @@ char *config_arena_dup(struct config_arena *a, const char *s, size_t n)
     return d;
 }
 
+char *config_arena_take(struct config_arena *a, char *s)
+{
+    char *copy = s ? config_arena_str(a, s) : NULL;
+    free(s);
+    return copy;
+}
+
 char *config_arena_str(struct config_arena *a, const char *s)
 {
     return config_arena_dup(a, s, strlen(s));

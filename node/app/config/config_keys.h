@@ -71,6 +71,11 @@ bool config_key_is_section(const char *path);
 bool config_key_is_named(const struct config_key *key);
 enum config_listener_kind config_key_kind(const struct config_key *key);
 
+static inline bool config_key_takes_list(const struct config_key *key)
+{
+    return key->type == CONFIG_LIST || key->type == CONFIG_SET || key->flags & CONFIG_F_RULES;
+}
+
 /* False for what must be given: the address of a listener that is not named default. */
 bool config_key_has_default(const struct config_key *key, const char *path);
 /* The variable that overrides the key at path: "COVEY_NODE__NAME". Returns out. */

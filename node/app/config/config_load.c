@@ -93,12 +93,14 @@ static void node_places_follow(struct config_build *b)
             config_build_set(b, CONFIG_FROM_ENV, "COVEY_NODE__DATA_DIR", places[i], "auto");
 }
 
-static bool has_tilde(const struct config_item *item)
+static bool has_tilde(const struct config_item *item, struct config_arena *arena)
 {
-    const char *given = item->given;
-    if (item->key->flags & CONFIG_F_PATHS && given[0] == '[')
-        return given[1] == '~' || strstr(given, " ~") || strstr(given, ",~");
-    return (item->key->type == CONFIG_PATH || item->key->flags & CONFIG_F_PATHS) && given[0] == '~';
+    struct config_value v;
+    bool has_one = item->key->type == CONFIG_PATH && item->given[0] == '~';
+    if (item->key->flags & CONFIG_F_PATHS && config_value_parse(&v, item->key, item->given, arena))
+        for (size_t i = 0; i < v.list.n; i++)
+            has_one |= v.list.v[i][0] == '~';
+    return has_one;
 }
 
 /* No shell is here to know the folder: it would be one with that name. */
@@ -107,7 +109,7 @@ static void tildes_refuse(struct config_build *b)
     char escaped[LOG_ESCAPED_MAX];
     for (size_t i = 0; i < b->conf->items_n; i++) {
         const struct config_item *item = &b->conf->items[i];
-        if (item->origin != CONFIG_FROM_DEFAULT && has_tilde(item))
+        if (item->origin != CONFIG_FROM_DEFAULT && has_tilde(item, b->report->arena))
             config_report_add(b->report, CONFIG_ERROR, item->where, item->path,
                               "\"%s\": ~ stands for no folder here, write the whole path",
                               log_escape(escaped, bytes_str(item->given)));

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/config/config_section.h"
 
+#include "node/admin/kit/list_text.h"
 #include "node/admin/settings/setting_file.h"
 #include "node/admin/settings/setting_section.h"
 #include "proto/base/check.h"
@@ -59,20 +60,7 @@ static const char *field_text(const json_t *value, struct config_arena *arena)
         return json_is_true(value) ? "true" : "false";
     if (json_is_integer(value))
         return config_arena_printf(arena, "%" JSON_INTEGER_FORMAT, json_integer_value(value));
-    if (!json_is_array(value))
-        return NULL;
-    struct text list = {0};
-    bool is_good = true;
-    text_add(&list, "[");
-    for (size_t i = 0; is_good && i < json_array_size(value); i++) {
-        const char *word = json_string_value(json_array_get(value, i));
-        is_good = word && !strchr(word, ',');
-        const char *quote = is_good && (*word == '"' || *word == '\'') ? (*word == '"' ? "'" : "\"") : "";
-        text_printf(&list, "%s%s%s%s", i ? ", " : "", quote, is_good ? word : "", quote);
-    }
-    const char *text = is_good ? config_arena_printf(arena, "%.*s]", (int)list.n, list.p) : NULL;
-    text_fini(&list);
-    return text;
+    return json_is_array(value) ? config_arena_take(arena, list_text_of_array(value)) : NULL;
 }
 
 /* A node has one source of keys for tokens. Returns the item of its own one, if `path` is such a source. */

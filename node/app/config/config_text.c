@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/kit/list_text.h"
 #include "node/app/config/config_number.h"
 #include "node/app/config/config_value.h"
 
@@ -22,20 +23,6 @@ static const char *number_text(const struct config_key *key, uint64_t u, struct 
     return config_arena_str(arena, buf);
 }
 
-/* Joins words as "[a, b]". */
-static const char *list_text(const char *const *v, size_t n, struct config_arena *arena)
-{
-    size_t bytes = 3;
-    for (size_t i = 0; i < n; i++)
-        bytes += strlen(v[i]) + 2;
-    char *out = config_arena_alloc(arena, bytes);
-    size_t o = (size_t)snprintf(out, bytes, "[");
-    for (size_t i = 0; i < n; i++)
-        o += (size_t)snprintf(out + o, bytes - o, "%s%s", i ? ", " : "", v[i]);
-    snprintf(out + o, bytes - o, "]");
-    return out;
-}
-
 static const char *set_text(const struct config_key *key, uint64_t set, struct config_arena *arena)
 {
     const char *words[64];
@@ -44,7 +31,7 @@ static const char *set_text(const struct config_key *key, uint64_t set, struct c
         if (set >> i & 1)
             words[n++] = key->choices[i];
     }
-    return list_text(words, n, arena);
+    return config_arena_take(arena, list_text_write(words, n));
 }
 
 const char *config_value_text(const struct config_key *key, const struct config_value *v,
@@ -71,13 +58,15 @@ const char *config_value_text(const struct config_key *key, const struct config_
         return set_text(key, v->u, arena);
     case CONFIG_STRING:
     case CONFIG_PATH:
+        if (key->flags & CONFIG_F_RULES && list_text_has_brackets(v->s)) /* they would be read as a list's */
+            return config_arena_take(arena, list_text_write(&v->s, 1));
         return v->s;
     case CONFIG_ADDR:
         return config_addr_text(&v->addr, arena);
     case CONFIG_LIST:
         if (key->flags & CONFIG_F_PATHS && v->list.n < 2)
             return v->list.n ? v->list.v[0] : "";
-        return list_text(v->list.v, v->list.n, arena);
+        return config_arena_take(arena, list_text_write(v->list.v, v->list.n));
     }
     return "";
 }

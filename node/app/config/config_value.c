@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/config/config_value.h"
 
+#include "node/admin/kit/list_text.h"
+#include "node/admin/kit/text.h"
 #include "node/app/config/config_number.h"
 #include "node/outbound/pem_text.h"
 #include "proto/base/check.h"
@@ -125,92 +127,31 @@ static struct bytes trim(struct bytes b)
     return b;
 }
 
-/* Brackets stand only around the address in "[::1]:7946". */
-static bool is_element(struct bytes word)
-{
-    const uint8_t *end = word.n && word.p[0] == '[' ? memchr(word.p, ']', word.n) : NULL;
-    size_t at = end ? (size_t)(end - word.p) + 1 : 0;
-    if (end && (at == word.n || word.p[at] != ':' || memchr(word.p + 1, '[', at - 1)))
-        return false;
-    return word.n && !memchr(word.p + at, '[', word.n - at) && !memchr(word.p + at, ']', word.n - at) &&
-           !memchr(word.p, ',', word.n);
-}
-
-/* Words of a list may stand in quotes, as YAML has them: the one at the front, when its quotes end right
- * before a comma or the end; else p is NULL. */
-static struct bytes quoted_at(struct bytes list, uint32_t *taken)
-{
-    bool is_quoted = list.n > 1 && (list.p[0] == '"' || list.p[0] == '\'');
-    const uint8_t *close = is_quoted ? memchr(list.p + 1, list.p[0], list.n - 1) : NULL;
-    if (!close)
-        return (struct bytes){0};
-    *taken = (uint32_t)(close - list.p) + 1;
-    while (*taken < list.n && is_blank(list.p[*taken]))
-        ++*taken;
-    if (*taken < list.n && list.p[*taken] != ',')
-        return (struct bytes){0};
-    return bytes_of(list.p + 1, (size_t)(close - list.p) - 1);
-}
-
-/* Takes the next word off the front, with the comma behind it. */
-static struct bytes element_take(struct bytes *list, bool *has_more)
-{
-    struct bytes all = trim(*list);
-    uint32_t taken = 0;
-    struct bytes word = quoted_at(all, &taken);
-    if (!word.p) {
-        const uint8_t *comma = all.n ? memchr(all.p, ',', all.n) : NULL;
-        taken = comma ? (uint32_t)(comma - all.p) : all.n;
-        word = trim(bytes_of(all.p, taken));
-    }
-    *has_more = taken < all.n;
-    taken += *has_more;
-    *list = bytes_of(all.p + taken, all.n - taken);
-    return word;
-}
-
-/* What stands between the brackets of a list, when there are some. */
-static struct bytes brackets_off(struct bytes text, bool *had_some)
-{
-    text = trim(text);
-    *had_some = text.n > 1 && text.p[0] == '[' && text.p[text.n - 1] == ']';
-    return *had_some ? trim(bytes_of(text.p + 1, text.n - 2)) : text;
-}
-
-/* "[a, b]" or "a, b"; false when an element is empty or a bracket is missing. */
+/* Fills the list even if an entry is bad. */
 static bool list_parse(const char *text, struct config_list *out, struct config_arena *arena)
 {
-    bool has_more;
-    struct bytes rest = brackets_off(bytes_str(text), &has_more);
-    size_t elements_max = 1;
-    *out = (struct config_list){NULL, 0};
-    if (rest.n == 0)
-        return true;
-    for (size_t i = 0; i < rest.n; i++)
-        elements_max += rest.p[i] == ',';
-    const char **v = config_arena_alloc(arena, elements_max * sizeof *v);
-    for (has_more = true; has_more;) {
-        struct bytes word = element_take(&rest, &has_more);
-        if (!is_element(word))
-            return false;
-        v[out->n++] = config_arena_dup(arena, (const char *)word.p, word.n);
-    }
-    out->v = v;
-    return true;
+    bool is_good;
+    json_t *entries = list_text_split(text, &is_good);
+    const size_t n = json_array_size(entries);
+    const char **v = n ? config_arena_alloc(arena, n * sizeof *v) : NULL;
+    for (size_t i = 0; i < n; i++)
+        v[i] = config_arena_str(arena, json_string_value(json_array_get(entries, i)));
+    json_decref(entries);
+    *out = (struct config_list){v, n};
+    return is_good;
 }
 
 /* Rules are one text, parted by semicolons. People write them as a list or a line each, too. */
 static const char *rules_join(const char *text, struct config_arena *arena)
 {
-    bool is_list, has_more = true;
-    struct bytes rest = brackets_off(bytes_str(text), &is_list);
-    const char *out = "";
-    while (is_list && rest.n && has_more) {
-        struct bytes rule = element_take(&rest, &has_more);
-        out =
-            config_arena_printf(arena, "%s%s%.*s", out, *out ? "; " : "", (int)rule.n, (const char *)rule.p);
-    }
-    char *lines = config_arena_dup(arena, is_list ? out : text, strlen(is_list ? out : text));
+    struct config_list rules = {&text, 1};
+    struct text joined = {0};
+    if (list_text_has_brackets(text))
+        list_parse(text, &rules, arena); /* a rule may have brackets without quotes */
+    for (size_t i = 0; i < rules.n; i++)
+        text_printf(&joined, "%s%s", joined.n ? "; " : "", rules.v[i]);
+    char *lines = config_arena_dup(arena, joined.n ? joined.p : "", joined.n);
+    text_fini(&joined);
     for (char *newline = lines; (newline = strpbrk(newline, "\r\n")); newline++)
         *newline = ';';
     return lines;
@@ -274,9 +215,7 @@ uint64_t config_value_bare(const struct config_key *key, const char *text)
 static bool paths_parse(const struct config_key *key, const char *text, struct config_list *out,
                         struct config_arena *arena)
 {
-    bool is_list;
-    brackets_off(bytes_str(text), &is_list);
-    if (is_list)
+    if (list_text_has_brackets(text))
         return list_parse(text, out, arena) && out->n <= key->max;
     const char **v = config_arena_alloc(arena, sizeof *v);
     v[0] = config_arena_str(arena, text);

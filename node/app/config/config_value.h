@@ -16,7 +16,7 @@ struct config_value {
     struct config_list list;
 };
 
-/* Strings of the value live in the arena. A list is "[a, b]" or "a, b"; a path may be relative still.
+/* Strings of the value live in the arena. A list is as in list_text.h; a path may be relative still.
  * False when the text is not what config_value_allowed() says. */
 MUST_USE bool config_value_parse(struct config_value *out, const struct config_key *key, const char *text,
                                  struct config_arena *arena);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/config/config_build.h"
 
+#include "node/admin/kit/list_text.h"
 #include "proto/base/check.h"
 #include "proto/base/json_escape.h"
 
@@ -158,35 +159,21 @@ static const char *scalar_text(struct reader *r)
     return config_arena_dup(r->b->conf->arena, s, n);
 }
 
-/* A list as the text that config_value_parse() takes. Elements stand in it as they are, so those with a comma
- * are refused here and those with other brackets than an address has, there. Rules stand there without
- * brackets, parted by semicolons. */
 static void list_read(struct reader *r, const struct config_key *key)
 {
     const char *place = here(r);
-    char text[4096];
-    size_t o = 1;
-    bool is_good = true, is_rules = key->flags & CONFIG_F_RULES;
-    text[0] = '[';
+    json_t *entries = json_array();
     while (event_next(r) && r->event.type != YAML_SEQUENCE_END_EVENT) {
-        const char *word = NULL;
-        if (r->event.type == YAML_SCALAR_EVENT)
-            word = scalar_text(r);
-        else if (!node_skip(r))
-            return;
-        size_t n = word ? strlen(word) : 0;
-        if (n == 0 || (!is_rules && strchr(word, ',')) || o + n + 4 > sizeof text) {
-            is_good = false;
-            continue;
-        }
-        o += (size_t)snprintf(text + o, sizeof text - o, "%s%s", o == 1 ? "" : is_rules ? "; " : ", ", word);
+        const char *entry = r->event.type == YAML_SCALAR_EVENT ? scalar_text(r) : NULL;
+        json_array_append_new(entries, entry ? json_string_nocheck(entry) : json_null());
+        node_skip(r);
     }
+    const char *text = config_arena_take(r->b->report->arena, list_text_of_array(entries));
+    json_decref(entries);
     if (r->is_over)
         return;
-    text[o] = is_rules ? 0 : ']';
-    text[o + 1] = 0;
-    if (is_good && (key->type == CONFIG_LIST || key->type == CONFIG_SET || is_rules))
-        config_build_set(r->b, CONFIG_FROM_FILE, place, r->path, text + is_rules);
+    if (text && config_key_takes_list(key))
+        config_build_set(r->b, CONFIG_FROM_FILE, place, r->path, text);
     else
         fail(r, place, r->path, "this list is not %s", config_value_allowed(key, r->b->report->arena));
 }

@@ -251,6 +251,10 @@ static void texts_are_normal(void **state)
                         "[tlsv1.2, tlsv1.3]");
     assert_string_equal(normal("authentication.jwt.verify_claims", "[\"aud=covey\", 'iss=a']", out),
                         "[aud=covey, iss=a]");
+    assert_string_equal(normal("dashboard.sso.viewers", "\"a,b\" , c\\, 'it''s', \"[\"\"]\"", out),
+                        "['a,b', 'c\\', \"it's\", '[\"]']");
+    assert_string_equal(normal("dashboard.sso.viewers", "[\"a\\\\b\", \"c\"d, it's]", out),
+                        "['a\\\\b', '\"c\"d', \"it's\"]");
     assert_string_equal(normal("rewrite.rules", "[\"all a ^a{1,2}$ b\", all b ^b c]", out),
                         "all a ^a{1,2}$ b; all b ^b c");
     assert_string_equal(normal("mqtt.max_mqueue_len", "0", out), "infinity");

@@ -91,7 +91,11 @@ export const LOGIN_METHODS: { name: string; key: string; on: string[]; form: For
 ];
 
 // The form leaves alone a list that it cannot show, such as topics with prefixes of their own.
-export const isEditable = (f: Field, values: Values): boolean => f.as !== "words" || [valueAt(values, f.path) ?? []].flat().every((v) => typeof v === "string");
+// A list that is stored as one text, "a, b", would become a single entry.
+export function isEditable(f: Field, values: Values): boolean {
+  const value = valueAt(values, f.path) ?? [];
+  return f.as !== "words" || (Array.isArray(value) ? value.every((v) => typeof v === "string") : typeof value === "string" && !/^\s*\[|,/.test(value));
+}
 
 // Returns the values without empty lines of lists, and without the fields that a choice has hidden. Keys that the form lacks stay.
 export function sectionOf(fields: Field[], values: Values): Values {
