@@ -92,6 +92,7 @@ covey_library(NAME node_admin SOURCES
   devices/device_call.c
   devices/device_command.c
   devices/device_import.c
+  devices/device_padding.c
   devices/device_rules.c
   devices/devices.c
   devices/import_prepare.c

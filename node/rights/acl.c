@@ -2,6 +2,7 @@
 #include "node/rights/acl_i.h"
 
 #include "node/kit/pattern.h"
+#include "node/rights/acl_padding.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -77,6 +78,7 @@ uint64_t acl_refused(const struct acl *a, uint32_t i)
 
 void acl_count_refusal(struct acl *a, uint32_t verdict)
 {
+    verdict -= acl_rule_is_trimmed_copy(a, verdict);
     __atomic_add_fetch(&a->counts[verdict].refused, 1, __ATOMIC_RELAXED);
 }
 

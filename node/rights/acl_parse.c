@@ -4,6 +4,7 @@
 #include "node/kit/pattern.h"
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
+#include "proto/base/padding.h"
 #include "proto/base/placeholder.h"
 #include "proto/base/textfile.h"
 #include "proto/topic/topic.h"
@@ -329,6 +330,30 @@ static bool heading_parse(struct parser *p, struct bytes line)
     return true;
 }
 
+/* Repeats the last rule with its words trimmed, if some have padding: see acl_padding.h. */
+static void trimmed_copy_add(struct parser *p, struct bytes *words, uint32_t n)
+{
+    struct acl *a = p->acl;
+    bool differs = false;
+    for (uint32_t i = 0; i < n; i++) {
+        const struct bytes trimmed = padding_trim(words[i]);
+        differs |= trimmed.n && trimmed.n != words[i].n;
+        words[i] = trimmed.n ? trimmed : words[i];
+    }
+    if (!differs)
+        return;
+    a->rules = mem_room(a->rules, a->n, &p->cap, sizeof *a->rules);
+    struct acl_rule *r = &a->rules[a->n];
+    *r = r[-1];
+    r->pattern = NULL;
+    if (rule_parse(p, r, words, n)) {
+        a->n++;
+        p->source_first++; /* the copy takes no number */
+    } else {
+        pattern_free(r->pattern);
+    }
+}
+
 static bool line_parse(struct parser *p, struct bytes line)
 {
     struct acl *a = p->acl;
@@ -358,6 +383,8 @@ static bool line_parse(struct parser *p, struct bytes line)
     else
         snprintf(r->why, sizeof r->why, "Denied by line %u of the ACL", (unsigned)p->line);
     a->n++;
+    if (r->effect == ACL_DENY)
+        trimmed_copy_add(p, words, n);
     return true;
 }
 

@@ -6,6 +6,7 @@
 #include "proto/base/check.h"
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
+#include "proto/base/padding.h"
 
 #include <stdlib.h>
 
@@ -66,8 +67,10 @@ void bans_reset(struct bans *t)
 
 /* ---- the table ------------------------------------------------------------------------------------ */
 
+/* Without the padding, for exact_find(). */
 static uint32_t hash_of(const struct bans *t, enum rpc_ban_as as, struct bytes who)
 {
+    who = padding_trim(who);
     return (uint32_t)hash_bytes(who.p, who.n, t->seed + (uint64_t)as);
 }
 
@@ -281,11 +284,19 @@ void bans_sweep(struct bans *t, uint64_t wall_ms, void (*on_drop)(void *ctx, con
 
 /* ---- asking --------------------------------------------------------------------------------------- */
 
+/* A ban whose name has padding also holds for the trimmed name. */
 static const struct rpc_ban *exact_find(const struct bans *t, enum rpc_ban_as as, struct bytes who,
                                         uint64_t wall_ms)
 {
-    const struct ban *e = who.n ? find(t, as, who) : NULL;
-    return e && ban_is_on(&e->b, wall_ms) ? &e->b : NULL;
+    uint32_t h = hash_of(t, as, who), at = 0;
+    struct ptrslots *slots = ptrtab_slots(&t->all);
+    const struct ban *e;
+    while (who.n && (e = ptrslots_probe(slots, h, &at))) {
+        const bool is_named = bytes_eq(e->b.who, who) || bytes_eq(padding_trim(e->b.who), who);
+        if (e->b.as == as && is_named && ban_is_on(&e->b, wall_ms))
+            return &e->b;
+    }
+    return NULL;
 }
 
 static const struct rpc_ban *address_find(const struct bans *t, const char *address, uint64_t wall_ms)

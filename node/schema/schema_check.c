@@ -2,6 +2,7 @@
 #include "node/schema/schema_check.h"
 
 #include "proto/base/log.h"
+#include "proto/base/padding.h"
 #include "proto/base/spelling.h"
 #include "proto/base/units.h"
 
@@ -190,11 +191,14 @@ static void value_check(struct walk *w, const struct schema_key *key, const json
     bool is_absent = !v || (w->schema->is_lenient &&
                             (json_is_null(v) || (is_empty && is_number) || is_left_out(w, key, v)));
     enum schema_verdict verdict = schema_value_parse(key, v, &parsed);
+    const bool is_trimmed = json_is_string(parsed) && json_string_length(parsed) < json_string_length(v);
     json_decref(parsed);
     if (key->flags & SCHEMA_REQUIRED && (is_absent || is_empty))
         problem(w, SCHEMA_FATAL, "is missing");
     else if (!is_absent && verdict != SCHEMA_VALID)
         bad_value_report(w, key, v, verdict);
+    else if (is_trimmed)
+        problem(w, SCHEMA_ADVICE, PADDING_FAULT ", which is ignored");
     else
         bare_number_advise(w, key, v);
     if (key->flags & SCHEMA_LIST)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/schema/schema.h"
 
+#include "proto/base/padding.h"
 #include "proto/base/units.h"
 
 #include <inttypes.h>
@@ -126,6 +127,15 @@ static bool is_section(const struct schema_key *key, const json_t *v)
     return is_map(v) || (key->flags & SCHEMA_OPTIONAL && is_none);
 }
 
+/* A URL, a server or a database resolves without its padding. */
+static bool is_padded_address(const struct schema_key *key, const json_t *v)
+{
+    const bool is_address = strcmp(key->path, "url") == 0 || strcmp(key->path, "server") == 0 ||
+                            strcmp(key->path, "database") == 0;
+    return is_address && (key->type == SCHEMA_TEXT || key->type == SCHEMA_STRING) && json_is_string(v) &&
+           has_padding(bytes_str(json_string_value(v)));
+}
+
 enum schema_verdict schema_value_parse(const struct schema_key *key, const json_t *v, json_t **out)
 {
     const char *text = json_string_value(v);
@@ -135,6 +145,11 @@ enum schema_verdict schema_value_parse(const struct schema_key *key, const json_
     *out = NULL;
     if (!v || json_is_null(v))
         return SCHEMA_WRONG_TYPE;
+    if (text && is_padded_address(key, v)) {
+        const struct bytes trimmed = padding_trim(bytes_str(text));
+        *out = json_stringn_nocheck((const char *)trimmed.p, trimmed.n);
+        return SCHEMA_VALID;
+    }
     if (key->flags & SCHEMA_TEMPLATE && text && strstr(text, "${")) {
         *out = json_deep_copy(v);
         return SCHEMA_VALID;

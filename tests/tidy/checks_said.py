@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from tree import Tree
 
 TRANSLATIONS = "node/admin/dashboard/src/i18n/zh-said.json"
-SOURCES = re.compile(r"(node|proto/mqtt|proto/topic|cluster/core)/.*\.(c|h|y|re)$")
+SOURCES = re.compile(r"(node|proto/mqtt|proto/topic|cluster/core)/.*\.(c|h|y|re)$|proto/base/padding\.h$")
 # These files write for a terminal, the log, $SYS, Prometheus or another program. "Why" is translated by the codes of its findings.
 NOT_SHOWN = re.compile(r"node/(import|app|admin/(command|metrics|dashboard))/|.*/command(_\w+)?\.c$"
                        r"|node/admin/backup/(backup|origin|piece_serve)\.c$"

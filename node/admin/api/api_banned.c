@@ -106,12 +106,6 @@ static bool until_read(struct api_call *c, uint64_t *ms)
     return !why;
 }
 
-/* Nobody has such a name, but for one who has copied it with a blank. */
-static bool has_blank_end(struct bytes who)
-{
-    return who.n && (who.p[0] == ' ' || who.p[who.n - 1] == ' ');
-}
-
 static void add(struct api_call *c)
 {
     struct act_ban a = {.ban = {.who = json_bytes(c->body, "who"),
@@ -121,10 +115,6 @@ static void add(struct api_call *c)
         a.ban.by = bytes_str(c->who.name);
     if (!ban_as_parse(&a.ban.as, json_str(c->body, "as")) || !until_read(c, &a.ban.until_ms))
         return; /* as was checked by the shape */
-    if (has_blank_end(a.ban.who)) {
-        api_fail(c, 400, "BAD_REQUEST", "who: has a blank at one end, and would fit nobody");
-        return;
-    }
     change_run(c, &a, act_ban_add);
     if (!a.is_done) {
         api_fail(c, 400, "BAD_REQUEST", "who: %s", a.why);

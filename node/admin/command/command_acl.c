@@ -3,6 +3,7 @@
 #include "node/admin/devices/device_command.h"
 #include "node/io/access/acl_file.h"
 #include "node/io/access/authz.h"
+#include "node/rights/acl_padding.h"
 #include "proto/topic/topic.h"
 
 /* The rules of authorization: what they are, whom they have refused, and what they would say. */
@@ -39,6 +40,8 @@ static const char *effect_name(const struct acl *a, uint32_t verdict)
 static void rows_put(struct call *c, const struct acl *a)
 {
     for (uint32_t i = 0; i <= acl_rules(a); i++) {
+        if (acl_rule_is_trimmed_copy(a, i))
+            continue;
         const struct acl_rule *r = i < acl_rules(a) ? acl_rule(a, i) : NULL;
         json_t *o = json_object();
         json_put(o, "from", json_of_str(!r ? "no_match" : r->is_made ? "dashboard" : "file"));
@@ -61,6 +64,8 @@ static void list(struct call *c)
     }
     text_printf(&c->out, "%6s %12s  %s\n", "line", "refused", "rule");
     for (uint32_t i = 0; i < acl_rules(a); i++) {
+        if (acl_rule_is_trimmed_copy(a, i))
+            continue;
         const struct acl_rule *r = acl_rule(a, i);
         text_printf(&c->out, "%6u %12llu  ", (unsigned)r->line, (unsigned long long)acl_refused(a, i));
         text_add(&c->out, r->is_made ? "dashboard: " : "");

@@ -2,6 +2,7 @@
 #include "node/admin/api_parts.h"
 #include "node/admin/api_call.h"
 #include "node/admin/devices/device_call.h"
+#include "node/admin/devices/device_padding.h"
 #include "node/admin/devices/device_rules.h"
 #include "node/admin/routes.h"
 #include "node/admin/walk.h"
@@ -102,7 +103,7 @@ static bool record_read(struct api_call *c, struct registry_record *m, enum regi
     size_t n;
     char *text = device_rules_read(rules, &n, &why);
     *m = (struct registry_record){.kind = kind, .name = name, .value = bytes_of(text, n), .stamp = 1};
-    const char *fault = text ? registry_judge(m) : NULL;
+    const char *fault = text ? device_record_judge(registry_of(c), m) : NULL;
     if (!text)
         api_fail(c, 400, "BAD_REQUEST", "%.*s", (int)why.n, why.p);
     else if (fault)

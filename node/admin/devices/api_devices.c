@@ -3,6 +3,7 @@
 #include "node/admin/api_call.h"
 #include "node/admin/devices/device_call.h"
 #include "node/admin/devices/device_import.h"
+#include "node/admin/devices/device_padding.h"
 #include "node/admin/devices/user_list.h"
 #include "node/admin/routes.h"
 #include "node/admin/secret.h"
@@ -86,6 +87,8 @@ static bool name_is_good(struct api_call *c, struct bytes name)
     const char *why = user_name_judge(name);
     if (!why && name.n > REGISTRY_NAME_MAX)
         why = "a user name has at most 256 bytes here";
+    if (!why && has_padding(name))
+        why = PADDING_FAULT;
     if (!why && registry_find(devices_registry(c->api->devices), REGISTRY_USER, name))
         api_fail(c, 409, "ALREADY_EXISTS", "user_id: there is a user of this name");
     else if (why)
@@ -156,14 +159,14 @@ static void user_remove(struct api_call *c)
 
 /* ---- import --------------------------------------------------------------------------------------- */
 
-static const char *import_read(const json_t *item, struct registry_record *m)
+static const char *import_read(const struct api_call *c, const json_t *item, struct registry_record *m)
 {
     *m = (struct registry_record){.kind = REGISTRY_USER,
                                   .name = json_bytes(item, "user_id"),
                                   .value = json_bytes(item, "password_hash"),
                                   .is_superuser = json_bool(item, "is_superuser", false),
                                   .stamp = 1};
-    return registry_judge(m);
+    return device_record_judge(devices_registry(c->api->devices), m);
 }
 
 static void list_import(struct api_call *c)
@@ -175,7 +178,7 @@ static void list_import(struct api_call *c)
         api_fail(c, 400, "BAD_REQUEST", "At most %d users at a time.", (int)DEVICES_CHANGES_MAX);
     struct registry_record *v = mem_alloc((n + 1) * sizeof *v);
     json_array_foreach (c->body, i, item)
-        if (!c->status && (why = import_read(item, &v[i])))
+        if (!c->status && (why = import_read(c, item, &v[i])))
             api_fail(c, 400, "BAD_REQUEST", "%zu: %s", i + 1, why);
     if (!c->status) {
         json_put(said, "success", json_of_u64(n));

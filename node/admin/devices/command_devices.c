@@ -4,6 +4,7 @@
 #include "node/admin/command.h"
 #include "node/admin/devices/device_command.h"
 #include "node/admin/devices/device_import.h"
+#include "node/admin/devices/device_padding.h"
 #include "proto/base/clock.h"
 
 /* `covey ctl devices`: the users of devices that are the same on all nodes. Passwords come as hashes, which
@@ -60,7 +61,7 @@ static void put(struct call *c, bool is_superuser)
                                 .value = bytes_str(c->args[1]),
                                 .is_superuser = is_superuser,
                                 .stamp = 1};
-    const char *why = registry_judge(&m);
+    const char *why = device_record_judge(devices_registry(c->env->api->devices), &m);
     if (why)
         call_fail(c, why);
     else

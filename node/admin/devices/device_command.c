@@ -3,6 +3,7 @@
 
 #include "node/admin/api_parts.h"
 #include "node/admin/api_call.h"
+#include "node/admin/devices/device_padding.h"
 #include "node/io/access/acl_file.h"
 #include "node/io/devices/registry_rules.h"
 #include "proto/base/mem.h"
@@ -125,8 +126,11 @@ static void rules_put(struct call *c, const struct written *w, struct bytes a, s
     bytes_put(bytes_put((uint8_t *)text, a), b);
     m.value = bytes_of(text, a.n + b.n);
     m.is_gone = !m.value.n;
+    const char *fault = device_record_judge(devices_registry(c->env->api->devices), &m);
     if (m.value.n > REGISTRY_RULES_BYTES_MAX)
         call_fail(c, "There are too many ACL entries of this name: they have at most 64 kB.");
+    else if (fault)
+        call_fail(c, fault);
     else
         device_command_put(c, &m, 1);
     free(text);

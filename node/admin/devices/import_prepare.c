@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/devices/import_prepare.h"
 
+#include "node/admin/devices/device_padding.h"
 #include "proto/base/textfile.h"
 
 #include <errno.h>
@@ -49,6 +50,8 @@ static const char *user_take(void *ctx, const struct exported_user *u)
     struct spooled_user spooled = {.line = u->line, .name_n = (uint16_t)u->name.n};
     if (u->hash && strlen(u->hash) >= REGISTRY_HASH_MAX)
         return "too long for a hash";
+    if (has_padding(u->name) && !registry_has_user_place(p->conf->registry, u->name))
+        return DEVICE_NAME_PADDED;
     spooled.flags = (uint8_t)((u->is_superuser ? SPOOLED_SUPERUSER : 0) |
                               (p->keeps_superusers && !u->has_superuser ? SPOOLED_KEEPS_SUPERUSER : 0));
     bytes_put(spooled.name, u->name);

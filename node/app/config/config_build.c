@@ -4,7 +4,9 @@
 #include "node/app/config/config_suggest.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
+#include "proto/base/padding.h"
 
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -152,6 +154,34 @@ static void unit_judge(struct config_build *b, const char *where, const char *pa
                           n, n, n);
 }
 
+/* URLs, hosts and the names of claims never have padding. */
+static bool is_trimmed_key(const struct config_key *key)
+{
+    static const char *const patterns[] = {"*url", "*proxy", "*.issuer", "*_claim", "cluster.dns.name"};
+    for (size_t i = 0; key->type == CONFIG_STRING && i < array_len(patterns); i++)
+        if (fnmatch(patterns[i], key->path, 0) == 0)
+            return true;
+    return false;
+}
+
+/* Returns the text without its padding. A new cluster setting is refused instead, because nodes of release
+ * 0.3.0 would use it as it is. */
+static const char *padding_judge(struct config_build *b, const struct config_item *item, const char *text)
+{
+    const char *tried = b->source->tried_key;
+    const struct bytes trimmed = padding_trim(bytes_str(text));
+    /* An empty URL turns its check off, so a text that is all padding stays. */
+    if (!trimmed.n || trimmed.n == strlen(text) || !is_trimmed_key(item->key))
+        return text;
+    if (item->origin == CONFIG_FROM_CLUSTER && tried && json_object_get(b->stored, tried) &&
+        bytes_starts(bytes_str(item->path), bytes_str(tried)))
+        config_report_add(b->report, CONFIG_ERROR, item->where, item->path, PADDING_FAULT);
+    else
+        config_report_add(b->report, CONFIG_WARNING, item->where, item->path,
+                          PADDING_FAULT ", which is ignored");
+    return config_arena_dup(b->conf->arena, (const char *)trimmed.p, trimmed.n);
+}
+
 void config_build_set(struct config_build *b, enum config_origin origin, const char *where, const char *path,
                       const char *text)
 {
@@ -169,6 +199,7 @@ void config_build_set(struct config_build *b, enum config_origin origin, const c
     }
     item->origin = origin;
     item->where = config_arena_str(b->conf->arena, where);
+    text = padding_judge(b, item, text);
     item->given = config_arena_str(b->conf->arena, text);
     if (!config_value_parse(&v, item->key, text, b->conf->arena)) {
         bool is_secret = item->key->flags & (CONFIG_F_SECRET | CONFIG_F_PEM);

@@ -7,6 +7,7 @@
 #include "node/io/access/acl_file.h"
 #include "node/io/access/authn_files.h"
 #include "node/io/tls/certs.h"
+#include "node/rights/acl_padding.h"
 #include "proto/base/textfile.h"
 
 #include <sodium.h>
@@ -54,6 +55,16 @@ static void rules_listeners_judge(const struct judge *j, const struct acl *a)
     say(j, CONFIG_WARNING, "authorization.file", &fault);
 }
 
+static void rules_padding_judge(const struct judge *j, const struct acl *a)
+{
+    struct file_fault fault;
+    const struct acl_rule *padded = acl_padded_rule(a);
+    if (!padded)
+        return;
+    file_fault_set(&fault, j->conf->authorization.file, padded->line, "a word " PADDING_FAULT);
+    say(j, CONFIG_WARNING, "authorization.file", &fault);
+}
+
 static void rules_judge(const struct judge *j)
 {
     const char *file = j->conf->authorization.file;
@@ -64,6 +75,7 @@ static void rules_judge(const struct judge *j)
     struct acl *a = acl_file_judge(file, &why);
     if (a) {
         rules_listeners_judge(j, a);
+        rules_padding_judge(j, a);
         acl_unref(a);
         return;
     }

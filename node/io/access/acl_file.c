@@ -4,6 +4,7 @@
 #include "node/core/access/gate.h"
 #include "node/file/filetext.h"
 #include "node/mail/latch.h"
+#include "node/rights/acl_padding.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -65,6 +66,17 @@ struct acl *acl_file_judge(const char *path, struct acl_fault *fault)
     return file_parse(NULL, &source, bytes_of("", 0), &a, fault) == OK ? a : NULL;
 }
 
+static void loaded_log(const struct acl_file *f)
+{
+    char entry[LOG_ESCAPED_MAX];
+    const struct acl_rule *padded = acl_padded_rule(f->acl);
+    LOG(f->log, LOG_NOTICE, "acl loaded file=\"%s\" rules=%u", f->path, (unsigned)acl_rules(f->acl));
+    if (padded)
+        LOG(f->log, LOG_WARNING,
+            "acl entry padded from=%s line=%u entry=\"%s\" why=\"a word " PADDING_FAULT "\"",
+            padded->is_made ? "dashboard" : "file", (unsigned)padded->line, log_escape(entry, padded->text));
+}
+
 enum err acl_file_new(struct acl_file **out, const struct acl_file_conf *conf)
 {
     struct acl_fault fault;
@@ -82,7 +94,7 @@ enum err acl_file_new(struct acl_file **out, const struct acl_file_conf *conf)
         return e;
     }
     if (*f->path)
-        LOG(conf->log, LOG_NOTICE, "acl loaded file=\"%s\" rules=%u", f->path, (unsigned)acl_rules(f->acl));
+        loaded_log(f);
     *out = f;
     return OK;
 }
@@ -166,7 +178,7 @@ static void rules_set(struct acl_file *f, struct acl *a)
         acl_mark_incomplete(a);
     shards_call(f, gate_set, a);
     if (a)
-        LOG(f->log, LOG_NOTICE, "acl loaded file=\"%s\" rules=%u", f->path, (unsigned)acl_rules(a));
+        loaded_log(f);
 }
 
 static bool is_blank(struct bytes text)
