@@ -201,6 +201,7 @@ covey_library(NAME node_admin SOURCES
   settings/setting_section.c
   settings/setting_status.c
   settings/setting_table.c
+  settings/setting_try.c
   sso/api_sso.c
   sso/oidc_flow.c
   sso/proxy_login.c

@@ -107,6 +107,9 @@ struct admin_conf {
     const struct admin_reload *(*reload)(void *ctx, const struct json_t *stored);
     /* Returns why a change of `key` to these settings is refused, from malloc(), or NULL. Changes nothing. */
     char *(*settings_check)(void *ctx, const struct json_t *stored, const char *key);
+    /* Tries the server of the login method or user source that `key` belongs to. Returns why it fails, from
+     * malloc(), or NULL. Blocks. Any thread. */
+    char *(*settings_try)(void *ctx, const struct json_t *stored, const char *key);
     /* Stores these values and this secret (node/app/config/config_membership.h), and has the node restart
      * with them. Returns NULL, or lines that say why not, from malloc(). */
     char *(*membership_set)(void *ctx, const struct json_t *values, struct bytes secret);

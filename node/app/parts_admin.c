@@ -9,6 +9,7 @@
 #include "node/app/config/config_section.h"
 #include "node/app/notify.h"
 #include "node/app/reload.h"
+#include "node/app/setting_trial.h"
 #include "node/bridge/bridge_manager.h"
 #include "node/io/io.h"
 #include "node/replication/io/replication.h"
@@ -47,6 +48,12 @@ static const struct admin_reload *on_reload(void *ctx, const struct json_t *stor
 static char *on_settings_check(void *parts, const struct json_t *stored, const char *key)
 {
     return reload_check(((struct parts *)parts)->reload, stored, key);
+}
+
+static char *on_settings_try(void *parts, const struct json_t *stored, const char *key)
+{
+    const struct parts *p = parts;
+    return setting_trial_run(p->conf, p->env, stored, key);
 }
 
 static struct admin_http http_of(const struct config_http *conf)
@@ -112,6 +119,7 @@ enum err parts_admin_start(struct parts *p)
         .ctl_socket = p->conf->node.ctl_socket,
         .reload = on_reload,
         .settings_check = on_settings_check,
+        .settings_try = on_settings_try,
         .key_is_secret = config_section_key_is_secret,
         .membership_set = parts_membership_set,
         .reload_ctx = p,

@@ -145,6 +145,8 @@ async function loginsChange(page, pictures) {
   await page.locator("#section-user_query").fill("HMGET mqtt_user:${username} password_hash salt");
   await pictures("source-form");
   await page.getByTestId("section-save").click();
+  await page.getByText("The server has failed a trial from this node").waitFor();
+  await page.getByRole("button", { name: "Save anyway" }).click();
   await page.locator(`tr[data-row='fleet ${NODES[1]}']`).waitFor();
 }
 

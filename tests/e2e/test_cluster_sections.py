@@ -39,7 +39,7 @@ class SectionCase(ApiClusterCase):
 
     def put(self, node: Node, key: str, section: Section) -> None:
         answer = node.api.put(f"/cluster_settings/{key}", {"value": section})
-        self.assertEqual(answer.data, {"not_in_force": []}, answer)
+        self.assertEqual(answer.data.get("not_in_force"), [], answer)
 
     def statuses(self, node: Node, key: str) -> list[str]:
         rows = json.loads(node.ask("config", "list").partition("\n")[0] or "[]")

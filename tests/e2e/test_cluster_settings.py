@@ -134,7 +134,7 @@ class OneNode(SettingsCase):
 
     def test_a_viewer_changes_nothing_and_nobody_sees_a_secret(self) -> None:
         node = self.api_node()
-        self.assertEqual(node.api.put("/cluster_settings/authorization.http.url", {"value": SECRET_URL}).data, {"not_in_force": []})
+        self.assertEqual(node.api.put("/cluster_settings/authorization.http.url", {"value": SECRET_URL}).data["not_in_force"], [])
         self.ctl(node, "config", "set", "authorization.http.url", SECRET_URL + "2")
         key = self.ctl(node, "api_keys", "add", "looker", "viewer").strip()
         viewer = Api(node.api.port, key=tuple(key.split(":")))

@@ -6,6 +6,7 @@
 #include "node/admin/settings/setting_section.h"
 #include "node/admin/settings/setting_status.h"
 #include "node/admin/settings/setting_table.h"
+#include "node/admin/settings/setting_try.h"
 #include "proto/base/mem.h"
 #include "proto/base/textfile.h"
 
@@ -57,6 +58,8 @@ static void sections_list(struct api_call *c)
 struct setting_change {
     struct api_call *call;
     struct api_call *check; /* asks all nodes for the status of the settings; NULL: not begun */
+    json_t *state;
+    char *warning; /* of its trial, or NULL */
     bool is_set;
     enum err result;
 };
@@ -65,6 +68,8 @@ static void setting_change_free(void *state)
 {
     struct setting_change *s = state;
     api_call_free(s->check);
+    json_decref(s->state);
+    free(s->warning);
     free(s);
 }
 
@@ -104,7 +109,8 @@ static bool setting_change_answer(struct api_call *c)
     if (s->result != OK)
         api_fail(c, 503, "SERVICE_UNAVAILABLE", "It cannot be stored: %s.", err_name(s->result));
     else
-        api_reply(c, 200, json_pack("{so}", "not_in_force", exceptions_list(c, s)));
+        api_reply(c, 200,
+                  json_pack("{so ss*}", "not_in_force", exceptions_list(c, s), "warning", s->warning));
     return false;
 }
 
@@ -126,6 +132,21 @@ static void on_setting_stored(void *arg, enum err result)
     fan_run(s->check, on_statuses, s);
 }
 
+static bool setting_change_store(struct api_call *c)
+{
+    struct setting_change *s = c->state;
+    if (c->api->is_stopping)
+        api_fail(c, 503, "SERVICE_UNAVAILABLE", "The node is stopping.");
+    else if (s->warning && json_bool(c->query, "strict", false))
+        api_fail(c, 400, "TRIAL_FAILED", "%s", s->warning);
+    if (c->status)
+        return false;
+    c->step = setting_change_answer;
+    c->is_waiting = c->is_replicated = true;
+    setting_put(c->api->settings, api_param(c, 0), json_incref(s->state), on_setting_stored, s);
+    return true;
+}
+
 /* Takes the state. */
 static void setting_change(struct api_call *c, json_t *state)
 {
@@ -141,11 +162,13 @@ static void setting_change(struct api_call *c, json_t *state)
         return;
     }
     struct setting_change *s = c->state = mem_zalloc(sizeof *s);
-    *s = (struct setting_change){.call = c, .is_set = setting_is_set(state)};
+    *s = (struct setting_change){.call = c, .state = state, .is_set = setting_is_set(state)};
     c->state_free = setting_change_free;
-    c->step = setting_change_answer;
-    c->is_waiting = c->is_replicated = true;
-    setting_put(c->api->settings, key, state, on_setting_stored, s);
+    c->is_waiting = c->route->method == API_PUT && setting_try_begin(c, key, state, &s->warning);
+    if (c->is_waiting)
+        c->step = setting_change_store;
+    else
+        setting_change_store(c);
 }
 
 /* The command line gives the object as a JSON text. */
@@ -228,7 +251,10 @@ API_SHAPE(status_shape, "cluster_setting", API_HAS("key", STRING, "As mqtt.max_p
                        "overridden: the node's file or environment sets the key. unused: it does not apply"),
           API_MAY("reason", STRING, "Where the key is overridden, or why the value is not used"));
 API_SHAPE(outcome_shape, "cluster_setting_result",
-          API_HAS_OF("not_in_force", ARRAY, status_shape, "The running nodes that do not follow the change"));
+          API_HAS_OF("not_in_force", ARRAY, status_shape, "The running nodes that do not follow the change"),
+          API_MAY("warning", STRING, "Why the server of a login method or user source has failed its trial"));
+static const struct api_field strict_query[] = {
+    API_MAY("strict", BOOL, "true: a login method or user source that fails its trial is not saved"), {0}};
 API_SHAPE(value_body, "cluster_setting_value",
           API_HAS("value", ANY,
                   "Of a key, a string as in the environment: 64, 1MB, [a, b]. Of a list, also an array of "
@@ -265,10 +291,11 @@ const struct api_route api_routes_settings[] = {
      .path = "/cluster_settings/{key}",
      SETTING_CHANGE_FIELDS,
      .run = value_set,
+     .query = strict_query,
      .body = &value_body,
      .body_form = API_ONE,
      .summary = "Set a key, a listener, a bridge or a login method for all nodes; every node reloads",
-     .refusals = "400 UPDATE_FAILED, 503 SERVICE_UNAVAILABLE"},
+     .refusals = "400 UPDATE_FAILED, 400 TRIAL_FAILED, 503 SERVICE_UNAVAILABLE"},
     {.method = API_DELETE,
      .path = "/cluster_settings/{key}",
      SETTING_CHANGE_FIELDS,

@@ -4,6 +4,7 @@
 #include "node/admin/settings/setting_section.h"
 #include "node/admin/settings/setting_status.h"
 #include "node/admin/settings/setting_table.h"
+#include "node/admin/settings/setting_try.h"
 #include "proto/topic/utf8.h"
 
 static void setting_line_put(struct call *c, const struct admin_setting *m)
@@ -50,6 +51,8 @@ static void config_list(struct call *c)
 static void outcome_put(struct call *c, const json_t *answer)
 {
     const json_t *rows = json_object_get(answer, "not_in_force");
+    if (json_str(answer, "warning"))
+        text_printf(&c->out, SETTING_WARNING "%s\n", json_str(answer, "warning"));
     text_add(&c->out, json_array_size(rows) ? "stored\n" : "ok\n");
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);

@@ -2,6 +2,7 @@
 #include "node/app/cli/cli_command.h"
 
 #include "node/admin/command.h"
+#include "node/admin/settings/setting_try.h"
 #include "node/app/cli/cli_admins.h"
 #include "node/app/cli/cli_confirm.h"
 #include "node/app/cli/cli_listing.h"
@@ -143,6 +144,20 @@ static enum err misuse_send(const struct config *conf, const char *const *words,
     return e;
 }
 
+/* The first line of the answer may be a warning, which goes to stderr. */
+static enum err setting_send(const struct config *conf, const char *const *words, size_t n, int *status)
+{
+    char *text;
+    const enum err e = cli_ctl_text(conf, words, n, &text, status);
+    const char *end = bytes_starts(bytes_str(text), bytes_str(SETTING_WARNING)) ? strchr(text, '\n') : NULL;
+    const char *rest = end ? end + 1 : text;
+    fwrite(text, 1, (size_t)(rest - text), stderr);
+    fputs(rest, terminal_answers());
+    fflush(terminal_answers());
+    free(text);
+    return e;
+}
+
 static int words_run(const struct config *conf, const char *const *words, size_t n)
 {
     int status = 1;
@@ -159,10 +174,11 @@ static int words_run(const struct config *conf, const char *const *words, size_t
         return join_confirm(conf, words) ? cli_join(conf, words[2]) : 1;
     if (!cli_confirm(conf, words, &n))
         return 1;
-    enum err e =
-        command_is_misused(words, (uint32_t)n)
-            ? misuse_send(conf, words, n, &status)
-            : ctl_call(conf->node.ctl_socket, words, n, CTL_SILENCE_MAX_MS, terminal_answers(), &status);
+    const bool is_setting = n > 1 && strcmp(words[0], "config") == 0 && strcmp(words[1], "set") == 0;
+    enum err e = command_is_misused(words, (uint32_t)n) ? misuse_send(conf, words, n, &status)
+                 : is_setting                           ? setting_send(conf, words, n, &status)
+                              : ctl_call(conf->node.ctl_socket, words, n, CTL_SILENCE_MAX_MS,
+                                         terminal_answers(), &status);
     if (e == ERR_CLOSED && strcmp(words[0], "help") == 0)
         return help_offline(conf);
     if (e)

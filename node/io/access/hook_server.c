@@ -204,8 +204,9 @@ static void text_wipe(char *text)
 /* The outcome of one request. */
 struct exchange {
     bool has_failed;
-    bool is_down;            /* the failure is not of this request alone */
-    char why[HOOK_FAULT_N];  /* what was wrong, also with a response that counts; "": nothing */
+    bool is_down;           /* the failure is not of this request alone */
+    char why[HOOK_FAULT_N]; /* what was wrong, also with a response that counts; "": nothing */
+    long status;
     struct hook_reply reply; /* unless it has failed */
 };
 
@@ -273,6 +274,7 @@ static struct exchange request(struct hook_server *h, const struct endpoint *e, 
     text_wipe(url);
     text_wipe(body);
     struct exchange x = exchange_of(h, code, status, b);
+    x.status = status;
     free(b);
     return x;
 }
@@ -417,4 +419,16 @@ enum hook_outcome hook_server_ask(struct hook_server *h, const struct hook_value
         return HOOK_FAILED;
     *reply = x.reply;
     return hook_outcome_of(reply);
+}
+
+/* Servers answer 401 or 403 to a client that they do not know. */
+char *hook_server_try(struct hook_server *h, const struct hook_values *v, uint32_t timeout_ms)
+{
+    const struct hook_values sent = hook_dialect_values(h->conf.dialect, v);
+    struct exchange x = request(h, &h->verdict, &sent, timeout_ms);
+    const bool is_usual = x.status == 200 || x.status == 204 || x.status == 401 || x.status == 403;
+    if (!x.has_failed && !is_usual)
+        snprintf(x.why, sizeof x.why, "status %ld", x.status);
+    hook_reply_fini(&x.reply);
+    return *x.why ? mem_text(x.why) : NULL;
 }

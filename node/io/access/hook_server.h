@@ -40,6 +40,8 @@ void hook_server_stop(struct hook_server *h);
  * dialect does not ask about such a client. */
 enum hook_outcome hook_server_ask(struct hook_server *h, const struct hook_values *v, uint32_t timeout_ms,
                                   struct hook_reply *reply);
+/* Asks once, whatever the breaker says. Returns why the answer is of no use, from malloc(), or NULL. */
+char *hook_server_try(struct hook_server *h, const struct hook_values *v, uint32_t timeout_ms);
 /* The calling thread asks no more. */
 void hook_server_thread_end(void);
 /* The server has not answered several times in a row. Any thread. */

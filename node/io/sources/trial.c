@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/io/sources/trial.h"
 
+#include "node/rights/acl_padding.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 #include "proto/topic/utf8.h"
@@ -94,7 +95,8 @@ static enum lookup_result rights_show(struct trial *t, uint32_t home, bool is_su
         result = inquiry_acl_make(&t->inquiry, NULL, &rights, &acl);
     json_t *lines = acl ? json_array() : NULL;
     for (uint32_t i = 0; acl && i < acl_rules(acl); i++)
-        json_array_append_new(lines, printable_new(acl_rule(acl, i)->text));
+        if (!acl_rule_is_trimmed_copy(acl, i))
+            json_array_append_new(lines, printable_new(acl_rule(acl, i)->text));
     if (lines)
         json_object_set_new(t->answer, "acl", lines);
     json_object_set_new(t->answer, "is_superuser", json_boolean(rights.is_superuser));

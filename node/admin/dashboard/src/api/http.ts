@@ -122,6 +122,6 @@ export const http = {
   file,
   get: <T>(path: string, query: Query = {}) => request<T>("GET", path, query),
   post: <T>(path: string, body?: unknown) => request<T>("POST", path, {}, body),
-  put: <T>(path: string, body?: unknown) => request<T>("PUT", path, {}, body),
+  put: <T>(path: string, body?: unknown, query: Query = {}) => request<T>("PUT", path, query, body),
   delete: <T>(path: string, query: Query = {}) => request<T>("DELETE", path, query),
 };

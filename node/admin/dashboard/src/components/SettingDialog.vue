@@ -8,7 +8,7 @@ import type { ConfigKey, SettingStatus } from "../api/types";
 import { said } from "../i18n/said";
 import { useSubmit } from "../lib/submit";
 import { mayAct } from "../lib/session";
-import { savedText } from "../sections/sections";
+import { savedText, settingSave } from "../sections/sections";
 import Problem from "./Problem.vue";
 
 const props = defineProps<{ setting: ConfigKey }>();
@@ -23,7 +23,7 @@ const isStored = computed(() => props.setting.stored !== undefined);
 const maySave = computed(() => mayChange.value && !isBusy.value && !(props.setting.secret && !value.value));
 
 const change = (run: () => Promise<{ not_in_force: SettingStatus[] }>): Promise<void> => submit(async () => savedText(props.setting.key, await run()));
-const save = () => maySave.value && change(() => api.settingSet(props.setting.key, value.value));
+const save = () => maySave.value && change(() => settingSave(props.setting.key, value.value));
 </script>
 
 <template>

@@ -11,7 +11,7 @@ import Problem from "../components/Problem.vue";
 import FieldForm from "../rules/FieldForm.vue";
 import { isFilled, valueAt, valuePut, type Values } from "../rules/kinds";
 import { isEditable, sectionOf, valuesOf, type Form } from "./fields";
-import { savedText } from "./sections";
+import { savedText, settingSave } from "./sections";
 
 // With `taken`, the names in use, the form asks for a new name, which follows `prefix` in the key. Without it, `prefix` is the key.
 const props = defineProps<{ title: string; about: string; prefix: string; form: Form; stored?: Section; taken?: string[]; first?: Values }>();
@@ -40,7 +40,7 @@ watch(() => props.first, (now, before) => {
 });
 
 const change = (run: () => Promise<{ not_in_force: SettingStatus[] }>): Promise<void> => submit(async () => savedText(key.value, await run()));
-const save = () => maySave.value && change(() => api.settingSet(key.value, sectionOf([...props.form.fields, ...props.form.more], values)));
+const save = () => maySave.value && change(() => settingSave(key.value, sectionOf([...props.form.fields, ...props.form.more], values)));
 
 // Fields of another type must not be sent.
 watch(() => props.form, (now, before) => {
