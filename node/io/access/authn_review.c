@@ -230,6 +230,7 @@ static bool user_judge(struct reviewer *j, struct user_now *u)
     }
     had->kind = u->credential.kind;
     had->origin = u->credential.origin;
+    had->password = had->password ? had->password : u->credential.password;
     r->rights.is_user_deleted = false;
     return true;
 }

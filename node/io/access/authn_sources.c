@@ -98,6 +98,8 @@ enum vet_verdict authn_sources_ask(struct authn_sources *a, struct source_set *s
         return result == LOOKUP_NO_USER ? VET_NEXT : inquiry_refuse(&i, result, out);
     }
     pending->credential = credential_of_source(set->confs.v[i.at].name, u);
+    if (!u->hash && set->confs.v[i.at].cache_ms) /* a cached entry may be older than the bind's password */
+        pending->credential.password = 0;
     const bool fits = fits_at_once(a, q, u);
     return !fits && u->hash && q->password.p && stored_hash_is_slow(u->hash) ? VET_WAIT
                                                                              : login_end(pending, fits, out);
