@@ -16,9 +16,9 @@ UNITS = {"duration": {"ms": 1, "s": 1000, "m": 60_000, "h": 3_600_000, "d": 86_4
          "size": {"B": 1, "KB": 1 << 10, "MB": 1 << 20, "GB": 1 << 30, "TB": 1 << 40}}
 JWKS = {"keys": [{"kty": "OKP", "crv": "Ed25519", "kid": "1", "x": "11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}]}      # of RFC 8037
 SPARE = "listeners.wss.spare."      # it has no clients, and the keys of all types of listeners
-# These are safe only together with another key, or with a chosen value.
+# These are safe only together with another key, or with a chosen value. An API key may not change those of the dashboard.
 BOUND = ("overload_protection.", "backup.", "authentication.http.", "authorization.http.", "mqtt.max_qos_allowed", "mqtt.wildcard_subscription",
-         "mqtt.shared_subscription", "mqtt.retain_available", "retainer.enable", "dashboard.sso.only", "listeners.")
+         "mqtt.shared_subscription", "mqtt.retain_available", "retainer.enable", "dashboard.", "listeners.")
 
 
 def _amount(text: str) -> tuple[int, str] | None:

@@ -61,33 +61,32 @@ async def deleted_row(op: Operator, dice: Random) -> None:
     await op.write_off(op.fleet.of("sold"))
 
 
-async def break_source(op: Operator, users: list[str], wrong: str, right: str) -> None:
-    async def has_noticed() -> bool:
-        return not any(device.is_up() for device in op.fleet.of(*users)) or not await op.is_healthy()
-    await op.sql(wrong)
-    await op.do("auth refresh")
-    await op.until("the nodes have read the rows", has_noticed)
-    await op.check(unable=users)
-    await op.sql(right)
-
-
 @step(needs_all_nodes=True)
 async def unusable_row(op: Operator, dice: Random) -> None:
+    """One that allows is left out. One that denies refuses new logins."""
     topic = dice.choice(("$share/g/jobs/#", "dev/#/status", "dev+/x"))
-    await break_source(op, ["meter"], f"INSERT INTO device_acl VALUES ('meter', 'allow', 'subscribe', '{topic}')",
-                       f"DELETE FROM device_acl WHERE topic = '{topic}'")
+    for permission, unable in (("allow", []), ("deny", ["meter"])):
+        await op.sql(f"INSERT INTO device_acl VALUES ('meter', '{permission}', 'subscribe', '{topic}')")
+        await op.do("auth refresh")
+        await op.shows("/alarms?activated=true", "user_source_row/devices")
+        await op.check(unable=unable)
+        await op.sql(f"DELETE FROM device_acl WHERE topic = '{topic}'")
 
 
 @step(needs_all_nodes=True)
 async def failing_query(op: Operator, _dice: Random) -> None:
-    await break_source(op, list(IN_DATABASE), "UPDATE site SET grace = '1 dya'", "UPDATE site SET grace = '1 day'")
+    await op.sql("UPDATE site SET grace = '1 dya'")
+    await op.do("auth refresh")
+    await op.shows("/alarms?activated=true", "its query fails")
+    await op.check(unable=IN_DATABASE)
+    await op.sql("UPDATE site SET grace = '1 day'")
 
 
 @step(needs_all_nodes=True)
 async def database_down(op: Operator, _dice: Random) -> None:
     await asyncio.to_thread(op.database.kill)
     await op.do("auth refresh")
-    await op.shows("/alarms?activated=true", "user_source")
+    await op.shows("/alarms?activated=true", "does not answer")
     await op.check(unable=IN_DATABASE)
     await asyncio.to_thread(op.database.start)
 
@@ -245,7 +244,9 @@ async def administrators(op: Operator, _dice: Random) -> None:
                     ("PUT /users/bert", {"description": "of the night shift"}), ("POST /api_key", {"name": "script"}),
                     ("PUT /api_key/script", {"enable": False}), "DELETE /api_key/script", token=token)
     await op.do("POST /users/bert/change_pwd", {"old_pwd": "his-first-password", "new_pwd": "his-second-password"}, token=token)
+    await op.do("DELETE /dashboard_logins/bert", token=token)
     await op.change("admins", "DELETE /users/bert", token=token)
     await op.do("POST /logout", {}, token=token)
+    await op.do("admins logout anna")
     await op.refuse("admins add anna again-a-password", "api_keys add robot emperor")
     await op.change("admins", "admins del anna", "api_keys del robot")
