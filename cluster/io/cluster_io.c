@@ -230,3 +230,11 @@ void cluster_io_stats(struct cluster_io *c, struct cluster_io_stats *out)
     for (int f = 0; f < CLUSTER_FAULTS_N; f++)
         out->faults[f] = atomic_load_explicit(&n->faults[f], memory_order_relaxed);
 }
+
+void cluster_io_joins_take(struct cluster_io *c, struct cluster_joins *out)
+{
+    pthread_mutex_lock(&c->lock);
+    *out = c->joins;
+    c->joins.n = 0;
+    pthread_mutex_unlock(&c->lock);
+}

@@ -136,4 +136,13 @@ struct cluster_io_stats {
 /* Any thread. */
 void cluster_io_stats(struct cluster_io *c, struct cluster_io_stats *out);
 
+/* The nodes that have fetched the secret with a join token. Those that do not fit are only in the log. */
+enum { CLUSTER_JOINS_MAX = 64 };
+struct cluster_joins {
+    uint32_t n;
+    struct net_addr from[CLUSTER_JOINS_MAX];
+};
+/* Takes those since the last call. Any thread. */
+void cluster_io_joins_take(struct cluster_io *c, struct cluster_joins *out);
+
 #endif

@@ -96,6 +96,7 @@ struct cluster_io {
 
     uint64_t fault_ms[CLUSTER_FAULTS_N]; /* when the next one of a kind is logged */
     struct cluster_counters counters;
+    struct cluster_joins joins; /* under `lock` */
 
     struct event mail_event, tick_event, udp_event, accept_event;
     struct mailbox mailbox;
@@ -125,6 +126,8 @@ static inline void cluster_enter(struct cluster_io *c)
     if (!c->in_turn)
         cluster_begin_turn(c);
 }
+/* Reads the secret file again if it has changed. */
+void cluster_secret_check(struct cluster_io *c);
 /* Counts it and, once a second of each kind, logs it. addr, detail: may be NULL. */
 void cluster_count_fault(struct cluster_io *c, enum cluster_fault f, const struct net_addr *addr,
                          const char *detail);

@@ -19,7 +19,7 @@ struct join_grant {
     bool is_expired; /* then the rest is empty */
     struct bytes cluster;
     struct bytes without_majority;
-    struct bytes secret;  /* the text of its file; empty: the cluster is on loopback, and has none */
+    struct bytes secret;  /* one line of its file; empty: the cluster is on loopback, and has none */
     struct bytes members; /* those that run, by join_member_put() */
 };
 

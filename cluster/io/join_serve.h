@@ -2,7 +2,10 @@
 #ifndef COVEY_CLUSTER_IO_JOIN_SERVE_H
 #define COVEY_CLUSTER_IO_JOIN_SERVE_H
 
-/* A member's side of a join by token. Such a connection gets one record, and never becomes a link. */
+/* A member's side of a join by token. Such a connection gets one record, and never becomes a link.
+ *
+ * Only a token of the secret file's first line is accepted, and it gets only that line. So whoever has a
+ * secret that is being withdrawn cannot fetch the one that replaces it. */
 
 #include "cluster/io/conn.h"
 

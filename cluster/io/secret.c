@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cluster/io/secret.h"
 
+#include "proto/base/check.h"
 #include "proto/base/textfile.h"
 
 #include <errno.h>
@@ -33,6 +34,17 @@ static void key_make(struct secret_key *k, struct bytes text, const char *domain
     sodium_memzero(root, sizeof root);
 }
 
+static bool key_line_next(struct text_lines *lines, struct bytes *key)
+{
+    while (text_line_next(lines, key)) {
+        while (key->n && (key->p[0] == ' ' || key->p[0] == '\t'))
+            *key = bytes_of(key->p + 1, key->n - 1);
+        if (key->n && key->p[0] != '#')
+            return true;
+    }
+    return false;
+}
+
 enum err secret_parse(struct secret *out, struct bytes text, unsigned *line)
 {
     struct secret s = {0};
@@ -42,18 +54,15 @@ enum err secret_parse(struct secret *out, struct bytes text, unsigned *line)
     *line = 0;
     if (!text_begin(&lines.rest))
         return ERR_INVALID;
-    while (text_line_next(&lines, &key)) {
+    while (key_line_next(&lines, &key)) {
         *line = lines.number;
-        while (key.n && (key.p[0] == ' ' || key.p[0] == '\t'))
-            key = bytes_of(key.p + 1, key.n - 1);
-        if (key.n == 0 || key.p[0] == '#')
-            continue;
         if (key.n < SECRET_CHARS_MIN || s.n == SECRET_KEYS_MAX) {
             secret_fini(&s);
             return ERR_INVALID;
         }
         key_make(&s.keys[s.n++], key, "covey secret file");
     }
+    *line = lines.number;
     if (s.n == 0)
         return ERR_INVALID;
     *out = s;
@@ -108,7 +117,7 @@ struct asker {
     const char *path;
     struct log_sink *log;
     struct file_fault *fault;
-    struct secret_text *text; /* gets a good file; may be NULL */
+    struct secret_text *text; /* gets the first key of a good file; may be NULL */
 };
 
 static enum err unreadable(const struct asker *a, int error)
@@ -143,6 +152,17 @@ static enum err parse_told(struct secret *out, const struct asker *a, struct byt
     return e;
 }
 
+/* A good file is shorter than `out`, so the line end fits. */
+static void first_line_copy(struct secret_text *out, struct bytes text)
+{
+    struct text_lines lines = {.rest = text};
+    struct bytes key;
+
+    CHECK(text_begin(&lines.rest) && key_line_next(&lines, &key));
+    *bytes_put(out->b, key) = '\n';
+    out->n = key.n + 1;
+}
+
 static enum err load_open(struct secret *out, const struct asker *a, int fd, struct secret_mark *mark)
 {
     uint8_t text[SECRET_FILE_BYTES_MAX];
@@ -161,10 +181,8 @@ static enum err load_open(struct secret *out, const struct asker *a, int fd, str
     if (n == sizeof text) /* and perhaps more: no key of that length was meant */
         n = 0;
     e = parse_told(out, a, bytes_of(text, (size_t)n));
-    if (e == OK && a->text) {
-        memcpy(a->text->b, text, (size_t)n);
-        a->text->n = (uint32_t)n;
-    }
+    if (e == OK && a->text)
+        first_line_copy(a->text, bytes_of(text, (size_t)n));
     sodium_memzero(text, sizeof text);
     return e;
 }
@@ -197,12 +215,17 @@ enum err secret_of_node(struct secret *out, const char *path, const char *cluste
     return OK;
 }
 
-enum err secret_text_load(struct secret_text *out, const char *path, struct log_sink *log)
+enum err secret_first_line_load(struct secret_text *out, const char *path, const uint8_t id[SECRET_ID_N],
+                                struct log_sink *log)
 {
     struct secret_mark unused;
     struct secret s;
     enum err e = load(&s, &(struct asker){.path = path, .log = log, .text = out}, &unused);
 
+    if (e == OK && memcmp(s.keys[0].id, id, SECRET_ID_N) != 0) {
+        sodium_memzero(out, sizeof *out);
+        e = ERR_NOTFOUND;
+    }
     secret_fini(&s);
     return e;
 }

@@ -57,8 +57,10 @@ struct secret_text {
     uint8_t b[SECRET_FILE_BYTES_MAX];
     uint32_t n;
 };
-/* The file as it is, if secret_load() would take it. The caller wipes *out. */
-MUST_USE enum err secret_text_load(struct secret_text *out, const char *path, struct log_sink *log);
+/* The line of the file's first key, with its line end. ERR_NOTFOUND also if that key has another id. The
+ * caller wipes *out. */
+MUST_USE enum err secret_first_line_load(struct secret_text *out, const char *path,
+                                         const uint8_t id[SECRET_ID_N], struct log_sink *log);
 /* Could it be loaded? Answers false with the reason in *fault; logs nothing. */
 bool secret_judge(const char *path, struct file_fault *fault);
 /* Has the file changed since mark was taken? */

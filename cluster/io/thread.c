@@ -60,15 +60,13 @@ static void thread_mail(struct cluster_io *c)
 }
 
 /* A bad file is reported once for each of its changes; the keys that were good stay in use. */
-static void secret_check(struct cluster_io *c)
+void cluster_secret_check(struct cluster_io *c)
 {
     struct secret fresh;
     enum err e;
 
-    if (!c->has_secret_file || c->now_ms < c->secret_ms)
-        return;
     c->secret_ms = c->now_ms + CLUSTER_SECRET_MS;
-    if (!secret_has_changed(c->conf.secret_file, &c->secret_mark))
+    if (!c->has_secret_file || !secret_has_changed(c->conf.secret_file, &c->secret_mark))
         return;
     e = secret_load(&fresh, c->conf.secret_file, &c->secret_mark, c->log);
     if (e != OK) {
@@ -89,7 +87,8 @@ static void thread_tick(struct cluster_io *c)
     tcp_accept_again(c);
     if (!c->is_closing)
         resolver_tick(c->resolver);
-    secret_check(c);
+    if (c->now_ms >= c->secret_ms)
+        cluster_secret_check(c);
 }
 
 static void thread_post(struct cluster_io *c)

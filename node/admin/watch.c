@@ -282,6 +282,7 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     secrets_look(env, now_ms);
     login_alarm_check(&w->logins, env, now_ms);
     cluster_look(env, now_ms);
+    timeline_add_joins(env->timeline, env->conf.cluster);
     bridges_cluster_tick(env);
     conflicts_alarms(&env->conflicts, &env->alarms, bans_conflicts(env->conf.node), now_ms);
     action_alarms_check(&env->alarms, env->conf.rule_registry, now_ms);

@@ -35,6 +35,11 @@ static void view_io_stats(void *ctx, struct cluster_io_stats *out)
     cluster_io_stats(ctx, out);
 }
 
+static void view_joins_take(void *ctx, struct cluster_joins *out)
+{
+    cluster_io_joins_take(ctx, out);
+}
+
 static const struct admin_reload *on_reload(void *ctx, const struct json_t *stored)
 {
     const struct parts *p = ctx;
@@ -99,7 +104,7 @@ enum err parts_admin_start(struct parts *p)
     reload_start(p->reload,
                  &(struct reload_parts){p->io, p->node, p->authn, p->authz, p->acl_file, p->supervisor});
     rule_registry_start(p->rule_registry, p->io, p->writer);
-    p->cluster_view = (struct cluster_view_ops){view_ask, view_io_stats, p->cluster};
+    p->cluster_view = (struct cluster_view_ops){view_ask, view_io_stats, p->cluster, view_joins_take};
     p->notify = notify_new(p->io, p->cluster ? &p->cluster_view : NULL, p->log);
     struct admin_conf ac = {
         .io = p->io,

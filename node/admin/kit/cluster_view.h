@@ -2,7 +2,7 @@
 #ifndef COVEY_ADMIN_CLUSTER_VIEW_H
 #define COVEY_ADMIN_CLUSTER_VIEW_H
 
-/* How the admin thread looks at the cluster: through two functions, so that it can be tried without one. */
+/* How the admin thread looks at the cluster: through these functions, so that it can be tried without one. */
 
 #include "cluster/io/cluster_io.h"
 
@@ -12,6 +12,7 @@ struct cluster_view_ops {
     enum err (*ask)(void *ctx, void (*fn)(struct mesh *m, void *arg), void *arg);
     void (*io_stats)(void *ctx, struct cluster_io_stats *out);
     void *ctx;
+    void (*joins_take)(void *ctx, struct cluster_joins *out); /* may be NULL */
 };
 
 /* What the cluster thread knows; out->peers is the caller's to free, also after false: v is NULL, or the

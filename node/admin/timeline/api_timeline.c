@@ -28,7 +28,7 @@ API_SHAPE(event_shape, "timeline_event", API_HAS("at", TIME, "When"),
           API_HAS_WORD("kind", TIMELINE_KIND_NAMES, "What it is about"),
           API_HAS("event", STRING,
                   "login, login_failed, logout, api, ctl, reloaded, reload_failed, started, "
-                  "started_after_crash, stopped, alarm_on or alarm_off"),
+                  "started_after_crash, stopped, join_token_used, alarm_on or alarm_off"),
           API_MAY("by", STRING, "The user or API key"),
           API_MAY("address", STRING, "Where the call came from"),
           API_MAY("subject", STRING, "The call, the command, the changed keys, the alarm, or the version"),

@@ -12,6 +12,7 @@
 struct admin_reload;
 struct alarm;
 struct api_call;
+struct cluster_view_ops;
 struct timeline;
 
 enum timeline_kind {
@@ -54,6 +55,8 @@ bool timeline_takes_failed_login(struct timeline *t);
  * recorded. */
 void timeline_add_call(const struct api_call *c);
 void timeline_add_alarm(struct timeline *t, const struct alarm *m);
+/* The join tokens that this node has accepted since the last call. `cluster` may be NULL. */
+void timeline_add_joins(struct timeline *t, const struct cluster_view_ops *cluster);
 void timeline_add_reload(struct timeline *t, const struct admin_reload *r);
 
 #endif

@@ -64,6 +64,18 @@ void timeline_add_alarm(struct timeline *t, const struct alarm *m)
                                              .text = m->until_ms ? NULL : m->message});
 }
 
+void timeline_add_joins(struct timeline *t, const struct cluster_view_ops *cluster)
+{
+    struct cluster_joins joins = {0};
+    char address[NET_ADDR_TEXT_N];
+    if (cluster && cluster->joins_take)
+        cluster->joins_take(cluster->ctx, &joins);
+    for (uint32_t i = 0; i < joins.n; i++)
+        timeline_add(t, &(struct timeline_event){.kind = TIMELINE_NODE,
+                                                 .event = "join_token_used",
+                                                 .address = net_addr_text(address, &joins.from[i])});
+}
+
 /* Long values, such as all rules and connectors, are not shown. */
 static void change_write(struct text *out, const struct admin_change *m)
 {

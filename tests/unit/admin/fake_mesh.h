@@ -132,6 +132,6 @@ static void fake_io_stats(void *ctx, struct cluster_io_stats *out)
     *out = (struct cluster_io_stats){0};
 }
 
-static const struct cluster_view_ops view = {fake_ask, fake_io_stats, &fake};
+static const struct cluster_view_ops view = {.ask = fake_ask, .io_stats = fake_io_stats, .ctx = &fake};
 
 #endif
