@@ -123,6 +123,7 @@ static void shake_end(struct cconn *cc)
     handshake_keys(&cc->hs, &cc->tx, &cc->rx);
     LOG(c->log, LOG_DEBUG, "cluster connection side=%s cipher=%s",
         cc->side == WIRE_DIALED ? "dialled" : "accepted", seal_cipher_name(cc->hs.cipher));
+    memcpy(cc->key_id, handshake_key_id(cc->hs.hello), SECRET_ID_N);
     handshake_fini(&cc->hs);
     if (cc->side == WIRE_ACCEPTED)
         counter_sub(&c->counters.half_open, 1);

@@ -26,7 +26,7 @@ struct cconn {
     uint64_t deadline_ms; /* unless OPEN */
     bool write_watched;
     bool is_join; /* it has a token in place of the secret, and never gets OPEN: join_serve.h */
-    uint8_t join_key_id[SECRET_ID_N]; /* of the key that has made that token */
+    uint8_t key_id[SECRET_ID_N]; /* of the key that has made the token, or that has opened the connection */
     struct event read_event, write_event;
     struct handshake hs;
     uint8_t hs_in[HANDSHAKE_MESSAGE_MAX];

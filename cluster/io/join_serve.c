@@ -17,7 +17,7 @@ bool join_hello_take(struct cconn *cc, uint8_t *answer, uint32_t *answer_n)
     cluster_secret_check(cc->c); /* tokens are made from the file as it is now */
     join_secret_of_id(&of_token, first, handshake_key_id(cc->hs_in));
     cc->is_join = handshake_on_message(&cc->hs, &of_token, cc->hs_in, answer, answer_n) == HANDSHAKE_OK;
-    memcpy(cc->join_key_id, first->id, sizeof first->id);
+    memcpy(cc->key_id, first->id, sizeof first->id);
     secret_fini(&of_token);
     return cc->is_join;
 }
@@ -44,8 +44,7 @@ static uint32_t grant_make(const struct cconn *cc, bool is_expired, uint8_t out[
     struct secret_text secret = {0};
     if (is_expired)
         return join_grant_put(out, &(struct join_grant){.is_expired = true});
-    if (c->has_secret_file &&
-        secret_first_line_load(&secret, c->conf.secret_file, cc->join_key_id, c->log) != OK)
+    if (c->has_secret_file && secret_first_line_load(&secret, c->conf.secret_file, cc->key_id, c->log) != OK)
         return 0;
     uint32_t members_n;
     uint8_t *members = members_list(c->mesh, &members_n);

@@ -79,6 +79,18 @@ void cluster_secret_check(struct cluster_io *c)
     LOG(c->log, LOG_NOTICE, "cluster secret_loaded file=%s keys=%u", c->conf.secret_file, c->secret.n);
 }
 
+/* Ends one connection whose key has left the secret file. A peer that has a current key dials again. */
+static void revoked_connection_cut(struct cluster_io *c)
+{
+    for (struct list *at = c->open.next; at != &c->open; at = at->next) {
+        struct cconn *cc = container_of(at, struct cconn, link);
+        if (!secret_find(&c->secret, cc->key_id)) {
+            cconn_cut(cc);
+            return;
+        }
+    }
+}
+
 static void thread_tick(struct cluster_io *c)
 {
     c->tick_due = false;
@@ -89,6 +101,7 @@ static void thread_tick(struct cluster_io *c)
         resolver_tick(c->resolver);
     if (c->now_ms >= c->secret_ms)
         cluster_secret_check(c);
+    revoked_connection_cut(c);
 }
 
 static void thread_post(struct cluster_io *c)

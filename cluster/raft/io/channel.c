@@ -25,6 +25,7 @@ struct channel {
     bool is_open;
     uint64_t heard_ms;
     struct handshake handshake;
+    uint8_t key_id[SECRET_ID_N]; /* once it is open */
     struct seal tx, rx;
     struct evbuffer *out;    /* sealed */
     struct evbuffer *frames; /* opened, and not a whole frame yet */
@@ -105,6 +106,7 @@ static const char *handshake_take(struct channel *c, uint32_t *used)
     if (handshake_wants(&c->handshake))
         return NULL;
     handshake_keys(&c->handshake, &c->tx, &c->rx);
+    memcpy(c->key_id, handshake_key_id(c->handshake.hello), SECRET_ID_N);
     handshake_fini(&c->handshake);
     c->is_open = true;
     c->conf.owner->on_open(c->conf.ctx);
@@ -235,6 +237,11 @@ void channel_free(struct channel *c)
     seal_fini(&c->tx);
     seal_fini(&c->rx);
     free(c);
+}
+
+bool channel_is_revoked(const struct channel *c)
+{
+    return c->is_open && !secret_find(c->conf.secret, c->key_id);
 }
 
 uint64_t channel_heard_ms(const struct channel *c)

@@ -41,6 +41,8 @@ void channel_free(struct channel *c); /* NULL is fine */
  */
 void channel_send(struct channel *c, struct bytes head, struct bytes body);
 size_t channel_backlog(const struct channel *c);
+/* Whether the key that has opened the channel is no longer one of the secret. */
+bool channel_is_revoked(const struct channel *c);
 /* When the channel was made or last received a sealed record, on the monotonic clock. */
 uint64_t channel_heard_ms(const struct channel *c);
 

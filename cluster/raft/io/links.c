@@ -173,6 +173,8 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
         else if (link->channel &&
                  mono_ms() - channel_heard_ms(link->channel) >= (link->is_up ? SILENCE_MS : HANDSHAKE_MS))
             on_close(link, "silent");
+        else if (link->channel && channel_is_revoked(link->channel))
+            on_close(link, "its secret has been removed");
     }
 }
 
