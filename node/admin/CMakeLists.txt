@@ -183,10 +183,13 @@ covey_library(NAME node_admin SOURCES
   rules/api_rules.c
   rules/command_rules.c
   rules/export_secrets.c
+  rules/json_diff.c
   rules/metrics_rules.c
   rules/records.c
   rules/redact.c
   rules/resource_calls.c
+  rules/resource_check.c
+  rules/secret_binding.c
   rules/rule_health.c
   rules/rule_listeners.c
   rules/rule_registry.c
@@ -197,6 +200,7 @@ covey_library(NAME node_admin SOURCES
   settings/api_settings.c
   settings/command_settings.c
   settings/drift.c
+  settings/setting_binding.c
   settings/setting_file.c
   settings/setting_section.c
   settings/setting_status.c

@@ -57,11 +57,12 @@ static void options_set(MYSQL *conn, const json_t *ssl)
         enum mysql_option option;
     } files[] = {
         {"cacertfile", MYSQL_OPT_SSL_CA}, {"certfile", MYSQL_OPT_SSL_CERT}, {"keyfile", MYSQL_OPT_SSL_KEY}};
-    static const unsigned tcp = MYSQL_PROTOCOL_TCP;
+    static const unsigned tcp = MYSQL_PROTOCOL_TCP, off = 0;
     const my_bool has_tls = option_bool(ssl, "enable", false),
                   verifies_peer = has_tls && option_verifies_peer(ssl);
     lib.mysql_options(conn, MYSQL_OPT_NONBLOCK, 0);
     lib.mysql_options(conn, MYSQL_OPT_PROTOCOL, &tcp);
+    lib.mysql_options(conn, MYSQL_OPT_LOCAL_INFILE, &off); /* LOAD DATA LOCAL would send a file of the node */
     lib.mysql_options(conn, MYSQL_SET_CHARSET_NAME, "utf8mb4");
     lib.mysql_options(conn, MYSQL_OPT_SSL_ENFORCE, &has_tls);
     lib.mysql_options(conn, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &verifies_peer);

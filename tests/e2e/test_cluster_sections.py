@@ -224,7 +224,7 @@ class Bridges(SectionCase):
         until(lambda: "plant/#" in str(api.get("/subscriptions").data), WAIT, nodes.log)
         until(lambda: writer.publish("plant/a", b"queued", qos=1).reason == 0, WAIT, nodes.log)
         until(lambda: sum(row["queued"] for row in rows()) >= 1, WAIT, rows)
-        bridge["ssl"].update(cacert=pem("ca.pem"), key=MASK)
+        bridge["ssl"].update(cacert=pem("ca.pem"))
         self.assertEqual(api.put("/cluster_settings/bridges.office", {"value": bridge}).status, 200)
         self.assertEqual(reader.recv_publish().payload, b"queued")
         nodes[0].stop()

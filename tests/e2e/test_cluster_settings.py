@@ -123,7 +123,7 @@ class OneNode(SettingsCase):
         whole.start()
         self.assertEqual(self.value(whole, "mqtt.max_inflight"), "7  # cluster")
         with open(os.path.join(whole.data, "cluster_settings"), encoding="utf-8") as file:
-            self.assertEqual(json.load(file), {"mqtt.max_inflight": "7", "authorization.http.url": SECRET_URL})
+            self.assertEqual(json.load(file), {"mqtt.max_inflight": "7", "authorization.http.url": SECRET_URL, "(bound)": {"authorization.http.url": True}})
         client = self.connected(lacking)
         self.assertIn("setting authorization.http.url", self.ctl(lacking, "import", export))
         self.assertIn("its value is lost", self.alarm(lacking, "cluster_setting/authorization.http.url"))

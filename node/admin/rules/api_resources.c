@@ -200,22 +200,6 @@ static void show(struct api_call *c)
 
 /* ---- changes -------------------------------------------------------------------------------------- */
 
-bool resource_validate(struct api_call *c, const json_t *record, const json_t *before)
-{
-    struct schema_report report = {.refuses_from = SCHEMA_BAD_VALUE, .previous = before};
-    enum record_kind kind = record_kind_of(resource_kind(c));
-    char id[ACTION_ID_MAX + 1];
-    if (record_is_switched_off(record, before))
-        return true;
-    record_validate(kind, NULL, record, resources_all(c, ACCOUNT_CONNECTOR), &report);
-    for (size_t i = 0; kind == RECORD_ACTION && action_fallback_id(record, i, id); i++)
-        if (!json_object_get(resources_all(c, ACCOUNT_ACTION), id))
-            schema_report_add(&report, SCHEMA_FATAL, "fallback_actions", "there is no %s", id);
-    if (*report.refusal)
-        api_fail(c, 400, "BAD_REQUEST", "%s", report.refusal);
-    return !*report.refusal;
-}
-
 json_t *resource_from_body(const struct api_call *c, const json_t *before)
 {
     json_t *given = unredact(c->body, before);

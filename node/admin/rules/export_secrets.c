@@ -2,6 +2,8 @@
 #include "node/admin/rules/export_secrets.h"
 
 #include "node/admin/rules/redact.h"
+#include "node/admin/rules/secret_binding.h"
+#include "node/admin/settings/setting_section.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -130,10 +132,23 @@ static const json_t *path_of(const json_t *action)
     return json_object_get(json_object_get(action, "parameters"), "path");
 }
 
+/* The state of a cluster setting has its fields in a text. */
+static bool has_other_address(const json_t *record, const json_t *before)
+{
+    json_t *whole = unredact(record, before);
+    json_t *section = setting_section_masked(whole), *old = setting_section_masked(before);
+    const bool has_moved = section ? binding_has_moved(old, section) : binding_has_moved(before, whole);
+    json_decref(old);
+    json_decref(section);
+    json_decref(whole);
+    return has_moved;
+}
+
 bool export_secrets_unseal(struct export_secrets *s, struct bytes record, const json_t *before,
                            struct text *out)
 {
-    json_t *o = json_loadb((const char *)record.p, record.n, 0, NULL), *whole = unredact(o, before);
+    json_t *o = json_loadb((const char *)record.p, record.n, 0, NULL);
+    json_t *whole = unredact(o, has_other_address(o, before) ? NULL : before);
     const uint32_t lost_before = s->lost;
     json_t *opened = secrets_map(whole, SECRETS_IN_EXPORT, unseal, s);
     /* Without its path, an action would send its messages to the wrong place. */

@@ -37,8 +37,8 @@ void export_secrets_fini(struct export_secrets *s);
 /* Appends a JSON record to `out` with its secrets encrypted, or masked if there is no passphrase. */
 void export_secrets_seal(struct export_secrets *s, struct bytes record, struct text *out);
 /* Appends an exported record to `out` with its secrets decrypted. A masked secret is taken from `before`; if
- * `before` lacks it too, it is left out and counted in `lost`. Returns false if the passphrase is wrong or
- * missing. */
+ * `before` lacks it too, or has another address, it is left out and counted in `lost`. Returns false if the
+ * passphrase is wrong or missing. */
 bool export_secrets_unseal(struct export_secrets *s, struct bytes record, const json_t *before,
                            struct text *out);
 

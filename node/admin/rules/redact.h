@@ -3,7 +3,8 @@
 #define COVEY_ADMIN_RULES_REDACT_H
 
 /* Keeps the secrets of connectors, actions and sources out of API responses and exports. A response has MASK
- * in place of each secret, and a request that sends MASK back leaves the secret unchanged. */
+ * in place of each secret, and a request that sends MASK back leaves the secret unchanged, as far as
+ * secret_binding.h allows. */
 
 #include "node/admin/kit/json.h"
 

@@ -16,7 +16,8 @@ const json_t *resource_from_path(struct api_call *c);
 /* Returns the request body as a new, normalized record. Masked secrets are taken from `before`, which may be
  * NULL. */
 json_t *resource_from_body(const struct api_call *c, const json_t *before);
-/* Replies 400 and returns false if the record is invalid. A bad value that `before` has too is let through;
+/* Replies 400 and returns false if the record is invalid, names a file, or would take a secret to
+ * another address (secret_binding.h). A bad value that `before` has too is let through;
  * `before` may be NULL. */
 bool resource_validate(struct api_call *c, const json_t *record, const json_t *before);
 

@@ -3,6 +3,8 @@
 #include "node/admin/fan.h"
 #include "node/admin/kit/list_text.h"
 #include "node/admin/routes.h"
+#include "node/admin/settings/setting_binding.h"
+#include "node/admin/settings/setting_file.h"
 #include "node/admin/settings/setting_section.h"
 #include "node/admin/settings/setting_status.h"
 #include "node/admin/settings/setting_table.h"
@@ -147,14 +149,32 @@ static bool setting_change_store(struct api_call *c)
     return true;
 }
 
-/* Takes the state. */
-static void setting_change(struct api_call *c, json_t *state)
+/* Returns why the key cannot have the state, from malloc(), or NULL. May mark the state as bound. */
+static char *setting_change_check(struct api_call *c, json_t *state)
 {
     const struct admin_conf *conf = &c->env->conf;
     const char *key = api_param(c, 0);
+    const json_t *old = json_object_get(setting_record(c->api->settings, key), "now");
+    json_t *before = setting_values(c->api->settings, NULL, NULL);
+    json_t *after = setting_values(c->api->settings, key, state);
+    const struct setting_change_view change = {key, c->route->method == API_PUT, before, after,
+                                               conf->key_is_secret};
+    if (setting_is_set(state) && (json_bool(old, "bound", false) || setting_binding_has_moved(&change)))
+        json_put(state, "bound", json_true());
     json_t *values = setting_values(c->api->settings, key, state);
     char *fault = conf->settings_check(conf->reload_ctx, values, key);
+    fault = fault ? fault : setting_binding_check(&change);
     json_decref(values);
+    json_decref(after);
+    json_decref(before);
+    return fault;
+}
+
+/* Takes the state. */
+static void setting_change(struct api_call *c, json_t *state)
+{
+    const char *key = api_param(c, 0);
+    char *fault = setting_change_check(c, state);
     if (fault) {
         api_fail(c, 400, "UPDATE_FAILED", "%s", fault);
         json_decref(state);
@@ -181,16 +201,15 @@ static void section_set(struct api_call *c, json_t *value)
     json_t *section = json_is_string(value)
                           ? json_loadb((const char *)text.p, text.n, JSON_REJECT_DUPLICATES, NULL)
                           : json_incref(value);
-    struct text missing = {0};
+    struct text why = {0};
     json_t *state = NULL;
     if (!json_is_object(section))
         api_fail(c, 400, "UPDATE_FAILED", "value: must be a JSON object with the keys of the section");
     else if (json_dumpb(section, NULL, 0, JSON_COMPACT) > SETTING_VALUE_MAX)
         api_fail(c, 400, "UPDATE_FAILED", "value: has more than %d bytes", SETTING_VALUE_MAX);
-    else if (!(state = setting_section_state(key, section, before, c->env->conf.key_is_secret, &missing)))
-        api_fail(c, 400, "UPDATE_FAILED", "%.*s: has no stored secret to keep; enter it again",
-                 (int)missing.n, missing.p);
-    text_fini(&missing);
+    else if (!(state = setting_section_state(key, section, before, c->env->conf.key_is_secret, &why)))
+        api_fail(c, 400, "UPDATE_FAILED", "%.*s", (int)why.n, why.p);
+    text_fini(&why);
     json_decref(section);
     if (state)
         setting_change(c, state);
@@ -214,6 +233,8 @@ static void value_set(struct api_call *c)
     const bool is_secret = (m && m->is_secret) || setting_has_private_key(value);
     if (api_param_bytes(c, 0).n > SETTING_KEY_MAX)
         api_fail(c, 400, "UPDATE_FAILED", "The key is too long.");
+    else if (strcmp(api_param(c, 0), SETTING_BOUND) == 0)
+        api_fail(c, 400, "UPDATE_FAILED", "%s: unknown key", SETTING_BOUND);
     else if (setting_section_kind(api_param(c, 0)) != SECTION_NONE)
         section_set(c, value);
     else if (!json_is_string(value))
@@ -237,7 +258,7 @@ static void value_undo(struct api_call *c)
 {
     json_t *before = json_object_get(setting_record(c->api->settings, api_param(c, 0)), "before");
     if (json_is_object(before))
-        setting_change(c, json_incref(before));
+        setting_change(c, json_deep_copy(before));
     else
         api_fail(c, 404, "NOT_FOUND", "This key has no change to undo.");
 }
@@ -258,7 +279,8 @@ static const struct api_field strict_query[] = {
 API_SHAPE(value_body, "cluster_setting_value",
           API_HAS("value", ANY,
                   "Of a key, a string as in the environment: 64, 1MB, [a, b]. Of a list, also an array of "
-                  "strings. Of a section, an object with its keys, in which ****** keeps a stored secret"));
+                  "strings. Of a section, an object with its keys, in which ****** keeps a stored secret "
+                  "while the address stays the same"));
 API_SHAPE(section_shape, "config_section",
           API_HAS("key", STRING, "As listeners.ssl.devices or bridges.office"),
           API_HAS("value", OBJECT, "Its keys, with ****** in place of each secret"),

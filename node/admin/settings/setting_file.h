@@ -5,13 +5,18 @@
 /* The configuration is read before the store is open, and also by commands that never open it. So the file
  * `cluster_settings` of the data directory has the values of the table (setting_table.h) that the node has
  * last brought into force: {KEY: value}. A value is a string, the object of a section, or null for a
- * secret that a restore has lost. */
+ * secret that a restore has lost.
+ *
+ * SETTING_BOUND is no setting. Its value is {KEY: true} of the settings whose addresses must not get a secret
+ * of the node's own configuration. Those that release 0.3.0 has stored are not among them, and keep working.
+ */
 
 #include "node/admin/kit/json.h"
 
 /* Where `covey config show` says that such a value comes from. */
 #define SETTING_ORIGIN "cluster"
 #define SETTING_FILE   "cluster_settings"
+#define SETTING_BOUND  "(bound)"
 
 /* Returns a new object, which is empty if there is no file. NULL: the file is unreadable or damaged. */
 json_t *setting_file_read(const char *data_dir);

@@ -2,6 +2,9 @@
 #include "node/admin/settings/setting_section.h"
 
 #include "node/admin/rules/redact.h"
+#include "node/admin/rules/secret_binding.h"
+#include "node/bridge/conf.h"
+#include "node/io/sources/source_conf.h"
 #include "proto/base/check.h"
 
 #include <stdlib.h>
@@ -29,6 +32,12 @@ enum section_kind setting_section_kind(const char *key)
         if (strcmp(key, logins[i]) == 0)
             return SECTION_LOGIN;
     return SECTION_NONE;
+}
+
+size_t setting_section_length(const char *key)
+{
+    const size_t n = strcspn(key, ".");
+    return key[n] ? n + 1 + strcspn(key + n + 1, ".") : n;
 }
 
 bool setting_has_private_key(const json_t *value)
@@ -102,25 +111,40 @@ static void member_put(json_t *state, const char *name, json_t *value)
 }
 
 /* Takes the section, and returns it with the secrets of the state, or NULL. */
-static json_t *secrets_insert(json_t *section, const json_t *state, struct text *missing)
+static json_t *secrets_insert(json_t *section, const json_t *state, struct text *why)
 {
     struct section_walk w = {.fn = secret_insert, .secrets = member_parse(state, "secret")};
     section_walk(&w, section, "");
     json_decref(w.secrets);
     if (!*w.missing)
         return section;
-    if (missing)
-        text_add(missing, w.missing);
+    if (why)
+        text_printf(why, "%s: has no stored secret to keep; enter it again", w.missing);
     json_decref(section);
     return NULL;
 }
 
-json_t *setting_section_state(const char *key, const json_t *section, const json_t *before,
-                              bool (*is_secret)(const char *path), struct text *missing)
+static bool kept_secrets_check(const char *key, const json_t *state, const json_t *request,
+                               const json_t *after, struct text *why)
 {
-    json_t *whole = secrets_insert(json_deep_copy(section), before, missing);
-    if (!whole)
+    const enum section_kind kind = setting_section_kind(key);
+    const struct schema schema = kind == SECTION_BRIDGE ? bridge_schema() : source_schema();
+    json_t *before = setting_section_whole(state);
+    const bool is_good =
+        binding_check(key, kind == SECTION_BRIDGE || kind == SECTION_USER_SOURCE ? &schema : NULL, before,
+                      request, after, why);
+    json_decref(before);
+    return is_good;
+}
+
+json_t *setting_section_state(const char *key, const json_t *section, const json_t *before,
+                              bool (*is_secret)(const char *path), struct text *why)
+{
+    json_t *whole = secrets_insert(json_deep_copy(section), before, why);
+    if (!whole || (before && !kept_secrets_check(key, before, section, whole, why))) {
+        json_decref(whole);
         return NULL;
+    }
     struct section_walk w = {
         .fn = secret_extract, .secrets = json_object(), .key = key, .is_secret = is_secret};
     json_t *state = json_object();

@@ -15,14 +15,17 @@
 
 enum section_kind { SECTION_NONE, SECTION_LISTENER, SECTION_BRIDGE, SECTION_USER_SOURCE, SECTION_LOGIN };
 enum section_kind setting_section_kind(const char *key);
+/* The length of the first two parts of a key. A secret and its address share these: "dashboard.oidc". */
+size_t setting_section_length(const char *key);
 
 /* A private key is a secret wherever it was pasted. */
 bool setting_has_private_key(const json_t *value);
 
 /* Returns the state for an object. A mask in it stands for the secret of the state `before`, which may be
- * NULL. If that has no such secret, returns NULL and appends the path to `missing`. */
+ * NULL. If that has no such secret, or has it for another address, returns NULL and appends the cause to
+ * `why`. */
 json_t *setting_section_state(const char *key, const json_t *section, const json_t *before,
-                              bool (*is_secret)(const char *path), struct text *missing);
+                              bool (*is_secret)(const char *path), struct text *why);
 /* Return the section of a state with its secrets, or with their masks. NULL: it is damaged, or lacks one. */
 json_t *setting_section_whole(const json_t *state);
 json_t *setting_section_masked(const json_t *state);

@@ -87,6 +87,8 @@ json_t *setting_status_rows(const struct admin_env *env)
     json_t *values = setting_values(env->stored_settings, NULL, NULL), *rows = json_array(), *value;
     json_t *taken = *env->settings_fault ? setting_file_read(env->conf.data_dir) : json_incref(values);
     const char *key;
+    json_object_del(values, SETTING_BOUND);
+    json_object_del(taken, SETTING_BOUND);
     json_object_foreach (values, key, value) {
         const json_t *state = json_object_get(setting_record(env->stored_settings, key), "now");
         json_t *row = status_row_add(rows, env, key, setting_shown(state));

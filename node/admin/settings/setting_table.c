@@ -79,14 +79,20 @@ static json_t *value_of_state(const json_t *state)
 /* The order decides which of two conflicting values a node takes, and has to be the same on all nodes. */
 json_t *setting_values(const struct setting_table *t, const char *key, const json_t *state)
 {
-    json_t *states = setting_states(t), *values = json_object(), *each;
+    json_t *states = setting_states(t), *values = json_object(), *bound = json_object(), *each;
     const char *name;
-    json_object_foreach (states, name, each)
-        json_put(values, name, value_of_state(each));
     if (key && setting_is_set(state))
-        json_put(values, key, value_of_state(state));
+        json_put(states, key, json_deep_copy(state));
     else if (key)
-        json_object_del(values, key);
+        json_object_del(states, key);
+    json_object_foreach (states, name, each) {
+        json_put(values, name, value_of_state(each));
+        if (json_bool(each, "bound", false))
+            json_put(bound, name, json_true());
+    }
+    if (json_object_size(bound))
+        json_put(values, SETTING_BOUND, json_incref(bound));
+    json_decref(bound);
     char *text = json_dumps(values, JSON_COMPACT | JSON_SORT_KEYS);
     json_t *sorted = text ? json_loads(text, 0, NULL) : NULL;
     CHECK(sorted);

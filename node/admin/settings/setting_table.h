@@ -9,6 +9,7 @@
  *     state   {"value": string} | {"secret": string} | {"unset": true} | {}: a restore has lost the secret
  *             | {"section": string, "secret": string}: see setting_section.h
  *
+ * A state may also have "bound": true, see SETTING_BOUND in setting_file.h.
  * An export has only the state of each key that is set. */
 
 #include "node/admin/kit/text.h"

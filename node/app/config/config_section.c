@@ -2,8 +2,12 @@
 #include "node/app/config/config_section.h"
 
 #include "node/admin/kit/list_text.h"
+#include "node/admin/rules/secret_binding.h"
 #include "node/admin/settings/setting_file.h"
 #include "node/admin/settings/setting_section.h"
+#include "node/bridge/conf.h"
+#include "node/io/sources/source_conf.h"
+#include "node/outbound/outbound.h"
 #include "proto/base/check.h"
 
 #include <fnmatch.h>
@@ -88,10 +92,34 @@ static struct config_item *overriding_item(struct config_build *b, const char *p
     return is_from_node(item) ? item : own_jwt_source(b, path);
 }
 
+static bool holds_secret(const struct config_item *item)
+{
+    const bool is_secret = item->key->flags & CONFIG_F_SECRET ||
+                           (item->key->type == CONFIG_PATH && option_is_secret(item->key->path));
+    return is_secret && *item->given && strcmp(item->given, "[]") != 0;
+}
+
+/* A secret of the node's file or environment goes to no address from a cluster setting. */
+static void own_secrets_guard(struct config_build *b, const char *path)
+{
+    const size_t n = setting_section_length(path);
+    const char *section = config_arena_dup(b->report->arena, path, n);
+    for (size_t i = 0; path[n] && i < b->conf->items_n; i++) {
+        const struct config_item *item = &b->conf->items[i];
+        if (is_from_node(item) && strncmp(item->path, path, n + 1) == 0 && holds_secret(item) &&
+            binding_binds(section, item->path + n + 1, path + n + 1))
+            config_report_add(b->report, CONFIG_ERROR, SETTING_ORIGIN, path,
+                              "would get the secret %s of this node's configuration: set both there",
+                              item->path);
+    }
+}
+
 void config_section_key_set(struct config_build *b, const char *setting, const char *path, const char *text)
 {
     const struct config_item *winner = overriding_item(b, path);
     const bool is_rival = winner && strcmp(winner->path, path) != 0;
+    if (!winner && *text && json_object_get(json_object_get(b->stored, SETTING_BOUND), setting))
+        own_secrets_guard(b, path);
     if (!winner || config_build_tries(b, setting)) {
         if (is_rival)
             config_build_set(b, CONFIG_FROM_CLUSTER, SETTING_ORIGIN, winner->path, "");
@@ -112,7 +140,7 @@ static void field_apply(struct config_build *b, const char *section, const char 
     }
     const char *text = field_text(value, b->report->arena);
     if (key->type == CONFIG_PATH)
-        section_fail(b, path, CONFIG_NAMES_FILES);
+        section_fail(b, path, NAMES_FILES);
     else if (!text)
         config_report_add(b->report, CONFIG_ERROR, SETTING_ORIGIN, path, "is not %s",
                           config_value_allowed(key, b->report->arena));
@@ -147,16 +175,11 @@ static void listener_apply(struct config_build *b, const char *section, const js
 
 static void member_paths_refuse(struct config_build *b, const char *section, const json_t *value)
 {
-    static const char *const names[] = {"password_file", "password_env", "cacertfile",
-                                        "certfile",      "keyfile",      "capath"};
-    for (size_t i = 0; i < array_len(names); i++) {
-        const bool is_of_ssl = json_object_get(json_object_get(value, "ssl"), names[i]);
-        if (is_of_ssl || json_object_get(value, names[i]))
-            section_fail(
-                b,
-                config_arena_printf(b->report->arena, "%s.%s%s", section, is_of_ssl ? "ssl." : "", names[i]),
-                CONFIG_NAMES_FILES);
-    }
+    const struct schema schema =
+        setting_section_kind(section) == SECTION_BRIDGE ? bridge_schema() : source_schema();
+    const char *path = binding_file_find(&schema, value, NULL);
+    if (path)
+        section_fail(b, config_arena_printf(b->report->arena, "%s.%s", section, path), NAMES_FILES);
 }
 
 static void member_apply(struct config_build *b, const char *section, const json_t *value, const char **text)

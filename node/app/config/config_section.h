@@ -8,8 +8,6 @@
 
 #include "node/app/config/config_build.h"
 
-#define CONFIG_NAMES_FILES "belongs to files of the machine: set it in the configuration file"
-
 /* `value` is JSON's null if a restore has lost a secret. */
 void config_section_apply(struct config_build *b, const char *section, const json_t *value);
 /* Notes that the key at `path` has its value from `where`, and not from the stored section above it. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/config/config_stored.h"
 
+#include "node/admin/rules/secret_binding.h"
 #include "node/admin/settings/setting_file.h"
 #include "node/admin/settings/setting_section.h"
 #include "node/admin/switches/switch_file.h"
@@ -14,7 +15,7 @@ static bool key_begins(const char *key, const char *prefix)
 const char *config_key_read_only(const struct config_key *key)
 {
     if (key->type == CONFIG_PATH || key->flags & CONFIG_F_PATHS || strstr(key->path, ".ssl_options."))
-        return CONFIG_NAMES_FILES;
+        return NAMES_FILES;
     if (!(key->flags & CONFIG_F_RELOAD))
         return "needs a restart: set it in the configuration file";
     if (key_begins(key->path, "rule_engine."))
@@ -67,7 +68,7 @@ void config_stored_apply(struct config_build *b)
         if (setting_section_kind(path) != SECTION_NONE)
             config_section_apply(b, path, value);
     json_object_foreach (b->stored, path, value)
-        if (setting_section_kind(path) == SECTION_NONE)
+        if (setting_section_kind(path) == SECTION_NONE && strcmp(path, SETTING_BOUND) != 0)
             stored_set(b, path, json_string_value(value));
 }
 
@@ -158,6 +159,8 @@ struct config *config_stored_salvage(const struct config_source *source, const j
     struct config_source some = *source;
     json_t *taken = json_object(), *faults = json_object(), *fault;
     const char *path;
+    if (json_object_get(values, SETTING_BOUND))
+        json_put(taken, SETTING_BOUND, json_incref(json_object_get(values, SETTING_BOUND)));
     if (values)
         values_sort_out(source, values, taken, faults);
     else

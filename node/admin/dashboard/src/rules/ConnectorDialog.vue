@@ -26,6 +26,8 @@ function written(): Connector {
   void [status, status_reason, node_status, actions]; // told by the node, not to it
   return { enable: true, ...known, type: form.type, name: form.name };
 }
+// A change keeps the fields that it leaves out, so an emptied field, such as the old server's password, is sent as null.
+const emptied = () => Object.fromEntries(KINDS[form.type].server.map((f) => f.path.split(".")[0]).filter((key) => key in (props.connector ?? {})).map((key) => [key, null]));
 async function probe() {
   isProbing.value = true;
   await act(t("rule.probeGood", { server: addressOf(form.values) }), () => rulesApi.connectorProbe({ ...written(), name: form.name || "probe" }));
@@ -34,7 +36,7 @@ async function probe() {
 async function save() {
   if (!isName.value || !isWhole.value) return;
   const c = written();
-  if (!(await act(t("connector.saved", { name: c.name }), () => (form.isNew ? rulesApi.connectorAdd(c) : rulesApi.connectorChange(c))))) return;
+  if (!(await act(t("connector.saved", { name: c.name }), () => (form.isNew ? rulesApi.connectorAdd(c) : rulesApi.connectorChange({ ...emptied(), ...c }))))) return;
   emit("saved", `${c.type}:${c.name}`);
 }
 </script>

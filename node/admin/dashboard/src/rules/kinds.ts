@@ -18,12 +18,11 @@ export interface Kind {
 }
 
 const hasTls = (at: (path: string) => unknown) => at("ssl.enable") === true || String(at("url") ?? "").startsWith("https:");
-const isChecked = (at: (path: string) => unknown) => hasTls(at) && at("ssl.verify") !== "verify_none";
+// The API accepts no new file names, so the form has only those that a connector has already.
+const storedFile = (path: string): Field => ({ path, when: (at) => at(path) !== undefined });
 const files: Field[] = [
   { path: "ssl.verify", options: ["verify_peer", "verify_none"], when: hasTls },
-  { path: "ssl.cacertfile", hint: "/etc/covey/ca.pem", when: isChecked },
-  { path: "ssl.certfile", hint: "/etc/covey/client.pem", when: hasTls },
-  { path: "ssl.keyfile", hint: "/etc/covey/client.key", when: hasTls },
+  ...["ssl.cacertfile", "ssl.certfile", "ssl.keyfile"].map(storedFile),
 ];
 const tls: Field[] = [{ path: "ssl.enable", as: "flag" }, ...files];
 const login: Field[] = [{ path: "username" }, { path: "password", as: "password" }];
