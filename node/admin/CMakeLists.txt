@@ -215,6 +215,7 @@ covey_library(NAME node_admin SOURCES
   switches/switch_file.c
   switches/switch_table.c
   timeline/api_timeline.c
+  timeline/change_list.c
   timeline/journal_file.c
   timeline/snapshot.c
   timeline/timeline.c

@@ -26,6 +26,7 @@
 #include "node/admin/settings/setting_table.h"
 #include "node/admin/sso/api_sso.h"
 #include "node/admin/switches/switch_table.h"
+#include "node/admin/timeline/change_list.h"
 #include "node/admin/timeline/timeline.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
@@ -105,6 +106,7 @@ static void request_answer(struct request *r, const json_t *missing)
     const bool is_file = c->route->answer == API_FILE;
     if ((c->route->method != API_GET || is_file) && !c->route->is_unaudited) {
         audit_log(c->env->conf.log, &c->who, c->route->method, r->path, c->status);
+        change_list_log(c->env->conf.log, "api", c->status < 300 ? c->changes : NULL);
         timeline_add_call(c);
     }
     if (r->req) {

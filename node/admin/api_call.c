@@ -55,6 +55,7 @@ void api_call_free(struct api_call *c)
     json_decref(c->window.ids);
     json_decref(c->answer);
     json_decref(c->missing_why);
+    json_decref(c->changes);
     free(c);
 }
 

@@ -41,6 +41,7 @@ struct api_call {
     uint32_t retry_s;   /* for Retry-After; 0: none */
     unsigned presence;  /* of API_CLIENT: the bits of presence.h before run() */
     bool is_replicated; /* the call has changed data that all nodes share */
+    json_t *changes;    /* what it changes if it succeeds (timeline/change_list.h); may be NULL */
 
     bool (*step)(struct api_call *c); /* false: that was all */
     uint32_t step_pause_ms;           /* before each step */

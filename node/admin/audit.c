@@ -10,7 +10,8 @@ void audit_log(struct log_sink *log, const struct api_who *who, enum api_method 
 {
     char user[LOG_ESCAPED_MAX], place[LOG_ESCAPED_MAX];
     struct bytes begins = bytes_of(path, strnlen(path, PATH_BYTES_MAX));
-    LOG(log, LOG_NOTICE, "api call method=%s path=\"%s\" user=\"%s\" key=%s address=%s status=%d",
-        api_method_name(method), log_escape(place, begins), log_escape(user, bytes_str(who->name)),
-        who->is_person ? "no" : "yes", who->address, status);
+    if (log)
+        log_line(log, LOG_NOTICE, "api call method=%s path=\"%s\" user=\"%s\" key=%s address=%s status=%d",
+                 api_method_name(method), log_escape(place, begins), log_escape(user, bytes_str(who->name)),
+                 who->is_person ? "no" : "yes", who->address, status);
 }

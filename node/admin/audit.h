@@ -3,7 +3,7 @@
 #define COVEY_ADMIN_API_AUDIT_H
 
 /* Who changed what: a line of the log for every call that is not a GET, and every login. No bodies: they hold
- * passwords and payloads. */
+ * passwords and payloads. No log level hides these lines, because a caller can change the level. */
 
 #include "node/admin/kit/route.h"
 #include "proto/base/log.h"

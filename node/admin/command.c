@@ -247,13 +247,13 @@ static uint32_t words_before_token(const char *const *words, uint32_t n)
     return i;
 }
 
-/* Who reads the log is to see what was done by hand. */
+/* Who reads the log is to see what was done by hand, at any log level. */
 static void call_log(const struct call *c, const struct command *m)
 {
     struct log_sink *log = c->env->conf.log;
     struct text args = {0};
     uint32_t n = words_before_token(c->args, (m->flags & COMMAND_SECRET) && c->args_n ? 1 : c->args_n);
-    if (!(m->flags & (COMMAND_CHANGES | COMMAND_SECRET)) || !log_is_on(log, LOG_NOTICE))
+    if (!(m->flags & (COMMAND_CHANGES | COMMAND_SECRET)) || !log)
         return;
     for (uint32_t i = 0; i < n; i++) {
         text_add(&args, " ");
@@ -278,9 +278,12 @@ static void call_record(const struct call *c)
         words_before_token(c->words, has_secrets && c->args_n ? c->words_n - c->args_n + 1 : c->words_n);
     for (uint32_t i = 0; i < n; i++)
         text_printf(&words, "%s%c", c->words[i], i + 1 < n ? ' ' : 0);
+    char route[64];
+    snprintf(route, sizeof route, "%s%s%s", m->group, m->verb ? " " : "", m->verb ? m->verb : "");
     timeline_add(c->env->timeline, &(struct timeline_event){
                                        .kind = strcmp(m->group, "ban") == 0 ? TIMELINE_BAN : TIMELINE_CHANGE,
                                        .event = "ctl",
+                                       .route = route,
                                        .subject = words.p});
     text_fini(&words);
 }

@@ -271,6 +271,8 @@ static void on_here(struct api_call *c, void *arg)
     struct part *p = arg;
     p->fan->head->retry_s = c->retry_s;
     p->fan->head->is_replicated = c->is_replicated;
+    json_decref(p->fan->head->changes);
+    p->fan->head->changes = json_incref(c->changes);
     p->fan->head->who = c->who; /* a login tells who it is */
     part_end(p, c->status, c->answer);
     api_call_free(c);

@@ -17,6 +17,7 @@ struct admin_reload {
     const char *fault; /* what is wrong, one line each: "covey.yaml:12: mqtt.max_inflght: unknown key" */
     const struct admin_change *changed; /* in force now */
     size_t changed_n;
+    struct json_t *fields;              /* the same field by field: timeline/change_list.h */
     const struct admin_change *restart; /* not in force until the node is started again */
     size_t restart_n;
     const struct admin_setting *settings; /* all that is in force; of a good one */

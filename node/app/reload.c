@@ -2,6 +2,7 @@
 #include "node/app/reload.h"
 
 #include "node/admin/kit/ask.h"
+#include "node/admin/timeline/change_list.h"
 #include "node/app/config/config_load.h"
 #include "node/app/config/config_show.h"
 #include "node/app/config/config_stored.h"
@@ -98,6 +99,13 @@ static bool is_below(const struct config_item *item, const char *prefix)
     return strncmp(item->path, prefix, strlen(prefix)) == 0;
 }
 
+static void live_change_add(struct reload *r, const struct config_item *before,
+                            const struct config_item *after)
+{
+    change_add(r, &r->changed, &r->result.changed_n, before, after);
+    config_item_changes_add(r->result.fields, before, after);
+}
+
 static void on_live(void *ctx, const struct config_item *before, const struct config_item *after)
 {
     struct reload *r = ctx;
@@ -106,14 +114,14 @@ static void on_live(void *ctx, const struct config_item *before, const struct co
     r->has_changed = true;
     if (!before || !after) {
         if ((before ? before : after)->origin != CONFIG_FROM_DEFAULT)
-            change_add(r, &r->changed, &r->result.changed_n, before, after);
+            live_change_add(r, before, after);
         return;
     }
     r->has_authn_server_changed |= is_below(before, "authentication.http.");
     r->have_sources_changed |= is_below(before, "user_sources");
     r->has_authz_server_changed |= is_below(before, "authorization.http.");
     if (!before->is_auto || !after->is_auto) /* what follows from another is not told */
-        change_add(r, &r->changed, &r->result.changed_n, before, after);
+        live_change_add(r, before, after);
 }
 
 /* ---- checking ------------------------------------------------------------------------------------- */
@@ -328,10 +336,7 @@ static void log_result(const struct reload *r)
     for (const char *line = a->fault; line && *line; line += strcspn(line, "\n"), line += *line == '\n')
         LOG(log, LOG_ERROR, "config not reloaded error=\"%s\"",
             log_escape(before, bytes_of(line, strcspn(line, "\n"))));
-    for (size_t i = 0; i < a->changed_n; i++)
-        LOG(log, LOG_NOTICE, "config changed key=%s before=\"%s\" after=\"%s\"", a->changed[i].key,
-            log_escape(before, bytes_str(a->changed[i].before)),
-            log_escape(after, bytes_str(a->changed[i].after)));
+    change_list_log(log, "config", a->fields);
     for (size_t i = 0; i < a->restart_n; i++)
         LOG(log, LOG_WARNING, "config needs a restart key=%s before=\"%s\" after=\"%s\"", a->restart[i].key,
             log_escape(before, bytes_str(a->restart[i].before)),
@@ -351,7 +356,8 @@ static void result_begin(struct reload *r, struct config_arena **before)
     r->changed = r->restart = NULL;
     r->pins = NULL;
     r->pins_n = 0;
-    r->result = (struct admin_reload){0};
+    json_decref(r->result.fields);
+    r->result = (struct admin_reload){.fields = json_array()};
 }
 
 /* Where nothing else differs the files are read again all the same. */
@@ -386,8 +392,10 @@ const struct admin_reload *reload_run(struct reload *r, const json_t *stored)
     r->stored = stored;
     struct config *conf = conf_read(r);
     r->result.is_good = conf && conf_take(r, conf);
-    if (!r->result.is_good)
+    if (!r->result.is_good) {
         r->result.changed_n = r->result.restart_n = 0;
+        json_array_clear(r->result.fields);
+    }
     settings_show(r);
     config_arena_free(before);
     r->result.changed = r->changed;
@@ -467,6 +475,7 @@ void reload_free(struct reload *r)
     }
     config_arena_free(r->arena);
     json_decref(r->listener_names);
+    json_decref(r->result.fields);
     free(r->changed);
     free(r->restart);
     free(r->pins);

@@ -106,9 +106,9 @@ class Operate(ApiClusterCase):
             for i in range(4100):
                 file.write(json.dumps({"at": "2020-01-01T00:00:00.000Z", "kind": "change", "event": "ctl", "subject": str(i)}) + "\n")
         node.start()
-        self.assertEqual(node.api.get("/events", kind="change", sort="subject", limit=1).data["data"][0]["subject"], "2100")
+        self.assertEqual(node.api.get("/events", kind="change", sort="subject", limit=1).data["data"][0]["subject"], "2101")
         self.assertEqual([e["event"] for e in events(node.api, kind="node", latest=3600)], ["started", "stopped", "started"])
-        self.assertEqual(events(node.api, kind="change", latest=3600), [])
+        self.assertEqual([e["route"] for e in events(node.api, kind="change", latest=3600)], ["admins passwd"])
         with open(path, encoding="utf-8") as file:
             self.assertEqual(sum('"change"' in line for line in file), 2000)
 

@@ -7,6 +7,7 @@
 #include "node/admin/rules/rule_registry.h"
 #include "node/admin/rules/resources_i.h"
 #include "node/admin/secret.h"
+#include "node/admin/timeline/change_list.h"
 #include "node/rules/engine/rule.h"
 #include "node/rules/connectors/source_manager.h"
 #include "node/rules/connectors/action_manager.h"
@@ -244,6 +245,20 @@ static bool stored(struct api_call *c)
     return false;
 }
 
+/* Stores a record, or deletes it if `record` is NULL, and notes the changes in the call. Takes the record. */
+static void resource_put(struct api_call *c, const char *id, json_t *record, bool (*step)(struct api_call *c))
+{
+    const enum account_kind kind = resource_kind(c);
+    const json_t *before = json_object_get(resources_all(c, kind), id);
+    json_t *old = before ? record_resolve(record_kind_of(kind), before) : NULL;
+    json_t *now = record ? record_resolve(record_kind_of(kind), record) : NULL;
+    c->changes = json_array();
+    change_list_add(c->changes, id, old, now, NULL);
+    json_decref(old);
+    json_decref(now);
+    secret_store(c, kind, id, record, step);
+}
+
 /* Validates and stores a record. Takes ownership of the record. */
 static void store(struct api_call *c, int status, const char *id, json_t *record)
 {
@@ -252,7 +267,7 @@ static void store(struct api_call *c, int status, const char *id, json_t *record
         return;
     }
     api_reply(c, status, json_of_str(id));
-    secret_store(c, resource_kind(c), id, record, stored);
+    resource_put(c, id, record, stored);
 }
 
 static void add(struct api_call *c)
@@ -344,7 +359,7 @@ static void resource_remove(struct api_call *c)
         api_fail(c, 400, "BAD_REQUEST", "The %s %s uses it.", account_kind_name(users[i]), user);
         return;
     }
-    secret_store(c, resource_kind(c), id, NULL, removed);
+    resource_put(c, id, NULL, removed);
 }
 
 /* ---- the route table -------------------------------------------------------------------------------- */

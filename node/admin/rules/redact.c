@@ -118,8 +118,7 @@ struct secret_walk {
     void *ctx;
 };
 
-/* section: the name of the map that the key is in. */
-static bool is_secret(const char *section, const char *key, const char *value, enum secret_class class)
+bool field_is_secret(const char *section, const char *key, const char *value, enum secret_class class)
 {
     if (option_is_secret(key))
         return true;
@@ -143,7 +142,7 @@ static json_t *value_map(const struct secret_walk *w, const char *section, const
     const char *name;
     json_t *v, *copy, *other;
     size_t i;
-    if (json_string_length(value) && is_secret(section, key, json_string_value(value), w->class))
+    if (json_string_length(value) && field_is_secret(section, key, json_string_value(value), w->class))
         return w->fn(w->ctx, json_string_value(value));
     if (json_is_array(value)) {
         copy = json_array();

@@ -18,6 +18,8 @@ enum secret_class {
     SECRETS_POSSIBLE,  /* for viewers: every string whose key is not known to be harmless */
 };
 
+/* `section` is the name of the map that the key is in. */
+bool field_is_secret(const char *section, const char *key, const char *value, enum secret_class class);
 /* Returns a copy of the record in which fn() has replaced each secret. A secret for which fn() returns NULL
  * is left out. */
 json_t *secrets_map(const json_t *record, enum secret_class class,

@@ -46,6 +46,11 @@ bool binding_is_address(const char *path)
     return !is_one_of(path, not_addresses);
 }
 
+bool binding_is_url(const char *path)
+{
+    return is_one_of(path, urls);
+}
+
 /* A secret within a URL goes to that URL, so only a proxy can come between. */
 bool binding_binds(const char *section, const char *secret, const char *path)
 {
@@ -53,7 +58,7 @@ bool binding_binds(const char *section, const char *secret, const char *path)
     snprintf(whole, sizeof whole, "%s.%s", section, secret);
     if (is_one_of(whole, never_sent) || strcmp(secret, path) == 0)
         return false;
-    return is_one_of(secret, urls) ? is_one_of(path, proxies) : binding_is_address(path);
+    return binding_is_url(secret) ? is_one_of(path, proxies) : binding_is_address(path);
 }
 
 /* ---- changes ---- */

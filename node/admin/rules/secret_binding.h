@@ -14,6 +14,7 @@
 #define NAMES_FILES "belongs to files of the machine: set it in the configuration file"
 
 bool binding_is_address(const char *path);
+bool binding_is_url(const char *path);
 /* Whether the field at `path` decides who gets the secret at `secret`. `section` is "" for a record. */
 bool binding_binds(const char *section, const char *secret, const char *path);
 /* Whether two versions of a section or record differ in their address. */

@@ -9,6 +9,7 @@
 #include "node/admin/settings/setting_status.h"
 #include "node/admin/settings/setting_table.h"
 #include "node/admin/settings/setting_try.h"
+#include "node/admin/timeline/change_list.h"
 #include "proto/base/mem.h"
 #include "proto/base/textfile.h"
 
@@ -149,7 +150,8 @@ static bool setting_change_store(struct api_call *c)
     return true;
 }
 
-/* Returns why the key cannot have the state, from malloc(), or NULL. May mark the state as bound. */
+/* Returns why the key cannot have the state, from malloc(), or NULL. Marks the state as bound, and
+ * notes the changes in the call. */
 static char *setting_change_check(struct api_call *c, json_t *state)
 {
     const struct admin_conf *conf = &c->env->conf;
@@ -164,6 +166,11 @@ static char *setting_change_check(struct api_call *c, json_t *state)
     json_t *values = setting_values(c->api->settings, key, state);
     char *fault = conf->settings_check(conf->reload_ctx, values, key);
     fault = fault ? fault : setting_binding_check(&change);
+    if (!fault) {
+        c->changes = json_array();
+        change_list_add(c->changes, key, json_object_get(before, key), json_object_get(after, key),
+                        conf->key_is_secret);
+    }
     json_decref(values);
     json_decref(after);
     json_decref(before);

@@ -29,10 +29,11 @@ API_SHAPE(event_shape, "timeline_event", API_HAS("at", TIME, "When"),
           API_HAS("event", STRING,
                   "login, login_failed, logout, api, ctl, reloaded, reload_failed, started, "
                   "started_after_crash, stopped, join_token_used, alarm_on or alarm_off"),
+          API_MAY("route", STRING, "The call or command without its arguments"),
           API_MAY("by", STRING, "The user or API key"),
           API_MAY("address", STRING, "Where the call came from"),
           API_MAY("subject", STRING, "The call, the command, the changed keys, the alarm, or the version"),
-          API_MAY("text", STRING, "The reason or message"));
+          API_MAY("text", STRING, "The reason, the message, or the fields that a call has changed"));
 static const struct api_field query[] = {
     WALK_PAGE_FIELDS,
     ORDER_FIELDS("at|node|kind|event|by|address|subject|text", "any text"),

@@ -3,6 +3,7 @@
 
 #include "node/admin/kit/text.h"
 #include "node/file/file_replace.h"
+#include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 
@@ -12,13 +13,14 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { FAILED_LOGIN_EVERY_MS = 60000 };
+enum { FAILED_LOGIN_EVERY_MS = 60000, GROUP_NAME_MAX = 160 };
 
 struct timeline {
     char path[PATH_MAX];
     const char *node;
     struct log_sink *log;
     json_t *rows[TIMELINE_KINDS];
+    json_t *groups;   /* the same rows, as an array for each group */
     uint32_t dropped; /* rows that the file still has */
     bool is_torn;     /* the file may end within a line */
     bool is_failing;  /* the log has said so */
@@ -32,15 +34,32 @@ const char *timeline_kind_name(enum timeline_kind kind)
     return names[kind];
 }
 
+static const char *group_of(char out[GROUP_NAME_MAX], const json_t *row)
+{
+    const char *route = json_str(row, "route");
+    snprintf(out, GROUP_NAME_MAX, "%d%d %.10s %.30s %s", !json_str(row, "subject"), !json_str(row, "text"),
+             json_str(row, "kind"), json_str(row, "event"), route ? route : "");
+    return out;
+}
+
 /* Takes the row. */
 static void row_keep(struct timeline *t, enum timeline_kind kind, json_t *row)
 {
+    char name[GROUP_NAME_MAX];
+    json_t *rows = t->rows[kind], *group = json_object_get(t->groups, group_of(name, row));
+    if (!group)
+        CHECK(json_object_set_new_nocheck(t->groups, name, group = json_array()) == 0);
     json_put(row, "node", json_of_str(t->node));
-    json_push(t->rows[kind], row);
-    if (json_array_size(t->rows[kind]) > TIMELINE_EVENTS_MAX) {
-        json_array_remove(t->rows[kind], 0);
-        t->dropped++;
-    }
+    json_push(rows, row);
+    json_push(group, json_incref(row));
+    if (json_array_size(rows) <= TIMELINE_EVENTS_MAX || json_array_size(group) <= TIMELINE_GROUP_MIN)
+        return;
+    size_t oldest = 0;
+    while (json_array_get(rows, oldest) != json_array_get(group, 0))
+        oldest++;
+    json_array_remove(rows, oldest);
+    json_array_remove(group, 0);
+    t->dropped++;
 }
 
 static void line_load(struct timeline *t, const char *line, size_t n)
@@ -97,9 +116,9 @@ static bool file_append(struct timeline *t, json_t *row)
     return is_written;
 }
 
-static void text_put(json_t *row, const char *name, const char *text)
+static void text_put(json_t *row, const char *name, const char *text, size_t max)
 {
-    size_t n = text ? strnlen(text, TIMELINE_TEXT_MAX) : 0;
+    size_t n = text ? strnlen(text, max) : 0;
     while (n && (text[n] & 0xc0) == 0x80) /* within a character */
         n--;
     if (n)
@@ -110,14 +129,16 @@ void timeline_add(struct timeline *t, const struct timeline_event *e)
 {
     if (!t)
         return;
+    const size_t max = e->has_changes ? TIMELINE_CHANGES_MAX : TIMELINE_TEXT_MAX;
     json_t *row = json_object();
     json_put(row, "at", json_of_time(wall_ms()));
-    text_put(row, "kind", timeline_kind_name(e->kind));
-    text_put(row, "event", e->event);
-    text_put(row, "by", e->by);
-    text_put(row, "address", e->address);
-    text_put(row, "subject", e->subject);
-    text_put(row, "text", e->text);
+    text_put(row, "kind", timeline_kind_name(e->kind), TIMELINE_TEXT_MAX);
+    text_put(row, "event", e->event, TIMELINE_TEXT_MAX);
+    text_put(row, "route", e->route, TIMELINE_TEXT_MAX);
+    text_put(row, "by", e->by, TIMELINE_TEXT_MAX);
+    text_put(row, "address", e->address, TIMELINE_TEXT_MAX);
+    text_put(row, "subject", e->subject, max);
+    text_put(row, "text", e->text, max);
     row_keep(t, e->kind, row);
     const bool is_written = t->dropped >= TIMELINE_EVENTS_MAX ? file_rewrite(t) : file_append(t, row);
     if (!is_written && !t->is_failing)
@@ -159,6 +180,7 @@ struct timeline *timeline_new(const char *data_dir, const char *node, const char
     t->log = log;
     for (int kind = 0; kind < TIMELINE_KINDS; kind++)
         t->rows[kind] = json_array();
+    t->groups = json_object();
     file_load(t);
     t->crash_end_ms = has_crashed(t) ? wall_ms() : 0;
     timeline_add(t, &(struct timeline_event){.kind = TIMELINE_NODE,
@@ -179,5 +201,6 @@ void timeline_free(struct timeline *t)
     timeline_add(t, &(struct timeline_event){.kind = TIMELINE_NODE, .event = "stopped"});
     for (int kind = 0; kind < TIMELINE_KINDS; kind++)
         json_decref(t->rows[kind]);
+    json_decref(t->groups);
     free(t);
 }

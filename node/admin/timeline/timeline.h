@@ -2,9 +2,10 @@
 #ifndef COVEY_ADMIN_TIMELINE_TIMELINE_H
 #define COVEY_ADMIN_TIMELINE_TIMELINE_H
 
-/* This node's timeline of events: logins, changes, bans, reloads, starts and alarms. The latest events of
- * each kind are kept, so that many of one kind do not push out the others. They are also appended to the file
- * `timeline` of the data directory, one JSON object a line, and so survive a restart. Admin thread only. */
+/* This node's timeline of events: logins, changes, bans, reloads, starts and alarms. When a kind has too
+ * many, an event pushes out only one of its own group, so that repeating one call erases no other. They are
+ * also appended to the file `timeline` of the data directory, one JSON object a line, and so survive a
+ * restart. Admin thread only. */
 
 #include "node/admin/kit/json.h"
 #include "proto/base/log.h"
@@ -25,13 +26,21 @@ enum timeline_kind {
     TIMELINE_KINDS
 };
 #define TIMELINE_KIND_NAMES "login|change|ban|reload|node|alarm"
-enum { TIMELINE_EVENTS_MAX = 2000 /* of each kind */, TIMELINE_TEXT_MAX = 400 };
+enum {
+    TIMELINE_EVENTS_MAX = 2000, /* of each kind, unless that would leave a group with too few */
+    TIMELINE_GROUP_MIN = 500,
+    TIMELINE_TEXT_MAX = 400,
+    TIMELINE_CHANGES_MAX = 16384,
+};
 
-/* Texts may be NULL. Longer ones than TIMELINE_TEXT_MAX are cut. */
+/* Texts may be NULL. Longer ones than TIMELINE_TEXT_MAX are cut. Events are of one group if they have the
+ * same `event` and `route`, and agree in whether they have a subject and a text. */
 struct timeline_event {
     enum timeline_kind kind;
     const char *event; /* "alarm_on" */
+    const char *route; /* the call or command without its arguments: "PUT /users/{username}", "config set" */
     const char *by, *address, *subject, *text;
+    bool has_changes; /* subject or text lists them, and is cut at TIMELINE_CHANGES_MAX */
 };
 
 /* Reads the file, skipping damaged lines, and records the start. The arguments outlive the timeline. */
@@ -51,8 +60,8 @@ bool timeline_takes_failed_login(struct timeline *t);
 
 /* ---- timeline_events.c: what is recorded ---- */
 
-/* A call of the HTTP API that is a download or no GET, and has been answered. Of its body, only a name is
- * recorded. */
+/* A call of the HTTP API that is a download or no GET, and has been answered. Of its body, only a name and
+ * the changed fields are recorded. */
 void timeline_add_call(const struct api_call *c);
 void timeline_add_alarm(struct timeline *t, const struct alarm *m);
 /* The join tokens that this node has accepted since the last call. `cluster` may be NULL. */

@@ -4,6 +4,7 @@
 #include "node/admin/accounts.h"
 #include "node/admin/api_call.h"
 #include "node/admin/reload.h"
+#include "node/admin/timeline/change_list.h"
 #include "proto/base/check.h"
 
 /* The path with its parameters decoded, and the name that the body gives. */
@@ -35,7 +36,8 @@ void timeline_add_call(const struct api_call *c)
                                .event = is_login ? "login" : path + 1,
                                .by = is_sso ? person : c->who.name,
                                .address = c->who.address};
-    struct text subject = {0};
+    struct text subject = {0}, changes = {0};
+    char route[TIMELINE_TEXT_MAX];
     bool has_failed = is_sso ? is_login && c->status == 403 : strcmp(path, "/login") == 0 && c->status == 401;
     if (has_failed && timeline_takes_failed_login(t)) {
         e.event = "login_failed";
@@ -45,13 +47,18 @@ void timeline_add_call(const struct api_call *c)
         return;
     } else if (!is_login && strcmp(path, "/logout") != 0) {
         call_write(&subject, c);
+        change_list_write(&changes, c->changes);
+        snprintf(route, sizeof route, "%s %s", api_method_name(c->route->method), path);
         e.kind = bytes_starts(bytes_str(path), bytes_str("/banned")) ? TIMELINE_BAN : TIMELINE_CHANGE;
         e.event = "api";
         e.subject = subject.p;
-        e.text = e.kind == TIMELINE_BAN ? json_str(c->body, "reason") : NULL;
+        e.route = route;
+        e.has_changes = json_array_size(c->changes) > 0;
+        e.text = e.kind == TIMELINE_BAN ? json_str(c->body, "reason") : changes.p;
     }
     timeline_add(t, &e);
     text_fini(&subject);
+    text_fini(&changes);
 }
 
 void timeline_add_alarm(struct timeline *t, const struct alarm *m)
@@ -76,24 +83,14 @@ void timeline_add_joins(struct timeline *t, const struct cluster_view_ops *clust
                                                  .address = net_addr_text(address, &joins.from[i])});
 }
 
-/* Long values, such as all rules and connectors, are not shown. */
-static void change_write(struct text *out, const struct admin_change *m)
-{
-    enum { VALUE_MAX = 40 };
-    text_printf(out, "%s%s", out->n ? "; " : "", m->key);
-    if (strlen(m->before) <= VALUE_MAX && strlen(m->after) <= VALUE_MAX)
-        text_printf(out, ": %s -> %s", m->before, m->after);
-}
-
 void timeline_add_reload(struct timeline *t, const struct admin_reload *r)
 {
     struct text changes = {0};
-    for (size_t i = 0; r->is_good && i < r->changed_n; i++)
-        change_write(&changes, &r->changed[i]);
-    text_printf(&changes, "%c", 0);
+    change_list_write(&changes, r->fields);
     timeline_add(t, &(struct timeline_event){.kind = TIMELINE_RELOAD,
                                              .event = r->is_good ? "reloaded" : "reload_failed",
                                              .subject = changes.p,
-                                             .text = r->is_good ? NULL : r->fault});
+                                             .text = r->is_good ? NULL : r->fault,
+                                             .has_changes = r->is_good});
     text_fini(&changes);
 }

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/config/config_show.h"
 
+#include "node/admin/timeline/change_list.h"
 #include "node/app/config/config_records.h"
+#include "node/app/config/config_section.h"
 #include "node/app/config/config_value.h"
 
 #include <ctype.h>
@@ -53,6 +55,26 @@ const char *config_item_shown(const struct config_item *item)
     if (item->key->flags & CONFIG_F_SECRET && is_set)
         return "(hidden)";
     return item->key->flags & CONFIG_F_PEM && *item->text ? "(PEM text)" : item->text;
+}
+
+static json_t *item_json(const struct config_item *item)
+{
+    if (!item)
+        return NULL;
+    return item->key->flags & CONFIG_F_TREE ? json_loads(item->text, 0, NULL) : json_of_str(item->text);
+}
+
+/* The secrets of bridges and user sources are known by their keys. Connectors and plugins may have one
+ * anywhere. */
+void config_item_changes_add(json_t *list, const struct config_item *before, const struct config_item *after)
+{
+    const struct config_item *item = before ? before : after;
+    const bool has_free_form = item->key->flags & CONFIG_F_TREE && item->key->flags & CONFIG_F_SECRET &&
+                               strcmp(item->path, "bridges") != 0 && strcmp(item->path, "user_sources") != 0;
+    json_t *old = item_json(before), *now = item_json(after);
+    change_list_add(list, item->path, old, now, has_free_form ? NULL : config_section_key_is_secret);
+    json_decref(old);
+    json_decref(now);
 }
 
 void config_show(const struct config *conf, FILE *out)

@@ -24,5 +24,9 @@ const char *config_key_about(const struct config_key *key, struct config_arena *
 /* What may be shown of a value to whoever reads reports: of one that may hold a secret only that it is set.
  */
 const char *config_item_shown(const struct config_item *item);
+/* Appends the changed fields of an item to a list of node/admin/timeline/change_list.h. One item may be NULL.
+ */
+void config_item_changes_add(struct json_t *list, const struct config_item *before,
+                             const struct config_item *after);
 
 #endif
