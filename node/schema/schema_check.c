@@ -12,9 +12,10 @@
 #include <string.h>
 
 enum {
-    TYPO_LETTERS_MIN = 5, /* shorter keys resemble each other */
-    SURELY_MS = 1000,     /* a smaller bare number of milliseconds may have been meant as seconds */
-    SHOWN_MAX = 40,       /* bytes of a bad value that a message quotes */
+    TYPO_LETTERS_MIN = 5,  /* shorter keys resemble each other */
+    SURELY_MS = 1000,      /* a smaller bare number of milliseconds may have been meant as seconds */
+    SUGGESTIONS_MAX = 100, /* for the unknown keys of a record: each is compared with the whole table */
+    SHOWN_MAX = 40,        /* bytes of a bad value that a message quotes */
 };
 
 /* ---- reports -------------------------------------------------------------------------------------- */
@@ -80,6 +81,7 @@ struct walk {
     char path[SCHEMA_PATH_MAX]; /* of the current value */
     bool is_unchanged;          /* the current value equals that of report->previous */
     bool has_fatal;
+    size_t unknown_n;
 };
 
 static void problem(struct walk *w, enum schema_level level, const char *message)
@@ -95,7 +97,8 @@ static void problem(struct walk *w, enum schema_level level, const char *message
  * record with "enabled: false" or "pasword" must not run as if the line were absent. */
 static void unknown_report(struct walk *w, const struct schema_key *section, const char *name)
 {
-    const struct schema_key *meant = schema_suggest(w->schema, section, name);
+    const struct schema_key *meant =
+        w->unknown_n++ < SUGGESTIONS_MAX ? schema_suggest(w->schema, section, name) : NULL;
     const char *member = meant ? schema_name_in(meant, section) : NULL;
     char message[SCHEMA_TEXT_MAX] = "unknown key";
     if (strchr(name, '.'))
@@ -223,6 +226,8 @@ static void section_check(struct walk *w, const struct schema_key *section, cons
     json_t *member;
     size_t n = strlen(w->path);
     json_object_foreach ((json_t *)(uintptr_t)v, name, member) {
+        if (w->has_fatal && w->unknown_n > SUGGESTIONS_MAX)
+            return;
         key = schema_member(w->schema, section, name);
         member_enter(w, n, name, member, json_object_get(previous, name));
         if (key)

@@ -223,7 +223,8 @@ void config_build_unknown(struct config_build *b, enum config_origin origin, con
 {
     char env[CONFIG_ENV_MAX];
     const char *instead = config_suggest_instead(path);
-    const char *near = instead ? NULL : config_suggest(path, b->report->arena);
+    const char *near =
+        instead || config_report_is_full(b->report) ? NULL : config_suggest(path, b->report->arena);
     if (near && origin == CONFIG_FROM_ENV && !strchr(near, '<'))
         near = config_env_name(env, near);
     if (instead)

@@ -153,6 +153,8 @@ static void fields_apply(struct config_build *b, const char *section, const char
     const char *name;
     json_t *value;
     json_object_foreach ((json_t *)(uintptr_t)map, name, value) {
+        if (b->report->errors) /* only the first is shown, and a suggestion for each unknown key is slow */
+            return;
         const char *path = config_arena_printf(b->report->arena, "%s.%s", parent, name);
         if (json_is_object(value) && config_key_is_section(path))
             fields_apply(b, section, path, value);
@@ -182,49 +184,57 @@ static void member_paths_refuse(struct config_build *b, const char *section, con
         section_fail(b, config_arena_printf(b->report->arena, "%s.%s", section, path), NAMES_FILES);
 }
 
-static void member_apply(struct config_build *b, const char *section, const json_t *value, const char **text)
+static void member_apply(struct config_build *b, struct config_item *item, json_t *all, const char *section,
+                         json_t *value)
 {
     const char *name = strchr(section, '.') + 1;
-    struct config_item *item =
-        config_build_item(b, config_arena_dup(b->report->arena, section, (size_t)(name - 1 - section)));
-    json_t *all = **text ? json_loads(*text, JSON_REJECT_DUPLICATES, NULL) : json_object();
     member_paths_refuse(b, section, value);
     if (json_object_get(all, name) && !config_build_tries(b, section)) {
         override_note(b, section, item->where, NULL);
-    } else if (json_is_object(all)) { /* else the check of the records reports the node's own text */
-        size_t n;
-        json_put(all, name, json_deep_copy(value));
+        return;
+    }
+    json_put(all, name, json_incref(value));
+    if (item->origin == CONFIG_FROM_DEFAULT) {
+        item->origin = CONFIG_FROM_CLUSTER;
+        item->where = SETTING_ORIGIN;
+    }
+}
+
+/* `text` is the value of the key, which is parsed and written once for all members. */
+static void members_apply(struct config_build *b, enum section_kind kind, const char *key, const char **text)
+{
+    struct config_item *item = config_build_item(b, key);
+    json_t *all = **text ? json_loads(*text, JSON_REJECT_DUPLICATES, NULL) : json_object(), *value;
+    const char *section;
+    size_t n = 0;
+    json_object_foreach (b->stored, section, value) {
+        /* The check of the records reports a text of the node that is no map. */
+        if (setting_section_kind(section) == kind && json_is_object(value) && json_is_object(all)) {
+            member_apply(b, item, all, section, value);
+            n++;
+        }
+    }
+    if (n) {
         char *merged = json_text(all, &n);
         *text = config_arena_dup(b->conf->arena, merged, n);
         free(merged);
-        if (item->origin == CONFIG_FROM_DEFAULT) {
-            item->origin = CONFIG_FROM_CLUSTER;
-            item->where = SETTING_ORIGIN;
-        }
     }
     json_decref(all);
 }
 
-void config_section_apply(struct config_build *b, const char *section, const json_t *value)
+void config_sections_apply(struct config_build *b)
 {
-    if (!json_is_object(value)) {
-        section_fail(b, section, "a secret of it is lost: set it again");
-        return;
+    const char *section;
+    json_t *value;
+    json_object_foreach (b->stored, section, value) {
+        const enum section_kind kind = setting_section_kind(section);
+        if (kind != SECTION_NONE && !json_is_object(value))
+            section_fail(b, section, "a secret of it is lost: set it again");
+        else if (kind == SECTION_LISTENER)
+            listener_apply(b, section, value);
+        else if (kind == SECTION_LOGIN)
+            fields_apply(b, section, section, value);
     }
-    switch (setting_section_kind(section)) {
-    case SECTION_LISTENER:
-        listener_apply(b, section, value);
-        break;
-    case SECTION_LOGIN:
-        fields_apply(b, section, section, value);
-        break;
-    case SECTION_BRIDGE:
-        member_apply(b, section, value, &b->conf->bridges);
-        break;
-    case SECTION_USER_SOURCE:
-        member_apply(b, section, value, &b->conf->user_sources);
-        break;
-    case SECTION_NONE:
-        break;
-    }
+    members_apply(b, SECTION_BRIDGE, "bridges", &b->conf->bridges);
+    members_apply(b, SECTION_USER_SOURCE, "user_sources", &b->conf->user_sources);
 }

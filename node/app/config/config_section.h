@@ -8,8 +8,8 @@
 
 #include "node/app/config/config_build.h"
 
-/* `value` is JSON's null if a restore has lost a secret. */
-void config_section_apply(struct config_build *b, const char *section, const json_t *value);
+/* Applies the sections of b->stored. A section is JSON's null if a restore has lost a secret of it. */
+void config_sections_apply(struct config_build *b);
 /* Notes that the key at `path` has its value from `where`, and not from the stored section above it. */
 void config_section_override(struct config_build *b, const char *path, const char *where);
 /* Sets a key of the cluster setting `setting`, which is its section or the key itself, unless the node

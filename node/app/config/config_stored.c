@@ -6,6 +6,9 @@
 #include "node/admin/settings/setting_section.h"
 #include "node/admin/switches/switch_file.h"
 #include "node/app/config/config_section.h"
+#include "proto/base/mem.h"
+
+#include <stdlib.h>
 
 static bool key_begins(const char *key, const char *prefix)
 {
@@ -64,9 +67,7 @@ void config_stored_apply(struct config_build *b)
     b->is_stored_damaged = !b->stored;
     if (!b->stored)
         config_report_add(b->report, CONFIG_ERROR, SETTING_ORIGIN, SETTING_FILE, "cannot be read");
-    json_object_foreach (b->stored, path, value)
-        if (setting_section_kind(path) != SECTION_NONE)
-            config_section_apply(b, path, value);
+    config_sections_apply(b);
     json_object_foreach (b->stored, path, value)
         if (setting_section_kind(path) == SECTION_NONE && strcmp(path, SETTING_BOUND) != 0)
             stored_set(b, path, json_string_value(value));
@@ -107,26 +108,70 @@ static json_t *values_try(struct config_source source, const json_t *values)
     return fault;
 }
 
-/* Adds the values one by one. One may depend on a later one, so the rest is tried until none is taken. */
+struct sorting {
+    const struct config_source *source;
+    const json_t *values;
+    json_t *taken, *faults;
+    json_t
+        *own_fault; /* of the node's configuration without any value; NULL: none, or a value has mended it */
+};
+
+/* Returns the place of the value that the fault names, or else the middle. */
+static size_t suspect_find(const char *const *paths, size_t n, const char *fault)
+{
+    for (size_t i = n; i-- > 0;)
+        if (key_begins(fault, paths[i]) && strspn(fault + strlen(paths[i]), ".:"))
+            return i;
+    return n / 2;
+}
+
+/* Takes all these values, or else splits them at a suspect. So loads are repeated for each fault, and not for
+ * each value. */
+static void values_take(struct sorting *s, const char *const *paths, size_t n)
+{
+    if (!n)
+        return;
+    for (size_t i = 0; i < n; i++)
+        json_put(s->taken, paths[i], json_incref(json_object_get(s->values, paths[i])));
+    json_t *fault = values_try(*s->source, s->taken);
+    if (!fault) {
+        json_decref(s->own_fault);
+        s->own_fault = NULL;
+        return;
+    }
+    for (size_t i = 0; i < n; i++)
+        json_object_del(s->taken, paths[i]);
+    if (n == 1 || json_equal(fault, s->own_fault)) {
+        for (size_t i = 0; i < n; i++)
+            json_put(s->faults, paths[i], json_incref(fault));
+    } else {
+        const size_t at = suspect_find(paths, n, json_string_value(fault));
+        values_take(s, paths, at);
+        values_take(s, paths + at, 1);
+        values_take(s, paths + at + 1, n - at - 1);
+    }
+    json_decref(fault);
+}
+
+/* Of two values that conflict, the earlier one is taken. One may depend on a later one, so the rest is tried
+ * until none is taken. */
 static void values_sort_out(const struct config_source *source, const json_t *values, json_t *taken,
                             json_t *faults)
 {
-    const char *path;
+    const char **rest = mem_alloc((json_object_size(values) + 1) * sizeof *rest), *path;
+    struct sorting s = {source, values, taken, faults, values_try(*source, taken)};
     json_t *value;
     for (size_t before = SIZE_MAX; json_object_size(taken) != before;) {
+        size_t n = 0;
         before = json_object_size(taken);
         json_object_clear(faults);
-        json_object_foreach ((json_t *)(uintptr_t)values, path, value) {
-            if (json_object_get(taken, path))
-                continue;
-            json_put(taken, path, json_incref(value));
-            json_t *fault = values_try(*source, taken);
-            if (fault) {
-                json_put(faults, path, fault);
-                json_object_del(taken, path);
-            }
-        }
+        json_object_foreach ((json_t *)(uintptr_t)values, path, value)
+            if (!json_object_get(taken, path))
+                rest[n++] = path;
+        values_take(&s, rest, n);
     }
+    json_decref(s.own_fault);
+    free(rest);
 }
 
 static bool is_of_listener(const char *path, const struct config_listener *l, struct config_arena *arena)
