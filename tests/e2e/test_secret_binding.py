@@ -131,12 +131,13 @@ class Connectors(BindingCase):
         self.says(api.put("/connectors/http:c", {"url": right_url}), "The action http:a has a secret")
         self.assertEqual(api.put("/connectors/http:c", {"pool_size": 3}).status, 200)
 
-    def test_the_api_names_no_file(self) -> None:
+    def test_the_api_names_no_file_but_a_ca(self) -> None:
         files = {"certfile": f"{certs()}/alice.pem", "keyfile": f"{certs()}/alice.key", "cacertfile": f"{certs()}/ca.pem"}
         api = self.api_node({"rule_engine.connectors": {"mqtt": {"filed": {"server": HERE, "ssl": {"enable": True, **files}}}}}).api
-        for name, path in files.items():
+        for name in ("certfile", "keyfile"):
             for route in ("/connectors", "/connectors_probe"):
-                self.says(api.post(route, {"type": "redis", "name": "c", "server": HERE, "ssl": {name: path}}), f"ssl.{name}: {FILES}")
+                self.says(api.post(route, {"type": "redis", "name": "c", "server": HERE, "ssl": {name: files[name]}}), f"ssl.{name}: {FILES}")
+        self.assertEqual(api.post("/connectors", {"type": "redis", "name": "ca", "server": HERE, "ssl": {"cacertfile": files["cacertfile"]}}).status, 201)
         shown = api.get("/connectors/mqtt:filed").data
         self.says(api.post("/connectors_probe", {**shown, "server": ELSEWHERE}), FILES)
         self.assertEqual(api.post("/connectors_probe", shown).code, "TEST_FAILED")

@@ -50,7 +50,7 @@ static bool binding_validate(struct api_call *c, const json_t *record, const jso
 {
     const enum record_kind kind = record_kind_of(resource_kind(c));
     const struct schema schema = record_schema(kind, json_str(record, "type"));
-    const char *file = binding_file_find(&schema, record, before);
+    const char *file = binding_file_find(&schema, record, before, true);
     const bool changes_connector = kind == RECORD_CONNECTOR && c->route->method == API_PUT;
     struct text why = {0};
     if (file)

@@ -12,6 +12,7 @@ static const char *const not_addresses[] = {
     /* of all kinds */
     "enable", "name", "description", "created_at", "modified_at", "stamp", "node",
     "*_timeout", "*_interval", "*_ttl", "*_size", "max_*", "keepalive", "tcp_keepalive.*",
+    "connection_max_*",
     /* credentials */
     "*username", "*password", "token", "clientid*", "ssl.cert", "ssl.certfile", "ssl.key", "ssl.keyfile", "ssl.psk*",
     /* connectors, actions and sources */
@@ -24,7 +25,7 @@ static const char *const not_addresses[] = {
     "dialect", "authenticate", "authorize", "superusers", "acl_after_file", "*_query", "password_hash*",
     "hasher_salt_encoding", "method", "*_dn", "*filter", "*_attribute",
     /* HTTP servers and OpenID Connect */
-    "*body", "response_mode", "on_failure", "client_id", "dashboard_url", "scope", "*_claim", NULL};
+    "*body", "response_mode", "on_failure", "strict", "client_id", "dashboard_url", "scope", "*_claim", NULL};
 /* clang-format on */
 
 /* The node only verifies others with these secrets. */
@@ -129,12 +130,13 @@ static const char *file_field(const struct schema *schema, const json_t *diff, c
     return NULL;
 }
 
-const char *binding_file_find(const struct schema *schema, const json_t *record, const json_t *before)
+const char *binding_file_find(const struct schema *schema, const json_t *record, const json_t *before,
+                              bool may_name_ca)
 {
     static const char *const none[] = {NULL}, *const cas[] = {"ssl.cacertfile", NULL};
     json_t *old = before ? schema_resolve(schema, before) : NULL, *now = schema_resolve(schema, record);
     json_t *changed = json_diff("", old, now), *all = json_diff("", NULL, now);
-    const char *found = file_field(schema, changed, none);
+    const char *found = file_field(schema, changed, may_name_ca ? cas : none);
     if (!found && moved_field(changed))
         found = file_field(schema, all, cas);
     json_decref(all);

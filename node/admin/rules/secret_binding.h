@@ -29,6 +29,7 @@ bool binding_check(const char *section, const struct schema *schema, const json_
 /* Returns the path of the first field of `record` that names a file, a directory or a variable of the
  * machine, or NULL. A field that `before`, which may be NULL, has too is let through, unless it names a
  * credential and the address has changed. */
-const char *binding_file_find(const struct schema *schema, const json_t *record, const json_t *before);
+const char *binding_file_find(const struct schema *schema, const json_t *record, const json_t *before,
+                              bool may_name_ca);
 
 #endif

@@ -18,11 +18,13 @@ export interface Kind {
 }
 
 const hasTls = (at: (path: string) => unknown) => at("ssl.enable") === true || String(at("url") ?? "").startsWith("https:");
-// The API accepts no new file names, so the form has only those that a connector has already.
+const isChecked = (at: (path: string) => unknown) => hasTls(at) && at("ssl.verify") !== "verify_none";
+// The API accepts no new client certificate, so the form shows only one that a connector has already.
 const storedFile = (path: string): Field => ({ path, when: (at) => at(path) !== undefined });
 const files: Field[] = [
   { path: "ssl.verify", options: ["verify_peer", "verify_none"], when: hasTls },
-  ...["ssl.cacertfile", "ssl.certfile", "ssl.keyfile"].map(storedFile),
+  { path: "ssl.cacertfile", hint: "/etc/covey/ca.pem", when: isChecked },
+  ...["ssl.certfile", "ssl.keyfile"].map(storedFile),
 ];
 const tls: Field[] = [{ path: "ssl.enable", as: "flag" }, ...files];
 const login: Field[] = [{ path: "username" }, { path: "password", as: "password" }];
