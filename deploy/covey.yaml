@@ -118,6 +118,11 @@ listeners:
       # Value: true or false, or auto (reload)
       #allow_anonymous: auto
 
+      # Replace each client id by the user name; auto is mqtt.use_username_as_clientid. Set it to
+      # false for a listener of back ends, which share a user.
+      # Value: true or false, or auto (reload)
+      #use_username_as_clientid: auto
+
       # Methods that check the listener's clients, in their order: certificate, psk, jwt,
       # password_file, built_in_database, user_sources, http, plugins; auto: all that are
       # configured. Set it when the clients of this listener prove who they are in another way than
@@ -180,6 +185,7 @@ listeners:
       #max_packet_size: auto
       #mountpoint: ""
       #allow_anonymous: auto
+      #use_username_as_clientid: auto
       #authentication: [auto]
       #password_file: ""
       #access_rules: []
@@ -268,6 +274,13 @@ listeners:
         # Example: cn
         #peer_cert_as_username: disabled
 
+        # Part of a verified client certificate that replaces the client id: cn, dn or san, as for
+        # peer_cert_as_username; clients without it are refused. Set it when each device has its own
+        # certificate. It overrides use_username_as_clientid.
+        # Value: one of disabled, cn, dn, san (reload)
+        # Example: cn
+        #peer_cert_as_clientid: disabled
+
         # File with a line IDENTITY:KEY for each client that uses TLS-PSK, the key in hexadecimal
         # digits; the identity becomes the user name. Use it for devices that are too small for
         # certificates.
@@ -295,6 +308,7 @@ listeners:
       #max_packet_size: auto
       #mountpoint: ""
       #allow_anonymous: auto
+      #use_username_as_clientid: auto
       #authentication: [auto]
       #password_file: ""
       #access_rules: []
@@ -345,6 +359,7 @@ listeners:
       #max_packet_size: auto
       #mountpoint: ""
       #allow_anonymous: auto
+      #use_username_as_clientid: auto
       #authentication: [auto]
       #password_file: ""
       #access_rules: []
@@ -368,6 +383,7 @@ listeners:
         #crlfile: ""
         #crl: ""
         #peer_cert_as_username: disabled
+        #peer_cert_as_clientid: disabled
         #psk_file: ""
         #psk_plugins: false
         #handshake_timeout: 15s
@@ -408,6 +424,7 @@ listeners:
       #max_packet_size: auto
       #mountpoint: ""
       #allow_anonymous: auto
+      #use_username_as_clientid: auto
       #authentication: [auto]
       #password_file: ""
 
@@ -435,6 +452,11 @@ mqtt:
   # Value: a number from 23 to 65535 (reload)
   # Example: 64
   #max_clientid_len: 65535
+
+  # Replace each client id by the user name, and refuse clients without one. Switch it on when each
+  # user has one device, and the ACL relies on the client id.
+  # Value: true or false (reload)
+  #use_username_as_clientid: false
 
   # Most levels of a topic or a topic filter; a/b/c has three. Lower it to refuse topics that cannot
   # be yours.
@@ -634,6 +656,13 @@ authentication:
   # Value: one of false, true, auto (reload)
   # Example: true
   #built_in_database: auto
+
+  # End a connection when its user gets another password; auto: only for users of user sources,
+  # where a new user of the same name looks the same. Set it to true to shut out whoever has an old
+  # password, and to false if devices get their new password by MQTT.
+  # Value: one of false, true, auto (reload)
+  # Example: true
+  #disconnect_on_password_change: auto
   jwt:
     # File with the secret of tokens that are signed with HS256, HS384 or HS512. Set one of
     # secret_file, public_key_file and jwks_file to let clients in by JSON Web Tokens.
@@ -704,8 +733,8 @@ authentication:
     # Example: ["aud=covey", "client=${clientid}"]
     #verify_claims: []
 
-    # Neither warn nor raise the alarm jwt_claims when jwks_url is set and verify_claims has no
-    # fixed value. Set it when the keys at jwks_url sign tokens for this broker only.
+    # Neither warn nor raise the alarm jwt_claims when jwks_url is set and verify_claims fixes
+    # neither iss nor aud. Set it when the keys at jwks_url sign tokens for this broker only.
     # Value: true or false (reload)
     #allow_any_audience: false
 
@@ -747,6 +776,12 @@ authentication:
     # Value: one of status, text, json (reload)
     # Example: json
     #response_mode: status
+
+    # Whether a malformed response, or a status other than 200 and 204, counts as no response
+    # instead of ignore; for the dialects none and emqx5. Set it unless the server answers 404 or
+    # the like for clients that it does not know.
+    # Value: true or false (reload)
+    #strict: false
 
     # HTTP method of the question. Use get when the server reads the question from the URL.
     # Value: one of get, post (reload)
@@ -906,6 +941,12 @@ authorization:
     # Value: one of status, text, json (reload)
     # Example: json
     #response_mode: status
+
+    # Whether a malformed response, or a status other than 200 and 204, counts as no response
+    # instead of ignore; for the dialects none and emqx5. Set it unless the server answers 404 or
+    # the like for clients that it does not know.
+    # Value: true or false (reload)
+    #strict: false
 
     # HTTP method of the question. Use get when the server reads the question from the URL.
     # Value: one of get, post (reload)
@@ -1703,7 +1744,7 @@ dashboard:
     # Claim with the user's groups, in the ID token or in UserInfo; it may be a path with dots;
     # empty: none. Change it when the provider has another name for it.
     # Value: a text of one line (reload)
-    # Example: realm_access.roles
+    # Example: roles
     #groups_claim: groups
 
     # PEM file with the CAs that sign the provider's certificate; empty: those of the system. Set it
