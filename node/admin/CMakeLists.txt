@@ -128,7 +128,6 @@ covey_library(NAME node_admin SOURCES
   kit/http_reply.c
   kit/http_static.c
   kit/json.c
-  kit/list_text.c
   kit/numbers.c
   kit/multipart.c
   kit/offload.c
@@ -200,6 +199,7 @@ covey_library(NAME node_admin SOURCES
   settings/api_settings.c
   settings/command_settings.c
   settings/drift.c
+  settings/list_text.c
   settings/setting_binding.c
   settings/setting_file.c
   settings/setting_section.c

@@ -353,11 +353,17 @@ static void on_accounts(void *ctx, const struct account_table *t)
     rule_registry_stored_set(ctx, t);
 }
 
+static void on_settings_reloaded(struct api *a)
+{
+    revoker_follow_settings(a->revoker);
+}
+
 struct api *api_new(struct admin_env *env)
 {
     struct api *a = mem_zalloc(sizeof *a);
     a->env = env;
     env->api = a;
+    env->api_on_reload = on_settings_reloaded;
     list_init(&a->calls);
     list_init(&a->imports);
     list_init(&a->downloads);

@@ -140,6 +140,7 @@ struct admin_env {
     /* These four are there with and without HTTP. The last three are NULL while the node stops. */
     struct accounts *accounts;
     struct api *api;
+    void (*api_on_reload)(struct api *api); /* is set with `api` */
     struct switch_table *switches;
     struct setting_table *stored_settings;
     struct bridges_cluster *bridges_cluster; /* NULL before its first tick */

@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/reload.h"
 
-#include "node/admin/api_parts.h"
 #include "node/admin/herald.h"
-#include "node/admin/login/revoker.h"
 #include "node/admin/rules/rule_registry.h"
 #include "node/admin/settings/setting_file.h"
 #include "node/admin/settings/setting_table.h"
@@ -54,7 +52,7 @@ const struct admin_reload *admin_reload(struct admin_env *env)
     timeline_add_reload(env->timeline, r);
     admin_conf_follow(conf, r);
     if (env->api)
-        revoker_follow_settings(env->api->revoker);
+        env->api_on_reload(env->api);
     if (r->is_good)
         rule_registry_config_set(
             conf->rule_registry,

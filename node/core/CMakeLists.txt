@@ -18,6 +18,7 @@ covey_library(NAME node_core SOURCES
   access/owner.c
   access/parked.c
   access/review.c
+  access/review_apply.c
   access/review_denial.c
   access/review_walk.c
   access/ruling.c

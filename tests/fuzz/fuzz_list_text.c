@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/kit/list_text.h"
+#include "node/admin/settings/list_text.h"
 
 #include "proto/base/check.h"
 #include "proto/base/mem.h"

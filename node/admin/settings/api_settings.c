@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/api_parts.h"
 #include "node/admin/fan.h"
-#include "node/admin/kit/list_text.h"
+#include "node/admin/settings/list_text.h"
 #include "node/admin/routes.h"
 #include "node/admin/settings/setting_binding.h"
 #include "node/admin/settings/setting_file.h"

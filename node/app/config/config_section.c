@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/config/config_section.h"
 
-#include "node/admin/kit/list_text.h"
+#include "node/admin/settings/list_text.h"
 #include "node/admin/rules/secret_binding.h"
 #include "node/admin/settings/setting_file.h"
 #include "node/admin/settings/setting_section.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/config/config_value.h"
 
-#include "node/admin/kit/list_text.h"
+#include "node/admin/settings/list_text.h"
 #include "node/admin/kit/text.h"
 #include "node/app/config/config_number.h"
 #include "node/outbound/pem_text.h"

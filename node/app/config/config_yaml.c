@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/config/config_build.h"
 
-#include "node/admin/kit/list_text.h"
+#include "node/admin/settings/list_text.h"
 #include "proto/base/check.h"
 #include "proto/base/json_escape.h"
 

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/access/gate_ident.h"
 
-#include "node/core/access/review.h"
-
 #include <stdlib.h>
 
 struct record_identity gate_ident_record(const struct gate_ident *i)
@@ -28,8 +26,8 @@ void gate_ident_free(struct gate_ident *i)
 {
     if (!i)
         return;
-    if (i->review)
-        i->review->session = NULL;
+    if (i->reviewed)
+        *i->reviewed = NULL;
     acl_unref(i->own);
     free(i);
 }

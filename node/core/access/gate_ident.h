@@ -8,7 +8,7 @@
 #include "node/rights/acl.h"
 #include "proto/record/record.h"
 
-struct review;
+struct session;
 
 /* A session's identity for ACL rules, besides its client id and user name. Each login makes a new one. */
 struct gate_ident {
@@ -22,11 +22,11 @@ struct gate_ident {
     uint16_t login_name_n;
     bool is_partial;          /* only its names are known: an older release has stored the session */
     bool is_user_deleted;     /* see struct own_rights */
-    bool is_review_outdated;  /* something has changed since `review` was asked */
+    bool is_review_outdated;  /* something has changed since the review began */
     uint8_t review_queues;    /* a bit for each enum review_lane_id in which the session waits */
     uint32_t readings_full_s; /* when its token bucket is full again, see review_denial.c */
     struct credential credential;
-    struct review *review; /* that is under way; NULL: none */
+    struct session **reviewed; /* the field `session` of the review that is under way; NULL: none is */
     void *reached;   /* what a feature that is asked about its messages waits for, see told_reach; or NULL */
     struct acl *own; /* NULL: the client brought no rules; a reference */
     uint8_t text[];  /* the certificate's name, the listener's with a NUL, and the name in the CONNECT */

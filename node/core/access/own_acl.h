@@ -2,7 +2,7 @@
 #ifndef COVEY_CORE_ACCESS_OWN_ACL_H
 #define COVEY_CORE_ACCESS_OWN_ACL_H
 
-/* The rights that a client has from its login, and their changes while its session lasts. */
+/* The rights that a client has from its login. */
 
 #include "node/core/access/credential.h"
 #include "proto/base/bytes.h"
@@ -22,9 +22,6 @@ struct own_rights {
 struct own_rights own_rights_of_conn(const struct conn *c);
 struct own_rights own_rights_of_session(const struct session *s);
 bool own_rights_equal(const struct own_rights *a, const struct own_rights *b);
-/* Gives the session and its connection other rights, for all packets and deliveries from now on. Tells those
- * who have a copy: the store, the keeper of the will, or the leader. The caller keeps its reference. */
-void own_rights_set(struct session *s, const struct own_rights *rights);
 
 /* The text of an own ACL before the entries of user sources. NULL is fine. */
 struct bytes own_acl_token_text(const struct acl *acl);

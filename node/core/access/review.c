@@ -4,17 +4,13 @@
 #include "node/core/access/gate_i.h"
 #include "node/core/access/vet.h"
 #include "node/core/partition/state.h"
-#include "node/core/session/persist.h"
 #include "node/core/session/session.h"
-#include "node/core/session/will.h"
 #include "node/core/shard_i.h"
 #include "node/rights/identity.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
 #include <stdlib.h>
-
-/* ---- the question ---- */
 
 static void question_of_conn(struct review *r, const struct conn *c)
 {
@@ -39,7 +35,7 @@ static void question_of_stored(struct review *r, const struct session *s)
         ip_text(r->address, i.address.p);
 }
 
-static void question_fill(struct review *r, const struct session *s)
+void review_fill(struct review *r, const struct session *s)
 {
     *r = (struct review){
         .username = bytes_str(s->username), .shard = s->shard->number, .rights = own_rights_of_session(s)};
@@ -56,8 +52,8 @@ static void question_fill(struct review *r, const struct session *s)
 struct review *review_new(struct session *s)
 {
     struct review q;
-    CHECK(s->ident && !s->ident->review);
-    question_fill(&q, s);
+    CHECK(s->ident && !s->ident->reviewed);
+    review_fill(&q, s);
     const struct bytes listener = bytes_of(q.listener, strlen(q.listener) + 1);
     struct review *r =
         mem_alloc(sizeof *r + q.client_id.n + q.username.n + q.cert_name.n + q.login_name.n + listener.n);
@@ -69,49 +65,8 @@ struct review *review_new(struct session *s)
     r->login_name = bytes_keep(&at, q.login_name);
     r->listener = (const char *)bytes_keep(&at, listener).p;
     r->session = s;
-    s->ident->review = r;
+    s->ident->reviewed = &r->session;
     return r;
-}
-
-/* ---- the answer ---- */
-
-static void conn_revoke(struct conn *c, const struct review *r)
-{
-    COUNT(c->shard, AUTH_REVOKED);
-    conn_drop_will(c);
-    conn_close(c, r->code, r->refusal,
-               r->code == RC_ADMINISTRATIVE_ACTION ? CONN_END_KICKED : CONN_END_EXPIRED);
-}
-
-static void will_revoke(struct session *s)
-{
-    COUNT(s->shard, ACL_DENIED_WILL);
-    will_drop(s);
-    persist_session(s);
-}
-
-static void answer_apply(struct session *s, const struct review *r)
-{
-    if (r->refusal && s->conn) {
-        conn_revoke(s->conn, r);
-        return;
-    }
-    if (r->refusal && s->will)
-        will_revoke(s);
-    const struct own_rights present = own_rights_of_session(s);
-    if (!own_rights_equal(&present, &r->rights))
-        own_rights_set(s, &r->rights);
-}
-
-bool review_now(struct session *s)
-{
-    const struct vet_ops *ops = s->shard->node->conf.vet;
-    struct review r;
-    question_fill(&r, s);
-    ops->review(ops->ctx, &r);
-    answer_apply(s, &r);
-    acl_unref(r.rights.acl);
-    return !r.is_incomplete;
 }
 
 bool review_stops_will(const struct session *s)
@@ -120,28 +75,17 @@ bool review_stops_will(const struct session *s)
     struct review r;
     if (!credential_is_local(own_rights_of_session(s).credential) || !ops || !ops->review)
         return false;
-    question_fill(&r, s);
+    review_fill(&r, s);
     ops->review(ops->ctx, &r);
     acl_unref(r.rights.acl);
     return r.refusal != NULL;
-}
-
-void review_end(struct review *r)
-{
-    struct session *s = r->session;
-    if (s) {
-        s->ident->review = NULL;
-        r->session = NULL;
-        answer_apply(s, r);
-    }
-    review_drop(r);
 }
 
 void review_drop(void *review)
 {
     struct review *r = review;
     if (r->session)
-        r->session->ident->review = NULL;
+        r->session->ident->reviewed = NULL;
     acl_unref(r->rights.acl);
     free(r);
 }

@@ -6,7 +6,8 @@
  * CONNECT would get (decision 95). The client's own node reviews a connection. The node that has a session
  * reviews it while it is offline.
  *
- * This file has one review. vet_ops answers it, and review_walk.h decides when a session gets one. */
+ * This file asks the question. vet_ops answers it, review_apply.h applies the answer, and review_walk.h
+ * decides when a session gets a review. */
 
 #include "node/core/access/own_acl.h"
 #include "node/kit/ip_net.h"
@@ -39,15 +40,12 @@ struct review {
     uint8_t data[];
 };
 
-/* Reviews a session without I/O, and applies the answer. Returns false if user sources have to be asked too.
- * The session may end. */
-bool review_now(struct session *s);
+/* Writes the question, with views of the session. The caller drops the reference to the ACL. */
+void review_fill(struct review *r, const struct session *s);
 /* Returns true if a review without I/O refuses the login of a session whose will is due. Changes nothing. */
 bool review_stops_will(const struct session *s);
 /* Returns the question for vet_ops.review_later. The session has no other one under way. */
 struct review *review_new(struct session *s);
-/* Applies the answer to r->session, if that is still there, and frees r. The session may end. */
-void review_end(struct review *r);
 /* Frees a review whose answer nobody will read. Its shard does not run at the same time on another thread. */
 void review_drop(void *review);
 

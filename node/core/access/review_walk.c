@@ -3,7 +3,7 @@
 
 #include "node/core/access/bans_change.h"
 #include "node/core/access/gate_i.h"
-#include "node/core/access/review.h"
+#include "node/core/access/review_apply.h"
 #include "node/core/access/review_denial.h"
 #include "node/core/access/vet.h"
 #include "node/core/session/session.h"
@@ -143,7 +143,7 @@ static void sources_ask(struct session *s, enum review_lane_id id)
     struct shard *sh = s->shard;
     const struct vet_ops *ops = sh->node->conf.vet;
     gate_client(sh, s);
-    if (s->ident->review) {
+    if (s->ident->reviewed) {
         s->ident->is_review_outdated = true;
         return;
     }
@@ -158,7 +158,7 @@ static void review_here(struct session *s)
 {
     struct shard *sh = s->shard;
     const uint32_t place = place_of(s);
-    if (s->ident && s->ident->review)
+    if (s->ident && s->ident->reviewed)
         s->ident->is_review_outdated = true;
     if (!review_now(s) && session_at(sh, place))
         queue_add(s, REVIEW_DUE);

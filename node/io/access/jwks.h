@@ -7,8 +7,9 @@
  * server fails. The thread exists only once a URL has been set. */
 
 #include "node/auth/jwt.h"
-#include "node/io/access/authn.h"
+#include "node/io/access/jwt_conf.h"
 #include "node/io/access/pool.h"
+#include "proto/base/log.h"
 
 struct jwks;
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <sys/uio.h>
 
-#include "node/core/access/own_acl.h"
+#include "node/core/access/review_apply.h"
 #include "node/core/conn_i.h"
 #include "node/core/deliver.h"
 #include "node/core/envelope.h"

@@ -7,10 +7,10 @@ import type {
   SlowSettings, SlowSubscription, SubscribeOptions, Subscription, Topic, TopicMetric, Trace, TracePiece, User, Why, Plugin,
   GroupMember, QueuedMessage, RefusedClient, TimelineEvent, TopicBranch, TopicMessages, LimitUsage,
   ConfigDifference, ConfigKey, SettingStatus,
-  DashboardLogin, LoginMethods, OidcStart,
+  LoginMethods, OidcStart,
   BuiltInFeature,
 } from "./types";
-import type { BridgeRow, RebalancePlan, Section } from "./types_admin";
+import type { DashboardLogin, BridgeRow, RebalancePlan, Section } from "./types_admin";
 
 // A browser would resolve "." and ".." as parts of the path: the API takes them behind %FF.
 const part = (name: string) => (/^\.\.?$/.test(name) ? `%FF${name}` : encodeURIComponent(name));

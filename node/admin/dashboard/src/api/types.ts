@@ -293,15 +293,6 @@ export interface User {
   backend?: string;
 }
 
-export interface DashboardLogin {
-  username: string;
-  display_name?: string;
-  method: "password" | "oidc" | "proxy";
-  role?: string;
-  logins: number;
-  last_used_at: string;
-}
-
 export interface DeviceUser {
   user_id: string;
   is_superuser: boolean;

@@ -30,3 +30,12 @@ export interface RebalancePlan {
   rate: number; // clients a second, of each node
   nodes: { node: string; connections: number; disconnect: number; accept: number; left: number }[];
 }
+
+export interface DashboardLogin {
+  username: string;
+  display_name?: string;
+  method: "password" | "oidc" | "proxy";
+  role?: string;
+  logins: number;
+  last_used_at: string;
+}

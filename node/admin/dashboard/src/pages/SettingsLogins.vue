@@ -4,7 +4,7 @@
 import { computed, shallowRef } from "vue";
 import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
-import type { DashboardLogin } from "../api/types";
+import type { DashboardLogin } from "../api/types_admin";
 import { act, isSure } from "../lib/act";
 import { time } from "../lib/format";
 import { usePoll } from "../lib/poll";

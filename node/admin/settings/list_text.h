@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef COVEY_ADMIN_KIT_LIST_TEXT_H
-#define COVEY_ADMIN_KIT_LIST_TEXT_H
+#ifndef COVEY_ADMIN_SETTINGS_LIST_TEXT_H
+#define COVEY_ADMIN_SETTINGS_LIST_TEXT_H
 
 /* A list of the configuration as one text: in variables, in cluster settings, and in what is shown.
  *

@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/core/access/review_apply.h"
+
+#include "node/core/access/gate_i.h"
+#include "node/core/access/vet.h"
+#include "node/core/conn.h"
+#include "node/core/partition/tunnel/edge.h"
+#include "node/core/session/persist.h"
+#include "node/core/session/session.h"
+#include "node/core/session/will.h"
+#include "node/core/shard_i.h"
+
+/* ---- rights ---- */
+
+static void acl_replace(struct acl **place, struct acl *acl)
+{
+    struct acl *old = *place;
+    *place = acl_ref(acl);
+    acl_unref(old);
+}
+
+static void conn_rights_set(struct conn *c, const struct own_rights *rights)
+{
+    acl_replace(&conn_extra_get(c)->acl, rights->acl);
+    conn_extra_trim(c);
+    c->credential = rights->credential;
+    c->is_superuser = rights->is_superuser;
+}
+
+/* A new number makes the cached verdicts of the session void. */
+static void ident_rights_set(struct gate_ident *i, struct gate *g, const struct own_rights *rights)
+{
+    acl_replace(&i->own, rights->acl);
+    i->credential = rights->credential;
+    i->is_superuser = rights->is_superuser;
+    i->is_user_deleted = rights->is_user_deleted;
+    i->number = ++g->ident_next;
+}
+
+void own_rights_set(struct session *s, const struct own_rights *rights)
+{
+    if (rights->acl || rights->is_user_deleted)
+        gate_owner_note(s->shard, rights->acl);
+    if (s->conn)
+        conn_rights_set(s->conn, rights);
+    if (s->ident)
+        ident_rights_set(s->ident, &s->shard->gate, rights);
+    if (s->is_proxy) {
+        edge_on_rights(conn_extra(s->conn)->edge);
+        return;
+    }
+    for (uint32_t i = 0; i < s->subs_n; i++)
+        sub_pass_reset(s->subs[i]);
+    will_tell(s);
+    if (session_is_persistent(s))
+        persist_session(s);
+    else if (s->is_will_recorded)
+        persist_will(s);
+}
+
+/* ---- answers ---- */
+
+static void conn_revoke(struct conn *c, const struct review *r)
+{
+    COUNT(c->shard, AUTH_REVOKED);
+    conn_drop_will(c);
+    conn_close(c, r->code, r->refusal,
+               r->code == RC_ADMINISTRATIVE_ACTION ? CONN_END_KICKED : CONN_END_EXPIRED);
+}
+
+static void will_revoke(struct session *s)
+{
+    COUNT(s->shard, ACL_DENIED_WILL);
+    will_drop(s);
+    persist_session(s);
+}
+
+static void answer_apply(struct session *s, const struct review *r)
+{
+    if (r->refusal && s->conn) {
+        conn_revoke(s->conn, r);
+        return;
+    }
+    if (r->refusal && s->will)
+        will_revoke(s);
+    const struct own_rights present = own_rights_of_session(s);
+    if (!own_rights_equal(&present, &r->rights))
+        own_rights_set(s, &r->rights);
+}
+
+bool review_now(struct session *s)
+{
+    const struct vet_ops *ops = s->shard->node->conf.vet;
+    struct review r;
+    review_fill(&r, s);
+    ops->review(ops->ctx, &r);
+    answer_apply(s, &r);
+    acl_unref(r.rights.acl);
+    return !r.is_incomplete;
+}
+
+void review_end(struct review *r)
+{
+    struct session *s = r->session;
+    if (s) {
+        s->ident->reviewed = NULL;
+        r->session = NULL;
+        answer_apply(s, r);
+    }
+    review_drop(r);
+}
