@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/io/sources/refresher.h"
 
+#include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 

@@ -131,7 +131,7 @@ static void what_is_wrong_gets_usage_and_status_1(void **state)
     (void)state;
     check_all_usage(1, NULL, NULL);
     check_last_line("There is no command \"clien\"; did you mean \"clients\"?\n", "clien", 4);
-    check_last_line("There is no command \"users\"; did you mean \"admins\" or \"devices\"?\n", "users", 10);
+    check_last_line("There is no command \"users\"; did you mean \"admins\" or \"devices\"?\n", "users", 12);
     check_usage(1, "clients", "clients", NULL, NULL);
     check_usage(1, "clients", "clients", "lis", NULL);
     check_usage(1, "clients", "clients", "show", NULL);
