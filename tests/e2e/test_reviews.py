@@ -2,6 +2,7 @@
 """After a change of users or rights, connections, stored sessions and wills have the rights of a new login. On one node and on three."""
 import json
 import pathlib
+import re
 from collections.abc import Callable
 from typing import Any
 
@@ -289,3 +290,33 @@ class Reviews(SourceCase, PartitionCase):
         self.login(nodes[2], "root").publish("o", qos=1)
         for client in clients:
             client.recv_publish("o", timeout=40)
+
+    def test_a_leader_of_the_last_release_knows_that_the_acl_is_the_same(self) -> None:
+        """Else it would leave the verdict on an offline session to the client's node."""
+        acl = pathlib.Path(scratch(), "acl.conf")
+        acl.write_text("allow all all p\nallow all all mark\n")
+        nodes = self.cluster(3, {"cluster.without_majority": "refuse", "authorization.file": str(acl), **self.settings()}, start=False)
+        nodes[0].program = nodes[1].program = released(LAST_RELEASE)
+        self.nodes = list(nodes.start())
+        self.user("paul")
+
+        def attempt(client_id: str) -> Raw | None:
+            client = self.device("paul", client_id, expect=None)
+            return None if client.connack.reason else client
+        clients = [admitted(lambda: attempt(f"paul{n}"), nodes[2], after_fault=True) for n in range(8)]
+        for client in clients:
+            client.subscribe("p", qos=1)
+            self.leave(client)
+        acl.write_text("allow all all mark\n")
+        self.ctl("reload", "--all-nodes")
+        root = self.login(nodes[2], "root")
+
+        def queued() -> int:
+            return sum(int(n) for n in re.findall(r"enqueued_msgs=(\d+)", "".join(self.ctl("sessions", "show", client.id) for client in clients)))
+
+        def queues_nothing() -> bool:
+            """The nodes need a moment to tell each other of their new ACL."""
+            before = queued()
+            root.publish("p", qos=1)
+            return queued() == before
+        self.await_(queues_nothing)

@@ -78,7 +78,8 @@ void gate_ident_restore(struct session *s, const struct record_identity *r);
 /* The session of this client id whose gate_ident.reached is this one; NULL: it has another connection by now.
  */
 struct session *gate_find_reached(struct shard *sh, struct bytes client_id, const void *reached);
-/* Equal on two nodes whose ACLs give a client the same verdicts. */
-uint64_t gate_digest(const struct shard *sh);
+/* Equal on two nodes whose ACLs give a client the same verdicts. Release 0.3.0 leaves the
+ * user sources out. */
+uint64_t gate_digest(const struct shard *sh, bool with_sources);
 
 #endif

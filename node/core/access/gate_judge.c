@@ -215,12 +215,12 @@ struct verdict gate_judge_filter(struct shard *sh, struct session *s, unsigned r
                                   : judge_filter(sh, &c, s->ident->own, request, filter, is_whole);
 }
 
-uint64_t gate_digest(const struct shard *sh)
+uint64_t gate_digest(const struct shard *sh, bool with_sources)
 {
     const struct gate *g = &sh->gate;
     const uint64_t of_file = g->acl && !g->is_stand_in ? acl_digest(g->acl) : 0;
-    return (of_file + sh->reviews.changes.acl_sources) << 3 | (uint64_t)gate_asks_others(g) << 2 |
-           (uint64_t)sh->settings->acl_lets_unmatched << 1 | 1;
+    return (of_file + (with_sources ? sh->reviews.changes.acl_sources : 0)) << 3 |
+           (uint64_t)gate_asks_others(g) << 2 | (uint64_t)sh->settings->acl_lets_unmatched << 1 | 1;
 }
 
 bool gate_is_foreign(const struct shard *sh, const struct session *s)
