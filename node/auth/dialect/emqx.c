@@ -184,18 +184,22 @@ static void sql_row_add_5(struct lookup *l, struct acl_lines *out, const struct 
     json_decref(rule);
 }
 
-/* The field is the topic, and the value an action or an object with action, qos and retain. */
-static void redis_row_add_5(struct lookup *l, struct acl_lines *out, const struct rows *rows, uint32_t row)
+/* The field is the topic, and the value an action or an object with action, qos and retain. It allows,
+ * unless the object has another permission. Adds the row if `allows` says the same. */
+static void redis_row_add_5(struct lookup *l, struct acl_lines *out, const struct rows *rows, uint32_t row,
+                            bool allows)
 {
     const struct bytes value = rows_cell(rows, row, 1);
     json_t *rule = action_of_word(value) ? json_pack("{ss}", "action", action_of_word(value))
                                          : json_loadb(value.n ? (const char *)value.p : "", value.n, 0, NULL);
-    const bool is_entry = json_is_object(rule) && member_set(rule, "permission", bytes_str("allow")) &&
-                          member_set(rule, "topic", rows_cell(rows, row, 0));
-    if (is_entry)
+    if (json_is_object(rule) && !json_object_get(rule, "permission"))
+        member_set(rule, "permission", bytes_str("allow"));
+    const bool is_due = allows == (!json_is_object(rule) || cell_is(member(rule, "permission"), "allow"));
+    if (is_due && json_is_object(rule) && member_set(rule, "topic", rows_cell(rows, row, 0)))
         emqx_rule_add(l, out, rule);
-    else
-        row_reject(l, &(struct acl_entry){.allows = true, .topic = rows_cell(rows, row, 0), .cells = {value}},
+    else if (is_due)
+        row_reject(l,
+                   &(struct acl_entry){.allows = allows, .topic = rows_cell(rows, row, 0), .cells = {value}},
                    "a value is neither an action nor an object in JSON");
     json_decref(rule);
 }
@@ -285,9 +289,13 @@ enum lookup_result emqx_acl_read(struct lookup *l, struct acl_lines *out)
     const uint32_t n = rows_count(&rows);
     if (n && !is_redis)
         result = columns_check(l, &rows);
+    for (uint32_t i = 0; result == LOOKUP_OK && is_redis && !is_4 && i < n; i++)
+        redis_row_add_5(l, out, &rows, i, false); /* a hash has no order, so its denials come first */
     for (uint32_t i = 0; result == LOOKUP_OK && i < n; i++) {
-        if (is_redis)
-            (is_4 ? redis_row_add_4 : redis_row_add_5)(l, out, &rows, i);
+        if (is_redis && is_4)
+            redis_row_add_4(l, out, &rows, i);
+        else if (is_redis)
+            redis_row_add_5(l, out, &rows, i, true);
         else if (is_4)
             sql_row_add_4(l, out, &rows, n - 1 - i);
         else

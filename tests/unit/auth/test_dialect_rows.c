@@ -132,6 +132,8 @@ static void unordered_rows_give_one_text(void **state)
     (void)state;
     acl_assert(DIALECT_EMQX5, DATABASE_REDIS, "|\nb|all\nc|{\na|all\n", LOOKUP_OK, sorted);
     acl_assert(DIALECT_EMQX5, DATABASE_REDIS, "|\na|all\nb|all\n", LOOKUP_OK, sorted);
+    acl_assert(DIALECT_EMQX5, DATABASE_REDIS, "|\n#|all\nb|{\"permission\":\"deny\",\"action\":\"all\"}\n",
+               LOOKUP_OK, "deny all all \"b\"\nallow all all \"#\"\n");
     acl_assert(DIALECT_EMQX5, DATABASE_LDAP,
                SEARCH "cn=a|~|~\n~|all|b\n~|all|a\n"
                       "~|rule|{\"permission\":\"deny\",\"action\":\"all\",\"topic\":\"0\"}\n"
