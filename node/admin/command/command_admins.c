@@ -89,6 +89,9 @@ static void logins_list(struct call *c)
 static void ended_logins_put(struct call *c, const json_t *answer)
 {
     text_printf(&c->out, "%lld ended\n", (long long)json_int(answer, "ended", 0));
+    if (!json_int(answer, "ended", 0))
+        text_add(&c->out,
+                 "Nobody is logged in under this name; \"covey ctl admins logins\" lists the names.\n");
 }
 
 static void logins_end(struct call *c)

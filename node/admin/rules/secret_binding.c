@@ -64,14 +64,21 @@ bool binding_binds(const char *section, const char *secret, const char *path)
 
 /* ---- changes ---- */
 
+static bool is_nothing(const json_t *value)
+{
+    return !value || (json_is_array(value) && !json_array_size(value));
+}
+
 /* Returns the changed field of the address, a proxy before any other, or NULL. */
 static const char *moved_field(const json_t *diff)
 {
     const char *found = NULL;
     for (size_t i = 0; i < json_array_size(diff); i++) {
-        const char *path = json_diff_at(diff, i).path;
-        if (is_one_of(path, proxies) || (!found && binding_is_address(path)))
-            found = path;
+        const struct json_diff_field f = json_diff_at(diff, i);
+        if (is_nothing(f.before) && is_nothing(f.after))
+            continue;
+        if (is_one_of(f.path, proxies) || (!found && binding_is_address(f.path)))
+            found = f.path;
     }
     return found;
 }
