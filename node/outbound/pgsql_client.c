@@ -53,7 +53,9 @@ static bool handshake(const struct connector_conf *conf, PGconn *conn, uint64_t 
 
 void pgsql_client_error_copy(char error[CONNECTOR_ERROR_MAX], const char *message)
 {
-    option_fail(error, "%.150s", *message ? message : "no answer in time");
+    /* libpq begins its message before it knows the cause. */
+    const size_t n = strlen(message);
+    option_fail(error, "%.150s%s", message, !n || message[n - 1] == ' ' ? "no answer in time" : "");
     error[strcspn(error, "\n")] = 0;
 }
 

@@ -25,7 +25,8 @@ class Reviews(SourceCase, PartitionCase):
                        f"INSERT INTO mqtt_user VALUES ('root', '{sha256('peppersecret')}', 'pepper', true)")
         self.users = str(pathlib.Path(scratch(), "users"))
         self.passwd("create", "fred")
-        return {"user_sources": {"db": {**self.store.record, "request_timeout": "30s", "refresh_interval": "1d"}},
+        return {"user_sources": {"db": {**self.store.record, "request_timeout": "30s", "refresh_interval": "1d",
+                                        "password_hash_algorithm": {"name": "sha256"}}},
                 "authentication.password_file": self.users, **CHEAP}
 
     def passwd(self, verb: str, name: str, password: str = "secret") -> None:
@@ -141,6 +142,40 @@ class Reviews(SourceCase, PartitionCase):
         self.assertRegex(self.ctl("sessions", "purge"), r"^Session\(purged, username=dora,[^\n]*\n$")
         self.expect_no_will(clients[3])
 
+    def check_new_owner(self) -> None:
+        """It needs no reading."""
+        self.user("otto", "o")
+        connected, away = self.device("otto"), self.device("otto", "otto-away")
+        self.leave(away)
+        self.assertEqual(self.ctl("sessions", "discard-user", "otto").count("username=otto"), 2)
+        connected.expect_disconnect(BY_ADMINISTRATOR, timeout=40)
+        for client in (connected, away):
+            self.assertFalse(self.device("otto", client.id).connack.session_present)
+
+    def check_wrong_settings(self) -> None:
+        """No row has changed, so nobody is disconnected. A flag that is gone does not wait for the ACL."""
+        self.user("pia", "p/own")
+        self.store.ask("UPDATE mqtt_user SET is_superuser = true WHERE username = 'pia'")
+        pia = self.device("pia")
+        self.store.ask("ALTER TABLE mqtt_acl RENAME TO away; UPDATE mqtt_user SET is_superuser = false WHERE username = 'pia'")
+        self.ctl("auth", "refresh", "pia")
+        self.await_(lambda: not self.may(pia, "p/other"))
+        self.store.ask("ALTER TABLE away RENAME TO mqtt_acl")
+        self.await_(lambda: self.may(pia, "p/own"))
+        self.store.allow("pia", "p/lost")
+        self.assertTrue(self.may(pia, "p/lost"))
+        self.store.ask("DELETE FROM mqtt_acl WHERE topic = 'p/lost'")
+        files = {pathlib.Path(node.conf): pathlib.Path(node.conf).read_text() for node in self.nodes}
+        for path, text in files.items():
+            path.write_text(text.replace("sha256", "sha512"))
+        self.ctl("reload", "--all-nodes")
+        self.await_(lambda: not self.may(pia, "p/lost"))
+        self.await_(lambda: "is not of the kind that is configured" in self.nodes[0].ask("health"))
+        for path, text in files.items():
+            path.write_text(text)
+        self.ctl("reload", "--all-nodes")
+        self.assertTrue(self.may(pia, "p/own"))
+
     def check_many_deleted(self) -> None:
         self.user("fleet")
         fleet = [self.login(self.nodes[-1], "fleet") for _ in range(20)]
@@ -228,8 +263,8 @@ class Reviews(SourceCase, PartitionCase):
     def check_all(self, nodes: list[Node]) -> None:
         self.begin(nodes)
         for check in (self.check_new_row, self.check_sold_device, self.check_offline_session, self.check_deleted_row, self.check_new_source,
-                      self.check_built_in_user, self.check_user_of_the_file, self.check_ban, self.check_many_deleted,
-                      self.check_password_changes_that_end_connections):
+                      self.check_built_in_user, self.check_user_of_the_file, self.check_ban, self.check_new_owner, self.check_wrong_settings,
+                      self.check_many_deleted, self.check_password_changes_that_end_connections):
             with self.subTest(check.__name__):
                 check()
 
@@ -267,6 +302,41 @@ class Reviews(SourceCase, PartitionCase):
         self.root.publish("m/new", b"second", qos=1)
         self.await_(lambda: stays.recv_publish(timeout=40).payload == b"second")
         self.assertRegex(self.ctl("why", "client", ids[1], "topic", "n"), "the user of this session has been deleted")
+
+    def test_a_deletion_reaches_the_sessions_of_a_node_that_has_just_died(self) -> None:
+        nodes = self.replicated(self.settings())
+        self.await_spread(nodes)
+        self.begin(list(nodes))
+        self.user("quin", "q")
+        clients = [self.device("quin", f"quin{n}") for n in range(8)]
+        for client in clients:
+            client.subscribe("q", qos=1)
+        nodes[2].kill()
+        self.store.delete("quin")
+        self.ctl("auth", "refresh")
+        for client in clients:
+            self.await_(lambda: "the user of this session has been deleted" in self.nodes[0].ask("why", "client", client.id, "topic", "q"))
+        self.assertEqual(nodes[0].cli("ctl", "sessions", "discard-user", "quin").returncode, 1, "a node does not answer")
+
+    def test_a_leader_that_cannot_ask_the_source_hears_of_a_deletion(self) -> None:
+        settings = self.settings()
+        nodes = self.cluster(3, {"cluster.without_majority": "refuse", **settings}, start=False)
+        for node in (nodes[0], nodes[1]):
+            conf = pathlib.Path(node.conf)
+            conf.write_text(conf.read_text().replace("FROM mqtt_user", "FROM missing"))
+        self.nodes = list(nodes.start())
+        self.user("rita", "r")
+
+        def attempt(client_id: str) -> Raw | None:
+            client = self.device("rita", client_id, expect=None)
+            return None if client.connack.reason else client
+        clients = [admitted(lambda: attempt(f"rita{n}"), nodes[2], after_fault=True) for n in range(8)]
+        self.store.delete("rita")
+        self.ctl("auth", "refresh", "rita")
+        for client in clients:
+            client.expect_disconnect(DENIED, timeout=40)
+        self.store.ask(f"INSERT INTO mqtt_user VALUES ('rita', '{sha256('saltnext')}', 'salt', false)")
+        self.assertEqual([self.device("rita", client.id, b"next").connack.session_present for client in clients], [False] * 8)
 
     def is_led_by_the_middle_node(self, nodes: Any, client_id: str) -> bool:
         self.device("root", client_id).disconnect()

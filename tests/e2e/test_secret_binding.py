@@ -79,7 +79,7 @@ class Settings(BindingCase):
         self.assertEqual(node.api.post(f"/cluster_settings/{headers}/undo").status, 200)
         self.says(self.set(node, url, right_url), cause)
         self.assertEqual(self.code(node, username="u"), 0)
-        self.assertEqual([asked[2]["X-Key"] for asked in wrong.asked], ["first"])
+        self.assertEqual([asked[2].get("X-Key") for asked in wrong.asked], [None, "first", "second", "first"], "three trials, and the login")
 
     def test_a_secret_of_a_nodes_file_goes_to_no_address_from_the_api(self) -> None:
         server, url = self.server()
@@ -92,7 +92,7 @@ class Settings(BindingCase):
             until(lambda: OWN in nodes[2].ask("alarms"), WAIT, nodes.log)
             self.assertEqual([self.code(node, username="u") for node in nodes], [0, 0, DENIED])
             nodes[2].stop()
-        self.assertEqual([asked[2].get("X-Key") for asked in server.asked], [None] * 4)
+        self.assertEqual([asked[2].get("X-Key") for asked in server.asked], [None] * 5, "the trial, and four logins")
 
     def test_the_client_secret_stays_with_the_issuer_of_the_file(self) -> None:
         secret = pathlib.Path(scratch(), "secret")

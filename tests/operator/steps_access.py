@@ -57,6 +57,7 @@ async def deleted_row(op: Operator, dice: Random) -> None:
     await refresh(op, dice, "sold")
     await op.check(changed=["sold"])
     await op.do("sessions purge sold")
+    await op.do("sessions discard-user sold")
     await op.sql(user_row("sold"))
     await op.write_off(op.fleet.of("sold"))
 

@@ -6,6 +6,7 @@
 #include "node/admin/walk.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
+#include "proto/base/padding.h"
 
 #include <stdlib.h>
 
@@ -115,6 +116,10 @@ static void add(struct api_call *c)
         a.ban.by = bytes_str(c->who.name);
     if (!ban_as_parse(&a.ban.as, json_str(c->body, "as")) || !until_read(c, &a.ban.until_ms))
         return; /* as was checked by the shape */
+    if (has_padding(a.ban.who)) {
+        api_fail(c, 400, "BAD_REQUEST", "who: %s", PADDING_FAULT);
+        return;
+    }
     change_run(c, &a, act_ban_add);
     if (!a.is_done) {
         api_fail(c, 400, "BAD_REQUEST", "who: %s", a.why);

@@ -187,30 +187,32 @@ static void sessions_discard(struct call *c)
     act(c, act_discard);
 }
 
-/* ---- those of clients that are away for long, or whose user is deleted ------------------------------ */
+/* ---- those of clients that are away for long, or of certain users ----------------------------------- */
 
 struct away_call {
     struct listing *l;
-    uint64_t until_ms; /* they went then or before */
-    bool is_purge;     /* instead: their user is deleted */
-    const char *user;  /* of a purge; NULL: any */
+    uint64_t until_ms;    /* they went then or before */
+    bool is_purge;        /* instead: their user is deleted */
+    bool is_of_any_state; /* of a purge: the user need not be deleted, nor the client offline */
+    const char *user;     /* of a purge; NULL: any */
     enum inspect result;
 };
 
 static bool is_abandoned(const struct inspect_session *s, const struct away_call *x)
 {
     if (x->is_purge)
-        return s->is_user_deleted && (!x->user || bytes_eq(inspect_session_username(s), bytes_str(x->user)));
+        return (s->is_user_deleted || x->is_of_any_state) &&
+               (!x->user || bytes_eq(inspect_session_username(s), bytes_str(x->user)));
     return s->since_ms <= x->until_ms && !s->holds_queue;
 }
 
 static void away_call(struct shard *sh, void *arg)
 {
     struct away_call *x = arg;
-    struct inspect_want offline = {.is_offline = true};
+    struct inspect_want want = {.is_offline = !x->is_of_any_state};
     const struct inspect_session *s;
     size_t at = 0;
-    x->result = inspect_sessions(sh, &x->l->place, &offline, &x->l->buf);
+    x->result = inspect_sessions(sh, &x->l->place, &want, &x->l->buf);
     while ((s = inspect_next(&x->l->buf, &at)))
         if (is_abandoned(s, x))
             act_discard(sh, &(struct act){.client_id = inspect_session_id(s)});
@@ -255,6 +257,20 @@ static void sessions_purge(struct call *c)
     c->produce = produce_purged;
 }
 
+static bool produce_of_user(struct call *c)
+{
+    return produce_discarded(
+        c, (struct away_call){.is_purge = true, .is_of_any_state = true, .user = c->args[0]});
+}
+
+static void sessions_discard_user(struct call *c)
+{
+    if (*c->args[0])
+        c->produce = produce_of_user;
+    else
+        call_fail(c, "The user name is empty.");
+}
+
 static void sessions_discard_away(struct call *c)
 {
     uint64_t ms;
@@ -281,6 +297,8 @@ const struct command commands_clients[] = {
     {"sessions", "discard", "--away <time>",
      "Delete the sessions that have been offline for this time, such as 30d", 2, 2,
      COMMAND_CHANGES | COMMAND_LISTS, sessions_discard_away},
+    {"sessions", "discard-user", "<user>", "Delete all sessions of a user, and disconnect their clients", 1,
+     1, COMMAND_CHANGES | COMMAND_LISTS | COMMAND_NEEDS_ALL, sessions_discard_user},
     {"sessions", "purge", "[<user>]", "Delete the sessions of deleted users, with their messages", 0, 1,
      COMMAND_CHANGES | COMMAND_LISTS, sessions_purge},
     {0},

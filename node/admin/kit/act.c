@@ -6,9 +6,6 @@
 #include "node/core/retain/retained.h"
 #include "node/core/session/session.h"
 #include "node/core/subscribe.h"
-#include "proto/base/padding.h"
-
-#include <stdio.h>
 
 static const char kicked[] = "Ended by an administrator";
 
@@ -71,8 +68,7 @@ void act_unsubscribe(struct shard *sh, void *arg)
 void act_ban_add(struct shard *sh, void *arg)
 {
     struct act_ban *a = arg;
-    snprintf(a->why, sizeof a->why, "%s", PADDING_FAULT);
-    a->is_done = !has_padding(a->ban.who) && ban_add(sh, &a->ban, a->why, sizeof a->why);
+    a->is_done = ban_add(sh, &a->ban, a->why, sizeof a->why);
 }
 
 void act_ban_del(struct shard *sh, void *arg)

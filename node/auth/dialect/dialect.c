@@ -50,10 +50,15 @@ enum lookup_result user_hash_set(struct lookup *l, struct source_user *u, struct
     u->hash = hash;
     if (!stored.n)
         return lookup_fail(l, LOOKUP_REFUSED, "the user has no password hash");
-    return hash ? LOOKUP_OK
-                : lookup_fail(l, LOOKUP_REFUSED,
-                              "the stored hash, of %u bytes, is not of the kind that is configured",
-                              (unsigned)stored.n);
+    u->revision = mem_dup(stored.p, stored.n);
+    if (hash)
+        return LOOKUP_OK;
+    u->has_unusable_hash = true;
+    lookup_fail(l, LOOKUP_REFUSED, "the stored hash, of %u bytes, is not of the kind that is configured",
+                (unsigned)stored.n);
+    if (l->on_unusable && stored.p[0] != '!' && stored.p[0] != '*') /* these lock a user on purpose */
+        l->on_unusable(l, false, l->why);
+    return LOOKUP_REFUSED;
 }
 
 enum lookup_result user_name_set(struct lookup *l, struct source_user *u, struct bytes name)

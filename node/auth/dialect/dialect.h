@@ -58,11 +58,13 @@ struct lookup {
 struct source_user {
     char *name; /* the user's name as the database spells it, or NULL; owned */
     char *hash; /* see stored_hash.h; owned. NULL if a bind checks the password */
-    /* If a bind checks the password: a text that changes with the password, and when the entry is made anew.
-     * It is the same at all replicas. Owned. NULL if the server gives nothing of the kind. */
+    /* A text that changes with the password, but not with Covey's settings: the hash as the database has it.
+     * With a bind, it also changes when the entry is made anew, and is NULL if the server gives nothing of
+     * the kind. Owned. */
     char *revision;
     bool is_superuser;
-    bool is_verified; /* a bind has accepted the password */
+    bool has_unusable_hash; /* with LOOKUP_REFUSED: it is not of the kind that is configured */
+    bool is_verified;       /* a bind has accepted the password */
 };
 void source_user_fini(struct source_user *u);
 

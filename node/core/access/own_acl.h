@@ -15,7 +15,7 @@ struct own_rights {
     struct acl *acl; /* the entries of its token, then those of user sources; NULL: none */
     struct credential credential;
     bool is_superuser;
-    bool is_user_deleted; /* of a session without a connection: it may do nothing */
+    bool is_user_deleted; /* the session may do nothing, and its connection ends */
 };
 
 /* The ACL in the result is borrowed. */

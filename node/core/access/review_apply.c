@@ -46,7 +46,7 @@ void own_rights_set(struct session *s, const struct own_rights *rights)
     if (s->ident)
         ident_rights_set(s->ident, &s->shard->gate, rights);
     if (s->is_proxy) {
-        edge_on_rights(conn_extra(s->conn)->edge);
+        edge_on_rights(conn_extra(s->conn)->edge, rights->is_user_deleted);
         return;
     }
     for (uint32_t i = 0; i < s->subs_n; i++)
@@ -78,6 +78,8 @@ static void will_revoke(struct session *s)
 static void answer_apply(struct session *s, const struct review *r)
 {
     if (r->refusal && s->conn) {
+        if (r->rights.is_user_deleted && s->expiry_s) /* its leader may be unable to find that out */
+            own_rights_set(s, &r->rights);
         conn_revoke(s->conn, r);
         return;
     }

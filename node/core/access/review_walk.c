@@ -303,14 +303,14 @@ void reviews_on_detach(struct session *s, const struct conn *c)
 
 void reviews_on_edge_lost(struct session *s)
 {
-    if (s->expiry_s && is_reviewed_here(s) && credential_is_local(own_rights_of_session(s).credential))
+    if (s->expiry_s && is_reviewed_here(s))
         queue_add(s, REVIEW_DUE);
 }
 
 void reviews_on_load(struct shard *sh)
 {
     walk_start(sh, REVIEW_LOCAL);
-    if (sh->now_ms < sh->reviews.sources_settled_ms)
+    if (sh->reviews.had_sources)
         walk_start(sh, REVIEW_STORED);
 }
 

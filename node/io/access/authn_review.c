@@ -99,6 +99,8 @@ static struct user_now user_in_source(struct reviewer *j, uint32_t at, enum sour
         u.state = bytes_eq(found.name ? bytes_str(found.name) : j->review->login_name, j->review->username)
                       ? USER_FOUND
                       : USER_REFUSED;
+    else if (found.has_unusable_hash && u.credential.password == j->review->rights.credential.password)
+        u.state = USER_UNSURE; /* the row is that of the login, so the settings are wrong */
     else if (result == LOOKUP_NO_USER || result == LOOKUP_REFUSED)
         u.state = result == LOOKUP_NO_USER ? USER_ABSENT : USER_REFUSED;
     source_user_fini(&found);
@@ -173,7 +175,7 @@ static void deletion_apply(const struct reviewer *j, bool is_sure)
                                                : "The user was deleted");
     if (kind == CREDENTIAL_BUILT_IN)
         r->code = RC_ADMINISTRATIVE_ACTION;
-    r->rights.is_user_deleted |= is_sure && !r->is_connected;
+    r->rights.is_user_deleted |= is_sure;
 }
 
 static bool ends_at_password_change(const struct reviewer *j)
@@ -247,7 +249,7 @@ static struct acl *token_acl_of(const struct own_rights *rights)
     return text.n == acl_text(rights->acl).n ? acl_ref(rights->acl) : acl_parse_own(text, false, &fault);
 }
 
-static void rights_read(struct reviewer *j, const struct user_now *u)
+static void rights_read(struct reviewer *j, const struct user_now *u, bool was_superuser)
 {
     struct review *r = j->review;
     struct source_rights found = {.is_superuser = u->is_superuser};
@@ -257,17 +259,21 @@ static void rights_read(struct reviewer *j, const struct user_now *u)
     enum lookup_result result = inquiry_rights(&j->inquiry, u->source, &found);
     if (result == LOOKUP_OK)
         result = inquiry_acl_make(&j->inquiry, of_token, &found, &acl);
-    if (result == LOOKUP_BAD_ROW) {
+    const bool has_failed = result != LOOKUP_OK && result != LOOKUP_BAD_ROW;
+    /* A former superuser has no entries until its rows can be read. */
+    const bool is_demoted = has_failed && was_superuser && j->inquiry.question == SOURCE_ASKS_ACL;
+    if (is_demoted)
+        acl_lines_put(&found.lines, "");
+    if (result == LOOKUP_BAD_ROW || is_demoted) {
         acl = source_rights_narrow(r->rights.acl, &found);
         found.is_superuser &= r->rights.is_superuser;
     }
-    if (result == LOOKUP_OK || result == LOOKUP_BAD_ROW) {
+    if (!has_failed || is_demoted) {
         acl_unref(r->rights.acl);
         r->rights.acl = acl;
         r->rights.is_superuser = found.is_superuser;
-    } else {
-        r->is_incomplete = true;
     }
+    r->is_incomplete |= has_failed;
     acl_unref(of_token);
     free(found.lines.p);
 }
@@ -279,6 +285,7 @@ static void login_review(struct authn *a, struct source_set *set, struct review 
                                      .lookup.login.v = {[LOGIN_CLIENT_ID] = r->client_id,
                                                         [LOGIN_PEERHOST] = bytes_str(r->address),
                                                         [LOGIN_CERT_NAME] = r->cert_name}}};
+    const bool was_superuser = r->rights.is_superuser;
     struct user_now u;
     if (!user_judge(&j, &u))
         return;
@@ -287,7 +294,7 @@ static void login_review(struct authn *a, struct source_set *set, struct review 
         r->rights.is_superuser = u.is_superuser;
     }
     if (set)
-        rights_read(&j, &u);
+        rights_read(&j, &u, was_superuser);
 }
 
 /* ---- the callers ---- */

@@ -32,6 +32,6 @@ uint32_t credential_origin_of(const char *source)
 struct credential credential_of_source(const char *source, const struct source_user *user)
 {
     return (struct credential){.kind = CREDENTIAL_SOURCE,
-                               .password = password_of(user->hash ? user->hash : user->revision),
+                               .password = password_of(user->revision),
                                .origin = credential_origin_of(source) & CREDENTIAL_ORIGIN_MASK};
 }

@@ -218,14 +218,14 @@ bool edge_begin(struct conn *c, const struct connect *k, struct bytes body, uint
 }
 
 /* A leader of an earlier release takes rights only when a tunnel opens, so it gets a new tunnel. */
-void edge_on_rights(struct edge *e)
+void edge_on_rights(struct edge *e, bool is_user_deleted)
 {
     const struct bytes old = e->hello;
-    e->hello = hello_with_rights(old, e->conn);
+    e->hello = hello_with_rights(old, e->conn, is_user_deleted);
     free((void *)(uintptr_t)old.p);
     if (e->end.id && e->shard->partitions->links[e->end.peer].features & RPC_FEATURE_RIGHTS) {
         SEND(e->shard, &e->end, rights, .hello = e->hello);
-    } else if (e->end.id) {
+    } else if (e->end.id && !is_user_deleted) {
         tunnel_lose(e);
         tunnel_try(e);
     }

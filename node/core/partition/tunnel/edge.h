@@ -34,7 +34,7 @@ bool edge_begin(struct conn *c, const struct connect *k, struct bytes body, uint
  * NULL. */
 const char *edge_inject(struct edge *e, const struct message_in *m, bool is_will, uint32_t will_delay_s);
 /* The open connection has got other rights, which the leader is to store. */
-void edge_on_rights(struct edge *e);
+void edge_on_rights(struct edge *e, bool is_user_deleted);
 /* The connection ends. */
 void edge_on_end(struct conn *c, enum conn_end end);
 void edge_on_message(struct shard *sh, const struct shard_message *m);

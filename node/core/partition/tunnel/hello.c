@@ -144,12 +144,13 @@ struct bytes hello_with_wait(struct bytes encoded, uint32_t waited_ms)
     return out;
 }
 
-struct bytes hello_with_rights(struct bytes encoded, const struct conn *c)
+struct bytes hello_with_rights(struct bytes encoded, const struct conn *c, bool is_user_deleted)
 {
     Covey__Tunnel__Hello *old = covey__tunnel__hello__unpack(NULL, encoded.n, encoded.p);
     CHECK(old != NULL); /* hello_new() has made it */
     Covey__Tunnel__Hello m = *old;
     rights_put(&m, c);
+    m.has_is_user_deleted = m.is_user_deleted = is_user_deleted;
     const struct bytes out = proto_pack(&m.base);
     covey__tunnel__hello__free_unpacked(old, NULL);
     return out;
@@ -197,7 +198,8 @@ bool hello_rights(const struct hello *h, struct own_rights *out)
     *out = (struct own_rights){
         .acl = m->has_acl ? acl_parse_own(optional_bytes(true, m->acl), m->acl_is_whole, &fault) : NULL,
         .credential = credential_unpack(m->credential),
-        .is_superuser = m->is_superuser != 0};
+        .is_superuser = m->is_superuser != 0,
+        .is_user_deleted = m->is_user_deleted != 0};
     return out->acl || !m->has_acl;
 }
 

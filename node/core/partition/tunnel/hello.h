@@ -26,7 +26,7 @@ struct bytes hello_new(const struct conn *c, const struct connect *k, struct byt
 /* Copies a Hello, and adds the time that its CONNECT has waited. The result is from malloc(). */
 struct bytes hello_with_wait(struct bytes encoded, uint32_t waited_ms);
 /* Copies a Hello, with the rights that c has now. The result is from malloc(). */
-struct bytes hello_with_rights(struct bytes encoded, const struct conn *c);
+struct bytes hello_with_rights(struct bytes encoded, const struct conn *c, bool is_user_deleted);
 
 struct hello {
     uint64_t connection;
