@@ -118,6 +118,9 @@ class DiskFull(Logs):
     def test_a_line_that_was_cut_ends(self):
         """A file size limit cuts a line; what comes after it starts a line of its own."""
         node, path = self.logging({"log.rotation.size": "infinity", "log.level": "info"})
+        os.makedirs(os.path.dirname(path), exist_ok=True)
+        with open(path, "w", encoding="ascii") as file:     # the limit is for all files, and must not reach the timeline
+            file.write("2026-01-01T00:00:00.000Z notice an earlier line\n" * 100)
         node.start()
         until(lambda: "node started" in Rotation.read(path), WAIT, "the last line of a start")
         limit = os.path.getsize(path) + 20
