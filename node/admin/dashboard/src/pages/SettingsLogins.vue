@@ -17,9 +17,9 @@ const poll = usePoll(async () => {
 }, 5000);
 const columns = computed(() => [
   { key: "username", label: t("user.name"), isCode: true },
-  { key: "display_name", label: t("loggedIn.person") },
+  { key: "display_name", label: t("loggedIn.person"), value: (row: DashboardLogin) => row.display_name ?? "" },
   { key: "method", label: t("loggedIn.method") },
-  { key: "role", label: t("user.role") },
+  { key: "role", label: t("user.role"), value: (row: DashboardLogin) => row.role ?? "" },
   { key: "logins", label: t("loggedIn.count"), isNumber: true },
   { key: "last_used_at", label: t("loggedIn.used") },
 ]);
