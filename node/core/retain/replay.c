@@ -66,6 +66,16 @@ static void wait_anew(struct replay *r)
     r->fenced_n = r->aside_n;
 }
 
+/* Returns the number of changes by other shards that the fence counts, or 0 if their live messages are known
+ * to have come. In a cluster, the barrier waits for those. */
+static uint64_t changes_in_mail(const struct shard *sh, const struct retained_fence *fence)
+{
+    uint64_t n = 0;
+    for (uint32_t i = 0; !sh->node->conf.is_clustered && i < sh->node->conf.shards; i++)
+        n += i == sh->number ? 0 : fence->given[i];
+    return n > sh->retained_mail_seen ? n : 0;
+}
+
 void replay_add(struct conn *c, struct subscription *sub)
 {
     if (!c->replay) {
@@ -75,6 +85,8 @@ void replay_add(struct conn *c, struct subscription *sub)
         list_init(&c->replay->wait_link);
     }
     wait_anew(c->replay);
+    c->replay->changes_in_mail = changes_in_mail(c->shard, &c->replay->fence);
+    c->replay->may_fence_again = c->replay->changes_in_mail != 0;
     replay_del(c, sub);
     struct replay_item *it = mem_zalloc(sizeof *it);
     it->sub = sub;
@@ -95,7 +107,8 @@ void replay_del(struct conn *c, const struct subscription *sub)
 bool replay_is_waiting(const struct conn *c)
 {
     const struct replay *r = c->replay;
-    return r && !r->is_started && !retained_fence_is_passed(c->shard->node, &r->fence);
+    return r && !r->is_started &&
+           (r->changes_in_mail || !retained_fence_is_passed(c->shard->node, &r->fence));
 }
 
 void replay_hold(struct conn *c, struct pending *p)
@@ -153,6 +166,15 @@ static void hurry(struct shard *sh, const struct replay *r)
 
 static void wake(struct shard *sh, void *arg);
 
+/* A live message may have been sent to this shard for a subscriber who has left since. Then a newer one may
+ * be only in the store, and a second fence shows which is newer. In a cluster, the barrier sets that fence.
+ */
+static bool needs_second_fence(const struct replay *r)
+{
+    return r->may_fence_again && r->aside_n > r->fenced_n &&
+           retained_fence_is_passed(r->conn->shard->node, &r->fence);
+}
+
 /* False: it has to wait, or its connection has ended. */
 static bool start(struct replay *r)
 {
@@ -160,6 +182,16 @@ static bool start(struct replay *r)
     struct shard *sh = c->shard;
     if (r->barrier)
         return false;
+    if (r->changes_in_mail && retained_fence_is_passed(sh->node, &r->fence)) {
+        if (list_is_empty(&r->wait_link))
+            list_push(&sh->replays, &r->wait_link);
+        shard_call(sh, sh->number, wake, NULL); /* comes behind that mail */
+        return false;
+    }
+    if (needs_second_fence(r)) {
+        wait_anew(r);
+        r->may_fence_again = false;
+    }
     if (!retained_fence_is_passed(sh->node, &r->fence)) {
         if (list_is_empty(&r->wait_link)) {
             list_push(&sh->replays, &r->wait_link);
@@ -168,7 +200,7 @@ static bool start(struct replay *r)
         __atomic_or_fetch(&sh->node->replays_waiting, 1ull << sh->number, __ATOMIC_ACQ_REL);
         __atomic_thread_fence(__ATOMIC_SEQ_CST); /* the flag is set before the counts are read again */
         if (retained_fence_is_passed(sh->node, &r->fence)) /* done between the look and the flag */
-            wake(sh, NULL);
+            shard_call(sh, sh->number, wake, NULL);
         return false;
     }
     r->is_started = true;
@@ -275,8 +307,14 @@ static void wake(struct shard *sh, void *arg)
     __atomic_and_fetch(&sh->node->replays_waiting, ~(1ull << sh->number), __ATOMIC_ACQ_REL);
     list_splice(&ready, &sh->replays);
     struct list *l;
-    while ((l = list_pop(&ready)))
-        replay_run(container_of(l, struct replay, wait_link)->conn);
+    while ((l = list_pop(&ready))) {
+        struct replay *r = container_of(l, struct replay, wait_link);
+        if (r->changes_in_mail && retained_fence_is_passed(sh->node, &r->fence)) {
+            sh->retained_mail_seen = r->changes_in_mail;
+            r->changes_in_mail = 0;
+        }
+        replay_run(r->conn);
+    }
 }
 
 void retained_on_stored(struct shard *sh, uint64_t n, enum err result)

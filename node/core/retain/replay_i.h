@@ -45,6 +45,8 @@ struct replay {
     struct list wait_link;       /* in the shard's list: it waits for a commit, or for its next turn */
     bool is_running;
     bool is_started; /* it has nothing to wait for any more */
+    bool may_fence_again;
+    uint64_t changes_in_mail; /* not 0: older live messages may still be in the shard's mailbox */
     struct replay_barrier *barrier;
     struct retained_fence fence; /* changes that have to be stored first */
     uint32_t held_n;
