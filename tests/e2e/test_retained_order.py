@@ -30,6 +30,7 @@ def change_amid_subscribe(case, pub, sub, node, qos):
     change(b"v2")
     pub.publish(f"{topic}/stored", b"x", 1, retain=True)        # on the disk behind all of these
     until(lambda: has_retained(node, f"{topic}/stored"), WAIT, lambda: topic)
+    sub.take(lambda p: p.type == SUBACK)        # until then, a message of another topic may come first
     pub.publish(END, topic, 1)
     seen = []
     while not seen or seen[-1].topic != END:
