@@ -85,8 +85,10 @@ void replay_add(struct conn *c, struct subscription *sub)
         list_init(&c->replay->wait_link);
     }
     wait_anew(c->replay);
-    c->replay->changes_in_mail = changes_in_mail(c->shard, &c->replay->fence);
-    c->replay->may_fence_again = c->replay->changes_in_mail != 0;
+    const uint64_t in_mail = changes_in_mail(c->shard, &c->replay->fence);
+    c->replay->may_fence_again = in_mail != 0;
+    /* A turn later, a stored session's retained messages would miss the commit of their SUBACK. */
+    c->replay->changes_in_mail = session_is_persistent(c->session) ? 0 : in_mail;
     replay_del(c, sub);
     struct replay_item *it = mem_zalloc(sizeof *it);
     it->sub = sub;
