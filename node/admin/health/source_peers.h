@@ -2,7 +2,7 @@
 #ifndef COVEY_ADMIN_HEALTH_SOURCE_PEERS_H
 #define COVEY_ADMIN_HEALTH_SOURCE_PEERS_H
 
-/* What nodes tell each other about their user sources. A node that cannot reach a source asks whether others
+/* Nodes exchange the state of their user sources. A node that cannot reach a source asks whether others
  * can, so that it is not ready while they would serve its logins. A node that finds cached rows changed tells
  * the others to drop theirs. */
 

@@ -22,8 +22,8 @@ json_t *list_text_split(const char *text, bool *is_good);
 /* Returns "[a, b]", from malloc(). If an entry needs quotes, all get them, so that YAML reads the same list.
  */
 char *list_text_write(const char *const *entries, size_t n);
-/* The same for an array of YAML or JSON, without the spaces around its entries. Returns NULL unless all
- * entries are strings with other characters. */
+/* Returns the text of a YAML or JSON array, without the spaces around its entries. Returns NULL unless all
+ * entries are strings that are not blank. */
 char *list_text_of_array(const json_t *array);
 
 #endif

@@ -6,7 +6,7 @@
 
 #include "node/admin/api_call.h"
 
-/* What `covey ctl config set` puts before the warning. The program writes that line to stderr. */
+/* The prefix of a warning in the answer of `covey ctl config set`, which writes that line to stderr. */
 #define SETTING_WARNING "Warning: "
 
 /* Starts the trial of `key` with this state, if the key names a server. Then returns true, and wakes the call

@@ -2,7 +2,7 @@
 #ifndef COVEY_ADMIN_TIMELINE_CHANGE_LIST_H
 #define COVEY_ADMIN_TIMELINE_CHANGE_LIST_H
 
-/* What a change has changed, field by field and without secrets, for the timeline and the log. A list is a
+/* A change list has the changed fields, without secrets, for the timeline and the log. A list is a
  * JSON array of {"key", "before", "after"}, all strings. Of a URL that may hold a secret, it has the scheme,
  * host and port. */
 

@@ -153,8 +153,8 @@ static void values_take(struct sorting *s, const char *const *paths, size_t n)
     json_decref(fault);
 }
 
-/* Of two values that conflict, the earlier one is taken. One may depend on a later one, so the rest is tried
- * until none is taken. */
+/* Sorts the values into `taken` and `faults`. The earlier of two conflicting values is taken. One may depend
+ * on a later one, so the rest is tried until none is taken. */
 static void values_sort_out(const struct config_source *source, const json_t *values, json_t *taken,
                             json_t *faults)
 {
