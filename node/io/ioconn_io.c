@@ -4,6 +4,7 @@
 #include "proto/base/check.h"
 
 #include <stdlib.h>
+#include <sys/socket.h>
 
 enum { IOV_MAX_FLUSH = 64 };
 
@@ -178,6 +179,18 @@ static void on_drained(struct ioconn *ic)
     worker_again(ic->worker, ic);
 }
 
+/* A client that closes with unread data resets the connection, so a write may fail before its last
+ * acknowledgements and its DISCONNECT are read. Returns true if the reading side will come to the end. */
+static bool has_last_input(const struct ioconn *ic, ssize_t write_result)
+{
+    uint8_t next;
+
+    if (ic->is_early && ic->tail)
+        return true;
+    return write_result == TRANSPORT_LOST && !ic->u.core.read_paused && ic->watching & SOCKETS_READ &&
+           recv(ic->fd, &next, 1, MSG_PEEK | MSG_DONTWAIT) > 0;
+}
+
 static void core_write(struct ioconn *ic)
 {
     ssize_t r = ioconn_flush(ic);
@@ -190,7 +203,7 @@ static void core_write(struct ioconn *ic)
         ic->u.core.write_blocked = 1;
         ioconn_watch(ic, transport_wants_read(ic->transport) ? ic->watching & ~SOCKETS_WRITE
                                                              : ic->watching | SOCKETS_WRITE);
-    } else if (ic->is_early && ic->tail) { /* the client has left, and its packets are fed before the end */
+    } else if (has_last_input(ic, r)) {
         ioconn_watch(ic, ic->watching & ~SOCKETS_WRITE);
     } else {
         lost(ic, CONN_END_LOST);
