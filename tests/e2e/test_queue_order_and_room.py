@@ -134,6 +134,17 @@ class Queues(Workers):
         self.assertEqual(worker.done, [0, *range(100, 109)])
         self.assertEqual(counted(nodes, "messages.shared.ended.expired"), 9)
 
+    def full_backlogs_refuse_qos2(self, nodes: list[Node]) -> None:
+        """Of so many backlogs, some are in another worker thread than the persistent publisher."""
+        publisher = connect(nodes[1], "exact", STORED, clean=False)
+        self.addCleanup(publisher.close)
+        for topic in (f"full/{n}" for n in range(6)):
+            subscription = f"$share/small/{topic}"
+            self.worker(nodes[0], topic, is_persistent=True, qos=2, subscription=subscription).client.disconnect()
+            until(lambda: not self.rows(nodes[0], "members", subscription), WAIT, "the worker has left")
+            codes = send_all(publisher, lambda job, pid: wire.publish(topic, b"%d" % job, 2, pid), range(12))
+            self.assertEqual(codes, [0] * 10 + [0x97] * 2, topic)
+
     def check_all(self, nodes: list[Node]) -> None:
         for qos in (1, 2):
             with self.subTest("keys move", qos=qos):
@@ -144,12 +155,14 @@ class Queues(Workers):
             self.expired_messages_make_room(nodes)
         with self.subTest("expired jobs make room"):
             self.expired_jobs_make_room(nodes)
+        with self.subTest("full backlogs refuse QoS 2"):
+            self.full_backlogs_refuse_qos2(nodes)
 
 
 class TestOneNode(Queues):
     def test_order_dead_letters_and_room(self) -> None:
         self.needs_covey()
-        self.check_all([self.node(SETTINGS)] * 3)
+        self.check_all([self.node({**SETTINGS, "node.workers": 3})] * 3)
 
 
 class TestCluster(Queues, PartitionCase):

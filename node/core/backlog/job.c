@@ -117,12 +117,15 @@ static void mail_send(struct shard *sh, struct job_mail *m)
 static void on_handoff_stored(struct shard *sh, void *arg, enum reason code)
 {
     struct job_mail *m = arg;
-    if (code < RC_UNSPECIFIED_ERROR)
+    if (code < RC_UNSPECIFIED_ERROR) {
         mail_send(sh, m);
-    else if (m->pick.kind == PICK_BACKLOG)
+    } else if (m->pick.kind == PICK_BACKLOG) {
+        pending_release(sh, m->origin, code);
+        m->origin = NULL;
         mail_drop(m);
-    else
+    } else {
         persist_await(sh, pending_new_call(on_handoff_stored, mail_drop, m));
+    }
 }
 
 static uint64_t handoff_write(struct shard *sh, const struct pick *pick, const struct msg *msg,
@@ -152,6 +155,7 @@ static void to_shard(struct shard *sh, struct publication *p, const struct pick 
     struct job_mail *m = mail_new(sh, msg, pick, to);
     p->receivers++;
     if (p->hold) {
+        m->origin = pick->kind == PICK_BACKLOG ? publication_wait_for_result(p) : NULL;
         handoff_send(sh, m);
         return;
     }
