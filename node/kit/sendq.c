@@ -81,6 +81,14 @@ struct slot *sendq_push(struct sendq *q, uint32_t window_max)
     return ring_push(&q->tail);
 }
 
+void sendq_skip(struct sendq *q, uint64_t next)
+{
+    if (q->tail.first == q->tail.end && q->next < next)
+        q->next = q->tail.first = q->tail.end = next;
+    while (q->next < next)
+        *sendq_push(q, 0) = (struct slot){.state = SLOT_DONE, .qos = 1};
+}
+
 void slot_ids_set(struct slot *s, const uint32_t *ids, uint32_t n)
 {
     s->ids_n = (uint16_t)(n < IDS_MAX ? n : IDS_MAX);

@@ -197,6 +197,8 @@ static inline bool sendq_is_waiting(const struct sendq *q)
 /* Appends: in the window, or in the tail when the window is `window_max` long or the disk-only part is not
  * empty. */
 struct slot *sendq_push(struct sendq *q, uint32_t window_max);
+/* Leaves the numbers below `next` unused, as a restart does. Only for the queue of a persistent session. */
+void sendq_skip(struct sendq *q, uint64_t next);
 /* Frees what the slot holds but its pending. */
 void slot_clear(struct slot *s);
 void slot_ids_set(struct slot *s, const uint32_t *ids, uint32_t n);

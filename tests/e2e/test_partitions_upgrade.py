@@ -2,6 +2,7 @@
 """Clusters of the last three releases upgrade node by node. The sessions of 0.1.0 are imported into the partitions."""
 import collections
 import contextlib
+import shutil
 import signal
 import threading
 from collections.abc import Callable
@@ -12,7 +13,7 @@ from harness import LAST_RELEASE, RELEASE, RELEASE_0_2_0, released, until
 from partitions import Device, local_sessions, run
 from test_partitions_verdicts import DENIED, acl_file
 from test_replicated_format import FilledCase
-from wire import CONNACK, PUBACK, SESSION_EXPIRY, SUBACK, connect, publish, subscribe
+from wire import CONNACK, PUBACK, SESSION_EXPIRY, SUBACK, ack, connect, publish, subscribe
 
 BACKLOG = 300
 OUT_OF_SERVICE_SECONDS_MAX = 60
@@ -95,6 +96,30 @@ class TestRollingUpgrade(FilledCase):
                 nodes[n].thaw()
             self.assertEqual(client.recv(CONNACK).reason, 0x9C)
         self.assertEqual(self.connected(nodes[1], "early", props, clean=False).recv_publish().payload, b"kept")
+
+    def test_an_import_after_a_crash_repeats_no_packet_id_that_the_client_may_have_open(self) -> None:
+        self.needs_covey()
+        single, props = self.node({"storage.commit_interval": "1s"}), [(SESSION_EXPIRY, 3600)]
+        devices = [self.connected(single, name, props, clean=False) for name in ("idle", "busy")]
+        for device in devices:
+            device.subscribe("t", qos=2)
+        publisher = self.connected(single)
+        publisher.send(publish("t", b"stored", 1, 1))
+        pids = [device.recv_publish(ack=False).pid for device in devices]
+        devices[0].send(ack(PUBACK, pids[0]))
+        publisher.wait(PUBACK)
+        publisher.send(publish("t", b"only sent", 2, 2))
+        pids = [device.recv_publish(ack=False).pid for device in devices]
+        single.kill()
+        nodes: Cluster = self.cluster(3, start=False)
+        shutil.copytree(single.data, nodes[0].data, ignore=shutil.ignore_patterns("*.sock"), dirs_exist_ok=True)
+        nodes.start().await_state("safe")
+        until(lambda: not local_sessions(nodes[0]), 60, nodes.log)
+        self.connected(nodes[1]).publish("t", b"new", qos=2)
+        for name, pid in zip(("idle", "busy"), pids):
+            device = self.connected(nodes[2], name, props, clean=False)
+            new = next(packet for packet in (device.recv_publish() for _ in range(3)) if packet.payload == b"new")
+            self.assertGreater(new.pid, pid)
 
     def test_node_by_node_from_0_1_0(self) -> None:
         self.upgrade_under_traffic(self.old_cluster(), "upgrading")

@@ -154,7 +154,9 @@ static bool keeps_number(const struct intake *t, uint64_t seq)
            s->q->next <= seq && s->q->next >= t->piece->low && s->q->next == s->q->win.end;
 }
 
-/* Adds the slots before seq, which have no message any more. */
+/* Passes over the numbers before seq, which have no message. The client may know those that the importing
+ * node had reserved before it crashed. It would take a new QoS 2 message with such a packet id for a
+ * duplicate. */
 static void slots_pad(const struct intake *t, uint64_t seq)
 {
     struct sendq *q = t->session->q;
@@ -164,6 +166,9 @@ static void slots_pad(const struct intake *t, uint64_t seq)
         slot->state = is_released ? SLOT_RELEASED : SLOT_DONE;
         slot->qos = is_released ? 2 : 0;
     }
+    const uint64_t known_end = sendq_low(q) + UINT16_MAX;
+    if (t->mark.is_whole && !t->session->connection)
+        sendq_skip(q, seq < known_end ? seq : known_end);
 }
 
 /* The bounds of a queue do not apply: the message has been acknowledged. */
