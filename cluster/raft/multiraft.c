@@ -443,6 +443,11 @@ void multiraft_group_info(const struct multiraft *m, uint32_t group, struct mult
                                          .is_config_committed = g->config_index <= g->commit};
 }
 
+uint32_t multiraft_window_bytes(const struct multiraft *m)
+{
+    return m->conf.window_bytes;
+}
+
 bool multiraft_is_slow(const struct multiraft *m)
 {
     return m->is_slow;

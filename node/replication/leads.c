@@ -17,6 +17,7 @@ struct order {
     struct leadership lead;
     struct store *rows;
     enum rows_state rows_state;
+    uint32_t batch_bytes;
     bool has_room;
     const struct leads *leads; /* a shard reads only the fields that never change */
 };
@@ -55,7 +56,7 @@ static void order_run(struct shard *sh, void *arg)
     struct order *o = arg;
     switch (o->what) {
     case ORDER_OPEN:
-        partition_open(sh, &o->lead, o->rows, o->rows_state);
+        partition_open(sh, &o->lead, o->rows, o->rows_state, o->batch_bytes);
         break;
     case ORDER_CLOSE:
         partition_close(sh, &o->lead);
@@ -123,7 +124,8 @@ static void entries_go_on(struct leads *l, struct lead_slot *slot)
         order_post(l, &(struct order){.what = slot->rows ? ORDER_OPEN : ORDER_STORED,
                                       .lead = lead,
                                       .rows = slot->rows,
-                                      .rows_state = slot->rows_state});
+                                      .rows_state = slot->rows_state,
+                                      .batch_bytes = multiraft_window_bytes(raft_of(l))});
         entries_fini(&slot->entries);
         slot->submitted = 0;
         slot->rows = NULL;

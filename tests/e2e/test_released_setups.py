@@ -172,17 +172,18 @@ class TestCluster(Setups, SickCase):
             away.client.disconnect()
             publisher = self.publisher(nodes[0])
 
-            def is_refused(number: int) -> bool:
-                """One message at a time: a burst can overrun the reserve of so small a store."""
-                publisher.send(wire.publish("fill", b"%-100000d" % number, 1, 1 + number))
-                return bool(publisher.recv(timeout=WAIT).reason)
-            self.assertTrue(any(map(is_refused, range(100))))
+            def is_refused(numbers: range) -> bool:
+                publisher.send(*(wire.publish("fill", b"%-100000d" % number, 1, 1 + number) for number in numbers))
+                return any(publisher.recv(timeout=WAIT).reason for _ in numbers)
+            burst = 100 if version == "new" else 1      # in a release, a burst can overrun the reserve of so small a store
+            self.assertTrue(any(is_refused(range(first, first + burst)) for first in range(0, 100, burst)))
             if version != "0.2.0":      # it has no such alarm
                 until(lambda: all("store_full" in node.ask("alarms", "list") for node in nodes), WAIT, nodes.log)
             has_ready_node[version] = any(self.get(nodes, i, "/readyz")[0] == 200 for i in range(3))
             if version == "new":
                 away.reconnect(nodes[1], after_fault=True)
                 work([away], lambda: len(away.done) > 20)
+                self.assertNotIn("raft store_failed", "".join(node.log() for node in nodes))
             for node in nodes:
                 node.begin_removal()
         self.assertEqual(has_ready_node, {"0.2.0": True, "0.3.0": False, "new": True})

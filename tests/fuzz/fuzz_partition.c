@@ -75,7 +75,7 @@ static void lead(struct store *rows)
 {
     leader.lead.epoch++;
     leader.rows = rows;
-    partition_open(leader.shard, &leader.lead, rows, ROWS_UNCHECKED);
+    partition_open(leader.shard, &leader.lead, rows, ROWS_UNCHECKED, 4 << 20);
     turn(0);
 }
 

@@ -148,7 +148,7 @@ static enum err rows_load(struct partition *p)
 }
 
 void partition_open(struct shard *sh, const struct leadership *lead, struct store *rows,
-                    enum rows_state state)
+                    enum rows_state state, uint32_t batch_bytes)
 {
     CHECK(lead->partition % sh->node->conf.shards == sh->number && lead->epoch);
     if (sh->partitions->led[lead->partition])
@@ -159,6 +159,7 @@ void partition_open(struct shard *sh, const struct leadership *lead, struct stor
     p->opened_ms = sh->now_ms;
     p->rows = rows;
     p->rows_state = state;
+    p->batch_bytes = batch_bytes;
     p->has_room = true;
     p->source.shard = sh;
     p->source.partition = p;

@@ -11,9 +11,9 @@ struct shard;
 struct store;
 
 /* Loads the sessions and serves them. Takes `rows`, a store with all that the partition has committed. If the
- * rows cannot be read whole, the shard resigns. */
+ * rows cannot be read whole, the shard resigns. Further messages wait once a batch has batch_bytes. */
 void partition_open(struct shard *sh, const struct leadership *lead, struct store *rows,
-                    enum rows_state state);
+                    enum rows_state state, uint32_t batch_bytes);
 /* Drops all that the partition has in memory, and tells no client. Harmless if the leadership is over. */
 void partition_close(struct shard *sh, const struct leadership *lead);
 /* Another node is about to lead. The partition finishes its work, and resigns. */

@@ -61,6 +61,7 @@ struct partition {
     uint64_t batches_sealed, batches_stored;
     uint32_t changes_told; /* persist.changes, as peers.partition_changes has counted it */
     uint64_t queued_bytes; /* about what messages add to the next batch */
+    uint32_t batch_bytes;  /* see partition_open() */
     uint64_t last_check_ms,
         next_check_ms;      /* the last and the next look at what gathers, see gather.h; 0: none is due */
     struct list held;       /* messages of streams that wait for the batch after it */
@@ -144,7 +145,7 @@ struct partitions {
 /* One message may be for thousands of queues, so a batch could grow much faster than its input. */
 static inline bool partition_is_full(const struct partition *p)
 {
-    return p->queued_bytes > 4 << 20;
+    return p->queued_bytes + p->persist.ops.n > p->batch_bytes;
 }
 
 /* Whether the partition goes on without a row that it cannot use. It never skips one that the store has

@@ -180,7 +180,7 @@ static inline int setup(void **state)
     node_free(t.b->node);
     broker_boot(t.b);
     partitions_on_link(t.b->sh, mem_dup(&link, sizeof link));
-    partition_open(t.b->sh, &lead, t.rows, ROWS_UNCHECKED);
+    partition_open(t.b->sh, &lead, t.rows, ROWS_UNCHECKED, 4 << 20);
     turn();
     commit();
     broker_wait(t.b, FORWARD_MS + WHEEL_TICK_MS); /* so long it waits for the routes of partition 1 */

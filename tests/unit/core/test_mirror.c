@@ -122,7 +122,7 @@ static int setup(void **state)
         .count = 1, .forward_ms = FORWARD_MS, .takeover_ms = TAKEOVER_MS, .replicator = &replicator};
     node_free(t.b->node);
     broker_boot(t.b);
-    partition_open(t.b->sh, &lead, t.rows, ROWS_UNCHECKED);
+    partition_open(t.b->sh, &lead, t.rows, ROWS_UNCHECKED, 4 << 20);
     run(FORWARD_MS + WHEEL_TICK_MS);
     return 0;
 }
@@ -281,7 +281,7 @@ static void partition_reopen(void)
 {
     t.rows = store_mem_clone(t.rows);
     lead.epoch++;
-    partition_open(t.b->sh, &lead, t.rows, ROWS_UNCHECKED);
+    partition_open(t.b->sh, &lead, t.rows, ROWS_UNCHECKED, 4 << 20);
 }
 
 static void a_delayed_message_that_is_published_again_is_queued_once(void **state)

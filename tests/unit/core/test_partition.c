@@ -353,7 +353,7 @@ static void fail_over(int64_t ahead_ms)
     t.b->wall_ms += (uint64_t)(100000 + ahead_ms);
     broker_boot(t.b);
     PEER_SEND(routes, lead.epoch + 1, .announcement = 1, .group_id = lead.group_id, .time_ms = time_ms);
-    partition_open(t.b->sh, &lead, t.rows = rows, ROWS_UNCHECKED);
+    partition_open(t.b->sh, &lead, t.rows = rows, ROWS_UNCHECKED, 4 << 20);
     turn();
     commit();
 }
