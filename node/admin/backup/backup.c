@@ -382,7 +382,7 @@ static void shared_read(struct backup *b)
     if (e == ERR_DENIED)
         fail(b, bytes_str(SHARED_SCAN_DENIED));
     else if (b->shared.damaged && (b->env->conf.cluster || e == ERR_IO))
-        fail(b, bytes_str("its store is damaged"));
+        fail(b, bytes_str(DAMAGE_BACKUP_FAILURE));
     else if (e == ERR_NOTFOUND)
         whole_tell(b);
     else if (e != OK)

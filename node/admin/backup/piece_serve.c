@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/backup/piece.h"
 
+#include "node/admin/damage/damage.h"
 #include "node/admin/env.h"
 #include "node/admin/kit/ask.h"
 #include "node/core/own_time.h"
@@ -161,7 +162,7 @@ static enum piece_result scan_run(struct serving *s, struct store_reader *reader
     if (!s->env->conf.cluster && !scan.is_cut) /* a single node has no other copy */
         s->request.cursor.batch += scan.damaged;
     else if (scan.damaged)
-        return say(s, PIECE_FAILED, "its store is damaged");
+        return say(s, PIECE_FAILED, DAMAGE_BACKUP_FAILURE);
     return has_more ? PIECE_MORE : PIECE_DONE;
 }
 

@@ -13,7 +13,8 @@
 
 #include "node/admin/env.h"
 
-#define DAMAGE_BACKUP_NOTE "The backup may lack what covey ctl storage damage lists.\n"
+#define DAMAGE_BACKUP_FAILURE "its store is damaged; see covey ctl storage damage"
+#define DAMAGE_BACKUP_NOTE    "The backup may lack what covey ctl storage damage lists.\n"
 
 /* Reads all records that may restrict access. Before the API loads its tables. */
 struct damage *damage_new(struct admin_env *env);
