@@ -3,6 +3,7 @@
 
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
+#include "storage/journal_ecc.h"
 #include "storage/stage.h"
 #include "storage/store_ops.h"
 #include "storage/walk.h"
@@ -171,7 +172,7 @@ static enum err transact(struct journal *j, uint64_t slice_cost, bool may_end)
     for (uint64_t number = j->first; !is_last && number < first; number++)
         store_batch_del(&j->batch, STORE_JOURNAL, record_key(key, number));
     if (has_record)
-        store_batch_put(&j->batch, STORE_JOURNAL, record_key(key, j->next), buffer_bytes(&j->unwritten));
+        journal_ecc_put(&j->batch, record_key(key, j->next), buffer_bytes(&j->unwritten));
     atomic_fetch_add(&j->store->flush_cost_begun, flush_cost);
     const enum err e = j->store->ops->commit(j->store, &batch, 1);
     atomic_fetch_add(&j->store->flush_cost_ended, flush_cost);
@@ -281,21 +282,39 @@ enum err journal_commit(struct journal *j, const struct store_batch *const *batc
 
 /* ---- life ---- */
 
+/* The read has noted the damage, so the next commit flushes the journal and deletes the record. */
+static enum err damaged_record_load(struct journal *j, struct stage *s, struct bytes key)
+{
+    struct bytes stored;
+    struct buffer record = {0};
+    j->reader->shows_damaged = true;
+    const bool is_corrected = store_get(j->reader, STORE_JOURNAL, key, &stored) == ERR_CORRUPT &&
+                              journal_ecc_correct(&record, key, stored);
+    j->reader->shows_damaged = false;
+    const enum err e = is_corrected ? stage_record(s, buffer_bytes(&record)) : ERR_CORRUPT;
+    buffer_fini(&record);
+    return e;
+}
+
 static enum err records_load(struct journal *j)
 {
+    uint8_t last[8];
     struct store_walk w = {.reader = j->reader, .table = STORE_JOURNAL};
     begin(j);
     struct stage s = stage_of(j);
     s.record = NULL;
     for (bool is_first = true; store_walk_next(&w); is_first = false) {
-        if (w.result != OK || w.key.n != 8 || (!is_first && be64_get(w.key.p) != j->next))
+        if (w.key.n != 8 || (!is_first && be64_get(w.key.p) != j->next))
             return ERR_CORRUPT;
         j->next = be64_get(w.key.p) + 1;
         if (is_first)
             j->first = j->flushed = j->next - 1;
-        const enum err e = stage_record(&s, w.value);
+        const enum err e = w.result == OK ? stage_record(&s, w.value) : damaged_record_load(j, &s, w.key);
         if (e != OK)
             return e;
+        /* A change that meets a damaged page of its table costs the reader its position. */
+        w.is_begun = false;
+        w.behind = record_key(last, j->next - 1);
     }
     stage_publish(j, &s);
     return w.result == ERR_NOTFOUND ? OK : w.result;

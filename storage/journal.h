@@ -9,6 +9,7 @@
  *
  *     STORE_JOURNAL  key    be64 number, without gaps
  *                    value  changes: u8 table | u8 1 put, 0 delete | be16 length, key | be32 length, value
+ *                           The last one has the sums of journal_ecc.h.
  *
  * Conditions and prefixes are resolved before a change is recorded. So the records may be applied to tables
  * that have some of them already, which is what opening a store after a crash does. A commit goes straight to
@@ -18,7 +19,8 @@
 
 struct journal;
 
-/* Reads the records of STORE_JOURNAL into a memtable. ERR_CORRUPT: one is damaged or missing. */
+/* Reads the records of STORE_JOURNAL into a memtable. ERR_CORRUPT: one is missing, or damaged beyond
+ * correction. */
 MUST_USE enum err journal_open(struct journal **out, struct store *s);
 /* Frees the memory and writes nothing. NULL is fine. */
 void journal_free(struct journal *j);

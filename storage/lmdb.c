@@ -181,6 +181,8 @@ enum err store_open_lmdb(struct store **out, const struct store_conf *conf)
         lmdb_close(&s->base);
         return e;
     }
+    if (atomic_load(&s->base.is_journal_damaged))
+        LOG(s->log, LOG_WARNING, "storage journal_corrected what=\"it had wrong bits; nothing is lost\"");
     *out = &s->base;
     return OK;
 }

@@ -53,11 +53,16 @@ static bool is_in_page(struct lmdb_store *s, const uint8_t *p, uint64_t n)
     return n <= bytes && (size_t)(p - page) <= bytes - n && is_in_file(s, p, n);
 }
 
+static bool is_value_readable(struct lmdb_store *s, const MDB_val *stored)
+{
+    return stored->mv_size >= CHECKSUM_BYTES && stored->mv_size <= (size_t)STORE_VALUE_MAX + CHECKSUM_BYTES &&
+           is_in_page(s, stored->mv_data, stored->mv_size);
+}
+
 enum err lmdb_value_check(struct lmdb_store *s, enum store_table t, struct bytes key, const MDB_val *stored,
                           struct bytes *value)
 {
-    if (stored->mv_size < CHECKSUM_BYTES || stored->mv_size > (size_t)STORE_VALUE_MAX + CHECKSUM_BYTES ||
-        !is_in_page(s, stored->mv_data, stored->mv_size))
+    if (!is_value_readable(s, stored))
         return ERR_CORRUPT;
     struct bytes v = bytes_of(stored->mv_data, stored->mv_size - CHECKSUM_BYTES);
     if (be32_get(v.p + v.n) != checksum(t, key, v))
@@ -202,6 +207,8 @@ static int get(void *ctx)
     int rc = mdb_get(q->reader->txn, s->dbi[q->table], &q->key, &v);
     if (rc == MDB_SUCCESS)
         q->result = lmdb_value_check(s, q->table, bytes_of(q->key.mv_data, q->key.mv_size), &v, q->value_out);
+    if (rc == MDB_SUCCESS && q->result != OK && q->reader->base.shows_damaged && is_value_readable(s, &v))
+        *q->value_out = bytes_of(v.mv_data, v.mv_size);
     if (rc != MDB_NOTFOUND)
         return rc;
     rc = path_verify(q, bytes_of(q->key.mv_data, q->key.mv_size));

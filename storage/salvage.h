@@ -48,6 +48,8 @@ bool salvage_has_gap(const struct salvage *s, enum store_table t, struct bytes p
 bool salvage_has_suspect(struct salvage *s, enum store_table t, struct bytes prefix);
 /* Whether a change of such a key may be lost, for any reason. */
 bool salvage_may_lack(struct salvage *s, enum store_table t, struct bytes prefix);
+/* Whether the records that were read so far are exactly those of the last commit. */
+bool salvage_is_whole(struct salvage *s);
 
 struct salvage_walk {
     struct salvage *salvage;

@@ -33,6 +33,8 @@ struct salvage {
 
 /* salvage_index.c */
 void salvage_place_put(struct salvage *s, enum store_table t, struct bytes key, struct salvage_place place);
+/* Keeps the value in memory. */
+void salvage_value_put(struct salvage *s, enum store_table t, struct bytes key, struct bytes value);
 struct salvage_place salvage_place_of(const struct memtable_node *node);
 /* Reads the bytes into s->value, without a look at their checksum. */
 bool salvage_place_read(struct salvage *s, struct salvage_place place);

@@ -80,16 +80,21 @@ bool salvage_next(struct salvage_walk *w)
     return false;
 }
 
+void salvage_value_put(struct salvage *s, enum store_table t, struct bytes key, struct bytes value)
+{
+    struct buffer put = {0};
+    buffer_put(&put, bytes_of(&(struct salvage_place){.n = value.n}, sizeof(struct salvage_place)));
+    buffer_put(&put, value);
+    index_put(s->records, t, key, buffer_bytes(&put));
+    buffer_fini(&put);
+}
+
 void salvage_apply(struct salvage *s, const struct store_batch *batch)
 {
     struct store_op op;
-    struct buffer put = {0};
-    for (size_t at = 0; store_batch_next(batch, &at, &op); put.n = 0) {
+    for (size_t at = 0; store_batch_next(batch, &at, &op);) {
         if (op.kind == STORE_PUT) {
-            buffer_put(&put,
-                       bytes_of(&(struct salvage_place){.n = op.value.n}, sizeof(struct salvage_place)));
-            buffer_put(&put, op.value);
-            index_put(s->records, op.table, op.key, buffer_bytes(&put));
+            salvage_value_put(s, op.table, op.key, op.value);
         } else if (op.kind == STORE_DEL) {
             salvage_key_delete(s->records, op.table, op.key);
         } else {
@@ -98,7 +103,6 @@ void salvage_apply(struct salvage *s, const struct store_batch *batch)
                 salvage_key_delete(s->records, op.table, w.key);
         }
     }
-    buffer_fini(&put);
 }
 
 /* ---- losses ---- */
@@ -144,4 +148,12 @@ bool salvage_may_lack(struct salvage *s, enum store_table t, struct bytes prefix
 {
     return s->losses.has_unknown_commits || salvage_has_gap(s, t, prefix) ||
            salvage_has_suspect(s, t, prefix);
+}
+
+bool salvage_is_whole(struct salvage *s)
+{
+    for (enum store_table t = 0; t < STORE_TABLES; t++)
+        if (salvage_may_lack(s, t, bytes_of(NULL, 0)))
+            return false;
+    return !s->losses.commits && !s->has_read_failed;
 }

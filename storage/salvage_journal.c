@@ -5,6 +5,7 @@
 #include "storage/salvage_i.h"
 
 #include "storage/checksum.h"
+#include "storage/journal_ecc.h"
 #include "storage/stage.h"
 
 static bool is_list_of_changes(struct bytes record)
@@ -32,7 +33,11 @@ static bool suspects_add(struct salvage *s, struct salvage_place place)
     if (!salvage_place_read(s, place) || !place.n)
         return false;
     for (struct cursor c = cursor_of(buffer_bytes(&s->value)); cursor_left(&c);) {
-        if (!stage_change_take(&c, &op) || may_hide_changes(op.value))
+        if (!stage_change_take(&c, &op))
+            return false;
+        if (journal_ecc_is_change(&op))
+            continue;
+        if (may_hide_changes(op.value))
             return false;
         salvage_suspect_add(s, op.table, op.key);
     }
@@ -50,6 +55,8 @@ static bool changes_apply(struct salvage *s, const struct salvage_walk *w)
         salvage_key_delete(s->suspects, op.table, op.key);
         if (op.kind == STORE_DEL)
             salvage_key_delete(s->records, op.table, op.key);
+        else if (!offset) /* the record was corrected, and the file still has the damage */
+            salvage_value_put(s, op.table, op.key, op.value);
         else
             salvage_place_put(s, op.table, op.key,
                               (struct salvage_place){offset + (uint64_t)(op.value.p - record.p), op.value.n,

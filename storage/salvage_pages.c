@@ -10,6 +10,7 @@
 #include "storage/salvage_i.h"
 
 #include "storage/checksum.h"
+#include "storage/journal_ecc.h"
 #include "storage/lmdb_pages.h"
 #include "storage/lmdb_store.h"
 
@@ -120,13 +121,19 @@ static bool table_record_take(struct page_search *p, struct tree_walk *w, const 
         s->losses.tables[w->table].older += gap_fill(p, w->table, r);
         return true;
     }
-    if (!record_is_intact(w->table, r)) {
+    const bool is_intact = record_is_intact(w->table, r);
+    if (!is_intact &&
+        !(w->table == STORE_JOURNAL && r->key.n == 8 && journal_ecc_correct(&s->value, r->key, r->value))) {
         damaged_note(p, w, r);
         return false;
     }
     if (salvage_has(s, w->table, r->key))
         return false;
-    salvage_place_put(s, w->table, r->key, record_place(r));
+    if (is_intact)
+        salvage_place_put(s, w->table, r->key, record_place(r));
+    else
+        salvage_value_put(s, w->table, r->key, buffer_bytes(&s->value));
+    s->losses.is_damaged |= !is_intact;
     w->is_unordered |= bytes_cmp(r->key, w->last) < 0;
     const struct bytes key = memtable_key(memtable_seek(s->records, w->table, r->key));
     gap_close(p, w, key);

@@ -5,6 +5,18 @@
 
 enum { HEAD_BYTES = 1 + 1 + 2 + 4, PAGE_BYTES = 4096, RECORD_BYTES = 32 };
 
+size_t stage_change_size(const struct store_op *op)
+{
+    return (size_t)HEAD_BYTES + op->key.n + op->value.n;
+}
+
+void stage_change_put(uint8_t *at, const struct store_op *op)
+{
+    *at++ = (uint8_t)op->table;
+    *at++ = op->kind == STORE_PUT;
+    bytes_put(be32_put(bytes_put(be16_put(at, (uint16_t)op->key.n), op->key), op->value.n), op->value);
+}
+
 /* value NULL: the key is deleted. A damaged record counts as one that is there. */
 static enum err change(struct stage *s, enum store_table t, struct bytes key, const struct bytes *value)
 {
@@ -28,12 +40,10 @@ static enum err change(struct stage *s, enum store_table t, struct bytes key, co
         !value ? 0 : n + (n < PAGE_BYTES ? n + RECORD_BYTES : PAGE_BYTES); /* pages are half full at least */
     memtable_set(s->view.memtables[0], node, s->view.commit, value);
     s->added[t] += (value != NULL) - was_there;
-    if (s->record) {
-        uint8_t *at = buffer_add(s->record, (size_t)HEAD_BYTES + key.n + bytes.n);
-        *at++ = (uint8_t)t;
-        *at++ = value != NULL;
-        bytes_put(be32_put(bytes_put(be16_put(at, (uint16_t)key.n), key), bytes.n), bytes);
-    }
+    const struct store_op op = {
+        .kind = value ? STORE_PUT : STORE_DEL, .table = t, .key = key, .value = bytes};
+    if (s->record)
+        stage_change_put(buffer_add(s->record, stage_change_size(&op)), &op);
     return OK;
 }
 

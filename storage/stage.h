@@ -32,6 +32,9 @@ static inline uint64_t stage_cost(uint64_t ops, uint64_t bytes)
  * reader that cannot go on. After an error the caller undoes the commit. */
 MUST_USE enum err stage_batches(struct stage *s, const struct store_batch *const *batches, unsigned n,
                                 uint64_t cost_max);
+/* A put or a delete, as a record has it. */
+size_t stage_change_size(const struct store_op *op);
+void stage_change_put(uint8_t *at, const struct store_op *op);
 /* Reads the next put or delete of a record. Returns false if no well-formed one follows. */
 bool stage_change_take(struct cursor *c, struct store_op *out);
 /* Within the caller's snapshot. ERR_CORRUPT: the record is malformed. */

@@ -3,6 +3,7 @@
 
 #include "cluster/raft/damage.h"
 #include "cluster/raft/group.h"
+#include "storage/damage.h"
 #include "storage/store_ops.h"
 
 enum { STEP_BYTES = 32 << 10, FIRST_PASS_MS = 1000, RETRY_MS = 1000 };
@@ -91,6 +92,18 @@ void scrubber_on_damage(struct multiraft *m, enum store_table table, struct byte
 static void on_step_damage(void *m, enum store_table table, struct bytes key)
 {
     scrubber_on_damage(m, table, key);
+}
+
+static void on_noted(void *m, enum store_table table, struct bytes key)
+{
+    (void)key;
+    if (table == STORE_JOURNAL)
+        damage_report_replaced(m, "a record of the journal");
+}
+
+void scrubber_on_start(struct multiraft *m)
+{
+    store_damage_take(m->conf.store, on_noted, m);
 }
 
 uint64_t scrubber_deadline_ms(const struct multiraft *m)

@@ -6,6 +6,8 @@
 
 #include "cluster/raft/state.h"
 
+/* Reports the records of the journal that the store has corrected when it was opened. */
+void scrubber_on_start(struct multiraft *m);
 /* Takes the next step, if it is due. */
 void scrubber_flush(struct multiraft *m);
 /* When the next step of a pass is due; UINT64_MAX between passes, which begin at a tick. */

@@ -45,6 +45,12 @@ def flip(path: pathlib.Path, offset: int, bit: int = 0) -> None:
         os.pwrite(file.fileno(), bytes([os.pread(file.fileno(), 1, offset)[0] ^ 1 << bit]), offset)
 
 
+def spoil(path: pathlib.Path, offset: int, bit: int = 0) -> None:
+    """Flips bits in two words, which is more than a record of the journal can correct."""
+    flip(path, offset, bit)
+    flip(path, offset + 32)
+
+
 def flip_everywhere(path: pathlib.Path, text: bytes) -> None:
     for match in re.finditer(re.escape(text), path.read_bytes()):
         flip(path, match.start())
@@ -162,13 +168,22 @@ class SingleNode(SalvageCase):
             missing[name] = sorted(set(range(1, self.count + 1)) - set(got))
         return {name: numbers for name, numbers in missing.items() if numbers}
 
-    def flip_in_journal(self, record: int) -> None:
-        """Flips a bit of the first payload in that record."""
+    def spoil_in_journal(self, record: int) -> None:
+        """Spoils the first payload in that record."""
         value = commits(self.path, b"<away")[record]
-        flip(self.path, self.image.index(b"<away", value.start, value.stop) + 20)
+        spoil(self.path, self.image.index(b"<away", value.start, value.stop) + 20)
+
+    def test_a_wrong_bit_in_each_commit_is_corrected(self) -> None:
+        chance = random.Random(1)
+        for record in values(self.path, "journal"):
+            flip(self.path, chance.choice(record), chance.randrange(8))
+        self.assertEqual(self.missing(), {})
+        self.assert_restricted(self.it)
+        self.assertIn("storage journal_corrected", self.it.log())
+        until(lambda: "store damage repaired" in self.it.log() and ": healthy" in self.it.ask("health"), 30, self.it.log)
 
     def test_a_damaged_commit_costs_its_messages_and_the_report_counts_them(self) -> None:
-        self.flip_in_journal(1)
+        self.spoil_in_journal(1)
         self.assert_start_fails()
         damaged = digest(self.path)
         planned = self.salvage("--dry-run")
@@ -191,14 +206,14 @@ class SingleNode(SalvageCase):
         until(lambda: ": healthy" in self.it.ask("health"), 30, lambda: self.it.ask("health"))
 
     def test_the_last_commit_names_its_sessions(self) -> None:
-        self.flip_in_journal(-1)
+        self.spoil_in_journal(-1)
         self.assert_start_fails()
         named = re.findall(r'Session "(\w+)": its latest messages may be lost', self.salvage())
         self.assertEqual(self.missing(), {name: [self.count] for name in named})
         self.assertTrue(named)
 
     def test_a_commit_of_unknown_contents_needs_consent(self) -> None:
-        flip(self.path, values(self.path, "journal")[2].start + 2, 7)     # the length of a key
+        spoil(self.path, values(self.path, "journal")[2].start + 2, 7)     # the length of a key
         self.assert_start_fails()
         self.assertIn(ACCEPT, self.salvage(status=1))
         self.assertEqual(glob.glob(f"{self.path}.aside-*"), [])
@@ -212,6 +227,7 @@ class SingleNode(SalvageCase):
         for offset, bit in ((ban, 3), (ban + 4, 6), (self.image.index(b"banned late", ban), 0)):
             self.reset()
             flip(self.path, offset, bit)
+            flip(self.path, record.stop - 5)    # in the sums, so that they correct nothing
             self.assertIn(ACCEPT, self.salvage(status=1))
 
     def test_the_older_meta_page_prevents_no_start_and_the_newer_one_costs_nothing(self) -> None:
@@ -254,7 +270,7 @@ class SingleNode(SalvageCase):
         self.it.configure({})
         self.path = pathlib.Path(self.it.data, "store")
         self.path.write_bytes(self.image)
-        self.flip_in_journal(1)
+        self.spoil_in_journal(1)
         for path in (self.it.data, self.path):
             os.chown(path, 4711, 4711)
         self.assertIn("too little free space", self.salvage(status=1))
@@ -423,6 +439,9 @@ class Clusters(SalvageCase):
             client = self.stored(nodes[0], name)
             client.subscribe(f"q/{name}", qos=1)
             client.disconnect()
+        for node in reversed(nodes.nodes):      # a stop flushes the journal, so the tables have the sessions
+            self.assertEqual(node.stop(), 0)
+        nodes.start().await_state("safe")
         publisher = self.connected(nodes[0])
         while not count or not all(commits(pathlib.Path(node.data, "replicated", "store"), b"<away")[16:] for node in nodes):
             self.assertLess(count, 3000, "the journal is not used")
@@ -441,7 +460,7 @@ class Clusters(SalvageCase):
     def journal_damage(self, node: Node, number: int) -> None:
         path = pathlib.Path(node.data, "replicated", "store")
         commit = commits(path, b"<away")[number]
-        flip(path, path.read_bytes().index(b"<away", commit.start))
+        spoil(path, path.read_bytes().index(b"<away", commit.start))
 
     def missing(self, node: Node, count: int) -> int:
         """How many acknowledged messages the sessions lack. They have no other message."""
@@ -458,6 +477,33 @@ class Clusters(SalvageCase):
             self.assertLessEqual(got, sent)
             lacking += len(sent - got)
         return lacking
+
+    def test_bits_in_journals_and_pages_and_a_lost_disk_cost_no_vote_and_no_message(self) -> None:
+        nodes, count = self.crashed_under_load()
+        chance = random.Random(1)
+        paths = [pathlib.Path(node.data, "replicated", "store") for node in nodes]
+        for path in paths:
+            for record in values(path, "journal")[::5]:
+                flip(path, chance.choice(record), chance.randrange(8))
+        flip(paths[0], store_pages.tables(str(paths[0]))["state"][-1] + 12, 1)      # the page's count of records
+        shutil.rmtree(paths[2].parent)
+        nodes.start()
+        nodes.await_state("safe")
+        self.assertEqual(self.missing(nodes[0], count), 0)
+        self.assertNotIn("store_set_aside", nodes[0].log() + nodes[1].log())
+        self.assertIn("store_rebuilt", nodes[0].log())
+        self.assertGreater(nodes[1].counted("replication.damage.repaired"), 0)
+
+    def test_replicas_whose_salvage_has_lost_nothing_keep_their_votes(self) -> None:
+        nodes, count = self.crashed_under_load()
+        paths = [pathlib.Path(node.data, "replicated", "store") for node in nodes]
+        flip(paths[0], store_pages.tables(str(paths[0]))["meta"][-1])       # the page's own number
+        flip(paths[1], meta_pages(paths[1])[1] + 16)
+        shutil.rmtree(paths[2].parent)
+        nodes.start().await_state("safe")
+        self.assertEqual(self.missing(nodes[0], count), 0)
+        for node in nodes[:2]:
+            self.assertRegex(node.log(), r"raft store_salvaged .* whole=true")
 
     def test_a_salvaged_replica_gives_way_to_a_majority(self) -> None:
         nodes, count = self.crashed_under_load()

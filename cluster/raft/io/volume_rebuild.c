@@ -65,13 +65,15 @@ void volume_salvage(const struct volume_conf *conf, const char *aside, uint64_t 
     e = e == OK ? salvage_room_check(from, &room) : e;
     e = e == OK ? store_open_lmdb(&to, &store) : e;
     e = e == OK ? salvage_copy(from, to) : e;
-    e = e == OK ? rebuild_as_salvaged(to, id) : e;
+    const bool is_whole = e == OK && salvage_is_whole(from);
+    e = e == OK && !is_whole ? rebuild_as_salvaged(to, id) : e;
     store_close(to);
     e = e == OK ? file_replace(conf->dir) : e;
     volume_rebuild_clean(conf);
     if (e == OK)
-        LOG(conf->log, LOG_WARNING, "raft store_salvaged records=%" PRIu64 " commits_lost=%" PRIu64,
-            room.records, salvage_losses(from)->commits);
+        LOG(conf->log, LOG_WARNING,
+            "raft store_salvaged records=%" PRIu64 " commits_lost=%" PRIu64 " whole=%s", room.records,
+            salvage_losses(from)->commits, is_whole ? "true" : "false");
     else
         LOG(conf->log, LOG_ERROR, "raft salvage_failed error=\"%s\"", err_name(e));
     salvage_close(from);

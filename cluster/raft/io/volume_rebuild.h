@@ -9,8 +9,9 @@
 /* Writes the new file beside the old one, and then renames it, so a crash leaves one or the other. Errors as
  * store_open_lmdb() and rebuild_store(); they are logged. */
 MUST_USE enum err volume_rebuild(const struct volume_conf *conf);
-/* Fills the place of a volume that was set aside with what a salvage finds in the folder `aside`, under a new
- * Raft id. If that fails, for example for lack of room, the place stays empty. Logs the outcome. */
+/* Fills the place of a volume that was set aside with what a salvage finds in the folder `aside`. The node
+ * gets the new Raft id unless the salvage has lost nothing. If the salvage fails, for example for lack of
+ * room, the place stays empty. Logs the outcome. */
 void volume_salvage(const struct volume_conf *conf, const char *aside, uint64_t id);
 /* Deletes what a crash during a rebuild has left. */
 void volume_rebuild_clean(const struct volume_conf *conf);

@@ -126,6 +126,7 @@ static struct outcome salvage_check(const struct damaged_store *d, struct salvag
         assert_true(o.losses.is_damaged);
         unnamed += !salvage_may_lack(s, t, key_of(buf, i));
     }
+    assert_true(!o.lost || !salvage_is_whole(s));
     assert_true(unnamed <= o.losses.commits); /* the wrong bit of a commit may be in a key */
     return o;
 }
@@ -224,7 +225,7 @@ static void test_a_damaged_commit_costs_the_keys_that_it_changed_last(void **sta
         struct image before = {mem_dup(d->image.p, d->image.n), d->image.n, ""};
         for (uint8_t *at = d->image.p;
              (at = memmem(at, (size_t)(d->image.p + d->image.n - at), text.p, text.n));)
-            *at ^= 1;
+            memset(at, 0, 12); /* more than can be corrected */
         const struct outcome o = image_check(d, d->image.n);
         assert_int_equal(o.losses.commits, 1);
         assert_false(o.losses.has_unknown_commits);
@@ -234,6 +235,22 @@ static void test_a_damaged_commit_costs_the_keys_that_it_changed_last(void **sta
         free(d->image.p);
         d->image.p = before.p;
     }
+}
+
+static void test_a_wrong_bit_in_a_commit_costs_nothing(void **state)
+{
+    struct damaged_store *d = *state;
+    uint8_t value[9000];
+    const struct bytes text = version_value(value, 1 + 5 * (JOURNAL_COMMITS - 1), d->version);
+    d->image.p[image_find(&d->image, 0, text)] ^= 1;
+    const struct outcome o = image_check(d, d->image.n);
+    assert_true(o.losses.is_damaged);
+    assert_int_equal(o.lost + o.reported, 0);
+    store_replace(d, d->image.n);
+    image_save(&d->image, d->image.n);
+    assert_int_equal(store_check(d), 2 * KEYS);
+    assert_non_null(strstr(d->place.last, "journal_corrected"));
+    assert_int_equal(store_check(d), 2 * KEYS);
 }
 
 static void test_a_missing_commit_is_reported(void **state)
@@ -370,6 +387,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_a_whole_store_has_no_damage, with_journal),
         TEST(test_a_damaged_commit_costs_the_keys_that_it_changed_last, with_journal),
+        TEST(test_a_wrong_bit_in_a_commit_costs_nothing, with_journal),
         TEST(test_a_missing_commit_is_reported, with_journal),
         TEST(test_the_records_below_a_lost_page_are_found, without_journal),
         TEST(test_a_wrong_bit_in_the_older_meta_page_prevents_no_start, without_journal),
