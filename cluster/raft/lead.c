@@ -207,6 +207,7 @@ bool multiraft_has_room(const struct multiraft *m, uint32_t group)
 void multiraft_resign(struct multiraft *m, uint32_t group, uint64_t epoch)
 {
     struct group *g = group_led(m, group, epoch, LEAD_SERVING);
+    g = g ? g : group_led(m, group, epoch, LEAD_SUPERSEDED);
     if (g)
         begin(g);
 }
