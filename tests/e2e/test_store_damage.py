@@ -4,6 +4,7 @@ import os
 import random
 import shutil
 import struct
+import time
 from typing import NamedTuple
 
 import harness
@@ -18,6 +19,7 @@ SETTINGS: dict[str, object] = {"authorization.built_in_database": True, "storage
 KEEP = [(wire.SESSION_EXPIRY, 3600)]
 UNAVAILABLE, NOT_AUTHORIZED, BANNED = 0x88, 0x87, 0x8a
 DENY = b"devices/1/guest"
+OTHER_ENTRY = "acl add allow user guest subscribe news/#".split()
 DROP = "covey ctl storage drop-damaged"
 
 
@@ -255,6 +257,8 @@ class ThreeNodes(DamageCase):
             until(lambda: node.log().count("cluster tables current") == 2, WAIT, nodes.log)
             self.assertEqual(self.access(node), (UNAVAILABLE, BANNED))
 
+        self.assertIn("Start that node", self.ctl(nodes[0], *OTHER_ENTRY, status=1))
+
         os.rename(nodes[2].data, f"{nodes[2].data}.away")       # an empty node must not take their tables for whole
         nodes[2].start()
         self.logged(nodes[2], "cluster records missing")
@@ -268,6 +272,23 @@ class ThreeNodes(DamageCase):
             until(lambda: not has_alarm(node), WAIT, nodes.log)
             self.assertEqual(self.access(node), (NOT_AUTHORIZED, BANNED))
             self.assertEqual(self.retained(node), values)
+
+    def test_another_entry_of_the_same_name_is_no_repair(self) -> None:
+        nodes = self.cluster(3, SETTINGS)
+        self.restrict(nodes[0])
+        for node in nodes:
+            node.stop()
+        for node in nodes:
+            (flip_key if node is nodes[1] else flip_value)(node, "meta", DENY)
+        nodes.start()
+        until(lambda: nodes[0].cli("ctl", *OTHER_ENTRY).returncode == 0, WAIT, nodes.log)
+        until(lambda: all("news/#" in node.ask("acl", "list") for node in nodes), WAIT, nodes.log)
+        time.sleep(2.5)     # two rounds of repairs
+        self.assertEqual([self.access(node)[0] for node in nodes], [UNAVAILABLE] * 3)
+        self.ctl(nodes[0], *"acl add deny user guest all payroll/#".split())
+        for node in nodes:
+            self.ctl(node, "storage", "drop-damaged")
+            self.assertEqual(self.access(node), (NOT_AUTHORIZED, BANNED))
 
 
 class RandomBits(DamageCase):

@@ -7,6 +7,7 @@
 #include "node/admin/settings/setting_table.h"
 #include "node/admin/switches/switch_table.h"
 #include "node/core/access/bans_change.h"
+#include "node/core/own_time.h"
 #include "node/core/retain/retained_meta.h"
 #include "node/core/session/session_damage.h"
 #include "node/io/devices/registry_store.h"
@@ -53,6 +54,27 @@ void damage_repair_begin(struct damage_repair *r, const struct damaged *m)
             shard_ask(conf->io, i, session_on_damage, &of_session);
 }
 
+/* One record has all ACL entries of a name. So a version from after the damage may have been made without the
+ * damaged ones. */
+static bool is_new_acl(const struct damage_repair *r, const struct damaged *m, struct bytes key)
+{
+    const struct node *node = r->env->conf.node;
+    struct registry_record record;
+    struct bytes value;
+    return bytes_starts(key, registry_prefix()) && store_get(r->reader, STORE_META, key, &value) == OK &&
+           registry_record_read(r->reader, key, value, &record) && record.kind != REGISTRY_USER &&
+           record.stamp >= own_time_stamp(node, own_time_of(node, m->found_ms));
+}
+
+static bool is_acl_made_anew(const struct damage_repair *r, const struct damaged *m)
+{
+    uint8_t room[STORE_KEY_MAX];
+    bool is_new = is_new_acl(r, m, damaged_key(m));
+    for (uint32_t i = 0; !is_new && i < 8 * m->key_n; i++)
+        is_new = is_new_acl(r, m, damaged_neighbour(m, i, room));
+    return is_new;
+}
+
 /* Only the record itself proves a repair: a peer that has answered may lack it too. Where no copy can come
  * from, a whole record under the key is a new one, and the old one is lost. */
 bool damage_is_repaired(const struct damage_repair *r, const struct damaged *m)
@@ -64,6 +86,8 @@ bool damage_is_repaired(const struct damage_repair *r, const struct damaged *m)
         return m->is_fetched;
     if (copy == COPY_NONE || (copy == COPY_RETAINED && !has_peers) ||
         (copy == COPY_SHARED && !has_peers && m->is_unloaded) || (copy == COPY_SESSION && m->is_unloaded))
+        return false;
+    if (m->is_unloaded && m->table == STORE_META && is_acl_made_anew(r, m))
         return false;
     const enum err e = store_get(r->reader, m->table, damaged_key(m), &value);
     if (e == OK || copy == COPY_JOURNAL)

@@ -3,6 +3,7 @@
 
 #include "node/admin/api_parts.h"
 #include "node/admin/api_call.h"
+#include "node/admin/replica/pending.h"
 #include "node/admin/walk.h"
 #include "proto/base/mem.h"
 
@@ -41,11 +42,30 @@ static bool answer(struct api_call *c)
     return false;
 }
 
+static void silent_note(void *found, const char *node, enum tables_peer_state state)
+{
+    (void)node;
+    *(bool *)found |= state == TABLES_PEER_SILENT;
+}
+
+bool device_change_awaits_member(const struct admin_env *env, enum registry_kind kind)
+{
+    bool is_silent = false;
+    if (kind != REGISTRY_USER && env->conf.cluster && env->closes & CLOSES_CLIENTS)
+        pending_each(env, silent_note, &is_silent);
+    return is_silent;
+}
+
 void device_store(struct api_call *c, struct registry_record *v, uint32_t n, int status, json_t *reply)
 {
     if (!devices_have_room(c->api->devices, v, n)) {
         json_decref(reply);
         api_fail(c, 400, "BAD_REQUEST", DEVICES_FULL);
+        return;
+    }
+    if (n && device_change_awaits_member(c->env, v->kind)) {
+        json_decref(reply);
+        api_fail(c, 503, "STORE_DAMAGED", DEVICES_AWAIT_MEMBER);
         return;
     }
     struct storing *s = mem_alloc(sizeof *s);

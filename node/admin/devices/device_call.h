@@ -17,4 +17,11 @@ void device_page(struct api_call *c, enum registry_kind kind, const char *like,
                  bool (*is_wanted)(const struct api_call *c, const struct registry_record *m),
                  json_t *(*row)(const struct registry_record *m));
 
+/* Returns true if the node is closed for damage, and a member that does not answer may have the ACL entries
+ * that it lacks. A change would replace that member's copy. */
+struct admin_env;
+bool device_change_awaits_member(const struct admin_env *env, enum registry_kind kind);
+#define DEVICES_AWAIT_MEMBER \
+    "This node may lack ACL entries that a node which is down still has. Start that node, or forget it."
+
 #endif

@@ -3,6 +3,7 @@
 
 #include "node/admin/api_parts.h"
 #include "node/admin/api_call.h"
+#include "node/admin/devices/device_call.h"
 #include "node/admin/devices/device_padding.h"
 #include "node/io/access/acl_file.h"
 #include "node/io/devices/registry_rules.h"
@@ -49,6 +50,10 @@ void device_command_put(struct call *c, struct registry_record *v, uint32_t n)
 {
     if (!devices_have_room(c->env->api->devices, v, n)) {
         call_fail(c, DEVICES_FULL);
+        return;
+    }
+    if (n && device_change_awaits_member(c->env, v->kind)) {
+        call_fail(c, DEVICES_AWAIT_MEMBER);
         return;
     }
     struct call_change *change = call_change(c);
