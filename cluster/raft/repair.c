@@ -330,7 +330,7 @@ static bool span_conclude(struct group *g, struct store_reader *reader, const st
     const uint8_t flags = g->repair.spans.p[span->at];
     if (flags & SPAN_RESTORED)
         return false;
-    const enum err e = span->key.n
+    const enum err e = span->key.n && !(flags & SPAN_MISSING)
                            ? store_get(reader, ROWS_TABLE, position_key(room, g->log.copy, span->key), &value)
                            : ERR_CORRUPT;
     if (e != ERR_CORRUPT) /* a batch has replaced or deleted the row, unless the read has failed */
@@ -365,7 +365,9 @@ static void conclude_step(struct group *g, struct store_reader *reader)
         if (!span_conclude(g, reader, &span, gives_up))
             continue;
         open++;
-        if (!span.key.n)
+        if (r->spans.p[span.at] & SPAN_MISSING)
+            span_add_missing(&g->damage.gaps, span.key);
+        else if (!span.key.n)
             span_add(&g->damage.gaps, span.low, span.high, span.key);
     }
     if (g->damage.gaps.n != gaps_bytes)

@@ -18,6 +18,13 @@ void span_add(struct buffer *list, struct bytes low, struct bytes high, struct b
     position_add(list, key);
 }
 
+void span_add_missing(struct buffer *list, struct bytes key)
+{
+    const size_t at = list->n;
+    span_add(list, key, key, key);
+    list->p[at] = SPAN_MISSING;
+}
+
 bool span_next(struct bytes list, size_t *at, struct span *out)
 {
     if (*at >= list.n)

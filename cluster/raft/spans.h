@@ -11,14 +11,16 @@
 #include "cluster/raft/records.h"
 
 enum { POSITION_MAX = STORE_KEY_MAX - COPY_PREFIX_BYTES };
+enum { SPAN_MISSING = 0x80 }; /* a flag: a salvage has lost the row, so the file does not show the damage */
 
 struct span {
-    size_t at;              /* the offset of its flags in the list; they are the repair's own */
+    size_t at;              /* the offset of its flags in the list; the others are the repair's own */
     struct bytes low, high; /* both excluded; empty: the start, and the end, of the copy */
     struct bytes key;       /* the position that the damaged row shows, which may itself be damaged */
 };
 
 void span_add(struct buffer *list, struct bytes low, struct bytes high, struct bytes key);
+void span_add_missing(struct buffer *list, struct bytes key);
 /* Walks a list: start with *at = 0. Returns false behind the last span, and at a malformed one. */
 bool span_next(struct bytes list, size_t *at, struct span *out);
 bool spans_are_valid(struct bytes list);

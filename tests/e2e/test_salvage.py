@@ -432,8 +432,9 @@ class Clusters(SalvageCase):
         nodes.await_state("safe")
         self.assertTrue(self.stored(nodes[2], "away").connack.session_present)
 
-    def crashed_under_load(self) -> tuple[Cluster, int]:
-        """Three killed nodes whose replicated stores have messages in their journals, and how many each session has."""
+    def crashed_under_load(self, late_filter: str = "") -> tuple[Cluster, int]:
+        """Three killed nodes whose replicated stores have messages in their journals, and how many each session has. The first
+        session's subscription of late_filter is only in the journals too."""
         nodes, count = self.replicated(), 0
         for name in SESSIONS:
             client = self.stored(nodes[0], name)
@@ -443,7 +444,8 @@ class Clusters(SalvageCase):
             self.assertEqual(node.stop(), 0)
         nodes.start().await_state("safe")
         publisher = self.connected(nodes[0])
-        while not count or not all(commits(pathlib.Path(node.data, "replicated", "store"), b"<away")[16:] for node in nodes):
+        paths = [pathlib.Path(node.data, "replicated", "store") for node in nodes]
+        while not count or not all(commits(path, b"<away")[16:] and commits(path, late_filter.encode())[1:] for path in paths):
             self.assertLess(count, 3000, "the journal is not used")
             for node in nodes:
                 node.thaw()
@@ -451,6 +453,11 @@ class Clusters(SalvageCase):
                 publisher.send(b"".join(wire.publish(f"q/{name}", payload(name, count), 1, 1 + i) for i, name in enumerate(SESSIONS)))
                 for _ in SESSIONS:
                     self.assertEqual(publisher.wait(wire.PUBACK, timeout=30).reason, 0)
+                if late_filter and count % 60 == 30:
+                    client = self.stored(nodes[0], SESSIONS[0])
+                    client.send(wire.subscribe(1, [(f"{late_filter}/{count}", 1)]))
+                    client.wait(wire.SUBACK, timeout=30)
+                    client.disconnect()
             for node in nodes:
                 node.freeze()
         for node in nodes:
@@ -516,6 +523,22 @@ class Clusters(SalvageCase):
         nodes.start([2])
         self.assertEqual(self.missing(nodes[0], count), 0)
 
+    def test_a_forced_recovery_names_a_subscription_that_the_journals_have_lost(self) -> None:
+        nodes, _ = self.crashed_under_load(late_filter="late/filter")
+        for node in nodes:
+            path = pathlib.Path(node.data, "replicated", "store")
+            data = path.read_bytes()
+            for commit in commits(path, b"late/filter"):
+                for match in re.compile(b"late/filter").finditer(data, commit.start, commit.stop):
+                    flip(path, match.start())
+                    flip(path, match.start() + 8)
+            node.spawn()
+        until(lambda: "16 partitions would go on" in nodes[0].ask("cluster", "recover"), 60, nodes.log)
+        self.ctl(nodes[0], "cluster", "recover", "--accept-loss")
+        nodes.await_state("safe")
+        self.assertIn('kind="subscription" client_id="away0"', "".join(node.log() for node in nodes))
+        self.assertEqual([bool(self.stored(nodes[0], name).connack.session_present) for name in SESSIONS[:2]], [False, True])
+
     def test_damaged_journals_on_all_nodes_cost_a_commit_after_a_forced_recovery(self) -> None:
         nodes, count = self.crashed_under_load()
         for i, node in enumerate(nodes):
@@ -525,4 +548,8 @@ class Clusters(SalvageCase):
         until(lambda: "16 partitions would go on" in nodes[0].ask("cluster", "recover"), 60, nodes.log)
         self.ctl(nodes[0], "cluster", "recover", "--accept-loss")
         nodes.await_state("safe")
-        self.assertLessEqual(self.missing(nodes[0], count), 3 * 2 * len(SESSIONS))
+        missing = self.missing(nodes[0], count)
+        self.assertLessEqual(missing, 3 * 2 * len(SESSIONS))
+        self.assertEqual(sum(node.counted("messages.dropped.store_damaged") for node in nodes), missing)
+        named = re.findall(r'partition record lost .* kind="queued_messages" client_id="away', "".join(node.log() for node in nodes))
+        self.assertEqual(bool(named), bool(missing))

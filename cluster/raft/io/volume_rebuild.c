@@ -66,7 +66,7 @@ void volume_salvage(const struct volume_conf *conf, const char *aside, uint64_t 
     e = e == OK ? store_open_lmdb(&to, &store) : e;
     e = e == OK ? salvage_copy(from, to) : e;
     const bool is_whole = e == OK && salvage_is_whole(from);
-    e = e == OK && !is_whole ? rebuild_as_salvaged(to, id) : e;
+    e = e == OK && !is_whole ? rebuild_as_salvaged(to, from, id) : e;
     store_close(to);
     e = e == OK ? file_replace(conf->dir) : e;
     volume_rebuild_clean(conf);
