@@ -8,13 +8,15 @@ const struct alarm_help alarm_helps[] = {
      "A write to the store failed within the last 10 seconds. The node refuses the messages that it would "
      "have to store, and /readyz answers 503.",
      "Read the cause in the log. If the disk is full, free some space. If the store has reached "
-     "storage.map_size, raise that setting. The node recovers by itself."},
+     "storage.map_size, raise that setting. The node then recovers by itself. After damage, see "
+     "store_damaged."},
     {"Disk and process", "store_damaged",
      "The node has found damaged records or pages in its own store. If it lacks a record that may restrict "
      "access, it refuses all clients or all calls of the API. A record that has a whole copy in memory or on "
      "a peer is repaired.",
      "Run `covey ctl storage damage`, and make again what it lists. `covey ctl storage drop-damaged` accepts "
-     "the loss, and the node admits clients again. Check the disk and the memory."},
+     "the loss, and the node admits clients again. For damaged pages, stop the node and run `covey salvage`. "
+     "Check the disk and the memory."},
     {"Disk and process", "store_set_aside/FOLDER",
      "This folder in the data directory has a store that the node no longer uses. The alarm says why. The "
      "folder takes disk space, and may have the last copy of some data.",
