@@ -5,10 +5,10 @@
 /* The error-correcting code of a journal record. A record has a whole commit, and no other node has the same
  * one, so a wrong bit would cost far more there than in a table.
  *
- * A record ends with the two Fletcher sums of its 32-bit words. They locate and correct one damaged word. The
- * record's checksum then has to confirm the result, so a correction is as sure as any other read. The sums
- * have the form of a change that deletes a key which never exists. So release 0.3.0, which writes none, reads
- * such records too. */
+ * A record ends with two Fletcher sums for each KiB. They locate and correct one damaged 32-bit word in it.
+ * The record's checksum then has to confirm the result, so a correction is as sure as any other read. The
+ * sums have the form of a change that deletes a key which never exists. So release 0.3.0, which writes none,
+ * reads such records too. */
 
 #include "proto/base/buffer.h"
 #include "storage/batch.h"

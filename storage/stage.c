@@ -10,11 +10,11 @@ size_t stage_change_size(const struct store_op *op)
     return (size_t)HEAD_BYTES + op->key.n + op->value.n;
 }
 
-void stage_change_put(uint8_t *at, const struct store_op *op)
+uint8_t *stage_change_head_put(uint8_t *at, const struct store_op *op)
 {
     *at++ = (uint8_t)op->table;
     *at++ = op->kind == STORE_PUT;
-    bytes_put(be32_put(bytes_put(be16_put(at, (uint16_t)op->key.n), op->key), op->value.n), op->value);
+    return be32_put(bytes_put(be16_put(at, (uint16_t)op->key.n), op->key), op->value.n);
 }
 
 /* value NULL: the key is deleted. A damaged record counts as one that is there. */
@@ -43,7 +43,7 @@ static enum err change(struct stage *s, enum store_table t, struct bytes key, co
     const struct store_op op = {
         .kind = value ? STORE_PUT : STORE_DEL, .table = t, .key = key, .value = bytes};
     if (s->record)
-        stage_change_put(buffer_add(s->record, stage_change_size(&op)), &op);
+        bytes_put(stage_change_head_put(buffer_add(s->record, stage_change_size(&op)), &op), bytes);
     return OK;
 }
 

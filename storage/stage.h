@@ -34,7 +34,8 @@ MUST_USE enum err stage_batches(struct stage *s, const struct store_batch *const
                                 uint64_t cost_max);
 /* A put or a delete, as a record has it. */
 size_t stage_change_size(const struct store_op *op);
-void stage_change_put(uint8_t *at, const struct store_op *op);
+/* Writes all of the change but its value, and returns the place for that. */
+uint8_t *stage_change_head_put(uint8_t *at, const struct store_op *op);
 /* Reads the next put or delete of a record. Returns false if no well-formed one follows. */
 bool stage_change_take(struct cursor *c, struct store_op *out);
 /* Within the caller's snapshot. ERR_CORRUPT: the record is malformed. */

@@ -46,9 +46,10 @@ def flip(path: pathlib.Path, offset: int, bit: int = 0) -> None:
 
 
 def spoil(path: pathlib.Path, offset: int, bit: int = 0) -> None:
-    """Flips bits in two words, which is more than a record of the journal can correct."""
+    """Flips bits in three words, of which two share a block. That is more than a record of the journal can correct."""
     flip(path, offset, bit)
     flip(path, offset + 32)
+    flip(path, offset + 36)
 
 
 def flip_everywhere(path: pathlib.Path, text: bytes) -> None:
@@ -227,7 +228,7 @@ class SingleNode(SalvageCase):
         for offset, bit in ((ban, 3), (ban + 4, 6), (self.image.index(b"banned late", ban), 0)):
             self.reset()
             flip(self.path, offset, bit)
-            flip(self.path, record.stop - 5)    # in the sums, so that they correct nothing
+            flip(self.path, record.stop - 1)    # in the checksum, so that it confirms no correction
             self.assertIn(ACCEPT, self.salvage(status=1))
 
     def test_the_older_meta_page_prevents_no_start_and_the_newer_one_costs_nothing(self) -> None:
@@ -530,8 +531,8 @@ class Clusters(SalvageCase):
             data = path.read_bytes()
             for commit in commits(path, b"late/filter"):
                 for match in re.compile(b"late/filter").finditer(data, commit.start, commit.stop):
-                    flip(path, match.start())
-                    flip(path, match.start() + 8)
+                    for distance in (0, 4, 8):
+                        flip(path, match.start() + distance)
             node.spawn()
         until(lambda: "16 partitions would go on" in nodes[0].ask("cluster", "recover"), 60, nodes.log)
         self.ctl(nodes[0], "cluster", "recover", "--accept-loss")

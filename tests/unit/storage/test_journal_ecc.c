@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A record of the journal with one damaged word is corrected, and no damage gives a wrong record. */
+/* A record of the journal with one damaged word in each block is corrected, and no damage gives a wrong
+ * record. */
 
 #include "tests/unit/storage/fixture.h"
 
@@ -45,8 +46,10 @@ static void each_wrong_bit_is_corrected(void **state)
 {
     struct random r = random_of(1);
     (void)state;
-    for (uint32_t n = 40; n < 44; n++) {
-        struct buffer stored = stored_of(&r, n);
+    static const uint32_t sizes[] = {40, 41,   42,
+                                     43, 1013, 1014}; /* the last two end a block, and begin one */
+    for (size_t i = 0; i < array_len(sizes); i++) {
+        struct buffer stored = stored_of(&r, sizes[i]);
         for (size_t bit = 0; bit < 8 * stored.n; bit++) {
             uint8_t *damaged = mem_dup(stored.p, stored.n);
             damaged[bit / 8] ^= (uint8_t)(1u << bit % 8);
@@ -56,16 +59,16 @@ static void each_wrong_bit_is_corrected(void **state)
     }
 }
 
-static void a_word_of_a_large_record_is_corrected(void **state)
+static void a_word_in_each_block_is_corrected(void **state)
 {
+    enum { BLOCKS = 100, BLOCK_BYTES = 1024 };
     struct random r = random_of(2);
-    struct buffer stored = stored_of(&r, 1 << 20);
+    struct buffer stored = stored_of(&r, BLOCKS * BLOCK_BYTES);
+    uint8_t *damaged = mem_dup(stored.p, stored.n);
     (void)state;
-    for (uint32_t i = 0; i < 20; i++) {
-        uint8_t *damaged = mem_dup(stored.p, stored.n);
-        memset(damaged + 4 * (size_t)(i < 2 ? 0 : random_below(&r, 1 << 18)), i % 2 ? 0xff : 0, 4);
-        assert_true(is_corrected(&stored, damaged));
-    }
+    for (size_t block = 0; block < BLOCKS; block++)
+        random_fill(&r, damaged + block * BLOCK_BYTES + 4 * (size_t)random_below(&r, BLOCK_BYTES / 4), 4);
+    assert_true(is_corrected(&stored, damaged));
     buffer_fini(&stored);
 }
 
@@ -90,7 +93,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_wrong_bit_is_corrected),
-        cmocka_unit_test(a_word_of_a_large_record_is_corrected),
+        cmocka_unit_test(a_word_in_each_block_is_corrected),
         cmocka_unit_test(wider_damage_gives_no_wrong_record),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
