@@ -143,6 +143,7 @@ static int snapshot_take(struct lmdb_store *s, struct lmdb_reader *r)
 {
     r->renewed = 0;
     r->is_spoilt = false;
+    r->path_table = STORE_TABLES;
     /* Branches are read so often that they stay in memory. So they are not verified again for each snapshot.
      */
     memset(r->path.leaves, 0, sizeof r->path.leaves);
@@ -195,8 +196,13 @@ struct read {
 static int path_verify(const struct read *q, struct bytes key)
 {
     struct lmdb_reader *r = q->reader;
+    if (r->path_table == q->table && lmdb_path_has(&r->path, key))
+        return MDB_SUCCESS;
     r->path.checks_order = r->base.verifies_pages;
-    return lmdb_path_verify(lmdb_store_of(r->base.store), r->txn, q->table, key, &r->path);
+    r->path_table = STORE_TABLES;
+    const int rc = lmdb_path_verify(lmdb_store_of(r->base.store), r->txn, q->table, key, &r->path);
+    r->path_table = rc ? STORE_TABLES : q->table;
+    return rc;
 }
 
 static int get(void *ctx)
@@ -209,7 +215,7 @@ static int get(void *ctx)
         q->result = lmdb_value_check(s, q->table, bytes_of(q->key.mv_data, q->key.mv_size), &v, q->value_out);
     if (rc == MDB_SUCCESS && q->result != OK && q->reader->base.shows_damaged && is_value_readable(s, &v))
         *q->value_out = bytes_of(v.mv_data, v.mv_size);
-    if (rc != MDB_NOTFOUND)
+    if (rc != MDB_NOTFOUND || q->reader->base.is_peeking)
         return rc;
     rc = path_verify(q, bytes_of(q->key.mv_data, q->key.mv_size));
     return rc ? rc : MDB_NOTFOUND;
@@ -318,6 +324,7 @@ bool lmdb_page_end(struct store_reader *base, enum store_table t, uint8_t key[ST
 {
     struct read q = {.reader = reader_of(base), .table = t, .key = {*key_n, key}};
     q.reader->path = (struct lmdb_path){0};
+    q.reader->path_table = STORE_TABLES;
     if (snapshot_mend(q.reader) == MDB_SUCCESS)
         lmdb_try(lmdb_store_of(base->store), page_end_find, &q);
     const struct bytes end = q.reader->path.high;

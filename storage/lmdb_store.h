@@ -82,6 +82,12 @@ struct lmdb_path {
     struct bytes low, high; /* result: the range of the last page, as views of the map; empty: no bound */
 };
 
+/* Whether the key belongs to the last page of the path. */
+static inline bool lmdb_path_has(const struct lmdb_path *path, struct bytes key)
+{
+    return bytes_cmp(path->low, key) <= 0 && (!path->high.n || bytes_cmp(key, path->high) < 0);
+}
+
 struct lmdb_reader {
     struct store_reader base;
     struct list in_store;
@@ -92,6 +98,8 @@ struct lmdb_reader {
     unsigned renewed; /* bit t: cursors[t] belongs to the open snapshot */
     enum store_table table;
     struct lmdb_path path;
+    enum store_table
+        path_table; /* whose page the path has verified last in this snapshot; STORE_TABLES: none */
 };
 
 static inline struct lmdb_store *lmdb_store_of(struct store *s)

@@ -231,8 +231,7 @@ static int page_check_run(void *ctx)
 static bool page_check(struct page_check *k, enum store_table table, struct bytes key, bool deletes)
 {
     struct lmdb_path *path = &k->path;
-    if (table == k->table && (path->has_siblings || !deletes) && bytes_cmp(path->low, key) <= 0 &&
-        (!path->high.n || bytes_cmp(key, path->high) < 0))
+    if (table == k->table && (path->has_siblings || !deletes) && lmdb_path_has(path, key))
         return true;
     k->table = table;
     k->key = key;

@@ -178,6 +178,14 @@ enum err store_get(struct store_reader *r, enum store_table t, struct bytes key,
     return value_join(r, e, t, key, value);
 }
 
+enum err store_peek(struct store_reader *r, enum store_table t, struct bytes key, struct bytes *value)
+{
+    r->is_peeking = true;
+    const enum err e = store_get(r, t, key, value);
+    r->is_peeking = false;
+    return e;
+}
+
 enum err store_seek(struct store_reader *r, enum store_table t, struct bytes from, struct bytes *key,
                     struct bytes *value)
 {

@@ -118,6 +118,10 @@ void store_read_end(struct store_reader *r);
 /* ERR_NOTFOUND, ERR_CORRUPT, ERR_IO. A key of no possible length is not found. */
 MUST_USE enum err store_get(struct store_reader *r, enum store_table t, struct bytes key,
                             struct bytes *value);
+/* As store_get(), but quicker for a key that is absent: it does not verify that no damaged page hides it. For
+ * a caller that only saves work by what it finds. */
+MUST_USE enum err store_peek(struct store_reader *r, enum store_table t, struct bytes key,
+                             struct bytes *value);
 
 /* At the first record with key >= from in table t, within the open snapshot; ERR_NOTFOUND when there is none.
  * *key and *value are views until store_read_end(). One position a reader: a further seek replaces it.

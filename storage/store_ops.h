@@ -60,6 +60,7 @@ struct store_reader {
     bool is_open, has_failed;
     bool is_raw;         /* it sees the tables as they are stored: no memtables, and pieces one by one */
     bool verifies_pages; /* the order of their keys too, as at the opening of the store */
+    bool is_peeking;     /* see store_peek() */
     bool shows_damaged;  /* a get of a record with a wrong checksum gives its bytes, and that checksum */
     enum store_position position;
     enum store_table table; /* of the position */

@@ -17,7 +17,7 @@ static enum stored stored_compare(struct shard *sh, struct bytes key, const stru
     enum stored found = STORED_NOTHING;
     if (!sh->reader || store_read_begin(sh->reader) != OK)
         return found;
-    if (store_get(sh->reader, STORE_RETAINED, key, &record) == OK &&
+    if (store_peek(sh->reader, STORE_RETAINED, key, &record) == OK &&
         msg_record_view(record, sh->wall_ms, &old, &origin)) {
         const bool is_same = !old.has_expiry && !m->has_expiry && old.qos == m->qos &&
                              bytes_eq(old.payload, m->payload) && bytes_eq(old.props, m->props) &&
