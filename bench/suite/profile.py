@@ -110,8 +110,10 @@ def instructions_each(setting: brokers.Setting, kind: brokers.Kind, case: Case, 
     def count(more: tuple[str, ...]) -> tuple[Counts, float]:
         with brokers.started(kind, slow, case.nodes) as nodes:
             total = messages(runs.load(setting, nodes, case, more, core))
-            nodes[0].stop(signal.SIGTERM)       # it writes its counts in the end
-        out = subprocess.run(["callgrind_annotate", "--threshold=100", output], capture_output=True, text=True, check=True).stdout
+            # The counts are taken before the node stops: a stop saves the journal of `covey ctl why`, which the load has filled.
+            subprocess.run(["callgrind_control", "--dump", str(nodes[0].pid)], capture_output=True, check=True)
+        out = subprocess.run(["callgrind_annotate", "--threshold=100", f"{output}.1"], capture_output=True, text=True, check=True).stdout
+        os.remove(f"{output}.1")
         found: Counts = {}
         for match in re.finditer(r"^\s*([\d,]+) \([\s\d.]+%\)\s+\S*?:(\S+)", out, re.M):
             found[match[2]] = found.get(match[2], 0) + float(match[1].replace(",", ""))
