@@ -43,9 +43,9 @@ uint32_t damaged_neighbours(const struct damaged *m, struct store_reader *r);
 /* Returns a new row for the API. */
 json_t *damaged_row(const struct damaged *m, struct store_reader *r);
 
-/* NULL: it is not listed. */
+/* Returns NULL if the record is not listed. */
 struct damaged *damage_list_find(const struct damage_list *l, enum store_table table, struct bytes key);
-/* NULL: the list is full. The result is valid until the list changes. */
+/* Returns NULL if the list is full. The result is valid until the list changes. */
 struct damaged *damage_list_add(struct damage_list *l, enum store_table table, struct bytes key);
 /* Removes those that are ending. */
 void damage_list_sweep(struct damage_list *l);
