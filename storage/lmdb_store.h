@@ -98,8 +98,8 @@ struct lmdb_reader {
     unsigned renewed; /* bit t: cursors[t] belongs to the open snapshot */
     enum store_table table;
     struct lmdb_path path;
-    enum store_table
-        path_table; /* whose page the path has verified last in this snapshot; STORE_TABLES: none */
+    /* The table whose page the path has verified last in this snapshot; STORE_TABLES if there is none. */
+    enum store_table path_table;
 };
 
 static inline struct lmdb_store *lmdb_store_of(struct store *s)

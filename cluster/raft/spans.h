@@ -14,7 +14,7 @@ enum { POSITION_MAX = STORE_KEY_MAX - COPY_PREFIX_BYTES };
 enum { SPAN_MISSING = 0x80 }; /* a flag: a salvage has lost the row, so the file does not show the damage */
 
 struct span {
-    size_t at;              /* the offset of its flags in the list; the others are the repair's own */
+    size_t at;              /* the offset of its flags in the list; repair.c has more of them */
     struct bytes low, high; /* both excluded; empty: the start, and the end, of the copy */
     struct bytes key;       /* the position that the damaged row shows, which may itself be damaged */
 };
