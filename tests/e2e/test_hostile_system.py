@@ -314,6 +314,11 @@ class Damage(HostileCase):
         files = [os.path.join(d, f) for d, _, names in os.walk(node.data) for f in names]
         return node, max(files, key=os.path.getsize)
 
+    def intact_topic(self, pkt):
+        digest, body = pkt.payload[:32], pkt.payload[32:]
+        self.assertEqual(digest, hashlib.sha256(pkt.topic.encode() + body).digest(), f"served damaged: {pkt!r}")
+        return pkt.topic
+
     def serve(self, node):
         """Starts the node on what is there. Returns the number of messages that it still has, or None when it refuses to
         start; each of them is checked."""
@@ -329,7 +334,7 @@ class Damage(HostileCase):
         sub = self.connected(node, "away", [(SESSION_EXPIRY, 3600)], clean=False)
         if not sub.connack.session_present:
             sub.subscribe("queue/#", qos=1)
-        # What is stored comes before what is new. Where damage keeps the last message from being stored or routed, a
+        # What is queued comes before what is new. Where damage keeps the last message from being stored or routed, a
         # second of silence has to do.
         end = pub.publish("queue/end", hashlib.sha256(b"queue/end").digest(), qos=1, expect=set(range(256))).reason == 0
         for client in (sub, keeper):
@@ -340,10 +345,16 @@ class Damage(HostileCase):
                     if end:
                         raise
                     break
-                digest, body = pkt.payload[:32], pkt.payload[32:]
-                self.assertEqual(digest, hashlib.sha256(pkt.topic.encode() + body).digest(), f"served damaged: {pkt!r}")
-                found.add(pkt.topic)
+                found.add(self.intact_topic(pkt))
             found.discard("queue/end")
+        # Retained messages go out in pieces, and a live message of another topic may pass them.
+        while sum(topic.startswith("keep/") for topic in found) < self.COUNT:
+            try:
+                pkt = keeper.recv_publish(timeout=0.3 if "damaged" in node.log()[said:] else 20)
+            except AssertionError:
+                break
+            found.add(self.intact_topic(pkt))
+        found.discard("queue/end")
         Watch(self, node).check()
         if len(found) < 2 * self.COUNT:
             self.assertIn("damaged", node.log()[said:], f"silent about {2 * self.COUNT - len(found)} that are missing")
