@@ -46,6 +46,12 @@ static void early_keep(struct ioconn *ic, const uint8_t *p, size_t n)
         lost(ic, CONN_END_LOST);
 }
 
+/* Whether a pause has left packets in the tail, which are fed again without reading. */
+static bool has_unfed_packets(const struct ioconn *ic)
+{
+    return ic->tail && ic->tail->need == 0;
+}
+
 static void core_read(struct ioconn *ic)
 {
     struct conn *c = &ic->u.core;
@@ -60,6 +66,11 @@ static void core_read(struct ioconn *ic)
         !conn_is_abandonable(c, ic->tail ? ic->tail->bytes : NULL, ioconn_tail_n(ic))) {
         if (ic->watching & SOCKETS_READ)
             ioconn_watch(ic, ic->watching & ~SOCKETS_READ);
+        return;
+    }
+    /* A read could find the end of the connection, and these packets came before it. */
+    if (unlikely(has_unfed_packets(ic)) && !c->read_paused) {
+        worker_again(ic->worker, ic);
         return;
     }
     r = ioconn_gather(ic, &p, &n);
@@ -187,8 +198,9 @@ static bool has_last_input(const struct ioconn *ic, ssize_t write_result)
 
     if (ic->is_early && ic->tail)
         return true;
-    return write_result == TRANSPORT_LOST && !ic->u.core.read_paused && ic->watching & SOCKETS_READ &&
-           recv(ic->fd, &next, 1, MSG_PEEK | MSG_DONTWAIT) > 0;
+    return write_result == TRANSPORT_LOST && !ic->u.core.read_paused &&
+           (has_unfed_packets(ic) || transport_has_input(ic->transport) ||
+            recv(ic->fd, &next, 1, MSG_PEEK | MSG_DONTWAIT) > 0);
 }
 
 static void core_write(struct ioconn *ic)
@@ -214,7 +226,7 @@ static void core_write(struct ioconn *ic)
  * core_read(). */
 static bool is_to_resume(const struct ioconn *ic)
 {
-    return !(ic->watching & SOCKETS_READ) || (ic->tail && ic->tail->need == 0) ||
+    return !(ic->watching & SOCKETS_READ) || has_unfed_packets(ic) ||
            unlikely(transport_has_input(ic->transport));
 }
 
@@ -244,7 +256,7 @@ static void core_resume_reading(struct ioconn *ic)
 {
     struct conn *c = &ic->u.core;
 
-    if (ic->tail && ic->tail->need == 0)
+    if (has_unfed_packets(ic))
         ioconn_feed(ic, ic->tail->bytes, ic->tail->n);
     if (c->state != CONN_CLOSING && !c->read_paused)
         ioconn_watch(ic, ic->watching | SOCKETS_READ);

@@ -83,13 +83,13 @@ class Leaving(Case):
         return {"tcp": lambda: make(node.port, False, False), "ssl": lambda: make(node.tls_port, True, False),
                 "ws": lambda: make(node.ws_port, False, True), "wss": lambda: make(node.wss_port, True, True)}
 
-    def started(self, has_proxy: bool) -> tuple[Node, Logins, dict[str, Callable[[], Raw]]]:
+    def started(self, has_proxy: bool, settings: dict[str, object] | None = None) -> tuple[Node, Logins, dict[str, Callable[[], Raw]]]:
         """A node whose server takes one login at a time."""
         self.needs_covey()
         logins = Logins(self)
         proxy = {f"listeners.{kind}.default.{key}": value for kind in ("tcp", "ssl", "ws", "wss") if has_proxy
                  for key, value in (("proxy_protocol", True), ("proxy_protocol_trusted", ["127.0.0.1"]))}
-        node = self.node({**logins.settings(1), **proxy}, tls=True)
+        node = self.node({**logins.settings(1), **proxy, **(settings or {})}, tls=True)
         return node, logins, self.transports(node, PROXY_HEADER if has_proxy else b"")
 
     @staticmethod
@@ -133,6 +133,25 @@ class Leaving(Case):
                     watcher.barrier()
                     logins.releases[name].set()
                     self.assertEqual(watcher.recv_publish("data").payload, name.encode())
+        watcher.expect_nothing()
+
+    def test_early_packets_count_when_the_login_ends_in_the_turn_that_reads_them(self) -> None:
+        """The worker finds the end of the connection in its next turn. Other clients make the first turn a long one."""
+        node, logins, transports = self.started(False, {"node.workers": 1})
+        watcher, *others = (login(self, node, f"other{n}") for n in range(20))
+        watcher.subscribe("seen/#")
+        for kind, make in transports.items():
+            with self.subTest(kind):
+                client = make()
+                release = logins.begin(client, kind, will=wire.Will("seen/will", b""))
+                node.freeze()
+                client.send(wire.publish("seen/data", kind.encode()), wire.disconnect())
+                client.close_for_writing()
+                for other in others:
+                    other.send(wire.publish("x", b"") * 5000)
+                release()
+                node.thaw()
+                self.assertEqual(watcher.recv_publish("seen/data").payload, kind.encode())
         watcher.expect_nothing()
 
 
