@@ -4,7 +4,7 @@
 #include "proto/base/check.h"
 #include "proto/base/utf8.h"
 
-/* Unicode's White_Space and Default_Ignorable_Code_Point, without the selectors and tags that end emoji. */
+/* Unicode's White_Space and Default_Ignorable_Code_Point, without selectors and tags. */
 static bool is_padding(uint32_t c)
 {
     static const uint16_t ranges[][2] = {
@@ -18,17 +18,33 @@ static bool is_padding(uint32_t c)
     return false;
 }
 
+/* Variation selectors and tags, which choose a form of the character before them. */
+static bool is_selector(uint32_t c)
+{
+    return (c >= 0x180b && c <= 0x180f && c != 0x180e) || (c >= 0xfe00 && c <= 0xfe0f) ||
+           (c >= 0xe0000 && c <= 0xe0fff);
+}
+
+/* Below Myanmar, a selector gives a visible form only to the signs for copyright and trade marks. */
+static bool has_forms(uint32_t c)
+{
+    return c >= 0x1000 || c == 0xa9 || c == 0xae;
+}
+
 struct bytes padding_trim(struct bytes text)
 {
-    uint32_t c = 0, n;
-    while (text.n && (n = utf8_char(text.p, text.n, &c)) && is_padding(c))
+    uint32_t c = 0, n, selectors_n = 0;
+    while (text.n && (n = utf8_char(text.p, text.n, &c)) && (is_padding(c) || is_selector(c)))
         text = bytes_of(text.p + n, text.n - n);
     while (text.n) {
         n = 1;
         while (n < text.n && n < 4 && (text.p[text.n - n] & 0xc0) == 0x80)
             n++;
-        if (utf8_char(text.p + text.n - n, n, &c) != n || !is_padding(c))
+        if (utf8_char(text.p + text.n - n, n, &c) != n)
             break;
+        if (!is_padding(c) && !is_selector(c))
+            return bytes_of(text.p, text.n + (has_forms(c) ? selectors_n : 0));
+        selectors_n = is_selector(c) ? selectors_n + n : 0;
         text.n -= n;
     }
     return text;

@@ -10,7 +10,7 @@ from hook_server import Server, says
 
 DENIED, BANNED = 0x87, 0x8A
 FAULT = "has a blank or an invisible character at one end"
-PADDINGS = (" ", "\u00a0", "\u200b", "\ufeff", "\u200e")
+PADDINGS = (" ", "\u00a0", "\u200b", "\ufeff", "\u200e", "\ufe0f")
 RULES = "/authorization/sources/built_in_database/rules"
 USERS = "/authentication/password_based:built_in_database"
 

@@ -10,6 +10,8 @@
 #define NO_BREAK   "\xc2\xa0"
 #define ZERO_WIDTH "\xe2\x80\x8b"
 #define BOM        "\xef\xbb\xbf"
+#define SELECTOR   "\xef\xb8\x8f"
+#define TAG        "\xf3\xa0\x81\xa7"
 #define TO_RIGHT   "\xe2\x80\x8e"
 
 static void only_the_ends_are_trimmed(void **state)
@@ -20,6 +22,11 @@ static void only_the_ends_are_trimmed(void **state)
         {BOM " a" ZERO_WIDTH " b" TO_RIGHT "\r\n", "a" ZERO_WIDTH " b"},
         {"voil\xc3\xa0", "voil\xc3\xa0"},                         /* ends with the second byte of NO_BREAK */
         {"\xe2\x9d\xa4\xef\xb8\x8f", "\xe2\x9d\xa4\xef\xb8\x8f"}, /* an emoji with its selector */
+        {"\xe2\x9d\xa4" SELECTOR " " SELECTOR, "\xe2\x9d\xa4" SELECTOR},
+        {"\xf0\x9f\x8f\xb4" TAG TAG, "\xf0\x9f\x8f\xb4" TAG TAG}, /* a flag */
+        {SELECTOR "door/open" SELECTOR, "door/open"},
+        {TAG " a" TAG " " SELECTOR, "a"},
+        {SELECTOR, ""},
         {"\xa0 \xa0", "\xa0 \xa0"},
         {" \xe2\x80", "\xe2\x80"},
     };
