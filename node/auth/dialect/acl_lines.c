@@ -128,6 +128,21 @@ static bool lookalikes_settle(const struct acl_entry *e, bool *is_eq)
     return !has_lookalike || !has_pattern;
 }
 
+/* Whether a whole level is a placeholder of another dialect, and nothing else looks like one. */
+static bool has_foreign_placeholder(const struct acl_entry *e)
+{
+    bool has_one = false;
+    struct bytes level;
+    for (uint32_t at = 0; topic_level_next(e->topic, &at, &level);) {
+        if (cell_is(level, "%u") || cell_is(level, "%c") || cell_is(level, "${username}") ||
+            cell_is(level, "${clientid}"))
+            has_one = true;
+        else if (memchr(level.p, '%', level.n) || memchr(level.p, '{', level.n) || placeholder_near_in(level))
+            return false;
+    }
+    return has_one;
+}
+
 /* A topic leaves room for the $SYS that acl_entry_add() may put before it. */
 static const char *topic_fault(struct bytes topic)
 {
@@ -193,6 +208,7 @@ void acl_entry_add(struct lookup *l, struct acl_lines *out, struct acl_entry e)
     bool is_eq = e.knows_eq && bytes_starts(e.topic, bytes_str("eq "));
     if (is_eq)
         e.topic = bytes_of(e.topic.p + 3, e.topic.n - 3);
+    const bool is_literal = is_eq;
     const char *fault = topic_fault(e.topic);
     if (!fault && !is_eq && !lookalikes_settle(&e, &is_eq))
         fault = "has a placeholder that this dialect does not fill";
@@ -206,6 +222,9 @@ void acl_entry_add(struct lookup *l, struct acl_lines *out, struct acl_entry e)
     if (is_wide && e.topic.p[0] == '#' && !(e.conditions && *e.conditions))
         e.topic.n = 0;
     line_put(out, &e, is_eq, "");
+    /* The author of such a denial has most likely meant the placeholder, so it holds in both senses. */
+    if (!e.allows && is_eq && !is_literal && has_foreign_placeholder(&e))
+        line_put(out, &e, false, "");
     if (is_wide && e.topic.n) {
         const bool is_all = e.topic.p[0] == '#';
         e.topic = bytes_of(e.topic.p + !is_all, e.topic.n - !is_all);

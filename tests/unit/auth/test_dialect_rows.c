@@ -59,6 +59,18 @@ static void a_row_of_emqx_5_is_left_out_only_if_it_allows(void **state)
     acl_assert(DIALECT_EMQX5, DATABASE_MYSQL, COLUMNS_5 "~|all|t|~|~|~|~\n", LOOKUP_BAD_ROW, "");
 }
 
+static void a_denial_also_fills_the_placeholder_of_another_dialect(void **state)
+{
+    (void)state;
+    acl_assert(DIALECT_EMQX5, DATABASE_PGSQL,
+               "permission|action|topic\ndeny|all|t/%u\nallow|all|t/%c\ndeny|all|eq t/%u\ndeny|all|%u/5%c\n",
+               LOOKUP_OK,
+               "deny all all eq \"t/%u\"\ndeny all all \"t/%u\"\nallow all all eq \"t/%c\"\n"
+               "deny all all eq \"t/%u\"\ndeny all all eq \"%u/5%c\"\n");
+    acl_assert(DIALECT_EMQX4, DATABASE_MYSQL, COLUMNS_4 "0|~|anna|~|2|${clientid}/x\n", LOOKUP_OK,
+               "deny all publish eq \"${clientid}/x\"\ndeny all publish \"${clientid}/x\"\n");
+}
+
 static void the_reason_names_the_first_row_that_refuses(void **state)
 {
     const struct fake_database d =
@@ -153,6 +165,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_row_of_emqx_5_is_left_out_only_if_it_allows),
+        cmocka_unit_test(a_denial_also_fills_the_placeholder_of_another_dialect),
         cmocka_unit_test(the_reason_names_the_first_row_that_refuses),
         cmocka_unit_test(an_answer_that_is_unusable_as_a_whole_says_nothing),
         cmocka_unit_test(leaving_out_keeps_the_denials_of_emqx_4),
