@@ -44,6 +44,7 @@ covey_library(NAME node_io
     sources/connection_pool.c
     sources/driver.c
     sources/failed_queries.c
+    sources/proven_hashes.c
     sources/refresher.c
     sources/row_cache.c
     sources/source.c

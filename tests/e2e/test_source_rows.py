@@ -78,6 +78,23 @@ class InPostgres(SourceCase):
         self.assertEqual([self.may(carl, "open"), self.may(carl, "t"), self.code(node, "carl")], [True, False, DENIED])
 
 
+class Salts(SourceCase):
+    kind = Postgres
+
+    def test_a_salt_that_is_gone_raises_the_alarm(self) -> None:
+        self.store.add("dora")
+        self.store.allow("dora", "open")
+        node = self.node_with(user_query="SELECT * FROM mqtt_user WHERE username = ${username}")
+        dora = self.login(node, "dora")
+        self.store.ask("ALTER TABLE mqtt_user RENAME salt TO spice")
+        node.ask("auth", "refresh")
+        await_health(node, "for the user dora, the password no longer matches the same stored hash")
+        self.assertEqual([self.may(dora, "open"), self.code(node, "dora")], [True, BAD_PASSWORD])
+        self.store.ask("ALTER TABLE mqtt_user RENAME spice TO salt")
+        await_no_alarm(node)
+        self.assertEqual(self.code(node, "dora"), 0)
+
+
 class InMySql(SourceCase):
     kind = MySql
     test_left_out, test_refusing = left_out_check, refusing_check

@@ -409,7 +409,7 @@ static struct hook_pool *sources_new(struct authn *a, const struct authn_conf *c
 {
     return source_set_new(&(struct source_set_conf){conf->sources ? conf->sources : "",
                                                     conf->allows_link_local, a, on_source_job, on_job_dropped,
-                                                    conf->log});
+                                                    conf->log, &a->sources.proven});
 }
 
 static enum err sources_start(struct authn *a, struct hook_pool *p)

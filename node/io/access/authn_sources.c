@@ -44,9 +44,11 @@ static struct login login_of(const struct vet_ask *q)
 }
 
 /* Ends `pending`. The credential tells authn_sources_rights() which source has admitted the client. */
-static enum vet_verdict login_end(struct source_login *pending, bool fits, struct vet_answer *out)
+static enum vet_verdict login_end(struct authn_sources *a, struct source_login *pending, bool fits,
+                                  struct vet_answer *out)
 {
     if (fits) {
+        proven_hashes_add(&a->proven, pending->credential.origin, &pending->user);
         out->method = "user_sources";
         out->username = pending->user.name;
         out->is_superuser = pending->user.is_superuser;
@@ -101,8 +103,9 @@ enum vet_verdict authn_sources_ask(struct authn_sources *a, struct source_set *s
     if (!u->hash && set->confs.v[i.at].cache_ms) /* a cached entry may be older than the bind's password */
         pending->credential.password = 0;
     const bool fits = fits_at_once(a, q, u);
-    return !fits && u->hash && q->password.p && stored_hash_is_slow(u->hash) ? VET_WAIT
-                                                                             : login_end(pending, fits, out);
+    return !fits && u->hash && q->password.p && stored_hash_is_slow(u->hash)
+               ? VET_WAIT
+               : login_end(a, pending, fits, out);
 }
 
 enum vet_verdict authn_sources_verify(struct authn_sources *a, const struct vet_ask *q,
@@ -114,7 +117,7 @@ enum vet_verdict authn_sources_verify(struct authn_sources *a, const struct vet_
         remember_has(a->remember, &tag) || hasher_verify(a->hasher, pending->user.hash, q->password);
     if (fits)
         remember_add(a->remember, &tag);
-    return login_end(pending, fits, out);
+    return login_end(a, pending, fits, out);
 }
 
 /* Sources without users have an ACL for everybody, which a superuser does not need. */

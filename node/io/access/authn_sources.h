@@ -13,6 +13,7 @@ struct authn_sources {
     struct refresher *refresher;
     struct remember *remember; /* borrowed, as the next one */
     struct hasher *hasher;
+    struct proven_hashes proven;
 };
 
 /* A user who has been found, and whose password is still to be checked. Begins as zeros. */

@@ -2,6 +2,7 @@
 #include "node/io/sources/source_set.h"
 
 #include "node/auth/jwt.h"
+#include "node/io/access/credentials.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
@@ -46,6 +47,7 @@ struct hook_pool *source_set_new(const struct source_set_conf *conf)
     curl_global_init(CURL_GLOBAL_DEFAULT);
     set->owner = conf->owner;
     set->log = conf->log;
+    set->proven = conf->proven;
     for (uint32_t i = 0; i < set->confs.n; i++) {
         const struct source_conf *c = &set->confs.v[i];
         set->sources[i] = source_new(c, conf->allows_link_local, conf->log);
@@ -112,6 +114,11 @@ static struct lookup *lookup_at(struct inquiry *i, uint32_t at, enum source_ques
 enum lookup_result inquiry_user_at(struct inquiry *i, uint32_t at, struct source_user *out)
 {
     const enum lookup_result result = dialect_user(lookup_at(i, at, SOURCE_ASKS_USER), out);
+    if (i->set->proven &&
+        proven_hashes_contradict(i->set->proven, credential_origin_of(i->set->confs.v[at].name), out))
+        on_unusable(&i->lookup, false,
+                    "the password no longer matches the same stored hash: its salt or the hash settings "
+                    "have changed");
     return result == LOOKUP_BAD_VALUE ? LOOKUP_NO_USER : result;
 }
 
@@ -236,7 +243,7 @@ static bool on_recheck(void *inquiry, const struct unusable_row *row)
     struct source_user user = {0};
     struct acl_lines lines = {0};
     l->login = row->login;
-    const enum lookup_result result = row->question == SOURCE_ASKS_USER ? dialect_user(l, &user)
+    const enum lookup_result result = row->question == SOURCE_ASKS_USER ? inquiry_user_at(i, i->at, &user)
                                       : row->question == SOURCE_ASKS_ACL
                                           ? dialect_acl(l, &lines)
                                           : dialect_superuser(l, &user.is_superuser);

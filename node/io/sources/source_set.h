@@ -6,6 +6,7 @@
  * what are this client's rights. The set is the context of a hook_pool, whose threads ask for logins. */
 
 #include "node/io/access/hook_pool.h"
+#include "node/io/sources/proven_hashes.h"
 #include "node/io/sources/source.h"
 #include "node/io/sources/unusable_rows.h"
 
@@ -15,6 +16,7 @@ struct source_set {
     struct source_confs confs;
     struct source *sources[SOURCES_MAX];
     struct unusable_rows *unusable[SOURCES_MAX];
+    const struct proven_hashes *proven; /* borrowed, since it outlives a change of settings; may be NULL */
     struct authn *owner;
     struct log_sink *log;
     uint64_t refresh_ms;   /* the shortest of the sources; 0: never */
@@ -28,6 +30,7 @@ struct source_set_conf {
     void (*run)(void *set, struct pool_job *j); /* see pool.h */
     void (*drop)(void *set, struct pool_job *j);
     struct log_sink *log;
+    const struct proven_hashes *proven;
 };
 /* Returns NULL if no source is enabled. */
 struct hook_pool *source_set_new(const struct source_set_conf *conf);
