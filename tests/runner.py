@@ -66,6 +66,7 @@ MORE_SCRIPTS = {
     "edges": ("asan", ["--edge", "all"], "all conformance tests through an edge, over TCP, TLS and WebSocket"),
     "features": ("asan", ["--edge", "still"], "the end-to-end tests of what a client can observe, through an edge"),
     "moving": ("asan", ["--edge", "moving"], "the same while leaders change every second"),
+    "costly": ("asan", ["--costly"], "the end-to-end modules that need the most processor time"),
     "sizes": ("asan", ["--long"], "the end-to-end tests that have a full size, with that size"),
     "hostile": ("asan", ["--measured"], "the end-to-end tests with hostile input that measure memory, under ASan"),
     "workers": ("asan", ["--clusters", "--workers", "20"], "the end-to-end tests of clusters with 20 workers a node"),
@@ -83,7 +84,7 @@ SUITES = {"quick": "unit tests, tidy and a smoke test: one build, no root",
           "long": "the long series, of which a run without PART has only the first seeds or rounds"}
 # Directory of a part's `run` where it is not the part's name.
 SCRIPT_PATH = {"races": "conformance/run", "mutants": "sim/mutants/run", "smoke": "e2e/run", "kills": "e2e/run", "sizes": "e2e/run",
-               "features": "e2e/run", "moving": "e2e/run", "hostile": "e2e/run", "workers": "e2e/run", "cluster-races": "e2e/run",
+               "costly": "e2e/run", "features": "e2e/run", "moving": "e2e/run", "hostile": "e2e/run", "workers": "e2e/run", "cluster-races": "e2e/run",
                "programs": "e2e/build-programs", "operator-races": "operator/run", "operator-series": "operator/run",
                "image": "deploy/run", "models": "model/run", "edge": "conformance/run", "edges": "conformance/run",
                "all-mutants": "sim/mutants/run", "pictures": "browser/run", "all-lint": "lint/run",
@@ -93,8 +94,8 @@ WHOLE = [[("tidy", "lint", "model"), ("c", "tsan", "seeds", "mutants", "programs
          [("e2e",), ("deploy", "browser")],
          [("operator", "chaos"), ("conformance", "races", "edge")]]
 LONG_RUN = [[("build", "programs", "image", "series"), ("models", "all-mutants", "fuzzing", "all-lint")],
-            [("kills", "sizes", "hostile", "workers", "cluster-races", "edges", "features", "moving", "chaos-series", "operator-series",
-              "operator-races", "pictures")]]
+            [("costly", "kills", "sizes", "hostile", "workers", "cluster-races", "edges", "features", "moving", "chaos-series",
+              "operator-series", "operator-races", "pictures")]]
 # C tests that have threads run under ThreadSanitizer as well.
 TSAN_KINDS = ("unit", "io")
 # ctest has the tests long/... only in this configuration.
