@@ -52,13 +52,17 @@ struct lmdb_page_head lmdb_page_head(const uint8_t *page)
     return head;
 }
 
+static bool differ_in_one_bit_at_most(uint64_t a, uint64_t b)
+{
+    return ((a ^ b) & ((a ^ b) - 1)) == 0;
+}
+
 bool lmdb_page_read(const struct lmdb_pages *f, size_t pgno, uint8_t *page)
 {
     if (pgno < LMDB_METAS || pgno >= f->count ||
         !range_read(f->fd, page, f->page_bytes, pgno * f->page_bytes))
         return false;
-    const size_t wrong_bits = lmdb_page_head(page).pgno ^ pgno;
-    return (wrong_bits & (wrong_bits - 1)) == 0;
+    return differ_in_one_bit_at_most(lmdb_page_head(page).pgno, pgno);
 }
 
 unsigned lmdb_page_entries(const struct lmdb_pages *f, const uint8_t *page)
@@ -90,7 +94,8 @@ bool lmdb_entry_get(const struct lmdb_pages *f, const uint8_t *page, unsigned i,
     return true;
 }
 
-/* The head of the overflow page has to confirm the length, so that a wrong one costs no time. */
+/* The head of the overflow page has to confirm the length, so that a wrong one costs no time. It may have one
+ * wrong bit. */
 bool lmdb_entry_value(const struct lmdb_pages *f, const struct lmdb_entry *e, struct buffer *room,
                       struct bytes *value)
 {
@@ -101,8 +106,11 @@ bool lmdb_entry_value(const struct lmdb_pages *f, const struct lmdb_entry *e, st
         return true;
     if (e->pgno >= f->count || n > STORE_VALUE_MAX + CHECKSUM_BYTES ||
         sizeof head + n > (uint64_t)(f->count - e->pgno) * f->page_bytes ||
-        !range_read(f->fd, &head, sizeof head, e->pgno * f->page_bytes) || head.pgno != e->pgno ||
-        sizeof head + n > (uint64_t)head.pages * f->page_bytes)
+        !range_read(f->fd, &head, sizeof head, e->pgno * f->page_bytes))
+        return false;
+    const uint64_t pages = (sizeof head + n + f->page_bytes - 1) / f->page_bytes;
+    if (pages <= head.pages ? !differ_in_one_bit_at_most(head.pgno, e->pgno)
+                            : head.pgno != e->pgno || !differ_in_one_bit_at_most(head.pages, pages))
         return false;
     room->n = 0;
     uint8_t *p = buffer_add(room, n);

@@ -50,6 +50,12 @@ size_t lmdb_meta_follows(const struct lmdb_pages *f, const struct lmdb_meta *new
 /* Replaces a damaged meta page if the other one is proved to be the newer. Returns true if it has done so. */
 bool lmdb_older_meta_repair(const char *path);
 
+/* The room that an entry takes in its page, without its offset. */
+static inline size_t lmdb_entry_bytes(const struct lmdb_entry *e)
+{
+    return (sizeof e->node + e->key.n + e->data.n + 1) & ~(size_t)1;
+}
+
 static inline size_t lmdb_size_at(const uint8_t *p)
 {
     size_t n;

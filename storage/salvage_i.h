@@ -47,6 +47,15 @@ const struct salvage_gap *salvage_gap_find(const struct salvage *s, enum store_t
 struct lmdb_meta;
 void salvage_pages_read(struct salvage *s, const struct lmdb_meta *checkpoint);
 
+/* salvage_leaf.c. `stored` ends with its checksum. */
+bool salvage_record_is_intact(enum store_table t, struct bytes key, struct bytes stored);
+/* The table whose head is this record of LMDB's main tree, or STORE_TABLES. */
+enum store_table salvage_table_of_head(struct bytes key, struct bytes value);
+struct lmdb_pages;
+/* Returns true if it has corrected a wrong bit in this copy of a leaf page. STORE_TABLES: of the main tree.
+ */
+bool salvage_leaf_correct(const struct lmdb_pages *f, enum store_table t, uint8_t *page);
+
 /* salvage_journal.c: applies the journal's records to the other tables of the index. */
 void salvage_journal_apply(struct salvage *s);
 

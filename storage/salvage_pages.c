@@ -86,17 +86,11 @@ static struct salvage_place record_place(const struct page_record *r)
     return (struct salvage_place){r->offset, n, be32_get(r->value.p + n)};
 }
 
-static bool record_is_intact(enum store_table t, const struct page_record *r)
-{
-    return r->key.n && r->key.n <= STORE_KEY_MAX && r->value.n >= CHECKSUM_BYTES &&
-           checksum(t, r->key, bytes_of(r->value.p, r->value.n - CHECKSUM_BYTES)) == record_place(r).sum;
-}
-
 static bool gap_fill(struct page_search *p, enum store_table t, const struct page_record *r)
 {
     const struct salvage_gap *gap = salvage_gap_find(p->salvage, t, r->key);
     if (!gap || bytes_cmp(gap->after, r->key) >= 0 || salvage_has(p->salvage, t, r->key) ||
-        !record_is_intact(t, r))
+        !salvage_record_is_intact(t, r->key, r->value))
         return false;
     salvage_place_put(p->salvage, t, r->key, record_place(r));
     return true;
@@ -121,7 +115,7 @@ static bool table_record_take(struct page_search *p, struct tree_walk *w, const 
         s->losses.tables[w->table].older += gap_fill(p, w->table, r);
         return true;
     }
-    const bool is_intact = record_is_intact(w->table, r);
+    const bool is_intact = salvage_record_is_intact(w->table, r->key, r->value);
     if (!is_intact &&
         !(w->table == STORE_JOURNAL && r->key.n == 8 && journal_ecc_correct(&s->value, r->key, r->value))) {
         damaged_note(p, w, r);
@@ -143,14 +137,12 @@ static bool table_record_take(struct page_search *p, struct tree_walk *w, const 
 
 static bool head_take(struct page_search *p, const struct page_record *r)
 {
-    for (unsigned t = 0; t < STORE_TABLES && r->value.n == sizeof(struct lmdb_db_head); t++) {
-        if (bytes_eq(r->key, bytes_str(lmdb_table_names[t])) && !(p->heads->known >> t & 1)) {
-            memcpy(&p->heads->dbs[t], r->value.p, r->value.n);
-            p->heads->known |= 1u << t;
-            return true;
-        }
-    }
-    return false;
+    const enum store_table t = salvage_table_of_head(r->key, r->value);
+    if (t == STORE_TABLES || p->heads->known >> t & 1)
+        return false;
+    memcpy(&p->heads->dbs[t], r->value.p, r->value.n);
+    p->heads->known |= 1u << t;
+    return true;
 }
 
 static bool free_record_take(struct page_search *p, const struct page_record *r)
@@ -202,7 +194,7 @@ static void entries_walk(struct page_search *p, struct tree_walk *w, const uint8
             gap_open(w);
             continue;
         }
-        filled += (sizeof e.node + e.key.n + e.data.n + 1) & ~(size_t)1;
+        filled += lmdb_entry_bytes(&e);
         if (head.flags == LMDB_PAGE_BRANCH) {
             page_walk(p, w, e.pgno, depth + 1);
             continue;
@@ -219,6 +211,13 @@ static void entries_walk(struct page_search *p, struct tree_walk *w, const uint8
         gap_open(w);
 }
 
+/* A peer can give back a row, but not a node's votes, its commits or the heads of its tables. */
+static bool is_irreplaceable(const struct tree_walk *w)
+{
+    return !w->is_older && (w->kind == WALK_MAIN ||
+                            (w->kind == WALK_TABLE && (w->table == STORE_JOURNAL || w->table == STORE_META)));
+}
+
 static void page_walk(struct page_search *p, struct tree_walk *w, size_t pgno, unsigned depth)
 {
     uint8_t *page = mem_alloc(p->file.page_bytes);
@@ -232,6 +231,9 @@ static void page_walk(struct page_search *p, struct tree_walk *w, size_t pgno, u
         w->is_doubtful = true;
     } else {
         bits_set(p, p->seen, pgno, 1);
+        if (is_irreplaceable(w) && lmdb_page_head(page).flags == LMDB_PAGE_LEAF)
+            p->salvage->losses.is_damaged |=
+                salvage_leaf_correct(&p->file, w->kind == WALK_MAIN ? STORE_TABLES : w->table, page);
         entries_walk(p, w, page, pgno, depth);
     }
     free(page);

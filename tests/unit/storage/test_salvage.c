@@ -6,6 +6,7 @@
 #include "tests/unit/storage/image.h"
 
 #include "storage/lmdb_checkpoint.h"
+#include "storage/lmdb_pages.h"
 #include "storage/salvage.h"
 #include "tests/unit/series.h"
 
@@ -253,6 +254,47 @@ static void test_a_wrong_bit_in_a_commit_costs_nothing(void **state)
     assert_int_equal(store_check(d), 2 * KEYS);
 }
 
+/* Each bit in turn is wrong. The salvage loses nothing, and knows that. */
+static void bits_check(struct damaged_store *d, size_t at, size_t n)
+{
+    for (size_t bit = 8 * at + at % series_size(7, 1); bit < 8 * (at + n); bit += series_size(7, 1)) {
+        d->image.p[bit / 8] ^= (uint8_t)(1u << bit % 8);
+        const struct outcome o = image_check(d, d->image.n);
+        assert_int_equal(o.lost + o.reported + o.losses.commits, 0);
+        d->image.p[bit / 8] ^= (uint8_t)(1u << bit % 8);
+    }
+}
+
+/* Checks the head of the page, the last two entries of a leaf, and the pages below its last two entries. */
+static void structure_check(struct damaged_store *d, size_t pgno)
+{
+    const struct lmdb_pages file = {.page_bytes = PAGE};
+    const uint8_t *page = d->image.p + pgno * PAGE;
+    const struct lmdb_page_head head = lmdb_page_head(page);
+    struct lmdb_entry e;
+    bits_check(d, pgno * PAGE, head.flags == LMDB_PAGE_OVERFLOW ? sizeof head : head.lower);
+    if (head.flags == LMDB_PAGE_OVERFLOW)
+        return;
+    for (unsigned n = lmdb_page_entries(&file, page), i = n - 2; i < n; i++) {
+        assert_true(lmdb_entry_get(&file, page, i, &e));
+        if (head.flags == LMDB_PAGE_LEAF)
+            bits_check(d, (size_t)(e.key.p - d->image.p) - sizeof e.node,
+                       sizeof e.node + e.key.n + sizeof(size_t));
+        if (e.pgno)
+            structure_check(d, e.pgno);
+    }
+}
+
+static void test_a_wrong_bit_in_the_structure_of_the_journal_costs_nothing(void **state)
+{
+    struct damaged_store *d = *state;
+    structure_check(d, root_offset(d, "journal") / PAGE);
+    const size_t heads = meta_of(d, true)->meta.dbs[1].root * PAGE;
+    bits_check(d, heads, lmdb_page_head(d->image.p + heads).lower);
+    bits_check(d, image_find(&d->image, heads, bytes_str("journal")) - 8, 8 + strlen("journal"));
+    bits_check(d, (size_t)((uint8_t *)meta_of(d, true) - d->image.p), sizeof(struct lmdb_meta_page));
+}
+
 static void test_a_missing_commit_is_reported(void **state)
 {
     struct damaged_store *d = *state;
@@ -388,6 +430,7 @@ int main(void)
         TEST(test_a_whole_store_has_no_damage, with_journal),
         TEST(test_a_damaged_commit_costs_the_keys_that_it_changed_last, with_journal),
         TEST(test_a_wrong_bit_in_a_commit_costs_nothing, with_journal),
+        TEST(test_a_wrong_bit_in_the_structure_of_the_journal_costs_nothing, with_journal),
         TEST(test_a_missing_commit_is_reported, with_journal),
         TEST(test_the_records_below_a_lost_page_are_found, without_journal),
         TEST(test_a_wrong_bit_in_the_older_meta_page_prevents_no_start, without_journal),

@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Corrects one wrong bit in the structure of a leaf page: its bounds, or the offset, head or key of an entry.
+ * The bit is found by trying. The page has to be consistent with it, and the entry has to pass its checksum
+ * or name a table, so a correction is as sure as any other read. */
+#include "storage/salvage_i.h"
+
+#include "storage/checksum.h"
+#include "storage/journal_ecc.h"
+#include "storage/lmdb_pages.h"
+#include "storage/lmdb_store.h"
+
+struct leaf {
+    const struct lmdb_pages *file;
+    enum store_table table;
+    uint8_t *page;
+    unsigned suspect; /* the first entry that cannot be read; the number of entries if there is none */
+    struct buffer room, corrected;
+};
+
+bool salvage_record_is_intact(enum store_table t, struct bytes key, struct bytes stored)
+{
+    if (!key.n || key.n > STORE_KEY_MAX || stored.n < CHECKSUM_BYTES)
+        return false;
+    const uint32_t n = stored.n - CHECKSUM_BYTES;
+    return checksum(t, key, bytes_of(stored.p, n)) == be32_get(stored.p + n);
+}
+
+/* Whether the entries fill the page exactly, in the order of their keys. */
+static bool leaf_is_consistent(const struct leaf *l)
+{
+    size_t filled = lmdb_page_head(l->page).upper;
+    struct lmdb_entry e, before = {0};
+    for (unsigned i = 0, n = lmdb_page_entries(l->file, l->page); i < n; i++, before = e) {
+        if (!lmdb_entry_get(l->file, l->page, i, &e) || bytes_cmp(before.key, e.key) >= 0)
+            return false;
+        filled += lmdb_entry_bytes(&e);
+    }
+    return filled == l->file->page_bytes;
+}
+
+enum store_table salvage_table_of_head(struct bytes key, struct bytes value)
+{
+    for (enum store_table t = 0; t < STORE_TABLES && value.n == sizeof(struct lmdb_db_head); t++)
+        if (bytes_eq(key, bytes_str(lmdb_table_names[t])))
+            return t;
+    return STORE_TABLES;
+}
+
+static bool entry_is_readable(struct leaf *l, unsigned i, bool may_correct_value)
+{
+    struct lmdb_entry e;
+    struct bytes stored;
+    if (!lmdb_entry_get(l->file, l->page, i, &e))
+        return false;
+    if (l->table == STORE_TABLES)
+        return salvage_table_of_head(e.key, e.data) != STORE_TABLES;
+    return lmdb_entry_value(l->file, &e, &l->room, &stored) &&
+           (salvage_record_is_intact(l->table, e.key, stored) ||
+            (may_correct_value && journal_ecc_correct(&l->corrected, e.key, stored)));
+}
+
+/* Returns true, and leaves the bit flipped, if one of the n bytes at `at` had the wrong bit. */
+static bool bits_try(struct leaf *l, size_t at, size_t n)
+{
+    for (size_t bit = 8 * at; bit < 8 * (at + n) && bit < 8 * l->file->page_bytes; bit++) {
+        l->page[bit / 8] ^= (uint8_t)(1u << bit % 8);
+        if (leaf_is_consistent(l) &&
+            (l->suspect >= lmdb_page_entries(l->file, l->page) || entry_is_readable(l, l->suspect, false)))
+            return true;
+        l->page[bit / 8] ^= (uint8_t)(1u << bit % 8);
+    }
+    return false;
+}
+
+/* Behind the key may be the number of an overflow page. */
+static bool suspect_correct(struct leaf *l)
+{
+    struct lmdb_entry e;
+    uint16_t offset;
+    const size_t slot = sizeof(struct lmdb_page_head) + l->suspect * sizeof offset;
+    memcpy(&offset, l->page + slot, sizeof offset);
+    const size_t rest = lmdb_entry_get(l->file, l->page, l->suspect, &e) && e.key.n <= STORE_KEY_MAX
+                            ? e.key.n + (e.node.flags & LMDB_NODE_OVERFLOW ? e.data.n : 0)
+                            : 0;
+    return bits_try(l, offset, sizeof e.node + rest);
+}
+
+bool salvage_leaf_correct(const struct lmdb_pages *f, enum store_table t, uint8_t *page)
+{
+    struct leaf l = {.file = f, .table = t};
+    l.page = page;
+    const unsigned n = lmdb_page_entries(f, page);
+    while (l.suspect < n && entry_is_readable(&l, l.suspect, t == STORE_JOURNAL))
+        l.suspect++;
+    const size_t bounds = offsetof(struct lmdb_page_head, lower); /* the offsets follow them */
+    const bool is_corrected = (l.suspect < n && suspect_correct(&l)) ||
+                              (!leaf_is_consistent(&l) && bits_try(&l, bounds, (2 + n) * sizeof(uint16_t)));
+    buffer_fini(&l.room);
+    buffer_fini(&l.corrected);
+    return is_corrected;
+}
