@@ -273,6 +273,22 @@ class ThreeNodes(DamageCase):
             self.assertEqual(self.access(node), (NOT_AUTHORIZED, BANNED))
             self.assertEqual(self.retained(node), values)
 
+    def test_a_retained_message_whose_stamp_is_damaged_still_repairs_a_peer(self) -> None:
+        nodes = self.cluster(3, SETTINGS)
+        self.restrict(nodes[0])
+        values = {f"keep/{name}": name.encode() * 9 for name in ("first", "other")}
+        for topic, value in values.items():
+            self.connected(nodes[0]).publish(topic, value, 1, retain=True)
+        until(lambda: all(self.retained(node) == values for node in nodes), WAIT, nodes.log)
+        for node in nodes:
+            node.stop()
+        for topic, flip_stamp in zip(values, (flip_value, flip_key)):
+            flip_value(nodes[0], "retained", topic.encode())
+            flip_stamp(nodes[1], "retained_meta", next(r.key for r in records(nodes[1], "retained_meta") if r.key.endswith(topic.encode())))
+        shutil.rmtree(nodes[2].data)
+        nodes.start()
+        until(lambda: all(self.retained(node) == values and not has_alarm(node) for node in nodes), WAIT, nodes.log)
+
     def test_another_entry_of_the_same_name_is_no_repair(self) -> None:
         nodes = self.cluster(3, SETTINGS)
         self.restrict(nodes[0])

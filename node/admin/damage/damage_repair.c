@@ -11,6 +11,7 @@
 #include "node/core/retain/retained_meta.h"
 #include "node/core/session/session_damage.h"
 #include "node/io/devices/registry_store.h"
+#include "proto/base/hash.h"
 #include "storage/damage.h"
 
 /* ---- retained messages ---- */
@@ -29,15 +30,34 @@ static void retained_stamp_delete(struct damage_repair *r, struct bytes key)
     store_batch_del(r->batch, STORE_RETAINED_META, meta_key);
 }
 
+/* A message without a stamp would be sent to no peer. It gets the lowest one, so any other change wins. */
+static void retained_stamp_restore(struct damage_repair *r, struct bytes meta_key)
+{
+    uint8_t room[RETAINED_META_KEY_MAX], stamp[RETAINED_META_N];
+    struct bytes message, old;
+    if (meta_key.n <= 2 || meta_key.n > RETAINED_META_KEY_MAX)
+        return;
+    struct retained_meta m = {.key = bytes_of(meta_key.p + 2, meta_key.n - 2), .stamp = 1};
+    if (!bytes_eq(retained_meta_key(room, m.key), meta_key) ||
+        store_get(r->reader, STORE_RETAINED, m.key, &message) != OK ||
+        store_get(r->reader, STORE_RETAINED_META, meta_key, &old) == OK)
+        return;
+    m.node = hash_bytes(message.p, message.n, 0); /* ranks two messages that both have such a stamp */
+    m.fades_ms = retained_fades_ms(0, message, 0);
+    retained_meta_value(stamp, &m);
+    store_batch_unless_whole(r->batch, STORE_RETAINED_META, meta_key);
+    store_batch_put(r->batch, STORE_RETAINED_META, meta_key, bytes_of(stamp, sizeof stamp));
+}
+
 static void retained_repair_begin(struct damage_repair *r, const struct damaged *m)
 {
     uint8_t room[STORE_KEY_MAX];
     r->compares_retained = true;
-    if (m->table != STORE_RETAINED)
-        return;
-    retained_stamp_delete(r, damaged_key(m));
+    void (*const treat)(struct damage_repair *, struct bytes) =
+        m->table == STORE_RETAINED ? retained_stamp_delete : retained_stamp_restore;
+    treat(r, damaged_key(m));
     for (uint32_t i = 0; i < 8 * m->key_n; i++)
-        retained_stamp_delete(r, damaged_neighbour(m, i, room));
+        treat(r, damaged_neighbour(m, i, room));
 }
 
 /* ---- one record ---- */
