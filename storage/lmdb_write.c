@@ -261,6 +261,8 @@ static bool pages_check(const struct commit *c)
                 are_sound = page_check(&k, op.table, k.path.high, true);
         }
     }
+    if (!are_sound)
+        store_damage_note(&c->s->base, op.table, bytes_of(NULL, 0));
     return are_sound;
 }
 
@@ -344,6 +346,8 @@ static enum err commit_failed(struct lmdb_store *s, int rc)
     int fd;
     if (rc == EIO && mdb_env_get_fd(s->env, &fd) == 0 && lmdb_file_probe(fd) == ERR_NOSPC)
         e = ERR_NOSPC; /* LMDB answers EIO for a write that a full disk cut short */
+    if (is_left(rc) && !store_has_damaged_pages(&s->base)) /* the pages of the tables were verified */
+        store_damage_note(&s->base, STORE_FREE_LIST, bytes_of(NULL, 0));
     if (s->failures++ == 0)
         LOG(s->log, LOG_ERROR, "storage commit_failed error=\"%s\" reason=\"%s\"", err_name(e),
             is_left(rc) || s->needs_damaged_page ? "damaged page" : mdb_strerror(rc));
