@@ -2,6 +2,7 @@
 #include "storage/damage.h"
 
 #include "proto/base/mem.h"
+#include "storage/checksum.h"
 #include "storage/store_ops.h"
 
 #include <pthread.h>
@@ -80,4 +81,26 @@ void store_batch_unless_whole(struct store_batch *b, enum store_table t, struct 
 {
     static const uint8_t lowest[STORE_RANK_N];
     store_batch_if_newer(b, t, key, bytes_of(lowest, sizeof lowest));
+}
+
+/* ---- damaged records ---- */
+
+bool store_damaged_get(struct store_reader *r, enum store_table t, struct bytes key, struct bytes *stored)
+{
+    r->shows_damaged = true;
+    const enum err e = store_get(r, t, key, stored);
+    r->shows_damaged = false;
+    return e == ERR_CORRUPT && stored->n >= CHECKSUM_BYTES;
+}
+
+struct damage_sums damage_sums_take(enum store_table t, struct bytes key, struct bytes *stored)
+{
+    stored->n -= CHECKSUM_BYTES;
+    return (struct damage_sums){be32_get(stored->p + stored->n), checksum(t, key, *stored)};
+}
+
+bool damage_sums_match(struct damage_sums sums, enum store_table t, struct bytes key, struct bytes value)
+{
+    const uint32_t sum = checksum(t, key, value);
+    return sum == sums.stored || sum == sums.computed;
 }

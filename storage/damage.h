@@ -21,6 +21,18 @@ bool store_has_damaged_pages(struct store *s);
 /* The name of a table in the file, or "free_list". */
 const char *store_table_name(enum store_table t);
 
+/* Returns false unless the key has a record with a wrong checksum. *stored then is its value and that
+ * checksum, and has to be read as untrusted input. */
+bool store_damaged_get(struct store_reader *r, enum store_table t, struct bytes key, struct bytes *stored);
+
+/* What identifies the record that a damaged one was. */
+struct damage_sums {
+    uint32_t stored, computed; /* the first is right unless the damage is in it, and then the second is */
+};
+/* `stored` is from store_damaged_get(). Cuts the checksum off it. */
+struct damage_sums damage_sums_take(enum store_table t, struct bytes key, struct bytes *stored);
+bool damage_sums_match(struct damage_sums sums, enum store_table t, struct bytes key, struct bytes value);
+
 /* Appends a condition, as in batch.h: the next operation, which has to put or delete this key, is skipped if
  * the key has a whole value of at least STORE_RANK_N bytes. */
 void store_batch_unless_whole(struct store_batch *b, enum store_table t, struct bytes key);

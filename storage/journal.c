@@ -3,6 +3,7 @@
 
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
+#include "storage/damage.h"
 #include "storage/journal_ecc.h"
 #include "storage/stage.h"
 #include "storage/store_ops.h"
@@ -287,10 +288,8 @@ static enum err damaged_record_load(struct journal *j, struct stage *s, struct b
 {
     struct bytes stored;
     struct buffer record = {0};
-    j->reader->shows_damaged = true;
-    const bool is_corrected = store_get(j->reader, STORE_JOURNAL, key, &stored) == ERR_CORRUPT &&
+    const bool is_corrected = store_damaged_get(j->reader, STORE_JOURNAL, key, &stored) &&
                               journal_ecc_correct(&record, key, stored);
-    j->reader->shows_damaged = false;
     const enum err e = is_corrected ? stage_record(s, buffer_bytes(&record)) : ERR_CORRUPT;
     buffer_fini(&record);
     return e;

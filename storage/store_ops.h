@@ -61,7 +61,7 @@ struct store_reader {
     bool is_raw;         /* it sees the tables as they are stored: no memtables, and pieces one by one */
     bool verifies_pages; /* the order of their keys too, as at the opening of the store */
     bool is_peeking;     /* see store_peek() */
-    bool shows_damaged;  /* a get of a record with a wrong checksum gives its bytes, and that checksum */
+    bool shows_damaged;  /* see store_damaged_get() */
     enum store_position position;
     enum store_table table; /* of the position */
     struct overlay overlay; /* in use if it has a first memtable */

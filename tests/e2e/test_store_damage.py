@@ -289,6 +289,30 @@ class ThreeNodes(DamageCase):
         nodes.start()
         until(lambda: all(self.retained(node) == values and not has_alarm(node) for node in nodes), WAIT, nodes.log)
 
+    def test_the_older_version_of_a_node_that_was_down_is_no_repair(self) -> None:
+        nodes = self.cluster(3, SETTINGS)
+        for words in ("acl add allow all all #".split(), OTHER_ENTRY, "ban add clientid x".split(), "ban del clientid x".split()):
+            self.ctl(nodes[0], *words)
+        self.connected(nodes[0]).publish("keep/a", b"older", 1, retain=True)
+        until(lambda: self.retained(nodes[2]) == {"keep/a": b"older"}, WAIT, nodes.log)
+        nodes[2].stop()
+        self.restrict(nodes[0], first=1)
+        self.connected(nodes[0]).publish("keep/a", b"newer", 1, retain=True)
+        until(lambda: self.access(nodes[1]) == (NOT_AUTHORIZED, BANNED) and self.retained(nodes[1]) == {"keep/a": b"newer"}, WAIT, nodes.log)
+        for node in nodes[:2]:
+            node.stop()
+        for table, key in (("meta", DENY), ("bans", b""), ("retained", b"keep/a")):
+            flip_value(nodes[0], table, key)
+
+        nodes.start([0, 2])
+        until(lambda: "news/#" in nodes[0].ask("acl", "list") and "keep/a" in nodes[0].ask("retainer", "topics"), WAIT, nodes.log)
+        time.sleep(2.5)     # two rounds of repairs
+        self.assertNotIn("store damage repaired", nodes[0].log())
+        self.assertEqual(self.access(nodes[0])[0], UNAVAILABLE)
+        nodes[1].start()
+        until(lambda: not has_alarm(nodes[0]), WAIT, nodes.log)
+        self.assertEqual((self.access(nodes[0]), self.retained(nodes[0])), ((NOT_AUTHORIZED, BANNED), {"keep/a": b"newer"}))
+
     def test_another_entry_of_the_same_name_is_no_repair(self) -> None:
         nodes = self.cluster(3, SETTINGS)
         self.restrict(nodes[0])

@@ -67,7 +67,7 @@ static struct damaged *damage_add(struct damage *d, enum store_table table, stru
     if (store_look_begin(&reader, d->env->conf.store) == OK) {
         m->client_id = damage_client_id(m, reader);
         if (m->kind->copy == COPY_SHARED || m->kind->copy == COPY_RETAINED)
-            m->neighbours = damaged_neighbours(m, reader);
+            damage_version_note(m, reader);
         store_look_end(reader);
     }
     d->is_dirty |= key.n > 0;

@@ -2,12 +2,12 @@
 #include "node/admin/damage/damage_list.h"
 
 #include "proto/base/mem.h"
-#include "storage/damage.h"
 
 #include <sodium.h>
 #include <stdlib.h>
 
-/* The stored list is [{"table", "key": in hex, "client_id", "found", "neighbours", "unloaded"}]. */
+/* The stored list is [{"table", "key": in hex, "client_id", "found", "neighbours", "stored_sum",
+ * "computed_sum", "stamp", "unloaded"}]. */
 
 /* ---- one record ---- */
 
@@ -104,6 +104,9 @@ static void damaged_load(struct damage_list *l, const json_t *o)
     m->client_id = json_str(o, "client_id") ? mem_text(json_str(o, "client_id")) : NULL;
     m->found_ms = (uint64_t)json_int(o, "found", 0);
     m->neighbours = (uint32_t)json_int(o, "neighbours", 0);
+    m->sums = (struct damage_sums){(uint32_t)json_int(o, "stored_sum", 0),
+                                   (uint32_t)json_int(o, "computed_sum", 0)};
+    m->stamp = (uint64_t)json_int(o, "stamp", 0);
     m->is_unloaded = json_bool(o, "unloaded", true);
 }
 
@@ -122,10 +125,12 @@ void damage_list_store(const struct damage_list *l, struct store_batch *batch)
     for (uint32_t i = 0; i < l->n; i++) {
         const struct damaged *m = &l->v[i];
         if (m->key_n && !m->is_ending)
-            json_push(all, json_pack("{si so so* sI si sb}", "table", m->table, "key", damaged_key_hex(m),
-                                     "client_id", m->client_id ? json_of_str(m->client_id) : NULL, "found",
-                                     (json_int_t)m->found_ms, "neighbours", m->neighbours, "unloaded",
-                                     m->is_unloaded));
+            json_push(all,
+                      json_pack("{si so so* sI si sI sI sI sb}", "table", m->table, "key", damaged_key_hex(m),
+                                "client_id", m->client_id ? json_of_str(m->client_id) : NULL, "found",
+                                (json_int_t)m->found_ms, "neighbours", m->neighbours, "stored_sum",
+                                (json_int_t)m->sums.stored, "computed_sum", (json_int_t)m->sums.computed,
+                                "stamp", (json_int_t)m->stamp, "unloaded", m->is_unloaded));
     }
     char *text = json_text(all, &n);
     if (json_array_size(all))

@@ -7,7 +7,7 @@
 
 #include "node/admin/damage/damage_kind.h"
 #include "node/admin/kit/json.h"
-#include "storage/store.h"
+#include "storage/damage.h"
 
 enum { DAMAGE_LIST_MAX = 1000 }; /* and as many more that restrict access */
 
@@ -18,11 +18,13 @@ struct damaged {
     const struct damage_kind *kind;
     char *client_id; /* NULL: none, or not known */
     uint64_t found_ms;
-    uint32_t neighbours; /* damaged_neighbours() when it was found */
-    bool is_unloaded;    /* the record was damaged at a start, so memory has no copy */
-    bool is_fetched;     /* of COPY_MEMBERS: the node has the tables of such a member; not stored */
-    bool is_treated;     /* its repair has begun; not stored */
-    bool is_ending;      /* it leaves the list with the commit that is under way */
+    uint32_t neighbours;     /* damaged_neighbours() when it was found */
+    struct damage_sums sums; /* this and the next tell its version; zeros if the record could not be read */
+    uint64_t stamp;
+    bool is_unloaded; /* the record was damaged at a start, so memory has no copy */
+    bool is_fetched;  /* of COPY_MEMBERS: the node has the tables of such a member; not stored */
+    bool is_treated;  /* its repair has begun; not stored */
+    bool is_ending;   /* it leaves the list with the commit that is under way */
 };
 
 struct damage_list {

@@ -7,12 +7,10 @@
 #include "node/admin/settings/setting_table.h"
 #include "node/admin/switches/switch_table.h"
 #include "node/core/access/bans_change.h"
-#include "node/core/own_time.h"
 #include "node/core/retain/retained_meta.h"
 #include "node/core/session/session_damage.h"
 #include "node/io/devices/registry_store.h"
 #include "proto/base/hash.h"
-#include "storage/damage.h"
 
 /* ---- retained messages ---- */
 
@@ -74,25 +72,66 @@ void damage_repair_begin(struct damage_repair *r, const struct damaged *m)
             shard_ask(conf->io, i, session_on_damage, &of_session);
 }
 
-/* One record has all ACL entries of a name. So a version from after the damage may have been made without the
- * damaged ones. */
-static bool is_new_acl(const struct damage_repair *r, const struct damaged *m, struct bytes key)
+/* ---- versions ---- */
+
+/* Nodes may store one version of a ban or of a record in JSON with different bytes, so its stamp identifies
+ * it. Returns 0 for other records, and if the stamp cannot be read. */
+static uint64_t shared_stamp(enum store_table table, struct bytes value)
 {
-    const struct node *node = r->env->conf.node;
-    struct registry_record record;
-    struct bytes value;
-    return bytes_starts(key, registry_prefix()) && store_get(r->reader, STORE_META, key, &value) == OK &&
-           registry_record_read(r->reader, key, value, &record) && record.kind != REGISTRY_USER &&
-           record.stamp >= own_time_stamp(node, own_time_of(node, m->found_ms));
+    if (table == STORE_BANS)
+        return ban_stored_stamp(value);
+    json_t *record = json_loadb((const char *)value.p, value.n, 0, NULL);
+    const uint64_t stamp = (uint64_t)json_int(record, "stamp", 0);
+    json_decref(record);
+    return stamp;
 }
 
-static bool is_acl_made_anew(const struct damage_repair *r, const struct damaged *m)
+static uint64_t retained_stamp(struct store_reader *reader, struct bytes key)
+{
+    uint8_t room[RETAINED_META_KEY_MAX];
+    struct retained_meta m;
+    struct bytes value;
+    if (key.n > RETAINED_KEY_MAX)
+        return 0;
+    const struct bytes meta_key = retained_meta_key(room, key);
+    return store_get(reader, STORE_RETAINED_META, meta_key, &value) == OK &&
+                   retained_meta_read(&m, meta_key, value)
+               ? m.stamp
+               : 0;
+}
+
+void damage_version_note(struct damaged *m, struct store_reader *reader)
+{
+    struct bytes value;
+    m->neighbours = damaged_neighbours(m, reader);
+    if (store_damaged_get(reader, m->table, damaged_key(m), &value))
+        m->sums = damage_sums_take(m->table, damaged_key(m), &value);
+    if (m->table == STORE_RETAINED)
+        m->stamp = retained_stamp(reader, damaged_key(m));
+    else if (m->kind->copy == COPY_SHARED && value.n)
+        m->stamp = shared_stamp(m->table, value);
+}
+
+static bool has_same_version(const struct damage_repair *r, const struct damaged *m, struct bytes key,
+                             uint64_t stamp)
+{
+    struct bytes value;
+    return store_get(r->reader, m->table, key, &value) == OK &&
+           (damage_sums_match(m->sums, m->table, key, value) ||
+            (stamp && shared_stamp(m->table, value) == stamp));
+}
+
+/* An older version comes from a node that has missed the change. A newer one may have been made from an older
+ * one, or from none. So only the same version counts. */
+static bool is_shared_back(const struct damage_repair *r, const struct damaged *m)
 {
     uint8_t room[STORE_KEY_MAX];
-    bool is_new = is_new_acl(r, m, damaged_key(m));
-    for (uint32_t i = 0; !is_new && i < 8 * m->key_n; i++)
-        is_new = is_new_acl(r, m, damaged_neighbour(m, i, room));
-    return is_new;
+    bool is_back = has_same_version(r, m, damaged_key(m), m->stamp);
+    /* Records with similar names may have one stamp. The key of a ban is a hash. */
+    const uint64_t stamp = m->table == STORE_BANS ? m->stamp : 0;
+    for (uint32_t i = 0; !is_back && i < 8 * m->key_n; i++)
+        is_back = has_same_version(r, m, damaged_neighbour(m, i, room), stamp);
+    return is_back;
 }
 
 /* Only the record itself proves a repair: a peer that has answered may lack it too. Where no copy can come
@@ -107,8 +146,12 @@ bool damage_is_repaired(const struct damage_repair *r, const struct damaged *m)
     if (copy == COPY_NONE || (copy == COPY_RETAINED && !has_peers) ||
         (copy == COPY_SHARED && !has_peers && m->is_unloaded) || (copy == COPY_SESSION && m->is_unloaded))
         return false;
-    if (m->is_unloaded && m->table == STORE_META && is_acl_made_anew(r, m))
-        return false;
+    if (copy == COPY_SHARED && m->is_unloaded)
+        return is_shared_back(r, m);
+    if (m->table == STORE_RETAINED && m->stamp)
+        return has_same_version(r, m, damaged_key(m), 0) ||
+               (retained_stamp(r->reader, damaged_key(m)) >= m->stamp &&
+                store_get(r->reader, m->table, damaged_key(m), &value) != ERR_CORRUPT);
     const enum err e = store_get(r->reader, m->table, damaged_key(m), &value);
     if (e == OK || copy == COPY_JOURNAL)
         return e == OK || e == ERR_NOTFOUND;

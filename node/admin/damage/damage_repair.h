@@ -17,6 +17,8 @@ struct damage_repair {
     bool compares_retained; /* result: the caller asks for a comparison when the batch is stored */
 };
 
+/* Notes what a later repair is held against. Call it when the record is found. */
+void damage_version_note(struct damaged *m, struct store_reader *reader);
 void damage_repair_begin(struct damage_repair *r, const struct damaged *m);
 /* Returns true if the store has a whole copy of the record again. */
 bool damage_is_repaired(const struct damage_repair *r, const struct damaged *m);

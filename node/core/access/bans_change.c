@@ -56,6 +56,15 @@ void ban_store(struct store_batch *batch, const struct rpc_ban *b)
     rpc_buf_fini(&buf);
 }
 
+uint64_t ban_stored_stamp(struct bytes value)
+{
+    struct rpc_bans m;
+    struct rpc_arena *a = rpc_arena_new();
+    const uint64_t stamp = rpc_bans_read(&m, value, a) && m.n == 1 ? m.items[0].stamp : 0;
+    rpc_arena_free(a);
+    return stamp;
+}
+
 void bans_store_all(struct shard *sh, void *batch)
 {
     uint32_t at = 0;

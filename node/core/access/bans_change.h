@@ -76,6 +76,8 @@ void bans_leave_out(struct shard *sh, void *unused); /* drops those that are her
 
 /* Puts the record of a ban into a batch. */
 void ban_store(struct store_batch *batch, const struct rpc_ban *b);
+/* The stamp in such a record; 0 if it cannot be read. */
+uint64_t ban_stored_stamp(struct bytes value);
 /* Puts the records of all bans of the shard into `batch`, a struct store_batch. */
 void bans_store_all(struct shard *sh, void *batch);
 /* Reads the store into all shards. Before they start. */
