@@ -283,6 +283,7 @@ void group_unload(struct group *g)
 {
     stop(g);
     damage_unload(g);
+    buffer_fini(&g->lost_rows);
     group_log_fini(&g->log);
     *g = (struct group){.m = g->m, .number = g->number};
 }

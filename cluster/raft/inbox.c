@@ -47,7 +47,8 @@ static bool is_repair_valid(const RaftMessage *message)
         return message->rows_ask->behind.len <= POSITION_MAX;
     if (message->body_case == RAFT_MESSAGE__BODY_ROWS)
         return ops_are_valid(wire_bytes(message->rows->ops)) &&
-               spans_are_valid(wire_bytes(message->rows->spans)) && message->rows->last.len <= POSITION_MAX;
+               spans_are_valid(wire_bytes(message->rows->spans)) &&
+               spans_are_valid(wire_bytes(message->rows->lost)) && message->rows->last.len <= POSITION_MAX;
     if (message->body_case != RAFT_MESSAGE__BODY_ENTRY_FOUND)
         return true;
     const RaftEntry *e = message->entry_found->entry;

@@ -32,7 +32,8 @@ struct multiraft_damage {
     uint32_t count; /* of records; a range that a damaged page has hidden counts as one */
     uint32_t group; /* this and the next two are set for MULTIRAFT_LOST only */
     enum store_table table;
-    struct bytes key; /* as it was read, so it may be wrong; empty for a range */
+    struct bytes key;   /* as it was read, so it may be wrong; empty for a range */
+    struct bytes value; /* damaged, and empty if it cannot be read */
 };
 
 /* The services of the host. No function may call back into the node. */

@@ -11,6 +11,8 @@
 #include "cluster/raft/spans.h"
 #include "cluster/raft/status.h"
 #include "proto/base/check.h"
+#include "storage/checksum.h"
+#include "storage/damage.h"
 
 enum {
     STEP_PAUSE_MS = 2,
@@ -21,6 +23,7 @@ enum {
     /* Peers repair themselves during the first round, and statuses catch up. So a span that two full rounds
      * leave open has no good copy. */
     ROUNDS_BEFORE_LOSS = 2,
+    LOST_ROWS_BYTES_MAX = 16 << 10,
 };
 
 /* The flags of a span. */
@@ -28,6 +31,7 @@ enum {
     SPAN_RESTORED = 1, /* a peer had a row with its key */
     SPAN_CLOSED = 2,   /* a peer has no damage in it, so the copy has the true row, if there is one */
     SPAN_DOUBTED = 4,  /* the peer that is being asked has damage in it */
+    SPAN_GIVEN_UP = 8, /* a peer has reported its row as lost; each node does so, as any may lose its disk */
 };
 
 /* ---- peers ---- */
@@ -264,6 +268,8 @@ static bool piece_merge(struct group *g, struct store_reader *reader, const Raft
         uint8_t *flags = &r->spans.p[span.at];
         if (spans_overlap(wire_bytes(piece->spans), &span))
             *flags |= SPAN_DOUBTED;
+        if (span.key.n && spans_have_key(wire_bytes(piece->lost), span.key))
+            *flags |= SPAN_GIVEN_UP;
         if (!piece->last.len && !(*flags & SPAN_DOUBTED))
             *flags |= SPAN_CLOSED;
     }
@@ -298,14 +304,22 @@ static void merge_step(struct group *g, struct store_reader *reader)
 
 /* ---- the end of a round ---- */
 
-static void loss_report(struct group *g, const struct span *span)
+static void loss_report(struct group *g, struct store_reader *reader, const struct span *span)
 {
+    uint8_t room[STORE_KEY_MAX];
+    struct bytes value = {0};
+    const bool has_value =
+        span->key.n &&
+        store_damaged_get(reader, ROWS_TABLE, position_key(room, g->log.copy, span->key), &value);
+    value.n = has_value ? value.n - CHECKSUM_BYTES : 0;
+    if (span->key.n && g->lost_rows.n < LOST_ROWS_BYTES_MAX)
+        span_add_missing(&g->lost_rows, span->key);
     const struct bytes at = span->key.n ? span->key : span->low;
     LOG(g->m->conf.log, LOG_ERROR, "raft rows_lost group=%u", g->number);
     g->repair.open--;
-    damage_report(g->m, &(struct multiraft_damage){MULTIRAFT_LOST, 1, g->number,
-                                                   at.n ? (enum store_table)at.p[0] : STORE_META,
-                                                   span->key.n ? bytes_of(at.p + 1, at.n - 1) : span->key});
+    damage_report(g->m, &(struct multiraft_damage){
+                            MULTIRAFT_LOST, 1, g->number, at.n ? (enum store_table)at.p[0] : STORE_META,
+                            span->key.n ? bytes_of(at.p + 1, at.n - 1) : span->key, value});
 }
 
 static void row_drop(struct group *g, const struct span *span, bool is_lost)
@@ -328,6 +342,8 @@ static bool span_conclude(struct group *g, struct store_reader *reader, const st
     uint8_t room[STORE_KEY_MAX];
     struct bytes value;
     const uint8_t flags = g->repair.spans.p[span->at];
+    if (flags & SPAN_GIVEN_UP && flags & (SPAN_RESTORED | SPAN_CLOSED))
+        loss_report(g, reader, span);
     if (flags & SPAN_RESTORED)
         return false;
     const enum err e = span->key.n && !(flags & SPAN_MISSING)
@@ -339,7 +355,7 @@ static bool span_conclude(struct group *g, struct store_reader *reader, const st
     if (is_lost && !gives_up)
         return true;
     if (is_lost)
-        loss_report(g, span);
+        loss_report(g, reader, span);
     if (span->key.n)
         row_drop(g, span, is_lost);
     g->repair.has_changed_keys = true;

@@ -20,6 +20,7 @@ static void rows_send(const struct span_scan *scan, struct group *g, const struc
     }
     rows->ops = wire_data(buffer_bytes(scan->ops));
     rows->spans = wire_data(buffer_bytes(scan->spans));
+    rows->lost = wire_data(buffer_bytes(&g->lost_rows));
     RaftMessage message = RAFT_MESSAGE__INIT;
     message.body_case = RAFT_MESSAGE__BODY_ROWS;
     message.rows = rows;

@@ -47,6 +47,16 @@ bool spans_are_valid(struct bytes list)
     return at == list.n;
 }
 
+bool spans_have_key(struct bytes list, struct bytes key)
+{
+    struct span span;
+    for (size_t at = 0; span_next(list, &at, &span);) {
+        if (bytes_eq(span.key, key))
+            return true;
+    }
+    return false;
+}
+
 static bool begins_before_end(const struct span *a, const struct span *b)
 {
     return !b->high.n || bytes_cmp(a->low, b->high) < 0;

@@ -24,6 +24,7 @@ void span_add_missing(struct buffer *list, struct bytes key);
 /* Walks a list: start with *at = 0. Returns false behind the last span, and at a malformed one. */
 bool span_next(struct bytes list, size_t *at, struct span *out);
 bool spans_are_valid(struct bytes list);
+bool spans_have_key(struct bytes list, struct bytes key);
 bool spans_overlap(struct bytes list, const struct span *span);
 
 /* The key in ROWS_TABLE of a position. Returns a view of out. */

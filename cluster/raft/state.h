@@ -180,6 +180,7 @@ struct group {
     struct group_record record; /* as the next commit stores it; the log's fields are in `log` */
     bool is_dirty;
     struct group_log log;
+    struct buffer lost_rows; /* spans that were reported as lost since the copy was loaded, for its peers */
     struct consensus *consensus; /* NULL: this node takes no part in the group */
     struct group_config config;  /* the latest in the log */
     uint64_t config_index;

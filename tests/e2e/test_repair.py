@@ -152,12 +152,25 @@ class RepairTest(PartitionCase):
         self.assert_all_kept(nodes, but=IDS[5])
         self.assertIn("partition_data_lost: 3 damaged records", nodes[0].ask("health"))
         self.assertCountEqual(re.findall(r'partition record lost partition=\d+ kind="(\w+)" client_id="(.*)"', nodes[0].log()),
-                              [("queued_messages", IDS[5]), ("session", ""), ("subscription", "keeps-its-session")])
+                              [("queued_messages", IDS[5]), ("session", "moses-its-session"), ("subscription", "keeps-its-session")])
         self.assertEqual(self.total(nodes, "messages.dropped.store_damaged"), 1)
         self.assertEqual([self.fetch(nodes[0], i) for i in ("loses-its-session", "keeps-its-session")], [(False, [])] * 2)
         nodes[0].stop()
         nodes.start([0])
         self.assertEqual(self.fetch(nodes[0], "keeps-its-session"), (True, []))
+
+    def test_every_node_reports_a_record_that_had_no_good_copy(self) -> None:
+        """So the report outlives the loss of a disk."""
+        nodes = self.stopped_cluster()
+        for node in nodes:
+            flip_message(node, IDS[5])
+            flip(node, places_with(node, b"loses-its-session"))
+        nodes.start()
+        until(lambda: all(node.counted("replication.damage.lost") == 2 for node in nodes), 60, nodes.log)
+        for node in nodes:
+            self.assertCountEqual(re.findall(r'partition record lost partition=\d+ kind="(\w+)" client_id="(.*)"', node.log()),
+                                  [("queued_messages", IDS[5]), ("session", "moses-its-session")])
+        self.assert_all_kept(nodes, but=IDS[5])
 
     def test_a_message_waits_for_the_node_that_is_down_and_the_scrub_mends_a_page(self) -> None:
         nodes = self.stopped_cluster()

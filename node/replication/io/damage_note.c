@@ -20,21 +20,29 @@ static const char *kind_of(const struct multiraft_damage *d)
     return d->table < STORE_TABLES && kinds[d->table] ? kinds[d->table] : "partition_state";
 }
 
-/* Writes the escaped client id of the session that the row belongs to; "" if it is not known. */
+static void client_id_write(char out[LOG_ESCAPED_MAX], struct bytes record)
+{
+    struct record_session session;
+    if (!record_session_read(&session, record))
+        return;
+    log_escape(out, session.client_id);
+    record_session_fini(&session);
+}
+
+/* Writes the escaped client id of the session that the row belongs to; "" if it is not known. The id of a
+ * lost session is read from its damaged record, so a character may be wrong. */
 static void client_id_find(char out[LOG_ESCAPED_MAX], const struct multiraft_damage *d, struct store *file)
 {
     struct store_reader *rows;
-    struct record_session session;
     struct bytes value;
     const bool is_of_session = d->table == STORE_SUBS || d->table == STORE_QUEUE || d->table == STORE_STATE;
     out[0] = 0;
+    if (d->table == STORE_SESSIONS)
+        client_id_write(out, d->value);
     if (!is_of_session || d->key.n < 8 || file_rows_begin(&rows, file, d->group) != OK)
         return;
-    if (store_get(rows, STORE_SESSIONS, bytes_of(d->key.p, 8), &value) == OK &&
-        record_session_read(&session, value)) {
-        log_escape(out, session.client_id);
-        record_session_fini(&session);
-    }
+    if (store_get(rows, STORE_SESSIONS, bytes_of(d->key.p, 8), &value) == OK)
+        client_id_write(out, value);
     file_rows_end(rows);
 }
 
