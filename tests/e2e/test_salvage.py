@@ -329,7 +329,7 @@ class Clusters(SalvageCase):
         self.assertIn("store_set_aside/store.aside-", nodes[0].ask("health"))
 
     def stopped_with_denial_damaged(self, damaged: list[int]) -> Cluster:
-        """The key of the ACL entries has a wrong bit on these nodes, which puts its page out of order."""
+        """The key of the ACL entries has two wrong bits on these nodes, which put its page out of order. A salvage would correct one."""
         nodes = self.replicated()
         self.restrict(nodes[0])
         for node in reversed(nodes.nodes):
@@ -338,6 +338,7 @@ class Clusters(SalvageCase):
             path = pathlib.Path(nodes[i].data, "store")
             for match in re.finditer(b"devices/2/", path.read_bytes()):
                 flip(path, match.start(), 4)
+                flip(path, match.start() + 1)
         return nodes
 
     def assert_closed(self, node: Node) -> None:
