@@ -19,7 +19,9 @@ enum {
     PACKETS_MAX = 64, /* that wait for a review */
     RETRY_MS = 3000,
     SETTLE_MS = 10000, /* within this time after a change, an edge has probably reviewed its clients */
-    STORED_PAUSE = 10, /* a walk over offline sessions is followed by a pause so much longer than itself */
+    STORED_PAUSE =
+        10, /* a walk over offline sessions is followed by a pause so much longer than it usually takes */
+    USUAL_MS_STEP = 50,
 };
 
 /* ---- places: an even one is the slot of a session, and an odd one that of a proxy ---- */
@@ -113,6 +115,9 @@ static uint32_t walk_next(struct shard *sh, struct review_lane *l)
     if (lane_is_idle(l)) {
         l->at = l->end = 0;
         l->ended_ms = sh->now_ms;
+        /* A source that has stalled for a while must not cause a long pause, so this only doubles. */
+        const uint64_t took_ms = l->ended_ms - l->began_ms, most_ms = 2 * l->usual_ms + USUAL_MS_STEP;
+        l->usual_ms = took_ms < most_ms ? took_ms : most_ms;
     }
     return place;
 }
@@ -239,7 +244,7 @@ static void intervals_check(struct shard *sh)
     if (interval_ms && lane_is_idle(connected) && sh->now_ms >= connected->began_ms + interval_ms)
         walk_start(sh, REVIEW_CONNECTED);
     if (interval_ms && lane_is_idle(stored) && sh->now_ms >= stored->began_ms + interval_ms &&
-        sh->now_ms >= stored->ended_ms + STORED_PAUSE * (stored->ended_ms - stored->began_ms))
+        sh->now_ms >= stored->ended_ms + STORED_PAUSE * stored->usual_ms)
         walk_start(sh, REVIEW_STORED);
     if (sh->now_ms >= v->retry_ms) {
         v->lanes[REVIEW_RETRY].end = v->lanes[REVIEW_RETRY].n;

@@ -44,6 +44,7 @@ struct review_lane {
     uint32_t n, cap;
     bool must_wrap; /* the walk goes to the last place, and then from the first one to `end` */
     uint64_t began_ms, ended_ms;
+    uint64_t usual_ms;          /* how long a walk takes */
     uint32_t under_way, failed; /* questions; the failed ones since the last tick */
 };
 

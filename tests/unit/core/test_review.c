@@ -168,6 +168,23 @@ static void a_change_during_a_walk_reaches_those_that_it_has_passed(void **state
     many_free(b, clients);
 }
 
+static void a_stall_of_the_source_delays_no_later_reading(void **state)
+{
+    (void)state;
+    struct broker *b = reviewing_broker();
+    for (char id[] = "a"; id[0] <= 'z'; id[0]++) {
+        struct client away;
+        client_open(b, &away, &(struct connect_how){.id = id, .version = V311});
+        client_lose(&away);
+    }
+    source.changes.interval_ms = 2000;
+    broker_wait(b, 10000);
+    assert_true(answer_all(b) >= 26);
+    broker_wait(b, 2000 + WHEEL_TICK_MS);
+    assert_true(answer_all(b) >= 26);
+    broker_free(b);
+}
+
 static void an_answer_never_reaches_a_later_login(void **state)
 {
     (void)state;
@@ -283,6 +300,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_change_of_users_is_walked_in_slices),
         cmocka_unit_test(a_change_during_a_walk_reaches_those_that_it_has_passed),
+        cmocka_unit_test(a_stall_of_the_source_delays_no_later_reading),
         cmocka_unit_test(an_answer_never_reaches_a_later_login),
         cmocka_unit_test(a_failed_review_is_repeated_after_a_pause),
         cmocka_unit_test(a_denied_packet_waits_for_a_reading_that_begins_after_it),
