@@ -144,13 +144,14 @@ class Reviews(SourceCase, PartitionCase):
 
     def check_new_owner(self) -> None:
         """It needs no reading."""
-        self.user("otto", "o")
-        connected, away = self.device("otto"), self.device("otto", "otto-away")
-        self.leave(away)
+        self.user("otto", "o", "will/otto")
+        connected, away = self.device("otto", will_delay=0), self.device("otto", "otto-away", will_delay=3600)
+        self.leave(away, with_will=True)
         self.assertEqual(self.ctl("sessions", "discard-user", "otto").count("username=otto"), 2)
         connected.expect_disconnect(BY_ADMINISTRATOR, timeout=40)
         for client in (connected, away):
             self.assertFalse(self.device("otto", client.id).connack.session_present)
+            self.expect_no_will(client)
 
     def check_wrong_settings(self) -> None:
         """No row has changed, so nobody is disconnected. A flag that is gone does not wait for the ACL."""

@@ -215,7 +215,7 @@ static void away_call(struct shard *sh, void *arg)
     x->result = inspect_sessions(sh, &x->l->place, &want, &x->l->buf);
     while ((s = inspect_next(&x->l->buf, &at)))
         if (is_abandoned(s, x))
-            act_discard(sh, &(struct act){.client_id = inspect_session_id(s)});
+            act_discard(sh, &(struct act){.client_id = inspect_session_id(s), .drops_will = x->is_purge});
 }
 
 /* Without a unit it would be seconds, which nobody means here. */

@@ -5,6 +5,7 @@
 #include "node/core/conn.h"
 #include "node/core/retain/retained.h"
 #include "node/core/session/session.h"
+#include "node/core/session/will.h"
 #include "node/core/subscribe.h"
 
 static const char kicked[] = "Ended by an administrator";
@@ -24,6 +25,10 @@ void act_discard(struct shard *sh, void *arg)
     struct act *a = arg;
     struct session *s = session_find_any(sh, a->client_id);
     a->result = s ? ACT_OK : ACT_NOT_FOUND;
+    if (s && a->drops_will && s->conn)
+        conn_drop_will(s->conn);
+    else if (s && a->drops_will)
+        will_drop(s);
     if (s && s->conn) {
         conn_close(s->conn, RC_ADMINISTRATIVE_ACTION, kicked, CONN_END_KICKED);
         s = session_find_any(sh, a->client_id);

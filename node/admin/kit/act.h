@@ -14,6 +14,7 @@ enum act_result { ACT_OK, ACT_NOT_FOUND, ACT_REFUSED };
 struct act {
     struct bytes client_id;
     struct subscribe_item item; /* of the subscribe; its filter of the unsubscribe too */
+    bool drops_will;            /* of the discard */
     enum act_result result;
     enum reason code; /* of ACT_REFUSED */
     const char *text; /* static, or NULL */
