@@ -317,6 +317,7 @@ class InRedis(SourceCase, ApiCase, ScramCase):
         cases = [({**sql, "user_query": "SELECT password FROM u WHERE name = '%u'"}, "user_query: has no placeholder"),
                  ({**sql, "user_query": "SELECT password FROM u WHERE name = ${user}"}, "user_query: has an unknown placeholder"),
                  ({**sql, "acl_query": "SELECT * FROM a WHERE p = ${password}"}, "acl_query: has ${password}"),
+                 ({**sql, "acl_query": "SELECT * FROM a WHERE name = '%u'"}, "acl_query: has a placeholder of the dialect emqx4"),
                  ({**self.store.record, "acl_qeury": "HGETALL a"}, "acl_qeury"),
                  ({**self.store.record, "user_query": "DEL ${username}"}, "user_query: must be HMGET"),
                  ({**self.store.record, "password_hash": "md5"}, "password_hash: belongs to another dialect"),

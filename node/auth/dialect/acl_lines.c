@@ -128,21 +128,6 @@ static bool lookalikes_settle(const struct acl_entry *e, bool *is_eq)
     return !has_lookalike || !has_pattern;
 }
 
-/* Whether a whole level is a placeholder of another dialect, and nothing else looks like one. */
-static bool has_foreign_placeholder(const struct acl_entry *e)
-{
-    bool has_one = false;
-    struct bytes level;
-    for (uint32_t at = 0; topic_level_next(e->topic, &at, &level);) {
-        if (cell_is(level, "%u") || cell_is(level, "%c") || cell_is(level, "${username}") ||
-            cell_is(level, "${clientid}"))
-            has_one = true;
-        else if (memchr(level.p, '%', level.n) || memchr(level.p, '{', level.n) || placeholder_near_in(level))
-            return false;
-    }
-    return has_one;
-}
-
 /* A topic leaves room for the $SYS that acl_entry_add() may put before it. */
 static const char *topic_fault(struct bytes topic)
 {
@@ -176,6 +161,37 @@ static void line_put(struct acl_lines *out, const struct acl_entry *e, bool is_e
     }
     acl_lines_put(out, e->conditions ? e->conditions : "");
     acl_lines_put(out, "\n");
+}
+
+/* Returns the placeholder that a level stands for in some dialect or by a slip, or NULL. */
+static const char *placeholder_meant(struct bytes level)
+{
+    static const char *const spellings[][4] = {{"${username}", "%u", "$username", "{username}"},
+                                               {"${clientid}", "%c", "$clientid", "{clientid}"}};
+    for (size_t i = 0; i < array_len(spellings); i++)
+        for (size_t k = 0; k < array_len(spellings[i]); k++)
+            if (cell_is(level, spellings[i][k]))
+                return spellings[i][0];
+    return NULL;
+}
+
+/* Repeats a denial whose levels look like placeholders, with real ones. Else it would deny nothing. */
+static void meant_denial_put(struct acl_lines *out, struct acl_entry e)
+{
+    struct acl_lines topic = {0};
+    struct bytes level;
+    bool is_clear = !cell_is(e.topic, "eq");
+    for (uint32_t at = 0; topic_level_next(e.topic, &at, &level);) {
+        const char *meant = placeholder_meant(level);
+        is_clear &= meant || !(memchr(level.p, '%', level.n) || memchr(level.p, '{', level.n) ||
+                               placeholder_near_in(level));
+        acl_lines_append(&topic, meant ? bytes_str(meant) : level);
+        acl_lines_put(&topic, "/");
+    }
+    e.topic = bytes_of(topic.p, topic.n - 1);
+    if (is_clear && !topic_fault(e.topic))
+        line_put(out, &e, false, "");
+    free(topic.p);
 }
 
 void acl_rest_add(struct acl_lines *out, struct acl_entry e)
@@ -222,9 +238,8 @@ void acl_entry_add(struct lookup *l, struct acl_lines *out, struct acl_entry e)
     if (is_wide && e.topic.p[0] == '#' && !(e.conditions && *e.conditions))
         e.topic.n = 0;
     line_put(out, &e, is_eq, "");
-    /* The author of such a denial has most likely meant the placeholder, so it holds in both senses. */
-    if (!e.allows && is_eq && !is_literal && has_foreign_placeholder(&e))
-        line_put(out, &e, false, "");
+    if (!e.allows && is_eq && !is_literal)
+        meant_denial_put(out, e);
     if (is_wide && e.topic.n) {
         const bool is_all = e.topic.p[0] == '#';
         e.topic = bytes_of(e.topic.p + !is_all, e.topic.n - !is_all);

@@ -282,6 +282,9 @@ static void queries_check(struct checker *c)
     if (!template_check(c, "superuser_query", syntaxes[d->type]) && *d->superuser_query)
         refuse(c, "superuser_query", "has no placeholder of its dialect");
     template_check(c, "acl_query", syntaxes[d->type]);
+    if (d->kind != DIALECT_EMQX4 && (strstr(d->acl_query, "'%u'") || strstr(d->acl_query, "'%c'")))
+        schema_report_add(c->report, SCHEMA_ADVICE, "acl_query",
+                          "has a placeholder of the dialect emqx4, which is plain text in this dialect");
     if (!*d->user_query && !*d->acl_query)
         refuse(c, "user_query", "must be given, unless acl_query is");
     if (c->is_good && d->type == DATABASE_MYSQL && used & 1u << LOGIN_USERNAME &&
