@@ -124,12 +124,13 @@ static void deletions_look(struct admin_env *env, uint64_t wall_ms)
     enum { MANY = 5, SHARE = 4 /* one in so many */ };
     const struct authn_deletions d = authn_deletions(env->conf.authn);
     struct figures *f = &env->figures;
-    if (d.connections < MANY && d.sessions < MANY)
+    const uint32_t least = d.follow_new_query ? 1 : MANY;
+    if (d.connections < least && d.sessions < least)
         return;
     figures_gather(f);
     const uint64_t connected = d.connections + numbers_find(f->stats, f->stats_n, "live_connections.count");
-    if ((d.connections >= MANY && d.connections >= connected / SHARE) ||
-        (d.sessions >= MANY && d.sessions >= numbers_find(f->stats, f->stats_n, "sessions.count") / SHARE))
+    if ((d.connections >= least && d.connections >= connected / SHARE) ||
+        (d.sessions >= least && d.sessions >= numbers_find(f->stats, f->stats_n, "sessions.count") / SHARE))
         alarm_on(&env->alarms, wall_ms, "users_deleted",
                  "A user source no longer has the users of %u connections and %u offline sessions",
                  (unsigned)d.connections, (unsigned)d.sessions);

@@ -78,7 +78,7 @@ class InPostgres(SourceCase):
         self.assertEqual([self.may(carl, "open"), self.may(carl, "t"), self.code(node, "carl")], [True, False, DENIED])
 
 
-class Salts(SourceCase):
+class Slips(SourceCase):
     kind = Postgres
 
     def test_a_salt_that_is_gone_raises_the_alarm(self) -> None:
@@ -93,6 +93,16 @@ class Salts(SourceCase):
         self.store.ask("ALTER TABLE mqtt_user RENAME spice TO salt")
         await_no_alarm(node)
         self.assertEqual(self.code(node, "dora"), 0)
+
+    def test_a_new_query_that_finds_nobody_raises_an_alarm(self) -> None:
+        self.store.add("emil")
+        node = self.node_with()
+        emil = self.login(node, "emil", client_id="lamp")
+        conf = pathlib.Path(node.conf)
+        conf.write_text(conf.read_text().replace("mqtt_user WHERE username = ${username}", "mqtt_user WHERE username = ${clientid}"))
+        node.ask("reload")
+        emil.expect_disconnect(DENIED, timeout=30)
+        await_health(node, "users_deleted")
 
 
 class InMySql(SourceCase):

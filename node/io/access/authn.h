@@ -111,6 +111,7 @@ json_t *authn_sources_try(struct authn *a, const struct login *login);
 /* How many clients have lost their user in a source within the last minutes. Any thread. */
 struct authn_deletions {
     uint32_t connections, sessions; /* the latter offline */
+    bool follow_new_query;
 };
 struct authn_deletions authn_deletions(struct authn *a);
 /* The last reload failed: what was read before is in force. Any thread. */

@@ -27,10 +27,11 @@ struct authn {
     struct registry *registry;
     struct authn_files *files;  /* under lock */
     bool is_stale;              /* under lock: the last reload failed */
-    struct vet_changes changes; /* under lock, as the next three; without those of the registry */
+    struct vet_changes changes; /* under lock, as the next four; without those of the registry */
     struct uidset left_files;   /* users that a reload has taken out of the password files, or changed */
     struct authn_deletions deletions;
     uint64_t deletions_until_ms;
+    uint64_t new_query_until_ms;          /* so long, a deletion may be the work of a changed query */
     enum password_change password_change; /* atomic */
     void (*post)(void *ctx, uint32_t shard, struct mailbag *bag);
     void *post_ctx;

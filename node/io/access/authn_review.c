@@ -161,6 +161,7 @@ static void deletion_count(struct authn *a, bool is_connected)
         a->deletions_until_ms = now_ms + DELETIONS_COUNTED_MS;
     }
     ++*(is_connected ? &a->deletions.connections : &a->deletions.sessions);
+    a->deletions.follow_new_query |= now_ms < a->new_query_until_ms;
     pthread_mutex_unlock(&a->lock);
 }
 

@@ -3,8 +3,11 @@
 #include "node/io/sources/row_cache.h"
 #include "node/io/sources/trial.h"
 #include "node/kit/merge.h"
+#include "proto/base/clock.h"
 
 /* The part of authn.h by which operators see and steer the user sources. */
+
+enum { NEW_QUERY_MS = 60000 };
 
 /* The sources that a reload leaves as they are keep their cached rows. */
 static void caches_hand_over(const struct source_set *from, const struct source_set *to)
@@ -14,6 +17,18 @@ static void caches_hand_over(const struct source_set *from, const struct source_
         if (before != SOURCES_MAX && json_equal(from->confs.v[before].record, to->confs.v[i].record))
             source_cache_share(to->sources[i], from->sources[before]);
     }
+}
+
+static bool has_other_user_query(const struct source_set *from, const struct source_set *to)
+{
+    for (uint32_t i = 0; i < to->confs.n; i++) {
+        const uint32_t before = source_set_find(from, to->confs.v[i].name);
+        const struct dialect *now = &to->confs.v[i].dialect;
+        const struct dialect *was = before == SOURCES_MAX ? now : &from->confs.v[before].dialect;
+        if (strcmp(was->user_query, now->user_query) != 0 || strcmp(was->ldap.filter, now->ldap.filter) != 0)
+            return true;
+    }
+    return false;
 }
 
 void authn_sources_set(struct authn *a, struct hook_pool *sources)
@@ -29,12 +44,15 @@ void authn_sources_set(struct authn *a, struct hook_pool *sources)
     struct hook_pool *before = hook_pools_take(&a->sources.sets);
     if (before && sources)
         caches_hand_over(hook_pool_ctx(before), hook_pool_ctx(sources));
+    const bool is_query_new = before && set && has_other_user_query(hook_pool_ctx(before), set);
     hook_pool_unref(before);
     hook_pools_set(&a->sources.sets, sources);
     pthread_mutex_lock(&a->lock);
     now.users = a->changes.users;
     now.sources = a->changes.sources + 1;
     a->changes = now;
+    if (is_query_new)
+        a->new_query_until_ms = mono_ms() + NEW_QUERY_MS;
     pthread_mutex_unlock(&a->lock);
 }
 
