@@ -289,6 +289,21 @@ class ThreeNodes(DamageCase):
         nodes.start()
         until(lambda: all(self.retained(node) == values and not has_alarm(node) for node in nodes), WAIT, nodes.log)
 
+    def test_each_kind_of_shared_record_is_recognized_when_a_peer_sends_it(self) -> None:
+        """The first node has made the records, and the second one has received them."""
+        nodes = self.cluster(3, SETTINGS)
+        self.restrict(nodes[0])
+        for line in ("devices add anna secret", "admins add boss a-long-Secret-1", "admins add gone a-long-Secret-1", "admins del gone",
+                     "api_keys add script viewer", "config set mqtt.max_inflight 7"):
+            self.ctl(nodes[0], *line.split())
+        for node in nodes:
+            node.stop()
+        for node in nodes[:2]:
+            for prefix in (b"devices/3/", b"http/user/", b"http/gone/", b"http/key/", b"settings/"):
+                flip(node, record(node, "meta", prefix).value_at)       # JSON is no JSON any more
+        nodes.start()
+        until(lambda: all(node.log().count("store damage repaired") == 5 for node in nodes[:2]), WAIT, nodes.log)
+
     def test_the_older_version_of_a_node_that_was_down_is_no_repair(self) -> None:
         nodes = self.cluster(3, SETTINGS)
         for words in ("acl add allow all all #".split(), OTHER_ENTRY, "ban add clientid x".split(), "ban del clientid x".split()):
