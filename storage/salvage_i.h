@@ -52,8 +52,7 @@ bool salvage_record_is_intact(enum store_table t, struct bytes key, struct bytes
 /* The table whose head is this record of LMDB's main tree, or STORE_TABLES. */
 enum store_table salvage_table_of_head(struct bytes key, struct bytes value);
 struct lmdb_pages;
-/* Returns true if it has corrected a wrong bit in this copy of a leaf page. STORE_TABLES: of the main tree.
- */
+/* Returns true if it has corrected a wrong bit in this copy of a leaf page. STORE_TABLES: the main tree. */
 bool salvage_leaf_correct(const struct lmdb_pages *f, enum store_table t, uint8_t *page);
 
 /* salvage_journal.c: applies the journal's records to the other tables of the index. */

@@ -19,8 +19,7 @@ enum {
     PACKETS_MAX = 64, /* that wait for a review */
     RETRY_MS = 3000,
     SETTLE_MS = 10000, /* within this time after a change, an edge has probably reviewed its clients */
-    STORED_PAUSE =
-        10, /* a walk over offline sessions is followed by a pause so much longer than it usually takes */
+    STORED_PAUSE = 10, /* the pause after a walk over offline sessions is so many times its usual_ms */
     USUAL_MS_STEP = 50,
 };
 
@@ -115,7 +114,7 @@ static uint32_t walk_next(struct shard *sh, struct review_lane *l)
     if (lane_is_idle(l)) {
         l->at = l->end = 0;
         l->ended_ms = sh->now_ms;
-        /* A source that has stalled for a while must not cause a long pause, so this only doubles. */
+        /* usual_ms at most doubles, so that a stall of a source causes no long pause. */
         const uint64_t took_ms = l->ended_ms - l->began_ms, most_ms = 2 * l->usual_ms + USUAL_MS_STEP;
         l->usual_ms = took_ms < most_ms ? took_ms : most_ms;
     }
