@@ -95,7 +95,7 @@ static void a_row_without_a_good_copy_is_given_up_once(uint64_t seed)
     const enum flaw_kind kind = any_kind();
     for (uint32_t i = 0; i < 3; i++)
         row_damage(NODE(i), 2, kind);
-    repair_verify(1, 0);
+    repair_verify(kind >= FLAW_PAGE ? 1 : 3, 0); /* each node reports a row, but only the leader a page */
     EXPECT(__builtin_popcount(world.lost_rows[0]) == 1);
 }
 
