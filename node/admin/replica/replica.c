@@ -70,8 +70,9 @@ static void view_give(struct replica *r)
                                                 .is_dialing = !is_running || !info.has_seeds_set ||
                                                               has_unresolved_seed || info.is_dialing,
                                                 .is_damaged = r->env->closes & CLOSES_CLIENTS});
+    /* A member that has lost its disk briefly has two entries with one name. Only the new one is linked. */
     for (uint32_t i = 0, whole = 0; r->env->closes && i < info.peers_n; i++)
-        if (tables_has_all_of(r->tables, info.peers[i].member.name))
+        if (info.peers[i].is_linked && tables_has_all_of(r->tables, info.peers[i].member.name))
             damage_on_tables(r->env->damage, &info.peers[i].member.id, ++whole == expected);
     free(links);
     free(info.peers);
