@@ -46,6 +46,7 @@ covey_library(NAME node_io
     sources/failed_queries.c
     sources/proven_hashes.c
     sources/refresher.c
+    sources/relay.c
     sources/row_cache.c
     sources/source.c
     sources/source_conf.c

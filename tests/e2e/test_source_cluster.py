@@ -76,6 +76,27 @@ class SourcesOfThreeNodes(SourceCase, ApiClusterCase):
         settles(lambda: nodes[0].ask("auth", "sources").count("db ok") == 3)
         self.assertTrue(all(self.may(client, "t") for client in clients))
 
+    def test_changes_reach_the_clients_of_a_node_that_is_cut_off(self) -> None:
+        names = ["stays", "loses", "deleted"]
+        for name in names:
+            self.store.add(name)
+            self.store.allow(name, "t")
+        proxies = [TcpProxy(self, self.store.tls_port) for _ in range(3)]
+        nodes = self.cluster(3, each={i: {"user_sources": {"db": {**self.store.record, "server": proxies[i].address, "request_timeout": "30s",
+                                                                  "stale_ttl": "1h", "refresh_interval": "1s"}}} for i in range(3)})
+        stays, loses, deleted = (self.login(nodes[2], name) for name in names)
+        proxies[2].cut()
+        until(lambda: nodes[0].ask("auth", "sources").count("failing") == 1, 40, nodes.log)
+        self.store.revoke("loses", "t")
+        self.store.delete("deleted")
+        deleted.expect_disconnect(DENIED, timeout=40)
+        until(lambda: not self.may(loses, "t"), 40, nodes.log)
+        self.assertEqual([self.code(nodes[2], name) for name in ("stays", "deleted")], [0, UNAVAILABLE], "by the stale rows")
+        proxies[0].cut()
+        self.store.allow("loses", "new")
+        until(lambda: self.may(loses, "new"), 40, nodes.log)
+        self.assertTrue(self.may(stays, "t"))
+
     def test_stale_rows_admit_no_deleted_user(self) -> None:
         proxy = TcpProxy(self, self.store.tls_port)
         source = {**self.store.record, "server": proxy.address, "request_timeout": "30s", "stale_ttl": "7d", "refresh_interval": "2s"}

@@ -5,9 +5,12 @@
 #include "node/admin/kit/json.h"
 #include "node/admin/routes.h"
 #include "node/io/access/authn.h"
+#include "node/io/sources/relay.h"
+#include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 
+#include <event2/event.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,22 +26,14 @@ enum {
 struct source_peers {
     struct api *api;
     struct api_call *listing; /* of the sources of all nodes, in flight; NULL: none */
+    json_t *listed;           /* its last answer; NULL while this node reaches all its sources */
+    struct relay *relay;
+    struct event *relay_event;
+    uint32_t relay_failures; /* each makes the next request go to another node */
     bool has_gap;
     struct source_gap gap;
     uint64_t differs_since_ms; /* the nodes contradict `has_gap`; 0: they do not */
 };
-
-struct source_peers *source_peers_new(struct api *api)
-{
-    struct source_peers *p = mem_zalloc(sizeof *p);
-    p->api = api;
-    return p;
-}
-
-void source_peers_free(struct source_peers *p)
-{
-    free(p);
-}
 
 /* ---- who reaches a source ------------------------------------------------------------------------- */
 
@@ -81,6 +76,8 @@ static void gap_judge(struct source_peers *p, const json_t *rows)
     json_t *own = rows ? authn_sources_list(p->api->env->conf.authn) : NULL;
     const uint64_t now_ms = mono_ms();
     const char *missed = NULL;
+    json_decref(p->listed);
+    p->listed = json_deep_copy(rows);
     for (size_t i = 0; !missed && i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
         if (json_str(row, "node") && json_bool(row, "node_ready", false))
@@ -128,6 +125,81 @@ const struct source_gap *source_peers_gap(const struct source_peers *p)
     return p->has_gap ? &p->gap : NULL;
 }
 
+/* ---- queries of a node that does not reach a source ----------------------------------------------- */
+
+/* Returns the name of another node that reaches the source, or NULL. */
+static const char *relay_node_find(const struct source_peers *p, struct bytes source)
+{
+    const size_t n = json_array_size(p->listed);
+    for (size_t i = 0; i < n; i++) {
+        const json_t *row = json_array_get(p->listed, (p->relay_failures + i) % n);
+        if (source_row_is_reachable(row) && bytes_eq(json_bytes(row, "name"), source))
+            return json_str(row, "node");
+    }
+    return NULL;
+}
+
+static void on_relayed(void *arg, enum err e, struct bytes answer)
+{
+    struct source_peers *p = arg;
+    p->relay_failures += e != OK || !answer.n;
+    relay_answer(p->relay, e == OK ? answer : bytes_of(NULL, 0));
+}
+
+static void on_relay_request(evutil_socket_t fd, short what, void *arg)
+{
+    struct source_peers *p = arg;
+    json_t *request = relay_take(p->relay);
+    (void)fd, (void)what;
+    if (!request)
+        return;
+    const char *node = relay_node_find(p, json_bytes(request, RELAY_KEY));
+    size_t n;
+    char *text = json_text(request, &n);
+    if (node)
+        peers_ask(p->api->peers, node, bytes_of(text, n), PEERS_REPEATABLE, on_relayed, p);
+    else
+        relay_answer(p->relay, bytes_of(NULL, 0));
+    free(text);
+    json_decref(request);
+}
+
+struct relayed_query {
+    struct authn *authn;
+    json_t *request;
+    char *answer; /* NULL: there are no rows to give */
+    size_t answer_n;
+    void (*done)(void *arg, struct bytes answer);
+    void *arg;
+};
+
+static void relayed_query_run(void *arg)
+{
+    struct relayed_query *q = arg;
+    json_t *answer = authn_sources_serve(q->authn, q->request);
+    q->answer = answer ? json_text(answer, &q->answer_n) : NULL;
+    json_decref(answer);
+}
+
+static void relayed_query_end(void *arg)
+{
+    struct relayed_query *q = arg;
+    q->done(q->arg, bytes_of(q->answer ? q->answer : "", q->answer_n));
+    json_decref(q->request);
+    free(q->answer);
+    free(q);
+}
+
+static void relayed_query_start(struct source_peers *p, const json_t *request,
+                                void (*done)(void *arg, struct bytes answer), void *arg)
+{
+    struct relayed_query *q = mem_alloc(sizeof *q);
+    *q = (struct relayed_query){
+        .authn = p->api->env->conf.authn, .request = json_deep_copy(request), .done = done, .arg = arg};
+    if (!offload_run(p->api->trials, relayed_query_run, relayed_query_end, q))
+        relayed_query_end(q);
+}
+
 /* ---- rows that have changed ----------------------------------------------------------------------- */
 
 static void on_changes_told(void *arg, enum err e, struct bytes answer)
@@ -161,10 +233,16 @@ static void changes_tell(struct source_peers *p)
     json_decref(all);
 }
 
+/* ---- the callers ---------------------------------------------------------------------------------- */
+
 bool source_peers_serve(struct source_peers *p, const json_t *request,
                         void (*done)(void *arg, struct bytes answer), void *arg)
 {
     const json_t *tags = json_object_get(request, "changed_rows");
+    if (json_str(request, RELAY_KEY)) {
+        relayed_query_start(p, request, done, arg);
+        return true;
+    }
     if (!tags)
         return false;
     authn_sources_forget(p->api->env->conf.authn, tags);
@@ -177,4 +255,23 @@ void source_peers_tick(struct source_peers *p)
     changes_tell(p);
     if (p->api->peers)
         gap_check(p);
+}
+
+struct source_peers *source_peers_new(struct api *api)
+{
+    struct source_peers *p = mem_zalloc(sizeof *p);
+    p->api = api;
+    p->relay = authn_sources_relay(api->env->conf.authn);
+    p->relay_event =
+        event_new(api->env->base, relay_open(p->relay), EV_READ | EV_PERSIST, on_relay_request, p);
+    CHECK(p->relay_event && event_add(p->relay_event, NULL) == 0);
+    return p;
+}
+
+void source_peers_free(struct source_peers *p)
+{
+    event_free(p->relay_event);
+    relay_close(p->relay);
+    json_decref(p->listed);
+    free(p);
 }

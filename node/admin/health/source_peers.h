@@ -3,8 +3,8 @@
 #define COVEY_ADMIN_HEALTH_SOURCE_PEERS_H
 
 /* Nodes exchange the state of their user sources. A node that cannot reach a source asks whether others
- * can, so that it is not ready while they would serve its logins. A node that finds cached rows changed tells
- * the others to drop theirs. */
+ * can. If so, it is not ready while they would serve its logins, and they run the queries of its reviews. A
+ * node that finds cached rows changed tells the others to drop theirs. */
 
 #include "node/admin/api_parts.h"
 #include "node/rights/acl.h"

@@ -4,6 +4,7 @@
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
+#include <arpa/inet.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -36,6 +37,19 @@ void query_fini(struct query *q)
         free(word);
     }
     q->n = 0;
+}
+
+void query_digest(const struct query *q, struct bytes secret, uint8_t out[QUERY_DIGEST_N])
+{
+    crypto_generichash_state state;
+    crypto_generichash_init(&state, secret.p, secret.n, QUERY_DIGEST_N);
+    for (uint32_t i = 0; i < q->n; i++) {
+        const uint32_t n = htonl(q->words[i].p ? q->words[i].n + 1 : 0);
+        crypto_generichash_update(&state, (const uint8_t *)&n, sizeof n);
+        if (q->words[i].n)
+            crypto_generichash_update(&state, q->words[i].p, q->words[i].n);
+    }
+    crypto_generichash_final(&state, out, QUERY_DIGEST_N);
 }
 
 static void word_put(struct filler *f, struct bytes b)

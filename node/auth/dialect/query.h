@@ -45,5 +45,8 @@ const char *query_fill(struct query *q, enum dialect_kind kind, enum query_synta
 /* Adds one word as it is. Returns false if there are too many. */
 bool query_add(struct query *q, struct bytes word);
 void query_fini(struct query *q); /* wipes the words */
+enum { QUERY_DIGEST_N = 24 };
+/* Hashes the words of a query. `secret` may be empty. */
+void query_digest(const struct query *q, struct bytes secret, uint8_t out[QUERY_DIGEST_N]);
 
 #endif

@@ -57,7 +57,7 @@ size_t rows_bytes(const struct rows *r)
     return r->text_n + r->cells_n * sizeof *r->cells;
 }
 
-static struct bytes cell_at(const struct rows *r, uint32_t i)
+struct bytes rows_at(const struct rows *r, uint32_t i)
 {
     return r->cells[i].at == UINT32_MAX ? bytes_of(NULL, 0)
                                         : bytes_of(r->text + r->cells[i].at, r->cells[i].n);
@@ -66,7 +66,7 @@ static struct bytes cell_at(const struct rows *r, uint32_t i)
 uint32_t rows_column(const struct rows *r, const char *name)
 {
     for (uint32_t i = 0; i < r->columns_n && i < r->cells_n; i++)
-        if (cell_at(r, i).p && strcasecmp((const char *)cell_at(r, i).p, name) == 0)
+        if (rows_at(r, i).p && strcasecmp((const char *)rows_at(r, i).p, name) == 0)
             return i;
     return ROWS_COLUMNS_MAX;
 }
@@ -75,7 +75,7 @@ struct bytes rows_cell(const struct rows *r, uint32_t row, uint32_t column)
 {
     if (row >= rows_count(r) || column >= r->columns_n)
         return bytes_of(NULL, 0);
-    return cell_at(r, (row + 1) * r->columns_n + column);
+    return rows_at(r, (row + 1) * r->columns_n + column);
 }
 
 struct bytes rows_named(const struct rows *r, uint32_t row, const char *name)
@@ -86,7 +86,7 @@ struct bytes rows_named(const struct rows *r, uint32_t row, const char *name)
 bool rows_are_null(const struct rows *r)
 {
     for (uint32_t i = r->columns_n; i < r->cells_n; i++)
-        if (cell_at(r, i).p)
+        if (rows_at(r, i).p)
             return false;
     return true;
 }

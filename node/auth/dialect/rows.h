@@ -27,6 +27,8 @@ uint32_t rows_count(const struct rows *r);
 size_t rows_bytes(const struct rows *r); /* of memory */
 /* Returns the number of the column with this name in any case, or ROWS_COLUMNS_MAX. */
 uint32_t rows_column(const struct rows *r, const char *name);
+/* Returns what the i-th call of rows_add() has added. */
+struct bytes rows_at(const struct rows *r, uint32_t i);
 /* A cell outside the table is NULL. */
 struct bytes rows_cell(const struct rows *r, uint32_t row, uint32_t column);
 struct bytes rows_named(const struct rows *r, uint32_t row, const char *name);

@@ -448,7 +448,7 @@ enum err authn_new(struct authn **out, const struct authn_conf *conf)
     jwks_set(a->jwks, &conf->jwt);
     hook_pools_init(&a->http);
     hook_pools_set(&a->http, authn_http_new(&conf->http, a, on_request_job, on_job_dropped, conf->log));
-    a->sources = (struct authn_sources){.remember = a->remember, .hasher = a->hasher};
+    a->sources = (struct authn_sources){.relay = relay_new(), .remember = a->remember, .hasher = a->hasher};
     hook_pools_init(&a->sources.sets);
     authn_sources_set(a, sources_new(a, conf));
     a->sources.refresher = refresher_new(&a->sources.sets, authn_review_with_sources, a);

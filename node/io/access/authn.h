@@ -108,6 +108,10 @@ json_t *authn_sources_changes_take(struct authn *a);
 void authn_sources_forget(struct authn *a, const json_t *tags);
 /* Tries a login (node/io/sources/trial.h), and blocks. Returns NULL if there are no sources. */
 json_t *authn_sources_try(struct authn *a, const struct login *login);
+/* The way of reviews to other nodes, and the answer to a request of such a node (node/io/sources/relay.h).
+ * The latter blocks, and returns NULL if it has no rows. */
+struct relay *authn_sources_relay(const struct authn *a);
+json_t *authn_sources_serve(struct authn *a, const json_t *request);
 /* How many clients have lost their user in a source within the last minutes. Any thread. */
 struct authn_deletions {
     uint32_t connections, sessions; /* the latter offline */

@@ -54,6 +54,7 @@ void authn_free(struct authn *a)
     hook_pools_fini(&a->http);
     hook_pools_fini(&a->sources.sets);
     refresher_free(a->sources.refresher);
+    relay_free(a->sources.relay);
     if (a->files)
         authn_files_free(a->files);
     remember_free(a->remember);

@@ -283,6 +283,7 @@ static void login_review(struct authn *a, struct source_set *set, struct review 
 {
     struct reviewer j = {a, r,
                          .inquiry = {.set = set,
+                                     .relay = a->sources.relay,
                                      .lookup.login.v = {[LOGIN_CLIENT_ID] = r->client_id,
                                                         [LOGIN_PEERHOST] = bytes_str(r->address),
                                                         [LOGIN_CERT_NAME] = r->cert_name}}};

@@ -11,6 +11,7 @@
 struct authn_sources {
     struct hook_pools sets; /* pools of struct source_set */
     struct refresher *refresher;
+    struct relay *relay;
     struct remember *remember; /* borrowed, as the next one */
     struct hasher *hasher;
     struct proven_hashes proven;

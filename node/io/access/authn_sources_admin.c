@@ -162,3 +162,16 @@ json_t *authn_sources_try(struct authn *a, const struct login *login)
     hook_pool_unref(p);
     return answer;
 }
+
+struct relay *authn_sources_relay(const struct authn *a)
+{
+    return a->sources.relay;
+}
+
+json_t *authn_sources_serve(struct authn *a, const json_t *request)
+{
+    struct hook_pool *p = hook_pools_take(&a->sources.sets);
+    json_t *answer = p ? source_set_serve(hook_pool_ctx(p), request) : NULL;
+    hook_pool_unref(p);
+    return answer;
+}

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { SETS = 16384, WAYS = 8, KEY_N = 24, TAG_OF_RIGHTS = 1 /* a bit of a tag */ };
+enum { SETS = 16384, WAYS = 8, KEY_N = QUERY_DIGEST_N, TAG_OF_RIGHTS = 1 /* a bit of a tag */ };
 
 struct entry {
     uint8_t key[KEY_N];
@@ -71,15 +71,7 @@ void row_cache_unref(struct row_cache *c)
 
 static void key_make(const struct row_cache *c, const struct query *q, uint8_t key[KEY_N])
 {
-    crypto_generichash_state state;
-    crypto_generichash_init(&state, c->secret, sizeof c->secret, KEY_N);
-    for (uint32_t i = 0; i < q->n; i++) {
-        const uint64_t n = q->words[i].p ? (uint64_t)q->words[i].n + 1 : 0;
-        crypto_generichash_update(&state, (const uint8_t *)&n, sizeof n);
-        if (q->words[i].n)
-            crypto_generichash_update(&state, q->words[i].p, q->words[i].n);
-    }
-    crypto_generichash_final(&state, key, KEY_N);
+    query_digest(q, bytes_of(c->secret, sizeof c->secret), key);
 }
 
 static bool has_key(const struct entry *e, const uint8_t key[KEY_N])

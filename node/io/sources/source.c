@@ -176,6 +176,13 @@ void source_health_get(struct source *s, struct source_health *out)
     pthread_mutex_unlock(&s->lock);
 }
 
+bool source_is_reachable(struct source *s)
+{
+    struct source_health health;
+    source_health_get(s, &health);
+    return health.is_reachable;
+}
+
 /* The ping also goes out while the breaker is open, so that all nodes see the end of an outage at once. */
 static void server_ping(struct source *s)
 {
@@ -276,7 +283,16 @@ static void server_ask(struct source *s, struct attempt *a, struct rows *out)
         control_set(s, a->query);
 }
 
-/* A bind is never cached. Nor is the absence of a user, who may be added in a moment. */
+/* The absence of a user is not cached, since the user may be added in a moment. */
+void source_cache_set(struct source *s, const struct login *login, const struct query *q,
+                      const struct rows *rows, uint64_t asked_ms)
+{
+    const bool is_kept = rows && (!query_is_for_user(q) || !rows_are_null(rows));
+    if (s->cache)
+        row_cache_set(s->cache, login, q, is_kept ? rows : NULL, asked_ms);
+}
+
+/* A bind is never cached. */
 enum lookup_result source_fetch(struct source *s, struct lookup *l, const struct query *q,
                                 enum source_cache cache, struct rows *out)
 {
@@ -290,10 +306,8 @@ enum lookup_result source_fetch(struct source *s, struct lookup *l, const struct
     const bool is_outage = attempt_has_failed(&a);
     if (is_outage && reads_cache && row_cache_find(s->cache, q, ROW_CACHE_STALE, s->conf->stale_ms, out))
         return LOOKUP_OK;
-    if (is_cached && !is_outage) {
-        const bool is_kept = a.result == DRIVER_OK && (!query_is_for_user(q) || !rows_are_null(out));
-        row_cache_set(s->cache, &l->login, q, is_kept ? out : NULL, asked_ms);
-    }
+    if (is_cached && !is_outage)
+        source_cache_set(s, &l->login, q, a.result == DRIVER_OK ? out : NULL, asked_ms);
     if (a.result == DRIVER_OK)
         return LOOKUP_OK;
     snprintf(l->why, sizeof l->why, "%s",

@@ -39,8 +39,13 @@ struct source_health {
 };
 void source_health_get(struct source *s, struct source_health *out);
 
+bool source_is_reachable(struct source *s); /* as in source_health */
+
 /* Returns the cache, or NULL if the source keeps no rows. */
 struct row_cache *source_cache_find(struct source *s);
+/* Replaces the cached answer to a query that was sent at `asked_ms`. With `rows` NULL, forgets it. */
+void source_cache_set(struct source *s, const struct login *login, const struct query *q,
+                      const struct rows *rows, uint64_t asked_ms);
 /* Has `s` use the cache of a source with the same record. Only before `s` is asked for the first time. */
 void source_cache_share(struct source *s, const struct source *same);
 /* Drops the rows that row_cache_expire() has left for an outage, unless there is one. Blocks. */

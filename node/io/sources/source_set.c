@@ -75,11 +75,23 @@ uint32_t source_set_find(const struct source_set *set, const char *name)
 
 /* ---- inquiries ------------------------------------------------------------------------------------ */
 
+static bool rows_are_relayed(struct inquiry *i, const struct query *q, struct rows *out)
+{
+    struct source *s = i->set->sources[i->at];
+    const uint64_t asked_ms = mono_ms();
+    if (!i->relay || source_is_reachable(s) ||
+        !relay_ask(i->relay, i->set->confs.v[i->at].name, i->question, &i->lookup.login, q, out))
+        return false;
+    source_cache_set(s, &i->lookup.login, q, out, asked_ms);
+    return true;
+}
+
 static enum lookup_result on_fetch(struct lookup *l, const struct query *q, struct rows *out)
 {
     struct inquiry *i = container_of(l, struct inquiry, lookup);
     const uint64_t began_ms = mono_ms();
-    const enum lookup_result result = source_fetch(i->set->sources[i->at], l, q, i->cache, out);
+    const enum lookup_result result =
+        rows_are_relayed(i, q, out) ? LOOKUP_OK : source_fetch(i->set->sources[i->at], l, q, i->cache, out);
     if (i->on_query)
         i->on_query(i, q, result, out, mono_ms() - began_ms);
     return result;
@@ -234,22 +246,57 @@ void inquiry_log(const struct inquiry *i)
         log_escape(why, bytes_str(i->lookup.why)));
 }
 
-/* ---- unusable rows -------------------------------------------------------------------------------- */
-
-static bool on_recheck(void *inquiry, const struct unusable_row *row)
+/* Asks the source i->at only for the sake of what the callbacks are told. */
+static enum lookup_result question_ask(struct inquiry *i, enum source_question question, struct login login)
 {
-    struct inquiry *i = inquiry;
-    struct lookup *l = lookup_at(i, i->at, row->question);
+    struct lookup *l = lookup_at(i, i->at, question);
     struct source_user user = {0};
     struct acl_lines lines = {0};
-    l->login = row->login;
-    const enum lookup_result result = row->question == SOURCE_ASKS_USER ? inquiry_user_at(i, i->at, &user)
-                                      : row->question == SOURCE_ASKS_ACL
+    l->login = login;
+    const enum lookup_result result = question == SOURCE_ASKS_USER ? inquiry_user_at(i, i->at, &user)
+                                      : question == SOURCE_ASKS_ACL
                                           ? dialect_acl(l, &lines)
                                           : dialect_superuser(l, &user.is_superuser);
     source_user_fini(&user);
     free(lines.p);
-    return result != LOOKUP_UNAVAILABLE;
+    return result;
+}
+
+/* ---- queries for other nodes ---------------------------------------------------------------------- */
+
+struct relayed_inquiry {
+    struct inquiry inquiry;
+    const json_t *request;
+    json_t *answer;
+};
+
+static void on_relayed_query(struct inquiry *i, const struct query *q, enum lookup_result result,
+                             const struct rows *rows, uint64_t took_ms)
+{
+    struct relayed_inquiry *r = container_of(i, struct relayed_inquiry, inquiry);
+    (void)took_ms;
+    if (result == LOOKUP_OK && !r->answer && relay_request_is_for(r->request, q))
+        r->answer = relay_answer_of(rows);
+}
+
+json_t *source_set_serve(struct source_set *set, const json_t *request)
+{
+    const uint32_t at = source_set_find(set, option_text(request, RELAY_KEY, ""));
+    struct relayed_inquiry r = {
+        .inquiry = {.set = set, .cache = SOURCE_CACHE_WRITE, .on_query = on_relayed_query, .at = at},
+        .request = request};
+    enum source_question question;
+    struct login login;
+    if (at != SOURCES_MAX && relay_request_read(request, &question, &login))
+        question_ask(&r.inquiry, question, login);
+    return r.answer;
+}
+
+/* ---- unusable rows -------------------------------------------------------------------------------- */
+
+static bool on_recheck(void *inquiry, const struct unusable_row *row)
+{
+    return question_ask(inquiry, row->question, row->login) != LOOKUP_UNAVAILABLE;
 }
 
 void source_set_recheck(struct source_set *set)

@@ -7,6 +7,7 @@
 
 #include "node/io/access/hook_pool.h"
 #include "node/io/sources/proven_hashes.h"
+#include "node/io/sources/relay.h"
 #include "node/io/sources/source.h"
 #include "node/io/sources/unusable_rows.h"
 
@@ -42,11 +43,15 @@ void source_set_recheck(struct source_set *set);
 /* Adds an unusable row of the source number `at`, if it has one, to its element of GET /user_sources. */
 void source_set_row_show(const struct source_set *set, uint32_t at, json_t *element);
 
+/* Runs the query of another node's request (relay.h), and blocks. Returns the answer, or NULL. */
+json_t *source_set_serve(struct source_set *set, const json_t *request);
+
 /* Questions about one client. They block. */
 struct inquiry {
     struct lookup lookup; /* the caller sets the login, and finds the reason of a failure here */
     struct source_set *set;
     enum source_cache cache;
+    struct relay *relay; /* for the sources that this node does not reach, or NULL */
     /* Is told of each query with its result, or NULL. */
     void (*on_query)(struct inquiry *i, const struct query *q, enum lookup_result result,
                      const struct rows *rows, uint64_t took_ms);
