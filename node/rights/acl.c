@@ -27,6 +27,9 @@ void acl_unref(struct acl *a)
         pattern_free(a->rules[a->order[i]].pattern);
     for (uint32_t i = 0; !a->order && i < a->n; i++)
         pattern_free(a->rules[i].pattern);
+    for (uint32_t i = 0; i < a->trimmed_n; i++)
+        free(a->trimmed[i]);
+    free(a->trimmed);
     free(a->rules);
     free(a->order);
     free(a->counts);

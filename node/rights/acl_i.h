@@ -21,7 +21,9 @@ struct acl {
     uint32_t made_n;         /* bytes of it that are not the file's */
     uint32_t text_n;
     uint64_t digest;
-    char *unquoted; /* words without their quotes */
+    char *unquoted;    /* words without their quotes */
+    uint8_t **trimmed; /* filters without their padding */
+    uint32_t trimmed_n;
     struct acl_rule *rules;
     uint32_t n;
     uint32_t *order; /* n numbers of rules, by who, name and number; then those about certificates */

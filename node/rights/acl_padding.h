@@ -3,7 +3,8 @@
 #define COVEY_RIGHTS_ACL_PADDING_H
 
 /* ACL entries whose words have padding (proto/base/padding.h). Such an entry holds as it is written. If it
- * denies, the parser adds a second rule behind it, of the same line, whose words are trimmed. */
+ * denies, the parser adds a second rule behind it, of the same line, whose words are trimmed, and so are the
+ * levels of its filter. */
 
 #include "node/rights/acl.h"
 #include "proto/base/padding.h"
@@ -19,7 +20,8 @@ static inline const struct acl_rule *acl_padded_rule(const struct acl *a)
 {
     for (uint32_t i = 0; i < acl_rules(a); i++) {
         const struct acl_rule *r = acl_rule(a, i);
-        if (has_padding(r->name) || has_padding(r->filter) || has_padding(r->listener))
+        if (has_padding(r->name) || has_padding(r->filter) || has_padding(r->listener) ||
+            acl_rule_is_trimmed_copy(a, i + 1))
             return r;
     }
     return NULL;

@@ -21,7 +21,7 @@ struct parser {
     struct acl *acl;
     struct acl_fault *fault;
     uint32_t line;
-    uint32_t cap;
+    uint32_t cap, trimmed_cap;
     bool is_made; /* the lines are not those of the file */
     bool is_after_file;
     struct bytes source;   /* of the next rules; n 0: the client's token */
@@ -334,23 +334,32 @@ static bool heading_parse(struct parser *p, struct bytes line)
 static void trimmed_copy_add(struct parser *p, struct bytes *words, uint32_t n)
 {
     struct acl *a = p->acl;
+    const struct bytes filter = a->rules[a->n - 1].filter;
+    uint8_t *levels = mem_alloc(filter.n + 1u);
     bool differs = false;
     for (uint32_t i = 0; i < n; i++) {
-        const struct bytes trimmed = padding_trim(words[i]);
+        struct bytes trimmed = padding_trim(words[i]);
+        if (words[i].p == filter.p && words[i].n == filter.n)
+            trimmed = bytes_of(levels, padding_trim_levels(trimmed, levels));
         differs |= trimmed.n && trimmed.n != words[i].n;
         words[i] = trimmed.n ? trimmed : words[i];
     }
-    if (!differs)
+    if (!differs) {
+        free(levels);
         return;
+    }
     a->rules = mem_room(a->rules, a->n, &p->cap, sizeof *a->rules);
     struct acl_rule *r = &a->rules[a->n];
     *r = r[-1];
     r->pattern = NULL;
     if (rule_parse(p, r, words, n)) {
+        a->trimmed = mem_room(a->trimmed, a->trimmed_n, &p->trimmed_cap, sizeof *a->trimmed);
+        a->trimmed[a->trimmed_n++] = levels;
         a->n++;
         p->source_first++; /* the copy takes no number */
     } else {
         pattern_free(r->pattern);
+        free(levels);
     }
 }
 

@@ -49,3 +49,26 @@ struct bytes padding_trim(struct bytes text)
     }
     return text;
 }
+
+static uint32_t spaces_count(struct bytes text)
+{
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < text.n; i++)
+        n += text.p[i] == ' ';
+    return n;
+}
+
+uint32_t padding_trim_levels(struct bytes topic, uint8_t *out)
+{
+    uint8_t *at = out;
+    for (uint32_t start = 0, end = 0; start <= topic.n; start = ++end) {
+        while (end < topic.n && topic.p[end] != '/')
+            end++;
+        const struct bytes level = bytes_of(topic.p + start, end - start), trimmed = padding_trim(level);
+        const bool is_plain = level.n - trimmed.n == spaces_count(level) - spaces_count(trimmed);
+        at = bytes_put(at, is_plain ? level : trimmed);
+        if (end < topic.n)
+            *at++ = '/';
+    }
+    return (uint32_t)(at - out);
+}

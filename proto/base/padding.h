@@ -12,6 +12,10 @@
 /* Returns the part of the text between its padding. Bytes that are not UTF-8 are no padding. */
 struct bytes padding_trim(struct bytes text);
 
+/* Copies a topic to `out`, which has room for it, without the padding of its levels. Plain spaces stay, since
+ * topics have them on purpose. Returns the length of the copy. */
+uint32_t padding_trim_levels(struct bytes topic, uint8_t *out);
+
 static inline bool has_padding(struct bytes text)
 {
     return padding_trim(text).n != text.n;

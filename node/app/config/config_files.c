@@ -61,7 +61,7 @@ static void rules_padding_judge(const struct judge *j, const struct acl *a)
     const struct acl_rule *padded = acl_padded_rule(a);
     if (!padded)
         return;
-    file_fault_set(&fault, j->conf->authorization.file, padded->line, "a word " PADDING_FAULT);
+    file_fault_set(&fault, j->conf->authorization.file, padded->line, "a word or a level " PADDING_FAULT);
     say(j, CONFIG_WARNING, "authorization.file", &fault);
 }
 

@@ -73,7 +73,7 @@ static void loaded_log(const struct acl_file *f)
     LOG(f->log, LOG_NOTICE, "acl loaded file=\"%s\" rules=%u", f->path, (unsigned)acl_rules(f->acl));
     if (padded)
         LOG(f->log, LOG_WARNING,
-            "acl entry padded from=%s line=%u entry=\"%s\" why=\"a word " PADDING_FAULT "\"",
+            "acl entry padded from=%s line=%u entry=\"%s\" why=\"a word or a level " PADDING_FAULT "\"",
             padded->is_made ? "dashboard" : "file", (unsigned)padded->line, log_escape(entry, padded->text));
 }
 

@@ -64,6 +64,21 @@ static void only_a_denial_holds_for_the_trimmed_text(void **state)
     acl_unref(a);
 }
 
+static void a_denial_holds_for_its_trimmed_levels(void **state)
+{
+    struct acl_fault fault;
+    struct acl *a = acl_parse_own(bytes_str("deny all publish \"hall 1 / door\"\n"
+                                            "deny all publish ${username}" BOM "/" NO_BREAK "secret/#\n"
+                                            "allow all publish\n"),
+                                  true, &fault);
+    (void)state;
+    assert_string_equal(why_refused(a, "b", "b/secret/x"), "Denied by ACL entry 2 of the token");
+    assert_string_equal(why_refused(a, "b", "b/open"), "");
+    assert_string_equal(why_refused(a, "b", "hall 1/door"), "");
+    assert_ptr_equal(acl_padded_rule(a), acl_rule(a, 1));
+    acl_unref(a);
+}
+
 static void a_stored_ban_holds_for_the_trimmed_name(void **state)
 {
     struct bans t;
@@ -85,6 +100,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_the_ends_are_trimmed),
         cmocka_unit_test(only_a_denial_holds_for_the_trimmed_text),
+        cmocka_unit_test(a_denial_holds_for_its_trimmed_levels),
         cmocka_unit_test(a_stored_ban_holds_for_the_trimmed_name),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
