@@ -7,15 +7,21 @@
 
 #include "proto/base/bytes.h"
 
-/* Does text begin with $clientid, {username} and the like? */
-static inline bool placeholder_is_near(struct bytes text)
+/* Returns the length of the $clientid, {username} or the like with which text begins, or 0. */
+static inline uint32_t placeholder_near_n(struct bytes text)
 {
     static const char *const words[] = {"$clientid", "$username", "{clientid}", "{username}"};
 
     for (size_t i = 0; i < sizeof words / sizeof *words; i++)
         if (bytes_starts(text, bytes_str(words[i])))
-            return true;
-    return false;
+            return (uint32_t)strlen(words[i]);
+    return 0;
+}
+
+/* Does text begin with $clientid, {username} and the like? */
+static inline bool placeholder_is_near(struct bytes text)
+{
+    return placeholder_near_n(text) != 0;
 }
 
 /* The same anywhere in it, but within ${..}. */

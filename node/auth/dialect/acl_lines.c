@@ -95,37 +95,74 @@ void row_reject(struct lookup *l, const struct acl_entry *e, const char *fmt, ..
     l->has_bad_row |= !e->allows;
 }
 
-/* Returns the length of the placeholder that the other broker fills at this place of the topic, or 0. */
-static size_t filled_at(const struct acl_entry *e, uint32_t at)
+/* Returns the length of the placeholder of EMQX 5 with which the text begins, or 0. */
+static uint32_t dollar_placeholder_n(struct bytes text)
 {
     static const char *const names[] = {"${username}", "${clientid}", "${cert_common_name}"};
+    for (size_t i = 0; i < array_len(names); i++)
+        if (bytes_starts(text, bytes_str(names[i])))
+            return (uint32_t)strlen(names[i]);
+    return 0;
+}
+
+static uint32_t percent_placeholder_n(struct bytes text)
+{
+    return bytes_starts(text, bytes_str("%u")) || bytes_starts(text, bytes_str("%c")) ? 2 : 0;
+}
+
+/* Returns the length of the placeholder that the other broker fills at this place of the topic, or 0. */
+static uint32_t filled_at(const struct acl_entry *e, uint32_t at)
+{
     const struct bytes rest = bytes_of(e->topic.p + at, e->topic.n - at);
-    for (size_t i = 0; e->placeholders == TOPIC_DOLLAR && i < array_len(names); i++)
-        if (bytes_starts(rest, bytes_str(names[i])))
-            return strlen(names[i]);
-    if (!bytes_starts(rest, bytes_str("%u")) && !bytes_starts(rest, bytes_str("%c")))
+    if (e->placeholders == TOPIC_DOLLAR)
+        return dollar_placeholder_n(rest);
+    if (!percent_placeholder_n(rest))
         return 0;
     const bool is_level = (at == 0 || rest.p[-1] == '/') && (rest.n == 2 || rest.p[2] == '/');
     return e->placeholders == TOPIC_PERCENT || (e->placeholders == TOPIC_PERCENT_LEVEL && is_level) ? 2 : 0;
 }
 
-/* A topic may have text that only Covey would take for a placeholder. Then it is compared as it stands, which
- * is possible if it has no wildcard and no real placeholder. Returns false if it is not. */
-static bool lookalikes_settle(const struct acl_entry *e, bool *is_eq)
+/* A lookalike is a placeholder that the other broker does not fill: one of another dialect, or a slip.
+ * Returns the length of the lookalike with which the text begins, or 0. Adds the real one to `meant`. */
+static uint32_t lookalike_take(struct bytes text, struct acl_lines *meant)
 {
-    bool has_lookalike = false, has_pattern = false;
-    for (uint32_t at = 0; at < e->topic.n;) {
+    const uint32_t real_n = dollar_placeholder_n(text) + percent_placeholder_n(text);
+    const uint32_t near_n = placeholder_near_n(text);
+    if (real_n)
+        acl_lines_append(meant, bytes_of(text.p, real_n));
+    else if (near_n)
+        acl_lines_put(meant, text.p[1] == 'u' ? "${username}" : "${clientid}");
+    return real_n + near_n;
+}
+
+enum topic_reading {
+    READING_FILTER, /* it has no lookalike */
+    READING_TEXT,   /* it is compared as it stands; it has no wildcard and no real placeholder */
+    READING_BOTH,   /* the same, but it was probably meant with placeholders */
+    READING_UNUSABLE,
+};
+
+/* Decides how a topic is read. With READING_BOTH, `meant` has it with real placeholders. */
+static enum topic_reading topic_read(const struct acl_entry *e, struct acl_lines *meant)
+{
+    bool has_lookalike = false, has_unknown = false, has_pattern = false;
+    for (uint32_t at = 0, n; at < e->topic.n; at += n) {
         const struct bytes rest = bytes_of(e->topic.p + at, e->topic.n - at);
-        const size_t n = filled_at(e, at);
-        if (!n && e->placeholders == TOPIC_DOLLAR && bytes_starts(rest, bytes_str("${")))
-            return false;
-        has_pattern |= n || *rest.p == '+' || *rest.p == '#';
-        has_lookalike |= !n && (bytes_starts(rest, bytes_str("%u")) || bytes_starts(rest, bytes_str("%c")) ||
-                                bytes_starts(rest, bytes_str("${")) || placeholder_is_near(rest));
-        at += n ? (uint32_t)n : 1;
+        if ((n = filled_at(e, at))) {
+            has_pattern = true;
+        } else if ((n = lookalike_take(rest, meant))) {
+            has_lookalike = true;
+        } else {
+            has_unknown |= bytes_starts(rest, bytes_str("${"));
+            has_pattern |= *rest.p == '+' || *rest.p == '#';
+            acl_lines_append(meant, bytes_of(rest.p, n = 1));
+        }
     }
-    *is_eq = has_lookalike;
-    return !has_lookalike || !has_pattern;
+    if (!has_lookalike && !has_unknown)
+        return READING_FILTER;
+    if (has_pattern || (has_unknown && e->placeholders == TOPIC_DOLLAR))
+        return READING_UNUSABLE;
+    return has_unknown ? READING_TEXT : READING_BOTH;
 }
 
 /* A topic leaves room for the $SYS that acl_entry_add() may put before it. */
@@ -163,37 +200,6 @@ static void line_put(struct acl_lines *out, const struct acl_entry *e, bool is_e
     acl_lines_put(out, "\n");
 }
 
-/* Returns the placeholder that a level stands for in some dialect or by a slip, or NULL. */
-static const char *placeholder_meant(struct bytes level)
-{
-    static const char *const spellings[][4] = {{"${username}", "%u", "$username", "{username}"},
-                                               {"${clientid}", "%c", "$clientid", "{clientid}"}};
-    for (size_t i = 0; i < array_len(spellings); i++)
-        for (size_t k = 0; k < array_len(spellings[i]); k++)
-            if (cell_is(level, spellings[i][k]))
-                return spellings[i][0];
-    return NULL;
-}
-
-/* Repeats a denial whose levels look like placeholders, with real ones. Else it would deny nothing. */
-static void meant_denial_put(struct acl_lines *out, struct acl_entry e)
-{
-    struct acl_lines topic = {0};
-    struct bytes level;
-    bool is_clear = !cell_is(e.topic, "eq");
-    for (uint32_t at = 0; topic_level_next(e.topic, &at, &level);) {
-        const char *meant = placeholder_meant(level);
-        is_clear &= meant || !(memchr(level.p, '%', level.n) || memchr(level.p, '{', level.n) ||
-                               placeholder_near_in(level));
-        acl_lines_append(&topic, meant ? bytes_str(meant) : level);
-        acl_lines_put(&topic, "/");
-    }
-    e.topic = bytes_of(topic.p, topic.n - 1);
-    if (is_clear && !topic_fault(e.topic))
-        line_put(out, &e, false, "");
-    free(topic.p);
-}
-
 void acl_rest_add(struct acl_lines *out, struct acl_entry e)
 {
     e.action = "all";
@@ -216,33 +222,42 @@ static bool share_prefix_cut(struct acl_entry *e)
     return strcmp(e->action, "subscribe_only") == 0;
 }
 
-void acl_entry_add(struct lookup *l, struct acl_lines *out, struct acl_entry e)
+static void entry_put(struct acl_lines *out, struct acl_entry e, bool is_eq)
 {
-    const struct acl_entry as_stored = e;
-    if (l->dialect->kind == DIALECT_GO_AUTH && !share_prefix_cut(&e))
-        return;
-    bool is_eq = e.knows_eq && bytes_starts(e.topic, bytes_str("eq "));
-    if (is_eq)
-        e.topic = bytes_of(e.topic.p + 3, e.topic.n - 3);
-    const bool is_literal = is_eq;
-    const char *fault = topic_fault(e.topic);
-    if (!fault && !is_eq && !lookalikes_settle(&e, &is_eq))
-        fault = "has a placeholder that this dialect does not fill";
-    if (fault) {
-        row_reject(l, &as_stored, "the topic %s", fault);
-        return;
-    }
     is_eq |= cell_is(e.topic, "eq"); /* before a condition, the parser would take it for the keyword */
     /* In an ACL of EMQX, a wildcard at the start may also match $SYS. A denial keeps that reach. */
     const bool is_wide = !e.allows && !is_eq && (e.topic.p[0] == '#' || e.topic.p[0] == '+');
     if (is_wide && e.topic.p[0] == '#' && !(e.conditions && *e.conditions))
         e.topic.n = 0;
     line_put(out, &e, is_eq, "");
-    if (!e.allows && is_eq && !is_literal)
-        meant_denial_put(out, e);
     if (is_wide && e.topic.n) {
         const bool is_all = e.topic.p[0] == '#';
         e.topic = bytes_of(e.topic.p + !is_all, e.topic.n - !is_all);
         line_put(out, &e, false, is_all ? "$SYS/" : "$SYS");
     }
+}
+
+/* A denial with two readings holds in both, since it would otherwise deny nothing. */
+void acl_entry_add(struct lookup *l, struct acl_lines *out, struct acl_entry e)
+{
+    const struct acl_entry as_stored = e;
+    struct acl_lines meant = {0};
+    if (l->dialect->kind == DIALECT_GO_AUTH && !share_prefix_cut(&e))
+        return;
+    const bool is_eq = e.knows_eq && bytes_starts(e.topic, bytes_str("eq "));
+    if (is_eq)
+        e.topic = bytes_of(e.topic.p + 3, e.topic.n - 3);
+    const char *fault = topic_fault(e.topic);
+    const enum topic_reading reading = fault   ? READING_UNUSABLE
+                                       : is_eq ? READING_TEXT
+                                               : topic_read(&e, &meant);
+    if (reading == READING_UNUSABLE)
+        row_reject(l, &as_stored, "the topic %s",
+                   fault ? fault : "has a placeholder that this dialect does not fill");
+    else
+        entry_put(out, e, reading != READING_FILTER);
+    e.topic = bytes_of(meant.p, meant.n);
+    if (reading == READING_BOTH && !e.allows && !topic_fault(e.topic))
+        entry_put(out, e, false);
+    free(meant.p);
 }

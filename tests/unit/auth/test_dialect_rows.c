@@ -65,11 +65,11 @@ static void a_denial_also_fills_the_placeholder_of_another_dialect(void **state)
     acl_assert(DIALECT_EMQX5, DATABASE_PGSQL,
                "permission|action|topic\ndeny|all|t/%u\nallow|all|t/%c\ndeny|all|eq t/%u\ndeny|all|%u/5%c\n",
                LOOKUP_OK,
-               "deny all all eq \"t/%u\"\ndeny all all \"t/${username}\"\nallow all all eq \"t/%c\"\n"
-               "deny all all eq \"t/%u\"\ndeny all all eq \"%u/5%c\"\n");
-    acl_assert(DIALECT_EMQX5, DATABASE_MYSQL, "permission|action|topic\ndeny|all|{username}/$clientid\n",
+               "deny all all eq \"t/%u\"\ndeny all all \"t/%u\"\nallow all all eq \"t/%c\"\n"
+               "deny all all eq \"t/%u\"\ndeny all all eq \"%u/5%c\"\ndeny all all \"%u/5%c\"\n");
+    acl_assert(DIALECT_EMQX5, DATABASE_MYSQL, "permission|action|topic\ndeny|all|u-{username}/$clientid\n",
                LOOKUP_OK,
-               "deny all all eq \"{username}/$clientid\"\ndeny all all \"${username}/${clientid}\"\n");
+               "deny all all eq \"u-{username}/$clientid\"\ndeny all all \"u-${username}/${clientid}\"\n");
     acl_assert(DIALECT_EMQX4, DATABASE_MYSQL, COLUMNS_4 "0|~|anna|~|2|${clientid}/x\n", LOOKUP_OK,
                "deny all publish eq \"${clientid}/x\"\ndeny all publish \"${clientid}/x\"\n");
 }
