@@ -125,7 +125,7 @@ static void deletions_look(struct admin_env *env, uint64_t wall_ms)
     const struct authn_deletions d = authn_deletions(env->conf.authn);
     struct figures *f = &env->figures;
     const uint32_t least = d.follow_new_query ? 1 : MANY;
-    if (d.connections < least && d.sessions < least)
+    if (d.connections < least && d.sessions < least && d.acls < least)
         return;
     figures_gather(f);
     const uint64_t connected = d.connections + numbers_find(f->stats, f->stats_n, "live_connections.count");
@@ -134,6 +134,9 @@ static void deletions_look(struct admin_env *env, uint64_t wall_ms)
         alarm_on(&env->alarms, wall_ms, "users_deleted",
                  "A user source no longer has the users of %u connections and %u offline sessions",
                  (unsigned)d.connections, (unsigned)d.sessions);
+    if (d.acls >= least && d.acls >= connected / SHARE)
+        alarm_on(&env->alarms, wall_ms, "acl_entries_deleted",
+                 "A user source no longer has any ACL entry for %u connections", (unsigned)d.acls);
 }
 
 static void responses_look(struct admin_env *env, uint64_t wall_ms)

@@ -104,6 +104,43 @@ class Slips(SourceCase):
         emil.expect_disconnect(DENIED, timeout=30)
         await_health(node, "users_deleted")
 
+    def test_a_new_query_that_finds_no_entries_raises_an_alarm(self) -> None:
+        self.store.add("fritz")
+        self.store.allow("fritz", "open")
+        node = self.node_with()
+        fritz = self.login(node, "fritz", client_id="lamp")
+        conf = pathlib.Path(node.conf)
+        conf.write_text(conf.read_text().replace("mqtt_acl WHERE username = ${username}", "mqtt_acl WHERE username = ${clientid}"))
+        node.ask("reload")
+        await_health(node, "acl_entries_deleted")
+        self.assertFalse(self.may(fritz, "open"))
+
+    def test_a_second_row_with_another_hash_raises_the_alarm(self) -> None:
+        self.store.add("gert")
+        self.store.ask("CREATE TABLE twice AS SELECT * FROM mqtt_user WHERE username = 'gert'")
+        self.store.ask("INSERT INTO twice (username, password_hash) VALUES ('gert', 'new'); GRANT SELECT ON twice TO PUBLIC")
+        node = self.node_with(user_query="SELECT * FROM twice WHERE username = ${username}")
+        self.assertEqual(self.code(node, "gert"), 0)
+        await_health(node, "for the user gert, there are rows with different password hashes")
+        self.store.ask("DELETE FROM twice WHERE password_hash = 'new'")
+        await_no_alarm(node)
+
+    def test_rights_are_lost_and_none_gained_while_the_user_cannot_be_read(self) -> None:
+        self.store.add("hans")
+        for topic in ("kept", "lost"):
+            self.store.allow("hans", topic)
+        self.store.ask("CREATE VIEW logins AS SELECT * FROM mqtt_user; GRANT SELECT ON logins TO PUBLIC")
+        node = self.node_with(user_query="SELECT * FROM logins WHERE username = ${username}")
+        hans = self.login(node, "hans")
+        self.store.ask("ALTER VIEW logins RENAME TO away")
+        self.store.allow("hans", "gained")
+        self.store.revoke("hans", "lost")
+        node.ask("auth", "refresh")
+        until(lambda: not self.may(hans, "lost"), 30, node.log)
+        self.assertEqual([self.may(hans, "kept"), self.may(hans, "gained")], [True, False])
+        self.store.ask("ALTER VIEW away RENAME TO logins")
+        until(lambda: self.may(hans, "gained"), 30, node.log)
+
 
 class InMySql(SourceCase):
     kind = MySql

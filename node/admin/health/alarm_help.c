@@ -133,6 +133,11 @@ const struct alarm_help alarm_helps[] = {
      "five minutes. Their connections have ended, and their sessions get no messages.",
      "If nobody has deleted them, restore the rows or correct the query, and run `covey ctl auth refresh`. "
      "The alarm ends after five minutes."},
+    {"Authentication servers", "acl_entries_deleted",
+     "A user source has lost all ACL entries of at least a quarter of this node's connections within five "
+     "minutes. The ACL file and authorization.no_match now decide for those clients.",
+     "If nobody has deleted them, restore the rows or correct acl_query, and run `covey ctl auth refresh`. "
+     "The alarm ends after five minutes."},
     {"Authentication servers", "user_source",
      "A database or directory with users does not answer, or rejects a query. Clients that need it cannot "
      "log in.",

@@ -61,6 +61,18 @@ enum lookup_result user_hash_set(struct lookup *l, struct source_user *u, struct
     return LOOKUP_REFUSED;
 }
 
+void user_rows_check(struct lookup *l, const struct rows *rows, uint32_t column)
+{
+    for (uint32_t row = 1; l->on_unusable && row < rows_count(rows); row++) {
+        if (!bytes_eq(rows_cell(rows, row, column), rows_cell(rows, 0, column))) {
+            if (!strcasestr(l->dialect->user_query, "order by"))
+                l->on_unusable(l, true,
+                               "there are rows with different password hashes, and only the first counts");
+            return;
+        }
+    }
+}
+
 enum lookup_result user_name_set(struct lookup *l, struct source_user *u, struct bytes name)
 {
     if (!name.p || bytes_eq(name, l->login.v[LOGIN_USERNAME]))

@@ -17,6 +17,8 @@ enum lookup_result lookup_run(struct lookup *l, struct query *q, struct rows *ou
 enum lookup_result lookup_ask(struct lookup *l, const char *purpose, const char *template, struct rows *out);
 /* Takes `hash`, which stored_hash.h has made of `stored`. */
 enum lookup_result user_hash_set(struct lookup *l, struct source_user *u, struct bytes stored, char *hash);
+/* Reports a user whose rows differ in the column of the hash, unless the query says which one is first. */
+void user_rows_check(struct lookup *l, const struct rows *rows, uint32_t column);
 /* Copies the user's own name, unless its p is NULL. */
 enum lookup_result user_name_set(struct lookup *l, struct source_user *u, struct bytes name);
 /* The same for the column "username" of the first row, if that column has the user's name. */

@@ -12,24 +12,27 @@
 
 /* ---- users ---------------------------------------------------------------------------------------- */
 
-/* The i-th column of the first row, without counting a column "username". */
-static struct bytes positional_cell(const struct rows *rows, uint32_t i)
+/* The i-th column, without counting a column "username". */
+static uint32_t positional_column(const struct rows *rows, uint32_t i)
 {
-    return rows_cell(rows, 0, i + (rows_column(rows, "username") <= i));
+    return i + (rows_column(rows, "username") <= i);
 }
 
 static enum lookup_result user_of_row(struct lookup *l, const struct rows *rows, struct source_user *out)
 {
     const struct dialect *d = l->dialect;
     const bool is_5 = d->kind == DIALECT_EMQX5;
-    struct bytes hash = is_5 ? rows_named(rows, 0, "password_hash") : positional_cell(rows, 0);
-    if (is_5 && !hash.p)
-        hash = rows_named(rows, 0, "password");
+    const uint32_t column =
+        !is_5 ? positional_column(rows, 0)
+              : rows_column(rows, rows_named(rows, 0, "password_hash").p ? "password_hash" : "password");
+    const struct bytes hash = rows_cell(rows, 0, column);
     if (!rows_count(rows) || (d->type == DATABASE_REDIS && (is_5 ? rows_are_null(rows) : !hash.p)))
         return lookup_fail(l, LOOKUP_NO_USER, "the query has found no user");
     if (is_5 && rows_column(rows, "password_hash") == rows_column(rows, "password"))
         return lookup_fail(l, LOOKUP_BAD_ROW, "the result has no column password_hash or password");
-    const struct bytes salt = is_5 ? rows_named(rows, 0, "salt") : positional_cell(rows, 1);
+    const struct bytes salt =
+        is_5 ? rows_named(rows, 0, "salt") : rows_cell(rows, 0, positional_column(rows, 1));
+    user_rows_check(l, rows, column);
     out->is_superuser = is_5 && d->has_superusers && cell_is_true(rows_named(rows, 0, "is_superuser"));
     const enum lookup_result result = user_hash_set(l, out, hash, stored_hash_of_emqx(&d->hash, hash, salt));
     return result == LOOKUP_OK ? user_name_read(l, out, rows) : result;

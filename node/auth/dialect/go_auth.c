@@ -15,7 +15,9 @@ enum lookup_result go_auth_user(struct lookup *l, struct source_user *out)
     struct rows rows;
     enum lookup_result result =
         lookup_ask(l, "user", d->type == DATABASE_REDIS ? "GET %s" : d->user_query, &rows);
-    const struct bytes hash = rows_cell(&rows, 0, rows_column(&rows, "username") == 0);
+    const uint32_t column = rows_column(&rows, "username") == 0;
+    const struct bytes hash = rows_cell(&rows, 0, column);
+    user_rows_check(l, &rows, column);
     if (result == LOOKUP_OK && (!rows_count(&rows) || (d->type == DATABASE_REDIS && !hash.p)))
         result = lookup_fail(l, LOOKUP_NO_USER, "the query has found no user");
     if (result == LOOKUP_OK)

@@ -112,9 +112,10 @@ json_t *authn_sources_try(struct authn *a, const struct login *login);
  * The latter blocks, and returns NULL if it has no rows. */
 struct relay *authn_sources_relay(const struct authn *a);
 json_t *authn_sources_serve(struct authn *a, const json_t *request);
-/* How many clients have lost their user in a source within the last minutes. Any thread. */
+/* How many clients have lost their user or their ACL in a source within the last minutes. Any thread. */
 struct authn_deletions {
     uint32_t connections, sessions; /* the latter offline */
+    uint32_t acls;                  /* connections that have lost all their entries */
     bool follow_new_query;
 };
 struct authn_deletions authn_deletions(struct authn *a);

@@ -152,7 +152,8 @@ static void review_refuse(struct review *r, const char *why)
     r->code = RC_NOT_AUTHORIZED;
 }
 
-static void deletion_count(struct authn *a, bool is_connected)
+/* `counter` is one of a->deletions. */
+static void deletion_count(struct authn *a, uint32_t *counter)
 {
     const uint64_t now_ms = mono_ms();
     pthread_mutex_lock(&a->lock);
@@ -160,7 +161,7 @@ static void deletion_count(struct authn *a, bool is_connected)
         a->deletions = (struct authn_deletions){0};
         a->deletions_until_ms = now_ms + DELETIONS_COUNTED_MS;
     }
-    ++*(is_connected ? &a->deletions.connections : &a->deletions.sessions);
+    ++*counter;
     a->deletions.follow_new_query |= now_ms < a->new_query_until_ms;
     pthread_mutex_unlock(&a->lock);
 }
@@ -171,7 +172,8 @@ static void deletion_apply(const struct reviewer *j, bool is_sure)
     struct review *r = j->review;
     const enum credential_kind kind = r->rights.credential.kind;
     if (kind == CREDENTIAL_SOURCE && (r->is_connected || (is_sure && !r->rights.is_user_deleted)))
-        deletion_count(j->authn, r->is_connected);
+        deletion_count(j->authn,
+                       r->is_connected ? &j->authn->deletions.connections : &j->authn->deletions.sessions);
     review_refuse(r, kind == CREDENTIAL_SOURCE ? "The user has been deleted or disabled in its user source"
                                                : "The user was deleted");
     if (kind == CREDENTIAL_BUILT_IN)
@@ -217,7 +219,7 @@ static bool user_judge(struct reviewer *j, struct user_now *u)
         return false;
     r->is_incomplete |= u->state == USER_UNREAD;
     if (u->state == USER_REFUSED)
-        review_refuse(r, "The user has been deleted or disabled in its user source");
+        review_refuse(r, "The user is disabled in its user source, or has no usable password hash");
     if (u->state != USER_FOUND) {
         u->is_superuser = r->rights.is_superuser;
         return u->state == USER_UNSURE;
@@ -250,6 +252,14 @@ static struct acl *token_acl_of(const struct own_rights *rights)
     return text.n == acl_text(rights->acl).n ? acl_ref(rights->acl) : acl_parse_own(text, false, &fault);
 }
 
+/* Returns true if a client that had entries of sources has none in `acl`. */
+static bool acl_is_emptied(const struct own_rights *had, const struct acl *of_token, const struct acl *acl)
+{
+    const uint32_t token_n = of_token ? acl_rules(of_token) : 0;
+    return had->acl && acl_rules(had->acl) > token_n && acl_rules(acl) <= token_n;
+}
+
+/* While its user cannot be read, a client may belong to a former owner of the name. So it gains nothing. */
 static void rights_read(struct reviewer *j, const struct user_now *u, bool was_superuser)
 {
     struct review *r = j->review;
@@ -258,8 +268,13 @@ static void rights_read(struct reviewer *j, const struct user_now *u, bool was_s
     j->inquiry.cache = SOURCE_CACHE_RENEW;
     j->inquiry.lookup.login.v[LOGIN_USERNAME] = r->username;
     enum lookup_result result = inquiry_rights(&j->inquiry, u->source, &found);
+    if (result == LOOKUP_OK && u->state == USER_UNREAD)
+        result = LOOKUP_BAD_ROW;
     if (result == LOOKUP_OK)
         result = inquiry_acl_make(&j->inquiry, of_token, &found, &acl);
+    if (result == LOOKUP_OK && r->is_connected && found.lines.p && acl &&
+        acl_is_emptied(&r->rights, of_token, acl))
+        deletion_count(j->authn, &j->authn->deletions.acls);
     const bool has_failed = result != LOOKUP_OK && result != LOOKUP_BAD_ROW;
     /* A former superuser has no entries until its rows can be read. */
     const bool is_demoted = has_failed && was_superuser && j->inquiry.question == SOURCE_ASKS_ACL;
@@ -279,6 +294,14 @@ static void rights_read(struct reviewer *j, const struct user_now *u, bool was_s
     free(found.lines.p);
 }
 
+static bool only_user_query_fails(const struct reviewer *j, const struct user_now *u)
+{
+    const struct own_rights *rights = &j->review->rights;
+    return u->state == USER_UNREAD && j->inquiry.set && !rights->is_user_deleted && !j->review->refusal &&
+           u->source == authn_sources_home(j->inquiry.set, rights->credential) && u->source != SOURCES_MAX &&
+           source_is_reachable(j->inquiry.set->sources[u->source]);
+}
+
 static void login_review(struct authn *a, struct source_set *set, struct review *r)
 {
     struct reviewer j = {a, r,
@@ -289,7 +312,7 @@ static void login_review(struct authn *a, struct source_set *set, struct review 
                                                         [LOGIN_CERT_NAME] = r->cert_name}}};
     const bool was_superuser = r->rights.is_superuser;
     struct user_now u;
-    if (!user_judge(&j, &u))
+    if (!user_judge(&j, &u) && !only_user_query_fails(&j, &u))
         return;
     if (credential_is_local(r->rights.credential)) {
         r->is_incomplete |= !set && r->rights.is_superuser != u.is_superuser;

@@ -19,13 +19,14 @@ static void caches_hand_over(const struct source_set *from, const struct source_
     }
 }
 
-static bool has_other_user_query(const struct source_set *from, const struct source_set *to)
+static bool has_other_query(const struct source_set *from, const struct source_set *to)
 {
     for (uint32_t i = 0; i < to->confs.n; i++) {
         const uint32_t before = source_set_find(from, to->confs.v[i].name);
         const struct dialect *now = &to->confs.v[i].dialect;
         const struct dialect *was = before == SOURCES_MAX ? now : &from->confs.v[before].dialect;
-        if (strcmp(was->user_query, now->user_query) != 0 || strcmp(was->ldap.filter, now->ldap.filter) != 0)
+        if (strcmp(was->user_query, now->user_query) != 0 || strcmp(was->acl_query, now->acl_query) != 0 ||
+            strcmp(was->ldap.filter, now->ldap.filter) != 0)
             return true;
     }
     return false;
@@ -44,7 +45,7 @@ void authn_sources_set(struct authn *a, struct hook_pool *sources)
     struct hook_pool *before = hook_pools_take(&a->sources.sets);
     if (before && sources)
         caches_hand_over(hook_pool_ctx(before), hook_pool_ctx(sources));
-    const bool is_query_new = before && set && has_other_user_query(hook_pool_ctx(before), set);
+    const bool is_query_new = before && set && has_other_query(hook_pool_ctx(before), set);
     hook_pool_unref(before);
     hook_pools_set(&a->sources.sets, sources);
     pthread_mutex_lock(&a->lock);
