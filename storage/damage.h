@@ -25,7 +25,7 @@ const char *store_table_name(enum store_table t);
  * checksum, and has to be read as untrusted input. */
 bool store_damaged_get(struct store_reader *r, enum store_table t, struct bytes key, struct bytes *stored);
 
-/* What identifies the record that a damaged one was. */
+/* The two checksums of a damaged record, by which a whole copy of it can be recognized. */
 struct damage_sums {
     uint32_t stored, computed; /* the first is right unless the damage is in it, and then the second is */
 };

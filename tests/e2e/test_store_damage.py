@@ -234,6 +234,17 @@ class OneNode(DamageCase):
         self.assertEqual(restored.cli("restore", path).returncode, 0)
         self.assertEqual(set(self.retained(restored.start())), others)
 
+    def test_a_commit_that_meets_a_damaged_page_raises_the_alarm(self) -> None:
+        node = self.node({"storage.scrub_rate": "0"})
+        client = self.connected(node)
+        client.publish("keep/a", b"first", 1, retain=True)
+        node.stop()
+        node.start()
+        flip(node, store_pages.tables(store_of(node))["retained"][0] + 12, 1)
+        self.connected(node).send(wire.publish("keep/a", b"second", 1, 1, retain=True))
+        until(lambda: has_alarm(node), WAIT, node.log)
+        self.assertIn("table=retained kind=pages", node.ask("storage", "damage"))
+
 
 class ThreeNodes(DamageCase):
     def test_a_node_is_closed_until_a_peer_has_given_it_the_record(self) -> None:
@@ -308,16 +319,20 @@ class ThreeNodes(DamageCase):
         nodes = self.cluster(3, SETTINGS)
         for words in ("acl add allow all all #".split(), OTHER_ENTRY, "ban add clientid x".split(), "ban del clientid x".split()):
             self.ctl(nodes[0], *words)
-        self.connected(nodes[0]).publish("keep/a", b"older", 1, retain=True)
-        until(lambda: self.retained(nodes[2]) == {"keep/a": b"older"}, WAIT, nodes.log)
+        older, newer = ({"keep/a": value, "keep/key": value} for value in (b"older", b"newer"))
+        for topic, value in older.items():
+            self.connected(nodes[0]).publish(topic, value, 1, retain=True)
+        until(lambda: self.retained(nodes[2]) == older, WAIT, nodes.log)
         nodes[2].stop()
         self.restrict(nodes[0], first=1)
-        self.connected(nodes[0]).publish("keep/a", b"newer", 1, retain=True)
-        until(lambda: self.access(nodes[1]) == (NOT_AUTHORIZED, BANNED) and self.retained(nodes[1]) == {"keep/a": b"newer"}, WAIT, nodes.log)
+        for topic, value in newer.items():
+            self.connected(nodes[0]).publish(topic, value, 1, retain=True)
+        until(lambda: self.access(nodes[1]) == (NOT_AUTHORIZED, BANNED) and self.retained(nodes[1]) == newer, WAIT, nodes.log)
         for node in nodes[:2]:
             node.stop()
         for table, key in (("meta", DENY), ("bans", b""), ("retained", b"keep/a")):
             flip_value(nodes[0], table, key)
+        flip_key(nodes[0], "retained", b"keep/key")
 
         nodes.start([0, 2])
         until(lambda: "news/#" in nodes[0].ask("acl", "list") and "keep/a" in nodes[0].ask("retainer", "topics"), WAIT, nodes.log)
@@ -326,7 +341,7 @@ class ThreeNodes(DamageCase):
         self.assertEqual(self.access(nodes[0])[0], UNAVAILABLE)
         nodes[1].start()
         until(lambda: not has_alarm(nodes[0]), WAIT, nodes.log)
-        self.assertEqual((self.access(nodes[0]), self.retained(nodes[0])), ((NOT_AUTHORIZED, BANNED), {"keep/a": b"newer"}))
+        self.assertEqual((self.access(nodes[0]), self.retained(nodes[0])), ((NOT_AUTHORIZED, BANNED), newer))
 
     def test_another_entry_of_the_same_name_is_no_repair(self) -> None:
         nodes = self.cluster(3, SETTINGS)

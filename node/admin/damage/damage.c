@@ -63,7 +63,6 @@ static struct damaged *damage_add(struct damage *d, enum store_table table, stru
     if (!m)
         return NULL;
     m->found_ms = wall_ms();
-    m->neighbours = UINT16_MAX; /* more than a key has */
     if (store_look_begin(&reader, d->env->conf.store) == OK) {
         m->client_id = damage_client_id(m, reader);
         if (m->kind->copy == COPY_SHARED || m->kind->copy == COPY_RETAINED)

@@ -6,7 +6,7 @@
 #include <sodium.h>
 #include <stdlib.h>
 
-/* The stored list is [{"table", "key": in hex, "client_id", "found", "neighbours", "stored_sum",
+/* The stored list is [{"table", "key": in hex, "client_id", "found", "key_bit", "stored_sum",
  * "computed_sum", "stamp", "unloaded"}]. */
 
 /* ---- one record ---- */
@@ -18,14 +18,10 @@ struct bytes damaged_neighbour(const struct damaged *m, uint32_t number, uint8_t
     return bytes_of(room, m->key_n);
 }
 
-uint32_t damaged_neighbours(const struct damaged *m, struct store_reader *r)
+struct bytes damaged_true_key(const struct damaged *m, uint8_t room[STORE_KEY_MAX])
 {
-    uint8_t room[STORE_KEY_MAX];
-    struct bytes value;
-    uint32_t n = 0;
-    for (uint32_t i = 0; i < 8 * m->key_n; i++)
-        n += store_get(r, m->table, damaged_neighbour(m, i, room), &value) == OK;
-    return n;
+    return m->key_bit && m->key_bit <= 8 * m->key_n ? damaged_neighbour(m, m->key_bit - 1, room)
+                                                    : damaged_key(m);
 }
 
 static json_t *damaged_key_hex(const struct damaged *m)
@@ -103,7 +99,7 @@ static void damaged_load(struct damage_list *l, const json_t *o)
         return;
     m->client_id = json_str(o, "client_id") ? mem_text(json_str(o, "client_id")) : NULL;
     m->found_ms = (uint64_t)json_int(o, "found", 0);
-    m->neighbours = (uint32_t)json_int(o, "neighbours", 0);
+    m->key_bit = (uint32_t)json_int(o, "key_bit", 0);
     m->sums = (struct damage_sums){(uint32_t)json_int(o, "stored_sum", 0),
                                    (uint32_t)json_int(o, "computed_sum", 0)};
     m->stamp = (uint64_t)json_int(o, "stamp", 0);
@@ -128,7 +124,7 @@ void damage_list_store(const struct damage_list *l, struct store_batch *batch)
             json_push(all,
                       json_pack("{si so so* sI si sI sI sI sb}", "table", m->table, "key", damaged_key_hex(m),
                                 "client_id", m->client_id ? json_of_str(m->client_id) : NULL, "found",
-                                (json_int_t)m->found_ms, "neighbours", m->neighbours, "stored_sum",
+                                (json_int_t)m->found_ms, "key_bit", m->key_bit, "stored_sum",
                                 (json_int_t)m->sums.stored, "computed_sum", (json_int_t)m->sums.computed,
                                 "stamp", (json_int_t)m->stamp, "unloaded", m->is_unloaded));
     }

@@ -18,7 +18,7 @@ struct damaged {
     const struct damage_kind *kind;
     char *client_id; /* NULL: none, or not known */
     uint64_t found_ms;
-    uint32_t neighbours;     /* damaged_neighbours() when it was found */
+    uint32_t key_bit; /* 1 + the number of the neighbour that is its true key; 0: no such one is known */
     struct damage_sums sums; /* this and the next tell its version; zeros if the record could not be read */
     uint64_t stamp;
     bool is_unloaded; /* the record was damaged at a start, so memory has no copy */
@@ -40,8 +40,8 @@ static inline struct bytes damaged_key(const struct damaged *m)
 /* The keys that differ from the record's in one bit are numbered from 0 to 8 * key_n - 1. One of them is the
  * true key if the flipped bit is in the key. */
 struct bytes damaged_neighbour(const struct damaged *m, uint32_t number, uint8_t room[STORE_KEY_MAX]);
-/* The number of whole records with such a key. */
-uint32_t damaged_neighbours(const struct damaged *m, struct store_reader *r);
+/* Returns the key that the record had before the damage, as far as that is known. */
+struct bytes damaged_true_key(const struct damaged *m, uint8_t room[STORE_KEY_MAX]);
 /* Returns a new row for the API. */
 json_t *damaged_row(const struct damaged *m, struct store_reader *r);
 

@@ -100,14 +100,29 @@ static uint64_t retained_stamp(struct store_reader *reader, struct bytes key)
                : 0;
 }
 
+/* The checksum tells which bit of the key is wrong. A retained message may be large, so only the keys that
+ * have a stamp are tried. */
+static void key_bit_find(struct damaged *m, struct store_reader *reader, struct bytes value)
+{
+    uint8_t room[STORE_KEY_MAX];
+    for (uint32_t i = 0; !m->key_bit && i < 8 * m->key_n; i++) {
+        const struct bytes key = damaged_neighbour(m, i, room);
+        if ((m->table != STORE_RETAINED || retained_stamp(reader, key)) &&
+            damage_sums_match(m->sums, m->table, key, value))
+            m->key_bit = i + 1;
+    }
+}
+
 void damage_version_note(struct damaged *m, struct store_reader *reader)
 {
+    uint8_t room[STORE_KEY_MAX];
     struct bytes value;
-    m->neighbours = damaged_neighbours(m, reader);
-    if (store_damaged_get(reader, m->table, damaged_key(m), &value))
+    if (store_damaged_get(reader, m->table, damaged_key(m), &value)) {
         m->sums = damage_sums_take(m->table, damaged_key(m), &value);
+        key_bit_find(m, reader, value);
+    }
     if (m->table == STORE_RETAINED)
-        m->stamp = retained_stamp(reader, damaged_key(m));
+        m->stamp = retained_stamp(reader, damaged_true_key(m, room));
     else if (m->kind->copy == COPY_SHARED && value.n)
         m->stamp = shared_stamp(m->table, value);
 }
@@ -140,6 +155,8 @@ bool damage_is_repaired(const struct damage_repair *r, const struct damaged *m)
 {
     const bool has_peers = r->env->conf.cluster != NULL;
     const enum damage_copy copy = m->kind->copy;
+    uint8_t room[STORE_KEY_MAX];
+    const struct bytes key = damaged_true_key(m, room);
     struct bytes value;
     if (copy == COPY_MEMBERS)
         return m->is_fetched;
@@ -148,14 +165,11 @@ bool damage_is_repaired(const struct damage_repair *r, const struct damaged *m)
         return false;
     if (copy == COPY_SHARED && m->is_unloaded)
         return is_shared_back(r, m);
+    const enum err e = store_get(r->reader, m->table, key, &value);
     if (m->table == STORE_RETAINED && m->stamp)
-        return has_same_version(r, m, damaged_key(m), 0) ||
-               (retained_stamp(r->reader, damaged_key(m)) >= m->stamp &&
-                store_get(r->reader, m->table, damaged_key(m), &value) != ERR_CORRUPT);
-    const enum err e = store_get(r->reader, m->table, damaged_key(m), &value);
-    if (e == OK || copy == COPY_JOURNAL)
-        return e == OK || e == ERR_NOTFOUND;
-    return copy != COPY_SESSION && damaged_neighbours(m, r->reader) > m->neighbours;
+        return has_same_version(r, m, key, 0) ||
+               (retained_stamp(r->reader, key) >= m->stamp && e != ERR_CORRUPT);
+    return e == OK || (copy == COPY_JOURNAL && e == ERR_NOTFOUND);
 }
 
 /* ---- the shared tables ---- */
