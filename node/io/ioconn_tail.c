@@ -102,7 +102,8 @@ bool ioconn_tail_keep(struct ioconn *ic, const uint8_t *p, size_t n, size_t need
     }
     if (!t || n > t->cap || (t->is_shared && share_of(t)->refs > 1))
         return tail_move(ic, p, n, need, cap_for(n, need));
-    memmove(t->bytes, p, n);
+    if (p != t->bytes)
+        memmove(t->bytes, p, n);
     t->need = (uint32_t)need;
     tail_set_n(ic, n);
     return true;

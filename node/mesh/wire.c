@@ -378,6 +378,8 @@ static void in_append(struct wire *w, struct bytes b)
 
 static void in_drop(struct wire *w, uint32_t n)
 {
+    if (!n)
+        return;
     w->in_n -= n;
     memmove(w->in, w->in + n, w->in_n);
     if (!w->in_n && w->in_cap > IN_KEEP) {
