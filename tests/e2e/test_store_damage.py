@@ -265,7 +265,7 @@ class ThreeNodes(DamageCase):
         nodes.start([0, 1])     # both lack the ACL entry
         until(lambda: nodes[0].log().count("store damage repaired") == 3, WAIT, nodes.log)
         for node in nodes[:2]:
-            until(lambda: node.log().count("cluster tables current") == 2, WAIT, nodes.log)
+            until(lambda: "cluster tables current" in node.log().split("node stopped")[-1], WAIT, nodes.log)
             self.assertEqual(self.access(node), (UNAVAILABLE, BANNED))
 
         self.assertIn("Start that node", self.ctl(nodes[0], *OTHER_ENTRY, status=1))
