@@ -121,6 +121,7 @@ covey_library(NAME node_admin SOURCES
   health/source_peers.c
   http_health.c
   http_metrics.c
+  jobs/job_owners.c
   kit/account_merge.c
   kit/account_new.c
   kit/account_store.c

@@ -255,16 +255,10 @@ static void peer_look(struct admin_env *env, uint64_t wall_ms, const struct mesh
 static void cluster_look(struct admin_env *env, uint64_t wall_ms)
 {
     struct mesh_info info;
-    bool is_first = true;
     if (cluster_view_info(env->conf.cluster, &info))
-        for (uint32_t i = 0; i < info.peers_n; i++) {
-            const struct member *m = &info.peers[i].member;
+        for (uint32_t i = 0; i < info.peers_n; i++)
             peer_look(env, wall_ms, &info, &info.peers[i]);
-            const bool is_before = m->state > MEMBER_SUSPECT || strcmp(info.self.name, m->name) <= 0;
-            is_first &= is_before;
-        }
     free(info.peers);
-    rule_registry_source_owner_set(env->conf.rule_registry, is_first);
 }
 
 static void on_tick(evutil_socket_t fd, short what, void *arg)

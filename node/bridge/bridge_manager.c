@@ -14,14 +14,13 @@ struct entry {
     char *name;
     json_t *record;        /* NULL: removed from the configuration */
     struct bridge *bridge; /* NULL, or possibly ending, if the record is absent or disabled */
-    bool is_owner;
 };
 
 struct bridge_manager {
     struct bridge_env env;
     struct entry *entries;
     char site[OPTION_HOST_MAX];
-    struct bridge_claims claims;
+    struct job_assignment assignment;
 };
 
 static bool is_enabled(const json_t *record)
@@ -33,12 +32,11 @@ static bool is_enabled(const json_t *record)
     return is_on;
 }
 
-static void owner_update(const struct bridge_manager *m, struct entry *e)
+/* A bridge that is being removed is no job any more, but keeps its owner, which deletes its queue. */
+static void owner_update(const struct bridge_manager *m, const struct entry *e)
 {
-    e->is_owner = !m->claims.has_all && !json_object_get(m->claims.names, e->name) &&
-                  (e->is_owner || !m->claims.is_pending);
-    if (e->bridge)
-        bridge_owner_set(e->bridge, e->is_owner);
+    if (e->bridge && is_enabled(e->record))
+        bridge_owner_set(e->bridge, job_runs_here(&m->assignment, e->name));
 }
 
 static void entry_set(struct bridge_manager *m, struct entry *e, json_t *record)
@@ -88,11 +86,9 @@ void bridge_manager_update(struct bridge_manager *m, const char *json)
     json_decref(all);
 }
 
-void bridge_manager_claims_set(struct bridge_manager *m, const struct bridge_claims *claims)
+void bridge_manager_assign(struct bridge_manager *m, const struct job_assignment *assignment)
 {
-    json_incref(claims->names);
-    json_decref(m->claims.names);
-    m->claims = *claims;
+    job_assignment_copy(&m->assignment, assignment);
     for (struct entry **at = &m->entries, *e; (e = *at);) {
         if (e->bridge && bridge_has_ended(e->bridge)) {
             bridge_free(e->bridge);
@@ -134,7 +130,7 @@ struct bridge_manager *bridge_manager_new(const struct bridge_env *env, const ch
     struct bridge_manager *m = mem_zalloc(sizeof *m);
     m->env = *env;
     m->env.site = m->site;
-    m->claims.has_all = cluster_name != NULL;
+    m->assignment.is_first = cluster_name == NULL;
     if (cluster_name || gethostname(m->site, sizeof m->site - 1) != 0)
         snprintf(m->site, sizeof m->site, "%s", cluster_name ? cluster_name : "covey");
     return m;
@@ -152,6 +148,6 @@ void bridge_manager_free(struct bridge_manager *m)
         m->entries = e->next;
         entry_free(e);
     }
-    json_decref(m->claims.names);
+    job_assignment_fini(&m->assignment);
     free(m);
 }

@@ -5,16 +5,9 @@
 /* Runs the bridges of the configuration. Not thread-safe: after the start only the admin thread calls it. */
 
 #include "node/bridge/bridge.h"
+#include "node/kit/job_assignment.h"
 
 struct bridge_manager;
-
-/* The bridges that other nodes of the cluster run before this one. */
-struct bridge_claims {
-    json_t *names;   /* an object with a member for each such bridge, or NULL */
-    bool has_all;    /* this node is to run none */
-    bool is_pending; /* a node has yet to tell its bridges: this one keeps those that it runs, and takes no
-                        more */
-};
 
 /* `cluster_name` is NULL for a single node, which owns its bridges from the start. env->site is ignored. */
 struct bridge_manager *bridge_manager_new(const struct bridge_env *env, const char *cluster_name);
@@ -24,9 +17,8 @@ void bridge_manager_free(struct bridge_manager *m);
 /* Applies the valid JSON text of the key `bridges`. Unchanged bridges keep their connections. When this
  * returns on the owner, the messages for new bridges are being queued. */
 void bridge_manager_update(struct bridge_manager *m, const char *json);
-/* Decides which bridges this node connects. Takes a reference to claims->names. Call it regularly: it also
- * frees the bridges that have ended. */
-void bridge_manager_claims_set(struct bridge_manager *m, const struct bridge_claims *claims);
+/* Says which bridges this node connects. Call it regularly: it also frees the bridges that have ended. */
+void bridge_manager_assign(struct bridge_manager *m, const struct job_assignment *assignment);
 /* See bridge_queue_report(). */
 void bridge_manager_queue_report(struct bridge_manager *m, const char *name, uint32_t length);
 /* Returns the name and status of the i-th bridge, or NULL past the last one. */

@@ -2,13 +2,16 @@
 """Rules about messages of another broker: sources."""
 import os
 import re
+from typing import Any
 
 import harness
 import wire
 import yaml
 from api import ApiCase, ApiClusterCase
-from harness import until
+from cluster import Cluster
+from harness import Node, Raw, until
 from servers import Mosquitto
+from workers import connect
 
 FORWARD = {"sql": 'SELECT payload, topic, server, event FROM "$sources/mqtt:in"',
            "actions": [{"function": "republish", "args": {"topic": "from/${topic}", "payload": "${payload}", "qos": 1}}]}
@@ -138,8 +141,86 @@ class SourcesOfACluster(ApiClusterCase):
         for n in range(50):
             sender.publish("cmd/1", str(n).encode(), qos=1, expect=(0,))
         self.assertEqual([int(listener.recv_publish("from/cmd/1").payload) for _ in range(50)], list(range(50)))
-        self.assertEqual(sorted(one["status"] for one in api.get("/sources/mqtt:in").data["node_status"]),
-                         ["connected", "connecting", "connecting"])
+        until(lambda: sorted(one["status"] for one in api.get("/sources/mqtt:in").data["node_status"]) == ["connected", "standby", "standby"],
+              20, lambda: api.get("/sources/mqtt:in").data)
+        self.assertEqual(api.get("/sources/mqtt:in").data["status"], "connected")
+        api.post("/sources", {"type": "mqtt", "name": "second", "connector": "head", "parameters": {"topic": "more/#"}})
+        until(lambda: all("mqtt:second standby" in nodes[n].ask("rules", "sources") for n in (1, 2)), 20, nodes.log)
+        until(lambda: "more/#" in head.ask("subscriptions", "list"), 20, head.log)
+        self.assertEqual(head.counted("session.takenover"), 0)      # no second node has connected meanwhile
         nodes[0].kill()
         sender.publish("cmd/1", b"50", qos=1, expect=(0,))
         self.assertEqual(listener.recv_publish("from/cmd/1", timeout=60).payload, b"50")
+
+    def source_of(self, head: Node, topic: str) -> dict[str, Any]:
+        return {"rule_engine.connectors": {"mqtt": {"head": {"server": f"127.0.0.1:{head.port}"}}}, "rule_engine.rules": {"forward": FORWARD},
+                "rule_engine.sources": {"mqtt": {"in": {"connector": "head", "parameters": {"topic": topic, "qos": 1}}}}}
+
+    def await_states(self, nodes: Cluster, want: dict[int, str]) -> None:
+        def states() -> dict[int, str]:
+            return {n: " ".join(nodes[n].ask("rules", "sources").split()[1:2]) for n in want}
+        until(lambda: states() == want, 30, states)
+
+    def reload(self, node: Node, changes: dict[str, Any]) -> None:
+        node.configure({**node.settings, **changes})
+        self.assertEqual(node.cli("ctl", "reload").returncode, 0)
+
+    def test_a_source_that_the_first_node_lacks(self) -> None:
+        """A persistent subscriber gets every message, over a change of the filter, a failover, and a move to the first node."""
+        head = self.node()
+        source = self.source_of(head, "cmd/#")
+        nodes = self.cluster(3, each={1: source, 2: source})
+        sender = self.connected(head, "s")
+
+        def listen(after_fault: bool) -> Raw:
+            client = connect(nodes[2], "listener", [(wire.SESSION_EXPIRY, 600)], clean=False, after_fault=after_fault)
+            self.addCleanup(client.close)
+            return client
+
+        def send(topic: str) -> None:
+            for n in range(10):
+                sender.publish(topic, b"%d" % n, qos=1, expect=(0,))
+
+        def receive(client: Raw, topic: str) -> None:
+            """After a failover, messages of the earlier topics may come again."""
+            got: list[int] = []
+            while len(got) < 10:
+                packet = client.recv_publish(timeout=60)
+                got += [int(packet.payload)] if packet.topic == f"from/{topic}" else []
+            self.assertEqual(got, list(range(10)))
+
+        self.await_states(nodes, {0: "", 1: "connected", 2: "standby"})
+        listener = listen(after_fault=False)
+        listener.subscribe("from/#", qos=1)
+        send("cmd/1")
+        receive(listener, "cmd/1")
+
+        source = self.source_of(head, "new/#")
+        for n in (2, 1):
+            self.reload(nodes[n], source)
+        self.await_states(nodes, {1: "connected", 2: "standby"})
+        send("new/1")
+        receive(listener, "new/1")
+        self.assertEqual(nodes[2].ask("rules", "sources"), "mqtt:in standby received=0\n")
+
+        listener.close()
+        nodes[1].kill()
+        send("new/2")
+        self.await_states(nodes, {2: "connected"})
+        listener = listen(after_fault=True)
+        receive(listener, "new/2")
+
+        self.reload(nodes[0], source)
+        self.await_states(nodes, {0: "connected", 2: "standby"})
+        send("new/3")
+        receive(listener, "new/3")
+
+    def test_a_node_of_an_older_release(self) -> None:
+        """The older node runs the source only while it has the lowest name."""
+        head = self.node()
+        source = self.source_of(head, "cmd/#")
+        nodes = self.cluster(3, each={1: source, 2: source}, start=False)
+        nodes[1].program = harness.released(harness.LAST_RELEASE)
+        self.await_states(nodes.start(), {1: "connecting", 2: "connected"})
+        self.assertEqual(nodes[0].stop(), 0)
+        self.await_states(nodes, {1: "connected", 2: "standby"})

@@ -2,13 +2,14 @@
 #ifndef COVEY_ADMIN_BRIDGES_CLUSTER_H
 #define COVEY_ADMIN_BRIDGES_CLUSTER_H
 
-/* Decides which node of a cluster runs a bridge: among the live nodes that have it and are not being drained,
- * the one with the lowest name. A node with bridges asks the others once a second:
+/* Tells this node's bridges and MQTT sources which of them are to connect (node/admin/jobs/job_owners.h). One
+ * request serves both kinds, and also fetches the queue lengths that start a lazy bridge:
  *
- *     {"bridges": [the names of its idle lazy bridges]}
- *     {"bridges": {NAME: true, ...}, "queued": {NAME: the messages of its session on that node, ...}}
+ *     {"bridges": [the names of the asker's idle lazy bridges]}
+ *     {"bridges": {NAME: true, ...}, "sources": {ID: true, ...},
+ *      "queued": {NAME: the messages of its session on that node, ...}}
  *
- * A node that gives no such answer, as one of version 0.2.0, is taken to have every bridge. */
+ * Version 0.3.0 answers without "sources", and earlier versions do not know the request. */
 
 #include "node/admin/env.h"
 #include "node/admin/kit/json.h"

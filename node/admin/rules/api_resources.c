@@ -36,14 +36,6 @@ const json_t *resources_all(const struct api_call *c, enum account_kind kind)
 
 /* ---- responses -------------------------------------------------------------------------------------- */
 
-static const char *state_name(enum connector_state state)
-{
-    static const char *const names[] = {[CONNECTOR_CONNECTING] = "connecting",
-                                        [CONNECTOR_CONNECTED] = "connected",
-                                        [CONNECTOR_DISCONNECTED] = "disconnected"};
-    return names[state];
-}
-
 static json_t *failures_json(const struct sender_status *run)
 {
     json_t *all = json_array();
@@ -78,7 +70,11 @@ static json_t *local_status(const struct api_call *c, enum account_kind kind, co
         json_put(o, "failures", failures_json(&info.run));
     }
     json_put(o, "node", json_of_str(api_node_name(c)));
-    json_put(o, "status", json_of_str(state_name(state)));
+    if (state == CONNECTOR_STANDBY) { /* an older node would merge "standby" into "inconsistent" */
+        state = CONNECTOR_CONNECTING;
+        json_put(o, "is_standby", json_true());
+    }
+    json_put(o, "status", json_of_str(connector_state_name(state)));
     json_put(o, "status_reason", json_of_str(error));
     return o;
 }
@@ -109,25 +105,29 @@ static json_t *resource_json(const struct api_call *c, enum account_kind kind, c
 }
 
 /* Derives "status" and "status_reason" from "node_status". Only one node connects a source, so the
- * "connecting" of the other nodes does not make a source "inconsistent". */
+ * "connecting" of the other nodes does not make a source "inconsistent". Nodes that have set "is_standby"
+ * get the status "standby" here. */
 static void status_aggregate(json_t *resource)
 {
-    const char *all = NULL, *error = "";
+    const char *all = NULL, *error = "", *connecting = connector_state_name(CONNECTOR_CONNECTING);
     size_t i;
     json_t *node;
     bool is_source = json_object_get(resource, "is_source") != NULL;
     json_object_del(resource, "is_source");
     json_array_foreach (json_object_get(resource, "node_status"), i, node) {
         const char *status = json_str(node, "status"), *reason = json_str(node, "status_reason");
-        if (is_source && all && strcmp(status, state_name(CONNECTOR_CONNECTING)) == 0)
+        if (is_source && all && strcmp(status, connecting) == 0)
             continue;
-        if (is_source && all && strcmp(all, state_name(CONNECTOR_CONNECTING)) == 0)
+        if (is_source && all && strcmp(all, connecting) == 0)
             all = NULL;
         all = !all || strcmp(all, status) == 0 ? status : "inconsistent";
         error = *reason ? reason : error;
     }
     json_put(resource, "status", json_of_str(all ? all : "disconnected"));
     json_put(resource, "status_reason", json_of_str(error));
+    json_array_foreach (json_object_get(resource, "node_status"), i, node)
+        if (json_object_del(node, "is_standby") == 0)
+            json_put(node, "status", json_of_str(connector_state_name(CONNECTOR_STANDBY)));
 }
 
 /* ---- reading ---------------------------------------------------------------------------------------- */

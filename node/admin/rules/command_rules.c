@@ -101,20 +101,18 @@ static void discard(struct call *c)
 
 static void sources(struct call *c)
 {
-    static const char *const states[] = {[CONNECTOR_CONNECTING] = "connecting",
-                                         [CONNECTOR_CONNECTED] = "connected",
-                                         [CONNECTOR_DISCONNECTED] = "disconnected"};
     struct mqtt_source_status s;
     const char *id;
     json_t *record;
     json_object_foreach ((json_t *)(uintptr_t)rule_registry_sources(registry_of(c)), id, record) {
         source_manager_status_get(rule_registry_source_manager(registry_of(c)), id, &s);
+        const char *state = connector_state_name(s.state);
         if (call_has(c, "--json")) {
-            call_row_put(c, json_pack("{ss ss sI so}", "id", id, "state", states[s.state], "received",
+            call_row_put(c, json_pack("{ss ss sI so}", "id", id, "state", state, "received",
                                       (json_int_t)s.received, "why", json_of_str(s.error)));
             continue;
         }
-        text_printf(&c->out, "%s %s received=%llu%s", id, states[s.state], (unsigned long long)s.received,
+        text_printf(&c->out, "%s %s received=%llu%s", id, state, (unsigned long long)s.received,
                     *s.error ? " why=" : "");
         text_shown(&c->out, bytes_str(s.error));
         text_add(&c->out, "\n");

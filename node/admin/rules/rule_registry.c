@@ -344,11 +344,6 @@ struct source_manager *rule_registry_source_manager(const struct rule_registry *
     return b->source_manager;
 }
 
-void rule_registry_source_owner_set(struct rule_registry *b, bool is_owner)
-{
-    source_manager_owner_set(b->source_manager, is_owner);
-}
-
 /* ---- lifecycle -------------------------------------------------------------------------------------- */
 
 /* Lets the thread of a source run a function on a shard. Sources stop before the workers do, so b->io is

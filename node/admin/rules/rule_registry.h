@@ -64,8 +64,6 @@ void rule_registry_stored_set(struct rule_registry *b, const struct account_tabl
 /* Call after the configuration has been reloaded. */
 void rule_registry_config_set(struct rule_registry *b, const struct rule_registry_texts *texts);
 
-/* Says whether this node is the one node of the cluster that connects the sources. Called every second. */
-void rule_registry_source_owner_set(struct rule_registry *b, bool is_owner);
 /* Updates the match rate of each rule. Call every RATE_EVERY_S seconds. */
 void rule_registry_sample_rates(struct rule_registry *b);
 

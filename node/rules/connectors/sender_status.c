@@ -7,6 +7,15 @@
 
 enum { LOG_INTERVAL_MS = 10000 };
 
+const char *connector_state_name(enum connector_state state)
+{
+    static const char *const names[] = {[CONNECTOR_CONNECTING] = "connecting",
+                                        [CONNECTOR_CONNECTED] = "connected",
+                                        [CONNECTOR_DISCONNECTED] = "disconnected",
+                                        [CONNECTOR_STANDBY] = "standby"};
+    return names[state];
+}
+
 void sender_monitor_state_set(struct sender_monitor *m, enum connector_state state, const char *error)
 {
     pthread_mutex_lock(&m->lock);

@@ -13,7 +13,14 @@
 
 enum { SENDER_FAILURES_KEPT = 10 };
 
-enum connector_state { CONNECTOR_CONNECTING, CONNECTOR_CONNECTED, CONNECTOR_DISCONNECTED };
+enum connector_state {
+    CONNECTOR_CONNECTING,
+    CONNECTOR_CONNECTED,
+    CONNECTOR_DISCONNECTED,
+    CONNECTOR_STANDBY, /* only for a source: another node of the cluster runs it */
+};
+const char *connector_state_name(enum connector_state state);
+
 struct sender_failure {
     uint64_t at_ms; /* wall clock */
     char error[CONNECTOR_ERROR_MAX];

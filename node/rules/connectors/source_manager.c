@@ -17,7 +17,8 @@ struct entry {
 struct source_manager {
     struct mqtt_source_conf conf;
     struct entry *entries;
-    bool is_running, is_owner;
+    struct job_assignment assignment;
+    bool is_running;
 };
 
 /* ---- options ---------------------------------------------------------------------------------------- */
@@ -58,7 +59,7 @@ static void entry_run(struct source_manager *s, struct entry *e)
     json_decref(connector);
     json_decref(source);
     if (e->source)
-        mqtt_source_owner_set(e->source, s->is_owner);
+        mqtt_source_owner_set(e->source, job_runs_here(&s->assignment, e->id));
 }
 
 static void entry_free(struct entry *e)
@@ -114,12 +115,21 @@ void source_manager_update(struct source_manager *s, const json_t *connectors, c
     }
 }
 
-void source_manager_owner_set(struct source_manager *s, bool is_owner)
+json_t *source_manager_ids(const struct source_manager *s)
 {
-    s->is_owner = is_owner;
+    json_t *ids = json_object();
+    for (const struct entry *e = s->entries; e; e = e->next)
+        if (e->source)
+            json_object_set_new(ids, e->id, json_true());
+    return ids;
+}
+
+void source_manager_assign(struct source_manager *s, const struct job_assignment *assignment)
+{
+    job_assignment_copy(&s->assignment, assignment);
     for (struct entry *e = s->entries; e; e = e->next)
         if (e->source)
-            mqtt_source_owner_set(e->source, is_owner);
+            mqtt_source_owner_set(e->source, job_runs_here(assignment, e->id));
 }
 
 void source_manager_restart(struct source_manager *s, const char *id)
@@ -139,6 +149,8 @@ bool source_manager_status_get(const struct source_manager *s, const char *id,
         mqtt_source_status_get(e->source, status);
     else if (off || connector_type_validate("mqtt", status->error))
         snprintf(status->error, sizeof status->error, "%s", off ? off : "It does not run");
+    if (status->state == CONNECTOR_CONNECTING && job_runs_elsewhere(&s->assignment, id))
+        status->state = CONNECTOR_STANDBY;
     return e && e->source;
 }
 
@@ -179,5 +191,6 @@ void source_manager_free(struct source_manager *s)
         s->entries = e->next;
         entry_free(e);
     }
+    job_assignment_fini(&s->assignment);
     free(s);
 }

@@ -7,6 +7,7 @@
  *
  * Not thread-safe: only the thread of the rule registry (node/admin/rules/rule_registry.h) calls it. */
 
+#include "node/kit/job_assignment.h"
 #include "node/rules/connectors/keys.h"
 #include "node/rules/connectors/mqtt/mqtt_source.h"
 
@@ -20,8 +21,10 @@ void source_manager_free(struct source_manager *s); /* call after stopping; acce
 
 /* Applies the current connectors and sources, both {"mqtt:NAME": record}. Takes references to the records. */
 void source_manager_update(struct source_manager *s, const json_t *connectors, const json_t *sources);
-/* Says whether this node is the one node of the cluster that connects the sources. */
-void source_manager_owner_set(struct source_manager *s, bool is_owner);
+/* Returns a new object {ID: true} of the sources that this node can connect. */
+json_t *source_manager_ids(const struct source_manager *s);
+/* Says which sources this node connects. None connects before the first call. */
+void source_manager_assign(struct source_manager *s, const struct job_assignment *assignment);
 /* Reports the problems of a source. Returns false if one is fatal. */
 bool source_validate(const json_t *source, const json_t *connectors, struct schema_report *report);
 /* Returns false if the source is not running; status->error then has the reason. */
