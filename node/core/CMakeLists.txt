@@ -33,6 +33,7 @@ covey_library(NAME node_core SOURCES
   backlog/dead_letter.c
   backlog/dead_letter_retry.c
   backlog/groups.c
+  backlog/invariants.c
   backlog/job.c
   backlog/job_end.c
   backlog/keep.c

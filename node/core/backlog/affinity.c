@@ -9,6 +9,7 @@
 #include "node/core/deliver.h"
 #include "node/core/envelope.h"
 #include "node/core/partition/message.h"
+#include "proto/base/check.h"
 #include "proto/base/mem.h"
 #include "proto/rpc/version.h"
 
@@ -133,6 +134,7 @@ void affinity_fini(struct group_backlog *b)
 {
     list_each_safe (l, &b->affinity.qos0)
         passing_free(&b->affinity, container_of(l, struct passing, link));
+    CHECK(!b->affinity.qos0_bytes);
     if (b->affinity.keys.slots)
         ptrtab_fini(&b->affinity.keys);
 }

@@ -11,6 +11,7 @@
 #include "node/core/backlog/lease.h"
 #include "node/core/mount.h"
 #include "node/core/session/persist.h"
+#include "proto/base/check.h"
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
 
@@ -81,6 +82,7 @@ static void consumer_free(struct consumer *c)
     leases_retry(b, &c->leases);
     leases_retry(b, &c->parked);
     moved_on_leave(c);
+    CHECK(!c->held);
     endpoint_close(&b->shard->groups->consumers, &c->end);
     if (c->is_owner)
         owners_find(b);

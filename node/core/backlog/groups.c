@@ -7,9 +7,11 @@
 #include "node/core/backlog/backlog.h"
 #include "node/core/backlog/consumer.h"
 #include "node/core/backlog/dead_letter_retry.h"
+#include "node/core/backlog/invariants.h"
 #include "node/core/backlog/lease_dispatch.h"
 #include "node/core/backlog/member.h"
 #include "node/core/partition/state.h"
+#include "proto/base/check.h"
 #include "proto/base/mem.h"
 
 enum { LOOK_MS = 1000 };
@@ -75,6 +77,7 @@ void groups_tick(struct shard *sh)
         dead_letters_tick(b);
         if (!is_look_due)
             continue;
+        CHECK_ALL(backlog_check(b));
         leases_look(b);
         backlog_look(b);
     }

@@ -5,6 +5,7 @@
 #include "node/core/note.h"
 #include "node/core/publish_out.h"
 #include "node/core/session/persist.h"
+#include "proto/base/check.h"
 
 enum { RATE_PERIOD_MS = 5000 };
 
@@ -40,6 +41,7 @@ void job_end(struct group_backlog *b, uint64_t seq, enum job_end why)
 {
     struct sendq *q = b->session->q;
     const struct slot *job = ring_at(&q->win, seq);
+    CHECK(ring_has(&q->win, seq) && job->msg); /* a job ends once */
     if (why == JOB_END_EXPIRED) {
         COUNT(b->shard, DROPPED_EXPIRED);
         note_drop_queued(b->session, job->msg, JOURNAL_EXPIRED);

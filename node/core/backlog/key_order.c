@@ -49,6 +49,7 @@ static void oldest_unblock(struct group_backlog *b, const struct key_jobs *k)
 
 void key_enter(struct group_backlog *b, struct lease *l, uint64_t id)
 {
+    CHECK(!l->key && !l->holder);
     l->key = key_get(b, id);
     waiting_insert(l);
 }
@@ -56,6 +57,7 @@ void key_enter(struct group_backlog *b, struct lease *l, uint64_t id)
 void key_leave(struct group_backlog *b, struct lease *l)
 {
     struct key_jobs *k = l->key;
+    CHECK(!l->holder && !l->is_moved); /* it would hold its key for ever */
     list_del(&l->key_link);
     l->key = NULL;
     if (k->held)
@@ -89,6 +91,7 @@ void key_hold(struct group_backlog *b, struct lease *l)
 
 void key_release(struct group_backlog *b, struct lease *l)
 {
+    CHECK(l->key->held && list_is_empty(&l->key_link));
     waiting_insert(l);
     if (!--l->key->held)
         oldest_unblock(b, l->key);

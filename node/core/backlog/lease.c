@@ -6,6 +6,7 @@
 #include "node/core/backlog/backlog_base.h"
 #include "node/core/backlog/job_end.h"
 #include "node/core/backlog/key_order.h"
+#include "proto/base/check.h"
 #include "proto/base/mem.h"
 
 struct lease *lease_new(struct group_backlog *b)
@@ -52,15 +53,22 @@ struct lease *lease_find(const struct group_backlog *b, uint64_t seq)
 
 /* ---- holders ---- */
 
+static void unheld_remove(struct group_backlog *b, const struct lease *l)
+{
+    CHECK(b->unheld && b->unheld_bytes >= l->bytes);
+    b->unheld--;
+    b->unheld_bytes -= l->bytes;
+}
+
 void lease_assign(struct consumer *c, struct lease *l, struct list *to)
 {
     struct group_backlog *b = c->backlog;
+    CHECK(!l->holder && !l->is_blocked); /* a job has one holder at a time */
     l->holder = c;
     l->sent_ms = b->shard->now_ms;
     list_del(&l->link);
     list_push(to, &l->link);
-    b->unheld--;
-    b->unheld_bytes -= l->bytes;
+    unheld_remove(b, l);
     if (l->key)
         key_hold(b, l);
 }
@@ -68,6 +76,7 @@ void lease_assign(struct consumer *c, struct lease *l, struct list *to)
 void lease_hold(struct consumer *c, struct lease *l)
 {
     struct lease *oldest = lease_first(&c->leases);
+    CHECK(!oldest || (!oldest->is_suspect && !l->is_suspect)); /* a suspect goes out alone */
     if (oldest)
         oldest->is_alone = false;
     lease_assign(c, l, &c->leases);
@@ -95,6 +104,7 @@ static void lease_unlink(struct group_backlog *b, struct lease *l)
         return;
     c->held--;
     struct lease *oldest = lease_first(&c->leases);
+    CHECK(!c->held == !oldest);
     if (oldest && !oldest->begun_ms)
         oldest->begun_ms = b->shard->now_ms;
 }
@@ -157,8 +167,7 @@ void lease_free(struct group_backlog *b, struct lease *l)
     lease_unlink(b, l);
     if (l->key)
         key_leave(b, l);
-    b->unheld--;
-    b->unheld_bytes -= l->bytes;
+    unheld_remove(b, l);
     free(l->declined_by);
     free(l);
 }
@@ -186,4 +195,5 @@ void leases_free(struct group_backlog *b)
         lease_list_free(b, &b->consumers[i]->moved);
         lease_list_free(b, &b->consumers[i]->parked);
     }
+    CHECK(!b->unheld && !b->unheld_bytes && !b->affinity.keys.n); /* each lease was in one of these lists */
 }

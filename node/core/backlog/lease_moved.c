@@ -10,6 +10,7 @@
 #include "node/core/publish_out.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/queue_disk.h"
+#include "proto/base/check.h"
 
 enum {
     /* The keys of a worker that has left wait so long for it to return and finish its jobs. */
@@ -22,6 +23,7 @@ void lease_move(struct consumer *c, struct lease *l)
 {
     struct group_backlog *b = c->backlog;
     struct slot *job = lease_job(b, l);
+    CHECK(job->state == SLOT_SENT && l->seq < b->session->q->committed); /* only then can it come back */
     slot_clear(job);
     job->state = SLOT_RELEASED;
     b->session->q->inflight--;
@@ -34,6 +36,7 @@ void lease_move(struct consumer *c, struct lease *l)
 
 static void moved_end(struct group_backlog *b, struct lease *l)
 {
+    CHECK(l->is_moved && lease_job(b, l)->state == SLOT_RELEASED); /* the job has not come back */
     b->session->q->inflight++;
     session_acked(b->session, l->seq);
     lease_free(b, l);

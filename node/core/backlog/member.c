@@ -14,6 +14,7 @@
 #include "node/core/mount.h"
 #include "node/core/partition/state.h"
 #include "node/core/publish_out.h"
+#include "proto/base/check.h"
 #include "proto/base/mem.h"
 #include "proto/rpc/publish_entry.h"
 #include "proto/rpc/version.h"
@@ -163,6 +164,7 @@ static void on_job_over(struct shard *sh, void *arg, enum reason code)
     struct group_member *m =
         member_find(sh, &(struct shard_message){.id = claim->joined, .peer = claim->peer});
     if (m) {
+        CHECK(m->leases); /* the jobs of an earlier join name another endpoint */
         m->leases--;
         member_answer(m, claim->seq, job_result_of(code));
     }
