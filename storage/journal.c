@@ -86,6 +86,7 @@ enum err journal_read_begin(struct journal *j, struct overlay *o)
 
 static void memtables_set(struct journal *j, struct memtable *active, struct memtable *frozen)
 {
+    CHECK(active || !frozen); /* readers ignore the memtables if there is no active one */
     pthread_mutex_lock(&j->lock);
     j->active = active;
     j->frozen = frozen;
@@ -95,6 +96,7 @@ static void memtables_set(struct journal *j, struct memtable *active, struct mem
 
 static void begin(struct journal *j)
 {
+    CHECK(!j->active && !j->next && !j->unwritten.n && !j->in_active.keys);
     for (int t = 0; t < STORE_TABLES; t++)
         atomic_store(&j->counts[t], atomic_load(&j->store->counts[t]));
     memtables_set(j, memtable_new(), NULL);
@@ -102,6 +104,7 @@ static void begin(struct journal *j)
 
 static void freeze(struct journal *j)
 {
+    CHECK(j->active && !j->frozen);
     j->place = (struct place){0, memtable_seek(j->active, 0, bytes_of(NULL, 0))};
     j->frozen_end = j->next;
     j->in_frozen = j->in_active;
@@ -162,6 +165,9 @@ static enum err transact(struct journal *j, uint64_t slice_cost, bool may_end)
 {
     uint8_t key[8];
     const struct store_batch *batch = &j->batch;
+    CHECK(!batch->ops && j->first <= j->flushed && j->flushed <= j->next);
+    /* The records of a memtable stay until all of it is in the tables. */
+    CHECK(!j->frozen || (j->flushed <= j->frozen_end && j->frozen_end <= j->next));
     const struct place at = j->frozen ? slice_put(j, slice_cost) : j->place;
     const uint64_t flush_cost = stage_cost(j->batch.ops, j->batch.n);
     const bool is_flushed = j->frozen && at.table == STORE_TABLES;
@@ -213,6 +219,7 @@ static struct stage stage_of(struct journal *j)
 
 static void stage_publish(struct journal *j, const struct stage *s)
 {
+    CHECK(s->view.memtables[0] == j->active && s->view.commit == j->commit + 1);
     j->in_active.keys += s->sums.keys;
     j->in_active.cost += s->sums.cost;
     j->in_active.room += s->sums.room;
@@ -241,6 +248,7 @@ static enum err record_commit(struct journal *j, const struct store_batch *const
     if (e == OK) {
         stage_publish(j, &s);
     } else {
+        CHECK(j->unwritten.n >= unwritten_n); /* no record has the changes of a failed commit */
         memtable_undo(j->active, s.view.commit);
         j->unwritten.n = unwritten_n;
     }
@@ -278,6 +286,8 @@ enum err journal_commit(struct journal *j, const struct store_batch *const *batc
     enum err e = OK;
     while (e == OK && j->active)
         e = journal_flush(j, UINT64_MAX);
+    /* A record that is left would undo the commit when the store is opened. */
+    CHECK(e != OK || (journal_is_empty(j) && !j->next && !j->unwritten.n));
     return e == OK ? s->ops->commit(s, batches, n) : e;
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "storage/lmdb_store.h"
 
+#include "proto/base/check.h"
 #include "proto/base/mem.h"
 #include "storage/checksum.h"
 #include "storage/lmdb_format.h"
@@ -176,6 +177,7 @@ enum err lmdb_read_begin(struct store_reader *base)
 void lmdb_read_end(struct store_reader *base)
 {
     struct lmdb_reader *r = reader_of(base);
+    CHECK(r->txn && atomic_load(&r->is_busy)); /* no recovery has taken the snapshot away */
     mdb_txn_reset(r->txn);
     atomic_store(&r->is_busy, false);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "storage/lmdb_store.h"
 
+#include "proto/base/check.h"
 #include "storage/checksum.h"
 
 #include <errno.h>
@@ -272,6 +273,7 @@ static bool pages_check(const struct commit *c)
 static int transact(struct commit *c)
 {
     struct lmdb_store *s = c->s;
+    CHECK(s->env && !s->is_damaged); /* a transaction that has met a broken page is still open */
     memset(c->cursors, 0, sizeof(c->cursors));
     int rc = mdb_txn_begin(s->env, NULL, 0, &c->txn);
     if (rc)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "storage/memtable.h"
 
+#include "proto/base/check.h"
 #include "proto/base/mem.h"
 
 #include <stdalign.h>
@@ -148,6 +149,8 @@ struct memtable_node *memtable_insert(struct memtable *m, enum store_table t, st
 void memtable_set(struct memtable *m, struct memtable_node *node, uint64_t commit, const struct bytes *value)
 {
     const struct bytes bytes = value ? *value : bytes_of(NULL, 0);
+    const struct memtable_value *newest = atomic_load_explicit(&node->newest, memory_order_relaxed);
+    CHECK(commit && (!newest || newest->commit <= commit)); /* else a later commit's value would be lost */
     struct memtable_value *v = arena_take(m, sizeof *v + bytes.n);
     *v = (struct memtable_value){memtable_value(node, commit - 1), commit, bytes.n, !value};
     bytes_put(v->bytes, bytes);

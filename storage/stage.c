@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "storage/stage.h"
 
+#include "proto/base/check.h"
 #include "storage/store_ops.h"
 
 enum { HEAD_BYTES = 1 + 1 + 2 + 4, PAGE_BYTES = 4096, RECORD_BYTES = 32 };
@@ -20,6 +21,7 @@ uint8_t *stage_change_head_put(uint8_t *at, const struct store_op *op)
 /* value NULL: the key is deleted. A damaged record counts as one that is there. */
 static enum err change(struct stage *s, enum store_table t, struct bytes key, const struct bytes *value)
 {
+    CHECK(t < STORE_JOURNAL && key.n); /* stage_change_take() would refuse the record at the next start */
     struct memtable_node *node = memtable_insert(s->view.memtables[0], t, key);
     const struct memtable_value *old = memtable_value(node, s->view.commit);
     if (!old) {

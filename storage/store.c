@@ -126,6 +126,7 @@ void store_reader_free(struct store_reader *r)
 enum err store_read_begin(struct store_reader *r)
 {
     CHECK(!r->is_open);
+    CHECK(!r->overlay.memtables[0] && !r->joined_n); /* nothing is left of the last snapshot */
     struct journal *journal = r->is_raw ? NULL : r->store->journal;
     enum err e = journal ? journal_read_begin(journal, &r->overlay) : r->store->ops->read_begin(r);
     if (e != OK)

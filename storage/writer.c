@@ -202,6 +202,7 @@ static bool work_take(struct writer *w)
         pthread_cond_clockwait(&w->wake, &w->lock, CLOCK_MONOTONIC, &at);
     }
     if (w->due_us || w->is_stopping) {
+        CHECK(!w->work.n && (w->in.n || w->is_stopping));
         struct queue taken = w->in;
         w->in = w->work;
         w->work = taken;
@@ -280,6 +281,7 @@ void writer_free(struct writer *w)
     pthread_cond_signal(&w->wake);
     pthread_mutex_unlock(&w->lock);
     CHECK(pthread_join(w->thread, NULL) == 0);
+    CHECK(!w->in.n && w->deferred_done == w->deferred_queued); /* each batch has been reported */
     writer_fini(w);
 }
 
@@ -292,6 +294,7 @@ static void job_push(struct queue *q, struct job job)
 /* Under the lock. */
 static void commit_by(struct writer *w, uint64_t at_us)
 {
+    CHECK(at_us); /* 0 would cancel the commit of all waiting batches */
     if (w->due_us && w->due_us <= at_us)
         return;
     w->due_us = at_us;
@@ -326,6 +329,7 @@ static void on_deferred_done(void *ctx, struct store_batch *batch, enum err resu
     store_batch_fini(batch);
     free(batch);
     pthread_mutex_lock(&w->lock);
+    CHECK(w->deferred_done < w->deferred_queued);
     w->deferred_done++;
     w->deferred_failures += result != OK;
     pthread_cond_broadcast(&w->flushed);
