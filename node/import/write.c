@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/import/import.h"
+#include "proto/base/buffer.h"
 #include "proto/base/mem.h"
 #include "proto/base/placeholder.h"
 
@@ -9,29 +10,25 @@
 
 /* The new files and the notes, as text. */
 
-struct text {
-    char *p;
-    size_t n, cap;
-};
-
-static void put(struct text *t, const char *p, size_t n)
+static void put(struct buffer *t, const char *p, size_t n)
 {
-    if (t->n + n + 1 > t->cap) {
-        t->cap = 2 * (t->n + n + 1);
-        t->p = mem_realloc(t->p, t->cap);
-    }
-    memcpy(t->p + t->n, p, n);
-    t->n += n;
-    t->p[t->n] = 0;
+    buffer_put(t, bytes_of(p, n));
 }
 
-static void put_str(struct text *t, const char *s)
+/* Ends the text with a NUL, and returns it. The caller frees it. */
+static char *string_of(struct buffer *t)
+{
+    put(t, "", 1);
+    return (char *)t->p;
+}
+
+static void put_str(struct buffer *t, const char *s)
 {
     put(t, s, strlen(s));
 }
 
 /* In double quotes, with a backslash before what would end them. */
-static void put_quoted(struct text *t, const char *p, size_t n)
+static void put_quoted(struct buffer *t, const char *p, size_t n)
 {
     put_str(t, "\"");
     for (size_t i = 0; i < n; i++) {
@@ -44,7 +41,7 @@ static void put_quoted(struct text *t, const char *p, size_t n)
 
 /* ---- covey.yaml ----------------------------------------------------------------------------------- */
 
-static void put_scalar(struct text *t, const char *p, size_t n)
+static void put_scalar(struct buffer *t, const char *p, size_t n)
 {
     static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./-";
     size_t safe = strspn(p, plain);
@@ -54,7 +51,7 @@ static void put_scalar(struct text *t, const char *p, size_t n)
         put_quoted(t, p, n);
 }
 
-static void put_value(struct text *t, const struct import_setting *s)
+static void put_value(struct buffer *t, const struct import_setting *s)
 {
     const char *p = s->value;
     if (s->is_map) {
@@ -78,7 +75,7 @@ static void put_value(struct text *t, const struct import_setting *s)
 /* Keys with the same first word stand under it, in the order in which they came. */
 char *import_yaml(const struct import *i, const char *title)
 {
-    struct text t = {0};
+    struct buffer t = {0};
     put_str(&t, title);
     for (size_t a = 0; a < i->settings_n; a++) {
         const char *key = i->settings[a].key;
@@ -105,12 +102,12 @@ char *import_yaml(const struct import *i, const char *title)
             put_str(&t, "\n");
         }
     }
-    return t.p;
+    return string_of(&t);
 }
 
 /* ---- acl.conf ------------------------------------------------------------------------------------- */
 
-static void put_word(struct text *t, struct bytes w)
+static void put_word(struct buffer *t, struct bytes w)
 {
     bool is_plain = w.n > 0 && w.p[0] != '\'';
     for (uint32_t i = 0; i < w.n; i++)
@@ -133,7 +130,7 @@ static void acl_append(struct import *i, const char *line)
 
 void import_acl_add(struct import *i, const struct import_acl_entry *r)
 {
-    struct text t = {0};
+    struct buffer t = {0};
     put_str(&t, r->allows ? "allow " : "deny ");
     put_str(&t, r->who ? r->who : "user");
     if (!r->who || r->user.n)
@@ -151,8 +148,8 @@ void import_acl_add(struct import *i, const struct import_acl_entry *r)
     if (r->filter.n && r->conditions)
         put_str(&t, r->conditions);
     put_str(&t, "\n");
-    acl_append(i, t.p);
-    free(t.p);
+    acl_append(i, string_of(&t));
+    buffer_fini(&t);
 }
 
 void import_acl_add_wide_denial(struct import *i, const struct import_acl_entry *denial)
@@ -206,13 +203,13 @@ bool import_has_control(struct bytes text)
 /* ---- notes ---------------------------------------------------------------------------------------- */
 
 /* Notes quote the input, and none of its bytes is meant for the terminal. */
-static void put_printable(struct text *t, const char *s)
+static void put_printable(struct buffer *t, const char *s)
 {
     for (; *s; s++)
         put(t, import_has_control(bytes_of(s, 1)) ? "?" : s, 1);
 }
 
-static void put_number(struct text *t, const char *before, uint32_t number)
+static void put_number(struct buffer *t, const char *before, uint32_t number)
 {
     char digits[16];
     snprintf(digits, sizeof digits, "%u", (unsigned)number);
@@ -227,7 +224,7 @@ static int line_cmp(const void *a, const void *b)
 }
 
 /* " (also lines 5, 9-12)" */
-static void put_lines(struct text *t, const struct import_note *group)
+static void put_lines(struct buffer *t, const struct import_note *group)
 {
     size_t n = group->lines_n;
     uint32_t *lines = mem_dup(group->lines, n * sizeof *lines);
@@ -244,7 +241,7 @@ static void put_lines(struct text *t, const struct import_note *group)
     free(lines);
 }
 
-static void put_group(struct text *t, const struct import_note *group)
+static void put_group(struct buffer *t, const struct import_note *group)
 {
     for (unsigned k = 0; k < group->names_n; k++) {
         put_str(t, !k ? "" : k + 1 == group->names_n && !group->has_more_names ? " and " : ", ");
@@ -259,8 +256,7 @@ static void put_group(struct text *t, const struct import_note *group)
 
 char *import_notes_text(const struct import *i, enum import_notes which)
 {
-    struct text t = {0};
-    put_str(&t, "");
+    struct buffer t = {0};
     for (size_t n = 0; n < i->notes_n; n++) {
         const struct import_note *note = &i->notes[n];
         if (note->widens != (which == IMPORT_NOTES_WIDENING) ||
@@ -275,5 +271,5 @@ char *import_notes_text(const struct import *i, enum import_notes which)
         put_printable(&t, note->text);
         put_str(&t, "\n");
     }
-    return t.p;
+    return string_of(&t);
 }

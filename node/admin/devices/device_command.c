@@ -66,7 +66,7 @@ void device_command_put(struct call *c, struct registry_record *v, uint32_t n)
 /* allow|deny WHO publish|subscribe|all [eq] FILTER, as in a file. */
 struct written {
     struct registry_record who;
-    struct rules_text line;
+    struct buffer line;
 };
 
 static bool who_read(struct call *c, struct registry_record *m, uint32_t *at)
@@ -114,7 +114,7 @@ static bool rule_read(struct call *c, struct written *w)
 }
 
 /* The place of the line in the rules; NULL: it is not there. */
-static const uint8_t *line_find(struct bytes rules, const struct rules_text *line)
+static const uint8_t *line_find(struct bytes rules, const struct buffer *line)
 {
     const uint8_t *at = rules.p, *end = rules.p + rules.n;
     while (at && at < end && !bytes_starts(bytes_of(at, (size_t)(end - at)), bytes_of(line->p, line->n))) {

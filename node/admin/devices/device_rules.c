@@ -34,7 +34,7 @@ static bool is_for_all(const json_t *rule)
            (!retain || (json_is_string(retain) && strcmp(json_string_value(retain), "all") == 0));
 }
 
-static bool rule_read(struct rules_text *out, const json_t *rule, const char **why)
+static bool rule_read(struct buffer *out, const json_t *rule, const char **why)
 {
     const char *action = json_str(rule, "action");
     struct rules_line l = {.allows = strcmp(json_str(rule, "permission"), "allow") == 0,
@@ -54,7 +54,7 @@ static bool rule_read(struct rules_text *out, const json_t *rule, const char **w
 
 char *device_rules_read(const json_t *rules, size_t *n, struct text *why)
 {
-    struct rules_text out = {0};
+    struct buffer out = {0};
     struct acl_fault fault = {0};
     const char *what = NULL;
     size_t i;
@@ -64,11 +64,12 @@ char *device_rules_read(const json_t *rules, size_t *n, struct text *why)
             fault.line = (uint32_t)i + 1;
     if (!what && out.n > REGISTRY_RULES_BYTES_MAX)
         what = "too many ACL entries: they have at most 64 kB";
-    if (!what && !rules_judge_all(bytes_of(out.p ? out.p : "", out.n), &fault))
+    if (!what && !rules_judge_all(buffer_bytes(&out), &fault))
         what = fault.what;
     *n = out.n;
+    *buffer_add(&out, 1) = 0;
     if (!what)
-        return out.p ? out.p : mem_text("");
+        return (char *)out.p;
     text_printf(why, "rules: ");
     if (fault.line)
         text_printf(why, "%u: ", (unsigned)fault.line);

@@ -400,7 +400,7 @@ uint32_t registry_bucket(const struct registry_record *m)
 
 char *registry_acl_text(const struct registry *r, size_t *n, bool strictly)
 {
-    struct rules_text out = {0};
+    struct buffer out = {0};
     for (int k = 0; k < REGISTRY_USER; k++)
         for (uint32_t i = 0; i < r->tables[k].n; i++) {
             const struct registry_record *m = &r->tables[k].v[i]->m;
@@ -411,7 +411,8 @@ char *registry_acl_text(const struct registry *r, size_t *n, bool strictly)
                                is_odd ? bytes_str("deny all\n") : m->value);
         }
     *n = out.n;
-    return out.p ? out.p : mem_text("");
+    *buffer_add(&out, 1) = 0;
+    return (char *)out.p;
 }
 
 void registry_rules_set(const struct registry *r, struct acl_file *f, struct log_sink *log)

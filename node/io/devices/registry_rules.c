@@ -1,46 +1,33 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/io/devices/registry_rules.h"
 
-#include "proto/base/mem.h"
+#include <string.h>
 
-#include <stdlib.h>
-
-static void add(struct rules_text *t, struct bytes b)
+static void add_str(struct buffer *t, const char *s)
 {
-    if (t->n + b.n + 1 > t->cap) {
-        t->cap = (t->n + b.n + 1) * 2;
-        t->p = mem_realloc(t->p, t->cap);
-    }
-    bytes_put((uint8_t *)t->p + t->n, b);
-    t->n += b.n;
-    t->p[t->n] = 0;
-}
-
-static void add_str(struct rules_text *t, const char *s)
-{
-    add(t, bytes_str(s));
+    buffer_put(t, bytes_str(s));
 }
 
 /* In quotes where it needs them. */
-static void add_word(struct rules_text *t, struct bytes word)
+static void add_word(struct buffer *t, struct bytes word)
 {
     bool is_plain = word.n && word.p[0] != '#' && word.p[0] != '\'';
     for (uint32_t i = 0; i < word.n; i++)
         is_plain = is_plain && word.p[i] > ' ' && word.p[i] != '"' && word.p[i] != '\\';
     if (is_plain || bytes_eq(word, bytes_str("#"))) {
-        add(t, word);
+        buffer_put(t, word);
         return;
     }
     add_str(t, "\"");
     for (uint32_t i = 0; i < word.n; i++) {
         if (word.p[i] == '"' || word.p[i] == '\\')
             add_str(t, "\\");
-        add(t, bytes_of(word.p + i, 1));
+        buffer_put(t, bytes_of(word.p + i, 1));
     }
     add_str(t, "\"");
 }
 
-bool rules_line_put(struct rules_text *out, const struct rules_line *l)
+bool rules_line_put(struct buffer *out, const struct rules_line *l)
 {
     static const char *const actions[] = {[ACL_PUBLISH] = " publish ",
                                           [ACL_SUBSCRIBE] = " subscribe ",
@@ -91,27 +78,27 @@ bool rules_line_next(struct bytes *rules, struct rules_line *out, char *room)
     return true;
 }
 
-void rules_text_add(struct rules_text *out, enum registry_kind kind, struct bytes name, struct bytes rules)
+void rules_text_add(struct buffer *out, enum registry_kind kind, struct bytes name, struct bytes rules)
 {
     while (rules.n) {
         const uint8_t *end = memchr(rules.p, '\n', rules.n), *blank = memchr(rules.p, ' ', rules.n);
         if (!end || !blank || blank > end)
             return;
-        add(out, bytes_of(rules.p, (size_t)(blank - rules.p)));
+        buffer_put(out, bytes_of(rules.p, (size_t)(blank - rules.p)));
         add_str(out, kind == REGISTRY_OF_USER ? " user " : kind == REGISTRY_OF_CLIENT ? " client " : " all");
         if (kind != REGISTRY_OF_ALL)
             add_word(out, name);
-        add(out, bytes_of(blank, (size_t)(end + 1 - blank)));
+        buffer_put(out, bytes_of(blank, (size_t)(end + 1 - blank)));
         rules = bytes_of(end + 1, rules.n - (uint32_t)(end + 1 - rules.p));
     }
 }
 
 bool rules_judge_all(struct bytes rules, struct acl_fault *fault)
 {
-    struct rules_text text = {0};
+    struct buffer text = {0};
     rules_text_add(&text, REGISTRY_OF_ALL, bytes_of(NULL, 0), rules);
-    struct acl *a = acl_parse(bytes_of(text.p ? text.p : "", text.n), ACL_DENY, fault);
-    free(text.p);
+    struct acl *a = acl_parse(text.n ? buffer_bytes(&text) : bytes_str(""), ACL_DENY, fault);
+    buffer_fini(&text);
     acl_unref(a);
     return a != NULL;
 }

@@ -10,11 +10,7 @@
 
 #include "node/io/devices/registry.h"
 #include "node/rights/acl.h"
-
-struct rules_text {
-    char *p; /* from malloc(); ends with NUL */
-    size_t n, cap;
-};
+#include "proto/base/buffer.h"
 
 /* One rule in the parts that people write. */
 struct rules_line {
@@ -25,13 +21,13 @@ struct rules_line {
 };
 
 /* Adds a line. False: the filter has a control character, which no line can have. */
-bool rules_line_put(struct rules_text *out, const struct rules_line *l);
+bool rules_line_put(struct buffer *out, const struct rules_line *l);
 /* The next line of rules, which becomes what stands behind it. The filter is copied into room, which has as
  * many bytes as rules. False: there is none, or it is not understood. */
 bool rules_line_next(struct bytes *rules, struct rules_line *out, char *room);
 
 /* Adds the rules about who as lines of an ACL. */
-void rules_text_add(struct rules_text *out, enum registry_kind kind, struct bytes name, struct bytes rules);
+void rules_text_add(struct buffer *out, enum registry_kind kind, struct bytes name, struct bytes rules);
 /* What is wrong with them; false. fault->line is the number of the rule. */
 bool rules_judge_all(struct bytes rules, struct acl_fault *fault);
 

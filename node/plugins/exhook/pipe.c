@@ -7,8 +7,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-struct plugin_buf pipe_out;
-static struct plugin_buf in;
+struct buffer pipe_out;
+static struct buffer in;
 
 void pipe_flush(void)
 {
@@ -28,7 +28,7 @@ static void on_frame(void *handlers, enum plugin_frame kind, struct bytes body)
 
 bool pipe_read(struct plugin_handlers *handlers)
 {
-    const size_t room = plugin_buf_read_room(&in);
+    const size_t room = plugin_read_room(&in);
     ssize_t got = recv(PIPE_FD, in.p + in.n, room, MSG_DONTWAIT);
     if (got <= 0)
         return got < 0 && (errno == EINTR || errno == EAGAIN);

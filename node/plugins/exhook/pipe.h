@@ -8,7 +8,7 @@
 
 enum { PIPE_FD = 3 }; /* set up by the supervisor */
 
-extern struct plugin_buf pipe_out; /* frames for the next pipe_flush() */
+extern struct buffer pipe_out; /* frames for the next pipe_flush() */
 /* Writes pipe_out, and blocks until that is done. Exits the process if the node is gone. */
 void pipe_flush(void);
 /* Reads once, and handles each complete frame that has a handler. Returns false if the node is gone. */

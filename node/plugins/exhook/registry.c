@@ -12,7 +12,7 @@ enum { PUBLISHED = PLUGIN_HOOKS_N };
 
 /* The topic filters of each message hook, in the format of plugin_topics_match(). The index is an enum
  * plugin_hook, or PUBLISHED for message.publish. */
-static struct plugin_buf filters[PLUGIN_HOOKS_N + 1];
+static struct buffer filters[PLUGIN_HOOKS_N + 1];
 static uint32_t events, hooks;
 
 void registry_reset(void)
@@ -22,7 +22,7 @@ void registry_reset(void)
     events = hooks = 0;
 }
 
-static void filters_add(struct plugin_buf *to, const char *name, char *const *topics, size_t n)
+static void filters_add(struct buffer *to, const char *name, char *const *topics, size_t n)
 {
     struct topic_filter f;
     for (size_t i = 0; i < n; i++) {

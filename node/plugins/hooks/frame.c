@@ -4,7 +4,6 @@
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 enum { LENGTH_N = 4, NUMBER_N = 8, NONE = UINT32_MAX, READ_BYTES = 256 << 10 };
@@ -24,49 +23,36 @@ const char *plugin_event_name(unsigned event)
 
 /* ---- writing -------------------------------------------------------------------------------------- */
 
-static uint8_t *reserve(struct plugin_buf *b, size_t n)
-{
-    if (b->n + n > b->cap) {
-        b->cap = b->cap ? b->cap : 4096;
-        while (b->cap < b->n + n)
-            b->cap *= 2;
-        b->p = mem_realloc(b->p, b->cap);
-    }
-    uint8_t *at = b->p + b->n;
-    b->n += n;
-    return at;
-}
-
-size_t plugin_frame_begin(struct plugin_buf *b, enum plugin_frame kind)
+size_t plugin_frame_begin(struct buffer *b, enum plugin_frame kind)
 {
     size_t begin = b->n;
-    reserve(b, PLUGIN_FRAME_HEADER_N)[LENGTH_N] = (uint8_t)kind;
+    buffer_add(b, PLUGIN_FRAME_HEADER_N)[LENGTH_N] = (uint8_t)kind;
     return begin;
 }
 
-void plugin_frame_end(struct plugin_buf *b, size_t begin)
+void plugin_frame_end(struct buffer *b, size_t begin)
 {
     be32_put(b->p + begin, (uint32_t)(b->n - begin - LENGTH_N));
 }
 
-void plugin_put(struct plugin_buf *b, uint64_t number)
+void plugin_put(struct buffer *b, uint64_t number)
 {
-    be64_put(reserve(b, NUMBER_N), number);
+    be64_put(buffer_add(b, NUMBER_N), number);
 }
 
-void plugin_put_raw(struct plugin_buf *b, struct bytes v)
+void plugin_put_raw(struct buffer *b, struct bytes v)
 {
     if (v.n)
-        bytes_put(reserve(b, v.n), v);
+        buffer_put(b, v);
 }
 
-void plugin_put_bytes(struct plugin_buf *b, struct bytes v)
+void plugin_put_bytes(struct buffer *b, struct bytes v)
 {
-    be32_put(reserve(b, LENGTH_N), v.p ? v.n : NONE);
+    be32_put(buffer_add(b, LENGTH_N), v.p ? v.n : NONE);
     plugin_put_raw(b, v);
 }
 
-void plugin_put_message(struct plugin_buf *b, const struct plugin_message *m)
+void plugin_put_message(struct buffer *b, const struct plugin_message *m)
 {
     plugin_put_bytes(b, m->topic);
     plugin_put_bytes(b, m->payload);
@@ -100,7 +86,7 @@ static void texts_of(struct plugin_request *q, struct bytes *v[TEXTS_N])
     v[9] = &q->client.edge;
 }
 
-void plugin_put_request(struct plugin_buf *b, enum plugin_frame kind, const struct plugin_request *request)
+void plugin_put_request(struct buffer *b, enum plugin_frame kind, const struct plugin_request *request)
 {
     struct plugin_request q = *request;
     const struct plugin_client *c = &q.client;
@@ -127,7 +113,7 @@ void plugin_put_request(struct plugin_buf *b, enum plugin_frame kind, const stru
         n += v[i]->p ? v[i]->n : 0;
     }
     size_t begin = plugin_frame_begin(b, kind);
-    uint8_t *at = reserve(b, sizeof h + n);
+    uint8_t *at = buffer_add(b, sizeof h + n);
     memcpy(at, &h, sizeof h);
     at += sizeof h;
     for (int i = 0; i < TEXTS_N; i++)
@@ -143,7 +129,7 @@ struct response_head {
     uint8_t event, changed, has_more, is_provisional;
 };
 
-void plugin_put_response(struct plugin_buf *b, const struct plugin_response *resp)
+void plugin_put_response(struct buffer *b, const struct plugin_response *resp)
 {
     struct response_head h = {.id = resp->id,
                               .rc = resp->rc,
@@ -152,19 +138,13 @@ void plugin_put_response(struct plugin_buf *b, const struct plugin_response *res
                               .is_provisional = resp->is_provisional,
                               .has_more = resp->changed || resp->text.p};
     size_t begin = plugin_frame_begin(b, PLUGIN_FRAME_RESPONSE);
-    memcpy(reserve(b, sizeof h), &h, sizeof h);
+    memcpy(buffer_add(b, sizeof h), &h, sizeof h);
     if (h.has_more) {
         plugin_put_message(b, &resp->m);
         plugin_put_bytes(b, resp->username);
         plugin_put_bytes(b, resp->text);
     }
     plugin_frame_end(b, begin);
-}
-
-void plugin_buf_fini(struct plugin_buf *b)
-{
-    free(b->p);
-    *b = (struct plugin_buf){0};
 }
 
 /* ---- reading -------------------------------------------------------------------------------------- */
@@ -183,7 +163,7 @@ size_t plugin_frame_peek(struct bytes p, enum plugin_frame *kind, struct bytes *
     return LENGTH_N + (size_t)n;
 }
 
-size_t plugin_buf_read_room(struct plugin_buf *in)
+size_t plugin_read_room(struct buffer *in)
 {
     if (in->cap - in->n < READ_BYTES) {
         in->cap = in->cap ? in->cap * 2 : 2 * READ_BYTES;
@@ -192,7 +172,7 @@ size_t plugin_buf_read_room(struct plugin_buf *in)
     return in->cap - in->n;
 }
 
-bool plugin_frames_take(struct plugin_buf *in,
+bool plugin_frames_take(struct buffer *in,
                         void (*on_frame)(void *ctx, enum plugin_frame kind, struct bytes body), void *ctx)
 {
     size_t at = 0, n;

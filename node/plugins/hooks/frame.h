@@ -18,6 +18,7 @@
  *                    <----     FAILED and exit: a callback hangs
  *     STOP           ---->     cleans up and exits */
 
+#include "proto/base/buffer.h"
 #include "proto/base/bytes.h"
 
 #include <stdbool.h>
@@ -134,21 +135,16 @@ struct plugin_response {
 
 /* ---- writing -------------------------------------------------------------------------------------- */
 
-struct plugin_buf {
-    uint8_t *p;
-    size_t n, cap;
-};
 /* Begins a frame. Returns its offset, for plugin_frame_end(). */
-size_t plugin_frame_begin(struct plugin_buf *b, enum plugin_frame kind);
-void plugin_frame_end(struct plugin_buf *b, size_t begin);
-void plugin_put(struct plugin_buf *b, uint64_t number); /* 8 bytes */
-void plugin_put_bytes(struct plugin_buf *b, struct bytes v);
+size_t plugin_frame_begin(struct buffer *b, enum plugin_frame kind);
+void plugin_frame_end(struct buffer *b, size_t begin);
+void plugin_put(struct buffer *b, uint64_t number); /* 8 bytes */
+void plugin_put_bytes(struct buffer *b, struct bytes v);
 /* Appends bytes without a length prefix. */
-void plugin_put_raw(struct plugin_buf *b, struct bytes v);
-void plugin_put_message(struct plugin_buf *b, const struct plugin_message *m);
-void plugin_put_request(struct plugin_buf *b, enum plugin_frame kind, const struct plugin_request *q);
-void plugin_put_response(struct plugin_buf *b, const struct plugin_response *resp);
-void plugin_buf_fini(struct plugin_buf *b);
+void plugin_put_raw(struct buffer *b, struct bytes v);
+void plugin_put_message(struct buffer *b, const struct plugin_message *m);
+void plugin_put_request(struct buffer *b, enum plugin_frame kind, const struct plugin_request *q);
+void plugin_put_response(struct buffer *b, const struct plugin_response *resp);
 
 /* ---- reading: results point into the frame; false means that it is truncated ------------------------ */
 
@@ -156,9 +152,9 @@ void plugin_buf_fini(struct plugin_buf *b);
  * it is malformed. */
 size_t plugin_frame_peek(struct bytes p, enum plugin_frame *kind, struct bytes *body);
 /* Makes room for a read behind in->n, and returns how many bytes fit there. */
-size_t plugin_buf_read_room(struct plugin_buf *in);
+size_t plugin_read_room(struct buffer *in);
 /* Calls on_frame() for each complete frame of `in`, and removes them. False: the next frame is malformed. */
-bool plugin_frames_take(struct plugin_buf *in,
+bool plugin_frames_take(struct buffer *in,
                         void (*on_frame)(void *ctx, enum plugin_frame kind, struct bytes body), void *ctx);
 /* How a plugin process handles the frames that the node sends, by their kind; NULL: not at all. */
 struct plugin_handlers {

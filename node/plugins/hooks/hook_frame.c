@@ -27,7 +27,7 @@ const char *plugin_hook_name(unsigned hook)
 }
 
 /* The client and the message are encoded as a nested request frame. */
-void plugin_put_hook_event(struct plugin_buf *b, const struct plugin_hook_event *t)
+void plugin_put_hook_event(struct buffer *b, const struct plugin_hook_event *t)
 {
     size_t begin = plugin_frame_begin(b, PLUGIN_FRAME_EVENT);
     plugin_put(b, t->hook);

@@ -37,7 +37,7 @@ struct plugin_hook_event {
     uint64_t message_id;
     struct bytes text; /* the reason, in EMQX's wording where there is one */
 };
-void plugin_put_hook_event(struct plugin_buf *b, const struct plugin_hook_event *t);
+void plugin_put_hook_event(struct buffer *b, const struct plugin_hook_event *t);
 bool plugin_get_hook_event(struct cursor *c, struct plugin_hook_event *t);
 
 /* True if the topic matches one of the filters, each of which ends with a NUL. An empty list matches every

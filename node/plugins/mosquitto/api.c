@@ -180,13 +180,13 @@ static int taken(mosquitto_property *properties)
 int mosquitto_broker_publish_copy(const char *clientid, const char *topic, int payloadlen,
                                   const void *payload, int qos, bool retain, mosquitto_property *properties)
 {
-    struct plugin_buf props = {0};
+    struct buffer props = {0};
     if (!topic || payloadlen < 0 || (payloadlen > 0 && !payload) || qos < 0 || qos > 2)
         return MOSQ_ERR_INVAL;
     if (is_replayed)
         return taken(properties); /* the node that got the command has published the reply */
     props_write(properties, &props);
-    struct plugin_buf *b = output_response_begin();
+    struct buffer *b = output_response_begin();
     size_t begin = plugin_frame_begin(b, PLUGIN_FRAME_PUBLISH);
     plugin_put_bytes(b, bytes_str(clientid ? clientid : ""));
     plugin_put_message(b, &(struct plugin_message){.topic = bytes_str(topic),
@@ -196,7 +196,7 @@ int mosquitto_broker_publish_copy(const char *clientid, const char *topic, int p
                                                    .retain = retain});
     plugin_frame_end(b, begin);
     output_end();
-    plugin_buf_fini(&props);
+    buffer_fini(&props);
     return taken(properties);
 }
 
@@ -211,7 +211,7 @@ int mosquitto_broker_publish(const char *clientid, const char *topic, int payloa
 
 static int kick(const char *name, bool is_username, bool has_will)
 {
-    struct plugin_buf *b = output_response_begin();
+    struct buffer *b = output_response_begin();
     size_t begin = plugin_frame_begin(b, PLUGIN_FRAME_KICK);
     plugin_put_bytes(b, bytes_str(name ? name : ""));
     plugin_put(b, (is_username ? 1u : 0u) | (has_will ? 2u : 0u));

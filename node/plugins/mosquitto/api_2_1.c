@@ -50,7 +50,7 @@ int mosquitto_client_will_set(const char *clientid, const char *topic, int paylo
         return MOSQ_ERR_NOT_FOUND;
     if (properties)
         library.read_int32(properties, WILL_DELAY, &delay_s, false);
-    struct plugin_buf props = {0}, *b = output_response_begin();
+    struct buffer props = {0}, *b = output_response_begin();
     props_write(properties, &props);
     size_t begin = plugin_frame_begin(b, PLUGIN_FRAME_WILL);
     plugin_put_bytes(b, bytes_str(clientid));
@@ -62,7 +62,7 @@ int mosquitto_client_will_set(const char *clientid, const char *topic, int paylo
     plugin_put(b, delay_s);
     plugin_frame_end(b, begin);
     output_end();
-    plugin_buf_fini(&props);
+    buffer_fini(&props);
     if (properties)
         library.free_all(&properties);
     return MOSQ_ERR_SUCCESS;

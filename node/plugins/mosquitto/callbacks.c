@@ -273,7 +273,7 @@ static bool control(struct mosquitto *m, const struct plugin_request *q, struct 
 /* A message as callbacks see it. They may change its fields in place or replace them. */
 struct message_event {
     struct mosquitto_evt_message ed;
-    struct plugin_buf props; /* the encoded properties after all callbacks */
+    struct buffer props; /* the encoded properties after all callbacks */
 };
 
 static void message_run(struct message_event *s, int event, struct plugin_response *resp)
@@ -335,7 +335,7 @@ static void message(struct mosquitto *m, int event, const struct plugin_request 
     free(s.ed.reason_string);
     if (s.ed.properties)
         library.free_all(&s.ed.properties);
-    plugin_buf_fini(&s.props);
+    buffer_fini(&s.props);
 }
 
 /* Runs the callbacks for SUBSCRIBE or UNSUBSCRIBE, and sends the response. They may replace the filter and

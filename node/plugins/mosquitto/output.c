@@ -11,7 +11,7 @@
 
 static pthread_mutex_t lock;
 static pthread_t main_thread;
-static struct plugin_buf out[CHANNELS_MAX];
+static struct buffer out[CHANNELS_MAX];
 static int current, channels_n = 1;
 
 void output_init(void)
@@ -31,13 +31,13 @@ int output_channel_set(int channel)
     return before;
 }
 
-struct plugin_buf *output_begin(void)
+struct buffer *output_begin(void)
 {
     pthread_mutex_lock(&lock);
     return &out[0];
 }
 
-struct plugin_buf *output_response_begin(void)
+struct buffer *output_response_begin(void)
 {
     pthread_mutex_lock(&lock);
     return &out[pthread_equal(main_thread, pthread_self()) ? current : 0];
@@ -50,7 +50,7 @@ void output_end(void)
     pthread_mutex_unlock(&lock);
 }
 
-static void channel_flush(int fd, struct plugin_buf *b)
+static void channel_flush(int fd, struct buffer *b)
 {
     for (size_t at = 0; at < b->n;) {
         ssize_t n = send(fd, b->p + at, b->n - at, MSG_NOSIGNAL);
@@ -72,7 +72,7 @@ void output_flush(void)
 
 void output_log(int level, const char *text)
 {
-    struct plugin_buf *b = output_begin();
+    struct buffer *b = output_begin();
     size_t begin = plugin_frame_begin(b, PLUGIN_FRAME_LOG);
     plugin_put(b, (uint64_t)level);
     plugin_put_bytes(b, bytes_str(text));

@@ -22,7 +22,7 @@ enum { SLOW_US = 1000, VERY_SLOW_US = 100000, SLOW_STEP = 64, SLOW_FROM = 2 * SL
 static int slowness;
 static uint64_t now_us; /* when the last request completed */
 
-static struct plugin_buf ins[CHANNELS_MAX]; /* received bytes, by channel */
+static struct buffer ins[CHANNELS_MAX]; /* received bytes, by channel */
 
 /* ---- the watchdog ----------------------------------------------------------------------------------- */
 
@@ -65,7 +65,7 @@ void registration_send(void)
 {
     if (!is_loaded)
         return;
-    struct plugin_buf *b = output_begin();
+    struct buffer *b = output_begin();
     size_t begin = plugin_frame_begin(b, PLUGIN_FRAME_REGISTER);
     uint32_t events = callbacks_events();
     events |= events >> MOSQ_EVT_ACL_CHECK & 1 ? PLUGIN_BIT(PLUGIN_EVT_READ) : 0;
@@ -107,7 +107,7 @@ static void on_load(struct bytes body)
     char *file = text_of(path);
     const char *error = plugin_load(file);
     free(file);
-    struct plugin_buf *b = output_begin();
+    struct buffer *b = output_begin();
     size_t begin = plugin_frame_begin(b, error ? PLUGIN_FRAME_FAILED : PLUGIN_FRAME_LOADED);
     plugin_put_bytes(b, bytes_str(error ? error : ""));
     plugin_frame_end(b, begin);
@@ -209,9 +209,9 @@ static void on_frame(void *ctx, enum plugin_frame kind, struct bytes body)
 /* ---- the main loop ---------------------------------------------------------------------------------- */
 
 /* Reads once from a channel. Returns false if the node has closed it. */
-static bool in_read(int fd, struct plugin_buf *in)
+static bool in_read(int fd, struct buffer *in)
 {
-    const size_t room = plugin_buf_read_room(in);
+    const size_t room = plugin_read_room(in);
     ssize_t n = recv(fd, in->p + in->n, room, 0);
     in->n += n > 0 ? (size_t)n : 0;
     return n > 0 || (n < 0 && errno == EINTR);

@@ -12,10 +12,10 @@
 
 /* Any thread. Locks and returns the buffer of the primary channel, until output_end(). Frames from the
  * callback thread are flushed after the current batch of requests, frames from other threads at once. */
-struct plugin_buf *output_begin(void);
+struct buffer *output_begin(void);
 /* Like output_begin(), for frames that belong to the current request: they use the channel that it came
  * on. */
-struct plugin_buf *output_response_begin(void);
+struct buffer *output_response_begin(void);
 void output_end(void);
 void output_flush(void);
 /* output_channel_set() selects the channel of the current request, counted from PLUGIN_PROCESS_FD, and
@@ -82,7 +82,7 @@ void plugin_unload(void);
 
 /* Convert properties from their encoding in a packet to libmosquitto's list, and back. */
 mosquitto_property *props_read(struct bytes wire);
-void props_write(const mosquitto_property *list, struct plugin_buf *out);
+void props_write(const mosquitto_property *list, struct buffer *out);
 
 /* ---- clients.c --------------------------------------------------------------------------------------- */
 

@@ -50,7 +50,7 @@ mosquitto_property *props_read(struct bytes wire)
 }
 
 /* Writes a string or binary data with its two-byte length. */
-static void text_put(struct plugin_buf *b, const void *p, size_t n)
+static void text_put(struct buffer *b, const void *p, size_t n)
 {
     uint8_t length[2];
     be16_put(length, (uint16_t)n);
@@ -58,12 +58,12 @@ static void text_put(struct plugin_buf *b, const void *p, size_t n)
     plugin_put_raw(b, bytes_of(p, (uint16_t)n));
 }
 
-static void id_put(struct plugin_buf *b, uint8_t id)
+static void id_put(struct buffer *b, uint8_t id)
 {
     plugin_put_raw(b, bytes_of(&id, 1));
 }
 
-static void one_write(const mosquitto_property *p, int id, struct plugin_buf *out)
+static void one_write(const mosquitto_property *p, int id, struct buffer *out)
 {
     uint8_t byte = 0, word[4];
     uint32_t number = 0;
@@ -107,7 +107,7 @@ static void one_write(const mosquitto_property *p, int id, struct plugin_buf *ou
     free(data);
 }
 
-void props_write(const mosquitto_property *list, struct plugin_buf *out)
+void props_write(const mosquitto_property *list, struct buffer *out)
 {
     for (; list; list = library.next(list))
         one_write(list, library.identifier(list), out);

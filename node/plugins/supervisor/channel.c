@@ -225,8 +225,8 @@ static void on_channel_frame(void *ctx, enum plugin_frame kind, struct bytes bod
 
 bool channel_read(struct supervisor *sup, struct plugin *p, struct channel *ch)
 {
-    struct plugin_buf *in = &ch->in;
-    const size_t room = plugin_buf_read_room(in);
+    struct buffer *in = &ch->in;
+    const size_t room = plugin_read_room(in);
     ssize_t got = recv(ch->fd, in->p + in->n, room, MSG_DONTWAIT);
     if (got <= 0)
         return got < 0 && (errno == EAGAIN || errno == EINTR);

@@ -11,9 +11,9 @@ enum { EVENT_BACKLOG_BYTES_MAX = 32 << 20 };
 
 /* Returns the buffer for an event, or NULL if the plugin's backlog is too large and the event is dropped.
  * Requests have a higher limit (chain.c). */
-static struct plugin_buf *event_buffer(struct plugin *p, uint32_t shard)
+static struct buffer *event_buffer(struct plugin *p, uint32_t shard)
 {
-    struct plugin_buf *out = &channel_of(p, shard)->out;
+    struct buffer *out = &channel_of(p, shard)->out;
     if (out->n <= EVENT_BACKLOG_BYTES_MAX)
         return out;
     p->n_failed++;
@@ -23,7 +23,7 @@ static struct plugin_buf *event_buffer(struct plugin *p, uint32_t shard)
 static void on_emit(void *ctx, uint32_t shard, const struct plugin_request *q)
 {
     struct supervisor *sup = ctx;
-    struct plugin_buf *out;
+    struct buffer *out;
     pthread_mutex_lock(&sup->lock);
     for (struct plugin *p = sup->plugins; p; p = p->next)
         if (p->state == PLUGIN_RUNNING && p->conf.kind == PLUGIN_MOSQUITTO && (out = event_buffer(p, shard)))
@@ -34,7 +34,7 @@ static void on_emit(void *ctx, uint32_t shard, const struct plugin_request *q)
 static void on_emit_hook(void *ctx, uint32_t shard, const struct plugin_hook_event *t)
 {
     struct supervisor *sup = ctx;
-    struct plugin_buf *out;
+    struct buffer *out;
     pthread_mutex_lock(&sup->lock);
     for (struct plugin *p = sup->plugins; p; p = p->next)
         if (p->state == PLUGIN_RUNNING && p->hooks >> t->hook & 1 && (out = event_buffer(p, shard)))

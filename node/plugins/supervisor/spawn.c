@@ -154,8 +154,8 @@ static void channel_close(struct channel *ch)
         close(ch->fd);
     ch->fd = -1;
     ch->sent = 0;
-    plugin_buf_fini(&ch->out);
-    plugin_buf_fini(&ch->in);
+    buffer_fini(&ch->out);
+    buffer_fini(&ch->in);
 }
 
 void spawn_close(struct supervisor *sup, struct plugin *p)
@@ -168,5 +168,5 @@ void spawn_close(struct supervisor *sup, struct plugin *p)
     if (p->output >= 0)
         close(p->output);
     p->output = -1;
-    plugin_buf_fini(&p->partial_line);
+    buffer_fini(&p->partial_line);
 }

@@ -16,11 +16,11 @@
 
 /* One socket to a plugin process, with its buffers and pending calls. */
 struct channel {
-    int fd;                /* -1: closed */
-    struct plugin_buf out; /* frames to write; the first `sent` bytes are written */
+    int fd;            /* -1: closed */
+    struct buffer out; /* frames to write; the first `sent` bytes are written */
     size_t sent;
-    struct plugin_buf in; /* received bytes of an incomplete frame */
-    struct list pending;  /* struct plugin_call that await a response, oldest first */
+    struct buffer in;    /* received bytes of an incomplete frame */
+    struct list pending; /* struct plugin_call that await a response, oldest first */
 };
 
 struct plugin {
@@ -36,16 +36,16 @@ struct plugin {
     bool has_reported_error;       /* the process has sent `error` before it exited */
     char warning[PLUGIN_TEXT_MAX]; /* an error that the plugin logged while loading */
 
-    pid_t pid;                /* 0: no process */
-    struct channel primary;   /* read by the supervisor thread */
-    struct channel *channels; /* one per shard, read by that shard; a closed one falls back to `primary` */
-    int output;               /* pipe from the process's stdout and stderr; -1: closed */
-    struct plugin_buf partial_line; /* output without its newline yet; supervisor thread only */
-    uint64_t until_ms;              /* monotonic deadline of starting or stopping; 0: none */
-    uint64_t restart_at_ms;         /* monotonic; the end of the backoff */
-    uint64_t running_since_ms;      /* monotonic; 0: has never run */
-    uint32_t failures;              /* consecutive failures, which set the backoff */
-    uint32_t timeouts;              /* consecutive polls in which a call timed out */
+    pid_t pid;                  /* 0: no process */
+    struct channel primary;     /* read by the supervisor thread */
+    struct channel *channels;   /* one per shard, read by that shard; a closed one falls back to `primary` */
+    int output;                 /* pipe from the process's stdout and stderr; -1: closed */
+    struct buffer partial_line; /* output without its newline yet; supervisor thread only */
+    uint64_t until_ms;          /* monotonic deadline of starting or stopping; 0: none */
+    uint64_t restart_at_ms;     /* monotonic; the end of the backoff */
+    uint64_t running_since_ms;  /* monotonic; 0: has never run */
+    uint32_t failures;          /* consecutive failures, which set the backoff */
+    uint32_t timeouts;          /* consecutive polls in which a call timed out */
 
     uint32_t events, refused, hooks;
     struct bytes topics;  /* filters for PLUGIN_EVT_MESSAGE, see plugin_topics_match(); from malloc() */

@@ -114,7 +114,7 @@ static void many_tombstones_lose_the_oldest(void **state)
 static void rules_are_lines_of_an_acl(void **state)
 {
     struct registry *r = registry_new(NULL);
-    struct rules_text rules = {0};
+    struct buffer rules = {0};
     struct rules_line l = {.allows = true, .actions = ACL_PUBLISH, .filter = bytes_str("a b/\"\\/#")};
     struct acl_fault fault;
     char room[64];

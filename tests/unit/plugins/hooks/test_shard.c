@@ -358,7 +358,7 @@ static void frames_round_trip(void **state)
         .password = bytes_of("\0p", 2),
         .m = {.topic = bytes_str("t"), .payload = bytes_str("p"), .qos = 2, .retain = true}};
     struct plugin_request out = {0};
-    struct plugin_buf buf = {0};
+    struct buffer buf = {0};
     enum plugin_frame kind;
     struct bytes body;
     (void)state;
@@ -377,7 +377,7 @@ static void frames_round_trip(void **state)
     assert_null(out.client.username.p);
     assert_true(bytes_eq(out.password, in.password) && bytes_eq(out.client.id, in.client.id));
     assert_int_equal(plugin_frame_peek(bytes_of("\xff\xff\xff\xff\x01", 5), &kind, &body), SIZE_MAX);
-    plugin_buf_fini(&buf);
+    buffer_fini(&buf);
 }
 
 int main(void)

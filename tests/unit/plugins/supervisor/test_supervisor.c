@@ -118,7 +118,7 @@ static void events_are_dropped_for_a_plugin_that_does_not_read(void **state)
         ops.emit(ops.ctx, 0, &q);
     assert_true(p.primary.out.n > BYTES && p.primary.out.n < ROOM);
     assert_true(p.n_failed > 0 && p.n_failed < EVENTS);
-    plugin_buf_fini(&p.primary.out);
+    buffer_fini(&p.primary.out);
 }
 
 int main(void)
