@@ -1,9 +1,10 @@
 #!/usr/bin/python3 -B
 # SPDX-License-Identifier: Apache-2.0
 """What users, scripts and other nodes hold on to: every flag, configuration key, `ctl` word, HTTP call with its fields,
-metric, $SYS topic, and field that is sent or stored.
+metric, $SYS topic, field that is sent or stored, and what `ctl` commands print.
 
     COVEY_BIN=... tests/e2e/surface.py > tests/e2e/released.json      # at a release, and only there
+    COVEY_BIN=... tests/e2e/surface.py ctl_output                     # with a released program: renews that list in released.json
 
 test_released.py holds the program against that list: it may grow, never shrink.
 """
@@ -17,9 +18,11 @@ import urllib.request
 from collections.abc import Iterator
 from typing import Any
 
-from harness import ROOT, Node, Port, covey, until
+from ctl_output import ctl_output
+from harness import HERE, ROOT, Node, Port, covey, until
 from wire import PUBLISH
 
+RELEASED = os.path.join(HERE, "released.json")
 Schema = dict[str, Any]
 
 
@@ -131,6 +134,17 @@ def surface() -> dict[str, list[str]]:
         port.free()
 
 
+def released() -> dict[str, list[str]]:
+    with open(RELEASED, encoding="utf-8") as file:
+        return dict(json.load(file))
+
+
+def main() -> None:
+    is_renewal = sys.argv[1:] == ["ctl_output"]
+    text = json.dumps({**(released() if is_renewal else surface()), "ctl_output": list(ctl_output())}, indent=0)
+    with open(RELEASED, "w", encoding="utf-8") if is_renewal else sys.stdout as file:
+        print(text, file=file)
+
+
 if __name__ == "__main__":
-    json.dump(surface(), sys.stdout, indent=0)
-    print()
+    main()
