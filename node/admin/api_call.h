@@ -35,6 +35,7 @@ struct api_call {
     struct api_who who;
     const struct evkeyvalq *headers; /* of the HTTP request; only for run() of an API_HERE route */
     struct api_window window;
+    bool has_hashed_password; /* the body's password is a hash; only `covey ctl` sets this */
 
     int status;
     json_t *answer;     /* NULL: none */
@@ -42,6 +43,9 @@ struct api_call {
     unsigned presence;  /* of API_CLIENT: the bits of presence.h before run() */
     bool is_replicated; /* the call has changed data that all nodes share */
     json_t *changes;    /* what it changes if it succeeds (timeline/change_list.h); may be NULL */
+    /* What a command of this node prints, and the answer does not say. */
+    enum err cause; /* why the operation was not done or not stored, also with a status of success */
+    uint64_t deleted_n;
 
     bool (*step)(struct api_call *c); /* false: that was all */
     uint32_t step_pause_ms;           /* before each step */

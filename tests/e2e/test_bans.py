@@ -121,10 +121,10 @@ class OneNode(Banning):
 
     def test_an_end_and_a_list(self):
         node = self.node()
-        self.ban(node, "add", "clientid", "a, (b)\n", "--for", "1h", "--reason", "too loud")
+        self.ban(node, "add", "clientid", "a,\n(b)", "--for", "1h", "--reason", "too loud")
         self.ban(node, "add", "username", "soon", "--for", "1s")
         out = self.ban(node, "list")
-        self.assertIn("Banned(as=clientid, who=a\\x2c \\x28b\\x29\\x0a, by=ctl, reason=too loud, at=20", out)
+        self.assertIn("Banned(as=clientid, who=a\\x2c\\x0a\\x28b\\x29, by=ctl, reason=too loud, at=20", out)
         self.assertTrue(is_refused(node, unique("c"), username="soon") or time.sleep(1))
         until(lambda: not is_refused(node, unique("c"), username="soon"), WAIT, "the ban does not end")
         self.assertEqual(self.ban(node, "list").count("Banned("), 1)

@@ -39,11 +39,11 @@ class Padding(ApiCase):
                 self.assertIn(FAULT, answer.message)
             users.write_text(f'user_id,password\n"b{pad}",secret\n', encoding="utf-8")
             for words in (("acl", "add", "deny", "all", "publish", f"door/open{pad}"), ("acl", "add", "deny", "user", f"b{pad}", "all", "#"),
-                          ("devices", "add", f"b{pad}", cheap_hash().decode()), ("devices", "import", str(users)),
+                          ("devices", "add", f"b{pad}", cheap_hash().decode()), ("devices", "import", str(users)), ("ban", "add", "username", f"b{pad}"),
                           ("config", "set", "authorization.http.url", f"http://127.0.0.1:1/acl{pad}"),
                           ("config", "set", "authentication.http", json.dumps({"url": f"http://127.0.0.1:1/{pad}"}))):
                 self.assertIn(FAULT, node.ask(*words), words)
-        self.assertEqual(node.ask("ban", "add", "clientid", "odd "), "ok\n", "a client may have such an id")
+        self.assertEqual(node.ask("ban", "add", "clientid_re", "^odd $"), "ok\n", "a client may have such an id")
         self.assertEqual(node.ask("acl", "add", "deny", "user", "b c", "publish", "door/wide open"), "ok\n")
 
     def test_a_file_with_them_loads_and_denies(self) -> None:

@@ -81,8 +81,10 @@ static void change_run(struct api_call *c, struct act_ban *a, void (*fn)(struct 
 {
     enum reason stored = shard_ask_stored(c->env->conf.io, 0, fn, a);
     c->is_replicated = true;
-    if (a->is_done && stored >= RC_UNSPECIFIED_ERROR)
+    if (a->is_done && stored >= RC_UNSPECIFIED_ERROR) {
+        c->cause = ERR_IO;
         LOG(c->env->conf.log, LOG_ERROR, "ban not stored yet");
+    }
 }
 
 /* A number that is too long for seconds is one of milliseconds: the ban would last for thousands of years. */

@@ -2,6 +2,7 @@
 #include "node/admin/api_parts.h"
 #include "node/admin/command/api_request.h"
 #include "node/admin/fan.h"
+#include "node/admin/kit/when.h"
 #include "node/admin/switches/switch_file.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
@@ -14,12 +15,33 @@
 
 enum { POLL_MS = 2, KEY_DAYS_MAX = 36525 };
 
+/* A call of a route that is under way. It frees itself when it is answered. */
 struct api_request {
-    struct call *call; /* NULL: it has ended */
+    struct call *call; /* NULL: the command has ended */
     struct api_call *head;
-    api_answer_put_fn *put; /* NULL: "ok", or JSON */
-    bool is_done;
+    void (*print)(const struct api_request *r, const json_t *missing);
+    api_answer_put_fn *put;       /* of the short form; NULL: "ok", or JSON */
+    struct api_request_conf conf; /* of api_request_run() */
 };
+
+/* ---- requests ------------------------------------------------------------------------------------- */
+
+void api_request_end(struct api_request *r)
+{
+    if (r)
+        r->call = NULL;
+}
+
+static struct api_request *request_new(struct call *c, const struct api_route *route,
+                                       struct api_params params)
+{
+    struct api_request *r = mem_zalloc(sizeof *r);
+    r->call = c;
+    r->head = api_call_new(c->env->api, route);
+    r->head->params = params;
+    r->head->who = (struct api_who){.name = "ctl", .role = API_ADMIN};
+    return r;
+}
 
 static void request_free(struct api_request *r)
 {
@@ -27,14 +49,146 @@ static void request_free(struct api_request *r)
     free(r);
 }
 
-void api_request_end(struct api_request *r)
+static void on_answer(void *arg, const json_t *missing)
 {
-    if (!r)
-        return;
-    r->call = NULL;
-    if (r->is_done)
-        request_free(r);
+    struct api_request *r = arg;
+    if (r->call) {
+        r->call->api = NULL;
+        r->print(r, missing);
+    }
+    request_free(r);
 }
+
+static void on_local_answer(struct api_call *head, void *arg)
+{
+    (void)head;
+    on_answer(arg, NULL);
+}
+
+static bool produce(struct call *c)
+{
+    c->wait_ms = c->api ? POLL_MS : 0;
+    return c->api != NULL;
+}
+
+static void request_start(struct call *c, struct api_request *r, bool is_local)
+{
+    const struct api_route *route = r->head->route;
+    if (route->method != API_GET)
+        LOG(c->env->conf.log, LOG_DEBUG, "ctl call route=\"%s %s\"", api_method_name(route->method),
+            route->path);
+    c->api = r;
+    if (is_local)
+        api_call_run(r->head, on_local_answer, r);
+    else
+        fan_run(r->head, on_answer, r);
+    if (c->api)
+        c->produce = produce;
+}
+
+static void missing_lines_put(struct call *c, const json_t *missing)
+{
+    for (size_t i = 0; i < json_array_size(missing); i++)
+        text_printf(&c->out, "No answer from %s.\n", json_string_value(json_array_get(missing, i)));
+}
+
+json_t *api_request_word(const char *word)
+{
+    return json_string_nocheck(word);
+}
+
+uint64_t api_answer_time(const json_t *row, const char *name)
+{
+    uint64_t ms;
+    return json_str(row, name) && when_read(json_str(row, name), &ms) ? ms : 0;
+}
+
+static bool wording_put(struct call *c, const char *message, const struct api_wording *w)
+{
+    while (w && w->message && !bytes_starts(bytes_str(message), bytes_str(w->message)))
+        w++;
+    if (!w || !w->message)
+        return false;
+    const char *hole = strstr(w->line, "{}");
+    if (hole)
+        call_failf(c, "%.*s%s%s", (int)(hole - w->line), w->line, message + strlen(w->message), hole + 2);
+    else
+        call_fail(c, w->line);
+    return true;
+}
+
+void api_refusal_put(struct call *c, const struct api_call *result, const struct api_wording *wordings)
+{
+    static const struct api_wording common[] = {
+        {"It cannot be stored", "It could not be stored; nothing has changed."}, {0}};
+    const char *message = json_str(result->answer, "message");
+    if (!message)
+        call_failf(c, "A node has answered with status %d.", result->status);
+    else if (!wording_put(c, message, wordings) && !wording_put(c, message, common))
+        call_fail(c, message);
+}
+
+static void success_put(struct call *c, const struct api_request_conf *conf, const struct api_call *result)
+{
+    const json_t *rows =
+        json_is_array(result->answer) ? result->answer : json_object_get(result->answer, "rows");
+    if (conf->put)
+        conf->put(c, result);
+    else if (!conf->row_put)
+        text_add(&c->out, "ok\n");
+    for (size_t i = 0; conf->row_put && i < json_array_size(rows); i++)
+        conf->row_put(c, json_array_get(rows, i));
+}
+
+static void result_print(const struct api_request *r, const json_t *missing)
+{
+    struct call *c = r->call;
+    if (r->head->status < 300)
+        success_put(c, &r->conf, r->head);
+    else if (r->head->status == 404 && r->conf.says_not_found && c->command->flags & COMMAND_FINDS)
+        call_not_found(c); /* the other nodes are asked next */
+    else if (r->head->status == 404 && r->conf.says_not_found)
+        call_fail(c, "Not Found.");
+    else if (r->conf.refusal_put)
+        r->conf.refusal_put(c, r->head);
+    else
+        api_refusal_put(c, r->head, r->conf.wordings);
+    missing_lines_put(c, missing);
+}
+
+void api_request_run(struct call *c, const struct api_request_conf *conf)
+{
+    struct api_params params;
+    struct text why = {0};
+    unsigned allowed;
+    const struct api_route *route = api_route_find(conf->method, conf->path, &params, &allowed);
+    CHECK(route && strcmp(route->path, conf->path) == 0);
+    bool is_local = conf->is_local || route->scope == API_HERE ||
+                    c->command->flags & (COMMAND_LISTS | COMMAND_FINDS | COMMAND_NODES);
+    for (uint32_t i = 0; i < params.count; i++) {
+        free(params.v[i]);
+        params.v[i] = mem_text(conf->params[i]);
+        params.n[i] = strlen(conf->params[i]);
+        is_local |= !utf8_is_valid(bytes_str(params.v[i])); /* other nodes would get another name */
+    }
+    struct api_request *r = request_new(c, route, params);
+    r->print = result_print;
+    r->conf = *conf;
+    r->head->body = conf->body;
+    r->head->has_hashed_password = conf->has_hashed_password;
+    r->head->window.take = route->answer == API_PAGE ? UINT32_MAX : 0;
+    json_object_update(r->head->query, conf->query);
+    json_decref(conf->query);
+    if (!conf->body || api_body_check(route, conf->body, &why)) {
+        request_start(c, r, is_local);
+    } else {
+        api_fail(r->head, 400, "BAD_REQUEST", "%.*s", (int)why.n, why.p);
+        on_answer(r, NULL);
+    }
+    text_fini(&why);
+}
+
+/* ---- the short form ------------------------------------------------------------------------------- */
 
 static void change_put(struct call *c, const struct api_call *head)
 {
@@ -50,19 +204,12 @@ static void change_put(struct call *c, const struct api_call *head)
     text_add(&c->out, "\n");
 }
 
-static void on_answer(void *arg, const json_t *missing)
+static void answer_print(const struct api_request *r, const json_t *missing)
 {
-    struct api_request *r = arg;
-    r->is_done = true;
-    if (!r->call) {
-        request_free(r);
-        return;
-    }
     r->call->status = r->head->status >= 300;
     if (r->put && !r->call->status) {
         r->put(r->call, r->head->answer);
-        for (size_t i = 0; i < json_array_size(missing); i++)
-            text_printf(&r->call->out, "No answer from %s.\n", json_string_value(json_array_get(missing, i)));
+        missing_lines_put(r->call, missing);
         return;
     }
     if (r->head->route->method != API_GET) {
@@ -72,12 +219,6 @@ static void on_answer(void *arg, const json_t *missing)
     if (r->head->answer)
         json_line_put(&r->call->out, json_incref(r->head->answer));
     call_missing_put(r->call, missing);
-}
-
-static bool produce(struct call *c)
-{
-    c->wait_ms = c->api->is_done ? 0 : POLL_MS;
-    return !c->api->is_done;
 }
 
 /* Reads the query, and validates it and the body. False: the call has failed. */
@@ -115,21 +256,17 @@ static void request(struct call *c, enum api_method method, const char *path, js
         api_params_fini(&params);
         return;
     }
-    struct api_request *r = mem_zalloc(sizeof *r);
-    r->call = c;
+    struct api_request *r = request_new(c, route, params);
+    r->print = answer_print;
     r->put = put;
-    r->head = api_call_new(c->env->api, route);
-    r->head->params = params;
     r->head->body = json_incref(body);
-    r->head->who = (struct api_who){.name = "ctl", .role = API_ADMIN};
-    if (!request_read(c, r->head, pairs, n)) {
+    if (request_read(c, r->head, pairs, n))
+        request_start(c, r, false);
+    else
         request_free(r);
-        return;
-    }
-    c->api = r;
-    c->produce = produce;
-    fan_run(r->head, on_answer, r);
 }
+
+/* ---- commands ------------------------------------------------------------------------------------- */
 
 static void api(struct call *c)
 {

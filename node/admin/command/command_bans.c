@@ -1,11 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/command.h"
+#include "node/admin/command/api_request.h"
 #include "node/admin/kit/act.h"
-#include "node/admin/kit/ask.h"
-#include "proto/base/check.h"
 #include "proto/base/clock.h"
-
-#include <stdlib.h>
 
 /* Who may not come in. The table is the same on every shard and every node; shard 0 makes the changes. */
 
@@ -51,60 +47,55 @@ static void list(struct call *c)
 
 /* ---- add and del ---------------------------------------------------------------------------------- */
 
-static bool change_read(const struct call *c, struct act_ban *a)
+static bool options_read(const struct call *c, json_t *body)
 {
+    const uint64_t latest_ms = 253402300799000; /* the end of the year 9999 */
+    const uint64_t now_ms = wall_ms();
     uint64_t ms;
-    *a = (struct act_ban){.ban.by = bytes_str("ctl"), .ban.who = bytes_str(c->args[1])};
-    if (!ban_as_parse(&a->ban.as, c->args[0]))
-        return false;
     for (uint32_t i = 2; i + 1 < c->args_n; i += 2) {
         if (strcmp(c->args[i], "--reason") == 0)
-            a->ban.reason = bytes_str(c->args[i + 1]);
+            json_put(body, "reason", api_request_word(c->args[i + 1]));
         else if (strcmp(c->args[i], "--for") == 0 && duration_read(c->args[i + 1], &ms))
-            a->ban.until_ms = wall_ms() + ms;
+            json_put(body, "until", json_of_time(now_ms + ms < latest_ms ? now_ms + ms : latest_ms));
         else
             return false;
     }
     return c->args_n % 2 == 0;
 }
 
-static bool change_run(struct call *c, struct act_ban *a, void (*fn)(struct shard *sh, void *arg))
+#define BAN_USAGE "Usage: ban add|del " BAN_AS_NAMES " WHO [--for 90s|5m|2h|7d] [--reason TEXT]"
+
+static void stored_put(struct call *c, const struct api_call *result)
 {
-    if (!change_read(c, a)) {
-        call_fail(c, "Usage: ban add|del clientid|username|peerhost|peerhost_net|clientid_re|username_re WHO "
-                     "[--for 90s|5m|2h|7d] [--reason TEXT]");
-        return false;
-    }
-    enum reason stored = shard_ask_stored(c->env->conf.io, 0, fn, a);
-    if (a->is_done && stored >= RC_UNSPECIFIED_ERROR) {
+    if (result->cause == OK)
+        text_add(&c->out, "ok\n");
+    else
         call_fail(c, "It is in force, but the store cannot be written now; that is tried again.");
-        return false;
-    }
-    return true;
 }
 
 static void add(struct call *c)
 {
-    struct act_ban a;
-    if (!change_run(c, &a, act_ban_add))
-        return;
-    if (!a.is_done) {
-        c->status = 1;
-        text_printf(&c->out, "Not banned: %s.\n", a.why);
-        return;
-    }
-    text_add(&c->out, "ok\n");
+    static const struct api_wording wordings[] = {{"as: ", BAN_USAGE},
+                                                  {"who: ", "Not banned: {}."},
+                                                  {"reason: ", "Not banned: empty or too long."},
+                                                  {0}};
+    json_t *body = json_pack("{so so}", "as", json_of_str(c->args[0]), "who", api_request_word(c->args[1]));
+    if (options_read(c, body))
+        API_REQUEST(c, API_POST, "/banned", .body = json_incref(body), .put = stored_put,
+                    .wordings = wordings);
+    else
+        call_fail(c, BAN_USAGE);
+    json_decref(body);
 }
 
 static void del(struct call *c)
 {
-    struct act_ban a;
-    if (!change_run(c, &a, act_ban_del))
-        return;
-    if (a.is_done)
-        text_add(&c->out, "ok\n");
+    enum rpc_ban_as as;
+    if (ban_as_parse(&as, c->args[0]))
+        API_REQUEST(c, API_DELETE, "/banned/{as}/{who}", .params = {c->args[0], c->args[1]},
+                    .put = stored_put, .says_not_found = true);
     else
-        call_fail(c, "Not Found.");
+        call_fail(c, BAN_USAGE);
 }
 
 const struct command commands_bans[] = {

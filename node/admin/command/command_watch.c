@@ -1,85 +1,82 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/command.h"
-#include "node/core/own_time.h"
-#include "node/admin/watched.h"
+#include "node/admin/command/api_request.h"
+#include "proto/base/check.h"
+
+#include <stdio.h>
 
 /* What is looked at by topic, and who is slow. */
 
 /* ---- topic metrics -------------------------------------------------------------------------------- */
 
-static void metric_put(struct text *out, const struct topic_metric *m)
+static void metric_put(struct call *c, const json_t *row)
 {
-    char since[TEXT_TIME_N];
-    text_add(out, "TopicMetrics(");
-    text_escaped(out, watched_topic(m), ",()");
-    unsigned long long in = m->in[0] + m->in[1] + m->in[2], sent = m->out[0] + m->out[1] + m->out[2];
-    text_printf(out, ", messages.in=%llu, messages.out=%llu", in, sent);
-    for (int i = 0; i < 3; i++)
-        text_printf(out, ", messages.qos%d.in=%llu, messages.qos%d.out=%llu", i, (unsigned long long)m->in[i],
-                    i, (unsigned long long)m->out[i]);
-    text_printf(out, ", messages.dropped=%llu, since=%s)\n", (unsigned long long)m->dropped,
-                text_time(since, m->since_ms));
+    static const char *const counts[] = {"in",       "out",     "qos0.in",  "qos0.out", "qos1.in",
+                                         "qos1.out", "qos2.in", "qos2.out", "dropped"};
+    char name[40], since[TEXT_TIME_N];
+    text_add(&c->out, "TopicMetrics(");
+    text_escaped(&c->out, json_bytes(row, "topic"), ",()");
+    for (size_t i = 0; i < array_len(counts); i++) {
+        snprintf(name, sizeof name, "messages.%s.count", counts[i]);
+        text_printf(&c->out, ", messages.%s=%lld", counts[i],
+                    (long long)json_int(json_object_get(row, "metrics"), name, 0));
+    }
+    text_printf(&c->out, ", since=%s)\n", text_time(since, api_answer_time(row, "create_time")));
 }
 
 static void metrics_list(struct call *c)
 {
-    struct watched_topics t = {0};
-    watched_topics_get(c->env->conf.io, &t);
-    for (uint32_t i = 0; i < t.n; i++)
-        metric_put(&c->out, t.v[i]);
-    watched_topics_fini(&t);
+    API_REQUEST(c, API_GET, "/mqtt/topic_metrics", .is_local = true, .row_put = metric_put);
 }
 
-/* The node that was asked answers for all. */
-static void changed(struct call *c, bool is_done, const char *why)
+/* A topic that is registered already counts from zero again. */
+static void register_refusal_put(struct call *c, const struct api_call *result)
 {
-    if (c->is_remote)
-        return;
-    if (is_done)
-        text_add(&c->out, "ok\n");
+    static const struct api_wording wordings[] = {{"topic: ", "{}"}, {0}};
+    if (bytes_eq(json_bytes(result->answer, "code"), bytes_str("ALREADY_EXISTS")))
+        API_REQUEST(c, API_PUT, "/mqtt/topic_metrics",
+                    .body = json_pack("{so ss}", "topic", api_request_word(c->args[0]), "action", "reset"));
     else
-        call_fail(c, why);
+        api_refusal_put(c, result, wordings);
 }
 
 static void metrics_register(struct call *c)
 {
-    const char *why;
-    bool is_done = watched_topic_add(c->env->conf.io, bytes_str(c->args[0]), &why);
-    changed(c, is_done, why);
+    API_REQUEST(c, API_POST, "/mqtt/topic_metrics",
+                .body = json_pack("{so}", "topic", api_request_word(c->args[0])),
+                .refusal_put = register_refusal_put);
+    if (c->is_remote) { /* the node that was asked answers for all */
+        c->out.n = 0;
+        c->status = 0;
+    }
 }
 
 static void metrics_unregister(struct call *c)
 {
-    changed(c, watched_topic_del(c->env->conf.io, bytes_str(c->args[0])), "Not Found.");
+    API_REQUEST(c, API_DELETE, "/mqtt/topic_metrics/{topic}", .params = {c->args[0]}, .says_not_found = true);
 }
 
 /* ---- slow subscribers ----------------------------------------------------------------------------- */
 
-static void slow_put(struct call *c, const struct slow_sub *e)
+static void slow_put(struct call *c, const json_t *row)
 {
     struct text *out = &c->out;
     char last[TEXT_TIME_N];
     text_add(out, "SlowSub(clientid=");
-    text_escaped(out, watched_slow_client(e), ",()");
+    text_escaped(out, json_bytes(row, "clientid"), ",()");
     text_add(out, ", topic=");
-    text_escaped(out, watched_slow_topic(e), ",()");
-    text_printf(out, ", timespan=%llu, last_update_time=%s)\n", (unsigned long long)e->took_ms,
-                text_time(last, own_time_shown(c->env->conf.node, e->last_ms)));
+    text_escaped(out, json_bytes(row, "topic"), ",()");
+    text_printf(out, ", timespan=%lld, last_update_time=%s)\n", (long long)json_int(row, "timespan", 0),
+                text_time(last, api_answer_time(row, "last_update_time")));
 }
 
 static void slow_list(struct call *c)
 {
-    struct watched_slow s = {0};
-    watched_slow_get(c->env->conf.io, &s, node_settings(c->env->conf.node)->slow_subs_max);
-    for (uint32_t i = 0; i < s.n; i++)
-        slow_put(c, s.v[i]);
-    watched_slow_fini(&s);
+    API_REQUEST(c, API_GET, "/slow_subscriptions", .is_local = true, .row_put = slow_put);
 }
 
 static void slow_clear(struct call *c)
 {
-    watched_slow_clear(c->env->conf.io);
-    text_add(&c->out, "ok\n");
+    API_REQUEST(c, API_DELETE, "/slow_subscriptions");
 }
 
 const struct command commands_watch[] = {
@@ -87,10 +84,11 @@ const struct command commands_watch[] = {
      metrics_list},
     {"topic_metrics", "register", "<topic>", "Count the messages of a topic on all nodes, until they stop", 1,
      1, COMMAND_CHANGES | COMMAND_LISTS, metrics_register},
-    {"topic_metrics", "unregister", "<topic>", "Stop counting the messages of a topic", 1, 1, COMMAND_CHANGES,
-     metrics_unregister},
+    {"topic_metrics", "unregister", "<topic>", "Stop counting the messages of a topic on all nodes", 1, 1,
+     COMMAND_CHANGES, metrics_unregister},
     {"slow_subs", "list", "", "List the clients that took longest to acknowledge a message", 0, 0,
      COMMAND_LOOKS, slow_list},
-    {"slow_subs", "clear", "", "Empty the list of slow clients", 0, 0, COMMAND_CHANGES, slow_clear},
+    {"slow_subs", "clear", "", "Empty the list of slow clients on all nodes", 0, 0, COMMAND_CHANGES,
+     slow_clear},
     {0},
 };
