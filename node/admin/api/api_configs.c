@@ -36,7 +36,7 @@ static void reload(struct api_call *c)
 {
     const struct admin_reload *r = admin_reload(c->env);
     if (!r->is_good) {
-        api_fail(c, 400, "UPDATE_FAILED", "%s", r->fault);
+        api_reply(c, 400, api_error("UPDATE_FAILED", r->fault)); /* api_fail() would cut a long list */
         return;
     }
     json_t *o = json_object();

@@ -156,6 +156,7 @@ static void show(struct api_call *c)
 static void remove_one(struct api_call *c)
 {
     enum delayed_deleted done = delayed_remove(c->env->conf.io, api_param(c, 1));
+    c->cause = done == DELAYED_NO_ID ? ERR_INVALID : OK;
     if (done == DELAYED_DELETED)
         api_reply(c, 204, NULL);
     else if (done == DELAYED_NOT_STORED)

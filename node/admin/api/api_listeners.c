@@ -109,6 +109,7 @@ static void list_merge(struct api_call *c)
 
 static void done(struct api_call *c, enum err e)
 {
+    c->cause = e;
     if (e == OK)
         api_reply(c, 204, NULL);
     else if (e == ERR_NOTFOUND)
@@ -135,15 +136,21 @@ static bool is_there(struct api_call *c, bool *is_running)
 static void start(struct api_call *c)
 {
     bool is_running;
-    if (is_there(c, &is_running))
-        done(c, is_running ? OK : io_listener_start(c->env->conf.io, api_param(c, 0)));
+    if (!is_there(c, &is_running))
+        return;
+    done(c, is_running ? OK : io_listener_start(c->env->conf.io, api_param(c, 0)));
+    if (is_running)
+        c->cause = ERR_EXISTS;
 }
 
 static void stop(struct api_call *c)
 {
     bool is_running;
-    if (is_there(c, &is_running))
-        done(c, is_running ? io_listener_stop(c->env->conf.io, api_param(c, 0)) : OK);
+    if (!is_there(c, &is_running))
+        return;
+    done(c, is_running ? io_listener_stop(c->env->conf.io, api_param(c, 0)) : OK);
+    if (!is_running)
+        c->cause = ERR_NOTFOUND;
 }
 
 static void restart(struct api_call *c)

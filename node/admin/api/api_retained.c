@@ -213,6 +213,7 @@ static bool clean_step(struct api_call *c)
     bool more = retained_walk_piece(&l->walk, filter_of(l), victim_add, l);
     if (!delete_stored(c, &l->walk))
         return false;
+    c->deleted_n = l->walk.doomed_n;
     if (!more)
         api_reply(c, 204, NULL);
     return more;

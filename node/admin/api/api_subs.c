@@ -251,8 +251,10 @@ static void unsubscribe_one(struct api_call *c, const json_t *item, struct act *
 {
     *a = (struct act){.client_id = api_param_bytes(c, 0), .item = {.filter = json_bytes(item, "topic")}};
     shard_ask(c->env->conf.io, node_home(c->env->conf.node, a->client_id), act_unsubscribe, a);
-    if (a->result == ACT_NOT_FOUND && a->code == RC_NO_SUBSCRIPTION_EXISTED)
+    if (a->result == ACT_NOT_FOUND && a->code == RC_NO_SUBSCRIPTION_EXISTED) {
         a->result = ACT_OK;
+        c->cause = ERR_NOTFOUND;
+    }
 }
 
 static void unsubscribe(struct api_call *c)

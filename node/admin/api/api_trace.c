@@ -33,6 +33,9 @@ static json_t *row(const struct api_call *c, const struct trace_info *t)
     json_put(o, "end_at", json_of_time(t->end_ms));
     json_put(sizes, api_node_name(c), json_of_u64(t->bytes));
     json_put(o, "log_size", sizes);
+    json_put(o, "dropped_lines", json_of_u64(t->dropped));
+    if (t->ended)
+        json_put(o, "end_reason", json_of_str(t->ended));
     return o;
 }
 
@@ -61,6 +64,10 @@ static void row_join(json_t *all, json_t *by_name, json_t *one)
         return;
     }
     json_object_update(json_object_get(first, "log_size"), json_object_get(one, "log_size"));
+    json_put(first, "dropped_lines",
+             json_integer(json_int(first, "dropped_lines", 0) + json_int(one, "dropped_lines", 0)));
+    if (json_str(one, "end_reason"))
+        json_put(first, "end_reason", json_of_str(json_str(one, "end_reason")));
     if (status && strcmp(status, "running") == 0)
         json_put(first, "status", json_of_str(status));
 }
@@ -239,7 +246,9 @@ API_SHAPE(trace_shape, "trace", API_HAS("name", STRING, "Its name"),
           API_MAY("ip_address", STRING, "This address"),
           API_HAS_WORD("status", "running|stopped", "Whether it runs on any node"),
           API_HAS("start_at", TIME, "Since when"), API_HAS("end_at", TIME, "Until when"),
-          API_HAS_OF("log_size", OBJECT, sizes_shape, "Bytes of the file of each node"));
+          API_HAS_OF("log_size", OBJECT, sizes_shape, "Bytes of the file of each node"),
+          API_MAY("dropped_lines", INT, "Lines that the files lack"),
+          API_MAY("end_reason", STRING, "Why it has stopped early on a node"));
 API_SHAPE(trace_body, "trace_new",
           {"name", API_STRING, API_REQUIRED, 1, TRACE_NAME_MAX, NULL, NULL, "Letters, digits, _ and -"},
           API_HAS_WORD("type", "clientid|topic|ip_address", "What is traced"),

@@ -14,6 +14,7 @@ static json_t *user_of(const char *name, const json_t *record)
     json_put(o, "role", json_of_str(json_str(record, "role")));
     json_put(o, "description", json_of_str(description ? description : ""));
     json_put(o, "backend", json_of_str("local"));
+    json_put(o, "must_change_password", json_boolean(json_bool(record, "must_change", false)));
     return o;
 }
 
@@ -55,19 +56,23 @@ static bool is_taken(struct api_call *c)
     return is;
 }
 
+static void user_store(struct api_call *c, const char *hash)
+{
+    const char *description = json_str(c->body, "description");
+    json_t *record = account_user_new(hash, json_str(c->body, "role"), description ? description : "");
+    secret_store(c, ACCOUNT_USER, json_str(c->body, "username"), record, add_stored);
+}
+
 static bool add_hashed(struct api_call *c)
 {
     const struct secret *s = c->state;
-    const char *description = json_str(c->body, "description");
     if (is_taken(c))
         return false;
     if (!s->is_hashed) {
         api_fail(c, 503, "SERVICE_UNAVAILABLE", "There is no memory to hash the password.");
         return false;
     }
-    json_t *record =
-        account_user_new(s->next_hash, json_str(c->body, "role"), description ? description : "");
-    secret_store(c, ACCOUNT_USER, json_str(c->body, "username"), record, add_stored);
+    user_store(c, s->next_hash);
     return true;
 }
 
@@ -75,7 +80,11 @@ static void add(struct api_call *c)
 {
     if (!account_name_is_good(json_str(c->body, "username")))
         api_fail(c, 400, "BAD_REQUEST", "username: may have letters, digits and the signs ._@-");
-    else if (!is_taken(c))
+    else if (is_taken(c))
+        return;
+    else if (c->has_hashed_password)
+        user_store(c, json_str(c->body, "password"));
+    else
         secret_run(c, NULL, NULL, json_str(c->body, "password"), add_hashed);
 }
 
@@ -180,7 +189,8 @@ static void password_change(struct api_call *c)
 API_SHAPE(user_shape, "user", API_HAS("username", STRING, "Name of the user"),
           {"role", API_STRING, API_REQUIRED, 0, 0, ROLES, NULL, "What the user may do"},
           API_HAS("description", STRING, "For people"),
-          API_HAS("backend", STRING, "Where the user is known: local"));
+          API_HAS("backend", STRING, "Where the user is known: local"),
+          API_HAS("must_change_password", BOOL, "Whether the user still has the first password"));
 API_SHAPE(user_new_body, "user_new",
           {"username", API_STRING, API_REQUIRED, 1, ACCOUNT_NAME_MAX, NULL, NULL,
            "Letters, digits, and ._@-"},

@@ -84,16 +84,17 @@ static bool create_produce(struct call *c)
     return true;
 }
 
+static void create_await(struct call *c, const json_t *answer)
+{
+    (void)answer;
+    c->waiting = (struct waiting){.until_ms = archive_attempt(c->env->api->archive)->started_s * 1000,
+                                  .told_ms = mono_ms()};
+    c->produce = create_produce;
+}
+
 static void backups_create(struct call *c)
 {
-    struct archive *archive = c->env->api->archive;
-    if (!archive_begin(archive, BACKUP_MANUAL)) {
-        call_fail(c, "This node is making a backup already.");
-        return;
-    }
-    c->waiting =
-        (struct waiting){.until_ms = archive_attempt(archive)->started_s * 1000, .told_ms = mono_ms()};
-    c->produce = create_produce;
+    api_request_named(c, API_POST, "/backups", NULL, create_await);
 }
 
 const struct command commands_backups[] = {

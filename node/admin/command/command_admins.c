@@ -1,16 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/accounts.h"
-#include "node/admin/command.h"
 #include "node/admin/command/api_request.h"
 
 /* `covey ctl admins`: the users of the dashboard and the API, for who has lost a password. Passwords come as
  * hashes, which the command line makes. */
-
-/* record NULL: deletes it. */
-static void put(struct call *c, json_t *record)
-{
-    call_account_put(c, ACCOUNT_USER, c->args[0], record);
-}
 
 /* ---- checks --------------------------------------------------------------------------------------- */
 
@@ -33,30 +26,32 @@ static bool is_hash(struct call *c)
 
 /* ---- commands ------------------------------------------------------------------------------------- */
 
+static void user_put(struct call *c, const json_t *row)
+{
+    text_printf(&c->out, "%s role=%s%s\n", json_str(row, "username"), json_str(row, "role"),
+                json_bool(row, "must_change_password", false) ? " must_change=true" : "");
+}
+
 static void list(struct call *c)
 {
-    const char *name;
-    json_t *user;
-    json_object_foreach ((json_t *)(uintptr_t)accounts_all(c->env->accounts, ACCOUNT_USER), name, user)
-        text_printf(&c->out, "%s role=%s%s\n", name, json_str(user, "role"),
-                    json_bool(user, "must_change", false) ? " must_change=true" : "");
+    API_REQUEST(c, API_GET, "/users", .row_put = user_put);
 }
 
 static void add(struct call *c)
 {
+    static const struct api_wording wordings[] = {
+        {"username: there is a user", "There is a user of this name."},
+        {"username: ", "A name has at most 64 letters, digits and the signs ._@-"},
+        {"role: ", "A role is administrator or viewer."},
+        {0}};
     const char *description = c->args_n > 2 && strcmp(c->args[2], "-") != 0 ? c->args[2] : "";
     const char *role = c->args_n > 3 ? c->args[3] : "administrator";
     if (!is_hash(c))
         return;
-    if (!account_name_is_good(c->args[0])) {
-        call_fail(c, "A name has at most 64 letters, digits and the signs ._@-");
-    } else if (account_find(c->env->accounts, ACCOUNT_USER, c->args[0])) {
-        call_fail(c, "There is a user of this name.");
-    } else if (strcmp(role, "administrator") != 0 && strcmp(role, "viewer") != 0) {
-        call_fail(c, "A role is administrator or viewer.");
-    } else {
-        put(c, account_user_new(c->args[1], role, description));
-    }
+    json_t *body =
+        json_pack("{so so so so}", "username", json_of_str(c->args[0]), "password", json_of_str(c->args[1]),
+                  "role", json_of_str(role), "description", json_of_str(description));
+    API_REQUEST(c, API_POST, "/users", .body = body, .has_hashed_password = true, .wordings = wordings);
 }
 
 static void passwd(struct call *c)
@@ -67,18 +62,12 @@ static void passwd(struct call *c)
     json_t *next = json_copy((json_t *)(uintptr_t)user);
     json_put(next, "hash", json_of_str(c->args[1]));
     json_put(next, "must_change", json_false());
-    put(c, next);
+    call_account_put(c, ACCOUNT_USER, c->args[0], next);
 }
 
 static void del(struct call *c)
 {
-    const json_t *user = user_wanted(c);
-    if (!user)
-        return;
-    if (accounts_last_admin_is(c->env->accounts, user))
-        call_fail(c, "This is the last administrator.");
-    else
-        put(c, NULL);
+    API_REQUEST(c, API_DELETE, "/users/{username}", .params = {c->args[0]});
 }
 
 static void logins_list(struct call *c)

@@ -1,37 +1,36 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/health/alarm_help.h"
-#include "node/admin/command.h"
+#include "node/admin/command/api_request.h"
 #include "node/admin/health/health.h"
 
 /* The milliseconds are for scripts, the dates, named as in the API, for people. */
-static void put(struct call *c, const struct alarm *m)
+static void put(struct call *c, const json_t *row)
 {
+    const uint64_t since_ms = api_answer_time(row, "activate_at"),
+                   until_ms = api_answer_time(row, "deactivate_at");
     char date[TEXT_TIME_N];
-    text_printf(&c->out, "Alarm(%s, message=", m->name);
-    text_shown(&c->out, bytes_str(m->message));
-    text_printf(&c->out, ", since=%llu", (unsigned long long)m->since_ms);
-    if (m->severity == ALARM_NOTICE)
-        text_printf(&c->out, ", severity=%s", alarm_severity_name(m));
-    if (m->until_ms)
-        text_printf(&c->out, ", until=%llu", (unsigned long long)m->until_ms);
-    text_printf(&c->out, ", activate_at=%s", text_time(date, m->since_ms));
-    if (m->until_ms)
-        text_printf(&c->out, ", deactivate_at=%s", text_time(date, m->until_ms));
+    text_printf(&c->out, "Alarm(%s, message=", json_str(row, "name"));
+    text_shown(&c->out, json_bytes(row, "message"));
+    text_printf(&c->out, ", since=%llu", (unsigned long long)since_ms);
+    if (strcmp(json_str(row, "severity"), "notice") == 0)
+        text_add(&c->out, ", severity=notice");
+    if (until_ms)
+        text_printf(&c->out, ", until=%llu", (unsigned long long)until_ms);
+    text_printf(&c->out, ", activate_at=%s", text_time(date, since_ms));
+    if (until_ms)
+        text_printf(&c->out, ", deactivate_at=%s", text_time(date, until_ms));
     text_add(&c->out, ")\n");
 }
 
 static void list(struct call *c)
 {
-    const struct alarms *a = &c->env->alarms;
-    for (uint32_t i = 0; i < a->active_n; i++)
-        put(c, &a->active[i]);
+    API_REQUEST(c, API_GET, "/alarms", .is_local = true, .row_put = put);
 }
 
 static void history(struct call *c)
 {
-    const struct alarm *m;
-    for (uint32_t i = 0; (m = alarms_past(&c->env->alarms, i)); i++)
-        put(c, m);
+    API_REQUEST(c, API_GET, "/alarms", .query = json_pack("{sb}", "activated", false), .is_local = true,
+                .row_put = put);
 }
 
 static void problem_put(void *call, const char *name, const char *message)

@@ -1,32 +1,30 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/command.h"
-#include "node/bridge/bridge_manager.h"
+#include "node/admin/command/api_request.h"
 
 /* `covey ctl bridges`: the state of the bridges on this node. */
 
 static void field_put(struct text *out, const char *name, const char *value)
 {
-    if (!*value)
+    if (!value)
         return;
     text_printf(out, " %s=\"", name);
     text_shown(out, bytes_str(value));
     text_add(out, "\"");
 }
 
+static void bridge_put(struct call *c, const json_t *row)
+{
+    text_printf(&c->out, "%s %s server=%s out=%lld in=%lld dropped=%lld", json_str(row, "name"),
+                json_str(row, "state"), json_str(row, "server"), (long long)json_int(row, "out", 0),
+                (long long)json_int(row, "in", 0), (long long)json_int(row, "dropped", 0));
+    field_put(&c->out, "why", json_str(row, "error"));
+    field_put(&c->out, "last_drop", json_str(row, "last_drop"));
+    text_add(&c->out, json_bool(row, "throttled", false) ? " throttled=true\n" : "\n");
+}
+
 static void list(struct call *c)
 {
-    struct bridge_status s;
-    const char *name;
-    for (size_t i = 0; (name = bridge_manager_status_at(c->env->conf.bridges, i, &s)); i++) {
-        const struct relay_counts *n = &s.counts;
-        text_printf(&c->out, "%s %s server=%s out=%llu in=%llu dropped=%llu", name,
-                    bridge_state_name(s.state), s.server, (unsigned long long)n->passed[SIDE_LOCAL],
-                    (unsigned long long)n->passed[SIDE_REMOTE],
-                    (unsigned long long)n->dropped[SIDE_LOCAL] + n->dropped[SIDE_REMOTE]);
-        field_put(&c->out, "why", s.problem);
-        field_put(&c->out, "last_drop", s.last_drop);
-        text_add(&c->out, s.is_throttled ? " throttled=true\n" : "\n");
-    }
+    API_REQUEST(c, API_GET, "/bridges", .is_local = true, .row_put = bridge_put);
 }
 
 const struct command commands_bridges[] = {

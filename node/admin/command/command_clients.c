@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/command.h"
+#include "node/admin/command/api_request.h"
 #include "node/admin/kit/act.h"
 #include "node/admin/kit/ask.h"
 #include "node/watch/sys.h"
@@ -167,24 +167,15 @@ static void sessions_show(struct call *c)
         put_session(&c->out, s);
 }
 
-static void act(struct call *c, void (*fn)(struct shard *sh, void *arg))
-{
-    struct act a = {.client_id = bytes_str(c->args[0])};
-    shard_ask(c->env->conf.io, home_of(c, c->args[0]), fn, &a);
-    if (a.result == ACT_OK)
-        text_add(&c->out, "ok\n");
-    else
-        call_not_found(c);
-}
-
 static void clients_kick(struct call *c)
 {
-    act(c, act_kick);
+    API_REQUEST(c, API_POST, "/clients/{clientid}/disconnect", .params = {c->args[0]},
+                .says_not_found = true);
 }
 
 static void sessions_discard(struct call *c)
 {
-    act(c, act_discard);
+    API_REQUEST(c, API_DELETE, "/clients/{clientid}", .params = {c->args[0]}, .says_not_found = true);
 }
 
 /* ---- those of clients that are away for long, or of certain users ----------------------------------- */

@@ -2,7 +2,7 @@
 #include "node/admin/command/command_cluster.h"
 
 #include "node/admin/api_parts.h"
-#include "node/admin/command.h"
+#include "node/admin/command/api_request.h"
 #include "node/admin/command/cluster_text.h"
 #include "node/admin/kit/replication_view.h"
 #include "node/admin/nodes/node_control.h"
@@ -166,12 +166,7 @@ static void leave(struct call *c)
 
 static void forget(struct call *c)
 {
-    bool is_unknown;
-    const char *fault = node_forget(c->env, c->args[0], &is_unknown);
-    if (fault)
-        call_fail(c, fault);
-    else
-        text_add(&c->out, "ok\n");
+    API_REQUEST(c, API_DELETE, "/nodes/{node}", .params = {c->args[0]}, .says_not_found = true);
 }
 
 /* ---- recover -------------------------------------------------------------------------------------- */
@@ -291,34 +286,37 @@ static bool drain_args_read(const struct call *c, struct drain_args *a)
     return !a->is_stop || c->args_n == 1;
 }
 
-static void drain(struct call *c)
+static void drain_begun_put(struct call *c, const struct api_call *result)
 {
+    const uint32_t delay_ms = (uint32_t)json_int(result->answer, "delay", 0);
     struct drain_args a;
-    if (!drain_args_read(c, &a)) {
-        call_fail(c, "Usage: cluster drain [--rate CLIENTS_PER_SECOND] [--wait SECONDS] [--copies] | --stop");
-        return;
-    }
-    struct node_drain d = {.rate = a.is_stop ? 0 : a.rate, .gives_copies = a.gives_copies};
-    const char *fault = node_drain_set(c->env, &d);
-    if (fault) {
-        call_fail(c, fault);
-        return;
-    }
-    if (a.is_stop) {
-        text_add(&c->out, "ok\n");
-        return;
-    }
-    if (d.delay_ms)
+    (void)drain_args_read(c, &a);
+    if (delay_ms)
         text_printf(&c->out,
                     "/readyz answers 503 now. The node serves on for %u s, so that load balancers notice.\n",
-                    d.delay_ms / 1000);
+                    delay_ms / 1000);
     text_printf(&c->out, "Moving %u clients a second to the other nodes%s.\n", a.rate,
-                d.delay_ms ? " after that" : "");
+                delay_ms ? " after that" : "");
     if (a.wait_s) {
         c->waiting.told_ms = mono_ms();
-        c->waiting.until_ms = c->waiting.told_ms + d.delay_ms + (uint64_t)a.wait_s * 1000;
+        c->waiting.until_ms = c->waiting.told_ms + delay_ms + (uint64_t)a.wait_s * 1000;
         c->produce = drain_wait;
     }
+}
+
+/* A node is drained before it stops, so the command also works on the last one. */
+static void drain(struct call *c)
+{
+    const char *path = "/nodes/{node}/drain", *self = node_conf(c->env->conf.node)->name;
+    struct drain_args a;
+    if (!drain_args_read(c, &a))
+        call_fail(c, "Usage: cluster drain [--rate CLIENTS_PER_SECOND] [--wait SECONDS] [--copies] | --stop");
+    else if (a.is_stop)
+        API_REQUEST(c, API_DELETE, path, .params = {self}, .is_local = true);
+    else
+        API_REQUEST(
+            c, API_POST, path, .params = {self}, .is_local = true, .put = drain_begun_put,
+            .body = json_pack("{si sb sb}", "rate", (int)a.rate, "copies", a.gives_copies, "force", true));
 }
 
 const struct command commands_cluster[] = {

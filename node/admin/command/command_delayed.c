@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/command.h"
+#include "node/admin/command/api_request.h"
 #include "node/admin/kit/delayed_walk.h"
 #include "node/core/own_time.h"
 
@@ -31,17 +31,21 @@ static void list(struct call *c)
         call_fail(c, "The store cannot be read.");
 }
 
-static void delete (struct call *c)
+static void delete_refusal_put(struct call *c, const struct api_call *result)
 {
-    static const char *const said[] = {[DELAYED_NO_ID] = "Not the id of a delayed message.",
-                                       [DELAYED_NOT_STORED] = "The store cannot be written."};
-    enum delayed_deleted done = delayed_remove(c->env->conf.io, c->args[0]);
-    if (done == DELAYED_DELETED)
-        text_add(&c->out, "ok\n");
-    else if (done == DELAYED_NOT_FOUND)
+    if (result->cause == ERR_INVALID)
+        call_fail(c, "Not the id of a delayed message.");
+    else if (result->status == 404)
         call_not_found(c);
     else
-        call_fail(c, said[done]);
+        api_refusal_put(c, result, NULL);
+}
+
+static void delete (struct call *c)
+{
+    API_REQUEST(c, API_DELETE, "/mqtt/delayed/messages/{node}/{msgid}",
+                .params = {node_conf(c->env->conf.node)->name, c->args[0]},
+                .refusal_put = delete_refusal_put);
 }
 
 const struct command commands_delayed[] = {

@@ -1,44 +1,42 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/command.h"
+#include "node/admin/command/api_request.h"
 
-static void put_refusals(struct text *out, const struct io_listener_info *l)
+static void put_refusals(struct text *out, const json_t *refused)
 {
     const char *comma = "";
     text_add(out, "[");
-    if (l->shut_before_connect) {
-        text_printf(out, "before_connect=%llu", (unsigned long long)l->shut_before_connect);
-        comma = ", ";
-    }
-    for (int r = 0; r < IO_REFUSALS; r++) {
-        if (!l->refused[r])
+    for (int r = -1; r < IO_REFUSALS; r++) {
+        const char *name = r < 0 ? "before_connect" : io_refusal_name((enum io_refusal)r);
+        if (!json_int(refused, name, 0))
             continue;
-        text_printf(out, "%s%s=%llu", comma, io_refusal_name((enum io_refusal)r),
-                    (unsigned long long)l->refused[r]);
+        text_printf(out, "%s%s=%lld", comma, name, (long long)json_int(refused, name, 0));
         comma = ", ";
     }
     text_add(out, "]\n");
 }
 
+static void listener_put(struct call *c, const json_t *row)
+{
+    const json_t *status = json_object_get(row, "status");
+    struct text *out = &c->out;
+    text_printf(out, "%s\n", json_str(row, "id"));
+    text_printf(out, "  %-16s: %s\n", "listen_on", json_str(row, "bind"));
+    text_printf(out, "  %-16s: %lld\n", "acceptors", (long long)json_int(row, "acceptors", 0));
+    text_printf(out, "  %-16s: %s\n", "running", json_bool(status, "running", false) ? "true" : "false");
+    text_printf(out, "  %-16s: %lld\n", "current_conn",
+                (long long)json_int(status, "current_connections", 0));
+    if (json_int(status, "max_connections", 0))
+        text_printf(out, "  %-16s: %lld\n", "max_conns", (long long)json_int(status, "max_connections", 0));
+    else
+        text_printf(out, "  %-16s: infinity\n", "max_conns");
+    text_printf(out, "  %-16s: %lld\n", "accepted", (long long)json_int(row, "accepted", 0));
+    text_printf(out, "  %-16s: ", "shutdown_count");
+    put_refusals(out, json_object_get(row, "refused"));
+}
+
 static void listeners_list(struct call *c)
 {
-    struct io *io = c->env->conf.io;
-    struct text *out = &c->out;
-    for (uint32_t i = 0; i < io_listeners(io); i++) {
-        struct io_listener_info l;
-        io_listener_info(io, i, &l);
-        text_printf(out, "%s\n", l.name);
-        text_printf(out, "  %-16s: %s\n", "listen_on", l.bind);
-        text_printf(out, "  %-16s: %u\n", "acceptors", io_workers(io));
-        text_printf(out, "  %-16s: %s\n", "running", l.is_running ? "true" : "false");
-        text_printf(out, "  %-16s: %u\n", "current_conn", l.connections);
-        if (l.connections_max)
-            text_printf(out, "  %-16s: %u\n", "max_conns", l.connections_max);
-        else
-            text_printf(out, "  %-16s: infinity\n", "max_conns");
-        text_printf(out, "  %-16s: %llu\n", "accepted", (unsigned long long)l.accepted);
-        text_printf(out, "  %-16s: ", "shutdown_count");
-        put_refusals(out, &l);
-    }
+    API_REQUEST(c, API_GET, "/listeners", .is_local = true, .row_put = listener_put);
 }
 
 static void tell(struct call *c, const char *done, const char *verb, enum err e, const char *why)
@@ -71,25 +69,37 @@ static const char *why_not_start(enum err e)
     }
 }
 
+static void change_put(struct call *c, const struct api_call *result)
+{
+    const char *verb = c->command->verb;
+    if (strcmp(verb, "stop") == 0)
+        tell(c, "Stopped", verb, result->cause, "there is none of this name that runs");
+    else
+        tell(c, strcmp(verb, "start") == 0 ? "Started" : "Restarted", verb, result->cause,
+             why_not_start(result->cause));
+}
+
+/* The routes mean all nodes, and the commands this one. */
+static void listener_change(struct call *c, const char *path)
+{
+    API_REQUEST(c, API_POST, path, .params = {c->args[0]}, .is_local = true, .put = change_put,
+                .refusal_put = change_put);
+}
+
 static void listeners_start(struct call *c)
 {
-    enum err e = io_listener_start(c->env->conf.io, c->args[0]);
-    tell(c, "Started", "start", e, why_not_start(e));
+    listener_change(c, "/listeners/{id}/start");
 }
 
 static void listeners_stop(struct call *c)
 {
-    enum err e = io_listener_stop(c->env->conf.io, c->args[0]);
-    tell(c, "Stopped", "stop", e, "there is none of this name that runs");
+    listener_change(c, "/listeners/{id}/stop");
 }
 
 /* One that does not run is started: it is what was wanted. */
 static void listeners_restart(struct call *c)
 {
-    enum err e = io_listener_stop(c->env->conf.io, c->args[0]);
-    if (e == OK || e == ERR_NOTFOUND)
-        e = io_listener_start(c->env->conf.io, c->args[0]);
-    tell(c, "Restarted", "restart", e, why_not_start(e));
+    listener_change(c, "/listeners/{id}/restart");
 }
 
 const struct command commands_listeners[] = {

@@ -1,39 +1,40 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/command.h"
-#include "node/admin/reload.h"
+#include "node/admin/command/api_request.h"
 
 /* The configuration, read again. */
 
-static void changes_put(struct call *c, const char *what, const struct admin_change *v, size_t n)
+static void changes_put(struct call *c, const char *what, const json_t *rows)
 {
-    for (size_t i = 0; i < n; i++) {
-        text_printf(&c->out, "%s %s: ", what, v[i].key);
-        text_shown(&c->out, bytes_str(v[i].before));
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        text_printf(&c->out, "%s %s: ", what, json_str(row, "key"));
+        text_shown(&c->out, json_bytes(row, "before"));
         text_add(&c->out, " -> ");
-        text_shown(&c->out, bytes_str(v[i].after));
+        text_shown(&c->out, json_bytes(row, "after"));
         text_add(&c->out, "\n");
     }
 }
 
+static void reloaded_put(struct call *c, const struct api_call *result)
+{
+    const json_t *changed = json_object_get(result->answer, "changed");
+    const json_t *restart = json_object_get(result->answer, "needs_restart");
+    changes_put(c, "changed", changed);
+    changes_put(c, "restart", restart);
+    text_printf(&c->out, "%zu changed, %zu need%s a restart\n", json_array_size(changed),
+                json_array_size(restart), json_array_size(restart) == 1 ? "s" : "");
+}
+
 static void reload(struct call *c)
 {
+    static const struct api_wording wordings[] = {{"", "{}Nothing has changed."}, {0}};
     if (c->args_n && !call_has(c, "--all-nodes")) {
         call_fail(c, "Usage: reload [--all-nodes]");
         return;
     }
-    const struct admin_reload *r = admin_reload(c->env);
     if (c->args_n)
         text_printf(&c->out, "%s:\n", node_conf(c->env->conf.node)->name);
-    if (!r->is_good) {
-        c->status = 1;
-        text_add(&c->out, r->fault);
-        text_add(&c->out, "Nothing has changed.\n");
-        return;
-    }
-    changes_put(c, "changed", r->changed, r->changed_n);
-    changes_put(c, "restart", r->restart, r->restart_n);
-    text_printf(&c->out, "%zu changed, %zu need%s a restart\n", r->changed_n, r->restart_n,
-                r->restart_n == 1 ? "s" : "");
+    API_REQUEST(c, API_POST, "/configs/reload", .put = reloaded_put, .wordings = wordings);
 }
 
 const struct command commands_reload[] = {

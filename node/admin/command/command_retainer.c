@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/command.h"
+#include "node/admin/command/api_request.h"
 #include "proto/topic/topic.h"
 
 static void info(struct call *c)
@@ -58,30 +58,17 @@ static void topics(struct call *c)
 
 /* ---- clean ---------------------------------------------------------------------------------------- */
 
-static bool victim_add(void *arg, struct bytes topic, struct bytes record)
+static void cleaned_put(struct call *c, const struct api_call *result)
 {
-    struct call *c = arg;
-    (void)record;
-    return retained_walk_doom(&c->listing.retained, topic);
-}
-
-static bool clean_produce(struct call *c)
-{
-    struct retained_walk *w = &c->listing.retained;
-    bool more = walk(c, victim_add);
-    if (retained_walk_delete(w, c->env->conf.io) != RC_SUCCESS) {
-        call_fail(c, "The store cannot be written.");
-        return false;
-    }
-    if (!more)
-        text_printf(&c->out, "Cleaned %llu retained messages\n", (unsigned long long)w->doomed_n);
-    return more;
+    text_printf(&c->out, "Cleaned %llu retained messages\n", (unsigned long long)result->deleted_n);
 }
 
 static void clean(struct call *c)
 {
-    if (reader_open(c))
-        c->produce = clean_produce;
+    static const struct api_wording wordings[] = {{"topic: ", "Not a topic or topic filter."}, {0}};
+    json_t *query = c->args_n ? json_pack("{so}", "topic", api_request_word(c->args[0])) : NULL;
+    API_REQUEST(c, API_DELETE, "/mqtt/retainer/messages", .query = query, .put = cleaned_put,
+                .wordings = wordings);
 }
 
 const struct command commands_retainer[] = {

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/command.h"
-#include "node/admin/kit/act.h"
+#include "node/admin/command/api_request.h"
 #include "node/admin/kit/ask.h"
 #include "node/core/roam/peers.h"
 #include "node/mesh/mesh.h"
@@ -207,39 +206,33 @@ static void subs_show(struct call *c)
         c->produce = session_subs_produce;
 }
 
-static void act_tell(struct call *c, const struct act *a)
-{
-    switch (a->result) {
-    case ACT_OK:
-        text_add(&c->out, "ok\n");
-        break;
-    case ACT_NOT_FOUND:
-        call_not_found(c);
-        break;
-    case ACT_REFUSED:
-        call_fail(c, a->text ? a->text : "Refused.");
-        break;
-    }
-}
+static const struct api_wording filter_wordings[] = {{"topic: ", "{}"}, {0}};
 
 static void subs_add_one(struct call *c)
 {
     const char *qos = c->args[2];
-    struct act a = {.client_id = bytes_str(c->args[0]), .item = {.filter = bytes_str(c->args[1])}};
     if (qos[0] < '0' || qos[0] > '2' || qos[1]) {
         call_fail(c, "QoS must be 0, 1 or 2.");
         return;
     }
-    a.item.qos = (uint8_t)(qos[0] - '0');
-    shard_ask(c->env->conf.io, node_home(c->env->conf.node, a.client_id), act_subscribe, &a);
-    act_tell(c, &a);
+    json_t *body = json_pack("{so si}", "topic", api_request_word(c->args[1]), "qos", qos[0] - '0');
+    API_REQUEST(c, API_POST, "/clients/{clientid}/subscribe", .params = {c->args[0]}, .body = body,
+                .wordings = filter_wordings, .says_not_found = true);
+}
+
+static void unsubscribed_put(struct call *c, const struct api_call *result)
+{
+    if (result->cause == OK)
+        text_add(&c->out, "ok\n");
+    else
+        call_not_found(c);
 }
 
 static void subs_del_one(struct call *c)
 {
-    struct act a = {.client_id = bytes_str(c->args[0]), .item = {.filter = bytes_str(c->args[1])}};
-    shard_ask(c->env->conf.io, node_home(c->env->conf.node, a.client_id), act_unsubscribe, &a);
-    act_tell(c, &a);
+    json_t *body = json_pack("{so}", "topic", api_request_word(c->args[1]));
+    API_REQUEST(c, API_POST, "/clients/{clientid}/unsubscribe", .params = {c->args[0]}, .body = body,
+                .put = unsubscribed_put, .wordings = filter_wordings, .says_not_found = true);
 }
 
 const struct command commands_topics[] = {

@@ -111,6 +111,21 @@ static void put_hashed(struct api_call *c, struct bytes name, bool is_superuser,
     device_store(c, &m, 1, status, user_of(&m));
 }
 
+/* Stores the user with the hash that a command has sent as its password. */
+static void put_given(struct api_call *c, struct bytes name, bool is_superuser, int status)
+{
+    struct registry_record m = {.kind = REGISTRY_USER,
+                                .name = name,
+                                .value = json_bytes(c->body, "password"),
+                                .is_superuser = is_superuser,
+                                .stamp = 1};
+    const char *why = registry_judge(&m);
+    if (why)
+        api_fail(c, 400, "BAD_REQUEST", "%s", why);
+    else
+        device_store(c, &m, 1, status, user_of(&m));
+}
+
 static bool add_hashed(struct api_call *c)
 {
     struct bytes name = json_bytes(c->body, "user_id");
@@ -122,7 +137,12 @@ static bool add_hashed(struct api_call *c)
 
 static void add(struct api_call *c)
 {
-    if (is_database(c) && name_is_good(c, json_bytes(c->body, "user_id")))
+    const struct bytes name = json_bytes(c->body, "user_id");
+    if (!is_database(c) || !name_is_good(c, name))
+        return;
+    if (c->has_hashed_password)
+        put_given(c, name, json_bool(c->body, "is_superuser", false), 201);
+    else
         secret_hash_device(c, json_str(c->body, "password"), add_hashed);
 }
 
@@ -140,6 +160,10 @@ static void change(struct api_call *c)
     const char *password = json_str(c->body, "password");
     if (!m)
         return;
+    if (c->has_hashed_password) {
+        put_given(c, api_param_bytes(c, 1), m->is_superuser, 200);
+        return;
+    }
     if (password) {
         secret_hash_device(c, password, change_hashed);
         return;

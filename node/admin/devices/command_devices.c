@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/api_parts.h"
-#include "node/admin/api_call.h"
-#include "node/admin/command.h"
+#include "node/admin/command/api_request.h"
+#include "node/admin/devices/device_call.h"
 #include "node/admin/devices/device_command.h"
 #include "node/admin/devices/device_import.h"
-#include "node/admin/devices/device_padding.h"
 #include "proto/base/clock.h"
 
 /* `covey ctl devices`: the users of devices that are the same on all nodes. Passwords come as hashes, which
@@ -15,20 +14,6 @@ enum {
     IMPORT_LOOK_MS = 20,
     IMPORT_PROGRESS_MS = 20000, /* covey ctl gives up on a node that is silent for a minute */
 };
-
-static const struct registry_record *user_find(struct call *c, struct bytes name)
-{
-    return registry_find(devices_registry(c->env->api->devices), REGISTRY_USER, name);
-}
-
-/* NULL: said. */
-static const struct registry_record *user_wanted(struct call *c)
-{
-    const struct registry_record *m = user_find(c, bytes_str(c->args[0]));
-    if (!m)
-        call_fail(c, "There is no user of this name.");
-    return m;
-}
 
 /* ---- list ----------------------------------------------------------------------------------------- */
 
@@ -54,43 +39,43 @@ static void list(struct call *c)
 
 /* ---- change --------------------------------------------------------------------------------------- */
 
-static void put(struct call *c, bool is_superuser)
+static void changed_put(struct call *c, const struct api_call *result)
 {
-    struct registry_record m = {.kind = REGISTRY_USER,
-                                .name = bytes_str(c->args[0]),
-                                .value = bytes_str(c->args[1]),
-                                .is_superuser = is_superuser,
-                                .stamp = 1};
-    const char *why = device_record_judge(devices_registry(c->env->api->devices), &m);
-    if (why)
-        call_fail(c, why);
-    else
-        device_command_put(c, &m, 1);
+    (void)result;
+    text_add(&c->out, "ok\n");
+    device_users_unused_put(c);
 }
 
 static void add(struct call *c)
 {
-    bool is_superuser = c->args_n > 2;
-    if (user_find(c, bytes_str(c->args[0])))
-        call_fail(c, "There is a user of this name.");
-    else if (is_superuser && strcmp(c->args[2], "superuser") != 0)
+    static const struct api_wording wordings[] = {
+        {"user_id: there is a user", "There is a user of this name."},
+        {"user_id: a user name has at most 256", "a name has at most 256 bytes"},
+        {"user_id: must have", "a user name has at most 1024 bytes"},
+        {"user_id: a user name", "a user name{}"},
+        {0}};
+    const bool is_superuser = c->args_n > 2;
+    if (is_superuser && strcmp(c->args[2], "superuser") != 0) {
         call_fail(c, "Behind the password stands superuser, or nothing.");
-    else
-        put(c, is_superuser);
+        return;
+    }
+    json_t *body = json_pack("{so so sb}", "user_id", api_request_word(c->args[0]), "password",
+                             api_request_word(c->args[1]), "is_superuser", is_superuser);
+    API_REQUEST(c, API_POST, "/authentication/{id}/users", .params = {DEVICE_DATABASE}, .body = body,
+                .has_hashed_password = true, .put = changed_put, .wordings = wordings);
 }
 
 static void passwd(struct call *c)
 {
-    const struct registry_record *m = user_wanted(c);
-    if (m)
-        put(c, m->is_superuser);
+    json_t *body = json_pack("{so}", "password", api_request_word(c->args[1]));
+    API_REQUEST(c, API_PUT, "/authentication/{id}/users/{user_id}", .params = {DEVICE_DATABASE, c->args[0]},
+                .body = body, .has_hashed_password = true, .put = changed_put);
 }
 
 static void del(struct call *c)
 {
-    struct registry_record m = {.kind = REGISTRY_USER, .name = bytes_str(c->args[0]), .is_gone = true};
-    if (user_wanted(c))
-        device_command_put(c, &m, 1);
+    API_REQUEST(c, API_DELETE, "/authentication/{id}/users/{user_id}",
+                .params = {DEVICE_DATABASE, c->args[0]}, .put = changed_put);
 }
 
 /* ---- import --------------------------------------------------------------------------------------- */

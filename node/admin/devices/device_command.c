@@ -46,21 +46,6 @@ void device_rules_unused_put(struct call *c)
         unused_put(c, "The ACL entries of the dashboard and of covey ctl acl add", "authorization");
 }
 
-void device_command_put(struct call *c, struct registry_record *v, uint32_t n)
-{
-    if (!devices_have_room(c->env->api->devices, v, n)) {
-        call_fail(c, DEVICES_FULL);
-        return;
-    }
-    if (n && device_change_awaits_member(c->env, v->kind)) {
-        call_fail(c, DEVICES_AWAIT_MEMBER);
-        return;
-    }
-    struct call_change *change = call_change(c);
-    c->then = n && v->kind == REGISTRY_USER ? device_users_unused_put : device_rules_unused_put;
-    devices_put(c->env->api->devices, v, n, call_change_end, change);
-}
-
 /* ---- rules ---------------------------------------------------------------------------------------- */
 
 /* allow|deny WHO publish|subscribe|all [eq] FILTER, as in a file. */
@@ -136,8 +121,13 @@ static void rules_put(struct call *c, const struct written *w, struct bytes a, s
         call_fail(c, "There are too many ACL entries of this name: they have at most 64 kB.");
     else if (fault)
         call_fail(c, fault);
+    else if (!devices_have_room(c->env->api->devices, &m, 1))
+        call_fail(c, DEVICES_FULL);
+    else if (device_change_awaits_member(c->env, m.kind))
+        call_fail(c, DEVICES_AWAIT_MEMBER);
     else
-        device_command_put(c, &m, 1);
+        devices_put(c->env->api->devices, &m, 1, call_change_end, call_change(c));
+    c->then = device_rules_unused_put;
     free(text);
 }
 

@@ -5,10 +5,6 @@
 /* Helpers that the commands for users of devices and for their ACL entries share. */
 
 #include "node/admin/command.h"
-#include "node/admin/devices/devices.h"
-
-/* devices_put(), which the call waits for; then it says "ok", or why not. */
-void device_command_put(struct call *c, struct registry_record *v, uint32_t n);
 
 /* Says so when there are users that no listener lets in, and what to write to change that. */
 void device_users_unused_put(struct call *c);

@@ -11,8 +11,9 @@ static void drain_begin(struct api_call *c)
                            .gives_copies = json_bool(c->body, "copies", false)};
     struct mesh_info info;
     const bool has_successor = cluster_view_info(c->env->conf.cluster, &info) && node_has_successor(&info);
-    const char *fault =
-        has_successor ? node_drain_set(c->env, &d) : "There is no other node that takes clients.";
+    const char *fault = has_successor || json_bool(c->body, "force", false)
+                            ? node_drain_set(c->env, &d)
+                            : "There is no other node that takes clients.";
     free(info.peers);
     if (fault)
         api_fail(c, 409, "CONFLICT", "%s", fault);
@@ -44,7 +45,8 @@ static void member_forget(struct api_call *c)
 API_SHAPE(drain_body, "drain_request",
           {"rate", API_INT, 0, 1, DRAIN_RATE_MAX, NULL, NULL,
            "Clients a second; cluster.drain_rate if absent"},
-          API_MAY("copies", BOOL, "Whether its replicas move to the other nodes too"));
+          API_MAY("copies", BOOL, "Whether its replicas move to the other nodes too"),
+          API_MAY("force", BOOL, "Drain it also if no other node takes clients"));
 API_SHAPE(drain_shape, "drain", API_HAS("rate", INT, "Clients a second"),
           API_HAS("delay", INT, "Milliseconds for which the node serves on, so that load balancers notice"));
 

@@ -121,6 +121,7 @@ static bool act_finish(struct api_call *c)
 static void act(struct api_call *c, enum supervisor_action action)
 {
     enum err e = supervisor_apply(c->env->conf.supervisor, api_param(c, 0), action);
+    c->cause = e;
     if (e == ERR_NOTFOUND) {
         api_fail(c, 404, "NOT_FOUND", "The configuration names no such plugin.");
         return;

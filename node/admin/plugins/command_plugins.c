@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/command.h"
+#include "node/admin/command/api_request.h"
 
 #include "node/admin/kit/json.h"
 #include "node/admin/plugins/plugin_row.h"
@@ -198,17 +198,31 @@ static bool state_await(struct call *c)
     return false;
 }
 
-static void act(struct call *c, enum supervisor_action action)
+static void cause_put(struct call *c, enum err cause)
+{
+    if (cause != OK)
+        result_put(c, cause == ERR_NOTFOUND ? "the configuration names no such plugin"
+                                            : "it is disabled by the configuration");
+}
+
+/* The route refuses at once. It waits only a second for the state, so state_await() prints the outcome. */
+static void applied_put(struct call *c, const struct api_call *result)
+{
+    cause_put(c, result->cause);
+}
+
+/* path NULL: a reload, which has no route. */
+static void act(struct call *c, const char *path)
 {
     if (!options_validate(c, 1, false))
         return;
     bool is_begun = c->is_remote && c->listing.place;
-    enum err e = is_begun ? OK : supervisor_apply(c->env->conf.supervisor, c->args[0], action);
-    if (e != OK) {
-        result_put(c, e == ERR_NOTFOUND ? "the configuration names no such plugin"
-                                        : "it is disabled by the configuration");
+    if (!is_begun && path)
+        API_REQUEST(c, API_PUT, path, .params = {c->args[0]}, .put = applied_put, .refusal_put = applied_put);
+    else if (!is_begun)
+        cause_put(c, supervisor_apply(c->env->conf.supervisor, c->args[0], SUPERVISOR_RELOAD));
+    if (c->status)
         return;
-    }
     c->waiting.until_ms = mono_ms() + WAIT_MS;
     c->wait_ms = is_begun ? 0 : SETTLE_MS;
     c->listing.place += !is_begun;
@@ -217,22 +231,22 @@ static void act(struct call *c, enum supervisor_action action)
 
 static void start(struct call *c)
 {
-    act(c, SUPERVISOR_START);
+    act(c, "/plugins/{name}/start");
 }
 
 static void stop(struct call *c)
 {
-    act(c, SUPERVISOR_STOP);
+    act(c, "/plugins/{name}/stop");
 }
 
 static void restart(struct call *c)
 {
-    act(c, SUPERVISOR_RESTART);
+    act(c, "/plugins/{name}/restart");
 }
 
 static void reload(struct call *c)
 {
-    act(c, SUPERVISOR_RELOAD);
+    act(c, NULL);
 }
 
 #define CHANGES (COMMAND_CHANGES | COMMAND_NODES)

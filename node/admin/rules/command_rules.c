@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/accounts.h"
-#include "node/admin/command.h"
+#include "node/admin/command/api_request.h"
 #include "node/admin/rules/rule_health.h"
 #include "node/rules/connectors/action_manager.h"
 #include "node/rules/connectors/source_manager.h"
@@ -191,54 +190,31 @@ static void show(struct call *c)
     rows_put(c, "failure", rule_health_failures(registry_of(c), r, ""));
 }
 
-static bool may_change(struct call *c, const struct rule_entry *r)
-{
-    if (r->is_from_config)
-        call_fail(c, "This rule is of the configuration file: change it there.");
-    return !r->is_from_config;
-}
-
 static void create(struct call *c)
 {
-    char error[RULE_ERROR_MAX];
-    json_t *record = json_object(),
-           *actions = c->args_n > 2 ? json_loads(c->args[2], JSON_DECODE_ANY, NULL) : json_array();
-    uint64_t now = wall_ms();
-    json_put(record, "sql", json_of_str(c->args[1]));
-    json_put(record, "actions",
-             json_is_string(actions) ? json_pack("[o]", actions)
-             : actions               ? actions
-                                     : json_null());
-    json_put(record, "created_at", json_of_u64(now));
-    json_put(record, "modified_at", json_of_u64(now));
-    if (!actions)
+    static const struct api_wording wordings[] = {
+        {"id: there is a rule", "There is a rule of this id."},
+        {"id: must have", "id: must be letters, digits, _ and -, at most 64"},
+        {0}};
+    json_t *actions = c->args_n > 2 ? json_loads(c->args[2], JSON_DECODE_ANY, NULL) : json_array();
+    if (!actions) {
         call_fail(c, "The actions are no JSON, as [\"http:hook\", {\"function\": \"console\"}].");
-    else if (!rule_record_validate(c->args[0], record, NULL, error))
-        call_fail(c, error);
-    else if (rule_registry_find(registry_of(c), c->args[0]))
-        call_fail(c, "There is a rule of this id.");
-    else if (rule_registry_count(registry_of(c)) >= RULES_MAX)
-        call_fail(c, "There are 10000 rules already.");
-    else
-        call_account_put(c, ACCOUNT_RULE, c->args[0], json_incref(record));
-    json_decref(record);
+        return;
+    }
+    json_t *body = json_pack("{so so so}", "id", json_of_str(c->args[0]), "sql", json_of_str(c->args[1]),
+                             "actions", json_is_string(actions) ? json_pack("[o]", actions) : actions);
+    API_REQUEST(c, API_POST, "/rules", .body = body, .wordings = wordings);
 }
 
 static void delete (struct call *c)
 {
-    const struct rule_entry *r = rule_from_args(c);
-    if (r && may_change(c, r))
-        call_account_put(c, ACCOUNT_RULE, c->args[0], NULL);
+    API_REQUEST(c, API_DELETE, "/rules/{id}", .params = {c->args[0]});
 }
 
 static void enable_set(struct call *c, bool is_on)
 {
-    const struct rule_entry *r = rule_from_args(c);
-    if (!r || !may_change(c, r))
-        return;
-    json_t *record = json_copy((json_t *)(uintptr_t)r->record);
-    json_put(record, "enable", json_boolean(is_on));
-    call_account_put(c, ACCOUNT_RULE, c->args[0], record);
+    API_REQUEST(c, API_PUT, "/rules/{id}", .params = {c->args[0]},
+                .body = json_pack("{sb}", "enable", is_on));
 }
 
 static void enable(struct call *c)

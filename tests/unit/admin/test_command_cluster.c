@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/api_parts.h"
 #include "node/admin/command.h"
 #include "node/admin/command/cluster_text.h"
 #include "node/admin/http.h"
@@ -65,12 +66,15 @@ struct ran {
 
 static struct one_node node;
 static struct admin_env env;
+static struct api api = {.env = &env};
 
 static int run_words(struct ran *r, const char *const *words, uint32_t n)
 {
     env.conf =
         (struct admin_conf){.node = node.node, .cluster = &view, .cluster_name = "covey", .drain_rate = 100};
+    env.api = &api; /* it has none of the parts that /readyz asks */
     call_init(&r->call, &env, words, n);
+    env.api = NULL;
     text_printf(&r->call.out, "%c", 0);
     r->text = r->call.out.p;
     return r->call.status;
