@@ -36,6 +36,7 @@ covey_library(NAME node_admin SOURCES
   audit.c
   backlog/api_backlog.c
   backlog/backlogs.c
+  backlog/command_backlog.c
   backup/api_backups.c
   backup/archive.c
   backup/backup.c
@@ -151,6 +152,7 @@ covey_library(NAME node_admin SOURCES
   kit/text.c
   kit/tokens.c
   kit/when.c
+  limits/command_limits.c
   limits_sync.c
   list/columns.c
   list/order.c

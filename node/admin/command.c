@@ -20,12 +20,12 @@
 enum { CHANGE_LOOK_MS = 20 };
 
 static const struct command *const tables[] = {
-    commands_node,     commands_clients,      commands_topics,   commands_retainer, commands_listeners,
-    commands_cluster,  commands_node_control, commands_alarms,   commands_bans,     commands_overload,
-    commands_auth,     commands_watch,        commands_delayed,  commands_acl,      commands_reload,
-    commands_settings, commands_trace,        commands_transfer, commands_backups,  commands_why,
-    commands_admins,   commands_rules,        commands_plugins,  commands_devices,  commands_bridges,
-    commands_api};
+    commands_node,          commands_clients,      commands_topics,   commands_retainer, commands_listeners,
+    commands_cluster,       commands_node_control, commands_alarms,   commands_bans,     commands_overload,
+    commands_auth,          commands_watch,        commands_delayed,  commands_acl,      commands_reload,
+    commands_settings,      commands_trace,        commands_transfer, commands_backups,  commands_why,
+    commands_admins,        commands_rules,        commands_plugins,  commands_devices,  commands_bridges,
+    commands_shared_groups, commands_limits,       commands_api};
 
 const struct command *command_at(size_t i)
 {

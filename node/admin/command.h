@@ -189,6 +189,8 @@ extern const struct command commands_rules[];
 extern const struct command commands_bridges[];
 extern const struct command commands_plugins[];
 extern const struct command commands_devices[];
+extern const struct command commands_shared_groups[];
+extern const struct command commands_limits[];
 extern const struct command commands_api[];
 
 #endif

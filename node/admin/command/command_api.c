@@ -284,11 +284,6 @@ static void nodes(struct call *c)
     request(c, API_GET, "/nodes", NULL, NULL, 0, NULL);
 }
 
-static void limits_usage(struct call *c)
-{
-    request(c, API_GET, "/limits/usage", NULL, NULL, 0, NULL);
-}
-
 void command_refused_clients(struct call *c)
 {
     request(c, API_GET, "/refused_clients", NULL, NULL, 0, NULL);
@@ -349,71 +344,7 @@ static void key_delete(struct call *c)
     request_named(c, API_DELETE, "/api_key/{}", NULL);
 }
 
-static void groups_list(struct call *c)
-{
-    request(c, API_GET, "/shared_groups", NULL, NULL, 0, NULL);
-}
-
-static void group_members(struct call *c)
-{
-    request_named(c, API_GET, "/shared_groups/{}/members", NULL);
-}
-
-static void backlog_peek(struct call *c)
-{
-    request_named(c, API_GET, "/shared_groups/{}/backlog", NULL);
-}
-
-/* A call about all jobs of a list, or about the one that the second argument names. */
-static void request_jobs(struct call *c, enum api_method method, const char *list, const char *action)
-{
-    const char *id = c->args_n > 1 ? c->args[1] : NULL;
-    char path[96];
-    if (id && (!*id || strlen(id) > 18 || id[strspn(id, "0123456789")])) {
-        call_fail(c, "A job is named by its id, which is a number.");
-        return;
-    }
-    snprintf(path, sizeof path, "/shared_groups/{}/%s%s%s%s", list, id ? "/" : "", id ? id : "", action);
-    request_named(c, method, path, NULL);
-}
-
-static void backlog_purge(struct call *c)
-{
-    request_jobs(c, API_DELETE, "backlog", "");
-}
-
-static void dead_letters_list(struct call *c)
-{
-    request_jobs(c, API_GET, "dead_letters", "");
-}
-
-static void dead_letters_retry(struct call *c)
-{
-    request_jobs(c, API_POST, "dead_letters", "/retry");
-}
-
-static void dead_letters_delete(struct call *c)
-{
-    request_jobs(c, API_DELETE, "dead_letters", "");
-}
-
 const struct command commands_api[] = {
-    {"shared_groups", "list", "", "List the shared subscriptions, with their members and backlogs", 0, 0,
-     COMMAND_LOOKS, groups_list},
-    {"shared_groups", "members", "<subscription>", "List the connected members of $share/GROUP/FILTER", 1, 1,
-     COMMAND_LOOKS, group_members},
-    {"shared_groups", "peek", "<subscription>", "Show the oldest 100 jobs that are not done", 1, 1,
-     COMMAND_LOOKS, backlog_peek},
-    {"shared_groups", "purge", "<subscription> [<id>]", "Delete all jobs of a shared subscription, or one", 1,
-     2, COMMAND_CHANGES, backlog_purge},
-    {"dead_letters", "list", "<subscription>", "List the oldest 100 dead letters of $share/GROUP/FILTER", 1,
-     1, COMMAND_LOOKS, dead_letters_list},
-    {"dead_letters", "retry", "<subscription> [<id>]", "Move all dead letters back to the backlog, or one", 1,
-     2, COMMAND_CHANGES, dead_letters_retry},
-    {"dead_letters", "del", "<subscription> [<id>]",
-     "Delete all dead letters of a shared subscription, or one", 1, 2, COMMAND_CHANGES, dead_letters_delete},
-    {"limits", "usage", "", "List the users and addresses that are nearest to a limit", 0, 0, COMMAND_LOOKS,
-     limits_usage},
     {"nodes", NULL, "", "List all nodes, with their versions and clients", 0, 0, COMMAND_LOOKS, nodes},
     {"events", "list", "",
      "List the logins, changes, bans, reloads, starts and alarms of all nodes, the latest first", 0, 0,
