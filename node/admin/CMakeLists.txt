@@ -47,6 +47,7 @@ covey_library(NAME node_admin SOURCES
   backup/command_backups.c
   backup/expiry.c
   backup/job.c
+  backup/module.c
   backup/origin.c
   backup/other_files.c
   backup/piece_serve.c
@@ -58,6 +59,7 @@ covey_library(NAME node_admin SOURCES
   backup/shared.c
   bridges/bridges.c
   bridges/bridges_cluster.c
+  bridges/module.c
   command.c
   command/cluster_text.c
   command/command_acl.c
@@ -94,6 +96,7 @@ covey_library(NAME node_admin SOURCES
   damage/damage_kind.c
   damage/damage_list.c
   damage/damage_repair.c
+  damage/module.c
   damage/scrubber.c
   devices/api_device_rules.c
   devices/api_devices.c
@@ -105,6 +108,7 @@ covey_library(NAME node_admin SOURCES
   devices/device_rules.c
   devices/devices.c
   devices/import_prepare.c
+  devices/module.c
   devices/user_list.c
   devices/user_spool.c
   everywhere.c
@@ -153,6 +157,7 @@ covey_library(NAME node_admin SOURCES
   kit/tokens.c
   kit/when.c
   limits/command_limits.c
+  limits/module.c
   limits_sync.c
   list/columns.c
   list/order.c
@@ -167,13 +172,23 @@ covey_library(NAME node_admin SOURCES
   metrics/exposition.c
   metrics/families.c
   metrics/histograms.c
+  module.c
+  modules/access.c
+  modules/api_commands.c
+  modules/clients.c
+  modules/configuration.c
+  modules/diagnose.c
+  modules/messages.c
+  modules/monitoring.c
   monitor.c
   nodes/api_node_control.c
   nodes/api_rebalance.c
   nodes/command_node_control.c
+  nodes/module.c
   nodes/node_control.c
   nodes/rebalance.c
   peers.c
+  plugins/module.c
   presence.c
   plugins/api_built_in.c
   plugins/api_plugins.c
@@ -196,6 +211,7 @@ covey_library(NAME node_admin SOURCES
   rules/export_secrets.c
   rules/json_diff.c
   rules/metrics_rules.c
+  rules/module.c
   rules/records.c
   rules/redact.c
   rules/resource_calls.c
@@ -212,6 +228,7 @@ covey_library(NAME node_admin SOURCES
   settings/command_settings.c
   settings/drift.c
   settings/list_text.c
+  settings/module.c
   settings/setting_binding.c
   settings/setting_file.c
   settings/setting_section.c
@@ -219,6 +236,7 @@ covey_library(NAME node_admin SOURCES
   settings/setting_table.c
   settings/setting_try.c
   sso/api_sso.c
+  sso/module.c
   sso/oidc_flow.c
   sso/proxy_login.c
   sso/sso_conf.c
@@ -234,9 +252,11 @@ covey_library(NAME node_admin SOURCES
   timeline/timeline_events.c
   topics/api_topic_messages.c
   topics/api_topic_tree.c
+  topics/module.c
   topics/topic_tree.c
   topics/topic_view.c
   tracing.c
+  user_sources/module.c
   walk.c
   watch.c
   watched.c

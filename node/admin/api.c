@@ -36,6 +36,8 @@
 #include <event2/http.h>
 #include <stdlib.h>
 
+extern const struct api_route api_routes_backups[];
+
 static const char prefix[] = "/api/v5";
 
 /* ---- answers -------------------------------------------------------------------------------------- */

@@ -2,6 +2,7 @@
 #include "node/admin/command.h"
 
 #include "cluster/io/join_token.h"
+#include "node/admin/module.h"
 #include "node/admin/presence.h"
 #include "node/admin/accounts.h"
 #include "node/admin/backup/backup.h"
@@ -19,22 +20,13 @@
 
 enum { CHANGE_LOOK_MS = 20 };
 
-static const struct command *const tables[] = {
-    commands_node,          commands_clients,      commands_topics,   commands_retainer, commands_listeners,
-    commands_cluster,       commands_node_control, commands_alarms,   commands_bans,     commands_overload,
-    commands_auth,          commands_watch,        commands_delayed,  commands_acl,      commands_reload,
-    commands_settings,      commands_trace,        commands_transfer, commands_backups,  commands_why,
-    commands_admins,        commands_rules,        commands_plugins,  commands_devices,  commands_bridges,
-    commands_shared_groups, commands_limits,       commands_api};
-
 const struct command *command_at(size_t i)
 {
-    for (size_t t = 0; t < array_len(tables); t++) {
-        for (const struct command *m = tables[t]; m->group; m++) {
-            if (i-- == 0)
-                return m;
-        }
-    }
+    modules_each (module)
+        for (size_t t = 0; t < MODULE_TABLES_MAX && module->commands[t]; t++)
+            for (const struct command *m = module->commands[t]; m->group; m++)
+                if (i-- == 0)
+                    return m;
     return NULL;
 }
 

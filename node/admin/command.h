@@ -163,34 +163,5 @@ bool command_asks_for_help(const char *const *words, uint32_t n);
 bool command_is_misused(const char *const *words, uint32_t n);
 /* Its line in the help. */
 void command_usage_put(struct text *out, const struct command *m);
-/* Ended by one without a group. */
-extern const struct command commands_node[];
-extern const struct command commands_clients[];
-extern const struct command commands_topics[];
-extern const struct command commands_retainer[];
-extern const struct command commands_listeners[];
-extern const struct command commands_cluster[];
-extern const struct command commands_node_control[];
-extern const struct command commands_alarms[];
-extern const struct command commands_bans[];
-extern const struct command commands_overload[];
-extern const struct command commands_auth[];
-extern const struct command commands_watch[];
-extern const struct command commands_delayed[];
-extern const struct command commands_acl[];
-extern const struct command commands_reload[];
-extern const struct command commands_settings[];
-extern const struct command commands_trace[];
-extern const struct command commands_transfer[];
-extern const struct command commands_backups[];
-extern const struct command commands_why[];
-extern const struct command commands_admins[];
-extern const struct command commands_rules[];
-extern const struct command commands_bridges[];
-extern const struct command commands_plugins[];
-extern const struct command commands_devices[];
-extern const struct command commands_shared_groups[];
-extern const struct command commands_limits[];
-extern const struct command commands_api[];
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/serve.h"
 
+#include "node/admin/routes.h"
 #include "proto/base/mem.h"
 
 #include <stdlib.h>
@@ -56,8 +57,9 @@ char *serve_answer_write(int status, const json_t *answer, size_t *n)
 const struct api_route *serve_request_route(const json_t *o)
 {
     const char *method = json_str(o, "method"), *path = json_str(o, "path");
-    for (const struct api_route *const *t = api_tables; method && path && *t; t++)
-        for (const struct api_route *r = *t; r->path; r++)
+    const struct api_route *table;
+    for (size_t t = 0; method && path && (table = api_table_at(t)); t++)
+        for (const struct api_route *r = table; r->path; r++)
             if (r->scope != API_HERE && strcmp(r->path, path) == 0 &&
                 strcmp(api_method_name(r->method), method) == 0)
                 return r;

@@ -64,6 +64,7 @@ covey_library(NAME node_app
     machine/start.c
     membership.c
     migration.c
+    modules.c
     node.c
     notify.c
     parts_admin.c

@@ -9,6 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+extern const struct api_route api_routes_why[];
+
 /* Why did a message not arrive: the answer of the API, of all nodes, as lines. */
 
 enum { ASK_AGAIN_MS = 20 };

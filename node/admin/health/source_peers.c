@@ -15,6 +15,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+extern const struct api_route api_routes_user_sources[];
+
 enum {
     /* Each node hears from a source at least every four seconds. So an answer that is this much newer than
      * the last one here has come after this node's outage began. */

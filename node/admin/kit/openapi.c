@@ -2,6 +2,7 @@
 #include "node/admin/kit/openapi.h"
 
 #include "node/admin/kit/route.h"
+#include "node/admin/routes.h"
 
 #include <stdlib.h>
 
@@ -275,8 +276,9 @@ static json_t *paths(json_t *schemas)
 {
     static const char *const names[API_METHODS] = {"get", "post", "put", "delete"};
     json_t *all = json_object();
-    for (const struct api_route *const *t = api_tables; *t; t++) {
-        for (const struct api_route *r = *t; r->path; r++) {
+    const struct api_route *table;
+    for (size_t t = 0; (table = api_table_at(t)); t++) {
+        for (const struct api_route *r = table; r->path; r++) {
             if (!json_object_get(all, r->path))
                 json_put(all, r->path, json_object());
             json_put(json_object_get(all, r->path), names[r->method], call_of(schemas, r));

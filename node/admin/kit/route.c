@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/kit/route.h"
 
+#include "node/admin/routes.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 #include "proto/topic/utf8.h"
@@ -95,8 +96,9 @@ const struct api_route *api_route_find(enum api_method method, const char *path,
 {
     *params = (struct api_params){0};
     *allowed = 0;
-    for (const struct api_route *const *t = api_tables; *t; t++) {
-        for (const struct api_route *r = *t; r->path; r++) {
+    const struct api_route *table;
+    for (size_t t = 0; (table = api_table_at(t)); t++) {
+        for (const struct api_route *r = table; r->path; r++) {
             bool matches = path_match(r->path, path, params);
             if (matches && r->method == method)
                 return r;

@@ -82,8 +82,6 @@ struct api_route {
     const char *refusals; /* "404 CLIENTID_NOT_FOUND, 503 ..." besides those of all calls; NULL: none */
 };
 
-extern const struct api_route *const api_tables[]; /* ended by NULL */
-
 /* Is it the body that the route takes? It takes one. why: as api_shape_check(). */
 bool api_body_check(const struct api_route *r, const json_t *body, struct text *why);
 

@@ -11,6 +11,8 @@
 
 #include <stdlib.h>
 
+extern const struct api_route api_routes_rebalance[];
+
 enum { ROUTE_PLAN, ROUTE_FOLLOW }; /* places in the table */
 
 static uint32_t rate_of(const struct api_call *c)

@@ -15,6 +15,8 @@
 
 #include <stdlib.h>
 
+extern const struct api_route api_routes_settings[];
+
 static void statuses_list(struct api_call *c)
 {
     api_reply(c, 200, setting_status_rows(c->env));

@@ -14,6 +14,8 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+extern const struct api_route api_routes_drift[];
+
 enum { DRIFT_INTERVAL_MS = 5000, DRIFT_DIGEST_N = 16, DRIFT_FILE_BYTES_MAX = 1 << 30 };
 
 struct drift {

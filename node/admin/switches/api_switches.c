@@ -9,6 +9,8 @@
 
 #include <stdlib.h>
 
+extern const struct api_route api_routes_switches[];
+
 /* Returns where the configuration sets the switch's key to true or false, or NULL: the switch decides. */
 static const char *fixed_by(const struct admin_env *env, enum device_switch s)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/cli/cli.h"
+#include "node/app/modules.h"
 #include "node/app/node.h"
 #include "node/plugins/exhook/exhook.h"
 #include "node/plugins/mosquitto/process.h"
@@ -18,5 +19,6 @@ int main(int argc, char **argv)
     if (argc > 1 && strcmp(argv[1], JQ_PROCESS_VERB) == 0)
         jq_process_main();
     jq_client_executable_set("/proc/self/exe");
+    modules_set(covey_modules);
     return cli_main(argc, argv, (const char *const *)environ, node_run);
 }

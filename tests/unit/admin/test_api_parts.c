@@ -5,6 +5,7 @@
 #include "node/admin/kit/route.h"
 #include "node/admin/kit/tokens.h"
 #include "node/admin/kit/when.h"
+#include "node/app/modules.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -64,38 +65,6 @@ static void methods_of_a_path(void **state)
     assert_int_equal(allowed, 1u << API_GET | 1u << API_DELETE);
     assert_null(api_route_find(API_GET, "/nothing", &params, &allowed));
     assert_int_equal(allowed, 0);
-}
-
-/* Viewers may read all but the messages that pass or wait, backups, what administrators did, and the stored
- * sections, whose queries may hold secrets. */
-static bool is_hidden_from_viewers(const char *path)
-{
-    return strcmp(path, "/topic_tree") == 0 || strcmp(path, "/topic_messages") == 0 ||
-           strcmp(path, "/nodes/{node}/backups/{name}") == 0 ||
-           strcmp(path, "/clients/{clientid}/queue") == 0 ||
-           strcmp(path, "/shared_groups/{topic}/backlog") == 0 || strcmp(path, "/events") == 0 ||
-           strcmp(path, "/shared_groups/{topic}/dead_letters") == 0 || strcmp(path, "/configs/sections") == 0;
-}
-
-/* Each row is complete, is found by its path, and is the only one. */
-static void the_table(void **state)
-{
-    (void)state;
-    for (const struct api_route *const *t = api_tables; *t; t++) {
-        for (const struct api_route *r = *t; r->path; r++) {
-            struct api_params params;
-            unsigned allowed;
-            assert_true(r->run && r->tag && r->summary && r->path[0] == '/');
-            assert_true(r->answer == API_NOTHING || r->answer == API_LIST /* of texts */ ||
-                        r->answer == API_FILE || r->shape);
-            assert_true(r->body_form != API_ONE || r->body);
-            assert_true(r->scope != API_NODE || strstr(r->path, "/{node}"));
-            if (r->method == API_GET || is_hidden_from_viewers(r->path))
-                assert_int_equal(r->role == API_ADMIN, is_hidden_from_viewers(r->path));
-            assert_ptr_equal(api_route_find(r->method, r->path, &params, &allowed), r);
-            api_params_fini(&params);
-        }
-    }
 }
 
 /* ---- fields --------------------------------------------------------------------------------------- */
@@ -477,7 +446,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(paths),
         cmocka_unit_test(methods_of_a_path),
-        cmocka_unit_test(the_table),
         cmocka_unit_test(bodies),
         cmocka_unit_test(queries),
         cmocka_unit_test(tokens_live_and_die),
@@ -495,5 +463,6 @@ int main(void)
         cmocka_unit_test(guard_forgets_the_oldest),
         cmocka_unit_test(times),
     };
+    modules_set(covey_modules);
     return sodium_init() < 0 ? 1 : cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 
 #include "node/admin/ctl_server.h"
 #include "node/app/cli/ctl.h"
+#include "node/app/modules.h"
 #include "proto/base/check.h"
 
 #include <setjmp.h>
@@ -165,14 +166,11 @@ static void what_changes_something_is_logged_on_one_line(void **state)
 
 static void commands_are_in_order(void **state)
 {
-    static const struct command *const tables[] = {commands_node,     commands_clients,   commands_topics,
-                                                   commands_retainer, commands_listeners, commands_cluster};
+    const struct command *m;
     (void)state;
-    for (size_t t = 0; t < array_len(tables); t++) {
-        for (const struct command *m = tables[t]; m->group; m++) {
-            assert_true(m->run && m->args && m->help && m->args_min <= m->args_max);
-            assert_int_equal(m->args_max > 0, m->args[0] != 0);
-        }
+    for (size_t i = 0; (m = command_at(i)); i++) {
+        assert_true(m->run && m->args && m->help && m->args_min <= m->args_max);
+        assert_int_equal(m->args_max > 0, m->args[0] != 0);
     }
 }
 
@@ -186,5 +184,6 @@ int main(void)
         cmocka_unit_test(what_changes_something_is_logged_on_one_line),
         cmocka_unit_test(commands_are_in_order),
     };
+    modules_set(covey_modules);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

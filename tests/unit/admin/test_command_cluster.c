@@ -3,6 +3,7 @@
 #include "node/admin/command.h"
 #include "node/admin/command/cluster_text.h"
 #include "node/admin/http.h"
+#include "node/app/modules.h"
 #include "proto/base/clock.h"
 #include "tests/unit/admin/fake_mesh.h"
 #include "tests/unit/admin/one_node.h"
@@ -434,5 +435,6 @@ int main(void)
         cmocka_unit_test(readiness_says_why_not),
         cmocka_unit_test(queries_are_read),
     };
+    modules_set(covey_modules);
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/cli/cli.h"
 #include "node/app/cli/console.h"
+#include "node/app/modules.h"
 #include "tests/unit/app/cli_fixture.h"
 #include "tests/unit/app/fake_node.h"
 
@@ -328,6 +329,7 @@ int main(int argc, char **argv)
         TEST(folders_that_cannot_be_made_are_named),
         TEST(lines_are_split),
     };
+    modules_set(covey_modules);
     if (argc > 2 && strcmp(argv[1], AS_COVEY) == 0)
         return cli_main(argc - 2, argv + 2, (const char *const *)environ, fake_node);
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The module of plugins, and of the built-in features that the dashboard shows beside them. */
+#include "node/admin/command.h"
+#include "node/admin/kit/route.h"
+#include "node/admin/module.h"
+
+extern const struct api_route api_routes_plugins[], api_routes_built_in[];
+extern const struct command commands_plugins[];
+
+const struct admin_module plugins_module = {
+    .routes = {api_routes_plugins, api_routes_built_in},
+    .commands = {commands_plugins},
+};

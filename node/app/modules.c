@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/app/modules.h"
+
+/* X(name) stands for the struct admin_module name_module. A new module goes at the end.
+ *
+ * Commands, routes and alarms are shown in this order. */
+/* clang-format off */
+#define COVEY_MODULES(X) \
+    X(node)              \
+    X(stats)             \
+    X(clients)           \
+    X(subscriptions)     \
+    X(messages)          \
+    X(listeners)         \
+    X(cluster)           \
+    X(health)            \
+    X(join_token)        \
+    X(bans)              \
+    X(overload)          \
+    X(auth)              \
+    X(topic_metrics)     \
+    X(delayed)           \
+    X(acl)               \
+    X(reload)            \
+    X(settings)          \
+    X(trace)             \
+    X(backup)            \
+    X(why)               \
+    X(login)             \
+    X(sso)               \
+    X(rules)             \
+    X(plugins)           \
+    X(users)             \
+    X(bridges)           \
+    X(shared_groups)     \
+    X(limits)            \
+    X(topics)            \
+    X(timeline)          \
+    X(damage)            \
+    X(user_sources)      \
+    X(api_commands)
+/* clang-format on */
+
+#define MODULE_DECLARE(name) extern const struct admin_module name##_module;
+#define MODULE_ADDRESS(name) &name##_module,
+
+COVEY_MODULES(MODULE_DECLARE)
+
+const struct admin_module *const covey_modules[] = {COVEY_MODULES(MODULE_ADDRESS) NULL};
