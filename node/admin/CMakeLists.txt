@@ -88,6 +88,7 @@ covey_library(NAME node_admin SOURCES
   command/command_why.c
   command/dump.c
   command/enroll_plan.c
+  command/listings.c
   command/transfer_apply.c
   ctl_server.c
   damage/api_damage.c

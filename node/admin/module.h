@@ -9,13 +9,32 @@
 
 struct api_route;
 struct command;
+struct ctl_listing;
+struct ctl_question;
 
 enum { MODULE_TABLES_MAX = 4 };
+
+/* The headings of `covey ctl help`. */
+enum help_subject {
+    HELP_HEALTH,
+    HELP_CLIENTS,
+    HELP_MESSAGES,
+    HELP_ACCESS,
+    HELP_INTEGRATION,
+    HELP_CONFIGURATION,
+    HELP_CLUSTER,
+    HELP_DATA,
+    HELP_NODE, /* also takes the groups that no module names */
+    HELP_SUBJECTS
+};
 
 /* Every member is optional. Each table ends with a row of zeros. */
 struct admin_module {
     const struct api_route *routes[MODULE_TABLES_MAX];
     const struct command *commands[MODULE_TABLES_MAX];
+    const char *help_groups[HELP_SUBJECTS]; /* the groups of the commands, with blanks between them */
+    const struct ctl_listing *listings;
+    const struct ctl_question *questions;
 };
 
 /* Sets the modules of this process, before anything else uses them. The list ends with NULL, and outlives its

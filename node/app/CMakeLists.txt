@@ -51,7 +51,6 @@ covey_library(NAME node_app
     cli/ctl_help.c
     cli/ctl_overview.c
     cli/ctl_rows.c
-    cli/listings.c
     daemon.c
     config/folder.c
     generation.c

@@ -1,13 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The module of bridges. */
 #include "node/admin/command.h"
+#include "node/admin/command/listings.h"
 #include "node/admin/kit/route.h"
 #include "node/admin/module.h"
 
 extern const struct api_route api_routes_bridges[];
 extern const struct command commands_bridges[];
 
+static const struct ctl_listing bridge_listings[] = {
+    {CTL_PAGES("bridges", "list", "/bridges", "name node state server out in dropped error")},
+    {0},
+};
+
 const struct admin_module bridges_module = {
     .routes = {api_routes_bridges},
     .commands = {commands_bridges},
+    .help_groups = {[HELP_INTEGRATION] = "bridges"},
+    .listings = bridge_listings,
 };

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The modules of clients, their subscriptions, and bans. */
 #include "node/admin/command.h"
+#include "node/admin/command/listings.h"
 #include "node/admin/kit/route.h"
 #include "node/admin/module.h"
 
@@ -10,28 +11,174 @@ extern const struct command commands_clients[], commands_topics[], commands_shar
 
 /* ---- clients and sessions ---- */
 
+#define CTL_CLIENT_COLUMNS \
+    "clientid username connected ip_address node recv_msg_rate send_msg_rate mqueue_len"
+#define CTL_SESSION_COLUMNS \
+    "clientid connected node subscriptions_cnt mqueue_len mqueue_bytes mqueue_dropped expiry_interval"
+#define SESSION_FIELDS                                                                                \
+    "created_at expiry_interval subscriptions_cnt mqueue_len mqueue_max mqueue_bytes mqueue_dropped " \
+    "inflight_cnt "                                                                                   \
+    "awaiting_rel_cnt"
+#define PRESENCE_FIELDS "clientid connected connected_at disconnected_at node session_node username "
+#define CLIENT_FIELDS                                                                                  \
+    PRESENCE_FIELDS                                                                                    \
+    "is_superuser ip_address port listener mountpoint proto_ver keepalive clean_start " SESSION_FIELDS \
+    " recv_msg_rate send_msg_rate recv_pkt recv_oct send_pkt send_oct"
+
+static const struct ctl_listing client_listings[] = {
+    {CTL_PAGES("clients", "list", "/clients", CTL_CLIENT_COLUMNS)},
+    {CTL_PAGES("clients", "show", "/clients", CTL_CLIENT_COLUMNS), .fields = CLIENT_FIELDS,
+     .argument = "clientid", .flags = LISTING_WITH_ARGUMENT | LISTING_OF_ONE},
+    {CTL_PAGES("clients", "refused", "/refused_clients", "at clientid count node reason"), .newest_by = "at",
+     .flags = LISTING_ALWAYS},
+    {CTL_PAGES("sessions", "list", "/clients", CTL_SESSION_COLUMNS)},
+    {CTL_PAGES("sessions", "show", "/clients", CTL_SESSION_COLUMNS), .fields = PRESENCE_FIELDS SESSION_FIELDS,
+     .argument = "clientid", .flags = LISTING_WITH_ARGUMENT | LISTING_OF_ONE},
+    {0},
+};
+
+static void away_filter(json_t *query, const char *const *words, size_t n)
+{
+    uint64_t ms, now_ms = wall_ms();
+    (void)n;
+    const bool is_time = duration_read(words[3], &ms) && ms < now_ms;
+    json_push(query,
+              json_sprintf("lte_disconnected_at=%llu", (unsigned long long)(is_time ? now_ms - ms : 0)));
+    ctl_parameter_add(query, "holds_queue", "false");
+}
+
+static const struct ctl_question client_questions[] = {
+    {.group = "sessions",
+     .verb = "discard",
+     .words_min = 4,
+     .path = "/clients",
+     .field = "clientid",
+     .filter_add = away_filter,
+     .effect = "This deletes sessions with their messages, on all nodes.",
+     .counted = "Sessions that are away for so long"},
+    {0},
+};
+
 const struct admin_module clients_module = {
     .routes = {api_routes_clients},
     .commands = {commands_clients},
+    .help_groups = {[HELP_CLIENTS] = "clients sessions"},
+    .listings = client_listings,
+    .questions = client_questions,
 };
 
 /* ---- subscriptions ---- */
 
+#define CTL_SUBSCRIPTION_COLUMNS "clientid topic qos nl rh rap node"
+
+static const struct ctl_listing subscription_listings[] = {
+    {CTL_PAGES("subscriptions", "list", "/subscriptions", CTL_SUBSCRIPTION_COLUMNS)},
+    {CTL_ARRAY("subscriptions", "show", "/clients/{}/subscriptions", CTL_SUBSCRIPTION_COLUMNS),
+     .flags = LISTING_ON_REQUEST | LISTING_WITH_ARGUMENT},
+    {CTL_PAGES("topics", "list", "/topics", "topic node")},
+    {CTL_PAGES("topics", "show", "/topics", "topic node"), .argument = "topic",
+     .flags = LISTING_ONE_ON_REQUEST},
+    {CTL_PAGES("routes", "list", "/topics", "topic node")},
+    {CTL_PAGES("routes", "show", "/topics", "topic node"), .argument = "topic",
+     .flags = LISTING_ONE_ON_REQUEST},
+    {CTL_COMMAND("exclusive", "list", "topic clientid node")},
+    {0},
+};
+
 const struct admin_module subscriptions_module = {
     .routes = {api_routes_subs},
     .commands = {commands_topics},
+    .help_groups = {[HELP_CLIENTS] = "subscriptions exclusive", [HELP_MESSAGES] = "topics routes"},
+    .listings = subscription_listings,
 };
 
 /* ---- shared subscriptions ---- */
 
+static const struct ctl_listing group_listings[] = {
+    {CTL_PAGES("shared_groups", "list", "/shared_groups",
+               "topic members connected backlog inflight oldest_age dead_letters received_rate done_rate"),
+     .flags = LISTING_ALWAYS},
+    {CTL_ARRAY("shared_groups", "members", "/shared_groups/{}/members",
+               "clientid deliveries inflight stalled"),
+     .flags = LISTING_ALWAYS | LISTING_WITH_ARGUMENT},
+    {CTL_ARRAY("shared_groups", "peek", "/shared_groups/{}/backlog",
+               "publish_at topic qos inflight payload_size attempts id"),
+     .flags = LISTING_ALWAYS | LISTING_WITH_ARGUMENT},
+    {CTL_ARRAY("dead_letters", "list", "/shared_groups/{}/dead_letters",
+               "id publish_at topic reason attempts payload_size"),
+     .flags = LISTING_ALWAYS | LISTING_WITH_ARGUMENT},
+    {0},
+};
+
+static void group_filter(json_t *query, const char *const *words, size_t n)
+{
+    (void)n;
+    ctl_parameter_add(query, "topic", words[2]);
+}
+
+static const struct ctl_question group_questions[] = {
+    {.group = "shared_groups",
+     .verb = "purge",
+     .words_min = 3,
+     .words_max = 3,
+     .path = "/shared_groups",
+     .field = "topic",
+     .filter_add = group_filter,
+     .effect = "This deletes all jobs of the shared subscription.",
+     .counted = "Jobs that are not done",
+     .count_fields = {"backlog", "inflight"}},
+    {.group = "dead_letters",
+     .verb = "del",
+     .words_min = 3,
+     .words_max = 3,
+     .path = "/shared_groups",
+     .field = "topic",
+     .filter_add = group_filter,
+     .effect = "This deletes all dead letters of the shared subscription.",
+     .counted = "Dead letters",
+     .count_fields = {"dead_letters"}},
+    {0},
+};
+
 const struct admin_module shared_groups_module = {
     .routes = {api_routes_groups, api_routes_backlog},
     .commands = {commands_shared_groups},
+    .help_groups = {[HELP_MESSAGES] = "shared_groups dead_letters"},
+    .listings = group_listings,
+    .questions = group_questions,
 };
 
 /* ---- bans ---- */
 
+static const struct ctl_listing ban_listings[] = {
+    {CTL_PAGES("ban", "list", "/banned", "as who by at until reason")},
+    {0},
+};
+
+static void ban_filter(json_t *query, const char *const *words, size_t n)
+{
+    (void)n;
+    ctl_parameter_add(query, "conn_state", "connected");
+    ctl_parameter_add(query, "ban_as", words[2]);
+    ctl_parameter_add(query, "ban_who", words[3]);
+}
+
+static const struct ctl_question ban_questions[] = {
+    {.group = "ban",
+     .verb = "add",
+     .words_min = 4,
+     .path = "/clients",
+     .field = "clientid",
+     .filter_add = ban_filter,
+     .effect = "This disconnects every client that fits, on all nodes, and keeps it out.",
+     .counted = "Connected clients that fit"},
+    {0},
+};
+
 const struct admin_module bans_module = {
     .routes = {api_routes_banned},
     .commands = {commands_bans},
+    .help_groups = {[HELP_ACCESS] = "ban"},
+    .listings = ban_listings,
+    .questions = ban_questions,
 };

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The modules of published, retained and delayed messages. */
 #include "node/admin/command.h"
+#include "node/admin/command/listings.h"
 #include "node/admin/kit/route.h"
 #include "node/admin/module.h"
 
@@ -8,12 +9,46 @@ extern const struct api_route api_routes_retained[], api_routes_publish[], api_r
     api_routes_delayed[];
 extern const struct command commands_retainer[], commands_delayed[];
 
+static const struct ctl_listing retained_listings[] = {
+    {CTL_PAGES("retainer", "topics", "/mqtt/retainer/messages", "topic qos payload_size publish_at"),
+     .argument = "topic"},
+    {CTL_COMMAND("retainer", "info", "node count"), .flags = LISTING_ON_REQUEST},
+    {0},
+};
+
+static void retained_filter(json_t *query, const char *const *words, size_t n)
+{
+    ctl_parameter_add(query, "topic", n > 2 ? words[2] : NULL);
+}
+
+static const struct ctl_question retained_questions[] = {
+    {.group = "retainer",
+     .verb = "clean",
+     .words_min = 2,
+     .path = "/mqtt/retainer/messages",
+     .field = "topic",
+     .filter_add = retained_filter,
+     .effect = "This deletes retained messages, on all nodes.",
+     .counted = "Messages that match"},
+    {0},
+};
+
 const struct admin_module messages_module = {
     .routes = {api_routes_retained, api_routes_publish, api_routes_topic_rules},
     .commands = {commands_retainer},
+    .help_groups = {[HELP_MESSAGES] = "retainer"},
+    .listings = retained_listings,
+    .questions = retained_questions,
+};
+
+static const struct ctl_listing delayed_listings[] = {
+    {CTL_PAGES("delayed", "list", "/mqtt/delayed/messages", "msgid node topic qos payload_size expected_at")},
+    {0},
 };
 
 const struct admin_module delayed_module = {
     .routes = {api_routes_delayed},
     .commands = {commands_delayed},
+    .help_groups = {[HELP_MESSAGES] = "delayed"},
+    .listings = delayed_listings,
 };

@@ -10,4 +10,5 @@ extern const struct command commands_plugins[];
 const struct admin_module plugins_module = {
     .routes = {api_routes_plugins, api_routes_built_in},
     .commands = {commands_plugins},
+    .help_groups = {[HELP_INTEGRATION] = "plugins"},
 };

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/cli/cli_listing.h"
 
+#include "node/admin/command/listings.h"
 #include "node/admin/kit/route.h"
 #include "node/admin/kit/text.h"
 #include "node/admin/list/order.h"
 #include "node/admin/list/search.h"
 #include "node/app/cli/cli_command.h"
 #include "node/app/cli/ctl_rows.h"
-#include "node/app/cli/listings.h"
 #include "node/app/cli/table.h"
 #include "node/app/cli/terminal.h"
 #include "proto/base/check.h"

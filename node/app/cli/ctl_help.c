@@ -2,34 +2,39 @@
 #include "node/app/cli/ctl_help.h"
 
 #include "node/admin/command.h"
+#include "node/admin/module.h"
 #include "node/app/cli/terminal.h"
-#include "proto/base/check.h"
 
 enum { SUBJECT_COLUMNS = 17, HELP_INDENT = 6 };
 
-/* `groups` has a blank before and behind each name. The last subject takes the groups that no other names. */
-static const struct subject {
-    const char *title, *groups;
-} subjects[] = {
-    {"Health", " health nodes status ping alarms events why trace "},
-    {"Clients", " clients sessions subscriptions exclusive limits slow_subs "},
-    {"Messages", " topics routes retainer delayed topic_metrics shared_groups dead_letters "},
-    {"Access", " devices auth acl ban admins api_keys "},
-    {"Integration", " rules bridges plugins "},
-    {"Configuration", " config conf reload listeners pem_cache log "},
-    {"Cluster", " cluster "},
-    {"Data", " backup backups export import data storage "},
-    {"Node", ""},
+static const char *const subject_titles[HELP_SUBJECTS] = {
+    [HELP_HEALTH] = "Health",
+    [HELP_CLIENTS] = "Clients",
+    [HELP_MESSAGES] = "Messages",
+    [HELP_ACCESS] = "Access",
+    [HELP_INTEGRATION] = "Integration",
+    [HELP_CONFIGURATION] = "Configuration",
+    [HELP_CLUSTER] = "Cluster",
+    [HELP_DATA] = "Data",
+    [HELP_NODE] = "Node",
 };
 
-static const struct subject *subject_of(const char *group)
+static bool has_word(const char *words, const char *word)
 {
-    char word[64];
-    snprintf(word, sizeof word, " %s ", group);
-    const struct subject *s = subjects;
-    while (*s->groups && !strstr(s->groups, word))
-        s++;
-    return s;
+    const size_t n = strlen(word);
+    for (const char *at = words; at && (at = strstr(at, word)); at++)
+        if ((at == words || at[-1] == ' ') && (!at[n] || at[n] == ' '))
+            return true;
+    return false;
+}
+
+static enum help_subject subject_of(const char *group)
+{
+    modules_each (m)
+        for (enum help_subject s = 0; s < HELP_SUBJECTS; s++)
+            if (has_word(m->help_groups[s], group))
+                return s;
+    return HELP_NODE;
 }
 
 static bool is_first_of_group(size_t at)
@@ -44,12 +49,12 @@ static void subjects_print(void)
 {
     const struct command *m;
     puts("Usage: covey ctl COMMAND [ARGUMENT...]\n");
-    for (const struct subject *s = subjects; s < subjects + array_len(subjects); s++) {
+    for (enum help_subject s = 0; s < HELP_SUBJECTS; s++) {
         struct text groups = {0};
         for (size_t i = 0; (m = command_at(i)); i++)
             if (subject_of(m->group) == s && is_first_of_group(i))
                 text_printf(&groups, "%s%s", groups.n ? ", " : "", m->group);
-        terminal_paragraph_print(s->title, SUBJECT_COLUMNS, bytes_of(groups.p, groups.n));
+        terminal_paragraph_print(subject_titles[s], SUBJECT_COLUMNS, bytes_of(groups.p, groups.n));
         text_fini(&groups);
     }
     puts("\ncovey ctl nodes          is the cluster healthy?\n"
@@ -67,8 +72,8 @@ static void command_print(const struct command *m)
 static void all_print(void)
 {
     const struct command *m;
-    for (const struct subject *s = subjects; s < subjects + array_len(subjects); s++) {
-        printf("%s%s\n", s == subjects ? "" : "\n", s->title);
+    for (enum help_subject s = 0; s < HELP_SUBJECTS; s++) {
+        printf("%s%s\n", s ? "\n" : "", subject_titles[s]);
         for (size_t i = 0; (m = command_at(i)); i++)
             if (subject_of(m->group) == s)
                 command_print(m);

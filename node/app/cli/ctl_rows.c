@@ -51,13 +51,3 @@ void ctl_rows_fini(struct ctl_rows *r)
     json_decref(r->missing);
     json_decref(r->notes);
 }
-
-void ctl_parameter_add(json_t *words, const char *name, const char *value)
-{
-    struct text t = {0};
-    if (!value)
-        return;
-    text_printf(&t, "%s=%s", name, value);
-    json_push(words, json_stringn_nocheck(t.p, t.n)); /* the node refuses what is not UTF-8 */
-    text_fini(&t);
-}

@@ -23,7 +23,5 @@ struct ctl_rows {
  * caller calls ctl_rows_fini(). */
 bool ctl_rows_ask(struct ctl_rows *out, const struct config *conf, json_t *words);
 void ctl_rows_fini(struct ctl_rows *r);
-/* Appends the word NAME=VALUE, for `covey ctl api`, unless value is NULL. */
-void ctl_parameter_add(json_t *words, const char *name, const char *value);
 
 #endif
