@@ -35,6 +35,12 @@ struct admin_module {
     const char *help_groups[HELP_SUBJECTS]; /* the groups of the commands, with blanks between them */
     const struct ctl_listing *listings;
     const struct ctl_question *questions;
+    const struct alarm_help *alarms[MODULE_TABLES_MAX];
+
+    /* Runs once a second. An alarm ends unless each tick raises it again. */
+    void (*tick)(struct admin_env *env, uint64_t wall_ms);
+    /* An alarm of any module has begun or ended. */
+    void (*on_alarm)(struct admin_env *env, const struct alarm *m);
 };
 
 /* Sets the modules of this process, before anything else uses them. The list ends with NULL, and outlives its

@@ -2,7 +2,7 @@
 #ifndef COVEY_ADMIN_WATCH_H
 #define COVEY_ADMIN_WATCH_H
 
-/* Looks once a second at what alarms are about: the store, descriptors, the other nodes. */
+/* Runs the tick of each module once a second, and ends the alarms that none of them has raised. */
 
 #include "node/admin/env.h"
 

@@ -15,6 +15,7 @@
     X(cluster)           \
     X(health)            \
     X(join_token)        \
+    X(conflicts)         \
     X(bans)              \
     X(overload)          \
     X(auth)              \

@@ -173,7 +173,7 @@ def alarms() -> str:
                 "clears it when the cause is gone. A word in capitals stands for the subject of an alarm, as in `node_down/covey@n3`. "
                 "`covey ctl alarms`, the dashboard and the metric `covey_alarm` show the active alarms: see "
                 "[Monitoring](../operations/monitoring.md#what-do-i-watch-in-production).",
-                "`covey man covey-alarms`, which prints the table in `node/admin/health/alarm_help.c`",
+                "`covey man covey-alarms`",
                 {title: "\n".join(map(alarm, entries)) for title, entries in areas.items()})
 
 

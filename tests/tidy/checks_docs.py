@@ -23,7 +23,6 @@ CTL_TABLES = re.compile(r"node/admin/(\w+/)?command_\w+\.c$")
 QUESTIONS_PAGE, DECISIONS = "docs/README.md", "docs/internals/decisions/"
 # tests/e2e/references.py writes these pages. They are for look-up, and as long as the program's tables.
 GENERATED = tuple(f"docs/reference/{name}.md" for name in ("settings", "cli", "http-api", "sql-functions", "alarms"))
-ALARM_HELP = "node/admin/health/alarm_help.c"
 SOURCE_PATH = re.compile(r"(?<![\w./$-])(?:bench|cluster|cmake|deploy|docs|node|proto|sdk|storage|tests)/[\w./*-]*")
 SOURCE_FILE = re.compile(r"[\w/*-]+\.(?:c|h|py|ts|proto)")
 MADE_AT_RUN_TIME = re.compile(r"bench/results\b|.*/cluster-secret$")
@@ -215,35 +214,6 @@ def source_paths_exist(tree: Tree) -> Iterator[str]:
                     pattern = re.sub(r"\\\*|AREA|NAME", "[^/\n]*", re.escape(path))
                     if not re.search(f"{start}/{pattern}(/|$)", paths, re.M):
                         yield f"{name}:{number}: there is no {path}"
-
-
-def _raised_alarms(source: str) -> Iterator[tuple[int, list[str]]]:
-    """(line, names) of each finding or call that raises an alarm. The names are literals in the call, or in the last snprintf() into its variable."""
-    for finding in re.finditer(r'\.alarm = "([a-z_]+)"', source):
-        yield source.count("\n", 0, finding.start()) + 1, [finding[1]]
-    for call in re.finditer(r"(?<!void )\balarm_(?:on|note)\((?:[^,;]+,){2}\s*([^,;]+),", source):
-        named = call[1]
-        if named.endswith("->alarm"):       # of a finding about health
-            continue
-        if '"' not in named:
-            named = "".join(re.findall(rf"snprintf\({re.escape(named)},[^;]*;", source[:call.start()])[-1:])
-        yield source.count("\n", 0, call.start()) + 1, re.findall(r'"([a-z_]+)/', named) or re.findall(r'"([a-z_]+)"', named)
-
-
-def alarms_have_advice(tree: Tree) -> Iterator[str]:
-    """Each alarm that the program raises has a row with its meaning and advice, and each row has an alarm."""
-    if ALARM_HELP not in tree.files:
-        return
-    text = r'(?:\s*"(?:\\.|[^"\\])+")+'
-    advised = set(re.findall(rf'\{{{text},\s*"([a-z_]+)(?:/[A-Z]+)?",{text},{text}\}}', tree.text(ALARM_HELP)))
-    raised = set()
-    for name in (name for name in tree.named(".c") if name.startswith("node/")):
-        for number, alarms in _raised_alarms(tree.text(name)):
-            raised |= set(alarms)
-            if not alarms:
-                yield f"{name}:{number}: name the alarm by a string literal, in the call or in an snprintf() before it"
-            yield from (f"{name}:{number}: the alarm {alarm} has no advice in {ALARM_HELP}" for alarm in alarms if alarm not in advised)
-    yield from (f"{ALARM_HELP}: nothing raises the alarm {alarm}" for alarm in sorted(advised - raised))
 
 
 def hostile_inputs_are_tested(tree: Tree) -> Iterator[str]:

@@ -26,8 +26,6 @@ GOOD = {
 CONFIGURATION = {"deploy/covey.yaml": "mqtt:\n  # Clients.\n  #max_packet_size: 1MB\n"}
 PROGRAM = {"node/app/cli/cli_command.c": SPDX + 'struct c c[] = {\n    {"ctl", NULL, "", "x"},\n};\n',
            "node/admin/command/command_bans.c": SPDX + 'struct c c[] = {{"ban", "add", "", "x"}};\n'}
-ALARMS = {"node/admin/health/alarm_help.c":
-          SPDX + 'struct h h[] = {\n    {"Disk", "full/DISK", "It is "\n"full.", "Free it."},\n{"Disk", "slow", "Slow.", ""}};\n'}
 SAID = "node/admin/dashboard/src/i18n/zh-said.json"
 LONG_BODY = "int f(void);\nint f(void)\n{\n" + "    a(1);\n" * 70 + "    return 0;\n}\n"
 
@@ -59,11 +57,6 @@ BAD = {
     "lock_files_name_no_hosts": [("tests/x/package-lock.json", '{\n"resolved": "https://x"\n}\n', ":2: names where")],
     "text_is_clean": [("docs/a.txt", "a \n", "white space"), ("docs/a.md", "a", "no newline"),
                       ("proto/base/b.h", SPDX + "\tint b;\n", "a tab")],
-    "alarms_have_advice": [(ALARMS, "", "nothing raises the alarm full"),
-                           ({**ALARMS, "node/a.c": 'alarm_on(a, ms, "slow", "x");\n'}, "", "a.c:1: the alarm slow has no advice"),
-                           ({**ALARMS, "node/a.c": 'snprintf(n, 9, "%s/%s", x ? "full" : "gone", y);\nalarm_note(a, ms, n, "x");\n'}, "",
-                            "a.c:2: the alarm gone has no advice"),
-                           ({**ALARMS, "node/a.c": 'alarm_on(a, ms, row->name, "x");\n'}, "", "name the alarm by a string literal")],
     "hostile_inputs_are_tested": [("docs/reference/hostile-input.md", "| 7 | x | y |\n", "no test of input 7"),
                                   ({"docs/reference/hostile-input.md": "| 7 | x | y |\n",
                                     "tests/e2e/test_a.py": "def test_row_07_x():\n    pass\ndef test_row_08_x():\n"}, "",

@@ -7,8 +7,6 @@
 #include "node/core/backlog/backlog_info.h"
 #include "proto/base/check.h"
 
-#include <stdio.h>
-
 enum { FULL_PERCENT = 80, METRICS_ROWS_MAX = 1000 };
 
 const char *const backlog_ended_fields[JOB_ENDS] = {[JOB_END_ACKNOWLEDGED] = "ended_acknowledged",
@@ -179,42 +177,63 @@ void backlogs_metrics_put(struct text *out, const struct admin_env *env)
 
 /* ---- alarms ---- */
 
+enum { ALARM_BACKLOG_FULL, ALARM_BACKLOG_OLD, ALARM_DEAD_LETTERS_FULL, ALARM_DEAD_LETTERS_LOST };
+const struct alarm_help backlog_alarms[] = {
+    [ALARM_BACKLOG_FULL] =
+        {"Shared subscriptions", "backlog_full/SUBSCRIPTION",
+         "The backlog of a shared subscription has reached 80 % of its limit. A full backlog refuses new "
+         "messages.",
+         "Run `covey ctl shared_groups list`. Add consumers, or raise the limit of the group."},
+    [ALARM_BACKLOG_OLD] =
+        {"Shared subscriptions", "backlog_old/SUBSCRIPTION",
+         "The oldest message of a shared subscription is unacknowledged for longer than "
+         "mqtt.backlog_alarm_age.",
+         "Find the message with `covey ctl shared_groups peek SUBSCRIPTION`. Check that the consumers are "
+         "connected and acknowledge their messages."},
+    [ALARM_DEAD_LETTERS_FULL] =
+        {"Shared subscriptions", "dead_letters_full/SUBSCRIPTION",
+         "The dead letters of a shared subscription have reached 80 % of their limit. At the limit, jobs "
+         "that "
+         "fail are lost.",
+         "Run `covey ctl dead_letters list SUBSCRIPTION`. Retry or delete the dead letters, or raise "
+         "max_dead_letters of the group."},
+    [ALARM_DEAD_LETTERS_LOST] = {"Shared subscriptions", "dead_letters_lost/SUBSCRIPTION",
+                                 "Jobs of a shared subscription have failed, and their dead letters could "
+                                 "not be kept. The alarm names "
+                                 "the reason, and lasts for an hour.",
+                                 "Retry or delete the dead letters that wait, or raise the limit that the "
+                                 "alarm names. For the reason "
+                                 "not_delivered, subscribe to the group's dead_letter_topic."},
+    {0},
+};
+
 static void letters_alarms_check(struct admin_env *env, uint64_t wall_ms, const json_t *row)
 {
     const long long waiting = json_int(row, "dead_letters", 0), lost = json_int(row, "letters_lost", 0);
-    char name[ALARM_NAME_MAX];
-    if (json_int(row, "letters_percent", 0) >= FULL_PERCENT) {
-        snprintf(name, sizeof name, "dead_letters_full/%s", json_str(row, "topic"));
-        alarm_on(&env->alarms, wall_ms, name,
+    if (json_int(row, "letters_percent", 0) >= FULL_PERCENT)
+        alarm_on(&env->alarms, wall_ms, &backlog_alarms[ALARM_DEAD_LETTERS_FULL], json_str(row, "topic"),
                  "%lld dead letters wait, and further ones are lost at the limit: retry or delete them",
                  waiting);
-    }
-    if (lost) {
-        snprintf(name, sizeof name, "dead_letters_lost/%s", json_str(row, "topic"));
-        alarm_on(&env->alarms, wall_ms, name, "%lld dead letters could not be kept. The last reason was %s",
-                 lost, json_str(row, "letters_lost_why"));
-    }
+    if (lost)
+        alarm_on(&env->alarms, wall_ms, &backlog_alarms[ALARM_DEAD_LETTERS_LOST], json_str(row, "topic"),
+                 "%lld dead letters could not be kept. The last reason was %s", lost,
+                 json_str(row, "letters_lost_why"));
 }
 
 void backlogs_alarms_check(struct admin_env *env, uint64_t wall_ms)
 {
     const uint64_t age_max_ms = node_settings(env->conf.node)->backlogs.alarm_ms;
     json_t *rows = backlog_rows(env), *row;
-    char name[ALARM_NAME_MAX];
     size_t i;
     json_array_foreach (rows, i, row) {
         const long long jobs = json_int(row, "backlog", 0), age_s = json_int(row, "oldest_age", 0);
-        if (json_int(row, "backlog_percent", 0) >= FULL_PERCENT) {
-            snprintf(name, sizeof name, "backlog_full/%s", json_str(row, "topic"));
-            alarm_on(&env->alarms, wall_ms, name,
+        if (json_int(row, "backlog_percent", 0) >= FULL_PERCENT)
+            alarm_on(&env->alarms, wall_ms, &backlog_alarms[ALARM_BACKLOG_FULL], json_str(row, "topic"),
                      "%lld jobs wait, and a full backlog refuses new ones: add workers, or raise its limit",
                      jobs);
-        }
-        if (age_max_ms && (uint64_t)age_s * 1000 >= age_max_ms) {
-            snprintf(name, sizeof name, "backlog_old/%s", json_str(row, "topic"));
-            alarm_on(&env->alarms, wall_ms, name, "A job is not done after %lld s: look at the workers",
-                     age_s);
-        }
+        if (age_max_ms && (uint64_t)age_s * 1000 >= age_max_ms)
+            alarm_on(&env->alarms, wall_ms, &backlog_alarms[ALARM_BACKLOG_OLD], json_str(row, "topic"),
+                     "A job is not done after %lld s: look at the workers", age_s);
         letters_alarms_check(env, wall_ms, row);
     }
     json_decref(rows);

@@ -14,6 +14,8 @@
 /* The fields of a backlog's row that count its ended jobs: "ended_" and the reason. */
 extern const char *const backlog_ended_fields[JOB_ENDS];
 
+extern const struct alarm_help backlog_alarms[];
+
 /* New arrays. Each row has `topic`, as it is subscribed. A group's dead letters have a row of their own. */
 json_t *backlog_rows(const struct admin_env *env);
 json_t *group_member_rows(const struct admin_env *env);

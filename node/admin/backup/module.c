@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The module of backups, exports and imports. */
+#include "node/admin/api_parts.h"
+#include "node/admin/backup/schedule.h"
 #include "node/admin/command.h"
 #include "node/admin/command/listings.h"
 #include "node/admin/kit/route.h"
@@ -16,9 +18,16 @@ static const struct ctl_listing backup_listings[] = {
     {0},
 };
 
+static void backups_tick(struct admin_env *env, uint64_t wall_ms)
+{
+    schedule_tick(env->api->schedule, wall_ms);
+}
+
 const struct admin_module backup_module = {
     .routes = {api_routes_backups},
     .commands = {commands_transfer, commands_backups},
     .help_groups = {[HELP_DATA] = "backup backups export import data"},
     .listings = backup_listings,
+    .alarms = {backup_alarms},
+    .tick = backups_tick,
 };

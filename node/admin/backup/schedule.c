@@ -233,6 +233,24 @@ static uint64_t backup_age_s(const struct schedule *s, uint64_t now_s)
     return s->is_informed && since_s && now_s > since_s ? now_s - since_s : 0;
 }
 
+enum { ALARM_BACKUP_FAILED, ALARM_BACKUP_OLD };
+const struct alarm_help backup_alarms[] = {
+    [ALARM_BACKUP_FAILED] =
+        {"Backups", "backup_failed",
+         "This node's scheduled backup has failed, and there is no newer one. No older backup was deleted "
+         "for "
+         "it.",
+         "Read the cause in the alarm. If the disk lacks space, free some, lower backup.keep, or move "
+         "backup.dir. "
+         "The nodes try again by themselves; `covey ctl backups create` tries now."},
+    [ALARM_BACKUP_OLD] = {"Backups", "backup_old",
+                          "The newest backup of the cluster is older than backup.max_age, or there is none.",
+                          "Run `covey ctl backups status`, which shows the schedule and each node's last "
+                          "failure. Check that most "
+                          "nodes run, and make a backup with `covey ctl backups create`."},
+    {0},
+};
+
 static void backup_alarms_check(const struct schedule *s, uint64_t wall_ms)
 {
     const struct backup_conf *conf = conf_of_schedule(s);
@@ -241,11 +259,13 @@ static void backup_alarms_check(const struct schedule *s, uint64_t wall_ms)
     const bool is_old = conf->max_age_ms && backup_age_s(s, wall_ms / 1000) > conf->max_age_ms / 1000;
     char time[TEXT_TIME_N];
     if (conf->interval_ms && s->failed_s > last_s)
-        alarm_on(alarms, wall_ms, "backup_failed", "The scheduled backup has failed: %s", s->error);
+        alarm_on(alarms, wall_ms, &backup_alarms[ALARM_BACKUP_FAILED], NULL,
+                 "The scheduled backup has failed: %s", s->error);
     if (is_old && last_s)
-        alarm_on(alarms, wall_ms, "backup_old", "The last backup is from %s", text_time(time, last_s * 1000));
+        alarm_on(alarms, wall_ms, &backup_alarms[ALARM_BACKUP_OLD], NULL, "The last backup is from %s",
+                 text_time(time, last_s * 1000));
     else if (is_old)
-        alarm_on(alarms, wall_ms, "backup_old", "There is no backup");
+        alarm_on(alarms, wall_ms, &backup_alarms[ALARM_BACKUP_OLD], NULL, "There is no backup");
 }
 
 bool schedule_age_get(const struct schedule *s, uint64_t now_s, uint64_t *age_s)

@@ -8,11 +8,14 @@
  * decides by plan.h. A node whose turn it is first reports itself busy, and then asks again. So of two nodes
  * that would begin at once, at least one sees the other. */
 
+#include "node/admin/kit/alarms.h"
 #include "node/admin/kit/json.h"
 
 struct api;
 struct api_route;
 struct schedule;
+
+extern const struct alarm_help backup_alarms[];
 
 /* `route` is answered by schedule_report() on each node. */
 struct schedule *schedule_new(struct api *api, const struct api_route *route);

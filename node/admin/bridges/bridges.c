@@ -15,6 +15,26 @@
 
 enum { GRACE_MS = 30000 }; /* a broker that merely restarts is back within this time */
 
+enum { ALARM_BRIDGE_DOWN, ALARM_BRIDGE_REFUSED, ALARM_BRIDGE_STALLED };
+const struct alarm_help bridge_alarms[] = {
+    [ALARM_BRIDGE_DOWN] =
+        {"Rules and bridges", "bridge_down/BRIDGE",
+         "A bridge has been disconnected for 30 seconds. Its outgoing messages wait on disk.",
+         "Read the cause in `covey ctl bridges list`. Check the other broker, and the address and the "
+         "credentials of the bridge."},
+    [ALARM_BRIDGE_REFUSED] =
+        {"Rules and bridges", "bridge_refused/BRIDGE",
+         "A bridge is connected, but a broker has refused its subscriptions or messages for 30 seconds.",
+         "Read the refusal in `covey ctl bridges list`. Allow the bridge's topics in the ACL of that broker, "
+         "or "
+         "correct the topics."},
+    [ALARM_BRIDGE_STALLED] =
+        {"Rules and bridges", "bridge_stalled/BRIDGE",
+         "A bridge connects, but none of the messages that wait has crossed for 30 seconds.",
+         "Read the last problem in the alarm. Check the log and the limits of the other broker."},
+    {0},
+};
+
 /* Returns for how long a side has finished none of the messages that wait for it. */
 static uint64_t stalled_ms(const struct bridge_status *s, enum side to)
 {
@@ -26,17 +46,15 @@ static uint64_t stalled_ms(const struct bridge_status *s, enum side to)
 void bridges_alarms_check(struct alarms *a, const struct bridge_manager *m, uint64_t wall_ms)
 {
     struct bridge_status s;
-    char alarm[ALARM_NAME_MAX];
     const char *name;
     for (size_t i = 0; (name = bridge_manager_status_at(m, i, &s)); i++) {
         const bool is_down = s.state == BRIDGE_DISCONNECTED;
         if (*s.problem && mono_ms() - s.since_ms >= GRACE_MS) {
-            snprintf(alarm, sizeof alarm, "%s/%s", is_down ? "bridge_down" : "bridge_refused", name);
-            alarm_on(a, wall_ms, alarm, "%s: %s", is_down ? "Messages wait on disk" : "A broker refuses",
-                     s.problem);
+            alarm_on(a, wall_ms, &bridge_alarms[is_down ? ALARM_BRIDGE_DOWN : ALARM_BRIDGE_REFUSED], name,
+                     "%s: %s", is_down ? "Messages wait on disk" : "A broker refuses", s.problem);
         } else if (stalled_ms(&s, SIDE_REMOTE) >= GRACE_MS || stalled_ms(&s, SIDE_LOCAL) >= GRACE_MS) {
-            snprintf(alarm, sizeof alarm, "bridge_stalled/%s", name);
-            alarm_on(a, wall_ms, alarm, "Messages wait, and none has crossed for half a minute: %s",
+            alarm_on(a, wall_ms, &bridge_alarms[ALARM_BRIDGE_STALLED], name,
+                     "Messages wait, and none has crossed for half a minute: %s",
                      *s.last_problem ? s.last_problem : "no acknowledgement comes");
         }
     }

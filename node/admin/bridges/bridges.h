@@ -4,12 +4,14 @@
 
 /* Shows the state of bridges to operators, in alarms and metrics, and a lazy bridge its queue. */
 
+#include "node/admin/kit/alarms.h"
 #include "node/bridge/bridge_manager.h"
 
 struct admin_env;
-struct alarms;
 struct io;
 struct text;
+
+extern const struct alarm_help bridge_alarms[];
 
 void bridges_alarms_check(struct alarms *a, const struct bridge_manager *m, uint64_t wall_ms);
 /* Returns why the bridge with this client id passes no messages on, or JSON's null. */

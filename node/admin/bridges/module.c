@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The module of bridges. */
+#include "node/admin/bridges/bridges.h"
+#include "node/admin/bridges/bridges_cluster.h"
 #include "node/admin/command.h"
 #include "node/admin/command/listings.h"
 #include "node/admin/kit/route.h"
@@ -13,9 +15,17 @@ static const struct ctl_listing bridge_listings[] = {
     {0},
 };
 
+static void bridges_tick(struct admin_env *env, uint64_t wall_ms)
+{
+    bridges_cluster_tick(env);
+    bridges_alarms_check(&env->alarms, env->conf.bridges, wall_ms);
+}
+
 const struct admin_module bridges_module = {
     .routes = {api_routes_bridges},
     .commands = {commands_bridges},
     .help_groups = {[HELP_INTEGRATION] = "bridges"},
     .listings = bridge_listings,
+    .alarms = {bridge_alarms},
+    .tick = bridges_tick,
 };

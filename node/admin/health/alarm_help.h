@@ -2,18 +2,31 @@
 #ifndef COVEY_ADMIN_HEALTH_ALARM_HELP_H
 #define COVEY_ADMIN_HEALTH_ALARM_HELP_H
 
-/* The meaning of each alarm and its remedy, for `covey ctl health`, `covey man covey-alarms` and the
- * manual. A test of tests/tidy names each alarm that the sources raise and this table lacks. */
+/* The alarms about the node's own health, and the advice for the alarms of all modules. */
 
-struct alarm_help {
-    const char *area; /* rows of one area are adjacent */
-    const char *name; /* "node_down/NODE": a word in capitals stands for the alarm's subject */
-    const char *meaning;
-    const char *advice;
+#include "node/admin/kit/alarms.h"
+
+enum {
+    ALARM_STORE_FAILING,
+    ALARM_STORE_DAMAGED,
+    ALARM_STORE_SET_ASIDE,
+    ALARM_STORE_NEARLY_FULL,
+    ALARM_STORE_FULL,
+    ALARM_DISK_SLOW,
+    ALARM_PARTITION_DAMAGED,
+    ALARM_PARTITION_DATA_LOST,
+    ALARM_LOG_FAILING,
+    ALARM_DESCRIPTORS_NEARLY_USED,
+    ALARM_NODE_ID,
+    ALARM_OTHER_CLUSTER,
+    ALARM_SESSION_COPIES,
+    ALARM_NO_QUORUM,
+    ALARM_SEED
 };
+extern const struct alarm_help health_alarms[];
 
-/* Ends with a row of zeros. */
-extern const struct alarm_help alarm_helps[];
+/* Returns the i-th row of all modules, or NULL if there are no more. */
+const struct alarm_help *alarm_help_at(size_t i);
 /* The advice for an alarm with this name; NULL: there is none. */
 const char *alarm_advice(const char *name);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/health/aside_alarm.h"
 
+#include "node/admin/health/alarm_help.h"
 #include "node/core/partition/status.h"
 #include "storage/aside.h"
 
@@ -40,18 +41,20 @@ static bool is_to_delete(const struct replication_ops *ops, const struct aside *
 static void aside_check_one(void *ctx, const struct aside *a)
 {
     const struct aside_check *c = ctx;
-    char name[ALARM_NAME_MAX], shown[LOG_ESCAPED_MAX];
+    char folder[ALARM_NAME_MAX], shown[LOG_ESCAPED_MAX];
     if (is_to_delete(c->env->conf.replication, a) && aside_remove(a)) {
         LOG(c->env->conf.log, LOG_WARNING,
             "store set_aside_deleted dir=\"%s\" why=\"its space is needed, and a majority has its data\"",
             log_escape(shown, bytes_str(a->path)));
         return;
     }
-    snprintf(name, sizeof name, "store_set_aside/%.100s", a->name);
+    snprintf(folder, sizeof folder, "%.100s", a->name);
     if (a->reason == ASIDE_MERGED || a->reason == ASIDE_UNKNOWN)
-        alarm_note(&c->env->alarms, c->wall_ms, name, "%s", aside_messages[a->reason]);
+        alarm_note(&c->env->alarms, c->wall_ms, &health_alarms[ALARM_STORE_SET_ASIDE], folder, "%s",
+                   aside_messages[a->reason]);
     else
-        alarm_on(&c->env->alarms, c->wall_ms, name, "%s", aside_messages[a->reason]);
+        alarm_on(&c->env->alarms, c->wall_ms, &health_alarms[ALARM_STORE_SET_ASIDE], folder, "%s",
+                 aside_messages[a->reason]);
 }
 
 void aside_alarms_check(struct admin_env *env, uint64_t wall_ms)

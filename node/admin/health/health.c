@@ -3,6 +3,7 @@
 
 #include "node/admin/api_parts.h"
 #include "node/admin/damage/damage.h"
+#include "node/admin/health/alarm_help.h"
 #include "node/admin/health/source_peers.h"
 #include "node/admin/kit/replication_view.h"
 #include "node/io/access/authn.h"
@@ -38,8 +39,9 @@ static void not_ready(struct health *h, const char *why)
 static void room_judge(struct health *h, const char *store, uint64_t used, uint64_t max)
 {
     if (max && used >= max / 100 * NEARLY_PERCENT)
-        found(h, (struct health_finding){.alarm = "store_nearly_full"}, "The %s has %llu of at most %llu MB",
-              store, (unsigned long long)(used >> 20), (unsigned long long)(max >> 20));
+        found(h, (struct health_finding){.alarm = &health_alarms[ALARM_STORE_NEARLY_FULL]},
+              "The %s has %llu of at most %llu MB", store, (unsigned long long)(used >> 20),
+              (unsigned long long)(max >> 20));
 }
 
 static void store_judge(struct admin_env *env, struct health *h)
@@ -49,12 +51,12 @@ static void store_judge(struct admin_env *env, struct health *h)
     figures_writer(&env->figures, &w);
     if (w.failed_lately)
         found(h,
-              (struct health_finding){.alarm = "store_failing",
+              (struct health_finding){.alarm = &health_alarms[ALARM_STORE_FAILING],
                                       .not_ready = "what clients send cannot be stored, see the log"},
               "Some of what clients send cannot be stored; %llu commits have failed, the log says why",
               (unsigned long long)w.failed_lately);
     if (w.is_slow)
-        found(h, (struct health_finding){.alarm = "disk_slow"},
+        found(h, (struct health_finding){.alarm = &health_alarms[ALARM_DISK_SLOW]},
               "Commits of the node's own store are slow. Clients wait longer for their acknowledgements");
     figures_store_usage(&env->figures, &used, &max);
     room_judge(h, "store", used, max);
@@ -64,7 +66,7 @@ static void damage_judge(struct admin_env *env, struct health *h)
 {
     const uint32_t count = damage_count(env->damage);
     const unsigned closes = env->closes;
-    const struct health_finding f = {.alarm = "store_damaged",
+    const struct health_finding f = {.alarm = &health_alarms[ALARM_STORE_DAMAGED],
                                      .not_ready = closes & CLOSES_CLIENTS ? "its store is damaged" : NULL};
     if (closes & CLOSES_CLIENTS)
         found(h, f,
@@ -85,16 +87,16 @@ static void partition_damage_judge(const struct replicated_file *file, struct he
 {
     enum { DAMAGE_SHOWN_MS = 10000, LOSS_SHOWN_MS = 24 * 3600 * 1000 };
     if (file->damaged)
-        found(h, (struct health_finding){.alarm = "partition_damaged"},
+        found(h, (struct health_finding){.alarm = &health_alarms[ALARM_PARTITION_DAMAGED]},
               "This node's copies of %d partitions are damaged and wait for a repair, the first is partition "
               "%d",
               __builtin_popcountll(file->damaged), __builtin_ctzll(file->damaged));
     else if (file->damage.found && mono_ms() - file->damage.found_ms < DAMAGE_SHOWN_MS)
-        found(h, (struct health_finding){.alarm = "partition_damaged"},
+        found(h, (struct health_finding){.alarm = &health_alarms[ALARM_PARTITION_DAMAGED]},
               "This node's copies had %llu damaged records since its start, and are whole again",
               (unsigned long long)file->damage.found);
     if (file->damage.lost && mono_ms() - file->damage.lost_ms < LOSS_SHOWN_MS)
-        found(h, (struct health_finding){.alarm = "partition_data_lost"},
+        found(h, (struct health_finding){.alarm = &health_alarms[ALARM_PARTITION_DATA_LOST]},
               "%llu damaged records had no good copy and are lost. The last one: %s",
               (unsigned long long)file->damage.lost, file->damage.last_lost);
 }
@@ -102,7 +104,7 @@ static void partition_damage_judge(const struct replicated_file *file, struct he
 static bool is_found(const struct health *h, const char *alarm)
 {
     for (const struct health_finding *f = h->findings; f < h->findings + h->n; f++)
-        if (f->alarm && strcmp(f->alarm, alarm) == 0)
+        if (f->alarm && strcmp(f->alarm->name, alarm) == 0)
             return true;
     return false;
 }
@@ -126,23 +128,23 @@ static void replication_judge(const struct replication_ops *ops, const char *sel
     if (s.file.is_full)
         found(h,
               (struct health_finding){
-                  .alarm = "store_full",
+                  .alarm = &health_alarms[ALARM_STORE_FULL],
                   .not_ready = has_stepped_aside(&s, self) ? "the store of the sessions is full" : NULL,
                   .is_of_sessions = true},
               "The store of the sessions is full, with %llu MB. Other nodes lead in this one's place; if "
               "most are full, publishers wait",
               (unsigned long long)(s.file.used_bytes >> 20));
-    if (s.file.is_slow && !is_found(h, "disk_slow"))
-        found(h, (struct health_finding){.alarm = "disk_slow"},
+    if (s.file.is_slow && !is_found(h, health_alarms[ALARM_DISK_SLOW].name))
+        found(h, (struct health_finding){.alarm = &health_alarms[ALARM_DISK_SLOW]},
               "Several commits were slow; the last one took %llu ms. Nodes with a quicker disk lead in this "
               "one's place",
               (unsigned long long)(s.file.commits.commit_us_last / 1000));
     if (s.state != REPLICATION_SAFE && (s.nodes_n > 1 || s.expect > 1))
-        found(h, (struct health_finding){.alarm = "session_copies"}, "Sessions: %s",
+        found(h, (struct health_finding){.alarm = &health_alarms[ALARM_SESSION_COPIES]}, "Sessions: %s",
               replication_sentence(sentence, &s));
     if (s.lacks_quorum)
         found(h,
-              (struct health_finding){.alarm = "no_quorum",
+              (struct health_finding){.alarm = &health_alarms[ALARM_NO_QUORUM],
                                       .not_ready = s.refuses && !s.awaits_leaders
                                                        ? "it reaches no majority of the copies of sessions"
                                                        : NULL,
@@ -197,7 +199,8 @@ static void seeds_judge(const struct mesh_info *info, struct health *h)
         const struct mesh_seed_info *s = &info->seeds[i];
         if (s->state != SEED_REFUSING && (s->state != SEED_SILENT || info->peers_n || !info->is_ready))
             continue;
-        found(h, (struct health_finding){.alarm = "seed"}, "The seed %s %s", net_addr_text(text, &s->addr),
+        found(h, (struct health_finding){.alarm = &health_alarms[ALARM_SEED]}, "The seed %s %s",
+              net_addr_text(text, &s->addr),
               s->state == SEED_SILENT ? "does not answer, and this node runs alone"
                                       : "has another secret, or is no Covey node");
         return;
@@ -208,12 +211,12 @@ static void identity_judge(const struct mesh_info *info, struct health *h)
 {
     char text[NET_ADDR_TEXT_N];
     if (info->strangers_n)
-        found(h, (struct health_finding){.alarm = "other_cluster"},
+        found(h, (struct health_finding){.alarm = &health_alarms[ALARM_OTHER_CLUSTER]},
               "The node at %s belongs to another cluster. Both have sessions, so they refuse each other",
               net_addr_text(text, &info->strangers[0]));
     if (info->clone.addr.port)
         found(h,
-              (struct health_finding){.alarm = "node_id",
+              (struct health_finding){.alarm = &health_alarms[ALARM_NODE_ID],
                                       .not_ready = info->clone.is_first ? "another node has its id" : NULL},
               info->clone.is_first ? "The node at %s has the id of this one, and was there first"
                                    : "The node at %s has the id of this one, and is refused",
@@ -286,7 +289,7 @@ void health_each_problem(struct admin_env *env, void (*fn)(void *arg, const char
     struct health h;
     health_judge(env, &h);
     for (const struct health_finding *f = h.findings; f < h.findings + h.n; f++)
-        fn(arg, f->alarm ? f->alarm : "not ready", f->message);
+        fn(arg, f->alarm ? f->alarm->name : "not ready", f->message);
     for (const struct alarm *m = a->active; m < a->active + a->active_n; m++)
         if (!is_found(&h, m->name))
             fn(arg, m->name, m->message);

@@ -8,7 +8,7 @@
 #include "node/admin/env.h"
 
 struct health_finding {
-    const char *alarm;     /* its name; NULL: it passes by itself, and raises none */
+    const struct alarm_help *alarm; /* NULL: it passes by itself, and raises none */
     const char *not_ready; /* why /readyz answers 503; "": as the message says; NULL: the node takes clients
                               all the same */
     bool is_of_sessions;   /* it concerns only persistent sessions */

@@ -9,6 +9,18 @@
 
 enum { LOGIN_ALARM_HOLD_MS = 2500 };
 
+enum { ALARM_LOGINS_WAITING };
+const struct alarm_help login_alarms[] = {
+    [ALARM_LOGINS_WAITING] = {"Authentication servers", "logins_waiting",
+                              "A login has waited for two seconds, or logins have queued for that long. The "
+                              "node serves the newest "
+                              "first, at the rate of the method that the alarm names.",
+                              "After many clients have reconnected at once, the alarm ends by itself. If it "
+                              "stays, make the server or "
+                              "its query faster, raise its pool_size, or add nodes."},
+    {0},
+};
+
 struct login_cause {
     uint32_t logins;
     const char *name;
@@ -47,5 +59,5 @@ void login_alarm_check(struct login_alarm *a, struct admin_env *env, uint64_t wa
         a->until_ms = mono_ms() + LOGIN_ALARM_HOLD_MS;
     }
     if (mono_ms() < a->until_ms)
-        alarm_on(&env->alarms, wall_ms, "logins_waiting", "%s", a->message);
+        alarm_on(&env->alarms, wall_ms, &login_alarms[ALARM_LOGINS_WAITING], NULL, "%s", a->message);
 }

@@ -12,6 +12,8 @@ struct login_alarm {
     char message[ALARM_MESSAGE_MAX];
 };
 
+extern const struct alarm_help login_alarms[];
+
 /* Raises the alarm about slow logins. Call it once a second, between alarms_begin() and alarms_end(). */
 void login_alarm_check(struct login_alarm *a, struct admin_env *env, uint64_t wall_ms);
 

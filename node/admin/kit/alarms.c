@@ -14,7 +14,7 @@ void alarms_begin(struct alarms *a)
 static struct alarm *find(struct alarms *a, const char *name)
 {
     for (uint32_t i = 0; i < a->active_n; i++)
-        if (strncmp(a->active[i].name, name, ALARM_NAME_MAX - 1) == 0)
+        if (strcmp(a->active[i].name, name) == 0)
             return &a->active[i];
     return NULL;
 }
@@ -24,9 +24,12 @@ const char *alarm_severity_name(const struct alarm *m)
     return m->severity == ALARM_NOTICE ? "notice" : "warning";
 }
 
-static void put(struct alarms *a, uint64_t wall_ms, enum alarm_severity severity, const char *name,
-                const char *message)
+static void put(struct alarms *a, uint64_t wall_ms, enum alarm_severity severity,
+                const struct alarm_help *kind, const char *subject, const char *message)
 {
+    char name[ALARM_NAME_MAX];
+    snprintf(name, sizeof name, "%.*s%s%s", (int)strcspn(kind->name, "/"), kind->name, subject ? "/" : "",
+             subject ? subject : "");
     struct alarm *m = find(a, name);
     bool is_new = !m;
     char text[LOG_ESCAPED_MAX];
@@ -46,24 +49,26 @@ static void put(struct alarms *a, uint64_t wall_ms, enum alarm_severity severity
             "alarm activated name=\"%s\" message=\"%s\"", m->name, log_escape(text, bytes_str(m->message)));
 }
 
-void alarm_on(struct alarms *a, uint64_t wall_ms, const char *name, const char *fmt, ...)
+void alarm_on(struct alarms *a, uint64_t wall_ms, const struct alarm_help *kind, const char *subject,
+              const char *fmt, ...)
 {
     char message[ALARM_MESSAGE_MAX];
     va_list ap;
     va_start(ap, fmt);
     vsnprintf(message, sizeof message, fmt, ap);
     va_end(ap);
-    put(a, wall_ms, ALARM_WARNING, name, message);
+    put(a, wall_ms, ALARM_WARNING, kind, subject, message);
 }
 
-void alarm_note(struct alarms *a, uint64_t wall_ms, const char *name, const char *fmt, ...)
+void alarm_note(struct alarms *a, uint64_t wall_ms, const struct alarm_help *kind, const char *subject,
+                const char *fmt, ...)
 {
     char message[ALARM_MESSAGE_MAX];
     va_list ap;
     va_start(ap, fmt);
     vsnprintf(message, sizeof message, fmt, ap);
     va_end(ap);
-    put(a, wall_ms, ALARM_NOTICE, name, message);
+    put(a, wall_ms, ALARM_NOTICE, kind, subject, message);
 }
 
 void alarms_past_add(struct alarms *a, const struct alarm *m)

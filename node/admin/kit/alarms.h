@@ -17,6 +17,15 @@ enum alarm_severity {
 };
 enum { ALARMS_ACTIVE_MAX = 256, ALARMS_PAST_MAX = 256, ALARM_NAME_MAX = 160, ALARM_MESSAGE_MAX = 240 };
 
+/* A kind of alarm, for `covey ctl health`, `covey man covey-alarms` and the manual. Modules list their rows.
+ */
+struct alarm_help {
+    const char *area; /* the heading in the manual */
+    const char *name; /* "node_down/NODE": a word in capitals stands for the alarm's subject */
+    const char *meaning;
+    const char *advice;
+};
+
 struct alarm {
     char name[ALARM_NAME_MAX]; /* "node_down/covey@n3": what, and of what where there are several */
     char message[ALARM_MESSAGE_MAX];
@@ -38,13 +47,13 @@ struct alarms {
 };
 
 /* A look at everything: begin, alarm_on() for each condition that holds, end. What is not on any more becomes
- * past. Names and messages that are too long are cut. */
+ * past. Names and messages that are too long are cut. `subject` is NULL if the name of the kind has none. */
 void alarms_begin(struct alarms *a);
-void alarm_on(struct alarms *a, uint64_t wall_ms, const char *name, const char *fmt, ...)
-    __attribute__((format(printf, 4, 5)));
+void alarm_on(struct alarms *a, uint64_t wall_ms, const struct alarm_help *kind, const char *subject,
+              const char *fmt, ...) __attribute__((format(printf, 5, 6)));
 /* The same, with ALARM_NOTICE. */
-void alarm_note(struct alarms *a, uint64_t wall_ms, const char *name, const char *fmt, ...)
-    __attribute__((format(printf, 4, 5)));
+void alarm_note(struct alarms *a, uint64_t wall_ms, const struct alarm_help *kind, const char *subject,
+                const char *fmt, ...) __attribute__((format(printf, 5, 6)));
 void alarms_end(struct alarms *a, uint64_t wall_ms);
 
 /* "warning", "notice". */

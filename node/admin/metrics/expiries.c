@@ -6,8 +6,6 @@
 #include "node/io/tls/expiry.h"
 #include "proto/base/clock.h"
 
-#include <stdio.h>
-
 typedef void expiry_fn(void *ctx, const char *listener, const struct expiry *e);
 
 static void each(const struct expiries *x, expiry_fn *fn, void *ctx)
@@ -27,6 +25,16 @@ static void each(const struct expiries *x, expiry_fn *fn, void *ctx)
 
 /* ---- alarms --------------------------------------------------------------------------------------- */
 
+enum { ALARM_CERTIFICATE_EXPIRES };
+const struct alarm_help expiry_alarms[] = {
+    [ALARM_CERTIFICATE_EXPIRES] =
+        {"Configuration and certificates", "certificate_expires/LISTENER",
+         "The listener's certificate, CA certificate or revocation list expires within 14 days, or within a "
+         "sixth of its lifetime if that is shorter.",
+         "Renew it and replace the file. The node loads the new file without a restart."},
+    {0},
+};
+
 struct looking {
     struct alarms *alarms;
     uint64_t wall_ms;
@@ -38,12 +46,11 @@ static void look_at(void *ctx, const char *listener, const struct expiry *e)
                                                    "The list of revoked certificates"};
     const struct looking *l = ctx;
     int64_t now_s = (int64_t)(l->wall_ms / 1000);
-    char name[ALARM_NAME_MAX], until[TEXT_TIME_N];
+    char until[TEXT_TIME_N];
     for (int p = 0; p < EXPIRY_PARTS; p++) {
         if (!expiry_is_near(e, (enum expiry_part)p, now_s))
             continue;
-        snprintf(name, sizeof name, "certificate_expires/%s", listener);
-        alarm_on(l->alarms, l->wall_ms, name,
+        alarm_on(l->alarms, l->wall_ms, &expiry_alarms[ALARM_CERTIFICATE_EXPIRES], listener,
                  "%s of the listener %s ends at %s: renew it, new files count at once", what[p], listener,
                  text_time(until, (uint64_t)e->until_s[p] * 1000));
         return;

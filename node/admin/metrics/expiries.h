@@ -16,6 +16,8 @@ struct expiries {
     struct certs *https; /* NULL: there is no HTTPS */
 };
 
+extern const struct alarm_help expiry_alarms[];
+
 /* Between alarms_begin() and alarms_end(). */
 void expiries_look(const struct expiries *x, struct alarms *alarms, uint64_t wall_ms);
 void expiries_put(struct text *out, const struct expiries *x);

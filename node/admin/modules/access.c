@@ -2,8 +2,11 @@
 /* The modules of authentication: of clients, and of the people and programs that use the API. */
 #include "node/admin/command.h"
 #include "node/admin/command/listings.h"
+#include "node/admin/health/login_alarm.h"
 #include "node/admin/kit/route.h"
 #include "node/admin/module.h"
+#include "node/io/access/authn.h"
+#include "node/io/access/authz.h"
 
 extern const struct api_route api_routes_login[], api_routes_users[], api_routes_logins[], api_routes_keys[];
 extern const struct command commands_auth[], commands_admins[];
@@ -16,10 +19,91 @@ static const struct ctl_listing auth_listings[] = {
     {0},
 };
 
+enum {
+    ALARM_AUTHENTICATION_SERVER,
+    ALARM_AUTHORIZATION_SERVER,
+    ALARM_AUTHENTICATION_RESPONSE,
+    ALARM_AUTHORIZATION_RESPONSE
+};
+static const struct alarm_help server_alarms[] = {
+    [ALARM_AUTHENTICATION_SERVER] =
+        {"Authentication servers", "authentication_server",
+         "The server of authentication.http does not respond. authentication.http.on_failure decides about "
+         "logins meanwhile.",
+         "Read the cause in the log, and check the server and the network. The node retries every five "
+         "seconds."},
+    [ALARM_AUTHORIZATION_SERVER] =
+        {"Authentication servers", "authorization_server",
+         "The server of authorization.http does not respond. authorization.http.on_failure decides about "
+         "publishing and subscribing meanwhile.",
+         "Read the cause in the log, and check the server and the network. The node retries every five "
+         "seconds."},
+    [ALARM_AUTHENTICATION_RESPONSE] = {"Authentication servers", "authentication_response",
+                                       "Within the last minute, a request to the server of "
+                                       "authentication.http has failed, or Covey could not "
+                                       "use its response or an ACL entry in it.",
+                                       "Read the cause in the alarm, and correct the server."},
+    [ALARM_AUTHORIZATION_RESPONSE] = {"Authentication servers", "authorization_response",
+                                      "Within the last minute, a request to the server of authorization.http "
+                                      "has failed, or Covey could not "
+                                      "use its response.",
+                                      "Read the cause in the alarm, and correct the server."},
+    {0},
+};
+
+enum { ALARM_JWKS_SERVER, ALARM_JWT_CLAIMS };
+static const struct alarm_help jwt_alarms[] = {
+    [ALARM_JWKS_SERVER] =
+        {"Authentication servers", "jwks_server",
+         "The node cannot fetch the keys from authentication.jwt.jwks_url. The previous keys stay in force, "
+         "so "
+         "tokens that are signed with a newer key are refused.",
+         "Read the cause in the log. Check the URL, the network and authentication.jwt.jwks_cacertfile."},
+    [ALARM_JWT_CLAIMS] = {"Authentication servers", "jwt_claims",
+                          "The node takes keys from authentication.jwt.jwks_url, and checks neither the "
+                          "issuer nor the audience. "
+                          "It admits the tokens that the provider has issued for other services and tenants.",
+                          "Set iss and aud in authentication.jwt.verify_claims, and reload."},
+    {0},
+};
+
+static void responses_look(struct admin_env *env, uint64_t wall_ms)
+{
+    char why[HOOK_FAULT_N];
+    if (authn_server_has_fault(env->conf.authn, why))
+        alarm_on(&env->alarms, wall_ms, &server_alarms[ALARM_AUTHENTICATION_RESPONSE], NULL,
+                 "The server of authentication.http has given no usable response: %s", why);
+    if (authz_has_fault(env->conf.authz, why))
+        alarm_on(&env->alarms, wall_ms, &server_alarms[ALARM_AUTHORIZATION_RESPONSE], NULL,
+                 "The server of authorization.http has given no usable response: %s", why);
+}
+
+static void auth_tick(struct admin_env *env, uint64_t wall_ms)
+{
+    const struct admin_conf *conf = &env->conf;
+    responses_look(env, wall_ms);
+    if (authn_is_server_down(conf->authn))
+        alarm_on(&env->alarms, wall_ms, &server_alarms[ALARM_AUTHENTICATION_SERVER], NULL,
+                 "The server of authentication.http does not answer; the log says why");
+    if (authn_is_jwks_failing(conf->authn))
+        alarm_on(&env->alarms, wall_ms, &jwt_alarms[ALARM_JWKS_SERVER], NULL,
+                 "The keys at authentication.jwt.jwks_url cannot be fetched, those fetched before stay in "
+                 "force; the log says why");
+    if (authn_admits_strangers(conf->authn))
+        alarm_on(&env->alarms, wall_ms, &jwt_alarms[ALARM_JWT_CLAIMS], NULL,
+                 "Every token that the keys at authentication.jwt.jwks_url have signed gets in, also one for "
+                 "another service or tenant; set iss and aud in authentication.jwt.verify_claims");
+    if (authz_is_down(conf->authz))
+        alarm_on(&env->alarms, wall_ms, &server_alarms[ALARM_AUTHORIZATION_SERVER], NULL,
+                 "The server of authorization.http does not answer; the log says why");
+}
+
 const struct admin_module auth_module = {
     .commands = {commands_auth},
     .help_groups = {[HELP_ACCESS] = "auth"},
     .listings = auth_listings,
+    .alarms = {server_alarms, login_alarms, jwt_alarms},
+    .tick = auth_tick,
 };
 
 /* ---- users of the dashboard, and API keys ---- */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The modules of clients, their subscriptions, and bans. */
+#include "node/admin/backlog/backlogs.h"
 #include "node/admin/command.h"
 #include "node/admin/command/listings.h"
 #include "node/admin/kit/route.h"
@@ -146,6 +147,8 @@ const struct admin_module shared_groups_module = {
     .help_groups = {[HELP_MESSAGES] = "shared_groups dead_letters"},
     .listings = group_listings,
     .questions = group_questions,
+    .alarms = {backlog_alarms},
+    .tick = backlogs_alarms_check,
 };
 
 /* ---- bans ---- */

@@ -5,6 +5,7 @@
 #include "node/admin/command/listings.h"
 #include "node/admin/kit/route.h"
 #include "node/admin/module.h"
+#include "node/admin/tracing.h"
 
 extern const struct api_route api_routes_watch[], api_routes_trace[], api_routes_why[], api_routes_refused[],
     api_routes_queue[];
@@ -30,11 +31,18 @@ static const struct ctl_listing trace_listings[] = {
     {0},
 };
 
+static void traces_expire(struct admin_env *env, uint64_t wall_ms)
+{
+    (void)wall_ms;
+    tracing_tick(env);
+}
+
 const struct admin_module trace_module = {
     .routes = {api_routes_trace},
     .commands = {commands_trace},
     .help_groups = {[HELP_HEALTH] = "trace"},
     .listings = trace_listings,
+    .tick = traces_expire,
 };
 
 const struct admin_module why_module = {

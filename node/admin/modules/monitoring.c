@@ -2,8 +2,14 @@
 /* The modules that show the node itself: its status, statistics, health, load and timeline. */
 #include "node/admin/command.h"
 #include "node/admin/command/listings.h"
+#include "node/admin/health/alarm_help.h"
+#include "node/admin/health/aside_alarm.h"
+#include "node/admin/health/health.h"
+#include "node/admin/kit/process.h"
 #include "node/admin/kit/route.h"
 #include "node/admin/module.h"
+#include "node/admin/timeline/timeline.h"
+#include "node/core/access/bans_change.h"
 
 extern const struct api_route api_routes_nodes[], api_routes_stats[], api_routes_alarms[],
     api_routes_health[], api_routes_timeline[];
@@ -56,11 +62,66 @@ static const struct ctl_listing alarm_listings[] = {
     {0},
 };
 
+enum { NEARLY_PERCENT = 90 };
+
+static bool is_nearly(uint64_t used, uint64_t max)
+{
+    return max && used / NEARLY_PERCENT >= max / 100;
+}
+
+static void health_look(struct admin_env *env, uint64_t wall_ms)
+{
+    struct health h;
+    health_judge(env, &h);
+    for (const struct health_finding *f = h.findings; f < h.findings + h.n; f++)
+        if (f->alarm)
+            alarm_on(&env->alarms, wall_ms, f->alarm, NULL, "%s", f->message);
+}
+
+static void process_look(struct admin_env *env, uint64_t wall_ms)
+{
+    struct process_info p;
+    process_info(&p);
+    if (is_nearly(p.fds, p.fds_max))
+        alarm_on(&env->alarms, wall_ms, &health_alarms[ALARM_DESCRIPTORS_NEARLY_USED], NULL,
+                 "%llu of at most %llu descriptors are used", (unsigned long long)p.fds,
+                 (unsigned long long)p.fds_max);
+}
+
+static void log_look(struct admin_env *env, uint64_t wall_ms)
+{
+    struct log_sink *log = env->conf.log;
+    if (log && __atomic_load_n(&log->is_failing, __ATOMIC_RELAXED))
+        alarm_on(&env->alarms, wall_ms, &health_alarms[ALARM_LOG_FAILING], NULL,
+                 "The log cannot be written; %llu lines are lost",
+                 (unsigned long long)__atomic_load_n(&log->lost, __ATOMIC_RELAXED));
+}
+
+static void health_tick(struct admin_env *env, uint64_t wall_ms)
+{
+    health_look(env, wall_ms);
+    process_look(env, wall_ms);
+    aside_alarms_check(env, wall_ms);
+    log_look(env, wall_ms);
+}
+
 const struct admin_module health_module = {
     .routes = {api_routes_alarms, api_routes_health},
     .commands = {commands_alarms},
     .help_groups = {[HELP_HEALTH] = "alarms health"},
     .listings = alarm_listings,
+    .alarms = {health_alarms},
+    .tick = health_tick,
+};
+
+static void conflicts_tick(struct admin_env *env, uint64_t wall_ms)
+{
+    conflicts_alarms(&env->conflicts, &env->alarms, bans_conflicts(env->conf.node), wall_ms);
+}
+
+const struct admin_module conflicts_module = {
+    .alarms = {conflict_alarms},
+    .tick = conflicts_tick,
 };
 
 /* ---- overload protection ---- */
@@ -80,6 +141,19 @@ const struct admin_module overload_module = {
 
 /* ---- the timeline ---- */
 
+static void timeline_tick(struct admin_env *env, uint64_t wall_ms)
+{
+    (void)wall_ms;
+    timeline_add_joins(env->timeline, env->conf.cluster);
+}
+
+static void timeline_on_alarm(struct admin_env *env, const struct alarm *m)
+{
+    timeline_add_alarm(env->timeline, m);
+}
+
 const struct admin_module timeline_module = {
     .routes = {api_routes_timeline},
+    .tick = timeline_tick,
+    .on_alarm = timeline_on_alarm,
 };

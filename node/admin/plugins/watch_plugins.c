@@ -5,22 +5,37 @@
 #include "node/plugins/supervisor/supervisor.h"
 #include "proto/base/check.h"
 
-#include <stdio.h>
 #include <string.h>
+
+enum { ALARM_PLUGIN, ALARM_PLUGIN_COMMANDS };
+const struct alarm_help plugin_alarms[] = {
+    [ALARM_PLUGIN] =
+        {"Plugins", "plugin/PLUGIN",
+         "A plugin has crashed, hangs or cannot be loaded, or an ExHook server is unreachable. The plugin's "
+         "on_failure decides about clients meanwhile.",
+         "Read the error and the last log lines in `covey ctl plugins show PLUGIN`. The node restarts the "
+         "plugin "
+         "by itself, with a backoff of up to 30 seconds."},
+    [ALARM_PLUGIN_COMMANDS] =
+        {"Plugins", "plugin_commands",
+         "This node was offline while plugins on other nodes received commands on $CONTROL topics, so its "
+         "plugins may have outdated data.",
+         "Copy the plugin's data file from another node, and run `covey ctl plugins restart PLUGIN`."},
+    {0},
+};
 
 void plugins_alarms(struct alarms *a, struct supervisor *sup, uint64_t wall_ms)
 {
     struct plugin_info p;
-    char name[ALARM_NAME_MAX];
     if (supervisor_has_missed_commands(sup))
-        alarm_on(a, wall_ms, "plugin_commands",
+        alarm_on(a, wall_ms, &plugin_alarms[ALARM_PLUGIN_COMMANDS], NULL,
                  "This node was away when plugins of others took commands: copy their files, and covey ctl "
                  "plugins restart");
     for (uint32_t i = 0; supervisor_info(sup, i, &p); i++) {
         if (p.state != PLUGIN_FAILED)
             continue;
-        snprintf(name, sizeof name, "plugin/%s", p.name);
-        alarm_on(a, wall_ms, name, "The plugin %s does not run: %s", p.name, p.error);
+        alarm_on(a, wall_ms, &plugin_alarms[ALARM_PLUGIN], p.name, "The plugin %s does not run: %s", p.name,
+                 p.error);
     }
 }
 

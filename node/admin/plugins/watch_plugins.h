@@ -9,6 +9,8 @@
 
 struct supervisor;
 
+extern const struct alarm_help plugin_alarms[];
+
 /* Raises an alarm for each failed plugin, and one if this node has missed $CONTROL commands. */
 void plugins_alarms(struct alarms *a, struct supervisor *sup, uint64_t wall_ms);
 /* Writes the Prometheus metrics of each plugin. */

@@ -5,6 +5,24 @@
 
 #include <stdio.h>
 
+enum { ALARM_REPLICA_CONFLICT, ALARM_RECORDS_LEFT_OUT };
+const struct alarm_help conflict_alarms[] = {
+    [ALARM_REPLICA_CONFLICT] =
+        {"Cluster", "replica_conflict",
+         "Nodes changed the same user, ACL entry, ban or rule independently, as on both sides of a network "
+         "partition. The stricter change won. The alarm lasts for an hour.",
+         "Check the records that the log names in its replica conflict lines. Repeat each change that you "
+         "still "
+         "want."},
+    [ALARM_RECORDS_LEFT_OUT] =
+        {"Cluster", "records_left_out",
+         "When this node joined a cluster, it replaced its own users, ACL entries and rules with those of "
+         "the "
+         "cluster. It saved them in the file that the alarm names. The alarm lasts for an hour.",
+         "If you need those records, run `covey ctl import FILE`. They replace records of the same name."},
+    {0},
+};
+
 static void count(struct conflicts *c, uint64_t n)
 {
     uint64_t now_ms = mono_ms();
@@ -29,10 +47,10 @@ void conflicts_alarms(struct conflicts *c, struct alarms *alarms, uint64_t bans_
         c->bans_n = bans_n;
     }
     if (mono_ms() < c->until_ms)
-        alarm_on(alarms, wall_ms, "replica_conflict",
+        alarm_on(alarms, wall_ms, &conflict_alarms[ALARM_REPLICA_CONFLICT], NULL,
                  "Nodes changed the same records independently; revocations were kept. Check those that the "
                  "log names. Conflicts: %llu; the last: %s",
                  (unsigned long long)c->n, c->last);
     if (mono_ms() < c->left_out_until_ms)
-        alarm_on(alarms, wall_ms, "records_left_out", "%s", c->left_out);
+        alarm_on(alarms, wall_ms, &conflict_alarms[ALARM_RECORDS_LEFT_OUT], NULL, "%s", c->left_out);
 }

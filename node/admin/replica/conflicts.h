@@ -20,6 +20,8 @@ struct conflicts {
     char left_out[ALARM_MESSAGE_MAX];
 };
 
+extern const struct alarm_help conflict_alarms[];
+
 /* Logs a conflict. `kind` names the table. */
 void conflicts_add(struct conflicts *c, struct log_sink *log, const char *kind, struct bytes name);
 /* Raises the alarms; call between alarms_begin() and alarms_end(). Shard 0 logs the conflicts of bans itself;

@@ -9,6 +9,8 @@
 
 struct rule_registry;
 
+extern const struct alarm_help action_alarms[];
+
 /* Raises the alarm action_waits/ID for each action that has queued messages and whose server has accepted
  * nothing for 30 s, action_deleted/ID for each deleted action that has queued messages, and
  * connector_unsupported/ID for each enabled connector of a type that this build lacks.

@@ -198,11 +198,20 @@ static bool drift_has_key(const json_t *rows, struct bytes key)
     return false;
 }
 
+enum { ALARM_CONFIG_DRIFT };
+const struct alarm_help drift_alarms[] = {
+    [ALARM_CONFIG_DRIFT] =
+        {"Configuration and certificates", "config_drift/KEY",
+         "Nodes differ in a key or a file that has to be the same on all, so they treat equal clients "
+         "differently.",
+         "Run `covey ctl config diff`. Make the files equal, and run `covey ctl reload --all-nodes`."},
+    {0},
+};
+
 static void drift_alarm_raise(struct admin_env *env, const json_t *row, uint64_t wall_ms)
 {
     const json_t *groups = json_object_get(row, "groups");
     struct text nodes = {0};
-    char name[ALARM_NAME_MAX];
     for (size_t g = 0; g < json_array_size(groups); g++) {
         const json_t *names = json_object_get(json_array_get(groups, g), "nodes");
         for (size_t i = 0; i < json_array_size(names); i++)
@@ -212,9 +221,8 @@ static void drift_alarm_raise(struct admin_env *env, const json_t *row, uint64_t
                             : "",
                         json_string_value(json_array_get(names, i)));
     }
-    snprintf(name, sizeof name, "config_drift/%s", json_str(row, "key"));
-    alarm_on(&env->alarms, wall_ms, name, "The nodes differ, see covey ctl config diff: %.*s", (int)nodes.n,
-             nodes.p);
+    alarm_on(&env->alarms, wall_ms, &drift_alarms[ALARM_CONFIG_DRIFT], json_str(row, "key"),
+             "The nodes differ, see covey ctl config diff: %.*s", (int)nodes.n, nodes.p);
     text_fini(&nodes);
 }
 

@@ -12,6 +12,8 @@
 
 struct drift;
 
+extern const struct alarm_help drift_alarms[];
+
 struct drift *drift_new(struct api *api);
 void drift_free(struct drift *d); /* after peers_stop() */
 /* Raises the alarms, and compares again when that is due. Call it between alarms_begin() and alarms_end(). */

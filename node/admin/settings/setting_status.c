@@ -106,6 +106,18 @@ json_t *setting_status_rows(const struct admin_env *env)
     return rows;
 }
 
+enum { ALARM_CLUSTER_SETTING };
+const struct alarm_help setting_alarms[] = {
+    [ALARM_CLUSTER_SETTING] =
+        {"Configuration and certificates", "cluster_setting/KEY",
+         "This node cannot use a cluster setting. If the key is about access, the node refuses the clients "
+         "that "
+         "it concerns.",
+         "Read the cause in the alarm. Correct the node's file, or set or unset the key with `covey ctl "
+         "config`."},
+    {0},
+};
+
 void setting_alarms_check(struct admin_env *env, uint64_t wall_ms)
 {
     struct io_listener_info l;
@@ -114,11 +126,9 @@ void setting_alarms_check(struct admin_env *env, uint64_t wall_ms)
     json_t *rows = setting_status_rows(env);
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
-        char name[ALARM_NAME_MAX];
-        snprintf(name, sizeof name, "cluster_setting/%s", json_str(row, "key"));
         if (strcmp(json_str(row, "status"), "failed") == 0)
-            alarm_on(&env->alarms, wall_ms, name, "This node cannot use the cluster setting: %s",
-                     json_str(row, "reason"));
+            alarm_on(&env->alarms, wall_ms, &setting_alarms[ALARM_CLUSTER_SETTING], json_str(row, "key"),
+                     "This node cannot use the cluster setting: %s", json_str(row, "reason"));
     }
     json_decref(rows);
 }

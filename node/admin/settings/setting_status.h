@@ -9,6 +9,8 @@
 
 #define SETTING_STATUSES "in_force|overridden|unused|failed"
 
+extern const struct alarm_help setting_alarms[];
+
 /* Returns a key of the configuration in force, or NULL. */
 const struct admin_setting *admin_setting_find(const struct admin_env *env, const char *key);
 /* Returns the stored value of a key that is set, as it may be shown. */

@@ -211,23 +211,50 @@ static void yaml_put(FILE *out)
 
 /* ---- covey-alarms(7) ------------------------------------------------------------------------------ */
 
+/* The areas that come first in the manual. Any other one follows where its first alarm is. */
+static const char *const alarm_areas[] = {
+    "Disk and process",       "Backups", "Configuration and certificates",
+    "Authentication servers", "Cluster", "Shared subscriptions",
+    "Rules and bridges"};
+
+static bool begins_other_area(size_t at)
+{
+    const char *area = alarm_help_at(at)->area;
+    for (size_t i = 0; i < array_len(alarm_areas); i++)
+        if (strcmp(alarm_areas[i], area) == 0)
+            return false;
+    for (size_t i = 0; i < at; i++)
+        if (strcmp(alarm_help_at(i)->area, area) == 0)
+            return false;
+    return true;
+}
+
+static void alarm_area_put(FILE *out, const char *area)
+{
+    const struct alarm_help *h;
+    line_put(out, ".SH ", area, "\n");
+    for (size_t i = 0; (h = alarm_help_at(i)); i++) {
+        if (strcmp(area, h->area) != 0)
+            continue;
+        line_put(out, ".TP\n\\fB", h->name, "\\fR\n");
+        line_put(out, "", h->meaning, "\n.br\n");
+        line_put(out, "What to do: ", h->advice, "\n");
+    }
+}
+
 static void alarms_put(FILE *out)
 {
-    const char *area = "";
     title_put(out, "covey-alarms", 7, "what each alarm means, and what to do");
     fputs(".SH DESCRIPTION\n"
           "A node raises an alarm while something needs attention, and clears it when the cause is gone. "
           "\\fBcovey ctl alarms\\fR lists the active alarms. A word in capitals stands for the subject of "
           "an alarm, as in node_down/covey@n3.\n",
           out);
-    for (const struct alarm_help *h = alarm_helps; h->name; h++) {
-        if (strcmp(area, h->area) != 0)
-            line_put(out, ".SH ", h->area, "\n");
-        area = h->area;
-        line_put(out, ".TP\n\\fB", h->name, "\\fR\n");
-        line_put(out, "", h->meaning, "\n.br\n");
-        line_put(out, "What to do: ", h->advice, "\n");
-    }
+    for (size_t i = 0; i < array_len(alarm_areas); i++)
+        alarm_area_put(out, alarm_areas[i]);
+    for (size_t i = 0; alarm_help_at(i); i++)
+        if (begins_other_area(i))
+            alarm_area_put(out, alarm_help_at(i)->area);
     fputs(".SH SEE ALSO\n\\fBcovey\\-ctl\\fR(1), \\fBcovey.yaml\\fR(5)\n", out);
 }
 

@@ -8,11 +8,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+static const struct alarm_help many = {.name = "many/NUMBER"};
+
 static void look(struct alarms *a, uint64_t wall_ms, const char *const *names)
 {
     alarms_begin(a);
     for (; *names; names++)
-        alarm_on(a, wall_ms, *names, "since %llu", (unsigned long long)wall_ms);
+        alarm_on(a, wall_ms, &(struct alarm_help){.name = *names}, NULL, "since %llu",
+                 (unsigned long long)wall_ms);
     alarms_end(a, wall_ms);
 }
 
@@ -56,10 +59,11 @@ static void bounded(void **state)
     look(a, 1, (const char *[]){NULL});
     alarms_begin(a);
     for (int i = 0; i < 2 * ALARMS_ACTIVE_MAX; i++) {
-        snprintf(name, sizeof name, "many/%d", i);
-        alarm_on(a, 1, name, "many");
+        snprintf(name, sizeof name, "%d", i);
+        alarm_on(a, 1, &many, name, "many");
     }
     alarms_end(a, 2);
+    assert_string_equal(a->active[7].name, "many/7");
     assert_int_equal(a->active_n, ALARMS_ACTIVE_MAX);
     free(a);
 }
