@@ -236,6 +236,7 @@ covey_library(NAME node_admin SOURCES
   settings/setting_status.c
   settings/setting_table.c
   settings/setting_try.c
+  snapshot/module.c
   sso/api_sso.c
   sso/module.c
   sso/oidc_flow.c

@@ -1,21 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/admin.h"
 
-#include "node/admin/bridges/bridges_cluster.h"
 #include "node/admin/api.h"
-#include "node/admin/damage/damage.h"
 #include "node/admin/herald.h"
 #include "node/admin/http.h"
 #include "node/admin/kit/heap_trimmer.h"
+#include "node/admin/module.h"
 #include "node/admin/reload.h"
-#include "node/admin/rules/rule_registry.h"
 #include "node/admin/ctl_server.h"
-#include "node/admin/settings/setting_table.h"
-#include "node/admin/switches/switch_table.h"
-#include "node/admin/timeline/snapshot.h"
 #include "node/admin/timeline/timeline.h"
-#include "node/admin/topics/topic_tree.h"
-#include "node/admin/topics/topic_view.h"
 #include "node/admin/watch.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -36,7 +29,6 @@ struct admin {
     struct server *server;
     struct http *http; /* NULL: not wanted */
     struct watch *watch;
-    struct snapshot *snapshot;
     struct heap_trimmer *heap_trimmer;
     pthread_t thread;
     bool has_thread;
@@ -95,7 +87,7 @@ static enum err admin_open(struct admin *a)
     CHECK(a->stop_event && event_add(a->stop_event, NULL) == 0);
     a->reload_event = event_new(a->env.base, a->reload_fd, EV_READ | EV_PERSIST, on_reload, a);
     CHECK(a->reload_event && event_add(a->reload_event, NULL) == 0);
-    a->env.damage = damage_new(&a->env);
+    modules_prepare(&a->env);
     enum err e = OK;
     if (admin_has_http(&a->env.conf))
         e = http_new(&a->http, &a->env);
@@ -107,15 +99,12 @@ static enum err admin_open(struct admin *a)
         return e;
     const struct node_conf *node = node_conf(a->env.conf.node);
     a->env.timeline = timeline_new(a->env.conf.data_dir, node->name, node->version, a->env.conf.log);
-    a->snapshot = snapshot_new(&a->env);
     a->env.herald = herald_new(&a->env);
     a->watch = watch_new(&a->env);
     a->heap_trimmer = heap_trimmer_new(a->env.base);
-    switch_table_apply(a->env.switches);
-    setting_table_apply(a->env.stored_settings);
+    modules_ready(&a->env);
     if (a->env.conf.is_conf_stale)
         admin_reload(&a->env);
-    damage_start(a->env.damage);
     if (!a->env.conf.awaits_contact)
         io_accept_begin(a->env.conf.io);
     a->has_thread = pthread_create(&a->thread, NULL, admin_main, a) == 0;
@@ -154,18 +143,13 @@ void admin_free(struct admin *a)
         CHECK(write(a->stop_fd, &one, sizeof one) == sizeof one);
         pthread_join(a->thread, NULL);
     }
-    rule_registry_sources_stop(a->env.conf.rule_registry); /* the workers still take what has come */
-    damage_free(a->env.damage);
+    modules_finish(&a->env);
     heap_trimmer_free(a->heap_trimmer);
-    snapshot_free(a->snapshot);
     watch_free(a->watch);
     herald_free(a->env.herald);
     http_free(a->http);
     api_free(a->env.api); /* that of a node without HTTP */
-    bridges_cluster_stop(&a->env);
     server_free(a->server);
-    topic_tree_stop(&a->env);
-    topic_views_stop(&a->env);
     timeline_free(a->env.timeline);
     if (a->stop_event)
         event_free(a->stop_event);

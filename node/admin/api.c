@@ -3,12 +3,7 @@
 
 #include "node/admin/api/download.h"
 #include "node/admin/api_parts.h"
-#include "node/admin/bridges/bridges_cluster.h"
 #include "node/admin/audit.h"
-#include "node/admin/backup/archive.h"
-#include "node/admin/backup/piece.h"
-#include "node/admin/backup/schedule.h"
-#include "node/admin/devices/device_import.h"
 #include "node/admin/everywhere.h"
 #include "node/admin/fan.h"
 #include "node/admin/front.h"
@@ -16,27 +11,18 @@
 #include "node/admin/kit/openapi.h"
 #include "node/admin/login/revoker.h"
 #include "node/admin/logins.h"
-#include "node/admin/nodes/rebalance.h"
+#include "node/admin/module.h"
 #include "node/admin/replica/pending.h"
 #include "node/admin/routes.h"
-#include "node/admin/rules/rule_registry.h"
 #include "node/admin/serve.h"
-#include "node/admin/health/source_peers.h"
-#include "node/admin/settings/drift.h"
-#include "node/admin/settings/setting_table.h"
-#include "node/admin/sso/api_sso.h"
-#include "node/admin/switches/switch_table.h"
 #include "node/admin/timeline/change_list.h"
 #include "node/admin/timeline/timeline.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
 #include <event2/buffer.h>
-#include <event2/event.h>
 #include <event2/http.h>
 #include <stdlib.h>
-
-extern const struct api_route api_routes_backups[];
 
 static const char prefix[] = "/api/v5";
 
@@ -299,22 +285,12 @@ static void on_settled(void *arg)
 void api_serve(void *ctx, struct bytes request, void (*done)(void *arg, struct bytes answer), void *arg)
 {
     struct api *a = ctx;
-    if (piece_serve(a->env, request, done, arg))
-        return;
     json_t *o = json_loadb((const char *)request.p, request.n, JSON_REJECT_DUPLICATES, NULL), *answer;
-    if (json_object_get(o, "bridges")) {
-        bridges_cluster_serve(a->env, o, done, arg);
-        json_decref(o);
-        return;
-    }
-    if (source_peers_serve(a->source_peers, o, done, arg)) {
-        json_decref(o);
-        return;
-    }
-    if (json_object_get(o, "limits")) {
-        limits_sync_serve(a->env, json_int(o, "limits", 1), done, arg);
-        json_decref(o);
-        return;
+    modules_each (m) {
+        if (m->serve && m->serve(a->env, &(struct peer_request){request, o, done, arg})) {
+            json_decref(o);
+            return;
+        }
     }
     struct served *s = mem_alloc(sizeof *s);
     *s = (struct served){.done = done, .arg = arg};
@@ -324,7 +300,7 @@ void api_serve(void *ctx, struct bytes request, void (*done)(void *arg, struct b
     if (c) {
         api_call_run(c, on_served, s);
     } else if (s->told) {
-        devices_settle(a->devices, on_settled, s);
+        replica_when_in_force(a->replica, on_settled, s);
     } else {
         answer = ctl ? everywhere_serve(a->env, ctl)
                      : api_error("NOT_SUPPORTED", "This node does not know such a call.");
@@ -342,66 +318,24 @@ static void on_linked(void *ctx)
 
 /* ---- life ----------------------------------------------------------------------------------------- */
 
-static void on_rates(evutil_socket_t fd, short what, void *arg)
-{
-    struct api *a = arg;
-    (void)fd;
-    (void)what;
-    rule_registry_sample_rates(a->env->conf.rule_registry);
-}
-
-static void on_accounts(void *ctx, const struct account_table *t)
-{
-    rule_registry_stored_set(ctx, t);
-}
-
-static void on_settings_reloaded(struct api *a)
-{
-    revoker_follow_settings(a->revoker);
-}
-
 struct api *api_new(struct admin_env *env)
 {
     struct api *a = mem_zalloc(sizeof *a);
     a->env = env;
     env->api = a;
-    env->api_on_reload = on_settings_reloaded;
     list_init(&a->calls);
-    list_init(&a->imports);
     list_init(&a->downloads);
     a->offload = offload_new(env->base);
     a->trials = offload_new(env->base);
     env->accounts = a->accounts = accounts_new(env, a->offload);
-    a->devices = devices_new(&(struct devices_conf){.registry = env->conf.registry,
-                                                    .node = env->conf.node,
-                                                    .writer = env->conf.writer,
-                                                    .acl_file = env->conf.acl_file,
-                                                    .io = env->conf.io,
-                                                    .log = env->conf.log,
-                                                    .offload = a->offload,
-                                                    .base = env->base,
-                                                    .conflicts = &env->conflicts});
-    env->switches = a->switches = switch_table_new(env, a->offload);
-    env->stored_settings = a->settings = setting_table_new(env, a->offload);
-    a->drift = drift_new(a);
-    a->source_peers = source_peers_new(a);
-    a->archive = archive_new(env);
-    a->schedule = schedule_new(a, &api_routes_backups[0]);
-    accounts_watch(a->accounts, on_accounts, env->conf.rule_registry);
-    static const struct timeval rates = {RATE_INTERVAL_S, 0};
-    a->rates = event_new(env->base, -1, EV_PERSIST, on_rates, a);
-    CHECK(a->rates && event_add(a->rates, &rates) == 0);
     a->tokens = tokens_new(env->conf.token_idle_ms);
     a->logins = logins_new(&env->conf, a->tokens, env->base);
     a->revoker = revoker_new(a);
-    a->history = history_new();
-    if (env->conf.cluster) {
+    if (env->conf.cluster)
         a->peers = peers_new(&(struct peers_conf){env, a->offload, api_serve, on_linked, a});
-        a->limits_sync = limits_sync_new(env, a->peers);
+    modules_start(env);
+    if (env->conf.cluster)
         a->replica = replica_new(a);
-    }
-    a->monitor = monitor_new(env, a->history, a->replica);
-    device_import_resume(a);
     return a;
 }
 
@@ -414,17 +348,10 @@ void api_free(struct api *a)
     a->env->stored_settings = NULL;
     __atomic_store_n(&a->is_stopping, 1, __ATOMIC_RELAXED);
     peers_stop(a->peers);
-    limits_sync_free(a->limits_sync);
-    rebalance_free(a->rebalance);
-    a->rebalance = NULL;
     replica_stop(a->replica);
-    devices_stop(a->devices);
-    offload_free(a->import_thread);
+    modules_stop(a->env);
     offload_free(a->offload); /* calls that wait for it go on */
     offload_free(a->trials);
-    archive_free(a->archive);
-    schedule_free(a->schedule);
-    oidc_thread_free(a->oidc_thread);
     logins_free(a->logins); /* the same */
     a->logins = NULL;
     while (!list_is_empty(&a->calls))
@@ -432,16 +359,9 @@ void api_free(struct api *a)
     downloads_end(a);
     replica_free(a->replica);
     peers_free(a->peers);
-    monitor_free(a->monitor);
-    history_free(a->history);
-    event_free(a->rates);
+    modules_free(a->env);
     revoker_free(a->revoker);
     tokens_free(a->tokens);
-    switch_table_free(a->switches);
-    setting_table_free(a->settings);
-    drift_free(a->drift);
-    source_peers_free(a->source_peers);
-    devices_free(a->devices);
     accounts_free(a->accounts);
     free(a);
 }

@@ -4,7 +4,6 @@
 
 /* What everything on the admin thread works with: what it was started with, and its parts that others use. */
 
-#include "node/admin/backup/backup_conf.h"
 #include "node/admin/kit/alarms.h"
 #include "node/admin/kit/cluster_view.h"
 #include "node/admin/kit/figures.h"
@@ -20,6 +19,7 @@ struct admin_reload;
 struct api;
 struct authn;
 struct authz;
+struct backup_conf;
 struct bridge_manager;
 struct bridges_cluster;
 struct certs;
@@ -34,8 +34,6 @@ struct setting_table;
 struct store;
 struct switch_table;
 struct timeline;
-struct topic_tree;
-struct topic_view;
 struct traces;
 struct supervisor;
 
@@ -123,7 +121,7 @@ struct admin_conf {
     uint32_t sys_interval_ms;  /* of $SYS; 0: not published */
     uint32_t sys_heartbeat_ms; /* of its uptime and datetime; 0: not published */
     struct password_cost password_cost;
-    struct backup_conf backup;
+    const struct backup_conf *backup; /* lives until the next reload */
     struct sso_conf sso;
     uint32_t login_methods; /* of the enabled listeners: a bit for each enum vet_step, and LOGIN_ANONYMOUS */
     user_export_read_fn *read_user_export;
@@ -131,6 +129,7 @@ struct admin_conf {
 };
 
 enum { CLOSES_CLIENTS = 1, CLOSES_API = 2 };
+enum { MODULES_MAX = 128 };
 
 /* One for the admin thread. */
 struct admin_env {
@@ -147,16 +146,16 @@ struct admin_env {
     /* These four are there with and without HTTP. The last three are NULL while the node stops. */
     struct accounts *accounts;
     struct api *api;
-    void (*api_on_reload)(struct api *api); /* is set with `api` */
     struct switch_table *switches;
     struct setting_table *stored_settings;
     struct bridges_cluster *bridges_cluster; /* NULL before its first tick */
     char settings_fault[ALARM_MESSAGE_MAX];  /* why the last change of them is not in force; "": it is */
     struct timeline *timeline;
-    struct topic_tree *topic_tree;     /* NULL: nobody looks at it */
-    struct topic_view *topic_views;    /* the first; NULL: none */
     struct herald *herald;             /* NULL: $SYS is not published */
     const struct admin_reload *reload; /* the last one; NULL: there was none */
+    /* Reads the configuration together with the cluster settings. NULL: conf.reload does it alone. */
+    const struct admin_reload *(*conf_load)(struct admin_env *env);
+    void *module_states[MODULES_MAX]; /* see module_state() */
 };
 
 static inline bool admin_has_http(const struct admin_conf *conf)

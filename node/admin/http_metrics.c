@@ -1,16 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/http.h"
 #include "node/admin/kit/process.h"
-#include "node/admin/metrics/expiries.h"
 #include "node/admin/metrics/exposition.h"
 #include "node/admin/metrics/histograms.h"
-#include "node/admin/plugins/watch_plugins.h"
-#include "node/admin/backlog/backlogs.h"
-#include "node/admin/api_parts.h"
-#include "node/admin/backup/archive.h"
-#include "node/admin/backup/schedule.h"
-#include "node/admin/bridges/bridges.h"
-#include "node/admin/rules/metrics_rules.h"
+#include "node/admin/module.h"
 #include "proto/base/clock.h"
 
 /* /metrics for Prometheus, in its text format 0.0.4: the figures that ctl and $SYS show, named covey_..., and
@@ -38,23 +31,6 @@ static void alarms_put(struct text *out, const struct alarms *a)
     exposition_gauge(out, "covey_alarms", a->active_n, "Active alarms.");
 }
 
-static void backups_put(struct text *out, const struct admin_env *env)
-{
-    const uint64_t now_s = wall_ms() / 1000;
-    uint64_t age_s;
-    if (!schedule_age_get(env->api->schedule, now_s, &age_s))
-        return;
-    exposition_gauge(out, "covey_backup_last_timestamp_seconds", schedule_last_s(env->api->schedule, now_s),
-                     "Start of the newest backup of the cluster, in Unix time; 0 if there is none.");
-    exposition_gauge(out, "covey_backup_age_seconds", age_s,
-                     "Age of the newest backup. Without one, the time since this node has wanted one.");
-    exposition_gauge(out, "covey_backup_max_age_seconds", env->conf.backup.max_age_ms / 1000,
-                     "The setting backup.max_age; 0 if it is disabled.");
-    exposition_head(out, "covey_backup_failures_total", "counter", "Backups that have failed on this node.");
-    text_printf(out, "covey_backup_failures_total %llu\n",
-                (unsigned long long)archive_failures(env->api->archive));
-}
-
 static void process_put(struct text *out, const struct admin_env *env)
 {
     struct process_info p;
@@ -79,12 +55,9 @@ static void metrics(struct admin_env *env, const char *query, struct http_answer
     exposition_figures(&out->body, f->metrics, f->metrics_n);
     histograms_put(&out->body, env);
     alarms_put(&out->body, &env->alarms);
-    expiries_put(&out->body, &(struct expiries){env->conf.io, env->https_certs});
-    plugins_metrics_put(&out->body, env->conf.supervisor);
-    bridges_metrics_put(&out->body, env->conf.bridges);
-    rules_metrics_put(&out->body, env->conf.rule_registry);
-    backlogs_metrics_put(&out->body, env);
-    backups_put(&out->body, env);
+    modules_each (m)
+        if (m->metrics_put)
+            m->metrics_put(&out->body, env);
     process_put(&out->body, env);
 }
 

@@ -26,7 +26,7 @@ struct admin_reload {
     uint32_t sys_interval_ms;
     uint32_t sys_heartbeat_ms;
     struct password_cost password_cost;
-    struct backup_conf backup;
+    const struct backup_conf *backup;
     struct sso_conf sso;
     uint32_t login_methods;
 };

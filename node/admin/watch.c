@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/watch.h"
 
-#include "node/admin/health/login_alarm.h"
 #include "node/admin/module.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -13,7 +12,6 @@
 struct watch {
     struct admin_env *env;
     struct event *tick;
-    struct login_alarm logins;
 };
 
 static void on_tick(evutil_socket_t fd, short what, void *arg)
@@ -24,7 +22,6 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     (void)fd;
     (void)what;
     alarms_begin(&env->alarms);
-    login_alarm_check(&w->logins, env, now_ms);
     modules_each (m)
         if (m->tick)
             m->tick(env, now_ms);

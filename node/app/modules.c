@@ -3,11 +3,14 @@
 
 /* X(name) stands for the struct admin_module name_module. A new module goes at the end.
  *
- * Commands, routes and alarms are shown in this order. */
+ * Commands, routes and alarms are shown in this order. The modules also start in this order, and end in
+ * reverse order. So `switches` and `settings` are in force before `damage` decides whether clients are
+ * admitted, and `snapshot` saves the counts of `rules` after their sources have stopped. */
 /* clang-format off */
 #define COVEY_MODULES(X) \
     X(node)              \
     X(stats)             \
+    X(snapshot)          \
     X(clients)           \
     X(subscriptions)     \
     X(messages)          \
@@ -22,6 +25,7 @@
     X(topic_metrics)     \
     X(delayed)           \
     X(acl)               \
+    X(switches)          \
     X(reload)            \
     X(settings)          \
     X(trace)             \

@@ -54,7 +54,7 @@ static void settings_show(struct reload *r)
     r->result.sys_heartbeat_ms = (uint32_t)r->now->conf->sys.sys_heartbeat_interval_ms;
     r->result.password_cost.memory = r->now->conf->auth.argon2_memory;
     r->result.password_cost.passes = r->now->conf->auth.argon2_passes;
-    r->result.backup = r->now->conf->backup;
+    r->result.backup = &r->now->conf->backup;
     r->result.sso = sso_conf_of(r->now->conf);
     r->result.login_methods = login_methods_of(r->now->conf);
     r->scrub.rate = r->now->conf->storage.scrub_rate;

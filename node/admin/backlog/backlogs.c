@@ -150,7 +150,7 @@ static void ended_put(struct text *out, const json_t *rows)
     }
 }
 
-void backlogs_metrics_put(struct text *out, const struct admin_env *env)
+void backlogs_metrics_put(struct text *out, struct admin_env *env)
 {
     static const struct metric of_backlogs[] = {
         {"backlog", "covey_backlog_waiting_messages", "gauge",

@@ -20,7 +20,7 @@ extern const struct alarm_help backlog_alarms[];
 json_t *backlog_rows(const struct admin_env *env);
 json_t *group_member_rows(const struct admin_env *env);
 
-void backlogs_metrics_put(struct text *out, const struct admin_env *env);
+void backlogs_metrics_put(struct text *out, struct admin_env *env);
 void backlogs_alarms_check(struct admin_env *env, uint64_t wall_ms);
 
 #endif

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/api/download.h"
-#include "node/admin/api_parts.h"
 #include "node/admin/backup/archive.h"
+#include "node/admin/backup/backup_conf.h"
+#include "node/admin/backup/module.h"
 #include "node/admin/backup/plan.h"
 #include "node/admin/backup/schedule.h"
 #include "node/admin/routes.h"
@@ -12,7 +13,7 @@
 
 static void report_give(struct api_call *c)
 {
-    api_reply(c, 200, schedule_report(c->api->schedule));
+    api_reply(c, 200, schedule_report(backups_of(c->env)->schedule));
 }
 
 static void backups_merge(struct api_call *c)
@@ -29,11 +30,11 @@ static json_t *time_or_none(uint64_t unix_s)
 
 static void backup_status_merge(struct api_call *c)
 {
-    const struct backup_conf *conf = &c->env->conf.backup;
+    const struct backup_conf *conf = c->env->conf.backup;
     json_t *reports = schedule_reports_of(c->parts), *nodes = json_array(), *report;
     const uint64_t now_s = wall_ms() / 1000, due_s = plan_due_s(conf, now_s);
     const uint64_t listed_s = plan_last_s(reports, NULL, now_s),
-                   heard_s = schedule_last_s(c->api->schedule, now_s);
+                   heard_s = schedule_last_s(backups_of(c->env)->schedule, now_s);
     const char *node;
     json_object_foreach (reports, node, report)
         json_array_append(nodes, json_object_get(report, "status"));
@@ -51,10 +52,10 @@ static void backup_status_merge(struct api_call *c)
 
 static void backup_make(struct api_call *c)
 {
-    if (archive_begin(c->api->archive, BACKUP_MANUAL))
+    if (archive_begin(backups_of(c->env)->archive, BACKUP_MANUAL))
         api_reply(c, 202,
                   json_pack("{so ss}", "node", json_of_str(api_node_name(c)), "name",
-                            archive_attempt(c->api->archive)->name));
+                            archive_attempt(backups_of(c->env)->archive)->name));
     else
         api_fail(c, 409, "BACKUP_RUNNING", "This node is making a backup already.");
 }
@@ -62,7 +63,7 @@ static void backup_make(struct api_call *c)
 /* The name of a request is only compared with those of the listing. NULL: the call has failed. */
 static const json_t *backup_named(struct api_call *c)
 {
-    const json_t *row = archive_find(c->api->archive, api_param(c, 1));
+    const json_t *row = archive_find(backups_of(c->env)->archive, api_param(c, 1));
     if (!row)
         api_fail(c, 404, "NOT_FOUND", "The node has no backup of this name.");
     return row;
@@ -107,7 +108,8 @@ static void backup_download(struct api_call *c)
     if (row && offset > json_int(row, "size", 0))
         api_fail(c, 400, "BAD_REQUEST", "offset: is behind the end of the file");
     else if (row)
-        disk_wait(c, archive_read(c->api->archive, api_param(c, 1), (uint64_t)offset, on_backup_read, c));
+        disk_wait(c, archive_read(backups_of(c->env)->archive, api_param(c, 1), (uint64_t)offset,
+                                  on_backup_read, c));
 }
 
 static void on_backup_deleted(void *arg, int error, struct bytes data)
@@ -123,7 +125,7 @@ static void on_backup_deleted(void *arg, int error, struct bytes data)
 static void backup_delete(struct api_call *c)
 {
     if (backup_named(c))
-        disk_wait(c, archive_delete(c->api->archive, api_param(c, 1), on_backup_deleted, c));
+        disk_wait(c, archive_delete(backups_of(c->env)->archive, api_param(c, 1), on_backup_deleted, c));
 }
 
 /* ---- the table ---- */

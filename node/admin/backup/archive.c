@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/backup/archive.h"
 
+#include "node/admin/backup/backup_conf.h"
 #include "node/admin/backup/job.h"
 #include "node/admin/env.h"
 #include "node/admin/kit/offload.h"
@@ -48,7 +49,7 @@ struct dir_task {
 static struct backup_dir dir_of(const struct archive *a)
 {
     struct backup_dir d = {.node = node_conf(a->env->conf.node)->name};
-    snprintf(d.path, sizeof d.path, "%s", a->env->conf.backup.dir);
+    snprintf(d.path, sizeof d.path, "%s", a->env->conf.backup->dir);
     return d;
 }
 

@@ -2,6 +2,7 @@
 #include "node/admin/backup/backup.h"
 
 #include "node/admin/api_parts.h"
+#include "node/admin/backup/backup_conf.h"
 #include "node/admin/backup/origin.h"
 #include "node/admin/backup/other_files.h"
 #include "node/admin/backup/piece.h"
@@ -422,7 +423,7 @@ struct backup *backup_new(struct admin_env *env, const struct backup_options *o,
     b->env = env;
     b->started_ms = o->started_ms;
     b->skips_down_nodes = o->skips_down_nodes;
-    b->lacks = json_pack("{so}", "other_files", other_files_list(env->conf.data_dir, env->conf.backup.dir));
+    b->lacks = json_pack("{so}", "other_files", other_files_list(env->conf.data_dir, env->conf.backup->dir));
     b->shared = (struct shared_scan){.secrets = &b->secrets, .ahead_ms = piece_ahead_ms(env->conf.node, 0)};
     nodes_find(b);
     unit_begin(b, PIECE_READY, 0);

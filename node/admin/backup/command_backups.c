@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `covey ctl backups`: the backups that the nodes keep in backup.dir. */
-#include "node/admin/api_parts.h"
 #include "node/admin/backup/archive.h"
+#include "node/admin/backup/backup_conf.h"
+#include "node/admin/backup/module.h"
 #include "node/admin/backup/origin.h"
 #include "node/admin/command/api_request.h"
 #include "node/admin/damage/damage.h"
@@ -54,10 +55,10 @@ static void created_put(struct call *c, const struct archive_attempt *a)
 {
     char name[BACKUP_NAME_MAX];
     backup_name(name, node_conf(c->env->conf.node)->name, c->waiting.until_ms / 1000, BACKUP_MANUAL);
-    const json_t *row = archive_find(c->env->api->archive, name);
+    const json_t *row = archive_find(backups_of(c->env)->archive, name);
     if (row) {
         text_printf(&c->out, "Backed up %.1f MB: ", (double)json_int(row, "size", 0) / 1e6);
-        text_shown(&c->out, bytes_str(c->env->conf.backup.dir));
+        text_shown(&c->out, bytes_str(c->env->conf.backup->dir));
         text_printf(&c->out, "/%s\n", name);
         backup_lacks_put(&c->out, row);
         text_add(&c->out, damage_count(c->env->damage) ? DAMAGE_BACKUP_NOTE : "");
@@ -71,7 +72,7 @@ static void created_put(struct call *c, const struct archive_attempt *a)
 /* The call's until_ms is the start of its backup. */
 static bool create_produce(struct call *c)
 {
-    const struct archive_attempt *a = archive_attempt(c->env->api->archive);
+    const struct archive_attempt *a = archive_attempt(backups_of(c->env)->archive);
     if (!a->is_running || a->started_s * 1000 != c->waiting.until_ms) {
         created_put(c, a);
         return false;
@@ -87,7 +88,7 @@ static bool create_produce(struct call *c)
 static void create_await(struct call *c, const json_t *answer)
 {
     (void)answer;
-    c->waiting = (struct waiting){.until_ms = archive_attempt(c->env->api->archive)->started_s * 1000,
+    c->waiting = (struct waiting){.until_ms = archive_attempt(backups_of(c->env)->archive)->started_s * 1000,
                                   .told_ms = mono_ms()};
     c->produce = create_produce;
 }

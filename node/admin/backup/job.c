@@ -2,6 +2,7 @@
 #include "node/admin/backup/job.h"
 
 #include "node/admin/backup/backup.h"
+#include "node/admin/backup/backup_conf.h"
 #include "node/admin/backup/backup_writer.h"
 #include "node/admin/env.h"
 #include "node/admin/kit/offload.h"
@@ -167,7 +168,7 @@ struct backup_job *backup_job_new(const struct backup_job_conf *conf)
 {
     const struct admin_conf *admin = &conf->env->conf;
     const uint64_t started_ms = conf->started_s * 1000, now_ms = wall_ms();
-    const uint64_t min_free_bytes = admin->backup.min_free_bytes;
+    const uint64_t min_free_bytes = admin->backup->min_free_bytes;
     struct backup_job *j = aligned_alloc(_Alignof(struct backup_job), sizeof *j);
     CHECK(j);
     memset(j, 0, sizeof *j);
@@ -176,7 +177,7 @@ struct backup_job *backup_job_new(const struct backup_job_conf *conf)
     j->min_free_bytes = min_free_bytes ? min_free_bytes : AUTO_FREE_BYTES;
     j->stores_bytes = min_free_bytes ? 0 : stores_bytes(admin);
     j->source = backup_new(
-        conf->env, &(struct backup_options){admin->backup.passphrase_file, started_ms, true}, &j->fault);
+        conf->env, &(struct backup_options){admin->backup->passphrase_file, started_ms, true}, &j->fault);
     j->timer = evtimer_new(conf->env->base, on_job_timer, j);
     const uint64_t wait_ms = started_ms > now_ms ? started_ms - now_ms : 0;
     const struct timeval later = {(time_t)(wait_ms / 1000), (suseconds_t)(wait_ms % 1000) * 1000};

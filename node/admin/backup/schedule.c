@@ -3,6 +3,7 @@
 
 #include "node/admin/api_parts.h"
 #include "node/admin/backup/archive.h"
+#include "node/admin/backup/backup_conf.h"
 #include "node/admin/backup/plan.h"
 #include "node/admin/fan.h"
 #include "node/core/partition/status.h"
@@ -19,6 +20,7 @@ enum {
 
 struct schedule {
     struct api *api;
+    struct archive *archive;
     struct api_route route;
     struct api_call *survey; /* in flight; NULL: none */
     uint64_t survey_ms;      /* when the last one was begun */
@@ -37,7 +39,7 @@ struct schedule {
 
 static const struct backup_conf *conf_of_schedule(const struct schedule *s)
 {
-    return &s->api->env->conf.backup;
+    return s->api->env->conf.backup;
 }
 
 static bool is_watching(const struct schedule *s)
@@ -55,7 +57,7 @@ static const char *own_node(const struct schedule *s)
 /* A failure makes the node pause, so that another one takes the turn. */
 static void outcome_note(struct schedule *s)
 {
-    const struct archive_attempt *a = archive_attempt(s->api->archive);
+    const struct archive_attempt *a = archive_attempt(s->archive);
     if (!s->is_running || (a->is_running && a->kind == BACKUP_SCHEDULED))
         return;
     s->is_running = false;
@@ -84,7 +86,7 @@ static bool reaches_all_leaders(const struct replication_ops *ops)
 static json_t *node_status(const struct schedule *s, const struct archive_attempt *a)
 {
     const struct backup_conf *conf = conf_of_schedule(s);
-    const char *error = archive_is_responsive(s->api->archive) ? a->error : "backup.dir does not respond";
+    const char *error = archive_is_responsive(s->archive) ? a->error : "backup.dir does not respond";
     return json_pack("{so so sb ss* so* so*}", "node", json_of_str(own_node(s)), "directory",
                      json_of_str(conf->dir), "has_passphrase", *conf->passphrase_file != 0, "running",
                      a->is_running ? a->name : NULL, "running_bytes",
@@ -94,7 +96,7 @@ static json_t *node_status(const struct schedule *s, const struct archive_attemp
 
 json_t *schedule_report(struct schedule *s)
 {
-    struct archive *archive = s->api->archive;
+    struct archive *archive = s->archive;
     outcome_note(s);
     const struct archive_attempt *a = archive_attempt(archive);
     const bool is_responsive = archive_is_responsive(archive);
@@ -137,7 +139,7 @@ static void surplus_delete(struct schedule *s, const json_t *reports, uint64_t n
     enum { DELETING_MAX = 4 };
     json_t *names = plan_surplus(reports, own_node(s), conf_of_schedule(s), now_s);
     for (size_t i = json_array_size(names); i > 0 && s->deleting_n < DELETING_MAX; i--)
-        s->deleting_n += archive_delete(s->api->archive, json_string_value(json_array_get(names, i - 1)),
+        s->deleting_n += archive_delete(s->archive, json_string_value(json_array_get(names, i - 1)),
                                         on_surplus_deleted, s);
     json_decref(names);
 }
@@ -179,15 +181,15 @@ static void reports_act_on(struct schedule *s, json_t *reports)
     const bool has_heard = has_heard_all(s);
     reports_remember(s, reports);
     s->is_informed |=
-        (has_heard && archive_is_responsive(s->api->archive)) || admin_uptime_ms(s->api->env) >= MEETING_MS;
+        (has_heard && archive_is_responsive(s->archive)) || admin_uptime_ms(s->api->env) >= MEETING_MS;
     s->claimed_s = 0;
     if (due_s)
         surplus_delete(s, reports, now_s);
-    if (!has_heard || archive_attempt(s->api->archive)->is_running || !is_backup_due(s, now_s) ||
+    if (!has_heard || archive_attempt(s->archive)->is_running || !is_backup_due(s, now_s) ||
         !plan_is_turn_of(reports, own_node(s), conf, now_s))
         return;
     if (claimed_s == due_s)
-        s->is_running = archive_begin(s->api->archive, BACKUP_SCHEDULED);
+        s->is_running = archive_begin(s->archive, BACKUP_SCHEDULED);
     else
         s->claimed_s = due_s;
 }
@@ -279,7 +281,7 @@ bool schedule_age_get(const struct schedule *s, uint64_t now_s, uint64_t *age_s)
 void schedule_tick(struct schedule *s, uint64_t wall_ms)
 {
     const uint64_t now_s = wall_ms / 1000;
-    archive_tick(s->api->archive);
+    archive_tick(s->archive);
     outcome_note(s);
     if (!is_watching(s)) {
         s->watched_s = s->claimed_s = s->failed_s = s->retry_s = s->retry_ms = 0;
@@ -294,10 +296,10 @@ void schedule_tick(struct schedule *s, uint64_t wall_ms)
     backup_alarms_check(s, wall_ms);
 }
 
-struct schedule *schedule_new(struct api *api, const struct api_route *route)
+struct schedule *schedule_new(struct api *api, struct archive *archive, const struct api_route *route)
 {
     struct schedule *s = mem_zalloc(sizeof *s);
-    *s = (struct schedule){.api = api, .route = *route, .known = json_object()};
+    *s = (struct schedule){.api = api, .archive = archive, .route = *route, .known = json_object()};
     s->route.merge = reports_merge;
     return s;
 }

@@ -13,12 +13,13 @@
 
 struct api;
 struct api_route;
+struct archive;
 struct schedule;
 
 extern const struct alarm_help backup_alarms[];
 
 /* `route` is answered by schedule_report() on each node. */
-struct schedule *schedule_new(struct api *api, const struct api_route *route);
+struct schedule *schedule_new(struct api *api, struct archive *archive, const struct api_route *route);
 void schedule_free(struct schedule *s); /* after peers_stop() */
 /* Once a second, between alarms_begin() and alarms_end(). */
 void schedule_tick(struct schedule *s, uint64_t wall_ms);

@@ -73,7 +73,7 @@ json_t *bridges_why_part(const struct bridge_manager *m, struct bytes client_id)
     return json_null();
 }
 
-void bridges_metrics_put(struct text *out, const struct bridge_manager *m)
+void bridges_metrics_put(struct text *out, struct admin_env *env)
 {
     static const struct exposition_column columns[] = {
         {"covey_bridge_connected", NULL, "1 while this node's bridge is connected to the other broker."},
@@ -87,7 +87,7 @@ void bridges_metrics_put(struct text *out, const struct bridge_manager *m)
     struct exposition_table t = {.label = "bridge", .columns = columns, .columns_n = array_len(columns)};
     struct bridge_status s;
     const char *name;
-    for (size_t i = 0; (name = bridge_manager_status_at(m, i, &s)); i++) {
+    for (size_t i = 0; (name = bridge_manager_status_at(env->conf.bridges, i, &s)); i++) {
         const struct relay_counts *c = &s.counts;
         const uint64_t v[] = {s.state == BRIDGE_CONNECTED || s.state == BRIDGE_SYNCING,
                               c->passed[SIDE_LOCAL],

@@ -16,7 +16,7 @@ extern const struct alarm_help bridge_alarms[];
 void bridges_alarms_check(struct alarms *a, const struct bridge_manager *m, uint64_t wall_ms);
 /* Returns why the bridge with this client id passes no messages on, or JSON's null. */
 json_t *bridges_why_part(const struct bridge_manager *m, struct bytes client_id);
-void bridges_metrics_put(struct text *out, const struct bridge_manager *m);
+void bridges_metrics_put(struct text *out, struct admin_env *env);
 /* Returns how many messages a session has, after waiting for the worker that is its home. */
 uint32_t bridges_queue_length(struct io *io, uint32_t worker, const char *client_id);
 /* The same for the session of a bridge, on the admin thread. */

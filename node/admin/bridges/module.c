@@ -21,6 +21,14 @@ static void bridges_tick(struct admin_env *env, uint64_t wall_ms)
     bridges_alarms_check(&env->alarms, env->conf.bridges, wall_ms);
 }
 
+static bool bridges_serve(struct admin_env *env, const struct peer_request *r)
+{
+    if (!json_object_get(r->json, "bridges"))
+        return false;
+    bridges_cluster_serve(env, r->json, r->done, r->arg);
+    return true;
+}
+
 const struct admin_module bridges_module = {
     .routes = {api_routes_bridges},
     .commands = {commands_bridges},
@@ -28,4 +36,7 @@ const struct admin_module bridges_module = {
     .listings = bridge_listings,
     .alarms = {bridge_alarms},
     .tick = bridges_tick,
+    .metrics_put = bridges_metrics_put,
+    .serve = bridges_serve,
+    .free = bridges_cluster_stop,
 };

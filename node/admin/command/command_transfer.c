@@ -5,6 +5,7 @@
 #include "node/admin/backup/shared.h"
 #include "node/admin/command.h"
 #include "node/admin/command/transfer.h"
+#include "node/admin/devices/devices.h"
 #include "node/admin/replica/left_out.h"
 #include "node/admin/rules/export_secrets.h"
 #include "node/admin/settings/setting_table.h"

@@ -4,6 +4,7 @@
 #include "node/admin/api_parts.h"
 #include "node/admin/damage/damage_repair.h"
 #include "node/admin/damage/scrubber.h"
+#include "node/admin/devices/devices.h"
 #include "node/admin/kit/ask.h"
 #include "node/admin/kit/cluster_view.h"
 #include "node/core/access/gate.h"

@@ -4,6 +4,7 @@
 #include "node/admin/devices/device_call.h"
 #include "node/admin/devices/device_padding.h"
 #include "node/admin/devices/device_rules.h"
+#include "node/admin/devices/devices.h"
 #include "node/admin/routes.h"
 #include "node/admin/walk.h"
 #include "node/io/access/acl_file.h"

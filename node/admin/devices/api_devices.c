@@ -4,6 +4,7 @@
 #include "node/admin/devices/device_call.h"
 #include "node/admin/devices/device_import.h"
 #include "node/admin/devices/device_padding.h"
+#include "node/admin/devices/devices.h"
 #include "node/admin/devices/user_list.h"
 #include "node/admin/routes.h"
 #include "node/admin/secret.h"

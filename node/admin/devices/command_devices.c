@@ -4,6 +4,7 @@
 #include "node/admin/devices/device_call.h"
 #include "node/admin/devices/device_command.h"
 #include "node/admin/devices/device_import.h"
+#include "node/admin/devices/devices.h"
 #include "proto/base/clock.h"
 
 /* `covey ctl devices`: the users of devices that are the same on all nodes. Passwords come as hashes, which

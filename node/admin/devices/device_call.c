@@ -3,6 +3,7 @@
 
 #include "node/admin/api_parts.h"
 #include "node/admin/api_call.h"
+#include "node/admin/devices/devices.h"
 #include "node/admin/replica/pending.h"
 #include "node/admin/walk.h"
 #include "proto/base/mem.h"

@@ -5,6 +5,7 @@
 #include "node/admin/api_call.h"
 #include "node/admin/devices/device_call.h"
 #include "node/admin/devices/device_padding.h"
+#include "node/admin/devices/devices.h"
 #include "node/io/access/acl_file.h"
 #include "node/io/devices/registry_rules.h"
 #include "proto/base/mem.h"

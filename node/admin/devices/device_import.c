@@ -2,7 +2,9 @@
 #include "node/admin/devices/device_import.h"
 
 #include "node/admin/api_parts.h"
+#include "node/admin/devices/devices.h"
 #include "node/admin/devices/import_prepare.h"
+#include "node/admin/devices/module.h"
 #include "node/admin/kit/heap.h"
 #include "node/core/node.h"
 #include "proto/base/check.h"
@@ -19,7 +21,7 @@ enum {
 };
 
 struct device_import {
-    struct list link; /* in api.imports; the first one runs */
+    struct list link; /* in users_state.imports; the first one runs */
     struct api *api;
     struct device_import_conf conf; /* file NULL: there is only a spool from before */
     struct device_import_state state;
@@ -47,7 +49,7 @@ static void import_free(struct device_import *m)
 
 static void finish(struct device_import *m)
 {
-    struct api *api = m->api;
+    struct users_state *users = users_state_of(m->api->env);
     heap_trim();
     m->state.why = m->prepare.why;
     m->state.is_refused = m->prepare.is_refused;
@@ -55,9 +57,9 @@ static void finish(struct device_import *m)
     if (m->state.why.n && !m->state.users)
         text_add(&m->state.why, "\nNothing was imported.");
     list_del(&m->link);
-    api->imports_n--;
-    if (api->imports_n)
-        begin(container_of(api->imports.next, struct device_import, link));
+    users->imports_n--;
+    if (users->imports_n)
+        begin(container_of(users->imports.next, struct device_import, link));
     if (m->prepare.is_abandoned)
         import_free(m);
     else if (m->conf.done)
@@ -175,6 +177,7 @@ static void on_prepared(void *arg)
 static void prepare_begin(struct device_import *m)
 {
     struct api *api = m->api;
+    struct users_state *users = users_state_of(api->env);
     if (api->is_stopping) {
         text_add(&m->prepare.why, "The import was stopped.");
         finish(m);
@@ -184,9 +187,9 @@ static void prepare_begin(struct device_import *m)
     m->stored = 0;
     m->prepare.places = registry_places(devices_registry(api->devices), REGISTRY_USER);
     m->prepare.spool.stamp = node_stamp(api->env->conf.node, own_now_ms());
-    if (!api->import_thread)
-        api->import_thread = offload_new(api->env->base);
-    CHECK(offload_run(api->import_thread, prepare_run, on_prepared, m)); /* one import runs at a time */
+    if (!users->import_thread)
+        users->import_thread = offload_new(api->env->base);
+    CHECK(offload_run(users->import_thread, prepare_run, on_prepared, m)); /* one import runs at a time */
 }
 
 /* The spool of an earlier import comes first, since the next one takes its place. */
@@ -215,16 +218,18 @@ static void on_started(void *arg)
 
 static struct device_import *import_add(struct api *api)
 {
+    struct users_state *users = users_state_of(api->env);
     struct device_import *m = mem_zalloc(sizeof *m);
     m->api = api;
-    list_push(&api->imports, &m->link);
-    api->imports_n++;
+    list_push(&users->imports, &m->link);
+    users->imports_n++;
     return m;
 }
 
 struct device_import *device_import_start(struct api *api, const struct device_import_conf *conf)
 {
-    if (api->is_stopping || api->imports_n == IMPORTS_MAX)
+    const struct users_state *users = users_state_of(api->env);
+    if (api->is_stopping || users->imports_n == IMPORTS_MAX)
         return NULL;
     struct device_import *m = import_add(api);
     m->file = mem_text(conf->file);
@@ -238,7 +243,7 @@ struct device_import *device_import_start(struct api *api, const struct device_i
                                          .cost = api->env->conf.password_cost,
                                          .is_node_stopping = &api->is_stopping};
     m->conf = *conf;
-    if (api->imports_n == 1) { /* in a later turn, since it may fail at once */
+    if (users->imports_n == 1) { /* in a later turn, since it may fail at once */
         offload_expect(api->offload);
         offload_post(api->offload, on_started, m);
     }

@@ -1,11 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/health/health.h"
 
-#include "node/admin/api_parts.h"
-#include "node/admin/damage/damage.h"
 #include "node/admin/health/alarm_help.h"
-#include "node/admin/health/source_peers.h"
 #include "node/admin/kit/replication_view.h"
+#include "node/admin/module.h"
 #include "node/io/access/authn.h"
 #include "node/io/access/acl_file.h"
 #include "node/io/devices/registry.h"
@@ -18,8 +16,7 @@
 
 enum { NEARLY_PERCENT = 90 };
 
-static void __attribute__((format(printf, 3, 4)))
-found(struct health *h, struct health_finding f, const char *format, ...)
+void health_add(struct health *h, struct health_finding f, const char *format, ...)
 {
     va_list ap;
     va_start(ap, format);
@@ -31,7 +28,7 @@ found(struct health *h, struct health_finding f, const char *format, ...)
 
 static void not_ready(struct health *h, const char *why)
 {
-    found(h, (struct health_finding){.not_ready = why}, "%s", why);
+    health_add(h, (struct health_finding){.not_ready = why}, "%s", why);
 }
 
 /* ---- stores ---- */
@@ -39,9 +36,9 @@ static void not_ready(struct health *h, const char *why)
 static void room_judge(struct health *h, const char *store, uint64_t used, uint64_t max)
 {
     if (max && used >= max / 100 * NEARLY_PERCENT)
-        found(h, (struct health_finding){.alarm = &health_alarms[ALARM_STORE_NEARLY_FULL]},
-              "The %s has %llu of at most %llu MB", store, (unsigned long long)(used >> 20),
-              (unsigned long long)(max >> 20));
+        health_add(h, (struct health_finding){.alarm = &health_alarms[ALARM_STORE_NEARLY_FULL]},
+                   "The %s has %llu of at most %llu MB", store, (unsigned long long)(used >> 20),
+                   (unsigned long long)(max >> 20));
 }
 
 static void store_judge(struct admin_env *env, struct health *h)
@@ -50,55 +47,36 @@ static void store_judge(struct admin_env *env, struct health *h)
     uint64_t used, max;
     figures_writer(&env->figures, &w);
     if (w.failed_lately)
-        found(h,
-              (struct health_finding){.alarm = &health_alarms[ALARM_STORE_FAILING],
-                                      .not_ready = "what clients send cannot be stored, see the log"},
-              "Some of what clients send cannot be stored; %llu commits have failed, the log says why",
-              (unsigned long long)w.failed_lately);
+        health_add(h,
+                   (struct health_finding){.alarm = &health_alarms[ALARM_STORE_FAILING],
+                                           .not_ready = "what clients send cannot be stored, see the log"},
+                   "Some of what clients send cannot be stored; %llu commits have failed, the log says why",
+                   (unsigned long long)w.failed_lately);
     if (w.is_slow)
-        found(h, (struct health_finding){.alarm = &health_alarms[ALARM_DISK_SLOW]},
-              "Commits of the node's own store are slow. Clients wait longer for their acknowledgements");
+        health_add(
+            h, (struct health_finding){.alarm = &health_alarms[ALARM_DISK_SLOW]},
+            "Commits of the node's own store are slow. Clients wait longer for their acknowledgements");
     figures_store_usage(&env->figures, &used, &max);
     room_judge(h, "store", used, max);
-}
-
-static void damage_judge(struct admin_env *env, struct health *h)
-{
-    const uint32_t count = damage_count(env->damage);
-    const unsigned closes = env->closes;
-    const struct health_finding f = {.alarm = &health_alarms[ALARM_STORE_DAMAGED],
-                                     .not_ready = closes & CLOSES_CLIENTS ? "its store is damaged" : NULL};
-    if (closes & CLOSES_CLIENTS)
-        found(h, f,
-              "A damaged record may restrict access, so this node refuses all clients. covey ctl storage "
-              "damage lists it, and covey ctl storage drop-damaged gives it up");
-    else if (closes)
-        found(h, f,
-              "A damaged record may restrict access, so this node refuses all calls of the API. covey ctl "
-              "storage damage lists it, and covey ctl storage drop-damaged gives it up");
-    else if (count)
-        found(h, f,
-              "Damaged records or pages were found in the store: %u. covey ctl storage damage lists them, "
-              "and covey ctl storage drop-damaged gives them up",
-              count);
 }
 
 static void partition_damage_judge(const struct replicated_file *file, struct health *h)
 {
     enum { DAMAGE_SHOWN_MS = 10000, LOSS_SHOWN_MS = 24 * 3600 * 1000 };
     if (file->damaged)
-        found(h, (struct health_finding){.alarm = &health_alarms[ALARM_PARTITION_DAMAGED]},
-              "This node's copies of %d partitions are damaged and wait for a repair, the first is partition "
-              "%d",
-              __builtin_popcountll(file->damaged), __builtin_ctzll(file->damaged));
+        health_add(
+            h, (struct health_finding){.alarm = &health_alarms[ALARM_PARTITION_DAMAGED]},
+            "This node's copies of %d partitions are damaged and wait for a repair, the first is partition "
+            "%d",
+            __builtin_popcountll(file->damaged), __builtin_ctzll(file->damaged));
     else if (file->damage.found && mono_ms() - file->damage.found_ms < DAMAGE_SHOWN_MS)
-        found(h, (struct health_finding){.alarm = &health_alarms[ALARM_PARTITION_DAMAGED]},
-              "This node's copies had %llu damaged records since its start, and are whole again",
-              (unsigned long long)file->damage.found);
+        health_add(h, (struct health_finding){.alarm = &health_alarms[ALARM_PARTITION_DAMAGED]},
+                   "This node's copies had %llu damaged records since its start, and are whole again",
+                   (unsigned long long)file->damage.found);
     if (file->damage.lost && mono_ms() - file->damage.lost_ms < LOSS_SHOWN_MS)
-        found(h, (struct health_finding){.alarm = &health_alarms[ALARM_PARTITION_DATA_LOST]},
-              "%llu damaged records had no good copy and are lost. The last one: %s",
-              (unsigned long long)file->damage.lost, file->damage.last_lost);
+        health_add(h, (struct health_finding){.alarm = &health_alarms[ALARM_PARTITION_DATA_LOST]},
+                   "%llu damaged records had no good copy and are lost. The last one: %s",
+                   (unsigned long long)file->damage.lost, file->damage.last_lost);
 }
 
 static bool is_found(const struct health *h, const char *alarm)
@@ -126,38 +104,41 @@ static void replication_judge(const struct replication_ops *ops, const char *sel
     room_judge(h, "store of the sessions", s.file.used_bytes, s.file.usable_bytes);
     partition_damage_judge(&s.file, h);
     if (s.file.is_full)
-        found(h,
-              (struct health_finding){
-                  .alarm = &health_alarms[ALARM_STORE_FULL],
-                  .not_ready = has_stepped_aside(&s, self) ? "the store of the sessions is full" : NULL,
-                  .is_of_sessions = true},
-              "The store of the sessions is full, with %llu MB. Other nodes lead in this one's place; if "
-              "most are full, publishers wait",
-              (unsigned long long)(s.file.used_bytes >> 20));
+        health_add(
+            h,
+            (struct health_finding){
+                .alarm = &health_alarms[ALARM_STORE_FULL],
+                .not_ready = has_stepped_aside(&s, self) ? "the store of the sessions is full" : NULL,
+                .is_of_sessions = true},
+            "The store of the sessions is full, with %llu MB. Other nodes lead in this one's place; if "
+            "most are full, publishers wait",
+            (unsigned long long)(s.file.used_bytes >> 20));
     if (s.file.is_slow && !is_found(h, health_alarms[ALARM_DISK_SLOW].name))
-        found(h, (struct health_finding){.alarm = &health_alarms[ALARM_DISK_SLOW]},
-              "Several commits were slow; the last one took %llu ms. Nodes with a quicker disk lead in this "
-              "one's place",
-              (unsigned long long)(s.file.commits.commit_us_last / 1000));
+        health_add(
+            h, (struct health_finding){.alarm = &health_alarms[ALARM_DISK_SLOW]},
+            "Several commits were slow; the last one took %llu ms. Nodes with a quicker disk lead in this "
+            "one's place",
+            (unsigned long long)(s.file.commits.commit_us_last / 1000));
     if (s.state != REPLICATION_SAFE && (s.nodes_n > 1 || s.expect > 1))
-        found(h, (struct health_finding){.alarm = &health_alarms[ALARM_SESSION_COPIES]}, "Sessions: %s",
-              replication_sentence(sentence, &s));
+        health_add(h, (struct health_finding){.alarm = &health_alarms[ALARM_SESSION_COPIES]}, "Sessions: %s",
+                   replication_sentence(sentence, &s));
     if (s.lacks_quorum)
-        found(h,
-              (struct health_finding){.alarm = &health_alarms[ALARM_NO_QUORUM],
-                                      .not_ready = s.refuses && !s.awaits_leaders
-                                                       ? "it reaches no majority of the copies of sessions"
-                                                       : NULL,
-                                      .is_of_sessions = true},
-              "This node reaches no majority of the copies of sessions, and %s",
-              s.refuses ? "refuses persistent clients"
-                        : "gives persistent clients local sessions, which may repeat or miss messages");
+        health_add(
+            h,
+            (struct health_finding){.alarm = &health_alarms[ALARM_NO_QUORUM],
+                                    .not_ready = s.refuses && !s.awaits_leaders
+                                                     ? "it reaches no majority of the copies of sessions"
+                                                     : NULL,
+                                    .is_of_sessions = true},
+            "This node reaches no majority of the copies of sessions, and %s",
+            s.refuses ? "refuses persistent clients"
+                      : "gives persistent clients local sessions, which may repeat or miss messages");
     if (s.awaits_leaders)
-        found(h,
-              (struct health_finding){.not_ready =
-                                          "it has not reached the leaders of all sessions since its start",
-                                      .is_of_sessions = true},
-              "It has not reached the leaders of all sessions since its start");
+        health_add(h,
+                   (struct health_finding){
+                       .not_ready = "it has not reached the leaders of all sessions since its start",
+                       .is_of_sessions = true},
+                   "It has not reached the leaders of all sessions since its start");
 }
 
 /* ---- the other nodes ---- */
@@ -183,8 +164,8 @@ static void mesh_judge(const struct mesh_info *info, struct health *h)
     if (info->self.state == MEMBER_LEFT)
         not_ready(h, "it has left the cluster");
     else if (behind)
-        found(h, (struct health_finding){.not_ready = ""}, "the subscriptions are not complete yet of %s",
-              behind->member.name);
+        health_add(h, (struct health_finding){.not_ready = ""},
+                   "the subscriptions are not complete yet of %s", behind->member.name);
     else
         not_ready(h, info->retained_complete ? "no other node has answered yet"
                                              : "retained messages of the other nodes are still coming");
@@ -199,10 +180,10 @@ static void seeds_judge(const struct mesh_info *info, struct health *h)
         const struct mesh_seed_info *s = &info->seeds[i];
         if (s->state != SEED_REFUSING && (s->state != SEED_SILENT || info->peers_n || !info->is_ready))
             continue;
-        found(h, (struct health_finding){.alarm = &health_alarms[ALARM_SEED]}, "The seed %s %s",
-              net_addr_text(text, &s->addr),
-              s->state == SEED_SILENT ? "does not answer, and this node runs alone"
-                                      : "has another secret, or is no Covey node");
+        health_add(h, (struct health_finding){.alarm = &health_alarms[ALARM_SEED]}, "The seed %s %s",
+                   net_addr_text(text, &s->addr),
+                   s->state == SEED_SILENT ? "does not answer, and this node runs alone"
+                                           : "has another secret, or is no Covey node");
         return;
     }
 }
@@ -211,16 +192,17 @@ static void identity_judge(const struct mesh_info *info, struct health *h)
 {
     char text[NET_ADDR_TEXT_N];
     if (info->strangers_n)
-        found(h, (struct health_finding){.alarm = &health_alarms[ALARM_OTHER_CLUSTER]},
-              "The node at %s belongs to another cluster. Both have sessions, so they refuse each other",
-              net_addr_text(text, &info->strangers[0]));
+        health_add(h, (struct health_finding){.alarm = &health_alarms[ALARM_OTHER_CLUSTER]},
+                   "The node at %s belongs to another cluster. Both have sessions, so they refuse each other",
+                   net_addr_text(text, &info->strangers[0]));
     if (info->clone.addr.port)
-        found(h,
-              (struct health_finding){.alarm = &health_alarms[ALARM_NODE_ID],
-                                      .not_ready = info->clone.is_first ? "another node has its id" : NULL},
-              info->clone.is_first ? "The node at %s has the id of this one, and was there first"
-                                   : "The node at %s has the id of this one, and is refused",
-              net_addr_text(text, &info->clone.addr));
+        health_add(
+            h,
+            (struct health_finding){.alarm = &health_alarms[ALARM_NODE_ID],
+                                    .not_ready = info->clone.is_first ? "another node has its id" : NULL},
+            info->clone.is_first ? "The node at %s has the id of this one, and was there first"
+                                 : "The node at %s has the id of this one, and is refused",
+            net_addr_text(text, &info->clone.addr));
 }
 
 static void cluster_judge(const struct cluster_view_ops *view, struct health *h)
@@ -245,27 +227,17 @@ static void tables_judge(struct admin_env *env, struct health *h)
         not_ready(h, "the node waits for the first answers of its cluster");
 }
 
-static void sources_judge(const struct source_peers *peers, struct health *h)
-{
-    const struct source_gap *gap = source_peers_gap(peers);
-    if (gap)
-        found(h,
-              (struct health_finding){.not_ready = "it cannot reach a user source that other nodes reach",
-                                      .is_of_logins = true},
-              "It cannot reach the user source %s, which %s reaches", gap->source, gap->node);
-}
-
 void health_judge(struct admin_env *env, struct health *out)
 {
     out->n = 0;
     if (env->conf.writer)
         store_judge(env, out);
-    damage_judge(env, out);
+    modules_each (m)
+        if (m->judge)
+            m->judge(env, out);
     tables_judge(env, out);
     if (env->conf.authn && env->conf.login_methods == 1u << VET_JWT && authn_lacks_jwks(env->conf.authn))
         not_ready(out, "it has not fetched the keys at authentication.jwt.jwks_url");
-    if (env->api)
-        sources_judge(env->api->source_peers, out);
     if (env->conf.cluster)
         cluster_judge(env->conf.cluster, out);
     if (env->conf.replication)

@@ -23,6 +23,9 @@ struct health {
 };
 
 void health_judge(struct admin_env *env, struct health *out);
+/* Adds a finding with this message. */
+void health_add(struct health *h, struct health_finding f, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 /* Returns true if /readyz would answer 200. */
 bool health_is_ready(struct admin_env *env);
 

@@ -1,15 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The modules of authentication: of clients, and of the people and programs that use the API. */
+#include "node/admin/api_parts.h"
 #include "node/admin/command.h"
 #include "node/admin/command/listings.h"
 #include "node/admin/health/login_alarm.h"
 #include "node/admin/kit/route.h"
+#include "node/admin/login/revoker.h"
 #include "node/admin/module.h"
 #include "node/io/access/authn.h"
 #include "node/io/access/authz.h"
+#include "proto/base/mem.h"
+
+#include <stdlib.h>
 
 extern const struct api_route api_routes_login[], api_routes_users[], api_routes_logins[], api_routes_keys[];
 extern const struct command commands_auth[], commands_admins[];
+extern const struct admin_module auth_module;
 
 /* ---- clients ---- */
 
@@ -96,6 +102,18 @@ static void auth_tick(struct admin_env *env, uint64_t wall_ms)
     if (authz_is_down(conf->authz))
         alarm_on(&env->alarms, wall_ms, &server_alarms[ALARM_AUTHORIZATION_SERVER], NULL,
                  "The server of authorization.http does not answer; the log says why");
+    login_alarm_check(module_state(env, &auth_module), env, wall_ms);
+}
+
+static void *auth_start(struct admin_env *env)
+{
+    (void)env;
+    return mem_zalloc(sizeof(struct login_alarm));
+}
+
+static void auth_free(struct admin_env *env)
+{
+    free(module_state(env, &auth_module));
 }
 
 const struct admin_module auth_module = {
@@ -104,6 +122,8 @@ const struct admin_module auth_module = {
     .listings = auth_listings,
     .alarms = {server_alarms, login_alarms, jwt_alarms},
     .tick = auth_tick,
+    .start = auth_start,
+    .free = auth_free,
 };
 
 /* ---- users of the dashboard, and API keys ---- */
@@ -116,9 +136,16 @@ static const struct ctl_listing admin_listings[] = {
     {0},
 };
 
+static void login_on_reload(struct admin_env *env)
+{
+    if (env->api)
+        revoker_follow_settings(env->api->revoker);
+}
+
 const struct admin_module login_module = {
     .routes = {api_routes_login, api_routes_users, api_routes_logins, api_routes_keys},
     .commands = {commands_admins},
     .help_groups = {[HELP_ACCESS] = "admins"},
     .listings = admin_listings,
+    .on_reload = login_on_reload,
 };

@@ -149,6 +149,7 @@ const struct admin_module shared_groups_module = {
     .questions = group_questions,
     .alarms = {backlog_alarms},
     .tick = backlogs_alarms_check,
+    .metrics_put = backlogs_metrics_put,
 };
 
 /* ---- bans ---- */

@@ -32,12 +32,18 @@ static void listeners_tick(struct admin_env *env, uint64_t wall_ms)
     io_listeners_tend(env->conf.io);
 }
 
+static void listeners_metrics_put(struct text *out, struct admin_env *env)
+{
+    expiries_put(out, &(struct expiries){env->conf.io, env->https_certs});
+}
+
 const struct admin_module listeners_module = {
     .routes = {api_routes_listeners},
     .commands = {commands_listeners},
     .help_groups = {[HELP_CONFIGURATION] = "listeners"},
     .listings = listener_listings,
     .tick = listeners_tick,
+    .metrics_put = listeners_metrics_put,
 };
 
 /* ---- the configuration and its files ---- */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The modules that show the node itself: its status, statistics, health, load and timeline. */
+#include "node/admin/api_parts.h"
 #include "node/admin/command.h"
 #include "node/admin/command/listings.h"
 #include "node/admin/health/alarm_help.h"
@@ -8,12 +9,15 @@
 #include "node/admin/kit/process.h"
 #include "node/admin/kit/route.h"
 #include "node/admin/module.h"
+#include "node/admin/replica/table_list.h"
 #include "node/admin/timeline/timeline.h"
 #include "node/core/access/bans_change.h"
+#include "node/tables/legacy.h"
 
 extern const struct api_route api_routes_nodes[], api_routes_stats[], api_routes_alarms[],
     api_routes_health[], api_routes_timeline[];
 extern const struct command commands_node[], commands_alarms[], commands_overload[];
+extern const struct admin_module stats_module;
 
 /* ---- status ---- */
 
@@ -46,8 +50,56 @@ const struct admin_module node_module = {
 
 /* ---- statistics, and the samples of the dashboard's charts ---- */
 
+/* The state is the API, which has the history and the monitor for the routes. */
+static void *stats_start(struct admin_env *env)
+{
+    env->api->history = history_new();
+    return env->api;
+}
+
+static void stats_ready(struct admin_env *env)
+{
+    struct api *a = env->api;
+    a->monitor = monitor_new(env, a->history, a->replica);
+}
+
+static void stats_free(struct admin_env *env)
+{
+    const struct api *a = module_state(env, &stats_module);
+    monitor_free(a->monitor);
+    history_free(a->history);
+}
+
+static void samples_items(void *history, const bool *buckets, json_t *out)
+{
+    (void)buckets;
+    history_items(history, out);
+}
+
+static void samples_take(void *history, const json_t *items)
+{
+    for (size_t i = 0; i < json_array_size(items); i++)
+        if (table_item_is(json_array_get(items, i), "sample"))
+            history_merge(history, json_array_get(items, i));
+}
+
+static struct table samples_table(struct admin_env *env, struct replica *r)
+{
+    (void)r;
+    return (struct table){.name = TABLE_SAMPLES,
+                          .sync = TABLE_SYNC_ON_LINK,
+                          .crosses_clusters = true,
+                          .ctx = env->api->history,
+                          .items = samples_items,
+                          .merge = samples_take};
+}
+
 const struct admin_module stats_module = {
     .routes = {api_routes_stats},
+    .tables = {.table = samples_table},
+    .start = stats_start,
+    .ready = stats_ready,
+    .free = stats_free,
 };
 
 /* ---- health and alarms ---- */

@@ -3,6 +3,7 @@
 #include "node/admin/fan.h"
 #include "node/admin/kit/numbers.h"
 #include "node/admin/list/order.h"
+#include "node/admin/module.h"
 #include "node/admin/nodes/rebalance.h"
 #include "node/admin/routes.h"
 #include "node/admin/settings/setting_status.h"
@@ -35,7 +36,7 @@ static void plan_part(struct api_call *c)
               json_pack("[{ss so sb ss so}]", "node", api_node_name(c), "connections",
                         json_of_u64(numbers_find(f->stats, f->stats_n, "live_connections.count")), "draining",
                         is_draining, "address", address ? address->value : "", "left",
-                        json_of_u64(rebalance_left(c->api->rebalance))));
+                        json_of_u64(rebalance_left(module_state(c->env, &cluster_module)))));
 }
 
 static void plan_merge(struct api_call *c)
@@ -51,8 +52,9 @@ static void plan_merge(struct api_call *c)
 /* Without a body, it only ends what is under way. */
 static void plan_follow(struct api_call *c)
 {
-    rebalance_free(c->api->rebalance);
-    c->api->rebalance = rebalance_new(c->env, json_object_get(c->body, "nodes"), rate_of(c));
+    rebalance_free(module_state(c->env, &cluster_module));
+    module_state_set(c->env, &cluster_module,
+                     rebalance_new(c->env, json_object_get(c->body, "nodes"), rate_of(c)));
     api_reply(c, 204, NULL);
 }
 

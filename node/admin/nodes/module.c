@@ -4,6 +4,7 @@
 #include "node/admin/command/listings.h"
 #include "node/admin/kit/route.h"
 #include "node/admin/module.h"
+#include "node/admin/nodes/rebalance.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -94,6 +95,12 @@ static void cluster_look(struct admin_env *env, uint64_t wall_ms)
     free(info.peers);
 }
 
+static void cluster_module_stop(struct admin_env *env)
+{
+    rebalance_free(module_state(env, &cluster_module));
+    module_state_set(env, &cluster_module, NULL);
+}
+
 const struct admin_module cluster_module = {
     .routes = {api_routes_node_control, api_routes_rebalance},
     .commands = {commands_cluster, commands_node_control},
@@ -101,6 +108,7 @@ const struct admin_module cluster_module = {
     .listings = cluster_listings,
     .alarms = {peer_alarms},
     .tick = cluster_look,
+    .stop = cluster_module_stop,
 };
 
 const struct admin_module join_token_module = {

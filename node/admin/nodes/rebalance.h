@@ -15,6 +15,8 @@
 enum { REBALANCE_RATE_MAX = 10000 };
 
 struct rebalance;
+/* Its state is the last rebalance; NULL if this node has had no part in that. */
+extern const struct admin_module cluster_module;
 
 /* Adds "disconnect" and "accept" to the rows, and returns how many clients move. */
 int64_t rebalance_plan(json_t *rows);

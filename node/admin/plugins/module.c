@@ -19,4 +19,5 @@ const struct admin_module plugins_module = {
     .help_groups = {[HELP_INTEGRATION] = "plugins"},
     .alarms = {plugin_alarms},
     .tick = plugins_module_tick,
+    .metrics_put = plugins_metrics_put,
 };

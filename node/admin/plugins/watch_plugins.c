@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/plugins/watch_plugins.h"
 
+#include "node/admin/env.h"
 #include "node/admin/metrics/exposition.h"
 #include "node/plugins/supervisor/supervisor.h"
 #include "proto/base/check.h"
@@ -39,7 +40,7 @@ void plugins_alarms(struct alarms *a, struct supervisor *sup, uint64_t wall_ms)
     }
 }
 
-void plugins_metrics_put(struct text *out, struct supervisor *sup)
+void plugins_metrics_put(struct text *out, struct admin_env *env)
 {
     static const struct exposition_column columns[] = {
         {"covey_plugin_running", NULL, "1 while the plugin runs."},
@@ -51,7 +52,7 @@ void plugins_metrics_put(struct text *out, struct supervisor *sup)
     };
     struct exposition_table t = {.label = "name", .columns = columns, .columns_n = array_len(columns)};
     struct plugin_info p;
-    for (uint32_t i = 0; supervisor_info(sup, i, &p); i++) {
+    for (uint32_t i = 0; supervisor_info(env->conf.supervisor, i, &p); i++) {
         const uint64_t v[] = {p.state == PLUGIN_RUNNING, p.asked, p.denied, p.changed, p.failed, p.restarts};
         memcpy(exposition_row_add(&t, p.name), v, sizeof v);
     }

@@ -7,6 +7,7 @@
 #include "node/admin/kit/alarms.h"
 #include "node/admin/kit/text.h"
 
+struct admin_env;
 struct supervisor;
 
 extern const struct alarm_help plugin_alarms[];
@@ -14,6 +15,6 @@ extern const struct alarm_help plugin_alarms[];
 /* Raises an alarm for each failed plugin, and one if this node has missed $CONTROL commands. */
 void plugins_alarms(struct alarms *a, struct supervisor *sup, uint64_t wall_ms);
 /* Writes the Prometheus metrics of each plugin. */
-void plugins_metrics_put(struct text *out, struct supervisor *sup);
+void plugins_metrics_put(struct text *out, struct admin_env *env);
 
 #endif

@@ -2,15 +2,13 @@
 #include "node/admin/replica/replica.h"
 
 #include "node/admin/api_parts.h"
-#include "node/admin/damage/damage.h"
 #include "node/admin/kit/ask.h"
-#include "node/admin/replica/left_out.h"
+#include "node/admin/module.h"
 #include "node/admin/replica/stored_state.h"
 #include "node/admin/replica/table_list.h"
-#include "node/admin/settings/setting_table.h"
-#include "node/admin/switches/switch_table.h"
 #include "node/core/access/bans_change.h"
 #include "node/io/access/acl_file.h"
+#include "node/io/devices/registry.h"
 #include "node/mesh/mesh.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
@@ -43,6 +41,13 @@ struct asking {
 
 /* ---- what the engine is told ---- */
 
+static void peer_whole_tell(struct admin_env *env, const struct node_id *peer, bool is_last_peer)
+{
+    modules_each (m)
+        if (m->tables.on_peer_whole)
+            m->tables.on_peer_whole(env, peer, is_last_peer);
+}
+
 static void view_give(struct replica *r)
 {
     const struct cluster_view_ops *cluster = r->env->conf.cluster;
@@ -73,7 +78,7 @@ static void view_give(struct replica *r)
     /* A member that has lost its disk briefly has two entries with one name. Only the new one is linked. */
     for (uint32_t i = 0, whole = 0; r->env->closes && i < info.peers_n; i++)
         if (info.peers[i].is_linked && tables_has_all_of(r->tables, info.peers[i].member.name))
-            damage_on_tables(r->env->damage, &info.peers[i].member.id, ++whole == expected);
+            peer_whole_tell(r->env, &info.peers[i].member.id, ++whole == expected);
     free(links);
     free(info.peers);
 }
@@ -105,12 +110,13 @@ static void on_event(void *ctx, enum tables_event event)
 {
     const struct replica *r = ctx;
     const struct admin_conf *conf = &r->env->conf;
+    modules_each (m)
+        if (m->tables.on_event)
+            m->tables.on_event(r->env, event);
     switch (event) {
     case TABLES_FILL_BEGINS:
-        devices_fill_begin(r->api->devices);
         break;
     case TABLES_ARE_CURRENT:
-        devices_catch_up_end(r->api->devices);
         LOG(conf->log, LOG_INFO, "cluster tables current");
         break;
     case TABLES_FIRST_CONTACT:
@@ -176,13 +182,20 @@ static void identity_write(void *ctx, const struct tables_identity *identity)
 
 static bool records_save(void *ctx)
 {
-    return left_out_save(((struct replica *)ctx)->env);
+    const struct replica *r = ctx;
+    modules_each (m)
+        if (m->tables.records_save && !m->tables.records_save(r->env))
+            return false;
+    return true;
 }
 
 static bool needs_records(void *ctx)
 {
     const struct replica *r = ctx;
-    return acl_has_made(r->env->conf.acl_file) || devices_are_let_in(r->api->devices);
+    modules_each (m)
+        if (m->tables.needs_records && m->tables.needs_records(r->env))
+            return true;
+    return false;
 }
 
 static void bans_count(struct shard *sh, void *count)
@@ -234,6 +247,17 @@ json_t *replica_serve(struct replica *r, const json_t *request, int *status)
         return NULL;
     view_give(r);
     return tables_serve(r->tables, request);
+}
+
+void replica_when_in_force(const struct replica *r, void (*done)(void *arg), void *arg)
+{
+    modules_each (m) {
+        if (m->tables.settle) {
+            m->tables.settle(r->env, done, arg);
+            return;
+        }
+    }
+    done(arg);
 }
 
 /* ---- changes ---- */
@@ -319,7 +343,7 @@ struct replica *replica_new(struct api *api)
                                .had_members = env->conf.had_members,
                                .waits_for_absent_peers = env->conf.may_lack_switches,
                                .log = env->conf.log};
-    table_list_fill(&conf, api);
+    table_list_fill(&conf, api, r);
     stored_state_load(&conf, env->conf.store);
     *r =
         (struct replica){.api = api, .env = env, .started_ms = mono_ms(), .has_id = conf.identity.id[0] != 0};
@@ -330,9 +354,6 @@ struct replica *replica_new(struct api *api)
     LOG(env->conf.log, LOG_INFO, "cluster tables awaited");
     r->tables = tables_new(&conf);
     accounts_teller_set(api->accounts, replica_tell_all, r);
-    devices_teller_set(api->devices, replica_tell_all, r);
-    switch_table_teller_set(api->switches, replica_tell_all, r);
-    setting_table_teller_set(api->settings, replica_tell_all, r);
     replica_look(r);
     return r;
 }

@@ -42,5 +42,7 @@ bool replica_has_heard(struct replica *r);
 /* Returns the answer to a request of another node and sets *status. NULL: the request is not about the shared
  * tables. */
 json_t *replica_serve(struct replica *r, const json_t *request, int *status);
+/* Calls done when the items merged so far are in force on this node, perhaps before it returns. */
+void replica_when_in_force(const struct replica *r, void (*done)(void *arg), void *arg);
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/rules/metrics_rules.h"
 
+#include "node/admin/env.h"
 #include "node/admin/metrics/exposition.h"
 #include "node/admin/rules/rule_registry.h"
 #include "node/rules/connectors/action_manager.h"
@@ -63,8 +64,8 @@ static void actions_put(struct text *out, const struct rule_registry *b)
     exposition_table_put(out, &t);
 }
 
-void rules_metrics_put(struct text *out, const struct rule_registry *b)
+void rules_metrics_put(struct text *out, struct admin_env *env)
 {
-    rules_put(out, b);
-    actions_put(out, b);
+    rules_put(out, env->conf.rule_registry);
+    actions_put(out, env->conf.rule_registry);
 }

@@ -6,9 +6,9 @@
 
 #include "node/admin/kit/text.h"
 
-struct rule_registry;
+struct admin_env;
 
 /* Appends the counters of each rule and each action in the text exposition format. */
-void rules_metrics_put(struct text *out, const struct rule_registry *b);
+void rules_metrics_put(struct text *out, struct admin_env *env);
 
 #endif

@@ -103,7 +103,7 @@ static void digests_list(struct api_call *c)
         if (m->compared)
             json_put(all, m->key,
                      json_pack("{so so}", "value", json_of_str(m->value), "digest",
-                               setting_digest(c->api->drift, m)));
+                               setting_digest(drift_of(c->env), m)));
     api_reply(c, 200, all);
 }
 

@@ -15,6 +15,8 @@ struct drift;
 extern const struct alarm_help drift_alarms[];
 
 struct drift *drift_new(struct api *api);
+/* Returns that of the module of settings. */
+struct drift *drift_of(const struct admin_env *env);
 void drift_free(struct drift *d); /* after peers_stop() */
 /* Raises the alarms, and compares again when that is due. Call it between alarms_begin() and alarms_end(). */
 void drift_alarms_check(struct drift *d, uint64_t wall_ms);

@@ -4,6 +4,7 @@
 #include "node/admin/api/api_login.h"
 #include "node/admin/api_parts.h"
 #include "node/admin/logins.h"
+#include "node/admin/module.h"
 #include "node/admin/routes.h"
 #include "node/admin/sso/oidc_flow.h"
 #include "node/admin/sso/proxy_login.h"
@@ -115,12 +116,14 @@ struct oidc_thread {
 
 static struct oidc_thread *oidc_thread_get(struct api *a)
 {
-    if (!a->oidc_thread) {
+    struct oidc_thread *t = module_state(a->env, &sso_module);
+    if (!t) {
         curl_global_init(CURL_GLOBAL_DEFAULT);
-        a->oidc_thread = mem_zalloc(sizeof *a->oidc_thread);
-        a->oidc_thread->offload = offload_new(a->env->base);
+        t = mem_zalloc(sizeof *t);
+        t->offload = offload_new(a->env->base);
+        module_state_set(a->env, &sso_module, t);
     }
-    return a->oidc_thread;
+    return t;
 }
 
 void oidc_thread_free(struct oidc_thread *t)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/api_parts.h"
+#include "node/admin/devices/devices.h"
 #include "node/admin/fan.h"
 #include "node/admin/reload.h"
 #include "node/admin/routes.h"

@@ -2,6 +2,7 @@
 #include "node/admin/topics/topic_tree.h"
 
 #include "node/admin/kit/ask.h"
+#include "node/admin/topics/module.h"
 #include "node/core/own_time.h"
 #include "node/watch/topic_tally.h"
 #include "proto/base/hash.h"
@@ -165,9 +166,9 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
 struct topic_tree *topic_tree_look(struct admin_env *env)
 {
     static const struct timeval every = {0, TICK_MS * 1000};
-    struct topic_tree *t = env->topic_tree;
+    struct topic_tree *t = topics_state_of(env)->tree;
     if (!t) {
-        t = env->topic_tree = mem_zalloc(sizeof *t);
+        t = topics_state_of(env)->tree = mem_zalloc(sizeof *t);
         t->env = env;
         t->started_ms = mono_ms();
         t->root = mem_zalloc(sizeof *t->root);
@@ -186,7 +187,7 @@ struct topic_tree *topic_tree_look(struct admin_env *env)
 
 void topic_tree_stop(struct admin_env *env)
 {
-    struct topic_tree *t = env->topic_tree;
+    struct topic_tree *t = topics_state_of(env)->tree;
     struct topic_level *l;
     if (!t)
         return;
@@ -205,5 +206,5 @@ void topic_tree_stop(struct admin_env *env)
     event_free(t->tick);
     free(t->root);
     free(t);
-    env->topic_tree = NULL;
+    topics_state_of(env)->tree = NULL;
 }

@@ -2,6 +2,7 @@
 #include "node/admin/topics/topic_view.h"
 
 #include "node/admin/kit/ask.h"
+#include "node/admin/topics/module.h"
 #include "node/admin/topics/topic_tree.h"
 #include "proto/base/mem.h"
 
@@ -11,7 +12,7 @@
 
 static void view_unlink(struct topic_view *v)
 {
-    struct topic_view **at = &v->env->topic_views;
+    struct topic_view **at = &topics_state_of(v->env)->views;
     while (*at != v)
         at = &(*at)->next;
     *at = v->next;
@@ -47,7 +48,8 @@ static void message_add(struct topic_view *v, struct seen_message *m)
  * out: every node has it, and it may have been deleted since. */
 static void tree_value_add(struct topic_view *v)
 {
-    const struct topic_level *l = v->env->topic_tree ? topic_tree_find(v->env->topic_tree, v->topic) : NULL;
+    const struct topic_level *l =
+        topics_state_of(v->env)->tree ? topic_tree_find(topics_state_of(v->env)->tree, v->topic) : NULL;
     const struct topic_value *last = l ? l->value : NULL;
     if (last && !last->retain)
         message_add(
@@ -116,7 +118,7 @@ static void collect(struct topic_view *v)
 const struct topic_view *topic_view_look(struct admin_env *env, struct bytes topic)
 {
     static const struct timeval idle = {TOPIC_VIEW_IDLE_MS / 1000, 0};
-    struct topic_view *v = env->topic_views;
+    struct topic_view *v = topics_state_of(env)->views;
     for (uint32_t n = 1; v && n < TOPIC_VIEWS_MAX && !bytes_eq(v->topic, topic); n++)
         v = v->next;
     if (v && bytes_eq(v->topic, topic)) {
@@ -127,15 +129,15 @@ const struct topic_view *topic_view_look(struct admin_env *env, struct bytes top
             view_end(v);
         v = view_new(env, topic);
     }
-    v->next = env->topic_views;
-    env->topic_views = v;
+    v->next = topics_state_of(env)->views;
+    topics_state_of(env)->views = v;
     CHECK(event_add(v->idle, &idle) == 0);
     return v;
 }
 
 void topic_views_stop(struct admin_env *env)
 {
-    for (struct topic_view *v = env->topic_views, *next; v; v = next) {
+    for (struct topic_view *v = topics_state_of(env)->views, *next; v; v = next) {
         next = v->next;
         view_end(v);
     }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The module of the databases and directories that have users of devices. */
+#include "node/admin/health/health.h"
 #include "node/admin/health/source_peers.h"
 #include "node/admin/kit/numbers.h"
 #include "node/admin/kit/route.h"
@@ -9,6 +10,7 @@
 #include <string.h>
 
 extern const struct api_route api_routes_user_sources[];
+extern const struct admin_module user_sources_module;
 
 enum { ALARM_USERS_DELETED, ALARM_ACL_ENTRIES_DELETED, ALARM_USER_SOURCE, ALARM_USER_SOURCE_ROW };
 static const struct alarm_help user_source_alarms[] = {
@@ -88,13 +90,44 @@ static void deletions_look(struct admin_env *env, uint64_t wall_ms)
 static void user_sources_tick(struct admin_env *env, uint64_t wall_ms)
 {
     authn_sources_sweep(env->conf.authn);
-    source_peers_tick(env->api->source_peers);
+    source_peers_tick(module_state(env, &user_sources_module));
     user_sources_look(env, wall_ms);
     deletions_look(env, wall_ms);
+}
+
+static void user_sources_judge(struct admin_env *env, struct health *h)
+{
+    const struct source_gap *gap =
+        env->api ? source_peers_gap(module_state(env, &user_sources_module)) : NULL;
+    if (gap)
+        health_add(
+            h,
+            (struct health_finding){.not_ready = "it cannot reach a user source that other nodes reach",
+                                    .is_of_logins = true},
+            "It cannot reach the user source %s, which %s reaches", gap->source, gap->node);
+}
+
+static bool user_sources_serve(struct admin_env *env, const struct peer_request *r)
+{
+    return source_peers_serve(module_state(env, &user_sources_module), r->json, r->done, r->arg);
+}
+
+static void *user_sources_start(struct admin_env *env)
+{
+    return source_peers_new(env->api);
+}
+
+static void user_sources_free(struct admin_env *env)
+{
+    source_peers_free(module_state(env, &user_sources_module));
 }
 
 const struct admin_module user_sources_module = {
     .routes = {api_routes_user_sources},
     .alarms = {user_source_alarms},
     .tick = user_sources_tick,
+    .judge = user_sources_judge,
+    .serve = user_sources_serve,
+    .start = user_sources_start,
+    .free = user_sources_free,
 };
