@@ -5,8 +5,6 @@
 #include "node/admin/module.h"
 #include "node/admin/presence.h"
 #include "node/admin/accounts.h"
-#include "node/admin/backup/backup.h"
-#include "node/admin/devices/device_import.h"
 #include "node/admin/everywhere.h"
 #include "node/admin/timeline/timeline.h"
 #include "proto/base/check.h"
@@ -413,12 +411,8 @@ void call_fini(struct call *c)
     call_record(c);
     inspect_buf_fini(&c->listing.buf);
     retained_walk_end(&c->listing.retained);
-    transfer_free(c->transfer);
-    backup_free(c->backup);
-    compaction_free(c->compaction);
-    device_import_free(c->users);
-    enrollment_free(c->enrollment);
-    why_ask_free(c->why);
+    if (c->state_free)
+        c->state_free(c->state);
     api_request_end(c->api);
     everywhere_free(c->everywhere);
     change_leave(c->change);

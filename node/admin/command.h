@@ -11,15 +11,9 @@
 #include "node/admin/kit/text.h"
 
 struct api_request;
-struct backup;
 struct call_change;
 struct command;
-struct compaction;
-struct device_import;
-struct enrollment;
 struct everywhere;
-struct transfer;
-struct why_ask;
 
 /* Where a listing stands; each uses what it needs. Begins as zeros. */
 struct listing {
@@ -56,16 +50,12 @@ struct call {
     uint32_t wait_ms; /* produce has nothing now; ask it again after so long */
     struct listing listing;
     struct waiting waiting;
-    struct transfer *transfer;     /* an export or import that is under way */
-    struct backup *backup;         /* one that is under way */
-    struct compaction *compaction; /* one that is under way */
-    struct device_import *users;   /* an import of users that is under way */
-    struct enrollment *enrollment; /* a join by token that is under way */
-    struct why_ask *why;           /* a question to all nodes */
-    struct api_request *api;       /* a call of the HTTP API */
-    struct everywhere *everywhere; /* what the other nodes say */
-    struct call_change *change;    /* of what all nodes have, under way */
-    void (*then)(struct call *c);  /* what there is to say behind "ok"; NULL: nothing */
+    void *state;                     /* the command's own, for its producer */
+    void (*state_free)(void *state); /* is called when the call ends; may be NULL */
+    struct api_request *api;         /* a call of the HTTP API */
+    struct everywhere *everywhere;   /* what the other nodes say */
+    struct call_change *change;      /* of what all nodes have, under way */
+    void (*then)(struct call *c);    /* what there is to say behind "ok"; NULL: nothing */
 };
 
 /* env and the words outlive the call, which call_fini() ends. Runs the command; a producer may still change
@@ -139,10 +129,6 @@ struct command {
     unsigned flags;
     void (*run)(struct call *c);
 };
-void transfer_free(struct transfer *t);      /* NULL is fine */
-void compaction_free(struct compaction *k);  /* cancels it; NULL is fine */
-void enrollment_free(struct enrollment *e);  /* NULL is fine */
-void why_ask_free(struct why_ask *a);        /* NULL is fine */
 void api_request_end(struct api_request *r); /* NULL is fine */
 void command_storage_compact(struct call *c);
 void command_storage_damage(struct call *c);

@@ -24,10 +24,9 @@ struct enrollment {
     struct enroll_plan plan;
 };
 
-void enrollment_free(struct enrollment *e)
+static void enrollment_free(void *state)
 {
-    if (!e)
-        return;
+    struct enrollment *e = state;
     join_client_free(e->client);
     sodium_memzero(e, sizeof *e);
     free(e);
@@ -273,7 +272,7 @@ static void unreachable_fail(struct call *c, const struct net_addr *seed, int er
 
 static bool fetch_step(struct call *c)
 {
-    const struct enrollment *e = c->enrollment;
+    const struct enrollment *e = c->state;
     const enum join_progress progress = join_client_step(e->client);
     char seed[NET_ADDR_TEXT_N];
     net_addr_text(seed, &e->token.addr);
@@ -309,7 +308,8 @@ static bool fetch_step(struct call *c)
 
 void command_join_by_token(struct call *c)
 {
-    struct enrollment *e = c->enrollment = mem_zalloc(sizeof *e);
+    struct enrollment *e = c->state = mem_zalloc(sizeof *e);
+    c->state_free = enrollment_free;
     struct enroll_options options;
     struct net_addr self;
     const enum err parsed = join_token_parse(&e->token, bytes_str(c->args[0]));

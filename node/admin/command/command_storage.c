@@ -21,10 +21,9 @@ struct compaction {
     bool has_failed;
 };
 
-void compaction_free(struct compaction *k)
+static void compaction_free(void *state)
 {
-    if (!k)
-        return;
+    struct compaction *k = state;
     atomic_store(&k->progress.is_cancelled, true);
     pthread_join(k->thread, NULL);
     text_fini(&k->report);
@@ -74,7 +73,7 @@ static void *thread_main(void *arg)
 
 static bool produce(struct call *c)
 {
-    struct compaction *k = c->compaction;
+    struct compaction *k = c->state;
     if (atomic_load(&k->is_done)) {
         text_append(&c->out, bytes_of(k->report.p, k->report.n));
         c->status = k->has_failed;
@@ -97,7 +96,8 @@ void command_storage_compact(struct call *c)
         call_fail(c, "No thread can be started.");
         return;
     }
-    c->compaction = k;
+    c->state = k;
+    c->state_free = compaction_free;
     c->waiting.told_ms = mono_ms();
     c->produce = produce;
 }

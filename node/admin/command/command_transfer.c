@@ -37,10 +37,14 @@ struct transfer {
     bool is_checked;
 };
 
-void transfer_free(struct transfer *t)
+static struct transfer *transfer_of(const struct call *c)
 {
-    if (!t)
-        return;
+    return c->state;
+}
+
+static void transfer_free(void *state)
+{
+    struct transfer *t = state;
     dump_abandon(&t->out);
     dump_close(&t->in);
     if (t->is_out)
@@ -55,7 +59,8 @@ static struct transfer *transfer_new(struct call *c)
 {
     struct transfer *t = mem_zalloc(sizeof *t);
     t->path = mem_dup(c->args[0], strlen(c->args[0]));
-    c->transfer = t;
+    c->state = t;
+    c->state_free = transfer_free;
     return t;
 }
 
@@ -63,7 +68,7 @@ static struct transfer *transfer_new(struct call *c)
 static bool passphrase_read(struct call *c)
 {
     struct file_fault fault = {""};
-    if (c->args_n < 2 || export_secrets_load(&c->transfer->secrets, c->args[1], &fault))
+    if (c->args_n < 2 || export_secrets_load(&transfer_of(c)->secrets, c->args[1], &fault))
         return true;
     c->status = 1;
     text_escaped(&c->out, bytes_str(fault.text), "");
@@ -74,7 +79,7 @@ static bool passphrase_read(struct call *c)
 static void fail(struct call *c, const char *what)
 {
     c->status = 1;
-    text_escaped(&c->out, bytes_str(c->transfer->path), "");
+    text_escaped(&c->out, bytes_str(transfer_of(c)->path), "");
     text_printf(&c->out, ": %s.\n", what);
 }
 
@@ -132,7 +137,7 @@ static void entries_write(struct transfer *t, struct bytes entries)
 
 static void export_report(struct call *c)
 {
-    const struct transfer *t = c->transfer;
+    const struct transfer *t = c->state;
     transfer_counts_put(&c->out, "Exported", &t->counts);
     export_secrets_report_left_out(&t->secrets, "export", &c->out);
     if (t->scan.damaged)
@@ -141,7 +146,7 @@ static void export_report(struct call *c)
 
 static bool export_produce(struct call *c)
 {
-    struct transfer *t = c->transfer;
+    struct transfer *t = c->state;
     struct text piece = {0};
     enum err e = shared_scan_piece(&t->scan, c->env, &piece);
     if (e != OK && e != ERR_NOTFOUND) {
@@ -199,7 +204,7 @@ static const char *err_text(enum err e)
 
 static bool file_open(struct call *c)
 {
-    struct transfer *t = c->transfer;
+    struct transfer *t = c->state;
     struct stat st;
     int fd = open(t->path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     if (fd < 0 || fstat(fd, &st) != 0) {
@@ -226,7 +231,7 @@ static bool secrets_open(struct call *c, enum dump_type type, struct bytes entry
     enum account_kind kind = type == DUMP_CONNECTOR ? ACCOUNT_CONNECTOR : ACCOUNT_ACTION;
     json_t *settings = type == DUMP_SETTING ? setting_states(c->env->stored_settings) : NULL;
     const json_t *here = settings ? settings : accounts_all(c->env->accounts, kind);
-    const bool is_open = transfer_secrets_open(&c->transfer->secrets, type, entry, here, out);
+    const bool is_open = transfer_secrets_open(&transfer_of(c)->secrets, type, entry, here, out);
     json_decref(settings);
     return is_open;
 }
@@ -242,7 +247,7 @@ static bool secrets_check(struct call *c, enum dump_type type, struct bytes entr
 /* OK: there is more. */
 static enum err check_piece(struct call *c)
 {
-    struct transfer *t = c->transfer;
+    struct transfer *t = c->state;
     enum dump_type type;
     struct bytes entry;
     size_t bytes = 0;
@@ -264,18 +269,18 @@ static bool entry_take(struct call *c, enum dump_type type, struct bytes entry)
 {
     struct text whole = {0};
     if (dump_is_backup_only(type)) /* only a new node can take sessions and requests */
-        return ++c->transfer->batch.n < PIECE_ENTRIES;
+        return ++transfer_of(c)->batch.n < PIECE_ENTRIES;
     if (!transfer_has_secrets(type))
-        return transfer_add(&c->transfer->batch, type, entry);
+        return transfer_add(&transfer_of(c)->batch, type, entry);
     (void)secrets_open(c, type, entry, &whole);
-    bool is_small = transfer_add(&c->transfer->batch, type, bytes_of(whole.p, whole.n));
+    bool is_small = transfer_add(&transfer_of(c)->batch, type, bytes_of(whole.p, whole.n));
     text_fini(&whole);
     return is_small;
 }
 
 static enum err apply_piece(struct call *c)
 {
-    struct transfer *t = c->transfer;
+    struct transfer *t = c->state;
     enum dump_type type;
     struct bytes entry;
     enum err e;
@@ -293,7 +298,7 @@ static enum err apply_piece(struct call *c)
 
 static void import_report(struct call *c, enum err e)
 {
-    const struct transfer_counts *n = &c->transfer->batch.counts;
+    const struct transfer_counts *n = &transfer_of(c)->batch.counts;
     accounts_read_again(c->env->accounts);
     if (n->of[DUMP_DEVICE])
         devices_load_imported(c->env->api->devices, c->env->conf.store);
@@ -303,14 +308,14 @@ static void import_report(struct call *c, enum err e)
         setting_table_load_imported(c->env->stored_settings);
     replica_compare(c->env->api->replica);
     transfer_counts_put(&c->out, "Imported", n);
-    const uint64_t *in_file = c->transfer->counts.of;
+    const uint64_t *in_file = transfer_of(c)->counts.of;
     if (in_file[DUMP_SESSION] + in_file[DUMP_REQUEST])
         text_printf(&c->out,
                     "Left out: %llu sessions and %llu waiting requests, which only covey restore takes\n",
-                    transfer_sessions(&c->transfer->counts), (unsigned long long)in_file[DUMP_REQUEST]);
+                    transfer_sessions(&transfer_of(c)->counts), (unsigned long long)in_file[DUMP_REQUEST]);
     if (n->over)
         text_printf(&c->out, "Left out: %llu whose time is over\n", (unsigned long long)n->over);
-    export_secrets_report_lacking(&c->transfer->secrets, &c->out);
+    export_secrets_report_lacking(&transfer_of(c)->secrets, &c->out);
     if (n->refused) {
         c->status = 1;
         text_printf(&c->out, "Refused by the limits of this node: %llu\n", (unsigned long long)n->refused);
@@ -323,7 +328,7 @@ static void import_report(struct call *c, enum err e)
 
 static bool import_produce(struct call *c)
 {
-    struct transfer *t = c->transfer;
+    struct transfer *t = c->state;
     enum err e = t->is_checked ? apply_piece(c) : check_piece(c);
     progress_put(c, t->is_checked ? "Imported" : "Checked",
                  t->is_checked ? t->batch.counts.of[DUMP_RETAINED] : t->counts.of[DUMP_RETAINED]);
@@ -350,7 +355,7 @@ static void import(struct call *c)
 {
     transfer_new(c);
     if (c->args_n < 2)
-        (void)left_out_passphrase_load(&c->env->conf, &c->transfer->secrets);
+        (void)left_out_passphrase_load(&c->env->conf, &transfer_of(c)->secrets);
     if (passphrase_read(c) && file_open(c))
         c->produce = import_produce;
 }
@@ -359,9 +364,14 @@ static void import(struct call *c)
 
 static bool stream_produce(struct call *c)
 {
-    const enum backup_state state = backup_produce(c->backup, &c->out, &c->wait_ms);
+    const enum backup_state state = backup_produce(c->state, &c->out, &c->wait_ms);
     c->status = state != BACKUP_IS_WHOLE; /* a backup that its reader abandons has failed too */
     return state == BACKUP_IS_RUNNING;
+}
+
+static void stream_free(void *backup)
+{
+    backup_free(backup);
 }
 
 static void backup_stream(struct call *c)
@@ -373,8 +383,9 @@ static void backup_stream(struct call *c)
         return;
     }
     const struct backup_options options = {c->args_n - skips > 1 ? c->args[1] : NULL, wall_ms(), skips};
-    c->backup = backup_new(c->env, &options, &fault);
-    if (!c->backup) {
+    c->state = backup_new(c->env, &options, &fault);
+    c->state_free = stream_free;
+    if (!c->state) {
         text_escaped(&c->out, bytes_str(fault.text), "");
         call_fail(c, ".");
         return;

@@ -28,11 +28,12 @@ static void ask_free(struct why_ask *a)
     free(a);
 }
 
-void why_ask_free(struct why_ask *a)
+static void why_ask_free(void *state)
 {
-    if (a && !a->is_answered)
+    struct why_ask *a = state;
+    if (!a->is_answered)
         a->is_left = true;
-    else if (a)
+    else
         ask_free(a);
 }
 
@@ -193,7 +194,7 @@ static void put_failure(struct call *c, const json_t *answer)
 
 static bool produce(struct call *c)
 {
-    const struct why_ask *a = c->why;
+    const struct why_ask *a = c->state;
     if (!a->is_answered) {
         c->wait_ms = ASK_AGAIN_MS;
         return true;
@@ -207,7 +208,8 @@ static bool produce(struct call *c)
 
 static void ask_all(struct call *c, const struct why_query *q)
 {
-    struct why_ask *a = c->why = mem_zalloc(sizeof *a);
+    struct why_ask *a = c->state = mem_zalloc(sizeof *a);
+    c->state_free = why_ask_free;
     a->head = api_call_new(c->env->api, &api_routes_why[0]);
     if (q->client.n)
         json_put(a->head->query, "clientid", json_of_bytes(q->client));

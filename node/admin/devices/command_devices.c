@@ -83,14 +83,14 @@ static void del(struct call *c)
 
 static bool import_produce(struct call *c)
 {
-    const struct device_import_state *s = device_import_state(c->users);
+    const struct device_import_state *s = device_import_state(c->state);
     if (!s->is_done) {
         if (mono_ms() - c->waiting.told_ms >= IMPORT_PROGRESS_MS) {
             c->waiting.told_ms = mono_ms();
             if (s->users)
                 text_printf(&c->out, "Imported so far: %u of %u\n", s->stored, s->users);
             else
-                text_printf(&c->out, "Read so far: %u\n", device_import_read(c->users));
+                text_printf(&c->out, "Read so far: %u\n", device_import_read(c->state));
         }
         c->wait_ms = IMPORT_LOOK_MS;
         return true;
@@ -105,14 +105,20 @@ static bool import_produce(struct call *c)
     return false;
 }
 
+static void import_end(void *state)
+{
+    device_import_free(state);
+}
+
 static void import(struct call *c)
 {
     const struct device_import_conf conf = {
         .file = c->args[0], .hash = c->args_n > 1 ? c->args[1] : NULL, .keeps_superusers = true};
-    c->users = device_import_start(c->env->api, &conf);
+    c->state = device_import_start(c->env->api, &conf);
+    c->state_free = import_end;
     c->status = 1; /* until all are stored: the command fails if the node stops before */
     c->waiting.told_ms = mono_ms();
-    if (c->users)
+    if (c->state)
         c->produce = import_produce;
     else
         call_fail(c, "Too many imports are under way: try again.");
