@@ -61,6 +61,7 @@ covey_library(NAME node_admin SOURCES
   bridges/bridges_cluster.c
   bridges/module.c
   command.c
+  command/cluster_ask.c
   command/cluster_text.c
   command/command_acl.c
   command/command_admins.c

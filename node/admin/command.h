@@ -102,6 +102,8 @@ void call_account_put(struct call *c, enum account_kind kind, const char *name, 
  * to free. False, said: there is nobody to ask. */
 struct mesh_info;
 bool cluster_info(struct call *c, struct mesh_info *info);
+/* Runs fn on the cluster thread. False, said: there is nobody to ask. */
+bool cluster_ask(struct call *c, void (*fn)(struct mesh *m, void *arg), void *arg);
 
 enum command_flags {
     COMMAND_LOOKS = 0,
@@ -137,8 +139,7 @@ void command_storage_drop_damaged(struct call *c);
 void command_auth_sources(struct call *c);
 void command_auth_test(struct call *c);
 void command_auth_refresh(struct call *c);
-/* Commands of command_api.c that belong to the groups of other files. */
-void command_device_switch(struct call *c);
+/* A command of command_api.c that belongs to the group of another file. */
 void command_refused_clients(struct call *c);
 /* The i-th of all commands, those of one group together; NULL: there are no more. */
 const struct command *command_at(size_t i);

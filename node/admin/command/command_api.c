@@ -3,7 +3,6 @@
 #include "node/admin/command/api_request.h"
 #include "node/admin/fan.h"
 #include "node/admin/kit/when.h"
-#include "node/admin/switches/switch_file.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 #include "proto/topic/utf8.h"
@@ -304,16 +303,6 @@ void api_request_named(struct call *c, enum api_method method, const char *path,
 static void request_named(struct call *c, enum api_method method, const char *path, json_t *body)
 {
     api_request_named(c, method, path, body, NULL);
-}
-
-void command_device_switch(struct call *c)
-{
-    const bool is_on = strcmp(c->args[1], "on") == 0;
-    if (switch_find(bytes_str(c->args[0])) == SWITCHES || (!is_on && strcmp(c->args[1], "off") != 0)) {
-        call_fail(c, "Usage: devices switch " SWITCH_NAMES " on|off");
-        return;
-    }
-    request_named(c, API_PUT, "/device_switches/{}", json_pack("{sb}", "enable", is_on));
 }
 
 static void keys_list(struct call *c)

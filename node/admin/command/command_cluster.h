@@ -13,8 +13,6 @@ struct mesh;
 #define JOIN_MERGE_WORD "--merge"
 enum { JOIN_NEEDS_MERGE = 3 /* the status of a join, when both clusters have sessions */ };
 
-/* Runs fn on the cluster thread. False, said: there is nobody to ask. */
-bool cluster_ask(struct call *c, void (*fn)(struct mesh *m, void *arg), void *arg);
 void cluster_status_put(struct call *c);
 /* A number from 1 to `most`. */
 bool cluster_number_read(const char *text, unsigned long most, uint32_t *out);

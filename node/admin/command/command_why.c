@@ -9,8 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-extern const struct api_route api_routes_why[];
-
 /* Why did a message not arrive: the answer of the API, of all nodes, as lines. */
 
 enum { ASK_AGAIN_MS = 20 };
@@ -210,7 +208,9 @@ static void ask_all(struct call *c, const struct why_query *q)
 {
     struct why_ask *a = c->state = mem_zalloc(sizeof *a);
     c->state_free = why_ask_free;
-    a->head = api_call_new(c->env->api, &api_routes_why[0]);
+    struct api_params none;
+    unsigned allowed;
+    a->head = api_call_new(c->env->api, api_route_find(API_GET, "/why", &none, &allowed));
     if (q->client.n)
         json_put(a->head->query, "clientid", json_of_bytes(q->client));
     if (q->topic.n)

@@ -5,6 +5,7 @@
 #include "node/admin/devices/device_command.h"
 #include "node/admin/devices/device_import.h"
 #include "node/admin/devices/devices.h"
+#include "node/admin/switches/switch_file.h"
 #include "proto/base/clock.h"
 
 /* `covey ctl devices`: the users of devices that are the same on all nodes. Passwords come as hashes, which
@@ -124,6 +125,18 @@ static void import(struct call *c)
         call_fail(c, "Too many imports are under way: try again.");
 }
 
+/* ---- switches ---- */
+
+static void device_switch_set(struct call *c)
+{
+    const bool is_on = strcmp(c->args[1], "on") == 0;
+    if (switch_find(bytes_str(c->args[0])) == SWITCHES || (!is_on && strcmp(c->args[1], "off") != 0)) {
+        call_fail(c, "Usage: devices switch " SWITCH_NAMES " on|off");
+        return;
+    }
+    api_request_named(c, API_PUT, "/device_switches/{}", json_pack("{sb}", "enable", is_on), NULL);
+}
+
 const struct command commands_devices[] = {
     {"devices", "list", "[<part of the name>]", "List the users of devices that all nodes have", 0, 1,
      COMMAND_LOOKS, list},
@@ -139,6 +152,6 @@ const struct command commands_devices[] = {
      COMMAND_CHANGES | COMMAND_REPLICATES, import},
     {"devices", "switch", "authentication|authorization on|off",
      "Make all nodes use these users, or their ACL", 2, 2, COMMAND_CHANGES | COMMAND_REPLICATES,
-     command_device_switch},
+     device_switch_set},
     {0},
 };
