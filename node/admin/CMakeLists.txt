@@ -3,38 +3,32 @@ covey_library(NAME node_admin SOURCES
   admin.c
   api.c
   api/api_alarms.c
+  api/api_backlog.c
   api/api_banned.c
-  api/api_bridges.c
   api/api_clients.c
   api/api_configs.c
   api/api_delayed.c
-  api/api_queue.c
-  api/api_refused.c
-  api/api_rule_editor.c
   api/api_groups.c
-  api/api_join_token.c
   api/api_keys.c
-  api/api_limits.c
   api/api_listeners.c
   api/api_login.c
   api/api_nodes.c
   api/api_publish.c
+  api/api_queue.c
+  api/api_refused.c
   api/api_retained.c
   api/api_stats.c
   api/api_subs.c
   api/api_topic_rules.c
   api/api_trace.c
-  api/api_user_sources.c
   api/api_users.c
   api/api_watch.c
   api/api_why.c
-  api/download.c
+  api/columns.c
   api/message.c
   api/subject.c
-  api/fan_parts.c
   api_call.c
   audit.c
-  backlog/api_backlog.c
   backlog/backlogs.c
   backlog/command_backlog.c
   backup/api_backups.c
@@ -45,8 +39,10 @@ covey_library(NAME node_admin SOURCES
   backup/backup_writer.c
   backup/check.c
   backup/command_backups.c
+  backup/command_transfer.c
   backup/expiry.c
   backup/job.c
+  backup/left_out.c
   backup/module.c
   backup/origin.c
   backup/other_files.c
@@ -57,24 +53,22 @@ covey_library(NAME node_admin SOURCES
   backup/scan.c
   backup/schedule.c
   backup/shared.c
+  backup/transfer_apply.c
+  bridges/api_bridges.c
   bridges/bridges.c
   bridges/bridges_cluster.c
+  bridges/command_bridges.c
   bridges/module.c
   command.c
   command/cluster_ask.c
-  command/cluster_text.c
-  command/command_acl.c
   command/command_admins.c
   command/command_alarms.c
   command/command_api.c
   command/command_auth.c
   command/command_auth_sources.c
   command/command_bans.c
-  command/command_bridges.c
   command/command_clients.c
-  command/command_cluster.c
-  command/command_enroll.c
-  command/command_join.c
+  command/command_damage.c
   command/command_delayed.c
   command/command_listeners.c
   command/command_node.c
@@ -84,16 +78,11 @@ covey_library(NAME node_admin SOURCES
   command/command_storage.c
   command/command_topics.c
   command/command_trace.c
-  command/command_transfer.c
   command/command_watch.c
-  command/command_why.c
   command/dump.c
-  command/enroll_plan.c
   command/listings.c
-  command/transfer_apply.c
   ctl_server.c
   damage/api_damage.c
-  damage/command_damage.c
   damage/damage.c
   damage/damage_kind.c
   damage/damage_list.c
@@ -102,6 +91,7 @@ covey_library(NAME node_admin SOURCES
   damage/scrubber.c
   devices/api_device_rules.c
   devices/api_devices.c
+  devices/command_acl.c
   devices/command_devices.c
   devices/device_call.c
   devices/device_command.c
@@ -118,14 +108,15 @@ covey_library(NAME node_admin SOURCES
   fan_nodes.c
   first_user.c
   front.c
-  herald.c
-  http.c
   health/alarm_help.c
   health/api_health.c
   health/aside_alarm.c
   health/health.c
   health/login_alarm.c
-  health/source_peers.c
+  herald.c
+  http.c
+  http/download.c
+  http/ws_proxy.c
   http_health.c
   http_metrics.c
   jobs/job_owners.c
@@ -141,34 +132,37 @@ covey_library(NAME node_admin SOURCES
   kit/field.c
   kit/figures.c
   kit/guard.c
+  kit/heap.c
+  kit/heap_trimmer.c
   kit/history.c
   kit/http_reply.c
   kit/http_static.c
   kit/json.c
-  kit/numbers.c
   kit/multipart.c
+  kit/numbers.c
   kit/offload.c
   kit/openapi.c
-  kit/heap.c
-  kit/heap_trimmer.c
   kit/process.c
   kit/replication_view.c
   kit/retained_walk.c
   kit/route.c
+  kit/static_none.c
   kit/text.c
   kit/tokens.c
   kit/when.c
+  limits/api_limits.c
   limits/command_limits.c
+  limits/limits_sync.c
   limits/module.c
-  limits_sync.c
-  list/columns.c
+  list/fan_parts.c
   list/order.c
+  list/row_window.c
   list/search.c
   list/top_k.c
-  list/row_window.c
   login/api_logins.c
   login/revocations.c
   login/revoker.c
+  login/sso_conf.c
   logins.c
   metrics/expiries.c
   metrics/exposition.c
@@ -183,24 +177,29 @@ covey_library(NAME node_admin SOURCES
   modules/messages.c
   modules/monitoring.c
   monitor.c
+  nodes/api_join_token.c
   nodes/api_node_control.c
   nodes/api_rebalance.c
+  nodes/cluster_text.c
+  nodes/command_cluster.c
+  nodes/command_enroll.c
+  nodes/command_join.c
   nodes/command_node_control.c
+  nodes/enroll_plan.c
   nodes/module.c
   nodes/node_control.c
   nodes/rebalance.c
   peers.c
-  plugins/module.c
-  presence.c
   plugins/api_built_in.c
   plugins/api_plugins.c
   plugins/command_plugins.c
+  plugins/module.c
   plugins/plugin_row.c
   plugins/watch_plugins.c
+  presence.c
   reload.c
   replica/change.c
   replica/conflicts.c
-  replica/left_out.c
   replica/pending.c
   replica/replica.c
   replica/stored_state.c
@@ -208,23 +207,25 @@ covey_library(NAME node_admin SOURCES
   routes.c
   rules/action_alarms.c
   rules/api_resources.c
+  rules/api_rule_editor.c
   rules/api_rules.c
   rules/command_rules.c
-  rules/export_secrets.c
-  rules/json_diff.c
   rules/metrics_rules.c
   rules/module.c
   rules/records.c
-  rules/redact.c
   rules/resource_calls.c
   rules/resource_check.c
-  rules/secret_binding.c
   rules/rule_health.c
   rules/rule_listeners.c
   rules/rule_registry.c
   rules/rule_test.c
-  rules_env.c
+  rules/rules_env.c
   secret.c
+  secrets/export_secrets.c
+  secrets/json_diff.c
+  secrets/redact.c
+  secrets/secret_binding.c
+  secrets/setting_section.c
   serve.c
   settings/api_settings.c
   settings/command_settings.c
@@ -233,24 +234,22 @@ covey_library(NAME node_admin SOURCES
   settings/module.c
   settings/setting_binding.c
   settings/setting_file.c
-  settings/setting_section.c
   settings/setting_status.c
   settings/setting_table.c
   settings/setting_try.c
+  snapshot/journal_file.c
   snapshot/module.c
+  snapshot/snapshot.c
   sso/api_sso.c
   sso/module.c
   sso/oidc_flow.c
   sso/proxy_login.c
-  sso/sso_conf.c
   switches/api_switches.c
   switches/shut_out.c
   switches/switch_file.c
   switches/switch_table.c
   timeline/api_timeline.c
   timeline/change_list.c
-  timeline/journal_file.c
-  timeline/snapshot.c
   timeline/timeline.c
   timeline/timeline_events.c
   topics/api_topic_messages.c
@@ -259,11 +258,13 @@ covey_library(NAME node_admin SOURCES
   topics/topic_tree.c
   topics/topic_view.c
   tracing.c
+  user_sources/api_user_sources.c
   user_sources/module.c
+  user_sources/source_peers.c
   walk.c
   watch.c
   watched.c
-  websocket/ws_proxy.c
+  why/command_why.c
   why/why_answer.c
   why/why_findings.c
   why/why_judge.c

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/api.h"
 
-#include "node/admin/api/download.h"
 #include "node/admin/api_parts.h"
 #include "node/admin/audit.h"
 #include "node/admin/everywhere.h"
 #include "node/admin/fan.h"
 #include "node/admin/front.h"
+#include "node/admin/http/download.h"
 #include "node/admin/kit/http_reply.h"
 #include "node/admin/kit/openapi.h"
 #include "node/admin/login/revoker.h"

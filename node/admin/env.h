@@ -7,8 +7,8 @@
 #include "node/admin/kit/alarms.h"
 #include "node/admin/kit/cluster_view.h"
 #include "node/admin/kit/figures.h"
+#include "node/admin/login/sso_conf.h"
 #include "node/admin/replica/conflicts.h"
-#include "node/admin/sso/sso_conf.h"
 #include "node/auth/user_export.h"
 #include "node/io/io.h"
 #include "proto/base/clock.h"
@@ -115,7 +115,7 @@ struct admin_conf {
      * with them. Returns NULL, or lines that say why not, from malloc(). */
     char *(*membership_set)(void *ctx, const struct json_t *values, struct bytes secret);
     void *reload_ctx;
-    bool (*key_is_secret)(const char *path); /* of a key in a section, see settings/setting_section.h */
+    bool (*key_is_secret)(const char *path); /* of a key in a section, see secrets/setting_section.h */
     bool is_conf_stale; /* the parts have restarted, with the configuration from the start of the process */
     uint64_t boot_wall_ms;
     uint32_t sys_interval_ms;  /* of $SYS; 0: not published */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/fan.h"
 
-#include "node/admin/api/fan_parts.h"
 #include "node/admin/api_parts.h"
+#include "node/admin/list/fan_parts.h"
 #include "node/admin/list/row_window.h"
 #include "node/admin/presence.h"
 #include "node/admin/serve.h"

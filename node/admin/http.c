@@ -2,11 +2,11 @@
 #include "node/admin/http.h"
 
 #include "node/admin/api.h"
-#include "node/admin/api/download.h"
 #include "node/admin/front.h"
+#include "node/admin/http/download.h"
+#include "node/admin/http/ws_proxy.h"
 #include "node/admin/kit/http_reply.h"
 #include "node/admin/kit/http_static.h"
-#include "node/admin/websocket/ws_proxy.h"
 #include "node/io/own_name.h"
 #include "node/io/tls/certs.h"
 #include "proto/base/check.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/settings/setting_section.h"
+#include "node/admin/secrets/setting_section.h"
 
 #include "node/app/config/config_section.h"
 #include "proto/base/check.h"

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/api/columns.h"
 #include "node/admin/api/subject.h"
 #include "node/admin/kit/act.h"
 #include "node/admin/kit/ask.h"
 #include "node/admin/kit/numbers.h"
 #include "node/admin/kit/when.h"
-#include "node/admin/list/columns.h"
 #include "node/admin/routes.h"
 #include "node/admin/switches/shut_out.h"
 #include "node/admin/walk.h"

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/api_call.h"
-#include "node/admin/command/cluster_text.h"
 #include "node/admin/fan.h"
 #include "node/admin/kit/numbers.h"
 #include "node/admin/kit/process.h"
+#include "node/admin/nodes/cluster_text.h"
 #include "node/admin/nodes/node_control.h"
 #include "node/admin/routes.h"
 #include "proto/base/clock.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/api/columns.h"
 #include "node/admin/api/subject.h"
 #include "node/admin/kit/act.h"
 #include "node/admin/kit/ask.h"
-#include "node/admin/list/columns.h"
 #include "node/admin/routes.h"
 #include "node/admin/walk.h"
 #include "proto/base/mem.h"

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/api/download.h"
 #include "node/admin/backup/archive.h"
 #include "node/admin/backup/backup_conf.h"
 #include "node/admin/backup/module.h"
 #include "node/admin/backup/plan.h"
 #include "node/admin/backup/schedule.h"
+#include "node/admin/http/download.h"
 #include "node/admin/routes.h"
 
 #include <errno.h>

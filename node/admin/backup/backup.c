@@ -10,7 +10,7 @@
 #include "node/admin/command/dump.h"
 #include "node/admin/damage/damage.h"
 #include "node/admin/peers.h"
-#include "node/admin/rules/export_secrets.h"
+#include "node/admin/secrets/export_secrets.h"
 #include "node/core/partition/status.h"
 #include "node/core/retain/retained.h"
 #include "node/mesh/mesh.h"

@@ -6,7 +6,7 @@
  * disk, so the admin thread does not use it. */
 
 #include "node/admin/backup/backup_blobs.h"
-#include "node/admin/command/transfer.h"
+#include "node/admin/backup/transfer.h"
 
 /* Begins as zeros but for out.file, which it closes. backup_writer_fini() ends it in any case. */
 struct backup_writer {

@@ -4,6 +4,7 @@
 
 #include "node/admin/backup/archive.h"
 #include "node/admin/backup/backup_conf.h"
+#include "node/admin/backup/left_out.h"
 #include "node/admin/backup/piece.h"
 #include "node/admin/backup/schedule.h"
 #include "node/admin/command.h"
@@ -11,7 +12,6 @@
 #include "node/admin/kit/route.h"
 #include "node/admin/metrics/exposition.h"
 #include "node/admin/module.h"
-#include "node/admin/replica/left_out.h"
 #include "proto/base/mem.h"
 
 #include <stdlib.h>

@@ -7,8 +7,8 @@
  * sessions into the partitions, and the other nodes take its retained messages, users and rules. */
 
 #include "node/admin/backup/backup_blobs.h"
-#include "node/admin/command/transfer.h"
-#include "node/admin/rules/export_secrets.h"
+#include "node/admin/backup/transfer.h"
+#include "node/admin/secrets/export_secrets.h"
 #include "storage/store.h"
 
 /* Begins as zeros but for the first five. */

@@ -4,7 +4,7 @@
 #include "node/admin/command/dump.h"
 #include "node/core/session/blobs.h"
 #include "node/admin/kit/account_table.h"
-#include "node/admin/rules/export_secrets.h"
+#include "node/admin/secrets/export_secrets.h"
 #include "node/core/partition/mirror/piece.h"
 #include "node/core/retain/state.h"
 #include "node/core/session/queue_chunk.h"

@@ -49,7 +49,7 @@ enum dump_type {
     DUMP_USER, /* from here on in the order of enum account_kind */
     DUMP_KEY,
     DUMP_RULE,
-    DUMP_CONNECTOR, /* with its passwords sealed, as those of actions: rules/export_secrets.h */
+    DUMP_CONNECTOR, /* with its passwords sealed, as those of actions: secrets/export_secrets.h */
     DUMP_ACTION,
     DUMP_SOURCE,
     DUMP_DEVICE,

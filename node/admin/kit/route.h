@@ -46,7 +46,7 @@ enum api_answer {
     API_ONE,     /* an object of the shape */
     API_LIST,    /* an array of them */
     API_PAGE,    /* {"data": [...], "meta": {...}} */
-    API_FILE,    /* bytes, see api/download.h */
+    API_FILE,    /* bytes, see http/download.h */
 };
 
 struct api_route {

@@ -41,7 +41,7 @@ struct token_sso {
     char name[SSO_NAME_MAX + 1];   /* for display */
     char entry[SSO_ENTRY_MAX + 1]; /* of dashboard.sso, that has admitted the person; never "" */
 };
-/* since: identifies the identity provider (sso/sso_conf.h). */
+/* since: identifies the identity provider (login/sso_conf.h). */
 void token_make_sso(struct tokens *t, const char *user, int64_t since, const struct token_sso *sso,
                     uint64_t now_ms, char out[TOKEN_TEXT_N]);
 /* Valid until the next call on t. NULL: it is no token of single sign-on. */

@@ -4,7 +4,7 @@
 #include "node/admin/command.h"
 #include "node/admin/command/listings.h"
 #include "node/admin/kit/route.h"
-#include "node/admin/limits_sync.h"
+#include "node/admin/limits/limits_sync.h"
 #include "node/admin/module.h"
 
 extern const struct api_route api_routes_limits[];

@@ -14,7 +14,7 @@
  * `now_ms` is monotonic. */
 
 #include "node/admin/kit/tokens.h"
-#include "node/admin/sso/sso_conf.h"
+#include "node/admin/login/sso_conf.h"
 
 struct revocations;
 

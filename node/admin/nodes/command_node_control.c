@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/command/api_request.h"
-#include "node/admin/command/command_cluster.h"
+#include "node/admin/nodes/command_cluster.h"
 #include "node/admin/nodes/node_control.h"
 #include "node/admin/nodes/rebalance.h"
 

@@ -3,7 +3,7 @@
 #include "node/admin/api_call.h"
 #include "node/admin/routes.h"
 #include "node/admin/rules/records.h"
-#include "node/admin/rules/redact.h"
+#include "node/admin/secrets/redact.h"
 #include "node/admin/rules/rule_registry.h"
 #include "node/admin/rules/resources_i.h"
 #include "node/admin/secret.h"

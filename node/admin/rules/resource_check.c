@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/rules/records.h"
-#include "node/admin/rules/redact.h"
 #include "node/admin/rules/resources_i.h"
-#include "node/admin/rules/secret_binding.h"
+#include "node/admin/secrets/redact.h"
+#include "node/admin/secrets/secret_binding.h"
 #include "node/rules/connectors/action_manager.h"
 #include "node/rules/engine/rule.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/rules/rule_registry.h"
 #include "node/admin/rules/resources_i.h"
-#include "node/admin/rules_env.h"
+#include "node/admin/rules/rules_env.h"
 #include "node/rules/editor/explain.h"
 #include "node/rules/engine/engine.h"
 #include "node/rules/engine/action.h"

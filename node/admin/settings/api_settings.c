@@ -5,7 +5,7 @@
 #include "node/admin/routes.h"
 #include "node/admin/settings/setting_binding.h"
 #include "node/admin/settings/setting_file.h"
-#include "node/admin/settings/setting_section.h"
+#include "node/admin/secrets/setting_section.h"
 #include "node/admin/settings/setting_status.h"
 #include "node/admin/settings/setting_table.h"
 #include "node/admin/settings/setting_try.h"

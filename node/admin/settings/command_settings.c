@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/command/api_request.h"
+#include "node/admin/secrets/setting_section.h"
 #include "node/admin/settings/setting_file.h"
-#include "node/admin/settings/setting_section.h"
 #include "node/admin/settings/setting_status.h"
 #include "node/admin/settings/setting_table.h"
 #include "node/admin/settings/setting_try.h"

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/settings/setting_binding.h"
 
-#include "node/admin/rules/json_diff.h"
-#include "node/admin/rules/secret_binding.h"
-#include "node/admin/settings/setting_section.h"
+#include "node/admin/secrets/json_diff.h"
+#include "node/admin/secrets/secret_binding.h"
+#include "node/admin/secrets/setting_section.h"
 #include "node/admin/settings/setting_table.h"
 #include "proto/base/mem.h"
 

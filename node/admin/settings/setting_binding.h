@@ -2,7 +2,7 @@
 #ifndef COVEY_ADMIN_SETTINGS_SETTING_BINDING_H
 #define COVEY_ADMIN_SETTINGS_SETTING_BINDING_H
 
-/* A secret and its address (rules/secret_binding.h) may come from different sources: from two cluster
+/* A secret and its address (secrets/secret_binding.h) may come from different sources: from two cluster
  * settings, such as authentication.http and authentication.http.url, or from a cluster setting and a node's
  * file. */
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/settings/setting_status.h"
 
+#include "node/admin/secrets/setting_section.h"
 #include "node/admin/settings/setting_file.h"
-#include "node/admin/settings/setting_section.h"
 #include "node/admin/settings/setting_table.h"
 
 #include <errno.h>

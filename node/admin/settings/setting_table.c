@@ -3,9 +3,9 @@
 
 #include "node/admin/command/dump.h"
 #include "node/admin/reload.h"
-#include "node/admin/rules/export_secrets.h"
+#include "node/admin/secrets/export_secrets.h"
+#include "node/admin/secrets/setting_section.h"
 #include "node/admin/settings/setting_file.h"
-#include "node/admin/settings/setting_section.h"
 #include "node/kit/hlc.h"
 #include "node/kit/merge.h"
 #include "proto/base/check.h"

@@ -2,7 +2,7 @@
 #include "node/admin/settings/setting_try.h"
 
 #include "node/admin/api_parts.h"
-#include "node/admin/settings/setting_section.h"
+#include "node/admin/secrets/setting_section.h"
 #include "node/admin/settings/setting_table.h"
 #include "proto/base/mem.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The module that carries past alarms, the counts of rules and the journal over a restart. */
 #include "node/admin/module.h"
-#include "node/admin/timeline/snapshot.h"
+#include "node/admin/snapshot/snapshot.h"
 
 extern const struct admin_module snapshot_module;
 

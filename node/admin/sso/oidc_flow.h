@@ -7,7 +7,7 @@
  * any thread. */
 
 #include "node/admin/kit/json.h"
-#include "node/admin/sso/sso_conf.h"
+#include "node/admin/login/sso_conf.h"
 #include "node/auth/oidc.h"
 
 enum oidc_outcome { OIDC_OK, OIDC_REFUSED, OIDC_UNAVAILABLE };

@@ -5,7 +5,7 @@
 /* Reads the person from the headers of a reverse proxy that has authenticated them. The headers count only
  * from a listed address, and only together with the proxy's secret. */
 
-#include "node/admin/sso/sso_conf.h"
+#include "node/admin/login/sso_conf.h"
 
 struct evkeyvalq;
 

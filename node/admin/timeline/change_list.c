@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/timeline/change_list.h"
 
-#include "node/admin/rules/json_diff.h"
-#include "node/admin/rules/redact.h"
-#include "node/admin/rules/secret_binding.h"
-#include "node/admin/settings/setting_section.h"
+#include "node/admin/secrets/json_diff.h"
+#include "node/admin/secrets/redact.h"
+#include "node/admin/secrets/secret_binding.h"
+#include "node/admin/secrets/setting_section.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -11,7 +11,7 @@
 #include "proto/base/log.h"
 
 /* Appends the fields below `key` in which two values differ. Either may be NULL. `is_secret` gets the whole
- * path of a field. If it is NULL, the list hides what a viewer may not see of a connector (rules/redact.h).
+ * path of a field. If it is NULL, the list hides what a viewer may not see of a connector (secrets/redact.h).
  */
 void change_list_add(json_t *list, const char *key, const json_t *before, const json_t *after,
                      bool (*is_secret)(const char *path));

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The module of the databases and directories that have users of devices. */
 #include "node/admin/health/health.h"
-#include "node/admin/health/source_peers.h"
 #include "node/admin/kit/numbers.h"
 #include "node/admin/kit/route.h"
 #include "node/admin/module.h"
+#include "node/admin/user_sources/source_peers.h"
 #include "node/io/access/authn.h"
 
 #include <string.h>

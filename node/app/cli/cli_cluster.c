@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `covey cluster init` and `covey cluster join TOKEN`. The node does the work, and restarts
- * (node/admin/command/command_enroll.c); this file waits for it, and says what has come of it. Only the
+ * (node/admin/nodes/command_enroll.c); this file waits for it, and says what has come of it. Only the
  * command with the token goes to stdout. */
 #include "node/app/cli/cli_command.h"
 
 #include "cluster/io/join_token.h"
-#include "node/admin/command/command_cluster.h"
+#include "node/admin/nodes/command_cluster.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 

@@ -9,7 +9,7 @@
  * Before step 3 nothing has changed, and a hold that is not renewed ends by itself. */
 #include "node/app/cli/cli_command.h"
 
-#include "node/admin/command/command_cluster.h"
+#include "node/admin/nodes/command_cluster.h"
 #include "node/core/partition/cluster_id.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"

@@ -13,7 +13,7 @@
  * already worked out. Relative paths in a file are taken from the folder of the file. */
 
 #include "node/admin/backup/backup_conf.h"
-#include "node/admin/sso/sso_conf.h"
+#include "node/admin/login/sso_conf.h"
 #include "node/auth/hook_dialect.h"
 #include "node/rights/acl.h"
 #include "node/core/settings.h"

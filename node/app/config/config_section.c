@@ -2,9 +2,9 @@
 #include "node/app/config/config_section.h"
 
 #include "node/admin/settings/list_text.h"
-#include "node/admin/rules/secret_binding.h"
+#include "node/admin/secrets/secret_binding.h"
 #include "node/admin/settings/setting_file.h"
-#include "node/admin/settings/setting_section.h"
+#include "node/admin/secrets/setting_section.h"
 #include "node/bridge/conf.h"
 #include "node/io/sources/source_conf.h"
 #include "node/outbound/outbound.h"

@@ -2,7 +2,7 @@
 #ifndef COVEY_APP_CONFIG_SECTION_H
 #define COVEY_APP_CONFIG_SECTION_H
 
-/* Cluster settings that have a whole section (node/admin/settings/setting_section.h), as a source of the
+/* Cluster settings that have a whole section (node/admin/secrets/setting_section.h), as a source of the
  * configuration. The file and the environment override a listener or a login method key by key, and a bridge
  * or a user source as a whole. */
 

@@ -2,7 +2,7 @@
 /* The sections dashboard.sso, dashboard.oidc and dashboard.proxy_login: their checks, and their form for the
  * admin thread. */
 
-#include "node/admin/sso/sso_conf.h"
+#include "node/admin/login/sso_conf.h"
 #include "node/app/config/config_build.h"
 #include "node/app/config/settings.h"
 #include "node/file/filetext.h"

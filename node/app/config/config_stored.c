@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/config/config_stored.h"
 
-#include "node/admin/rules/secret_binding.h"
+#include "node/admin/secrets/secret_binding.h"
+#include "node/admin/secrets/setting_section.h"
 #include "node/admin/settings/setting_file.h"
-#include "node/admin/settings/setting_section.h"
 #include "node/admin/switches/switch_file.h"
 #include "node/app/config/config_section.h"
 #include "proto/base/mem.h"

@@ -3,7 +3,7 @@
 #define COVEY_TESTS_FAKE_MESH_H
 
 #include "node/admin/command.h"
-#include "node/admin/command/cluster_text.h"
+#include "node/admin/nodes/cluster_text.h"
 #include "tests/unit/admin/one_node.h"
 
 #include <stdlib.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/api_parts.h"
 #include "node/admin/command.h"
-#include "node/admin/command/cluster_text.h"
 #include "node/admin/http.h"
+#include "node/admin/nodes/cluster_text.h"
 #include "node/app/modules.h"
 #include "proto/base/clock.h"
 #include "tests/unit/admin/fake_mesh.h"
