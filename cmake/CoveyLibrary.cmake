@@ -7,3 +7,12 @@ function(covey_library)
   target_include_directories(${ARG_NAME} PUBLIC ${CMAKE_SOURCE_DIR})
   target_link_libraries(${ARG_NAME} PUBLIC ${ARG_DEPS} PRIVATE ${ARG_LIBS})
 endfunction()
+
+# covey_module(NAME node_backup SOURCES a.c b.c DEPS node_users) is covey_library() for a folder that builds on the frame
+# of node/admin. node/CMakeLists.txt finds each such folder by itself, and the program links it.
+function(covey_module)
+  cmake_parse_arguments(ARG "" "NAME" "SOURCES;DEPS;LIBS" ${ARGN})
+  covey_library(NAME ${ARG_NAME} SOURCES ${ARG_SOURCES} DEPS ${ARG_DEPS} node_admin
+    LIBS ${ARG_LIBS} PkgConfig::EVENT PkgConfig::JANSSON PkgConfig::SODIUM)
+  set_property(GLOBAL APPEND PROPERTY COVEY_MODULES ${ARG_NAME})
+endfunction()

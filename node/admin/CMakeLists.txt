@@ -2,63 +2,8 @@ covey_library(NAME node_admin SOURCES
   accounts.c
   admin.c
   api.c
-  api/api_alarms.c
-  api/api_backlog.c
-  api/api_banned.c
-  api/api_clients.c
-  api/api_configs.c
-  api/api_delayed.c
-  api/api_groups.c
-  api/api_keys.c
-  api/api_listeners.c
-  api/api_login.c
-  api/api_nodes.c
-  api/api_publish.c
-  api/api_queue.c
-  api/api_refused.c
-  api/api_retained.c
-  api/api_stats.c
-  api/api_subs.c
-  api/api_topic_rules.c
-  api/api_trace.c
-  api/api_users.c
-  api/api_watch.c
-  api/api_why.c
-  api/columns.c
-  api/message.c
-  api/subject.c
   api_call.c
   audit.c
-  backlog/backlogs.c
-  backlog/command_backlog.c
-  backup/api_backups.c
-  backup/archive.c
-  backup/backup.c
-  backup/backup_blobs.c
-  backup/backup_dir.c
-  backup/backup_writer.c
-  backup/check.c
-  backup/command_backups.c
-  backup/command_transfer.c
-  backup/expiry.c
-  backup/job.c
-  backup/left_out.c
-  backup/module.c
-  backup/origin.c
-  backup/other_files.c
-  backup/piece_serve.c
-  backup/piece_wire.c
-  backup/plan.c
-  backup/restore.c
-  backup/scan.c
-  backup/schedule.c
-  backup/shared.c
-  backup/transfer_apply.c
-  bridges/api_bridges.c
-  bridges/bridges.c
-  bridges/bridges_cluster.c
-  bridges/command_bridges.c
-  bridges/module.c
   command.c
   command/cluster_ask.c
   command/command_admins.c
@@ -82,27 +27,6 @@ covey_library(NAME node_admin SOURCES
   command/dump.c
   command/listings.c
   ctl_server.c
-  damage/api_damage.c
-  damage/damage.c
-  damage/damage_kind.c
-  damage/damage_list.c
-  damage/damage_repair.c
-  damage/module.c
-  damage/scrubber.c
-  devices/api_device_rules.c
-  devices/api_devices.c
-  devices/command_acl.c
-  devices/command_devices.c
-  devices/device_call.c
-  devices/device_command.c
-  devices/device_import.c
-  devices/device_padding.c
-  devices/device_rules.c
-  devices/devices.c
-  devices/import_prepare.c
-  devices/module.c
-  devices/user_list.c
-  devices/user_spool.c
   everywhere.c
   fan.c
   fan_nodes.c
@@ -150,10 +74,6 @@ covey_library(NAME node_admin SOURCES
   kit/text.c
   kit/tokens.c
   kit/when.c
-  limits/api_limits.c
-  limits/command_limits.c
-  limits/limits_sync.c
-  limits/module.c
   list/fan_parts.c
   list/order.c
   list/row_window.c
@@ -169,33 +89,8 @@ covey_library(NAME node_admin SOURCES
   metrics/families.c
   metrics/histograms.c
   module.c
-  modules/access.c
-  modules/api_commands.c
-  modules/clients.c
-  modules/configuration.c
-  modules/diagnose.c
-  modules/messages.c
-  modules/monitoring.c
   monitor.c
-  nodes/api_join_token.c
-  nodes/api_node_control.c
-  nodes/api_rebalance.c
-  nodes/cluster_text.c
-  nodes/command_cluster.c
-  nodes/command_enroll.c
-  nodes/command_join.c
-  nodes/command_node_control.c
-  nodes/enroll_plan.c
-  nodes/module.c
-  nodes/node_control.c
-  nodes/rebalance.c
   peers.c
-  plugins/api_built_in.c
-  plugins/api_plugins.c
-  plugins/command_plugins.c
-  plugins/module.c
-  plugins/plugin_row.c
-  plugins/watch_plugins.c
   presence.c
   reload.c
   replica/change.c
@@ -205,21 +100,6 @@ covey_library(NAME node_admin SOURCES
   replica/stored_state.c
   replica/table_list.c
   routes.c
-  rules/action_alarms.c
-  rules/api_resources.c
-  rules/api_rule_editor.c
-  rules/api_rules.c
-  rules/command_rules.c
-  rules/metrics_rules.c
-  rules/module.c
-  rules/records.c
-  rules/resource_calls.c
-  rules/resource_check.c
-  rules/rule_health.c
-  rules/rule_listeners.c
-  rules/rule_registry.c
-  rules/rule_test.c
-  rules/rules_env.c
   secret.c
   secrets/export_secrets.c
   secrets/json_diff.c
@@ -227,48 +107,13 @@ covey_library(NAME node_admin SOURCES
   secrets/secret_binding.c
   secrets/setting_section.c
   serve.c
-  settings/api_settings.c
-  settings/command_settings.c
-  settings/drift.c
-  settings/list_text.c
-  settings/module.c
-  settings/setting_binding.c
-  settings/setting_file.c
-  settings/setting_status.c
-  settings/setting_table.c
-  settings/setting_try.c
-  snapshot/journal_file.c
-  snapshot/module.c
-  snapshot/snapshot.c
-  sso/api_sso.c
-  sso/module.c
-  sso/oidc_flow.c
-  sso/proxy_login.c
-  switches/api_switches.c
-  switches/shut_out.c
-  switches/switch_file.c
-  switches/switch_table.c
   timeline/api_timeline.c
   timeline/change_list.c
   timeline/timeline.c
   timeline/timeline_events.c
-  topics/api_topic_messages.c
-  topics/api_topic_tree.c
-  topics/module.c
-  topics/topic_tree.c
-  topics/topic_view.c
   tracing.c
-  user_sources/api_user_sources.c
-  user_sources/module.c
-  user_sources/source_peers.c
   walk.c
   watch.c
   watched.c
-  why/command_why.c
-  why/why_answer.c
-  why/why_findings.c
-  why/why_judge.c
-  why/why_part.c
-  why/why_rules.c
-  DEPS node_plugins_supervisor node_rules_editor node_rules_engine node_rules_host node_bridge node_rules_connectors node_tables node_change node_io cluster_io node_mesh LIBS dashboard ${EVENT_OPENSSL_LIBRARY} PkgConfig::EVENT PkgConfig::EVENT_HTTP OpenSSL::SSL PkgConfig::JANSSON PkgConfig::SODIUM
+  DEPS node_rules_engine node_bridge node_rules_connectors node_tables node_io cluster_io node_mesh LIBS dashboard ${EVENT_OPENSSL_LIBRARY} PkgConfig::EVENT PkgConfig::EVENT_HTTP OpenSSL::SSL PkgConfig::JANSSON PkgConfig::SODIUM
   Threads::Threads)

@@ -83,6 +83,8 @@ covey_library(NAME node_app
     config/settings.c
   DEPS node_replication_io node_plugins_supervisor node_plugins_mosquitto node_import node_features node_admin node_rules_editor node_rules_sql node_io cluster_io node_mesh node_core node_auth storage proto_topic proto_base
   LIBS PkgConfig::YAML PkgConfig::JANSSON PkgConfig::SODIUM)
+get_property(modules GLOBAL PROPERTY COVEY_MODULES)
+target_link_libraries(node_app PUBLIC ${modules})
 
 add_executable(covey cli/main.c)
 target_link_libraries(covey PRIVATE node_app)

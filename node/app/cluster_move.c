@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/cluster_move.h"
 
-#include "node/admin/backup/restore.h"
+#include "node/backup/restore.h"
 #include "node/core/partition/key_store.h"
 #include "storage/walk.h"
 

@@ -5,7 +5,7 @@
 #include "node/app/cluster_move.h"
 #include "node/app/parts.h"
 #include "node/core/partition/key_store.h"
-#include "node/admin/rules/rule_registry.h"
+#include "node/rules/admin/rule_registry.h"
 #include "node/app/boot.h"
 #include "node/app/cluster.h"
 #include "node/app/logger.h"

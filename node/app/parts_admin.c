@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/parts.h"
 
-#include "node/admin/bridges/bridges.h"
+#include "node/bridge/admin/bridges.h"
 #include "node/core/roam/roster.h"
 #include "node/import/emqx_users.h"
-#include "node/admin/rules/rule_registry.h"
+#include "node/rules/admin/rule_registry.h"
 #include "node/app/cluster.h"
 #include "node/app/config/config_section.h"
 #include "node/app/notify.h"

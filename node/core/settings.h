@@ -176,7 +176,7 @@ struct settings {
     uint64_t slow_subs_expiry_ms;
     uint64_t journal_bytes;      /* of each shard, the node's, see journal.h; 0: off */
     const char *rewrite_rules;   /* the node's, see rewrite.h; NULL or "": none */
-    const char *rules;           /* the node's, see node/admin/rules/rule_registry.h; NULL or "": none */
+    const char *rules;           /* the node's, see node/rules/admin/rule_registry.h; NULL or "": none */
     const char *connectors;      /* the same */
     const char *actions;         /* the same */
     const char *sources;         /* the same */

@@ -7,9 +7,9 @@
  *     B      a request for a piece, or its answer
  *     other  a type, and one entry of it follows */
 
-#include "node/admin/backup/origin.h"
-#include "node/admin/backup/piece.h"
-#include "node/admin/backup/restore.h"
+#include "node/backup/origin.h"
+#include "node/backup/piece.h"
+#include "node/backup/restore.h"
 #include "node/core/session/blobs.h"
 #include "node/core/session/queue_chunk.h"
 #include "proto/base/check.h"

@@ -19,7 +19,7 @@ PAGE_LINES_MAX, DECISION_LINES_MAX = 200, 80
 KEYS_PAGE = "deploy/covey.yaml"
 COMMANDS, PROGRAM = "node/app/cli/cli_command.c", "node/app/cli/main.c"
 NO_KEY = re.compile(r"\.(c|h|py|js|md|json|sock|log|pid|com|org|local)$")     # files and hosts
-CTL_TABLES = re.compile(r"node/admin/(\w+/)?command_\w+\.c$")
+CTL_TABLES = re.compile(r"node/(\w+/)+command_\w+\.c$")
 QUESTIONS_PAGE, DECISIONS = "docs/README.md", "docs/internals/decisions/"
 # tests/e2e/references.py writes these pages. They are for look-up, and as long as the program's tables.
 GENERATED = tuple(f"docs/reference/{name}.md" for name in ("settings", "cli", "http-api", "sql-functions", "alarms"))

@@ -113,7 +113,7 @@ def library_table(tree):
     """What is linked follows the same table as what is included."""
     calls = {}
     for name in tree.named("CMakeLists.txt"):
-        for call in re.findall(r"covey_library\(([^)]*)\)", tree.text(name)):
+        for call in re.findall(r"covey_(?:library|module)\(([^)]*)\)", tree.text(name)):
             words = re.sub(r"#.*", "", call).split()
             if "NAME" not in words:
                 continue

@@ -6,8 +6,8 @@
 #include "node/admin/kit/numbers.h"
 #include "node/admin/kit/when.h"
 #include "node/admin/routes.h"
-#include "node/admin/switches/shut_out.h"
 #include "node/admin/walk.h"
+#include "node/users/shut_out.h"
 #include "proto/base/mem.h"
 
 #include <stdlib.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/fan.h"
 #include "node/admin/routes.h"
-#include "node/admin/rules/rule_health.h"
 #include "node/admin/why/why.h"
+#include "node/rules/admin/rule_health.h"
 #include "proto/topic/topic.h"
 
 #include <string.h>

@@ -13,21 +13,21 @@
  *     BANS      a BANS message (proto/rpc/messages.h)
  *     USER, KEY, RULE, CONNECTOR, ACTION, SOURCE: name | 0 | JSON (node/admin/kit/account_table.h)
  *     DEVICE    what stands behind registry_prefix() in its key | 0 | its value (node/io/devices/registry.h)
- *     SWITCH    the name of a switch that is on (node/admin/switches/switch_file.h)
+ *     SWITCH    the name of a switch that is on (node/users/switch_file.h)
  *     SETTING   a key | 0 | JSON (node/admin/settings/setting_table.h), with a secret sealed
  *     END       be64 number of entries before it
  *
  * An export has version 1. A backup has version 2, times of the machine's clock, and these types too:
  *
  *     ORIGIN        be64 time of its start | be32 number of nodes | name of the cluster or only node |
- *                   what it lacks, if anything (node/admin/backup/origin.h)
+ *                   what it lacks, if anything (node/backup/origin.h)
  *     SESSION       the record in STORE_SESSIONS; its rows follow, in the order of the next three types
  *     SUBSCRIPTION  the rest of its key in STORE_SUBS | the record
  *     QUEUE_STATE   the record in STORE_STATE (node/core/session/queue_disk.h)
  *     QUEUE_CHUNK   be64 first sequence number | the chunk
  *     REQUEST       its key in STORE_REQUESTS | the request (node/rules/engine/action.h)
  *
- * A backup of stores that have blobs has version 3, and these types too (node/admin/backup/backup_blobs.h):
+ * A backup of stores that have blobs has version 3, and these types too (node/backup/backup_blobs.h):
  *
  *     BLOB          a name | a large payload
  *     BLOB_CHUNK    the name of an earlier BLOB | a QUEUE_CHUNK whose last message has an empty payload in

@@ -5,11 +5,11 @@
 #include "node/admin/kit/account_store.h"
 #include "node/admin/kit/ask.h"
 #include "node/admin/settings/setting_table.h"
-#include "node/admin/switches/switch_table.h"
 #include "node/core/access/bans_change.h"
 #include "node/core/retain/retained_meta.h"
 #include "node/core/session/session_damage.h"
 #include "node/io/devices/registry_store.h"
+#include "node/users/switch_table.h"
 #include "proto/base/hash.h"
 
 /* ---- retained messages ---- */

@@ -16,7 +16,7 @@
  *        "was": the record of that user, an administrator}
  * key:  {"api_key", "hash": of the secret, "role", "desc", "enable", "expired_at" (ms, 0: never),
  *        "created_at"}
- * rule, connector, action, source: as the API takes them (node/admin/rules), without id
+ * rule, connector, action, source: as the API takes them (node/rules/admin), without id
  * all: {"stamp" (node/kit/hlc.h), "node" (a number for this life of the node that made the change)}
  *
  * The user of a first start ranks below what anybody has done, and of two the older one ranks higher: three

@@ -3,10 +3,10 @@
  * node, which closes the call's connection: node/app/cli/cli_cluster.c goes on from there. */
 #include "cluster/io/join_client.h"
 #include "node/admin/accounts.h"
-#include "node/admin/backup/left_out.h"
 #include "node/admin/command/api_request.h"
 #include "node/admin/nodes/command_cluster.h"
 #include "node/admin/nodes/enroll_plan.h"
+#include "node/backup/left_out.h"
 #include "proto/base/mem.h"
 #include "proto/record/record.h"
 #include "storage/walk.h"

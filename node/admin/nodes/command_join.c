@@ -2,8 +2,8 @@
 /* `covey ctl cluster join` and `cluster hold`. The command line leads a merge through its steps. */
 #include "cluster/io/join_token.h"
 #include "cluster/io/sockaddr.h"
-#include "node/admin/backup/left_out.h"
 #include "node/admin/nodes/command_cluster.h"
+#include "node/backup/left_out.h"
 #include "node/core/partition/status.h"
 #include "node/mesh/mesh.h"
 #include "proto/base/clock.h"

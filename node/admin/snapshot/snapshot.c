@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/snapshot/snapshot.h"
 
-#include "node/admin/rules/rule_registry.h"
 #include "node/file/file_replace.h"
+#include "node/rules/admin/rule_registry.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/why/why.h"
 
-#include "node/admin/bridges/bridges.h"
 #include "node/admin/command.h"
 #include "node/admin/kit/ask.h"
 #include "node/admin/timeline/timeline.h"
 #include "node/admin/why/why_i.h"
+#include "node/bridge/admin/bridges.h"
 #include "node/core/node.h"
 #include "node/core/roam/peers.h"
 #include "node/mesh/mesh.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/command.h"
-#include "node/admin/rules/rule_health.h"
 #include "node/admin/why/why_i.h"
 #include "node/core/node.h"
+#include "node/rules/admin/rule_health.h"
 #include "node/rules/sql/run.h"
 
 #include <stdio.h>

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `covey ctl backup`: takes the entries that the node sends (node/admin/backup/backup.h), checks each as a
+/* `covey ctl backup`: takes the entries that the node sends (node/backup/backup.h), checks each as a
  * restore would, and writes the file. The file gets its name, and its end, only when the node has said that
  * it is whole. */
 #include "node/app/cli/cli_command.h"
 
-#include "node/admin/backup/backup.h"
-#include "node/admin/backup/backup_writer.h"
 #include "node/app/cli/ctl.h"
 #include "node/app/cli/ctl_rows.h"
 #include "node/app/cli/progress.h"
+#include "node/backup/backup.h"
+#include "node/backup/backup_writer.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 

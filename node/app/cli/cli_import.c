@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/cli/cli_command.h"
 
-#include "node/admin/rules/records.h"
 #include "node/app/config/config_value.h"
 #include "node/file/filetext.h"
 #include "node/import/import.h"
 #include "node/io/sources/source_conf.h"
+#include "node/rules/admin/records.h"
 #include "proto/base/mem.h"
 
 #include <ctype.h>

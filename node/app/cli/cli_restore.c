@@ -3,10 +3,10 @@
  * and moves it into the data directory when the whole file has proved sound. */
 #include "node/app/cli/cli_command.h"
 
-#include "node/admin/backup/origin.h"
-#include "node/admin/backup/restore.h"
 #include "node/app/cli/progress.h"
 #include "node/app/config/folder.h"
+#include "node/backup/origin.h"
+#include "node/backup/restore.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/cli/cli_command.h"
 
-#include "node/admin/rules/rules_env.h"
+#include "node/rules/admin/rules_env.h"
 #include "node/rules/editor/editor.h"
 #include "node/rules/sql/case.h"
 #include "node/rules/sql/json_read.h"

@@ -5,7 +5,7 @@
 /* The progress of a backup or a restore, on standard error: at a terminal one line that is written anew, and
  * elsewhere a line every few seconds. */
 
-#include "node/admin/backup/transfer.h"
+#include "node/backup/transfer.h"
 
 struct progress {
     bool is_terminal, is_shown;

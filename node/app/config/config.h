@@ -12,7 +12,7 @@
  * unset) and live as long as the configuration. Values that follow from others ("auto" in the file) are
  * already worked out. Relative paths in a file are taken from the folder of the file. */
 
-#include "node/admin/backup/backup_conf.h"
+#include "node/backup/backup_conf.h"
 #include "node/admin/login/sso_conf.h"
 #include "node/auth/hook_dialect.h"
 #include "node/rights/acl.h"
@@ -395,7 +395,7 @@ struct config {
     struct config_slow_subs slow_subs;
     const char *topic_metrics_topics;           /* checked */
     const char *rewrite_rules;                  /* checked */
-    const char *rules;                          /* JSON, checked, see node/admin/rules/rule_registry.h */
+    const char *rules;                          /* JSON, checked, see node/rules/admin/rule_registry.h */
     const char *connectors, *actions, *sources; /* the same */
     bool rules_link_local;
     const char *shared_groups;           /* JSON, checked */

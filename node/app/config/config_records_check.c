@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/rules/records.h"
 #include "node/app/config/config_build.h"
 #include "node/app/config/config_groups.h"
 #include "node/app/config/config_records.h"
 #include "node/bridge/conf.h"
 #include "node/io/sources/source_conf.h"
 #include "node/plugins/supervisor/conf.h"
+#include "node/rules/admin/records.h"
 #include "proto/base/check.h"
 
 /* Validates the records of the configuration (config_records.h), and reports each problem with its line. */

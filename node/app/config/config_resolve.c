@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/config/config_build.h"
 
-#include "node/admin/switches/switch_file.h"
 #include "node/app/config/config_membership.h"
 #include "node/app/config/config_stored.h"
 #include "node/app/machine/cpus.h"
 #include "node/app/machine/memory_limit.h"
 #include "node/io/sources/source_conf.h"
+#include "node/users/switch_file.h"
 #include "proto/base/check.h"
 
 #include <stdlib.h>

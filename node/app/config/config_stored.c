@@ -4,8 +4,8 @@
 #include "node/admin/secrets/secret_binding.h"
 #include "node/admin/secrets/setting_section.h"
 #include "node/admin/settings/setting_file.h"
-#include "node/admin/switches/switch_file.h"
 #include "node/app/config/config_section.h"
+#include "node/users/switch_file.h"
 #include "proto/base/mem.h"
 
 #include <stdlib.h>

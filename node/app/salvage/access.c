@@ -4,7 +4,7 @@
 
 #include "node/admin/settings/setting_file.h"
 #include "node/admin/settings/setting_table.h"
-#include "node/admin/switches/switch_table.h"
+#include "node/users/switch_table.h"
 #include "proto/base/check.h"
 #include "proto/rpc/messages.h"
 

@@ -3,7 +3,7 @@
 #define COVEY_IO_REGISTRY_H
 
 /* Users of devices and rules about what they may do, as people make them in the dashboard, by the API and by
- * `covey ctl`: beside the files, and the same on all nodes (node/admin/devices tells the others).
+ * `covey ctl`: beside the files, and the same on all nodes (node/users tells the others).
  *
  * Two versions of a record are merged (registry_merge.h); the later one is that with the later stamp, then
  * the higher node, then the higher value. What was deleted leaves a tombstone, so that a node which was away

@@ -6,7 +6,7 @@
  * track of its queue in the store, gives it a sender thread (sender.h), and has the connectors
  * health-checked.
  *
- * Not thread-safe: only the thread of the rule registry (node/admin/rules/rule_registry.h) calls it. */
+ * Not thread-safe: only the thread of the rule registry (node/rules/admin/rule_registry.h) calls it. */
 
 #include "node/rules/connectors/keys.h"
 #include "node/rules/connectors/sender.h"

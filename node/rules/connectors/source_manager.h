@@ -5,7 +5,7 @@
 /* Runs the sources of this node, which rules select with FROM "$sources/mqtt:NAME". It starts, replaces and
  * stops one mqtt_source for each enabled record.
  *
- * Not thread-safe: only the thread of the rule registry (node/admin/rules/rule_registry.h) calls it. */
+ * Not thread-safe: only the thread of the rule registry (node/rules/admin/rule_registry.h) calls it. */
 
 #include "node/kit/job_assignment.h"
 #include "node/rules/connectors/keys.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/backup/plan.h"
+#include "node/backup/plan.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The numbers and bytes of frames between nodes, as they are released. A line here never changes: nodes of
  * earlier releases read and write these bytes during an upgrade. */
-#include "node/admin/backup/piece.h"
 #include "node/admin/kit/text.h"
+#include "node/backup/piece.h"
 #include "proto/rpc/frame.h"
 #include "proto/rpc/gossip.h"
 #include "proto/rpc/version.h"

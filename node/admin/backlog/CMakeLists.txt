@@ -1,0 +1,3 @@
+covey_module(NAME node_admin_backlog SOURCES
+  backlogs.c
+  command_backlog.c)

@@ -1,0 +1,9 @@
+covey_module(NAME node_admin_modules SOURCES
+  access.c
+  api_commands.c
+  clients.c
+  configuration.c
+  diagnose.c
+  messages.c
+  monitoring.c
+  DEPS node_admin_api)

@@ -1,0 +1,14 @@
+covey_module(NAME node_admin_nodes SOURCES
+  api_join_token.c
+  api_node_control.c
+  api_rebalance.c
+  cluster_text.c
+  command_cluster.c
+  command_enroll.c
+  command_join.c
+  command_node_control.c
+  enroll_plan.c
+  module.c
+  node_control.c
+  rebalance.c
+  DEPS node_backup)

@@ -1,0 +1,11 @@
+covey_module(NAME node_admin_settings SOURCES
+  api_settings.c
+  command_settings.c
+  drift.c
+  list_text.c
+  module.c
+  setting_binding.c
+  setting_file.c
+  setting_status.c
+  setting_table.c
+  setting_try.c)

@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/backup/origin.h"
+
+#include "node/admin/command/dump.h"
+
+#include <stdlib.h>
+
+void backup_origin_add(struct text *out, const struct backup_origin *o)
+{
+    uint8_t head[8 + 4];
+    struct text rest = {0};
+    be32_put(be64_put(head, o->started_ms), o->nodes_n);
+    text_append(&rest, o->name);
+    if (json_array_size(json_object_get(o->lacks, "missing_nodes")) ||
+        json_array_size(json_object_get(o->lacks, "other_files"))) {
+        size_t n;
+        char *json = json_text(o->lacks, &n);
+        text_printf(&rest, "%c%s", 0, json);
+        free(json);
+    }
+    dump_entry_add(out, DUMP_ORIGIN, bytes_of(head, sizeof head), bytes_of(rest.p, rest.n));
+    text_fini(&rest);
+}
+
+static json_t *strings_of(const json_t *object, const char *name)
+{
+    const json_t *all = json_object_get(object, name);
+    json_t *strings = json_array();
+    for (size_t i = 0; i < json_array_size(all); i++)
+        if (json_is_string(json_array_get(all, i)))
+            json_push(strings, json_incref(json_array_get(all, i)));
+    return strings;
+}
+
+bool backup_origin_read(struct backup_origin *out, struct bytes entry)
+{
+    struct cursor c = cursor_of(entry);
+    if (!cursor_u64(&c, &out->started_ms) || !cursor_u32(&c, &out->nodes_n))
+        return false;
+    const size_t n = cursor_left(&c), name_n = strnlen((const char *)c.p, n);
+    json_t *said = name_n < n ? json_loadb((const char *)c.p + name_n + 1, n - name_n - 1, 0, NULL) : NULL;
+    out->name = bytes_of(c.p, name_n);
+    out->lacks = json_pack("{so so}", "missing_nodes", strings_of(said, "missing_nodes"), "other_files",
+                           strings_of(said, "other_files"));
+    json_decref(said);
+    return true;
+}
+
+static void names_line_put(struct text *out, const char *before, const json_t *names, const char *behind)
+{
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        text_add(out, i ? ", " : before);
+        text_escaped(out, bytes_str(json_string_value(json_array_get(names, i))), "");
+    }
+    if (json_array_size(names))
+        text_add(out, behind);
+}
+
+void backup_lacks_put(struct text *out, const json_t *lacks)
+{
+    names_line_put(out, "Made without ", json_object_get(lacks, "missing_nodes"),
+                   ". The backup has all replicated sessions. It lacks what only a node that was down had: "
+                   "its local sessions, and the messages and changes that it had not passed on.\n");
+    names_line_put(out, "Not in the backup: ", json_object_get(lacks, "other_files"),
+                   ". Copy these files of the data directory yourself.\n");
+}

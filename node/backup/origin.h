@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_BACKUP_ORIGIN_H
+#define COVEY_BACKUP_ORIGIN_H
+
+/* The first entry of a backup (DUMP_ORIGIN): when and of what it was made, and what it lacks. The latter is
+ *
+ *     {"missing_nodes": the members that were down, "other_files": see other_files.h}
+ *
+ * It follows the name, behind a NUL, so that 0.2.0 still reads the entry. */
+
+#include "node/admin/kit/json.h"
+#include "node/admin/kit/text.h"
+
+struct backup_origin {
+    uint64_t started_ms; /* wall clock */
+    uint32_t nodes_n;    /* with those that were down */
+    struct bytes name;   /* of the cluster, or of the only node */
+    json_t *lacks;
+};
+
+/* Appends the entry. */
+void backup_origin_add(struct text *out, const struct backup_origin *o);
+/* False: the entry is too short. Else `lacks` is the caller's reference, and has both arrays. */
+bool backup_origin_read(struct backup_origin *out, struct bytes entry);
+/* Appends a line for each array that is not empty. */
+void backup_lacks_put(struct text *out, const json_t *lacks);
+
+#endif

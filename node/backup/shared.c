@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/backup/shared.h"
+
+#include "node/admin/command/dump.h"
+#include "node/admin/damage/damage.h"
+#include "node/admin/env.h"
+#include "node/admin/kit/account_table.h"
+#include "node/admin/kit/act.h"
+#include "node/admin/settings/setting_table.h"
+#include "node/users/switch_table.h"
+#include "storage/walk.h"
+
+enum phase {
+    PHASE_RETAINED,
+    PHASE_DELAYED,
+    PHASE_BANS,
+    PHASE_ACCOUNTS, /* plus an enum account_kind */
+    PHASE_DEVICES = PHASE_ACCOUNTS + ACCOUNT_KINDS,
+    PHASE_SWITCHES,
+    PHASE_SETTINGS,
+    PHASE_END
+};
+
+static enum err table_piece(struct shared_scan *s, struct admin_env *env, struct text *out, unsigned subject)
+{
+    struct scan scan = {.at = &s->at, .out = out, .ahead_ms = s->ahead_ms, .secrets = s->secrets};
+    const enum err e = store_look_begin(&scan.reader, env->conf.store);
+    if (e != OK)
+        return e;
+    const bool has_more = scan_piece(&scan, subject);
+    store_look_end(scan.reader);
+    s->damaged += scan.damaged;
+    if (scan.is_cut)
+        return ERR_IO;
+    if (scan.damaged && subject == SCAN_DEVICES)
+        return ERR_DENIED;
+    return has_more ? OK : ERR_NOTFOUND;
+}
+
+static enum err bans_piece(struct shared_scan *s, struct admin_env *env, struct text *out)
+{
+    struct rpc_arena *arena = rpc_arena_new();
+    struct rpc_buf listed = {0}, shifted = {0};
+    struct rpc_bans m;
+    const bool has_more = act_bans_list(env->conf.io, &s->ban_place, &listed);
+    if (listed.n && rpc_bans_read(&m, rpc_buf_bytes(&listed), arena)) {
+        for (struct rpc_ban *b = m.items; b < m.items + m.n; b++) {
+            b->at_ms -= s->ahead_ms;
+            b->until_ms -= b->until_ms ? s->ahead_ms : 0;
+        }
+        rpc_bans_put(&shifted, &m);
+        dump_entry_add(out, DUMP_BANS, rpc_buf_bytes(&shifted), bytes_of(NULL, 0));
+    }
+    rpc_buf_fini(&shifted);
+    rpc_buf_fini(&listed);
+    rpc_arena_free(arena);
+    return has_more ? OK : ERR_NOTFOUND;
+}
+
+static enum err phase_piece(struct shared_scan *s, struct admin_env *env, struct text *out)
+{
+    switch (s->phase) {
+    case PHASE_RETAINED:
+        return table_piece(s, env, out, SCAN_RETAINED);
+    case PHASE_DELAYED:
+        return s->has_delayed ? table_piece(s, env, out, SCAN_DELAYED) : ERR_NOTFOUND;
+    case PHASE_BANS:
+        return bans_piece(s, env, out);
+    case PHASE_DEVICES:
+        return table_piece(s, env, out, SCAN_DEVICES);
+    case PHASE_SWITCHES:
+        for (enum device_switch w = 0; w < SWITCHES; w++)
+            if (switch_is_on(env, w))
+                dump_entry_add(out, DUMP_SWITCH, bytes_str(switch_name(w)), bytes_of(NULL, 0));
+        return ERR_NOTFOUND;
+    case PHASE_SETTINGS:
+        setting_entries_add(env->stored_settings, s->secrets, out);
+        return ERR_NOTFOUND;
+    default:
+        return table_piece(s, env, out, SCAN_ACCOUNTS + s->phase - PHASE_ACCOUNTS);
+    }
+}
+
+enum err shared_scan_piece(struct shared_scan *s, struct admin_env *env, struct text *out)
+{
+    const enum err e = phase_piece(s, env, out);
+    if (damage_restricts(env->damage))
+        return ERR_DENIED;
+    if (e != ERR_NOTFOUND)
+        return e;
+    return ++s->phase == PHASE_END ? ERR_NOTFOUND : OK;
+}

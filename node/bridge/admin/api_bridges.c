@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/routes.h"
+#include "node/admin/walk.h"
+#include "node/bridge/admin/bridges.h"
+#include "node/bridge/bridge_manager.h"
+#include "proto/base/clock.h"
+
+/* The state of the bridges, with one row for each bridge and node. */
+
+static json_t *row(const struct api_call *c, const char *name, const struct bridge_status *s)
+{
+    const struct relay_counts *n = &s->counts;
+    json_t *o = json_object();
+    json_put(o, "name", json_of_str(name));
+    json_put(o, "node", json_of_str(api_node_name(c)));
+    json_put(o, "state", json_of_str(bridge_state_name(s->state)));
+    json_put(o, "server", json_of_bytes(bytes_str(s->server)));
+    if (s->since_ms)
+        json_put(o, "since", json_of_time(wall_ms() - (mono_ms() - s->since_ms)));
+    if (*s->problem)
+        json_put(o, "error", json_of_bytes(bytes_str(s->problem)));
+    if (*s->last_drop)
+        json_put(o, "last_drop", json_of_bytes(bytes_str(s->last_drop)));
+    json_put(o, "out", json_of_u64(n->passed[SIDE_LOCAL]));
+    json_put(o, "in", json_of_u64(n->passed[SIDE_REMOTE]));
+    json_put(o, "dropped", json_of_u64(n->dropped[SIDE_LOCAL] + n->dropped[SIDE_REMOTE]));
+    json_put(o, "retried", json_of_u64(n->retried[SIDE_LOCAL] + n->retried[SIDE_REMOTE]));
+    json_put(o, "queued", json_of_u64(bridges_queued_here(c->env, name)));
+    json_put(o, "throttled", json_boolean(s->is_throttled));
+    return o;
+}
+
+static void list(struct api_call *c)
+{
+    json_t *rows = json_array();
+    struct bridge_status s;
+    const char *name;
+    for (size_t i = 0; (name = bridge_manager_status_at(c->env->conf.bridges, i, &s)); i++)
+        json_push(rows, row(c, name, &s));
+    walk_answer(c, rows);
+}
+
+API_SHAPE(bridge_shape, "bridge", API_HAS("name", STRING, "The name of the bridge in the configuration"),
+          API_HAS("node", STRING, "The node that this row is about"),
+          API_HAS("state", STRING, "off, standby, idle, connecting, syncing, connected or disconnected"),
+          API_HAS("server", STRING, "The server of the last connection"),
+          API_MAY("since", TIME, "When the state or the error began"),
+          API_MAY("error", STRING, "Why the bridge is disconnected, or what a broker refuses"),
+          API_MAY("last_drop", STRING, "The topic of the last dropped message, and the reason"),
+          API_HAS("out", INT, "Messages that the other broker has accepted"),
+          API_HAS("in", INT, "Messages that this node has accepted from the other broker"),
+          API_HAS("dropped", INT, "Messages that were given up"),
+          API_HAS("retried", INT, "Messages that were sent again after a refusal"),
+          API_MAY("queued", INT, "Messages that wait on this node for the other broker; add up all nodes"),
+          API_MAY("throttled", BOOL, "Whether a rate limit of the other broker slows the bridge"));
+static const struct api_field bridges_query[] = {
+    WALK_PAGE_FIELDS,
+    ORDER_FIELDS("name|node|state|server|since|error|out|in|dropped|retried",
+                 "the name, state, server or error"),
+    API_MAY("node", STRING, "Only the rows of this node"),
+    {0},
+};
+
+const struct api_route api_routes_bridges[] = {
+    {.method = API_GET,
+     .path = "/bridges",
+     .scope = API_ALL,
+     .role = API_VIEWER,
+     .run = list,
+     .query = bridges_query,
+     .answer = API_PAGE,
+     .shape = &bridge_shape,
+     .tag = "Bridges",
+     .summary = "A page of the bridges, with their state and counts on each node"},
+    {0},
+};

@@ -1,0 +1,17 @@
+covey_module(NAME node_rules_admin SOURCES
+  action_alarms.c
+  api_resources.c
+  api_rule_editor.c
+  api_rules.c
+  command_rules.c
+  metrics_rules.c
+  module.c
+  records.c
+  resource_calls.c
+  resource_check.c
+  rule_health.c
+  rule_listeners.c
+  rule_registry.c
+  rule_test.c
+  rules_env.c
+  DEPS node_rules_editor node_rules_host)

@@ -1,0 +1,19 @@
+covey_module(NAME node_users SOURCES
+  api_device_rules.c
+  api_devices.c
+  api_switches.c
+  command_acl.c
+  command_devices.c
+  device_call.c
+  device_command.c
+  device_import.c
+  device_padding.c
+  device_rules.c
+  devices.c
+  import_prepare.c
+  module.c
+  shut_out.c
+  switch_file.c
+  switch_table.c
+  user_list.c
+  user_spool.c)

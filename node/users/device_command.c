@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/users/device_command.h"
+
+#include "node/admin/api_parts.h"
+#include "node/admin/api_call.h"
+#include "node/users/device_call.h"
+#include "node/users/device_padding.h"
+#include "node/users/devices.h"
+#include "node/io/access/acl_file.h"
+#include "node/io/devices/registry_rules.h"
+#include "proto/base/mem.h"
+
+#include <stdlib.h>
+
+/* ---- in vain -------------------------------------------------------------------------------------- */
+
+static void unused_put(struct call *c, const char *what, const char *section)
+{
+    const struct admin_conf *conf = &c->env->conf;
+    const char *file = "the configuration", *end = NULL;
+    for (size_t i = 0; i < conf->settings_n && !end; i++) {
+        file = conf->settings[i].from;
+        end = file[0] == '/' ? strrchr(file, ':') : NULL;
+    }
+    if (!end) {
+        file = "the configuration";
+        end = file + strlen(file);
+    }
+    text_printf(&c->out,
+                "%s are not used yet. Write this into %.*s, and run covey ctl reload:\n"
+                "%s: {built_in_database: true}\n",
+                what, (int)(end - file), file, section);
+}
+
+void device_users_unused_put(struct call *c)
+{
+    if (registry_count(c->env->conf.registry, REGISTRY_USER) && !devices_are_let_in(c->env->api->devices))
+        unused_put(c, "These users", "authentication");
+}
+
+void device_rules_unused_put(struct call *c)
+{
+    const struct registry *r = c->env->conf.registry;
+    bool has_rules = r && (registry_count(r, REGISTRY_OF_ALL) || registry_count(r, REGISTRY_OF_USER) ||
+                           registry_count(r, REGISTRY_OF_CLIENT));
+    if (has_rules && !acl_has_made(c->env->conf.acl_file))
+        unused_put(c, "The ACL entries of the dashboard and of covey ctl acl add", "authorization");
+}
+
+/* ---- rules ---------------------------------------------------------------------------------------- */
+
+/* allow|deny WHO publish|subscribe|all [eq] FILTER, as in a file. */
+struct written {
+    struct registry_record who;
+    struct buffer line;
+};
+
+static bool who_read(struct call *c, struct registry_record *m, uint32_t *at)
+{
+    static const char *const words[] = {
+        [REGISTRY_OF_CLIENT] = "client", [REGISTRY_OF_USER] = "user", [REGISTRY_OF_ALL] = "all"};
+    const char *word = c->args[(*at)++];
+    for (int k = 0; k < REGISTRY_USER; k++) {
+        if (strcmp(word, words[k]) != 0)
+            continue;
+        *m = (struct registry_record){.kind = (enum registry_kind)k, .name = bytes_str("all"), .stamp = 1};
+        if (k != REGISTRY_OF_ALL && *at < c->args_n)
+            m->name = bytes_str(c->args[(*at)++]);
+        return true;
+    }
+    call_fail(
+        c, "Here an ACL entry is about all, user NAME or client ID; those about addresses and certificates "
+           "stand in the file.");
+    return false;
+}
+
+static bool rule_read(struct call *c, struct written *w)
+{
+    struct acl_fault fault;
+    struct rules_line l = {.allows = strcmp(c->args[0], "allow") == 0};
+    uint32_t at = 1;
+    if (!who_read(c, &w->who, &at))
+        return false;
+    const char *action = at < c->args_n ? c->args[at++] : "";
+    l.actions = strcmp(action, "publish") == 0     ? ACL_PUBLISH
+                : strcmp(action, "subscribe") == 0 ? ACL_SUBSCRIBE
+                : strcmp(action, "all") == 0       ? ACL_PUBLISH | ACL_SUBSCRIBE
+                                                   : 0;
+    l.is_eq = at + 1 < c->args_n && strcmp(c->args[at], "eq") == 0;
+    at += l.is_eq;
+    bool is_whole = (l.allows || strcmp(c->args[0], "deny") == 0) && l.actions && at + 1 == c->args_n;
+    l.filter = bytes_str(is_whole ? c->args[at] : "");
+    if (!is_whole || !rules_line_put(&w->line, &l))
+        call_fail(c, "An ACL entry is allow|deny all|user NAME|client ID publish|subscribe|all [eq] FILTER");
+    else if (!rules_judge_all(bytes_of(w->line.p, w->line.n), &fault))
+        call_fail(c, fault.what);
+    else if (registry_judge(&w->who))
+        call_fail(c, registry_judge(&w->who));
+    return c->status == 0;
+}
+
+/* The place of the line in the rules; NULL: it is not there. */
+static const uint8_t *line_find(struct bytes rules, const struct buffer *line)
+{
+    const uint8_t *at = rules.p, *end = rules.p + rules.n;
+    while (at && at < end && !bytes_starts(bytes_of(at, (size_t)(end - at)), bytes_of(line->p, line->n))) {
+        at = memchr(at, '\n', (size_t)(end - at));
+        at = at ? at + 1 : NULL;
+    }
+    return at < end ? at : NULL;
+}
+
+static void rules_put(struct call *c, const struct written *w, struct bytes a, struct bytes b)
+{
+    struct registry_record m = w->who;
+    char *text = mem_alloc(a.n + b.n + 1u);
+    bytes_put(bytes_put((uint8_t *)text, a), b);
+    m.value = bytes_of(text, a.n + b.n);
+    m.is_gone = !m.value.n;
+    const char *fault = device_record_judge(devices_registry(c->env->api->devices), &m);
+    if (m.value.n > REGISTRY_RULES_BYTES_MAX)
+        call_fail(c, "There are too many ACL entries of this name: they have at most 64 kB.");
+    else if (fault)
+        call_fail(c, fault);
+    else if (!devices_have_room(c->env->api->devices, &m, 1))
+        call_fail(c, DEVICES_FULL);
+    else if (device_change_awaits_member(c->env, m.kind))
+        call_fail(c, DEVICES_AWAIT_MEMBER);
+    else
+        devices_put(c->env->api->devices, &m, 1, call_change_end, call_change(c));
+    c->then = device_rules_unused_put;
+    free(text);
+}
+
+static void change(struct call *c, bool is_new)
+{
+    struct written w = {0};
+    if (rule_read(c, &w)) {
+        const struct registry_record *m =
+            registry_find(devices_registry(c->env->api->devices), w.who.kind, w.who.name);
+        struct bytes rules = m ? m->value : bytes_of(NULL, 0);
+        const uint8_t *at = line_find(rules, &w.line);
+        if (is_new && at)
+            call_fail(c, "There is such an ACL entry.");
+        else if (is_new)
+            rules_put(c, &w, rules, bytes_of(w.line.p, w.line.n));
+        else if (!at)
+            call_fail(c, "There is no such ACL entry among those of the dashboard: covey ctl acl list");
+        else
+            rules_put(c, &w, bytes_of(rules.p, (size_t)(at - rules.p)),
+                      bytes_of(at + w.line.n, (size_t)(rules.p + rules.n - at) - w.line.n));
+    }
+    free(w.line.p);
+}
+
+void device_rule_add(struct call *c)
+{
+    change(c, true);
+}
+
+void device_rule_del(struct call *c)
+{
+    change(c, false);
+}

@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/users/device_rules.h"
+
+#include "proto/base/mem.h"
+
+#include <stdlib.h>
+
+enum { QOS_ALL = 7 };
+
+const struct api_shape device_rule_shape = {
+    "device_rule",
+    (const struct api_field[]){
+        API_HAS_WORD("permission", "allow|deny", "What the ACL entry says"),
+        API_HAS_WORD("action", "publish|subscribe|all", "What it is about"),
+        {"topic", API_STRING, API_REQUIRED, 1, 65535, NULL, NULL,
+         "Topic filter, with ${clientid} and ${username}; \"eq a/#\": the text as it stands"},
+        API_MAY("qos", ANY, "[0, 1, 2]: an ACL entry holds for all of them"),
+        API_MAY("retain", ANY, "\"all\": an ACL entry holds for both"),
+        {0},
+    },
+    API_CLOSED,
+    API_ANY,
+};
+
+/* Rules of other brokers may hold for some messages only; here they would hold for more than was meant. */
+static bool is_for_all(const json_t *rule)
+{
+    const json_t *qos = json_object_get(rule, "qos"), *retain = json_object_get(rule, "retain"), *one;
+    unsigned mask = qos ? 0 : QOS_ALL;
+    size_t i;
+    json_array_foreach ((json_t *)(uintptr_t)qos, i, one)
+        mask |= 1u << (json_integer_value(one) & 3);
+    return mask == QOS_ALL &&
+           (!retain || (json_is_string(retain) && strcmp(json_string_value(retain), "all") == 0));
+}
+
+static bool rule_read(struct buffer *out, const json_t *rule, const char **why)
+{
+    const char *action = json_str(rule, "action");
+    struct rules_line l = {.allows = strcmp(json_str(rule, "permission"), "allow") == 0,
+                           .actions = *action == 'p'   ? ACL_PUBLISH
+                                      : *action == 's' ? ACL_SUBSCRIBE
+                                                       : ACL_PUBLISH | ACL_SUBSCRIBE,
+                           .filter = json_bytes(rule, "topic")};
+    l.is_eq = bytes_starts(l.filter, bytes_str("eq "));
+    if (l.is_eq)
+        l.filter = bytes_of(l.filter.p + 3, l.filter.n - 3);
+    if (!is_for_all(rule))
+        *why = "an ACL entry holds for every QoS, retained or not: leave out qos and retain";
+    else if (!rules_line_put(out, &l))
+        *why = "a topic has no control characters";
+    return !*why;
+}
+
+char *device_rules_read(const json_t *rules, size_t *n, struct text *why)
+{
+    struct buffer out = {0};
+    struct acl_fault fault = {0};
+    const char *what = NULL;
+    size_t i;
+    json_t *rule;
+    json_array_foreach ((json_t *)(uintptr_t)rules, i, rule)
+        if (!what && !rule_read(&out, rule, &what))
+            fault.line = (uint32_t)i + 1;
+    if (!what && out.n > REGISTRY_RULES_BYTES_MAX)
+        what = "too many ACL entries: they have at most 64 kB";
+    if (!what && !rules_judge_all(buffer_bytes(&out), &fault))
+        what = fault.what;
+    *n = out.n;
+    *buffer_add(&out, 1) = 0;
+    if (!what)
+        return (char *)out.p;
+    text_printf(why, "rules: ");
+    if (fault.line)
+        text_printf(why, "%u: ", (unsigned)fault.line);
+    text_add(why, what);
+    free(out.p);
+    return NULL;
+}
+
+json_t *device_rules_json(struct bytes rules)
+{
+    static const char *const actions[] = {
+        [ACL_PUBLISH] = "publish", [ACL_SUBSCRIBE] = "subscribe", [ACL_PUBLISH | ACL_SUBSCRIBE] = "all"};
+    json_t *all = json_array();
+    char *room = mem_alloc(rules.n + 1u);
+    struct rules_line l;
+    while (rules_line_next(&rules, &l, room)) {
+        struct text topic = {0};
+        json_t *o = json_object();
+        text_add(&topic, l.is_eq ? "eq " : "");
+        text_append(&topic, l.filter);
+        json_put(o, "permission", json_of_str(l.allows ? "allow" : "deny"));
+        json_put(o, "action", json_of_str(actions[l.actions]));
+        json_put(o, "topic", json_of_bytes(bytes_of(topic.p, topic.n)));
+        json_push(all, o);
+        text_fini(&topic);
+    }
+    free(room);
+    return all;
+}

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_USERS_DEVICE_RULES_H
+#define COVEY_USERS_DEVICE_RULES_H
+
+/* Rules of devices as the API has them: [{"permission": "allow", "action": "publish", "topic": "a/#"}], where
+ * "eq a/#" is the text as it stands; and as the registry keeps them. */
+
+#include "node/admin/kit/field.h"
+#include "node/io/devices/registry_rules.h"
+
+/* For tables of the API. */
+extern const struct api_shape device_rule_shape;
+
+/* From malloc(). NULL: why says what is wrong, and in which rule. */
+char *device_rules_read(const json_t *rules, size_t *n, struct text *why);
+json_t *device_rules_json(struct bytes rules);
+
+#endif
