@@ -1,0 +1,248 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A real node with one more module, which this file defines whole: a route, a command with its columns, an
+ * alarm and a metric. It is the example of docs/internals/modules.md. */
+#include "node/app/modules.h"
+
+#include "node/admin/api_call.h"
+#include "node/admin/command/api_request.h"
+#include "node/admin/command/listings.h"
+#include "node/admin/health/alarm_help.h"
+#include "node/admin/metrics/exposition.h"
+#include "node/app/cli/cli.h"
+#include "node/app/node.h"
+#include "proto/base/mem.h"
+#include "tests/unit/app/cli_fixture.h"
+
+#include <arpa/inet.h>
+#include <sys/socket.h>
+
+/* ---- the module ---- */
+
+extern const struct admin_module doorbell_module;
+
+struct doorbell {
+    uint64_t rings;
+};
+
+static struct doorbell *doorbell_of(const struct admin_env *env)
+{
+    return module_state(env, &doorbell_module);
+}
+
+static void *doorbell_start(struct admin_env *env)
+{
+    (void)env;
+    return mem_zalloc(sizeof(struct doorbell));
+}
+
+static void doorbell_free(struct admin_env *env)
+{
+    free(doorbell_of(env));
+}
+
+static void route_show(struct api_call *c)
+{
+    api_reply(c, 200, json_pack("[{so}]", "rings", json_of_u64(doorbell_of(c->env)->rings)));
+}
+
+static void route_ring(struct api_call *c)
+{
+    doorbell_of(c->env)->rings++;
+    api_reply(c, 204, NULL);
+}
+
+API_SHAPE(doorbell_shape, "doorbell", API_HAS("rings", INT, "How often it has rung"));
+
+static const struct api_route doorbell_routes[] = {
+    {.method = API_GET,
+     .path = "/doorbell",
+     .scope = API_ALL,
+     .role = API_VIEWER,
+     .run = route_show,
+     .answer = API_LIST,
+     .shape = &doorbell_shape,
+     .tag = "Doorbell",
+     .summary = "Show the bell of each node"},
+    {.method = API_POST,
+     .path = "/doorbell",
+     .scope = API_HERE,
+     .role = API_ADMIN,
+     .run = route_ring,
+     .tag = "Doorbell",
+     .summary = "Ring the bell"},
+    {0},
+};
+
+static void command_show(struct call *c)
+{
+    API_REQUEST(c, API_GET, "/doorbell");
+}
+
+static void command_ring(struct call *c)
+{
+    API_REQUEST(c, API_POST, "/doorbell");
+}
+
+static const struct command doorbell_commands[] = {
+    {"doorbell", "show", "", "Show the bell of each node", 0, 0, COMMAND_LOOKS, command_show},
+    {"doorbell", "ring", "", "Ring the bell", 0, 0, COMMAND_CHANGES, command_ring},
+    {0},
+};
+
+static const struct ctl_listing doorbell_listings[] = {
+    {CTL_ARRAY("doorbell", "show", "/doorbell", "rings"), .flags = LISTING_ALWAYS},
+    {0},
+};
+
+enum { ALARM_VISITOR };
+static const struct alarm_help doorbell_alarms[] = {
+    [ALARM_VISITOR] = {"Doors", "visitor/DOOR", "Somebody has rung.", "Open the door."},
+    {0},
+};
+
+static void doorbell_tick(struct admin_env *env, uint64_t wall_ms)
+{
+    if (doorbell_of(env)->rings)
+        alarm_on(&env->alarms, wall_ms, &doorbell_alarms[ALARM_VISITOR], "front", "Somebody waits");
+}
+
+static void doorbell_metrics_put(struct text *out, struct admin_env *env)
+{
+    exposition_gauge(out, "covey_doorbell_rings", doorbell_of(env)->rings, "How often the bell has rung.");
+}
+
+const struct admin_module doorbell_module = {
+    .routes = {doorbell_routes},
+    .commands = {doorbell_commands},
+    .help_groups = {[HELP_ACCESS] = "doorbell"},
+    .listings = doorbell_listings,
+    .alarms = {doorbell_alarms},
+    .tick = doorbell_tick,
+    .metrics_put = doorbell_metrics_put,
+    .start = doorbell_start,
+    .free = doorbell_free,
+};
+
+/* ---- the tests ---- */
+
+enum { WAIT_MS = 30000, POLL_US = 100000 };
+
+static char text[1 << 20];
+
+/* Returns a free port on a loopback address that only this process uses. */
+static struct sockaddr_in address_take(void)
+{
+    struct sockaddr_in a = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(0x7f800000 | (uint32_t)getpid())};
+    socklen_t n = sizeof a;
+    const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    assert_int_equal(bind(fd, (struct sockaddr *)&a, n), 0);
+    assert_int_equal(getsockname(fd, (struct sockaddr *)&a, &n), 0);
+    close(fd);
+    return a;
+}
+
+static const char *http_get(const struct sockaddr_in *a, const char *path)
+{
+    const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    size_t n = 0;
+    assert_int_equal(connect(fd, (const struct sockaddr *)a, sizeof *a), 0);
+    assert_true(dprintf(fd, "GET %s HTTP/1.0\r\nHost: localhost\r\n\r\n", path) > 0);
+    for (ssize_t got; (got = read(fd, text + n, sizeof text - 1 - n)) > 0;)
+        n += (size_t)got;
+    text[n] = 0;
+    close(fd);
+    return text;
+}
+
+/* Returns the whole output of a command that succeeds. */
+static const char *output_of(const struct place *p, const char *args)
+{
+    char path[128];
+    assert_int_equal(covey(p, args).status, 0);
+    path_in(p, "out", path);
+    file_slurp(path, text, sizeof text);
+    return text;
+}
+
+static void a_node_has_the_rows_of_a_new_module(void **state)
+{
+    struct place *p = *state;
+    const struct sockaddr_in a = address_take();
+    char variable[128];
+    snprintf(
+        text, sizeof text,
+        "node: {workers: 1}\nlisteners: {tcp: {default: {enable: false}}, ws: {default: {enable: false}}}\n"
+        "dashboard: {listeners: {http: {bind: '%s:%u'}}}\n",
+        inet_ntoa(a.sin_addr), ntohs(a.sin_port));
+    file_write(p, "covey.yaml", text);
+    snprintf(variable, sizeof variable, "COVEY_CONFIG=%s/covey.yaml", p->dir);
+    p->more = variable;
+    const pid_t node = spawn(p, "foreground");
+    uint64_t until_ms = mono_ms() + WAIT_MS;
+    while (covey(p, "ping").status != 0 && mono_ms() < until_ms)
+        usleep(POLL_US);
+    assert_non_null(strstr(http_get(&a, "/api-docs"), "\"/doorbell\""));
+    assert_non_null(strstr(http_get(&a, "/metrics"), "\ncovey_doorbell_rings 0\n"));
+    covey_says(p, "ctl health", 0, "covey@127.0.0.1: healthy\n", "");
+
+    covey_says(p, "ctl doorbell ring", 0, "ok\n", "");
+    covey_says(p, "ctl api /doorbell", 0, "[{\"rings\":1}]\n", "");
+    covey_says(p, "ctl doorbell show", 0, "rings\n1\n", "");
+    until_ms = mono_ms() + WAIT_MS;
+    while (!strstr(http_get(&a, "/metrics"), "covey_alarm{name=\"visitor/front\"") && mono_ms() < until_ms)
+        usleep(POLL_US);
+    assert_non_null(strstr(text, "\ncovey_doorbell_rings 1\n"));
+    covey_says(p, "ctl health", 1,
+               "covey@127.0.0.1: visitor/front: Somebody waits\n    What to do: Open the door.\n", "");
+    assert_int_equal(kill(node, SIGTERM), 0);
+    assert_int_equal(finish(p, node).status, 0); /* a sanitizer would report a state that is not freed */
+}
+
+static void the_manuals_have_them_too(void **state)
+{
+    const struct place *p = *state;
+    assert_non_null(strstr(output_of(p, "man covey-ctl"), "\\fBdoorbell ring\\fR\nRing the bell\n"));
+    assert_non_null(strstr(output_of(p, "man covey-alarms"), ".SH Doors\n.TP\n\\fBvisitor/DOOR\\fR\n"));
+}
+
+static void each_listing_and_question_has_its_command(void **state)
+{
+    (void)state;
+    modules_each (m) {
+        for (const struct ctl_listing *l = m->listings; l && l->group; l++)
+            assert_ptr_equal(ctl_listing_find((const char *[]){l->group, l->verb}, l->verb ? 2 : 1), l);
+        for (const struct ctl_question *q = m->questions; q && q->group; q++) {
+            const struct command *command = command_find((const char *[]){q->group, q->verb}, 2);
+            assert_true(command && command->verb && q->words_min >= 2);
+        }
+    }
+}
+
+static void each_alarm_has_one_row(void **state)
+{
+    const struct alarm_help *h;
+    (void)state;
+    for (size_t i = 0; (h = alarm_help_at(i)); i++) {
+        assert_true(*h->area && *h->meaning && *h->advice);
+        assert_ptr_equal(alarm_advice(h->name), h->advice);
+    }
+}
+
+int main(int argc, char **argv)
+{
+    static const struct admin_module *list[MODULES_MAX + 1];
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_node_has_the_rows_of_a_new_module, place_make, place_remove),
+        cmocka_unit_test_setup_teardown(the_manuals_have_them_too, place_make, place_remove),
+        cmocka_unit_test(each_listing_and_question_has_its_command),
+        cmocka_unit_test(each_alarm_has_one_row),
+    };
+    size_t n = 0;
+    for (; covey_modules[n]; n++)
+        list[n] = covey_modules[n];
+    list[n] = &doorbell_module;
+    modules_set(list);
+    if (argc > 2 && strcmp(argv[1], AS_COVEY) == 0)
+        return cli_main(argc - 2, argv + 2, (const char *const *)environ, node_run);
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
