@@ -238,18 +238,22 @@ static uint64_t backup_age_s(const struct schedule *s, uint64_t now_s)
 enum { ALARM_BACKUP_FAILED, ALARM_BACKUP_OLD };
 const struct alarm_help backup_alarms[] = {
     [ALARM_BACKUP_FAILED] =
-        {"Backups", "backup_failed",
-         "This node's scheduled backup has failed, and there is no newer one. No older backup was deleted "
-         "for "
-         "it.",
-         "Read the cause in the alarm. If the disk lacks space, free some, lower backup.keep, or move "
-         "backup.dir. "
-         "The nodes try again by themselves; `covey ctl backups create` tries now."},
-    [ALARM_BACKUP_OLD] = {"Backups", "backup_old",
-                          "The newest backup of the cluster is older than backup.max_age, or there is none.",
-                          "Run `covey ctl backups status`, which shows the schedule and each node's last "
-                          "failure. Check that most "
-                          "nodes run, and make a backup with `covey ctl backups create`."},
+        {
+            "Backups",
+            "backup_failed",
+            "This node's scheduled backup has failed, and there is no newer one. No older backup was deleted "
+            "for it.",
+            "Read the cause in the alarm. If the disk lacks space, free some, lower backup.keep, or move "
+            "backup.dir. The nodes try again by themselves; `covey ctl backups create` tries now.",
+        },
+    [ALARM_BACKUP_OLD] =
+        {
+            "Backups",
+            "backup_old",
+            "The newest backup of the cluster is older than backup.max_age, or there is none.",
+            "Run `covey ctl backups status`, which shows the schedule and each node's last failure. Check "
+            "that most nodes run, and make a backup with `covey ctl backups create`.",
+        },
     {0},
 };
 

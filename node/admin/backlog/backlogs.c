@@ -180,30 +180,40 @@ void backlogs_metrics_put(struct text *out, struct admin_env *env)
 enum { ALARM_BACKLOG_FULL, ALARM_BACKLOG_OLD, ALARM_DEAD_LETTERS_FULL, ALARM_DEAD_LETTERS_LOST };
 const struct alarm_help backlog_alarms[] = {
     [ALARM_BACKLOG_FULL] =
-        {"Shared subscriptions", "backlog_full/SUBSCRIPTION",
-         "The backlog of a shared subscription has reached 80 % of its limit. A full backlog refuses new "
-         "messages.",
-         "Run `covey ctl shared_groups list`. Add consumers, or raise the limit of the group."},
+        {
+            "Shared subscriptions",
+            "backlog_full/SUBSCRIPTION",
+            "The backlog of a shared subscription has reached 80 % of its limit. A full backlog refuses new "
+            "messages.",
+            "Run `covey ctl shared_groups list`. Add consumers, or raise the limit of the group.",
+        },
     [ALARM_BACKLOG_OLD] =
-        {"Shared subscriptions", "backlog_old/SUBSCRIPTION",
-         "The oldest message of a shared subscription is unacknowledged for longer than "
-         "mqtt.backlog_alarm_age.",
-         "Find the message with `covey ctl shared_groups peek SUBSCRIPTION`. Check that the consumers are "
-         "connected and acknowledge their messages."},
+        {
+            "Shared subscriptions",
+            "backlog_old/SUBSCRIPTION",
+            "The oldest message of a shared subscription is unacknowledged for longer than "
+            "mqtt.backlog_alarm_age.",
+            "Find the message with `covey ctl shared_groups peek SUBSCRIPTION`. Check that the consumers are "
+            "connected and acknowledge their messages.",
+        },
     [ALARM_DEAD_LETTERS_FULL] =
-        {"Shared subscriptions", "dead_letters_full/SUBSCRIPTION",
-         "The dead letters of a shared subscription have reached 80 % of their limit. At the limit, jobs "
-         "that "
-         "fail are lost.",
-         "Run `covey ctl dead_letters list SUBSCRIPTION`. Retry or delete the dead letters, or raise "
-         "max_dead_letters of the group."},
-    [ALARM_DEAD_LETTERS_LOST] = {"Shared subscriptions", "dead_letters_lost/SUBSCRIPTION",
-                                 "Jobs of a shared subscription have failed, and their dead letters could "
-                                 "not be kept. The alarm names "
-                                 "the reason, and lasts for an hour.",
-                                 "Retry or delete the dead letters that wait, or raise the limit that the "
-                                 "alarm names. For the reason "
-                                 "not_delivered, subscribe to the group's dead_letter_topic."},
+        {
+            "Shared subscriptions",
+            "dead_letters_full/SUBSCRIPTION",
+            "The dead letters of a shared subscription have reached 80 % of their limit. At the limit, jobs "
+            "that fail are lost.",
+            "Run `covey ctl dead_letters list SUBSCRIPTION`. Retry or delete the dead letters, or raise "
+            "max_dead_letters of the group.",
+        },
+    [ALARM_DEAD_LETTERS_LOST] =
+        {
+            "Shared subscriptions",
+            "dead_letters_lost/SUBSCRIPTION",
+            "Jobs of a shared subscription have failed, and their dead letters could not be kept. The alarm "
+            "names the reason, and lasts for an hour.",
+            "Retry or delete the dead letters that wait, or raise the limit that the alarm names. For the "
+            "reason not_delivered, subscribe to the group's dead_letter_topic.",
+        },
     {0},
 };
 

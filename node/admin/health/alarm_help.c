@@ -7,106 +7,142 @@
 
 const struct alarm_help health_alarms[] = {
     [ALARM_STORE_FAILING] =
-        {"Disk and process", "store_failing",
-         "A write to the store failed within the last 10 seconds. The node refuses the messages that it "
-         "would "
-         "have to store, and /readyz answers 503.",
-         "Read the cause in the log. If the disk is full, free some space. If the store has reached "
-         "storage.map_size, raise that setting. The node then recovers by itself. After damage, see "
-         "store_damaged."},
-    [ALARM_STORE_DAMAGED] = {"Disk and process", "store_damaged",
-                             "The node has found damaged records or pages in its own store. If it lacks a "
-                             "record that may restrict "
-                             "access, it refuses all clients or all calls of the API. A record that has a "
-                             "whole copy in memory or on "
-                             "a peer is repaired.",
-                             "Run `covey ctl storage damage`, and make again what it lists. `covey ctl "
-                             "storage drop-damaged` accepts "
-                             "the loss, and the node admits clients again. For damaged pages, stop the node "
-                             "and run `covey salvage`. "
-                             "Check the disk and the memory."},
+        {
+            "Disk and process",
+            "store_failing",
+            "A write to the store failed within the last 10 seconds. The node refuses the messages that it "
+            "would have to store, and /readyz answers 503.",
+            "Read the cause in the log. If the disk is full, free some space. If the store has reached "
+            "storage.map_size, raise that setting. The node then recovers by itself. After damage, see "
+            "store_damaged.",
+        },
+    [ALARM_STORE_DAMAGED] =
+        {
+            "Disk and process",
+            "store_damaged",
+            "The node has found damaged records or pages in its own store. If it lacks a record that may "
+            "restrict access, it refuses all clients or all calls of the API. A record that has a whole copy "
+            "in memory or on a peer is repaired.",
+            "Run `covey ctl storage damage`, and make again what it lists. `covey ctl storage drop-damaged` "
+            "accepts the loss, and the node admits clients again. For damaged pages, stop the node and run "
+            "`covey salvage`. Check the disk and the memory.",
+        },
     [ALARM_STORE_SET_ASIDE] =
-        {"Disk and process", "store_set_aside/FOLDER",
-         "This folder in the data directory has a store that the node no longer uses. The alarm says why. "
-         "The "
-         "folder takes disk space, and may have the last copy of some data.",
-         "After damage, check the disk. Delete store.aside-TIME when you have read its report.txt. Delete "
-         "replicated.aside-TIME when `covey ctl cluster status` says that the sessions are safe, and none is "
-         "missing."},
+        {
+            "Disk and process",
+            "store_set_aside/FOLDER",
+            "This folder in the data directory has a store that the node no longer uses. The alarm says why. "
+            "The folder takes disk space, and may have the last copy of some data.",
+            "After damage, check the disk. Delete store.aside-TIME when you have read its report.txt. Delete "
+            "replicated.aside-TIME when `covey ctl cluster status` says that the sessions are safe, and none "
+            "is missing.",
+        },
     [ALARM_STORE_NEARLY_FULL] =
-        {"Disk and process", "store_nearly_full",
-         "The node's own store, or its store of replicated sessions, uses 90 % of the space that the disk or "
-         "storage.map_size allows.",
-         "Run `covey ctl storage`. Enlarge the disk, raise storage.map_size, or delete retained messages and "
-         "abandoned sessions."},
+        {
+            "Disk and process",
+            "store_nearly_full",
+            "The node's own store, or its store of replicated sessions, uses 90 % of the space that the disk "
+            "or storage.map_size allows.",
+            "Run `covey ctl storage`. Enlarge the disk, raise storage.map_size, or delete retained messages "
+            "and abandoned sessions.",
+        },
     [ALARM_STORE_FULL] =
-        {"Disk and process", "store_full",
-         "The store of replicated sessions has no room. Other nodes lead in this node's place, and /readyz "
-         "answers 503. If most nodes are full, publishers wait.",
-         "Enlarge the disk, free some space on it, or raise storage.map_size. The node recovers by itself."},
+        {
+            "Disk and process",
+            "store_full",
+            "The store of replicated sessions has no room. Other nodes lead in this node's place, and "
+            "/readyz answers 503. If most nodes are full, publishers wait.",
+            "Enlarge the disk, free some space on it, or raise storage.map_size. The node recovers by "
+            "itself.",
+        },
     [ALARM_DISK_SLOW] =
-        {"Disk and process", "disk_slow",
-         "Commits take more than 250 ms, so acknowledgements come late. In a cluster, nodes with a faster "
-         "disk "
-         "lead in this node's place. If most disks are slow, the leaders stay and clients wait longer.",
-         "Check the disk and its limit of operations a second, and what else writes to it. The node recovers "
-         "by "
-         "itself."},
+        {
+            "Disk and process",
+            "disk_slow",
+            "Commits take more than 250 ms, so acknowledgements come late. In a cluster, nodes with a faster "
+            "disk lead in this node's place. If most disks are slow, the leaders stay and clients wait "
+            "longer.",
+            "Check the disk and its limit of operations a second, and what else writes to it. The node "
+            "recovers by itself.",
+        },
     [ALARM_PARTITION_DAMAGED] =
-        {"Disk and process", "partition_damaged",
-         "This node's copy of a partition has damaged records. The node repairs them from the other copies. "
-         "Until then, the partition has one good copy less. The alarm ends 10 seconds after the damage was "
-         "found "
-         "at "
-         "the earliest.",
-         "If the alarm stays, start the nodes that are down, or forget those that are gone for good, and "
-         "finish "
-         "an upgrade. Then check this node's disk."},
-    [ALARM_PARTITION_DATA_LOST] = {"Disk and process", "partition_data_lost",
-                                   "A record of a partition was damaged in every copy, and Covey has gone on "
-                                   "without it. The alarm ends "
-                                   "after 24 hours, or when the node is restarted.",
-                                   "Search the log for `partition record lost`, which names each record and "
-                                   "its client. Check the disks."},
+        {
+            "Disk and process",
+            "partition_damaged",
+            "This node's copy of a partition has damaged records. The node repairs them from the other "
+            "copies. Until then, the partition has one good copy less. The alarm ends 10 seconds after the "
+            "damage was found at the earliest.",
+            "If the alarm stays, start the nodes that are down, or forget those that are gone for good, and "
+            "finish an upgrade. Then check this node's disk.",
+        },
+    [ALARM_PARTITION_DATA_LOST] =
+        {
+            "Disk and process",
+            "partition_data_lost",
+            "A record of a partition was damaged in every copy, and Covey has gone on without it. The alarm "
+            "ends after 24 hours, or when the node is restarted.",
+            "Search the log for `partition record lost`, which names each record and its client. Check the "
+            "disks.",
+        },
     [ALARM_LOG_FAILING] =
-        {"Disk and process", "log_failing",
-         "The node cannot write its log, and counts the lost lines. Clients are not affected.",
-         "Free some space on the disk of log.file, and check that the node's user may write there."},
+        {
+            "Disk and process",
+            "log_failing",
+            "The node cannot write its log, and counts the lost lines. Clients are not affected.",
+            "Free some space on the disk of log.file, and check that the node's user may write there.",
+        },
     [ALARM_DESCRIPTORS_NEARLY_USED] =
-        {"Disk and process", "descriptors_nearly_used",
-         "The node uses 90 % of its file descriptors. At the limit, new clients cannot connect.",
-         "Compare fds with fds.max in `covey ctl vm`. Raise the limit (LimitNOFILE in the systemd unit) and "
-         "restart the node, or add nodes."},
-    [ALARM_NODE_ID] = {"Cluster", "node_id",
-                       "Two running nodes have the same id, because a data directory was copied, as with a "
-                       "machine image. The "
-                       "cluster refuses the one that came later, and its /readyz answers 503.",
-                       "Stop the node with the copy, empty its data directory, and start it again."},
-    [ALARM_OTHER_CLUSTER] = {"Cluster", "other_cluster",
-                             "This node has met a node of another cluster with the same cluster.name. Both "
-                             "clusters have sessions, "
-                             "so they stay apart.",
-                             "If a seed is wrong, correct it and restart that node. To merge the clusters, "
-                             "run `covey ctl cluster "
-                             "join IP:PORT` on a node of the one whose clients may be disconnected."},
-    [ALARM_SESSION_COPIES] = {"Cluster", "session_copies",
-                              "Some persistent sessions have fewer than three up-to-date replicas, so "
-                              "another failure could make them "
-                              "unavailable. A cluster of two nodes always has this alarm.",
-                              "Start or replace the nodes that `covey ctl nodes` shows as down, and "
-                              "stop no other node until the alarm has ended."},
+        {
+            "Disk and process",
+            "descriptors_nearly_used",
+            "The node uses 90 % of its file descriptors. At the limit, new clients cannot connect.",
+            "Compare fds with fds.max in `covey ctl vm`. Raise the limit (LimitNOFILE in the systemd unit) "
+            "and restart the node, or add nodes.",
+        },
+    [ALARM_NODE_ID] =
+        {
+            "Cluster",
+            "node_id",
+            "Two running nodes have the same id, because a data directory was copied, as with a machine "
+            "image. The cluster refuses the one that came later, and its /readyz answers 503.",
+            "Stop the node with the copy, empty its data directory, and start it again.",
+        },
+    [ALARM_OTHER_CLUSTER] =
+        {
+            "Cluster",
+            "other_cluster",
+            "This node has met a node of another cluster with the same cluster.name. Both clusters have "
+            "sessions, so they stay apart.",
+            "If a seed is wrong, correct it and restart that node. To merge the clusters, run `covey ctl "
+            "cluster join IP:PORT` on a node of the one whose clients may be disconnected.",
+        },
+    [ALARM_SESSION_COPIES] =
+        {
+            "Cluster",
+            "session_copies",
+            "Some persistent sessions have fewer than three up-to-date replicas, so another failure could "
+            "make them unavailable. A cluster of two nodes always has this alarm.",
+            "Start or replace the nodes that `covey ctl nodes` shows as down, and stop no other node until "
+            "the alarm has ended.",
+        },
     [ALARM_NO_QUORUM] =
-        {"Cluster", "no_quorum",
-         "The node reaches no leader for most partitions. With cluster.without_majority: refuse, it refuses "
-         "persistent clients, and /readyz answers 503.",
-         "Start the nodes that are down, or repair the network. If they will never return, forget them and "
-         "run "
-         "`covey ctl cluster recover`."},
+        {
+            "Cluster",
+            "no_quorum",
+            "The node reaches no leader for most partitions. With cluster.without_majority: refuse, it "
+            "refuses persistent clients, and /readyz answers 503.",
+            "Start the nodes that are down, or repair the network. If they will never return, forget them "
+            "and run `covey ctl cluster recover`.",
+        },
     [ALARM_SEED] =
-        {"Cluster", "seed",
-         "A seed has another cluster secret or is no Covey node, or no seed answers and the node runs alone.",
-         "`covey ctl cluster status` lists the seeds that fail. Correct cluster.static.seeds, the firewall "
-         "or the secret."},
+        {
+            "Cluster",
+            "seed",
+            "A seed has another cluster secret or is no Covey node, or no seed answers and the node runs "
+            "alone.",
+            "`covey ctl cluster status` lists the seeds that fail. Correct cluster.static.seeds, the "
+            "firewall or the secret.",
+        },
     {0},
 };
 

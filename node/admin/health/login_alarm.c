@@ -11,13 +11,15 @@ enum { LOGIN_ALARM_HOLD_MS = 2500 };
 
 enum { ALARM_LOGINS_WAITING };
 const struct alarm_help login_alarms[] = {
-    [ALARM_LOGINS_WAITING] = {"Authentication servers", "logins_waiting",
-                              "A login has waited for two seconds, or logins have queued for that long. The "
-                              "node serves the newest "
-                              "first, at the rate of the method that the alarm names.",
-                              "After many clients have reconnected at once, the alarm ends by itself. If it "
-                              "stays, make the server or "
-                              "its query faster, raise its pool_size, or add nodes."},
+    [ALARM_LOGINS_WAITING] =
+        {
+            "Authentication servers",
+            "logins_waiting",
+            "A login has waited for two seconds, or logins have queued for that long. The node serves the "
+            "newest first, at the rate of the method that the alarm names.",
+            "After many clients have reconnected at once, the alarm ends by itself. If it stays, make the "
+            "server or its query faster, raise its pool_size, or add nodes.",
+        },
     {0},
 };
 

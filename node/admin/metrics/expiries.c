@@ -28,10 +28,13 @@ static void each(const struct expiries *x, expiry_fn *fn, void *ctx)
 enum { ALARM_CERTIFICATE_EXPIRES };
 const struct alarm_help expiry_alarms[] = {
     [ALARM_CERTIFICATE_EXPIRES] =
-        {"Configuration and certificates", "certificate_expires/LISTENER",
-         "The listener's certificate, CA certificate or revocation list expires within 14 days, or within a "
-         "sixth of its lifetime if that is shorter.",
-         "Renew it and replace the file. The node loads the new file without a restart."},
+        {
+            "Configuration and certificates",
+            "certificate_expires/LISTENER",
+            "The listener's certificate, CA certificate or revocation list expires within 14 days, or within "
+            "a sixth of its lifetime if that is shorter.",
+            "Renew it and replace the file. The node loads the new file without a restart.",
+        },
     {0},
 };
 

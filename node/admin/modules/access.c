@@ -33,43 +33,60 @@ enum {
 };
 static const struct alarm_help server_alarms[] = {
     [ALARM_AUTHENTICATION_SERVER] =
-        {"Authentication servers", "authentication_server",
-         "The server of authentication.http does not respond. authentication.http.on_failure decides about "
-         "logins meanwhile.",
-         "Read the cause in the log, and check the server and the network. The node retries every five "
-         "seconds."},
+        {
+            "Authentication servers",
+            "authentication_server",
+            "The server of authentication.http does not respond. authentication.http.on_failure decides "
+            "about logins meanwhile.",
+            "Read the cause in the log, and check the server and the network. The node retries every five "
+            "seconds.",
+        },
     [ALARM_AUTHORIZATION_SERVER] =
-        {"Authentication servers", "authorization_server",
-         "The server of authorization.http does not respond. authorization.http.on_failure decides about "
-         "publishing and subscribing meanwhile.",
-         "Read the cause in the log, and check the server and the network. The node retries every five "
-         "seconds."},
-    [ALARM_AUTHENTICATION_RESPONSE] = {"Authentication servers", "authentication_response",
-                                       "Within the last minute, a request to the server of "
-                                       "authentication.http has failed, or Covey could not "
-                                       "use its response or an ACL entry in it.",
-                                       "Read the cause in the alarm, and correct the server."},
-    [ALARM_AUTHORIZATION_RESPONSE] = {"Authentication servers", "authorization_response",
-                                      "Within the last minute, a request to the server of authorization.http "
-                                      "has failed, or Covey could not "
-                                      "use its response.",
-                                      "Read the cause in the alarm, and correct the server."},
+        {
+            "Authentication servers",
+            "authorization_server",
+            "The server of authorization.http does not respond. authorization.http.on_failure decides about "
+            "publishing and subscribing meanwhile.",
+            "Read the cause in the log, and check the server and the network. The node retries every five "
+            "seconds.",
+        },
+    [ALARM_AUTHENTICATION_RESPONSE] =
+        {
+            "Authentication servers",
+            "authentication_response",
+            "Within the last minute, a request to the server of authentication.http has failed, or Covey "
+            "could not use its response or an ACL entry in it.",
+            "Read the cause in the alarm, and correct the server.",
+        },
+    [ALARM_AUTHORIZATION_RESPONSE] =
+        {
+            "Authentication servers",
+            "authorization_response",
+            "Within the last minute, a request to the server of authorization.http has failed, or Covey "
+            "could not use its response.",
+            "Read the cause in the alarm, and correct the server.",
+        },
     {0},
 };
 
 enum { ALARM_JWKS_SERVER, ALARM_JWT_CLAIMS };
 static const struct alarm_help jwt_alarms[] = {
     [ALARM_JWKS_SERVER] =
-        {"Authentication servers", "jwks_server",
-         "The node cannot fetch the keys from authentication.jwt.jwks_url. The previous keys stay in force, "
-         "so "
-         "tokens that are signed with a newer key are refused.",
-         "Read the cause in the log. Check the URL, the network and authentication.jwt.jwks_cacertfile."},
-    [ALARM_JWT_CLAIMS] = {"Authentication servers", "jwt_claims",
-                          "The node takes keys from authentication.jwt.jwks_url, and checks neither the "
-                          "issuer nor the audience. "
-                          "It admits the tokens that the provider has issued for other services and tenants.",
-                          "Set iss and aud in authentication.jwt.verify_claims, and reload."},
+        {
+            "Authentication servers",
+            "jwks_server",
+            "The node cannot fetch the keys from authentication.jwt.jwks_url. The previous keys stay in "
+            "force, so tokens that are signed with a newer key are refused.",
+            "Read the cause in the log. Check the URL, the network and authentication.jwt.jwks_cacertfile.",
+        },
+    [ALARM_JWT_CLAIMS] =
+        {
+            "Authentication servers",
+            "jwt_claims",
+            "The node takes keys from authentication.jwt.jwks_url, and checks neither the issuer nor the "
+            "audience. It admits the tokens that the provider has issued for other services and tenants.",
+            "Set iss and aud in authentication.jwt.verify_claims, and reload.",
+        },
     {0},
 };
 

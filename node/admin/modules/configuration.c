@@ -51,34 +51,49 @@ const struct admin_module listeners_module = {
 enum { ALARM_CONFIGURATION, ALARM_PASSWORD_FILE, ALARM_AUTHORIZATION_FILE, ALARM_CERTIFICATES };
 static const struct alarm_help file_alarms[] = {
     [ALARM_CONFIGURATION] =
-        {"Configuration and certificates", "configuration",
-         "The last reload found an error. The previous configuration stays in force, but the node would not "
-         "start again.",
-         "Run `covey check-config`, correct the lines that it names, and run `covey ctl reload`."},
+        {
+            "Configuration and certificates",
+            "configuration",
+            "The last reload found an error. The previous configuration stays in force, but the node would "
+            "not start again.",
+            "Run `covey check-config`, correct the lines that it names, and run `covey ctl reload`.",
+        },
     [ALARM_PASSWORD_FILE] =
-        {"Configuration and certificates", "password_file",
-         "The password file is unreadable or has an error. The previous users stay in force.",
-         "Correct the file or the line that the log names, and run `covey ctl auth reload`."},
+        {
+            "Configuration and certificates",
+            "password_file",
+            "The password file is unreadable or has an error. The previous users stay in force.",
+            "Correct the file or the line that the log names, and run `covey ctl auth reload`.",
+        },
     [ALARM_AUTHORIZATION_FILE] =
-        {"Configuration and certificates", "authorization_file",
-         "The ACL file is unreadable or has an error. The previous ACL stays in force.",
-         "Correct the line that the alarm names, and run `covey ctl acl reload`."},
-    [ALARM_CERTIFICATES] = {"Configuration and certificates", "certificates",
-                            "The certificate files of a listener have changed and cannot be used. The "
-                            "previous certificates stay in "
-                            "use.",
-                            "Read the cause in the log. Check that the key matches the certificate, and that "
-                            "the node's user may "
-                            "read both."},
+        {
+            "Configuration and certificates",
+            "authorization_file",
+            "The ACL file is unreadable or has an error. The previous ACL stays in force.",
+            "Correct the line that the alarm names, and run `covey ctl acl reload`.",
+        },
+    [ALARM_CERTIFICATES] =
+        {
+            "Configuration and certificates",
+            "certificates",
+            "The certificate files of a listener have changed and cannot be used. The previous certificates "
+            "stay in use.",
+            "Read the cause in the log. Check that the key matches the certificate, and that the node's user "
+            "may read both.",
+        },
     {0},
 };
 
 enum { ALARM_CERTIFICATE_OUT_OF_DATE };
 static const struct alarm_help date_alarms[] = {
     [ALARM_CERTIFICATE_OUT_OF_DATE] =
-        {"Configuration and certificates", "certificate_out_of_date",
-         "A certificate of a listener has expired or is not valid yet, so clients refuse the TLS handshake.",
-         "Replace the certificate. If its dates are right, correct the machine's clock."},
+        {
+            "Configuration and certificates",
+            "certificate_out_of_date",
+            "A certificate of a listener has expired or is not valid yet, so clients refuse the TLS "
+            "handshake.",
+            "Replace the certificate. If its dates are right, correct the machine's clock.",
+        },
     {0},
 };
 

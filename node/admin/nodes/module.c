@@ -20,24 +20,35 @@ static const struct ctl_listing cluster_listings[] = {
 enum { ALARM_NODE_DOWN, ALARM_NODE_STOPPED, ALARM_NODE_UNLINKED, ALARM_NODE_NAME };
 static const struct alarm_help peer_alarms[] = {
     [ALARM_NODE_DOWN] =
-        {"Cluster", "node_down/NODE",
-         "The other node has crashed or is unreachable, and the cluster has declared it dead.",
-         "Start that node, or repair the network. If the node will never return, run `covey ctl cluster "
-         "forget "
-         "NODE`."},
-    [ALARM_NODE_STOPPED] = {"Cluster", "node_stopped/NODE",
-                            "The other node was stopped on purpose. This alarm has the severity notice.",
-                            "Start that node. If it will never return, run `covey ctl cluster forget NODE`."},
+        {
+            "Cluster",
+            "node_down/NODE",
+            "The other node has crashed or is unreachable, and the cluster has declared it dead.",
+            "Start that node, or repair the network. If the node will never return, run `covey ctl cluster "
+            "forget NODE`.",
+        },
+    [ALARM_NODE_STOPPED] =
+        {
+            "Cluster",
+            "node_stopped/NODE",
+            "The other node was stopped on purpose. This alarm has the severity notice.",
+            "Start that node. If it will never return, run `covey ctl cluster forget NODE`.",
+        },
     [ALARM_NODE_UNLINKED] =
-        {"Cluster", "node_unlinked/NODE",
-         "The other node is alive, but the TCP connection to it is down. Messages for it wait.",
-         "Compare `covey ctl cluster status --verbose` on both nodes. Check that the firewall admits the "
-         "port of "
-         "cluster.bind for TCP as well as for UDP."},
+        {
+            "Cluster",
+            "node_unlinked/NODE",
+            "The other node is alive, but the TCP connection to it is down. Messages for it wait.",
+            "Compare `covey ctl cluster status --verbose` on both nodes. Check that the firewall admits the "
+            "port of cluster.bind for TCP as well as for UDP.",
+        },
     [ALARM_NODE_NAME] =
-        {"Cluster", "node_name/NODE",
-         "Two running nodes have the same name. The HTTP API and the dashboard reach only one of them.",
-         "Give one of them another node.name, and restart it."},
+        {
+            "Cluster",
+            "node_name/NODE",
+            "Two running nodes have the same name. The HTTP API and the dashboard reach only one of them.",
+            "Give one of them another node.name, and restart it.",
+        },
     {0},
 };
 

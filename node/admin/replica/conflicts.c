@@ -8,18 +8,22 @@
 enum { ALARM_REPLICA_CONFLICT, ALARM_RECORDS_LEFT_OUT };
 const struct alarm_help conflict_alarms[] = {
     [ALARM_REPLICA_CONFLICT] =
-        {"Cluster", "replica_conflict",
-         "Nodes changed the same user, ACL entry, ban or rule independently, as on both sides of a network "
-         "partition. The stricter change won. The alarm lasts for an hour.",
-         "Check the records that the log names in its replica conflict lines. Repeat each change that you "
-         "still "
-         "want."},
+        {
+            "Cluster",
+            "replica_conflict",
+            "Nodes changed the same user, ACL entry, ban or rule independently, as on both sides of a "
+            "network partition. The stricter change won. The alarm lasts for an hour.",
+            "Check the records that the log names in its replica conflict lines. Repeat each change that you "
+            "still want.",
+        },
     [ALARM_RECORDS_LEFT_OUT] =
-        {"Cluster", "records_left_out",
-         "When this node joined a cluster, it replaced its own users, ACL entries and rules with those of "
-         "the "
-         "cluster. It saved them in the file that the alarm names. The alarm lasts for an hour.",
-         "If you need those records, run `covey ctl import FILE`. They replace records of the same name."},
+        {
+            "Cluster",
+            "records_left_out",
+            "When this node joined a cluster, it replaced its own users, ACL entries and rules with those of "
+            "the cluster. It saved them in the file that the alarm names. The alarm lasts for an hour.",
+            "If you need those records, run `covey ctl import FILE`. They replace records of the same name.",
+        },
     {0},
 };
 

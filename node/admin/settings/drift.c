@@ -201,10 +201,13 @@ static bool drift_has_key(const json_t *rows, struct bytes key)
 enum { ALARM_CONFIG_DRIFT };
 const struct alarm_help drift_alarms[] = {
     [ALARM_CONFIG_DRIFT] =
-        {"Configuration and certificates", "config_drift/KEY",
-         "Nodes differ in a key or a file that has to be the same on all, so they treat equal clients "
-         "differently.",
-         "Run `covey ctl config diff`. Make the files equal, and run `covey ctl reload --all-nodes`."},
+        {
+            "Configuration and certificates",
+            "config_drift/KEY",
+            "Nodes differ in a key or a file that has to be the same on all, so they treat equal clients "
+            "differently.",
+            "Run `covey ctl config diff`. Make the files equal, and run `covey ctl reload --all-nodes`.",
+        },
     {0},
 };
 

@@ -109,12 +109,14 @@ json_t *setting_status_rows(const struct admin_env *env)
 enum { ALARM_CLUSTER_SETTING };
 const struct alarm_help setting_alarms[] = {
     [ALARM_CLUSTER_SETTING] =
-        {"Configuration and certificates", "cluster_setting/KEY",
-         "This node cannot use a cluster setting. If the key is about access, the node refuses the clients "
-         "that "
-         "it concerns.",
-         "Read the cause in the alarm. Correct the node's file, or set or unset the key with `covey ctl "
-         "config`."},
+        {
+            "Configuration and certificates",
+            "cluster_setting/KEY",
+            "This node cannot use a cluster setting. If the key is about access, the node refuses the "
+            "clients that it concerns.",
+            "Read the cause in the alarm. Correct the node's file, or set or unset the key with `covey ctl "
+            "config`.",
+        },
     {0},
 };
 

@@ -15,34 +15,41 @@ extern const struct admin_module user_sources_module;
 enum { ALARM_USERS_DELETED, ALARM_ACL_ENTRIES_DELETED, ALARM_USER_SOURCE, ALARM_USER_SOURCE_ROW };
 static const struct alarm_help user_source_alarms[] = {
     [ALARM_USERS_DELETED] =
-        {"Authentication servers", "users_deleted",
-         "A user source has lost the users of at least a quarter of this node's connections or sessions "
-         "within "
-         "five minutes. Their connections have ended, and their sessions get no messages.",
-         "If nobody has deleted them, restore the rows or correct the query, and run `covey ctl auth "
-         "refresh`. "
-         "The alarm ends after five minutes."},
+        {
+            "Authentication servers",
+            "users_deleted",
+            "A user source has lost the users of at least a quarter of this node's connections or sessions "
+            "within five minutes. Their connections have ended, and their sessions get no messages.",
+            "If nobody has deleted them, restore the rows or correct the query, and run `covey ctl auth "
+            "refresh`. The alarm ends after five minutes.",
+        },
     [ALARM_ACL_ENTRIES_DELETED] =
-        {"Authentication servers", "acl_entries_deleted",
-         "A user source has lost all ACL entries of at least a quarter of this node's connections within "
-         "five "
-         "minutes. The ACL file and authorization.no_match now decide for those clients.",
-         "If nobody has deleted them, restore the rows or correct acl_query, and run `covey ctl auth "
-         "refresh`. "
-         "The alarm ends after five minutes."},
+        {
+            "Authentication servers",
+            "acl_entries_deleted",
+            "A user source has lost all ACL entries of at least a quarter of this node's connections within "
+            "five minutes. The ACL file and authorization.no_match now decide for those clients.",
+            "If nobody has deleted them, restore the rows or correct acl_query, and run `covey ctl auth "
+            "refresh`. The alarm ends after five minutes.",
+        },
     [ALARM_USER_SOURCE] =
-        {"Authentication servers", "user_source",
-         "A database or directory with users does not answer, or rejects a query. Clients that need it "
-         "cannot "
-         "log in.",
-         "Run `covey ctl auth sources`, which gives the cause. Check the server, the network and the query."},
+        {
+            "Authentication servers",
+            "user_source",
+            "A database or directory with users does not answer, or rejects a query. Clients that need it "
+            "cannot log in.",
+            "Run `covey ctl auth sources`, which gives the cause. Check the server, the network and the "
+            "query.",
+        },
     [ALARM_USER_SOURCE_ROW] =
-        {"Authentication servers", "user_source_row/SOURCE",
-         "The user source has a row that Covey cannot use. A row that allows is left out. Any other one "
-         "refuses "
-         "the logins that it concerns, and connected clients gain no rights.",
-         "Correct the row that the alarm names; `covey ctl auth test USER` shows more. The alarm ends by "
-         "itself."},
+        {
+            "Authentication servers",
+            "user_source_row/SOURCE",
+            "The user source has a row that Covey cannot use. A row that allows is left out. Any other one "
+            "refuses the logins that it concerns, and connected clients gain no rights.",
+            "Correct the row that the alarm names; `covey ctl auth test USER` shows more. The alarm ends by "
+            "itself.",
+        },
     {0},
 };
 

@@ -18,20 +18,28 @@ enum { GRACE_MS = 30000 }; /* a broker that merely restarts is back within this 
 enum { ALARM_BRIDGE_DOWN, ALARM_BRIDGE_REFUSED, ALARM_BRIDGE_STALLED };
 const struct alarm_help bridge_alarms[] = {
     [ALARM_BRIDGE_DOWN] =
-        {"Rules and bridges", "bridge_down/BRIDGE",
-         "A bridge has been disconnected for 30 seconds. Its outgoing messages wait on disk.",
-         "Read the cause in `covey ctl bridges list`. Check the other broker, and the address and the "
-         "credentials of the bridge."},
+        {
+            "Rules and bridges",
+            "bridge_down/BRIDGE",
+            "A bridge has been disconnected for 30 seconds. Its outgoing messages wait on disk.",
+            "Read the cause in `covey ctl bridges list`. Check the other broker, and the address and the "
+            "credentials of the bridge.",
+        },
     [ALARM_BRIDGE_REFUSED] =
-        {"Rules and bridges", "bridge_refused/BRIDGE",
-         "A bridge is connected, but a broker has refused its subscriptions or messages for 30 seconds.",
-         "Read the refusal in `covey ctl bridges list`. Allow the bridge's topics in the ACL of that broker, "
-         "or "
-         "correct the topics."},
+        {
+            "Rules and bridges",
+            "bridge_refused/BRIDGE",
+            "A bridge is connected, but a broker has refused its subscriptions or messages for 30 seconds.",
+            "Read the refusal in `covey ctl bridges list`. Allow the bridge's topics in the ACL of that "
+            "broker, or correct the topics.",
+        },
     [ALARM_BRIDGE_STALLED] =
-        {"Rules and bridges", "bridge_stalled/BRIDGE",
-         "A bridge connects, but none of the messages that wait has crossed for 30 seconds.",
-         "Read the last problem in the alarm. Check the log and the limits of the other broker."},
+        {
+            "Rules and bridges",
+            "bridge_stalled/BRIDGE",
+            "A bridge connects, but none of the messages that wait has crossed for 30 seconds.",
+            "Read the last problem in the alarm. Check the log and the limits of the other broker.",
+        },
     {0},
 };
 

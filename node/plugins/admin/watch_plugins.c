@@ -11,17 +11,22 @@
 enum { ALARM_PLUGIN, ALARM_PLUGIN_COMMANDS };
 const struct alarm_help plugin_alarms[] = {
     [ALARM_PLUGIN] =
-        {"Plugins", "plugin/PLUGIN",
-         "A plugin has crashed, hangs or cannot be loaded, or an ExHook server is unreachable. The plugin's "
-         "on_failure decides about clients meanwhile.",
-         "Read the error and the last log lines in `covey ctl plugins show PLUGIN`. The node restarts the "
-         "plugin "
-         "by itself, with a backoff of up to 30 seconds."},
+        {
+            "Plugins",
+            "plugin/PLUGIN",
+            "A plugin has crashed, hangs or cannot be loaded, or an ExHook server is unreachable. The "
+            "plugin's on_failure decides about clients meanwhile.",
+            "Read the error and the last log lines in `covey ctl plugins show PLUGIN`. The node restarts the "
+            "plugin by itself, with a backoff of up to 30 seconds.",
+        },
     [ALARM_PLUGIN_COMMANDS] =
-        {"Plugins", "plugin_commands",
-         "This node was offline while plugins on other nodes received commands on $CONTROL topics, so its "
-         "plugins may have outdated data.",
-         "Copy the plugin's data file from another node, and run `covey ctl plugins restart PLUGIN`."},
+        {
+            "Plugins",
+            "plugin_commands",
+            "This node was offline while plugins on other nodes received commands on $CONTROL topics, so its "
+            "plugins may have outdated data.",
+            "Copy the plugin's data file from another node, and run `covey ctl plugins restart PLUGIN`.",
+        },
     {0},
 };
 

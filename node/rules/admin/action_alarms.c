@@ -11,26 +11,38 @@ enum { GRACE_MS = 30000 }; /* a server that merely restarts is back within this 
 enum { ALARM_ACTION_WAITS, ALARM_ACTION_DELETED, ALARM_SOURCE_DOWN, ALARM_CONNECTOR_UNSUPPORTED };
 const struct alarm_help action_alarms[] = {
     [ALARM_ACTION_WAITS] =
-        {"Rules and bridges", "action_waits/ACTION",
-         "The server of an action has accepted no message for 30 seconds. The messages wait on disk.",
-         "Read the server's error in `covey ctl rules actions`. Repair the server, or correct the connector "
-         "or "
-         "the action. The node then sends the messages."},
-    [ALARM_ACTION_DELETED] = {"Rules and bridges", "action_deleted/ACTION",
-                              "An action was deleted while messages waited for it. They stay on disk.",
-                              "To send the messages, create an action of the same name. To delete them, run "
-                              "`covey ctl rules discard "
-                              "ACTION` on each node."},
+        {
+            "Rules and bridges",
+            "action_waits/ACTION",
+            "The server of an action has accepted no message for 30 seconds. The messages wait on disk.",
+            "Read the server's error in `covey ctl rules actions`. Repair the server, or correct the "
+            "connector or the action. The node then sends the messages.",
+        },
+    [ALARM_ACTION_DELETED] =
+        {
+            "Rules and bridges",
+            "action_deleted/ACTION",
+            "An action was deleted while messages waited for it. They stay on disk.",
+            "To send the messages, create an action of the same name. To delete them, run `covey ctl rules "
+            "discard ACTION` on each node.",
+        },
     [ALARM_SOURCE_DOWN] =
-        {"Rules and bridges", "source_down/SOURCE",
-         "A source has been disconnected from the other broker for 30 seconds, so its rules get no messages.",
-         "Read the cause in `covey ctl rules sources`. Check the other broker, and the address and the "
-         "credentials of the connector."},
+        {
+            "Rules and bridges",
+            "source_down/SOURCE",
+            "A source has been disconnected from the other broker for 30 seconds, so its rules get no "
+            "messages.",
+            "Read the cause in `covey ctl rules sources`. Check the other broker, and the address and the "
+            "credentials of the connector.",
+        },
     [ALARM_CONNECTOR_UNSUPPORTED] =
-        {"Rules and bridges", "connector_unsupported/CONNECTOR",
-         "This build of Covey lacks the type of the connector. Its actions and sources do not run on this "
-         "node.",
-         "Install a build with the CMake switch that the alarm names, or disable the connector."},
+        {
+            "Rules and bridges",
+            "connector_unsupported/CONNECTOR",
+            "This build of Covey lacks the type of the connector. Its actions and sources do not run on this "
+            "node.",
+            "Install a build with the CMake switch that the alarm names, or disable the connector.",
+        },
     {0},
 };
 
