@@ -46,6 +46,9 @@ void config_resolve(struct config_build *b);
 /* Step 5: what no single value shows: files that are missing, listeners in each other's way. */
 void config_check(struct config_build *b);
 
+/* The part of step 5 for the listener conf->listeners[at]. */
+void config_listener_check(struct config_build *b, size_t at);
+
 /* The part of step 5 for rules, connectors, actions, sources and plugins. */
 void config_records_check(struct config_build *b);
 
@@ -65,6 +68,8 @@ void config_build_note(struct config_build *b, enum config_severity severity, co
                        const char *message);
 /* Reports a file that is named and cannot be read; "" is fine. */
 void config_build_file_check(struct config_build *b, const struct config_item *item);
+/* Reports a path that is too long for a Unix socket. */
+void config_socket_path_check(struct config_build *b, const struct config_item *item);
 
 struct config_item *config_build_item(struct config_build *b, const char *path); /* NULL: none */
 /* The item of the listener's key that ends with suffix: "bind", "ssl_options.certfile". It must exist. */

@@ -1,25 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/config/config_build.h"
+
 #include "node/app/config/settings.h"
 #include "node/change/auto_subscribe.h"
 #include "node/change/rewrite.h"
-#include "node/core/mount.h"
-#include "node/io/access.h"
 #include "node/io/access/authn_files.h"
 #include "node/io/access/authn_jwt.h"
 #include "node/io/access/http_fetch.h"
-#include "node/io/tls/certs.h"
 #include "node/io/unix_socket.h"
-#include "node/io/ws_origin.h"
 #include "node/kit/ip_net.h"
 #include "node/kit/node_name.h"
 #include "node/watch/topic_metrics.h"
 #include "proto/base/check.h"
-#include "proto/base/textfile.h"
 
 #include <errno.h>
-#include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -52,100 +46,6 @@ static void path_is_file_check(struct config_build *b, const struct config_item 
 void config_build_file_check(struct config_build *b, const struct config_item *item)
 {
     path_is_file_check(b, item, item->text);
-}
-
-/* A start and a reload fail on TLS options that cannot be used. Those of cluster settings must fail here
- * already, where they are left out. A certificate that is out of date is refused only when it is set. */
-static void ssl_texts_check(struct config_build *b, size_t at)
-{
-    const struct config_listener *l = &b->conf->listeners[at];
-    const struct config_ssl *s = &l->ssl;
-    const char *path =
-        config_arena_printf(b->report->arena, "listeners.%s.%s", config_listener_kind_name(l->kind), l->name);
-    const char *options = config_arena_printf(b->report->arena, "%s.ssl_options", path);
-    const bool has_files = *s->certfile || *s->cacertfile || *s->crlfile || *s->psk_file;
-    struct config_strings held;
-    struct io_listener_conf conf;
-    struct file_fault fault;
-    if ((*s->cert && *s->certfile) || (*s->key && !*s->cert) || (*s->cacert && *s->cacertfile) ||
-        (*s->crl && *s->crlfile))
-        config_report_add(b->report, CONFIG_ERROR, "", options, "%s",
-                          *s->key && !*s->cert ? "has a key without a cert"
-                                               : "has a certificate both as text and as a file");
-    if (b->report->errors || !(l->is_stored || *s->cert) ||
-        (has_files && b->source->files != CONFIG_FILES_CHECKED))
-        return;
-    listener_conf_of(&conf, l, &(struct settings){0}, &held);
-    const enum certs_verdict verdict = certs_judge(&conf.tls, &fault);
-    if (verdict == CERTS_UNUSABLE ||
-        (verdict == CERTS_OUT_OF_DATE && *s->cert && config_build_tries(b, path)))
-        config_report_add(b->report, CONFIG_ERROR, "", options, "%s", fault.text);
-    free(held.ciphers);
-    free(held.ciphersuites);
-}
-
-static void ssl_check(struct config_build *b, size_t at)
-{
-    const struct config_listener *l = &b->conf->listeners[at];
-    const struct config_item *certfile = config_build_listener_item(b, at, "ssl_options.certfile");
-    const struct config_item *keyfile = config_build_listener_item(b, at, "ssl_options.keyfile");
-    const struct config_item *cacertfile = config_build_listener_item(b, at, "ssl_options.cacertfile");
-    const struct config_item *crlfile = config_build_listener_item(b, at, "ssl_options.crlfile");
-    if (!config_has_tls_identity(&l->ssl) && l->is_stored)
-        config_build_note(b, CONFIG_ERROR, config_build_listener_item(b, at, "ssl_options.cert"),
-                          "must be given for a listener with TLS");
-    else if (!config_has_tls_identity(&l->ssl))
-        config_build_note(b, CONFIG_ERROR, certfile,
-                          "must be given, or psk_file, since the listener is enabled");
-    else if (*certfile->text && *keyfile->text == 0)
-        config_build_note(b, CONFIG_ERROR, keyfile, "must be given with ssl_options.certfile");
-    config_build_file_check(b, certfile);
-    config_build_file_check(b, keyfile);
-    config_build_file_check(b, cacertfile);
-    config_build_file_check(b, crlfile);
-    config_build_file_check(b, config_build_listener_item(b, at, "ssl_options.psk_file"));
-    if (l->ssl.verify == VERIFY_PEER && *cacertfile->text == 0 && !*l->ssl.cacert)
-        config_build_note(b, CONFIG_ERROR,
-                          l->is_stored ? config_build_listener_item(b, at, "ssl_options.cacert") : cacertfile,
-                          "must be given with ssl_options.verify verify_peer");
-    if (l->ssl.verify == VERIFY_NONE && (*crlfile->text || *l->ssl.crl))
-        config_build_note(b, CONFIG_ERROR,
-                          *l->ssl.crl ? config_build_listener_item(b, at, "ssl_options.crl") : crlfile,
-                          "needs ssl_options.verify verify_peer");
-    if (l->ssl.verify == VERIFY_NONE && l->ssl.peer_cert_as_username != CERT_NAME_DISABLED)
-        config_build_note(b, CONFIG_ERROR,
-                          config_build_listener_item(b, at, "ssl_options.peer_cert_as_username"),
-                          "needs ssl_options.verify verify_peer");
-    if (l->ssl.verify == VERIFY_NONE && l->ssl.peer_cert_as_clientid != CERT_NAME_DISABLED)
-        config_build_note(b, CONFIG_ERROR,
-                          config_build_listener_item(b, at, "ssl_options.peer_cert_as_clientid"),
-                          "needs ssl_options.verify verify_peer");
-    if (l->ssl.verify == VERIFY_NONE && l->ssl.fail_if_no_peer_cert)
-        config_build_note(b, CONFIG_ERROR,
-                          config_build_listener_item(b, at, "ssl_options.fail_if_no_peer_cert"),
-                          "needs ssl_options.verify verify_peer");
-    ssl_texts_check(b, at);
-}
-
-/* Whether anything of the listener was set by the user. */
-static bool is_touched(struct config_build *b, size_t at)
-{
-    for (size_t i = 0; i < b->conf->items_n; i++) {
-        if (b->conf->items[i].listener == at && b->conf->items[i].origin != CONFIG_FROM_DEFAULT)
-            return true;
-    }
-    return false;
-}
-
-static void list_judge(struct config_build *b, size_t at, const char *key, const struct config_list *list,
-                       const char *(*judge)(const char *text))
-{
-    for (size_t i = 0; i < list->n; i++) {
-        const char *fault = judge(list->v[i]);
-        if (fault)
-            config_build_note(b, CONFIG_ERROR, config_build_listener_item(b, at, key),
-                              config_arena_printf(b->report->arena, "\"%s\" %s", list->v[i], fault));
-    }
 }
 
 static void jwt_texts_check(struct config_build *b, size_t other_keys_n)
@@ -197,7 +97,7 @@ static void jwt_files_check(struct config_build *b)
                               config_arena_printf(b->report->arena, "\"%s\" %s", claims->v[i], fault));
 }
 
-static void path_check(struct config_build *b, const struct config_item *item)
+void config_socket_path_check(struct config_build *b, const struct config_item *item)
 {
     if (!unix_socket_path_fits(item->text))
         config_build_note(b, CONFIG_ERROR, item,
@@ -206,115 +106,13 @@ static void path_check(struct config_build *b, const struct config_item *item)
                                               sizeof((struct sockaddr_un *)0)->sun_path - 1, item->text));
 }
 
-static void access_check(struct config_build *b, size_t at)
-{
-    const struct config_listener *l = &b->conf->listeners[at];
-    list_judge(b, at, "access_rules", &l->access_rules, access_rule_judge);
-    list_judge(b, at, "proxy_protocol_trusted", &l->proxy_protocol_trusted, access_net_judge);
-    if (l->proxy_protocol && !l->proxy_protocol_trusted.n)
-        config_build_note(b, CONFIG_ERROR, config_build_listener_item(b, at, "proxy_protocol_trusted"),
-                          "must be given with proxy_protocol: who else could say whose connection it is");
-}
-
-static void path_taken(struct config_build *b, size_t at, const char *by)
-{
-    config_build_note(
-        b, CONFIG_ERROR, config_build_listener_item(b, at, "bind"),
-        config_arena_printf(b->report->arena, "%s is taken by %s", b->conf->listeners[at].path, by));
-}
-
-static void unix_check(struct config_build *b, size_t at)
-{
-    const struct config_listener *l = &b->conf->listeners[at];
-    gid_t group;
-    if (strlen(l->mode_text) != 4 || l->mode_text[0] != '0' || strspn(l->mode_text, "01234567") != 4)
-        config_build_note(b, CONFIG_ERROR, config_build_listener_item(b, at, "mode"),
-                          "must be an octal number of four digits such as 0660");
-    if (*l->group && b->source->files == CONFIG_FILES_CHECKED && !unix_socket_group(l->group, &group))
-        config_build_note(b, CONFIG_ERROR, config_build_listener_item(b, at, "group"),
-                          config_arena_printf(b->report->arena, "there is no group %s", l->group));
-    path_check(b, config_build_listener_item(b, at, "bind"));
-    if (strcmp(l->path, b->conf->node.ctl_socket) == 0)
-        path_taken(b, at, "node.ctl_socket");
-    for (size_t i = 0; i < at; i++) {
-        const struct config_listener *other = &b->conf->listeners[i];
-        if (other->enable && other->path && strcmp(other->path, l->path) == 0)
-            path_taken(b, at, config_arena_printf(b->report->arena, "the listener %s", other->id));
-    }
-}
-
-static void ws_check(struct config_build *b, size_t at)
-{
-    const struct config_listener *l = &b->conf->listeners[at];
-    const struct config_list *origins = &l->ws.allowed_origins;
-    if (l->ws.max_frame_size < l->max_packet_size)
-        config_build_note(
-            b, CONFIG_WARNING, config_build_listener_item(b, at, "websocket.max_frame_size"),
-            "is less than max_packet_size: clients must split large packets into several frames");
-    for (size_t i = 0; i < origins->n; i++)
-        if (strcmp(origins->v[i], "all") != 0 && strcmp(origins->v[i], "auto") != 0 &&
-            !ws_origin_is_valid(origins->v[i]))
-            config_build_note(
-                b, CONFIG_ERROR, config_build_listener_item(b, at, "websocket.allowed_origins"),
-                config_arena_printf(b->report->arena,
-                                    "%s is no origin: https://app.example.com is one, without a path",
-                                    origins->v[i]));
-}
-
-static void listener_check(struct config_build *b, size_t at)
-{
-    const struct config_listener *l = &b->conf->listeners[at];
-    const struct config_item *bind = config_build_listener_item(b, at, "bind");
-    bool has_ssl = l->kind == LISTENER_SSL || l->kind == LISTENER_WSS;
-    bool has_ws = l->kind == LISTENER_WS || l->kind == LISTENER_WSS;
-    const char *fault;
-    if (!l->enable && !l->is_stored) { /* the workers get a stored one also while it is disabled */
-        if (has_ssl && is_touched(b, at) && config_build_listener_item(b, at, "enable")->is_auto)
-            config_build_note(
-                b, CONFIG_WARNING, config_build_listener_item(b, at, "enable"),
-                "the listener is not enabled, since neither ssl_options.certfile nor psk_file is given");
-        return;
-    }
-    if (l->path ? !*l->path : l->bind.len == 0) {
-        config_build_note(b, CONFIG_ERROR, bind, "must be given: the address that the listener listens on");
-        return;
-    }
-    if ((fault = mount_judge(l->mountpoint)))
-        config_build_note(b, CONFIG_ERROR, config_build_listener_item(b, at, "mountpoint"), fault);
-    config_build_file_check(b, config_build_listener_item(b, at, "password_file"));
-    if (l->path) {
-        unix_check(b, at);
-        return;
-    }
-    access_check(b, at);
-    for (size_t i = 0; i < at; i++) {
-        const struct config_listener *other = &b->conf->listeners[i];
-        if (l->enable && other->enable && other->bind.len && config_addr_collides(&other->bind, &l->bind))
-            config_build_note(b, CONFIG_ERROR, bind,
-                              config_arena_printf(b->report->arena, "%s is taken by the listener %s on %s",
-                                                  l->bind_text, other->id, other->bind_text));
-    }
-    if (has_ssl)
-        ssl_check(b, at);
-    if (has_ws)
-        ws_check(b, at);
-    if (!l->is_loopback && !l->allow_anonymous && !l->vet.n)
-        config_build_note(
-            b, CONFIG_WARNING, bind,
-            "can be reached from other machines, and no authentication is configured: clients are refused; "
-            "set authentication.password_file, see \"covey passwd --help\"");
-    if (!l->is_loopback && l->allow_anonymous && !(has_ssl && l->ssl.fail_if_no_peer_cert))
-        config_build_note(b, CONFIG_WARNING, config_build_listener_item(b, at, "allow_anonymous"),
-                          "anybody who can reach the listener may publish and subscribe");
-}
-
 static void node_check(struct config_build *b)
 {
     const struct config_node *node = &b->conf->node;
     if (!node_name_is_valid(node->name))
         config_build_note(b, CONFIG_ERROR, config_build_item(b, "node.name"),
                           "must be name@host without blanks, quotes, /, + or #");
-    path_check(b, config_build_item(b, "node.ctl_socket"));
+    config_socket_path_check(b, config_build_item(b, "node.ctl_socket"));
 }
 
 /* Paths that must lead somewhere. */
@@ -457,7 +255,7 @@ void config_check(struct config_build *b)
     http_check(b);
     config_sso_check(b);
     for (size_t i = 0; i < b->conf->listeners_n; i++) {
-        listener_check(b, i);
+        config_listener_check(b, i);
         enabled += b->conf->listeners[i].enable;
     }
     if (enabled == 0)
