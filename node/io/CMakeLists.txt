@@ -4,6 +4,7 @@ covey_library(NAME node_io
     access.c
     access/acl_file.c
     access/authn.c
+    access/authn_chain.c
     access/authn_files.c
     access/authn_http.c
     access/authn_jwt.c

@@ -2,6 +2,7 @@
 #include "node/io/access/authn.h"
 
 #include "node/core/mail.h"
+#include "node/io/access/authn_chain.h"
 #include "node/io/access/authn_files.h"
 #include "node/io/access/authn_http.h"
 #include "node/io/access/authn_i.h"
@@ -10,13 +11,11 @@
 #include "node/io/access/authn_review.h"
 #include "node/io/access/authn_scram.h"
 #include "node/io/access/authn_sources.h"
-#include "node/io/access/credentials.h"
 #include "node/io/access/hasher.h"
 #include "node/io/access/hook_pool.h"
 #include "node/io/access/jwks.h"
 #include "node/io/access/pool.h"
 #include "node/io/access/remember.h"
-#include "node/io/devices/known.h"
 #include "node/limits/usage.h"
 #include "node/rights/identity.h"
 #include "proto/base/check.h"
@@ -25,10 +24,8 @@
 #include <pthread.h>
 #include <sodium.h>
 #include <stdlib.h>
-#include <time.h>
 
 enum { QUEUE_MAX = 20000, HASHER_STEP_MS = 250 };
-static const char catching_up[] = "This node is still fetching the users of its cluster; try again";
 
 /* A question that a thread of a pool works on; from malloc(), with the strings behind it. */
 struct job {
@@ -48,136 +45,7 @@ struct job {
     uint8_t data[];
 };
 
-/* ---- methods -------------------------------------------------------------------------------------- */
-
-/* What a step may take its time for, here. */
-struct pace {
-    bool has_time;              /* for passwords and signatures */
-    struct authn_http *asking;  /* the server that may be asked; NULL: none */
-    struct source_set *sources; /* that may be asked; NULL: none */
-    struct source_login *login; /* the job's, with has_time or sources */
-    enum jwks_miss miss;
-};
 static const struct pace at_once = {0};
-
-static enum vet_verdict refuse(struct vet_answer *out, enum reason code, const char *text)
-{
-    out->code = code;
-    out->text = text;
-    return VET_REFUSE;
-}
-
-static enum vet_verdict password_accept(enum vet_step step, const struct registry_account *u,
-                                        struct vet_answer *out)
-{
-    out->is_superuser = u->is_superuser;
-    out->credential =
-        step == VET_DATABASE ? credential_of_built_in(u->hash, u->created) : credential_of_file(u->hash);
-    return VET_ACCEPT;
-}
-
-static enum vet_verdict password(struct authn *a, const struct authn_files *f, enum vet_step step,
-                                 const struct vet_ask *q, struct vet_answer *out, const struct pace *pace)
-{
-    const struct authn_users *file = authn_files_users(f, q->settings->listener, q->username);
-    const struct known_places places = {a->registry, file ? &file->users : NULL, file ? file->dummy : ""};
-    struct known u;
-    out->method = step == VET_DATABASE ? "built_in_database" : "password_file";
-    if (!q->username.p || !known_find(&u, &places, step, q->username))
-        return VET_NEXT;
-    if (u.is_unsure && !u.is_known)
-        return refuse(out, RC_SERVER_UNAVAILABLE, catching_up);
-    /* Whoever has a password is known, and has not shown that it is he. */
-    if (!q->password.p)
-        return u.is_known ? refuse(out, RC_BAD_USER_NAME_OR_PASSWORD, "Bad user name or password") : VET_NEXT;
-    if (!u.is_known && known_later(&places, step, &q->settings->vet, q->username))
-        return VET_NEXT;
-    struct remember_tag tag = remember_tag_of(a->remember, q->username, u.account.hash, q->password);
-    if (u.is_known && remember_has(a->remember, &tag))
-        return password_accept(step, &u.account, out);
-    if (!pace->has_time)
-        return VET_WAIT;
-    bool fits = hasher_verify(a->hasher, u.account.hash, q->password);
-    if (!u.is_known)
-        return VET_NEXT;
-    if (!fits && u.is_unsure)
-        return refuse(out, RC_SERVER_UNAVAILABLE, catching_up);
-    if (!fits)
-        return refuse(out, RC_BAD_USER_NAME_OR_PASSWORD, "Bad user name or password");
-    remember_add(a->remember, &tag);
-    return password_accept(step, &u.account, out);
-}
-
-/* What the transport has proven needs no other proof; the name is its own, whatever the client calls itself.
- */
-static enum vet_verdict transport_identity_use(const struct vet_ask *q, bool is_psk, struct vet_answer *out)
-{
-    const struct identity *i = q->identity;
-    if (!i || !i->user.p || i->is_psk != is_psk)
-        return VET_NEXT;
-    out->username = mem_dup(i->user.p, i->user.n);
-    return VET_ACCEPT;
-}
-
-/* asking: the server that this thread may ask; NULL: none, what is remembered is all. */
-static enum vet_verdict http(struct authn *a, struct authn_http *asking, const struct vet_ask *q,
-                             struct vet_answer *out)
-{
-    struct hook_pool *p = asking ? NULL : hook_pools_take(&a->http);
-    struct authn_http *h = p ? hook_pool_ctx(p) : asking;
-    if (!h) /* it has just been turned off */
-        return VET_NEXT;
-    enum vet_verdict v = authn_http_recall(h, q, out);
-    hook_pool_unref(p);
-    return v == VET_WAIT && asking ? authn_http_ask(asking, q, out) : v;
-}
-
-/* A step may be of a listener as it was before a reload turned its method off: then it knows nobody. */
-static enum vet_verdict step_run(struct authn *a, const struct authn_files *f, enum vet_step step,
-                                 const struct vet_ask *q, struct vet_answer *out, const struct pace *pace)
-{
-    switch (step) {
-    case VET_CERTIFICATE:
-    case VET_PSK:
-        return transport_identity_use(q, step == VET_PSK, out);
-    case VET_JWT:
-        if (!f->jwt_keys && !f->has_jwks_url)
-            return VET_NEXT;
-        if (!f->jwt_keys)
-            return pace->has_time ? authn_jwt_by_url(&f->jwt, a->jwks, pace->miss, q, out) : VET_WAIT;
-        if (!pace->has_time && jwt_keys_are_slow(f->jwt_keys))
-            return VET_WAIT;
-        return authn_jwt(&f->jwt, f->jwt_keys, (uint64_t)time(NULL), q, out);
-    case VET_SOURCES:
-        if (pace->has_time && pace->login && pace->login->user.hash)
-            return authn_sources_verify(&a->sources, q, pace->login, out);
-        return pace->sources ? authn_sources_ask(&a->sources, pace->sources, q, pace->login, out) : VET_WAIT;
-    case VET_HTTP:
-        return http(a, pace->asking, q, out);
-    case VET_PLUGINS:
-        return authn_plugins(a->plugins, out);
-    case VET_PASSWORD_FILE:
-    case VET_DATABASE:
-        return password(a, f, step, q, out, pace);
-    }
-    return VET_NEXT;
-}
-
-/* From the step *at on, which becomes the one that says VET_WAIT. */
-static enum vet_verdict chain_run(struct authn *a, const struct vet_ask *q, struct vet_answer *out,
-                                  uint32_t *at, const struct pace *pace)
-{
-    const struct vet_chain *chain = &q->settings->vet;
-    struct authn_files *f = authn_files_ref(a);
-    enum vet_verdict v = VET_NEXT;
-    for (; *at < chain->n; ++*at) {
-        v = step_run(a, f, (enum vet_step)chain->step[*at], q, out, pace);
-        if (v != VET_NEXT)
-            break;
-    }
-    authn_files_unref(a, f);
-    return v;
-}
 
 /* ---- jobs ----------------------------------------------------------------------------------------- */
 
@@ -252,9 +120,9 @@ static bool job_push(struct authn *a, struct job *j, enum vet_verdict *v)
         struct pool_job *out = pool_push_evicting(a->passwords, &j->pooled);
         struct job *refused = out ? container_of(out, struct job, pooled) : NULL;
         if (refused == j)
-            *v = refuse(&j->answer, RC_SERVER_BUSY, busy);
+            *v = authn_refuse(&j->answer, RC_SERVER_BUSY, busy);
         else if (refused)
-            job_answer(a, refused, refuse(&refused->answer, RC_SERVER_BUSY, busy));
+            job_answer(a, refused, authn_refuse(&refused->answer, RC_SERVER_BUSY, busy));
         return refused != j;
     }
     struct hook_pool *p = hook_pools_take(&a->http);
@@ -273,7 +141,7 @@ static enum vet_verdict job_queue(struct authn *a, struct job *j, const struct p
         if (v != VET_NEXT)
             continue;
         j->at++;
-        v = chain_run(a, &j->ask, &j->answer, &j->at, pace);
+        v = authn_chain_run(a, &j->ask, &j->answer, &j->at, pace);
     }
     return v;
 }
@@ -292,12 +160,12 @@ static void job_run(struct authn *a, struct job *j, const struct pace *pace)
     /* Whoever has gone does not cost the others who wait. The answer still goes: it frees the job. */
     enum vet_verdict v = VET_REFUSE;
     if (!__atomic_load_n(&j->is_gone, __ATOMIC_RELAXED))
-        v = chain_run(a, &j->ask, &j->answer, &j->at, pace);
+        v = authn_chain_run(a, &j->ask, &j->answer, &j->at, pace);
     if (v == VET_WAIT && pace->has_time && is_at(j, VET_JWT)) { /* its key is unknown */
         if (jwks_wait(a->jwks, &j->pooled))
             return;
-        v = chain_run(a, &j->ask, &j->answer, &j->at,
-                      &(struct pace){.has_time = true, .miss = JWKS_MISS_RETRIES});
+        v = authn_chain_run(a, &j->ask, &j->answer, &j->at,
+                            &(struct pace){.has_time = true, .miss = JWKS_MISS_RETRIES});
     }
     if (v == VET_WAIT && (v = job_queue(a, j, pace)) == VET_WAIT)
         return;
@@ -314,7 +182,7 @@ static void on_plugins_said(void *arg, enum vet_verdict v)
     struct authn *a = j->authn;
     if (v == VET_NEXT) {
         j->at++;
-        v = chain_run(a, &j->ask, &j->answer, &j->at, &at_once);
+        v = authn_chain_run(a, &j->ask, &j->answer, &j->at, &at_once);
     }
     if (v != VET_WAIT || (v = job_queue(a, j, &at_once)) != VET_WAIT)
         job_answer(a, j, v);
@@ -364,7 +232,7 @@ static enum vet_verdict on_ask(void *ctx, const struct vet_ask *q, struct vet_an
 {
     struct authn *a = ctx;
     uint32_t at = 0;
-    enum vet_verdict v = chain_run(a, q, out, &at, &at_once);
+    enum vet_verdict v = authn_chain_run(a, q, out, &at, &at_once);
     if (v != VET_WAIT)
         return v;
     struct job *j = job_new(q, at);
@@ -388,7 +256,7 @@ static bool on_rights(void *ctx, const struct vet_ask *q, struct vet_answer *ans
     *is_gone = &j->is_gone;
     if (authn_sources_push(&a->sources, &j->pooled, answer) == VET_WAIT)
         return true;
-    answer->verdict = refuse(answer, RC_SERVER_BUSY, "Too many clients wait for a user source");
+    answer->verdict = authn_refuse(answer, RC_SERVER_BUSY, "Too many clients wait for a user source");
     job_free(j);
     return false;
 }
