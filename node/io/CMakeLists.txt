@@ -7,8 +7,8 @@ covey_library(NAME node_io
     access/authn_chain.c
     access/authn_files.c
     access/authn_http.c
+    access/authn_job.c
     access/authn_jwt.c
-    access/authn_life.c
     access/authn_plugins.c
     access/authn_reload.c
   access/authn_review.c
