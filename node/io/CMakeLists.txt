@@ -57,6 +57,7 @@ covey_library(NAME node_io
     stats.c
     tls/cert_name.c
     tls/certs.c
+    tls/certs_context.c
     tls/expiry.c
     tls/key_ask.c
     tls/pem.c
