@@ -8,6 +8,7 @@ covey_library(NAME node_plugins_mosquitto SOURCES
   output.c
   process.c
   props.c
+  requests.c
   topics.c
   DEPS node_plugins_hooks proto_base
   LIBS OpenSSL::Crypto Threads::Threads ${CMAKE_DL_LIBS})

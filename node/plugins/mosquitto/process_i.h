@@ -110,8 +110,6 @@ uint32_t callbacks_events(void);
 uint32_t callbacks_refused(void); /* unsupported events that the plugin tried to register for */
 const char *plugin_name(void);    /* "": the plugin has not set it */
 const char *plugin_release(void);
-/* Runs the callbacks for a request or an event from the node. */
-void request_run(const struct plugin_request *q, bool needs_response);
 void reload_emit(void); /* runs the RELOAD callbacks with the new options */
 /* The body of a function that exists only so that plugins load. Logs its name once, and returns
  * MOSQ_ERR_NOT_SUPPORTED. */
@@ -121,9 +119,14 @@ int function_refuse(const char *name, bool *is_logged);
 int tick_run(void);
 /* Sends the node the events that the plugin has registered for. */
 void registration_send(void);
-/* Sends the response to a delayed authentication, for mosquitto_complete_basic_auth(). */
-void delayed_auth_complete(struct mosquitto *m, int rc);
 /* True while a command from another node is replayed. That node has published the replies already. */
 extern bool is_replayed;
+
+/* ---- requests.c -------------------------------------------------------------------------------------- */
+
+/* Runs the callbacks for a request or an event from the node. */
+void request_run(const struct plugin_request *q, bool needs_response);
+/* Sends the response to a delayed authentication, for mosquitto_complete_basic_auth(). */
+void delayed_auth_complete(struct mosquitto *m, int rc);
 
 #endif
