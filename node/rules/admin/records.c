@@ -2,7 +2,7 @@
 #include "node/rules/admin/records.h"
 
 #include "node/rules/admin/rule_registry.h"
-#include "node/rules/connectors/action_manager.h"
+#include "node/rules/connectors/action_record.h"
 #include "node/rules/connectors/source_manager.h"
 #include "proto/base/check.h"
 

@@ -3,7 +3,7 @@
 #include "node/admin/secrets/secret_binding.h"
 #include "node/rules/admin/records.h"
 #include "node/rules/admin/resources_i.h"
-#include "node/rules/connectors/action_manager.h"
+#include "node/rules/connectors/action_record.h"
 #include "node/rules/engine/rule.h"
 
 #include <stdio.h>

@@ -1,5 +1,6 @@
 covey_library(NAME node_rules_connectors SOURCES
   action_manager.c
+  action_record.c
   batch.c
   condvar.c
   health_checker.c

@@ -39,15 +39,6 @@ struct action *action_manager_find(void *action_manager, struct bytes id);
 /* Restarts the sender of an action, which retries at once. Returns false if there is no such action. */
 bool action_manager_restart(struct action_manager *s, const char *action);
 
-/* Report the problems of a record: those that its table of keys shows, and those that its type finds. They
- * return false if one is fatal. */
-bool connector_validate(const json_t *connector, struct schema_report *report);
-bool action_validate(const json_t *action, const json_t *connectors, struct schema_report *report);
-
-/* Writes the id of an action's i-th fallback action into `id` and returns it. Returns NULL past the last
- * one. */
-const char *action_fallback_id(const json_t *action, size_t i, char id[ACTION_ID_MAX + 1]);
-
 bool action_manager_allows_link_local(const struct action_manager *s);
 
 struct action_status {

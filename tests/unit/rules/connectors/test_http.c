@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "node/rules/connectors/action_manager.h"
+#include "node/rules/connectors/action_record.h"
 #include "node/outbound/client.h"
 #include "node/rules/connectors/http_action.h"
 
