@@ -9,6 +9,7 @@ covey_module(NAME node_rules_admin SOURCES
   records.c
   resource_calls.c
   resource_check.c
+  resource_json.c
   rule_health.c
   rule_listeners.c
   rule_registry.c

@@ -21,6 +21,11 @@ json_t *resource_from_body(const struct api_call *c, const json_t *before);
  * `before` may be NULL. */
 bool resource_validate(struct api_call *c, const json_t *record, const json_t *before);
 
+/* ---- resource_json.c -------------------------------------------------------------------------------- */
+json_t *resource_json(const struct api_call *c, enum account_kind kind, const char *id, const json_t *record);
+void resource_status_aggregate(json_t *resource);
+json_t *resources_join(const struct api_call *c);
+
 /* ---- handlers in resource_calls.c ------------------------------------------------------------------- */
 void resource_start(struct api_call *c);
 void resource_probe(struct api_call *c);
