@@ -1,6 +1,7 @@
 covey_module(NAME node_admin_why SOURCES
   command_why.c
   why_answer.c
+  why_case.c
   why_findings.c
   why_judge.c
   why_part.c

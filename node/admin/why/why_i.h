@@ -20,6 +20,9 @@ struct why_case {
 
 enum { WHY_TIME_N = 24, WHY_NUMBER_N = 24 };
 
+/* Sets the verdict and its sentence; params as of why_find(). */
+void why_say(struct why_case *w, const char *verdict, const char *code, json_t *params, const char *fmt, ...)
+    __attribute__((format(printf, 5, 6)));
 /* A finding; level: "problem", "note"; params: NULL: none; taken. */
 void why_find(struct why_case *w, const char *level, const char *code, json_t *params, const char *fmt, ...)
     __attribute__((format(printf, 5, 6)));
