@@ -5,6 +5,7 @@ covey_library(NAME node_import
     emqx_authn.c
     emqx_authz.c
     emqx_compose.c
+    emqx_data_export.c
     emqx_env.c
     emqx_exhook.c
     emqx_http.c
