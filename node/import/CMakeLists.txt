@@ -29,6 +29,7 @@ covey_library(NAME node_import
     mosquitto_bridges.c
     mosquitto_conf.c
     mosquitto_dynsec.c
+    mosquitto_dynsec_acl.c
     mosquitto_go_auth.c
     mosquitto_listeners.c
     sources.c
