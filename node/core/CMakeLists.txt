@@ -143,6 +143,7 @@ covey_library(NAME node_core SOURCES
   session/qos0_wait.c
   session/queue_disk.c
   session/queue_expiry.c
+  session/queue_load.c
   session/queue_peek.c
   session/queue_rewrite.c
   session/queue_state.c

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_CORE_QUEUE_DISK_I_H
+#define COVEY_CORE_QUEUE_DISK_I_H
+
+/* What the writing of a queue (queue_disk.c) and its reading (queue_load.c) share. */
+
+#include "node/core/session/queue_disk.h"
+#include "node/kit/sendq.h"
+#include "proto/base/mem.h"
+
+enum { KEY_N = 16 };
+
+static inline struct bytes queue_key(uint8_t buf[KEY_N], const struct session *s, uint64_t seq)
+{
+    be64_put(be64_put(buf, s->number), seq);
+    return bytes_of(buf, KEY_N);
+}
+
+static inline void chunk_add(struct sendq *q, uint64_t first, uint64_t last)
+{
+    q->chunks = mem_room(q->chunks, q->chunks_n, &q->chunks_cap, sizeof *q->chunks);
+    uint32_t at = q->chunks_n;
+    while (at > 0 && q->chunks[at - 1].first > first)
+        at--;
+    if (at > 0 && q->chunks[at - 1].first == first) { /* written once more, after a failure */
+        q->chunks[at - 1].last = last > q->chunks[at - 1].last ? last : q->chunks[at - 1].last;
+        return;
+    }
+    memmove(q->chunks + at + 1, q->chunks + at, sizeof *q->chunks * (q->chunks_n - at));
+    q->chunks[at] = (struct chunk){first, last};
+    q->chunks_n++;
+}
+
+#endif
