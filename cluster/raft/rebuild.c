@@ -5,7 +5,7 @@
 #include "cluster/raft/multiraft.h"
 #include "cluster/raft/ops.h"
 #include "cluster/raft/spans.h"
-#include "storage/salvage.h"
+#include "storage/salvage/salvage.h"
 #include "storage/walk.h"
 
 enum {

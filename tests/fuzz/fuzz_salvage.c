@@ -4,7 +4,7 @@
  * The corpus has files with pages of 512 bytes, so that it stays small. */
 
 #include "proto/base/check.h"
-#include "storage/salvage.h"
+#include "storage/salvage/salvage.h"
 
 #include <fcntl.h>
 #include <stdio.h>

@@ -2,7 +2,7 @@
 #include "cluster/raft/io/volume_rebuild.h"
 
 #include "cluster/raft/rebuild.h"
-#include "storage/salvage.h"
+#include "storage/salvage/salvage.h"
 
 #include <fcntl.h>
 #include <inttypes.h>

@@ -2,12 +2,12 @@
 #ifndef COVEY_APP_NODE_SALVAGE_H
 #define COVEY_APP_NODE_SALVAGE_H
 
-/* The salvage of a node's own store (storage/salvage.h), for `covey salvage` and for a cluster's node that
- * heals itself. It makes the records that were found agree with each other, and reports what is lost. */
+/* The salvage of a node's own store (storage/salvage/salvage.h), for `covey salvage` and for a cluster's node
+ * that heals itself. It makes the records that were found agree with each other, and reports what is lost. */
 
 #include "node/admin/kit/text.h"
 #include "node/app/config/config.h"
-#include "storage/salvage.h"
+#include "storage/salvage/salvage.h"
 
 #define SALVAGE_REPORT "report.txt" /* in the folder of the damaged store */
 

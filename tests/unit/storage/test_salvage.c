@@ -7,7 +7,7 @@
 
 #include "storage/lmdb_checkpoint.h"
 #include "storage/lmdb_pages.h"
-#include "storage/salvage.h"
+#include "storage/salvage/salvage.h"
 #include "tests/unit/series.h"
 
 enum { KEYS = 300, PAGE = 4096, JOURNAL_COMMITS = 12, JOURNAL_KEYS = 10, VERSIONS_MAX = 64 };

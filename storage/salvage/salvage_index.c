@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The records that a salvage has found, and the keys and ranges that it may have lost. */
-#include "storage/salvage_i.h"
+#include "storage/salvage/salvage_i.h"
 
 #include "storage/checksum.h"
 #include "storage/lmdb_store.h"

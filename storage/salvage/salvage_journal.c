@@ -2,7 +2,7 @@
 /* A record of the journal has whole values, and the tables may have a part of any record already. So stopping
  * at a damaged record would not give the state of an earlier commit either. All intact records are applied,
  * and only the keys that a lost one has changed last are outdated. */
-#include "storage/salvage_i.h"
+#include "storage/salvage/salvage_i.h"
 
 #include "storage/checksum.h"
 #include "storage/journal_ecc.h"

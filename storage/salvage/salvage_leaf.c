@@ -2,7 +2,7 @@
 /* Corrects one wrong bit in the structure of a leaf page: its bounds, or the offset, head or key of an entry.
  * The bit is found by trying. The page has to be consistent with it, and the entry has to pass its checksum
  * or name a table, so a correction is as sure as any other read. */
-#include "storage/salvage_i.h"
+#include "storage/salvage/salvage_i.h"
 
 #include "storage/checksum.h"
 #include "storage/journal_ecc.h"

@@ -7,7 +7,7 @@
  *
  * The last two only fill gaps. Free pages are never searched: they have deleted records, and payloads that a
  * client may have made to look like pages. Each page is read a bounded number of times. */
-#include "storage/salvage_i.h"
+#include "storage/salvage/salvage_i.h"
 
 #include "storage/checksum.h"
 #include "storage/journal_ecc.h"

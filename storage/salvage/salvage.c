@@ -2,7 +2,7 @@
 /* The files of a salvage. Until salvage_swap() the folder has its old store, so an interruption costs
  * nothing.
  */
-#include "storage/salvage_i.h"
+#include "storage/salvage/salvage_i.h"
 
 #include "storage/aside.h"
 #include "storage/lmdb_checkpoint.h"

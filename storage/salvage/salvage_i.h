@@ -2,11 +2,11 @@
 #ifndef COVEY_STORAGE_SALVAGE_I_H
 #define COVEY_STORAGE_SALVAGE_I_H
 
-/* The state of a salvage, private to storage/salvage*.c. */
+/* The state of a salvage, private to storage/salvage. */
 
 #include "proto/base/buffer.h"
 #include "storage/memtable.h"
-#include "storage/salvage.h"
+#include "storage/salvage/salvage.h"
 
 #include <limits.h>
 
