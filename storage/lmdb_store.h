@@ -162,9 +162,9 @@ ssize_t lmdb_file_read(int fd, void *buf, size_t n, off_t at);
 /* lmdb_verify.c: reads all branch and leaf pages, and notes the damaged ones in s->damage. ERR_CORRUPT with
  * *why set if the store cannot be used without them; ERR_IO. */
 enum err lmdb_verify(struct lmdb_store *s, const struct lmdb_file_info *info, const char **why);
-/* Verifies the pages from the root of the table to the leaf of `key`, within lmdb_try(). A page that would
- * mislead a writer is protected, and the result is MDB_CORRUPTED. path->high is set however the call ends.
- * Only the writer may ask for STORE_FREE_LIST. */
+/* lmdb_path.c: verifies the pages from the root of the table to the leaf of `key`, within lmdb_try(). A page
+ * that would mislead a writer is protected, and the result is MDB_CORRUPTED. path->high is set however the
+ * call ends. Only the writer may ask for STORE_FREE_LIST. */
 int lmdb_path_verify(struct lmdb_store *s, MDB_txn *txn, enum store_table t, struct bytes key,
                      struct lmdb_path *path);
 

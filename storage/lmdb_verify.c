@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "storage/lmdb_store.h"
+#include "storage/lmdb_verify_i.h"
 
 #include "proto/base/mem.h"
 #include "storage/lmdb_format.h"
@@ -16,35 +16,6 @@
 /* A larger table is left to the scrub (lmdb_path_verify()), because a start must not take minutes: a
  * supervisor would end it. With pages of 4 KiB this is 1 GiB. */
 enum { TABLE_READS_MAX = 1 << 18 };
-
-struct verifier {
-    struct lmdb_store *store;
-    int fd;
-    size_t page_bytes;
-    size_t last_pgno;
-    uint8_t *claimed; /* a bit for each page that a tree or the free list refers to */
-    unsigned found;   /* bit t: the main tree has table t */
-    bool has_unknown; /* the main tree has a table of another name */
-    bool is_main_damaged;
-};
-
-enum tree_kind { TREE_TABLE, TREE_MAIN, TREE_FREE };
-
-/* A page to be verified, and what its parent says about it. */
-struct subtree {
-    enum tree_kind kind;
-    size_t pgno;
-    unsigned depth;         /* 1: a leaf */
-    struct bytes low, high; /* low <= each key < high; empty: no bound */
-    bool ignores_order;
-};
-
-/* A node of a page: a record of a leaf, or a child of a branch. */
-struct entry {
-    struct lmdb_node node;
-    struct bytes key;
-    const uint8_t *data;
-};
 
 static void subtree_verify(struct verifier *v, const struct subtree *t);
 
@@ -81,28 +52,6 @@ static size_t size_get(const uint8_t *p)
     return n;
 }
 
-static size_t entry_offset(const uint8_t *page, unsigned i)
-{
-    uint16_t offset;
-    memcpy(&offset, page + sizeof(struct lmdb_page_head) + i * sizeof offset, sizeof offset);
-    return offset;
-}
-
-static struct entry entry_at(const uint8_t *page, unsigned i)
-{
-    struct entry e;
-    const uint8_t *p = page + entry_offset(page, i);
-    memcpy(&e.node, p, sizeof e.node);
-    e.key = bytes_of(p + sizeof e.node, e.node.key_bytes);
-    e.data = e.key.p + e.key.n;
-    return e;
-}
-
-static size_t entry_child(const struct entry *e)
-{
-    return (size_t)((uint64_t)e->node.flags << 32 | e->node.data_bytes);
-}
-
 /* The bytes that an entry takes in its page; 0 if its flags are impossible. */
 static uint64_t entry_bytes(const struct subtree *t, const struct entry *e)
 {
@@ -136,9 +85,7 @@ static bool key_is_in_order(const struct subtree *t, struct bytes before, struct
     return before.n ? key_cmp(t->kind, before, key) < 0 : !t->low.n || key_cmp(t->kind, t->low, key) <= 0;
 }
 
-/* The number of entries; 0 if the page is not the expected one, or its entries do not fill it exactly from
- * `upper` on, or their keys are out of order. */
-static unsigned page_entries(const struct verifier *v, const struct subtree *t, const uint8_t *page)
+unsigned lmdb_page_verify(const struct verifier *v, const struct subtree *t, const uint8_t *page)
 {
     struct lmdb_page_head head;
     memcpy(&head, page, sizeof head);
@@ -311,7 +258,7 @@ static void subtree_verify(struct verifier *v, const struct subtree *t)
 {
     uint8_t *page = mem_alloc(v->page_bytes);
     if (page_read(v, t->pgno, page, v->page_bytes)) {
-        unsigned n = page_entries(v, t, page);
+        unsigned n = lmdb_page_verify(v, t, page);
         if (!n || !(t->depth > 1 ? branch_verify(v, t, page, n) : leaf_verify(v, t, page, n))) {
             damage_add(v, t->pgno);
             v->is_main_damaged |= t->kind == TREE_MAIN;
@@ -364,101 +311,4 @@ enum err lmdb_verify(struct lmdb_store *s, const struct lmdb_file_info *info, co
     }
     close(v.fd);
     return e;
-}
-
-/* ---- an open store, by its map ---- */
-
-/* Keys out of order are reported, but they do not harm a writer, and the page's records stay readable. */
-static bool mapped_verify(struct lmdb_store *s, enum store_table table, struct subtree t,
-                          struct lmdb_path *path)
-{
-    const struct verifier v = {.page_bytes = s->page_bytes};
-    if (t.pgno < LMDB_METAS || t.pgno >= s->map_bytes / s->page_bytes)
-        return false;
-    const uint8_t *page = s->map + t.pgno * s->page_bytes;
-    size_t *verified = t.depth == 1 ? &path->leaves[t.pgno % LMDB_PATH_LEAVES]
-                                    : &path->branches[t.pgno % LMDB_PATH_BRANCHES];
-    if (*verified != t.pgno && !page_entries(&v, &t, page)) {
-        store_damage_note(&s->base, table, bytes_of(NULL, 0));
-        t.ignores_order = true;
-        if (!page_entries(&v, &t, page)) {
-            lmdb_damage_protect_late(s, table, t.pgno);
-            return false;
-        }
-    }
-    *verified = t.pgno;
-    return true;
-}
-
-/* The number of the child that has the key, in a verified branch of n entries. */
-static unsigned child_find(const uint8_t *page, unsigned n, struct bytes key)
-{
-    unsigned low = 1, high = n;
-    while (low < high) {
-        const unsigned middle = (low + high) / 2;
-        if (bytes_cmp(entry_at(page, middle).key, key) > 0)
-            high = middle;
-        else
-            low = middle + 1;
-    }
-    return low - 1;
-}
-
-static struct subtree child_of(const struct subtree *t, const uint8_t *page, unsigned n, unsigned i)
-{
-    const struct entry e = entry_at(page, i);
-    struct subtree child = *t;
-    child.pgno = entry_child(&e);
-    child.depth--;
-    child.low = i ? e.key : t->low;
-    child.high = i + 1 < n ? entry_at(page, i + 1).key : t->high;
-    return child;
-}
-
-static int head_get(const struct lmdb_store *s, MDB_txn *txn, enum store_table table, struct lmdb_db_head *db)
-{
-    if (table == STORE_FREE_LIST) {
-        const uint8_t *meta = s->map + s->txnid % LMDB_METAS * s->page_bytes;
-        memcpy(db, meta + offsetof(struct lmdb_meta_page, meta.dbs), sizeof *db);
-        return MDB_SUCCESS;
-    }
-    MDB_val name = {strlen(lmdb_table_names[table]), (void *)(uintptr_t)lmdb_table_names[table]}, head;
-    if (mdb_get(txn, LMDB_MAIN_DBI, &name, &head) || head.mv_size != sizeof *db)
-        return MDB_CORRUPTED;
-    memcpy(db, head.mv_data, sizeof *db);
-    return MDB_SUCCESS;
-}
-
-int lmdb_path_verify(struct lmdb_store *s, MDB_txn *txn, enum store_table table, struct bytes key,
-                     struct lmdb_path *path)
-{
-    struct lmdb_db_head db;
-    struct lmdb_page_head head;
-    path->low = path->high = bytes_of(NULL, 0);
-    if (head_get(s, txn, table, &db) || db.depth > LMDB_DEPTH_MAX)
-        return MDB_CORRUPTED;
-    if (!db.depth && db.root == SIZE_MAX)
-        return MDB_SUCCESS;
-    struct subtree t = {.kind = table == STORE_FREE_LIST ? TREE_FREE : TREE_TABLE,
-                        .pgno = db.root,
-                        .depth = db.depth,
-                        .ignores_order = !path->checks_order};
-    while (t.depth && mapped_verify(s, table, t, path)) {
-        if (t.depth == 1)
-            return MDB_SUCCESS;
-        const uint8_t *page = s->map + t.pgno * s->page_bytes;
-        memcpy(&head, page, sizeof head);
-        if (head.lower <= sizeof head ||
-            head.lower > s->page_bytes) /* it has changed since it was verified */
-            break;
-        const unsigned n = (unsigned)(head.lower - sizeof head) / 2, i = child_find(page, n, key);
-        const struct subtree parent = t;
-        t = child_of(&parent, page, n, i);
-        path->low = t.low;
-        path->high = t.high;
-        atomic_signal_fence(memory_order_seq_cst); /* the next page may fault */
-        for (unsigned k = i - (i > 0); path->has_siblings && k <= i + 1 && k < n; k++)
-            mapped_verify(s, table, child_of(&parent, page, n, k), path);
-    }
-    return MDB_CORRUPTED;
 }
