@@ -1,5 +1,10 @@
 covey_library(NAME node_admin SOURCES
-  accounts.c
+  accounts/account_merge.c
+  accounts/account_new.c
+  accounts/account_store.c
+  accounts/account_table.c
+  accounts/accounts.c
+  accounts/first_user.c
   admin.c
   api.c
   api_call.c
@@ -30,7 +35,6 @@ covey_library(NAME node_admin SOURCES
   everywhere.c
   fan.c
   fan_nodes.c
-  first_user.c
   front.c
   health/alarm_help.c
   health/api_health.c
@@ -44,10 +48,6 @@ covey_library(NAME node_admin SOURCES
   http_health.c
   http_metrics.c
   jobs/job_owners.c
-  kit/account_merge.c
-  kit/account_new.c
-  kit/account_store.c
-  kit/account_table.c
   kit/act.c
   kit/alarms.c
   kit/ask.c

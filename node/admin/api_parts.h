@@ -4,7 +4,7 @@
 
 /* The parts of the API, which its calls work with. A module keeps what is only its own in module_state(). */
 
-#include "node/admin/accounts.h"
+#include "node/admin/accounts/accounts.h"
 #include "node/admin/kit/guard.h"
 #include "node/admin/kit/history.h"
 #include "node/admin/kit/tokens.h"

@@ -4,7 +4,7 @@
 #include "cluster/io/join_token.h"
 #include "node/admin/module.h"
 #include "node/admin/presence.h"
-#include "node/admin/accounts.h"
+#include "node/admin/accounts/accounts.h"
 #include "node/admin/everywhere.h"
 #include "node/admin/timeline/timeline.h"
 #include "proto/base/check.h"

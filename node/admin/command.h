@@ -6,7 +6,7 @@
  * when that may be long, leaves a producer behind that is asked for more as the reader takes it. */
 
 #include "node/admin/env.h"
-#include "node/admin/kit/account_table.h"
+#include "node/admin/accounts/account_table.h"
 #include "node/admin/kit/retained_walk.h"
 #include "node/admin/kit/text.h"
 

@@ -5,7 +5,7 @@
 /* Passwords in calls: compared and hashed beside the loop, one at a time for all. */
 
 #include "node/admin/env.h"
-#include "node/admin/kit/account_new.h"
+#include "node/admin/accounts/account_new.h"
 #include "node/admin/api_call.h"
 
 /* The state of a call that has to do with passwords. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/backup/left_out.h"
 
-#include "node/admin/accounts.h"
+#include "node/admin/accounts/accounts.h"
 #include "node/admin/command/dump.h"
 #include "node/admin/kit/act.h"
 #include "node/admin/settings/setting_table.h"

@@ -3,7 +3,7 @@
 
 #include "node/admin/command/dump.h"
 #include "node/core/session/blobs.h"
-#include "node/admin/kit/account_table.h"
+#include "node/admin/accounts/account_table.h"
 #include "node/admin/secrets/export_secrets.h"
 #include "node/core/partition/mirror/piece.h"
 #include "node/core/retain/state.h"

@@ -4,7 +4,7 @@
 #include "node/admin/command/dump.h"
 #include "node/admin/damage/damage.h"
 #include "node/admin/env.h"
-#include "node/admin/kit/account_table.h"
+#include "node/admin/accounts/account_table.h"
 #include "node/admin/kit/act.h"
 #include "node/admin/settings/setting_table.h"
 #include "node/users/switch_table.h"

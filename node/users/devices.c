@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/users/devices.h"
 
-#include "node/admin/kit/account_merge.h"
+#include "node/admin/accounts/account_merge.h"
 #include "node/admin/kit/ask.h"
 #include "node/admin/replica/conflicts.h"
 #include "node/core/access/review_walk.h"

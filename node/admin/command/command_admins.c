@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/accounts.h"
+#include "node/admin/accounts/accounts.h"
 #include "node/admin/command/api_request.h"
 
 /* `covey ctl admins`: the users of the dashboard and the API, for who has lost a password. Passwords come as

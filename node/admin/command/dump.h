@@ -11,7 +11,7 @@
  *     RETAINED  a message record (proto/mqtt/msg.h)
  *     DELAYED   its key in STORE_DELAYED | a message record
  *     BANS      a BANS message (proto/rpc/messages.h)
- *     USER, KEY, RULE, CONNECTOR, ACTION, SOURCE: name | 0 | JSON (node/admin/kit/account_table.h)
+ *     USER, KEY, RULE, CONNECTOR, ACTION, SOURCE: name | 0 | JSON (node/admin/accounts/account_table.h)
  *     DEVICE    what stands behind registry_prefix() in its key | 0 | its value (node/io/devices/registry.h)
  *     SWITCH    the name of a switch that is on (node/users/switch_file.h)
  *     SETTING   a key | 0 | JSON (node/admin/settings/setting_table.h), with a secret sealed

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/damage/damage_repair.h"
 
-#include "node/admin/accounts.h"
-#include "node/admin/kit/account_store.h"
+#include "node/admin/accounts/accounts.h"
+#include "node/admin/accounts/account_store.h"
 #include "node/admin/kit/ask.h"
 #include "node/admin/settings/setting_table.h"
 #include "node/core/access/bans_change.h"

@@ -5,7 +5,7 @@
 /* The calls of the HTTP API, as tables: a method and a path, who may, what goes in and comes out, what
  * answers. Everything else follows from them: routing, checks, the description at /api-docs. */
 
-#include "node/admin/kit/account_table.h"
+#include "node/admin/accounts/account_table.h"
 #include "node/admin/kit/field.h"
 
 struct api_call;

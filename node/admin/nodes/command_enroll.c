@@ -2,7 +2,7 @@
 /* `cluster init`, `cluster token`, and `cluster join` with a token. Both init and join end by restarting the
  * node, which closes the call's connection: node/app/cli/cli_cluster.c goes on from there. */
 #include "cluster/io/join_client.h"
-#include "node/admin/accounts.h"
+#include "node/admin/accounts/accounts.h"
 #include "node/admin/command/api_request.h"
 #include "node/admin/nodes/command_cluster.h"
 #include "node/admin/nodes/enroll_plan.h"

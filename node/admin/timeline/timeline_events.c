@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/timeline/timeline.h"
 
-#include "node/admin/accounts.h"
+#include "node/admin/accounts/accounts.h"
 #include "node/admin/api_call.h"
 #include "node/admin/reload.h"
 #include "node/admin/timeline/change_list.h"

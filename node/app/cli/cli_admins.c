@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/cli/cli_admins.h"
 
-#include "node/admin/kit/account_new.h"
+#include "node/admin/accounts/account_new.h"
 #include "node/app/cli/prompt.h"
 
 #include <sodium.h>

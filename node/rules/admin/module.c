@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The module of rules, with their connectors, actions and sources. */
-#include "node/admin/accounts.h"
+#include "node/admin/accounts/accounts.h"
 #include "node/admin/command.h"
 #include "node/admin/command/listings.h"
 #include "node/admin/kit/route.h"

@@ -5,7 +5,7 @@
 /* Parses and validates the records of rules, connectors, actions and sources, for the configuration file, the
  * HTTP API and the rule registry alike. */
 
-#include "node/admin/kit/account_table.h"
+#include "node/admin/accounts/account_table.h"
 #include "node/rules/connectors/keys.h"
 #include "proto/base/log.h"
 

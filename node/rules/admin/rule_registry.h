@@ -3,13 +3,13 @@
 #define COVEY_RULES_ADMIN_RULE_REGISTRY_H
 
 /* The registry of this node's rules, connectors, actions and sources. It merges those of the configuration
- * file with those made over the API, which are replicated to all nodes (node/admin/kit/account_table.h).
+ * file with those made over the API, which are replicated to all nodes (node/admin/accounts/account_table.h).
  * After each change it gives the shards a new rule set and updates the action and source managers.
  *
  * Not thread-safe: the thread that starts the node uses the registry first, and the admin thread
  * afterwards. */
 
-#include "node/admin/kit/account_table.h"
+#include "node/admin/accounts/account_table.h"
 #include "node/rules/engine/rule.h"
 #include "proto/base/log.h"
 

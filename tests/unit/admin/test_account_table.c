@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which of two changes of a user or key wins, and that all nodes come to the same. */
-#include "node/admin/kit/account_table.h"
+#include "node/admin/accounts/account_table.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -5,7 +5,7 @@
 /* Nodes that run the engine of the shared tables in one thread. Each has two tables of API keys with the
  * product's merge: one that is compared by digest, and one in buckets. The test delivers their messages. */
 
-#include "node/admin/kit/account_table.h"
+#include "node/admin/accounts/account_table.h"
 #include "node/tables/legacy.h"
 #include "node/tables/tables.h"
 #include "proto/base/check.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/kit/account_table.h"
+#include "node/admin/accounts/account_table.h"
 
 #include "node/kit/hlc.h"
 #include "proto/base/check.h"

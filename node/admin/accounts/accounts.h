@@ -6,8 +6,8 @@
  * (account_table.h has the records, and which of two wins; replica.h tells the others). */
 
 #include "node/admin/env.h"
-#include "node/admin/kit/account_new.h"
-#include "node/admin/kit/account_table.h"
+#include "node/admin/accounts/account_new.h"
+#include "node/admin/accounts/account_table.h"
 #include "node/admin/replica/change.h"
 
 struct accounts;

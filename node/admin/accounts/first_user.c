@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/first_user.h"
+#include "node/admin/accounts/first_user.h"
 
 #include "cluster/io/secret.h"
-#include "node/admin/kit/account_new.h"
+#include "node/admin/accounts/account_new.h"
 #include "node/file/file_replace.h"
 #include "proto/base/clock.h"
 

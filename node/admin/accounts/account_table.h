@@ -27,7 +27,7 @@
  * admin_until (then stamp, node, name), a tombstone's from its "was". That follows from the records alone, so
  * all nodes come to the same one, whatever came first; and it is over when there is another. */
 
-#include "node/admin/kit/account_merge.h"
+#include "node/admin/accounts/account_merge.h"
 
 enum account_kind {
     ACCOUNT_USER,

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/accounts.h"
+#include "node/admin/accounts/accounts.h"
 
-#include "node/admin/first_user.h"
-#include "node/admin/kit/account_store.h"
+#include "node/admin/accounts/first_user.h"
+#include "node/admin/accounts/account_store.h"
 #include "node/kit/hlc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"

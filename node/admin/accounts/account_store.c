@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/kit/account_store.h"
+#include "node/admin/accounts/account_store.h"
 
 #include "node/admin/kit/text.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/kit/account_merge.h"
+#include "node/admin/accounts/account_merge.h"
 
-#include "node/admin/kit/account_table.h"
+#include "node/admin/accounts/account_table.h"
 #include "proto/base/check.h"
 
 #include <sodium.h>

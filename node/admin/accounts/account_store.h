@@ -4,7 +4,7 @@
 
 /* The records of account_table.h and their histories in STORE_META. */
 
-#include "node/admin/kit/account_table.h"
+#include "node/admin/accounts/account_table.h"
 #include "storage/store.h"
 
 /* record NULL: nothing stays of the name. */
