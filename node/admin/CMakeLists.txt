@@ -55,7 +55,6 @@ covey_library(NAME node_admin SOURCES
   kit/delayed_walk.c
   kit/field.c
   kit/figures.c
-  kit/guard.c
   kit/heap.c
   kit/heap_trimmer.c
   kit/history.c
@@ -72,7 +71,6 @@ covey_library(NAME node_admin SOURCES
   kit/route.c
   kit/static_none.c
   kit/text.c
-  kit/tokens.c
   kit/when.c
   list/fan_parts.c
   list/order.c
@@ -80,10 +78,12 @@ covey_library(NAME node_admin SOURCES
   list/search.c
   list/top_k.c
   login/api_logins.c
+  login/guard.c
+  login/logins.c
   login/revocations.c
   login/revoker.c
   login/sso_conf.c
-  logins.c
+  login/tokens.c
   metrics/expiries.c
   metrics/exposition.c
   metrics/families.c

@@ -10,7 +10,7 @@
 #include "node/admin/kit/http_reply.h"
 #include "node/admin/kit/openapi.h"
 #include "node/admin/login/revoker.h"
-#include "node/admin/logins.h"
+#include "node/admin/login/logins.h"
 #include "node/admin/module.h"
 #include "node/admin/replica/pending.h"
 #include "node/admin/routes.h"

@@ -5,9 +5,9 @@
 /* The parts of the API, which its calls work with. A module keeps what is only its own in module_state(). */
 
 #include "node/admin/accounts/accounts.h"
-#include "node/admin/kit/guard.h"
+#include "node/admin/login/guard.h"
 #include "node/admin/kit/history.h"
-#include "node/admin/kit/tokens.h"
+#include "node/admin/login/tokens.h"
 #include "node/admin/monitor.h"
 #include "node/admin/peers.h"
 #include "node/admin/replica/replica.h"

@@ -3,7 +3,7 @@
 
 #include "node/admin/api_parts.h"
 #include "node/admin/kit/multipart.h"
-#include "node/admin/logins.h"
+#include "node/admin/login/logins.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/base/textfile.h"

@@ -3,7 +3,7 @@
 
 #include "node/admin/api_parts.h"
 #include "node/admin/login/revoker.h"
-#include "node/admin/logins.h"
+#include "node/admin/login/logins.h"
 #include "node/admin/routes.h"
 #include "node/admin/secret.h"
 #include "proto/base/clock.h"

@@ -13,7 +13,7 @@
  * follow, so clocks need not agree. Logins of earlier releases have no stamp, and are compared by their age.
  * `now_ms` is monotonic. */
 
-#include "node/admin/kit/tokens.h"
+#include "node/admin/login/tokens.h"
 #include "node/admin/login/sso_conf.h"
 
 struct revocations;

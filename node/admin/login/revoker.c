@@ -3,7 +3,7 @@
 
 #include "node/admin/api_parts.h"
 #include "node/admin/login/revocations.h"
-#include "node/admin/logins.h"
+#include "node/admin/login/logins.h"
 #include "node/file/file_replace.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"

@@ -3,7 +3,7 @@
 
 #include "node/admin/api/api_login.h"
 #include "node/admin/api_parts.h"
-#include "node/admin/logins.h"
+#include "node/admin/login/logins.h"
 #include "node/admin/module.h"
 #include "node/admin/routes.h"
 #include "node/admin/sso/oidc_flow.h"

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The parts of the HTTP API that need no node: paths, fields, tokens, tries, times. */
 #include "node/admin/kit/field.h"
-#include "node/admin/kit/guard.h"
+#include "node/admin/login/guard.h"
 #include "node/admin/kit/route.h"
-#include "node/admin/kit/tokens.h"
+#include "node/admin/login/tokens.h"
 #include "node/admin/kit/when.h"
 #include "node/app/modules.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/logins.h"
+#include "node/admin/login/logins.h"
 
 #include "node/admin/kit/offload.h"
 #include "node/file/file_replace.h"

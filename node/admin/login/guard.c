@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/kit/guard.h"
+#include "node/admin/login/guard.h"
 
 #include "proto/base/hash.h"
 

@@ -8,7 +8,7 @@
  * The other nodes know the rest. */
 
 #include "node/admin/env.h"
-#include "node/admin/kit/tokens.h"
+#include "node/admin/login/tokens.h"
 
 struct event_base;
 struct logins;

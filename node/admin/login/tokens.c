@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/kit/tokens.h"
+#include "node/admin/login/tokens.h"
 
 #include "proto/base/mem.h"
 
