@@ -44,6 +44,9 @@ covey_library(NAME node_admin SOURCES
   herald.c
   http.c
   http/download.c
+  http/http_reply.c
+  http/http_static.c
+  http/multipart.c
   http/ws_proxy.c
   http_health.c
   http_metrics.c
@@ -58,10 +61,7 @@ covey_library(NAME node_admin SOURCES
   kit/heap.c
   kit/heap_trimmer.c
   kit/history.c
-  kit/http_reply.c
-  kit/http_static.c
   kit/json.c
-  kit/multipart.c
   kit/numbers.c
   kit/offload.c
   kit/openapi.c

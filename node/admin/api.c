@@ -7,7 +7,7 @@
 #include "node/admin/fan.h"
 #include "node/admin/front.h"
 #include "node/admin/http/download.h"
-#include "node/admin/kit/http_reply.h"
+#include "node/admin/http/http_reply.h"
 #include "node/admin/kit/openapi.h"
 #include "node/admin/login/revoker.h"
 #include "node/admin/login/logins.h"

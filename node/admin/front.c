@@ -2,7 +2,7 @@
 #include "node/admin/front.h"
 
 #include "node/admin/api_parts.h"
-#include "node/admin/kit/multipart.h"
+#include "node/admin/http/multipart.h"
 #include "node/admin/login/logins.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"

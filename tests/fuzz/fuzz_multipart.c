@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* An upload to the HTTP API. The input is its Content-Type, a newline, and its body. */
-#include "node/admin/kit/multipart.h"
+#include "node/admin/http/multipart.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 

@@ -3,7 +3,7 @@
 
 #include "node/admin/api_parts.h"
 #include "node/admin/fan.h"
-#include "node/admin/kit/http_reply.h"
+#include "node/admin/http/http_reply.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 

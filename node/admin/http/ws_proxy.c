@@ -4,7 +4,7 @@
 #include "node/admin/api_parts.h"
 #include "node/admin/audit.h"
 #include "node/admin/front.h"
-#include "node/admin/kit/http_reply.h"
+#include "node/admin/http/http_reply.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/kit/multipart.h"
+#include "node/admin/http/multipart.h"
 
 #include <stdio.h>
 

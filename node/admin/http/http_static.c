@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/kit/http_static.h"
+#include "node/admin/http/http_static.h"
 
-#include "node/admin/kit/http_reply.h"
+#include "node/admin/http/http_reply.h"
 #include "node/admin/kit/static_file.h"
 
 #include <event2/http.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/kit/http_reply.h"
+#include "node/admin/http/http_reply.h"
 
 #include "node/admin/kit/text.h"
 #include "proto/base/check.h"
