@@ -50,7 +50,7 @@ covey_library(NAME node_admin SOURCES
   http/ws_proxy.c
   http_health.c
   http_metrics.c
-  jobs/job_owners.c
+  job_owners.c
   kit/act.c
   kit/alarms.c
   kit/ask.c

@@ -2,7 +2,7 @@
 #ifndef COVEY_KIT_JOB_ASSIGNMENT_H
 #define COVEY_KIT_JOB_ASSIGNMENT_H
 
-/* Says which jobs of one kind, such as bridges, this node runs for the cluster. node/admin/jobs/job_owners.h
+/* Says which jobs of one kind, such as bridges, this node runs for the cluster. node/admin/job_owners.h
  * decides it. A job that runs neither here nor elsewhere is undecided: another node has yet to answer. */
 
 #include <jansson.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/bridge/admin/bridges_cluster.h"
 
-#include "node/admin/jobs/job_owners.h"
+#include "node/admin/job_owners.h"
 #include "node/bridge/admin/bridges.h"
 #include "node/rules/admin/rule_registry.h"
 #include "node/rules/connectors/source_manager.h"

@@ -2,7 +2,7 @@
 #ifndef COVEY_BRIDGE_ADMIN_BRIDGES_CLUSTER_H
 #define COVEY_BRIDGE_ADMIN_BRIDGES_CLUSTER_H
 
-/* Tells this node's bridges and MQTT sources which of them are to connect (node/admin/jobs/job_owners.h). One
+/* Tells this node's bridges and MQTT sources which of them are to connect (node/admin/job_owners.h). One
  * request serves both kinds, and also fetches the queue lengths that start a lazy bridge:
  *
  *     {"bridges": [the names of the asker's idle lazy bridges]}

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/jobs/job_owners.h"
+#include "node/admin/job_owners.h"
 
 #include "node/admin/api_parts.h"
 #include "node/admin/kit/json.h"

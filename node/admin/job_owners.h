@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef COVEY_ADMIN_JOBS_JOB_OWNERS_H
-#define COVEY_ADMIN_JOBS_JOB_OWNERS_H
+#ifndef COVEY_ADMIN_JOB_OWNERS_H
+#define COVEY_ADMIN_JOB_OWNERS_H
 
 /* Decides which node runs a job: named work that a cluster must do only once, such as a bridge or an MQTT
  * source. Of the live nodes that have a job, the one with the lowest name runs it. A node with jobs asks the
