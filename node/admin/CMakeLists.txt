@@ -35,6 +35,7 @@ covey_library(NAME node_admin SOURCES
   everywhere.c
   fan.c
   fan_nodes.c
+  fan_parts.c
   front.c
   health/alarm_help.c
   health/api_health.c
@@ -72,7 +73,6 @@ covey_library(NAME node_admin SOURCES
   kit/static_none.c
   kit/text.c
   kit/when.c
-  list/fan_parts.c
   list/order.c
   list/row_window.c
   list/search.c

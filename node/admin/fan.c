@@ -2,7 +2,7 @@
 #include "node/admin/fan.h"
 
 #include "node/admin/api_parts.h"
-#include "node/admin/list/fan_parts.h"
+#include "node/admin/fan_parts.h"
 #include "node/admin/list/row_window.h"
 #include "node/admin/presence.h"
 #include "node/admin/serve.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/api_call.h"
 #include "node/admin/kit/when.h"
-#include "node/admin/list/fan_parts.h"
+#include "node/admin/fan_parts.h"
 #include "node/admin/routes.h"
 #include "node/admin/tracing.h"
 #include "proto/base/clock.h"

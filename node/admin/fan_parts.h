@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef COVEY_ADMIN_LIST_FAN_PARTS_H
-#define COVEY_ADMIN_LIST_FAN_PARTS_H
+#ifndef COVEY_ADMIN_FAN_PARTS_H
+#define COVEY_ADMIN_FAN_PARTS_H
 
 /* The answers of the nodes to one call: [{"node": name, "status": 200, "answer": ...}]. */
 

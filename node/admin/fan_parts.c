@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/list/fan_parts.h"
+#include "node/admin/fan_parts.h"
 
 /* The rank of a status among the answers: a success is best, then a failure, then "not found". */
 static int worth(int64_t status)
