@@ -35,6 +35,7 @@ covey_library(NAME node_admin SOURCES
   everywhere.c
   fan.c
   fan_nodes.c
+  fan_page.c
   fan_parts.c
   front.c
   health/alarm_help.c

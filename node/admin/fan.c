@@ -2,8 +2,9 @@
 #include "node/admin/fan.h"
 
 #include "node/admin/api_parts.h"
+#include "node/admin/fan_page.h"
 #include "node/admin/fan_parts.h"
-#include "node/admin/list/row_window.h"
+#include "node/admin/list/order.h"
 #include "node/admin/presence.h"
 #include "node/admin/serve.h"
 #include "proto/base/clock.h"
@@ -106,21 +107,6 @@ static bool is_paged(const struct fan *f)
 static void page_next(struct fan *f);
 static void all_end(struct fan *f);
 
-static int64_t page_number(const struct api_call *head)
-{
-    return json_int(head->query, "page", 1);
-}
-
-static int64_t page_limit(const struct api_call *head)
-{
-    return json_int(head->query, "limit", 100);
-}
-
-static size_t page_first(const struct api_call *head)
-{
-    return (size_t)((page_number(head) - 1) * page_limit(head));
-}
-
 static const char *sort_field(const struct fan *f)
 {
     return json_str(f->head->query, "sort");
@@ -132,42 +118,6 @@ static bool is_merged(const struct fan *f)
     return sort_field(f) && json_array_size(f->nodes) > 1;
 }
 
-static void meta_missing_put(json_t *meta, const json_t *missing_why)
-{
-    json_t *names = json_array(), *why;
-    const char *name;
-    json_object_foreach ((json_t *)(uintptr_t)missing_why, name, why)
-        fan_name_put(names, name);
-    json_put(meta, "missing", names);
-    json_put(meta, "missing_why", json_copy((json_t *)(uintptr_t)missing_why));
-}
-
-/* Rows from `from` on, as many as a page has; meta gets what is said of every page. */
-static json_t *page_new(const struct api_call *head, const json_t *rows, size_t from, json_t *meta)
-{
-    json_t *page = json_object(), *data = json_array();
-    size_t limit = (size_t)page_limit(head), n = json_array_size(rows);
-    for (size_t i = from; i < n && i - from < limit; i++)
-        json_push(data, json_incref(json_array_get(rows, i)));
-    json_put(meta, "page", json_integer(page_number(head)));
-    json_put(meta, "limit", json_integer((json_int_t)limit));
-    json_put(meta, "hasnext", json_boolean(n > from && n - from > limit));
-    if (json_object_size(head->missing_why))
-        meta_missing_put(meta, head->missing_why);
-    json_put(page, "data", data);
-    json_put(page, "meta", meta);
-    return page;
-}
-
-void fan_page(struct api_call *head, json_t *rows)
-{
-    json_t *meta = json_object();
-    row_window_arrange(head, rows);
-    json_put(meta, "count", json_of_u64(json_array_size(rows)));
-    api_reply(head, 200, page_new(head, rows, page_first(head), meta));
-    json_decref(rows);
-}
-
 static void page_answer(struct fan *f)
 {
     json_t *meta = json_object();
@@ -177,13 +127,13 @@ static void page_answer(struct fan *f)
     const size_t first = is_merged(f) ? page_first(f->head) : 0;
     if (f->window.is_brief) {
         json_t *ids = order_merge(f->at_once, first, (size_t)page_limit(f->head) + 1, d);
-        api_reply(f->head, 200, page_new(f->head, ids, 0, meta));
+        api_reply(f->head, 200, fan_page_new(f->head, ids, 0, meta));
         json_decref(ids);
         return;
     }
     if (is_merged(f))
         order_rows(f->rows, sort_field(f), d);
-    api_reply(f->head, 200, page_new(f->head, f->rows, first, meta));
+    api_reply(f->head, 200, fan_page_new(f->head, f->rows, first, meta));
 }
 
 /* What a part of a listing answers: {"rows", "skipped", "count" (of all that match; null: not counted)}. */
@@ -338,7 +288,7 @@ static void on_details(void *arg, const json_t *missing)
     else
         json_put(head->answer, "data", json_incref(json_object_get(details->answer, "data")));
     if (details->status == 200 && json_object_size(head->missing_why))
-        meta_missing_put(json_object_get(head->answer, "meta"), head->missing_why);
+        fan_page_missing_put(json_object_get(head->answer, "meta"), head->missing_why);
     api_call_free(details);
     fan_end(f);
 }
