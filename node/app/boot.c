@@ -2,7 +2,7 @@
 #include "node/app/boot.h"
 
 #include "node/app/machine/start.h"
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 #include "proto/base/clock.h"
 #include "storage/walk.h"
 

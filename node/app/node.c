@@ -18,7 +18,7 @@
 #include "node/app/reload.h"
 #include "node/app/salvage/node_salvage.h"
 #include "node/bridge/bridge_manager.h"
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 #include "node/core/roam/roster.h"
 #include "node/features/features.h"
 #include "node/io/access/acl_file.h"

@@ -4,7 +4,7 @@
 #include "node/admin/damage/damage.h"
 #include "node/admin/env.h"
 #include "node/admin/kit/ask.h"
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 #include "node/core/partition/status.h"
 #include "node/core/partition/stream/sender.h"
 #include "node/core/session/pending.h"

@@ -44,6 +44,8 @@ covey_library(NAME node_core SOURCES
   backlog/member.c
   backlog/member_finished.c
   backlog/member_return.c
+  clock/own_time.c
+  clock/own_time_look.c
   conn.c
   conn_end.c
   conn_feed.c
@@ -69,8 +71,6 @@ covey_library(NAME node_core SOURCES
   node_load.c
   note.c
   overload.c
-  own_time.c
-  own_time_look.c
   pace.c
   partition/acl_digests.c
   partition/announce.c

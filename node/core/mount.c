@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/mount.h"
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 
 #include "node/core/retain/delayed_topic.h"
 #include "node/kit/expand.h"

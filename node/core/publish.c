@@ -8,7 +8,7 @@
 #include "node/core/access/ruling.h"
 #include "node/core/mount.h"
 #include "node/core/note.h"
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 #include "node/core/partition/tunnel/state.h"
 #include "node/core/publication.h"
 #include "node/core/publication_route.h"

@@ -3,7 +3,7 @@
 
 #include "node/core/session/will.h"
 #include "cluster/io/cluster_io.h"
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 #include "node/io/grace_period.h"
 #include "node/io/io_private.h"
 #include "node/io/tls/certs.h"

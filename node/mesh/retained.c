@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/retain/retained.h"
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 #include "node/kit/hlc.h"
 #include "node/kit/patience.h"
 

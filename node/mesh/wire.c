@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/mesh/mesh_i.h"
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 #include "node/mesh/identity.h"
 
 #include "proto/base/check.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/watch/client_events.h"
 #include "node/core/conn.h"
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 
 #include "node/auth/jwt.h"
 #include "node/core/publication_route.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/watch/explain.h"
 #include "node/core/access/gate.h"
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 
 #include "node/core/publish_out.h"
 #include "node/core/retain/retained.h"

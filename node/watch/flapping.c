@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/watch/flapping.h"
 #include "node/core/conn.h"
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 
 #include "node/core/session/session.h"
 #include "node/core/access/bans_change.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/watch/inspect.h"
 #include "node/core/access/gate_ident.h"
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 #include "node/core/session/queue_peek.h"
 
 #include "node/auth/jwt.h"

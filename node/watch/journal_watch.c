@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/conn.h"
 #include "node/watch/journal_i.h"
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 
 #include "node/core/deliver.h"
 #include "proto/base/mem.h"

@@ -2,7 +2,7 @@
 #include "node/watch/topic_watch.h"
 
 #include "node/auth/jwt.h"
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 #include "node/core/publication.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"

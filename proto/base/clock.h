@@ -36,8 +36,8 @@ static inline uint64_t wall_ms(void)
     return clock_ms(CLOCK_REALTIME);
 }
 
-/* The node's own time, which nobody sets while it runs (node/core/own_time.h): what it is now, before there
- * are threads; then what it is at a moment of the monotonic clock. Of a program that does not begin it,
+/* The node's own time, which nobody sets while it runs (node/core/clock/own_time.h): what it is now, before
+ * there are threads; then what it is at a moment of the monotonic clock. Of a program that does not begin it,
  * wall_ms(). */
 extern uint64_t own_base_ms;
 static inline void own_ms_begin(uint64_t now_ms)

@@ -3,7 +3,7 @@
 #include "node/admin/kit/delayed_walk.h"
 #include "node/admin/routes.h"
 #include "node/admin/walk.h"
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 

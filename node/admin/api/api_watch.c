@@ -4,7 +4,7 @@
 #include "node/admin/routes.h"
 #include "node/admin/walk.h"
 #include "node/admin/watched.h"
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 
 /* Topics that are looked at, and slow subscribers, of all nodes. */
 

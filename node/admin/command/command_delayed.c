@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/command/api_request.h"
 #include "node/admin/kit/delayed_walk.h"
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 
 /* Messages of this node that are to be published later. */
 

@@ -3,7 +3,7 @@
 
 #include "node/admin/kit/ask.h"
 #include "node/admin/topics/module.h"
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 #include "node/watch/topic_tally.h"
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"

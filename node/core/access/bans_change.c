@@ -2,7 +2,7 @@
 #include "node/core/access/bans_change.h"
 
 #include "node/auth/jwt.h"
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 #include "node/core/session/persist.h"
 #include "node/core/shard_i.h"
 #include "node/kit/pattern.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/access/gate_i.h"
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 
 #include "node/auth/jwt.h"
 #include "node/core/mount.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/conn.h"
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 #include "node/core/access/gate_i.h"
 #include "node/core/partition/acl_digests.h"
 #include "node/core/retain/delayed_topic.h"

@@ -7,7 +7,7 @@
 #include "node/core/access/review_walk.h"
 #include "node/core/conn_i.h"
 #include "node/core/mount.h"
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 #include "node/core/publication.h"
 #include "node/core/retain/delayed_topic.h"
 #include "node/core/session/session.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/retain/delayed.h"
 #include "node/core/access/gate.h"
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 
 #include "node/core/publication.h"
 #include "node/core/partition/mirror/mirror.h"

@@ -6,7 +6,7 @@
 #include "node/plugins/hooks/plugins_i.h"
 
 #include "node/core/mount.h"
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 #include "node/core/publication.h"
 #include "node/core/retain/delayed.h"
 #include "proto/base/mem.h"

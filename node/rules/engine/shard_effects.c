@@ -6,7 +6,7 @@
 #include "node/core/access/gate_i.h"
 #include "node/core/partition/mirror/mirror.h"
 #include "node/core/mount.h"
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 #include "node/core/publication.h"
 #include "node/core/refusals.h"
 #include "node/core/retain/delayed_topic.h"

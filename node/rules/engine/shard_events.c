@@ -3,7 +3,7 @@
 #include "node/rules/engine/shard_rules_i.h"
 
 #include "node/core/deliver.h"
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 #include "node/core/note.h"
 #include "node/core/points.h"
 #include "node/core/shard_i.h"

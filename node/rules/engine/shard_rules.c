@@ -4,7 +4,7 @@
 
 #include "node/core/conn_i.h"
 #include "node/core/deliver.h"
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 #include "node/core/points.h"
 #include "node/core/publication.h"
 #include "node/core/roam/forward.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/rules/engine/source_message.h"
 
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 #include "node/core/publication.h"
 #include "node/core/session/pending.h"
 #include "node/core/shard_i.h"

@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 #include "tests/store/mem.h"
 
 enum { DAY_MS = 24 * 3600 * 1000 };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/core/own_time.h"
+#include "node/core/clock/own_time.h"
 
 #include "node/core/shard_i.h"
 #include "proto/base/check.h"
