@@ -153,13 +153,13 @@ covey_library(NAME node_core SOURCES
   session/session_load.c
   session/session_record.c
   session/session_restore.c
+  session/wave.c
   session/will.c
   shard.c
   shard_run.c
   share.c
   subscribe.c
   subscribe_packet.c
-  wave.c
   ${generated}
   DEPS node_rights node_route node_kit node_auth cluster_core proto_shard proto_rpc proto_record proto_mqtt storage LIBS PkgConfig::SODIUM PkgConfig::PCRE2
     PkgConfig::PROTOBUFC)

@@ -13,7 +13,7 @@
 #include "node/core/retain/retained.h"
 #include "node/core/session/persist.h"
 #include "node/core/shard_i.h"
-#include "node/core/wave.h"
+#include "node/core/session/wave.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 

@@ -27,7 +27,7 @@
 #include "node/core/session/session.h"
 #include "node/core/shard.h"
 #include "node/core/shard_i.h"
-#include "node/core/wave.h"
+#include "node/core/session/wave.h"
 #include "proto/base/check.h"
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"

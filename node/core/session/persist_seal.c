@@ -7,7 +7,7 @@
 #include "node/core/session/persist_defer.h"
 #include "node/core/session/queue_disk.h"
 #include "node/core/shard_i.h"
-#include "node/core/wave.h"
+#include "node/core/session/wave.h"
 #include "node/kit/patience.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"

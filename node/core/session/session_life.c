@@ -11,7 +11,7 @@
 #include "node/core/session/session.h"
 #include "node/core/session/will.h"
 #include "node/core/shard_i.h"
-#include "node/core/wave.h"
+#include "node/core/session/wave.h"
 #include "proto/base/check.h"
 
 #include <stdlib.h>

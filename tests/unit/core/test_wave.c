@@ -11,7 +11,7 @@
 #include "node/core/points.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
-#include "node/core/wave.h"
+#include "node/core/session/wave.h"
 #include "tests/unit/core/broker.h"
 #include "tests/unit/series.h"
 

@@ -6,7 +6,7 @@
 #include "node/core/partition/import/import_piece.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
-#include "node/core/wave.h"
+#include "node/core/session/wave.h"
 #include "proto/base/mem.h"
 
 enum { WINDOW_PIECES = 512, WINDOW_BYTES = 1 << 20, FLUSH_AGAIN_MS = 200 };

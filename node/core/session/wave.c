@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/core/wave.h"
+#include "node/core/session/wave.h"
 
 #include "node/core/conn_i.h"
 #include "node/core/deliver.h"
