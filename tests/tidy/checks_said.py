@@ -15,7 +15,8 @@ NOT_SHOWN = re.compile(r"node/(import|app|admin/(command|dashboard))/|node/admin
                        r"|node/(users/device_command|admin/secrets/export_secrets|rules/admin/metrics_rules|admin/why/why_(judge|findings|rules))\.c$"
                        r"|node/(watch/(trace|sys)\.[ch]|io/ws_upgrade\.c|rules/sql/(events|case)\.c)$")
 # The strings in these calls, in these macros and in tables of these types are help texts, or are not for people.
-CALLS = re.compile(r"\b(LOG|log_line|CHECK|_Static_assert|json_pack|f?printf|fputs|str(case)?str|strn?cmp|exposition_\w+|API_\w+|\w*KEYS?|\w+_FIELDS|call_fail)$")
+CALLS = re.compile(r"\b(LOG|log_line|CHECK|_Static_assert|json_pack|f?printf|fputs|str(case)?str|strn?cmp"
+                   r"|exposition_\w+|API_\w+|\w*KEYS?|\w+_FIELDS|call_fail)$")
 TABLES = re.compile(r"struct (admin_module|alarm_help|api_field|api_route|api_shape|command|ctl_listing|ctl_question|metric|schema_key|rule_function)\b[^(=]*="
                     r"|#define \w*(FIELDS|CALLS|COLUMNS)\b")
 NOT_PROSE = re.compile(r'covey [a-z]+( key)?$|[A-Z]{3,} [^ ]*(,| =|\(|/mqtt)|[A-Z][\w-]+: \w+/|\{\\"|def |GET, |deny all|(Client|Server) Key$')
