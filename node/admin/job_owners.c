@@ -25,7 +25,7 @@ struct job_peer {
 struct job_owners {
     struct list peers;
     json_t *own;
-    bool is_draining;
+    bool is_draining, has_left;
 };
 
 static struct job_peer *job_peer_get(struct job_owners *o, const char *name)
@@ -85,6 +85,7 @@ static void job_peers_update(struct job_owners *o, const struct mesh_info *info)
         p->has_lower_name = strcmp(m->name, info->self.name) < 0;
     }
     o->is_draining = info->is_draining;
+    o->has_left = info->self.state == MEMBER_LEFT;
 }
 
 static bool has_jobs(json_t *own)
@@ -143,7 +144,7 @@ static const struct job_peer *job_peer_first(const struct job_owners *o, const s
 void job_owners_assign(const struct job_owners *o, const struct job_kind *kind, struct job_assignment *a)
 {
     const struct job_peer *first = job_peer_first(o, kind);
-    const bool runs_none = (kind->is_moved_by_drain && o->is_draining) ||
+    const bool runs_none = o->has_left || (kind->is_moved_by_drain && o->is_draining) ||
                            (first && first->answer && !json_object_get(first->answer, kind->key));
     struct job_assignment next = {.is_first = !first && !runs_none, .decided = json_object()};
     const char *name;

@@ -9,7 +9,7 @@
  *     {KIND: {NAME: true, ...}, ...}
  *
  * A node takes a job only after each node with a lower name has answered a request that was sent since the
- * job was added. Until then it keeps the jobs that it runs.
+ * job was added. Until then it keeps the jobs that it runs. A node that has left the cluster runs none.
  *
  * A node whose answer lacks a kind is of an older release. Such a node runs all its jobs of that kind if it
  * has the lowest name, and is then taken to have every job. Otherwise it runs none. */

@@ -215,6 +215,13 @@ class SourcesOfACluster(ApiClusterCase):
         send("new/3")
         receive(listener, "new/3")
 
+    def test_a_node_that_has_left_gives_its_source_up(self) -> None:
+        head = self.node()
+        nodes = self.cluster(3, self.source_of(head, "cmd/#"))
+        self.await_states(nodes, {0: "connected", 1: "standby"})
+        nodes[0].ask("cluster", "leave")
+        self.await_states(nodes, {0: "standby", 1: "connected"})
+
     def test_a_node_of_an_older_release(self) -> None:
         """The older node runs the source only while it has the lowest name."""
         head = self.node()
