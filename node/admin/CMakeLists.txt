@@ -90,6 +90,7 @@ covey_library(NAME node_admin SOURCES
   metrics/families.c
   metrics/histograms.c
   module.c
+  module_check.c
   monitor.c
   peers.c
   presence.c

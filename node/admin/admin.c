@@ -6,6 +6,7 @@
 #include "node/admin/http.h"
 #include "node/admin/kit/heap_trimmer.h"
 #include "node/admin/module.h"
+#include "node/admin/module_check.h"
 #include "node/admin/reload.h"
 #include "node/admin/ctl_server.h"
 #include "node/admin/timeline/timeline.h"
@@ -113,6 +114,12 @@ static enum err admin_open(struct admin *a)
 
 enum err admin_new(struct admin **out, const struct admin_conf *conf)
 {
+    struct text why = {0};
+    if (!modules_check(&why)) {
+        LOG(conf->log, LOG_ERROR, "admin not started error=\"%.*s\"", (int)why.n, why.p);
+        text_fini(&why);
+        return ERR_INVALID;
+    }
     struct admin *a = mem_zalloc(sizeof *a);
     a->stop_fd = a->reload_fd = -1;
     uint64_t now_ms = wall_ms();

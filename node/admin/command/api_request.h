@@ -33,7 +33,7 @@ struct api_request_conf {
     bool says_not_found; /* a 404 is printed as "Not Found." */
 };
 
-/* Calls the route, which must exist. The answer may be printed before this returns. */
+/* Calls the route. The answer may be printed before this returns. */
 void api_request_run(struct call *c, const struct api_request_conf *conf);
 /* The same with the fields as arguments: API_REQUEST(c, API_POST, "/banned", .body = body). */
 #define API_REQUEST(c, method_, ...) \

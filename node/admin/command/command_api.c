@@ -161,7 +161,13 @@ void api_request_run(struct call *c, const struct api_request_conf *conf)
     struct text why = {0};
     unsigned allowed;
     const struct api_route *route = api_route_find(conf->method, conf->path, &params, &allowed);
-    CHECK(route && strcmp(route->path, conf->path) == 0);
+    if (!route || strcmp(route->path, conf->path) != 0) {
+        call_failf(c, "There is no route %s %s.", api_method_name(conf->method), conf->path);
+        api_params_fini(&params);
+        json_decref(conf->query);
+        json_decref(conf->body);
+        return;
+    }
     bool is_local = conf->is_local || route->scope == API_HERE ||
                     c->command->flags & (COMMAND_LISTS | COMMAND_FINDS | COMMAND_NODES);
     for (uint32_t i = 0; i < params.count; i++) {
@@ -178,7 +184,7 @@ void api_request_run(struct call *c, const struct api_request_conf *conf)
     r->head->window.take = route->answer == API_PAGE ? UINT32_MAX : 0;
     json_object_update(r->head->query, conf->query);
     json_decref(conf->query);
-    if (!conf->body || api_body_check(route, conf->body, &why)) {
+    if (route->body_form == API_NOTHING || api_body_check(route, conf->body, &why)) {
         request_start(c, r, is_local);
     } else {
         api_fail(r->head, 400, "BAD_REQUEST", "%.*s", (int)why.n, why.p);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A real node with one more module, which this file defines whole: a route, a command with its columns, an
  * alarm and a metric. It is the example of docs/internals/modules.md. */
+#include "node/admin/module_check.h"
 #include "node/app/modules.h"
 
 #include "node/admin/api_call.h"
@@ -228,14 +229,42 @@ static void each_alarm_has_one_row(void **state)
     }
 }
 
+static const struct admin_module *list[MODULES_MAX + 1];
+
+static void mistake_assert(struct admin_module wrong, const char *expected)
+{
+    const struct admin_module *const with_it[] = {&doorbell_module, &wrong, NULL};
+    struct text why = {0};
+    modules_set(with_it);
+    const bool is_good = modules_check(&why);
+    modules_set(list);
+    assert_false(is_good);
+    assert_true(bytes_eq(bytes_of(why.p, why.n), bytes_str(expected)));
+    text_fini(&why);
+}
+
+static void a_mistake_in_a_row_is_named(void **state)
+{
+    static const struct api_route formless[] = {
+        {.method = API_PUT, .path = "/knocker", .body = &doorbell_shape}, {0}};
+    static const struct api_route again[] = {{.method = API_GET, .path = "/doorbell"}, {0}};
+    (void)state;
+    mistake_assert((struct admin_module){.commands = {doorbell_commands}},
+                   "the command doorbell show has two rows");
+    mistake_assert((struct admin_module){.routes = {again}},
+                   "the route GET /doorbell is hidden by an earlier one");
+    mistake_assert((struct admin_module){.routes = {formless}},
+                   "the route PUT /knocker has a body, but no body_form");
+}
+
 int main(int argc, char **argv)
 {
-    static const struct admin_module *list[MODULES_MAX + 1];
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_node_has_the_rows_of_a_new_module, place_make, place_remove),
         cmocka_unit_test_setup_teardown(the_manuals_have_them_too, place_make, place_remove),
         cmocka_unit_test(each_listing_and_question_has_its_command),
         cmocka_unit_test(each_alarm_has_one_row),
+        cmocka_unit_test(a_mistake_in_a_row_is_named),
     };
     size_t n = 0;
     for (; covey_modules[n]; n++)
