@@ -36,7 +36,6 @@ struct client {
     bool is_running; /* call is */
     bool is_answering;
     bool is_last; /* nothing follows what is waiting to be sent */
-    int status;   /* that was sent */
 };
 
 static void client_free(struct client *c)
@@ -76,7 +75,7 @@ static void client_produce(struct client *c)
          i < PIECES_MAX && !c->is_last && !call->wait_ms && evbuffer_get_length(out) < SERVER_PIECE_BYTES;
          i++) {
         c->is_last = !call->produce(call);
-        if (c->is_last && call->status != c->status)
+        if (c->is_last)
             text_printf(&call->out, "%c%d", 0, call->status);
         client_send(c, &call->out);
     }
@@ -120,11 +119,10 @@ static void answer_begin(struct client *c, int status)
     struct timeval tv = {SERVER_TIMEOUT_MS / 1000, 0};
     struct text head = {0};
     c->is_answering = true;
-    c->status = status;
     event_del(c->timer);
     bufferevent_disable(c->bev, EV_READ);
     bufferevent_set_timeouts(c->bev, NULL, c->call.may_stall ? NULL : &tv);
-    text_printf(&head, "%d\n", status);
+    text_printf(&head, "%s%d\n", c->call.produce ? "0" : "", status); /* see node/app/cli/ctl.h */
     client_send(c, &head);
     text_fini(&head);
 }

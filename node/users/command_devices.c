@@ -117,7 +117,7 @@ static void import(struct call *c)
         .file = c->args[0], .hash = c->args_n > 1 ? c->args[1] : NULL, .keeps_superusers = true};
     c->state = device_import_start(c->env->api, &conf);
     c->state_free = import_end;
-    c->status = 1; /* until all are stored: the command fails if the node stops before */
+    c->status = 1; /* until all are stored */
     c->waiting.told_ms = mono_ms();
     if (c->state)
         c->produce = import_produce;

@@ -142,7 +142,7 @@ def set_password(node):
         sock.sendall(b"admins\0passwd\0admin\0" + cheap_hash() + b"\0\0")
         with sock.makefile("rb") as file:
             answer = file.read()
-    assert answer.startswith(b"0\n"), answer
+    assert answer.partition(b"\n")[2].startswith(b"ok"), answer
 
 
 class ApiCase(Case):

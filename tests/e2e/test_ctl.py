@@ -44,7 +44,8 @@ class Ctl(Case):
         while piece := sock.recv(1 << 20):
             data += piece
         status, text = data.split(b"\n", 1)
-        return int(status), text.decode()
+        text, _, last = text.partition(b"\0")
+        return int(last or status), text.decode()
 
     def ctl(self, node, *words):
         """Exit status and text."""

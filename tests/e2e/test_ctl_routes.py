@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A command that changes something calls a route, and so has the route's validation and scope (docs/internals/commands.md)."""
+import concurrent.futures
 import datetime
 import json
 import os
@@ -159,6 +160,21 @@ class ThreeNodes(Case):
         done = self.nodes[0].cli("ctl", "ban", "add", "clientid", "dev1 ")
         self.assertEqual((done.returncode, done.stdout), (1, "Not banned: has a blank or an invisible character at one end.\n"))
         self.assertEqual([node.ask("ban", "list") for node in self.nodes], ["", "", ""])
+
+
+class CutOff(ClusterCase):
+    def test_a_command_fails_if_its_node_ends_before_it_is_done(self) -> None:
+        self.needs_covey()
+        node = self.cluster(2)[0]
+        for _ in range(30):
+            self.connected(node)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            command = pool.submit(node.cli, "ctl", "cluster", "drain", "--rate", "1", "--wait", "600")
+            self.logged(node, 'ctl run command="cluster drain')
+            node.ask("ping")        # the beginning of the answer has been sent by now
+            node.kill()
+            done = command.result()
+        self.assertEqual((done.returncode, "Moving 1 clients" in done.stdout, "broke off its answer" in done.stderr), (1, True, True), done)
 
 
 class WithEarlierReleases(ClusterCase):

@@ -171,7 +171,7 @@ static bool status_read(struct run *r)
     char line[8] = "";
     if (!fgets(line, sizeof line, r->answer))
         return fail(r, "", bytes_str("the node broke off its answer"));
-    if (strcmp(line, "0\n") == 0)
+    if (strcmp(line, "0\n") == 0 || strcmp(line, "00\n") == 0)
         return true;
     for (int c; (c = fgetc(r->answer)) > 0;)
         fputc(c, stderr);

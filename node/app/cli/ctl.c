@@ -141,6 +141,11 @@ static enum err fd_read(int fd, char *buf, size_t *n, int timeout_ms)
     return e;
 }
 
+static bool answer_is_whole(const struct answer *a)
+{
+    return a->has_status && (a->is_over || a->line_n == 1 || a->line[0] != '0');
+}
+
 static enum err answer_read(int fd, struct answer *a, int timeout_ms)
 {
     char buf[4096];
@@ -149,7 +154,7 @@ static enum err answer_read(int fd, struct answer *a, int timeout_ms)
         size_t n = sizeof buf;
         e = fd_read(fd, buf, &n, timeout_ms);
         if (!e && !n)
-            return a->has_status ? OK : ERR_IO;
+            return answer_is_whole(a) ? OK : ERR_IO;
         if (!e)
             e = answer_feed(a, buf, n);
     }
