@@ -71,7 +71,6 @@ covey_library(NAME node_admin SOURCES
   kit/replication_view.c
   kit/retained_walk.c
   kit/route.c
-  kit/static_none.c
   kit/text.c
   kit/when.c
   list/order.c

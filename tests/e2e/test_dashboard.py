@@ -2,10 +2,11 @@
 """The files of the dashboard as the node serves them. What they do in a browser: tests/browser."""
 import gzip
 import http.client
+import os
 import re
 import unittest
 
-from harness import Case, Port
+from harness import Case, Port, program
 
 
 class Files(Case):
@@ -17,6 +18,8 @@ class Files(Case):
         self.node({"dashboard.listeners.http.enable": True, "dashboard.listeners.http.bind": f"127.0.0.1:{self.http_port}"})
         self.start = self.ask("/")
         if "left out" in self.start.bytes.decode(errors="replace"):
+            built = os.path.join(os.path.dirname(program()), "node/admin/dashboard/static_files.c")
+            self.assertFalse(os.path.exists(built), "the dashboard was built, but is not in the program")
             self.skipTest("this program was built without the dashboard")
 
     def ask(self, path, method="GET", **headers):
