@@ -11,7 +11,7 @@ import { routes, world } from "./mock_api.js";
 const HERE = dirname(fileURLToPath(import.meta.url));
 const DIST = process.env.DASHBOARD_DIST ?? join(HERE, "..", "dist");
 // The policy that the broker sends: what breaks it must break here too.
-const POLICY = /"(default-src [^"]*)"((?:\s*"[^"]*")*)/.exec(readFileSync(join(HERE, "..", "..", "kit", "http_static.c"), "utf8"))
+const POLICY = /"(default-src [^"]*)"((?:\s*"[^"]*")*)/.exec(readFileSync(join(HERE, "..", "..", "http", "http_static.c"), "utf8"))
   .slice(1, 3).join("").replace(/"\s*"/g, "").replace(/\s*"/g, "").trim();
 
 function file(path, response) {
