@@ -9,7 +9,8 @@ import { load } from "./load.js";
 
 const src = join(dirname(fileURLToPath(import.meta.url)), "..", "src");
 const flat = (o, at = "") => Object.entries(o).flatMap(([k, v]) => (typeof v === "object" ? flat(v, `${at}${k}.`) : [[at + k, v]]));
-const read = (language) => new Map(flat(JSON.parse(readFileSync(join(src, "i18n", `${language}.json`), "utf8"))));
+const parsed = (file) => JSON.parse(readFileSync(join(src, "i18n", `${file}.json`), "utf8"));
+const read = (language) => new Map(flat({ ...parsed(language), ...parsed(`${language}-administer`) }));
 const en = read("en");
 const zh = read("zh");
 const holes = (text) => [...text.matchAll(/\{(\w+)\}/g)].map((m) => m[1]).sort().join();
@@ -23,6 +24,10 @@ const code = sources(src).join("\n");
 test("both languages have the same keys", () => {
   assert.deepEqual([...en.keys()].filter((k) => !zh.has(k)), [], "missing in zh");
   assert.deepEqual([...zh.keys()].filter((k) => !en.has(k)), [], "missing in en");
+});
+
+test("no group of texts hides one of the other file", () => {
+  for (const language of ["en", "zh"]) assert.deepEqual(Object.keys(parsed(`${language}-administer`)).filter((group) => group in parsed(language)), []);
 });
 
 test("both languages fill the same holes", () => {
@@ -48,7 +53,7 @@ test("texts that are there are asked for", () => {
 });
 
 test("sentences of the node are translated with their values, and names stay", async () => {
-  const table = Object.assign({}, ...["zh-said", "zh-joined"].map((file) => JSON.parse(readFileSync(join(src, "i18n", `${file}.json`), "utf8"))));
+  const table = Object.assign({}, ...["zh-said", "zh-joined"].map(parsed));
   const said = (await load("translate.ts")).translator(table);
   for (const [english, chinese] of [
     ["who: not an IP address, or network as 10.0.0.0/8", "who：不是 IP 地址，也不是 10.0.0.0/8 这样的网段"],

@@ -1,7 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 import { createI18n } from "vue-i18n";
-import en from "./en.json";
-import zh from "./zh.json";
+import enAdminister from "./en-administer.json";
+import enGeneral from "./en.json";
+import zhAdminister from "./zh-administer.json";
+import zhGeneral from "./zh.json";
+
+// The files *-administer.json have the texts of the pages that change settings. No group of texts is in both files of a language.
+const en = { ...enGeneral, ...enAdminister };
+const zh = { ...zhGeneral, ...zhAdminister };
 
 export type Language = "en" | "zh";
 const KEPT = "covey.language";
