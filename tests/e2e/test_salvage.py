@@ -309,7 +309,9 @@ class Clusters(SalvageCase):
         client.subscribe("q", qos=1)
         client.disconnect()
         self.connected(nodes[2]).publish("q", b"queued", qos=1)
-        for node in nodes:
+        until(lambda: "thief" in nodes[2].ask("ban", "list"), 20, nodes.log)
+        self.assertEqual(nodes[2].stop(), 0)        # after a kill, the ban may be in the journal or not yet stored, and have no page
+        for node in nodes.nodes[:2]:
             node.kill()
         path = pathlib.Path(nodes[2].data, "store")
         for page in store_pages.tables(str(path))["meta"] + store_pages.tables(str(path))["bans"]:
