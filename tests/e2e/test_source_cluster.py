@@ -81,9 +81,11 @@ class SourcesOfThreeNodes(SourceCase, ApiClusterCase):
         for name in names:
             self.store.add(name)
             self.store.allow(name, "t")
+        self.store.ask("CREATE VIEW logins AS SELECT * FROM mqtt_user; GRANT SELECT ON logins TO PUBLIC")
         proxies = [TcpProxy(self, self.store.tls_port) for _ in range(3)]
-        nodes = self.cluster(3, each={i: {"user_sources": {"db": {**self.store.record, "server": proxies[i].address, "request_timeout": "30s",
-                                                                  "stale_ttl": "1h", "refresh_interval": "1s"}}} for i in range(3)})
+        source = {**self.store.record, "request_timeout": "30s", "stale_ttl": "1h", "refresh_interval": "1s",
+                  "user_query": "SELECT * FROM logins WHERE username = ${username}"}
+        nodes = self.cluster(3, each={i: {"user_sources": {"db": {**source, "server": proxies[i].address}}} for i in range(3)})
         stays, loses, deleted = (self.login(nodes[2], name) for name in names)
         proxies[2].cut()
         until(lambda: nodes[0].ask("auth", "sources").count("failing") == 1, 40, nodes.log)
@@ -95,6 +97,10 @@ class SourcesOfThreeNodes(SourceCase, ApiClusterCase):
         proxies[0].cut()
         self.store.allow("loses", "new")
         until(lambda: self.may(loses, "new"), 40, nodes.log)
+        self.assertTrue(self.may(stays, "t"))
+        self.store.ask("ALTER VIEW logins RENAME TO away")      # no node can read a user
+        self.store.revoke("loses", "new")
+        until(lambda: not self.may(loses, "new"), 40, nodes.log)
         self.assertTrue(self.may(stays, "t"))
 
     def test_stale_rows_admit_no_deleted_user(self) -> None:

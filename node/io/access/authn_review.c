@@ -294,12 +294,12 @@ static void rights_read(struct reviewer *j, const struct user_now *u, bool was_s
     free(found.lines.p);
 }
 
-static bool only_user_query_fails(const struct reviewer *j, const struct user_now *u)
+/* The ACL may be readable although the user is not, also through another node. */
+static bool is_user_unread_at_home(const struct reviewer *j, const struct user_now *u)
 {
     const struct own_rights *rights = &j->review->rights;
     return u->state == USER_UNREAD && j->inquiry.set && !rights->is_user_deleted && !j->review->refusal &&
-           u->source == authn_sources_home(j->inquiry.set, rights->credential) && u->source != SOURCES_MAX &&
-           source_is_reachable(j->inquiry.set->sources[u->source]);
+           u->source == authn_sources_home(j->inquiry.set, rights->credential) && u->source != SOURCES_MAX;
 }
 
 static void login_review(struct authn *a, struct source_set *set, struct review *r)
@@ -312,7 +312,7 @@ static void login_review(struct authn *a, struct source_set *set, struct review 
                                                         [LOGIN_CERT_NAME] = r->cert_name}}};
     const bool was_superuser = r->rights.is_superuser;
     struct user_now u;
-    if (!user_judge(&j, &u) && !only_user_query_fails(&j, &u))
+    if (!user_judge(&j, &u) && !is_user_unread_at_home(&j, &u))
         return;
     if (credential_is_local(r->rights.credential)) {
         r->is_incomplete |= !set && r->rights.is_superuser != u.is_superuser;
