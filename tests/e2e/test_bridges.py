@@ -272,6 +272,13 @@ class InACluster(BridgeCase, ClusterCase):
         self.assertEqual(self.before(there, "both/out/end"), [("both/out/queued", b"x")])
         self.assertEqual(self.before(here, "both/in/end"), [("both/in/1", b"x")])
 
+    def test_a_node_that_has_left_gives_its_bridge_up(self) -> None:
+        nodes = self.cluster(3, self.settings(Mosquitto(self).port, both=["both/#"]))
+        self.await_state(nodes[0], "up connected")
+        nodes[0].ask("cluster", "leave")
+        self.await_state(nodes[0], "up standby")
+        self.await_state(nodes[1], "up connected")
+
 
 if __name__ == "__main__":
     unittest.main()
