@@ -43,7 +43,7 @@ struct api_call {
     unsigned presence;  /* of API_CLIENT: the bits of presence.h before run() */
     bool is_replicated; /* the call has changed data that all nodes share */
     json_t *changes;    /* what it changes if it succeeds (timeline/change_list.h); may be NULL */
-    /* What a command of this node prints, and the answer does not say. */
+    /* The next two fields are for commands of this node, which print more than the answer says. */
     enum err cause; /* why the operation was not done or not stored, also with a status of success */
     uint64_t deleted_n;
 

@@ -35,7 +35,7 @@ struct api_request_conf {
 
 /* Calls the route. The answer may be printed before this returns. */
 void api_request_run(struct call *c, const struct api_request_conf *conf);
-/* The same with the fields as arguments: API_REQUEST(c, API_POST, "/banned", .body = body). */
+/* api_request_run() with the fields as arguments: API_REQUEST(c, API_POST, "/banned", .body = body). */
 #define API_REQUEST(c, method_, ...) \
     api_request_run(c, &(struct api_request_conf){.method = method_, .path = __VA_ARGS__})
 /* Fails the command with the route's message, or with its wording. */
@@ -48,7 +48,7 @@ uint64_t api_answer_time(const json_t *row, const char *name);
 
 typedef void api_answer_put_fn(struct call *c, const json_t *answer);
 
-/* The short form, for a command that takes the route's scope and messages as they are. "{}" in the path
+/* Calls a route for a command that takes the route's scope and messages as they are. "{}" in the path
  * stands for the command's first argument. Takes the body, which may be NULL. `put` writes the answer of a
  * call that has succeeded; NULL: "ok", or the JSON of a GET. */
 void api_request_named(struct call *c, enum api_method method, const char *path, json_t *body,

@@ -7,7 +7,7 @@
 #include "node/kit/sendq.h"
 #include "proto/base/check.h"
 
-/* What the leases of a list have in common. */
+/* A lease's place decides which list has it. */
 enum lease_place { LEASES_WAITING, LEASES_BLOCKED, LEASES_HELD, LEASES_MOVED };
 
 struct lease_sums {

@@ -2,7 +2,7 @@
 #ifndef COVEY_CORE_QUEUE_DISK_I_H
 #define COVEY_CORE_QUEUE_DISK_I_H
 
-/* What the writing of a queue (queue_disk.c) and its reading (queue_load.c) share. */
+/* Functions that the writing of a queue (queue_disk.c) and its reading (queue_load.c) share. */
 
 #include "node/core/session/queue_disk.h"
 #include "node/kit/sendq.h"
