@@ -2,6 +2,7 @@
 #include "node/admin/command.h"
 
 #include "cluster/io/join_token.h"
+#include "node/admin/kit/when.h"
 #include "node/admin/module.h"
 #include "node/admin/presence.h"
 #include "node/admin/accounts/accounts.h"
@@ -30,7 +31,7 @@ const struct command *command_at(size_t i)
 
 bool duration_read(const char *text, uint64_t *out_ms)
 {
-    const uint64_t second_us = 1000000, most_us = 100000000 * 86400ull * second_us;
+    const uint64_t second_us = 1000000, most_us = DURATION_MS_MAX * 1000;
     uint64_t us = 0;
     bool is_duration = units_parse_duration(text, second_us, &us);
     *out_ms = us / 1000;

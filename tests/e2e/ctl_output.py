@@ -23,6 +23,7 @@ Step = tuple[Node, str]
 
 def masked(text: str, node: Node) -> str:
     """Replaces what differs from run to run. A time keeps its form."""
+    text = re.sub(r'("stamp": |"node": )\d+', r"\1N", text)
     text = re.sub(r"\d{4}-\d\d-\d\dT[\d:.]+Z|\b\d{13}\b|\d{8}-?T?\d{6}", lambda time: re.sub(r"\d", "0", time[0]), text)
     text = re.sub(r"(127\.0\.0\.1:|timespan=|bytes=|yaml:)\d+", r"\1N", re.sub("x{300,}", "LONG", text))
     text = re.sub(r"(?m)^Alarm\((?!configuration,).*\n", "", text)      # those of a busy machine
@@ -69,7 +70,8 @@ def listeners(node: Node) -> Iterator[Step]:
 def bans(node: Node) -> Iterator[Step]:
     yield from on(node, "ban add clientid a/b --for 1h --reason 'too (loud)'", "ban list", "ban del clientid a/b", "ban del clientid a/b",
                   "ban add nobody x", "ban add clientid x --for soon", "ban add peerhost 10.0.0", f"ban add clientid x --reason {LONG}",
-                  f"ban add username {NOT_UTF8} --for 9999999d", f"ban del username {NOT_UTF8}", "ban add clientid")
+                  f"ban add username {NOT_UTF8} --for 9999999d", f"ban del username {NOT_UTF8}", "ban add clientid",
+                  "ban add clientid x --for 9999999d", "ban list", "ban del clientid x")
 
 
 def clients(node: Node) -> Iterator[Step]:
@@ -111,8 +113,8 @@ def rules(node: Node) -> Iterator[Step]:
     sql = shlex.quote('SELECT * FROM "t"')
     yield from on(node, f"rules create r {sql}", f"rules create r {sql}", "rules create s SELECT", f"rules create a/b {sql}", f"rules create {LONG} {sql}",
                   f"rules create s {sql} [", f"rules create s {sql} 7", f"""rules create s {sql} '[{{"function": "nothing"}}]'""",
-                  f"""rules create s {sql} '"http:hook"'""", "rules disable r", "rules list", "rules enable r", "rules list --json", "rules delete r",
-                  "rules delete r", "rules enable r", "rules delete fixed", "rules disable fixed")
+                  f"""rules create s {sql} '"http:hook"'""", "rules show r", "rules disable r", "rules show r", "rules list", "rules enable r",
+                  "rules list --json", "rules delete r", "rules delete r", "rules enable r", "rules delete fixed", "rules disable fixed")
 
 
 def plugins(node: Node) -> Iterator[Step]:

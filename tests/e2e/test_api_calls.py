@@ -52,6 +52,7 @@ class Clients(Calls):
     def test_what_is_meant_otherwise_is_refused(self):
         """Seconds for milliseconds and the other way round, a name with a blank that came along, a time that is over."""
         for body, said in (({"until": 1893456000000}, "until: is in milliseconds"), ({"until": 1000000000}, "until: that time is over"),
+                           ({"until": "infinity", "duration_ms": 5000}, "until: cannot be combined"), ({"duration_ms": 0}, "duration_ms: "),
                            ({"until": 0}, "until: that time is over"), ({"who": " eve "}, "who: has a blank or an invisible")):
             answer = self.api.post("/banned", {"as": "username", "who": "eve", **body})
             self.refused(answer, 400, "BAD_REQUEST")

@@ -147,6 +147,7 @@ async def changed_group(op: Operator, dice: Random) -> None:
 async def rules(op: Operator, dice: Random) -> None:
     sql, republish = f'SELECT * FROM "{TRAFFIC}#"', [{"function": "republish", "args": {"topic": "copy/${topic}", "qos": dice.randint(0, 2)}}]
     await op.change("rules", (f"rules create copy '{sql}'", republish), "rules disable copy", "rules enable copy",
+                    "PUT /rules/copy/enable/false", "PUT /rules/copy/enable/true",
                     ("POST /rules", {"id": "events", "sql": 'SELECT * FROM "$events/client_check_authz_complete"', "actions": republish}),
                     ("PUT /rules/traffic", {"sql": RULE["sql"] + " AND 1 = 1"}))
     await op.check()

@@ -93,10 +93,13 @@ static bool until_read(struct api_call *c, uint64_t *ms)
     const uint64_t seconds_max = 100000000000;
     const json_t *v = json_object_get(c->body, "until");
     const char *text = json_string_value(v), *why = NULL;
-    *ms = 0;
-    if (!v || (text && strcmp(text, "infinity") == 0))
+    const uint64_t duration_ms = (uint64_t)json_int(c->body, "duration_ms", 0);
+    *ms = duration_ms ? wall_ms() + duration_ms : 0;
+    if (!v || (!duration_ms && text && strcmp(text, "infinity") == 0))
         return true;
-    if (json_is_integer(v) && (uint64_t)json_integer_value(v) >= seconds_max)
+    if (duration_ms)
+        why = "cannot be combined with duration_ms";
+    else if (json_is_integer(v) && (uint64_t)json_integer_value(v) >= seconds_max)
         why = "is in milliseconds, and must be in seconds since 1970";
     else if (json_is_integer(v))
         *ms = (uint64_t)json_integer_value(v) * 1000; /* as scripts give it: seconds */
@@ -152,7 +155,9 @@ API_SHAPE(ban_body, "ban_new", {"as", API_STRING, API_REQUIRED, 0, 0, BAN_AS_NAM
           {"who", API_STRING, API_REQUIRED, 1, 65535, NULL, NULL, "Who may not come in"},
           {"by", API_STRING, 0, 0, 512, NULL, NULL, "Who decided; the user or key by default"},
           {"reason", API_STRING, 0, 0, 512, NULL, NULL, "Why"}, API_MAY("at", STRING, "Ignored: it is now"),
-          API_MAY("until", STRING_OR_INT, "infinity by default, a time, or seconds since 1970"));
+          API_MAY("until", STRING_OR_INT, "infinity by default, a time, or seconds since 1970"),
+          {"duration_ms", API_INT, 0, 1000, DURATION_MS_MAX, NULL, NULL,
+           "How long from now, in the place of until"});
 static const struct api_field list_query[] = {
     WALK_PAGE_FIELDS,
     ORDER_FIELDS("as|who|by|reason|at|until", "who, by or the reason"),

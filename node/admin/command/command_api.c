@@ -38,7 +38,7 @@ static struct api_request *request_new(struct call *c, const struct api_route *r
     r->call = c;
     r->head = api_call_new(c->env->api, route);
     r->head->params = params;
-    r->head->who = (struct api_who){.name = "ctl", .role = API_ADMIN};
+    r->head->who = (struct api_who){.name = API_WHO_CTL, .role = API_ADMIN};
     return r;
 }
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/command/api_request.h"
 #include "node/admin/kit/act.h"
-#include "proto/base/clock.h"
 
 /* Who may not come in. The table is the same on every shard and every node; shard 0 makes the changes. */
 
@@ -49,14 +48,12 @@ static void list(struct call *c)
 
 static bool options_read(const struct call *c, json_t *body)
 {
-    const uint64_t latest_ms = 253402300799000; /* the end of the year 9999 */
-    const uint64_t now_ms = wall_ms();
     uint64_t ms;
     for (uint32_t i = 2; i + 1 < c->args_n; i += 2) {
         if (strcmp(c->args[i], "--reason") == 0)
             json_put(body, "reason", api_request_word(c->args[i + 1]));
         else if (strcmp(c->args[i], "--for") == 0 && duration_read(c->args[i + 1], &ms))
-            json_put(body, "until", json_of_time(now_ms + ms < latest_ms ? now_ms + ms : latest_ms));
+            json_put(body, "duration_ms", json_of_u64(ms));
         else
             return false;
     }

@@ -30,6 +30,8 @@ enum api_role {
     API_PERSON, /* an administrator who has logged in: not by an API key */
 };
 
+#define API_WHO_CTL "ctl" /* the name under which commands call routes */
+
 /* Who asks. role is API_VIEWER, API_ADMIN, or API_PERSON for an administrator who has logged in. */
 struct api_who {
     char name[ACCOUNT_NAME_MAX + 1];         /* of the user, or of the key */

@@ -179,20 +179,25 @@ static void change(struct api_call *c)
         store(c, 200, api_param(c, 0), record_of(c, before));
 }
 
-static void enable(struct api_call *c)
+json_t *record_switched(struct api_call *c, const json_t *before)
 {
-    const json_t *before = resource_editable(c);
     const char *word = api_param(c, 1);
-    bool is_on = strcmp(word, "true") == 0;
-    if (!before)
-        return;
+    const bool is_on = strcmp(word, "true") == 0;
     if (!is_on && strcmp(word, "false") != 0) {
         api_fail(c, 400, "BAD_REQUEST", "must be true or false");
-        return;
+        return NULL;
     }
     json_t *record = json_copy((json_t *)(uintptr_t)before);
     json_put(record, "enable", json_boolean(is_on));
-    store(c, 204, api_param(c, 0), record);
+    return record;
+}
+
+static void enable(struct api_call *c)
+{
+    const json_t *before = resource_editable(c);
+    json_t *record = before ? record_switched(c, before) : NULL;
+    if (record)
+        store(c, 204, api_param(c, 0), record);
 }
 
 /* ---- deleting ------------------------------------------------------------------------------------- */

@@ -132,6 +132,10 @@ static json_t *record_of(struct api_call *c, const char *id, const json_t *befor
         if (v)
             json_put(record, names[i], json_incref(v));
     }
+    /* `covey ctl rules show` prints a record's keys in their order. In a rule that a command has created,
+     * releases have created_at first. */
+    if (strcmp(c->who.name, API_WHO_CTL) == 0)
+        json_put(record, "created_at", json_null());
     json_put(record, "modified_at", json_of_u64(wall_ms()));
     json_put(record, "created_at", created ? json_incref(created) : json_of_u64(wall_ms()));
     if (record_check(RECORD_RULE, c->body, &report) && rule_record_validate(id, record, before, error))
@@ -196,7 +200,7 @@ static void change(struct api_call *c)
         store(c, 200, r->id, record_of(c, r->id, r->record));
 }
 
-static bool remove_stored(struct api_call *c)
+static bool done_stored(struct api_call *c)
 {
     if (secret_is_stored(c))
         api_reply(c, 204, NULL);
@@ -206,7 +210,16 @@ static bool remove_stored(struct api_call *c)
 static void rule_remove(struct api_call *c)
 {
     if (rule_editable(c))
-        secret_store(c, ACCOUNT_RULE, api_param(c, 0), NULL, remove_stored);
+        secret_store(c, ACCOUNT_RULE, api_param(c, 0), NULL, done_stored);
+}
+
+/* Switching a rule is no modification: the rest of its record stays as it is. */
+static void rule_switch(struct api_call *c)
+{
+    const struct rule_entry *r = rule_editable(c);
+    json_t *record = r ? record_switched(c, r->record) : NULL;
+    if (record)
+        secret_store(c, ACCOUNT_RULE, r->id, record, done_stored);
 }
 
 /* ---- counters --------------------------------------------------------------------------------------- */
@@ -377,6 +390,8 @@ const struct api_route api_routes_rules[] = {
      .refusals = "404 NOT_FOUND"},
     {ROUTE(PUT, "/rules/{id}", ADMIN, change), .body = &rule_change_body, .body_form = API_ONE,
      .answer = API_ONE, .shape = &rule_shape, .summary = "Change a rule, or switch it off",
+     .refusals = "404 NOT_FOUND"},
+    {ROUTE(PUT, "/rules/{id}/enable/{enable}", ADMIN, rule_switch), .summary = "Switch a rule on or off",
      .refusals = "404 NOT_FOUND"},
     {ROUTE(DELETE, "/rules/{id}", ADMIN, rule_remove), .summary = "Delete a rule",
      .refusals = "404 NOT_FOUND"},

@@ -213,8 +213,7 @@ static void delete (struct call *c)
 
 static void enable_set(struct call *c, bool is_on)
 {
-    API_REQUEST(c, API_PUT, "/rules/{id}", .params = {c->args[0]},
-                .body = json_pack("{sb}", "enable", is_on));
+    API_REQUEST(c, API_PUT, "/rules/{id}/enable/{enable}", .params = {c->args[0], is_on ? "true" : "false"});
 }
 
 static void enable(struct call *c)

@@ -20,6 +20,9 @@ json_t *resource_from_body(const struct api_call *c, const json_t *before);
  * another address (secret_binding.h). A bad value that `before` has too is let through;
  * `before` may be NULL. */
 bool resource_validate(struct api_call *c, const json_t *record, const json_t *before);
+/* Returns a copy of a record whose "enable" is the path's second parameter. Replies 400 and returns NULL if
+ * that is neither true nor false. */
+json_t *record_switched(struct api_call *c, const json_t *before);
 
 /* ---- resource_json.c -------------------------------------------------------------------------------- */
 json_t *resource_json(const struct api_call *c, enum account_kind kind, const char *id, const json_t *record);
