@@ -88,9 +88,16 @@ class Cluster:
         return status["replication"]["state"] if status else ""
 
     def await_state(self, state: str) -> None:
-        """All nodes that run say so of the copies of sessions."""
+        """All nodes that run say so of the copies of sessions, and none takes a node that has ended for a leader. The state alone
+        does not show that a failover is over: a slow disk makes it `degraded` too."""
         running = [i for i, node in enumerate(self.nodes) if node.is_alive()]
-        until(lambda: all(self.state(i) == state for i in running), 90, lambda: self.told(running))
+        ended = {self.name(i) for i in range(len(self))} - {self.name(i) for i in running}
+
+        def says_so(i: int) -> bool:
+            replication = (self.status(i) or {}).get("replication", {})
+            return replication.get("state") == state and not any(p["leader"] in ended for p in replication.get("partitions", ()))
+
+        until(lambda: all(map(says_so, running)), 90, lambda: self.told(running))
 
     def leads(self, i):
         """name -> how many partitions that node leads, as node i says."""

@@ -93,6 +93,7 @@ class Events(PartitionCase, ExhookCase):
         nodes.await_state("degraded")
         for device in devices:
             assert device.client
+            device.client.subscribe("quiet")        # QoS 0 may get lost until the new leader has answered this connection
             device.client.publish("ask")
         expect_told()
         for device in devices:
