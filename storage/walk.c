@@ -22,13 +22,6 @@ static bool is_at_record(struct store_walk *w)
     return false;
 }
 
-bool store_walk_next(struct store_walk *w)
-{
-    w->result = w->is_begun ? store_next(w->reader, &w->key, &w->value) : first(w);
-    w->is_begun = true;
-    return is_at_record(w);
-}
-
 bool store_walk_skip(struct store_walk *w, uint8_t place[STORE_KEY_MAX], uint32_t *place_n)
 {
     const struct store_ops *ops = w->reader->store->ops;
@@ -43,6 +36,33 @@ bool store_walk_skip(struct store_walk *w, uint8_t place[STORE_KEY_MAX], uint32_
     }
     w->result = ERR_NOTFOUND;
     return false;
+}
+
+/* `last` is the key before the damaged page, or one that belongs into it. */
+static bool pages_skip(struct store_walk *w, struct bytes last)
+{
+    uint8_t place[STORE_KEY_MAX];
+    if (!w->skips_damaged_pages || w->result != ERR_CORRUPT)
+        return false;
+    uint32_t place_n = last.n < sizeof place ? last.n : sizeof place;
+    bytes_put(place, bytes_of(last.p, place_n));
+    w->skips++;
+    return store_walk_skip(w, place, &place_n);
+}
+
+bool store_walk_next(struct store_walk *w)
+{
+    const struct bytes last = w->is_begun ? w->key : w->behind.n ? w->behind : w->prefix;
+    w->result = w->is_begun ? store_next(w->reader, &w->key, &w->value) : first(w);
+    w->is_begun = true;
+    return is_at_record(w) || pages_skip(w, last);
+}
+
+bool store_walk_seek(struct store_walk *w, struct bytes from)
+{
+    w->result = store_seek(w->reader, w->table, from, &w->key, &w->value);
+    w->is_begun = true;
+    return is_at_record(w) || pages_skip(w, from);
 }
 
 enum err store_look_begin(struct store_reader **out, struct store *s)

@@ -15,6 +15,10 @@ struct store_walk {
     enum store_table table;
     struct bytes prefix; /* only keys that begin so; empty: all */
     struct bytes behind; /* a key, after which it begins, there or not; empty: at the first one */
+    /* A damaged page does not end the walk: it goes on with the first record behind that page, in a newer
+     * snapshot. Views from before are not valid then. */
+    bool skips_damaged_pages;
+    uint32_t skips; /* how often it has done so */
     bool is_begun;
     /* Of the record: OK, or ERR_CORRUPT, and then value is empty. Behind the last one: ERR_NOTFOUND, or why
      * the rest of the table cannot be read. */
@@ -24,6 +28,8 @@ struct store_walk {
 
 /* False: there are no more. */
 bool store_walk_next(struct store_walk *w);
+/* As store_walk_next(), but goes to the first record whose key is not below `from`. */
+bool store_walk_seek(struct store_walk *w, struct bytes from);
 /* As store_walk_next(), for a walk that a damaged or unreadable page has ended: goes on with the first record
  * behind that page. `place` is the last key that the walk has returned, or empty, and is moved behind the
  * page. */

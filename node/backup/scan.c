@@ -46,8 +46,11 @@ static bool message_add(struct scan *s, enum dump_type type, struct bytes head, 
 
 static struct store_walk walk_of(const struct scan *s, enum store_table table, struct bytes prefix)
 {
-    return (struct store_walk){
-        .reader = s->reader, .table = table, .prefix = prefix, .behind = bytes_of(s->at->key, s->at->key_n)};
+    return (struct store_walk){.reader = s->reader,
+                               .table = table,
+                               .prefix = prefix,
+                               .behind = bytes_of(s->at->key, s->at->key_n),
+                               .skips_damaged_pages = !s->is_partition};
 }
 
 static void position_move(struct scan *s, struct bytes key)
@@ -59,17 +62,12 @@ static void position_move(struct scan *s, struct bytes key)
     s->at->key_n = (uint16_t)key.n;
 }
 
-/* As store_walk_next(), but goes on behind a damaged page of the node's own store. */
+/* As store_walk_next(), and notes what the backup lacks. */
 static bool scan_next(struct scan *s, struct store_walk *w)
 {
-    uint8_t place[STORE_KEY_MAX];
-    uint32_t place_n = s->at->key_n;
-    bool has_record = store_walk_next(w);
-    if (!has_record && w->result == ERR_CORRUPT && !s->is_partition) {
-        s->damaged++;
-        memcpy(place, s->at->key, place_n);
-        has_record = store_walk_skip(w, place, &place_n);
-    }
+    const uint32_t skips = w->skips;
+    const bool has_record = store_walk_next(w);
+    s->damaged += w->skips - skips;
     s->is_cut |= !has_record && w->result != ERR_NOTFOUND;
     return has_record;
 }

@@ -216,7 +216,7 @@ class OneNode(DamageCase):
         self.ctl(node, "storage", "compact")
         self.assertFalse(has_alarm(node))
 
-    def test_a_backup_goes_on_behind_a_damaged_page(self) -> None:
+    def test_subscribers_lists_and_backups_go_on_behind_a_damaged_page(self) -> None:
         node = self.node()
         client = self.connected(node)
         for n in range(40):
@@ -227,6 +227,8 @@ class OneNode(DamageCase):
         flip(node, page + 12, 1)
         node.start()
         self.assertIn("table=retained kind=pages", node.ask("storage", "damage"))
+        self.assertEqual(set(self.retained(node)), others)
+        self.assertEqual(set(node.ask("retainer", "topics").split()), others)
         self.assertIn("Some damage is left", self.ctl(node, "storage", "drop-damaged", status=1))
         path = os.path.join(node.dir, "backup")
         self.assertIn("Left out: 1 damaged records or pages", self.ctl(node, "backup", path))

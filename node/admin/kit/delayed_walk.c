@@ -23,8 +23,10 @@ static bool item_read(struct delayed_item *item, struct bytes key, struct bytes 
 bool delayed_walk_piece(struct retained_walk *w, bool (*fn)(void *arg, const struct delayed_item *item),
                         void *arg)
 {
-    struct store_walk at = {
-        .reader = w->reader, .table = STORE_DELAYED, .behind = bytes_of(w->key, w->key_n)};
+    struct store_walk at = {.reader = w->reader,
+                            .table = STORE_DELAYED,
+                            .behind = bytes_of(w->key, w->key_n),
+                            .skips_damaged_pages = true};
     struct delayed_item item;
     uint32_t items = 0;
     bool is_wanted = true;

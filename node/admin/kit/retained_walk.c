@@ -25,8 +25,10 @@ void retained_walk_end(struct retained_walk *w)
 bool retained_walk_piece(struct retained_walk *w, struct bytes filter,
                          bool (*fn)(void *arg, struct bytes topic, struct bytes record), void *arg)
 {
-    struct store_walk at = {
-        .reader = w->reader, .table = STORE_RETAINED, .behind = bytes_of(w->key, w->key_n)};
+    struct store_walk at = {.reader = w->reader,
+                            .table = STORE_RETAINED,
+                            .behind = bytes_of(w->key, w->key_n),
+                            .skips_damaged_pages = true};
     struct bytes topic;
     bool more = false;
     if (store_read_begin(w->reader) != OK)

@@ -2,6 +2,7 @@
 #include "node/core/retain/retained_scan.h"
 
 #include "node/core/shard_i.h"
+#include "storage/walk.h"
 
 /* After so many in a row that do not match a seek is cheaper than reading on. */
 enum { MISSES_MAX = 4 };
@@ -104,38 +105,36 @@ static void place_set(struct retained_place *at, struct bytes key)
 
 static enum retained_scan_end scan_from(const struct scan *s, struct bytes from, struct retained_place *at)
 {
-    struct store_reader *r = s->sh->reader;
-    struct bytes key, record, done = {0};
+    struct store_walk w = {
+        .reader = s->sh->reader, .table = STORE_RETAINED, .prefix = s->prefix, .skips_damaged_pages = true};
     uint8_t to[STORE_KEY_MAX];
     uint32_t misses = 0, n;
     enum retained_scan_end end = RETAINED_SCAN_DONE;
-    enum err e = store_seek(r, STORE_RETAINED, from, &key, &record);
-    for (; damage_told(s->sh, e) == OK || e == ERR_CORRUPT;) {
-        if (!bytes_starts(key, s->prefix))
-            break;
+    for (bool is_at_record = store_walk_seek(&w, from); is_at_record;) {
         if (*s->steps == 0) {
             end = RETAINED_SCAN_TIRED;
             break;
         }
         --*s->steps;
-        bool is_new = e == OK && bytes_cmp(key, bytes_of(at->key, at->n)) > 0;
-        bool is_match = is_new && does_match(s, key, record);
-        if (is_match && !s->fn(s->ctx, key, record)) {
+        const bool is_whole = damage_told(s->sh, w.result) == OK;
+        const bool is_ahead = bytes_cmp(w.key, bytes_of(at->key, at->n)) > 0;
+        const bool is_match = is_whole && is_ahead && does_match(s, w.key, w.value);
+        if (is_match && !s->fn(s->ctx, w.key, w.value)) {
             end = RETAINED_SCAN_STOPPED;
             break;
         }
-        if (key.n)
-            done = key;
-        misses = is_match || !is_new ? 0 : misses + 1;
-        if (misses >= MISSES_MAX && (n = retained_skip(s->filter, key, to))) {
+        if (is_ahead && (is_whole || *s->steps == 0)) /* a damaged key may be above the next whole ones */
+            place_set(at, w.key);
+        misses = is_match || !is_whole || !is_ahead ? 0 : misses + 1;
+        if (misses >= MISSES_MAX && (n = retained_skip(s->filter, w.key, to))) {
             misses = 0;
-            e = store_seek(r, STORE_RETAINED, bytes_of(to, n), &key, &record);
+            is_at_record = store_walk_seek(&w, bytes_of(to, n));
         } else {
-            e = store_next(r, &key, &record);
+            is_at_record = store_walk_next(&w);
         }
     }
-    if (done.n && bytes_cmp(done, bytes_of(at->key, at->n)) > 0)
-        place_set(at, done);
+    if (w.skips || !w.key.n)
+        damage_told(s->sh, w.skips ? ERR_CORRUPT : w.result);
     return end;
 }
 
