@@ -40,12 +40,18 @@ static void view_joins_take(void *ctx, struct cluster_joins *out)
     cluster_io_joins_take(ctx, out);
 }
 
+static void bridges_follow(const struct parts *p)
+{
+    const struct generation *g = reload_generation(p->reload);
+    bridge_manager_update(p->bridges, g->conf->bridges, g->settings.orphan_expiry_s);
+}
+
 static const struct admin_reload *on_reload(void *ctx, const struct json_t *stored)
 {
     const struct parts *p = ctx;
     notify_reload_begins(p->notify);
     const struct admin_reload *r = reload_run(p->reload, stored);
-    bridge_manager_update(p->bridges, reload_generation(p->reload)->conf->bridges);
+    bridges_follow(p);
     notify_reload_ends(p->notify);
     return r;
 }
@@ -94,7 +100,7 @@ enum err parts_bridges_start(struct parts *p)
                                    .queue_length = bridge_queue_length,
                                    .ctx = p};
     p->bridges = bridge_manager_new(&env, p->cluster ? p->conf->cluster.name : NULL);
-    bridge_manager_update(p->bridges, p->conf->bridges);
+    bridges_follow(p);
     return OK;
 }
 

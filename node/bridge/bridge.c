@@ -2,6 +2,7 @@
 #include "node/bridge/bridge.h"
 
 #include "node/bridge/server_list.h"
+#include "node/core/session/bridge_queue.h"
 #include "node/core/settings.h"
 #include "node/rules/connectors/condvar.h"
 #include "proto/base/check.h"
@@ -18,10 +19,6 @@ enum {
     LAZY_POLL_MS = 250,
     STABLE_MS = 5000, /* a connection that lasts so long resets the backoff */
     LOG_INTERVAL_MS = 10000,
-    /* The session of a bridge that was removed while its node was stopped ends after this time. A bridge
-     * that cannot reach the other broker renews its session. */
-    LOCAL_EXPIRY_S = 7 * 24 * 3600,
-    LOCAL_RENEW_MS = 3600 * 1000,
 };
 
 struct bridge {
@@ -41,8 +38,8 @@ struct bridge {
     int never;                                                     /* 0, for waits that no stop ends */
     bool is_local_session_new; /* the local session began after the last remote connection */
     bool has_refused_subscription;
-    uint32_t failures;
-    uint32_t queued_elsewhere; /* atomic; see bridge_queue_report() */
+    uint32_t failures, orphan_expiry_s; /* the second is set once, before is_removed */
+    uint32_t queued_elsewhere;          /* atomic; see bridge_queue_report() */
     uint64_t renew_ms, drop_log_ms;
     pthread_mutex_t lock; /* guards `status` */
     struct bridge_status status;
@@ -186,22 +183,25 @@ static struct mqtt_login local_login(const struct bridge *b, uint16_t receive_ma
     const bool is_clean = option_bool(b->conf.keys, "local_clean_start", false);
     return (struct mqtt_login){.clean_start = is_clean,
                                .receive_max = receive_max,
-                               .session_expiry_s = is_clean ? 0 : LOCAL_EXPIRY_S};
+                               .session_expiry_s = is_clean ? 0 : BRIDGE_SESSION_EXPIRY_S};
 }
 
 static void local_session_renew(struct bridge *b)
 {
     if (local_open(b, local_login(b, 1)) && relay_subscribe_local(&b->relay)) {
-        b->renew_ms = mono_ms() + LOCAL_RENEW_MS;
+        b->renew_ms = mono_ms() + BRIDGE_SESSION_RENEW_MS;
         flag_set(b, &b->has_session, true);
     }
     side_close(b, SIDE_LOCAL);
 }
 
-static void local_session_delete(struct bridge *b)
+/* The shorter expiry tells the session that its bridge is gone, see bridge_queue.h. */
+static void local_session_orphan(struct bridge *b)
 {
+    struct mqtt_login login = local_login(b, 1);
+    login.session_expiry_s = login.clean_start ? 0 : b->orphan_expiry_s;
     b->relay.clients[SIDE_LOCAL].conf.is_stopping = &b->never;
-    local_open(b, (struct mqtt_login){.clean_start = true});
+    local_open(b, login);
     side_close(b, SIDE_LOCAL);
 }
 
@@ -294,7 +294,7 @@ static void stand_by(struct bridge *b)
     for (enum side s = 0; s < SIDES; s++)
         __atomic_store_n(&b->relay.destinations[s].stalled_since_ms, 0, __ATOMIC_RELAXED);
     b->renew_ms = b->failures = 0;
-    pause_for(b, LOCAL_RENEW_MS, false);
+    pause_for(b, BRIDGE_SESSION_RENEW_MS, false);
 }
 
 /* In a cluster, the node that leads the bridge's session has the queue. */
@@ -309,7 +309,7 @@ static bool is_below_threshold(struct bridge *b)
 static bool start_await(struct bridge *b)
 {
     if (b->conf.start == START_ONCE && b->status.state == BRIDGE_DISCONNECTED) {
-        pause_for(b, LOCAL_RENEW_MS, true);
+        pause_for(b, BRIDGE_SESSION_RENEW_MS, true);
         return false;
     }
     if (b->status.state == BRIDGE_CONNECTED) /* the report is from before that connection */
@@ -376,7 +376,7 @@ static void *run(void *arg)
     while (!flag_get(&b->is_stopping))
         step(b);
     if (flag_get(&b->is_removed) && flag_get(&b->is_owner))
-        local_session_delete(b);
+        local_session_orphan(b);
     flag_set(b, &b->has_ended, true);
     return NULL;
 }
@@ -463,8 +463,10 @@ void bridge_stop(struct bridge *b)
     flag_set(b, &b->is_stopping, true);
 }
 
-void bridge_remove(struct bridge *b)
+void bridge_remove(struct bridge *b, uint32_t orphan_expiry_s)
 {
+    if (!flag_get(&b->is_removed))
+        b->orphan_expiry_s = orphan_expiry_s;
     flag_set(b, &b->is_removed, true);
     bridge_stop(b);
 }

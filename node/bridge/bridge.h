@@ -62,8 +62,8 @@ void bridge_status_get(struct bridge *b, struct bridge_status *out);
 void bridge_await_session(struct bridge *b, uint32_t ms);
 /* Asks the thread to end, and does not wait. */
 void bridge_stop(struct bridge *b);
-/* Like bridge_stop(), and the thread also deletes the local session with its queue. */
-void bridge_remove(struct bridge *b);
+/* Like bridge_stop(), and the thread also orphans the queue, which then expires after so many seconds. */
+void bridge_remove(struct bridge *b, uint32_t orphan_expiry_s);
 bool bridge_has_ended(const struct bridge *b);
 void bridge_free(struct bridge *b); /* stops and joins the thread; accepts NULL */
 

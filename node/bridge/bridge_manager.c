@@ -23,31 +23,22 @@ struct bridge_manager {
     struct job_assignment assignment;
 };
 
-static bool is_enabled(const json_t *record)
-{
-    const struct schema schema = bridge_schema();
-    json_t *keys = schema_resolve(&schema, record);
-    const bool is_on = record && option_bool(keys, "enable", true);
-    json_decref(keys);
-    return is_on;
-}
-
-/* A bridge that is being removed is no job any more, but keeps its owner, which deletes its queue. */
+/* A bridge that is being removed is no job any more, but keeps its owner, which orphans its queue. */
 static void owner_update(const struct bridge_manager *m, const struct entry *e)
 {
-    if (e->bridge && is_enabled(e->record))
+    if (e->bridge && bridge_is_enabled(e->record))
         bridge_owner_set(e->bridge, job_runs_here(&m->assignment, e->name));
 }
 
-static void entry_set(struct bridge_manager *m, struct entry *e, json_t *record)
+static void entry_set(struct bridge_manager *m, struct entry *e, json_t *record, uint32_t orphan_expiry_s)
 {
     if (record == e->record || json_equal(record, e->record))
         return;
     json_decref(e->record);
     e->record = json_incref(record);
-    if (!is_enabled(record)) {
+    if (!bridge_is_enabled(record)) {
         if (e->bridge)
-            bridge_remove(e->bridge);
+            bridge_remove(e->bridge, orphan_expiry_s);
         return;
     }
     e->bridge = bridge_new(&m->env, e->name, record, e->bridge);
@@ -62,7 +53,7 @@ static void entry_free(struct entry *e)
     free(e);
 }
 
-void bridge_manager_update(struct bridge_manager *m, const char *json)
+void bridge_manager_update(struct bridge_manager *m, const char *json, uint32_t orphan_expiry_s)
 {
     json_t *record, *all = json_loads(json, 0, NULL);
     const uint64_t until_ms = mono_ms() + SESSIONS_WAIT_MS;
@@ -77,10 +68,10 @@ void bridge_manager_update(struct bridge_manager *m, const char *json)
         }
     }
     for (struct entry *e = m->entries; e; e = e->next)
-        entry_set(m, e, json_object_get(all, e->name));
+        entry_set(m, e, json_object_get(all, e->name), orphan_expiry_s);
     for (struct entry *e = m->entries; e; e = e->next) {
         const uint64_t now_ms = mono_ms();
-        if (e->bridge && is_enabled(e->record) && now_ms < until_ms)
+        if (e->bridge && bridge_is_enabled(e->record) && now_ms < until_ms)
             bridge_await_session(e->bridge, (uint32_t)(until_ms - now_ms));
     }
     json_decref(all);
@@ -118,10 +109,18 @@ const char *bridge_manager_status_at(const struct bridge_manager *m, size_t i, s
             continue;
         *status = (struct bridge_status){.state = BRIDGE_OFF};
         snprintf(status->server, sizeof status->server, "%s", option_text(e->record, "server", ""));
-        if (e->bridge && is_enabled(e->record))
+        if (e->bridge && bridge_is_enabled(e->record))
             bridge_status_get(e->bridge, status);
         return e->name;
     }
+    return NULL;
+}
+
+const json_t *bridge_manager_record(const struct bridge_manager *m, struct bytes name)
+{
+    for (const struct entry *e = m->entries; e; e = e->next)
+        if (bytes_eq(bytes_str(e->name), name))
+            return e->record;
     return NULL;
 }
 

@@ -15,13 +15,16 @@ struct bridge_manager *bridge_manager_new(const struct bridge_env *env, const ch
 void bridge_manager_free(struct bridge_manager *m);
 
 /* Applies the valid JSON text of the key `bridges`. Unchanged bridges keep their connections. When this
- * returns on the owner, the messages for new bridges are being queued. */
-void bridge_manager_update(struct bridge_manager *m, const char *json);
+ * returns on the owner, the messages for new bridges are being queued. The queues of bridges that are removed
+ * or disabled expire after `orphan_expiry_s`. */
+void bridge_manager_update(struct bridge_manager *m, const char *json, uint32_t orphan_expiry_s);
 /* Says which bridges this node connects. Call it regularly: it also frees the bridges that have ended. */
 void bridge_manager_assign(struct bridge_manager *m, const struct job_assignment *assignment);
 /* See bridge_queue_report(). */
 void bridge_manager_queue_report(struct bridge_manager *m, const char *name, uint32_t length);
 /* Returns the name and status of the i-th bridge, or NULL past the last one. */
 const char *bridge_manager_status_at(const struct bridge_manager *m, size_t i, struct bridge_status *status);
+/* Returns the settings of a bridge, which last until the next update, or NULL. */
+const json_t *bridge_manager_record(const struct bridge_manager *m, struct bytes name);
 
 #endif

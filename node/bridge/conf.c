@@ -20,7 +20,7 @@
 #define TCP_SECONDS .flags = SCHEMA_SECONDS, .min = 1000, .max = 32767000
 
 static const struct schema_key bridge_keys[] = {
-    KEY("enable", SWITCH, "whether the bridge runs; if not, its queue is deleted", .def = "true"),
+    KEY("enable", SWITCH, "whether the bridge runs; if not, it queues nothing, and its queue ends after mqtt.orphaned_queue_expiry", .def = "true"),
     KEY("server", STRING, "HOST or HOST:PORT of the other broker; the default port is 1883, with TLS 8883",
         .flags = SCHEMA_REQUIRED),
     KEY("fallback_servers", CUSTOM, "servers that are tried in order when `server` cannot be reached",
@@ -131,6 +131,20 @@ static const struct direction {
 struct schema bridge_schema(void)
 {
     return (struct schema){.own = bridge_keys};
+}
+
+static bool bridge_switch_is_on(const json_t *record, const char *key)
+{
+    const struct schema schema = bridge_schema();
+    json_t *keys = schema_resolve(&schema, record);
+    const bool is_on = record && option_bool(keys, key, false);
+    json_decref(keys);
+    return is_on;
+}
+
+bool bridge_is_enabled(const json_t *record)
+{
+    return bridge_switch_is_on(record, "enable");
 }
 
 /* ---- topics ----------------------------------------------------------------------------------------- */

@@ -36,6 +36,8 @@ struct bridge_conf {
 };
 
 struct schema bridge_schema(void);
+/* `record` may be NULL. */
+bool bridge_is_enabled(const json_t *record);
 /* Reports the problems of all bridges, given as the JSON text of the key `bridges`. */
 void bridge_confs_validate(const char *json, struct schema_report *report);
 /* Reads the password files and variables. One that is missing is a warning: it may be there when the bridge

@@ -133,6 +133,7 @@ covey_library(NAME node_core SOURCES
   roam/roster.c
   session/acks.c
   session/blobs.c
+  session/bridge_queue.c
   session/payloads.c
   session/pending.c
   session/persist.c

@@ -196,8 +196,9 @@ struct settings {
                            it */
     uint32_t bridge_queue_len_max; /* queue_len_max for the session of a bridge */
     uint64_t bridge_queue_bytes_max;
-    struct backlog_settings backlogs;           /* the node's */
-    struct overload_limits overload;            /* the node's */
+    uint32_t orphan_expiry_s;         /* of a queue whose bridge or group has left the settings; the node's */
+    struct backlog_settings backlogs; /* the node's */
+    struct overload_limits overload;  /* the node's */
     struct limit_settings limits[LIMIT_SCOPES]; /* the node's */
 };
 

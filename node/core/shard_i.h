@@ -12,6 +12,7 @@
 #include "node/core/points.h"
 #include "node/core/retain/state.h"
 #include "node/core/roam/state.h"
+#include "node/core/session/bridge_queue.h"
 #include "node/core/session/state.h"
 #include "node/core/shard.h"
 #include "node/kit/hlc.h"
@@ -148,7 +149,8 @@ struct shard {
     struct partitions *partitions; /* NULL: sessions are not replicated */
     struct groups *groups;         /* NULL: it has seen no shared subscription */
     uint32_t backlogs_n;           /* those of `sessions` that are backlogs; atomic for other threads */
-    struct list frames;            /* that are being filled in this turn, see partition/message.h */
+    struct bridge_queues bridge_queues;
+    struct list frames; /* that are being filled in this turn, see partition/message.h */
     struct bans bans;
     struct ban_changes ban_changes;
     struct exclusives exclusives;

@@ -91,6 +91,7 @@ static void sessions_free(struct shard *sh)
     struct session *s;
     while ((s = ptrtab_next(&sh->sessions, &at)))
         session_free(s);
+    free(sh->bridge_queues.v);
     ptrtab_fini(&sh->sessions);
     ptrtab_fini(&sh->proxies);
     slotmap_fini(&sh->session_slots);

@@ -125,3 +125,13 @@ void sendq_done(struct sendq *q, uint64_t seq)
         q->win.first++;
     ring_shrink(&q->win);
 }
+
+/* After a start, messages that had been sent count neither as queued nor as in flight until they are sent
+ * again. */
+uint64_t sendq_unfinished(const struct sendq *q)
+{
+    uint64_t n = q ? (uint64_t)q->queued + q->inflight : 0;
+    for (uint64_t seq = q ? q->sent : 0; q && seq < q->win.end; seq++)
+        n += ring_at(&q->win, seq)->state == SLOT_RESEND;
+    return n;
+}

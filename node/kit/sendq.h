@@ -194,6 +194,9 @@ static inline bool sendq_is_waiting(const struct sendq *q)
     return q->sent < q->next;
 }
 
+/* The messages that wait or are in flight. q may be NULL. */
+uint64_t sendq_unfinished(const struct sendq *q);
+
 /* Appends: in the window, or in the tail when the window is `window_max` long or the disk-only part is not
  * empty. */
 struct slot *sendq_push(struct sendq *q, uint32_t window_max);

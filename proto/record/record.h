@@ -42,6 +42,7 @@ struct record_session {
     bool reports_loss;              /* see session_report_loss() */
     bool is_will_granted, is_fresh; /* as in struct session */
     bool may_lack_subs;             /* set by a salvage, and not written again by the node */
+    bool is_orphaned;               /* as in struct session */
     struct record_identity identity;
     void *held; /* when read: what the views are in */
 };

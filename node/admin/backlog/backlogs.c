@@ -7,7 +7,7 @@
 #include "node/core/backlog/backlog_info.h"
 #include "proto/base/check.h"
 
-enum { FULL_PERCENT = 80, METRICS_ROWS_MAX = 1000 };
+enum { FULL_PERCENT = 80, METRICS_ROWS_MAX = 1000, HOUR_MS = 3600000 };
 
 const char *const backlog_ended_fields[JOB_ENDS] = {[JOB_END_ACKNOWLEDGED] = "ended_acknowledged",
                                                     [JOB_END_HANDED_OVER] = "ended_handed_over",
@@ -57,6 +57,7 @@ static void on_backlog(void *rows, const struct backlog_info *b)
     json_put(o, "backlog_bytes", json_of_u64(b->waiting_bytes));
     json_put(o, "backlog_percent", json_of_u64(by_len > by_bytes ? by_len : by_bytes));
     json_put(o, "inflight", json_of_u64(b->in_flight));
+    json_put(o, "orphan_left_ms", json_of_u64(b->orphan_left_ms));
     json_put(o, "oldest_age", json_of_u64(b->oldest_ms / 1000));
     json_put(o, "received", json_of_u64(b->totals.received));
     json_put(o, "redelivered", json_of_u64(b->totals.redelivered));
@@ -177,7 +178,13 @@ void backlogs_metrics_put(struct text *out, struct admin_env *env)
 
 /* ---- alarms ---- */
 
-enum { ALARM_BACKLOG_FULL, ALARM_BACKLOG_OLD, ALARM_DEAD_LETTERS_FULL, ALARM_DEAD_LETTERS_LOST };
+enum {
+    ALARM_BACKLOG_FULL,
+    ALARM_BACKLOG_OLD,
+    ALARM_BACKLOG_ORPHANED,
+    ALARM_DEAD_LETTERS_FULL,
+    ALARM_DEAD_LETTERS_LOST
+};
 const struct alarm_help backlog_alarms[] = {
     [ALARM_BACKLOG_FULL] =
         {
@@ -195,6 +202,15 @@ const struct alarm_help backlog_alarms[] = {
             "mqtt.backlog_alarm_age.",
             "Find the message with `covey ctl shared_groups peek SUBSCRIPTION`. Check that the consumers are "
             "connected and acknowledge their messages.",
+        },
+    [ALARM_BACKLOG_ORPHANED] =
+        {
+            "Shared subscriptions",
+            "backlog_orphaned/SUBSCRIPTION",
+            "A shared group was removed from the settings while its jobs waited for a worker. They are "
+            "deleted after mqtt.orphaned_queue_expiry.",
+            "To keep the jobs, undo the change with `covey ctl config undo KEY`, or connect a worker. To "
+            "delete them now, run `covey ctl shared_groups purge SUBSCRIPTION`.",
         },
     [ALARM_DEAD_LETTERS_FULL] =
         {
@@ -244,6 +260,10 @@ void backlogs_alarms_check(struct admin_env *env, uint64_t wall_ms)
         if (age_max_ms && (uint64_t)age_s * 1000 >= age_max_ms)
             alarm_on(&env->alarms, wall_ms, &backlog_alarms[ALARM_BACKLOG_OLD], json_str(row, "topic"),
                      "A job is not done after %lld s: look at the workers", age_s);
+        if (json_int(row, "orphan_left_ms", 0))
+            alarm_on(&env->alarms, wall_ms, &backlog_alarms[ALARM_BACKLOG_ORPHANED], json_str(row, "topic"),
+                     "%lld jobs of a group that is no longer configured are deleted within %lld h", jobs,
+                     (long long)(json_int(row, "orphan_left_ms", 0) + HOUR_MS - 1) / HOUR_MS);
         letters_alarms_check(env, wall_ms, row);
     }
     json_decref(rows);

@@ -86,3 +86,22 @@ enum reason shard_ask_stored(struct io *io, uint32_t worker, void (*fn)(struct s
 {
     return ask(io, worker, ask_run_stored, &(struct ask){.fn = fn, .arg = arg});
 }
+
+struct queue_visit {
+    void (*fn)(void *ctx, const struct bridge_queue_info *info);
+    void *ctx;
+};
+
+static void queues_visit(struct shard *sh, void *arg)
+{
+    const struct queue_visit *v = arg;
+    bridge_queues_each(sh, v->fn, v->ctx);
+}
+
+void bridge_queues_ask(struct io *io, const struct node *node,
+                       void (*fn)(void *ctx, const struct bridge_queue_info *info), void *ctx)
+{
+    for (uint32_t i = 0; i < io_workers(io); i++)
+        if (bridge_queues_exist(node, i))
+            shard_ask(io, i, queues_visit, &(struct queue_visit){fn, ctx});
+}

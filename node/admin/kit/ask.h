@@ -4,6 +4,7 @@
 
 /* A closure on a shard, waited for. Not on a worker's thread; while the io runs. */
 
+#include "node/core/session/bridge_queue.h"
 #include "node/io/io.h"
 #include "proto/mqtt/reason.h"
 
@@ -12,6 +13,9 @@ void shard_ask(struct io *io, uint32_t worker, void (*fn)(struct shard *sh, void
 /* The same, and returns when what fn has changed is stored: RC_SUCCESS, or why it is not. */
 enum reason shard_ask_stored(struct io *io, uint32_t worker, void (*fn)(struct shard *sh, void *arg),
                              void *arg);
+/* Runs bridge_queues_each() on each shard that has a bridge's session, and waits for it. */
+void bridge_queues_ask(struct io *io, const struct node *node,
+                       void (*fn)(void *ctx, const struct bridge_queue_info *info), void *ctx);
 /* The most processor time that one shard_ask() has taken of a worker since the start. */
 uint64_t shard_ask_us_max(void);
 

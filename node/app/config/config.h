@@ -100,6 +100,7 @@ struct config_mqtt {
     uint64_t max_backlog_len;
     uint64_t max_backlog_bytes;
     uint64_t backlog_alarm_age_ms;
+    uint64_t orphaned_queue_expiry_ms;
     bool keep_named_backlogs;
     enum config_auto disconnect_stuck_workers;
     uint64_t max_bridge_mqueue_len;

@@ -113,6 +113,7 @@ struct settings settings_of(const struct config *conf)
         .queue_len_max = limit32(m->max_mqueue_len),
         .queue_bytes_max = limit64(m->max_mqueue_bytes),
         .backlogs = backlog_settings_of(conf),
+        .orphan_expiry_s = seconds(m->orphaned_queue_expiry_ms),
         .bridge_queue_len_max = limit32(m->max_bridge_mqueue_len),
         .bridge_queue_bytes_max = limit64(m->max_bridge_mqueue_bytes),
         .subscriptions_max = limit32(m->max_subscriptions),

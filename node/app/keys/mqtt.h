@@ -103,6 +103,9 @@
     KEY("mqtt.keep_named_backlogs", BOOL, RELOAD, mqtt.keep_named_backlogs, "true", 0, 0, NULL,              \
         "a group under shared_groups without keep_filters collects jobs without members, for each filter that was ever subscribed to", \
         "Switch it off when jobs must not wait for workers with clean sessions.", "false"),                  \
+    KEY("mqtt.orphaned_queue_expiry", DURATION, RELOAD | SECONDS, mqtt.orphaned_queue_expiry_ms, "1d", MS_S, \
+        6 * MS_D, NULL, "how long the queue of a bridge or a shared group is kept after its settings were removed", \
+        "Raise it when a mistake may go unnoticed for longer, as over a weekend.", "3d"),                    \
     KEY("mqtt.disconnect_stuck_workers", ENUM, RELOAD, mqtt.disconnect_stuck_workers, "auto", 0, 0, autos,   \
         "disconnect a worker that acknowledges nothing for twice its group's ack_timeout; auto: but not the only worker, while its window has room", \
         "Switch it off when a job may take that long.", "false"),                                            \

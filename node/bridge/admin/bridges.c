@@ -4,6 +4,7 @@
 #include "node/admin/env.h"
 #include "node/admin/kit/alarms.h"
 #include "node/admin/kit/json.h"
+#include "node/admin/kit/ask.h"
 #include "node/admin/metrics/exposition.h"
 #include "node/core/settings.h"
 #include "node/io/io.h"
@@ -15,7 +16,7 @@
 
 enum { GRACE_MS = 30000 }; /* a broker that merely restarts is back within this time */
 
-enum { ALARM_BRIDGE_DOWN, ALARM_BRIDGE_REFUSED, ALARM_BRIDGE_STALLED };
+enum { ALARM_BRIDGE_DOWN, ALARM_BRIDGE_REFUSED, ALARM_BRIDGE_STALLED, ALARM_BRIDGE_ORPHANED };
 const struct alarm_help bridge_alarms[] = {
     [ALARM_BRIDGE_DOWN] =
         {
@@ -39,6 +40,15 @@ const struct alarm_help bridge_alarms[] = {
             "bridge_stalled/BRIDGE",
             "A bridge connects, but none of the messages that wait has crossed for 30 seconds.",
             "Read the last problem in the alarm. Check the log and the limits of the other broker.",
+        },
+    [ALARM_BRIDGE_ORPHANED] =
+        {
+            "Rules and bridges",
+            "bridge_orphaned/BRIDGE",
+            "A bridge was removed or disabled while messages waited for it. They are deleted after "
+            "mqtt.orphaned_queue_expiry.",
+            "To send the messages, bring the bridge back, as with `covey ctl config undo bridges.BRIDGE`. To "
+            "delete them now, run `covey ctl sessions discard '$bridge/BRIDGE'`.",
         },
     {0},
 };
@@ -66,6 +76,33 @@ void bridges_alarms_check(struct alarms *a, const struct bridge_manager *m, uint
                      *s.last_problem ? s.last_problem : "no acknowledgement comes");
         }
     }
+}
+
+struct orphan_search {
+    struct admin_env *env;
+    uint64_t wall_ms;
+};
+
+/* A bridge that was removed while its node was stopped has not orphaned its queue. In a cluster, it differs
+ * from a bridge in another node's file only in that nobody renews the session. */
+static void on_queue(void *arg, const struct bridge_queue_info *q)
+{
+    enum { HOUR_MS = 3600000 };
+    const struct orphan_search *s = arg;
+    const struct admin_conf *conf = &s->env->conf;
+    char name[BRIDGE_NAME_MAX + 1];
+    if (q->is_connected || !q->messages || bridge_is_enabled(bridge_manager_record(conf->bridges, q->name)) ||
+        (!q->is_orphaned && conf->cluster && q->offline_ms < 2ull * BRIDGE_SESSION_RENEW_MS))
+        return;
+    snprintf(name, sizeof name, "%.*s", (int)q->name.n, (const char *)q->name.p);
+    alarm_on(&s->env->alarms, s->wall_ms, &bridge_alarms[ALARM_BRIDGE_ORPHANED], name,
+             "%lld messages of a bridge that no node runs are deleted within %lld h", (long long)q->messages,
+             (long long)(q->left_ms + HOUR_MS - 1) / HOUR_MS);
+}
+
+void bridges_orphans_check(struct admin_env *env, uint64_t wall_ms)
+{
+    bridge_queues_ask(env->conf.io, env->conf.node, on_queue, &(struct orphan_search){env, wall_ms});
 }
 
 json_t *bridges_why_part(const struct bridge_manager *m, struct bytes client_id)

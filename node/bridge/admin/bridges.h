@@ -14,6 +14,8 @@ struct text;
 extern const struct alarm_help bridge_alarms[];
 
 void bridges_alarms_check(struct alarms *a, const struct bridge_manager *m, uint64_t wall_ms);
+/* Raises an alarm for each queue on this node whose bridge is gone. */
+void bridges_orphans_check(struct admin_env *env, uint64_t wall_ms);
 /* Returns why the bridge with this client id passes no messages on, or JSON's null. */
 json_t *bridges_why_part(const struct bridge_manager *m, struct bytes client_id);
 void bridges_metrics_put(struct text *out, struct admin_env *env);

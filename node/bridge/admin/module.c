@@ -19,6 +19,7 @@ static void bridges_tick(struct admin_env *env, uint64_t wall_ms)
 {
     bridges_cluster_tick(env);
     bridges_alarms_check(&env->alarms, env->conf.bridges, wall_ms);
+    bridges_orphans_check(env, wall_ms);
 }
 
 static bool bridges_serve(struct admin_env *env, const struct peer_request *r)

@@ -302,7 +302,7 @@ static bool backlog_is_needed(struct group_backlog *b)
         b->since_ms = now_ms;
         return true;
     }
-    if (!backlog_knows_all_routes(b))
+    if (b->session->is_orphaned || !backlog_knows_all_routes(b))
         return true;
     /* In a cluster, the first job may be there before the route. */
     if (b->shard->partitions && !b->had_route)

@@ -7,6 +7,7 @@
 #include "node/core/backlog/dead_letter.h"
 #include "node/core/backlog/dead_letter_retry.h"
 #include "node/core/backlog/job_end.h"
+#include "node/core/backlog/keep.h"
 #include "node/core/backlog/lease.h"
 #include "node/core/partition/state.h"
 #include "node/core/session/queue_disk.h"
@@ -41,6 +42,9 @@ static struct backlog_info info_of(struct group_backlog *b)
     info.oldest_ms = wall_ms > created_ms ? wall_ms - created_ms : 0;
     if (b->shard->now_ms < b->losses.until_ms)
         info.losses = b->losses;
+    info.awaits_workers = b->session->subs_n && !b->consumers_n;
+    if (b->session->is_orphaned && backlog_members_online(b) < 0)
+        info.orphan_left_ms = backlog_orphan_left_ms(b);
     backlog_limits(b, &info.len_max, &info.bytes_max);
     return info;
 }

@@ -13,13 +13,15 @@ struct node;
 struct shard;
 
 struct backlog_info {
-    struct group_name name; /* see group_is_dead_letters() */
-    uint64_t waiting;       /* jobs that no member has */
-    uint64_t waiting_bytes; /* of those */
-    uint64_t in_flight;     /* jobs that members have, and have not acknowledged */
-    uint64_t oldest_ms;     /* the age of the oldest job that is not done; 0: there is none */
-    uint32_t len_max;       /* 0: no limit */
-    uint64_t bytes_max;     /* 0: no limit */
+    struct group_name name;  /* see group_is_dead_letters() */
+    uint64_t waiting;        /* jobs that no member has */
+    uint64_t waiting_bytes;  /* of those */
+    uint64_t in_flight;      /* jobs that members have, and have not acknowledged */
+    uint64_t oldest_ms;      /* the age of the oldest job that is not done; 0: there is none */
+    uint32_t len_max;        /* 0: no limit */
+    uint64_t bytes_max;      /* 0: no limit */
+    bool awaits_workers;     /* it is kept (keep.h), and has no connected member */
+    uint64_t orphan_left_ms; /* until it is deleted, if it is orphaned and has no member; else 0 */
     struct job_totals totals;
     struct job_rates rates;
     struct letter_losses losses; /* zeros after an hour without one */

@@ -12,15 +12,9 @@ enum { RATE_PERIOD_MS = 5000 };
 _Static_assert(C_JOBS_DROPPED - C_JOBS_ACKNOWLEDGED + 1 == JOB_ENDS,
                "a counter for each end, in their order");
 
-/* After a start, jobs that had been sent count neither as queued nor as in flight until they are dispatched.
- */
 uint64_t jobs_count(const struct group_backlog *b)
 {
-    const struct sendq *q = b->session->q;
-    uint64_t n = q ? (uint64_t)q->queued + q->inflight : 0;
-    for (uint64_t seq = q ? q->sent : 0; q && seq < q->win.end; seq++)
-        n += ring_at(&q->win, seq)->state == SLOT_RESEND;
-    return n;
+    return sendq_unfinished(b->session->q);
 }
 
 /* The node's counters leave out dead letters: those have ended as jobs. */

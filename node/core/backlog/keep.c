@@ -47,7 +47,7 @@ static bool should_be_kept(const struct group_backlog *b)
 {
     const struct group_settings *own = backlog_settings(b);
     const uint64_t unattended_ms = b->shard->now_ms - b->attended_ms;
-    const bool is_kept = b->session->subs_n > 0;
+    const bool is_kept = b->session->subs_n > 0 || b->session->is_orphaned;
     if (!own || backlog_is_dead_letters(b) || !backlog_name(b).filter.n ||
         (own->keep_ms && unattended_ms >= own->keep_ms))
         return false;
@@ -61,6 +61,31 @@ static bool is_over_limit(const struct group_backlog *b)
     struct shard *sh = b->shard;
     return POINT_IS_ON(sh, keep_backlog) && group_keeps_all(sh->settings, backlog_name(b).group) &&
            points_ask_keep_backlog(sh, &(struct told_keep_backlog){b->session}) == ANSWER_REFUSED;
+}
+
+uint64_t backlog_orphan_left_ms(const struct group_backlog *b)
+{
+    const struct shard *sh = b->shard;
+    const uint64_t end_ms = b->session->since_ms + sh->settings->orphan_expiry_s * 1000ull;
+    return b->session->is_orphaned && end_ms > sh->wall_ms ? end_ms - sh->wall_ms : 0;
+}
+
+static void orphan_begin(struct group_backlog *b)
+{
+    char id[LOG_ESCAPED_MAX];
+    struct session *s = b->session;
+    s->is_orphaned = true;
+    s->since_ms = b->shard->wall_ms;
+    persist_session(s);
+    LOG(b->shard->node->conf.log, LOG_WARNING, "backlog orphaned backlog=\"%s\" jobs=%llu expiry_s=%u",
+        log_escape(id, backlog_id(b)), (unsigned long long)jobs_count(b),
+        b->shard->settings->orphan_expiry_s);
+}
+
+static void orphan_end(struct group_backlog *b)
+{
+    b->session->is_orphaned = false;
+    persist_session(b->session);
 }
 
 void backlog_keep_update(struct group_backlog *b)
@@ -78,5 +103,9 @@ void backlog_keep_update(struct group_backlog *b)
     } else if (!is_wanted && s->subs_n) {
         persist_sub_end(s->subs[0]);
         session_sub_del(s, s->subs[0]);
+        if (!backlog_settings(b) && jobs_count(b))
+            orphan_begin(b);
     }
+    if (s->is_orphaned && (s->subs_n || !jobs_count(b) || !backlog_orphan_left_ms(b)))
+        orphan_end(b);
 }

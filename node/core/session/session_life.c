@@ -49,6 +49,8 @@ void session_free(struct session *s)
 
 void session_remove(struct session *s)
 {
+    if (client_id_is_bridge(session_id(s)))
+        bridge_queue_del(s);
     ptrtab_del(&s->shard->sessions, s);
     slotmap_del(&s->shard->session_slots, s->slot);
     session_free(s);
@@ -122,9 +124,10 @@ void session_end(struct session *s)
     CHECK(s->conn == NULL);
     session_report_loss(s);
     will_publish(s);
+    const uint32_t of_bridge = client_id_is_bridge(session_id(s)) ? bridge_queue_on_end(s) : 0;
     const uint32_t lost = session_clear(s);
     COUNT(s->shard, SESSION_TERMINATED);
-    end_note(s, lost);
+    end_note(s, of_bridge ? of_bridge : lost);
     session_remove(s);
 }
 
@@ -230,7 +233,8 @@ static void session_go_offline(struct session *s)
 {
     if (s->will && (s->will->delay_s == 0 || s->expiry_s == 0)) /* [MQTT-3.1.2-8] */
         will_publish(s);
-    if (s->expiry_s == 0) { /* [MQTT-4.1.0-2] */
+    if (s->expiry_s == 0 || /* [MQTT-4.1.0-2] */
+        (client_id_is_bridge(session_id(s)) && bridge_queue_on_offline(s))) {
         session_end(s);
         return;
     }

@@ -72,7 +72,7 @@ static void load_state(struct loader *l, struct session *s)
  * promised. */
 static void load_times(struct session *s, const struct record_session *r)
 {
-    bool was_offline = r->stamp && r->offline_since_ms;
+    bool was_offline = (r->stamp || r->is_orphaned) && r->offline_since_ms;
     s->since_ms = was_offline ? r->offline_since_ms : s->shard->wall_ms;
     const uint64_t boot_ms = s->shard->node->conf.boot_wall_ms;
     if (s->created_ms >= boot_ms) /* the machine has begun with a clock that is behind */

@@ -28,6 +28,7 @@ struct record_session session_record(const struct session *s)
         .cert_name = bytes_str(s->cert_name),
         .is_will_granted = s->will_granted,
         .is_fresh = s->is_fresh,
+        .is_orphaned = s->is_orphaned,
         .identity = gate_ident_record(s->ident),
     };
 }
