@@ -92,7 +92,8 @@ static void request_answer(struct request *r, const json_t *missing)
 {
     struct api_call *c = r->call;
     const bool is_file = c->route->answer == API_FILE;
-    if ((c->route->method != API_GET || is_file) && !c->route->is_unaudited) {
+    const bool is_dry_run = json_bool(c->query, "dry_run", false) && c->status < 300;
+    if ((c->route->method != API_GET || is_file) && !c->route->is_unaudited && !is_dry_run) {
         audit_log(c->env->conf.log, &c->who, c->route->method, r->path, c->status);
         change_list_log(c->env->conf.log, "api", c->status < 300 ? c->changes : NULL);
         timeline_add_call(c);

@@ -237,13 +237,19 @@ static uint32_t words_before_token(const char *const *words, uint32_t n)
     return i;
 }
 
+bool call_is_dry_run(const struct call *c)
+{
+    return c->command && c->command->flags & COMMAND_COSTS && c->args_n > c->command->args_min &&
+           strcmp(c->args[c->args_n - 1], "--dry-run") == 0;
+}
+
 /* Who reads the log is to see what was done by hand, at any log level. */
 static void call_log(const struct call *c, const struct command *m)
 {
     struct log_sink *log = c->env->conf.log;
     struct text args = {0};
     uint32_t n = words_before_token(c->args, (m->flags & COMMAND_SECRET) && c->args_n ? 1 : c->args_n);
-    if (!(m->flags & (COMMAND_CHANGES | COMMAND_SECRET)) || !log)
+    if (!(m->flags & (COMMAND_CHANGES | COMMAND_SECRET)) || !log || call_is_dry_run(c))
         return;
     for (uint32_t i = 0; i < n; i++) {
         text_add(&args, " ");
@@ -261,7 +267,7 @@ static void call_record(const struct call *c)
     const struct command *m = c->command;
     struct text words = {0};
     if (!c->env->timeline || !m || !(m->flags & (COMMAND_CHANGES | COMMAND_SECRET)) || c->is_remote ||
-        c->status)
+        c->status || call_is_dry_run(c))
         return;
     const bool has_secrets = m->flags & COMMAND_SECRET || strcmp(m->group, "rules") == 0;
     const uint32_t n =

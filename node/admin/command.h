@@ -75,6 +75,8 @@ void figures_put(struct call *c, const char *prefix);
 bool duration_read(const char *text, uint64_t *out_ms);
 /* Is this one of its arguments? */
 bool call_has(const struct call *c, const char *option);
+/* Returns true if a command with COMMAND_COSTS is to change nothing. */
+bool call_is_dry_run(const struct call *c);
 /* For commands: status 1 and a line. */
 void call_fail(struct call *c, const char *line);
 void call_failf(struct call *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
@@ -117,6 +119,8 @@ enum command_flags {
     COMMAND_NEEDS_ALL =
         128, /* with COMMAND_NODES or COMMAND_LISTS: fails if any node fails or does not answer */
     COMMAND_CLIENT = 256, /* its first argument is a client id; it waits for a leader, see presence.h */
+    COMMAND_COSTS =
+        512, /* with a last word --dry-run it prints its cost; a terminal gets that and is asked */
     COMMAND_FINDS_CLIENT = COMMAND_FINDS | COMMAND_CLIENT,
     COMMAND_ROWS = COMMAND_NODES | COMMAND_JSON,
 };

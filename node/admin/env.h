@@ -111,6 +111,10 @@ struct admin_conf {
     /* Tries the server of the login method or user source that `key` belongs to. Returns why it fails, from
      * malloc(), or NULL. Blocks. Any thread. */
     char *(*settings_try)(void *ctx, const struct json_t *stored, const char *key);
+    /* Returns what would end on this node with these settings: see settings/cost_count.h. Changes nothing. */
+    struct json_t *(*settings_losses)(void *ctx, const struct json_t *stored);
+    /* Reads a map as the configuration file would have it. NULL: the text is none. */
+    struct json_t *(*yaml_map)(const char *text);
     /* Stores these values and this secret (node/app/config/config_membership.h), and has the node restart
      * with them. Returns NULL, or lines that say why not, from malloc(). */
     char *(*membership_set)(void *ctx, const struct json_t *values, struct bytes secret);

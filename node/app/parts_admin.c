@@ -9,6 +9,7 @@
 #include "node/app/config/config_section.h"
 #include "node/app/notify.h"
 #include "node/app/reload.h"
+#include "node/app/setting_losses.h"
 #include "node/app/setting_trial.h"
 #include "node/bridge/bridge_manager.h"
 #include "node/io/io.h"
@@ -65,6 +66,12 @@ static char *on_settings_try(void *parts, const struct json_t *stored, const cha
 {
     const struct parts *p = parts;
     return setting_trial_run(p->conf, p->env, stored, key);
+}
+
+static struct json_t *on_settings_losses(void *parts, const struct json_t *stored)
+{
+    const struct parts *p = parts;
+    return setting_losses(reload_generation(p->reload)->conf, p->env, stored);
 }
 
 static struct admin_http http_of(const struct config_http *conf)
@@ -132,6 +139,8 @@ enum err parts_admin_start(struct parts *p)
         .reload = on_reload,
         .settings_check = on_settings_check,
         .settings_try = on_settings_try,
+        .settings_losses = on_settings_losses,
+        .yaml_map = config_yaml_map,
         .key_is_secret = config_section_key_is_secret,
         .membership_set = parts_membership_set,
         .reload_ctx = p,

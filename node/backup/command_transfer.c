@@ -3,6 +3,7 @@
 #include "node/admin/api_parts.h"
 #include "node/admin/command.h"
 #include "node/admin/secrets/export_secrets.h"
+#include "node/admin/settings/setting_import.h"
 #include "node/admin/settings/setting_table.h"
 #include "node/backup/backup.h"
 #include "node/backup/left_out.h"
@@ -31,6 +32,7 @@ struct transfer {
     struct transfer_batch batch;
     struct transfer_counts counts; /* written, or found by the check */
     struct export_secrets secrets;
+    struct setting_import settings;
     char *path;
     struct shared_scan scan;
     bool is_out; /* the file is being written: it goes when it is not finished */
@@ -51,6 +53,7 @@ static void transfer_free(void *state)
         unlink(t->path);
     text_fini(&t->batch.kept);
     export_secrets_fini(&t->secrets);
+    setting_import_fini(&t->settings);
     free(t->path);
     free(t);
 }
@@ -238,9 +241,11 @@ static bool secrets_open(struct call *c, enum dump_type type, struct bytes entry
 
 static bool secrets_check(struct call *c, enum dump_type type, struct bytes entry)
 {
-    struct text unused = {0};
-    bool is_good = secrets_open(c, type, entry, &unused);
-    text_fini(&unused);
+    struct text whole = {0};
+    bool is_good = secrets_open(c, type, entry, &whole);
+    if (is_good && type == DUMP_SETTING)
+        setting_import_add(&transfer_of(c)->settings, bytes_of(whole.p, whole.n));
+    text_fini(&whole);
     return is_good;
 }
 
@@ -270,6 +275,8 @@ static bool entry_take(struct call *c, enum dump_type type, struct bytes entry)
     struct text whole = {0};
     if (dump_is_backup_only(type)) /* only a new node can take sessions and requests */
         return ++transfer_of(c)->batch.n < PIECE_ENTRIES;
+    if (type == DUMP_SETTING && setting_import_leaves_out(&transfer_of(c)->settings, entry))
+        return true;
     if (!transfer_has_secrets(type))
         return transfer_add(&transfer_of(c)->batch, type, entry);
     (void)secrets_open(c, type, entry, &whole);
@@ -315,6 +322,7 @@ static void import_report(struct call *c, enum err e)
                     transfer_sessions(&transfer_of(c)->counts), (unsigned long long)in_file[DUMP_REQUEST]);
     if (n->over)
         text_printf(&c->out, "Left out: %llu whose time is over\n", (unsigned long long)n->over);
+    setting_import_report(&transfer_of(c)->settings, &c->out);
     export_secrets_report_lacking(&transfer_of(c)->secrets, &c->out);
     if (n->refused) {
         c->status = 1;
@@ -345,6 +353,7 @@ static bool import_produce(struct call *c)
         return false;
     }
     t->is_checked = true;
+    setting_import_judge(&t->settings, c->env);
     t->secrets.lost = 0;
     t->secrets.lacking.n = 0;
     dump_close(&t->in);

@@ -17,7 +17,8 @@
 
 enum {
     LAZY_POLL_MS = 250,
-    STABLE_MS = 5000, /* a connection that lasts so long resets the backoff */
+    PAUSED_POLL_MS = 1000, /* a failed renewal of the session is repeated so soon */
+    STABLE_MS = 5000,      /* a connection that lasts so long resets the backoff */
     LOG_INTERVAL_MS = 10000,
 };
 
@@ -60,8 +61,8 @@ static void flag_set(struct bridge *b, int *flag, bool value)
 
 const char *bridge_state_name(enum bridge_state state)
 {
-    static const char *const names[] = {"off",     "standby",   "idle",        "connecting",
-                                        "syncing", "connected", "disconnected"};
+    static const char *const names[] = {"off",     "standby",   "idle",         "connecting",
+                                        "syncing", "connected", "disconnected", "paused"};
     return names[state];
 }
 
@@ -305,9 +306,13 @@ static bool is_below_threshold(struct bridge *b)
            __atomic_load_n(&b->queued_elsewhere, __ATOMIC_RELAXED) < threshold;
 }
 
-/* Returns false while start_type keeps the bridge from connecting, after a pause. */
+/* Returns false while `paused` or start_type keeps the bridge from connecting, after a pause. */
 static bool start_await(struct bridge *b)
 {
+    if (option_bool(b->conf.keys, "paused", false)) {
+        pause_for(b, PAUSED_POLL_MS, true);
+        return false;
+    }
     if (b->conf.start == START_ONCE && b->status.state == BRIDGE_DISCONNECTED) {
         pause_for(b, BRIDGE_SESSION_RENEW_MS, true);
         return false;

@@ -33,6 +33,7 @@ enum bridge_state {
     BRIDGE_SYNCING, /* messages cross, and retained messages are being compared */
     BRIDGE_CONNECTED,
     BRIDGE_DISCONNECTED,
+    BRIDGE_PAUSED,
 };
 const char *bridge_state_name(enum bridge_state state);
 

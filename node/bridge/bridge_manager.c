@@ -60,6 +60,7 @@ void bridge_manager_update(struct bridge_manager *m, const char *json, uint32_t 
     const char *name;
     json_object_foreach (all, name, record) {
         struct entry **at = &m->entries;
+        bridge_urls_resolve(record);
         while (*at && strcmp((*at)->name, name) != 0)
             at = &(*at)->next;
         if (!*at) {
@@ -109,7 +110,9 @@ const char *bridge_manager_status_at(const struct bridge_manager *m, size_t i, s
             continue;
         *status = (struct bridge_status){.state = BRIDGE_OFF};
         snprintf(status->server, sizeof status->server, "%s", option_text(e->record, "server", ""));
-        if (e->bridge && bridge_is_enabled(e->record))
+        if (bridge_is_paused(e->record) && bridge_is_enabled(e->record))
+            status->state = BRIDGE_PAUSED;
+        else if (e->bridge && bridge_is_enabled(e->record))
             bridge_status_get(e->bridge, status);
         return e->name;
     }
@@ -122,6 +125,11 @@ const json_t *bridge_manager_record(const struct bridge_manager *m, struct bytes
         if (bytes_eq(bytes_str(e->name), name))
             return e->record;
     return NULL;
+}
+
+const struct bridge_env *bridge_manager_env(const struct bridge_manager *m)
+{
+    return &m->env;
 }
 
 struct bridge_manager *bridge_manager_new(const struct bridge_env *env, const char *cluster_name)

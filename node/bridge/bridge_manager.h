@@ -26,5 +26,6 @@ void bridge_manager_queue_report(struct bridge_manager *m, const char *name, uin
 const char *bridge_manager_status_at(const struct bridge_manager *m, size_t i, struct bridge_status *status);
 /* Returns the settings of a bridge, which last until the next update, or NULL. */
 const json_t *bridge_manager_record(const struct bridge_manager *m, struct bytes name);
+const struct bridge_env *bridge_manager_env(const struct bridge_manager *m);
 
 #endif

@@ -21,7 +21,9 @@
 
 static const struct schema_key bridge_keys[] = {
     KEY("enable", SWITCH, "whether the bridge runs; if not, it queues nothing, and its queue ends after mqtt.orphaned_queue_expiry", .def = "true"),
-    KEY("server", STRING, "HOST or HOST:PORT of the other broker; the default port is 1883, with TLS 8883",
+    KEY("paused", SWITCH, "whether the bridge stays disconnected, and only queues its messages", .def = "false"),
+    KEY("server", STRING, "HOST or HOST:PORT of the other broker, also behind mqtt:// or, for TLS, mqtts://; the default "
+        "port is 1883, with TLS 8883",
         .flags = SCHEMA_REQUIRED),
     KEY("fallback_servers", CUSTOM, "servers that are tried in order when `server` cannot be reached",
         .allowed = "a list of HOST or HOST:PORT"),
@@ -145,6 +147,48 @@ static bool bridge_switch_is_on(const json_t *record, const char *key)
 bool bridge_is_enabled(const json_t *record)
 {
     return bridge_switch_is_on(record, "enable");
+}
+
+bool bridge_is_paused(const json_t *record)
+{
+    return bridge_switch_is_on(record, "paused");
+}
+
+/* ---- servers as URLs -------------------------------------------------------------------------------- */
+
+static const char *const schemes[] = {"mqtt://", "mqtts://"}; /* without and with TLS */
+
+static bool has_scheme(const json_t *server, bool has_tls)
+{
+    return bytes_starts(bytes_str(json_string_value(server)), bytes_str(schemes[has_tls]));
+}
+
+static void scheme_remove(json_t *server, bool has_tls)
+{
+    if (!has_scheme(server, has_tls))
+        return;
+    const char *rest = json_string_value(server) + strlen(schemes[has_tls]);
+    const size_t n = strlen(rest);
+    json_string_setn(server, rest, n - (n && rest[n - 1] == '/'));
+}
+
+void bridge_urls_resolve(json_t *record)
+{
+    const struct schema schema = bridge_schema();
+    json_t *server = json_object_get(record, "server"),
+           *fallbacks = json_object_get(record, "fallback_servers");
+    if (has_scheme(server, true)) {
+        json_t *tls = json_pack("{s{sb}}", "ssl", "enable", true);
+        json_object_update_missing(json_object_get(record, "ssl"), json_object_get(tls, "ssl"));
+        json_object_update_missing(record, tls);
+        json_decref(tls);
+    }
+    json_t *keys = schema_resolve(&schema, record);
+    const bool has_tls = option_bool(json_object_get(keys, "ssl"), "enable", false);
+    json_decref(keys);
+    scheme_remove(server, has_tls);
+    for (size_t i = 0; i < json_array_size(fallbacks); i++)
+        scheme_remove(json_array_get(fallbacks, i), has_tls);
 }
 
 /* ---- topics ----------------------------------------------------------------------------------------- */
@@ -333,7 +377,10 @@ static void bridge_validate(const char *name, const json_t *record, struct schem
     json_t *keys = schema_resolve(&schema, record);
     const json_t *ssl = json_object_get(keys, "ssl");
     const char *state = option_text(keys, "state_topic", "");
-    if (!mqtt_connector_validate(keys, error))
+    if (has_scheme(json_object_get(keys, "server"), !option_bool(ssl, "enable", false)))
+        schema_report_add(report, SCHEMA_FATAL, "server",
+                          "contradicts ssl.enable: mqtts:// is with TLS, and mqtt:// without");
+    else if (!mqtt_connector_validate(keys, error))
         schema_report_fatal(report, error);
     connecting_validate(keys, report);
     password_validate(keys, report);
@@ -364,6 +411,7 @@ void bridge_confs_validate(const char *json, struct schema_report *report)
     }
     json_object_foreach (all, name, record) {
         snprintf(report->prefix + prefix_n, sizeof report->prefix - prefix_n, ".%s", name);
+        bridge_urls_resolve(record);
         bridge_validate(name, record, report);
     }
     report->prefix[prefix_n] = 0;

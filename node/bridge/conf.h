@@ -38,12 +38,15 @@ struct bridge_conf {
 struct schema bridge_schema(void);
 /* `record` may be NULL. */
 bool bridge_is_enabled(const json_t *record);
+bool bridge_is_paused(const json_t *record);
+/* Turns the servers of a record, which need not be valid, from URLs into HOST:PORT and ssl.enable. */
+void bridge_urls_resolve(json_t *record);
 /* Reports the problems of all bridges, given as the JSON text of the key `bridges`. */
 void bridge_confs_validate(const char *json, struct schema_report *report);
 /* Reads the password files and variables. One that is missing is a warning: it may be there when the bridge
  * connects. */
 void bridge_confs_passwords_check(const char *json, struct schema_report *report);
-/* `record` must be valid. */
+/* `record` must be valid, and its URLs resolved. */
 void bridge_conf_init(struct bridge_conf *c, const json_t *record);
 void bridge_conf_fini(struct bridge_conf *c);
 

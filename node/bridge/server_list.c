@@ -72,6 +72,20 @@ static bool server_open(const struct server_list *l, size_t index, struct mqtt_c
     return is_open;
 }
 
+bool server_list_try(struct server_list *l, const int *is_stopping, char error[CONNECTOR_ERROR_MAX])
+{
+    struct mqtt_client *client = &l->primary;
+    client->conf.is_stopping = is_stopping;
+    for (size_t i = 0; i < json_array_size(l->servers); i++) {
+        if (!server_open(l, i, client))
+            return option_fail(error, "%.60s: %.130s", option_text(client->conf.connector, "server", ""),
+                               client->error);
+        mqtt_put_empty(&client->out, PACKET_DISCONNECT);
+        mqtt_client_close(client);
+    }
+    return true;
+}
+
 static bool is_round_robin(const struct server_list *l)
 {
     return option_bool(json_array_get(l->servers, 0), "round_robin", false);

@@ -29,6 +29,8 @@ void server_list_fini(struct server_list *l);
 /* Connects `client` and sets l->current. Blocks. If no server can be reached, `error` has the reason of the
  * first one that was tried. */
 bool server_list_open(struct server_list *l, struct mqtt_client *client, char error[CONNECTOR_ERROR_MAX]);
+/* Logs in to each server and out again, up to the first that fails. Blocks. The list is of no other use. */
+bool server_list_try(struct server_list *l, const int *is_stopping, char error[CONNECTOR_ERROR_MAX]);
 
 /* Starts the failback, unless the current server is the primary or all servers are equal. */
 void server_list_failback_begin(struct server_list *l);

@@ -20,7 +20,7 @@ static const char *const not_addresses[] = {
     /* bridges */
     "in", "out", "both", "qos", "*_prefix", "proto_ver", "bridge_mode", "no_local", "*clean_start", "unsubscribe",
     "round_robin", "start_type", "threshold", "receive_maximum", "retain", "resend_retained", "loop_detection",
-    "state_*",
+    "state_*", "paused",
     /* user sources */
     "dialect", "authenticate", "authorize", "superusers", "acl_after_file", "*_query", "password_hash*",
     "hasher_salt_encoding", "method", "*_dn", "*filter", "*_attribute",

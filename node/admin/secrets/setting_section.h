@@ -4,7 +4,7 @@
 
 /* A cluster setting whose value is a whole section of the configuration, so that its keys change together:
  *
- *     listeners.TYPE.NAME    bridges.NAME    user_sources.NAME
+ *     listeners.TYPE.NAME    bridges.NAME    user_sources.NAME    shared_groups.NAME
  *     authentication.jwt     authentication.http     authorization.http
  *
  * Its state (setting_table.h) has two JSON texts. "section" is the section with a mask in place of each
@@ -13,7 +13,14 @@
 #include "node/admin/kit/json.h"
 #include "node/admin/kit/text.h"
 
-enum section_kind { SECTION_NONE, SECTION_LISTENER, SECTION_BRIDGE, SECTION_USER_SOURCE, SECTION_LOGIN };
+enum section_kind {
+    SECTION_NONE,
+    SECTION_LISTENER,
+    SECTION_BRIDGE,
+    SECTION_USER_SOURCE,
+    SECTION_LOGIN,
+    SECTION_GROUP
+};
 enum section_kind setting_section_kind(const char *key);
 /* The length of the first two parts of a key. A secret and its address share these: "dashboard.oidc". */
 size_t setting_section_length(const char *key);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/command/api_request.h"
 #include "node/admin/secrets/setting_section.h"
+#include "node/admin/settings/setting_change.h"
+#include "node/admin/settings/setting_cost.h"
 #include "node/admin/settings/setting_file.h"
 #include "node/admin/settings/setting_status.h"
 #include "node/admin/settings/setting_table.h"
@@ -51,7 +53,7 @@ static void config_list(struct call *c)
 }
 
 /* An override is the operator's choice. A failure is not, and sets the status. */
-static void outcome_put(struct call *c, const json_t *answer)
+void setting_outcome_put(struct call *c, const json_t *answer)
 {
     const json_t *rows = json_object_get(answer, "not_in_force");
     if (json_str(answer, "warning"))
@@ -69,23 +71,65 @@ static void outcome_put(struct call *c, const json_t *answer)
     }
 }
 
+static void dry_run_put(struct call *c, const struct api_call *result)
+{
+    const json_t *cost = json_object_get(result->answer, "cost"),
+                 *nodes = json_object_get(result->answer, "not_counted");
+    json_t *value = json_object_get(result->answer, "value");
+    text_shown(&c->out, bytes_str(c->args[0]));
+    text_add(&c->out, value ? " would be " : " would be removed");
+    text_shown(&c->out, json_bytes(result->answer, "value"));
+    if (json_is_object(value))
+        json_line_put(&c->out, json_incref(value));
+    else
+        text_add(&c->out, "\n");
+    if (json_str(result->answer, "warning"))
+        text_printf(&c->out, SETTING_WARNING "%s\n", json_str(result->answer, "warning"));
+    for (size_t i = 0; i < json_array_size(cost); i++) {
+        text_add(&c->out, SETTING_COST);
+        text_shown(&c->out, json_bytes(json_array_get(cost, i), "text"));
+        text_add(&c->out, "\n");
+    }
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        text_add(&c->out, "Not counted: ");
+        text_shown(&c->out, bytes_str(json_string_value(json_array_get(nodes, i))));
+        text_add(&c->out, "\n");
+    }
+}
+
+/* `tail` follows the key in the route's path. Takes the body. The command line has removed a --yes. */
+static void change_request(struct call *c, enum api_method method, const char *tail, json_t *body)
+{
+    char path[48];
+    const bool has_option = c->args_n > c->command->args_min;
+    snprintf(path, sizeof path, "/cluster_settings/%s%s", has_option ? "{key}" : "{}", tail);
+    if (!has_option) {
+        api_request_named(c, method, path, body, setting_outcome_put);
+    } else if (call_is_dry_run(c) && utf8_is_valid(bytes_str(c->args[0]))) {
+        API_REQUEST(c, method, path, .params = {c->args[0]}, .query = json_pack("{sb}", "dry_run", true),
+                    .body = body, .put = dry_run_put);
+    } else {
+        call_failf(c, "Usage: config %s %s", c->command->verb, c->command->args);
+        json_decref(body);
+    }
+}
+
 static void config_set(struct call *c)
 {
     if (utf8_is_valid(bytes_str(c->args[1])))
-        api_request_named(c, API_PUT, "/cluster_settings/{}", json_pack("{ss}", "value", c->args[1]),
-                          outcome_put);
+        change_request(c, API_PUT, "", json_pack("{ss}", "value", c->args[1]));
     else
         call_fail(c, "A value is a text in UTF-8.");
 }
 
 static void config_unset(struct call *c)
 {
-    api_request_named(c, API_DELETE, "/cluster_settings/{}", NULL, outcome_put);
+    change_request(c, API_DELETE, "", NULL);
 }
 
 static void config_undo(struct call *c)
 {
-    api_request_named(c, API_POST, "/cluster_settings/{}/undo", NULL, outcome_put);
+    change_request(c, API_POST, "/undo", NULL);
 }
 
 static void drift_group_put(struct call *c, const json_t *group)
@@ -123,13 +167,13 @@ const struct command commands_settings[] = {
      config_list},
     {"config", "get", "<key>", "Show the value of a key or section, and where it comes from", 1, 1,
      COMMAND_ROWS, config_get},
-    {"config", "set", "<key> <value>",
-     "Set a key for all nodes; or, as JSON, a listener, bridge or login method", 2, 2,
-     COMMAND_CHANGES | COMMAND_SECRET | COMMAND_REPLICATES, config_set},
-    {"config", "unset", "<key>", "Remove a cluster setting", 1, 1, COMMAND_CHANGES | COMMAND_REPLICATES,
-     config_unset},
-    {"config", "undo", "<key>", "Undo the last change of a cluster setting", 1, 1,
-     COMMAND_CHANGES | COMMAND_REPLICATES, config_undo},
+    {"config", "set", "<key> <value> [--dry-run] [--yes]",
+     "Set a key for all nodes; or, as JSON, a listener, bridge, shared group or login method", 2, 3,
+     COMMAND_CHANGES | COMMAND_SECRET | COMMAND_REPLICATES | COMMAND_COSTS, config_set},
+    {"config", "unset", "<key> [--dry-run] [--yes]", "Remove a cluster setting", 1, 2,
+     COMMAND_CHANGES | COMMAND_REPLICATES | COMMAND_COSTS, config_unset},
+    {"config", "undo", "<key> [--dry-run] [--yes]", "Undo the last change of a cluster setting", 1, 2,
+     COMMAND_CHANGES | COMMAND_REPLICATES | COMMAND_COSTS, config_undo},
     {"config", "diff", "", "Show the keys and files in which the nodes differ; status 1 if there are any", 0,
      0, COMMAND_LOOKS, config_diff_show},
     {0},

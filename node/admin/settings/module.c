@@ -7,6 +7,7 @@
 #include "node/admin/module.h"
 #include "node/admin/reload.h"
 #include "node/admin/settings/drift.h"
+#include "node/admin/settings/setting_cost.h"
 #include "node/admin/settings/setting_file.h"
 #include "node/admin/settings/setting_status.h"
 #include "node/admin/settings/setting_table.h"
@@ -97,6 +98,7 @@ const struct admin_module settings_module = {
     .listings = setting_listings,
     .alarms = {drift_alarms, setting_alarms},
     .tick = settings_tick,
+    .serve = setting_cost_serve,
     .tables = {.table = settings_table},
     .start = settings_start,
     .ready = settings_ready,

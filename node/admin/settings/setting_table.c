@@ -77,14 +77,10 @@ static json_t *value_of_state(const json_t *state)
 }
 
 /* The order decides which of two conflicting values a node takes, and has to be the same on all nodes. */
-json_t *setting_values(const struct setting_table *t, const char *key, const json_t *state)
+json_t *setting_values_of(json_t *states)
 {
-    json_t *states = setting_states(t), *values = json_object(), *bound = json_object(), *each;
+    json_t *values = json_object(), *bound = json_object(), *each;
     const char *name;
-    if (key && setting_is_set(state))
-        json_put(states, key, json_deep_copy(state));
-    else if (key)
-        json_object_del(states, key);
     json_object_foreach (states, name, each) {
         json_put(values, name, value_of_state(each));
         if (json_bool(each, "bound", false))
@@ -98,8 +94,19 @@ json_t *setting_values(const struct setting_table *t, const char *key, const jso
     CHECK(sorted);
     free(text);
     json_decref(values);
-    json_decref(states);
     return sorted;
+}
+
+json_t *setting_values(const struct setting_table *t, const char *key, const json_t *state)
+{
+    json_t *states = setting_states(t);
+    if (key && setting_is_set(state))
+        json_put(states, key, json_deep_copy(state));
+    else if (key)
+        json_object_del(states, key);
+    json_t *values = setting_values_of(states);
+    json_decref(states);
+    return values;
 }
 
 json_t *setting_values_pending(const struct setting_table *t)

@@ -3,11 +3,15 @@
 
 #include "node/admin/command.h"
 #include "node/admin/command/listings.h"
+#include "node/admin/settings/setting_cost.h"
+#include "node/app/cli/cli_command.h"
 #include "node/app/cli/ctl_rows.h"
 #include "node/app/cli/prompt.h"
 #include "proto/base/check.h"
+#include "proto/base/mem.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -58,9 +62,37 @@ bool cli_ask(const char *what)
     return false;
 }
 
+/* A change that the node refuses is sent all the same, so that the refusal is printed as in a script. */
+static bool cost_confirm(const struct config *conf, const struct command *m, const char *const *words,
+                         size_t *n)
+{
+    const size_t needed = 1u + (m->verb != NULL) + m->args_min;
+    if (*n == needed + 1 && strcmp(words[needed], "--yes") == 0) {
+        --*n;
+        return true;
+    }
+    if (*n != needed || !is_at_terminal() || command_asks_for_help(words, (uint32_t)*n))
+        return true;
+    const char **dry_run = mem_alloc((needed + 1) * sizeof *dry_run);
+    char *text;
+    int status = 1;
+    memcpy(dry_run, words, needed * sizeof *dry_run);
+    dry_run[needed] = "--dry-run";
+    const bool has_cost = cli_ctl_text(conf, dry_run, needed + 1, &text, &status) == OK && status == 0 &&
+                          strstr(text, "\n" SETTING_COST);
+    if (has_cost)
+        fputs(text, stderr);
+    free(text);
+    free(dry_run);
+    return !has_cost || cli_ask("This changes the setting on all nodes.");
+}
+
 bool cli_confirm(const struct config *conf, const char *const *words, size_t *n)
 {
     const struct ctl_question *q = ctl_question_find(words, *n);
+    const struct command *m = command_find(words, (uint32_t)*n);
+    if (m && m->flags & COMMAND_COSTS)
+        return cost_confirm(conf, m, words, n);
     if (!q)
         return true;
     if (*n > q->words_min && strcmp(words[*n - 1], "--yes") == 0 && strcmp(words[*n - 2], "--reason") != 0) {

@@ -129,7 +129,7 @@ static void pending_print(const struct config *conf, const char *const *words, s
 {
     static const char *const pending[] = {"cluster", "pending"};
     const struct command *m = command_find(words, (uint32_t)n);
-    if (m && m->flags & COMMAND_REPLICATES)
+    if (m && m->flags & COMMAND_REPLICATES && strcmp(words[n - 1], "--dry-run") != 0)
         aside_print(conf, pending, array_len(pending), "Warning: the change has not reached all nodes.\n");
 }
 

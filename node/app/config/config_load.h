@@ -47,6 +47,9 @@ char *config_file_read(const char *file, size_t *n, struct config_report *report
 struct config *config_load(const struct config_source *source, struct config_report *report);
 void config_free(struct config *conf); /* NULL is fine */
 
+/* For admin_conf.yaml_map. */
+struct json_t *config_yaml_map(const char *text);
+
 /* Where a value came from. */
 enum config_origin { CONFIG_FROM_DEFAULT, CONFIG_FROM_FILE, CONFIG_FROM_ENV, CONFIG_FROM_CLUSTER };
 

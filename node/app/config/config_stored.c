@@ -71,6 +71,7 @@ void config_stored_apply(struct config_build *b)
     json_object_foreach (b->stored, path, value)
         if (setting_section_kind(path) == SECTION_NONE && strcmp(path, SETTING_BOUND) != 0)
             stored_set(b, path, json_string_value(value));
+    config_members_apply(b);
 }
 
 static bool maps_differ(const json_t *a, const json_t *b)

@@ -283,9 +283,9 @@ static void tree_put(struct reader *r, FILE *out, const char *path, int depth)
     json_decref(lines);
 }
 
-static void tree_read(struct reader *r)
+/* Returns the node that has started as JSON, from malloc(). */
+static char *tree_text(struct reader *r)
 {
-    const char *place = here(r);
     char *text = NULL;
     size_t n = 0;
     FILE *out = open_memstream(&text, &n);
@@ -293,6 +293,13 @@ static void tree_read(struct reader *r)
     r->lines = NULL;
     tree_put(r, out, r->path, 0);
     fclose(out);
+    return text;
+}
+
+static void tree_read(struct reader *r)
+{
+    const char *place = here(r);
+    char *text = tree_text(r);
     config_build_item(r->b, r->path)->lines = r->lines;
     if (!r->is_over)
         config_build_set(r->b, CONFIG_FROM_FILE, place, r->path, text);
@@ -440,4 +447,29 @@ void config_yaml_read(struct config_build *b, const char *text, size_t n)
     }
     event_drop(&r);
     yaml_parser_delete(&r.parser);
+}
+
+json_t *config_yaml_map(const char *text)
+{
+    struct config_report report;
+    config_report_init(&report);
+    struct config *conf = config_arena_alloc(report.arena, sizeof *conf);
+    *conf = (struct config){.arena = report.arena, .file = ""};
+    struct config_build b = {.conf = conf, .report = &report};
+    struct reader r = {.b = &b, .text = text, .text_n = strlen(text)};
+    char *json = NULL;
+    CHECK(yaml_parser_initialize(&r.parser));
+    yaml_parser_set_input_string(&r.parser, (const unsigned char *)text, r.text_n);
+    while (event_next(&r) && r.event.type != YAML_STREAM_END_EVENT) {
+        if (r.event.type == YAML_MAPPING_START_EVENT && !json)
+            json = tree_text(&r);
+        else if (r.event.type >= YAML_ALIAS_EVENT)
+            fail(&r, "", "", "is not one map");
+    }
+    json_t *map = json && !report.errors ? json_loads(json, JSON_REJECT_DUPLICATES, NULL) : NULL;
+    free(json);
+    event_drop(&r);
+    yaml_parser_delete(&r.parser);
+    config_report_fini(&report);
+    return map;
 }

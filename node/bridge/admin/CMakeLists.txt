@@ -1,7 +1,8 @@
 covey_module(NAME node_bridge_admin SOURCES
   api_bridges.c
+  bridge_calls.c
   bridges.c
   bridges_cluster.c
   command_bridges.c
   module.c
-  DEPS node_rules_admin)
+  DEPS node_rules_admin node_admin_settings)

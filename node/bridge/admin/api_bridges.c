@@ -1,11 +1,27 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/routes.h"
+#include "node/admin/settings/setting_change.h"
 #include "node/admin/walk.h"
+#include "node/bridge/admin/bridge_calls.h"
 #include "node/bridge/admin/bridges.h"
 #include "node/bridge/bridge_manager.h"
 #include "proto/base/clock.h"
 
 /* The state of the bridges, with one row for each bridge and node. */
+
+static void topics_put(json_t *row, const json_t *record)
+{
+    json_t *read_from[SIDES] = {json_array(), json_array()};
+    struct bridge_conf conf;
+    bridge_conf_init(&conf, record);
+    for (const struct bridge_topic *t = conf.topics; t < conf.topics + conf.topics_n; t++)
+        for (enum side s = 0; s < SIDES; s++)
+            if (t->is_read[s])
+                json_push(read_from[s], json_of_str(t->filter[SIDE_LOCAL]));
+    bridge_conf_fini(&conf);
+    json_put(row, "topics_out", read_from[SIDE_LOCAL]);
+    json_put(row, "topics_in", read_from[SIDE_REMOTE]);
+}
 
 static json_t *row(const struct api_call *c, const char *name, const struct bridge_status *s)
 {
@@ -27,6 +43,7 @@ static json_t *row(const struct api_call *c, const char *name, const struct brid
     json_put(o, "retried", json_of_u64(n->retried[SIDE_LOCAL] + n->retried[SIDE_REMOTE]));
     json_put(o, "queued", json_of_u64(bridges_queued_here(c->env, name)));
     json_put(o, "throttled", json_boolean(s->is_throttled));
+    topics_put(o, bridge_manager_record(c->env->conf.bridges, bytes_str(name)));
     return o;
 }
 
@@ -42,7 +59,8 @@ static void list(struct api_call *c)
 
 API_SHAPE(bridge_shape, "bridge", API_HAS("name", STRING, "The name of the bridge in the configuration"),
           API_HAS("node", STRING, "The node that this row is about"),
-          API_HAS("state", STRING, "off, standby, idle, connecting, syncing, connected or disconnected"),
+          API_HAS("state", STRING,
+                  "off, paused, standby, idle, connecting, syncing, connected or disconnected"),
           API_HAS("server", STRING, "The server of the last connection"),
           API_MAY("since", TIME, "When the state or the error began"),
           API_MAY("error", STRING, "Why the bridge is disconnected, or what a broker refuses"),
@@ -52,7 +70,12 @@ API_SHAPE(bridge_shape, "bridge", API_HAS("name", STRING, "The name of the bridg
           API_HAS("dropped", INT, "Messages that were given up"),
           API_HAS("retried", INT, "Messages that were sent again after a refusal"),
           API_MAY("queued", INT, "Messages that wait on this node for the other broker; add up all nodes"),
-          API_MAY("throttled", BOOL, "Whether a rate limit of the other broker slows the bridge"));
+          API_MAY("throttled", BOOL, "Whether a rate limit of the other broker slows the bridge"),
+          API_MAY("topics_out", ARRAY, "The topic filters of this broker that go to the other one"),
+          API_MAY("topics_in", ARRAY, "The topic filters of this broker that come from the other one"));
+API_SHAPE(test_body, "bridge_test",
+          API_MAY("value", ANY,
+                  "The keys of the bridge, as for a cluster setting; if absent, those in force"));
 static const struct api_field bridges_query[] = {
     WALK_PAGE_FIELDS,
     ORDER_FIELDS("name|node|state|server|since|error|out|in|dropped|retried",
@@ -60,6 +83,10 @@ static const struct api_field bridges_query[] = {
     API_MAY("node", STRING, "Only the rows of this node"),
     {0},
 };
+
+#define PAUSE_FIELDS                                                                           \
+    .method = API_POST, .role = API_ADMIN, .answer = API_ONE, .shape = &setting_outcome_shape, \
+    .tag = "Bridges", .refusals = "400 UPDATE_FAILED, 404 NOT_FOUND, 503 SERVICE_UNAVAILABLE"
 
 const struct api_route api_routes_bridges[] = {
     {.method = API_GET,
@@ -72,5 +99,22 @@ const struct api_route api_routes_bridges[] = {
      .shape = &bridge_shape,
      .tag = "Bridges",
      .summary = "A page of the bridges, with their state and counts on each node"},
+    {.method = API_POST,
+     .path = "/bridges/{name}/test",
+     .role = API_ADMIN,
+     .run = bridge_call_test,
+     .body = &test_body,
+     .body_form = API_ONE,
+     .tag = "Bridges",
+     .summary = "Try the login at each server of a bridge, from this node",
+     .refusals = "400 TEST_FAILED, 400 UPDATE_FAILED, 404 NOT_FOUND, 503 BUSY"},
+    {.path = "/bridges/{name}/pause",
+     PAUSE_FIELDS,
+     .run = bridge_call_pause,
+     .summary = "Disconnect a bridge that is a cluster setting; it keeps queueing its messages"},
+    {.path = "/bridges/{name}/resume",
+     PAUSE_FIELDS,
+     .run = bridge_call_resume,
+     .summary = "Let a paused bridge connect again"},
     {0},
 };

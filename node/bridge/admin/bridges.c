@@ -112,9 +112,10 @@ json_t *bridges_why_part(const struct bridge_manager *m, struct bytes client_id)
     const char *name;
     for (size_t i = 0; client_id_is_bridge(client_id) && (name = bridge_manager_status_at(m, i, &s)); i++)
         if (bytes_eq(bytes_of(client_id.p + prefix_n, client_id.n - prefix_n), bytes_str(name)) &&
-            (*s.problem || s.state == BRIDGE_IDLE))
-            return json_of_bytes(
-                bytes_str(*s.problem ? s.problem : "the lazy bridge waits for more messages"));
+            (*s.problem || s.state == BRIDGE_IDLE || s.state == BRIDGE_PAUSED))
+            return json_of_str(*s.problem                 ? s.problem
+                               : s.state == BRIDGE_PAUSED ? "the bridge is paused"
+                                                          : "the lazy bridge waits for more messages");
     return json_null();
 }
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/command/api_request.h"
+#include "node/admin/settings/setting_change.h"
 
-/* `covey ctl bridges`: the state of the bridges on this node. */
+/* `covey ctl bridges`: the state of the bridges on this node, and their test and pause. */
 
 static void field_put(struct text *out, const char *name, const char *value)
 {
@@ -27,8 +28,29 @@ static void list(struct call *c)
     API_REQUEST(c, API_GET, "/bridges", .is_local = true, .row_put = bridge_put);
 }
 
+static void bridges_test(struct call *c)
+{
+    api_request_named(c, API_POST, "/bridges/{}/test", json_object(), NULL);
+}
+
+static void bridges_pause(struct call *c)
+{
+    api_request_named(c, API_POST, "/bridges/{}/pause", NULL, setting_outcome_put);
+}
+
+static void bridges_resume(struct call *c)
+{
+    api_request_named(c, API_POST, "/bridges/{}/resume", NULL, setting_outcome_put);
+}
+
 const struct command commands_bridges[] = {
     {"bridges", "list", "", "List the bridges, with their state and counts on this node", 0, 0, COMMAND_LOOKS,
      list},
+    {"bridges", "test", "<name>", "Try the login at each server of a bridge, from this node", 1, 1,
+     COMMAND_LOOKS, bridges_test},
+    {"bridges", "pause", "<name>", "Disconnect a bridge, which keeps queueing its messages", 1, 1,
+     COMMAND_CHANGES | COMMAND_REPLICATES, bridges_pause},
+    {"bridges", "resume", "<name>", "Let a paused bridge connect again", 1, 1,
+     COMMAND_CHANGES | COMMAND_REPLICATES, bridges_resume},
     {0},
 };

@@ -67,6 +67,13 @@ uint32_t clients_shed(struct shard *sh, uint32_t most, const char *reference)
     return n;
 }
 
+void client_conns_each(struct shard *sh, void (*fn)(void *ctx, const struct conn *c), void *ctx)
+{
+    list_each (l, &sh->conns)
+        if (client_at(l))
+            fn(ctx, client_at(l));
+}
+
 void listener_clients_close(struct shard *sh, const struct settings *listener)
 {
     list_each_safe (l, &sh->conns) {

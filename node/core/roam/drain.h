@@ -9,6 +9,7 @@
 
 struct settings;
 struct shard;
+struct conn;
 struct mesh;
 
 enum { DRAIN_REFERENCE_MAX = 256 };
@@ -29,6 +30,8 @@ void drain_step(struct shard *sh, void *step);
  * many.
  */
 uint32_t clients_shed(struct shard *sh, uint32_t most, const char *reference);
+/* Calls fn for each connection of a client of this node. fn must not close one. */
+void client_conns_each(struct shard *sh, void (*fn)(void *ctx, const struct conn *c), void *ctx);
 /* Disconnects the clients that were accepted with these settings. */
 void listener_clients_close(struct shard *sh, const struct settings *listener);
 

@@ -1,0 +1,174 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/settings/cost_count.h"
+
+#include "node/admin/kit/ask.h"
+#include "node/core/backlog/backlog_info.h"
+#include "node/core/conn.h"
+#include "node/core/roam/drain.h"
+#include "node/io/access/credentials.h"
+#include "proto/base/mem.h"
+
+#include <stdlib.h>
+
+const char *cost_kind_name(enum cost_kind kind)
+{
+    static const char *const names[COST_KINDS] = {"listener_closed", "clients_disconnected",
+                                                  "clients_refused", "bridge_messages", "group_messages"};
+    return names[kind];
+}
+
+void cost_add(json_t *counts, enum cost_kind kind, struct bytes name, uint64_t n)
+{
+    if (!n)
+        return;
+    if (!json_object_get(counts, cost_kind_name(kind)))
+        json_put(counts, cost_kind_name(kind), json_object());
+    json_t *names = json_object_get(counts, cost_kind_name(kind));
+    char *key = mem_dup(name.p, name.n);
+    json_put(names, key, json_of_u64((uint64_t)json_int(names, key, 0) + n));
+    free(key);
+}
+
+/* ---- clients ---- */
+
+struct listener_cost {
+    const char *id;
+    bool is_removed;
+    uint32_t lost_logins;
+    uint64_t disconnected, refused;
+};
+
+struct client_census {
+    struct listener_cost *listeners; /* those whose clients may lose something */
+    uint32_t *lost_sources;          /* as credential.origin */
+    size_t listeners_n, lost_sources_n;
+};
+
+/* A connection does not remember which of the methods without a list of users has admitted it. So all that
+ * may have done so are returned. */
+static uint32_t client_logins(const struct conn *c)
+{
+    if (!c->settings->vet.n)
+        return LOGIN_ANONYMOUS;
+    if (c->credential.kind == CREDENTIAL_FILE)
+        return 1u << VET_PASSWORD_FILE;
+    if (c->credential.kind == CREDENTIAL_BUILT_IN)
+        return 1u << VET_DATABASE;
+    if (c->credential.kind == CREDENTIAL_SOURCE)
+        return 1u << VET_SOURCES;
+    return 1u << VET_CERTIFICATE | 1u << VET_PSK | 1u << VET_JWT | 1u << VET_HTTP | 1u << VET_PLUGINS |
+           (c->username ? 0 : LOGIN_ANONYMOUS);
+}
+
+static bool client_loses_source(const struct client_census *census, const struct conn *c)
+{
+    for (size_t i = 0; c->credential.kind == CREDENTIAL_SOURCE && i < census->lost_sources_n; i++)
+        if (census->lost_sources[i] == c->credential.origin)
+            return true;
+    return false;
+}
+
+static void on_client(void *arg, const struct conn *c)
+{
+    const struct client_census *census = arg;
+    for (struct listener_cost *l = census->listeners; l < census->listeners + census->listeners_n; l++) {
+        if (strcmp(l->id, c->settings->listener) != 0)
+            continue;
+        if (l->is_removed || client_loses_source(census, c))
+            l->disconnected++;
+        else if (l->lost_logins & client_logins(c))
+            l->refused++;
+        return;
+    }
+}
+
+static void clients_visit(struct shard *sh, void *census)
+{
+    client_conns_each(sh, on_client, census);
+}
+
+static void clients_count(const struct admin_env *env, const json_t *losses, json_t *counts)
+{
+    json_t *listeners = json_object_get(losses, "listeners"),
+           *sources = json_object_get(losses, "user_sources"), *loss;
+    struct client_census census = {
+        .listeners = mem_alloc((json_object_size(listeners) + 1) * sizeof *census.listeners),
+        .lost_sources = mem_alloc((json_object_size(sources) + 1) * sizeof *census.lost_sources)};
+    const char *name;
+    json_object_foreach (sources, name, loss)
+        census.lost_sources[census.lost_sources_n++] = credential_origin_of(name) & CREDENTIAL_ORIGIN_MASK;
+    json_object_foreach (listeners, name, loss) {
+        const struct listener_cost l = {.id = name,
+                                        .is_removed = json_bool(loss, "is_removed", false),
+                                        .lost_logins = (uint32_t)json_int(loss, "logins", 0)};
+        if (l.is_removed || l.lost_logins || census.lost_sources_n)
+            census.listeners[census.listeners_n++] = l;
+    }
+    for (uint32_t i = 0; census.listeners_n && i < io_workers(env->conf.io); i++)
+        shard_ask(env->conf.io, i, clients_visit, &census);
+    for (const struct listener_cost *l = census.listeners; l < census.listeners + census.listeners_n; l++) {
+        cost_add(counts, COST_CLIENTS_DISCONNECTED, bytes_str(l->id), l->disconnected);
+        cost_add(counts, COST_CLIENTS_REFUSED, bytes_str(l->id), l->refused);
+    }
+    free(census.lost_sources);
+    free(census.listeners);
+}
+
+static void listeners_count(const struct admin_env *env, const json_t *listeners, json_t *counts)
+{
+    struct io_listener_info l;
+    for (uint32_t i = 0; i < io_listeners(env->conf.io); i++) {
+        io_listener_info(env->conf.io, i, &l);
+        if (l.is_running && json_bool(json_object_get(listeners, l.name), "closes", false))
+            cost_add(counts, COST_LISTENER_CLOSED, bytes_str(l.name), 1);
+    }
+}
+
+/* ---- messages ---- */
+
+struct queue_census {
+    const json_t *bridges, *groups;
+    json_t *counts;
+};
+
+static void on_bridge_queue(void *arg, const struct bridge_queue_info *q)
+{
+    const struct queue_census *census = arg;
+    if (json_object_getn(census->bridges, (const char *)q->name.p, q->name.n))
+        cost_add(census->counts, COST_BRIDGE_MESSAGES, q->name, q->messages);
+}
+
+static void on_group_backlog(void *arg, const struct backlog_info *b)
+{
+    const struct queue_census *census = arg;
+    if (b->awaits_workers && json_object_getn(census->groups, (const char *)b->name.group.p, b->name.group.n))
+        cost_add(census->counts, COST_GROUP_MESSAGES, b->name.group, b->waiting);
+}
+
+static void backlogs_visit(struct shard *sh, void *census)
+{
+    backlogs_each(sh, on_group_backlog, census);
+}
+
+static void messages_count(const struct admin_env *env, const json_t *losses, json_t *counts)
+{
+    struct queue_census census = {json_object_get(losses, "bridges"), json_object_get(losses, "groups"),
+                                  counts};
+    if (json_object_size(census.bridges))
+        bridge_queues_ask(env->conf.io, env->conf.node, on_bridge_queue, &census);
+    for (uint32_t i = 0; json_object_size(census.groups) && i < io_workers(env->conf.io); i++)
+        shard_ask(env->conf.io, i, backlogs_visit, &census);
+}
+
+json_t *cost_count(const struct admin_env *env, const json_t *values)
+{
+    json_t *losses = env->conf.settings_losses(env->conf.reload_ctx, values);
+    if (!losses)
+        return NULL;
+    json_t *counts = json_object();
+    listeners_count(env, json_object_get(losses, "listeners"), counts);
+    clients_count(env, losses, counts);
+    messages_count(env, losses, counts);
+    json_decref(losses);
+    return counts;
+}

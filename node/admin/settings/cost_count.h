@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_ADMIN_SETTINGS_COST_COUNT_H
+#define COVEY_ADMIN_SETTINGS_COST_COUNT_H
+
+/* Counts what other cluster settings would cost on this node. admin_conf.settings_losses says what would end,
+ * or returns NULL if the node's configuration has an error:
+ *
+ *     {"listeners": {ID: {"is_removed", "closes", "logins": the lost bits of admin_conf.login_methods}},
+ *      "user_sources": {NAME: true}, "bridges": {NAME: true}, "groups": {NAME: true}} */
+
+#include "node/admin/env.h"
+#include "node/admin/kit/json.h"
+
+enum cost_kind {
+    COST_LISTENER_CLOSED,
+    COST_CLIENTS_DISCONNECTED,
+    COST_CLIENTS_REFUSED,
+    COST_BRIDGE_MESSAGES,
+    COST_GROUP_MESSAGES,
+    COST_KINDS
+};
+#define COST_KIND_WORDS "listener_closed|clients_disconnected|clients_refused|bridge_messages|group_messages"
+const char *cost_kind_name(enum cost_kind kind);
+
+/* Adds to counts, which are {KIND: {NAME: a number above 0}}. */
+void cost_add(json_t *counts, enum cost_kind kind, struct bytes name, uint64_t n);
+/* Returns the counts for these values (setting_values()), or NULL if this node cannot tell. */
+json_t *cost_count(const struct admin_env *env, const json_t *values);
+
+#endif

@@ -1,0 +1,248 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/settings/setting_change.h"
+
+#include "node/admin/api_parts.h"
+#include "node/admin/fan.h"
+#include "node/admin/secrets/setting_section.h"
+#include "node/admin/settings/setting_binding.h"
+#include "node/admin/settings/setting_cost.h"
+#include "node/admin/settings/setting_status.h"
+#include "node/admin/settings/setting_table.h"
+#include "node/admin/settings/setting_try.h"
+#include "node/admin/timeline/change_list.h"
+#include "node/bridge/conf.h"
+#include "proto/base/mem.h"
+#include "proto/base/textfile.h"
+
+#include <stdlib.h>
+
+extern const struct api_route api_routes_settings[];
+
+struct setting_change {
+    struct api_call *call;
+    struct api_call *check; /* asks all nodes for the status of the settings; NULL: not begun */
+    char *key;
+    json_t *state;
+    char *warning; /* of its trial, or NULL */
+    struct setting_cost cost;
+    bool is_set;
+    enum err result;
+};
+
+static void setting_change_free(void *state)
+{
+    struct setting_change *s = state;
+    api_call_free(s->check);
+    json_decref(s->state);
+    setting_cost_fini(&s->cost);
+    free(s->key);
+    free(s->warning);
+    free(s);
+}
+
+static const json_t *status_of(const json_t *rows, const char *node, const char *key)
+{
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        if (bytes_eq(json_bytes(row, "node"), bytes_str(node)) &&
+            bytes_eq(json_bytes(row, "key"), bytes_str(key)))
+            return row;
+    }
+    return NULL;
+}
+
+/* Lists the running nodes that do not follow the change. The header Covey-Pending names the other nodes. */
+static json_t *exceptions_list(struct api_call *c, const struct setting_change *s)
+{
+    json_t *nodes = fan_nodes(c), *out = json_array();
+    const char *key = s->key;
+    for (size_t i = 0; s->check && i < json_array_size(nodes); i++) {
+        const char *node = json_string_value(json_array_get(nodes, i));
+        const json_t *row = status_of(s->check->answer, node, key);
+        const char *missing = json_str(s->check->missing_why, node);
+        if (row && !bytes_eq(json_bytes(row, "status"), bytes_str("in_force")))
+            json_push(out, json_deep_copy(row));
+        else if (!row && s->is_set && (!missing || strcmp(missing, "no_http") == 0))
+            json_push(out, json_pack("{ss ss ss ss}", "key", key, "node", node, "status", "unused", "reason",
+                                     "the node has not got the setting, or is of an earlier release"));
+    }
+    json_decref(nodes);
+    return out;
+}
+
+static bool setting_change_answer(struct api_call *c)
+{
+    const struct setting_change *s = c->state;
+    if (s->result != OK)
+        api_fail(c, 503, "SERVICE_UNAVAILABLE", "It cannot be stored: %s.", err_name(s->result));
+    else
+        api_reply(c, 200,
+                  json_pack("{so ss*}", "not_in_force", exceptions_list(c, s), "warning", s->warning));
+    return false;
+}
+
+static void on_statuses(void *arg, const json_t *missing)
+{
+    (void)missing; /* the check has them too */
+    api_call_wake(((struct setting_change *)arg)->call);
+}
+
+static void on_setting_stored(void *arg, enum err result)
+{
+    struct setting_change *s = arg;
+    s->result = result;
+    if (result != OK || s->call->api->is_stopping) {
+        api_call_wake(s->call);
+        return;
+    }
+    s->check = api_call_new(s->call->api, &api_routes_settings[0]);
+    fan_run(s->check, on_statuses, s);
+}
+
+static bool is_dry_run(const struct api_call *c)
+{
+    return json_bool(c->query, "dry_run", false);
+}
+
+static void dry_run_answer(struct api_call *c, const struct setting_change *s)
+{
+    json_t *value = s->is_set ? setting_section_masked(s->state) : NULL;
+    if (s->is_set && !value)
+        value = json_of_str(setting_shown(s->state));
+    api_reply(c, 200,
+              json_pack("{s[] ss* sb sb so* so sO}", "not_in_force", "warning", s->warning, "dry_run", true,
+                        "is_set", s->is_set, "value", value, "cost", setting_cost_rows(&s->cost),
+                        "not_counted", s->cost.not_counted));
+}
+
+/* A node of an earlier release would leave such a setting out, and delete the messages that wait for it. */
+static bool needs_this_release(const struct setting_change *s)
+{
+    json_t *section = setting_section_masked(s->state);
+    const enum section_kind kind = setting_section_kind(s->key);
+    const bool is_new =
+        section && (kind == SECTION_GROUP || (kind == SECTION_BRIDGE && json_object_get(section, "paused")));
+    json_decref(section);
+    return is_new;
+}
+
+static void changes_note(struct api_call *c, const struct setting_change *s)
+{
+    json_t *before = setting_values(c->api->settings, NULL, NULL),
+           *after = setting_values(c->api->settings, s->key, s->state);
+    c->changes = json_array();
+    change_list_add(c->changes, s->key, json_object_get(before, s->key), json_object_get(after, s->key),
+                    c->env->conf.key_is_secret);
+    json_decref(after);
+    json_decref(before);
+}
+
+static bool setting_change_store(struct api_call *c)
+{
+    struct setting_change *s = c->state;
+    const char *older = json_string_value(json_array_get(s->cost.older, 0));
+    if (c->api->is_stopping)
+        api_fail(c, 503, "SERVICE_UNAVAILABLE", "The node is stopping.");
+    else if (s->warning && json_bool(c->query, "strict", false))
+        api_fail(c, 400, "TRIAL_FAILED", "%s", s->warning);
+    else if (older && needs_this_release(s))
+        api_fail(c, 400, "UPDATE_FAILED", "%s: the node %s cannot use this setting: upgrade it first", s->key,
+                 older);
+    else if (is_dry_run(c))
+        dry_run_answer(c, s);
+    if (c->status)
+        return false;
+    changes_note(c, s);
+    c->step = setting_change_answer;
+    c->is_waiting = c->is_replicated = true;
+    setting_put(c->api->settings, s->key, json_incref(s->state), on_setting_stored, s);
+    return true;
+}
+
+static bool setting_change_count(struct api_call *c)
+{
+    struct setting_change *s = c->state;
+    c->is_waiting = !c->api->is_stopping && (is_dry_run(c) || needs_this_release(s)) &&
+                    setting_cost_begin(&s->cost, c, s->key, s->state);
+    if (!c->is_waiting)
+        return setting_change_store(c);
+    c->step = setting_change_store;
+    return true;
+}
+
+/* Returns why the key cannot have the state, from malloc(), or NULL. Marks the state as bound. */
+static char *setting_change_check(struct api_call *c, const char *key, json_t *state)
+{
+    const struct admin_conf *conf = &c->env->conf;
+    const json_t *old = json_object_get(setting_record(c->api->settings, key), "now");
+    json_t *before = setting_values(c->api->settings, NULL, NULL);
+    json_t *after = setting_values(c->api->settings, key, state);
+    const struct setting_change_view change = {key, c->route->body != NULL, before, after,
+                                               conf->key_is_secret};
+    if (setting_is_set(state) && (json_bool(old, "bound", false) || setting_binding_has_moved(&change)))
+        json_put(state, "bound", json_true());
+    json_t *values = setting_values(c->api->settings, key, state);
+    char *fault = conf->settings_check(conf->reload_ctx, values, key);
+    fault = fault ? fault : setting_binding_check(&change);
+    json_decref(values);
+    json_decref(after);
+    json_decref(before);
+    return fault;
+}
+
+bool setting_change_is_valid(struct api_call *c, const char *key, json_t *state)
+{
+    char *fault = setting_change_check(c, key, state);
+    const bool is_valid = !fault;
+    if (fault)
+        api_fail(c, 400, "UPDATE_FAILED", "%s", fault);
+    free(fault);
+    return is_valid;
+}
+
+void setting_change(struct api_call *c, const char *key, json_t *state)
+{
+    if (!setting_change_is_valid(c, key, state)) {
+        json_decref(state);
+        return;
+    }
+    struct setting_change *s = c->state = mem_zalloc(sizeof *s);
+    *s = (struct setting_change){
+        .call = c, .key = mem_text(key), .state = state, .is_set = setting_is_set(state)};
+    c->state_free = setting_change_free;
+    c->is_waiting = c->route->method == API_PUT && setting_try_begin(c, s->key, state, &s->warning);
+    if (c->is_waiting)
+        c->step = setting_change_count;
+    else
+        setting_change_count(c);
+}
+
+/* The command line gives the object as a text, in JSON or YAML. */
+static json_t *section_read(const struct api_call *c)
+{
+    json_t *value = json_object_get(c->body, "value");
+    struct bytes text = json_bytes(c->body, "value");
+    if (!json_is_string(value))
+        return json_incref(value);
+    text_begin(&text);
+    json_t *section = json_loadb((const char *)text.p, text.n, JSON_REJECT_DUPLICATES, NULL);
+    return section || text.n > SETTING_VALUE_MAX ? section : c->env->conf.yaml_map(json_string_value(value));
+}
+
+json_t *setting_section_of_call(struct api_call *c, const char *key)
+{
+    const json_t *before = json_object_get(setting_record(c->api->settings, key), "now");
+    json_t *section = section_read(c), *state = NULL;
+    struct text why = {0};
+    if (setting_section_kind(key) == SECTION_BRIDGE) /* earlier releases take no URL */
+        bridge_urls_resolve(section);
+    if (!json_is_object(section))
+        api_fail(c, 400, "UPDATE_FAILED", "value: must be a JSON object with the keys of the section");
+    else if (json_dumpb(section, NULL, 0, JSON_COMPACT) > SETTING_VALUE_MAX)
+        api_fail(c, 400, "UPDATE_FAILED", "value: has more than %d bytes", SETTING_VALUE_MAX);
+    else if (!(state = setting_section_state(key, section, before, c->env->conf.key_is_secret, &why)))
+        api_fail(c, 400, "UPDATE_FAILED", "%.*s", (int)why.n, why.p);
+    text_fini(&why);
+    json_decref(section);
+    return state;
+}

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_ADMIN_SETTINGS_SETTING_CHANGE_H
+#define COVEY_ADMIN_SETTINGS_SETTING_CHANGE_H
+
+/* The steps of a call that changes a cluster setting: check it, try its server, count its cost, store it, and
+ * ask the nodes whether it is in force. With `dry_run` in its query, the call answers in place of storing. */
+
+#include "node/admin/api_call.h"
+
+struct call;
+
+/* Of the answer. */
+extern const struct api_shape setting_outcome_shape;
+
+/* Answers the call, now or later. Takes the state (setting_table.h). */
+void setting_change(struct api_call *c, const char *key, json_t *state);
+/* Returns false and fails the call if the key cannot have the state. */
+bool setting_change_is_valid(struct api_call *c, const char *key, json_t *state);
+/* Returns the state for the section in the `value` of the call's body. NULL: the call has failed. */
+json_t *setting_section_of_call(struct api_call *c, const char *key);
+/* Prints the answer for a command. */
+void setting_outcome_put(struct call *c, const json_t *answer);
+
+#endif
