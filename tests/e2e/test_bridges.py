@@ -85,6 +85,7 @@ class Messages(BridgeCase):
         listener = self.peer(hub, "out/#")
         line.restore()
         self.assertEqual([int(self.take(listener).payload) for _ in range(20)], list(range(20)))
+        until(lambda: '"queued":0' in site.ask("api", "/bridges"), WAIT, "the empty queue")
         self.reload(site, {"authorization.file": acl})
         until(lambda: "$bridge/up" not in site.ask("clients", "list"), WAIT, "the session of a removed bridge")
 

@@ -128,8 +128,7 @@ class Listeners(SectionCase):
         self.ctl(node, "export", str(export))
         node.stop()
         self.assertNotIn(pem("server.key").splitlines()[1].encode()[-20:], backup.read_bytes() + export.read_bytes())
-        self.ctl(lacking, "import", str(export))
-        until(lambda: "a secret of it is lost" in lacking.ask("alarms"), WAIT, lacking.log)
+        self.assertIn(f"{key}, which cannot work: the file lacks a secret of it", self.ctl(lacking, "import", str(export)))
         self.assertFalse(lacking.accepts(first))
         self.assertEqual(restored.cli("restore", str(backup), str(passphrase)).returncode, 0)
         until(lambda: restored.accepts(first), WAIT, restored.start().log)
@@ -231,6 +230,7 @@ class Bridges(SectionCase):
         until(lambda: any(row["state"] == "connected" for row in rows()), WAIT, rows)
         writer.publish("plant/a", b"later", qos=1)
         until(lambda: reader.recv_publish().payload == b"later", WAIT, nodes.log)
+        until(lambda: sum(row["queued"] for row in rows()) == 0, WAIT, rows)
         self.assertEqual(api.delete("/cluster_settings/bridges.office").status, 200)
         until(lambda: not rows() and "$bridge" not in str(api.get("/clients").data), WAIT, nodes.log)
 
@@ -283,9 +283,10 @@ class Logins(SectionCase, JwtCase):
             self.assertEqual(self.code(node, username="x", password=self.token(claims)), BAD_PASSWORD)
 
     def test_a_lost_secret_refuses_clients(self) -> None:
-        source, lacking = self.api_node(), self.node()
+        source, lacking = self.api_node(), self.node(start=False)
         self.put(source, "authentication.jwt", {"secret": SECRET.decode()})
         self.ctl(source, "export", os.path.join(source.dir, "export"))
-        self.ctl(lacking, "import", os.path.join(source.dir, "export"))
+        self.assertEqual(lacking.cli("restore", os.path.join(source.dir, "export")).returncode, 0)
+        lacking.start()
         until(lambda: "cluster_setting/authentication.jwt" in lacking.ask("alarms"), WAIT, lacking.log)
         self.assertEqual(self.code(lacking), DENIED)

@@ -124,12 +124,12 @@ class OneNode(SettingsCase):
         self.assertEqual(self.value(whole, "mqtt.max_inflight"), "7  # cluster")
         with open(os.path.join(whole.data, "cluster_settings"), encoding="utf-8") as file:
             self.assertEqual(json.load(file), {"mqtt.max_inflight": "7", "authorization.http.url": SECRET_URL, "(bound)": {"authorization.http.url": True}})
-        client = self.connected(lacking)
-        self.assertIn("setting authorization.http.url", self.ctl(lacking, "import", export))
-        self.assertIn("its value is lost", self.alarm(lacking, "cluster_setting/authorization.http.url"))
+        self.assertIn("setting authorization.http.url", lacking.cli("restore", export).stdout)
+        self.assertIn("its value is lost", self.alarm(lacking.start(), "cluster_setting/authorization.http.url"))
         self.assertEqual(self.code(lacking), DENIED)
-        client.publish("any", qos=1, expect=(DENIED,))
         self.ctl(lacking, "config", "unset", "authorization.http.url")
+        client = self.connected(lacking)
+        self.assertIn("Left out: the cluster setting authorization.http.url, which cannot work", self.ctl(lacking, "import", export))
         client.publish("any", qos=1, expect=(0x10,))
 
     def test_a_viewer_changes_nothing_and_nobody_sees_a_secret(self) -> None:

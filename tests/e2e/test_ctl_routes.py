@@ -28,6 +28,8 @@ ROUTES = (
     ("backups create", "", "POST /backups"),
     ("ban add", "clientid x", "POST /banned"),
     ("ban del", "clientid x", "DELETE /banned/{as}/{who}"),
+    ("bridges pause", "x", "POST /bridges/{name}/pause"),
+    ("bridges resume", "x", "POST /bridges/{name}/resume"),
     ("clients kick", "x", "POST /clients/{clientid}/disconnect"),
     ("cluster drain", "", "POST /nodes/{node}/drain"),
     ("cluster drain-node", "x", "POST /nodes/{node}/drain"),

@@ -164,8 +164,9 @@ class Connectors(BindingCase):
         self.ctl(node, "export", export)
         self.assertEqual(node.api.put("/connectors/redis:moves", {"server": ELSEWHERE, "password": "new"}).status, 200)
         self.put(node, "bridges.moves", {"server": ELSEWHERE, "out": ["a"], "username": "u", "password": "new"})
-        lacking = self.ctl(node, "import", export).partition("Lacking")[2].splitlines()[1:]
-        self.assertEqual(sorted(line.strip() for line in lacking), ["connector redis:moves", "setting bridges.moves"])
+        imported, _, lacking = self.ctl(node, "import", export).partition("Lacking")
+        self.assertEqual([line.strip() for line in lacking.splitlines()[1:]], ["connector redis:moves"])
+        self.assertEqual(imported.splitlines()[1:], ["Left out: the cluster setting bridges.moves, which cannot work: the file lacks a secret of it"])
 
 
 class Released(BindingCase):

@@ -120,6 +120,17 @@ async def changed_bridge(op: Operator, dice: Random) -> None:
     await op.change("settings", ("config set bridges.cloud", BRIDGE))
 
 
+@step()
+async def paused_bridge(op: Operator, _dice: Random) -> None:
+    """It keeps its queue, and collects messages."""
+    await op.change("settings", "bridges pause cloud")
+    await op.publish()
+    await op.do("bridges test cloud")
+    await op.do("POST /bridges/cloud/test", {"value": BRIDGE})
+    await op.refuse("bridges pause none", ("POST /bridges/cloud/test", {"value": {**BRIDGE, "server": CLOSED}}))
+    await op.change("settings", "POST /bridges/cloud/resume", "POST /bridges/cloud/pause", "bridges resume cloud")
+
+
 @step(needs_all_nodes=True)
 async def undone_bridge(op: Operator, _dice: Random) -> None:
     """An undo brings a bridge back with its queue. Nothing is published while there is no bridge."""
@@ -138,7 +149,9 @@ async def changed_group(op: Operator, dice: Random) -> None:
     await op.change("settings", ("config set shared_groups", {**GROUPS, GROUP: {"prefetch": dice.randint(1, 9), "ack_timeout": "10m"}}))
     await op.check()
     await op.refuse(("config set shared_groups", {GROUP: {"prefetch": "many"}}))
-    await op.change("settings", "config undo shared_groups")
+    await op.change("settings", "config undo shared_groups", (f"config set shared_groups.{GROUP}", {"prefetch": dice.randint(1, 9)}))
+    await op.check()
+    await op.change("settings", f"config unset shared_groups.{GROUP}")
 
 
 # ------------------------------------------------------------ rules

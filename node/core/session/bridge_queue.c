@@ -3,25 +3,6 @@
 
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
-#include "proto/base/mem.h"
-
-void bridge_queue_add(struct session *s)
-{
-    struct bridge_queues *all = &s->shard->bridge_queues;
-    all->v = mem_room(all->v, all->n, &all->cap, sizeof(struct session *));
-    all->v[all->n] = s;
-    __atomic_store_n(&all->n, all->n + 1, __ATOMIC_RELAXED);
-}
-
-void bridge_queue_del(struct session *s)
-{
-    struct bridge_queues *all = &s->shard->bridge_queues;
-    uint32_t at = 0;
-    while (all->v[at] != s)
-        at++;
-    all->v[at] = all->v[all->n - 1];
-    __atomic_store_n(&all->n, all->n - 1, __ATOMIC_RELAXED);
-}
 
 static struct bytes bridge_queue_name(const struct session *s)
 {

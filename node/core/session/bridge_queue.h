@@ -9,6 +9,7 @@
  * bridge is back (decision 105). */
 
 #include "proto/base/bytes.h"
+#include "proto/base/mem.h"
 
 struct node;
 struct session;
@@ -25,12 +26,25 @@ struct bridge_queues {
     uint32_t cap;
 };
 
-/* These four take the session of a bridge. */
-void bridge_queue_add(struct session *s);
-void bridge_queue_del(struct session *s);
-/* Its connection has ended. Returns true if it is orphaned and empty, so that it is to end. */
+static inline void bridge_queues_add(struct bridge_queues *all, struct session *s)
+{
+    all->v = mem_room(all->v, all->n, &all->cap, sizeof(struct session *));
+    all->v[all->n] = s;
+    __atomic_store_n(&all->n, all->n + 1, __ATOMIC_RELAXED);
+}
+
+static inline void bridge_queues_del(struct bridge_queues *all, const struct session *s)
+{
+    uint32_t at = 0;
+    while (all->v[at] != s)
+        at++;
+    all->v[at] = all->v[all->n - 1];
+    __atomic_store_n(&all->n, all->n - 1, __ATOMIC_RELAXED);
+}
+
+/* The connection of a bridge has ended. Returns true if its session is to end, being orphaned and empty. */
 bool bridge_queue_on_offline(struct session *s);
-/* The session ends. Logs and returns how many messages are lost. */
+/* The session of a bridge ends. Logs and returns how many messages are lost. */
 uint32_t bridge_queue_on_end(const struct session *s);
 
 struct bridge_queue_info {

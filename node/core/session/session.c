@@ -73,7 +73,7 @@ struct session *session_new_in(struct shard *sh, struct partition *p, struct byt
     s->slot = slotmap_add(&sh->session_slots, s);
     s->is_backlog = client_id_is_backlog(id);
     if (client_id_is_bridge(id))
-        bridge_queue_add(s);
+        bridge_queues_add(&sh->bridge_queues, s);
     return s;
 }
 

@@ -50,7 +50,7 @@ void session_free(struct session *s)
 void session_remove(struct session *s)
 {
     if (client_id_is_bridge(session_id(s)))
-        bridge_queue_del(s);
+        bridge_queues_del(&s->shard->bridge_queues, s);
     ptrtab_del(&s->shard->sessions, s);
     slotmap_del(&s->shard->session_slots, s->slot);
     session_free(s);
