@@ -12,7 +12,7 @@
 #include "node/core/points.h"
 #include "node/core/retain/state.h"
 #include "node/core/roam/state.h"
-#include "node/core/session/bridge_queue.h"
+#include "node/core/session/bridge_queue_state.h"
 #include "node/core/session/state.h"
 #include "node/core/shard.h"
 #include "node/kit/hlc.h"

@@ -107,7 +107,7 @@ class OneNode(SettingsCase):
         self.assertEqual((self.code(node), self.value(node, "mqtt.max_inflight")), (0, "7  # cluster"))
 
     def test_a_backup_has_them_and_a_lost_secret_denies(self) -> None:
-        source, whole, lacking = self.node(), self.node(start=False), self.node()
+        source, whole, lacking = self.node(), self.node(start=False), self.node(start=False)
         backup, export = os.path.join(source.dir, "backup"), os.path.join(source.dir, "export")
         passphrase = write(os.path.join(source.dir, "passphrase"), "a passphrase that is long enough for this\n")
         os.chmod(passphrase, 0o600)

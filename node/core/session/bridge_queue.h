@@ -9,7 +9,6 @@
  * bridge is back (decision 105). */
 
 #include "proto/base/bytes.h"
-#include "proto/base/mem.h"
 
 struct node;
 struct session;
@@ -18,29 +17,6 @@ struct shard;
 /* Of a configured bridge, which renews its session every BRIDGE_SESSION_RENEW_MS even if it cannot connect.
  */
 enum { BRIDGE_SESSION_EXPIRY_S = 7 * 24 * 3600, BRIDGE_SESSION_RENEW_MS = 3600 * 1000 };
-
-/* The sessions of bridges on one shard. */
-struct bridge_queues {
-    struct session **v;
-    uint32_t n; /* atomic for other threads */
-    uint32_t cap;
-};
-
-static inline void bridge_queues_add(struct bridge_queues *all, struct session *s)
-{
-    all->v = mem_room(all->v, all->n, &all->cap, sizeof(struct session *));
-    all->v[all->n] = s;
-    __atomic_store_n(&all->n, all->n + 1, __ATOMIC_RELAXED);
-}
-
-static inline void bridge_queues_del(struct bridge_queues *all, const struct session *s)
-{
-    uint32_t at = 0;
-    while (all->v[at] != s)
-        at++;
-    all->v[at] = all->v[all->n - 1];
-    __atomic_store_n(&all->n, all->n - 1, __ATOMIC_RELAXED);
-}
 
 /* The connection of a bridge has ended. Returns true if its session is to end, being orphaned and empty. */
 bool bridge_queue_on_offline(struct session *s);

@@ -6,6 +6,7 @@
 #include "node/core/conn.h"
 #include "node/core/deliver.h"
 #include "node/core/roam/claim_tell.h"
+#include "node/core/session/bridge_queue.h"
 #include "node/core/session/pending.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
