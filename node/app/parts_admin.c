@@ -9,6 +9,7 @@
 #include "node/app/config/config_section.h"
 #include "node/app/notify.h"
 #include "node/app/reload.h"
+#include "node/app/setting_losses.h"
 #include "node/app/setting_trial.h"
 #include "node/bridge/bridge_manager.h"
 #include "node/io/io.h"
@@ -40,12 +41,18 @@ static void view_joins_take(void *ctx, struct cluster_joins *out)
     cluster_io_joins_take(ctx, out);
 }
 
+static void bridges_follow(const struct parts *p)
+{
+    const struct generation *g = reload_generation(p->reload);
+    bridge_manager_update(p->bridges, g->conf->bridges, g->settings.orphan_expiry_s);
+}
+
 static const struct admin_reload *on_reload(void *ctx, const struct json_t *stored)
 {
     const struct parts *p = ctx;
     notify_reload_begins(p->notify);
     const struct admin_reload *r = reload_run(p->reload, stored);
-    bridge_manager_update(p->bridges, reload_generation(p->reload)->conf->bridges);
+    bridges_follow(p);
     notify_reload_ends(p->notify);
     return r;
 }
@@ -59,6 +66,12 @@ static char *on_settings_try(void *parts, const struct json_t *stored, const cha
 {
     const struct parts *p = parts;
     return setting_trial_run(p->conf, p->env, stored, key);
+}
+
+static struct json_t *on_settings_losses(void *parts, const struct json_t *stored)
+{
+    const struct parts *p = parts;
+    return setting_losses(reload_generation(p->reload)->conf, p->env, stored);
 }
 
 static struct admin_http http_of(const struct config_http *conf)
@@ -94,7 +107,7 @@ enum err parts_bridges_start(struct parts *p)
                                    .queue_length = bridge_queue_length,
                                    .ctx = p};
     p->bridges = bridge_manager_new(&env, p->cluster ? p->conf->cluster.name : NULL);
-    bridge_manager_update(p->bridges, p->conf->bridges);
+    bridges_follow(p);
     return OK;
 }
 
@@ -126,6 +139,8 @@ enum err parts_admin_start(struct parts *p)
         .reload = on_reload,
         .settings_check = on_settings_check,
         .settings_try = on_settings_try,
+        .settings_losses = on_settings_losses,
+        .yaml_map = config_yaml_map,
         .key_is_secret = config_section_key_is_secret,
         .membership_set = parts_membership_set,
         .reload_ctx = p,
