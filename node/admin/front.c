@@ -220,6 +220,8 @@ static bool body_read(struct api_call *c, const struct front_request *r)
     struct bytes body = r->body;
     if (c->route->body_form == API_NOTHING)
         return r->body.n == 0 || refuse(c, 400, "BAD_REQUEST", "This call takes no body.");
+    if (c->route->has_optional_body && !r->body.n)
+        return true;
     if (c->route->takes_file && (!has_type(r, "application/json") || json_object_size(c->query)))
         return file_read(c, r);
     if (!has_type(r, "application/json"))

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "cluster/io/secret.h"
 #include "node/admin/http/download.h"
 #include "node/admin/routes.h"
 #include "node/backup/archive.h"
@@ -50,14 +51,30 @@ static void backup_status_merge(struct api_call *c)
 
 /* ---- one node ---- */
 
+/* A restore reads the passphrase from a file, so it has to be a valid line of one. */
+static bool passphrase_parse(struct secret *out, struct bytes text)
+{
+    unsigned line;
+    for (uint32_t i = 0; i < text.n; i++)
+        if (text.p[i] < ' ')
+            return false;
+    return secret_parse(out, text, &line) == OK;
+}
+
 static void backup_make(struct api_call *c)
 {
-    if (archive_begin(backups_of(c->env)->archive, BACKUP_MANUAL))
+    const struct bytes text = json_bytes(c->body, "passphrase");
+    struct secret passphrase = {0};
+    if (text.n && !passphrase_parse(&passphrase, text))
+        api_fail(c, 400, "BAD_REQUEST",
+                 "passphrase: must be one line of at least 16 characters that does not begin with #");
+    else if (archive_begin(backups_of(c->env)->archive, BACKUP_MANUAL, text.n ? &passphrase : NULL))
         api_reply(c, 202,
                   json_pack("{so ss}", "node", json_of_str(api_node_name(c)), "name",
                             archive_attempt(backups_of(c->env)->archive)->name));
     else
         api_fail(c, 409, "BACKUP_RUNNING", "This node is making a backup already.");
+    secret_fini(&passphrase);
 }
 
 /* The name of a request is only compared with those of the listing. NULL: the call has failed. */
@@ -130,19 +147,27 @@ static void backup_delete(struct api_call *c)
 
 /* ---- the table ---- */
 
+API_SHAPE(backup_body, "backup_new",
+          {"passphrase", API_STRING, 0, SECRET_CHARS_MIN, 1024, NULL, NULL,
+           "Encrypts the secrets, in place of backup.passphrase_file. The node does not keep it"});
+API_SHAPE(secret_holder_shape, "backup_missing_secret",
+          API_HAS("kind", STRING, "setting, connector or action"),
+          API_HAS("name", STRING, "As listeners.ssl.devices"));
 API_SHAPE(backup_shape, "backup", API_HAS("node", STRING, "The node that has the file"),
           API_HAS("name", STRING, "The name of the file"),
           API_HAS_WORD("kind", BACKUP_KIND_NAMES, "Retention deletes only scheduled backups"),
           API_HAS("created_at", TIME, "When it was begun"),
           API_HAS("timestamp", INT, "The same in Unix seconds"), API_HAS("size", INT, "Bytes"),
           API_HAS("missing_nodes", ARRAY, "The nodes that were down; it lacks what only they had"),
-          API_HAS("other_files", ARRAY,
-                  "The files of the data directory that it lacks, such as dynsec.json"));
+          API_HAS("other_files", ARRAY, "The files of the data directory that it lacks, such as dynsec.json"),
+          API_MAY_OF("missing_secrets", ARRAY, secret_holder_shape,
+                     "Whose passwords and private keys it lacks; unknown for a file of an earlier release"),
+          API_MAY("encrypted", BOOL, "Whether it has secrets, so that a restore needs the passphrase"));
 API_SHAPE(backup_begun_shape, "backup_begun", API_HAS("node", STRING, "The node that makes it"),
           API_HAS("name", STRING, "The name under which it is listed when it is complete"));
 API_SHAPE(backup_node_shape, "backup_node", API_HAS("node", STRING, "The node"),
           API_HAS("directory", STRING, "Its backup.dir"),
-          API_HAS("has_passphrase", BOOL, "Whether its backups have the passwords of connectors"),
+          API_HAS("has_passphrase", BOOL, "Whether it has a backup.passphrase_file"),
           API_MAY("running", STRING, "The name of the backup that it is making"),
           API_MAY("running_bytes", INT, "The size of that backup so far"),
           API_MAY("error", STRING, "Why its last backup has failed"));
@@ -169,6 +194,9 @@ const struct api_route api_routes_backups[] = {
      .path = "/backups",
      .role = API_ADMIN,
      .run = backup_make,
+     .body = &backup_body,
+     .body_form = API_ONE,
+     .has_optional_body = true,
      .answer = API_ONE,
      .shape = &backup_begun_shape,
      .is_202 = true,

@@ -143,7 +143,7 @@ static void on_job_done(void *arg, json_t *row, const char *error)
     a->job = NULL;
 }
 
-bool archive_begin(struct archive *a, enum backup_kind kind)
+bool archive_begin(struct archive *a, enum backup_kind kind, const struct secret *passphrase)
 {
     if (a->job)
         return false;
@@ -152,6 +152,7 @@ bool archive_begin(struct archive *a, enum backup_kind kind)
                                    .disk = a->disk,
                                    .dir = dir_of(a),
                                    .started_s = started_s,
+                                   .passphrase = passphrase,
                                    .done = on_job_done,
                                    .arg = a};
     backup_name(conf.name, conf.dir.node, started_s, kind);

@@ -9,6 +9,7 @@
 
 struct admin_env;
 struct archive;
+struct secret;
 
 /* The last backup that this node has begun. */
 struct archive_attempt {
@@ -34,8 +35,8 @@ bool archive_is_responsive(const struct archive *a);
 const struct archive_attempt *archive_attempt(struct archive *a);
 uint64_t archive_failures(const struct archive *a); /* of attempts, since the start */
 
-/* False: a backup is running already. */
-bool archive_begin(struct archive *a, enum backup_kind kind);
+/* Without a passphrase, backup.passphrase_file counts. False: a backup is running already. */
+bool archive_begin(struct archive *a, enum backup_kind kind, const struct secret *passphrase);
 
 /* error: 0, or an errno. */
 typedef void archive_done_fn(void *arg, int error, struct bytes data);

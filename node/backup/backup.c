@@ -180,6 +180,11 @@ static void origin_add(struct backup *b)
     const struct admin_conf *conf = &b->env->conf;
     const uint32_t n = b->nodes_n + b->missing_n;
     const char *name = n > 1 ? conf->cluster_name : node_conf(conf->node)->name;
+    json_t *holders = shared_secret_holders(b->env);
+    json_put(b->lacks, "encrypted", json_boolean(b->secrets.passphrases.n && json_array_size(holders)));
+    if (b->secrets.passphrases.n)
+        json_array_clear(holders);
+    json_put(b->lacks, "missing_secrets", holders);
     if (takes_blobs(b))
         dump_entry_add(&b->entries, BACKUP_HAS_BLOBS, bytes_of(NULL, 0), bytes_of(NULL, 0));
     backup_origin_add(&b->entries, &(struct backup_origin){b->started_ms, n, bytes_str(name), b->lacks});
@@ -415,8 +420,10 @@ enum backup_state backup_produce(struct backup *b, struct text *out, uint32_t *w
 struct backup *backup_new(struct admin_env *env, const struct backup_options *o, struct file_fault *fault)
 {
     struct backup *b = mem_zalloc(sizeof *b);
-    if (o->passphrase_file && *o->passphrase_file &&
-        !export_secrets_load(&b->secrets, o->passphrase_file, fault)) {
+    if (o->passphrase) {
+        b->secrets.passphrases = *o->passphrase;
+    } else if (o->passphrase_file && *o->passphrase_file &&
+               !export_secrets_load(&b->secrets, o->passphrase_file, fault)) {
         free_now(b);
         return NULL;
     }

@@ -23,6 +23,7 @@
 struct admin_env;
 struct backup;
 struct file_fault;
+struct secret;
 
 /* The command line sends the words "backup" BACKUP_STREAM_WORD [passphrase file] [BACKUP_SKIP_WORD], and the
  * output is the text of the answer. */
@@ -38,9 +39,10 @@ enum backup_notice {
 };
 
 struct backup_options {
-    const char *passphrase_file; /* NULL or "": secrets are left out */
-    uint64_t started_ms;         /* wall clock; not later than the first backup_produce() */
-    bool skips_down_nodes;       /* else a member that is down makes the backup fail */
+    const char *passphrase_file;     /* NULL or "": secrets are left out */
+    const struct secret *passphrase; /* in place of the file; may be NULL */
+    uint64_t started_ms;             /* wall clock; not later than the first backup_produce() */
+    bool skips_down_nodes;           /* else a member that is down makes the backup fail */
 };
 
 enum backup_state { BACKUP_IS_RUNNING, BACKUP_HAS_FAILED, BACKUP_IS_WHOLE };

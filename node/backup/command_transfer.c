@@ -382,7 +382,9 @@ static void backup_stream(struct call *c)
         call_fail(c, "Type this in a shell: covey ctl backup <file>");
         return;
     }
-    const struct backup_options options = {c->args_n - skips > 1 ? c->args[1] : NULL, wall_ms(), skips};
+    const struct backup_options options = {.passphrase_file = c->args_n - skips > 1 ? c->args[1] : NULL,
+                                           .started_ms = wall_ms(),
+                                           .skips_down_nodes = skips};
     c->state = backup_new(c->env, &options, &fault);
     c->state_free = stream_free;
     if (!c->state) {

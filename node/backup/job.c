@@ -176,8 +176,11 @@ struct backup_job *backup_job_new(const struct backup_job_conf *conf)
     j->data_dir = admin->data_dir;
     j->min_free_bytes = min_free_bytes ? min_free_bytes : AUTO_FREE_BYTES;
     j->stores_bytes = min_free_bytes ? 0 : stores_bytes(admin);
-    j->source = backup_new(
-        conf->env, &(struct backup_options){admin->backup->passphrase_file, started_ms, true}, &j->fault);
+    const struct backup_options options = {.passphrase_file = admin->backup->passphrase_file,
+                                           .passphrase = conf->passphrase,
+                                           .started_ms = started_ms,
+                                           .skips_down_nodes = true};
+    j->source = backup_new(conf->env, &options, &j->fault);
     j->timer = evtimer_new(conf->env->base, on_job_timer, j);
     const uint64_t wait_ms = started_ms > now_ms ? started_ms - now_ms : 0;
     const struct timeval later = {(time_t)(wait_ms / 1000), (suseconds_t)(wait_ms % 1000) * 1000};

@@ -10,13 +10,15 @@
 struct admin_env;
 struct backup_job;
 struct offload;
+struct secret;
 
 struct backup_job_conf {
     struct admin_env *env;
     struct offload *disk; /* has room for one more job */
     struct backup_dir dir;
     char name[BACKUP_NAME_MAX];
-    uint64_t started_s; /* the time in the name; the job waits for it */
+    uint64_t started_s;              /* the time in the name; the job waits for it */
+    const struct secret *passphrase; /* read by backup_job_new() only; NULL: backup.passphrase_file */
     /* Called once, in a later turn of the loop, and may free the job. It takes `row`, which is that of the
      * synced file. NULL: no file is left, and `error` says why. */
     void (*done)(void *arg, json_t *row, const char *error);

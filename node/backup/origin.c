@@ -11,13 +11,10 @@ void backup_origin_add(struct text *out, const struct backup_origin *o)
     struct text rest = {0};
     be32_put(be64_put(head, o->started_ms), o->nodes_n);
     text_append(&rest, o->name);
-    if (json_array_size(json_object_get(o->lacks, "missing_nodes")) ||
-        json_array_size(json_object_get(o->lacks, "other_files"))) {
-        size_t n;
-        char *json = json_text(o->lacks, &n);
-        text_printf(&rest, "%c%s", 0, json);
-        free(json);
-    }
+    size_t n;
+    char *json = json_text(o->lacks, &n);
+    text_printf(&rest, "%c%s", 0, json);
+    free(json);
     dump_entry_add(out, DUMP_ORIGIN, bytes_of(head, sizeof head), bytes_of(rest.p, rest.n));
     text_fini(&rest);
 }
@@ -32,6 +29,18 @@ static json_t *strings_of(const json_t *object, const char *name)
     return strings;
 }
 
+static json_t *holders_of(const json_t *all)
+{
+    json_t *holders = json_array();
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        const char *kind = json_str(json_array_get(all, i), "kind"),
+                   *name = json_str(json_array_get(all, i), "name");
+        if (kind && name)
+            json_push(holders, json_pack("{ss ss}", "kind", kind, "name", name));
+    }
+    return holders;
+}
+
 bool backup_origin_read(struct backup_origin *out, struct bytes entry)
 {
     struct cursor c = cursor_of(entry);
@@ -42,6 +51,10 @@ bool backup_origin_read(struct backup_origin *out, struct bytes entry)
     out->name = bytes_of(c.p, name_n);
     out->lacks = json_pack("{so so}", "missing_nodes", strings_of(said, "missing_nodes"), "other_files",
                            strings_of(said, "other_files"));
+    if (json_object_get(said, "missing_secrets")) {
+        json_put(out->lacks, "missing_secrets", holders_of(json_object_get(said, "missing_secrets")));
+        json_put(out->lacks, "encrypted", json_boolean(json_bool(said, "encrypted", false)));
+    }
     json_decref(said);
     return true;
 }
@@ -56,8 +69,21 @@ static void names_line_put(struct text *out, const char *before, const json_t *n
         text_add(out, behind);
 }
 
+static void secrets_line_put(struct text *out, const json_t *holders)
+{
+    for (size_t i = 0; i < json_array_size(holders); i++) {
+        text_add(out, i ? ", " : "Not in the backup: the secrets of ");
+        text_escaped(out, json_bytes(json_array_get(holders, i), "kind"), "");
+        text_add(out, " ");
+        text_escaped(out, json_bytes(json_array_get(holders, i), "name"), "");
+    }
+    if (json_array_size(holders))
+        text_add(out, ". Only a backup with a passphrase brings these back.\n");
+}
+
 void backup_lacks_put(struct text *out, const json_t *lacks)
 {
+    secrets_line_put(out, json_object_get(lacks, "missing_secrets"));
     names_line_put(out, "Made without ", json_object_get(lacks, "missing_nodes"),
                    ". The backup has all replicated sessions. It lacks what only a node that was down had: "
                    "its local sessions, and the messages and changes that it had not passed on.\n");

@@ -4,9 +4,12 @@
 
 /* The first entry of a backup (DUMP_ORIGIN): when and of what it was made, and what it lacks. The latter is
  *
- *     {"missing_nodes": the members that were down, "other_files": see other_files.h}
+ *     {"missing_nodes": the members that were down, "other_files": see other_files.h,
+ *      "missing_secrets": [{"kind", "name"}] of the records whose secrets are left out,
+ *      "encrypted": whether it has secrets, which need the passphrase}
  *
- * It follows the name, behind a NUL, so that 0.2.0 still reads the entry. */
+ * It follows the name, behind a NUL, so that 0.2.0 still reads the entry. Files of releases up to 0.3.0 lack
+ * the last two fields. */
 
 #include "node/admin/kit/json.h"
 #include "node/admin/kit/text.h"
@@ -20,7 +23,7 @@ struct backup_origin {
 
 /* Appends the entry. */
 void backup_origin_add(struct text *out, const struct backup_origin *o);
-/* False: the entry is too short. Else `lacks` is the caller's reference, and has both arrays. */
+/* False: the entry is too short. Else `lacks` is the caller's reference, and has the first two arrays. */
 bool backup_origin_read(struct backup_origin *out, struct bytes entry);
 /* Appends a line for each array that is not empty. */
 void backup_lacks_put(struct text *out, const json_t *lacks);

@@ -189,7 +189,7 @@ static void reports_act_on(struct schedule *s, json_t *reports)
         !plan_is_turn_of(reports, own_node(s), conf, now_s))
         return;
     if (claimed_s == due_s)
-        s->is_running = archive_begin(s->archive, BACKUP_SCHEDULED);
+        s->is_running = archive_begin(s->archive, BACKUP_SCHEDULED, NULL);
     else
         s->claimed_s = due_s;
 }

@@ -4,8 +4,9 @@
 #include "node/admin/command/dump.h"
 #include "node/admin/damage/damage.h"
 #include "node/admin/env.h"
-#include "node/admin/accounts/account_table.h"
+#include "node/admin/accounts/accounts.h"
 #include "node/admin/kit/act.h"
+#include "node/admin/secrets/export_secrets.h"
 #include "node/admin/settings/setting_table.h"
 #include "node/users/switch_table.h"
 #include "storage/walk.h"
@@ -57,6 +58,14 @@ static enum err bans_piece(struct shared_scan *s, struct admin_env *env, struct 
     return has_more ? OK : ERR_NOTFOUND;
 }
 
+static enum err settings_piece(struct export_secrets *secrets, struct admin_env *env, struct text *out)
+{
+    const uint32_t lost_before = secrets->lost;
+    setting_entries_add(env->stored_settings, secrets, out);
+    secrets->has_lost_setting = secrets->lost > lost_before;
+    return ERR_NOTFOUND;
+}
+
 static enum err phase_piece(struct shared_scan *s, struct admin_env *env, struct text *out)
 {
     switch (s->phase) {
@@ -74,8 +83,7 @@ static enum err phase_piece(struct shared_scan *s, struct admin_env *env, struct
                 dump_entry_add(out, DUMP_SWITCH, bytes_str(switch_name(w)), bytes_of(NULL, 0));
         return ERR_NOTFOUND;
     case PHASE_SETTINGS:
-        setting_entries_add(env->stored_settings, s->secrets, out);
-        return ERR_NOTFOUND;
+        return settings_piece(s->secrets, env, out);
     default:
         return table_piece(s, env, out, SCAN_ACCOUNTS + s->phase - PHASE_ACCOUNTS);
     }
@@ -89,4 +97,23 @@ enum err shared_scan_piece(struct shared_scan *s, struct admin_env *env, struct 
     if (e != ERR_NOTFOUND)
         return e;
     return ++s->phase == PHASE_END ? ERR_NOTFOUND : OK;
+}
+
+static void holders_add(json_t *holders, const char *kind, const json_t *records)
+{
+    const char *name;
+    json_t *record;
+    json_object_foreach ((json_t *)(uintptr_t)records, name, record)
+        if (export_has_secret(record))
+            json_push(holders, json_pack("{ss so}", "kind", kind, "name", json_of_str(name)));
+}
+
+json_t *shared_secret_holders(const struct admin_env *env)
+{
+    json_t *holders = json_array(), *settings = setting_states(env->stored_settings);
+    holders_add(holders, "setting", settings);
+    holders_add(holders, "connector", accounts_all(env->accounts, ACCOUNT_CONNECTOR));
+    holders_add(holders, "action", accounts_all(env->accounts, ACCOUNT_ACTION));
+    json_decref(settings);
+    return holders;
 }

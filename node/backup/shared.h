@@ -8,6 +8,7 @@
 #include "node/backup/scan.h"
 
 struct admin_env;
+struct json_t;
 
 /* Begins as zeros but for the first three. */
 struct shared_scan {
@@ -26,5 +27,8 @@ struct shared_scan {
 /* Appends a piece to `out`, which is empty. OK: more follows. ERR_NOTFOUND: that was the last. ERR_DENIED:
  * see SHARED_SCAN_DENIED. Else the store cannot be read. */
 MUST_USE enum err shared_scan_piece(struct shared_scan *s, struct admin_env *env, struct text *out);
+
+/* Returns [{"kind", "name"}] of the cluster settings, connectors and actions that have a secret. */
+struct json_t *shared_secret_holders(const struct admin_env *env);
 
 #endif

@@ -102,6 +102,7 @@ bool transfer_secrets_open(struct export_secrets *s, enum dump_type type, struct
     const uint32_t lost_before = s->lost;
     const bool is_open = export_secrets_unseal(s, record, json_object_get(here, (const char *)name.p), out);
     if (s->lost > lost_before) {
+        s->has_lost_setting |= type == DUMP_SETTING;
         text_add(&s->lacking, type == DUMP_CONNECTOR ? "  connector "
                               : type == DUMP_ACTION  ? "  action "
                                                      : "  setting ");

@@ -258,7 +258,7 @@ static json_t *call_of(json_t *schemas, const struct api_route *r)
     json_put(o, "summary", json_of_str(r->summary));
     json_put(o, "parameters", parameters(schemas, r));
     if (r->body_form != API_NOTHING) {
-        json_put(body, "required", json_true());
+        json_put(body, "required", json_boolean(!r->has_optional_body));
         json_t *content = json_content(form_schema(schemas, r->body_form, r->body));
         if (r->takes_file)
             file_content_add(content);

@@ -113,6 +113,8 @@ bool api_body_check(const struct api_route *r, const json_t *body, struct text *
 {
     const struct api_field items[] = {
         {.name = "body", .type = API_ARRAY, .flags = API_REQUIRED, .of = r->body}, {0}};
+    if (!body && r->has_optional_body)
+        return true;
     if (r->body_form != API_LIST)
         return api_shape_check(r->body, body, why);
     json_t *o = json_object();

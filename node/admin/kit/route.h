@@ -71,9 +71,10 @@ struct api_route {
     /* Or a file: CSV, a form with one file, or JSON together with a query. The call's body is then
      * {"name", "content"}, whose content need not be UTF-8. */
     bool takes_file;
-    bool is_unaudited; /* too many of them, and they change nothing that stays */
+    bool has_optional_body; /* without one, the call's body is NULL */
+    bool is_unaudited;      /* too many of them, and they change nothing that stays */
     /* API_PAGE: a node may have rows whose "node" is another one. So the query's `node` goes to all nodes,
-     * and run() filters by it. */
+     * and run() or merge() filters by it. */
     bool has_rows_of_others;
     /* API_PAGE: run() knows `is_brief` and `ids` of its window. */
     bool has_row_ids;

@@ -78,6 +78,13 @@ static void record_put(struct text *out, json_t *record)
     json_decref(record);
 }
 
+bool export_has_secret(const json_t *record)
+{
+    struct export_secrets without_passphrase = {0};
+    json_decref(secrets_map(record, SECRETS_IN_EXPORT, seal, &without_passphrase));
+    return without_passphrase.lost != 0;
+}
+
 void export_secrets_seal(struct export_secrets *s, struct bytes record, struct text *out)
 {
     json_t *o = json_loadb((const char *)record.p, record.n, 0, NULL);
@@ -110,6 +117,9 @@ static json_t *unseal(void *ctx, const char *text)
         return NULL;
     }
     if (strncmp(text, sealed, sizeof sealed - 1) != 0) /* older versions exported plain text */
+        return json_of_str(text);
+    s->has_sealed = true;
+    if (s->skips_sealed)
         return json_of_str(text);
     uint8_t *all = mem_alloc(text_n);
     json_t *secret = NULL;
@@ -162,22 +172,33 @@ bool export_secrets_unseal(struct export_secrets *s, struct bytes record, const 
 
 /* ---- reports -------------------------------------------------------------------------------------- */
 
+/* The secrets of a cluster setting are one value, so their number is not known. */
+static void lost_secrets_put(const struct export_secrets *s, struct text *out)
+{
+    if (s->has_lost_setting)
+        text_add(out, "passwords and private keys");
+    else
+        text_printf(out, "%u passwords of connectors and actions", s->lost);
+}
+
 void export_secrets_report_left_out(const struct export_secrets *s, const char *command, struct text *out)
 {
-    if (s->lost)
-        text_printf(out,
-                    "Left out: %u passwords of connectors and actions. A file with a passphrase takes them "
-                    "along: %s <file> <passphrase file>\n",
-                    s->lost, command);
+    if (!s->lost)
+        return;
+    text_add(out, "Left out: ");
+    lost_secrets_put(s, out);
+    text_printf(out, ". A file with a passphrase takes them along: %s <file> <passphrase file>\n", command);
 }
 
 void export_secrets_report_lacking(const struct export_secrets *s, struct text *out)
 {
     if (!s->lost)
         return;
-    text_printf(out,
-                "Lacking: %u passwords of connectors and actions, which are not in the file: enter them "
-                "in the dashboard%s\n",
-                s->lost, s->disables ? ", and switch these on again" : "");
+    text_add(out, "Lacking: ");
+    lost_secrets_put(s, out);
+    text_printf(out, ", which are not in the file: enter them in the dashboard%s\n",
+                !s->disables          ? ""
+                : s->has_lost_setting ? ", and switch connectors and actions on again"
+                                      : ", and switch these on again");
     text_append(out, bytes_of(s->lacking.p, s->lacking.n));
 }

@@ -68,6 +68,7 @@ static void origin_note(struct run *r, struct bytes entry)
     struct backup_origin o;
     CHECK(backup_origin_read(&o, entry));
     r->origin.n = r->notes.n = 0;
+    json_object_del(o.lacks, "missing_secrets"); /* the records show that, also in older files */
     backup_lacks_put(&r->notes, o.lacks);
     json_decref(o.lacks);
     text_add(&r->origin, o.nodes_n > 1 ? "Backup of the cluster " : "Backup of the node ");
@@ -137,7 +138,10 @@ static void report(struct run *r, const char *verb)
         fwrite(r->origin.p, 1, r->origin.n, stdout);
     progress_summary(stdout, verb, r->in.taken, &r->restore.counts);
     struct text lacking = {0};
-    export_secrets_report_lacking(&r->secrets, &lacking);
+    export_secrets_report_lacking(&r->secrets, r->secrets.skips_sealed ? &r->notes : &lacking);
+    if (r->secrets.skips_sealed && r->secrets.has_sealed)
+        text_add(&r->notes,
+                 "Its secrets are encrypted, and were not checked. A restore needs the passphrase file.\n");
     if (lacking.n)
         fwrite(lacking.p, 1, lacking.n, stdout);
     text_fini(&lacking);
@@ -158,7 +162,8 @@ static void run_fini(struct run *r)
 int cli_verify_backup(const struct cli *cli)
 {
     struct run r = {0};
-    r.restore.secrets = cli->args_n > 1 ? &r.secrets : NULL;
+    r.restore.secrets = &r.secrets;
+    r.secrets.skips_sealed = cli->args_n < 2;
     r.restore.now_ms = wall_ms();
     const bool is_sound = input_open(&r, cli) && entries_take(&r);
     if (is_sound)

@@ -28,7 +28,7 @@
         "a backup fails before it leaves less free space on its disk; auto is 256MB, and on the disk of the stores at least their size", \
         "Raise it when the stores may grow quickly.", "10GB"),                                               \
     KEY("backup.passphrase_file", PATH, RELOAD, backup.passphrase_file, "", 0, 0, NULL,                      \
-        "file with the passphrase that encrypts the passwords of connectors in these backups; without it they are left out", \
+        "file with the passphrase that encrypts passwords and private keys in these backups; without it they are left out", \
         "Set it on every node if you have connectors or secret cluster settings.", "/etc/covey/passphrase")
 
 /* clang-format on */
