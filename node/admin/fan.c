@@ -175,8 +175,8 @@ static struct part *part_new(struct fan *f, size_t at)
 static bool is_unfiltered(const struct part *p, const json_t *answer)
 {
     const char *wanted = json_str(p->fan->head->query, "node");
-    return p->fan->head->route->has_rows_of_others && wanted && !json_str(answer, "node") &&
-           strcmp(wanted, part_node(p)) != 0;
+    return p->fan->head->route->has_rows_of_others && is_paged(p->fan) && wanted &&
+           !json_str(answer, "node") && strcmp(wanted, part_node(p)) != 0;
 }
 
 static void part_take(const struct part *p, int status, json_t *answer)

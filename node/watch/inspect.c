@@ -306,16 +306,31 @@ enum inspect inspect_subs(struct shard *sh, struct inspect_place *place, struct 
     return INSPECT_END;
 }
 
-static void put_group(struct inspect_buf *out, const struct sublist *l, const struct route *r)
+/* Finds or adds the node's record among those of one group, which begin at `at`. */
+static struct inspect_group *group_of_node(struct inspect_buf *out, size_t at, const struct route *r,
+                                           struct bytes node)
 {
-    struct inspect_group *g = inspect_record(out, sizeof *g, r->filter_n + r->group_n);
-    g->members = l->n;
-    for (uint32_t i = l->online; i < l->n; i++)
-        g->members -= sublist_items(l)[i]->session->is_backlog;
-    g->online = l->online;
+    struct inspect_group *g;
+    while ((g = (struct inspect_group *)(uintptr_t)inspect_next(out, &at)))
+        if (bytes_eq(inspect_group_node(g), node))
+            return g;
+    g = inspect_record(out, sizeof *g, r->filter_n + r->group_n + node.n);
     g->filter_n = r->filter_n;
     g->group_n = r->group_n;
-    bytes_put(bytes_put(g->text, route_filter(r)), route_group(r));
+    g->node_n = (uint16_t)node.n;
+    bytes_put(bytes_put(bytes_put(g->text, route_filter(r)), route_group(r)), node);
+    return g;
+}
+
+static void put_group(struct inspect_buf *out, const struct sublist *l, const struct route *r)
+{
+    const size_t first = out->n;
+    for (uint32_t i = 0; i < l->n; i++) {
+        const struct session *s = sublist_items(l)[i]->session;
+        struct inspect_group *g = group_of_node(out, first, r, inspect_node_of(s));
+        g->members += !s->is_backlog;
+        g->online += i < l->online;
+    }
 }
 
 enum inspect inspect_groups(struct shard *sh, uint32_t *place, struct inspect_buf *out)

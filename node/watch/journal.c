@@ -3,6 +3,7 @@
 #include "node/watch/journal_i.h"
 #include "node/core/clock/own_time.h"
 
+#include "cluster/core/member.h"
 #include "node/auth/jwt.h"
 #include "node/core/access/vet.h"
 #include "node/core/deliver.h"
@@ -21,7 +22,7 @@ enum {
 };
 
 _Static_assert(sizeof(struct journal_record) + JOURNAL_CLIENT_MAX + JOURNAL_TOPIC_MAX + JOURNAL_TEXT_MAX +
-                       2 * JOURNAL_ORIGIN_MAX + 8 <=
+                       2 * JOURNAL_ORIGIN_MAX + MEMBER_NAME_MAX + 8 <=
                    JOURNAL_BYTES_MIN / JOURNAL_RINGS,
                "any record has room in a ring");
 
@@ -134,7 +135,8 @@ static bool is_same(const struct journal_record *r, const struct journal_note *n
 {
     return r->what == n->what && r->detail == n->detail && bytes_eq(journal_client(r), n->client) &&
            bytes_eq(journal_topic(r), n->topic) && bytes_eq(journal_address(r), n->address) &&
-           bytes_eq(journal_username(r), n->username) && (!n->text || bytes_eq(journal_text(r), text_of(n)));
+           bytes_eq(journal_username(r), n->username) && bytes_eq(journal_edge(r), n->edge) &&
+           (!n->text || bytes_eq(journal_text(r), text_of(n)));
 }
 
 /* Answers its place. */
@@ -143,7 +145,7 @@ static uint64_t record_put(struct shard *sh, struct journal_bytes *ring, const s
     struct journal *j = journal_of(sh);
     struct bytes why = text_of(n);
     uint64_t size = (sizeof(struct journal_record) + n->client.n + n->topic.n + why.n + n->address.n +
-                     n->username.n + 7) &
+                     n->username.n + n->edge.n + 7) &
                     ~(uint64_t)7;
     uint64_t at = place_for(j, ring, size);
     struct journal_record *r = record_at(j, ring, at);
@@ -159,9 +161,10 @@ static uint64_t record_put(struct shard *sh, struct journal_bytes *ring, const s
                                  .what = (uint8_t)n->what,
                                  .qos = (uint8_t)n->qos,
                                  .address_n = (uint8_t)n->address.n,
-                                 .username_n = (uint8_t)n->username.n};
+                                 .username_n = (uint8_t)n->username.n,
+                                 .edge_n = (uint8_t)n->edge.n};
     uint8_t *end = bytes_put(bytes_put(bytes_put(r->text, n->client), n->topic), why);
-    bytes_put(bytes_put(end, n->address), n->username);
+    bytes_put(bytes_put(bytes_put(end, n->address), n->username), n->edge);
     return at;
 }
 
@@ -184,6 +187,11 @@ static void record_count(const struct shard *sh, struct journal_record *r)
 static bool is_of_link(enum journal_what what)
 {
     return what == JOURNAL_LINK_DOWN || what == JOURNAL_LINK_UP || what == JOURNAL_NODE_GIVEN_UP;
+}
+
+struct bytes journal_edge_of(const struct conn *c)
+{
+    return cut(bytes_str(c ? c->settings->edge : NULL), MEMBER_NAME_MAX);
 }
 
 void journal_put(struct shard *sh, const struct journal_note *note)
@@ -213,7 +221,7 @@ void journal_restore(struct shard *sh, const struct journal_record *from)
     struct journal *j = journal_open(sh);
     if (!j || from->client_n > JOURNAL_CLIENT_MAX || from->topic_n > JOURNAL_TOPIC_MAX ||
         from->text_n > JOURNAL_TEXT_MAX || from->address_n > JOURNAL_ORIGIN_MAX ||
-        from->username_n > JOURNAL_ORIGIN_MAX)
+        from->username_n > JOURNAL_ORIGIN_MAX || from->edge_n > MEMBER_NAME_MAX)
         return;
     struct journal_bytes *ring = &j->rings[journal_ring_of((enum journal_what)from->what)];
     memcpy(record_at(j, ring, place_for(j, ring, from->size)), from, from->size);
@@ -249,6 +257,7 @@ static void on_noted(struct shard *sh, const struct told_noted *t)
     journal_put(sh, &(struct journal_note){.what = t->what,
                                            .client = t->client,
                                            .topic = t->topic,
+                                           .edge = journal_edge_of(t->conn),
                                            .text = t->text,
                                            .peers = t->peers,
                                            .detail = t->detail,
@@ -272,6 +281,7 @@ static void on_dropped(struct shard *sh, const struct told_dropped *t)
     journal_put(sh, &(struct journal_note){.what = t->why,
                                            .client = s ? session_id(s) : bytes_of(NULL, 0),
                                            .topic = t->m->topic,
+                                           .edge = journal_edge_of(s ? s->conn : NULL),
                                            .text = t->text,
                                            .qos = s ? 0 : t->m->qos});
     if (hash && s)
@@ -281,9 +291,12 @@ static void on_dropped(struct shard *sh, const struct told_dropped *t)
 static void put_of(struct shard *sh, enum journal_what what, const struct session *s, struct bytes topic,
                    uint32_t detail, const char *text)
 {
-    journal_put(sh,
-                &(struct journal_note){
-                    .what = what, .client = session_id(s), .topic = topic, .detail = detail, .text = text});
+    journal_put(sh, &(struct journal_note){.what = what,
+                                           .client = session_id(s),
+                                           .topic = topic,
+                                           .edge = journal_edge_of(s->conn),
+                                           .detail = detail,
+                                           .text = text});
 }
 
 /* A user name may be a token, which is a secret. */
@@ -311,6 +324,7 @@ static void on_refused(struct shard *sh, const struct told_refused *t)
                                                .client = t->client_id,
                                                .address = bytes_str(t->conn->peer.address),
                                                .username = username_shown(bytes_str(username)),
+                                               .edge = journal_edge_of(t->conn),
                                                .detail = t->code,
                                                .text = t->text});
 }
@@ -332,6 +346,7 @@ static void on_disconnected(struct shard *sh, const struct told_disconnected *t)
     journal_put(sh, &(struct journal_note){.what = JOURNAL_DISCONNECTED,
                                            .client = session_id(t->session),
                                            .address = bytes_str(is_taken_over ? t->conn->peer.address : NULL),
+                                           .edge = journal_edge_of(t->conn),
                                            .text = conn_end_text((enum conn_end)t->conn->end)});
 }
 

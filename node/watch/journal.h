@@ -44,7 +44,8 @@ struct journal_record {
     uint8_t qos;
     uint8_t address_n;  /* of a client that was refused or taken over */
     uint8_t username_n; /* of a client that was refused */
-    uint8_t text[];     /* client id, topic, text for people, address, user name */
+    uint8_t edge_n;     /* of the node of the client's connection, if that is another one */
+    uint8_t text[];     /* client id, topic, text for people, address, user name, that node */
 };
 static inline struct bytes journal_client(const struct journal_record *r)
 {
@@ -65,6 +66,10 @@ static inline struct bytes journal_address(const struct journal_record *r)
 static inline struct bytes journal_username(const struct journal_record *r)
 {
     return bytes_of(journal_address(r).p + r->address_n, r->username_n);
+}
+static inline struct bytes journal_edge(const struct journal_record *r)
+{
+    return bytes_of(journal_username(r).p + r->username_n, r->edge_n);
 }
 
 /* Has the shard's journal told of what happens. */

@@ -49,11 +49,14 @@ struct journal_note {
     struct bytes client;
     struct bytes topic;
     struct bytes address, username;
-    const char *text; /* NULL: the event's own */
+    struct bytes edge; /* see journal_edge_of() */
+    const char *text;  /* NULL: the event's own */
     uint64_t peers;
     uint32_t detail;
     unsigned qos;
 };
+/* The node of a connection that comes through a tunnel; else empty. c may be NULL. */
+struct bytes journal_edge_of(const struct conn *c);
 void journal_put(struct shard *sh, const struct journal_note *n);
 
 #endif

@@ -130,8 +130,11 @@ static void got(struct shard *sh, const struct session *s, enum journal_what wha
                 unsigned qos)
 {
     if (s && is_watched(sh, session_id(s), topic))
-        journal_put(
-            sh, &(struct journal_note){.what = what, .client = session_id(s), .topic = topic, .qos = qos});
+        journal_put(sh, &(struct journal_note){.what = what,
+                                               .client = session_id(s),
+                                               .topic = topic,
+                                               .edge = journal_edge_of(s->conn),
+                                               .qos = qos});
 }
 
 static void on_delivered(struct shard *sh, const struct told_delivered *t)

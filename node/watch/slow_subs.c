@@ -4,8 +4,10 @@
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
 #include "proto/base/check.h"
+#include "node/watch/inspect.h"
 #include "proto/base/mem.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 enum { LOOK_EVERY_MS = 1000 };
@@ -56,8 +58,9 @@ static struct slow_sub **place_of(struct slow_subs *t, uint32_t max, struct byte
     return least && (*least)->took_ms < took_ms ? least : NULL;
 }
 
-static void put(struct shard *sh, struct bytes id, struct bytes topic, uint64_t took_ms)
+static void put(struct shard *sh, const struct session *s, struct bytes topic, uint64_t took_ms)
 {
+    const struct bytes id = session_id(s), node = inspect_node_of(s);
     struct slow_subs *t = subs_of(sh);
     uint32_t max = sh->settings->slow_subs_max;
     if (t->cap < max) {
@@ -77,6 +80,7 @@ static void put(struct shard *sh, struct bytes id, struct bytes topic, uint64_t 
     if (took_ms > (*at)->took_ms)
         (*at)->took_ms = took_ms;
     (*at)->last_ms = sh->wall_ms;
+    snprintf((*at)->node, sizeof(*at)->node, "%.*s", (int)node.n, (const char *)node.p);
 }
 
 static void on_acknowledged(struct shard *sh, const struct told_acknowledged *t)
@@ -88,7 +92,7 @@ static void on_acknowledged(struct shard *sh, const struct told_acknowledged *t)
     if (sh->wall_ms < from_ms + sh->settings->slow_subs_ms)
         return;
     COUNT(sh, SLOW_DELIVERIES);
-    put(sh, session_id(t->session), msg_topic(m), sh->wall_ms - from_ms);
+    put(sh, t->session, msg_topic(m), sh->wall_ms - from_ms);
 }
 
 /* Forgets what is older than slow_subs_expiry_ms. */

@@ -7,13 +7,15 @@
  * PUBACK or PUBREC. While it is on, a message in flight is kept until then, also for a session that ends with
  * its connection. */
 
+#include "cluster/core/member.h"
 #include "proto/base/bytes.h"
 
 struct shard;
 
 struct slow_sub {
-    uint64_t took_ms; /* the longest */
-    uint64_t last_ms; /* wall clock: of the last slow one */
+    uint64_t took_ms;           /* the longest */
+    uint64_t last_ms;           /* wall clock: of the last slow one */
+    char node[MEMBER_NAME_MAX]; /* of its connection then */
     uint16_t client_id_n;
     uint16_t topic_n;
     uint8_t text[]; /* client id, topic */

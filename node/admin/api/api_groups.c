@@ -2,6 +2,7 @@
 #include "node/admin/backlog/backlogs.h"
 #include "node/admin/fan.h"
 #include "node/admin/kit/ask.h"
+#include "node/admin/list/order.h"
 #include "node/admin/routes.h"
 #include "node/admin/walk.h"
 #include "node/core/backlog/backlog_id.h"
@@ -51,6 +52,7 @@ static json_t *row_of(json_t *by_topic, const json_t *topic, const json_t *group
     json_put(o, "topic", json_incref((json_t *)(uintptr_t)topic));
     json_put(o, "group", json_incref((json_t *)(uintptr_t)group));
     json_put(o, "filter", json_incref((json_t *)(uintptr_t)filter));
+    json_put(o, "nodes", json_array());
     json_put(by_topic, key, o);
     return o;
 }
@@ -58,6 +60,23 @@ static json_t *row_of(json_t *by_topic, const json_t *topic, const json_t *group
 static bool is_wanted(const json_t *query, struct bytes group, struct bytes filter)
 {
     return walk_is(json_str(query, "group"), group) && walk_contains(json_str(query, "like_topic"), filter);
+}
+
+/* Adds to the members of a row, and to its entry of their node. */
+static void members_add(json_t *row, struct bytes node, int64_t members, int64_t connected)
+{
+    json_t *nodes = json_object_get(row, "nodes"), *at = NULL;
+    number_add(row, "members", members);
+    number_add(row, "connected", connected);
+    if (!members)
+        return;
+    for (size_t i = 0; !at && i < json_array_size(nodes); i++)
+        if (bytes_eq(json_bytes(json_array_get(nodes, i), "node"), node))
+            at = json_array_get(nodes, i);
+    if (!at)
+        json_push(nodes, at = json_pack("{so}", "node", json_of_bytes(node)));
+    number_add(at, "members", members);
+    number_add(at, "connected", connected);
 }
 
 static void group_take(struct groups_listing *l, const struct inspect_group *g)
@@ -68,8 +87,7 @@ static void group_take(struct groups_listing *l, const struct inspect_group *g)
                 (const char *)filter.p);
     json_t *topic = json_of_bytes(bytes_of(t.p, t.n)), *n = json_of_bytes(name), *f = json_of_bytes(filter);
     json_t *o = row_of(l->by_topic, topic, n, f);
-    number_add(o, "members", g->members);
-    number_add(o, "connected", g->online);
+    members_add(o, inspect_group_node(g), g->members, g->online);
     json_decref(topic);
     json_decref(n);
     json_decref(f);
@@ -168,30 +186,44 @@ static void settings_put(json_t *o, const struct group_settings *set)
     json_put(o, "settings", own);
 }
 
-static void row_join(const struct api_call *c, json_t *by_topic, const char *node, const json_t *row)
+/* The row of the answer for a row of a node's part. */
+static json_t *joined_row(const struct api_call *c, json_t *by_topic, const json_t *row)
 {
-    json_t *topic = json_object_get(row, "topic"), *group = json_object_get(row, "group");
-    json_t *filter = json_object_get(row, "filter");
-    if (!json_is_string(topic) || !json_is_string(group) || !json_is_string(filter) ||
-        !walk_is(json_str(c->query, "topic"), json_bytes(row, "topic")))
-        return;
-    json_t *o = row_of(by_topic, topic, group, filter);
-    json_t *nodes = json_object_get(o, "nodes");
-    if (!nodes) {
+    json_t *o = row_of(by_topic, json_object_get(row, "topic"), json_object_get(row, "group"),
+                       json_object_get(row, "filter"));
+    if (!json_object_get(o, "strategy")) {
         json_put(o, "strategy", json_of_str(strategy_name(c)));
         settings_put(o, group_settings_find(node_settings(c->env->conf.node), json_bytes(row, "group")));
-        json_put(o, "nodes", nodes = json_array());
+        members_add(o, bytes_of(NULL, 0), 0, 0);
+        backlog_add(o, NULL);
     }
-    number_add(o, "members", json_int(row, "members", 0));
-    number_add(o, "connected", json_int(row, "connected", 0));
-    backlog_add(o, row);
-    if (!json_int(row, "members", 0))
+    return o;
+}
+
+static void members_join(const struct api_call *c, json_t *by_topic, const json_t *row, struct bytes node,
+                         const json_t *counts)
+{
+    if (!walk_is(json_str(c->query, "node"), node))
         return;
-    json_t *at = json_object();
-    json_put(at, "node", json_of_str(node));
-    number_add(at, "members", json_int(row, "members", 0));
-    number_add(at, "connected", json_int(row, "connected", 0));
-    json_push(nodes, at);
+    json_t *o = joined_row(c, by_topic, row);
+    members_add(o, node, json_int(counts, "members", 0), json_int(counts, "connected", 0));
+    order_rows(json_object_get(o, "nodes"), "node", ORDER_ASCENDING);
+}
+
+/* An earlier release does not say where its members are connected. */
+static void row_join(const struct api_call *c, json_t *by_topic, const char *node, const json_t *row)
+{
+    const json_t *nodes = json_object_get(row, "nodes");
+    if (!json_str(row, "topic") || !json_str(row, "group") || !json_str(row, "filter") ||
+        !walk_is(json_str(c->query, "topic"), json_bytes(row, "topic")))
+        return;
+    if (!nodes)
+        members_join(c, by_topic, row, bytes_str(node), row);
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        members_join(c, by_topic, row, json_bytes(json_array_get(nodes, i), "node"),
+                     json_array_get(nodes, i));
+    if (walk_is(json_str(c->query, "node"), bytes_str(node)))
+        backlog_add(joined_row(c, by_topic, row), row);
 }
 
 static void list_merge(struct api_call *c)
@@ -206,7 +238,8 @@ static void list_merge(struct api_call *c)
     json_decref(by_topic);
 }
 
-API_SHAPE(node_shape, "shared_group_node", API_HAS("node", STRING, "A node with members"),
+API_SHAPE(node_shape, "shared_group_node",
+          API_HAS("node", STRING, "A node that members are connected to, or that has offline ones"),
           API_HAS("members", INT, "Members there"), API_HAS("connected", INT, "Those with a connection"));
 API_SHAPE(settings_shape, "shared_group_settings", API_HAS("ack_timeout_ms", INT, "0: no limit"),
           API_HAS("max_attempts", INT, "0: no limit"), API_HAS("prefetch", INT, "0: no limit"),
@@ -257,6 +290,7 @@ const struct api_route api_routes_groups[] = {
      .run = list,
      .merge = list_merge,
      .query = groups_query,
+     .has_rows_of_others = true,
      .answer = API_PAGE,
      .shape = &group_shape,
      .tag = "Subscriptions",

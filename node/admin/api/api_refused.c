@@ -50,6 +50,7 @@ static void record_take(const struct api_call *c, struct refused_listing *l, con
     if (r->what == JOURNAL_REFUSED)
         json_put(row, "count", json_integer(json_int(row, "count", 0) + r->count));
     if (r->what == JOURNAL_REFUSED && is_latest) {
+        json_put(row, "node", r->edge_n ? json_of_bytes(journal_edge(r)) : json_of_str(api_node_name(c)));
         json_put(row, "reason", json_of_bytes(journal_text(r)));
         json_put(row, "reason_code", json_of_u64(r->detail));
         json_put(row, "address", json_of_bytes(journal_address(r)));

@@ -280,7 +280,8 @@ API_SHAPE(subscribed_shape, "subscribed", API_HAS("node", STRING, "The node of t
           API_HAS("qos", INT, "Highest QoS that it is sent"), API_HAS("nl", INT, "No Local"),
           API_HAS("rap", INT, "Retain As Published"), API_HAS("rh", INT, "Retain Handling"));
 API_SHAPE(topic_shape, "topic", API_HAS("topic", STRING, "Topic filter"),
-          API_HAS("node", STRING, "The node that has subscribers"));
+          API_HAS("node", STRING,
+                  "The node to which messages are routed; for persistent sessions, their leader"));
 
 static const struct api_field subs_query[] = {
     WALK_PAGE_FIELDS,

@@ -181,7 +181,7 @@ static void slow_list(struct api_call *c)
     for (uint32_t i = 0; i < s.n; i++) {
         json_t *o = json_object();
         json_put(o, "clientid", json_of_bytes(watched_slow_client(s.v[i])));
-        json_put(o, "node", json_of_str(api_node_name(c)));
+        json_put(o, "node", json_of_str(s.v[i]->node));
         json_put(o, "topic", json_of_bytes(watched_slow_topic(s.v[i])));
         json_put(o, "timespan", json_of_u64(s.v[i]->took_ms));
         json_put(o, "last_update_time", json_of_time(own_time_shown(c->env->conf.node, s.v[i]->last_ms)));
@@ -225,7 +225,7 @@ API_SHAPE(reset_body, "topic_metrics_reset",
           {"topic", API_STRING, API_REQUIRED, 1, 65535, NULL, NULL, "A topic that is looked at"},
           API_HAS_WORD("action", "reset", "From zero again"));
 API_SHAPE(slow_shape, "slow_subscription", API_HAS("clientid", STRING, "Client identifier"),
-          API_HAS("node", STRING, "The node that has it"), API_HAS("topic", STRING, "Of the message"),
+          API_HAS("node", STRING, "The node of its connection"), API_HAS("topic", STRING, "Of the message"),
           API_HAS("timespan", INT, "Milliseconds until it was acknowledged, the longest"),
           API_HAS("last_update_time", TIME, "Of the last slow one"));
 API_SHAPE(slow_settings_shape, "slow_subscriptions_settings",

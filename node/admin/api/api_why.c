@@ -119,7 +119,8 @@ API_SHAPE(subscription_shape, "why_subscription", API_HAS("node", STRING, "The n
           API_HAS("qos", INT, "Highest QoS that it is sent"), API_HAS("no_local", BOOL, "No Local"));
 API_SHAPE(event_shape, "why_event", API_HAS("at", TIME, "When, the last time"),
           API_HAS("first_at", TIME, "The first time, at most a minute before"),
-          API_HAS("count", INT, "How often"), API_HAS("node", STRING, "The node where it happened"),
+          API_HAS("count", INT, "How often"),
+          API_HAS("node", STRING, "The node of the client's connection, or else where it happened"),
           API_HAS("event", STRING, "What, as connected, subscribe_denied, queue_full"),
           API_MAY("clientid", STRING, "To whom"), API_MAY("topic", STRING, "The topic, or the filter"),
           API_MAY("qos", INT, "Of the message"), API_MAY("sessions", INT, "That a worker had for it"),

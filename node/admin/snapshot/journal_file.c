@@ -34,12 +34,13 @@ static int by_time(const void *a, const void *b)
 static json_t *record_json(const struct journal_record *r)
 {
     return json_pack(
-        "{ss so so so so so so so so so* so*}", "event", journal_name((enum journal_what)r->what), "first_ms",
-        json_of_u64(r->first_ms), "last_ms", json_of_u64(r->last_ms), "count", json_of_u64(r->count),
-        "detail", json_of_u64(r->detail), "qos", json_of_u64(r->qos), "clientid",
+        "{ss so so so so so so so so so* so* so*}", "event", journal_name((enum journal_what)r->what),
+        "first_ms", json_of_u64(r->first_ms), "last_ms", json_of_u64(r->last_ms), "count",
+        json_of_u64(r->count), "detail", json_of_u64(r->detail), "qos", json_of_u64(r->qos), "clientid",
         json_of_bytes(journal_client(r)), "topic", json_of_bytes(journal_topic(r)), "text",
         json_of_bytes(journal_text(r)), "address", r->address_n ? json_of_bytes(journal_address(r)) : NULL,
-        "username", r->username_n ? json_of_bytes(journal_username(r)) : NULL);
+        "username", r->username_n ? json_of_bytes(journal_username(r)) : NULL, "edge",
+        r->edge_n ? json_of_bytes(journal_edge(r)) : NULL);
 }
 
 json_t *journal_to_json(struct admin_env *env)
@@ -78,12 +79,13 @@ static void record_add(struct inspect_buf *out, const json_t *o)
 {
     const struct bytes client = json_bytes(o, "clientid"), topic = json_bytes(o, "topic"),
                        text = json_bytes(o, "text"), address = json_bytes(o, "address"),
-                       username = json_bytes(o, "username");
+                       username = json_bytes(o, "username"), edge = json_bytes(o, "edge");
     enum journal_what what = 0;
     while (what < JOURNAL_WHATS && !bytes_eq(json_bytes(o, "event"), bytes_str(journal_name(what))))
         what++;
-    const size_t n = (size_t)client.n + topic.n + text.n + address.n + username.n;
-    if (what == JOURNAL_WHATS || n > UINT16_MAX || address.n > UINT8_MAX || username.n > UINT8_MAX)
+    const size_t n = (size_t)client.n + topic.n + text.n + address.n + username.n + edge.n;
+    if (what == JOURNAL_WHATS || n > UINT16_MAX || address.n > UINT8_MAX || username.n > UINT8_MAX ||
+        edge.n > UINT8_MAX)
         return;
     struct journal_record *r = inspect_record(out, sizeof *r, n);
     r->first_ms = (uint64_t)json_int(o, "first_ms", 0);
@@ -97,8 +99,9 @@ static void record_add(struct inspect_buf *out, const json_t *o)
     r->text_n = (uint16_t)text.n;
     r->address_n = (uint8_t)address.n;
     r->username_n = (uint8_t)username.n;
+    r->edge_n = (uint8_t)edge.n;
     uint8_t *end = bytes_put(bytes_put(bytes_put(r->text, client), topic), text);
-    bytes_put(bytes_put(end, address), username);
+    bytes_put(bytes_put(bytes_put(end, address), username), edge);
 }
 
 static void piece_restore(struct shard *sh, void *arg)

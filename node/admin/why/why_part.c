@@ -174,7 +174,8 @@ static json_t *event_row(const struct admin_env *env, const struct mesh_info *in
     json_put(o, "at", json_of_time(r->last_ms));
     json_put(o, "first_at", json_of_time(r->first_ms));
     json_put(o, "count", json_of_u64(r->count));
-    json_put(o, "node", json_of_str(node_conf(env->conf.node)->name));
+    json_put(o, "node",
+             r->edge_n ? json_of_bytes(journal_edge(r)) : json_of_str(node_conf(env->conf.node)->name));
     json_put(o, "event", json_of_str(journal_name(what)));
     if (r->client_n)
         json_put(o, "clientid", json_of_bytes(journal_client(r)));
