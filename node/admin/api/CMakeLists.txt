@@ -1,6 +1,7 @@
 covey_module(NAME node_admin_api SOURCES
   api_alarms.c
   api_backlog.c
+  job_rows.c
   api_banned.c
   api_clients.c
   api_configs.c

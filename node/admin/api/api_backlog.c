@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/api/job_rows.h"
 #include "node/admin/api/queued.h"
 #include "node/admin/api_call.h"
 #include "node/admin/backlog/backlogs.h"
@@ -7,7 +8,6 @@
 #include "node/core/backlog/backlog_info.h"
 #include "node/core/backlog/keep.h"
 #include "proto/base/mem.h"
-#include "proto/mqtt/msg.h"
 #include "proto/topic/topic.h"
 
 #include <stdlib.h>
@@ -15,7 +15,7 @@
 /* One shared subscription: its members, the jobs in its backlog, and its dead letters. Only administrators
  * may see payloads. */
 
-enum { PEEK_JOBS = 100, PEEK_PAYLOAD_BYTES = 256 };
+enum { PEEK_JOBS = 100 };
 
 /* False: the call has failed. */
 static bool name_read(struct api_call *c, struct group_name *out)
@@ -44,6 +44,8 @@ static void members(struct api_call *c)
 }
 
 struct backlog_call {
+    const struct node *node;
+    uint64_t offset; /* in the payload of one job */
     struct group_name name;
     uint64_t id;             /* of a job, or JOBS_ALL */
     json_t *answer;          /* NULL: no shard has the backlog, or the job */
@@ -69,7 +71,7 @@ static bool id_read(struct api_call *c, uint64_t *out)
 static void backlog_ask(struct api_call *c, void (*fn)(struct shard *sh, void *arg))
 {
     const bool is_of_dead_letters = strstr(c->route->path, "/dead_letters") != NULL;
-    struct backlog_call x = {0};
+    struct backlog_call x = {.node = c->env->conf.node, .offset = (uint64_t)json_int(c->query, "offset", 0)};
     if (!name_read(c, &x.name) || !id_read(c, &x.id))
         return;
     uint8_t *group = mem_alloc(x.name.group.n + 1);
@@ -94,36 +96,42 @@ static void backlog_ask(struct api_call *c, void (*fn)(struct shard *sh, void *a
         api_fail(c, 404, "NOT_FOUND", "This shared subscription has no backlog.");
 }
 
-static void on_job(void *rows, const struct job_info *job)
+static void on_job(void *arg, const struct job_info *job)
 {
-    const struct message_in m = msg_view(job->msg, job->msg->created_ms);
-    json_t *o = queued_row(&(struct queued){
-        .topic = m.topic,
-        .payload = bytes_of(m.payload.p, m.payload.n < PEEK_PAYLOAD_BYTES ? m.payload.n : PEEK_PAYLOAD_BYTES),
-        .payload_size = m.payload.n,
-        .created_ms = job->msg->created_ms,
-        .qos = m.qos,
-        .is_inflight = job->is_held});
-    json_put(o, "id", json_of_u64(job->id));
-    json_put(o, "attempts", json_of_u64(job->attempts));
-    if (job->reason.n)
-        json_put(o, "reason", json_of_bytes(job->reason));
-    json_push(rows, o);
+    struct backlog_call *x = arg;
+    json_push(x->answer, job_row(x->node, job));
 }
 
 static void peek_call(struct shard *sh, void *arg)
 {
     struct backlog_call *x = arg;
-    json_t *rows = json_array();
-    if (backlog_peek(sh, x->name, PEEK_JOBS, on_job, rows))
-        x->answer = rows;
-    else
-        json_decref(rows);
+    x->answer = json_array();
+    if (backlog_peek(sh, x->name, PEEK_JOBS, on_job, x))
+        return;
+    json_decref(x->answer);
+    x->answer = NULL;
 }
 
 static void peek(struct api_call *c)
 {
     backlog_ask(c, peek_call);
+}
+
+static void on_whole_job(void *arg, const struct job_info *job)
+{
+    struct backlog_call *x = arg;
+    x->answer = job_whole(x->node, job, x->offset);
+}
+
+static void show_call(struct shard *sh, void *arg)
+{
+    struct backlog_call *x = arg;
+    backlog_peek_one(sh, x->name, x->id, on_whole_job, x);
+}
+
+static void show(struct api_call *c)
+{
+    backlog_ask(c, show_call);
 }
 
 static void purge_call(struct shard *sh, void *arg)
@@ -162,6 +170,11 @@ API_SHAPE(member_shape, "shared_group_member", API_HAS("topic", STRING, "The sha
 API_SHAPE(purged_shape, "purged_backlog", API_HAS("deleted", INT, "Jobs, with those that workers hold"));
 API_SHAPE(retried_shape, "retried_dead_letters",
           API_HAS("retried", INT, "Dead letters that go back to the backlog"));
+static const struct api_field offset_query[] = {
+    {"offset", API_INT, 0, 0, UINT32_MAX, NULL, NULL,
+     "The first byte of the payload that is wanted; 0 by default"},
+    {0},
+};
 
 const struct api_route api_routes_backlog[] = {
     {.method = API_GET,
@@ -182,6 +195,17 @@ const struct api_route api_routes_backlog[] = {
      .shape = &queued_shape,
      .tag = "Subscriptions",
      .summary = "The oldest 100 jobs of a shared subscription that are not done"},
+    {.method = API_GET,
+     .path = "/shared_groups/{topic}/backlog/{id}",
+     .scope = API_FINDING,
+     .role = API_ADMIN,
+     .run = show,
+     .query = offset_query,
+     .answer = API_ONE,
+     .shape = &job_shape,
+     .tag = "Subscriptions",
+     .summary = "One job, with its payload and properties",
+     .refusals = "404 NOT_FOUND"},
     {.method = API_DELETE,
      .path = "/shared_groups/{topic}/backlog",
      .scope = API_FINDING,
@@ -211,6 +235,17 @@ const struct api_route api_routes_backlog[] = {
      .shape = &queued_shape,
      .tag = "Subscriptions",
      .summary = "The oldest 100 dead letters of a shared subscription"},
+    {.method = API_GET,
+     .path = "/shared_groups/{topic}/dead_letters/{id}",
+     .scope = API_FINDING,
+     .role = API_ADMIN,
+     .run = show,
+     .query = offset_query,
+     .answer = API_ONE,
+     .shape = &job_shape,
+     .tag = "Subscriptions",
+     .summary = "One dead letter, with its payload and properties",
+     .refusals = "404 NOT_FOUND"},
     {.method = API_DELETE,
      .path = "/shared_groups/{topic}/dead_letters",
      .scope = API_FINDING,

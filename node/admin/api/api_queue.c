@@ -59,7 +59,7 @@ static const struct api_field queued_fields[] = {
     API_HAS("payload", STRING, "The first 256 bytes, in base64"),
     API_MAY("id", INT, "Of a job or a dead letter: its number in the backlog"),
     API_MAY("attempts", INT, "Of a job or a dead letter: how often it has failed"),
-    API_MAY("reason", STRING, "Of a dead letter: ack_timeout, worker_lost or rejected"),
+    DEAD_LETTER_FIELDS,
     {0},
 };
 const struct api_shape queued_shape = {"queued_message", queued_fields, API_CLOSED, API_ANY};

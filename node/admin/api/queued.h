@@ -14,6 +14,11 @@ struct queued {
     bool is_inflight;
 };
 
+#define DEAD_LETTER_FIELDS                                                               \
+    API_MAY("reason", STRING, "Of a dead letter: ack_timeout, worker_lost or rejected"), \
+        API_MAY("failed_at", TIME, "Of a dead letter: when its last attempt failed"),    \
+        API_MAY("worker", STRING, "Of a dead letter: the client id of the worker of that attempt")
+
 extern const struct api_shape queued_shape;
 json_t *queued_row(const struct queued *m);
 

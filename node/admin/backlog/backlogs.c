@@ -177,7 +177,13 @@ void backlogs_metrics_put(struct text *out, struct admin_env *env)
 
 /* ---- alarms ---- */
 
-enum { ALARM_BACKLOG_FULL, ALARM_BACKLOG_OLD, ALARM_DEAD_LETTERS_FULL, ALARM_DEAD_LETTERS_LOST };
+enum {
+    ALARM_BACKLOG_FULL,
+    ALARM_BACKLOG_OLD,
+    ALARM_DEAD_LETTERS_FULL,
+    ALARM_DEAD_LETTERS_LOST,
+    ALARM_DEAD_LETTERS
+};
 const struct alarm_help backlog_alarms[] = {
     [ALARM_BACKLOG_FULL] =
         {
@@ -214,6 +220,15 @@ const struct alarm_help backlog_alarms[] = {
             "Retry or delete the dead letters that wait, or raise the limit that the alarm names. For the "
             "reason not_delivered, subscribe to the group's dead_letter_topic.",
         },
+    [ALARM_DEAD_LETTERS] =
+        {
+            "Shared subscriptions",
+            "dead_letters/SUBSCRIPTION",
+            "Jobs of a shared subscription have failed, and wait as dead letters. This is a notice.",
+            "Read them on the group's page, or with `covey ctl dead_letters list SUBSCRIPTION`. Then retry "
+            "or "
+            "delete them.",
+        },
     {0},
 };
 
@@ -228,6 +243,21 @@ static void letters_alarms_check(struct admin_env *env, uint64_t wall_ms, const 
         alarm_on(&env->alarms, wall_ms, &backlog_alarms[ALARM_DEAD_LETTERS_LOST], json_str(row, "topic"),
                  "%lld dead letters could not be kept. The last reason was %s", lost,
                  json_str(row, "letters_lost_why"));
+}
+
+/* Notices must leave room for warnings among the node's alarms. */
+static void letters_notices_check(struct admin_env *env, uint64_t wall_ms, const json_t *rows)
+{
+    enum { NOTICES_MAX = 32 };
+    for (size_t i = 0, n = 0; i < json_array_size(rows) && n < NOTICES_MAX; i++) {
+        const json_t *row = json_array_get(rows, i);
+        const long long waiting = json_int(row, "dead_letters", 0);
+        if (!waiting || json_int(row, "letters_percent", 0) >= FULL_PERCENT)
+            continue;
+        n++;
+        alarm_note(&env->alarms, wall_ms, &backlog_alarms[ALARM_DEAD_LETTERS], json_str(row, "topic"),
+                   "%lld dead letters wait: retry or delete them", waiting);
+    }
 }
 
 void backlogs_alarms_check(struct admin_env *env, uint64_t wall_ms)
@@ -246,5 +276,6 @@ void backlogs_alarms_check(struct admin_env *env, uint64_t wall_ms)
                      "A job is not done after %lld s: look at the workers", age_s);
         letters_alarms_check(env, wall_ms, row);
     }
+    letters_notices_check(env, wall_ms, rows);
     json_decref(rows);
 }

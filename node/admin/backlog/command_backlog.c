@@ -64,6 +64,8 @@ const struct command commands_shared_groups[] = {
      2, COMMAND_CHANGES, backlog_purge},
     {"dead_letters", "list", "<subscription>", "List the oldest 100 dead letters of $share/GROUP/FILTER", 1,
      1, COMMAND_LOOKS, dead_letters_list},
+    {"dead_letters", "show", "<subscription> <id>", "Show one dead letter, with its payload and properties",
+     2, 2, COMMAND_LOOKS, dead_letters_list},
     {"dead_letters", "retry", "<subscription> [<id>]", "Move all dead letters back to the backlog, or one", 1,
      2, COMMAND_CHANGES, dead_letters_retry},
     {"dead_letters", "del", "<subscription> [<id>]",

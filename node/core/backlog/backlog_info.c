@@ -97,8 +97,11 @@ static struct job_info job_info_of(const struct group_backlog *b, uint64_t seq)
                            .id = seq,
                            .attempts = l ? l->attempts : 0,
                            .is_held = l && l->holder};
+    job.props = msg_props(job.msg);
     if (backlog_is_dead_letters(b)) {
-        const struct dead_letter letter = dead_letter_read(msg_props(job.msg));
+        const struct dead_letter letter = dead_letter_read(job.props);
+        job.props = letter.props;
+        job.worker = letter.worker;
         job.attempts = letter.attempts;
         job.reason = letter.reason;
     }
@@ -124,6 +127,17 @@ static bool has_job(const struct group_backlog *b, uint64_t id)
         if (seq == id)
             return true;
     return false;
+}
+
+bool backlog_peek_one(struct shard *sh, struct group_name name, uint64_t id,
+                      void (*fn)(void *ctx, const struct job_info *job), void *ctx)
+{
+    const struct group_backlog *b = backlog_named(sh, name);
+    if (!b || !has_job(b, id))
+        return false;
+    const struct job_info job = job_info_of(b, id);
+    fn(ctx, &job);
+    return true;
 }
 
 bool backlog_purge(struct shard *sh, struct group_name name, uint64_t id, uint64_t *count)

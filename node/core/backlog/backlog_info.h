@@ -44,9 +44,10 @@ void group_members_each(struct shard *sh, void (*fn)(void *ctx, const struct gro
 struct job_info {
     const struct msg *msg;
     uint64_t id;
-    uint32_t attempts;   /* its failures */
-    struct bytes reason; /* of a dead letter */
-    bool is_held;        /* by a member */
+    uint32_t attempts;           /* its failures */
+    struct bytes props;          /* as it was published */
+    struct bytes reason, worker; /* of a dead letter, see dead_letter.h */
+    bool is_held;                /* by a member */
 };
 
 /* The following take the name of a group, or that of its dead letters. False: the shard does not have this
@@ -58,6 +59,9 @@ enum { BACKLOG_PEEK_MAX = 1000 };
 /* The oldest jobs that are not done, `max` at most. */
 bool backlog_peek(struct shard *sh, struct group_name name, uint32_t max,
                   void (*fn)(void *ctx, const struct job_info *job), void *ctx);
+/* Calls fn for one job. */
+bool backlog_peek_one(struct shard *sh, struct group_name name, uint64_t id,
+                      void (*fn)(void *ctx, const struct job_info *job), void *ctx);
 /* Deletes jobs, and says how many. */
 bool backlog_purge(struct shard *sh, struct group_name name, uint64_t id, uint64_t *count);
 /* Moves dead letters back to their group's backlog, and says how many. */

@@ -87,6 +87,7 @@ static void consumer_free(struct consumer *c)
     if (c->is_owner)
         owners_find(b);
     free(c->username);
+    free(c->client_id);
     free(c);
 }
 
@@ -107,7 +108,7 @@ static void consumer_crash(struct consumer *c)
     list_each (l, &c->leases)
         container_of(l, struct lease, link)->is_suspect = set && set->attempts_max;
     if (oldest && (!c->hung_on || c->hung_on == oldest->seq))
-        lease_fail(c->backlog, oldest, JOB_WORKER_LOST);
+        lease_fail(c, oldest, JOB_WORKER_LOST);
     consumer_free(c);
 }
 
@@ -142,6 +143,7 @@ static struct consumer *consumer_new(const struct message_join *join)
     struct consumer *c = mem_alloc(sizeof *c);
     const bool is_mounted = bytes_starts(backlog_id_read(join->backlog_id).filter, join->mountpoint);
     *c = (struct consumer){.username = join->username.n ? mem_dup(join->username.p, join->username.n) : NULL,
+                           .client_id = mem_dup(join->client_id.p, join->client_id.n),
                            .allowed = join->allowed,
                            .rank = (uint32_t)hash_bytes(join->client_id.p, join->client_id.n, 0),
                            .node = join->node,
@@ -214,7 +216,7 @@ static void on_acknowledged(struct consumer *c, struct lease *held, const struct
         return;
     if (m->result == JOB_REJECTED) { /* no other member gets it [MQTT-4.8.2-6] */
         l->attempts++;
-        lease_give_up(b, l, JOB_WAS_REJECTED);
+        lease_give_up(c, l, JOB_WAS_REJECTED);
         return;
     }
     lease_end(b, l, JOB_END_ACKNOWLEDGED);

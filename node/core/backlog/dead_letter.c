@@ -19,6 +19,7 @@
 #define REASON_PROPERTY   "dead_letter_reason"
 #define ATTEMPTS_PROPERTY "dead_letter_attempts"
 #define USER_PROPERTY     "dead_letter_user"
+#define WORKER_PROPERTY   "dead_letter_worker"
 
 enum { LOSS_ALARM_MS = 3600 * 1000 };
 
@@ -50,6 +51,9 @@ struct dead_letter dead_letter_read(struct bytes props)
             continue;
         if (bytes_eq(prop.text, bytes_str(GROUP_PROPERTY))) {
             d.props.n = (uint32_t)(at - props.p);
+            d.worker = bytes_of(NULL, 0);
+        } else if (bytes_eq(prop.text, bytes_str(WORKER_PROPERTY))) {
+            d.worker = prop.value;
         } else if (bytes_eq(prop.text, bytes_str(REASON_PROPERTY))) {
             d.reason = prop.value;
         } else if (bytes_eq(prop.text, bytes_str(USER_PROPERTY))) {
@@ -154,9 +158,10 @@ static enum letter_fate letter_keep(struct group_backlog *b, struct message_in m
 
 /* Makes the dead letter, in the same batch as the job's deletion. Returns false if it has gone nowhere, which
  * is counted and logged. */
-static bool dead_letter_make(struct group_backlog *b, const struct slot *job, enum job_failure why,
+static bool dead_letter_make(const struct consumer *worker, const struct slot *job, enum job_failure why,
                              uint32_t attempts)
 {
+    struct group_backlog *b = worker->backlog;
     struct shard *sh = b->shard;
     const struct group_settings *set = backlog_settings(b);
     const uint32_t key = job_key(job); /* the slot may move while the dead letter is delivered */
@@ -171,6 +176,7 @@ static bool dead_letter_make(struct group_backlog *b, const struct slot *job, en
     property_add(&props, ATTEMPTS_PROPERTY, bytes_str(number));
     const size_t published_n = props.n;
     property_add(&props, USER_PROPERTY, bytes_str(b->session->username));
+    property_add(&props, WORKER_PROPERTY, bytes_str(worker->client_id));
     m.has_expiry = false;
     m.props = bytes_of(props.p, props.n);
     const bool keeps = set && set->dead_letters_max, publishes = set && bytes_str(set->dead_letter_topic).n;
@@ -187,19 +193,21 @@ static bool dead_letter_make(struct group_backlog *b, const struct slot *job, en
     return is_made;
 }
 
-void lease_give_up(struct group_backlog *b, struct lease *l, enum job_failure why)
+void lease_give_up(const struct consumer *worker, struct lease *l, enum job_failure why)
 {
-    const bool is_kept = dead_letter_make(b, lease_job(b, l), why, l->attempts);
+    struct group_backlog *b = worker->backlog;
+    const bool is_kept = dead_letter_make(worker, lease_job(b, l), why, l->attempts);
     lease_end(b, l, is_kept ? JOB_END_DEAD_LETTER : JOB_END_DROPPED);
 }
 
-void lease_fail(struct group_backlog *b, struct lease *l, enum job_failure why)
+void lease_fail(const struct consumer *worker, struct lease *l, enum job_failure why)
 {
+    struct group_backlog *b = worker->backlog;
     const struct group_settings *set = backlog_settings(b);
     l->attempts++;
     l->is_suspect = set && set->attempts_max;
     if (l->is_suspect && l->is_alone && l->attempts >= set->attempts_max)
-        lease_give_up(b, l, why);
+        lease_give_up(worker, l, why);
     else
         lease_retry(b, l);
 }

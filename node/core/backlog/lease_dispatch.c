@@ -221,7 +221,7 @@ static void leases_revoke(struct consumer *c, uint64_t hold_ms, uint64_t ack_tim
         c->hung_until_ms = now_ms + hold_ms;
         COUNT(b->shard, JOBS_TIMED_OUT);
         if (has_failed)
-            lease_fail(b, l, JOB_TIMED_OUT);
+            lease_fail(c, l, JOB_TIMED_OUT);
         else
             lease_retry(b, l);
     }

@@ -37,10 +37,11 @@ struct lease {
 struct consumer {
     struct endpoint end;
     struct group_backlog *backlog;
-    struct list leases;       /* that it has been sent, oldest first */
-    struct list parked;       /* jobs that it is chosen for, while it cannot take them */
-    struct list moved;        /* leases of the QoS 2 jobs that its worker has not finished */
-    char *username;           /* NULL: none */
+    struct list leases; /* that it has been sent, oldest first */
+    struct list parked; /* jobs that it is chosen for, while it cannot take them */
+    struct list moved;  /* leases of the QoS 2 jobs that its worker has not finished */
+    char *username;     /* NULL: none */
+    char *client_id;
     uint64_t sent;            /* jobs so far */
     uint64_t allowed;         /* jobs so far that its member has had room for */
     uint64_t answered_ms;     /* of its last acknowledgement */
