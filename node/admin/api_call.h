@@ -36,6 +36,7 @@ struct api_call {
     const struct evkeyvalq *headers; /* of the HTTP request; only for run() of an API_HERE route */
     struct api_window window;
     bool has_hashed_password; /* the body's password is a hash; only `covey ctl` sets this */
+    bool is_local;            /* `covey ctl` runs only this node's part */
 
     int status;
     json_t *answer;     /* NULL: none */

@@ -34,6 +34,7 @@ covey_library(NAME node_io
     ioconn.c
     ioconn_io.c
     ioconn_tail.c
+    listen_address.c
     listener.c
   listener_set.c
     own_name.c

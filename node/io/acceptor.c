@@ -235,14 +235,9 @@ static void on_fd_limit(struct acceptor *a, int fd)
     pause_accepting(a);
 }
 
-static void on_accept_event(evutil_socket_t fd, short what, void *arg)
+/* Accepts up to `left` connections. */
+static void connections_accept(struct acceptor *a, int fd, int left)
 {
-    struct acceptor *a = arg;
-
-    int left = a->listener->certs ? ACCEPTS_A_TURN_TLS : ACCEPTS_A_TURN;
-
-    (void)what;
-    worker_enter(a->worker);
     if (unlikely(a->worker->io->defers_accept)) {
         pause_accepting(a);
         return;
@@ -267,6 +262,15 @@ static void on_accept_event(evutil_socket_t fd, short what, void *arg)
         a->is_fd_limit_told = false;
         admit(a, client, &addr);
     }
+}
+
+static void on_accept_event(evutil_socket_t fd, short what, void *arg)
+{
+    struct acceptor *a = arg;
+
+    (void)what;
+    worker_enter(a->worker);
+    connections_accept(a, fd, a->listener->certs ? ACCEPTS_A_TURN_TLS : ACCEPTS_A_TURN);
 }
 
 /* ---- life ------------------------------------------------------------------------------------------ */
@@ -314,6 +318,15 @@ void acceptor_close(struct acceptor *a)
     pause_accepting(a);
     doors_close(&a->doors);
     a->is_paused = false;
+}
+
+void acceptor_move(struct acceptor *a, const struct doors *doors)
+{
+    for (int i = 0; i < DOORS; i++)
+        if (a->doors.fds[i] >= 0 && !a->is_paused)
+            connections_accept(a, a->doors.fds[i], listener_conf(a->listener)->c.backlog);
+    acceptor_close(a);
+    acceptor_open(a, doors);
 }
 
 /* MQTT wants servers to end a connection whose CONNECT does not come within a reasonable time (5.0, 3.1.4).

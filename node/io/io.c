@@ -147,7 +147,7 @@ enum err io_start(struct io *io)
     CHECK(!io->is_running);
     for (uint32_t i = 0; i < io->listeners_n; i++) {
         struct listener *l = io->listeners[i];
-        if (!listener_conf(l)->c.is_enabled)
+        if (!io_listener_opens(&listener_conf(l)->c))
             continue;
         e = listener_open_all(io, l);
         l->awaits_address = e != OK;

@@ -80,15 +80,17 @@ enum io_refusal {
 };
 const char *io_refusal_name(enum io_refusal r);
 
-enum { IO_BIND_MAX = 112 };
+enum { IO_BIND_MAX = 112, IO_FAULT_MAX = IO_BIND_MAX + 100 };
 struct io_listener_info {
     enum io_kind kind;
     const char *name;
     char bind[IO_BIND_MAX]; /* "127.0.0.1:1883", "[::]:1883": with the port that it really has; a path */
     uint16_t port;
     bool is_running;
-    int bind_error;       /* errno, while a dynamic listener waits for its address; else 0 */
-    uint32_t connections; /* now, with those that have not sent CONNECT yet */
+    bool is_stopped; /* by its configuration */
+    int bind_error;  /* errno, while it waits for its address, perhaps running at its old one; else 0 */
+    char bind_fault[IO_FAULT_MAX]; /* the same as a sentence, or "" */
+    uint32_t connections;          /* now, with those that have not sent CONNECT yet */
     uint32_t connections_max;
     bool has_database;      /* users that are made while the node runs may come in */
     bool has_method;        /* of authentication, other than plugins */
@@ -111,7 +113,9 @@ void io_listener_info(struct io *io, uint32_t i, struct io_listener_info *out);
 MUST_USE enum err io_listener_start(struct io *io, const char *name);
 /* Its connections stay. ERR_NOTFOUND: no such name, or it does not run; ERR_CLOSED: the io does not run. */
 MUST_USE enum err io_listener_stop(struct io *io, const char *name);
-/* Call once a second. Binds the dynamic listeners that wait for their addresses, and frees removed ones. */
+/* Whether a reload could open the listener at this IP address. Else `fault` says why not. */
+bool io_listener_try(struct io *io, const struct io_listener_conf *conf, char fault[IO_FAULT_MAX]);
+/* Call once a second. Binds the listeners that wait for their addresses, and frees removed ones. */
 void io_listeners_tend(struct io *io);
 /* Other configurations for listeners, by name. Dynamic ones are added, moved and removed as confs says; of
  * the others only those count that there are, and their addresses stay. ERR_INVALID: certificates cannot be

@@ -74,7 +74,8 @@ struct io_listener_conf {
     uint32_t half_open_max;   /* connections without CONNECT of one worker; 0: 20,000. The oldest gives way */
     int backlog;              /* 0: 1024 */
     bool has_nagle;           /* small packets may wait for more: TCP_NODELAY off */
-    bool is_enabled;          /* started by io_start() */
+    bool is_enabled;          /* see io_listener_opens() */
+    bool is_stopped;          /* by the operator; unlike is_enabled, a reload changes it for every listener */
     /* A reload may add, move and remove it, and an address that it cannot have does not stop the start. */
     bool is_dynamic;
     const char *const *access_rules; /* see access.h; good ones */
@@ -86,5 +87,11 @@ struct io_listener_conf {
     struct io_ws_conf ws;
     const struct settings *settings;
 };
+
+/* Whether io_start() and a reload open the listener. */
+static inline bool io_listener_opens(const struct io_listener_conf *conf)
+{
+    return conf->is_enabled && !conf->is_stopped;
+}
 
 #endif

@@ -39,10 +39,9 @@ void io_on_idle(struct io *io);
 void listener_set_add(struct io *io, struct listener *l);
 /* Closes its sockets, and disconnects its clients. */
 void listener_set_remove(struct io *io, struct listener *l);
-MUST_USE enum err listener_start(struct io *io, struct listener *l);
 enum err listener_stop(struct io *io, struct listener *l);
-/* Starts a dynamic listener. If that fails, io_listeners_tend() tries again. */
-void listener_start_or_retry(struct io *io, struct listener *l);
+/* Starts or moves each listener that awaits its address. io_listeners_tend() tries the rest again. */
+void listeners_open_awaited(struct io *io);
 
 struct listener *io_listener_find(struct io *io, const char *name); /* NULL: none */
 /* Every worker takes up what listeners have now; returns when none of them is amid a turn that began before.

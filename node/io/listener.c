@@ -4,10 +4,10 @@
 #include "node/io/access.h"
 #include "node/io/tls/certs.h"
 #include "node/io/io_private.h"
+#include "node/io/listen_address.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
@@ -70,6 +70,8 @@ struct listener *listener_new(struct io *io, const struct io_listener_conf *conf
     l->name = conf->name;
     l->kind = conf->kind;
     l->io = io;
+    if (conf->is_enabled)
+        listener_address_format(l->bind, conf);
     if ((conf->kind == IO_SSL || conf->kind == IO_WSS) &&
         certs_new(&l->certs, conf->name, &lc->c.tls, io->log) != OK) {
         listener_free(l);
@@ -113,62 +115,103 @@ static int close_failed(int fd)
 }
 
 /* A socket that is bound to addr, or -1 with errno. */
-static int bind_at(const struct listener *l, const struct sockaddr_storage *addr, bool reuse_port)
+static int bind_at(const struct sockaddr_storage *addr, bool reuse_port)
 {
-    int on = 1, off = 0, no_delay = !listener_conf(l)->c.has_nagle;
+    int on = 1, off = 0;
     int fd = socket(addr->ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 
     if (fd < 0)
         return -1;
-    /* Accepted sockets inherit TCP_NODELAY, which saves a call for each. */
     if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0 ||
         (reuse_port && setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on) != 0) ||
-        setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &no_delay, sizeof no_delay) != 0 ||
         (addr->ss_family == AF_INET6 && setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off) != 0) ||
         bind(fd, (const struct sockaddr *)addr, addr_len(addr)) != 0)
         return close_failed(fd);
     return fd;
 }
 
-/* A socket that listens at addr, or -1 with errno. */
-static int listen_at(const struct listener *l, const struct sockaddr_storage *addr, bool reuse_port)
+/* A socket that listens at addr, or -1 with errno. SO_REUSEPORT lets the workers share the address, and lets
+ * a listener that moves open it beside its old sockets. */
+static int listen_at(const struct listener *l, const struct sockaddr_storage *addr)
 {
-    int fd = bind_at(l, addr, reuse_port);
+    const struct io_listener_conf *c = &listener_conf(l)->c;
+    int fd = bind_at(addr, true), no_delay = !c->has_nagle;
 
-    return fd < 0 || listen(fd, listener_conf(l)->c.backlog) == 0 ? fd : close_failed(fd);
+    /* Accepted sockets inherit TCP_NODELAY, which saves a call for each. */
+    if (fd >= 0 && (setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &no_delay, sizeof no_delay) != 0 ||
+                    listen(fd, c->backlog) != 0))
+        return close_failed(fd);
+    return fd;
 }
 
-/* The text form of an address, with its port. */
-static void bind_format(struct listener *l, const struct sockaddr_storage *addr)
+void listener_address_format(char out[IO_BIND_MAX], const struct io_listener_conf *conf)
 {
-    char text[INET6_ADDRSTRLEN] = "?";
-
-    if (addr->ss_family == AF_INET6) {
-        const struct sockaddr_in6 *in6 = (const struct sockaddr_in6 *)addr;
-        inet_ntop(AF_INET6, &in6->sin6_addr, text, sizeof text);
-        l->port = ntohs(in6->sin6_port);
-        snprintf(l->bind, sizeof l->bind, "[%s]:%u", text, l->port);
-    } else {
-        const struct sockaddr_in *in = (const struct sockaddr_in *)addr;
-        inet_ntop(AF_INET, &in->sin_addr, text, sizeof text);
-        l->port = ntohs(in->sin_port);
-        snprintf(l->bind, sizeof l->bind, "%s:%u", text, l->port);
-    }
+    if (conf->kind == IO_UNIX)
+        snprintf(out, IO_BIND_MAX, "%s", conf->file.path);
+    else
+        listen_address_format(out, IO_BIND_MAX, (const struct sockaddr *)&conf->addr);
 }
 
-/* Tries addr without SO_REUSEPORT, with which a second broker of the same user would share the port
- * unnoticed. The socket does not listen: closing it would reset the clients in its backlog. Returns 0 or
- * errno, and keeps a port that the system has chosen in addr. */
-static int address_probe(const struct listener *l, struct sockaddr_storage *addr)
+void listener_fault_format(char out[IO_FAULT_MAX], const struct io_listener_conf *conf, int error)
+{
+    char address[IO_BIND_MAX];
+
+    listener_address_format(address, conf);
+    snprintf(out, IO_FAULT_MAX, "cannot listen on %s: %s", address,
+             conf->kind == IO_UNIX    ? unix_socket_fault(error)
+             : error == EADDRINUSE    ? "the address is in use"
+             : error == EADDRNOTAVAIL ? "the machine has no such address"
+                                      : strerror(error));
+}
+
+/* The socket does not listen: closing it would reset the clients in its backlog. Returns 0 or errno, and
+ * keeps a port that the system has chosen in addr. */
+static int address_probe(struct sockaddr_storage *addr, bool reuse_port)
 {
     socklen_t n = sizeof *addr;
-    int fd = bind_at(l, addr, false);
+    int fd = bind_at(addr, reuse_port);
 
     if (fd < 0)
         return errno;
     CHECK(getsockname(fd, (struct sockaddr *)addr, &n) == 0);
     close(fd);
     return 0;
+}
+
+/* Finds the addresses of this node's sockets that overlap addr. Returns how many there are, or 0 if one of
+ * them stays. */
+static size_t holders_find(const struct io *io, const struct sockaddr *addr, struct sockaddr_storage *out)
+{
+    size_t n = 0;
+
+    for (uint32_t i = 0; i < io->listeners_n; i++) {
+        const struct listener *l = io->listeners[i];
+        for (const struct sockaddr_storage *held = l->addrs; l->is_running && held < l->addrs + DOORS;
+             held++) {
+            if (!held->ss_family || !listen_addresses_overlap((const struct sockaddr *)held, addr))
+                continue;
+            if (!l->is_moving)
+                return 0;
+            out[n++] = *held;
+        }
+    }
+    return n;
+}
+
+/* With SO_REUSEPORT a second broker of the same user would share the port unnoticed. So the first probe goes
+ * without it. If the node's own sockets make that one fail, the kernel's tables show such a broker. */
+int listener_probe(const struct io *io, struct sockaddr_storage *addr)
+{
+    int error = address_probe(addr, false);
+
+    if (error != EADDRINUSE)
+        return error;
+    struct sockaddr_storage *own = mem_alloc(sizeof *own * DOORS * io->listeners_n);
+    const size_t n = holders_find(io, (const struct sockaddr *)addr, own);
+    if (n && !listen_address_has_rival((const struct sockaddr *)addr, own, n))
+        error = address_probe(addr, true);
+    free(own);
+    return error;
 }
 
 void doors_close(struct doors *d)
@@ -185,7 +228,7 @@ static int door_open(const struct listener *l, const struct sockaddr_storage *ad
                      uint32_t n, int at)
 {
     for (uint32_t i = 0; i < n; i++) {
-        int fd = doors[i].fds[at] = listen_at(l, addr, n > 1);
+        int fd = doors[i].fds[at] = listen_at(l, addr);
         if (fd >= 0)
             continue;
         int error = errno;
@@ -198,32 +241,62 @@ static int door_open(const struct listener *l, const struct sockaddr_storage *ad
     return 0;
 }
 
-/* For clients that take the first address of "localhost" and no other. That there is none, or that it is
- * taken, is no reason not to start. */
-static void localhost_open(const struct listener *l, struct doors *doors, uint32_t n)
+static struct sockaddr_storage ipv6_loopback_beside(const struct sockaddr_storage *first)
 {
     struct sockaddr_storage addr = {0};
     struct sockaddr_in6 *in6 = (struct sockaddr_in6 *)&addr;
 
     in6->sin6_family = AF_INET6;
-    in6->sin6_port = htons(l->port);
+    in6->sin6_port = htons(listen_address_port((const struct sockaddr *)first));
     in6->sin6_addr = in6addr_loopback;
-    int error = address_probe(l, &addr);
+    return addr;
+}
+
+/* For clients that take the first address of "localhost" and no other. That there is none, or that it is
+ * taken, is no reason not to start. */
+static void localhost_open(const struct listener *l, struct sockaddr_storage addr, struct doors *doors,
+                           uint32_t n)
+{
+    int error = listener_probe(l->io, &addr);
     if (!error)
         error = door_open(l, &addr, doors, n, 1);
     if (error)
         LOG(l->io->log, LOG_INFO, "listener not_at_ipv6 name=%s address=[::1]:%u error=\"%s\"", l->name,
-            l->port, strerror(error));
+            listen_address_port((const struct sockaddr *)&addr), strerror(error));
 }
 
-static enum err bind_failed(struct listener *l, int error)
+int listener_listen(const struct listener *l, const struct sockaddr_storage *addr, struct doors *doors,
+                    uint32_t n)
 {
-    bind_format(l, &listener_conf(l)->c.addr);
+    for (uint32_t i = 0; i < n; i++)
+        doors[i] = (struct doors){{-1, -1}};
+    int error = door_open(l, addr, doors, n, 0);
+    if (!error && listener_conf(l)->c.is_localhost)
+        localhost_open(l, ipv6_loopback_beside(addr), doors, n);
+    return error;
+}
+
+void listener_bound(struct listener *l, const struct sockaddr_storage *addr, const struct doors *doors)
+{
+    l->addrs[0] = *addr;
+    l->addrs[1] = doors->fds[1] >= 0 ? ipv6_loopback_beside(addr) : (struct sockaddr_storage){0};
+    l->port = listen_address_port((const struct sockaddr *)addr);
+    listen_address_format(l->bind, sizeof l->bind, (const struct sockaddr *)addr);
+}
+
+enum err listener_bind_failed(struct listener *l, int error)
+{
+    char address[IO_BIND_MAX];
+    const bool is_unix = l->kind == IO_UNIX;
+
+    listener_address_format(address, &listener_conf(l)->c);
+    if (!l->is_running)
+        memcpy(l->bind, address, sizeof l->bind);
     if (!l->awaits_address || error != l->bind_error)
-        LOG(l->io->log, LOG_ERROR, "listener bind_failed name=%s address=%s error=\"%s\"", l->name, l->bind,
-            strerror(error));
+        LOG(l->io->log, LOG_ERROR, "listener bind_failed name=%s %s=%s error=\"%s\"", l->name,
+            is_unix ? "path" : "address", address, is_unix ? unix_socket_fault(error) : strerror(error));
     l->bind_error = error;
-    return err_of_bind(error);
+    return is_unix && error == EEXIST ? ERR_EXISTS : err_of_bind(error);
 }
 
 static enum err bind_unix(struct listener *l, struct doors *doors, uint32_t n)
@@ -235,6 +308,8 @@ static enum err bind_unix(struct listener *l, struct doors *doors, uint32_t n)
                                                                         .backlog = c->backlog});
 
     snprintf(l->bind, sizeof l->bind, "%s", c->file.path);
+    for (uint32_t i = 0; i < n; i++)
+        doors[i] = (struct doors){{-1, -1}};
     doors[0].fds[0] = l->file.fd;
     for (uint32_t i = 1; !error && i < n; i++) {
         doors[i].fds[0] = fcntl(doors[0].fds[0], F_DUPFD_CLOEXEC, 0);
@@ -245,11 +320,7 @@ static enum err bind_unix(struct listener *l, struct doors *doors, uint32_t n)
             close(doors[i].fds[0]);
         unix_socket_remove(&l->file, c->file.path);
     }
-    if (!error)
-        return OK;
-    LOG(l->io->log, LOG_ERROR, "listener bind_failed name=%s path=%s error=\"%s\"", l->name, c->file.path,
-        unix_socket_fault(error));
-    return error == EEXIST ? ERR_EXISTS : err_of_bind(error);
+    return error ? listener_bind_failed(l, error) : OK;
 }
 
 void listener_unbind(struct listener *l)
@@ -263,18 +334,14 @@ enum err listener_bind(struct listener *l, struct doors *doors, uint32_t n)
 {
     struct sockaddr_storage addr = listener_conf(l)->c.addr;
 
-    for (uint32_t i = 0; i < n; i++)
-        doors[i] = (struct doors){{-1, -1}};
     if (l->kind == IO_UNIX)
         return bind_unix(l, doors, n);
-    int error = address_probe(l, &addr);
+    int error = listener_probe(l->io, &addr);
     if (!error)
-        error = door_open(l, &addr, doors, n, 0);
+        error = listener_listen(l, &addr, doors, n);
     if (error)
-        return bind_failed(l, error);
-    bind_format(l, &addr);
-    if (listener_conf(l)->c.is_localhost)
-        localhost_open(l, doors, n);
+        return listener_bind_failed(l, error);
+    listener_bound(l, &addr, doors);
     return OK;
 }
 

@@ -68,8 +68,10 @@ struct listener {
     struct listener_conf *past; /* that connections may still have */
     struct listener *next;      /* of the removed ones */
     bool is_running;
-    bool awaits_address; /* it is to run, and could not be bound */
+    bool awaits_address; /* it is to run at its configured address; it may still run at its old one */
+    bool is_moving;      /* while listeners move: others may take its address */
     int bind_error;      /* errno of the last attempt, or 0 */
+    struct sockaddr_storage addrs[DOORS]; /* of its sockets, while it runs; family 0: none */
     char bind[IO_BIND_MAX];
     uint16_t port;
     struct unix_socket file; /* of IO_UNIX, while it runs */
@@ -92,6 +94,20 @@ void listener_free(struct listener *l); /* NULL is fine */
  * takes a connection.
  */
 MUST_USE enum err listener_bind(struct listener *l, struct doors *doors, uint32_t n);
+/* The steps of listener_bind(), for a listener at an IP address. The first two return 0 or an errno.
+ * listener_probe() says whether the address is free, or held only by listeners that are moving, and keeps a
+ * port that the system has chosen in addr. listener_listen() makes the sockets, and listener_bound() notes
+ * that they are the listener's. */
+int listener_probe(const struct io *io, struct sockaddr_storage *addr);
+int listener_listen(const struct listener *l, const struct sockaddr_storage *addr, struct doors *doors,
+                    uint32_t n);
+void listener_bound(struct listener *l, const struct sockaddr_storage *addr, const struct doors *doors);
+/* Notes why the configured address cannot be had, and logs a new cause. */
+enum err listener_bind_failed(struct listener *l, int error);
+/* Writes the configured address, or the path. */
+void listener_address_format(char out[IO_BIND_MAX], const struct io_listener_conf *conf);
+/* Writes the sentence for an errno of the configured address. */
+void listener_fault_format(char out[IO_FAULT_MAX], const struct io_listener_conf *conf, int error);
 /* What is left to do when the sockets are closed. */
 void listener_unbind(struct listener *l);
 void doors_close(struct doors *d);
@@ -105,6 +121,8 @@ void acceptor_init(struct acceptor *a, struct listener *l, struct worker *w);
 void acceptor_follow(struct acceptor *a);
 void acceptor_open(struct acceptor *a, const struct doors *doors); /* takes the sockets */
 void acceptor_close(struct acceptor *a);                           /* harmless when it is not open */
+/* Accepts the connections that wait at its sockets, closes those, and takes the new ones. */
+void acceptor_move(struct acceptor *a, const struct doors *doors);
 /* Takes a connected Unix socket as if it had been accepted. */
 void acceptor_adopt(struct acceptor *a, int fd);
 /* Ends what has waited too long and goes on after a pause. */

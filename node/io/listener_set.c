@@ -4,7 +4,9 @@
 #include "node/mail/latch.h"
 #include "proto/base/mem.h"
 
-/* Starts, stops, adds and removes listeners while the workers run. */
+#include <stdlib.h>
+
+/* Starts, stops, moves, adds and removes listeners while the workers run. */
 
 /* The same closure on every worker, waited for. */
 struct everywhere_call {
@@ -47,7 +49,7 @@ static void open_call(struct worker *w, struct worker_call *call)
     if (w->is_stopping)
         doors_close(&c->doors);
     else
-        acceptor_open(c->acceptor, &c->doors);
+        acceptor_move(c->acceptor, &c->doors);
     latch_done(c->all);
 }
 
@@ -84,31 +86,30 @@ struct listener *io_listener_find(struct io *io, const char *name)
     return NULL;
 }
 
-enum err listener_start(struct io *io, struct listener *l)
+/* Hands the sockets to the workers, in place of those that they have. */
+static void listener_open(struct io *io, struct listener *l, const struct doors *doors)
 {
     struct everywhere_call calls[NODE_SHARDS_MAX] = {0};
-    struct doors doors[NODE_SHARDS_MAX];
-    enum err e;
 
-    if (l->is_running)
-        return ERR_EXISTS;
-    e = listener_bind(l, doors, io->workers_n);
-    if (e != OK)
-        return e;
     for (uint32_t i = 0; i < io->workers_n; i++) {
         calls[i].acceptor = &l->acceptors[i];
         calls[i].doors = doors[i];
     }
     everywhere_run(io, calls, open_call);
+    LOG(io->log, LOG_NOTICE, "listener %s name=%s address=%s", l->is_running ? "moved" : "started", l->name,
+        l->bind);
     l->is_running = true;
     l->awaits_address = false;
-    LOG(io->log, LOG_NOTICE, "listener started name=%s address=%s", l->name, l->bind);
-    return OK;
 }
 
-void listener_start_or_retry(struct io *io, struct listener *l)
+static enum err listener_start(struct io *io, struct listener *l)
 {
-    l->awaits_address = listener_start(io, l) != OK && !l->is_running;
+    struct doors doors[NODE_SHARDS_MAX];
+    const enum err e = l->is_running ? ERR_EXISTS : listener_bind(l, doors, io->workers_n);
+
+    if (e == OK)
+        listener_open(io, l, doors);
+    return e;
 }
 
 enum err listener_stop(struct io *io, struct listener *l)
@@ -144,6 +145,87 @@ enum err io_listener_start(struct io *io, const char *name)
 enum err io_listener_stop(struct io *io, const char *name)
 {
     return listener_do(io, name, listener_stop);
+}
+
+/* ---- moving ---------------------------------------------------------------------------------------- */
+
+struct listener_move {
+    struct listener *listener;
+    struct sockaddr_storage addr;
+    struct doors doors[NODE_SHARDS_MAX];
+};
+
+/* Makes the sockets of all moves, or of none. Returns n, or the place of a move that has failed. All
+ * addresses are probed first, because clients may connect as soon as a socket listens. */
+static size_t moves_listen(struct io *io, struct listener_move *moves, size_t n)
+{
+    size_t at = 0, listening = 0;
+    int error = 0;
+
+    while (at < n && !(error = listener_probe(io, &moves[at].addr)))
+        at++;
+    for (; !error && listening < n; listening++) {
+        at = listening;
+        error = listener_listen(moves[at].listener, &moves[at].addr, moves[at].doors, io->workers_n);
+    }
+    if (!error)
+        return n;
+    while (listening--)
+        for (uint32_t i = 0; i < io->workers_n; i++)
+            doors_close(&moves[listening].doors[i]);
+    listener_bind_failed(moves[at].listener, error);
+    return at;
+}
+
+/* The listeners move together, so that two can swap their ports. One that cannot move keeps its address,
+ * which the others then cannot have. */
+static void listeners_move(struct io *io)
+{
+    struct listener_move *moves = NULL;
+    size_t n = 0;
+
+    for (uint32_t i = 0; i < io->listeners_n; i++) {
+        struct listener *l = io->listeners[i];
+        if (!l->awaits_address || !l->is_running)
+            continue;
+        l->is_moving = true;
+        moves = mem_realloc(moves, (n + 1) * sizeof *moves);
+        moves[n++] = (struct listener_move){.listener = l, .addr = listener_conf(l)->c.addr};
+    }
+    for (size_t failed; (failed = moves_listen(io, moves, n)) < n; moves[failed] = moves[--n])
+        moves[failed].listener->is_moving = false;
+    for (size_t i = 0; i < n; i++) {
+        listener_bound(moves[i].listener, &moves[i].addr, moves[i].doors);
+        listener_open(io, moves[i].listener, moves[i].doors);
+        moves[i].listener->is_moving = false;
+    }
+    free(moves);
+}
+
+/* Listeners start last: one may take the address that another one gives up. */
+void listeners_open_awaited(struct io *io)
+{
+    listeners_move(io);
+    for (uint32_t i = 0; i < io->listeners_n; i++)
+        if (io->listeners[i]->awaits_address && !io->listeners[i]->is_running)
+            listener_start(io, io->listeners[i]);
+}
+
+bool io_listener_try(struct io *io, const struct io_listener_conf *conf, char fault[IO_FAULT_MAX])
+{
+    struct listener *l = io_listener_find(io, conf->name);
+    struct sockaddr_storage addr = conf->addr;
+
+    pthread_mutex_lock(&io->listener_lock);
+    if (l)
+        l->is_moving = true;
+    const int error = listener_probe(io, &addr);
+    if (l)
+        l->is_moving = false;
+    pthread_mutex_unlock(&io->listener_lock);
+    if (error)
+        listener_fault_format(fault, conf, error);
+    return !error;
 }
 
 /* ---- adding and removing --------------------------------------------------------------------------- */
@@ -222,10 +304,9 @@ static void removed_sweep(struct io *io)
 void io_listeners_tend(struct io *io)
 {
     pthread_mutex_lock(&io->listener_lock);
-    for (uint32_t i = 0; io->is_running && i < io->listeners_n; i++)
-        if (io->listeners[i]->awaits_address)
-            listener_start_or_retry(io, io->listeners[i]);
-    if (io->is_running)
+    if (io->is_running) {
+        listeners_open_awaited(io);
         removed_sweep(io);
+    }
     pthread_mutex_unlock(&io->listener_lock);
 }

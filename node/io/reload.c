@@ -13,7 +13,6 @@ struct change {
     struct listener *listener;
     struct listener_conf *conf; /* NULL: the listener is new */
     SSL_CTX *ctx;               /* of listeners with TLS */
-    bool starts;
 };
 
 struct io_reload {
@@ -28,7 +27,7 @@ static bool change_make(struct change *c, struct io *io, const struct io_listene
     struct listener *l = io_listener_find(io, conf->name);
 
     if (!l) {
-        *c = (struct change){.listener = listener_new(io, conf), .starts = conf->is_enabled};
+        *c = (struct change){.listener = listener_new(io, conf)};
         if (!c->listener)
             file_fault_set(fault, conf->name, 0, "its certificates cannot be used");
         return c->listener;
@@ -98,19 +97,57 @@ static bool is_in_reload(const struct io_reload *r, const struct listener *l)
     return false;
 }
 
-/* A listener that the operator has stopped stays so, unless the change enables it. */
+static bool lists_differ(const char *const *a, size_t a_n, const char *const *b, size_t b_n)
+{
+    for (size_t i = 0; a_n == b_n && i < a_n; i++)
+        if (strcmp(a[i], b[i]) != 0)
+            return true;
+    return a_n != b_n;
+}
+
+/* Such rules may be meant for the new address alone: anonymous clients on loopback, for example. */
+static bool may_admit_more(const struct io_listener_conf *was, const struct io_listener_conf *now)
+{
+    return (now->settings->anonymous_allowed && !was->settings->anonymous_allowed) ||
+           now->tls.verify < was->tls.verify ||
+           (was->access_rules_n &&
+            lists_differ(was->access_rules, was->access_rules_n, now->access_rules, now->access_rules_n)) ||
+           (was->proxies_n && lists_differ(was->proxies, was->proxies_n, now->proxies, now->proxies_n));
+}
+
+static void address_await(struct listener *l)
+{
+    l->awaits_address = true;
+    l->bind_error = 0;
+}
+
+/* A listener that was stopped or started on this node alone stays so, until its configuration opens or closes
+ * it. */
+static void sockets_plan(struct io *io, struct listener *l, const struct io_listener_conf *was,
+                         const struct io_listener_conf *now)
+{
+    const bool moves = (was->is_dynamic || now->is_dynamic) &&
+                       (memcmp(&was->addr, &now->addr, sizeof now->addr) != 0 ||
+                        was->backlog != now->backlog || was->has_nagle != now->has_nagle);
+    const bool is_switched = io_listener_opens(was) != io_listener_opens(now);
+    const bool runs = is_switched ? io_listener_opens(now)
+                                  : (l->is_running || l->awaits_address) && (now->is_enabled || !moves);
+
+    if (!runs || ((moves || l->awaits_address) && may_admit_more(was, now)))
+        listener_stop(io, l);
+    if (runs && (moves || (!l->is_running && !l->awaits_address)))
+        address_await(l);
+    if (!l->is_running && now->is_enabled)
+        listener_address_format(l->bind, now);
+}
+
 static void change_apply(struct io *io, struct change *c)
 {
     struct listener *l = c->listener;
     struct listener_conf *before = listener_conf(l);
-    const struct io_listener_conf *was = &before->c, *now = &c->conf->c;
+    const struct io_listener_conf *now = &c->conf->c;
 
-    if ((was->is_dynamic || now->is_dynamic) &&
-        (memcmp(&was->addr, &now->addr, sizeof now->addr) != 0 || was->is_enabled != now->is_enabled ||
-         was->backlog != now->backlog || was->has_nagle != now->has_nagle)) {
-        c->starts = now->is_enabled && (!was->is_enabled || l->is_running || l->awaits_address);
-        listener_stop(io, l);
-    }
+    sockets_plan(io, l, &before->c, now);
     if (c->ctx)
         certs_set(l->certs, &now->tls, c->ctx);
     atomic_store_explicit(&l->conf, c->conf, memory_order_release);
@@ -118,7 +155,7 @@ static void change_apply(struct io *io, struct change *c)
     l->past = before;
 }
 
-/* Sockets open last: a listener may take the address that another one gives up. */
+/* Sockets open last, so that no new address has the old rules. */
 void io_reload_apply(struct io_reload *r)
 {
     struct io *io = r->io;
@@ -128,15 +165,16 @@ void io_reload_apply(struct io_reload *r)
         if (listener_conf(io->listeners[i])->c.is_dynamic && !is_in_reload(r, io->listeners[i]))
             listener_set_remove(io, io->listeners[i]);
     for (struct change *c = r->changes; c < r->changes + r->n; c++) {
-        if (c->conf)
+        if (c->conf) {
             change_apply(io, c);
-        else
-            listener_set_add(io, c->listener);
+            continue;
+        }
+        listener_set_add(io, c->listener);
+        if (io_listener_opens(&listener_conf(c->listener)->c))
+            address_await(c->listener);
     }
     io_follow(io);
-    for (struct change *c = r->changes; c < r->changes + r->n; c++)
-        if (c->starts)
-            listener_start_or_retry(io, c->listener);
+    listeners_open_awaited(io);
     pthread_mutex_unlock(&io->listener_lock);
     free(r);
 }

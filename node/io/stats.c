@@ -25,6 +25,7 @@ void io_listener_info(struct io *io, uint32_t i, struct io_listener_info *out)
     *out = (struct io_listener_info){
         .kind = l->kind,
         .name = l->name,
+        .is_stopped = listener_conf(l)->c.is_stopped,
         .connections = atomic_load_explicit(&l->connections, memory_order_relaxed),
         .connections_max = listener_conf(l)->c.connections_max,
     };
@@ -37,6 +38,8 @@ void io_listener_info(struct io *io, uint32_t i, struct io_listener_info *out)
     pthread_mutex_lock(&io->listener_lock);
     out->is_running = l->is_running;
     out->bind_error = l->awaits_address ? l->bind_error : 0;
+    if (out->bind_error)
+        listener_fault_format(out->bind_fault, &listener_conf(l)->c, out->bind_error);
     out->port = l->port;
     memcpy(out->bind, l->bind, sizeof out->bind);
     pthread_mutex_unlock(&io->listener_lock);

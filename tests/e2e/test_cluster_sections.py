@@ -166,7 +166,7 @@ class Refusals(SectionCase):
                 (listener, {**at, "ssl_options": tls(verify="verify_peer", cacert=pem("ca.pem"), crl=pem("ca.pem"))}, "no list of revoked"),
                 (listener, {**at, "ssl_options": {"certfile": f"{certs()}/server.pem"}}, "files of the machine"),
                 ("listeners.tcp.x", {"bind": f"127.0.0.1:{node.port}"}, "is taken by the listener tcp:default"),
-                ("listeners.tcp.x", {"bind": f"127.0.0.1:{node.http_port}"}, "is taken by the listener tcp:x"),
+                ("listeners.tcp.x", {"bind": f"127.0.0.1:{node.http_port}"}, f"listeners.tcp.x.bind: 127.0.0.1:{node.http_port} is taken by the dashboard"),
                 ("listeners.tcp.x", {**at, "bnid": "1"}, "did you mean listeners.tcp.x.bind"),
                 ("listeners.tcp.x", {**at, "access_rules": ["allow all, deny all"]}, "must be allow or deny"),
                 ("listeners.tcp.x", {**at, "mountpoint": "x" * 70000}, "more than 65535 bytes"),

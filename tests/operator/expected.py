@@ -28,9 +28,7 @@ def _both(check: int, step: str, symptom: str, fault: str) -> list[Expected]:
 
 
 EXPECTED = [
-    Expected(5, "watches", "", "^topic_metrics unregister .* changed nothing", "topic_metrics register reaches all nodes, and unregister only one"),
     Expected(5, "mistyped_listener", "", r"refused call .* in (settings|configuration|listeners)", "an address that no node has closes a working listener"),
-    Expected(5, "stopped_listener", "", r"(restart has changed .*|differ) in listeners", "a stopped listener opens again at a restart"),
     Expected(4, "undone_bridge", "", "^the bridge lacks", "a bridge's queue is deleted with its setting, so undo does not bring it back"),
     Expected(4, "dropped_group", "", "^the group lacks", "a group's jobs are deleted with its setting, so undo does not bring them back"),
     *_both(2, "member_without_acl", "^fritz-", "a new member admits clients although it lacks the ACL file"),

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/api_call.h"
+#include "node/admin/api_parts.h"
 #include "node/admin/metrics/expiries.h"
 #include "node/admin/routes.h"
+#include "node/admin/settings/setting_status.h"
+#include "node/admin/settings/setting_table.h"
 #include "proto/base/err.h"
 
 /* Listeners, by id as "tcp:default". */
@@ -39,6 +42,7 @@ static json_t *row(const struct api_call *c, const struct io_listener_info *l)
     json_put(o, "name", json_of_str(colon ? colon + 1 : l->name));
     json_put(o, "bind", json_of_str(l->bind));
     json_put(o, "enable", json_true());
+    json_put(o, "stopped", json_boolean(l->is_stopped));
     json_put(o, "acceptors", json_of_u64(io_workers(c->env->conf.io)));
     int64_t until_s = expiries_first(&(struct expiries){c->env->conf.io, NULL}, l->name);
     if (until_s)
@@ -48,6 +52,9 @@ static json_t *row(const struct api_call *c, const struct io_listener_info *l)
     json_put(o, "status", status_of(l));
     json_put(here, "node", json_of_str(api_node_name(c)));
     json_put(here, "status", status_of(l));
+    json_put(here, "bind", json_of_str(l->bind));
+    if (l->bind_error)
+        json_put(here, "error", json_of_str(l->bind_fault));
     json_push(nodes, here);
     json_put(o, "node_status", nodes);
     return o;
@@ -85,6 +92,8 @@ static void add(json_t *sum, const json_t *o)
         status, "current_connections",
         json_integer(json_int(status, "current_connections", 0) + json_int(more, "current_connections", 0)));
     json_put(status, "running", json_boolean(is_running));
+    json_put(sum, "stopped",
+             json_boolean(json_bool(sum, "stopped", false) || json_bool(o, "stopped", false)));
     const char *until = json_str(sum, "certificate_until"), *other = json_str(o, "certificate_until");
     if (other && (!until || strcmp(other, until) < 0))
         json_put(sum, "certificate_until", json_of_str(other));
@@ -118,58 +127,123 @@ static void done(struct api_call *c, enum err e)
         api_fail(c, 400, "BAD_REQUEST", "The listener cannot use its address: %s.", err_name(e));
 }
 
-static bool is_there(struct api_call *c, bool *is_running)
+/* False: the call has failed. */
+static bool listener_named(struct api_call *c, struct io_listener_info *l)
 {
     struct io *io = c->env->conf.io;
     for (uint32_t i = 0; i < io_listeners(io); i++) {
-        struct io_listener_info l;
-        io_listener_info(io, i, &l);
-        *is_running = l.is_running;
-        if (strcmp(l.name, api_param(c, 0)) == 0)
+        io_listener_info(io, i, l);
+        if (strcmp(l->name, api_param(c, 0)) == 0)
             return true;
     }
     done(c, ERR_NOTFOUND);
     return false;
 }
 
-/* What is so already is no error. */
+static void on_stop_stored(void *arg, enum err result)
+{
+    struct api_call *c = arg;
+    c->cause = result;
+    api_call_wake(c);
+}
+
+/* Brings the cluster setting `stopped` of the listener in line with the call. Each node that has the listener
+ * does so, unless the setting has reached it first: the node that was asked may lack the listener, or be of
+ * an earlier release. Returns true if the call waits for the store. */
+static bool stop_store(struct api_call *c, bool stops)
+{
+    char section[SETTING_KEY_MAX + 1], key[sizeof section + sizeof ".stopped"];
+    snprintf(key, sizeof key, "%s.stopped", setting_listener_key(section, api_param(c, 0)));
+    const json_t *state = json_object_get(setting_record(c->api->settings, key), "now");
+    c->is_replicated = true;
+    if (stops ? bytes_eq(json_bytes(state, "value"), bytes_str("true")) : !setting_is_set(state))
+        return false;
+    c->is_waiting = true;
+    setting_put(c->api->settings, key,
+                stops ? json_pack("{ss}", "value", "true") : json_pack("{sb}", "unset", true), on_stop_stored,
+                c);
+    return true;
+}
+
+/* The setting has switched most listeners already. These steps switch those that an operator has stopped or
+ * started on this node alone. What is so already is no error, but a cause for `covey ctl`. */
+static void switch_answer(struct api_call *c, enum err result, enum err cause)
+{
+    if (c->cause != OK)
+        api_fail(c, 503, "SERVICE_UNAVAILABLE", "It cannot be stored: %s.", err_name(c->cause));
+    else
+        done(c, result);
+    c->cause = c->cause == OK ? cause : c->cause;
+}
+
+static bool start_step(struct api_call *c)
+{
+    struct io_listener_info l;
+    if (listener_named(c, &l))
+        switch_answer(c, l.is_running ? OK : io_listener_start(c->env->conf.io, l.name),
+                      l.is_running ? ERR_EXISTS : OK);
+    return false;
+}
+
+static bool stop_step(struct api_call *c)
+{
+    struct io_listener_info l;
+    if (listener_named(c, &l))
+        switch_answer(c, l.is_running ? io_listener_stop(c->env->conf.io, l.name) : OK,
+                      l.is_running ? OK : ERR_NOTFOUND);
+    return false;
+}
+
+/* A listener that keeps its old address would not get that back. */
+static bool restart_step(struct api_call *c)
+{
+    struct io *io = c->env->conf.io;
+    struct io_listener_info l;
+    if (!listener_named(c, &l))
+        return false;
+    const enum err e = !l.is_running  ? OK
+                       : l.bind_error ? err_of_bind(l.bind_error)
+                                      : io_listener_stop(io, l.name);
+    switch_answer(c, e == OK ? io_listener_start(io, l.name) : e, OK);
+    return false;
+}
+
+static void listener_switch(struct api_call *c, bool (*step)(struct api_call *c))
+{
+    struct io_listener_info l;
+    if (!listener_named(c, &l))
+        return;
+    if (c->api->is_stopping && !c->is_local)
+        api_fail(c, 503, "SERVICE_UNAVAILABLE", "The node is stopping.");
+    else if (!c->is_local && stop_store(c, step == stop_step))
+        c->step = step;
+    else
+        step(c);
+}
+
 static void start(struct api_call *c)
 {
-    bool is_running;
-    if (!is_there(c, &is_running))
-        return;
-    done(c, is_running ? OK : io_listener_start(c->env->conf.io, api_param(c, 0)));
-    if (is_running)
-        c->cause = ERR_EXISTS;
+    listener_switch(c, start_step);
 }
 
 static void stop(struct api_call *c)
 {
-    bool is_running;
-    if (!is_there(c, &is_running))
-        return;
-    done(c, is_running ? io_listener_stop(c->env->conf.io, api_param(c, 0)) : OK);
-    if (!is_running)
-        c->cause = ERR_NOTFOUND;
+    listener_switch(c, stop_step);
 }
 
 static void restart(struct api_call *c)
 {
-    bool is_running;
-    if (!is_there(c, &is_running))
-        return;
-    enum err e = is_running ? io_listener_stop(c->env->conf.io, api_param(c, 0)) : OK;
-    done(c, e == OK ? io_listener_start(c->env->conf.io, api_param(c, 0)) : e);
+    listener_switch(c, restart_step);
 }
 
-/* The worst that a node says. */
+/* The worst that a node with this listener says. One of them has succeeded. */
 static void act_merge(struct api_call *c)
 {
     const json_t *worst = NULL;
     size_t i;
     json_t *part;
     json_array_foreach ((json_t *)(uintptr_t)c->parts, i, part)
-        if (!worst || json_int(part, "status", 0) > json_int(worst, "status", 0))
+        if (json_int(part, "status", 0) != 404 && json_int(part, "status", 0) > json_int(worst, "status", 0))
             worst = part;
     json_t *answer = json_object_get(worst, "answer");
     api_reply(c, (int)json_int(worst, "status", 500), json_is_null(answer) ? NULL : json_incref(answer));
@@ -182,11 +256,14 @@ API_SHAPE(status_shape, "listener_status", API_HAS("running", BOOL, "On every no
           API_HAS("max_connections", STRING_OR_INT, "Most there may be on a node"));
 API_SHAPE(
     node_status_shape, "listener_node_status", API_HAS("node", STRING, "The node"),
-    {.name = "status", .type = API_OBJECT, .flags = API_REQUIRED, .of = &status_shape, .help = "Its own"});
+    {.name = "status", .type = API_OBJECT, .flags = API_REQUIRED, .of = &status_shape, .help = "Its own"},
+    API_MAY("bind", STRING, "Its address on this node"),
+    API_MAY("error", STRING, "Why the node cannot open the configured address; it may run at its old one"));
 API_SHAPE(listener_shape, "listener", API_HAS("id", STRING, "As tcp:default"),
           API_HAS("type", STRING, "tcp, ssl, ws, wss or unix"), API_HAS("name", STRING, "As default"),
           API_HAS("bind", STRING, "Its address, or the path of a Unix socket"),
           API_HAS("enable", BOOL, "Always true: others are not listed"),
+          API_MAY("stopped", BOOL, "Whether it is stopped by its setting stopped, which Stop sets"),
           API_HAS("acceptors", INT, "Threads that accept"),
           API_MAY("certificate_until", TIME,
                   "When the first of its certificates, authorities and lists expires"),
@@ -207,7 +284,7 @@ API_SHAPE(listener_shape, "listener", API_HAS("id", STRING, "As tcp:default"),
     {                                                                                              \
         .method = API_POST, .path = "/listeners/{id}/" path_, .scope = API_ALL, .role = API_ADMIN, \
         .run = run_, .merge = act_merge, .tag = "Listeners", .summary = summary_,                  \
-        .refusals = "404 NOT_FOUND"                                                                \
+        .refusals = "404 NOT_FOUND, 503 SERVICE_UNAVAILABLE"                                       \
     }
 
 const struct api_route api_routes_listeners[] = {
@@ -222,7 +299,8 @@ const struct api_route api_routes_listeners[] = {
      .tag = "Listeners",
      .summary = "All listeners"},
     ACT("start", start, "Start a listener on all nodes"),
-    ACT("stop", stop, "Stop a listener on all nodes; connections stay open"),
+    ACT("stop", stop,
+        "Stop a listener on all nodes until it is started, also over restarts; connections stay open"),
     ACT("restart", restart, "Restart a listener on all nodes; connections stay open"),
     {0},
 };

@@ -77,6 +77,7 @@ static void request_start(struct call *c, struct api_request *r, bool is_local)
         LOG(c->env->conf.log, LOG_DEBUG, "ctl call route=\"%s %s\"", api_method_name(route->method),
             route->path);
     c->api = r;
+    r->head->is_local = is_local;
     if (is_local)
         api_call_run(r->head, on_local_answer, r);
     else

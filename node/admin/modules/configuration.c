@@ -6,6 +6,7 @@
 #include "node/admin/metrics/expiries.h"
 #include "node/admin/module.h"
 #include "node/admin/reload.h"
+#include "node/admin/settings/setting_status.h"
 #include "node/io/access/acl_file.h"
 #include "node/io/access/authn.h"
 #include "node/io/tls/certs.h"
@@ -26,10 +27,30 @@ static const struct ctl_listing listener_listings[] = {
     {0},
 };
 
+static const struct alarm_help listener_alarms[] = {
+    {
+        "Configuration and certificates",
+        "listener_address/ID",
+        "A listener cannot open its address, after a start or after its cluster setting was removed. The "
+        "node "
+        "tries again every second.",
+        "Read the cause in the alarm. Free the address, or give the listener another one.",
+    },
+    {0},
+};
+
+/* A listener that is a cluster setting has the alarm of that setting. */
 static void listeners_tick(struct admin_env *env, uint64_t wall_ms)
 {
-    (void)wall_ms;
     io_listeners_tend(env->conf.io);
+    for (uint32_t i = 0; i < io_listeners(env->conf.io); i++) {
+        char key[SETTING_KEY_MAX + 1];
+        struct io_listener_info l;
+        io_listener_info(env->conf.io, i, &l);
+        const json_t *record = setting_record(env->stored_settings, setting_listener_key(key, l.name));
+        if (l.bind_error && !setting_is_set(json_object_get(record, "now")))
+            alarm_on(&env->alarms, wall_ms, listener_alarms, l.name, "%s", l.bind_fault);
+    }
 }
 
 static void listeners_metrics_put(struct text *out, struct admin_env *env)
@@ -42,6 +63,7 @@ const struct admin_module listeners_module = {
     .commands = {commands_listeners},
     .help_groups = {[HELP_CONFIGURATION] = "listeners"},
     .listings = listener_listings,
+    .alarms = {listener_alarms},
     .tick = listeners_tick,
     .metrics_put = listeners_metrics_put,
 };

@@ -5,8 +5,6 @@
 #include "node/admin/settings/setting_file.h"
 #include "node/admin/settings/setting_table.h"
 
-#include <errno.h>
-
 const struct admin_setting *admin_setting_find(const struct admin_env *env, const char *key)
 {
     for (size_t i = 0; i < env->conf.settings_n; i++)
@@ -27,15 +25,20 @@ static void status_set(json_t *row, const char *status, const char *reason)
         json_put(row, "reason", json_of_bytes(bytes_of(reason, strcspn(reason, "\n"))));
 }
 
+const char *setting_listener_key(char out[SETTING_KEY_MAX + 1], const char *id)
+{
+    const int type_n = (int)strcspn(id, ":");
+    snprintf(out, SETTING_KEY_MAX + 1, "listeners.%.*s.%s", type_n, id, id + type_n + 1);
+    return out;
+}
+
 /* Finds a listener that waits for its address: that of the section, or any if `key` is NULL. */
 static bool unbound_find(const struct admin_env *env, const char *key, struct io_listener_info *l)
 {
     for (uint32_t i = 0; i < io_listeners(env->conf.io); i++) {
         char section[SETTING_KEY_MAX + 1];
         io_listener_info(env->conf.io, i, l);
-        const int type_n = (int)strcspn(l->name, ":");
-        snprintf(section, sizeof section, "listeners.%.*s.%s", type_n, l->name, l->name + type_n + 1);
-        if (l->bind_error && (!key || strcmp(section, key) == 0))
+        if (l->bind_error && (!key || strcmp(setting_listener_key(section, l->name), key) == 0))
             return true;
     }
     return false;
@@ -45,16 +48,10 @@ static void section_status_find(json_t *row, const struct admin_env *env, const 
 {
     const char *override = json_str(env->conf.setting_overrides, key);
     struct io_listener_info l;
-    char why[IO_BIND_MAX + 100];
-    if (unbound_find(env, key, &l)) {
-        snprintf(why, sizeof why, "cannot listen on %s: %s", l.bind,
-                 l.bind_error == EADDRINUSE      ? "the address is in use"
-                 : l.bind_error == EADDRNOTAVAIL ? "the machine has no such address"
-                                                 : strerror(l.bind_error));
-        status_set(row, "failed", why);
-    } else {
+    if (unbound_find(env, key, &l))
+        status_set(row, "failed", l.bind_fault);
+    else
         status_set(row, override ? "overridden" : "in_force", override);
-    }
 }
 
 static void status_find(json_t *row, const struct admin_env *env, const char *key)

@@ -348,6 +348,7 @@ struct config_listener {
     const char *id;   /* "tcp:default" */
     enum config_listener_kind kind;
     bool enable;
+    bool is_stopped;
     bool is_stored;       /* a cluster setting is about it as a whole, so a reload applies all of its keys */
     bool is_loopback;     /* only this machine can reach it */
     bool allow_anonymous; /* of a client that no authentication has checked */

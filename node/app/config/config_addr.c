@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/config/config_value.h"
 
+#include "node/io/listen_address.h"
 #include "proto/base/units.h"
 
 #include <arpa/inet.h>
@@ -56,18 +57,14 @@ bool config_addr_parse(struct config_addr *out, const char *text)
 
 const char *config_addr_text(const struct config_addr *addr, struct config_arena *arena)
 {
-    char host[INET6_ADDRSTRLEN] = "";
-    if (addr->u.sa.sa_family == AF_INET6) {
-        inet_ntop(AF_INET6, &addr->u.in6.sin6_addr, host, sizeof host);
-        return config_arena_printf(arena, "[%s]:%u", host, (unsigned)config_addr_port(addr));
-    }
-    inet_ntop(AF_INET, &addr->u.in.sin_addr, host, sizeof host);
-    return config_arena_printf(arena, "%s:%u", host, (unsigned)config_addr_port(addr));
+    char text[sizeof "[]:65535" + INET6_ADDRSTRLEN];
+    listen_address_format(text, sizeof text, &addr->u.sa);
+    return config_arena_str(arena, text);
 }
 
 uint16_t config_addr_port(const struct config_addr *addr)
 {
-    return ntohs(addr->u.sa.sa_family == AF_INET6 ? addr->u.in6.sin6_port : addr->u.in.sin_port);
+    return listen_address_port(&addr->u.sa);
 }
 
 bool config_addr_is_loopback(const struct config_addr *addr)
@@ -78,25 +75,7 @@ bool config_addr_is_loopback(const struct config_addr *addr)
     return IN6_IS_ADDR_LOOPBACK(six) || (IN6_IS_ADDR_V4MAPPED(six) && six->s6_addr[12] == 127);
 }
 
-static bool is_any(const struct config_addr *a)
-{
-    if (a->u.sa.sa_family == AF_INET)
-        return a->u.in.sin_addr.s_addr == htonl(INADDR_ANY);
-    return IN6_IS_ADDR_UNSPECIFIED(&a->u.in6.sin6_addr);
-}
-
 bool config_addr_collides(const struct config_addr *a, const struct config_addr *b)
 {
-    if (config_addr_port(a) != config_addr_port(b))
-        return false;
-    if (a->u.sa.sa_family != b->u.sa.sa_family) {
-        /* [::] takes IPv4 too; 0.0.0.0 takes no IPv6. */
-        const struct config_addr *six = a->u.sa.sa_family == AF_INET6 ? a : b;
-        return is_any(six);
-    }
-    if (is_any(a) || is_any(b))
-        return true;
-    if (a->u.sa.sa_family == AF_INET)
-        return a->u.in.sin_addr.s_addr == b->u.in.sin_addr.s_addr;
-    return IN6_ARE_ADDR_EQUAL(&a->u.in6.sin6_addr, &b->u.in6.sin6_addr);
+    return listen_addresses_overlap(&a->u.sa, &b->u.sa);
 }

@@ -48,6 +48,9 @@ void config_check(struct config_build *b);
 
 /* The part of step 5 for the listener conf->listeners[at]. */
 void config_listener_check(struct config_build *b, size_t at);
+/* Reports that `by` has the address of a listener, if that is a cluster setting: the node's own ports were
+ * there first. Else returns false. */
+bool config_listener_blame(struct config_build *b, size_t at, const char *by, const char *by_address);
 
 /* The part of step 5 for rules, connectors, actions, sources and plugins. */
 void config_records_check(struct config_build *b);

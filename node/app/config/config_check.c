@@ -152,7 +152,8 @@ static void http_bind_check(struct config_build *b, const char *path, const stru
 {
     for (size_t i = 0; i < b->conf->listeners_n; i++) {
         const struct config_listener *l = &b->conf->listeners[i];
-        if (l->enable && l->bind.len && config_addr_collides(&l->bind, &http->bind))
+        if (l->enable && l->bind.len && config_addr_collides(&l->bind, &http->bind) &&
+            !config_listener_blame(b, i, "the dashboard", http->bind_text))
             bind_taken(b, path, http, l->id, l->bind_text);
     }
 }

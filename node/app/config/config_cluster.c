@@ -73,7 +73,8 @@ static void bind_check(struct config_build *b)
     const char *other = NULL;
     for (size_t i = 0; i < conf->listeners_n; i++) {
         const struct config_listener *l = &conf->listeners[i];
-        if (l->enable && l->bind.len && config_addr_collides(&l->bind, bind))
+        if (l->enable && l->bind.len && config_addr_collides(&l->bind, bind) &&
+            !config_listener_blame(b, i, "the cluster", config_addr_text(bind, b->report->arena)))
             other = l->id;
     }
     if (conf->http.enable && config_addr_collides(&conf->http.bind, bind))

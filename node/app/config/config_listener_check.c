@@ -14,14 +14,19 @@
 
 /* Checks a listener of MQTT clients: its address, its access rules, and its TLS and WebSocket options. */
 
+static const char *section_of(struct config_build *b, const struct config_listener *l)
+{
+    return config_arena_printf(b->report->arena, "listeners.%s.%s", config_listener_kind_name(l->kind),
+                               l->name);
+}
+
 /* A start and a reload fail on TLS options that cannot be used. Those of cluster settings must fail here
  * already, where they are left out. A certificate that is out of date is refused only when it is set. */
 static void ssl_texts_check(struct config_build *b, size_t at)
 {
     const struct config_listener *l = &b->conf->listeners[at];
     const struct config_ssl *s = &l->ssl;
-    const char *path =
-        config_arena_printf(b->report->arena, "listeners.%s.%s", config_listener_kind_name(l->kind), l->name);
+    const char *path = section_of(b, l);
     const char *options = config_arena_printf(b->report->arena, "%s.ssl_options", path);
     const bool has_files = *s->certfile || *s->cacertfile || *s->crlfile || *s->psk_file;
     struct config_strings held;
@@ -163,6 +168,34 @@ static void ws_check(struct config_build *b, size_t at)
                                     origins->v[i]));
 }
 
+static void address_taken(struct config_build *b, size_t at, const char *by, const char *by_address)
+{
+    config_build_note(b, CONFIG_ERROR, config_build_listener_item(b, at, "bind"),
+                      config_arena_printf(b->report->arena, "%s is taken by %s on %s",
+                                          b->conf->listeners[at].bind_text, by, by_address));
+}
+
+bool config_listener_blame(struct config_build *b, size_t at, const char *by, const char *by_address)
+{
+    if (b->conf->listeners[at].is_stored)
+        address_taken(b, at, by, by_address);
+    return b->conf->listeners[at].is_stored;
+}
+
+/* Of two listeners with one address, the error names the one that is being changed, or else the later one. */
+static void clashes_check(struct config_build *b, size_t at)
+{
+    const struct config_listener *all = b->conf->listeners;
+    for (size_t i = 0; all[at].enable && i < at; i++) {
+        if (!all[i].enable || !all[i].bind.len || !config_addr_collides(&all[i].bind, &all[at].bind))
+            continue;
+        const size_t blamed = config_build_tries(b, section_of(b, &all[i])) ? i : at;
+        const struct config_listener *other = &all[blamed == i ? at : i];
+        address_taken(b, blamed, config_arena_printf(b->report->arena, "the listener %s", other->id),
+                      other->bind_text);
+    }
+}
+
 void config_listener_check(struct config_build *b, size_t at)
 {
     const struct config_listener *l = &b->conf->listeners[at];
@@ -189,13 +222,7 @@ void config_listener_check(struct config_build *b, size_t at)
         return;
     }
     access_check(b, at);
-    for (size_t i = 0; i < at; i++) {
-        const struct config_listener *other = &b->conf->listeners[i];
-        if (l->enable && other->enable && other->bind.len && config_addr_collides(&other->bind, &l->bind))
-            config_build_note(b, CONFIG_ERROR, bind,
-                              config_arena_printf(b->report->arena, "%s is taken by the listener %s on %s",
-                                                  l->bind_text, other->id, other->bind_text));
-    }
+    clashes_check(b, at);
     if (has_ssl)
         ssl_check(b, at);
     if (has_ws)

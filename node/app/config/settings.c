@@ -243,6 +243,7 @@ void listener_conf_of(struct io_listener_conf *out, const struct config_listener
         .conn_rate_max = limit32(l->max_conn_rate),
         .backlog = (int)l->backlog,
         .is_enabled = l->enable,
+        .is_stopped = l->is_stopped,
         .is_dynamic = l->is_stored,
         .has_nagle = !l->nodelay,
         .access_rules = l->access_rules.v,

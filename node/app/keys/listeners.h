@@ -40,7 +40,10 @@
         "[certificate]"),                                                                                    \
     LKEY(k "password_file", PATH, RELOAD, password_file, "", 0, 0, NULL,                                     \
         "file with the users of this listener, instead of authentication.password_file; empty: that one",    \
-        "Set it when others may come in here than at the other listeners.", "/etc/covey/users-factory")
+        "Set it when others may come in here than at the other listeners.", "/etc/covey/users-factory"), \
+    LKEY(k "stopped", BOOL, RELOAD, is_stopped, "false", 0, 0, NULL,                                         \
+        "take no new connections; those that are open stay",                                                 \
+        "Stop and Start in the dashboard set it for all nodes. Unlike enable, it needs no restart.", "true")
 
 /* What those at an IP address have. */
 #define LISTENER_KEYS(k, bind_, bind_example_)                                                               \
