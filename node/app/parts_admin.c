@@ -71,7 +71,7 @@ static char *on_settings_try(void *parts, const struct json_t *stored, const cha
 static struct json_t *on_settings_losses(void *parts, const struct json_t *stored)
 {
     const struct parts *p = parts;
-    return setting_losses(reload_generation(p->reload)->conf, p->env, stored);
+    return setting_losses(reload_generation(p->reload)->conf, p->io, p->env, stored);
 }
 
 static struct admin_http http_of(const struct config_http *conf)

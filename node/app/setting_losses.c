@@ -3,6 +3,7 @@
 
 #include "node/admin/kit/json.h"
 #include "node/bridge/conf.h"
+#include "node/io/io.h"
 
 #include <unistd.h>
 
@@ -29,9 +30,11 @@ static json_t *listener_losses(const struct config_listener *before, const struc
     const bool is_removed = is_dynamic && !after;
     const bool is_disabled = is_dynamic && after && before->enable && !after->enable;
     const bool is_moved = is_dynamic && after && strcmp(before->bind_text, after->bind_text) != 0;
+    const bool is_stopped = after && !before->is_stopped && after->is_stopped;
     const uint32_t kept = is_disabled ? 0 : listener_logins(after ? after : before);
-    return json_pack("{sb sb si}", "is_removed", is_removed, "closes", is_removed || is_disabled || is_moved,
-                     "logins", (int)(listener_logins(before) & ~kept));
+    return json_pack("{sb sb si}", "is_removed", is_removed, "closes",
+                     is_removed || is_disabled || is_moved || is_stopped, "logins",
+                     (int)(listener_logins(before) & ~kept));
 }
 
 static bool source_has_users(const json_t *record)
@@ -69,7 +72,24 @@ static json_t *losses_between(const struct config *now, const struct config *nex
                      members_lost(now->shared_groups, next->shared_groups, is_there));
 }
 
-json_t *setting_losses(const struct config *now, const char *const *env, const json_t *stored)
+/* Probes the addresses that cluster settings would open anew. */
+static json_t *addresses_try(const struct config *now, const struct config *next, struct io *io)
+{
+    json_t *trials = json_object();
+    for (const struct config_listener *l = next->listeners; l < next->listeners + next->listeners_n; l++) {
+        const struct config_listener *before = listener_of_id(now, l->id);
+        struct sockaddr_storage addr = {0};
+        if (!l->is_stored || !l->enable ||
+            (before && before->enable && strcmp(before->bind_text, l->bind_text) == 0))
+            continue;
+        memcpy(&addr, &l->bind.u, l->bind.len);
+        json_put(trials, l->id,
+                 json_pack("{ss ss*}", "bind", l->bind_text, "fault", io_listener_try(io, l->id, addr)));
+    }
+    return trials;
+}
+
+json_t *setting_losses(const struct config *now, struct io *io, const char *const *env, const json_t *stored)
 {
     const struct config_source source = {.file = now->file,
                                          .env = env,
@@ -80,6 +100,8 @@ json_t *setting_losses(const struct config *now, const char *const *env, const j
     config_report_init(&report);
     struct config *next = config_load(&source, &report);
     json_t *losses = next ? losses_between(now, next) : NULL;
+    if (next)
+        json_put(losses, "addresses", addresses_try(now, next, io));
     config_free(next);
     config_report_fini(&report);
     return losses;

@@ -6,7 +6,10 @@
 
 #include "node/app/config/config_load.h"
 
+struct io;
+
 /* Implements admin_conf.settings_losses. `env` is that of the node. */
-struct json_t *setting_losses(const struct config *now, const char *const *env, const struct json_t *stored);
+struct json_t *setting_losses(const struct config *now, struct io *io, const char *const *env,
+                              const struct json_t *stored);
 
 #endif

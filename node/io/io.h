@@ -113,8 +113,8 @@ void io_listener_info(struct io *io, uint32_t i, struct io_listener_info *out);
 MUST_USE enum err io_listener_start(struct io *io, const char *name);
 /* Its connections stay. ERR_NOTFOUND: no such name, or it does not run; ERR_CLOSED: the io does not run. */
 MUST_USE enum err io_listener_stop(struct io *io, const char *name);
-/* Whether a reload could open the listener at this IP address. Else `fault` says why not. */
-bool io_listener_try(struct io *io, const struct io_listener_conf *conf, char fault[IO_FAULT_MAX]);
+/* Returns why a reload could not open the listener of this name at an IP address, or NULL. */
+const char *io_listener_try(struct io *io, const char *name, struct sockaddr_storage addr);
 /* Call once a second. Binds the listeners that wait for their addresses, and frees removed ones. */
 void io_listeners_tend(struct io *io);
 /* Other configurations for listeners, by name. Dynamic ones are added, moved and removed as confs says; of

@@ -2,6 +2,7 @@
 #include "node/io/listen_address.h"
 
 #include <arpa/inet.h>
+#include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
@@ -33,6 +34,13 @@ void listen_address_format(char *out, size_t size, const struct sockaddr *addr)
         inet_ntop(AF_INET, &as_ipv4(addr)->sin_addr, host, sizeof host);
         snprintf(out, size, "%s:%u", host, listen_address_port(addr));
     }
+}
+
+const char *listen_address_fault(int error)
+{
+    return error == EADDRINUSE      ? "the address is in use"
+           : error == EADDRNOTAVAIL ? "the machine has no such address"
+                                    : strerror(error);
 }
 
 static bool is_wildcard(const struct sockaddr *addr)

@@ -12,6 +12,8 @@
 uint16_t listen_address_port(const struct sockaddr *addr);
 /* Writes "127.0.0.1:1883" or "[::]:1883". */
 void listen_address_format(char *out, size_t size, const struct sockaddr *addr);
+/* Explains an errno of bind(). */
+const char *listen_address_fault(int error);
 /* Whether sockets at both addresses would conflict. */
 bool listen_addresses_overlap(const struct sockaddr *a, const struct sockaddr *b);
 /* Whether a socket listens at an address that overlaps `addr`, and is none of the n addresses in `own`.

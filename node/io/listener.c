@@ -158,10 +158,7 @@ void listener_fault_format(char out[IO_FAULT_MAX], const struct io_listener_conf
 
     listener_address_format(address, conf);
     snprintf(out, IO_FAULT_MAX, "cannot listen on %s: %s", address,
-             conf->kind == IO_UNIX    ? unix_socket_fault(error)
-             : error == EADDRINUSE    ? "the address is in use"
-             : error == EADDRNOTAVAIL ? "the machine has no such address"
-                                      : strerror(error));
+             conf->kind == IO_UNIX ? unix_socket_fault(error) : listen_address_fault(error));
 }
 
 /* The socket does not listen: closing it would reset the clients in its backlog. Returns 0 or errno, and

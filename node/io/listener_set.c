@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/roam/drain.h"
 #include "node/io/io_private.h"
+#include "node/io/listen_address.h"
 #include "node/mail/latch.h"
 #include "proto/base/mem.h"
 
@@ -211,10 +212,9 @@ void listeners_open_awaited(struct io *io)
             listener_start(io, io->listeners[i]);
 }
 
-bool io_listener_try(struct io *io, const struct io_listener_conf *conf, char fault[IO_FAULT_MAX])
+const char *io_listener_try(struct io *io, const char *name, struct sockaddr_storage addr)
 {
-    struct listener *l = io_listener_find(io, conf->name);
-    struct sockaddr_storage addr = conf->addr;
+    struct listener *l = io_listener_find(io, name);
 
     pthread_mutex_lock(&io->listener_lock);
     if (l)
@@ -223,9 +223,7 @@ bool io_listener_try(struct io *io, const struct io_listener_conf *conf, char fa
     if (l)
         l->is_moving = false;
     pthread_mutex_unlock(&io->listener_lock);
-    if (error)
-        listener_fault_format(fault, conf, error);
-    return !error;
+    return error ? listen_address_fault(error) : NULL;
 }
 
 /* ---- adding and removing --------------------------------------------------------------------------- */

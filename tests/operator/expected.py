@@ -28,7 +28,6 @@ def _both(check: int, step: str, symptom: str, fault: str) -> list[Expected]:
 
 
 EXPECTED = [
-    Expected(5, "mistyped_listener", "", r"refused call .* in (settings|configuration|listeners)", "an address that no node has closes a working listener"),
     Expected(4, "undone_bridge", "", "^the bridge lacks", "a bridge's queue is deleted with its setting, so undo does not bring it back"),
     Expected(4, "dropped_group", "", "^the group lacks", "a group's jobs are deleted with its setting, so undo does not bring them back"),
     *_both(2, "member_without_acl", "^fritz-", "a new member admits clients although it lacks the ACL file"),

@@ -169,6 +169,7 @@ json_t *cost_count(const struct admin_env *env, const json_t *values)
     listeners_count(env, json_object_get(losses, "listeners"), counts);
     clients_count(env, losses, counts);
     messages_count(env, losses, counts);
+    json_put(counts, "addresses", json_incref(json_object_get(losses, "addresses")));
     json_decref(losses);
     return counts;
 }

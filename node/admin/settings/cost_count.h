@@ -6,7 +6,8 @@
  * or returns NULL if the node's configuration has an error:
  *
  *     {"listeners": {ID: {"is_removed", "closes", "logins": the lost bits of admin_conf.login_methods}},
- *      "user_sources": {NAME: true}, "bridges": {NAME: true}, "groups": {NAME: true}} */
+ *      "user_sources": {NAME: true}, "bridges": {NAME: true}, "groups": {NAME: true},
+ *      "addresses": {ID: {"bind": an address that the listener would open, "fault": why it could not}}} */
 
 #include "node/admin/env.h"
 #include "node/admin/kit/json.h"
@@ -24,7 +25,8 @@ const char *cost_kind_name(enum cost_kind kind);
 
 /* Adds to counts, which are {KIND: {NAME: a number above 0}}. */
 void cost_add(json_t *counts, enum cost_kind kind, struct bytes name, uint64_t n);
-/* Returns the counts for these values (setting_values()), or NULL if this node cannot tell. */
+/* Returns the counts for these values (setting_values()), with "addresses" as above. NULL: this node cannot
+ * tell. */
 json_t *cost_count(const struct admin_env *env, const json_t *values);
 
 #endif

@@ -141,6 +141,7 @@ static bool setting_change_store(struct api_call *c)
 {
     struct setting_change *s = c->state;
     const char *older = json_string_value(json_array_get(s->cost.older, 0));
+    const json_t *unusable = s->is_set ? setting_cost_unusable_address(&s->cost, s->key) : NULL;
     if (c->api->is_stopping)
         api_fail(c, 503, "SERVICE_UNAVAILABLE", "The node is stopping.");
     else if (s->warning && json_bool(c->query, "strict", false))
@@ -148,6 +149,9 @@ static bool setting_change_store(struct api_call *c)
     else if (older && needs_this_release(s))
         api_fail(c, 400, "UPDATE_FAILED", "%s: the node %s cannot use this setting: upgrade it first", s->key,
                  older);
+    else if (unusable)
+        api_fail(c, 400, "UPDATE_FAILED", "%s.bind: no node can listen on %s: %s", s->key,
+                 json_str(unusable, "bind"), json_str(unusable, "fault"));
     else if (is_dry_run(c))
         dry_run_answer(c, s);
     if (c->status)
@@ -162,7 +166,8 @@ static bool setting_change_store(struct api_call *c)
 static bool setting_change_count(struct api_call *c)
 {
     struct setting_change *s = c->state;
-    c->is_waiting = !c->api->is_stopping && (is_dry_run(c) || needs_this_release(s)) &&
+    const bool sets_listener = s->is_set && setting_section_kind(s->key) == SECTION_LISTENER;
+    c->is_waiting = !c->api->is_stopping && (is_dry_run(c) || sets_listener || needs_this_release(s)) &&
                     setting_cost_begin(&s->cost, c, s->key, s->state);
     if (!c->is_waiting)
         return setting_change_store(c);

@@ -4,6 +4,7 @@
 #include "node/admin/api_parts.h"
 #include "node/admin/fan.h"
 #include "node/admin/settings/cost_count.h"
+#include "node/admin/settings/setting_status.h"
 #include "node/admin/settings/setting_table.h"
 #include "proto/base/mem.h"
 
@@ -42,6 +43,21 @@ static void part_add(struct setting_cost *cost, const char *node, json_t *counts
     for (enum cost_kind kind = 0; kind < COST_KINDS; kind++)
         json_object_foreach (json_object_get(counts, cost_kind_name(kind)), name, n)
             cost_add(cost->counts, kind, bytes_str(name), (uint64_t)json_integer_value(n));
+    json_object_foreach (json_object_get(counts, "addresses"), name, n)
+        if (strchr(name, ':') && json_str(n, "bind") &&
+            (!json_str(n, "fault") || !json_object_get(cost->addresses, name)))
+            json_put(cost->addresses, name, json_incref(n));
+}
+
+const json_t *setting_cost_unusable_address(const struct setting_cost *cost, const char *key)
+{
+    char section[SETTING_KEY_MAX + 1];
+    const char *id;
+    json_t *trial;
+    json_object_foreach (cost->addresses, id, trial)
+        if (json_str(trial, "fault") && strcmp(setting_listener_key(section, id), key) == 0)
+            return trial;
+    return NULL;
 }
 
 struct cost_question {
@@ -71,7 +87,7 @@ bool setting_cost_begin(struct setting_cost *cost, struct api_call *c, const cha
     json_t *request = json_pack("{s{ss sO}}", "setting_cost", "key", key, "state", state);
     size_t n;
     char *text = json_text(request, &n);
-    *cost = (struct setting_cost){c, json_object(), json_array(), json_array(), .waiting = 1};
+    *cost = (struct setting_cost){c, json_object(), json_array(), json_array(), json_object(), .waiting = 1};
     part_add(cost, api_node_name(c), own);
     for (size_t i = 0; c->api->peers && i < json_array_size(others); i++) {
         struct cost_question *q = mem_alloc(sizeof *q);
@@ -92,6 +108,7 @@ void setting_cost_fini(struct setting_cost *cost)
     json_decref(cost->counts);
     json_decref(cost->not_counted);
     json_decref(cost->older);
+    json_decref(cost->addresses);
 }
 
 static json_t *cost_text(enum cost_kind kind, const char *name, long long n)

@@ -21,6 +21,7 @@ struct setting_cost {
     json_t *counts;
     json_t *not_counted; /* the names of the nodes whose part is missing */
     json_t *older;       /* the names of those among them that run an earlier release */
+    json_t *addresses;   /* {ID: {"bind", "fault"}}: of a node that can open the address, if there is one */
     uint32_t waiting;
 };
 
@@ -30,6 +31,9 @@ bool setting_cost_begin(struct setting_cost *cost, struct api_call *c, const cha
 void setting_cost_fini(struct setting_cost *cost); /* also of zeros */
 /* Returns [{"kind", "name", "count", "text"}]. */
 json_t *setting_cost_rows(const struct setting_cost *cost);
+/* Returns {"bind", "fault"} if the listener of this key would get an address that no node can open, and else
+ * NULL. Nodes that have not answered, or whose files override the address, do not count. */
+const json_t *setting_cost_unusable_address(const struct setting_cost *cost, const char *key);
 /* For admin_module.serve. */
 bool setting_cost_serve(struct admin_env *env, const struct peer_request *r);
 
