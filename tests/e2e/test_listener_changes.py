@@ -6,8 +6,8 @@ from typing import Any
 
 from api import Api
 from cluster import Cluster
-from harness import Node, until
-from test_cluster_sections import WAIT, SectionCase
+from harness import LAST_RELEASE, Node, released, until
+from test_cluster_sections import DENIED, WAIT, SectionCase
 
 LAB = "listeners.tcp.lab"
 FOREIGN = "192.0.2.1"       # reserved for documentation: no machine has it, and the tests only try to bind it
@@ -143,3 +143,19 @@ class Stops(ListenerCase):
             member.spawn()
         until(lambda: self.statuses(nodes[1], "listeners.ws.default.stopped") == ["in_force"] * 2, WAIT, nodes.log)
         self.assertEqual([(member.accepts(member.port), member.accepts(member.ws_port)) for member in nodes], [(True, False)] * 2)
+
+    def test_a_node_of_the_last_release_admits_nobody_at_a_stopped_listener(self) -> None:
+        port = self.http_port()
+        nodes = self.cluster(2, each={0: {"dashboard.listeners.http.enable": True, "dashboard.listeners.http.bind": f"127.0.0.1:{port}"}}, start=False)
+        new, last = nodes
+        last.program = released(LAST_RELEASE)
+        nodes.start()
+        api = Api(port, key=tuple(self.ctl(new, "api_keys", "add", "ops", "administrator").strip().split(":")))
+        self.assertEqual(api.post("/listeners/tcp:default/stop").status, 204)
+        self.await_open(nodes, False, False)
+        until(lambda: self.statuses(new, "listeners.tcp.default.stopped") == ["in_force", "failed"], WAIT, nodes.log)
+        self.ctl(last, "listeners", "start", "tcp:default")
+        self.assertEqual(self.code(last), DENIED)
+        self.assertEqual(api.post("/listeners/tcp:default/start").status, 204)
+        until(lambda: [self.code(node) for node in nodes] == [0, 0], WAIT, nodes.log)
+        self.refused(api.put(f"/cluster_settings/{LAB}", {"value": {"bind": f"{FOREIGN}:1884"}}), 400, "UPDATE_FAILED", f"{LAB}.bind: no node")
