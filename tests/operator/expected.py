@@ -23,15 +23,7 @@ class Expected:
         return f"check {self.check}, {self.step}{self.client and f', {self.client} clients'}: {self.fault}"
 
 
-def _both(check: int, step: str, symptom: str, fault: str) -> list[Expected]:
-    return [Expected(check, step, client, symptom, fault) for client in ("clean", "persistent")]
-
-
-EXPECTED = [
-    Expected(4, "undone_bridge", "", "^the bridge lacks", "a bridge's queue is deleted with its setting, so undo does not bring it back"),
-    Expected(4, "dropped_group", "", "^the group lacks", "a group's jobs are deleted with its setting, so undo does not bring them back"),
-    *_both(2, "member_without_acl", "^fritz-", "a new member admits clients although it lacks the ACL file"),
-]
+EXPECTED: list[Expected] = []
 
 
 def entry_of(finding: Finding, step: str, entries: list[Expected] = EXPECTED) -> Expected | None:
