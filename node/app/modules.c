@@ -43,7 +43,8 @@
     X(timeline)          \
     X(damage)            \
     X(user_sources)      \
-    X(api_commands)
+    X(api_commands)      \
+    X(stop_permit)
 /* clang-format on */
 
 #define MODULE_DECLARE(name) extern const struct admin_module name##_module;

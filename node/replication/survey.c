@@ -116,7 +116,6 @@ struct partition_outage survey_outage(const struct survey *s)
 
 /* ---- the status ---- */
 
-/* Only a leader knows which copies are up to date, so without one each copy is needed. */
 static void group_describe(const struct survey *s, uint32_t group, struct replication_status *out)
 {
     const struct multiraft_health *g = &s->groups[group];
@@ -125,25 +124,23 @@ static void group_describe(const struct survey *s, uint32_t group, struct replic
     p->has_copy = g->voters_n > 0;
     if (p->leader < s->members_n)
         out->nodes[p->leader].leads++;
-    uint32_t current = 0, current_others = 0;
-    bool is_voter = false;
+    uint32_t current = 0;
     for (const struct multiraft_voter *v = g->voters; v < g->voters + g->voters_n; v++) {
         const uint32_t i = member_index(s, v->member);
-        is_voter |= i == 0 && !v->is_lost;
+        struct partition_voter *voter = &p->voters[p->voters_n++];
+        voter->node = (uint8_t)(v->is_lost ? s->members_n : i);
         if (!v->has_copy || i == s->members_n)
             continue;
         p->copies[p->copies_n++] = (uint8_t)i;
         out->nodes[i].copies++;
-        const bool counts = !v->is_behind && !s->members[i].has_left;
-        current += counts;
-        current_others += counts && i != 0;
+        voter->is_current = !v->is_behind && !s->members[i].has_left;
+        current += voter->is_current;
     }
     if (!g->leader || g->identity.recoveries || current < 2 || 2 * current <= g->voters_n)
         out->lossless_since_ms = 0;
     else if (!group || (out->lossless_since_ms && g->identity.founded_ms > out->lossless_since_ms))
         out->lossless_since_ms = g->identity.founded_ms;
     const bool survives = current && 2 * (current - 1) > g->voters_n;
-    out->is_needed |= is_voter && (2 * current_others <= g->voters_n || p->leader == s->members_n);
     /* A leader that has yet to announce its routes is of no use here: publishers wait, or get errors. */
     const bool is_led = p->leader < s->members_n && !(s->unknown >> group & 1);
     p->state = s->lost >> group & 1 ? REPLICATION_LOST
@@ -156,8 +153,10 @@ static void group_describe(const struct survey *s, uint32_t group, struct replic
 void survey_status(const struct survey *s, struct replication_status *out)
 {
     *out = (struct replication_status){.expect = s->expect, .refuses = !s->serves, .nodes_n = s->members_n};
-    for (uint32_t i = 0; i < s->members_n; i++)
+    for (uint32_t i = 0; i < s->members_n; i++) {
         snprintf(out->nodes[i].name, sizeof out->nodes[i].name, "%s", s->members[i].name);
+        out->nodes[i].is_up = s->members[i].is_linked && !s->members[i].has_left;
+    }
     if (!s->is_founded) {
         out->state = is_upgrading(s) ? REPLICATION_UPGRADING : REPLICATION_UNFOUNDED;
         return;

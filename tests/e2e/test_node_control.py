@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Any node drains or forgets any other, and evens out the connections: by the API and by `covey ctl`."""
+import threading
+from typing import Any
+
 from api import PASSWORD, Api, ApiClusterCase, cluster_password, part, set_password
 from cluster import Cluster
 from harness import Node, Raw, until
@@ -54,6 +57,35 @@ class NodeControl(ApiClusterCase):
         nodes[2].stop()
         until(lambda: api.delete(three).status == 204, WAIT, nodes.log)
         until(lambda: len(api.get("/nodes").data) == 2, WAIT, nodes.log)
+
+    def test_only_one_of_two_drained_nodes_may_stop(self) -> None:
+        nodes, api = self.three()
+
+        def row(i: int) -> dict[str, Any]:
+            return dict(api.get(f"/nodes/{part(nodes.name(i))}").data)
+
+        def winner() -> int:
+            """A node that may stop stays so, so the order of the two calls hides nothing."""
+            rows = {i: row(i) for i in (1, 2)}
+            self.assertFalse(all(r.get("drained") for r in rows.values()), rows)
+            return next((i for i in rows if rows[i].get("drained") and rows[3 - i].get("drain_waits_for") == [nodes.name(i)]), 0)
+        self.assertEqual(api.get("/cluster").data["verdict"]["reason"], "safe")
+        drains = [threading.Thread(target=nodes[i].ask, args=("cluster", "drain")) for i in (1, 2)]
+        for drain in drains:
+            drain.start()
+        for drain in drains:
+            drain.join()
+        first = until(winner, WAIT, nodes.told)
+        second = 3 - first
+        self.assertIn(f"still needed: it waits for {nodes.name(first)}\n", self.ctl(nodes[second], "drain", "--wait", "1", status=1))
+        self.ctl(nodes[first], "drain", "--wait", "60")
+
+        self.assertEqual(nodes[first].stop(), 0)
+        until(lambda: api.get("/cluster").data["verdict"]["reason"] == "node_down", WAIT, nodes.told)
+        self.assertEqual(api.get("/cluster").data["verdict"]["nodes"], [nodes.name(first)])
+        self.assertEqual((row(second)["drained"], row(second)["drain_waits_for"]), (False, [nodes.name(first)]))
+        nodes.start([first])
+        until(lambda: row(second)["drained"], WAIT, nodes.told)
 
     def test_rebalance_disconnects_as_many_as_it_says(self) -> None:
         nodes, api = self.three()

@@ -4,7 +4,8 @@
 #include "node/admin/kit/numbers.h"
 #include "node/admin/kit/process.h"
 #include "node/admin/nodes/cluster_text.h"
-#include "node/admin/nodes/node_control.h"
+#include "node/admin/nodes/quorum.h"
+#include "node/admin/nodes/stop_permit.h"
 #include "node/admin/routes.h"
 #include "proto/base/clock.h"
 
@@ -27,12 +28,24 @@ static json_t *report(const struct api_call *c)
     return o;
 }
 
+/* Returns out, or NULL if the node has no cluster. */
+static const struct replication_status *replication_find(const struct admin_env *env,
+                                                         struct replication_status *out)
+{
+    const struct replication_ops *ops = env->conf.replication;
+    if (ops)
+        ops->status(ops->ctx, out);
+    return ops ? out : NULL;
+}
+
 static void cluster(struct api_call *c)
 {
+    struct replication_status s;
     json_t *o = report(c);
     json_put(o, "name", json_of_str(c->env->conf.cluster_name ? c->env->conf.cluster_name : ""));
     json_put(o, "self", json_of_str(api_node_name(c)));
     json_put(o, "nodes", fan_nodes(c));
+    json_put(o, "verdict", quorum_verdict(replication_find(c->env, &s)));
     api_reply(c, 200, o);
 }
 
@@ -84,7 +97,12 @@ static void drain_put(json_t *o, const struct admin_env *env)
     if (!is_draining)
         return;
     json_put(o, "drain_left", json_of_u64(info.drain_left));
-    json_put(o, "drained", json_boolean(!info.drain_left && !node_copies_are_needed(env)));
+    json_t *awaited = json_array();
+    const bool is_drained = stop_permit_is_valid(env, awaited) && !info.drain_left;
+    json_put(o, "drained", json_boolean(is_drained));
+    if (!is_drained)
+        json_put(o, "drain_waits_for", json_incref(awaited));
+    json_decref(awaited);
 }
 
 static json_t *node_here(struct api_call *c)
@@ -172,28 +190,38 @@ static const struct api_shape peer_shape = {
     API_OPEN_REST,
     API_ANY,
 };
-API_SHAPE(node_shape, "node", API_HAS("node", STRING, "Name of the node"),
-          API_HAS("node_status", STRING, "running, or stopped"),
-          API_MAY("answered", BOOL, "false: this node has not answered, and there is no more to tell"),
-          API_MAY("reason", STRING, "Then why: down, no_http (it runs without) or no_answer"),
-          API_MAY("version", STRING, "Version of the program"),
-          API_MAY("edition", STRING, "Always Opensource"), API_MAY("role", STRING, "Always core"),
-          API_MAY("uptime", INT, "Milliseconds since the start"),
-          API_MAY("workers", INT, "Threads that serve clients"),
-          API_MAY("connections", INT, "Sessions, connected or not"),
-          API_MAY("live_connections", INT, "Sessions that are connected"),
-          API_MAY("cluster_sessions", INT, "Sessions of this node"),
-          API_MAY("draining", BOOL, "Whether it refuses clients, and moves its own to other nodes"),
-          API_MAY("drain_left", INT, "Then the connections and sessions that are still to be moved"),
-          API_MAY("drained", BOOL, "Then whether it may stop: it is empty, and its replicas are not needed"),
-          API_MAY("load1", NUMBER, "Load of the machine"), API_MAY("load5", NUMBER, "Load of the machine"),
-          API_MAY("load15", NUMBER, "Load of the machine"),
-          API_MAY("max_fds", INT, "Descriptors that it may have"),
-          API_MAY("used_fds", INT, "Descriptors that it has"),
-          API_MAY("memory_used", STRING, "Memory of the process"),
-          API_MAY("memory_total", STRING, "Memory of the machine"),
-          API_MAY("log_path", STRING, "The log file, where there is one"),
-          {.name = "peers", .type = API_ARRAY, .of = &peer_shape, .help = "What it believes of the others"});
+API_SHAPE(
+    node_shape, "node", API_HAS("node", STRING, "Name of the node"),
+    API_HAS("node_status", STRING, "running, or stopped"),
+    API_MAY("answered", BOOL, "false: this node has not answered, and there is no more to tell"),
+    API_MAY("reason", STRING, "Then why: down, no_http (it runs without) or no_answer"),
+    API_MAY("version", STRING, "Version of the program"), API_MAY("edition", STRING, "Always Opensource"),
+    API_MAY("role", STRING, "Always core"), API_MAY("uptime", INT, "Milliseconds since the start"),
+    API_MAY("workers", INT, "Threads that serve clients"),
+    API_MAY("connections", INT, "Sessions, connected or not"),
+    API_MAY("live_connections", INT, "Sessions that are connected"),
+    API_MAY("cluster_sessions", INT, "Sessions of this node"),
+    API_MAY("draining", BOOL, "Whether it refuses clients, and moves its own to other nodes"),
+    API_MAY("drain_left", INT, "Then the connections and sessions that are still to be moved"),
+    API_MAY(
+        "drained", BOOL,
+        "Then whether it may stop: it is empty, and a quorum remains without it and the other drained nodes"),
+    API_MAY("drain_waits_for", ARRAY,
+            "Until then, the nodes that it waits for: they may stop, are down, or are behind"),
+    API_MAY("load1", NUMBER, "Load of the machine"), API_MAY("load5", NUMBER, "Load of the machine"),
+    API_MAY("load15", NUMBER, "Load of the machine"), API_MAY("max_fds", INT, "Descriptors that it may have"),
+    API_MAY("used_fds", INT, "Descriptors that it has"),
+    API_MAY("memory_used", STRING, "Memory of the process"),
+    API_MAY("memory_total", STRING, "Memory of the machine"),
+    API_MAY("log_path", STRING, "The log file, where there is one"),
+    {.name = "peers", .type = API_ARRAY, .of = &peer_shape, .help = "What it believes of the others"});
+API_SHAPE(verdict_shape, "cluster_verdict",
+          API_HAS("survives", BOOL, "Whether the persistent sessions would survive the loss of any one node"),
+          API_HAS_WORD("reason", QUORUM_REASONS, "Why"),
+          API_HAS("nodes", ARRAY, "The nodes that are down, or else those that are catching up"),
+          API_HAS("partitions", INT, "Partitions of the sessions; 0 while they are not replicated"),
+          API_HAS("partitions_at_risk", INT, "Those that would not survive it, or have no leader"),
+          API_HAS("message", STRING, "The same for people"));
 static const struct api_shape cluster_shape = {
     "cluster",
     (const struct api_field[]){
@@ -202,6 +230,7 @@ static const struct api_shape cluster_shape = {
         API_HAS("nodes", ARRAY, "The names of all nodes"),
         API_HAS("running_nodes", ARRAY, "Those that are alive, as far as this node knows"),
         API_HAS("stopped_nodes", ARRAY, "Those that are not"),
+        API_HAS_OF("verdict", OBJECT, verdict_shape, "What the loss of a node would do"),
         {.name = "members", .type = API_ARRAY, .of = &peer_shape, .help = "The nodes, as this one sees them"},
         {0},
     },

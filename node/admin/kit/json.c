@@ -53,3 +53,11 @@ void json_line_put(struct text *out, json_t *value)
     free(line);
     json_decref(value);
 }
+
+void json_names_put(struct text *out, const json_t *names)
+{
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        text_add(out, i ? ", " : "");
+        text_shown(out, bytes_str(json_string_value(json_array_get(names, i))));
+    }
+}

@@ -20,5 +20,7 @@ json_t *json_of_time(uint64_t wall_ms);
 struct text;
 /* Appends the value as one line; takes value. */
 void json_line_put(struct text *out, json_t *value);
+/* Appends the strings of an array as text_shown() does, with commas between them. */
+void json_names_put(struct text *out, const json_t *names);
 
 #endif

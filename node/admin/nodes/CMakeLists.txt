@@ -10,5 +10,7 @@ covey_module(NAME node_admin_nodes SOURCES
   enroll_plan.c
   module.c
   node_control.c
+  quorum.c
   rebalance.c
+  stop_permit.c
   DEPS node_backup)

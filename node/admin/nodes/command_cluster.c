@@ -6,6 +6,7 @@
 #include "node/admin/kit/replication_view.h"
 #include "node/admin/nodes/cluster_text.h"
 #include "node/admin/nodes/node_control.h"
+#include "node/admin/nodes/stop_permit.h"
 #include "node/admin/replica/pending.h"
 #include "proto/base/clock.h"
 
@@ -184,36 +185,54 @@ struct drain_args {
     bool is_stop, gives_copies;
 };
 
-static bool drain_wait(struct call *c)
+static void drain_left_put(struct call *c, uint64_t left, bool is_needed, const json_t *awaited)
 {
-    struct mesh_info info;
-    uint64_t now = mono_ms();
-    if (!cluster_info(c, &info))
-        return false;
-    bool is_hopeless = !node_has_successor(&info);
-    unsigned long long left = info.drain_left;
-    const char *copies =
-        node_copies_are_needed(c->env) ? "; the copies of sessions on this node are still needed" : "";
-    free(info.peers);
-    if (left == 0 && !*copies) {
+    text_printf(&c->out, "left=%llu%s", (unsigned long long)left,
+                is_needed ? "; the replicas of sessions on this node are still needed" : "");
+    if (json_array_size(awaited)) {
+        text_add(&c->out, ": it waits for ");
+        json_names_put(&c->out, awaited);
+    }
+    text_add(&c->out, "\n");
+}
+
+/* Returns whether the wait goes on. */
+static bool drain_look(struct call *c, const struct mesh_info *info, json_t *awaited)
+{
+    const uint64_t now = mono_ms();
+    const bool is_hopeless = !node_has_successor(info), is_needed = !stop_permit_is_valid(c->env, awaited);
+    if (info->drain_left == 0 && !is_needed) {
         text_add(&c->out, "All clients and sessions are moved.\n");
         return false;
     }
-    if (!info.is_draining || is_hopeless) {
+    if (!info->is_draining || is_hopeless) {
         call_fail(c, is_hopeless ? "There is no other node that takes clients." : "The drain was stopped.");
         return false;
     }
     if (now >= c->waiting.until_ms) {
         c->status = 1;
-        text_printf(&c->out, "The time is over; left=%llu%s\n", left, copies);
+        text_add(&c->out, "The time is over; ");
+        drain_left_put(c, info->drain_left, is_needed, awaited);
         return false;
     }
     if (now - c->waiting.told_ms >= TELL_MS) {
         c->waiting.told_ms = now;
-        text_printf(&c->out, "left=%llu%s\n", left, copies);
+        drain_left_put(c, info->drain_left, is_needed, awaited);
     }
     c->wait_ms = POLL_MS;
     return true;
+}
+
+static bool drain_wait(struct call *c)
+{
+    struct mesh_info info;
+    if (!cluster_info(c, &info))
+        return false;
+    json_t *awaited = json_array();
+    const bool goes_on = drain_look(c, &info, awaited);
+    json_decref(awaited);
+    free(info.peers);
+    return goes_on;
 }
 
 bool cluster_number_read(const char *text, unsigned long most, uint32_t *out)

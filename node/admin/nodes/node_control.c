@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/nodes/node_control.h"
 
-#include "node/admin/kit/replication_view.h"
+#include "node/admin/nodes/stop_permit.h"
+#include "node/core/partition/status.h"
 
 #include <stdlib.h>
 
@@ -28,16 +29,8 @@ const char *node_drain_set(struct admin_env *env, struct node_drain *d)
     if (env->conf.replication)
         env->conf.replication->give_copies(env->conf.replication->ctx, d->gives_copies);
     d->delay_ms = env->probed_ms && mono_ms() < env->probed_ms + PROBED_MS ? env->conf.drain_delay_ms : 0;
+    stop_permit_on_drain(env, d->rate);
     return mesh_ask(env, drain_call, d);
-}
-
-bool node_copies_are_needed(const struct admin_env *env)
-{
-    const struct replication_ops *ops = env->conf.replication;
-    struct replication_status s = {0};
-    if (ops)
-        ops->status(ops->ctx, &s);
-    return s.is_needed;
 }
 
 bool node_has_successor(const struct mesh_info *info)

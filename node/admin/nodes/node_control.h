@@ -15,8 +15,6 @@ struct node_drain {
     uint32_t delay_ms; /* out: for so long the node serves on, so that load balancers notice */
 };
 const char *node_drain_set(struct admin_env *env, struct node_drain *d);
-/* Whether a partition would lose its quorum of up-to-date replicas with this node. */
-bool node_copies_are_needed(const struct admin_env *env);
 /* Whether another node takes clients. */
 bool node_has_successor(const struct mesh_info *info);
 

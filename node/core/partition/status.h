@@ -44,7 +44,7 @@ struct replication_status {
     bool awaits_leaders;          /* it refuses without a majority, and has reached none since its start */
     bool refuses;                 /* cluster.without_majority */
     bool lacks_quorum; /* for a few seconds now, most partitions have had no leader that it reaches */
-    bool is_needed;    /* the sessions need this node's copies; after give_copies(true): until it has none */
+    bool is_giving;    /* after give_copies(true): the node still has replicas that others will take */
     /* A majority has all that was committed since this time of the wall clock. 0: a partition has no such
      * majority now, or has had a forced recovery. */
     uint64_t lossless_since_ms;
@@ -53,13 +53,19 @@ struct replication_status {
     struct replication_node {
         char name[MEMBER_NAME_MAX];
         uint32_t leads, copies;
-    } nodes[REPLICATION_NODES_MAX];
+        bool is_up;                 /* it is linked, and has not left */
+    } nodes[REPLICATION_NODES_MAX]; /* the first is this node */
     struct partition_status {
         enum replication_state state;
         uint8_t leader; /* in nodes; nodes_n: none */
         bool has_copy;  /* on any node, also on one that is no voter */
         uint8_t copies_n;
         uint8_t copies[2 * REPLICATION_COPIES + 2]; /* in nodes: the voters that run and have the partition */
+        uint8_t voters_n;
+        struct partition_voter {
+            uint8_t node;    /* in nodes; nodes_n: it is forgotten, or has lost its disk */
+            bool is_current; /* it runs, and its replica is up to date */
+        } voters[2 * REPLICATION_COPIES + 2];
     } partitions[PARTITIONS_MAX];
 };
 

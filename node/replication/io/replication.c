@@ -126,7 +126,7 @@ static void on_give_copies(void *ctx, bool is_on)
     struct replication *r = ctx;
     pthread_mutex_lock(&r->status_lock);
     r->standing.gives_copies = is_on;
-    r->standing.status.is_needed |= is_on;
+    r->standing.status.is_giving |= is_on;
     pthread_mutex_unlock(&r->status_lock);
 }
 

@@ -50,6 +50,6 @@ bool standing_update(struct standing *st, const struct survey *s, const struct m
     st->quorum_ms = has_quorum(out) ? s->up_ms : st->quorum_ms;
     out->lacks_quorum = s->up_ms >= st->quorum_ms + QUORUM_WAIT_MS;
     const bool gives = st->gives_copies && staying_count(info) >= REPLICATION_COPIES;
-    out->is_needed |= gives && out->nodes[0].copies > 0;
+    out->is_giving = gives && out->nodes[0].copies > 0;
     return gives;
 }

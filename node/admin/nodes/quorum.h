@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_ADMIN_NODES_QUORUM_H
+#define COVEY_ADMIN_NODES_QUORUM_H
+
+/* What the loss of nodes would do to the quorums of the partitions. No I/O. */
+
+#include "node/admin/kit/json.h"
+#include "node/core/partition/status.h"
+
+/* Whether a partition would lack a quorum of up-to-date replicas without this node, and without the nodes
+ * that are keys of the object `leaving`. NULL stands for all other nodes. Unless `awaited` is NULL, that
+ * sorted array gets the names of the other nodes that such partitions miss. */
+bool quorum_needs_node(const struct replication_status *s, const json_t *leaving, json_t *awaited);
+
+/* Whether the sessions would survive the loss of any one node, and why not: `verdict` of GET /cluster. s is
+ * NULL for a node without a cluster. */
+json_t *quorum_verdict(const struct replication_status *s);
+#define QUORUM_REASONS "safe|single_node|two_nodes|node_down|catching_up|no_quorum|lost|waiting|upgrading"
+
+#endif
