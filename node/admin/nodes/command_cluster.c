@@ -167,8 +167,8 @@ static void recover(struct call *c)
         c->status = 1;
         text_printf(
             &c->out,
-            "%u partitions would go on from their longest copy, and may lose their newest messages and "
-            "sessions.\n%u partitions have no copy left, and would start empty.\n"
+            "%u partitions would go on from their longest replica, and may lose their newest messages and "
+            "sessions.\n%u partitions have no replica left, and would start empty.\n"
             "To do so: covey ctl cluster recover --accept-loss\n",
             lost - empty, empty);
     } else {
