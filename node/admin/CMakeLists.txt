@@ -41,6 +41,7 @@ covey_library(NAME node_admin SOURCES
   health/alarm_help.c
   health/api_health.c
   health/aside_alarm.c
+  health/cluster_poll.c
   health/health.c
   health/login_alarm.c
   herald.c

@@ -7,6 +7,7 @@
 #include "node/admin/kit/alarms.h"
 #include "node/admin/kit/cluster_view.h"
 #include "node/admin/kit/figures.h"
+#include "node/admin/kit/process.h"
 #include "node/admin/login/sso_conf.h"
 #include "node/admin/replica/conflicts.h"
 #include "node/auth/user_export.h"
@@ -37,7 +38,7 @@ struct timeline;
 struct traces;
 struct supervisor;
 
-/* One key of the configuration, as it was loaded. Only `compared` may hold a secret. */
+/* One key of the configuration, as it was loaded. Only `compared` and `own` may hold a secret. */
 struct admin_setting {
     const char *key, *value;
     const char *from; /* "default", "covey.yaml:12", "COVEY_NODE__NAME" */
@@ -49,6 +50,9 @@ struct admin_setting {
     const char *compared;
     const char *const *files; /* whose contents are compared in place of that value */
     size_t files_n;
+    bool is_compared_since_0_3;
+    bool decides_access; /* of MQTT clients; all nodes have to agree on it */
+    const char *own;     /* the value, if it is this node's own: no default, cluster setting or switch */
 };
 
 /* The `from` of what `covey cluster init` or `covey cluster join` has chosen. */
@@ -83,6 +87,8 @@ struct admin_conf {
     bool awaits_contact;     /* the node accepts no client before its first contact (node/tables/startup.c) */
     bool may_lack_switches;  /* the node has never met another one, and so waits longer for that contact */
     const char *secret_file; /* of the cluster; NULL or "": none */
+    uint32_t cpus;           /* that the process may use */
+    uint64_t memory_bytes;   /* that it may use */
     uint32_t drain_delay_ms;
     uint32_t drain_rate; /* clients a second where the command names none */
     const char *ctl_socket;
@@ -136,9 +142,11 @@ struct admin_env {
     struct admin_conf conf;
     struct event_base *base; /* its loop */
     struct figures figures;
+    struct cpu_meter cpu;
     uint64_t probed_ms; /* when /readyz was last asked, monotonic; 0: never */
     struct alarms alarms;
     struct conflicts conflicts;
+    bool awaits_access;        /* it has joined by a token, and lacks the members' access control so far */
     struct damage *damage;     /* NULL while the node stops */
     unsigned closes;           /* what the node refuses because of damage: CLOSES_CLIENTS, CLOSES_API */
     uint64_t started_ms;       /* monotonic, of the node's start */

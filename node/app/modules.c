@@ -44,7 +44,9 @@
     X(damage)            \
     X(user_sources)      \
     X(api_commands)      \
-    X(stop_permit)
+    X(stop_permit)       \
+    X(access_wait)       \
+    X(single_points)
 /* clang-format on */
 
 #define MODULE_DECLARE(name) extern const struct admin_module name##_module;

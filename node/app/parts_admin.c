@@ -7,6 +7,8 @@
 #include "node/rules/admin/rule_registry.h"
 #include "node/app/cluster.h"
 #include "node/app/config/config_section.h"
+#include "node/app/machine/cpus.h"
+#include "node/app/machine/memory_limit.h"
 #include "node/app/notify.h"
 #include "node/app/reload.h"
 #include "node/app/setting_trial.h"
@@ -119,6 +121,8 @@ enum err parts_admin_start(struct parts *p)
         .awaits_contact = p->awaits_contact,
         .may_lack_switches = p->may_lack_switches,
         .secret_file = p->conf->cluster.secret_file,
+        .cpus = (uint32_t)cpus_usable(),
+        .memory_bytes = memory_usable(),
         .drain_delay_ms = (uint32_t)p->conf->cluster.drain_delay_ms,
         .drain_rate = (uint32_t)p->conf->cluster.drain_rate,
         .data_dir = p->conf->node.data_dir,

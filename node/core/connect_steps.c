@@ -3,6 +3,7 @@
 #include "node/core/access/bans_change.h"
 #include "node/core/access/client_id.h"
 #include "node/core/access/enhanced.h"
+#include "node/core/access/gate.h"
 #include "node/core/access/gate_ask.h"
 #include "node/core/access/login_order.h"
 #include "node/core/conn_i.h"
@@ -19,8 +20,10 @@
 static enum reason connect_judge(const struct conn *c, const struct connect *k, const char **text)
 {
     const struct settings *set = c->settings;
-    if (unlikely(c->shard->gate.is_closed) && !set->is_internal) {
-        *text = "This node admits nobody while its store is damaged";
+    if (unlikely(c->shard->gate.closed_by) && !set->is_internal) {
+        *text = c->shard->gate.closed_by & GATE_DAMAGE
+                    ? "This node admits nobody while its store is damaged"
+                    : "This node admits nobody until it has the access control of its cluster";
         return RC_SERVER_UNAVAILABLE;
     }
     if (k->client_id.n > set->client_id_bytes_max) {

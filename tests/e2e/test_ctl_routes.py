@@ -33,6 +33,7 @@ ROUTES = (
     ("cluster drain-node", "x", "POST /nodes/{node}/drain"),
     ("cluster forget", "x", "DELETE /nodes/{node}"),
     ("cluster rebalance", "", "POST /rebalance"),
+    ("cluster share", "listeners.tcp.default", "PUT /cluster_settings/{key}"),
     ("cluster token", "", "POST /cluster/tokens"),
     ("config set", "x 1", "PUT /cluster_settings/{key}"),
     ("config undo", "x", "POST /cluster_settings/{key}/undo"),

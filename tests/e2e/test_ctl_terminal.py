@@ -17,7 +17,7 @@ def width(text: str) -> int:
 
 class Terminal(ClusterCase):
     def test_cluster_status_begins_with_a_verdict(self) -> None:
-        nodes = self.cluster(3)
+        nodes = self.cluster(3, each={0: {"cluster.zone": "east"}})
         nodes.await_state("safe")
         first, names = nodes[0], [nodes.name(i) for i in range(3)]
         self.connected(nodes[1], "pump")
@@ -42,12 +42,25 @@ class Terminal(ClusterCase):
         self.assertRegex(first.cli("ctl", "cluster", "status").stdout, r"^Cluster status: #\{running_nodes => \[")
         self.assertRegex(at_terminal(first, "cluster status --verbose")[1], r"^Cluster status: #\{running_nodes => \[")
         self.assertEqual([line.split()[0] for line in first.cli("ctl", "nodes", "--sort", "node").stdout.splitlines()], ["node", *names])
+        until(lambda: at_terminal(first, "health") == (0, "Healthy: 3 of 3 nodes are running.\nSessions: the loss of any one node would be survived.\n"),
+              WAIT, lambda: at_terminal(first, "health")[1])
+        row = json.loads(first.ask("api", f"/nodes/{names[0]}"))
+        self.assertEqual((row["zone"], row["replicas"], row["takes_devices"]), ("east", 16, False))
+        self.assertTrue(0 < row["disk_free_bytes"] < row["disk_total_bytes"] and 0 < row["memory_used_bytes"] < row["memory_total_bytes"], row)
+        until(lambda: 0 < json.loads(first.ask("api", f"/nodes/{names[0]}"))["cpu_use"] <= 100, WAIT, "the processor share")
 
         nodes[2].kill()
         seen = status(r"^Not healthy: \d problems?\. 2 of 3 nodes are running\.\n", rf"\n{names[2]} +down ",
                       rf"\nnode_down/{names[2]}, on {names[0]}, {names[1]}\n")
         self.assertEqual(seen.count("node_down/"), 1, seen)
         self.assertIn("    What to do: ", seen)
+        code, seen = at_terminal(first, "health")
+        self.assertEqual((code, seen.count("node_down/"), seen.count("session_copies")), (1, 1, 1), seen)
+        self.assertIn(f"\n{names[2]} is dead.\n\nnode_down/{names[2]}, on {names[0]}, {names[1]}\n", seen)
+        self.assertTrue(first.cli("ctl", "health").stdout.endswith(f"Not asked, or no answer: {names[2]}.\n"))
+        alarm = next(row for row in json.loads(first.ask("api", "/alarms").splitlines()[0])["data"] if row["kind"] == "node_down")
+        self.assertEqual((alarm["subject"], alarm["severity"], alarm["level"]), (names[2], "warning", "critical"))
+        self.assertIn("cluster forget", alarm["advice"])
         self.assertRegex(at_terminal(first, "clients show pump")[1], rf"^clientid +pump\n(.*\n)*node +{names[1]}\n")
 
     def test_one_node(self) -> None:

@@ -54,6 +54,13 @@ async def restart_together(op: Operator, _dice: Random) -> None:
     await op.restart(*op.restartable)
 
 
+@step()
+async def shared_listener(op: Operator, _dice: Random) -> None:
+    await op.refuse("cluster share listeners.tcp.none", "cluster share mqtt.max_inflight")
+    await op.change("settings", "cluster share listeners.wss.spare")
+    await op.change("settings", "config unset listeners.wss.spare")
+
+
 async def join(op: Operator, token: str, changes: dict[str, Any]) -> Node:
     """A new machine, which has the members' files but for these changes."""
     node = op.site.newcomer
@@ -87,10 +94,11 @@ async def new_member(op: Operator, _dice: Random) -> None:
 
 @step(needs_all_nodes=True)
 async def member_without_acl(op: Operator, _dice: Random) -> None:
-    """It lacks the ACL file. The built-in ACL allows the traffic meanwhile."""
+    """It lacks the ACL file and the password file, and copies them. The built-in ACL allows the traffic meanwhile."""
     await op.change("acl", (f"PUT {RULES}/all", allowing(TRAFFIC[:-1], WILLS[:-1])))
-    node = await join(op, (await op.do("POST /cluster/tokens", {})).data["token"], {"authorization.file": None})
+    node = await join(op, (await op.do("POST /cluster/tokens", {})).data["token"], {"authorization.file": None, "authentication.password_file": None})
     await op.check()
+    op.require(await op.site.call(node, "config diff"), "config diff")
     await op.do("cluster leave", node=node)
     await remove(op, node, f"cluster forget {node.name}")
     await op.change("acl", f"DELETE {RULES}/all")

@@ -5,11 +5,14 @@
 #include "node/admin/kit/process.h"
 #include "node/admin/nodes/cluster_text.h"
 #include "node/admin/nodes/quorum.h"
+#include "node/admin/nodes/single_points.h"
 #include "node/admin/nodes/stop_permit.h"
 #include "node/admin/routes.h"
+#include "node/admin/settings/setting_status.h"
 #include "proto/base/clock.h"
 
 #include <stdlib.h>
+#include <sys/statvfs.h>
 
 /* Nodes, and the cluster as this one sees it. */
 
@@ -75,7 +78,7 @@ static json_t *load_of(double load)
     return json_real((double)(uint64_t)(load * 100 + 0.5) / 100);
 }
 
-static void process_put(json_t *o)
+static void process_put(json_t *o, const struct admin_env *env)
 {
     struct process_info p;
     process_info(&p);
@@ -86,6 +89,32 @@ static void process_put(json_t *o)
     json_put(o, "used_fds", json_of_u64(p.fds));
     json_put(o, "memory_used", size_text(p.resident_bytes));
     json_put(o, "memory_total", size_text(p.machine_bytes));
+    json_put(o, "memory_used_bytes", json_of_u64(p.resident_bytes));
+    json_put(o, "memory_total_bytes", json_of_u64(env->conf.memory_bytes));
+    const double share = env->conf.cpus ? cpu_meter_busy(&env->cpu) / env->conf.cpus : 0;
+    json_put(o, "cpus", json_of_u64(env->conf.cpus));
+    json_put(o, "cpu_use", load_of(100 * (share < 1 ? share : 1)));
+}
+
+static void disk_put(json_t *o, const char *data_dir)
+{
+    struct statvfs disk;
+    if (!data_dir || statvfs(data_dir, &disk) != 0)
+        return;
+    json_put(o, "disk_free_bytes", json_of_u64((uint64_t)disk.f_bavail * disk.f_frsize));
+    json_put(o, "disk_total_bytes", json_of_u64((uint64_t)disk.f_blocks * disk.f_frsize));
+}
+
+static void placement_put(json_t *o, const struct admin_env *env)
+{
+    const struct admin_setting *zone = admin_setting_find(env, "cluster.zone");
+    struct replication_status s;
+    if (zone && *zone->value)
+        json_put(o, "zone", json_of_str(zone->value));
+    if (!replication_find(env, &s) || !s.partitions_n)
+        return;
+    json_put(o, "leaders", json_of_u64(s.nodes[0].leads));
+    json_put(o, "replicas", json_of_u64(s.nodes[0].copies));
 }
 
 static void drain_put(json_t *o, const struct admin_env *env)
@@ -122,7 +151,11 @@ static json_t *node_here(struct api_call *c)
     json_put(o, "live_connections",
              json_of_u64(numbers_find(f->stats, f->stats_n, "live_connections.count")));
     json_put(o, "cluster_sessions", json_of_u64(numbers_find(f->stats, f->stats_n, "sessions.count")));
-    process_put(o);
+    json_put(o, "takes_devices", json_boolean(node_takes_devices(c->env)));
+    json_put(o, "awaits_access", json_boolean(c->env->awaits_access));
+    process_put(o, c->env);
+    disk_put(o, c->env->conf.data_dir);
+    placement_put(o, c->env);
     drain_put(o, c->env);
     if (c->env->conf.log_file)
         json_put(o, "log_path", json_of_str(c->env->conf.log_file));
@@ -213,6 +246,18 @@ API_SHAPE(
     API_MAY("used_fds", INT, "Descriptors that it has"),
     API_MAY("memory_used", STRING, "Memory of the process"),
     API_MAY("memory_total", STRING, "Memory of the machine"),
+    API_MAY("memory_used_bytes", INT, "Memory of the process"),
+    API_MAY("memory_total_bytes", INT, "Memory that it may use: of the machine, or of its control group"),
+    API_MAY("cpus", INT, "Processors that it may use"),
+    API_MAY("cpu_use", NUMBER, "Percent of those that it has used in the last five seconds"),
+    API_MAY("disk_free_bytes", INT, "Free space of the file system with its data directory"),
+    API_MAY("disk_total_bytes", INT, "Size of that file system"),
+    API_MAY("zone", STRING, "Its cluster.zone, if it has one"),
+    API_MAY("leaders", INT, "Partitions that it leads, if sessions are replicated"),
+    API_MAY("replicas", INT, "Partitions of which it has a replica"),
+    API_MAY("takes_devices", BOOL, "Whether it has a running listener that other machines can reach"),
+    API_MAY("awaits_access", BOOL,
+            "Whether it refuses clients after its join, until it has the members' access control"),
     API_MAY("log_path", STRING, "The log file, where there is one"),
     {.name = "peers", .type = API_ARRAY, .of = &peer_shape, .help = "What it believes of the others"});
 API_SHAPE(verdict_shape, "cluster_verdict",

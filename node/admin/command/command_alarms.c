@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/health/alarm_help.h"
 #include "node/admin/command/api_request.h"
 #include "node/admin/health/health.h"
 
@@ -33,27 +32,33 @@ static void history(struct call *c)
                 .row_put = put);
 }
 
-static void problem_put(void *call, const char *name, const char *message)
+static void problems_put(struct call *c, const json_t *report, const char *list)
 {
-    struct call *c = call;
-    text_shown(&c->out, bytes_str(node_conf(c->env->conf.node)->name));
-    text_add(&c->out, ": ");
-    text_shown(&c->out, bytes_str(name));
-    text_add(&c->out, ": ");
-    text_shown(&c->out, bytes_str(message));
-    text_add(&c->out, "\n");
-    if (alarm_advice(name))
-        text_printf(&c->out, "    What to do: %s\n", alarm_advice(name));
-    c->status = 1;
+    const json_t *rows = json_object_get(report, list);
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        text_shown(&c->out, json_bytes(report, "node"));
+        text_add(&c->out, ": ");
+        text_shown(&c->out, json_bytes(row, "name"));
+        text_add(&c->out, ": ");
+        text_shown(&c->out, json_bytes(row, "message"));
+        text_add(&c->out, "\n");
+        if (json_str(row, "advice"))
+            text_printf(&c->out, "    What to do: %s\n", json_str(row, "advice"));
+    }
 }
 
 static void health(struct call *c)
 {
-    health_each_problem(c->env, problem_put, c);
+    json_t *report = health_report(c->env);
+    c->status = !json_bool(report, "healthy", false);
+    problems_put(c, report, "problems");
     if (!c->status) {
-        text_shown(&c->out, bytes_str(node_conf(c->env->conf.node)->name));
+        text_shown(&c->out, json_bytes(report, "node"));
         text_add(&c->out, ": healthy\n");
     }
+    problems_put(c, report, "notices");
+    json_decref(report);
 }
 
 const struct command commands_alarms[] = {

@@ -127,7 +127,7 @@ static unsigned damage_closes_due(const struct damage *d)
 
 static void damage_gate_set(struct shard *sh, void *closes)
 {
-    gate_closed_set(sh, *(const unsigned *)closes & CLOSES_CLIENTS);
+    gate_closed_set(sh, GATE_DAMAGE, *(const unsigned *)closes & CLOSES_CLIENTS);
 }
 
 static void damage_closes_apply(void *arg)

@@ -2,6 +2,7 @@
 #include "node/admin/health/alarm_help.h"
 
 #include "node/admin/module.h"
+#include "proto/base/check.h"
 
 #include <string.h>
 
@@ -69,8 +70,9 @@ const struct alarm_help health_alarms[] = {
         {
             "Disk and process",
             "partition_damaged",
-            "This node's copy of a partition has damaged records. The node repairs them from the other "
-            "copies. Until then, the partition has one good copy less. The alarm ends 10 seconds after the "
+            "This node's replica of a partition has damaged records. The node repairs them from the other "
+            "replicas. Until then, the partition has one good replica less. The alarm ends 10 seconds after "
+            "the "
             "damage was found at the earliest.",
             "If the alarm stays, start the nodes that are down, or forget those that are gone for good, and "
             "finish an upgrade. Then check this node's disk.",
@@ -79,7 +81,8 @@ const struct alarm_help health_alarms[] = {
         {
             "Disk and process",
             "partition_data_lost",
-            "A record of a partition was damaged in every copy, and Covey has gone on without it. The alarm "
+            "A record of a partition was damaged in every replica, and Covey has gone on without it. The "
+            "alarm "
             "ends after 24 hours, or when the node is restarted.",
             "Search the log for `partition record lost`, which names each record and its client. Check the "
             "disks.",
@@ -156,12 +159,55 @@ const struct alarm_help *alarm_help_at(size_t i)
     return NULL;
 }
 
+/* Whether two names are the same without their subjects. */
+static bool alarm_kinds_match(const char *a, const char *b)
+{
+    return bytes_eq(bytes_of(a, strcspn(a, "/")), bytes_of(b, strcspn(b, "/")));
+}
+
 const char *alarm_advice(const char *name)
 {
-    const size_t n = strcspn(name, "/");
     const struct alarm_help *h;
     for (size_t i = 0; (h = alarm_help_at(i)); i++)
-        if (strcspn(h->name, "/") == n && strncmp(h->name, name, n) == 0)
+        if (alarm_kinds_match(h->name, name))
             return h->advice;
     return NULL;
+}
+
+static const char *alarm_level(const char *name, enum alarm_severity severity)
+{
+    static const char *const critical[] = {"access_missing",
+                                           "authentication_server",
+                                           "authorization_server",
+                                           "backlog_full",
+                                           "certificate_out_of_date",
+                                           "dead_letters_lost",
+                                           "no_quorum",
+                                           "node_down",
+                                           "node_id",
+                                           "partition_data_lost",
+                                           "store_damaged",
+                                           "store_failing",
+                                           "store_full",
+                                           "user_source"};
+    for (size_t i = 0; severity != ALARM_NOTICE && i < array_len(critical); i++)
+        if (alarm_kinds_match(critical[i], name))
+            return "critical";
+    return severity == ALARM_NOTICE ? "notice" : "warning";
+}
+
+bool alarm_is_hint(const char *name)
+{
+    return alarm_kinds_match("single_bridge", name);
+}
+
+void alarm_help_put(json_t *row, const char *name, enum alarm_severity severity)
+{
+    const size_t kind_n = strcspn(name, "/");
+    json_put(row, "kind", json_of_bytes(bytes_of(name, kind_n)));
+    if (name[kind_n])
+        json_put(row, "subject", json_of_str(name + kind_n + 1));
+    json_put(row, "level", json_of_str(alarm_level(name, severity)));
+    if (alarm_advice(name))
+        json_put(row, "advice", json_of_str(alarm_advice(name)));
 }

@@ -5,6 +5,7 @@
 /* The alarms about the node's own health, and the advice for the alarms of all modules. */
 
 #include "node/admin/kit/alarms.h"
+#include "node/admin/kit/json.h"
 
 enum {
     ALARM_STORE_FAILING,
@@ -29,5 +30,15 @@ extern const struct alarm_help health_alarms[];
 const struct alarm_help *alarm_help_at(size_t i);
 /* The advice for an alarm with this name; NULL: there is none. */
 const char *alarm_advice(const char *name);
+/* Whether the alarm is about a set-up that may be meant, and so leaves the node healthy. */
+bool alarm_is_hint(const char *name);
+/* Adds "kind", "subject", "level" and "advice" to a row of the API. */
+void alarm_help_put(json_t *row, const char *name, enum alarm_severity severity);
+#define ALARM_HELP_FIELDS                                                                                  \
+    API_MAY("kind", STRING, "The name without its subject, as node_down"),                                 \
+        API_MAY("subject", STRING, "The rest of the name, as covey@n3"),                                   \
+        API_MAY("level", STRING,                                                                           \
+                "critical: clients are refused, data is lost, or a node is down. Else warning or notice"), \
+        API_MAY("advice", STRING, "What to do")
 
 #endif

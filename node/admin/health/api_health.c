@@ -6,26 +6,17 @@
 
 /* The report of `covey ctl health`, as JSON. */
 
-static void problem_add(void *problems, const char *name, const char *message)
-{
-    json_push(problems, json_pack("{so so ss*}", "name", json_of_str(name), "message", json_of_str(message),
-                                  "advice", alarm_advice(name)));
-}
-
 static void run(struct api_call *c)
 {
-    json_t *problems = json_array();
-    health_each_problem(c->env, problem_add, problems);
-    api_reply(c, 200,
-              json_pack("[{so sb so}]", "node", json_of_str(api_node_name(c)), "healthy",
-                        json_array_size(problems) == 0, "problems", problems));
+    api_reply(c, 200, json_pack("[o]", health_report(c->env)));
 }
 
 API_SHAPE(problem_shape, "health_problem", API_HAS("name", STRING, "The name of the alarm, or not ready"),
-          API_HAS("message", STRING, "What is wrong"), API_MAY("advice", STRING, "What to do"));
+          API_HAS("message", STRING, "What is wrong"), ALARM_HELP_FIELDS);
 API_SHAPE(health_shape, "node_health", API_HAS("node", STRING, "Name of the node"),
           API_HAS("healthy", BOOL, "Whether it has no problem"),
-          API_HAS_OF("problems", ARRAY, problem_shape, "Its alarms, and why it is not ready"));
+          API_HAS_OF("problems", ARRAY, problem_shape, "Its alarms, and why it is not ready"),
+          API_MAY_OF("notices", ARRAY, problem_shape, "Its alarms about set-ups that may be meant"));
 
 const struct api_route api_routes_health[] = {
     {.method = API_GET,

@@ -66,16 +66,16 @@ static void partition_damage_judge(const struct replicated_file *file, struct he
     if (file->damaged)
         health_add(
             h, (struct health_finding){.alarm = &health_alarms[ALARM_PARTITION_DAMAGED]},
-            "This node's copies of %d partitions are damaged and wait for a repair, the first is partition "
+            "This node's replicas of %d partitions are damaged and wait for a repair, the first is partition "
             "%d",
             __builtin_popcountll(file->damaged), __builtin_ctzll(file->damaged));
     else if (file->damage.found && mono_ms() - file->damage.found_ms < DAMAGE_SHOWN_MS)
         health_add(h, (struct health_finding){.alarm = &health_alarms[ALARM_PARTITION_DAMAGED]},
-                   "This node's copies had %llu damaged records since its start, and are whole again",
+                   "This node's replicas had %llu damaged records since its start, and are whole again",
                    (unsigned long long)file->damage.found);
     if (file->damage.lost && mono_ms() - file->damage.lost_ms < LOSS_SHOWN_MS)
         health_add(h, (struct health_finding){.alarm = &health_alarms[ALARM_PARTITION_DATA_LOST]},
-                   "%llu damaged records had no good copy and are lost. The last one: %s",
+                   "%llu damaged records had no good replica and are lost. The last one: %s",
                    (unsigned long long)file->damage.lost, file->damage.last_lost);
 }
 
@@ -127,10 +127,10 @@ static void replication_judge(const struct replication_ops *ops, const char *sel
             h,
             (struct health_finding){.alarm = &health_alarms[ALARM_NO_QUORUM],
                                     .not_ready = s.refuses && !s.awaits_leaders
-                                                     ? "it reaches no majority of the copies of sessions"
+                                                     ? "it reaches no quorum of the replicas of sessions"
                                                      : NULL,
                                     .is_of_sessions = true},
-            "This node reaches no majority of the copies of sessions, and %s",
+            "This node reaches no quorum of the replicas of sessions, and %s",
             s.refuses ? "refuses persistent clients"
                       : "gives persistent clients local sessions, which may repeat or miss messages");
     if (s.awaits_leaders)
@@ -254,15 +254,25 @@ bool health_is_ready(struct admin_env *env)
     return true;
 }
 
-void health_each_problem(struct admin_env *env, void (*fn)(void *arg, const char *name, const char *message),
-                         void *arg)
+static void report_add(json_t *report, const char *name, const char *message, enum alarm_severity severity)
+{
+    json_t *row = json_pack("{so so}", "name", json_of_str(name), "message", json_of_str(message));
+    alarm_help_put(row, name, severity);
+    json_push(json_object_get(report, alarm_is_hint(name) ? "notices" : "problems"), row);
+}
+
+json_t *health_report(struct admin_env *env)
 {
     const struct alarms *a = &env->alarms;
+    json_t *report = json_pack("{so sb s[] s[]}", "node", json_of_str(node_conf(env->conf.node)->name),
+                               "healthy", true, "problems", "notices");
     struct health h;
     health_judge(env, &h);
     for (const struct health_finding *f = h.findings; f < h.findings + h.n; f++)
-        fn(arg, f->alarm ? f->alarm->name : "not ready", f->message);
+        report_add(report, f->alarm ? f->alarm->name : "not ready", f->message, ALARM_WARNING);
     for (const struct alarm *m = a->active; m < a->active + a->active_n; m++)
         if (!is_found(&h, m->name))
-            fn(arg, m->name, m->message);
+            report_add(report, m->name, m->message, m->severity);
+    json_put(report, "healthy", json_boolean(!json_array_size(json_object_get(report, "problems"))));
+    return report;
 }

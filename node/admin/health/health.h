@@ -29,9 +29,8 @@ void health_add(struct health *h, struct health_finding f, const char *format, .
 /* Returns true if /readyz would answer 200. */
 bool health_is_ready(struct admin_env *env);
 
-/* Calls fn for each finding, and for each other active alarm as of its last check. `name` is that of the
- * alarm, or "not ready". A node without such a problem is healthy. */
-void health_each_problem(struct admin_env *env, void (*fn)(void *arg, const char *name, const char *message),
-                         void *arg);
+/* Returns the node's row of GET /health. It has each finding, and each other active alarm as of its last
+ * check. A node without "problems" is healthy; the alarms that are only hints are its "notices". */
+struct json_t *health_report(struct admin_env *env);
 
 #endif

@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/kit/process.h"
 
+#include "proto/base/clock.h"
+
 #include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 /* "VmRSS:     1234 kB" */
@@ -58,4 +61,26 @@ void process_info(struct process_info *out)
         out->fds_max = r.rlim_cur;
     if (getloadavg(out->load, 3) != 3)
         memset(out->load, 0, sizeof out->load);
+}
+
+static struct cpu_sample cpu_sample_take(void)
+{
+    struct timespec used = {0};
+    clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used);
+    return (struct cpu_sample){mono_ms(), (uint64_t)used.tv_sec * 1000000 + (uint64_t)used.tv_nsec / 1000};
+}
+
+void cpu_meter_sample(struct cpu_meter *m)
+{
+    m->samples[m->samples_n++ % CPU_METER_SAMPLES] = cpu_sample_take();
+}
+
+double cpu_meter_busy(const struct cpu_meter *m)
+{
+    const struct cpu_sample now = cpu_sample_take();
+    const struct cpu_sample *oldest =
+        &m->samples[m->samples_n < CPU_METER_SAMPLES ? 0 : m->samples_n % CPU_METER_SAMPLES];
+    if (!m->samples_n || now.at_ms <= oldest->at_ms)
+        return 0;
+    return (double)(now.used_us - oldest->used_us) / 1000 / (double)(now.at_ms - oldest->at_ms);
 }

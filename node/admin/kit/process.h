@@ -18,4 +18,17 @@ struct process_info {
 /* What cannot be told is 0. */
 void process_info(struct process_info *out);
 
+/* The processor time of the process over the last seconds. It starts as zeros. */
+enum { CPU_METER_SAMPLES = 5 };
+struct cpu_meter {
+    struct cpu_sample {
+        uint64_t at_ms, used_us;
+    } samples[CPU_METER_SAMPLES]; /* a ring */
+    uint64_t samples_n;
+};
+/* Call it once a second. */
+void cpu_meter_sample(struct cpu_meter *m);
+/* How many processors the process has kept busy since the oldest sample; 0 without one. */
+double cpu_meter_busy(const struct cpu_meter *m);
+
 #endif

@@ -134,6 +134,7 @@ static void process_look(struct admin_env *env, uint64_t wall_ms)
 {
     struct process_info p;
     process_info(&p);
+    cpu_meter_sample(&env->cpu);
     if (is_nearly(p.fds, p.fds_max))
         alarm_on(&env->alarms, wall_ms, &health_alarms[ALARM_DESCRIPTORS_NEARLY_USED], NULL,
                  "%llu of at most %llu descriptors are used", (unsigned long long)p.fds,

@@ -8,7 +8,8 @@
 
 struct mesh;
 
-#define JOIN_DONE_TEXT "Join the cluster successfully.\n"
+#define ACCESS_MISSING_ALARM "access_missing"
+#define JOIN_DONE_TEXT       "Join the cluster successfully.\n"
 /* Ends a join for which the command line has held all nodes, and has written CLUSTER_MERGE_FILE. */
 #define JOIN_MERGE_WORD "--merge"
 enum { JOIN_NEEDS_MERGE = 3 /* the status of a join, when both clusters have sessions */ };

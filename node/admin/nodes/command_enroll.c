@@ -48,7 +48,8 @@ static bool options_read(struct call *c, uint32_t from, struct enroll_options *o
     }
     if (c->status)
         call_fail(c, from ? "Usage: covey cluster join TOKEN [--address IP[:PORT]] [--name NAME] [--merge]"
-                          : "Usage: covey cluster init [--address IP[:PORT]] [--name NAME] [--ttl DURATION]");
+                          : "Usage: covey cluster init [--address IP[:PORT]] [--name NAME] [--ttl DURATION] "
+                            "[--share|--no-share]");
     return !c->status;
 }
 

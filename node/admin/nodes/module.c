@@ -10,7 +10,7 @@
 #include <string.h>
 
 extern const struct api_route api_routes_node_control[], api_routes_rebalance[], api_routes_join_token[];
-extern const struct command commands_cluster[], commands_node_control[];
+extern const struct command commands_cluster[], commands_node_control[], commands_share[];
 
 static const struct ctl_listing cluster_listings[] = {
     {CTL_FIGURES("cluster", "metrics", NULL)},
@@ -114,7 +114,7 @@ static void cluster_module_stop(struct admin_env *env)
 
 const struct admin_module cluster_module = {
     .routes = {api_routes_node_control, api_routes_rebalance},
-    .commands = {commands_cluster, commands_node_control},
+    .commands = {commands_cluster, commands_node_control, commands_share},
     .help_groups = {[HELP_CLUSTER] = "cluster"},
     .listings = cluster_listings,
     .alarms = {peer_alarms},

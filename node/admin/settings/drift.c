@@ -3,6 +3,7 @@
 
 #include "node/admin/api_parts.h"
 #include "node/admin/fan.h"
+#include "node/admin/health/cluster_poll.h"
 #include "node/admin/routes.h"
 #include "node/admin/settings/setting_status.h"
 #include "node/file/filetext.h"
@@ -16,14 +17,15 @@
 
 extern const struct api_route api_routes_drift[];
 
-enum { DRIFT_INTERVAL_MS = 5000, DRIFT_DIGEST_N = 16, DRIFT_FILE_BYTES_MAX = 1 << 30 };
+enum { DRIFT_DIGEST_N = 16, DRIFT_FILE_BYTES_MAX = 1 << 30 };
+
+/* A row of a node's part that is no key. Release 0.3.0 finds no "digest" in it, and so no difference. */
+#define DRIFT_NODE_ROW "#node"
 
 struct drift {
     struct api *api;
-    json_t *files;            /* {path: {"version", "digest"}}: a file is read again when it has changed */
-    struct api_call *check;   /* in flight; NULL: none */
-    json_t *latest, *earlier; /* the answers of the last two comparisons */
-    uint64_t next_ms;
+    json_t *files; /* {path: {"version", "digest"}}: a file is read again when it has changed */
+    struct cluster_poll poll;
 };
 
 /* ---- this node's part ---- */
@@ -94,15 +96,18 @@ static json_t *setting_digest(struct drift *d, const struct admin_setting *m)
     return digest;
 }
 
-/* Answers {KEY: {"value", "digest"}}, without the keys that have their defaults. */
-static void digests_list(struct api_call *c)
+/* Answers {KEY: {"value", "digest"}}, without the keys that have their defaults. A key that release 0.3.0
+ * does not compare has "later_digest" instead, or a node of that release would find itself different. */
+void drift_digests_list(struct api_call *c)
 {
     const struct admin_conf *conf = &c->env->conf;
-    json_t *all = json_object();
+    json_t *all = json_pack("{s{sb sb}}", DRIFT_NODE_ROW, "has_http", admin_has_http(conf), "awaits_access",
+                            c->env->awaits_access);
     for (const struct admin_setting *m = conf->settings; m < conf->settings + conf->settings_n; m++)
         if (m->compared)
             json_put(all, m->key,
-                     json_pack("{so so}", "value", json_of_str(m->value), "digest",
+                     json_pack("{so so}", "value", json_of_str(m->value),
+                               m->is_compared_since_0_3 ? "digest" : "later_digest",
                                setting_digest(drift_of(c->env), m)));
     api_reply(c, 200, all);
 }
@@ -116,15 +121,43 @@ static json_t *digests_of(const json_t *part)
     return json_int(part, "status", 0) == 200 && json_is_object(answer) ? answer : NULL;
 }
 
+static json_t *row_of(const json_t *part, const char *key)
+{
+    return json_object_get(digests_of(part), key);
+}
+
+static const char *digest_of(const json_t *row)
+{
+    return json_str(row, json_str(row, "digest") ? "digest" : "later_digest");
+}
+
+static bool is_later_key(const struct api_call *c, const char *key)
+{
+    for (size_t i = 0; i < json_array_size(c->parts); i++)
+        if (json_str(row_of(json_array_get(c->parts, i), key), "later_digest"))
+            return true;
+    return false;
+}
+
+/* Whether the node reports the key, and has a use for it. */
+static bool takes_part(const json_t *part, const char *key, bool is_later)
+{
+    const json_t *node = row_of(part, DRIFT_NODE_ROW);
+    if (bytes_starts(bytes_str(key), bytes_str("dashboard.")))
+        return json_bool(node, "has_http", false);
+    return is_later ? node != NULL : digests_of(part) != NULL;
+}
+
 static json_t *groups_make(const struct api_call *c, const char *key)
 {
+    const bool is_later = is_later_key(c, key);
     const struct admin_setting *m = admin_setting_find(c->env, key);
     json_t *by_digest = json_object(), *groups = json_array();
     for (size_t i = 0; i < json_array_size(c->parts); i++) {
-        const json_t *part = json_array_get(c->parts, i), *row = json_object_get(digests_of(part), key);
-        const char *digest = json_str(row, "digest") ? json_str(row, "digest") : "";
+        const json_t *part = json_array_get(c->parts, i), *row = row_of(part, key);
+        const char *digest = digest_of(row) ? digest_of(row) : "";
         const char *value = json_str(row, "value") ? json_str(row, "value") : m ? m->def : "";
-        if (!digests_of(part))
+        if (!takes_part(part, key, is_later))
             continue;
         if (!json_object_get(by_digest, digest)) {
             json_put(by_digest, digest, json_pack("{ss s[]}", "value", value, "nodes"));
@@ -136,17 +169,24 @@ static json_t *groups_make(const struct api_call *c, const char *key)
     return groups;
 }
 
-static void digests_compare(struct api_call *c)
+/* The keys that any node has reported, sorted. */
+static json_t *keys_gather(const struct api_call *c)
 {
-    json_t *keys = json_array(), *rows = json_array(), *row;
+    json_t *keys = json_array(), *row;
     const char *key;
     for (size_t i = 0; i < json_array_size(c->parts); i++) {
         json_t *digests = digests_of(json_array_get(c->parts, i));
         json_object_foreach (digests, key, row)
             fan_name_put(keys, key);
     }
+    return keys;
+}
+
+static void digests_compare(struct api_call *c)
+{
+    json_t *keys = keys_gather(c), *rows = json_array();
     for (size_t i = 0; i < json_array_size(keys); i++) {
-        key = json_string_value(json_array_get(keys, i));
+        const char *key = json_string_value(json_array_get(keys, i));
         json_t *groups = groups_make(c, key);
         if (json_array_size(groups) > 1)
             json_push(rows, json_pack("{ss sO}", "key", key, "groups", groups));
@@ -168,7 +208,7 @@ const struct api_route api_routes_drift[] = {
      .path = "/configs/diff",
      .scope = API_ALL,
      .role = API_VIEWER,
-     .run = digests_list,
+     .run = drift_digests_list,
      .merge = digests_compare,
      .answer = API_LIST,
      .shape = &drift_shape,
@@ -177,26 +217,60 @@ const struct api_route api_routes_drift[] = {
     {0},
 };
 
+/* ---- access control ---- */
+
+static bool is_full_member(const struct api_call *c, const json_t *part)
+{
+    return digests_of(part) && strcmp(json_str(part, "node"), api_node_name(c)) != 0 &&
+           !json_bool(row_of(part, DRIFT_NODE_ROW), "awaits_access", false);
+}
+
+/* Returns a member that has set the key, or NULL if there is none, or if one of them agrees with this node.
+ * A node that refuses the anonymous clients which the members allow lacks no control. */
+static const char *lack_find(const struct api_call *c, const json_t *own, const char *key)
+{
+    const char *member = NULL, *own_digest = digest_of(row_of(own, key));
+    for (size_t i = 0; i < json_array_size(c->parts); i++) {
+        const json_t *part = json_array_get(c->parts, i), *row = row_of(part, key);
+        if (!is_full_member(c, part) || !digest_of(row) ||
+            (strstr(key, ".allow_anonymous") && bytes_eq(json_bytes(row, "value"), bytes_str("true"))))
+            continue;
+        if (own_digest && strcmp(own_digest, digest_of(row)) == 0)
+            return NULL;
+        member = member ? member : json_str(part, "node");
+    }
+    return member;
+}
+
+/* Of a listener, members report only keys that decide on access. The listener may yet have to reach this
+ * node. */
+static bool key_decides_access(const struct admin_env *env, const char *key)
+{
+    const struct admin_setting *m = admin_setting_find(env, key);
+    return (m && m->decides_access) || bytes_starts(bytes_str(key), bytes_str("listeners."));
+}
+
+json_t *drift_access_lacks(const struct api_call *c)
+{
+    const json_t *own = NULL;
+    bool has_member = false;
+    for (size_t i = 0; i < json_array_size(c->parts); i++) {
+        const json_t *part = json_array_get(c->parts, i);
+        has_member |= is_full_member(c, part);
+        own = strcmp(json_str(part, "node"), api_node_name(c)) == 0 ? part : own;
+    }
+    json_t *lacks = has_member ? json_object() : NULL, *keys = keys_gather(c);
+    for (size_t i = 0; lacks && i < json_array_size(keys); i++) {
+        const char *key = json_string_value(json_array_get(keys, i));
+        const char *member = key_decides_access(c->env, key) ? lack_find(c, own, key) : NULL;
+        if (member)
+            json_put(lacks, key, json_of_str(member));
+    }
+    json_decref(keys);
+    return lacks;
+}
+
 /* ---- the alarm ---- */
-
-static void on_compared(void *arg, const json_t *missing)
-{
-    struct drift *d = arg;
-    (void)missing;
-    json_decref(d->earlier);
-    d->earlier = d->latest;
-    d->latest = json_incref(d->check->answer);
-    api_call_free(d->check);
-    d->check = NULL;
-}
-
-static bool drift_has_key(const json_t *rows, struct bytes key)
-{
-    for (size_t i = 0; i < json_array_size(rows); i++)
-        if (bytes_eq(json_bytes(json_array_get(rows, i), "key"), key))
-            return true;
-    return false;
-}
 
 enum { ALARM_CONFIG_DRIFT };
 const struct alarm_help drift_alarms[] = {
@@ -216,45 +290,30 @@ static void drift_alarm_raise(struct admin_env *env, const json_t *row, uint64_t
     const json_t *groups = json_object_get(row, "groups");
     struct text nodes = {0};
     for (size_t g = 0; g < json_array_size(groups); g++) {
-        const json_t *names = json_object_get(json_array_get(groups, g), "nodes");
-        for (size_t i = 0; i < json_array_size(names); i++)
-            text_printf(&nodes, "%s%s",
-                        i   ? ", "
-                        : g ? " | "
-                            : "",
-                        json_string_value(json_array_get(names, i)));
+        text_add(&nodes, g ? " | " : "");
+        json_names_put(&nodes, json_object_get(json_array_get(groups, g), "nodes"));
     }
     alarm_on(&env->alarms, wall_ms, &drift_alarms[ALARM_CONFIG_DRIFT], json_str(row, "key"),
              "The nodes differ, see covey ctl config diff: %.*s", (int)nodes.n, nodes.p);
     text_fini(&nodes);
 }
 
-/* A difference counts when two comparisons in a row have found it: every change passes through one. */
 void drift_alarms_check(struct drift *d, uint64_t wall_ms)
 {
-    for (size_t i = 0; i < json_array_size(d->latest); i++) {
-        const json_t *row = json_array_get(d->latest, i);
-        if (drift_has_key(d->earlier, json_bytes(row, "key")))
-            drift_alarm_raise(d->api->env, row, wall_ms);
-    }
-    if (!d->api->peers || d->check || mono_ms() < d->next_ms)
-        return;
-    d->next_ms = mono_ms() + DRIFT_INTERVAL_MS;
-    d->check = api_call_new(d->api, &api_routes_drift[0]);
-    fan_run(d->check, on_compared, d);
+    cluster_poll_tick(&d->poll, wall_ms, drift_alarm_raise);
 }
 
 struct drift *drift_new(struct api *api)
 {
     struct drift *d = mem_zalloc(sizeof *d);
-    *d = (struct drift){.api = api, .files = json_object(), .next_ms = mono_ms() + DRIFT_INTERVAL_MS};
+    *d = (struct drift){.api = api, .files = json_object()};
+    cluster_poll_init(&d->poll, api, &api_routes_drift[0], "key");
     return d;
 }
 
 void drift_free(struct drift *d)
 {
     json_decref(d->files);
-    json_decref(d->latest);
-    json_decref(d->earlier);
+    cluster_poll_fini(&d->poll);
     free(d);
 }

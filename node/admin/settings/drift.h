@@ -21,4 +21,11 @@ void drift_free(struct drift *d); /* after peers_stop() */
 /* Raises the alarms, and compares again when that is due. Call it between alarms_begin() and alarms_end(). */
 void drift_alarms_check(struct drift *d, uint64_t wall_ms);
 
+/* The `run` of GET /configs/diff: a node's part. */
+void drift_digests_list(struct api_call *c);
+/* For a `merge` of those parts. Returns {KEY: a member that has it} of the keys that decide on access, and in
+ * which this node agrees with no member that has set them. NULL: no member has answered, other than those
+ * that await access control themselves. */
+json_t *drift_access_lacks(const struct api_call *c);
+
 #endif

@@ -5,7 +5,10 @@
 #include "node/app/cli/cli_command.h"
 
 #include "cluster/io/join_token.h"
+#include "node/admin/nodes/access_copy.h"
 #include "node/admin/nodes/command_cluster.h"
+#include "node/app/cli/cli_share.h"
+#include "node/app/cli/ctl_rows.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
@@ -98,14 +101,25 @@ static int token_print(const struct config *conf, const char *ttl)
     return 0;
 }
 
+static bool is_alone(const struct config *conf)
+{
+    json_t *status = status_ask(conf);
+    const size_t members_n = json_array_size(json_object_get(status, "members"));
+    json_decref(status);
+    return members_n == 1;
+}
+
 static int init_run(const struct config *conf, const char *const *args, size_t n)
 {
     const char *words[WORDS_MAX] = {"cluster", "init"}, *ttl = NULL;
     size_t words_n = 2;
     uint64_t ttl_ms;
+    enum share_choice share = SHARE_OFFERED;
     for (size_t i = 0; i < n && words_n < WORDS_MAX; i++) {
         if (i + 1 < n && strcmp(args[i], "--ttl") == 0)
             ttl = args[++i];
+        else if (strcmp(args[i], "--share") == 0 || strcmp(args[i], "--no-share") == 0)
+            share = strcmp(args[i], "--share") == 0 ? SHARE_YES : SHARE_NO;
         else
             words[words_n++] = args[i];
     }
@@ -113,7 +127,10 @@ static int init_run(const struct config *conf, const char *const *args, size_t n
         fputs(JOIN_TTL_TEXT "\n", stderr);
         return 1;
     }
-    return enroll(conf, words, words_n) ? token_print(conf, ttl) : 1;
+    if (!enroll(conf, words, words_n))
+        return 1;
+    const bool is_shared = cli_share_run(conf, share == SHARE_OFFERED && !is_alone(conf) ? SHARE_NO : share);
+    return token_print(conf, ttl) || !is_shared;
 }
 
 /* ---- join ---- */
@@ -189,26 +206,91 @@ static bool have_sessions_moved(const struct config *conf)
     return have_moved;
 }
 
-/* Returns whether each session has three replicas. */
-static bool replicas_await(const struct config *conf)
+/* Returns a new reference to the node's problem of this name, or NULL. The node's own row is the first. */
+static json_t *own_problem_find(const json_t *health, const char *name)
 {
-    size_t nodes = 0, stopped = 0;
+    json_t *problems = json_object_get(json_array_get(health, 0), "problems");
+    for (size_t i = 0; i < json_array_size(problems); i++)
+        if (bytes_eq(json_bytes(json_array_get(problems, i), "name"), bytes_str(name)))
+            return json_incref(json_array_get(problems, i));
+    return NULL;
+}
+
+/* Returns whether the node has the access control of the members, and so admits clients. */
+static bool access_await(const struct config *conf)
+{
+    json_t *problem = NULL;
+    for (const uint64_t until_ms = mono_ms() + REPLICATE_MS; !problem && mono_ms() < until_ms;
+         usleep(LOOK_MS * 1000)) {
+        json_t *nodes = ctl_api_get(conf, "/nodes");
+        const bool admits = nodes && !json_bool(json_array_get(nodes, 0), "awaits_access", false);
+        json_decref(nodes);
+        if (admits)
+            return true;
+        json_t *health = ctl_api_get(conf, "/health");
+        problem = own_problem_find(health, ACCESS_MISSING_ALARM);
+        json_decref(health);
+    }
+    if (problem)
+        fprintf(stderr, "\nWarning: %s.\n%s\n\n", json_str(problem, "message"), json_str(problem, "advice"));
+    json_decref(problem);
+    return false;
+}
+
+/* Names the keys that the node has copied from a member. */
+static void copies_print(const struct config *conf)
+{
+    json_t *keys = ctl_api_get(conf, "/configs/keys");
+    size_t n = 0;
+    for (size_t i = 0; i < json_array_size(keys); i++) {
+        const json_t *row = json_array_get(keys, i);
+        if (bytes_eq(json_bytes(row, "from"), bytes_str(ACCESS_COPY_ORIGIN)))
+            fprintf(stderr, "%s  %s: %s\n",
+                    n++ ? ""
+                        : "It has copied these from a member, and will not follow later changes of them:\n",
+                    json_str(row, "key"), json_str(row, "value"));
+    }
+    json_decref(keys);
+}
+
+/* Returns whether the sessions have all the replicas that they can have. */
+static bool replicas_await(const struct config *conf, size_t *running, size_t *stopped)
+{
     bool is_done = false;
-    for (const uint64_t until_ms = mono_ms() + REPLICATE_MS; !is_done && !stopped && mono_ms() < until_ms;
+    for (const uint64_t until_ms = mono_ms() + REPLICATE_MS; !is_done && !*stopped && mono_ms() < until_ms;
          usleep(LOOK_MS * 1000)) {
         json_t *status = status_ask(conf);
         const struct bytes state = json_bytes(json_object_get(status, "replication"), "state");
-        nodes = json_array_size(json_object_get(status, "running_nodes"));
-        stopped = json_array_size(json_object_get(status, "stopped_nodes"));
-        is_done = bytes_eq(state, bytes_str(nodes == 2 ? "degraded" : "safe")) && have_sessions_moved(conf);
+        *running = json_array_size(json_object_get(status, "running_nodes"));
+        *stopped = json_array_size(json_object_get(status, "stopped_nodes"));
+        is_done =
+            bytes_eq(state, bytes_str(*running == 2 ? "degraded" : "safe")) && have_sessions_moved(conf);
         json_decref(status);
     }
+    return is_done;
+}
+
+/* Says what has come of the join. Returns whether any node may fail. */
+static bool outcome_await(const struct config *conf)
+{
+    size_t nodes = 0, stopped = 0;
+    const bool admits = access_await(conf), is_replicated = replicas_await(conf, &nodes, &stopped);
+    json_t *single = ctl_api_get(conf, "/cluster/single_points");
+    const size_t single_n = json_array_size(single);
+    copies_print(conf);
     fprintf(stderr, "The node has joined the cluster, which has %zu running nodes. %s\n", nodes,
-            stopped      ? "Others are down: see covey ctl health."
-            : !is_done   ? "Sessions are still being copied: see covey ctl health."
-            : nodes == 2 ? "Add a third one, so that any node may fail."
-                         : "Any one of them may fail.");
-    return is_done && nodes > 2;
+            !admits          ? "It admits no client yet: see covey ctl health."
+            : stopped        ? "Others are down: see covey ctl health."
+            : !is_replicated ? "Sessions are still being replicated: see covey ctl health."
+            : nodes == 2     ? "Add a third one, so that any node may fail."
+            : single_n       ? "The sessions would survive the loss of any one."
+                             : "Any one of them may fail.");
+    for (size_t i = 0; i < single_n; i++)
+        fprintf(stderr, "Warning: %s.\n", json_str(json_array_get(single, i), "message"));
+    if (single_n)
+        fputs("To change that, run there: covey cluster init --share\n", stderr);
+    json_decref(single);
+    return admits && is_replicated && nodes > 2 && !single_n;
 }
 
 /* Returns the status of a command whose answer is kept in *text, in place of the one before. */
@@ -230,9 +312,7 @@ static void settle_await(const struct config *conf, bool can_be_healthy)
             break;
     }
     if (differs)
-        fprintf(stderr,
-                "\nWarning: configuration, password and ACL files are not copied. The nodes differ in:\n%s",
-                drift);
+        fprintf(stderr, "\nWarning: the nodes' configurations differ in:\n%s", drift);
     free(drift);
     free(health);
 }
@@ -251,7 +331,7 @@ static int join_run(const struct config *conf, const char *const *args, size_t n
     join_token_text(text, &token);
     if (!enroll(conf, words, words_n) || !link_await(conf, net_addr_text(seed, &token.addr)))
         return 1;
-    settle_await(conf, replicas_await(conf));
+    settle_await(conf, outcome_await(conf));
     return 0;
 }
 

@@ -161,8 +161,10 @@ static enum err setting_send(const struct config *conf, const char *const *words
 static int words_run(const struct config *conf, const char *const *words, size_t n)
 {
     int status = 1;
-    if (terminal_is_output() && (ctl_help_print(words, n) || ctl_overview_print(conf, words, n)))
+    if (terminal_is_output() && ctl_help_print(words, n))
         return 0;
+    if (terminal_is_output() && ctl_overview_print(conf, words, n, &status))
+        return status;
     if (n == 2 && strcmp(words[0], "help") == 0 && strcmp(words[1], "all") == 0)
         n = 1; /* a pipe gets all commands anyway */
     if (strcmp(words[0], "backup") == 0 && !command_is_misused(words, (uint32_t)n) &&

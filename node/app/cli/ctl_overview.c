@@ -17,16 +17,6 @@ struct overview {
     json_t *health, *nodes, *cluster;
 };
 
-/* NULL: the call has failed. */
-static json_t *api_get(const struct config *conf, const char *path)
-{
-    struct ctl_rows answer;
-    const bool is_good = ctl_rows_ask(&answer, conf, json_pack("[ss]", "api", path));
-    json_t *value = is_good ? json_incref(json_array_get(answer.values, 0)) : NULL;
-    ctl_rows_fini(&answer);
-    return value;
-}
-
 static bool is_word(const json_t *o, const char *field, const char *word)
 {
     return bytes_eq(json_bytes(o, field), bytes_str(word));
@@ -53,12 +43,12 @@ static void __attribute__((format(printf, 2, 3))) line_print(int indent, const c
 /* ---- problems ------------------------------------------------------------------------------------- */
 
 /* Several nodes report the same alarm: it is one problem, with the first node's message. */
-static json_t *problems_gather(const struct overview *o)
+static json_t *problems_gather(const struct overview *o, const char *list)
 {
     json_t *all = json_array(), *node, *problem;
     size_t i, j;
     json_array_foreach (o->health, i, node) {
-        json_array_foreach (json_object_get(node, "problems"), j, problem) {
+        json_array_foreach (json_object_get(node, list), j, problem) {
             json_t *known = row_find(all, "name", json_str(problem, "name"));
             if (known &&
                 (json_str(problem, "advice") || is_word(known, "message", json_str(problem, "message")))) {
@@ -73,10 +63,13 @@ static json_t *problems_gather(const struct overview *o)
     return all;
 }
 
-static void problems_print(const json_t *problems)
+/* Prints either the critical ones, or the others. */
+static void problems_print(const json_t *problems, bool are_critical)
 {
     for (size_t i = 0; i < json_array_size(problems); i++) {
         const json_t *p = json_array_get(problems, i);
+        if (is_word(p, "level", "critical") != are_critical)
+            continue;
         putchar('\n');
         line_print(0, "%s, on %s", json_str(p, "name"), json_str(p, "nodes"));
         line_print(DETAIL_INDENT, "%s", json_str(p, "message"));
@@ -85,7 +78,8 @@ static void problems_print(const json_t *problems)
     }
 }
 
-static void verdict_print(const struct overview *o, size_t problems_n)
+/* Returns whether all nodes have answered, and have no problem. */
+static bool verdict_print(const struct overview *o, size_t problems_n)
 {
     const size_t all = json_array_size(o->nodes);
     const char *sessions = json_str(json_object_get(o->cluster, "replication"), "message");
@@ -105,6 +99,7 @@ static void verdict_print(const struct overview *o, size_t problems_n)
     printf("%zu of %zu node%s %s running.\n", running, all, all == 1 ? "" : "s", running == 1 ? "is" : "are");
     if (sessions)
         line_print(0, "Sessions: %s.", sessions);
+    return !problems_n && !silent && running == all;
 }
 
 /* ---- the table ------------------------------------------------------------------------------------ */
@@ -182,25 +177,55 @@ static void seeds_print(const json_t *seeds)
     }
 }
 
-bool ctl_overview_print(const struct config *conf, const char *const *words, size_t n)
+/* A line for each node that has not told its health. */
+static void absent_print(const struct overview *o)
 {
-    if (!(n == 1 && strcmp(words[0], "nodes") == 0) &&
+    for (size_t i = 0; i < json_array_size(o->nodes); i++) {
+        const json_t *node = json_array_get(o->nodes, i);
+        const char *name = json_str(node, "node");
+        const json_t *member = row_find(json_object_get(o->cluster, "members"), "name", name);
+        if (row_find(o->health, "node", name))
+            continue;
+        if (is_word(node, "node_status", "running"))
+            line_print(0, "%s does not report its health.", name);
+        else
+            line_print(0, "%s %s.", name, is_word(member, "state", "left") ? "was stopped" : "is dead");
+    }
+}
+
+/* Returns whether the cluster is healthy. */
+static bool overview_print(const struct overview *o, bool has_table)
+{
+    order_rows(o->health, "node", ORDER_ASCENDING);
+    order_rows(o->nodes, "node", ORDER_ASCENDING);
+    json_t *problems = problems_gather(o, "problems"), *notices = problems_gather(o, "notices");
+    const bool is_healthy = verdict_print(o, json_array_size(problems));
+    if (has_table) {
+        seeds_print(json_object_get(o->cluster, "seed_states"));
+        nodes_print(o);
+    } else {
+        absent_print(o);
+    }
+    problems_print(problems, true);
+    problems_print(problems, false);
+    problems_print(notices, false);
+    json_decref(problems);
+    json_decref(notices);
+    return is_healthy;
+}
+
+bool ctl_overview_print(const struct config *conf, const char *const *words, size_t n, int *status)
+{
+    const bool is_health = n == 1 && strcmp(words[0], "health") == 0;
+    if (!is_health && !(n == 1 && strcmp(words[0], "nodes") == 0) &&
         !(n == 2 && strcmp(words[0], "cluster") == 0 && strcmp(words[1], "status") == 0))
         return false;
-    struct overview o = {.health = api_get(conf, "/health")};
-    o.nodes = o.health ? api_get(conf, "/nodes") : NULL;
-    o.cluster = o.nodes ? api_get(conf, "/cluster") : NULL;
+    struct overview o = {.health = ctl_api_get(conf, "/health")};
+    o.nodes = o.health ? ctl_api_get(conf, "/nodes") : NULL;
+    o.cluster = o.nodes ? ctl_api_get(conf, "/cluster") : NULL;
     const bool is_told = o.cluster != NULL;
-    if (is_told) {
-        order_rows(o.health, "node", ORDER_ASCENDING);
-        order_rows(o.nodes, "node", ORDER_ASCENDING);
-        json_t *problems = problems_gather(&o);
-        verdict_print(&o, json_array_size(problems));
-        seeds_print(json_object_get(o.cluster, "seed_states"));
-        nodes_print(&o);
-        problems_print(problems);
-        json_decref(problems);
-    }
+    if (is_told)
+        *status = !overview_print(&o, !is_health) && is_health;
     json_decref(o.health);
     json_decref(o.nodes);
     json_decref(o.cluster);

@@ -2,8 +2,8 @@
 #ifndef COVEY_APP_CLI_CTL_OVERVIEW_H
 #define COVEY_APP_CLI_CTL_OVERVIEW_H
 
-/* `covey ctl cluster status` and `covey ctl nodes` at a terminal: a verdict, a row for each node, and the
- * problems with their remedies. */
+/* `covey ctl health`, `covey ctl nodes` and `covey ctl cluster status` at a terminal: a verdict, and each
+ * problem once, with its nodes and its remedy. The last two commands also have a row for each node. */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -11,7 +11,7 @@
 struct config;
 
 /* Returns false, having printed nothing, if the words are other ones, or if the node does not tell: it may be
- * stopped, or of an earlier release. */
-bool ctl_overview_print(const struct config *conf, const char *const *words, size_t n);
+ * stopped, or of an earlier release. Else sets the exit status. */
+bool ctl_overview_print(const struct config *conf, const char *const *words, size_t n, int *status);
 
 #endif

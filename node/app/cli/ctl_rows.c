@@ -51,3 +51,12 @@ void ctl_rows_fini(struct ctl_rows *r)
     json_decref(r->missing);
     json_decref(r->notes);
 }
+
+json_t *ctl_api_get(const struct config *conf, const char *path)
+{
+    struct ctl_rows answer;
+    const bool is_good = ctl_rows_ask(&answer, conf, json_pack("[ss]", "api", path));
+    json_t *value = is_good ? json_incref(json_array_get(answer.values, 0)) : NULL;
+    ctl_rows_fini(&answer);
+    return value;
+}

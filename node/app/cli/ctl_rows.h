@@ -23,5 +23,7 @@ struct ctl_rows {
  * caller calls ctl_rows_fini(). */
 bool ctl_rows_ask(struct ctl_rows *out, const struct config *conf, json_t *words);
 void ctl_rows_fini(struct ctl_rows *r);
+/* Returns the answer of a GET of the API, or NULL if the call has failed. */
+json_t *ctl_api_get(const struct config *conf, const char *path);
 
 #endif

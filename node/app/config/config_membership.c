@@ -3,6 +3,8 @@
 
 #include "node/admin/env.h"
 #include "node/admin/kit/json.h"
+#include "node/admin/nodes/access_copy.h"
+#include "node/admin/settings/list_text.h"
 #include "node/file/file_replace.h"
 
 #include <limits.h>
@@ -19,9 +21,10 @@ static const char *data_path(char out[PATH_MAX], const char *data_dir, const cha
 }
 
 /* Paths are relative to the data directory, so that it can be moved. */
-static bool value_apply(struct config_build *b, const char *key, const char *text)
+static bool value_apply(struct config_build *b, const char *key, const json_t *value)
 {
     char path[PATH_MAX];
+    const char *text = json_string_value(value);
     const struct config_item *item = config_build_item(b, key);
     if (!item || !text)
         return false;
@@ -32,21 +35,62 @@ static bool value_apply(struct config_build *b, const char *key, const char *tex
     return true;
 }
 
-void config_membership_apply(struct config_build *b)
+/* Applies each member of the JSON object in this file of the data directory, if there is such a file. */
+static void values_apply(struct config_build *b, const char *name,
+                         bool (*apply)(struct config_build *b, const char *key, const json_t *value),
+                         const char *fault)
 {
     char path[PATH_MAX];
     const char *key;
     json_t *value;
-    if (access(data_path(path, b->conf->node.data_dir, MEMBERSHIP_FILE), F_OK) != 0)
+    if (access(data_path(path, b->conf->node.data_dir, name), F_OK) != 0)
         return;
     json_t *values = json_load_file(path, 0, NULL);
     bool is_good = json_is_object(values);
     json_object_foreach (values, key, value)
-        is_good &= value_apply(b, key, json_string_value(value));
+        is_good &= apply(b, key, value);
     json_decref(values);
     if (!is_good)
-        config_report_add(b->report, CONFIG_ERROR, path, "",
-                          "is damaged or cannot be read: it has this node's name and cluster keys");
+        config_report_add(b->report, CONFIG_ERROR, path, "", "%s", fault);
+}
+
+void config_membership_apply(struct config_build *b)
+{
+    values_apply(b, MEMBERSHIP_FILE, value_apply,
+                 "is damaged or cannot be read: it has this node's name and cluster keys");
+}
+
+/* `value` is a string, or an array with the names of files. Returns NULL if it is neither. */
+static const char *copied_text(struct config_build *b, const struct config_key *key, const json_t *value)
+{
+    if (!json_is_array(value))
+        return json_string_value(value);
+    json_t *paths = json_array();
+    for (size_t i = 0; i < json_array_size(value) && json_is_string(json_array_get(value, i)); i++)
+        json_push(paths, json_sprintf("%s/" ACCESS_COPY_FOLDER "/%s", b->conf->node.data_dir,
+                                      json_string_value(json_array_get(value, i))));
+    const char *text = NULL;
+    if (json_array_size(paths) && json_array_size(paths) == json_array_size(value))
+        text = key->type == CONFIG_PATH
+                   ? config_arena_str(b->report->arena, json_string_value(json_array_get(paths, 0)))
+                   : config_arena_take(b->report->arena, list_text_of_array(paths));
+    json_decref(paths);
+    return text;
+}
+
+static bool copied_apply(struct config_build *b, const char *key, const json_t *value)
+{
+    const struct config_item *item = config_build_item(b, key);
+    const char *text = item ? copied_text(b, item->key, value) : NULL;
+    if (text && item->origin == CONFIG_FROM_DEFAULT)
+        config_build_set(b, CONFIG_FROM_ENV, ACCESS_COPY_ORIGIN, key, text);
+    return text != NULL;
+}
+
+void config_access_copy_apply(struct config_build *b)
+{
+    values_apply(b, ACCESS_COPY_INDEX, copied_apply,
+                 "is damaged or cannot be read: it has this node's access control");
 }
 
 bool config_membership_write(const char *data_dir, const json_t *values, struct bytes secret)
@@ -54,6 +98,11 @@ bool config_membership_write(const char *data_dir, const json_t *values, struct 
     char path[PATH_MAX];
     size_t n;
     if (secret.n && !file_replace(data_path(path, data_dir, SECRET_FILE), secret, 0600))
+        return false;
+    data_path(path, data_dir, ACCESS_AWAITED_FILE);
+    if (!json_object_get(values, "cluster.static.seeds"))
+        unlink(path);
+    else if (!file_replace(path, bytes_str(""), 0600))
         return false;
     json_t *all = json_deep_copy(values);
     if (secret.n)
@@ -70,5 +119,6 @@ void config_membership_remove(const char *data_dir)
     char path[PATH_MAX];
     unlink(data_path(path, data_dir, MEMBERSHIP_FILE));
     unlink(data_path(path, data_dir, SECRET_FILE));
+    unlink(data_path(path, data_dir, ACCESS_AWAITED_FILE));
     file_folder_sync(path);
 }

@@ -258,6 +258,7 @@ void config_resolve(struct config_build *b)
     node_resolve(b);
     config_membership_apply(b);
     config_stored_apply(b);
+    config_access_copy_apply(b);
     switches_resolve(b);
     config_cluster_resolve(b);
     overload_resolve(b);

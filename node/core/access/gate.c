@@ -134,9 +134,9 @@ void gate_renew(struct shard *sh)
     acl_unref(file);
 }
 
-void gate_closed_set(struct shard *sh, bool is_closed)
+void gate_closed_set(struct shard *sh, enum gate_closer by, bool is_closed)
 {
-    sh->gate.is_closed = is_closed;
+    sh->gate.closed_by = (uint8_t)(is_closed ? sh->gate.closed_by | by : sh->gate.closed_by & ~by);
 }
 
 void gate_reach_set(struct shard *sh, bool is_asked)

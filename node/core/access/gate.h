@@ -33,9 +33,12 @@ void gate_set(struct shard *sh, struct acl *acl);
 const struct ask_ops *gate_ask_set(struct shard *sh, const struct ask_ops *ops);
 /* Keeps the rules, and judges all subscriptions anew: a setting that bears on them has changed. */
 void gate_renew(struct shard *sh);
-/* While it is closed, only the internal listeners admit clients: a record that restricts access is missing.
- */
-void gate_closed_set(struct shard *sh, bool is_closed);
+/* While it is closed, only the internal listeners admit clients. */
+enum gate_closer {
+    GATE_DAMAGE = 1, /* a record that restricts access is missing */
+    GATE_JOIN = 2,   /* the node lacks the access control of the cluster that it has joined */
+};
+void gate_closed_set(struct shard *sh, enum gate_closer by, bool is_closed);
 /* Forgets what is remembered. */
 void gate_forget(struct shard *sh);
 

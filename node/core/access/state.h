@@ -94,7 +94,7 @@ struct gate_ruling {
 struct gate {
     struct acl *acl;         /* NULL: none */
     bool is_stand_in;        /* acl is one, there is no file */
-    bool is_closed;          /* see gate_closed_set() */
+    uint8_t closed_by;       /* bits of enum gate_closer */
     bool has_owners;         /* a client has had rules of its own */
     bool has_own_conditions; /* and some of them have looked at QoS or retain */
     uint8_t pass;            /* what a subscription's has to be for all its messages to pass; 0: no ACL */

@@ -1,0 +1,237 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The module that keeps a node closed after a join by token, until it has the access control of the members
+ * (decision 106). The node compares itself with them again and again, and copies what can be copied. */
+#include "node/admin/api_parts.h"
+#include "node/admin/fan.h"
+#include "node/admin/health/health.h"
+#include "node/admin/kit/ask.h"
+#include "node/admin/module.h"
+#include "node/admin/nodes/access_copy.h"
+#include "node/admin/nodes/command_cluster.h"
+#include "node/admin/settings/drift.h"
+#include "node/core/access/gate.h"
+#include "node/file/file_replace.h"
+#include "proto/base/check.h"
+#include "proto/base/mem.h"
+
+#include <errno.h>
+#include <event2/event.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+extern const struct admin_module access_wait_module;
+
+enum {
+    ACCESS_ROUND_MS = 100,
+    ACCESS_SLOW_ROUND_MS = 1000,
+    ACCESS_PATIENCE_MS = 3000, /* cluster settings and copies come within this time, so it raises no alarm */
+    ACCESS_COPY_AGAIN_MS = 10000,
+};
+
+struct access_wait {
+    struct api *api;
+    struct event *timer;
+    struct api_call *comparison; /* in flight; NULL: none */
+    json_t *lacks;               /* by the last one, see drift_access_lacks() */
+    const char *asked;           /* the member whose offer is on its way; a string of `lacks` */
+    uint64_t alarm_ms, copy_ms;  /* monotonic; no alarm and no further copy before these times */
+    char path[PATH_MAX];         /* of ACCESS_AWAITED_FILE */
+};
+
+static const struct alarm_help access_alarms[] = {
+    {
+        "Cluster",
+        ACCESS_MISSING_ALARM,
+        "This node has joined by a token, and lacks access control that the members have, such as a login "
+        "method "
+        "in their configuration files. It refuses all clients, and /readyz answers 503.",
+        "Run `covey ctl config diff`. Give this node the members' values of the keys that the alarm names, "
+        "and run "
+        "`covey ctl reload`. If no member answers, start one.",
+    },
+    {0},
+};
+
+static void access_gate_set(struct shard *sh, void *is_closed)
+{
+    gate_closed_set(sh, GATE_JOIN, *(const bool *)is_closed);
+}
+
+static void access_closed_set(struct admin_env *env, bool is_closed)
+{
+    env->awaits_access = is_closed;
+    for (uint32_t i = 0; i < io_workers(env->conf.io); i++)
+        shard_ask(env->conf.io, i, access_gate_set, &is_closed);
+    LOG(env->conf.log, LOG_NOTICE, "cluster access control %s", is_closed ? "awaited" : "complete");
+}
+
+static void access_round_plan(const struct access_wait *w)
+{
+    const long ms = mono_ms() < w->alarm_ms || !w->lacks ? ACCESS_ROUND_MS : ACCESS_SLOW_ROUND_MS;
+    const struct timeval pause = {.tv_sec = ms / 1000, .tv_usec = ms % 1000 * 1000};
+    CHECK(evtimer_add(w->timer, &pause) == 0);
+}
+
+static void on_access_offer(void *arg, enum err e, struct bytes answer)
+{
+    struct access_wait *w = arg;
+    json_t *o = e == OK && answer.n ? json_loadb((const char *)answer.p, answer.n, 0, NULL) : NULL;
+    if (json_object_size(json_object_get(o, "offer")) && !w->api->is_stopping)
+        access_copy_take(w->api->env, w->asked, json_object_get(o, "offer"), w->lacks);
+    json_decref(o);
+    access_round_plan(w);
+}
+
+/* Returns false if there is nothing to ask for. */
+static bool access_offer_ask(struct access_wait *w)
+{
+    const char *key;
+    json_t *member;
+    json_object_foreach (w->lacks, key, member) {
+        if (mono_ms() < w->copy_ms || !access_copy_wants(w->api->env, key))
+            continue;
+        w->copy_ms = mono_ms() + ACCESS_COPY_AGAIN_MS;
+        w->asked = json_string_value(member);
+        peers_ask(w->api->peers, w->asked, bytes_str("{\"access_copy\":true}"), PEERS_REPEATABLE,
+                  on_access_offer, w);
+        return true;
+    }
+    return false;
+}
+
+/* A member that runs and has not answered may be the only one with some control. */
+static void access_compare(struct api_call *c)
+{
+    const char *node;
+    json_t *why;
+    json_object_foreach (c->missing_why, node, why)
+        if (strcmp(json_string_value(why), "no_answer") == 0) {
+            api_reply(c, 204, NULL);
+            return;
+        }
+    json_t *lacks = drift_access_lacks(c);
+    api_reply(c, lacks ? 200 : 204, lacks);
+}
+
+static void on_access_compared(void *arg, const json_t *missing)
+{
+    struct access_wait *w = arg;
+    json_t *lacks = w->comparison->status == 200 ? json_incref(w->comparison->answer) : NULL;
+    (void)missing;
+    api_call_free(w->comparison);
+    w->comparison = NULL;
+    if (lacks && !w->lacks)
+        w->alarm_ms = mono_ms() + ACCESS_PATIENCE_MS;
+    json_decref(w->lacks);
+    w->lacks = lacks;
+    if (w->api->is_stopping)
+        return;
+    if (lacks && !json_object_size(lacks)) {
+        /* If the file stays, the node only compares again after its next start. */
+        if (unlink(w->path) == 0)
+            (void)file_folder_sync(w->path);
+        access_closed_set(w->api->env, false);
+    } else if (!access_offer_ask(w)) {
+        access_round_plan(w);
+    }
+}
+
+static bool access_is_awaited(const struct access_wait *w)
+{
+    return access(w->path, F_OK) == 0 || errno != ENOENT;
+}
+
+/* The comparison waits for the shared tables, since the cluster settings among them remove differences. */
+static void on_access_timer(evutil_socket_t fd, short what, void *arg)
+{
+    static const struct api_route route = {.method = API_GET,
+                                           .path = "/configs/diff",
+                                           .scope = API_ALL,
+                                           .run = drift_digests_list,
+                                           .merge = access_compare,
+                                           .answer = API_ONE};
+    struct access_wait *w = arg;
+    (void)fd, (void)what;
+    if (!access_is_awaited(w)) {
+        access_closed_set(w->api->env, false);
+    } else if (!replica_has_heard(w->api->replica)) {
+        access_round_plan(w);
+    } else {
+        w->comparison = api_call_new(w->api, &route);
+        fan_run(w->comparison, on_access_compared, w);
+    }
+}
+
+/* ---- the module ---- */
+
+static void access_judge(struct admin_env *env, struct health *h)
+{
+    if (!env->awaits_access)
+        return;
+    const struct access_wait *w = module_state(env, &access_wait_module);
+    struct text keys = {0};
+    const char *key;
+    json_t *member;
+    json_object_foreach (w->lacks, key, member)
+        text_printf(&keys, "%s%s", keys.n ? ", " : "", key);
+    const struct health_finding f = {.alarm = mono_ms() >= w->alarm_ms ? access_alarms : NULL,
+                                     .not_ready = "it lacks the access control of its cluster"};
+    if (keys.n)
+        health_add(h, f, "This node admits no client until it agrees with the members in %.*s", (int)keys.n,
+                   keys.p);
+    else
+        health_add(h, f, "This node admits no client until the members have told it their access control");
+    text_fini(&keys);
+}
+
+static bool access_serve(struct admin_env *env, const struct peer_request *r)
+{
+    size_t n;
+    if (!json_object_get(r->json, "access_copy"))
+        return false;
+    json_t *answer = json_pack("{so}", "offer", access_copy_offer(env));
+    char *text = json_text(answer, &n);
+    json_decref(answer);
+    r->done(r->arg, bytes_of(text, n));
+    free(text);
+    return true;
+}
+
+static void *access_start(struct admin_env *env)
+{
+    struct access_wait *w = mem_zalloc(sizeof *w);
+    w->api = env->api;
+    w->alarm_ms = mono_ms() + ACCESS_COPY_AGAIN_MS;
+    w->timer = evtimer_new(env->base, on_access_timer, w);
+    CHECK(w->timer);
+    snprintf(w->path, sizeof w->path, "%s/" ACCESS_AWAITED_FILE,
+             env->conf.data_dir ? env->conf.data_dir : "");
+    return w;
+}
+
+static void access_ready(struct admin_env *env)
+{
+    const struct access_wait *w = module_state(env, &access_wait_module);
+    if (!env->conf.cluster || !access_is_awaited(w))
+        return;
+    access_closed_set(env, true);
+    access_round_plan(w);
+}
+
+static void access_free(struct admin_env *env)
+{
+    struct access_wait *w = module_state(env, &access_wait_module);
+    event_free(w->timer);
+    json_decref(w->lacks);
+    free(w);
+}
+
+const struct admin_module access_wait_module = {
+    .alarms = {access_alarms},
+    .judge = access_judge,
+    .serve = access_serve,
+    .start = access_start,
+    .ready = access_ready,
+    .free = access_free,
+};

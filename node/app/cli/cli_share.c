@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/app/cli/cli_share.h"
+
+#include "node/app/cli/cli_command.h"
+#include "node/app/cli/ctl_rows.h"
+#include "node/app/cli/prompt.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+static bool share_ask(const json_t *keys)
+{
+    char line[16];
+    fputs("\nNodes that join do not get these listeners and bridges of this node's configuration:\n", stderr);
+    for (size_t i = 0; i < json_array_size(keys); i++)
+        fprintf(stderr, "  %s\n", json_string_value(json_array_get(keys, i)));
+    if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO)) {
+        fputs("To make them cluster settings, run: covey cluster init --share\n", stderr);
+        return false;
+    }
+    fputs("Make them cluster settings, with their certificates, keys and passwords? [y/N] ", stderr);
+    return prompt_line(stdin, line, sizeof line) > 0 && (strcmp(line, "y") == 0 || strcmp(line, "yes") == 0);
+}
+
+static bool share_one(const struct config *conf, const char *key)
+{
+    char *text;
+    int status = 1;
+    const enum err e = cli_ctl_text(conf, (const char *const[]){"cluster", "share", key}, 3, &text, &status);
+    if (e != OK)
+        cli_ctl_fail(conf, e);
+    else if (status)
+        fprintf(stderr, "%s: %s", key, text);
+    else
+        fprintf(stderr, "%s is a cluster setting now. On this node, its own configuration still wins.\n",
+                key);
+    free(text);
+    return e == OK && !status;
+}
+
+bool cli_share_run(const struct config *conf, enum share_choice choice)
+{
+    struct ctl_rows local;
+    if (choice == SHARE_NO)
+        return true;
+    bool is_good = ctl_rows_ask(&local, conf, json_pack("[ss]", "cluster", "local-settings"));
+    const size_t n = is_good ? json_array_size(local.notes) : 0;
+    if (n && (choice == SHARE_YES || share_ask(local.notes)))
+        for (size_t i = 0; i < n; i++)
+            is_good &= share_one(conf, json_string_value(json_array_get(local.notes, i)));
+    else if (choice == SHARE_YES)
+        fputs(is_good
+                  ? "This node has no public listener or bridge to share.\n"
+                  : "The node cannot share its settings: it runs an earlier release, or does not answer.\n",
+              stderr);
+    ctl_rows_fini(&local);
+    return is_good || choice != SHARE_YES;
+}
