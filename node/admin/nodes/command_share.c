@@ -160,6 +160,8 @@ static void setting_share(struct call *c)
     else if (is_of_this_machine(json_str(section, "bind")))
         call_failf(c, "The other nodes cannot listen on %s. Add a listener on 0.0.0.0 for them.",
                    json_str(section, "bind"));
+    else if (json_str(section, "bind_address"))
+        call_fail(c, "The bridge connects from an address of this machine. Remove bind_address first.");
     else if (pem_files_inline(c, json_object_get(section, kind == SECTION_BRIDGE ? "ssl" : "ssl_options")))
         api_request_named(c, API_PUT, "/cluster_settings/{}", json_pack("{sO}", "value", section),
                           shared_put);
