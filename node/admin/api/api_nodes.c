@@ -4,11 +4,15 @@
 #include "node/admin/kit/numbers.h"
 #include "node/admin/kit/process.h"
 #include "node/admin/nodes/cluster_text.h"
-#include "node/admin/nodes/node_control.h"
+#include "node/admin/nodes/quorum.h"
+#include "node/admin/nodes/single_points.h"
+#include "node/admin/nodes/stop_permit.h"
 #include "node/admin/routes.h"
+#include "node/admin/settings/setting_status.h"
 #include "proto/base/clock.h"
 
 #include <stdlib.h>
+#include <sys/statvfs.h>
 
 /* Nodes, and the cluster as this one sees it. */
 
@@ -27,12 +31,24 @@ static json_t *report(const struct api_call *c)
     return o;
 }
 
+/* Returns out, or NULL if the node has no cluster. */
+static const struct replication_status *replication_find(const struct admin_env *env,
+                                                         struct replication_status *out)
+{
+    const struct replication_ops *ops = env->conf.replication;
+    if (ops)
+        ops->status(ops->ctx, out);
+    return ops ? out : NULL;
+}
+
 static void cluster(struct api_call *c)
 {
+    struct replication_status s;
     json_t *o = report(c);
     json_put(o, "name", json_of_str(c->env->conf.cluster_name ? c->env->conf.cluster_name : ""));
     json_put(o, "self", json_of_str(api_node_name(c)));
     json_put(o, "nodes", fan_nodes(c));
+    json_put(o, "verdict", quorum_verdict(replication_find(c->env, &s)));
     api_reply(c, 200, o);
 }
 
@@ -62,7 +78,7 @@ static json_t *load_of(double load)
     return json_real((double)(uint64_t)(load * 100 + 0.5) / 100);
 }
 
-static void process_put(json_t *o)
+static void process_put(json_t *o, const struct admin_env *env)
 {
     struct process_info p;
     process_info(&p);
@@ -73,6 +89,32 @@ static void process_put(json_t *o)
     json_put(o, "used_fds", json_of_u64(p.fds));
     json_put(o, "memory_used", size_text(p.resident_bytes));
     json_put(o, "memory_total", size_text(p.machine_bytes));
+    json_put(o, "memory_used_bytes", json_of_u64(p.resident_bytes));
+    json_put(o, "memory_total_bytes", json_of_u64(env->conf.memory_bytes));
+    const double share = env->conf.cpus ? cpu_meter_busy(&env->cpu) / env->conf.cpus : 0;
+    json_put(o, "cpus", json_of_u64(env->conf.cpus));
+    json_put(o, "cpu_use", load_of(100 * (share < 1 ? share : 1)));
+}
+
+static void disk_put(json_t *o, const char *data_dir)
+{
+    struct statvfs disk;
+    if (!data_dir || statvfs(data_dir, &disk) != 0)
+        return;
+    json_put(o, "disk_free_bytes", json_of_u64((uint64_t)disk.f_bavail * disk.f_frsize));
+    json_put(o, "disk_total_bytes", json_of_u64((uint64_t)disk.f_blocks * disk.f_frsize));
+}
+
+static void placement_put(json_t *o, const struct admin_env *env)
+{
+    const struct admin_setting *zone = admin_setting_find(env, "cluster.zone");
+    struct replication_status s;
+    if (zone && *zone->value)
+        json_put(o, "zone", json_of_str(zone->value));
+    if (!replication_find(env, &s) || !s.partitions_n)
+        return;
+    json_put(o, "leaders", json_of_u64(s.nodes[0].leads));
+    json_put(o, "replicas", json_of_u64(s.nodes[0].copies));
 }
 
 static void drain_put(json_t *o, const struct admin_env *env)
@@ -84,7 +126,12 @@ static void drain_put(json_t *o, const struct admin_env *env)
     if (!is_draining)
         return;
     json_put(o, "drain_left", json_of_u64(info.drain_left));
-    json_put(o, "drained", json_boolean(!info.drain_left && !node_copies_are_needed(env)));
+    json_t *awaited = json_array();
+    const bool is_drained = stop_permit_is_valid(env, awaited) && !info.drain_left;
+    json_put(o, "drained", json_boolean(is_drained));
+    if (!is_drained)
+        json_put(o, "drain_waits_for", json_incref(awaited));
+    json_decref(awaited);
 }
 
 static json_t *node_here(struct api_call *c)
@@ -104,7 +151,11 @@ static json_t *node_here(struct api_call *c)
     json_put(o, "live_connections",
              json_of_u64(numbers_find(f->stats, f->stats_n, "live_connections.count")));
     json_put(o, "cluster_sessions", json_of_u64(numbers_find(f->stats, f->stats_n, "sessions.count")));
-    process_put(o);
+    json_put(o, "takes_devices", json_boolean(node_takes_devices(c->env)));
+    json_put(o, "awaits_access", json_boolean(c->env->awaits_access));
+    process_put(o, c->env);
+    disk_put(o, c->env->conf.data_dir);
+    placement_put(o, c->env);
     drain_put(o, c->env);
     if (c->env->conf.log_file)
         json_put(o, "log_path", json_of_str(c->env->conf.log_file));
@@ -172,28 +223,50 @@ static const struct api_shape peer_shape = {
     API_OPEN_REST,
     API_ANY,
 };
-API_SHAPE(node_shape, "node", API_HAS("node", STRING, "Name of the node"),
-          API_HAS("node_status", STRING, "running, or stopped"),
-          API_MAY("answered", BOOL, "false: this node has not answered, and there is no more to tell"),
-          API_MAY("reason", STRING, "Then why: down, no_http (it runs without) or no_answer"),
-          API_MAY("version", STRING, "Version of the program"),
-          API_MAY("edition", STRING, "Always Opensource"), API_MAY("role", STRING, "Always core"),
-          API_MAY("uptime", INT, "Milliseconds since the start"),
-          API_MAY("workers", INT, "Threads that serve clients"),
-          API_MAY("connections", INT, "Sessions, connected or not"),
-          API_MAY("live_connections", INT, "Sessions that are connected"),
-          API_MAY("cluster_sessions", INT, "Sessions of this node"),
-          API_MAY("draining", BOOL, "Whether it refuses clients, and moves its own to other nodes"),
-          API_MAY("drain_left", INT, "Then the connections and sessions that are still to be moved"),
-          API_MAY("drained", BOOL, "Then whether it may stop: it is empty, and its replicas are not needed"),
-          API_MAY("load1", NUMBER, "Load of the machine"), API_MAY("load5", NUMBER, "Load of the machine"),
-          API_MAY("load15", NUMBER, "Load of the machine"),
-          API_MAY("max_fds", INT, "Descriptors that it may have"),
-          API_MAY("used_fds", INT, "Descriptors that it has"),
-          API_MAY("memory_used", STRING, "Memory of the process"),
-          API_MAY("memory_total", STRING, "Memory of the machine"),
-          API_MAY("log_path", STRING, "The log file, where there is one"),
-          {.name = "peers", .type = API_ARRAY, .of = &peer_shape, .help = "What it believes of the others"});
+API_SHAPE(
+    node_shape, "node", API_HAS("node", STRING, "Name of the node"),
+    API_HAS("node_status", STRING, "running, or stopped"),
+    API_MAY("answered", BOOL, "false: this node has not answered, and there is no more to tell"),
+    API_MAY("reason", STRING, "Then why: down, no_http (it runs without) or no_answer"),
+    API_MAY("version", STRING, "Version of the program"), API_MAY("edition", STRING, "Always Opensource"),
+    API_MAY("role", STRING, "Always core"), API_MAY("uptime", INT, "Milliseconds since the start"),
+    API_MAY("workers", INT, "Threads that serve clients"),
+    API_MAY("connections", INT, "Sessions, connected or not"),
+    API_MAY("live_connections", INT, "Sessions that are connected"),
+    API_MAY("cluster_sessions", INT, "Sessions of this node"),
+    API_MAY("draining", BOOL, "Whether it refuses clients, and moves its own to other nodes"),
+    API_MAY("drain_left", INT, "Then the connections and sessions that are still to be moved"),
+    API_MAY(
+        "drained", BOOL,
+        "Then whether it may stop: it is empty, and a quorum remains without it and the other drained nodes"),
+    API_MAY("drain_waits_for", ARRAY,
+            "Until then, the nodes that it waits for: they may stop, are down, or are behind"),
+    API_MAY("load1", NUMBER, "Load of the machine"), API_MAY("load5", NUMBER, "Load of the machine"),
+    API_MAY("load15", NUMBER, "Load of the machine"), API_MAY("max_fds", INT, "Descriptors that it may have"),
+    API_MAY("used_fds", INT, "Descriptors that it has"),
+    API_MAY("memory_used", STRING, "Memory of the process"),
+    API_MAY("memory_total", STRING, "Memory of the machine"),
+    API_MAY("memory_used_bytes", INT, "Memory of the process"),
+    API_MAY("memory_total_bytes", INT, "Memory that it may use: of the machine, or of its control group"),
+    API_MAY("cpus", INT, "Processors that it may use"),
+    API_MAY("cpu_use", NUMBER, "Percent of those that it has used in the last five seconds"),
+    API_MAY("disk_free_bytes", INT, "Free space of the file system with its data directory"),
+    API_MAY("disk_total_bytes", INT, "Size of that file system"),
+    API_MAY("zone", STRING, "Its cluster.zone, if it has one"),
+    API_MAY("leaders", INT, "Partitions that it leads, if sessions are replicated"),
+    API_MAY("replicas", INT, "Partitions of which it has a replica"),
+    API_MAY("takes_devices", BOOL, "Whether it has a running listener that other machines can reach"),
+    API_MAY("awaits_access", BOOL,
+            "Whether it refuses clients after its join, until it has the members' access control"),
+    API_MAY("log_path", STRING, "The log file, where there is one"),
+    {.name = "peers", .type = API_ARRAY, .of = &peer_shape, .help = "What it believes of the others"});
+API_SHAPE(verdict_shape, "cluster_verdict",
+          API_HAS("survives", BOOL, "Whether the persistent sessions would survive the loss of any one node"),
+          API_HAS_WORD("reason", QUORUM_REASONS, "Why"),
+          API_HAS("nodes", ARRAY, "The nodes that are down, or else those that are catching up"),
+          API_HAS("partitions", INT, "Partitions of the sessions; 0 while they are not replicated"),
+          API_HAS("partitions_at_risk", INT, "Those that would not survive it, or have no leader"),
+          API_HAS("message", STRING, "The same for people"));
 static const struct api_shape cluster_shape = {
     "cluster",
     (const struct api_field[]){
@@ -202,6 +275,7 @@ static const struct api_shape cluster_shape = {
         API_HAS("nodes", ARRAY, "The names of all nodes"),
         API_HAS("running_nodes", ARRAY, "Those that are alive, as far as this node knows"),
         API_HAS("stopped_nodes", ARRAY, "Those that are not"),
+        API_HAS_OF("verdict", OBJECT, verdict_shape, "What the loss of a node would do"),
         {.name = "members", .type = API_ARRAY, .of = &peer_shape, .help = "The nodes, as this one sees them"},
         {0},
     },
