@@ -283,7 +283,7 @@ class TestWithoutMajority(PartitionCase):
         for i in (1, 2):
             until(lambda: nodes[0].cli("ctl", "cluster", "forget", nodes.name(i)).returncode == 0, 30, nodes.log)
         nodes.await_state("lost")
-        until(lambda: "16 partitions would go on from their longest replica" in nodes[0].cli("ctl", "cluster", "recover").stdout, 20,
+        until(lambda: "16 partitions would go on from their longest copy" in nodes[0].cli("ctl", "cluster", "recover").stdout, 20,
               nodes.log)
         self.assertEqual(nodes.state(0), "lost")
         self.assertEqual(nodes[0].cli("ctl", "cluster", "recover", "--accept-loss").returncode, 0)

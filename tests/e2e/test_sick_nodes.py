@@ -145,7 +145,7 @@ class Links(SickCase):
         nodes.cut(2)
         for client in clients:
             client.expect_closed(timeout=40)
-        self.assertEqual(self.get(nodes, 2, "/readyz"), (503, "not ready: it reaches no quorum of the replicas of sessions\n"))
+        self.assertEqual(self.get(nodes, 2, "/readyz"), (503, "not ready: it reaches no majority of the copies of sessions\n"))
         self.assertEqual(self.get(nodes, 2, "/readyz?exclude=sessions"), (200, "ok\n"))
         self.await_health(nodes, 1, "covey@n3: no_quorum: ", at=2)
         self.await_health(nodes, 1, "covey@n1: session_copies: ", "node_down/covey@n3")

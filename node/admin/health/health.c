@@ -127,10 +127,10 @@ static void replication_judge(const struct replication_ops *ops, const char *sel
             h,
             (struct health_finding){.alarm = &health_alarms[ALARM_NO_QUORUM],
                                     .not_ready = s.refuses && !s.awaits_leaders
-                                                     ? "it reaches no quorum of the replicas of sessions"
+                                                     ? "it reaches no majority of the copies of sessions"
                                                      : NULL,
                                     .is_of_sessions = true},
-            "This node reaches no quorum of the replicas of sessions, and %s",
+            "This node reaches no majority of the copies of sessions, and %s",
             s.refuses ? "refuses persistent clients"
                       : "gives persistent clients local sessions, which may repeat or miss messages");
     if (s.awaits_leaders)

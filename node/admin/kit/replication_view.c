@@ -23,9 +23,9 @@ uint32_t replication_count(const struct replication_status *s, enum replication_
 const char *replication_sentence(char out[ALARM_MESSAGE_MAX], const struct replication_status *s)
 {
     static const char *const rests[] = {
-        [REPLICATION_DEGRADED] = "have too few replicas: the loss of another node might not be survived",
+        [REPLICATION_DEGRADED] = "have too few copies: the loss of another node might not be survived",
         [REPLICATION_UNAVAILABLE] = "have no leader: start the nodes that are down",
-        [REPLICATION_LOST] = "have lost their quorum: see covey ctl cluster recover",
+        [REPLICATION_LOST] = "have lost most of their copies: see covey ctl cluster recover",
     };
     if (s->state == REPLICATION_SAFE)
         return "the loss of any one node would be survived";
@@ -51,7 +51,7 @@ void replication_text_put(struct text *out, const struct replication_ops *ops)
     for (uint32_t i = 0; s.partitions_n && i < s.nodes_n; i++) {
         text_add(out, "              ");
         text_escaped(out, bytes_str(s.nodes[i].name), " ");
-        text_printf(out, " leads %u and has replicas of %u of %u partitions\n", s.nodes[i].leads,
+        text_printf(out, " leads %u and has copies of %u of %u partitions\n", s.nodes[i].leads,
                     s.nodes[i].copies, s.partitions_n);
     }
 }

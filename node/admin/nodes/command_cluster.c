@@ -167,8 +167,8 @@ static void recover(struct call *c)
         c->status = 1;
         text_printf(
             &c->out,
-            "%u partitions would go on from their longest replica, and may lose their newest messages and "
-            "sessions.\n%u partitions have no replica left, and would start empty.\n"
+            "%u partitions would go on from their longest copy, and may lose their newest messages and "
+            "sessions.\n%u partitions have no copy left, and would start empty.\n"
             "To do so: covey ctl cluster recover --accept-loss\n",
             lost - empty, empty);
     } else {
@@ -188,7 +188,7 @@ struct drain_args {
 static void drain_left_put(struct call *c, uint64_t left, bool is_needed, const json_t *awaited)
 {
     text_printf(&c->out, "left=%llu%s", (unsigned long long)left,
-                is_needed ? "; the replicas of sessions on this node are still needed" : "");
+                is_needed ? "; the copies of sessions on this node are still needed" : "");
     if (json_array_size(awaited)) {
         text_add(&c->out, ": it waits for ");
         json_names_put(&c->out, awaited);
