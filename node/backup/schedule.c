@@ -241,6 +241,7 @@ const struct alarm_help backup_alarms[] = {
         {
             "Backups",
             "backup_failed",
+            LEVEL_WARNING,
             "This node's scheduled backup has failed, and there is no newer one. No older backup was deleted "
             "for it.",
             "Read the cause in the alarm. If the disk lacks space, free some, lower backup.keep, or move "
@@ -250,6 +251,7 @@ const struct alarm_help backup_alarms[] = {
         {
             "Backups",
             "backup_old",
+            LEVEL_WARNING,
             "The newest backup of the cluster is older than backup.max_age, or there is none.",
             "Run `covey ctl backups status`, which shows the schedule and each node's last failure. Check "
             "that most nodes run, and make a backup with `covey ctl backups create`.",

@@ -57,6 +57,7 @@ class Details(Workers, PartitionCase, ApiClusterCase):
         def notices() -> list[str]:
             return [alarm["severity"] for alarm in api.get("/alarms", activated=True).data["data"] if alarm["name"] == f"dead_letters/{GROUP}"]
         until(lambda: notices() == ["notice"], WAIT, nodes.log)
+        self.assertEqual([problem["kind"] for node in api.get("/health").data for problem in node["notices"]], ["dead_letters"])
         self.assertEqual(api.post(f"{PATH}/dead_letters/retry").data, {"retried": 1})
         self.assertEqual(worker.recv(timeout=WAIT).prop_all(wire.USER_PROPERTY), USER)
         until(lambda: not notices(), WAIT, nodes.log)

@@ -191,6 +191,7 @@ const struct alarm_help backlog_alarms[] = {
         {
             "Shared subscriptions",
             "backlog_full/SUBSCRIPTION",
+            LEVEL_CRITICAL,
             "The backlog of a shared subscription has reached 80 % of its limit. A full backlog refuses new "
             "messages.",
             "Run `covey ctl shared_groups list`. Add consumers, or raise the limit of the group.",
@@ -199,6 +200,7 @@ const struct alarm_help backlog_alarms[] = {
         {
             "Shared subscriptions",
             "backlog_old/SUBSCRIPTION",
+            LEVEL_WARNING,
             "The oldest message of a shared subscription is unacknowledged for longer than "
             "mqtt.backlog_alarm_age.",
             "Find the message with `covey ctl shared_groups peek SUBSCRIPTION`. Check that the consumers are "
@@ -208,6 +210,7 @@ const struct alarm_help backlog_alarms[] = {
         {
             "Shared subscriptions",
             "backlog_orphaned/SUBSCRIPTION",
+            LEVEL_WARNING,
             "A shared group was removed from the settings while its jobs waited for a worker. They are "
             "deleted after mqtt.orphaned_queue_expiry.",
             "To keep the jobs, undo the change with `covey ctl config undo KEY`, or connect a worker. To "
@@ -217,6 +220,7 @@ const struct alarm_help backlog_alarms[] = {
         {
             "Shared subscriptions",
             "dead_letters_full/SUBSCRIPTION",
+            LEVEL_WARNING,
             "The dead letters of a shared subscription have reached 80 % of their limit. At the limit, jobs "
             "that fail are lost.",
             "Run `covey ctl dead_letters list SUBSCRIPTION`. Retry or delete the dead letters, or raise "
@@ -226,6 +230,7 @@ const struct alarm_help backlog_alarms[] = {
         {
             "Shared subscriptions",
             "dead_letters_lost/SUBSCRIPTION",
+            LEVEL_CRITICAL,
             "Jobs of a shared subscription have failed, and their dead letters could not be kept. The alarm "
             "names the reason, and lasts for an hour.",
             "Retry or delete the dead letters that wait, or raise the limit that the alarm names. For the "
@@ -235,10 +240,11 @@ const struct alarm_help backlog_alarms[] = {
         {
             "Shared subscriptions",
             "dead_letters/SUBSCRIPTION",
-            "Jobs of a shared subscription have failed, and wait as dead letters. This is a notice.",
+            LEVEL_HINT,
+            "Jobs of a shared subscription have failed, and wait as dead letters. This alarm has the "
+            "severity notice, and does not make the node unhealthy.",
             "Read them on the group's page, or with `covey ctl dead_letters list SUBSCRIPTION`. Then retry "
-            "or "
-            "delete them.",
+            "or delete them.",
         },
     {0},
 };

@@ -11,6 +11,7 @@ const struct alarm_help health_alarms[] = {
         {
             "Disk and process",
             "store_failing",
+            LEVEL_CRITICAL,
             "A write to the store failed within the last 10 seconds. The node refuses the messages that it "
             "would have to store, and /readyz answers 503.",
             "Read the cause in the log. If the disk is full, free some space. If the store has reached "
@@ -21,6 +22,7 @@ const struct alarm_help health_alarms[] = {
         {
             "Disk and process",
             "store_damaged",
+            LEVEL_CRITICAL,
             "The node has found damaged records or pages in its own store. If it lacks a record that may "
             "restrict access, it refuses all clients or all calls of the API. A record that has a whole copy "
             "in memory or on a peer is repaired.",
@@ -32,6 +34,7 @@ const struct alarm_help health_alarms[] = {
         {
             "Disk and process",
             "store_set_aside/FOLDER",
+            LEVEL_WARNING,
             "This folder in the data directory has a store that the node no longer uses. The alarm says why. "
             "The folder takes disk space, and may have the last copy of some data.",
             "After damage, check the disk. Delete store.aside-TIME when you have read its report.txt. Delete "
@@ -42,6 +45,7 @@ const struct alarm_help health_alarms[] = {
         {
             "Disk and process",
             "store_nearly_full",
+            LEVEL_WARNING,
             "The node's own store, or its store of replicated sessions, uses 90 % of the space that the disk "
             "or storage.map_size allows.",
             "Run `covey ctl storage`. Enlarge the disk, raise storage.map_size, or delete retained messages "
@@ -51,6 +55,7 @@ const struct alarm_help health_alarms[] = {
         {
             "Disk and process",
             "store_full",
+            LEVEL_CRITICAL,
             "The store of replicated sessions has no room. Other nodes lead in this node's place, and "
             "/readyz answers 503. If most nodes are full, publishers wait.",
             "Enlarge the disk, free some space on it, or raise storage.map_size. The node recovers by "
@@ -60,6 +65,7 @@ const struct alarm_help health_alarms[] = {
         {
             "Disk and process",
             "disk_slow",
+            LEVEL_WARNING,
             "Commits take more than 250 ms, so acknowledgements come late. In a cluster, nodes with a faster "
             "disk lead in this node's place. If most disks are slow, the leaders stay and clients wait "
             "longer.",
@@ -70,10 +76,10 @@ const struct alarm_help health_alarms[] = {
         {
             "Disk and process",
             "partition_damaged",
+            LEVEL_WARNING,
             "This node's replica of a partition has damaged records. The node repairs them from the other "
             "replicas. Until then, the partition has one good replica less. The alarm ends 10 seconds after "
-            "the "
-            "damage was found at the earliest.",
+            "the damage was found at the earliest.",
             "If the alarm stays, start the nodes that are down, or forget those that are gone for good, and "
             "finish an upgrade. Then check this node's disk.",
         },
@@ -81,9 +87,9 @@ const struct alarm_help health_alarms[] = {
         {
             "Disk and process",
             "partition_data_lost",
+            LEVEL_CRITICAL,
             "A record of a partition was damaged in every replica, and Covey has gone on without it. The "
-            "alarm "
-            "ends after 24 hours, or when the node is restarted.",
+            "alarm ends after 24 hours, or when the node is restarted.",
             "Search the log for `partition record lost`, which names each record and its client. Check the "
             "disks.",
         },
@@ -91,6 +97,7 @@ const struct alarm_help health_alarms[] = {
         {
             "Disk and process",
             "log_failing",
+            LEVEL_WARNING,
             "The node cannot write its log, and counts the lost lines. Clients are not affected.",
             "Free some space on the disk of log.file, and check that the node's user may write there.",
         },
@@ -98,6 +105,7 @@ const struct alarm_help health_alarms[] = {
         {
             "Disk and process",
             "descriptors_nearly_used",
+            LEVEL_WARNING,
             "The node uses 90 % of its file descriptors. At the limit, new clients cannot connect.",
             "Compare fds with fds.max in `covey ctl vm`. Raise the limit (LimitNOFILE in the systemd unit) "
             "and restart the node, or add nodes.",
@@ -106,6 +114,7 @@ const struct alarm_help health_alarms[] = {
         {
             "Cluster",
             "node_id",
+            LEVEL_CRITICAL,
             "Two running nodes have the same id, because a data directory was copied, as with a machine "
             "image. The cluster refuses the one that came later, and its /readyz answers 503.",
             "Stop the node with the copy, empty its data directory, and start it again.",
@@ -114,6 +123,7 @@ const struct alarm_help health_alarms[] = {
         {
             "Cluster",
             "other_cluster",
+            LEVEL_WARNING,
             "This node has met a node of another cluster with the same cluster.name. Both clusters have "
             "sessions, so they stay apart.",
             "If a seed is wrong, correct it and restart that node. To merge the clusters, run `covey ctl "
@@ -123,6 +133,7 @@ const struct alarm_help health_alarms[] = {
         {
             "Cluster",
             "session_copies",
+            LEVEL_WARNING,
             "Some persistent sessions have fewer than three up-to-date replicas, so another failure could "
             "make them unavailable. A cluster of two nodes always has this alarm.",
             "Start or replace the nodes that `covey ctl nodes` shows as down, and stop no other node until "
@@ -132,6 +143,7 @@ const struct alarm_help health_alarms[] = {
         {
             "Cluster",
             "no_quorum",
+            LEVEL_CRITICAL,
             "The node reaches no leader for most partitions. With cluster.without_majority: refuse, it "
             "refuses persistent clients, and /readyz answers 503.",
             "Start the nodes that are down, or repair the network. If they will never return, forget them "
@@ -141,6 +153,7 @@ const struct alarm_help health_alarms[] = {
         {
             "Cluster",
             "seed",
+            LEVEL_WARNING,
             "A seed has another cluster secret or is no Covey node, or no seed answers and the node runs "
             "alone.",
             "`covey ctl cluster status` lists the seeds that fail. Correct cluster.static.seeds, the "
@@ -159,55 +172,27 @@ const struct alarm_help *alarm_help_at(size_t i)
     return NULL;
 }
 
-/* Whether two names are the same without their subjects. */
-static bool alarm_kinds_match(const char *a, const char *b)
+const struct alarm_help *alarm_help_find(const char *name)
 {
-    return bytes_eq(bytes_of(a, strcspn(a, "/")), bytes_of(b, strcspn(b, "/")));
-}
-
-const char *alarm_advice(const char *name)
-{
+    const struct bytes kind = bytes_of(name, strcspn(name, "/"));
     const struct alarm_help *h;
     for (size_t i = 0; (h = alarm_help_at(i)); i++)
-        if (alarm_kinds_match(h->name, name))
-            return h->advice;
-    return NULL;
-}
-
-static const char *alarm_level(const char *name, enum alarm_severity severity)
-{
-    static const char *const critical[] = {"access_missing",
-                                           "authentication_server",
-                                           "authorization_server",
-                                           "backlog_full",
-                                           "certificate_out_of_date",
-                                           "dead_letters_lost",
-                                           "no_quorum",
-                                           "node_down",
-                                           "node_id",
-                                           "partition_data_lost",
-                                           "store_damaged",
-                                           "store_failing",
-                                           "store_full",
-                                           "user_source"};
-    for (size_t i = 0; severity != ALARM_NOTICE && i < array_len(critical); i++)
-        if (alarm_kinds_match(critical[i], name))
-            return "critical";
-    return severity == ALARM_NOTICE ? "notice" : "warning";
-}
-
-bool alarm_is_hint(const char *name)
-{
-    return alarm_kinds_match("single_bridge", name);
+        if (bytes_eq(bytes_of(h->name, strcspn(h->name, "/")), kind))
+            break;
+    return h;
 }
 
 void alarm_help_put(json_t *row, const char *name, enum alarm_severity severity)
 {
+    const struct alarm_help *h = alarm_help_find(name);
     const size_t kind_n = strcspn(name, "/");
     json_put(row, "kind", json_of_bytes(bytes_of(name, kind_n)));
     if (name[kind_n])
         json_put(row, "subject", json_of_str(name + kind_n + 1));
-    json_put(row, "level", json_of_str(alarm_level(name, severity)));
-    if (alarm_advice(name))
-        json_put(row, "advice", json_of_str(alarm_advice(name)));
+    json_put(row, "level",
+             json_of_str(severity == ALARM_NOTICE          ? "notice"
+                         : h && h->level == LEVEL_CRITICAL ? "critical"
+                                                           : "warning"));
+    if (h)
+        json_put(row, "advice", json_of_str(h->advice));
 }

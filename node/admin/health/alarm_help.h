@@ -28,10 +28,8 @@ extern const struct alarm_help health_alarms[];
 
 /* Returns the i-th row of all modules, or NULL if there are no more. */
 const struct alarm_help *alarm_help_at(size_t i);
-/* The advice for an alarm with this name; NULL: there is none. */
-const char *alarm_advice(const char *name);
-/* Whether the alarm is about a set-up that may be meant, and so leaves the node healthy. */
-bool alarm_is_hint(const char *name);
+/* Returns the row for an alarm's name, which may have a subject, or NULL. */
+const struct alarm_help *alarm_help_find(const char *name);
 /* Adds "kind", "subject", "level" and "advice" to a row of the API. */
 void alarm_help_put(json_t *row, const char *name, enum alarm_severity severity);
 #define ALARM_HELP_FIELDS                                                                                  \

@@ -256,9 +256,10 @@ bool health_is_ready(struct admin_env *env)
 
 static void report_add(json_t *report, const char *name, const char *message, enum alarm_severity severity)
 {
+    const struct alarm_help *h = alarm_help_find(name);
     json_t *row = json_pack("{so so}", "name", json_of_str(name), "message", json_of_str(message));
     alarm_help_put(row, name, severity);
-    json_push(json_object_get(report, alarm_is_hint(name) ? "notices" : "problems"), row);
+    json_push(json_object_get(report, h && h->level == LEVEL_HINT ? "notices" : "problems"), row);
 }
 
 json_t *health_report(struct admin_env *env)

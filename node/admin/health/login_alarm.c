@@ -15,6 +15,7 @@ const struct alarm_help login_alarms[] = {
         {
             "Authentication servers",
             "logins_waiting",
+            LEVEL_WARNING,
             "A login has waited for two seconds, or logins have queued for that long. The node serves the "
             "newest first, at the rate of the method that the alarm names.",
             "After many clients have reconnected at once, the alarm ends by itself. If it stays, make the "

@@ -17,11 +17,18 @@ enum alarm_severity {
 };
 enum { ALARMS_ACTIVE_MAX = 256, ALARMS_PAST_MAX = 256, ALARM_NAME_MAX = 160, ALARM_MESSAGE_MAX = 240 };
 
+enum alarm_level {
+    LEVEL_WARNING,
+    LEVEL_CRITICAL, /* clients are refused, data is lost, or a node is down */
+    LEVEL_HINT,     /* the state may be meant, so it leaves the node healthy */
+};
+
 /* A kind of alarm, for `covey ctl health`, `covey man covey-alarms` and the manual. Modules list their rows.
  */
 struct alarm_help {
     const char *area; /* the heading in the manual */
     const char *name; /* "node_down/NODE": a word in capitals stands for the alarm's subject */
+    enum alarm_level level;
     const char *meaning;
     const char *advice;
 };

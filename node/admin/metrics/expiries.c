@@ -31,6 +31,7 @@ const struct alarm_help expiry_alarms[] = {
         {
             "Configuration and certificates",
             "certificate_expires/LISTENER",
+            LEVEL_WARNING,
             "The listener's certificate, CA certificate or revocation list expires within 14 days, or within "
             "a sixth of its lifetime if that is shorter.",
             "Renew it and replace the file. The node loads the new file without a restart.",

@@ -36,6 +36,7 @@ static const struct alarm_help server_alarms[] = {
         {
             "Authentication servers",
             "authentication_server",
+            LEVEL_CRITICAL,
             "The server of authentication.http does not respond. authentication.http.on_failure decides "
             "about logins meanwhile.",
             "Read the cause in the log, and check the server and the network. The node retries every five "
@@ -45,6 +46,7 @@ static const struct alarm_help server_alarms[] = {
         {
             "Authentication servers",
             "authorization_server",
+            LEVEL_CRITICAL,
             "The server of authorization.http does not respond. authorization.http.on_failure decides about "
             "publishing and subscribing meanwhile.",
             "Read the cause in the log, and check the server and the network. The node retries every five "
@@ -54,6 +56,7 @@ static const struct alarm_help server_alarms[] = {
         {
             "Authentication servers",
             "authentication_response",
+            LEVEL_WARNING,
             "Within the last minute, a request to the server of authentication.http has failed, or Covey "
             "could not use its response or an ACL entry in it.",
             "Read the cause in the alarm, and correct the server.",
@@ -62,6 +65,7 @@ static const struct alarm_help server_alarms[] = {
         {
             "Authentication servers",
             "authorization_response",
+            LEVEL_WARNING,
             "Within the last minute, a request to the server of authorization.http has failed, or Covey "
             "could not use its response.",
             "Read the cause in the alarm, and correct the server.",
@@ -75,6 +79,7 @@ static const struct alarm_help jwt_alarms[] = {
         {
             "Authentication servers",
             "jwks_server",
+            LEVEL_WARNING,
             "The node cannot fetch the keys from authentication.jwt.jwks_url. The previous keys stay in "
             "force, so tokens that are signed with a newer key are refused.",
             "Read the cause in the log. Check the URL, the network and authentication.jwt.jwks_cacertfile.",
@@ -83,6 +88,7 @@ static const struct alarm_help jwt_alarms[] = {
         {
             "Authentication servers",
             "jwt_claims",
+            LEVEL_WARNING,
             "The node takes keys from authentication.jwt.jwks_url, and checks neither the issuer nor the "
             "audience. It admits the tokens that the provider has issued for other services and tenants.",
             "Set iss and aud in authentication.jwt.verify_claims, and reload.",

@@ -31,9 +31,9 @@ static const struct alarm_help listener_alarms[] = {
     {
         "Configuration and certificates",
         "listener_address/ID",
+        LEVEL_WARNING,
         "A listener cannot open its address, after a start or after its cluster setting was removed. The "
-        "node "
-        "tries again every second.",
+        "node tries again every second.",
         "Read the cause in the alarm. Free the address, or give the listener another one.",
     },
     {0},
@@ -76,6 +76,7 @@ static const struct alarm_help file_alarms[] = {
         {
             "Configuration and certificates",
             "configuration",
+            LEVEL_WARNING,
             "The last reload found an error. The previous configuration stays in force, but the node would "
             "not start again.",
             "Run `covey check-config`, correct the lines that it names, and run `covey ctl reload`.",
@@ -84,6 +85,7 @@ static const struct alarm_help file_alarms[] = {
         {
             "Configuration and certificates",
             "password_file",
+            LEVEL_WARNING,
             "The password file is unreadable or has an error. The previous users stay in force.",
             "Correct the file or the line that the log names, and run `covey ctl auth reload`.",
         },
@@ -91,6 +93,7 @@ static const struct alarm_help file_alarms[] = {
         {
             "Configuration and certificates",
             "authorization_file",
+            LEVEL_WARNING,
             "The ACL file is unreadable or has an error. The previous ACL stays in force.",
             "Correct the line that the alarm names, and run `covey ctl acl reload`.",
         },
@@ -98,6 +101,7 @@ static const struct alarm_help file_alarms[] = {
         {
             "Configuration and certificates",
             "certificates",
+            LEVEL_WARNING,
             "The certificate files of a listener have changed and cannot be used. The previous certificates "
             "stay in use.",
             "Read the cause in the log. Check that the key matches the certificate, and that the node's user "
@@ -112,6 +116,7 @@ static const struct alarm_help date_alarms[] = {
         {
             "Configuration and certificates",
             "certificate_out_of_date",
+            LEVEL_CRITICAL,
             "A certificate of a listener has expired or is not valid yet, so clients refuse the TLS "
             "handshake.",
             "Replace the certificate. If its dates are right, correct the machine's clock.",

@@ -43,12 +43,11 @@ static const struct alarm_help access_alarms[] = {
     {
         "Cluster",
         ACCESS_MISSING_ALARM,
+        LEVEL_CRITICAL,
         "This node has joined by a token, and lacks access control that the members have, such as a login "
-        "method "
-        "in their configuration files. It refuses all clients, and /readyz answers 503.",
+        "method in their configuration files. It refuses all clients, and /readyz answers 503.",
         "Run `covey ctl config diff`. Give this node the members' values of the keys that the alarm names, "
-        "and run "
-        "`covey ctl reload`. If no member answers, start one.",
+        "and run `covey ctl reload`. If no member answers, start one.",
     },
     {0},
 };

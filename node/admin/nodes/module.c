@@ -23,6 +23,7 @@ static const struct alarm_help peer_alarms[] = {
         {
             "Cluster",
             "node_down/NODE",
+            LEVEL_CRITICAL,
             "The other node has crashed or is unreachable, and the cluster has declared it dead.",
             "Start that node, or repair the network. If the node will never return, run `covey ctl cluster "
             "forget NODE`.",
@@ -31,6 +32,7 @@ static const struct alarm_help peer_alarms[] = {
         {
             "Cluster",
             "node_stopped/NODE",
+            LEVEL_WARNING,
             "The other node was stopped on purpose. This alarm has the severity notice.",
             "Start that node. If it will never return, run `covey ctl cluster forget NODE`.",
         },
@@ -38,6 +40,7 @@ static const struct alarm_help peer_alarms[] = {
         {
             "Cluster",
             "node_unlinked/NODE",
+            LEVEL_WARNING,
             "The other node is alive, but the TCP connection to it is down. Messages for it wait.",
             "Compare `covey ctl cluster status --verbose` on both nodes. Check that the firewall admits the "
             "port of cluster.bind for TCP as well as for UDP.",
@@ -46,6 +49,7 @@ static const struct alarm_help peer_alarms[] = {
         {
             "Cluster",
             "node_name/NODE",
+            LEVEL_WARNING,
             "Two running nodes have the same name. The HTTP API and the dashboard reach only one of them.",
             "Give one of them another node.name, and restart it.",
         },

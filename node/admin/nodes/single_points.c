@@ -133,20 +133,19 @@ static const struct alarm_help single_point_alarms[] = {
         {
             "Cluster",
             "single_listener",
+            LEVEL_WARNING,
             "The other nodes listen only on loopback addresses, so no device could connect after the loss of "
-            "this "
-            "node. A cluster on one machine does not have this alarm.",
+            "this node. A cluster on one machine does not have this alarm.",
             "Add a listener for all nodes in the dashboard. Or run `covey cluster init --share` on this "
-            "node, which "
-            "makes its own listeners and bridges cluster settings.",
+            "node, which makes its own listeners and bridges cluster settings.",
         },
     [ALARM_SINGLE_BRIDGE] =
         {
             "Cluster",
             "single_bridge/BRIDGE",
+            LEVEL_HINT,
             "No other node has this bridge, so it stops with this node. This alarm has the severity notice, "
-            "and "
-            "does not make the node unhealthy.",
+            "and does not make the node unhealthy.",
             "If the other nodes can reach the other broker, run `covey ctl cluster share bridges.BRIDGE` on "
             "this node.",
         },

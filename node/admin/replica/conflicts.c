@@ -11,6 +11,7 @@ const struct alarm_help conflict_alarms[] = {
         {
             "Cluster",
             "replica_conflict",
+            LEVEL_WARNING,
             "Nodes changed the same user, ACL entry, ban or rule independently, as on both sides of a "
             "network partition. The stricter change won. The alarm lasts for an hour.",
             "Check the records that the log names in its replica conflict lines. Repeat each change that you "
@@ -20,6 +21,7 @@ const struct alarm_help conflict_alarms[] = {
         {
             "Cluster",
             "records_left_out",
+            LEVEL_WARNING,
             "When this node joined a cluster, it replaced its own users, ACL entries and rules with those of "
             "the cluster. It saved them in the file that the alarm names. The alarm lasts for an hour.",
             "If you need those records, run `covey ctl import FILE`. They replace records of the same name.",

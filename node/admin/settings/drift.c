@@ -278,6 +278,7 @@ const struct alarm_help drift_alarms[] = {
         {
             "Configuration and certificates",
             "config_drift/KEY",
+            LEVEL_WARNING,
             "Nodes differ in a key or a file that has to be the same on all, so they treat equal clients "
             "differently.",
             "Run `covey ctl config diff`. Make the files equal, and run `covey ctl reload --all-nodes`.",

@@ -109,6 +109,7 @@ const struct alarm_help setting_alarms[] = {
         {
             "Configuration and certificates",
             "cluster_setting/KEY",
+            LEVEL_WARNING,
             "This node cannot use a cluster setting. If the key is about access, the node refuses the "
             "clients that it concerns.",
             "Read the cause in the alarm. Correct the node's file, or set or unset the key with `covey ctl "

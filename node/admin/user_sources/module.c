@@ -18,6 +18,7 @@ static const struct alarm_help user_source_alarms[] = {
         {
             "Authentication servers",
             "users_deleted",
+            LEVEL_WARNING,
             "A user source has lost the users of at least a quarter of this node's connections or sessions "
             "within five minutes. Their connections have ended, and their sessions get no messages.",
             "If nobody has deleted them, restore the rows or correct the query, and run `covey ctl auth "
@@ -27,6 +28,7 @@ static const struct alarm_help user_source_alarms[] = {
         {
             "Authentication servers",
             "acl_entries_deleted",
+            LEVEL_WARNING,
             "A user source has lost all ACL entries of at least a quarter of this node's connections within "
             "five minutes. The ACL file and authorization.no_match now decide for those clients.",
             "If nobody has deleted them, restore the rows or correct acl_query, and run `covey ctl auth "
@@ -36,6 +38,7 @@ static const struct alarm_help user_source_alarms[] = {
         {
             "Authentication servers",
             "user_source",
+            LEVEL_CRITICAL,
             "A database or directory with users does not answer, or rejects a query. Clients that need it "
             "cannot log in.",
             "Run `covey ctl auth sources`, which gives the cause. Check the server, the network and the "
@@ -45,6 +48,7 @@ static const struct alarm_help user_source_alarms[] = {
         {
             "Authentication servers",
             "user_source_row/SOURCE",
+            LEVEL_WARNING,
             "The user source has a row that Covey cannot use. A row that allows is left out. Any other one "
             "refuses the logins that it concerns, and connected clients gain no rights.",
             "Correct the row that the alarm names; `covey ctl auth test USER` shows more. The alarm ends by "

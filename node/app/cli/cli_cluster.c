@@ -281,7 +281,7 @@ static bool outcome_await(const struct config *conf)
     fprintf(stderr, "The node has joined the cluster, which has %zu running nodes. %s\n", nodes,
             !admits          ? "It admits no client yet: see covey ctl health."
             : stopped        ? "Others are down: see covey ctl health."
-            : !is_replicated ? "Sessions are still being replicated: see covey ctl health."
+            : !is_replicated ? "Sessions are still being copied: see covey ctl health."
             : nodes == 2     ? "Add a third one, so that any node may fail."
             : single_n       ? "The sessions would survive the loss of any one."
                              : "Any one of them may fail.");

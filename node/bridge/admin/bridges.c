@@ -22,6 +22,7 @@ const struct alarm_help bridge_alarms[] = {
         {
             "Rules and bridges",
             "bridge_down/BRIDGE",
+            LEVEL_WARNING,
             "A bridge has been disconnected for 30 seconds. Its outgoing messages wait on disk.",
             "Read the cause in `covey ctl bridges list`. Check the other broker, and the address and the "
             "credentials of the bridge.",
@@ -30,6 +31,7 @@ const struct alarm_help bridge_alarms[] = {
         {
             "Rules and bridges",
             "bridge_refused/BRIDGE",
+            LEVEL_WARNING,
             "A bridge is connected, but a broker has refused its subscriptions or messages for 30 seconds.",
             "Read the refusal in `covey ctl bridges list`. Allow the bridge's topics in the ACL of that "
             "broker, or correct the topics.",
@@ -38,6 +40,7 @@ const struct alarm_help bridge_alarms[] = {
         {
             "Rules and bridges",
             "bridge_stalled/BRIDGE",
+            LEVEL_WARNING,
             "A bridge connects, but none of the messages that wait has crossed for 30 seconds.",
             "Read the last problem in the alarm. Check the log and the limits of the other broker.",
         },
@@ -45,6 +48,7 @@ const struct alarm_help bridge_alarms[] = {
         {
             "Rules and bridges",
             "bridge_orphaned/BRIDGE",
+            LEVEL_WARNING,
             "A bridge was removed or disabled while messages waited for it. They are deleted after "
             "mqtt.orphaned_queue_expiry.",
             "To send the messages, bring the bridge back, as with `covey ctl config undo bridges.BRIDGE`. To "

@@ -14,6 +14,7 @@ const struct alarm_help plugin_alarms[] = {
         {
             "Plugins",
             "plugin/PLUGIN",
+            LEVEL_WARNING,
             "A plugin has crashed, hangs or cannot be loaded, or an ExHook server is unreachable. The "
             "plugin's on_failure decides about clients meanwhile.",
             "Read the error and the last log lines in `covey ctl plugins show PLUGIN`. The node restarts the "
@@ -23,6 +24,7 @@ const struct alarm_help plugin_alarms[] = {
         {
             "Plugins",
             "plugin_commands",
+            LEVEL_WARNING,
             "This node was offline while plugins on other nodes received commands on $CONTROL topics, so its "
             "plugins may have outdated data.",
             "Copy the plugin's data file from another node, and run `covey ctl plugins restart PLUGIN`.",

@@ -14,6 +14,7 @@ const struct alarm_help action_alarms[] = {
         {
             "Rules and bridges",
             "action_waits/ACTION",
+            LEVEL_WARNING,
             "The server of an action has accepted no message for 30 seconds. The messages wait on disk.",
             "Read the server's error in `covey ctl rules actions`. Repair the server, or correct the "
             "connector or the action. The node then sends the messages.",
@@ -22,6 +23,7 @@ const struct alarm_help action_alarms[] = {
         {
             "Rules and bridges",
             "action_deleted/ACTION",
+            LEVEL_WARNING,
             "An action was deleted while messages waited for it. They stay on disk.",
             "To send the messages, create an action of the same name. To delete them, run `covey ctl rules "
             "discard ACTION` on each node.",
@@ -30,6 +32,7 @@ const struct alarm_help action_alarms[] = {
         {
             "Rules and bridges",
             "source_down/SOURCE",
+            LEVEL_WARNING,
             "A source has been disconnected from the other broker for 30 seconds, so its rules get no "
             "messages.",
             "Read the cause in `covey ctl rules sources`. Check the other broker, and the address and the "
@@ -39,6 +42,7 @@ const struct alarm_help action_alarms[] = {
         {
             "Rules and bridges",
             "connector_unsupported/CONNECTOR",
+            LEVEL_WARNING,
             "This build of Covey lacks the type of the connector. Its actions and sources do not run on this "
             "node.",
             "Install a build with the CMake switch that the alarm names, or disable the connector.",

@@ -97,7 +97,7 @@ static const struct ctl_listing doorbell_listings[] = {
 
 enum { ALARM_VISITOR };
 static const struct alarm_help doorbell_alarms[] = {
-    [ALARM_VISITOR] = {"Doors", "visitor/DOOR", "Somebody has rung.", "Open the door."},
+    [ALARM_VISITOR] = {"Doors", "visitor/DOOR", LEVEL_WARNING, "Somebody has rung.", "Open the door."},
     {0},
 };
 
@@ -225,7 +225,7 @@ static void each_alarm_has_one_row(void **state)
     (void)state;
     for (size_t i = 0; (h = alarm_help_at(i)); i++) {
         assert_true(*h->area && *h->meaning && *h->advice);
-        assert_ptr_equal(alarm_advice(h->name), h->advice);
+        assert_ptr_equal(alarm_help_find(h->name), h);
     }
 }
 
