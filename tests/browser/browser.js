@@ -105,6 +105,15 @@ export async function openAsAdmin(browser, url, allowed = []) {
   return page;
 }
 
+// Goes to a page by the menu: "nodes" is an entry, and "topics/retained" the tab of /retained in the entry Topics.
+export async function go(page, where, click = (locator) => locator.click()) {
+  const [entry, ...tab] = where.split("/");
+  for (const id of [`nav-${entry}`, ...(tab.length ? [`tab-${tab.join("-")}`] : [])]) {
+    await click(page.getByTestId(id));
+    await page.locator(`[data-test="${id}"][aria-current="page"]`).waitFor();
+  }
+}
+
 // Returns how many pixels of the page's tables are out of sight.
 export const hiddenWidth = (page) => page.locator(".table-frame").evaluateAll((all) => all.reduce((sum, e) => sum + e.scrollWidth - e.clientWidth, 0));
 

@@ -2,7 +2,7 @@
 // The first ten minutes of an operator, in one browser tab; each test goes on where the one before has ended.
 import { spawn, spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { PASSWORD, check, env, isMock, logIn, open, picture, release, same, settled, until } from "./browser.js";
+import { PASSWORD, check, env, go, isMock, logIn, open, picture, release, same, settled, until } from "./browser.js";
 
 const USER = env.DASHBOARD_USER ?? "admin";
 const FIRST_PASSWORD = env.DASHBOARD_PASSWORD ?? "public";
@@ -22,10 +22,6 @@ function publish(text, topic = "test", ...more) {
 
 export function flow({ browser, url }) {
   let page;
-  const go = async (name) => {
-    await page.getByTestId(`nav-${name}`).click();
-    await page.locator(`[data-test="nav-${name}"][aria-current="page"]`).waitFor();
-  };
   const row = (table, text) => page.getByTestId(table).locator("tbody tr", { hasText: text });
   const clean = () => same(page.problems.join("\n"), "", "the browser complains");
 
@@ -63,10 +59,10 @@ export function flow({ browser, url }) {
       await page.getByTestId("built-in").locator("tr[data-row='auth_password_file']").getByText("on", { exact: true }).waitFor();
       same(await page.getByTestId("feature").filter({ hasText: /^[a-z_]+$/ }).count(), 0, "built-in features without a title");
       await page.getByText(/Name yours in \/.*\.yaml as below/).waitFor();
-      await go("overview");
+      await go(page, "overview");
       await steps.getByRole("link", { name: "Exchange a message" }).click();
       await page.getByTestId("connect").waitFor();
-      await go("overview");
+      await go(page, "overview");
       // Who has taken one step finds the others again.
       const first = subscriber("-i", "first", "-d");
       try {
@@ -139,14 +135,14 @@ export function flow({ browser, url }) {
         const partitions = [cluster.self, "other", null].map((leader) => ({ leader, copies: leader ? [cluster.self] : [] }));
         await route.fulfill({ json: { ...cluster, replication: { state: "degraded", partitions } } });
       });
-      await go("nodes");
+      await go(page, "nodes");
       await page.getByTestId("replication").getByText("Replicas are missing").waitFor();
       await page.locator("tbody tr", { hasText: /1 \/ 3\s*2 \/ 3/ }).waitFor();
       await page.unrouteAll({ behavior: "wait" });
       clean();
     }],
     ["flow_websocket_tool", async () => {
-      await go("socket");
+      await go(page, "tools");
       await page.getByTestId("as-device").click();
       check(/^mqttjs_/.test(await page.locator("#client-id").inputValue()), "a client id of its own");
       same(await page.locator("#path").inputValue(), "/mqtt");
@@ -225,7 +221,7 @@ export function flow({ browser, url }) {
     ["flow_websocket_says_how_to_get_in", async () => {
       const other = await open(browser, url, {}, ["WebSocket connection to"]);
       await logIn(other, USER, PASSWORD);
-      await other.getByTestId("nav-socket").click();
+      await other.getByTestId("nav-tools").click();
       await other.getByTestId("as-device").click();
       const problem = other.locator(".connect").getByRole("alert");
       await other.locator("#port").fill(env.BROKER_PORT); // of MQTT without WebSocket
@@ -247,10 +243,10 @@ export function flow({ browser, url }) {
       await page.locator("#subscribe-topic").fill("test");
       await page.getByTestId("subscribe").click();
       await page.getByTestId("subscribed").waitFor();
-      await go("clients");
+      await go(page, "clients");
       if (!isMock) await page.locator(`tr[data-row="${id}"]`).waitFor();
       publish("meanwhile");
-      await go("socket");
+      await go(page, "tools");
       await row("received", "meanwhile").waitFor();
       same(await page.locator("#client-id").inputValue(), id, "it is the same client");
       await page.getByTestId("socket-state").getByText("connected", { exact: true }).waitFor();
@@ -259,7 +255,7 @@ export function flow({ browser, url }) {
     ["flow_clients_and_kick", async () => {
       const victim = isMock ? null : subscriber("-i", "kickme");
       try {
-        await go("clients");
+        await go(page, "clients");
         await page.getByTestId("search").locator("input").or(page.locator("input[data-test='search']")).first().fill("kickme");
         const line = page.locator("tr[data-row='kickme']");
         await until(async () => {
@@ -287,7 +283,7 @@ export function flow({ browser, url }) {
       const member = subscriber("-i", "member", "-t", "$share/g/jobs/#");
       try {
         publish("for later", "$delayed/600/later/one");
-        await go("delayed");
+        await go(page, "topics/delayed");
         const late = page.locator("tbody tr", { hasText: "later/one" });
         await late.getByTestId("view").click();
         await page.getByText("for later").waitFor();
@@ -295,17 +291,17 @@ export function flow({ browser, url }) {
         await late.getByTestId("delete").click();
         await page.getByRole("dialog").getByRole("button", { name: "Delete" }).click();
         await page.getByText("No delayed messages.").waitFor();
-        await go("groups");
+        await go(page, "groups");
         await page.locator("tr[data-row='$share/g/jobs/#']").getByTestId("members").click();
         await page.getByTestId("workers").locator("tr", { hasText: "member" }).getByText("connected").waitFor();
-        await go("topicMetrics");
+        await go(page, "topics/topic-metrics");
         await page.getByPlaceholder("Topic").fill("jobs/1");
         await page.getByTestId("metric-add").click();
         const jobs = page.locator("tr[data-row='jobs/1']");
         await jobs.waitFor();
         publish("work", "jobs/1");
         await until(async () => (await jobs.locator("td").nth(3).innerText()) === "1", "it is counted");
-        await go("slow");
+        await go(page, "diagnostics/slow");
         await page.getByTestId("off-note").getByText("slow_subs: {enable: true}").waitFor();
         same(await page.getByText("No slow subscribers.").count(), 0, "nobody has looked");
       } finally {
@@ -318,7 +314,7 @@ export function flow({ browser, url }) {
       const one = subscriber("-i", "asker", "-d");
       try {
         await until(() => one.text.includes("SUBACK"), "mosquitto_sub subscribes");
-        await go("why");
+        await go(page, "diagnostics");
         const field = (name) => page.getByTestId(name).locator("input").or(page.locator(`input[data-test='${name}']`)).first();
         await field("why-client").fill("asker");
         await field("why-topic").fill("Test");
@@ -344,7 +340,7 @@ export function flow({ browser, url }) {
       if (isMock) return;
       const victim = subscriber("-i", "banme");
       try {
-        await go("banned");
+        await go(page, "clients/banned");
         await page.getByText("No banned clients.").waitFor();
         await page.getByTestId("ban-add").click();
         await page.locator("#ban-who").fill("banme");
@@ -365,12 +361,16 @@ export function flow({ browser, url }) {
       // The broker's API and the pages mean the same: no page asks for what it refuses.
       const refused = [];
       const note = (r) => r.status() >= 400 && refused.push(`${r.status()} ${r.url()}`);
-      page.on("response", note);
-      for (const link of await page.locator("[data-test^='nav-']").all()) {
+      const visit = async (link) => {
         await link.click();
-        await page.locator(`[data-test="${await link.getAttribute("data-test")}"][aria-current="page"]`).waitFor();
+        await link.and(page.locator("[aria-current='page']")).waitFor();
         await settled(page);
         await page.waitForLoadState("networkidle");
+      };
+      page.on("response", note);
+      for (const link of await page.locator("[data-test^='nav-']").all()) {
+        await visit(link);
+        for (const tab of (await page.locator("[data-test^='tab-']").all()).slice(1)) await visit(tab);
       }
       page.off("response", note);
       same(refused.join("\n"), "", "what pages asked for and did not get");
@@ -381,7 +381,7 @@ export function flow({ browser, url }) {
       const traced = subscriber("-i", "traceme", "-q", "1", "-d");
       try {
         await until(() => traced.text.includes("SUBACK"), "mosquitto_sub subscribes");
-        await go("traces");
+        await go(page, "diagnostics/traces");
         await page.getByTestId("trace-add").click();
         await page.locator("#trace-name").fill("mine");
         await page.locator("#trace-value").fill("traceme");
@@ -441,7 +441,7 @@ export function flow({ browser, url }) {
         // The WebSocket tool of who has left is gone too, with its password and its messages.
         await logIn(page, USER, PASSWORD);
         await page.getByRole("heading", { name: "Overview", exact: true }).waitFor();
-        await go("socket");
+        await go(page, "tools");
         await page.getByTestId("socket-state").getByText("not connected").waitFor();
         await page.getByTestId("as-device").click();
         same(await page.locator("#mqtt-password").inputValue(), "", "no password is kept");

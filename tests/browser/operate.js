@@ -5,7 +5,7 @@ import { readFileSync, renameSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { connect as tlsConnect } from "node:tls";
-import { check, env, hiddenWidth, openAsAdmin, picture, release, same, until } from "./browser.js";
+import { check, env, go, hiddenWidth, openAsAdmin, picture, release, same, until } from "./browser.js";
 import { passwordSet } from "./rules.js";
 
 const mqtt = createRequire(join(env.DASHBOARD, "package.json"))("mqtt");
@@ -103,7 +103,7 @@ export function operate({ browser, url }) {
       const dots = await connect("..");
       await connect("bystander");
       for (const topic of ["old/1", "old/2", "new/1"]) await dots.publishAsync(topic, "x", { qos: 1, retain: true });
-      await page.getByTestId("nav-retained").click();
+      await go(page, "topics/retained");
       await page.getByTestId("sort-payload_size").waitFor();
       await search("OLD/");
       await page.getByText("Rows: 2").waitFor();
@@ -174,16 +174,16 @@ export function operate({ browser, url }) {
     ["operate_what_changed_since_yesterday", task(browser, url, async ({ page, click, done, pictures }) => {
       const token = await page.evaluate(() => JSON.parse(sessionStorage.getItem("covey.session")).token);
       same((await fetch(`${url}api/v5/configs/reload`, { method: "POST", headers: { Authorization: `Bearer ${token}` } })).status, 200);
-      await click(page.getByTestId("nav-timeline"));
+      await go(page, "alarms/timeline", click);
       await click(page.getByTestId("latest"));
       await click(page.getByRole("option", { name: "last 24 h" }));
       await page.getByText("Configuration reloaded").first().waitFor();
-      done();
+      done(4);
       await pictures("timeline");
       await page.getByTestId("nav-overview").click();
       await until(async () => Number(await page.locator(".chart").first().getAttribute("data-marks")) > 0, "the reload is marked");
       await pictures("overview");
-      await page.getByTestId("nav-http").click();
+      await go(page, "tools/tools/http");
       await page.getByRole("search").getByRole("textbox").fill("/banned");
       await page.locator("[data-call='POST /banned'] summary").click();
       await page.getByRole("cell", { name: "Who may not come in" }).first().waitFor();
@@ -211,7 +211,7 @@ export function operate({ browser, url }) {
       same(await connects(), true, "after the undo");
     }, ["400"])],
     ["operate_websocket_tool_with_the_login", task(browser, url, async ({ page, click, done, connect, pictures }) => {
-      await click(page.getByTestId("nav-socket"));
+      await click(page.getByTestId("nav-tools"));
       await click(page.getByTestId("connect"));
       await page.getByTestId("socket-state").getByText("connected", { exact: true }).waitFor();
       done();
@@ -236,7 +236,7 @@ export function operate({ browser, url }) {
     })],
     ["operate_ban_a_subnet", task(browser, env.PAIR_URL, async ({ page, click, fill, done, connect, pictures }) => {
       const port = Number(env.PAIR_PORT), inside = await connect("inside", { port });
-      await click(page.getByTestId("nav-banned"));
+      await go(page, "clients/banned", click);
       await click(page.getByTestId("ban-add"));
       await click(page.getByRole("dialog").locator(".el-select").first());
       await click(page.getByRole("option", { name: "Network" }));
@@ -246,7 +246,7 @@ export function operate({ browser, url }) {
       check(inside.connected, "nobody is banned before the answer");
       await click(page.locator(".el-message-box").getByRole("button", { name: "Ban" }));
       await until(() => !inside.connected, "the client of the other node is disconnected");
-      done(7);
+      done(8);
       same(await connect("again", { port }).then(() => 0, (e) => e.code), BANNED);
       await page.getByRole("cell", { name: "127.0.0.0/8" }).waitFor();
       await pictures("banned");

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The rule editor shows what is stored and sent, and says why a rule does not work.
 import { spawnSync } from "node:child_process";
-import { PASSWORD, check, env, isMock, logIn, open, picture, release, same, until } from "./browser.js";
+import { PASSWORD, check, env, go, isMock, logIn, open, picture, release, same, until } from "./browser.js";
 import { passwordSet, publish } from "./rules.js";
 
 const rows = () => spawnSync(env.PSQL, ["-h", "127.0.0.1", "-p", env.POSTGRES_PORT, "-U", "postgres", "-Atc", "SELECT client, t FROM heat ORDER BY t"], { encoding: "utf8" }).stdout;
@@ -99,7 +99,7 @@ export function ruleEditor({ browser, url, state }) {
       await page.getByTestId("stalled").getByText(why).waitFor();
       await page.locator(".step.is-bad").getByText(why).waitFor();
       await picture(page, "editor-stalled");
-      await page.getByTestId("nav-connectors").click();
+      await go(page, "rules/connectors");
       await page.getByTestId("refused").getByText(/to_table_1: .*haet/).waitFor();
       await page.getByTestId("nav-rules").click();
       await page.locator("tr[data-row='to_table']").getByText(why).waitFor();

@@ -4,7 +4,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
-import { PASSWORD, check, env, isMock, logIn, open, picture, release, same, until } from "./browser.js";
+import { PASSWORD, check, env, go, isMock, logIn, open, picture, release, same, until } from "./browser.js";
 
 const mosquitto = ["-h", "127.0.0.1", "-p", env.BROKER_PORT];
 export const publish = (topic, text, ...more) => {
@@ -235,7 +235,7 @@ export function rules({ browser, url, state }) {
     ["rules_connectors", async () => {
       const mine = await server();
       try {
-        await page.getByTestId("nav-connectors").click();
+        await go(page, "rules/connectors");
         await page.getByTestId("connector-add").click();
         await page.locator("#connector-name").fill("mine");
         await page.locator("#connector-url").fill(mine.url);
@@ -256,7 +256,7 @@ export function rules({ browser, url, state }) {
     }],
     // A server of another kind than HTTP; nothing listens there.
     ["rules_to_another_kind_of_server", async () => {
-      await page.getByTestId("nav-connectors").click();
+      await go(page, "rules/connectors");
       await page.getByTestId("connector-add").click();
       await page.getByTestId("connector-type").click();
       await page.getByRole("option", { name: "Kafka" }).click();

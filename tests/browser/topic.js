@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The page of a topic, and the copy of a rule, against real nodes.
 import { readFileSync } from "node:fs";
-import { PASSWORD, check, env, logIn, open, release, same, until } from "./browser.js";
+import { PASSWORD, check, env, go, logIn, open, release, same, until } from "./browser.js";
 import { task } from "./operate.js";
 
 async function call(page, method, path, body) {
@@ -87,7 +87,7 @@ export function topic({ browser, url }) {
       const copy = await call(page, "GET", "rules/first_copy");
       same(JSON.stringify([copy.sql, copy.enable, copy.actions[0].args.topic, ...copy.actions.slice(1)]), JSON.stringify([sql, false, "alert/first", "http:first_copy_1", "http:signed"]));
       same((await call(page, "GET", "actions/http:first_copy_1")).parameters.path, "/plain");
-      await page.getByTestId("nav-timeline").click();
+      await go(page, "alarms/timeline");
       await page.getByText("Created rule first_copy (disabled)").waitFor();
       await pictures("changes");
     })],

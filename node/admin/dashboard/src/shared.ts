@@ -28,6 +28,7 @@ import "./components/Facts.vue";
 import "./components/Icon.vue";
 import "./components/ListTools.vue";
 import "./components/LookSwitch.vue";
+import "./components/MainButton.vue";
 import "./components/Mark.vue";
 import "./components/PageHead.vue";
 import "./components/Pager.vue";

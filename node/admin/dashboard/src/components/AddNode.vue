@@ -6,8 +6,8 @@ import { useI18n } from "vue-i18n";
 import { ApiError, http } from "../api/http";
 import { act } from "../lib/act";
 import { time } from "../lib/format";
-import { mayAct } from "../lib/session";
 import CopyButton from "./CopyButton.vue";
+import MainButton from "./MainButton.vue";
 
 interface Invitation {
   command: string;
@@ -27,7 +27,7 @@ const open = () => act("", async () => (shown.value = await http.post<Invitation
 </script>
 
 <template>
-  <el-button v-if="mayAct()" size="small" data-test="node-add" @click="open">{{ t("addNode.title") }}</el-button>
+  <main-button data-test="node-add" @click="open">{{ t("addNode.title") }}</main-button>
   <el-dialog v-if="shown" model-value append-to-body :title="t('addNode.title')" width="min(640px, 94vw)" @close="shown = null">
     <p>{{ t(shown.expires_at ? "addNode.join" : "addNode.init") }}</p>
     <dl class="secret form-note">

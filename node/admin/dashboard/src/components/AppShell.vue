@@ -6,25 +6,16 @@ import { useI18n } from "vue-i18n";
 import { useRoute, useRouter } from "vue-router";
 import { api } from "../api/broker";
 import { missingByPath, onSessionEnd, reach } from "../api/http";
+import { hasPath, menu } from "../lib/menu";
 import { plain } from "../lib/names";
 import { usePoll } from "../lib/poll";
-import { mayAct, session, sessionEnd } from "../lib/session";
+import { session, sessionEnd } from "../lib/session";
 import { loggedOutSet } from "../lib/sso";
 import Icon from "./Icon.vue";
 import LookSwitch from "./LookSwitch.vue";
 import MarkSign from "./Mark.vue";
+import PageTabs from "./PageTabs.vue";
 import PasswordDialog from "./PasswordDialog.vue";
-
-const GROUPS = [
-  { key: "watch", items: [["overview", "/"], ["nodes", "/nodes"], ["alarms", "/alarms"], ["timeline", "/timeline"], ["why", "/why"], ["slow", "/slow"], ["traces", "/traces"]] },
-  { key: "messaging", items: [
-    ["clients", "/clients"], ["subscriptions", "/subscriptions"], ["groups", "/groups"], ["topics", "/topics"], ["topicMetrics", "/topic-metrics"],
-    ["retained", "/retained"], ["delayed", "/delayed"],
-  ] },
-  { key: "integration", items: [["rules", "/rules"], ["connectors", "/connectors"], ["bridges", "/bridges"], ["plugins", "/plugins"]] },
-  { key: "system", items: [["listeners", "/listeners"], ["devices", "/devices"], ["banned", "/banned"], ["backups", "/backups"], ["settings", "/settings"]] },
-  { key: "tools", items: [["socket", "/tools/websocket"], ["http", "/tools/http"]] },
-] as { key: string; items: [InstanceType<typeof Icon>["name"], string][] }[];
 
 const { t } = useI18n();
 const route = useRoute();
@@ -36,11 +27,10 @@ const who = computed(() => plain(session.displayName || session.username));
 
 // The overview and the pages of nodes show each node's state themselves.
 const missing = computed(() => (/^\/($|nodes)/.test(route.path) ? [] : [...new Set([...missingByPath].filter(([path]) => path !== "alarms" || route.name === "alarms").flatMap(([, nodes]) => nodes))].sort()));
-const TAB_OF: Record<string, string> = { "/refused": "/clients", "/limits": "/clients", "/topic-tree": "/topics" };
-const isHere = (path: string) => (TAB_OF[route.path] ?? route.path) === path || (path !== "/" && route.path.startsWith(`${path}/`));
-// Viewers see neither the timeline nor the tree of topics.
-const shown = (group: (typeof GROUPS)[number]) => group.items.filter(([key]) => key !== "timeline" || mayAct());
-const target = (path: string) => (path === "/topics" && mayAct() ? "/topic-tree" : path);
+const groups = computed(menu);
+const here = computed(() => Object.values(groups.value).flat().find((entry) => hasPath(entry, route.path)));
+// The page of one client, topic or rule has a link back in its title, and no tabs.
+const tabs = computed(() => (here.value?.pages.some((page) => page.path === route.path) ? here.value.pages : []));
 
 const alarms = ref(0);
 usePoll(async () => {
@@ -80,10 +70,10 @@ function onCommand(command: string) {
   <div class="shell" @keydown.esc="isOpen = false">
     <nav class="side" :class="{ 'is-open': isOpen }" :aria-label="t('shell.navigation')">
       <router-link to="/" class="brand"><mark-sign /><span>Covey</span></router-link>
-      <div v-for="group in GROUPS" :key="group.key" class="group">
-        <h2>{{ t(`nav.group.${group.key}`) }}</h2>
-        <router-link v-for="[key, path] in shown(group)" :key="key" :to="target(path)" :class="{ 'is-here': isHere(path) }"
-          :aria-current="isHere(path) ? 'page' : undefined" :data-test="`nav-${key}`">
+      <div v-for="(entries, group) in groups" :key="group" class="group">
+        <h2>{{ t(`nav.group.${group}`) }}</h2>
+        <router-link v-for="{ key, pages } in entries" :key="key" :to="pages[0].path" :class="{ 'is-here': key === here?.key }"
+          :aria-current="key === here?.key ? 'page' : undefined" :data-test="`nav-${key}`">
           <icon :name="key" /><span>{{ t(`nav.${key}`) }}</span>
           <span v-if="key === 'alarms' && alarms" class="badge" data-test="alarm-count">{{ alarms }}</span>
         </router-link>
@@ -101,6 +91,7 @@ function onCommand(command: string) {
           <icon name="menu" />
         </button>
         <div id="page-head" class="page-head"></div>
+        <div id="page-main" class="page-main"></div>
         <look-switch />
         <el-dropdown trigger="click" @command="onCommand">
           <button type="button" class="plain" data-test="user" :aria-label="t('shell.account', { name: who })">
@@ -116,6 +107,7 @@ function onCommand(command: string) {
       </header>
       <p v-if="reach.isAway" class="banner" role="alert">{{ t("error.awayBanner") }}</p>
       <main id="main" ref="main" tabindex="-1">
+        <page-tabs v-if="tabs.length > 1" :label="t(`nav.${here?.key}`)" :tabs="tabs.map(({ path, label }) => ({ path, label: t(label) }))" />
         <p v-if="missing.length" class="problem" role="status" data-test="missing">{{ t("list.missing", { nodes: missing.join(", ") }) }}</p>
         <router-view :key="/^\/(settings|devices)/.exec(route.path)?.[0] ?? route.path" />
       </main>

@@ -77,7 +77,7 @@ const submit = () => (props.state === "off" ? emit("connect") : emit("disconnect
       </fieldset>
       <div class="form-end">
         <el-button text :aria-expanded="isMore" @click="isMore = !isMore">{{ t(isMore ? "socket.less" : "socket.more") }}</el-button>
-        <el-button :type="state === 'off' ? 'primary' : 'default'" native-type="submit" data-test="connect">
+        <el-button native-type="submit" data-test="connect">
           {{ t(state === "off" ? "socket.connect" : "socket.disconnect") }}
         </el-button>
       </div>

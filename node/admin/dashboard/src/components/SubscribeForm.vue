@@ -25,7 +25,7 @@ function submit() {
       <el-form-item label="QoS">
         <el-select v-model="form.qos" aria-label="QoS" style="width: 76px"><el-option v-for="q in [0, 1, 2]" :key="q" :value="q" :label="String(q)" /></el-select>
       </el-form-item>
-      <el-button type="primary" native-type="submit" :disabled="disabled || !form.topic" data-test="subscribe">{{ t("subscription.subscribe") }}</el-button>
+      <el-button native-type="submit" :disabled="disabled || !form.topic" data-test="subscribe">{{ t("subscription.subscribe") }}</el-button>
     </div>
     <div v-if="is5" class="row options">
       <el-checkbox v-model="form.nl">{{ t("subscription.noLocal") }}</el-checkbox>

@@ -10,7 +10,7 @@ import { count, short, time } from "../lib/format";
 import { name, plain } from "../lib/names";
 import { previewOf } from "../lib/payload";
 import { usePoll } from "../lib/poll";
-import { topicPath } from "../lib/tabs";
+import { topicPath } from "../lib/topics";
 
 defineOptions({ name: "TopicBranch" });
 const ROWS = 100;

@@ -10,6 +10,7 @@ import { useList } from "../lib/list";
 import { mayAct } from "../lib/session";
 import BanDialog from "../components/BanDialog.vue";
 import DataTable from "../components/DataTable.vue";
+import MainButton from "../components/MainButton.vue";
 import PageHead from "../components/PageHead.vue";
 import Pager from "../components/Pager.vue";
 
@@ -42,16 +43,15 @@ async function lift(b: Ban) {
 </script>
 
 <template>
-  <page-head :title="t('nav.banned')">
-    <el-button v-if="mayAct()" size="small" data-test="ban-add" @click="isAdding = true">{{ t("ban.add") }}</el-button>
-  </page-head>
+  <page-head :title="t('nav.banned')" />
+  <main-button data-test="ban-add" @click="isAdding = true">{{ t("ban.add") }}</main-button>
   <p class="hint lead">{{ t("ban.about") }}</p>
   <form class="filters" role="search" @submit.prevent="list.go(1)">
     <el-input v-model="filter.search" :placeholder="t('ban.whoHas')" :aria-label="t('ban.whoHas')" clearable @clear="list.go(1)" />
     <el-select v-model="filter.as" :placeholder="t('ban.anyKind')" :aria-label="t('ban.as')" clearable @change="list.go(1)">
       <el-option v-for="k in KINDS" :key="k" :value="k" :label="t(`ban.kinds.${k}`)" />
     </el-select>
-    <el-button native-type="submit" type="primary">{{ t("list.search") }}</el-button>
+    <el-button native-type="submit">{{ t("list.search") }}</el-button>
   </form>
   <section class="card flush">
     <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="(b) => `${b.as} ${b.who}`" :caption="t('nav.banned')" :is-loading="list.isLoading.value"

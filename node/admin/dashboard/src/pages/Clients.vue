@@ -9,10 +9,8 @@ import { NONE, count, short, time } from "../lib/format";
 import { useList } from "../lib/list";
 import { name } from "../lib/names";
 import { mayAct } from "../lib/session";
-import { clientTabs } from "../lib/tabs";
 import DataTable from "../components/DataTable.vue";
 import PageHead from "../components/PageHead.vue";
-import PageTabs from "../components/PageTabs.vue";
 import Pager from "../components/Pager.vue";
 import StateTag from "../components/StateTag.vue";
 
@@ -57,7 +55,6 @@ async function endChosen(clients: Client[], how: "kick" | "discard") {
 
 <template>
   <page-head :title="t('nav.clients')" />
-  <page-tabs :label="t('nav.clients')" :tabs="clientTabs()" />
   <form class="filters" role="search" @submit.prevent="list.go(1)">
     <el-input v-model="filter.search" class="wide" :placeholder="t('client.has')" :aria-label="t('client.has')" clearable data-test="search" @clear="list.go(1)" />
     <el-select v-model="filter.conn_state" :placeholder="t('client.anyState')" :aria-label="t('client.state')" clearable @change="list.go(1)">
@@ -70,7 +67,7 @@ async function endChosen(clients: Client[], how: "kick" | "discard") {
     <el-select v-if="nodes.length > 1" v-model="filter.node" :placeholder="t('list.anyNode')" :aria-label="t('node.name')" clearable @change="list.go(1)">
       <el-option v-for="n in nodes" :key="n" :value="n" :label="n" />
     </el-select>
-    <el-button native-type="submit" type="primary">{{ t("list.search") }}</el-button>
+    <el-button native-type="submit">{{ t("list.search") }}</el-button>
     <el-button v-if="isFiltered" @click="list.clear">{{ t("list.clear") }}</el-button>
   </form>
   <section class="card flush">

@@ -12,6 +12,7 @@ import { rulesApi } from "../rules/api";
 import { KINDS, addressOf } from "../rules/kinds";
 import type { Connector, ServerAction } from "../rules/types";
 import DataTable from "../components/DataTable.vue";
+import MainButton from "../components/MainButton.vue";
 import PageHead from "../components/PageHead.vue";
 import StateTag from "../components/StateTag.vue";
 import ConnectorDialog from "../rules/ConnectorDialog.vue";
@@ -55,9 +56,8 @@ async function remove(c: Connector) {
 </script>
 
 <template>
-  <page-head :title="t('nav.connectors')">
-    <el-button v-if="mayAct()" size="small" data-test="connector-add" @click="open()">{{ t("connector.add") }}</el-button>
-  </page-head>
+  <page-head :title="t('nav.connectors')" />
+  <main-button data-test="connector-add" @click="open()">{{ t("connector.add") }}</main-button>
   <p class="hint lead">{{ t("connector.lead") }}</p>
   <section class="card flush">
     <data-table :columns="columns" :rows="rows" :row-key="(c) => `${c.type}:${c.name}`" :caption="t('nav.connectors')" :is-loading="poll.isLoading.value"

@@ -46,7 +46,7 @@ async function remove(m: Delayed) {
   <p class="hint lead">{{ t("delayed.about") }}</p>
   <form class="filters" role="search" @submit.prevent="list.go(1)">
     <el-input v-model="filter.search" class="wide" :placeholder="t('retained.has')" :aria-label="t('retained.has')" clearable data-test="search" @clear="list.go(1)" />
-    <el-button native-type="submit" type="primary">{{ t("list.search") }}</el-button>
+    <el-button native-type="submit">{{ t("list.search") }}</el-button>
   </form>
   <section class="card flush">
     <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="(m) => `${m.node} ${m.msgid}`" :caption="t('nav.delayed')" :is-loading="list.isLoading.value"

@@ -8,10 +8,8 @@ import type { LimitUsage } from "../api/types";
 import { bytes, count, short } from "../lib/format";
 import { useList } from "../lib/list";
 import { name } from "../lib/names";
-import { clientTabs } from "../lib/tabs";
 import DataTable from "../components/DataTable.vue";
 import PageHead from "../components/PageHead.vue";
-import PageTabs from "../components/PageTabs.vue";
 import Pager from "../components/Pager.vue";
 
 const NEAR_PERCENT = 80;
@@ -35,7 +33,6 @@ const hasClients = (r: LimitUsage) => r.name && !(r.scope === "address" && r.nam
 
 <template>
   <page-head :title="t('nav.clients')" />
-  <page-tabs :label="t('nav.clients')" :tabs="clientTabs()" />
   <p class="hint lead">{{ t("limits.about") }}</p>
   <form class="filters" role="search" @submit.prevent="list.go(1)">
     <el-input v-model="filter.search" class="wide" :placeholder="t('limits.has')" :aria-label="t('limits.has')" clearable @clear="list.go(1)" />

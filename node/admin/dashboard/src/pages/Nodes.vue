@@ -54,7 +54,8 @@ const loads = (n: Node) => [n.load1, n.load5, n.load15].map((l) => l ?? "–").j
 </script>
 
 <template>
-  <page-head :title="t('nav.nodes')"><add-node /></page-head>
+  <page-head :title="t('nav.nodes')" />
+  <add-node />
   <cluster-map v-if="nodes.length" :nodes="nodes" :cluster="cluster" />
   <section v-if="replication" class="card" data-test="replication">
     <state-tag :kind="kinds[replication.state]">{{ t(`node.replication.${replication.state}`) }}</state-tag>

@@ -8,10 +8,8 @@ import { count, time } from "../lib/format";
 import { useList } from "../lib/list";
 import { name } from "../lib/names";
 import { NEWEST_FIRST } from "../lib/order";
-import { clientTabs } from "../lib/tabs";
 import DataTable from "../components/DataTable.vue";
 import PageHead from "../components/PageHead.vue";
-import PageTabs from "../components/PageTabs.vue";
 import Pager from "../components/Pager.vue";
 
 const { t } = useI18n();
@@ -30,11 +28,10 @@ const columns = computed(() => [
 
 <template>
   <page-head :title="t('nav.clients')" />
-  <page-tabs :label="t('nav.clients')" :tabs="clientTabs()" />
   <p class="hint lead">{{ t("refused.about") }}</p>
   <form class="filters" role="search" @submit.prevent="list.go(1)">
     <el-input v-model="filter.search" class="wide" :placeholder="t('refused.has')" :aria-label="t('refused.has')" clearable @clear="list.go(1)" />
-    <el-button native-type="submit" type="primary">{{ t("list.search") }}</el-button>
+    <el-button native-type="submit">{{ t("list.search") }}</el-button>
   </form>
   <section class="card flush">
     <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="(c) => `${c.clientid} ${c.node}`" :caption="t('refused.title')"

@@ -11,7 +11,7 @@ import { useList } from "../lib/list";
 import { name, plainLines } from "../lib/names";
 import { fromBase64, shownPayload, type Shown } from "../lib/payload";
 import { mayAct } from "../lib/session";
-import { topicPath } from "../lib/tabs";
+import { topicPath } from "../lib/topics";
 import DataTable from "../components/DataTable.vue";
 import PageHead from "../components/PageHead.vue";
 import Pager from "../components/Pager.vue";
@@ -51,7 +51,7 @@ async function clean() {
   <form class="filters" role="search" @submit.prevent="list.go(1)">
     <el-input v-model="filter.search" class="wide" :placeholder="t('retained.has')" :aria-label="t('retained.has')" clearable data-test="search" @clear="list.go(1)" />
     <el-input v-model="filter.topic" :placeholder="t('retained.filter')" :aria-label="t('retained.filter')" clearable @clear="list.go(1)" />
-    <el-button native-type="submit" type="primary">{{ t("list.search") }}</el-button>
+    <el-button native-type="submit">{{ t("list.search") }}</el-button>
   </form>
   <section class="card flush">
     <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="(r) => r.topic" :caption="t('nav.retained')" :is-loading="list.isLoading.value"

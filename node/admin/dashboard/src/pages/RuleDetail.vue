@@ -27,6 +27,7 @@ import StepDeed from "../rules/StepDeed.vue";
 import StepFields from "../rules/StepFields.vue";
 import StepFilter from "../rules/StepFilter.vue";
 import StepSource from "../rules/StepSource.vue";
+import MainButton from "../components/MainButton.vue";
 import PageHead from "../components/PageHead.vue";
 import Problem from "../components/Problem.vue";
 
@@ -143,11 +144,9 @@ onBeforeRouteLeave(() => isFixed.value || !isChanged.value || (isNew && !deeds.l
 
 <template>
   <page-head :title="isNew ? t('rule.new') : rule.id" back="/rules" :back-title="t('nav.rules')">
-    <template v-if="!isFixed">
-      <el-button size="small" :disabled="!steps.undo" data-test="undo" @click="text?.undo()">{{ t("rule.undo") }}</el-button>
-      <el-button size="small" type="primary" :disabled="!maySave" :loading="isSaving" data-test="rule-save" @click="save">{{ t("act.save") }}</el-button>
-    </template>
+    <el-button v-if="!isFixed" class="aside-end" :disabled="!steps.undo" data-test="undo" @click="text?.undo()">{{ t("rule.undo") }}</el-button>
   </page-head>
+  <main-button v-if="!isFixed" :disabled="!maySave" :loading="isSaving" data-test="rule-save" @click="save">{{ t("act.save") }}</main-button>
   <problem v-if="failure" :error="failure" />
   <template v-else>
     <section class="card rule-head">

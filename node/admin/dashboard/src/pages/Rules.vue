@@ -17,6 +17,7 @@ import { stallsOf } from "../rules/health";
 import { targetOf, type Servers } from "../rules/targets";
 import type { Rule, RuleHealth } from "../rules/types";
 import DataTable from "../components/DataTable.vue";
+import MainButton from "../components/MainButton.vue";
 import PageHead from "../components/PageHead.vue";
 import Pager from "../components/Pager.vue";
 
@@ -78,9 +79,8 @@ async function remove(r: Rule) {
 </script>
 
 <template>
-  <page-head :title="t('nav.rules')">
-    <el-button v-if="mayAct()" size="small" type="primary" data-test="rule-add" @click="$router.push('/rules/+')">{{ t("rule.add") }}</el-button>
-  </page-head>
+  <page-head :title="t('nav.rules')" />
+  <main-button data-test="rule-add" @click="$router.push('/rules/+')">{{ t("rule.add") }}</main-button>
   <p class="hint lead">{{ t("rule.lead") }}</p>
   <form v-if="list.rows.value.length || list.isFiltered.value" class="filters" role="search" @submit.prevent="list.go(1)">
     <el-input v-model="filter.search" class="wide" :placeholder="t('rule.has')" :aria-label="t('rule.has')" clearable data-test="search" @clear="list.go(1)" />

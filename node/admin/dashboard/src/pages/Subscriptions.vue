@@ -33,7 +33,7 @@ const columns = computed(() => [
     <el-select v-model="filter.qos" :placeholder="t('subscription.anyQos')" aria-label="QoS" clearable @change="list.go(1)">
       <el-option v-for="q in ['0', '1', '2']" :key="q" :value="q" :label="`QoS ${q}`" />
     </el-select>
-    <el-button native-type="submit" type="primary">{{ t("list.search") }}</el-button>
+    <el-button native-type="submit">{{ t("list.search") }}</el-button>
     <el-button v-if="isFiltered" @click="list.clear">{{ t("list.clear") }}</el-button>
   </form>
   <section class="card flush">

@@ -44,7 +44,7 @@ const keyOf = (e: TimelineEvent) => `${e.event} ${e.at} ${e.node} ${e.subject ??
     <el-select v-model="filter.latest" :placeholder="t('timeline.anyTime')" :aria-label="t('chart.span')" clearable data-test="latest" @change="list.go(1)">
       <el-option v-for="s in SPANS_S" :key="s" :value="String(s)" :label="t('chart.last', { span: spanOf(s) })" />
     </el-select>
-    <el-button native-type="submit" type="primary">{{ t("list.search") }}</el-button>
+    <el-button native-type="submit">{{ t("list.search") }}</el-button>
     <el-button v-if="list.isFiltered.value" @click="list.clear">{{ t("list.clear") }}</el-button>
   </form>
   <section class="card flush">

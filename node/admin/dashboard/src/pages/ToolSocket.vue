@@ -70,7 +70,7 @@ const publish = () => form.topic && isOn.value && socket.publish({ ...form });
         </div>
         <div class="form-end">
           <el-button v-if="settings.version === 5" text :aria-expanded="isMore" @click="isMore = !isMore">{{ t(isMore ? "socket.less" : "socket.more5") }}</el-button>
-          <el-button type="primary" native-type="submit" :disabled="!isOn || !form.topic" data-test="publish">{{ t("socket.publish") }}</el-button>
+          <el-button native-type="submit" :disabled="!isOn || !form.topic" data-test="publish">{{ t("socket.publish") }}</el-button>
         </div>
       </el-form>
     </section>

@@ -89,7 +89,7 @@ async function retainedDelete() {
           <div class="form-end">
             <el-select v-model="form.qos" aria-label="QoS" style="width: 92px"><el-option v-for="q in [0, 1, 2]" :key="q" :value="q" :label="`QoS ${q}`" /></el-select>
             <el-checkbox v-model="form.retain">{{ t("socket.retain") }}</el-checkbox>
-            <el-button type="primary" native-type="submit" data-test="publish">{{ t("socket.publish") }}</el-button>
+            <el-button native-type="submit" data-test="publish">{{ t("socket.publish") }}</el-button>
           </div>
         </el-form>
       </section>

@@ -68,7 +68,7 @@ async function remove(m: TopicMetric) {
   <p class="hint lead">{{ t("metric.about") }}</p>
   <form v-if="mayAct()" class="filters" @submit.prevent="add">
     <el-input v-model="topic" :placeholder="t('metric.topic')" :aria-label="t('metric.topic')" spellcheck="false" autocapitalize="none" data-test="metric-topic" />
-    <el-button native-type="submit" type="primary" :disabled="!topic" data-test="metric-add">{{ t("metric.add") }}</el-button>
+    <el-button native-type="submit" :disabled="!topic" data-test="metric-add">{{ t("metric.add") }}</el-button>
   </form>
   <section class="card flush">
     <data-table :columns="columns" :rows="rows" :row-key="(m) => m.topic" :caption="t('nav.topicMetrics')" :is-loading="poll.isLoading.value"

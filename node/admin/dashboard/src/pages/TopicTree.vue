@@ -4,9 +4,7 @@
 import { computed, ref, watch } from "vue";
 import { useI18n } from "vue-i18n";
 import { useRoute, useRouter, type LocationQueryRaw } from "vue-router";
-import { topicTabs } from "../lib/tabs";
 import PageHead from "../components/PageHead.vue";
-import PageTabs from "../components/PageTabs.vue";
 import TopicBranch from "../components/TopicBranch.vue";
 
 const { t } = useI18n();
@@ -27,12 +25,11 @@ const toggle = (below: string) => change({ open: open.value.has(below) ? [...ope
 
 <template>
   <page-head :title="t('nav.topics')" />
-  <page-tabs :label="t('nav.topics')" :tabs="topicTabs()" />
   <p class="hint lead">{{ t("tree.about") }}</p>
   <p v-if="isIncomplete" class="problem warn" role="status">{{ t("tree.incomplete") }}</p>
   <form class="filters" role="search" @submit.prevent="find">
     <el-input v-model="typed" class="wide" :placeholder="t('retained.has')" :aria-label="t('retained.has')" clearable @clear="find" />
-    <el-button native-type="submit" type="primary">{{ t("list.search") }}</el-button>
+    <el-button native-type="submit">{{ t("list.search") }}</el-button>
     <el-button data-test="pause" :aria-pressed="isPaused" @click="isPaused = !isPaused">{{ t(isPaused ? "tree.resume" : "tree.pause") }}</el-button>
   </form>
   <section class="card flush">

@@ -4,10 +4,8 @@ import { computed, reactive } from "vue";
 import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
 import { useList } from "../lib/list";
-import { topicTabs } from "../lib/tabs";
 import DataTable from "../components/DataTable.vue";
 import PageHead from "../components/PageHead.vue";
-import PageTabs from "../components/PageTabs.vue";
 import Pager from "../components/Pager.vue";
 
 const { t } = useI18n();
@@ -22,11 +20,10 @@ const nodes = (node: string | string[] | undefined) => (Array.isArray(node) ? no
 
 <template>
   <page-head :title="t('nav.topics')" />
-  <page-tabs :label="t('nav.topics')" :tabs="topicTabs()" />
   <p class="hint lead">{{ t("topic.about") }}</p>
   <form class="filters" role="search" @submit.prevent="list.go(1)">
     <el-input v-model="filter.search" class="wide" :placeholder="t('group.filterHas')" :aria-label="t('group.filterHas')" clearable data-test="search" @clear="list.go(1)" />
-    <el-button native-type="submit" type="primary">{{ t("list.search") }}</el-button>
+    <el-button native-type="submit">{{ t("list.search") }}</el-button>
   </form>
   <section class="card flush">
     <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="(r) => `${r.topic} ${nodes(r.node)}`" :caption="t('nav.topics')"

@@ -11,6 +11,7 @@ import { usePoll } from "../lib/poll";
 import { mayAct } from "../lib/session";
 import { TRACE_KINDS, traceBytes, traceState, traceWhat, type TraceKind } from "../lib/traces";
 import DataTable from "../components/DataTable.vue";
+import MainButton from "../components/MainButton.vue";
 import PageHead from "../components/PageHead.vue";
 import StateTag from "../components/StateTag.vue";
 
@@ -67,9 +68,8 @@ async function remove(r: Trace) {
 </script>
 
 <template>
-  <page-head :title="t('nav.traces')">
-    <el-button v-if="mayAct()" size="small" data-test="trace-add" @click="open">{{ t("trace.add") }}</el-button>
-  </page-head>
+  <page-head :title="t('nav.traces')" />
+  <main-button data-test="trace-add" @click="open">{{ t("trace.add") }}</main-button>
   <p class="hint lead">{{ t("trace.about") }}</p>
   <section class="card flush">
     <data-table :columns="columns" :rows="rows" :row-key="(r) => r.name" :caption="t('nav.traces')" :is-loading="poll.isLoading.value"

@@ -67,7 +67,7 @@ const subscriptionColumns = computed(() => [
   <form class="filters" @submit.prevent="ask">
     <el-input v-model="clientid" data-test="why-client" :placeholder="t('client.id')" :aria-label="t('client.id')" clearable />
     <el-input v-model="topic" data-test="why-topic" :placeholder="t('why.topic')" :aria-label="t('why.topic')" clearable />
-    <el-button type="primary" native-type="submit" data-test="why-ask" :loading="isAsking" :disabled="!clientid && !topic">{{ t("why.ask") }}</el-button>
+    <el-button native-type="submit" data-test="why-ask" :loading="isAsking" :disabled="!clientid && !topic">{{ t("why.ask") }}</el-button>
   </form>
   <problem v-if="error" :error="error" />
   <template v-if="why">
