@@ -42,6 +42,7 @@ struct admin_setting {
     const char *key, *value;
     const char *from; /* "default", "covey.yaml:12", "COVEY_NODE__NAME" */
     const char *def, *help, *allowed;
+    const char *type, *keyword; /* "size" and "infinity"; the keyword may be NULL */
     const char *const *choices; /* ends with NULL; NULL: the key takes more than a few words */
     const char *read_only;      /* why it cannot be a cluster setting; NULL: it can */
     bool is_secret, takes_list;

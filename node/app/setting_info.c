@@ -58,6 +58,8 @@ static struct admin_setting setting_info(const struct config *conf, const struct
                               .def = key->def,
                               .help = config_key_about(key, arena),
                               .allowed = config_value_allowed(key, arena),
+                              .type = config_value_type(key),
+                              .keyword = config_value_keyword(key),
                               .choices = key->type == CONFIG_ENUM ? key->choices : NULL,
                               .read_only = config_key_read_only(key),
                               .is_secret = (key->flags & CONFIG_F_SECRET) != 0,

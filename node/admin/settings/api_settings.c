@@ -28,9 +28,10 @@ static json_t *key_row(const struct api_call *c, const struct admin_setting *m)
     json_t *choices = json_array();
     for (const char *const *word = m->choices; word && *word; word++)
         json_push(choices, json_of_str(*word));
-    return json_pack("{ss so so ss ss ss so sb ss* ss* sb}", "key", m->key, "value", json_of_str(m->value),
-                     "from", json_of_str(m->from), "default", m->def, "help", m->help, "allowed", m->allowed,
-                     "choices", choices, "secret", m->is_secret, "read_only", m->read_only, "stored",
+    return json_pack("{ss so so ss ss ss ss ss* so sb ss* ss* sb}", "key", m->key, "value",
+                     json_of_str(m->value), "from", json_of_str(m->from), "default", m->def, "help", m->help,
+                     "allowed", m->allowed, "type", m->type, "keyword", m->keyword, "choices", choices,
+                     "secret", m->is_secret, "read_only", m->read_only, "stored",
                      setting_is_set(state) ? setting_shown(state) : NULL, "can_undo",
                      json_is_object(json_object_get(record, "before")));
 }
@@ -300,6 +301,9 @@ API_SHAPE(key_shape, "config_key", API_HAS("key", STRING, "As mqtt.max_packet_si
           API_HAS("from", STRING, "default, cluster, the file with its line, or a variable"),
           API_HAS("default", STRING, "The default"), API_HAS("help", STRING, "What the key does"),
           API_HAS("allowed", STRING, "Which values it takes"),
+          API_HAS_WORD("type", "boolean|number|duration|size|rate|byte_rate|choice|list|string",
+                       "The type of its values"),
+          API_MAY("keyword", STRING, "infinity, disabled or auto, if the key takes that word too"),
           API_HAS("choices", ARRAY, "All values, if the key takes one of a few words"),
           API_HAS("secret", BOOL, "Whether the value is hidden"),
           API_MAY("read_only", STRING, "Why the key cannot be a cluster setting"),

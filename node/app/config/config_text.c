@@ -134,3 +134,22 @@ const char *config_value_allowed(const struct config_key *key, struct config_are
         out = config_arena_printf(arena, "%s, or auto", out);
     return out;
 }
+
+const char *config_value_type(const struct config_key *key)
+{
+    static const char *const names[] = {
+        [CONFIG_BOOL] = "boolean",      [CONFIG_INT] = "number",  [CONFIG_DECIMAL] = "number",
+        [CONFIG_DURATION] = "duration", [CONFIG_SIZE] = "size",   [CONFIG_RATE] = "rate",
+        [CONFIG_ENUM] = "choice",       [CONFIG_SET] = "list",    [CONFIG_STRING] = "string",
+        [CONFIG_PATH] = "string",       [CONFIG_ADDR] = "string", [CONFIG_LIST] = "list"};
+    return key->flags & CONFIG_F_BYTES ? "byte_rate" : names[key->type];
+}
+
+const char *config_value_keyword(const struct config_key *key)
+{
+    if (key->flags & CONFIG_F_INFINITY)
+        return "infinity";
+    if (key->flags & CONFIG_F_DISABLED)
+        return "disabled";
+    return key->flags & CONFIG_F_AUTO ? "auto" : NULL;
+}

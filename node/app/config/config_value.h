@@ -25,6 +25,10 @@ MUST_USE bool config_value_parse(struct config_value *out, const struct config_k
 uint64_t config_value_bare(const struct config_key *key, const char *text);
 /* What may be given for the key: "a number from 1 to 65535", "one of always, interval, off". */
 const char *config_value_allowed(const struct config_key *key, struct config_arena *arena);
+/* The key's type as the API names it, such as "duration". */
+const char *config_value_type(const struct config_key *key);
+/* The word that the key takes in place of a value of its type, such as "infinity", or NULL. */
+const char *config_value_keyword(const struct config_key *key);
 /* The value as one would write it: what the parser reads back to the same value. */
 const char *config_value_text(const struct config_key *key, const struct config_value *v,
                               struct config_arena *arena);

@@ -14,7 +14,7 @@
         "plant/1/temperature; plant/2/temperature"),                                                         \
     KEY("slow_subs.enable", BOOL, RELOAD, slow_subs.enable, "false", 0, 0, NULL,                             \
         "list clients that take long to acknowledge",                                                        \
-        "Switch it on to find out who is slow. covey ctl slow_subs list shows them.", "true"),               \
+        "Switch it on to find out who is slow. The dashboard and covey ctl slow_subs list show them.", "true"), \
     KEY("slow_subs.threshold", DURATION, RELOAD, slow_subs.threshold_ms, "500ms", 1, MS_D, NULL,             \
         "time from when the node took a message until its PUBACK or PUBREC, above which a client is slow",   \
         "Raise it when clients far away fill the list.", "2s"),                                              \
