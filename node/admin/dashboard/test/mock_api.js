@@ -416,10 +416,10 @@ export const routes = [
   ["PUT", at(`/api_key/${one}`), (s, [name], _q, body) => found(Object.assign(s.keys.find((k) => k.name === name) ?? {}, body))],
   ["DELETE", at(`/api_key/${one}`), (s, [name]) => [204, void (s.keys = s.keys.filter((k) => k.name !== name))]],
   ["GET", at("/configs"), () => [200, configs()]],
-  ["GET", at("/configs/keys"), () => [200, configs().map((row) => ({ ...row, default: "", help: "", allowed: "", choices: [], secret: false, can_undo: false }))]],
+  ["GET", at("/configs/keys"), () => [200, configs().map((row) => ({ ...row, default: row.value, help: "", allowed: "", type: { "1MB": "size", 32: "number" }[row.value] ?? "string", choices: [], secret: false, can_undo: false }))]],
   ["GET", at("/configs/diff"), () => [200, []]],
   ["GET", at("/configs/sections"), () => [200, []]],
   ["GET", at("/rebalance"), () => [200, { disconnect: 0, rate: 100, nodes: [] }]],
-  ["GET", at("/bridges"), () => [200, [{ name: "office", node: NODES[0], state: "connected", server: "192.0.2.20:1883", out: 9120, in: 31, dropped: 0, queued: 0 }]]],
+  ["GET", at("/bridges"), () => [200, [{ name: "office", node: NODES[0], state: "connected", server: "192.0.2.20:1883", out: 9120, in: 31, dropped: 0, queued: 0, topics_out: ["plant/#"], topics_in: ["cmd/#"] }]]],
   ["GET", at("/cluster_settings"), () => [200, []]],
 ];

@@ -10,6 +10,9 @@ export interface Backup {
   size: number;
   missing_nodes: string[];
   other_files: string[];
+  // These two are absent in a backup of an earlier release.
+  missing_secrets?: { kind: "setting" | "connector" | "action"; name: string }[];
+  encrypted?: boolean; // it has secrets, which need the passphrase
 }
 export interface BackupNode {
   node: string;
@@ -35,7 +38,7 @@ const pathOf = (b: Backup) => `nodes/${encodeURIComponent(b.node)}/backups/${enc
 export const backups = {
   list: () => http.get<Backup[]>("backups"),
   status: () => http.get<BackupStatus>("backups/status"),
-  begin: () => http.post<{ node: string; name: string }>("backups"),
+  begin: (passphrase?: string) => http.post<{ node: string; name: string }>("backups", { passphrase }),
   download: (b: Backup) => http.file(pathOf(b)),
   delete: (b: Backup) => http.delete(pathOf(b)),
 };

@@ -189,8 +189,4 @@ export const api = {
   configDifferences: () => listOf<ConfigDifference>("configs/diff"),
   configReload: (node: string) => http.post<unknown>(`nodes/${part(node)}/configs/reload`),
   settingStatuses: () => listOf<SettingStatus>("cluster_settings"),
-  settingSet: (key: string, value: string | Section["value"], strict?: true) =>
-    http.put<{ not_in_force: SettingStatus[] }>(`cluster_settings/${part(key)}`, { value }, { strict }),
-  settingUnset: (key: string) => http.delete<{ not_in_force: SettingStatus[] }>(`cluster_settings/${part(key)}`),
-  settingUndo: (key: string) => http.post<{ not_in_force: SettingStatus[] }>(`cluster_settings/${part(key)}/undo`),
 };

@@ -121,7 +121,7 @@ async function file(path: string): Promise<Blob> {
 export const http = {
   file,
   get: <T>(path: string, query: Query = {}) => request<T>("GET", path, query),
-  post: <T>(path: string, body?: unknown) => request<T>("POST", path, {}, body),
+  post: <T>(path: string, body?: unknown, query: Query = {}) => request<T>("POST", path, query, body),
   put: <T>(path: string, body?: unknown, query: Query = {}) => request<T>("PUT", path, query, body),
   delete: <T>(path: string, query: Query = {}) => request<T>("DELETE", path, query),
 };

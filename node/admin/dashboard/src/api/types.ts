@@ -209,7 +209,7 @@ export interface Listener {
   certificate_until?: string; // what expires first of its certificates
   number?: number;
   status?: ListenerStatus;
-  node_status?: { node: string; status?: ListenerStatus }[];
+  node_status?: { node: string; status?: ListenerStatus; error?: string }[]; // error: why the node cannot open the address
 }
 
 export interface BuiltInFeature {
@@ -267,6 +267,8 @@ export interface ConfigKey extends Setting {
   default: string;
   help: string;
   allowed: string;
+  type: string;
+  keyword?: string; // infinity, disabled or auto
   choices: string[];
   secret: boolean;
   read_only?: string; // why it cannot be a cluster setting

@@ -8,7 +8,7 @@ export interface Section {
   can_undo: boolean;
 }
 
-export type BridgeState = "off" | "standby" | "idle" | "connecting" | "syncing" | "connected" | "disconnected";
+export type BridgeState = "off" | "paused" | "standby" | "idle" | "connecting" | "syncing" | "connected" | "disconnected";
 
 // One bridge on one node.
 export interface BridgeRow {
@@ -23,6 +23,8 @@ export interface BridgeRow {
   in: number;
   dropped: number;
   queued?: number;
+  topics_out?: string[];
+  topics_in?: string[];
 }
 
 export interface RebalancePlan {

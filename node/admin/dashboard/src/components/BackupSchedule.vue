@@ -4,9 +4,9 @@
 import { reactive } from "vue";
 import { useI18n } from "vue-i18n";
 import type { BackupStatus } from "../api/backups";
-import { api } from "../api/broker";
 import { useSubmit } from "../lib/submit";
 import { duration } from "../lib/format";
+import { settingChange } from "../sections/change";
 import Problem from "./Problem.vue";
 
 const HOUR = 3600, DAY = 24 * HOUR;
@@ -26,12 +26,11 @@ const asSetting = (s: number) => (s && s % DAY === 0 ? `${s / DAY}d` : s % HOUR 
 // The interval comes last, because it starts the first backup.
 const save = (): Promise<void> => submit(async () => {
   const values = { keep: String(form.keep), offset: asSetting(form.offset), interval: form.interval ? asSetting(form.interval) : "disabled" };
-  let message = t("backup.scheduleSaved");
+  const messages = [];
   for (const key of (["keep", "offset", "interval"] as const).filter((k) => form[k] !== before[k])) {
-    const nodes = (await api.settingSet(`backup.${key}`, values[key])).not_in_force.map((row) => row.node).join(", ");
-    if (nodes) message = t("settings.savedExcept", { key: `backup.${key}`, nodes });
+    messages.push(await settingChange(`backup.${key}`, { verb: "set", value: values[key] }, { name: t("backup.theSchedule") }));
   }
-  return message;
+  return messages.sort((a, b) => b.length - a.length)[0] ?? ""; // the longest names the nodes that do not follow
 });
 </script>
 

@@ -13,6 +13,7 @@ import { usePoll } from "../lib/poll";
 import { mayAct } from "../lib/session";
 import DataTable from "../components/DataTable.vue";
 import SettingDialog from "../components/SettingDialog.vue";
+import { hasWords, labelOf, searchText } from "../sections/subjects";
 
 const { t } = useI18n();
 const lines = shallowRef<ConfigKey[]>([]);
@@ -30,13 +31,13 @@ const poll = usePoll(async () => {
   differences.value = found;
 }, 0);
 const shown = computed(() =>
-  lines.value.filter((l) => (!isOwn.value || l.from !== "default") && `${l.key} ${l.value} ${l.from}`.toLowerCase().includes(search.value.trim().toLowerCase())));
+  lines.value.filter((l) => (!isOwn.value || l.from !== "default") && hasWords(`${searchText(l)} ${l.value} ${l.from}`, search.value)));
 const columns = computed(() => [
   { key: "key", label: t("key.name"), isCode: true },
   { key: "value", label: t("settings.value"), isCode: true, isWhole: true },
   { key: "from", label: t("settings.from"), isCode: true },
 ]);
-const origin = (from: string) => (from === "default" || from === "cluster" ? t(`settings.${from}`) : from);
+const origin = (from: string) => (["default", "cluster", "kept"].includes(from) ? t(`settings.${from}`) : from);
 
 async function changed() {
   opened.value = null;
@@ -71,13 +72,14 @@ async function reloadAll() {
     </p>
   </div>
   <form class="filters" role="search" @submit.prevent>
-    <el-input v-model="search" :placeholder="t('settings.keySearch')" :aria-label="t('settings.keySearch')" clearable />
+    <el-input v-model="search" class="wide" :placeholder="t('settings.keySearch')" :aria-label="t('settings.keySearch')" clearable />
     <el-checkbox v-model="isOwn">{{ t("settings.own") }}</el-checkbox>
     <el-button v-if="mayAct()" data-test="reload-all" @click="reloadAll">{{ t("settings.reloadAll") }}</el-button>
   </form>
   <section class="card flush">
     <data-table :columns="columns" :rows="shown" :row-key="(l) => l.key" :caption="t('settings.configuration')" :is-loading="poll.isLoading.value"
       :error="poll.error.value" :empty="t('list.noMatch')">
+      <template #key="{ row }">{{ row.key }}<div v-if="labelOf(row.key)" class="hint key-label">{{ labelOf(row.key) }}</div></template>
       <template #value="{ row }">{{ row.value || '""' }}</template>
       <template #from="{ row }"><span :class="{ faint: row.from === 'default' }">{{ origin(row.from) }}</span></template>
       <template #actions="{ row }">

@@ -7,7 +7,11 @@ import FilePick from "../components/FilePick.vue";
 import { shownOf, valueAt, valuePut, type Field, type Values } from "./kinds";
 
 // textKey: the key of a field's label, or with `option` that of one of its words. Without it they are those of connectors.
-const props = defineProps<{ fields: Field[]; values: Values; id: string; isFixed?: boolean; textKey?: (field: string, option?: string) => string }>();
+// helpKey: the key of the help below a field, which need not exist. faults: why the node refuses a field, by its path.
+const props = defineProps<{
+  fields: Field[]; values: Values; id: string; isFixed?: boolean; textKey?: (field: string, option?: string) => string;
+  helpKey?: (field: string) => string; faults?: Record<string, string>;
+}>();
 const { t, te } = useI18n();
 const shown = computed(() => shownOf(props.fields, props.values));
 const nameOf = (f: Field) => f.path.replace(/\./g, "_");
@@ -43,7 +47,7 @@ function put(f: Field, text: string | boolean) {
 </script>
 
 <template>
-  <el-form-item v-for="f in shown" :key="f.path" :label="f.as === 'flag' ? undefined : labelOf(f)" :for="idOf(f)">
+  <el-form-item v-for="f in shown" :key="f.path" :label="f.as === 'flag' ? undefined : labelOf(f)" :for="idOf(f)" :class="{ 'is-error': faults?.[f.path] }">
     <el-checkbox v-if="f.as === 'flag'" :id="idOf(f)" :model-value="valueAt(values, f.path) === true" :disabled="isFixed" @update:model-value="put(f, Boolean($event))">
       {{ labelOf(f) }}
     </el-checkbox>
@@ -59,5 +63,7 @@ function put(f: Field, text: string | boolean) {
       :disabled="isFixed" :model-value="textOf(f)" @update:model-value="put(f, $event)" />
     <el-input v-else :id="idOf(f)" class="code" :type="f.as === 'password' ? 'password' : 'text'" :placeholder="f.hint" spellcheck="false" autocapitalize="none"
       autocomplete="new-password" :disabled="isFixed" :model-value="textOf(f)" @update:model-value="put(f, $event)" />
+    <p v-if="faults?.[f.path]" class="field-note bad" role="alert" :data-test="`${idOf(f)}-fault`">{{ faults[f.path] }}</p>
+    <p v-if="helpKey && te(helpKey(nameOf(f)))" class="field-note">{{ t(helpKey(nameOf(f))) }}</p>
   </el-form-item>
 </template>

@@ -3,6 +3,7 @@
 import { computed, ref } from "vue";
 import { useI18n } from "vue-i18n";
 import type { Listener } from "../api/types";
+import { freePort } from "../lib/keyValues";
 import { LISTENER_PORTS, listenerForm } from "./fields";
 import SectionDialog from "./SectionDialog.vue";
 import type { Sections } from "./sections";
@@ -13,7 +14,10 @@ const { t } = useI18n();
 const type = ref(props.id.split(":")[0] || "ssl");
 const prefix = computed(() => `listeners.${props.id ? props.id.replace(":", ".") : `${type.value}.`}`);
 const form = computed(() => listenerForm(type.value, !props.id));
-const first = computed(() => (props.id ? {} : { bind: `0.0.0.0:${LISTENER_PORTS[type.value]}` }));
+// A suggested port is no other listener's, and not the usual one of another type.
+const addresses = props.listeners.map((l) => l.bind ?? "");
+const others = computed(() => Object.entries(LISTENER_PORTS).filter(([other]) => other !== type.value).map(([, port]) => String(port)));
+const first = computed(() => (props.id ? {} : { bind: `0.0.0.0:${freePort(LISTENER_PORTS[type.value], [...addresses, ...others.value])}` }));
 const taken = computed(() => (props.id ? undefined : props.listeners.filter((l) => l.type === type.value).map((l) => l.name ?? "")));
 </script>
 

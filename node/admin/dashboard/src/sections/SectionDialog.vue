@@ -1,51 +1,102 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
-<!-- The form of a listener, bridge, login method or user source. The node checks it, and stores it for the cluster. -->
+<!-- The form of a listener, bridge, shared group, login method or user source. The node checks it, and stores it for the cluster. -->
 <script setup lang="ts">
-import { computed, reactive, ref, shallowRef, watch } from "vue";
+import { computed, nextTick, reactive, ref, shallowRef, watch } from "vue";
 import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
-import type { ConfigKey, SettingStatus } from "../api/types";
+import type { ConfigKey } from "../api/types";
 import type { Section } from "../api/types_admin";
+import { said } from "../i18n/said";
+import { faultOf, fieldBlamed } from "../lib/keyValues";
 import { useSubmit } from "../lib/submit";
 import Problem from "../components/Problem.vue";
 import FieldForm from "../rules/FieldForm.vue";
-import { isFilled, valueAt, valuePut, type Values } from "../rules/kinds";
-import { isEditable, sectionOf, valuesOf, type Form } from "./fields";
-import { savedText, settingSave } from "./sections";
+import { isFilled, shownOf, valueAt, valuePut, type Values } from "../rules/kinds";
+import { useSettingChange } from "./change";
+import { isEditable, isOverridden, sectionOf, valuesInForce, valuesOf, type Form } from "./fields";
 
-// With `taken`, the names in use, the form asks for a new name, which follows `prefix` in the key. Without it, `prefix` is the key.
-const props = defineProps<{ title: string; about: string; prefix: string; form: Form; stored?: Section; taken?: string[]; first?: Values }>();
+const props = defineProps<{
+  title: string;
+  about: string;
+  prefix: string; // the key, or with `taken` the part of it before the name
+  form: Form;
+  stored?: Section;
+  taken?: string[]; // the names in use; with them the form asks for a new name
+  first?: Values; // the values of a section that is not stored
+  obstacle?: string; // why nothing can be saved
+  test?: (name: string, section: Values) => Promise<void>; // tries the form's values, and stores nothing
+}>();
 const emit = defineEmits<{ changed: []; close: [] }>();
 const { t } = useI18n();
 const name = ref("");
 const key = computed(() => props.prefix + name.value);
-const values = reactive(valuesOf([...props.form.fields, ...props.form.more], props.stored?.value ?? props.first ?? {}));
+const all = computed(() => [...props.form.fields, ...props.form.more]);
+const values = reactive(valuesOf(all.value, props.stored?.value ?? props.first ?? {}));
 const fields = computed(() => props.form.fields.filter((f) => isEditable(f, values)));
 const more = computed(() => props.form.more.filter((f) => isEditable(f, values)));
-const hasMore = ref(more.value.some((f) => valueAt(values, f.path) !== undefined));
-const { isBusy, error, submit } = useSubmit(() => emit("changed"));
+const hasMore = ref(false);
+const { isBusy, error, change } = useSettingChange(() => emit("changed"));
 const textKey = (field: string, option?: string) => (option === undefined ? `section.field.${field}` : `section.option.${field}_${option}`);
+const helpKey = (field: string) => `section.help.${field}`;
+
+// The form shows the values in force on this node, but only those that the operator changes become the cluster's.
+const keys = shallowRef<ConfigKey[]>();
+let inherited: [string, unknown][] = [];
+void api.configKeys().catch(() => []).then((found) => {
+  inherited = props.taken ? [] : valuesInForce(all.value, key.value, found).filter(([path]) => valueAt(values, path) === undefined);
+  for (const [path, value] of inherited) valuePut(values, path, value);
+  hasMore.value = more.value.some((f) => valueAt(values, f.path) !== undefined);
+  keys.value = found;
+});
+const overriding = computed(() => keys.value?.filter((k) => k.key.startsWith(`${key.value}.`) && isOverridden(k))
+  .map((k) => `${k.key.slice(key.value.length + 1)} (${k.from})`).join(", "));
+
+function section(): Values {
+  const made = sectionOf(all.value, values);
+  for (const [path, value] of inherited) if (String(valueAt(made, path)) === String(value)) valuePut(made, path, undefined);
+  return made;
+}
 
 const nameFault = computed(() => (props.taken?.includes(name.value) ? t("section.nameTaken") : /^[\w-]{0,64}$/.test(name.value) ? "" : t("section.nameRule")));
-const maySave = computed(() => !isBusy.value && !nameFault.value && (!props.taken || name.value !== "") && isFilled(fields.value, values));
+const missing = computed(() => [
+  ...(props.taken && (!name.value || nameFault.value) ? [t("section.name")] : []),
+  ...fields.value.filter((f) => !isFilled([f], values)).map((f) => t(textKey(f.path.replace(/\./g, "_")))),
+]);
+const whyNot = computed(() => props.obstacle || (missing.value.length ? t("section.missing", { fields: missing.value.join("; ") }) : ""));
+const save = () => whyNot.value || change(key.value, { verb: "set", value: section() });
 
-const keys = shallowRef<ConfigKey[]>([]);
-void api.configKeys().then((all) => (keys.value = all)).catch(() => undefined);
-const overriding = computed(() => keys.value.filter((k) => k.key.startsWith(`${key.value}.`) && !["default", "cluster"].includes(k.from))
-  .map((k) => `${k.key.slice(key.value.length + 1)} (${k.from})`).join(", "));
+const isTested = ref(false);
+const trial = useSubmit(() => (isTested.value = true));
+const runTest = (): Promise<void> => trial.submit(async () => {
+  isTested.value = false;
+  error.value = null;
+  await props.test?.(key.value.slice(key.value.lastIndexOf(".") + 1), section());
+  return "";
+});
+watch(trial.error, (refusal) => (error.value = refusal));
+watch(values, () => (isTested.value = false));
+
+const faults = computed((): Record<string, string> => {
+  const message = error.value?.message ?? "";
+  const field = fieldBlamed(message, key.value, shownOf([...fields.value, ...more.value], values).map((f) => f.path));
+  return field ? { [field]: said(faultOf(message).cause) } : {};
+});
+watch(error, async () => {
+  const [field] = Object.keys(faults.value);
+  if (!field) return;
+  hasMore.value ||= more.value.some((f) => f.path === field);
+  await nextTick();
+  document.getElementById(`section-${field.replace(/\./g, "-")}`)?.focus();
+});
 
 // A suggestion follows the owner's choice, such as the type of a listener, until it is edited.
 watch(() => props.first, (now, before) => {
   for (const [path, value] of Object.entries(now ?? {})) if (valueAt(values, path) === before?.[path]) valuePut(values, path, value);
 });
 
-const change = (run: () => Promise<{ not_in_force: SettingStatus[] }>): Promise<void> => submit(async () => savedText(key.value, await run()));
-const save = () => maySave.value && change(() => settingSave(key.value, sectionOf([...props.form.fields, ...props.form.more], values)));
-
 // Fields of another type must not be sent.
-watch(() => props.form, (now, before) => {
-  const paths = [...now.fields, ...now.more].map((f) => f.path);
-  for (const f of [...before.fields, ...before.more]) if (!paths.includes(f.path)) valuePut(values, f.path, undefined);
+watch(all, (now, before) => {
+  for (const f of before) if (!now.some(({ path }) => path === f.path)) valuePut(values, f.path, undefined);
 });
 </script>
 
@@ -53,20 +104,23 @@ watch(() => props.form, (now, before) => {
   <el-dialog model-value :title="title" width="min(600px, 94vw)" top="4vh" :close-on-click-modal="false" @close="emit('close')">
     <p class="form-note">{{ about }}</p>
     <p v-if="overriding" class="problem warn" role="status" data-test="overridden">{{ t("section.overridden", { keys: overriding }) }}</p>
-    <el-form label-position="top" @submit.prevent="save">
+    <el-form v-if="keys" label-position="top" @submit.prevent="save">
       <slot />
-      <el-form-item v-if="taken" :label="t('section.name')" for="section-name">
+      <el-form-item v-if="taken" :label="t('section.name')" for="section-name" :class="{ 'is-error': nameFault }">
         <el-input id="section-name" v-model="name" class="code" spellcheck="false" autocapitalize="none" autocomplete="off" />
+        <p v-if="nameFault" class="field-note bad" role="alert">{{ nameFault }}</p>
       </el-form-item>
-      <p v-if="nameFault" class="form-note bad" role="alert">{{ nameFault }}</p>
-      <field-form id="section" :key="prefix" :fields="fields" :values="values" :text-key="textKey" />
-      <field-form v-if="hasMore" id="section" :fields="more" :values="values" :text-key="textKey" />
+      <field-form id="section" :key="prefix" :fields="fields" :values="values" :text-key="textKey" :help-key="helpKey" :faults="faults" />
+      <field-form v-if="hasMore" id="section" :fields="more" :values="values" :text-key="textKey" :help-key="helpKey" :faults="faults" />
       <p v-if="JSON.stringify(stored?.value ?? {}).includes('******')" class="form-note">{{ t("section.masked") }}</p>
-      <problem v-if="error" :error="error" />
-      <div class="form-end">
+      <problem v-if="error && !Object.keys(faults).length" :error="error" />
+      <p v-if="isTested" class="form-note good" role="status" data-test="section-tested">{{ t("bridge.tested") }}</p>
+      <p v-if="whyNot" class="form-note" role="status" data-test="section-why-not">{{ whyNot }}</p>
+      <div class="form-end wraps">
         <el-button v-if="!hasMore" data-test="section-more" @click="hasMore = true">{{ t("section.more") }}</el-button>
-        <el-button v-if="stored?.can_undo" :disabled="isBusy" @click="change(() => api.settingUndo(key))">{{ t("settings.undo") }}</el-button>
-        <el-button type="primary" native-type="submit" :disabled="!maySave" data-test="section-save">{{ t("act.save") }}</el-button>
+        <el-button v-if="stored?.can_undo" :disabled="isBusy" data-test="section-undo" @click="change(key, { verb: 'undo' })">{{ t("settings.undo") }}</el-button>
+        <el-button v-if="test" :loading="trial.isBusy.value" :disabled="whyNot !== ''" data-test="section-test" @click="runTest">{{ t("bridge.test") }}</el-button>
+        <el-button type="primary" native-type="submit" :disabled="isBusy || whyNot !== ''" data-test="section-save">{{ t("act.save") }}</el-button>
       </div>
     </el-form>
   </el-dialog>

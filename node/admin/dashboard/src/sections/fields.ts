@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The forms of listeners, bridges, login methods and user sources. A field's path is its key below the section.
+import type { ConfigKey } from "../api/types";
+import { entriesOf, flatEntries } from "../lib/keyValues";
 import { shownOf, valueAt, valuePut, type Field, type Values } from "../rules/kinds";
 
 type At = (path: string) => unknown;
@@ -27,7 +29,7 @@ export function listenerForm(type: string, isWhole: boolean): Form {
   ];
   return {
     fields: [
-      { path: "bind", hint: `0.0.0.0:${LISTENER_PORTS[type]}`, needed: isWhole }, ...tls,
+      { path: "bind", needed: true }, ...tls,
       { path: "allow_anonymous", options: ["auto", "false", "true"] }, { path: "max_connections", hint: "infinity" },
     ],
     more: [
@@ -97,13 +99,14 @@ export function isEditable(f: Field, values: Values): boolean {
   return f.as !== "words" || (Array.isArray(value) ? value.every((v) => typeof v === "string") : typeof value === "string" && !/^\s*\[|,/.test(value));
 }
 
-// Returns the values without empty lines of lists, and without the fields that a choice has hidden. Keys that the form lacks stay.
+// Returns the values without empty lines of lists, and without the fields that a choice has hidden. Keys that the form lacks stay,
+// and so does a list that was stored empty.
 export function sectionOf(fields: Field[], values: Values): Values {
   const section = JSON.parse(JSON.stringify(values)) as Values, shown = shownOf(fields, values);
   for (const f of fields) {
     const value = valueAt(section, f.path);
     const words = Array.isArray(value) ? value.map((word) => (typeof word === "string" ? word.trim() : word)).filter(Boolean) : undefined;
-    if (!shown.includes(f) || words?.length === 0) valuePut(section, f.path, undefined);
+    if (!shown.includes(f) || (words?.length === 0 && String(value) !== "")) valuePut(section, f.path, undefined);
     else if (words) valuePut(section, f.path, words);
   }
   return section;
@@ -112,13 +115,20 @@ export function sectionOf(fields: Field[], values: Values): Values {
 // The API also takes keys with dots, and switches as words. The form has maps and booleans.
 export function valuesOf(fields: Field[], section: Values): Values {
   const values: Values = {};
-  const put = (path: string, value: unknown): void => {
-    if (value && typeof value === "object" && !Array.isArray(value) && Object.keys(value).length) {
-      for (const [name, inner] of Object.entries(value)) put(`${path}.${name}`, inner);
-    } else {
-      valuePut(values, path, fields.some((f) => f.path === path && f.as === "flag") ? /^(true|on|yes)$/i.test(String(value)) : value);
-    }
-  };
-  for (const [name, value] of Object.entries(section)) put(name, value);
+  for (const [path, value] of flatEntries(section)) {
+    valuePut(values, path, fields.some((f) => f.path === path && f.as === "flag") ? /^(true|on|yes)$/i.test(String(value)) : value);
+  }
   return values;
+}
+
+// Whether the node's file or environment sets the key, and so wins over a cluster setting.
+export const isOverridden = (k: ConfigKey): boolean => !["default", "cluster"].includes(k.from);
+
+// Returns the fields of a section that are needed, or do not have their default on this node, with their values. Secrets and PEM are not shown.
+export function valuesInForce(fields: Field[], section: string, keys: ConfigKey[]): [string, unknown][] {
+  return fields.flatMap((f): [string, unknown][] => {
+    const k = keys.find(({ key }) => key === `${section}.${f.path}`);
+    if (!k || k.secret || f.as === "pem" || (k.from === "default" && !f.needed)) return [];
+    return [[f.path, f.as === "words" ? entriesOf(k.value) : f.as === "flag" ? k.value === "true" : k.value]];
+  });
 }

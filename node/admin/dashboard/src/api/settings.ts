@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+// The calls that change cluster settings. Pages change a setting through settingChange() of sections/change.ts.
+import { http } from "./http";
+import type { SettingStatus } from "./types";
+import type { Section } from "./types_admin";
+
+export type SettingValue = string | Section["value"];
+export type Change = { verb: "set"; value: SettingValue } | { verb: "unset" | "undo" };
+
+export interface Cost {
+  kind: string;
+  name: string;
+  count: number;
+  text: string;
+}
+export interface Outcome {
+  not_in_force: SettingStatus[];
+  warning?: string; // why the server of a login method or user source has failed its trial
+}
+export interface Preview extends Outcome {
+  dry_run?: true; // absent: a node of an earlier release has answered, and has made the change
+  is_set: boolean;
+  value?: SettingValue;
+  cost: Cost[];
+  not_counted: string[];
+}
+
+function send<T>(key: string, change: Change, dry_run?: true): Promise<T> {
+  const path = `cluster_settings/${encodeURIComponent(key)}`;
+  if (change.verb === "set") return http.put<T>(path, { value: change.value }, { dry_run });
+  return change.verb === "unset" ? http.delete<T>(path, { dry_run }) : http.post<T>(`${path}/undo`, undefined, { dry_run });
+}
+
+export const settings = {
+  preview: (key: string, change: Change) => send<Preview>(key, change, true),
+  apply: (key: string, change: Change) => send<Outcome>(key, change),
+  // Without a value, the test uses the settings in force.
+  bridgeTest: (name: string, value?: Section["value"]) => http.post<void>(`bridges/${encodeURIComponent(name)}/test`, { value }),
+  bridgeAct: (name: string, verb: "pause" | "resume") => http.post<Outcome>(`bridges/${encodeURIComponent(name)}/${verb}`),
+};

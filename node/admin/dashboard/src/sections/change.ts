@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+// Every change of a cluster setting first asks the node what it would cost, and the operator if it costs anything.
+import { ElMessageBox } from "element-plus";
+import { h, type VNode } from "vue";
+import { settings, type Change, type Cost, type Outcome, type Preview } from "../api/settings";
+import { i18n, t } from "../i18n";
+import { said } from "../i18n/said";
+import { count } from "../lib/format";
+import { flatEntries } from "../lib/keyValues";
+import { plain } from "../lib/names";
+import { useSubmit } from "../lib/submit";
+
+export interface Wording {
+  name?: string; // what the operator calls the setting, if not by its key
+  question?: string; // asked even if the change costs nothing
+}
+
+const known = (key: string): boolean => i18n.global.te(key);
+const paragraph = (text: string): VNode => h("p", plain(text));
+const list = (lines: string[], name: string): VNode[] => (lines.length ? [h("ul", { "data-test": name }, lines.map((line) => h("li", plain(line))))] : []);
+const costText = (c: Cost): string => (known(`cost.kind.${c.kind}`) ? t(`cost.kind.${c.kind}`, { name: c.name, n: count(c.count) }) : said(c.text));
+const valueText = (value: unknown): string => (typeof value !== "string" ? JSON.stringify(value) : value.includes("-----BEGIN") ? "PEM" : value || '""');
+
+function fieldText([path, value]: [string, unknown]): string {
+  const label = `section.field.${path.replace(/\./g, "_")}`;
+  return `${known(label) ? t(label) : path}: ${valueText(value)}`;
+}
+
+function undoText(name: string, { is_set, value = "" }: Preview): VNode[] {
+  if (!is_set) return [paragraph(t("cost.undoRemoves", { name }))];
+  if (typeof value === "string") return [paragraph(t("cost.undoValue", { name, value: valueText(value) }))];
+  const fields = flatEntries(value).map(fieldText);
+  return [paragraph(t(fields.length ? "cost.undoValues" : "cost.undoDefaults", { name })), ...list(fields, "undo-values")];
+}
+
+async function isWanted(name: string, { verb }: Change, preview: Preview, question?: string): Promise<boolean> {
+  const { cost, warning, not_counted } = preview;
+  const parts = [
+    ...(question ? [paragraph(question)] : []), ...(verb === "undo" ? undoText(name, preview) : []),
+    ...(warning ? [paragraph(t("settings.trialFailed")), paragraph(said(warning))] : []),
+    ...(cost.length ? [paragraph(t("cost.lead")), ...list(cost.map(costText), "cost")] : []),
+  ];
+  if (!parts.length) return true;
+  if (not_counted.length) parts.push(paragraph(t("cost.notCounted", { nodes: not_counted.join(", ") })));
+  return ElMessageBox.confirm(h("div", { class: "change-question" }, parts), plain(name), {
+    confirmButtonText: t(verb === "unset" && question ? "section.delete" : `cost.button.${verb}`),
+    cancelButtonText: t("act.cancel"),
+    confirmButtonClass: cost.length || warning || question ? "el-button--danger" : "",
+    autofocus: false,
+  }).then(() => true, () => false);
+}
+
+export const outcomeText = (done: string, { not_in_force }: Outcome): string =>
+  not_in_force.length ? `${done} ${t("cost.except", { nodes: not_in_force.map((row) => row.node).join(", ") })}` : done;
+
+// Returns the message of success, or "" if the operator has cancelled. Throws the node's refusal.
+export async function settingChange(key: string, change: Change, { name = key, question }: Wording = {}): Promise<string> {
+  const preview = await settings.preview(key, change);
+  if (preview.dry_run && !(await isWanted(name, change, preview, question))) return "";
+  return outcomeText(t(`cost.done.${change.verb}`, { name }), preview.dry_run ? await settings.apply(key, change) : preview);
+}
+
+// The state of a dialog that changes one setting. After a refusal or a cancelled question, onChanged is not called.
+export function useSettingChange(onChanged: () => void) {
+  let message = "";
+  const { isBusy, error, submit } = useSubmit(() => message && onChanged());
+  const change = (...what: Parameters<typeof settingChange>): Promise<void> => submit(async () => {
+    error.value = null;
+    return (message = await settingChange(...what));
+  });
+  return { isBusy, error, change };
+}
