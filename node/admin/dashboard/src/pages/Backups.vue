@@ -12,9 +12,11 @@ import { name } from "../lib/names";
 import { usePoll } from "../lib/poll";
 import { save } from "../lib/save";
 import { mayAct } from "../lib/session";
+import BackupDialog from "../components/BackupDialog.vue";
 import BackupSchedule from "../components/BackupSchedule.vue";
 import DataTable from "../components/DataTable.vue";
 import Facts from "../components/Facts.vue";
+import MainButton from "../components/MainButton.vue";
 import PageHead from "../components/PageHead.vue";
 import StateTag from "../components/StateTag.vue";
 
@@ -34,7 +36,7 @@ const poll = usePoll(async () => {
   alarms.value = [...new Map(active.data.filter((a) => /^backup_(failed|old)$/.test(a.name)).map((a) => [a.name, a])).values()];
 }, 2000);
 
-const isRunning = computed(() => isBeginning.value || status.value?.nodes.some((n) => n.running));
+const isRunning = computed(() => status.value?.nodes.some((n) => n.running));
 const failures = computed(() => status.value?.nodes.filter((n) => n.error) ?? []);
 const schedule = computed(() => {
   const s = status.value;
@@ -56,15 +58,18 @@ const columns = computed(() => [
   { key: "kind", label: t("backup.kind") },
   { key: "node", label: t("backup.storedOn"), isCode: true },
   { key: "size", label: t("backup.size"), isNumber: true },
-  { key: "lacks", label: t("backup.lacks"), value: (b: Backup) => [...b.missing_nodes, ...b.other_files].join() },
+  { key: "lacks", label: t("backup.lacks"), value: (b: Backup) => lacksOf(b).join() },
 ]);
+const hasPassphrase = computed(() => status.value?.nodes.every((n) => n.has_passphrase) ?? false);
 
-async function begin() {
-  isBeginning.value = true;
-  await act(t("backup.begun"), backups.begin);
-  await poll.now();
-  isBeginning.value = false;
+function lacksOf(b: Backup): string[] {
+  return [
+    ...(b.missing_nodes.length ? [t("backup.lacksNodes", { nodes: name(b.missing_nodes.join(", ")) })] : []),
+    ...(b.other_files.length ? [t("backup.lacksFiles", { files: name(b.other_files.join(", ")) })] : []),
+    ...(b.missing_secrets?.map((secret) => t(`backup.lacksSecret.${secret.kind}`, { name: name(secret.name) })) ?? [t("backup.lacksUnknown")]),
+  ];
 }
+
 async function download(b: Backup) {
   downloading.value = b.name;
   await act("", async () => save(await backups.download(b), b.name));
@@ -75,16 +80,15 @@ async function remove(b: Backup) {
   await act(t("backup.deleted"), () => backups.delete(b));
   await poll.now();
 }
-async function scheduled() {
-  isScheduling.value = false;
+async function changed() {
+  isScheduling.value = isBeginning.value = false;
   await poll.now();
 }
 </script>
 
 <template>
-  <page-head :title="t('nav.backups')">
-    <el-button v-if="mayAct()" size="small" :disabled="isRunning" data-test="backup-now" @click="begin">{{ t("backup.now") }}</el-button>
-  </page-head>
+  <page-head :title="t('nav.backups')" />
+  <main-button :disabled="isRunning" data-test="backup-now" @click="isBeginning = true">{{ t("backup.now") }}</main-button>
   <p class="hint lead">{{ t("backup.about", { command: "covey restore" }) }}</p>
   <div v-for="a in alarms" :key="a.name" class="problem" role="alert" data-test="backup-alarm">
     <p>{{ said(a.message) }}</p>
@@ -111,12 +115,11 @@ async function scheduled() {
     <data-table :columns="columns" :rows="rows" :row-key="(b) => b.name" :caption="t('nav.backups')" :is-loading="poll.isLoading.value"
       :error="poll.error.value" :empty="t('backup.none')" :empty-hint="t('backup.noneHint')">
       <template #created_at="{ row }"><span :title="row.name">{{ time(row.created_at) }}</span></template>
-      <template #kind="{ row }">{{ t(`backup.kinds.${row.kind}`) }}</template>
+      <template #kind="{ row }">{{ t(`backup.kinds.${row.kind}`) }}<div v-if="row.encrypted" class="hint">{{ t("backup.encrypted") }}</div></template>
       <template #size="{ row }">{{ bytes(row.size) }}</template>
       <template #lacks="{ row }">
-        <div v-if="row.missing_nodes.length">{{ t("backup.lacksNodes", { nodes: name(row.missing_nodes.join(", ")) }) }}</div>
-        <div v-if="row.other_files.length">{{ t("backup.lacksFiles", { files: name(row.other_files.join(", ")) }) }}</div>
-        <template v-if="!row.missing_nodes.length && !row.other_files.length">{{ NONE }}</template>
+        <div v-if="lacksOf(row).length" data-test="lacks"><div v-for="text in lacksOf(row)" :key="text">{{ text }}</div></div>
+        <template v-else>{{ NONE }}</template>
       </template>
       <template v-if="mayAct()" #actions="{ row }">
         <el-button size="small" :loading="downloading === row.name" data-test="download" @click="download(row)">{{ t("backup.download") }}</el-button>
@@ -124,6 +127,7 @@ async function scheduled() {
       </template>
     </data-table>
   </section>
-  <p v-if="status?.nodes.some((n) => !n.has_passphrase)" class="hint lead">{{ t("backup.noPassphrase", { key: "backup.passphrase_file" }) }}</p>
-  <backup-schedule v-if="isScheduling && status" :status="status" @changed="scheduled" @close="isScheduling = false" />
+  <p v-if="status && !hasPassphrase" class="hint lead">{{ t("backup.noPassphrase", { key: "backup.passphrase_file" }) }}</p>
+  <backup-dialog v-if="isBeginning" :has-file="hasPassphrase" @begun="changed" @close="isBeginning = false" />
+  <backup-schedule v-if="isScheduling && status" :status="status" @changed="changed" @close="isScheduling = false" />
 </template>

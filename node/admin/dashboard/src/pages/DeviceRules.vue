@@ -9,6 +9,7 @@ import { useList } from "../lib/list";
 import { mayAct } from "../lib/session";
 import DataTable from "../components/DataTable.vue";
 import DeviceSwitch from "../components/DeviceSwitch.vue";
+import MainButton from "../components/MainButton.vue";
 import Pager from "../components/Pager.vue";
 
 const KINDS: DeviceRulesOf[] = ["users", "clients", "all"];
@@ -48,13 +49,13 @@ async function remove(row: DeviceRules) {
 </script>
 
 <template>
+  <main-button v-if="of !== 'all' || !list.rows.value.length" data-test="rules-add" @click="open()">{{ t("device.rulesAdd") }}</main-button>
   <p class="hint lead">{{ t("device.rulesAbout") }}</p>
   <device-switch name="authorization" />
   <form class="filters" role="search" @submit.prevent="list.go(1)">
     <el-select v-model="filter.of" :aria-label="t('device.whose')" data-test="rules-of" @change="list.go(1)"><el-option v-for="k in KINDS" :key="k" :value="k" :label="t(`device.of.${k}`)" /></el-select>
     <el-input v-if="of !== 'all'" v-model="filter.search" :placeholder="t('ban.whoHas')" :aria-label="t('ban.whoHas')" clearable @clear="list.go(1)" />
-    <el-button native-type="submit" type="primary">{{ t("list.search") }}</el-button>
-    <el-button v-if="mayAct() && (of !== 'all' || !list.rows.value.length)" data-test="rules-add" @click="open()">{{ t("device.rulesAdd") }}</el-button>
+    <el-button native-type="submit">{{ t("list.search") }}</el-button>
   </form>
   <section class="card flush">
     <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="(r) => r.name" :caption="t('device.rules')" :is-loading="list.isLoading.value"

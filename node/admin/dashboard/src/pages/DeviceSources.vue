@@ -10,6 +10,7 @@ import { act } from "../lib/act";
 import { usePoll } from "../lib/poll";
 import { mayAct } from "../lib/session";
 import DataTable from "../components/DataTable.vue";
+import MainButton from "../components/MainButton.vue";
 import StateTag from "../components/StateTag.vue";
 import { SOURCE_FORM } from "../sections/fields";
 import SectionButtons from "../sections/SectionButtons.vue";
@@ -65,7 +66,7 @@ async function changed(): Promise<void> {
 <template>
   <p class="hint lead">{{ t("userSource.about") }}</p>
   <section-notes :sections="sections" />
-  <div v-if="mayAct()" class="filters"><el-button data-test="source-add" @click="edited = ''">{{ t("userSource.add") }}</el-button></div>
+  <main-button data-test="source-add" @click="edited = ''">{{ t("userSource.add") }}</main-button>
   <section class="card flush">
     <data-table :columns="columns" :rows="sources" :row-key="(s) => `${s.name} ${s.node}`" :caption="t('device.sources')" :is-loading="poll.isLoading.value"
       :error="poll.error.value" :empty="t('userSource.none')">
@@ -86,7 +87,7 @@ async function changed(): Promise<void> {
       autocomplete="new-password" />
     <el-input v-model="form.clientid" :placeholder="t('client.id')" :aria-label="t('client.id')" />
     <el-input v-model="form.peerhost" :placeholder="t('userSource.address')" :aria-label="t('userSource.address')" />
-    <el-button type="primary" native-type="submit" data-test="source-try" :loading="isTrying" :disabled="!form.username && !form.clientid">{{ t("userSource.try") }}</el-button>
+    <el-button native-type="submit" data-test="source-try" :loading="isTrying" :disabled="!form.username && !form.clientid">{{ t("userSource.try") }}</el-button>
     <el-button data-test="source-refresh" @click="refresh">{{ t("userSource.refresh") }}</el-button>
   </form>
   <template v-if="trial">

@@ -10,6 +10,7 @@ import { useList } from "../lib/list";
 import { mayAct } from "../lib/session";
 import DataTable from "../components/DataTable.vue";
 import DeviceSwitch from "../components/DeviceSwitch.vue";
+import MainButton from "../components/MainButton.vue";
 import Pager from "../components/Pager.vue";
 import UserImportDialog from "../components/UserImportDialog.vue";
 
@@ -49,12 +50,12 @@ async function remove(user: DeviceUser) {
 </script>
 
 <template>
+  <main-button data-test="device-add" @click="open()">{{ t("user.add") }}</main-button>
   <p class="hint lead">{{ t("device.about") }}</p>
   <device-switch name="authentication" />
   <form class="filters" role="search" @submit.prevent="list.go(1)">
     <el-input v-model="filter.search" :placeholder="t('ban.whoHas')" :aria-label="t('ban.whoHas')" clearable @clear="list.go(1)" />
-    <el-button native-type="submit" type="primary">{{ t("list.search") }}</el-button>
-    <el-button v-if="mayAct()" data-test="device-add" @click="open()">{{ t("user.add") }}</el-button>
+    <el-button native-type="submit">{{ t("list.search") }}</el-button>
     <el-button v-if="mayAct()" data-test="device-import" @click="isImporting = true">{{ t("userImport.title") }}</el-button>
   </form>
   <section class="card flush">

@@ -11,6 +11,7 @@ import { name } from "../lib/names";
 import DataTable from "../components/DataTable.vue";
 import PageHead from "../components/PageHead.vue";
 import Pager from "../components/Pager.vue";
+import SettingForm from "../sections/SettingForm.vue";
 
 const NEAR_PERCENT = 80;
 const { t } = useI18n();
@@ -36,7 +37,7 @@ const hasClients = (r: LimitUsage) => r.name && !(r.scope === "address" && r.nam
   <p class="hint lead">{{ t("limits.about") }}</p>
   <form class="filters" role="search" @submit.prevent="list.go(1)">
     <el-input v-model="filter.search" class="wide" :placeholder="t('limits.has')" :aria-label="t('limits.has')" clearable @clear="list.go(1)" />
-    <el-button native-type="submit" type="primary">{{ t("list.search") }}</el-button>
+    <el-button native-type="submit">{{ t("list.search") }}</el-button>
   </form>
   <section class="card flush">
     <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="keyOf" :caption="t('limits.title')" :is-loading="list.isLoading.value"
@@ -55,4 +56,5 @@ const hasClients = (r: LimitUsage) => r.name && !(r.scope === "address" && r.nam
     </data-table>
     <pager :list="list" />
   </section>
+  <setting-form :cards="['user', 'address']" @changed="list.now" />
 </template>

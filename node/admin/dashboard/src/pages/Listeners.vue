@@ -4,11 +4,13 @@ import { computed, ref, shallowRef } from "vue";
 import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
 import type { Listener } from "../api/types";
+import { said } from "../i18n/said";
 import { act, isSure } from "../lib/act";
 import { count } from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { mayAct } from "../lib/session";
 import DataTable from "../components/DataTable.vue";
+import MainButton from "../components/MainButton.vue";
 import PageHead from "../components/PageHead.vue";
 import StateTag from "../components/StateTag.vue";
 import ListenerDialog from "../sections/ListenerDialog.vue";
@@ -59,9 +61,8 @@ async function changed() {
 </script>
 
 <template>
-  <page-head :title="t('nav.listeners')">
-    <el-button v-if="mayAct()" type="primary" data-test="listener-add" @click="edited = ''">{{ t("listener.add") }}</el-button>
-  </page-head>
+  <page-head :title="t('nav.listeners')" />
+  <main-button :disabled="poll.isLoading.value" data-test="listener-add" @click="edited = ''">{{ t("listener.add") }}</main-button>
   <section-notes :sections="sections" />
   <section class="card flush">
     <data-table :columns="columns" :rows="listeners" :row-key="(l) => l.id" :caption="t('nav.listeners')" :is-loading="poll.isLoading.value"
@@ -69,6 +70,7 @@ async function changed() {
       <template #type="{ row }">{{ te(`listener.types.${row.type}`) ? t(`listener.types.${row.type}`) : row.type }}</template>
       <template #running="{ row }">
         <state-tag :kind="stateOf(row)">{{ t(isRunning(row) ? "listener.running" : "listener.stopped") }} {{ runsOn(row) }}</state-tag>
+        <div v-for="n in row.node_status?.filter(({ error }) => error)" :key="n.node" class="hint">{{ n.node }}: {{ said(n.error) }}</div>
       </template>
       <template #certificate="{ row }">
         <state-tag v-if="daysLeft(row) !== null" :kind="daysLeft(row)! < FEW_DAYS ? 'bad' : 'good'">{{ t("listener.daysLeft", { n: daysLeft(row) }) }}</state-tag>
@@ -77,10 +79,11 @@ async function changed() {
       <template #max="{ row }">{{ most(row.status?.max_connections) }}</template>
       <template v-if="mayAct()" #actions="{ row }">
         <el-button v-if="row.type !== 'unix'" size="small" data-test="section-change" @click="edited = row.id">{{ t("act.change") }}</el-button>
-        <el-button v-if="sections.find(keyOf(row))" size="small" data-test="section-delete" @click="sections.remove(keyOf(row), t('listener.deleteSure', { id: row.id, n: count(row.status?.current_connections ?? 0) }))">
+        <el-button v-if="sections.find(keyOf(row))" size="small" data-test="section-delete" @click="sections.remove(keyOf(row), t('listener.deleteSure', { id: row.id }))">
           {{ t("section.delete") }}
         </el-button>
         <el-button v-if="isRunning(row) && !sections.find(keyOf(row))" size="small" @click="change(row, 'restart')">{{ t("listener.restart") }}</el-button>
+        <el-button v-if="stateOf(row) === 'warn'" size="small" data-test="listener-start" @click="change(row, 'start')">{{ t("listener.start") }}</el-button>
         <el-button size="small" data-test="toggle" @click="change(row, isRunning(row) ? 'stop' : 'start')">
           {{ t(isRunning(row) ? "listener.stop" : "listener.start") }}
         </el-button>

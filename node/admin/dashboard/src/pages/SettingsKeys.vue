@@ -9,6 +9,7 @@ import { time } from "../lib/format";
 import { usePoll } from "../lib/poll";
 import CopyButton from "../components/CopyButton.vue";
 import DataTable from "../components/DataTable.vue";
+import MainButton from "../components/MainButton.vue";
 import StateTag from "../components/StateTag.vue";
 
 const { t } = useI18n();
@@ -57,8 +58,9 @@ async function remove(k: ApiKey) {
 </script>
 
 <template>
+  <main-button data-test="key-add" @click="open">{{ t("key.add") }}</main-button>
   <section class="card flush">
-    <h2>{{ t("settings.keys") }}<el-button size="small" class="aside-end" data-test="key-add" @click="open">{{ t("key.add") }}</el-button></h2>
+    <h2>{{ t("settings.keys") }}</h2>
     <data-table :columns="columns" :rows="keys" :row-key="(k) => k.name" :caption="t('settings.keys')" :is-loading="poll.isLoading.value"
       :error="poll.error.value" :empty="t('key.none')" :empty-hint="t('key.noneHint')">
       <template #state="{ row }"><state-tag :kind="state(row) === 'on' ? 'good' : 'none'">{{ t(`key.${state(row)}`) }}</state-tag></template>

@@ -8,6 +8,7 @@ import { act, isSure } from "../lib/act";
 import { usePoll } from "../lib/poll";
 import { mayAct, session } from "../lib/session";
 import DataTable from "../components/DataTable.vue";
+import MainButton from "../components/MainButton.vue";
 import PasswordFields from "../components/PasswordFields.vue";
 import SettingsLogins from "./SettingsLogins.vue";
 
@@ -46,8 +47,9 @@ async function remove(user: User) {
 </script>
 
 <template>
+  <main-button data-test="user-add" @click="open()">{{ t("user.add") }}</main-button>
   <section class="card flush">
-    <h2>{{ t("settings.users") }}<el-button v-if="mayAct()" size="small" class="aside-end" data-test="user-add" @click="open()">{{ t("user.add") }}</el-button></h2>
+    <h2>{{ t("settings.users") }}</h2>
     <data-table :columns="columns" :rows="users" :row-key="(u) => u.username" :caption="t('settings.users')" :is-loading="poll.isLoading.value"
       :error="poll.error.value" :empty="t('user.none')">
       <template #role="{ row }">{{ role(row.role) }}</template>

@@ -10,13 +10,14 @@ import { useList } from "../lib/list";
 import { name } from "../lib/names";
 import { mayAct } from "../lib/session";
 import DataTable from "../components/DataTable.vue";
-import OffNote from "../components/OffNote.vue";
 import PageHead from "../components/PageHead.vue";
 import Pager from "../components/Pager.vue";
+import SettingForm from "../sections/SettingForm.vue";
 
 const { t } = useI18n();
 const settings = shallowRef<SlowSettings | null>(null);
-void api.slowSettings().then((s) => (settings.value = s)).catch(() => undefined);
+const settingsLoad = () => api.slowSettings().then((s) => (settings.value = s)).catch(() => undefined);
+void settingsLoad();
 const list = useList(api.slow, {}, 5000);
 const columns = computed(() => [
   { key: "timespan", label: t("slow.timespan"), isNumber: true },
@@ -37,7 +38,7 @@ async function clear() {
 <template>
   <page-head :title="t('nav.slow')" />
   <p v-if="settings?.enable" class="hint lead">{{ t("slow.about", { threshold: took(settings.threshold ?? 0) }) }}</p>
-  <off-note v-else-if="settings" about="slow.off" yaml="slow_subs: {enable: true}" />
+  <p v-else-if="settings" class="problem warn" role="status" data-test="off-note">{{ t("slow.off") }}</p>
   <div v-if="mayAct() && list.rows.value.length" class="filters">
     <span class="grow"></span>
     <el-button data-test="slow-clear" @click="clear">{{ t("slow.clear") }}</el-button>
@@ -51,4 +52,5 @@ async function clear() {
     </data-table>
     <pager :list="list" />
   </section>
+  <setting-form :cards="['slow']" @changed="settingsLoad" />
 </template>
