@@ -9,6 +9,7 @@ import "./api/broker";
 import "./i18n";
 import "./i18n/said";
 import "./lib/act";
+import "./lib/alarms";
 import "./lib/clients";
 import "./lib/csv";
 import "./lib/format";

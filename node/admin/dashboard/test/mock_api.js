@@ -2,6 +2,7 @@
 // What the mock server knows, and its calls: [method, path, what answers (state, parts, query, body, token), open to all].
 import { randomBytes } from "node:crypto";
 import { backupRoutes } from "./mock_backups.js";
+import { clusterRoutes, clusterWorld, nodeFigures } from "./mock_cluster.js";
 import { deviceRoutes, devicesNew } from "./mock_devices.js";
 import { ruleRoutes, ruleWorld } from "./mock_rules.js";
 
@@ -53,10 +54,7 @@ export function world(wsPort) {
     })),
     topicMetrics: new Map([["plant/1/orders", ago(3000)], ["plant/2/orders", ago(1000)]]),
     traces: [trace("late-orders", "clientid", "sensor-0003", 300), { ...trace("old", "topic", "plant/#", 9000), end_at: ago(8000), status: "stopped" }],
-    alarms: [
-      { node: NODES[2], name: "storage_failing", message: "Some of what clients send cannot be stored; 3 commits have failed, the log says why", activate_at: ago(340) },
-      { node: NODES[0], name: "peer_lost", message: "covey@10.0.0.2 does not answer", activate_at: ago(9000), deactivate_at: ago(8700), duration: 300000 },
-    ],
+    ...clusterWorld(NODES, ago),
   };
 }
 
@@ -98,6 +96,7 @@ function peers(self, isDead) {
 const node = (state, name, i) => (state.isNodeDead && i === 2 ? { node: name, node_status: "stopped", answered: false, reason: "down" } : {
   node: name, node_status: "running", version: "0.1.0", uptime: 400000000 + i * 1000, connections: 46, live_connections: 41, cluster_sessions: 46,
   load1: 0.41 + i, load5: 0.3, load15: 0.22, max_fds: 1048576, memory_total: "3.83G", memory_used: `${96 + i * 7}.00M`, role: "core", log_path: "/var/log/covey/covey.log", peers: peers(name, state.isNodeDead),
+  ...nodeFigures(state, name, i),
 });
 
 function rates(state, atMs, share = 1) {
@@ -214,6 +213,9 @@ function banDelete(state, [as, who]) {
 const BACKLOG = { backlog: 8412, backlog_bytes: 1093560, backlog_percent: 84, inflight: 2, oldest_age: 754, dead_letters: 2, received: 20416,
   redelivered: 9, ended_acknowledged: 12000, ended_dead_letter: 2, received_rate: 31.5, done_rate: 18.2 };
 const job = (i) => ({ id: i + 1, attempts: 0, topic: `orders/${i}`, qos: 1, inflight: i < 2, publish_at: ago(754 - i), payload_size: 13, payload: btoa(`{"crates": ${i}}`) });
+const letter = (i) => ({ ...job(i), attempts: 5, reason: "worker_lost", worker: "sensor-0005", failed_at: ago(60) });
+const jobWhole = (_state, [, list, id]) => [200, { ...(list === "backlog" ? job : letter)(id - 1), at: ago(754), retain: false,
+  properties: { content_type: "application/json", user_properties: [{ key: "shop", value: "north" }] } }];
 const groupMembers = (state, [topic]) => [200, state.subscriptions.filter((s) => s.topic === topic && state.clients.get(s.clientid)?.connected)
   .map(({ clientid }, i) => ({ topic, clientid, deliveries: i * 1204, inflight: i ? 0 : 2, stalled: !i }))];
 
@@ -331,6 +333,7 @@ const configs = () => [
 export const routes = [
   ...ruleRoutes({ at, one, found, page }),
   ...backupRoutes({ at, ago, nodes: NODES }),
+  ...clusterRoutes({ at, one, page, nodes: NODES }),
   ...deviceRoutes({ at, one, found, page }),
   ["GET", at("/login/methods"), () => [200, { password: true, oidc: false, proxy: false }], true],
   ["POST", at("/login"), login, true],
@@ -339,7 +342,6 @@ export const routes = [
   ["GET", at(`/nodes/${one}`), nodeOne],
   ["GET", at(`/nodes/${one}/stats`), (s) => [200, { "connections.count": s.clients.size, "subscriptions.count": s.subscriptions.length, "retained.count": s.retained.size, "topics.count": 14 }]],
   ["GET", at(`/nodes/${one}/metrics`), () => [200, { "bytes.received": 912381221, "bytes.sent": 1412300101, "messages.received": 91231, "messages.sent": 123112, "messages.dropped": 0, "messages.dropped.queue_full": 0, "packets.connect.received": 1310 }]],
-  ["GET", at("/cluster"), () => [200, { name: "plant", self: NODES[0], nodes: NODES }]],
   ["GET", at("/monitor_current"), (s) => [200, rates(s, Date.now())]],
   ["GET", at(`/monitor_current/nodes/${one}`), (s) => [200, rates(s, Date.now(), 1 / 3)]],
   ["GET", at("/monitor"), (s, _p, q) => [200, history(s, Number(q.latest ?? 3600), Number(q.every ?? 10))]],
@@ -359,7 +361,8 @@ export const routes = [
   ["GET", at("/shared_groups"), groups],
   ["GET", at(`/shared_groups/${one}/members`), groupMembers],
   ["GET", at(`/shared_groups/${one}/backlog`), () => [200, [0, 1, 2, 3].map(job)]],
-  ["GET", at(`/shared_groups/${one}/dead_letters`), () => [200, [4, 5].map((i) => ({ ...job(i), attempts: 5, reason: "worker_lost" }))]],
+  ["GET", at(`/shared_groups/${one}/dead_letters`), () => [200, [4, 5].map(letter)]],
+  ["GET", at(`/shared_groups/${one}/(backlog|dead_letters)/${one}`), jobWhole],
   ["GET", at("/mqtt/delayed/messages"), (s, _p, q) => page(s.delayed.filter((m) => !q.topic || m.topic === q.topic).map((m) => ({ ...m, payload: undefined })), q)],
   ["GET", at(`/mqtt/delayed/messages/${one}/${one}`), (s, [n, id]) => found(s.delayed.find((m) => m.node === n && m.msgid === id))],
   ["DELETE", at(`/mqtt/delayed/messages/${one}/${one}`), (s, [n, id]) => [204, void (s.delayed = s.delayed.filter((m) => m.node !== n || m.msgid !== id))]],
@@ -401,8 +404,6 @@ export const routes = [
   ["PUT", at(`/plugins/${one}/(start|stop|restart)`), pluginAct],
   ["GET", at("/listeners"), (s) => [200, s.listeners]],
   ["POST", at(`/listeners/${one}/(start|stop|restart)`), listenerAct],
-  ["GET", at("/alarms"), (s, _p, q) => page(s.alarms.filter((a) => (q.activated === "false") === Boolean(a.deactivate_at)), q)],
-  ["DELETE", at("/alarms"), (s) => [204, void (s.alarms = s.alarms.filter((a) => !a.deactivate_at))]],
   ["GET", at("/users"), (s) => [200, [...s.users.values()].map(({ username, role, description }) => ({ username, role, description, backend: "local" }))]],
   ["GET", at("/dashboard_logins"), (s) => [200, [...new Set(s.tokens.values())].map((user) => (
     { username: user.username, method: "password", role: user.role, logins: tokensOf(s, user.username).length, last_used_at: ago(0) }))]],

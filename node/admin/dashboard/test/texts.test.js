@@ -13,7 +13,7 @@ const parsed = (file) => JSON.parse(readFileSync(join(src, "i18n", `${file}.json
 const read = (language) => new Map(flat({ ...parsed(language), ...parsed(`${language}-administer`) }));
 const en = read("en");
 const zh = read("zh");
-const holes = (text) => [...text.matchAll(/\{(\w+)\}/g)].map((m) => m[1]).sort().join();
+const holes = (text) => [...text.matchAll(/\{(\w+)\}/g)].map((m) => m[1]).filter((hole, i, all) => all.indexOf(hole) === i).sort().join(); // singular and plural share their holes
 
 function sources(folder) {
   return readdirSync(folder, { withFileTypes: true }).flatMap((e) =>

@@ -8,7 +8,7 @@ import type {
   GroupMember, QueuedMessage, RefusedClient, TimelineEvent, TopicBranch, TopicMessages, LimitUsage,
   ConfigDifference, ConfigKey, SettingStatus,
   LoginMethods, OidcStart,
-  BuiltInFeature,
+  BuiltInFeature, DamagedRecord, Job,
 } from "./types";
 import type { DashboardLogin, BridgeRow, RebalancePlan, Section } from "./types_admin";
 
@@ -29,8 +29,9 @@ const DEVICE_USERS = "authentication/password_based:built_in_database/users";
 const DEVICE_RULES = "authorization/sources/built_in_database/rules";
 const rulesPath = (of: DeviceRulesOf, name: string) => `${DEVICE_RULES}/${of}${of === "all" ? "" : `/${part(name)}`}`;
 
+export type JobList = "backlog" | "dead_letters";
 // Without an id: all jobs of the list.
-const jobsPath = (topic: string, list: "backlog" | "dead_letters", id?: number) => `shared_groups/${part(topic)}/${list}${id ? `/${id}` : ""}`;
+const jobsPath = (topic: string, list: JobList, id?: number) => `shared_groups/${part(topic)}/${list}${id ? `/${id}` : ""}`;
 
 export const api = {
   login: (username: string, password: string) => http.post<Login>("login", { username, password }),
@@ -49,6 +50,8 @@ export const api = {
   nodeDrain: (name: string) => http.post<unknown>(`nodes/${part(name)}/drain`, {}),
   nodeDrainEnd: (name: string) => http.delete<void>(`nodes/${part(name)}/drain`),
   nodeForget: (name: string) => http.delete<void>(`nodes/${part(name)}`),
+  damage: () => listOf<DamagedRecord>("storage/damage"),
+  damageDrop: (node: string) => http.delete<{ dropped: number }>(`nodes/${part(node)}/storage/damage`),
   rebalancePlan: () => http.get<RebalancePlan>("rebalance"),
   rebalance: (plan: RebalancePlan) => http.put<void>("rebalance", plan),
   rebalanceStop: () => http.delete<void>("rebalance"),
@@ -82,6 +85,7 @@ export const api = {
   groups: (query: Query) => pageOf<SharedGroup>("shared_groups", query),
   groupMembers: (topic: string) => listOf<GroupMember>(`shared_groups/${part(topic)}/members`),
   groupBacklog: (topic: string) => listOf<QueuedMessage>(`shared_groups/${part(topic)}/backlog`),
+  job: (topic: string, list: JobList, id: number, offset = 0) => http.get<Job>(jobsPath(topic, list, id), { offset }),
   groupPurge: (topic: string, id?: number) => http.delete<{ deleted: number }>(jobsPath(topic, "backlog", id)),
   deadLetters: (topic: string) => listOf<QueuedMessage>(jobsPath(topic, "dead_letters")),
   deadLettersRetry: (topic: string, id?: number) => http.post<{ retried: number }>(`${jobsPath(topic, "dead_letters", id)}/retry`),

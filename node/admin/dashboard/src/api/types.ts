@@ -2,7 +2,8 @@
 // What the API answers, as far as the dashboard reads it. Everything that an older or newer node may leave out is
 // optional.
 
-export type { TopicMessage, TopicMessages } from "./types_topic";
+export type { Alarm, AlarmLevel, Cluster, DamagedRecord, Node, Peer, Verdict } from "./types_cluster";
+export type { Job, TopicMessage, TopicMessages } from "./types_topic";
 export type { LimitUsage } from "./types_limits";
 export type { Why, WhyEvent, WhyParams } from "./types_why";
 
@@ -34,67 +35,6 @@ export interface OidcStart {
   state: string;
   nonce: string;
   code_verifier: string;
-}
-
-// How one node sees another.
-export interface Peer {
-  name: string;
-  state?: string; // alive, suspect, dead, left
-  link?: string; // up, down
-  since?: string;
-  link_since?: string;
-  why?: string;
-  link_ended?: string;
-  draining?: boolean;
-  address?: string;
-  routes?: number;
-  routes_complete?: boolean;
-  ring_bytes?: number; // waiting on the link
-  forwarded?: number;
-  received?: number;
-  dropped?: number;
-}
-
-export interface Node {
-  node: string;
-  node_status?: string; // running, stopped
-  answered?: boolean; // false: there is no more to tell
-  reason?: string; // then: down, no_http, no_answer
-  draining?: boolean;
-  drain_left?: number;
-  drained?: boolean; // it may stop
-  version?: string;
-  uptime?: number; // ms
-  connections?: number;
-  live_connections?: number;
-  cluster_sessions?: number;
-  load1?: number | string;
-  load5?: number | string;
-  load15?: number | string;
-  max_fds?: number;
-  memory_total?: string | number;
-  memory_used?: string | number;
-  role?: string;
-  edition?: string;
-  log_path?: string;
-  sys_path?: string;
-  workers?: number;
-  peers?: Peer[];
-}
-
-export interface Cluster {
-  name?: string;
-  self?: string;
-  nodes?: string[];
-  members?: (Peer & { self?: boolean })[];
-  replication?: Replication; // where sessions are replicated
-}
-
-export type ReplicationState = "safe" | "degraded" | "unavailable" | "lost" | "waiting" | "upgrading";
-
-export interface Replication {
-  state: ReplicationState;
-  partitions: { state: ReplicationState; leader: string | null; copies: string[] }[];
 }
 
 export interface Monitor {
@@ -244,17 +184,6 @@ export interface Plugin {
   on_failure: "deny" | "ignore";
   events: string[];
   running_status: PluginNode[];
-}
-
-export interface Alarm {
-  node?: string;
-  name: string;
-  message?: string;
-  severity?: string; // warning, notice
-  details?: unknown;
-  duration?: number; // ms
-  activate_at?: string;
-  deactivate_at?: string;
 }
 
 export interface Setting {
@@ -472,9 +401,11 @@ export interface QueuedMessage {
   publish_at: string;
   payload_size: number;
   payload: string;
-  id?: number; // of a job or a dead letter, as the next two
+  id?: number; // of a job or a dead letter, as the next ones
   attempts?: number;
   reason?: string;
+  worker?: string;
+  failed_at?: string;
 }
 
 export interface TopicLevel {

@@ -1,11 +1,12 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
 <!-- The frame of every page after the login: navigation, the line on top, and what the page is. -->
 <script setup lang="ts">
-import { computed, nextTick, ref, watch } from "vue";
+import { computed, nextTick, onBeforeUnmount, ref, watch } from "vue";
 import { useI18n } from "vue-i18n";
 import { useRoute, useRouter } from "vue-router";
 import { api } from "../api/broker";
 import { missingByPath, onSessionEnd, reach } from "../api/http";
+import { activeAlarms, activeAlarmsFetch } from "../lib/alarms";
 import { hasPath, menu } from "../lib/menu";
 import { plain } from "../lib/names";
 import { usePoll } from "../lib/poll";
@@ -32,12 +33,12 @@ const here = computed(() => Object.values(groups.value).flat().find((entry) => h
 // The page of one client, topic or rule has a link back in its title, and no tabs.
 const tabs = computed(() => (here.value?.pages.some((page) => page.path === route.path) ? here.value.pages : []));
 
-const alarms = ref(0);
 usePoll(async () => {
-  if (reach.isPasswordDue) return;
-  const { data } = await api.alarms({ activated: true, limit: 500 });
-  alarms.value = new Set(data.filter((a) => a.severity !== "notice").map((a) => a.name)).size;
+  if (!reach.isPasswordDue) await activeAlarmsFetch();
 }, 15000);
+onBeforeUnmount(() => (activeAlarms.value = null));
+const alarms = computed(() => activeAlarms.value?.filter((a) => a.level !== "notice").length);
+const groupsWithLetters = computed(() => activeAlarms.value?.filter((a) => a.kind === "dead_letters").length);
 
 watch(() => route.path, async () => {
   isOpen.value = false;
@@ -76,6 +77,7 @@ function onCommand(command: string) {
           :aria-current="key === here?.key ? 'page' : undefined" :data-test="`nav-${key}`">
           <icon :name="key" /><span>{{ t(`nav.${key}`) }}</span>
           <span v-if="key === 'alarms' && alarms" class="badge" data-test="alarm-count">{{ alarms }}</span>
+          <span v-if="key === 'groups' && groupsWithLetters" class="badge mild" :title="t('group.withLetters')" data-test="letters-count">{{ groupsWithLetters }}</span>
         </router-link>
       </div>
       <p class="version">

@@ -60,8 +60,7 @@ const isSomebodyDead = computed(() => troubles.value.some((one) => one.kind === 
 </script>
 
 <template>
-  <p v-if="names.length === 1" class="hint lead">{{ t("cluster.alone") }}</p>
-  <section v-else class="card">
+  <section class="card">
     <h2>{{ t("cluster.map") }}<span v-if="cluster?.name" class="aside code">{{ cluster.name }}</span></h2>
     <div class="scroll" tabindex="0" :aria-label="t('cluster.map')" role="region">
       <table class="map">

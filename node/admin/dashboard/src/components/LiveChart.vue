@@ -2,7 +2,7 @@
 <!-- Lines over time. It is given history once and then points, one by one; what has left the window is dropped. -->
 <script setup lang="ts">
 import type uPlot from "uplot";
-import { computed, ref, shallowRef } from "vue";
+import { computed, ref, shallowRef, watch } from "vue";
 import { useI18n } from "vue-i18n";
 import { NONE, clock, day, short, spanOf, time } from "../lib/format";
 import { PLOT_HEIGHT, chartAxis, chartColor, usePlot } from "../lib/plot";
@@ -20,6 +20,7 @@ const last = shallowRef<(number | null)[]>([]);
 const data: (number | null)[][] = [[], ...props.lines.map(() => [])];
 const plot = usePlot(frame, options, () => data as uPlot.AlignedData);
 const POINTS_MAX = 600;
+const TICK_PX = 8;
 const DAY_S = 86400;
 const WHOLE = Array.from({ length: 10 }, (_, i) => [1, 2, 5].map((n) => n * 10 ** i)).flat(); // steps of the axis
 
@@ -38,7 +39,7 @@ function options(width: number): uPlot.Options {
     legend: { show: false },
     padding: [10, 16, 0, 0],
     cursor: { y: false, drag: { x: false, y: false }, points: { size: 5 } },
-    hooks: { setCursor: [onCursor], draw: [marksDraw] },
+    hooks: { setCursor: [onCursor], drawAxes: [marksDraw] },
     scales: {
       x: { time: true, range: (_u, _min, max) => [max - props.windowS, max] },
       y: { range: (_u, _min, max) => [0, Math.max(max * 1.15, props.unit ? 1 : 2)] }, // less would give steps that read alike
@@ -60,21 +61,23 @@ function options(width: number): uPlot.Options {
   };
 }
 
+// Marks lie behind the curves. Only trouble gets a whole line, and other events a tick at the top.
 function marksDraw({ ctx, bbox }: uPlot) {
   ctx.save();
   ctx.lineWidth = devicePixelRatio;
-  ctx.setLineDash([3 * devicePixelRatio, 3 * devicePixelRatio]);
   for (const mark of props.marks ?? []) {
     const x = plot.value?.valToPos(mark.at, "x", true) ?? NaN;
     if (!(x >= bbox.left && x <= bbox.left + bbox.width)) continue;
     ctx.strokeStyle = chartColor(mark.isTrouble ? "--bad" : "--ink-3");
+    ctx.setLineDash(mark.isTrouble ? [3 * devicePixelRatio, 3 * devicePixelRatio] : []);
     ctx.beginPath();
     ctx.moveTo(x, bbox.top);
-    ctx.lineTo(x, bbox.top + bbox.height);
+    ctx.lineTo(x, bbox.top + (mark.isTrouble ? bbox.height : TICK_PX * devicePixelRatio));
     ctx.stroke();
   }
   ctx.restore();
 }
+watch(() => props.marks, () => plot.value?.redraw(false));
 
 const MARK_NEAR_PX = 5;
 const pointedMarks = ref("");

@@ -1,18 +1,15 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
-<!-- Drains and forgets nodes, and evens out their connections. -->
+<!-- Says how to upgrade a node, and evens out the connections of the nodes. -->
 <script setup lang="ts">
 import { computed, shallowRef } from "vue";
 import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
-import type { Node } from "../api/types";
 import type { RebalancePlan } from "../api/types_admin";
 import { act, isSure } from "../lib/act";
 import { count } from "../lib/format";
-import { nodeKind, nodeState } from "../lib/nodes";
 import { usePoll } from "../lib/poll";
-import StateTag from "./StateTag.vue";
 
-defineProps<{ nodes: Node[] }>();
+const UPGRADE_STEPS = ["drain", "stop", "start"];
 const emit = defineEmits<{ changed: [] }>();
 const { t } = useI18n();
 const plan = shallowRef<RebalancePlan | null>(null);
@@ -23,14 +20,6 @@ async function change(done: string, run: () => Promise<unknown>): Promise<void> 
   await act(done, run);
   emit("changed");
   await poll.now();
-}
-async function drain({ node, live_connections }: Node): Promise<void> {
-  if (await isSure(t("maintenance.drain"), t("maintenance.drainSure", { node, n: count(live_connections) }), t("maintenance.drain")))
-    await change(t("maintenance.drainBegun", { node }), () => api.nodeDrain(node));
-}
-async function forget({ node }: Node): Promise<void> {
-  if (await isSure(t("maintenance.forget"), t("maintenance.forgetSure", { node }), t("maintenance.forget")))
-    await change(t("maintenance.forgotten", { node }), () => api.nodeForget(node));
 }
 // The nodes carry out the very plan that was confirmed.
 async function rebalance(): Promise<void> {
@@ -46,18 +35,8 @@ async function rebalance(): Promise<void> {
   <section class="card" data-test="maintenance">
     <h2>{{ t("maintenance.title") }}</h2>
     <ul class="action-rows">
-      <li v-for="n in nodes" :key="n.node" :data-node="n.node">
-        <div class="code">{{ n.node }}</div>
-        <state-tag v-if="n.draining" :kind="n.drained ? 'good' : 'warn'">
-          {{ n.drain_left ? t("maintenance.draining", { n: count(n.drain_left) }) : t(n.drained ? "maintenance.drained" : "maintenance.needed") }}
-        </state-tag>
-        <span>
-          <el-button v-if="nodeKind(n) === 'bad'" size="small" data-test="node-forget" @click="forget(n)">{{ t("maintenance.forget") }}</el-button>
-          <el-button v-else-if="n.draining" size="small" data-test="node-resume" @click="change(t('maintenance.resumed', { node: n.node }), () => api.nodeDrainEnd(n.node))">
-            {{ t("maintenance.resume") }}
-          </el-button>
-          <el-button v-else size="small" data-test="node-drain" :disabled="nodeState(n).kind !== 'good'" @click="drain(n)">{{ t("maintenance.drain") }}</el-button>
-        </span>
+      <li>
+        <ol class="upgrade-steps hint"><li v-for="step in UPGRADE_STEPS" :key="step">{{ t(`maintenance.steps.${step}`) }}</li></ol>
       </li>
       <li>
         <div class="hint" data-test="rebalance-state">

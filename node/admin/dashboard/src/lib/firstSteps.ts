@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Whether the first steps are shown: from when a node that nobody has used is seen, until they are closed, in this tab.
+// Whether the first steps are shown: from when a node or cluster that nobody has used is seen, until they are closed, in this tab.
 import { ref } from "vue";
 
 const KEY = "covey.firstSteps";

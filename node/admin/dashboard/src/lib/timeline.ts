@@ -2,8 +2,12 @@
 // An event of the timeline in words.
 import type { TimelineEvent } from "../api/types";
 import { i18n, t } from "../i18n";
+import { alarmTitle } from "./alarms";
 
 export const eventName = (e: TimelineEvent): string => (i18n.global.te(`timeline.event.${e.event}`) ? t(`timeline.event.${e.event}`) : e.event);
+
+export const isOfAlarm = (e: TimelineEvent): boolean => e.event.startsWith("alarm_");
+export const eventSubject = (e: TimelineEvent): string => (e.subject && isOfAlarm(e) ? alarmTitle(e.subject) : e.subject ?? "");
 
 export const isTrouble = (e: TimelineEvent): boolean => ["alarm_on", "login_failed", "reload_failed", "started_after_crash"].includes(e.event);
 

@@ -6,10 +6,13 @@ import { useRoute } from "vue-router";
 import { api } from "../api/broker";
 import type { Node, Peer } from "../api/types";
 import { said } from "../i18n/said";
+import { activeAlarms } from "../lib/alarms";
 import { NONE, bytes, count, duration, size, time } from "../lib/format";
-import { nodeState } from "../lib/nodes";
+import { cpuOf, drainNote, nodeState } from "../lib/nodes";
 import { usePoll } from "../lib/poll";
 import { inOrder } from "../lib/samples";
+import AlarmList from "../components/AlarmList.vue";
+import DamagedRecords from "../components/DamagedRecords.vue";
 import DataTable from "../components/DataTable.vue";
 import Facts from "../components/Facts.vue";
 import LiveChart from "../components/LiveChart.vue";
@@ -49,17 +52,21 @@ const metrics = usePoll(async () => {
 }, 5000);
 
 const isSilent = computed(() => poll.error.value?.status === 503);
+const alarms = computed(() => activeAlarms.value?.filter((a) => a.nodes.includes(name)) ?? []);
 const shown = computed(() => figures.value.filter(([key]) => key.includes(search.value.trim().toLowerCase())));
 const about = computed(() => {
   const n = node.value;
   if (!n) return [];
   return [
     { label: t("node.version"), value: n.version ?? NONE },
+    ...(n.zone ? [{ label: t("node.zone"), value: n.zone }] : []),
     { label: t("node.uptime"), value: duration(n.uptime) },
     { label: t("overview.connections"), value: count(n.live_connections ?? n.connections) },
     { label: t("overview.sessions"), value: count(n.cluster_sessions ?? n.connections) },
+    { label: t("node.cpu"), value: n.cpus ? t("node.cpuOf", { share: cpuOf(n), n: n.cpus }, n.cpus) : cpuOf(n) },
     { label: t("node.loads"), value: [n.load1, n.load5, n.load15].map((l) => l ?? NONE).join(" / ") },
     { label: t("node.memory"), value: `${size(n.memory_used)} / ${size(n.memory_total)}` },
+    { label: t("node.diskFree"), value: `${bytes(n.disk_free_bytes)} / ${bytes(n.disk_total_bytes)}` },
     { label: t("node.fds"), value: count(n.max_fds) },
     { label: t("node.log"), value: n.log_path || NONE, isCode: true },
   ];
@@ -84,6 +91,11 @@ const stateKind = (p: Peer) => (p.state === "alive" ? "good" : p.state === "susp
   </page-head>
   <p v-if="isSilent" class="problem" role="alert">{{ t("node.noAnswer", { name }) }} <router-link to="/nodes">{{ t("node.whatOthersSay") }}</router-link></p>
   <problem v-else-if="poll.error.value" :error="poll.error.value" />
+  <template v-if="node && !isSilent">
+    <p v-if="drainNote(node)" class="card notice" role="status">{{ drainNote(node) }}</p>
+    <section v-if="alarms.length" class="card flush" :aria-label="t('nav.alarms')"><alarm-list :alarms="alarms" /></section>
+    <damaged-records v-if="alarms.some((a) => a.kind === 'store_damaged')" :node="name" />
+  </template>
   <div v-show="!isSilent" class="two">
     <facts v-if="node" :title="t('node.about')" :facts="about" />
     <live-chart ref="chart" :title="t('overview.messages')" :unit="t('unit.perS')" :window-s="WINDOW_S"

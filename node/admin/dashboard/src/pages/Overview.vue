@@ -1,21 +1,22 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
 <script setup lang="ts">
-import { computed, ref, shallowRef } from "vue";
+import { computed, ref, shallowRef, watch } from "vue";
 import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
-import type { Alarm, Cluster, Monitor, Node } from "../api/types";
+import type { Cluster, Monitor, Node } from "../api/types";
+import { activeAlarms, activeAlarmsFetch } from "../lib/alarms";
 import { steps } from "../lib/firstSteps";
-import { duration, short, size, spanOf, time } from "../lib/format";
-import { nodeKind, nodeState } from "../lib/nodes";
+import { short, spanOf } from "../lib/format";
+import { nodeKind } from "../lib/nodes";
 import { plain } from "../lib/names";
 import { NEWEST_FIRST } from "../lib/order";
 import { usePoll } from "../lib/poll";
 import { mayAct } from "../lib/session";
-import { eventName, isTrouble } from "../lib/timeline";
-import { said } from "../i18n/said";
+import { eventName, eventSubject, isTrouble } from "../lib/timeline";
 import { inOrder, losses, type Point } from "../lib/samples";
-import ClusterMap from "../components/ClusterMap.vue";
-import DataTable from "../components/DataTable.vue";
+import AlarmList from "../components/AlarmList.vue";
+import ClusterDrawing from "../components/ClusterDrawing.vue";
+import ClusterVerdict from "../components/ClusterVerdict.vue";
 import FirstSteps from "../components/FirstSteps.vue";
 import LiveChart from "../components/LiveChart.vue";
 import PageHead from "../components/PageHead.vue";
@@ -25,12 +26,13 @@ import StateTag from "../components/StateTag.vue";
 const RATES_MS = 2000;
 const NODES_MS = 5000;
 const WINDOWS_S = [600, 3600, 86400, 604800];
+const ALARMS_SHOWN = 4;
+const MARKS_KEPT = "covey.marks";
 
 const { t } = useI18n();
 const current = shallowRef<Monitor>({});
 const nodes = shallowRef<Node[]>([]);
 const cluster = shallowRef<Cluster | null>(null);
-const alarms = shallowRef<Alarm[]>([]);
 const messages = ref<InstanceType<typeof LiveChart>>();
 const counts = ref<InstanceType<typeof LiveChart>>();
 const dropped = ref<InstanceType<typeof LiveChart>>();
@@ -61,7 +63,7 @@ const rates = usePoll(async () => {
   const m = await api.monitor();
   const now = Date.now() / 1000;
   current.value = m;
-  if (nodes.value.length === 1 && known.value === 1 && !(m.cluster_sessions ?? m.connections)) steps.begin();
+  if (!(m.cluster_sessions ?? m.connections)) steps.begin();
   messages.value?.append(now, [m.received_msg_rate, m.sent_msg_rate]);
   dropped.value?.append(now, [lost(m).dropped, lost(m).unwanted]);
   counts.value?.append(now, [m.live_connections ?? m.connections, m.subscriptions]);
@@ -69,10 +71,13 @@ const rates = usePoll(async () => {
 
 const MARKS_MAX = 200;
 const marks = shallowRef<{ at: number; label: string; isTrouble: boolean }[]>([]);
+const isMarked = ref(localStorage.getItem(MARKS_KEPT) !== "hidden");
+watch(isMarked, (isOn) => localStorage.setItem(MARKS_KEPT, isOn ? "shown" : "hidden"));
+const shownMarks = computed(() => (isMarked.value ? marks.value : []));
 const timeline = usePoll(async () => {
   if (!mayAct()) return;
   const { data } = await api.events({ marks: true, latest: windowS.value, ...NEWEST_FIRST, limit: MARKS_MAX });
-  marks.value = data.map((e) => ({ at: Date.parse(e.at) / 1000, label: plain(`${eventName(e)} ${e.subject ?? ""} (${e.node})`), isTrouble: isTrouble(e) }));
+  marks.value = data.map((e) => ({ at: Date.parse(e.at) / 1000, label: plain(`${eventName(e)} ${eventSubject(e)} (${e.node})`), isTrouble: isTrouble(e) }));
 }, 15000);
 
 const lost = (m: Monitor) => losses(m.dropped_msg_rate, m.no_subscribers_msg_rate);
@@ -83,16 +88,10 @@ function windowSet() {
 }
 
 const state = usePoll(async () => {
-  const [n, c, a] = await Promise.all([
-    api.nodes(),
-    api.cluster().catch(() => null),
-    api.alarms({ activated: true, limit: 100 }).catch(() => ({ data: [], meta: {} })),
-  ]);
-  nodes.value = n;
-  cluster.value = c;
-  alarms.value = a.data.filter((one, i, all) => all.findIndex((other) => other.name === one.name) === i); // every node reports a dead one
+  [nodes.value, cluster.value] = await Promise.all([api.nodes(), api.cluster().catch(() => null), activeAlarmsFetch()]);
 }, NODES_MS);
 
+const error = computed(() => rates.error.value ?? state.error.value);
 const running = computed(() => nodes.value.filter((n) => nodeKind(n) === "good").length);
 const known = computed(() => Math.max(nodes.value.length, cluster.value?.nodes?.length ?? 0));
 const tiles = computed(() => {
@@ -109,15 +108,6 @@ const tiles = computed(() => {
     { label: t("overview.retained"), value: short(m.retained_msg_count), to: "/retained" },
   ];
 });
-const columns = computed(() => [
-  { key: "node", label: t("node.name"), isCode: true },
-  { key: "node_status", label: t("node.status") },
-  { key: "version", label: t("node.version") },
-  { key: "uptime", label: t("node.uptime"), isNumber: true },
-  { key: "connections", label: t("overview.connections"), isNumber: true },
-  { key: "load1", label: t("node.load"), isNumber: true },
-  { key: "memory_used", label: t("node.memory"), isNumber: true },
-]);
 </script>
 
 <template>
@@ -126,46 +116,35 @@ const columns = computed(() => [
       {{ t("overview.nodesRunning", { n: running, all: known }) }}
     </state-tag>
   </page-head>
-  <problem v-if="rates.error.value" :error="rates.error.value" />
-  <ul v-if="alarms.length" class="alarm-lines">
-    <li v-for="a in alarms" :key="`${a.node} ${a.name}`" :class="{ mild: a.severity === 'notice' }">
-      <router-link to="/alarms"><b class="code">{{ a.name }}</b> {{ said(a.message) }} <span class="faint">{{ a.node }}, {{ time(a.activate_at) }}</span></router-link>
-    </li>
-  </ul>
+  <problem v-if="error" :error="error" />
+  <cluster-verdict v-if="nodes.length" :verdict="state.error.value ? undefined : cluster?.verdict">
+    <cluster-drawing :nodes="nodes" :cluster="cluster" :class="{ 'is-old': state.error.value }" />
+  </cluster-verdict>
+  <section v-if="activeAlarms?.length" class="card flush" :aria-label="t('nav.alarms')" data-test="active-alarms">
+    <alarm-list :alarms="activeAlarms.slice(0, ALARMS_SHOWN)" is-brief />
+    <router-link to="/alarms" class="alarms-more">{{ t("alarm.all", { n: activeAlarms.length }) }}</router-link>
+  </section>
+  <first-steps v-if="steps.isOpen.value" @close="steps.close()" />
   <section class="tiles" :aria-label="t('overview.now')">
     <component :is="tile.to ? 'router-link' : 'div'" v-for="tile in tiles" :key="tile.label" :to="tile.to" class="tile" :class="{ bad: tile.isBad }">
       <span class="label">{{ tile.label }}</span>
       <span class="value">{{ tile.value }}<small v-if="tile.unit">{{ tile.unit }}</small></span>
     </component>
   </section>
-  <first-steps v-if="steps.isOpen.value" @close="steps.close()" />
   <div class="filters">
-    <router-link v-if="marks.length" class="hint" :to="{ path: '/timeline' }">{{ t("timeline.marks") }}</router-link>
+    <el-checkbox v-if="marks.length" v-model="isMarked" data-test="marks">{{ t("timeline.marks") }}</el-checkbox>
     <span class="grow"></span>
+    <router-link v-if="marks.length" to="/timeline">{{ t("nav.timeline") }}</router-link>
     <el-radio-group v-model="windowS" size="small" :aria-label="t('chart.span')" data-test="chart-span" @change="windowSet">
       <el-radio-button v-for="s in WINDOWS_S" :key="s" :value="s">{{ spanOf(s) }}</el-radio-button>
     </el-radio-group>
   </div>
   <div class="charts">
-    <live-chart ref="messages" :title="t('overview.messages')" :unit="t('unit.perS')" :window-s="windowS" :marks="marks"
+    <live-chart ref="messages" :title="t('overview.messages')" :unit="t('unit.perS')" :window-s="windowS" :marks="shownMarks"
       :lines="[{ label: t('overview.in'), color: '--line-1' }, { label: t('overview.out'), color: '--line-2' }]" />
-    <live-chart ref="counts" :title="t('overview.counts')" unit="" :window-s="windowS" :marks="marks"
+    <live-chart ref="counts" :title="t('overview.counts')" unit="" :window-s="windowS" :marks="shownMarks"
       :lines="[{ label: t('overview.connections'), color: '--line-1' }, { label: t('overview.subscriptions'), color: '--line-3' }]" />
-    <live-chart ref="dropped" :title="t('overview.droppedMessages')" :unit="t('unit.perS')" :window-s="windowS" :marks="marks"
+    <live-chart ref="dropped" :title="t('overview.droppedMessages')" :unit="t('unit.perS')" :window-s="windowS" :marks="shownMarks"
       :lines="[{ label: t('overview.dropped'), color: '--line-4' }, { label: t('overview.unwanted'), color: '--line-2' }]" />
   </div>
-  <cluster-map v-if="nodes.length" :nodes="nodes" :cluster="cluster" />
-  <section class="card flush">
-    <h2>{{ t("nav.nodes") }}</h2>
-    <data-table :columns="columns" :rows="nodes" :row-key="(n) => n.node" :caption="t('nav.nodes')" :is-loading="state.isLoading.value"
-      :error="state.error.value" :empty="t('node.none')">
-      <template #node="{ row }"><router-link :to="`/nodes/${encodeURIComponent(row.node)}`">{{ row.node }}</router-link></template>
-      <template #node_status="{ row }">
-        <state-tag :kind="nodeState(row).kind">{{ t(nodeState(row).word) }}</state-tag>
-      </template>
-      <template #uptime="{ row }">{{ duration(row.uptime) }}</template>
-      <template #connections="{ row }">{{ short(row.live_connections ?? row.connections) }}</template>
-      <template #memory_used="{ row }">{{ size(row.memory_used) }}</template>
-    </data-table>
-  </section>
 </template>

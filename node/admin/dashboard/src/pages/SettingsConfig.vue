@@ -5,10 +5,10 @@ import { computed, ref, shallowRef } from "vue";
 import { useI18n } from "vue-i18n";
 import { useRoute } from "vue-router";
 import { api } from "../api/broker";
-import { ApiError, errorText } from "../api/http";
 import type { ConfigDifference, ConfigKey, SettingStatus } from "../api/types";
 import { said } from "../i18n/said";
 import { act } from "../lib/act";
+import { reloadErrorsOf } from "../lib/nodes";
 import { usePoll } from "../lib/poll";
 import { mayAct } from "../lib/session";
 import DataTable from "../components/DataTable.vue";
@@ -44,18 +44,7 @@ async function changed() {
   await poll.now();
 }
 async function reloadAll() {
-  const errors: string[] = [];
-  await act(() => (errors.length ? "" : t("settings.reloaded")), async () => {
-    for (const { node } of await api.nodes()) {
-      try {
-        await api.configReload(node);
-      } catch (e) {
-        if (!(e instanceof ApiError)) throw e;
-        errors.push(`${node}: ${errorText(e)}`);
-      }
-    }
-  });
-  reloadErrors.value = errors;
+  await act(() => (reloadErrors.value.length ? "" : t("settings.reloaded")), async () => (reloadErrors.value = await reloadErrorsOf()));
   await poll.now();
 }
 </script>

@@ -11,7 +11,7 @@ import { NONE, spanOf, time } from "../lib/format";
 import { useList } from "../lib/list";
 import { name, plain } from "../lib/names";
 import { NEWEST_FIRST } from "../lib/order";
-import { changeText, eventName, isTrouble } from "../lib/timeline";
+import { changeText, eventName, eventSubject, isOfAlarm, isTrouble } from "../lib/timeline";
 import DataTable from "../components/DataTable.vue";
 import PageHead from "../components/PageHead.vue";
 import Pager from "../components/Pager.vue";
@@ -53,7 +53,7 @@ const keyOf = (e: TimelineEvent) => `${e.event} ${e.at} ${e.node} ${e.subject ??
       <template #at="{ row }"><span class="one-line">{{ time(row.at) }}</span></template>
       <template #event="{ row }"><state-tag :kind="isTrouble(row) ? 'warn' : 'none'">{{ eventName(row) }}</state-tag></template>
       <template #subject="{ row }">
-        <div><span v-if="changeText(row)" :title="plain(row.subject ?? '')">{{ plain(changeText(row) ?? "") }}</span><span v-else class="code">{{ plain(row.subject ?? (row.text ? "" : NONE)) }}</span><p v-if="row.text" class="faint">{{ said(row.text) }}</p></div>
+        <div><span v-if="changeText(row) || isOfAlarm(row)" :title="plain(row.subject ?? '')">{{ plain(changeText(row) ?? eventSubject(row)) }}</span><span v-else class="code">{{ plain(row.subject ?? (row.text ? "" : NONE)) }}</span><p v-if="row.text" class="faint">{{ said(row.text) }}</p></div>
       </template>
       <template #by="{ row }"><span class="one-line">{{ name(row.by) || (row.address ? "" : NONE) }} <span class="faint">{{ row.address }}</span></span></template>
       <template #node="{ row }"><div><p v-for="node in row.node.split(', ')" :key="node" class="one-line">{{ node }}</p></div></template>
