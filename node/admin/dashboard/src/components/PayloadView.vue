@@ -1,20 +1,25 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
 <!-- One message: its payload as formatted, raw or in hexadecimal, and what is known of it. -->
 <script setup lang="ts">
-import { computed, ref } from "vue";
+import { computed, ref, shallowRef, watch } from "vue";
 import { useI18n } from "vue-i18n";
 import type { TopicMessage } from "../api/types";
+import { act } from "../lib/act";
 import { bytes, time } from "../lib/format";
 import { name, plainLines } from "../lib/names";
 import { fromBase64, headText, shownPayload, toHex } from "../lib/payload";
 import { save } from "../lib/save";
 
 const SHOWN_BYTES_MAX = 64 << 10; // a page draws more only slowly
-const props = defineProps<{ message: TopicMessage }>();
+const WHOLE_BYTES_MAX = 2 << 20; // shown on request
+// payloadFetch: gets the whole payload, of which the message may have only the beginning.
+const props = defineProps<{ message: TopicMessage; payloadFetch?: () => Promise<Uint8Array> }>();
 const { t } = useI18n();
 const wanted = ref("json");
 const payload = computed(() => fromBase64(props.message.payload));
-const head = computed(() => payload.value.subarray(0, SHOWN_BYTES_MAX));
+const whole = shallowRef<Uint8Array>();
+watch(() => props.message.id, () => (whole.value = undefined));
+const head = computed(() => whole.value ?? payload.value.subarray(0, SHOWN_BYTES_MAX));
 const isCut = computed(() => head.value.length < props.message.payload_size);
 // The forms that the payload has, the most readable first.
 const forms = computed(() => {
@@ -29,7 +34,11 @@ const form = computed({
   set: (next: string) => (wanted.value = next),
 });
 const text = computed(() => plainLines(forms.value.get(form.value)?.() ?? ""));
-const download = () => save(new Blob([payload.value as BlobPart], { type: "application/octet-stream" }), "payload.bin");
+const isComplete = computed(() => payload.value.length === props.message.payload_size);
+const mayGetWhole = computed(() => props.message.payload_size > 0 && (isComplete.value || props.payloadFetch !== undefined));
+const wholeGet = async (): Promise<Uint8Array> => whole.value ?? (isComplete.value || !props.payloadFetch ? payload.value : props.payloadFetch());
+const showAll = () => act("", async () => (whole.value = await wholeGet()));
+const download = () => act("", async () => save(new Blob([(await wholeGet()) as BlobPart], { type: "application/octet-stream" }), "payload.bin"));
 </script>
 
 <template>
@@ -48,6 +57,7 @@ const download = () => save(new Blob([payload.value as BlobPart], { type: "appli
       <el-radio-button v-for="f in forms.keys()" :key="f" :value="f">{{ t(`topicPage.forms.${f}`) }}</el-radio-button>
     </el-radio-group>
     <span v-if="isCut" class="faint">{{ t("topicPage.cut", { n: bytes(head.length), all: bytes(message.payload_size) }) }}</span>
-    <el-button v-if="payload.length && payload.length === message.payload_size" size="small" class="aside-end" data-test="download" @click="download">{{ t("trace.download") }}</el-button>
+    <el-button v-if="isCut && mayGetWhole && message.payload_size <= WHOLE_BYTES_MAX" size="small" data-test="show-all" @click="showAll">{{ t("topicPage.showAll") }}</el-button>
+    <el-button v-if="mayGetWhole" size="small" class="aside-end" data-test="download" @click="download">{{ t("trace.download") }}</el-button>
   </div>
 </template>

@@ -5,23 +5,25 @@
 import { computed, shallowRef } from "vue";
 import { useI18n } from "vue-i18n";
 import type { QueuedMessage } from "../api/types";
-import { count, time } from "../lib/format";
-import { plain } from "../lib/names";
+import { NONE, count, time } from "../lib/format";
+import { reasonOf } from "../lib/groups";
+import { name, plain } from "../lib/names";
 import { previewOf } from "../lib/payload";
 import { usePoll } from "../lib/poll";
 import DataTable from "./DataTable.vue";
 
 const props = defineProps<{ title: string; fetch: () => Promise<QueuedMessage[]>; length: number; of?: "jobs" | "deadLetters" }>();
-const { t, te } = useI18n();
+const { t } = useI18n();
 const rows = shallowRef<(QueuedMessage & { n: number })[]>([]);
 const poll = usePoll(async () => {
   rows.value = (await props.fetch()).map((m, i) => ({ ...m, n: i + 1 }));
 }, 5000);
 const columns = computed(() => [
-  { key: "publish_at", label: t("retained.at") },
+  props.of === "deadLetters" ? { key: "failed_at", label: t("group.failedAt") } : { key: "publish_at", label: t("retained.at") },
   { key: "topic", label: t("retained.topic"), isCode: true },
-  { key: "qos", label: "QoS", isNumber: true },
-  props.of === "deadLetters" ? { key: "reason", label: t("group.reason") } : { key: "inflight", label: t("client.inflight") },
+  ...(props.of === "deadLetters"
+    ? [{ key: "reason", label: t("group.reason") }, { key: "worker", label: t("group.worker"), isCode: true }]
+    : [{ key: "qos", label: "QoS", isNumber: true }, { key: "inflight", label: t("client.inflight") }]),
   ...(props.of ? [{ key: "attempts", label: t("group.attempts"), isNumber: true }] : []),
   { key: "payload", label: t("retained.payload"), isCode: true, sort: false as const },
 ]);
@@ -30,13 +32,15 @@ defineExpose({ refresh: poll.now });
 
 <template>
   <section class="card flush" :data-test="of === 'deadLetters' ? 'dead-letters' : 'queue'">
-    <h2>{{ title }}<span class="aside">{{ t("client.waitingOf", { n: count(rows.length), all: count(Math.max(length, rows.length)) }) }}</span><slot /></h2>
+    <h2>{{ title }}<span class="aside">{{ rows.length && rows.length < length ? t("client.waitingOf", { n: count(rows.length), all: count(length) }) : count(Math.max(length, rows.length)) }}</span><slot /></h2>
     <div class="bounded">
       <data-table :columns="columns" :rows="rows" :row-key="(m) => String(m.n)" :caption="title" :is-loading="poll.isLoading.value"
         :error="poll.error.value" :empty="t('client.waitingOnDisk')">
         <template #publish_at="{ row }">{{ time(row.publish_at) }}</template>
         <template #inflight="{ row }">{{ t(row.inflight ? "yes" : "no") }}</template>
-        <template #reason="{ row }">{{ te(`group.reasons.${row.reason}`) ? t(`group.reasons.${row.reason}`) : row.reason }}</template>
+        <template #reason="{ row }">{{ reasonOf(row.reason) }}</template>
+        <template #failed_at="{ row }">{{ time(row.failed_at) }}</template>
+        <template #worker="{ row }"><router-link v-if="row.worker" :to="`/clients/${encodeURIComponent(row.worker)}`">{{ name(row.worker) }}</router-link><template v-else>{{ NONE }}</template></template>
         <template #attempts="{ row }">{{ count(row.attempts) }}</template>
         <template v-if="$slots.actions" #actions="{ row }"><slot name="actions" :row="row" /></template>
         <template #payload="{ row }">{{ plain(previewOf(row)) || t("payload.empty") }}</template>

@@ -12,3 +12,4 @@ export const isNearlyFull = (g: SharedGroup) => (g.backlog_percent ?? 0) >= FULL
 export const oldestOf = (g: SharedGroup) => (jobsOf(g) ? duration((g.oldest_age ?? 0) * 1000) : NONE);
 export const nodesOf = (g: SharedGroup) => g.nodes?.map((n) => `${n.node}: ${count(n.members)}`).join(", ") || NONE;
 export const strategyOf = (g: SharedGroup) => (i18n.global.te(`group.strategies.${g.strategy}`) ? t(`group.strategies.${g.strategy}`) : (g.strategy ?? NONE));
+export const reasonOf = (reason = ""): string => (i18n.global.te(`group.reasons.${reason}`) ? t(`group.reasons.${reason}`) : reason);

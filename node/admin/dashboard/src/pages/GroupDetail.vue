@@ -4,7 +4,7 @@
 import { computed, nextTick, ref, shallowRef } from "vue";
 import { useI18n } from "vue-i18n";
 import { useRoute } from "vue-router";
-import { api } from "../api/broker";
+import { api, type JobList } from "../api/broker";
 import type { GroupMember, QueuedMessage, SharedGroup, Subscription } from "../api/types";
 import { act, isSure, isSureOf } from "../lib/act";
 import { NONE, bytes, count, duration } from "../lib/format";
@@ -15,11 +15,14 @@ import { usePoll } from "../lib/poll";
 import { mayAct } from "../lib/session";
 import DataTable from "../components/DataTable.vue";
 import Facts from "../components/Facts.vue";
+import JobDialog from "../components/JobDialog.vue";
 import LiveChart from "../components/LiveChart.vue";
+import MainButton from "../components/MainButton.vue";
 import PageHead from "../components/PageHead.vue";
 import Problem from "../components/Problem.vue";
 import QueuedMessages from "../components/QueuedMessages.vue";
 import StateTag from "../components/StateTag.vue";
+import GroupDialog from "../sections/GroupDialog.vue";
 
 type Member = Subscription & Partial<GroupMember> & { state: keyof typeof KINDS };
 
@@ -33,6 +36,8 @@ const members = shallowRef<Member[]>([]);
 const chart = ref<InstanceType<typeof LiveChart>>();
 const jobs = ref<InstanceType<typeof QueuedMessages>>();
 const letters = ref<InstanceType<typeof QueuedMessages>>();
+const opened = shallowRef<{ list: JobList; job: QueuedMessage; id: number } | null>(null);
+const isEditing = ref(false);
 
 const poll = usePoll(async () => {
   const [found, subscribed, connected] = await Promise.all([api.groups({ topic }), api.subscriptions({ topic, limit: MEMBERS_MAX }), api.groupMembers(topic)]);
@@ -53,15 +58,13 @@ const cards = computed(() => {
       { label: t("group.waiting"), value: count(g.backlog) },
       { label: t("group.held"), value: count(g.inflight) },
       { label: t("group.oldest"), value: oldestOf(g) },
-    ] },
-    { title: t("group.room"), facts: [
       { label: t("group.bytes"), value: bytes(g.backlog_bytes) },
       { label: t("group.ofLimit"), value: `${count(g.backlog_percent)} %` },
     ] },
-    { title: t("group.name"), facts: [
-      { label: t("group.strategy"), value: strategyOf(g) },
+    { title: t("group.members"), facts: [
       { label: t("group.connected"), value: `${count(g.connected)} / ${count(g.members)}` },
       { label: t("group.nodes"), value: nodesOf(g), isCode: true },
+      { label: t("group.strategy"), value: strategyOf(g) },
     ] },
   ];
 });
@@ -74,12 +77,15 @@ const outcomes = computed(() => {
     { label: t("group.deadLettered"), value: count(g.ended_dead_letter) },
     { label: t("group.expired"), value: count(g.ended_expired) },
     { label: t("group.deleted"), value: count((g.ended_purged ?? 0) + (g.ended_dropped ?? 0)) },
-    ...(!g.settings ? [] : [
-      { label: "ack_timeout", value: g.settings.ack_timeout_ms ? duration(g.settings.ack_timeout_ms) : "∞" },
-      { label: "max_attempts", value: g.settings.max_attempts ? count(g.settings.max_attempts) : "∞" },
-      { label: "prefetch", value: g.settings.prefetch ? count(g.settings.prefetch) : "∞" },
-      { label: "dead_letter_topic", value: g.settings.dead_letter_topic || NONE, isCode: true },
-    ]),
+  ];
+});
+const settings = computed(() => {
+  const s = group.value?.settings, limit = (n: number | undefined, shown = count) => (n ? shown(n) : t("group.noLimit"));
+  return [
+    { label: t("group.maxAttempts"), value: limit(s?.max_attempts) },
+    { label: t("group.ackTimeout"), value: limit(s?.ack_timeout_ms, duration) },
+    { label: t("group.prefetch"), value: limit(s?.prefetch) },
+    { label: t("group.deadLetterTopic"), value: s?.dead_letter_topic || NONE, isCode: true },
   ];
 });
 const columns = computed(() => [
@@ -91,10 +97,16 @@ const columns = computed(() => [
   { key: "node", label: t("node.name"), isCode: true },
 ]);
 
+const open = (list: JobList, job: QueuedMessage) => (opened.value = job.id ? { list, job, id: job.id } : null);
 const refresh = () => Promise.all([poll.now(), jobs.value?.refresh(), letters.value?.refresh()]);
+async function saved(): Promise<void> {
+  isEditing.value = false;
+  await refresh();
+}
 
 async function remove(call: typeof api.groupPurge, id?: number) {
   let deleted = 0;
+  opened.value = null;
   await act(() => t("group.purged", { n: count(deleted) }), async () => ({ deleted } = await call(topic, id)));
   await refresh();
 }
@@ -110,6 +122,7 @@ async function removeLetters() {
 }
 async function retry(id?: number) {
   let retried = 0;
+  opened.value = null;
   await act(() => t("group.retried", { n: count(retried) }), async () => ({ retried } = await api.deadLettersRetry(topic, id)));
   await refresh();
 }
@@ -119,10 +132,30 @@ async function retry(id?: number) {
   <page-head :title="topic" back="/groups" :back-title="t('nav.groups')">
     <state-tag v-if="group && isNearlyFull(group)" kind="bad">{{ t("group.nearlyFull") }}</state-tag>
   </page-head>
+  <main-button v-if="group" data-test="group-settings" @click="isEditing = true">{{ t("nav.settings") }}</main-button>
   <problem v-if="poll.error.value" :error="poll.error.value" />
   <p v-else-if="group === null" class="problem" role="alert">{{ t("group.gone") }}</p>
   <template v-if="group">
-    <div class="three" data-test="backlog"><facts v-for="card in cards" :key="card.title" v-bind="card" /></div>
+    <queued-messages v-if="group.dead_letters && mayAct()" ref="letters" of="deadLetters" :title="t('group.deadLetters')" :fetch="() => api.deadLetters(topic)"
+      :length="group.dead_letters">
+      <el-button size="small" class="aside-end" data-test="retry-all" @click="retry()">{{ t("group.retryAll") }}</el-button>
+      <el-button size="small" type="danger" plain data-test="delete-all" @click="removeLetters">{{ t("group.deleteAll") }}</el-button>
+      <template #actions="{ row }">
+        <el-button size="small" data-test="view" @click="open('dead_letters', row)">{{ t("retained.view") }}</el-button>
+        <el-button size="small" data-test="retry" @click="retry(row.id)">{{ t("group.retry") }}</el-button>
+        <el-button size="small" data-test="delete" @click="removeOne(api.deadLettersDelete, row)">{{ t("group.delete") }}</el-button>
+      </template>
+    </queued-messages>
+    <p v-else-if="group.dead_letters" class="card notice" role="status">{{ t("group.lettersWait", { n: count(group.dead_letters), topic: name(topic) }, group.dead_letters) }}</p>
+    <div class="three" data-test="backlog">
+      <facts v-for="card in cards" :key="card.title" v-bind="card" />
+      <facts :title="t('nav.settings')" :facts="settings" data-test="group-facts">
+        <p v-if="!group.settings?.max_attempts" class="payload-tools hint">
+          {{ t("group.lettersOff") }}
+          <el-button v-if="mayAct()" size="small" data-test="letters-on" @click="isEditing = true">{{ t("group.lettersOn") }}</el-button>
+        </p>
+      </facts>
+    </div>
     <div class="two">
       <facts :title="t('group.outcomes')" :facts="outcomes" data-test="outcomes" />
       <live-chart ref="chart" :title="t('group.rates')" :unit="t('unit.perS')" :window-s="WINDOW_S"
@@ -140,20 +173,17 @@ async function retry(id?: number) {
         </data-table>
       </div>
     </section>
-    <queued-messages v-if="group.dead_letters && mayAct()" ref="letters" of="deadLetters" :title="t('group.deadLetters')" :fetch="() => api.deadLetters(topic)"
-      :length="group.dead_letters">
-      <el-button size="small" class="aside-end" data-test="retry-all" @click="retry()">{{ t("group.retryAll") }}</el-button>
-      <el-button size="small" type="danger" plain data-test="delete-all" @click="removeLetters">{{ t("group.deleteAll") }}</el-button>
-      <template #actions="{ row }">
-        <el-button size="small" data-test="retry" @click="retry(row.id)">{{ t("group.retry") }}</el-button>
-        <el-button size="small" data-test="delete" @click="removeOne(api.deadLettersDelete, row)">{{ t("group.delete") }}</el-button>
-      </template>
-    </queued-messages>
     <queued-messages v-if="jobsOf(group) && mayAct()" ref="jobs" of="jobs" :title="t('group.jobs')" :fetch="() => api.groupBacklog(topic)" :length="jobsOf(group)">
       <el-button size="small" type="danger" plain class="aside-end" data-test="purge" @click="purge">{{ t("group.purge") }}</el-button>
       <template #actions="{ row }">
+        <el-button v-if="row.id" size="small" data-test="view" @click="open('backlog', row)">{{ t("retained.view") }}</el-button>
         <el-button v-if="row.id" size="small" data-test="delete" @click="removeOne(api.groupPurge, row)">{{ t("group.delete") }}</el-button>
       </template>
     </queued-messages>
+    <group-dialog v-if="isEditing" :name="group.group" @saved="saved" @close="isEditing = false" />
   </template>
+  <job-dialog v-if="opened" :id="opened.id" :group="topic" :list="opened.list" @close="opened = null">
+    <el-button type="danger" plain data-test="delete" @click="removeOne(opened.list === 'backlog' ? api.groupPurge : api.deadLettersDelete, opened.job)">{{ t("group.delete") }}</el-button>
+    <el-button v-if="opened.list === 'dead_letters'" type="primary" data-test="retry" @click="retry(opened.id)">{{ t("group.retry") }}</el-button>
+  </job-dialog>
 </template>

@@ -1,20 +1,33 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
 <script setup lang="ts">
-import { computed, reactive } from "vue";
+import { computed, reactive, ref } from "vue";
 import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
 import { count } from "../lib/format";
 import { groupPath, isNearlyFull, nodesOf, oldestOf, strategyOf } from "../lib/groups";
 import { useList } from "../lib/list";
 import { name } from "../lib/names";
+import { mayAct } from "../lib/session";
 import DataTable from "../components/DataTable.vue";
 import PageHead from "../components/PageHead.vue";
 import Pager from "../components/Pager.vue";
+import GroupDialog from "../sections/GroupDialog.vue";
+import GroupList from "../sections/GroupList.vue";
 
 const { t } = useI18n();
 const filter = reactive({ search: "" });
 const list = useList(api.groups, filter, 5000, { nameField: "topic" });
 const isFiltered = list.isFiltered;
+const NOTICES_MAX = 3;
+const withLetters = computed(() => list.rows.value.filter((g) => g.dead_letters).slice(0, NOTICES_MAX));
+const edited = ref<string | null>(null); // a share name
+
+const saves = ref(0); // the list of the groups with settings loads anew after each
+function saved(): void {
+  edited.value = null;
+  saves.value++;
+  void list.now();
+}
 const columns = computed(() => [
   { key: "group", label: t("group.name"), isCode: true },
   { key: "filter", label: t("subscription.filter"), isCode: true },
@@ -31,6 +44,10 @@ const columns = computed(() => [
 
 <template>
   <page-head :title="t('nav.groups')" />
+  <p v-for="g in withLetters" :key="g.topic" class="card notice" role="status" data-test="letters-wait">
+    {{ t("group.lettersWait", { n: count(g.dead_letters), topic: name(g.topic) }, g.dead_letters ?? 0) }}
+    <router-link v-if="mayAct()" :to="groupPath(g.topic)">{{ t("alarm.remedies.letters") }}</router-link>
+  </p>
   <p class="hint lead">{{ t("group.about") }}</p>
   <form class="filters" role="search" @submit.prevent="list.go(1)">
     <el-input v-model="filter.search" class="wide" :placeholder="t('group.has')" :aria-label="t('group.has')" clearable data-test="search" @clear="list.go(1)" />
@@ -48,7 +65,16 @@ const columns = computed(() => [
       <template #oldest_age="{ row }">{{ oldestOf(row) }}</template>
       <template #dead_letters="{ row }"><span :class="{ bad: row.dead_letters }">{{ count(row.dead_letters) }}</span></template>
       <template #nodes="{ row }">{{ nodesOf(row) }}</template>
+      <template v-if="mayAct()" #actions="{ row }">
+        <el-button size="small" data-test="group-settings" @click="edited = row.group">{{ t("nav.settings") }}</el-button>
+      </template>
     </data-table>
     <pager :list="list" />
   </section>
+  <section v-if="mayAct()" class="card" data-test="named-groups">
+    <h2>{{ t("group.named") }}</h2>
+    <p class="hint">{{ t("group.namedAbout") }}</p>
+    <group-list :key="saves" is-main />
+  </section>
+  <group-dialog v-if="edited !== null" :name="edited" @saved="saved" @close="edited = null" />
 </template>

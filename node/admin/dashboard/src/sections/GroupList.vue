@@ -6,11 +6,14 @@ import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
 import { name } from "../lib/names";
 import { usePoll } from "../lib/poll";
+import MainButton from "../components/MainButton.vue";
 import GroupDialog from "./GroupDialog.vue";
 import { groupKey, groupsInForce } from "./groups";
 import SectionNotes from "./SectionNotes.vue";
 import { useSections } from "./sections";
 
+// isMain: adding a group is the main action of the page.
+defineProps<{ isMain?: boolean }>();
 const { t } = useI18n();
 const names = ref<string[]>([]);
 const edited = ref<string | null>(null); // the name in the form; "": a new group
@@ -38,7 +41,8 @@ async function saved(): Promise<void> {
         </el-button>
       </span>
     </li>
-    <li><span><el-button size="small" data-test="group-add" @click="edited = ''">{{ t("groupForm.add") }}</el-button></span></li>
+    <li v-if="!isMain"><span><el-button size="small" data-test="group-add" @click="edited = ''">{{ t("groupForm.add") }}</el-button></span></li>
   </ul>
+  <main-button v-if="isMain" data-test="group-add" @click="edited = ''">{{ t("groupForm.add") }}</main-button>
   <teleport to="body"><group-dialog v-if="edited !== null" :name="edited" @saved="saved" @close="edited = null" /></teleport>
 </template>
