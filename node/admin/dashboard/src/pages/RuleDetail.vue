@@ -54,6 +54,7 @@ let storedActions: RuleAction[] = [];
 
 const content = computed(() => JSON.stringify([rule.name, rule.description, rule.enable, editor.sql.value.trim(), deeds.map(({ known, saved: _, server, n, ...d }) => [d, known])]));
 const isChanged = computed(() => (isNew || saved.value !== "") && saved.value !== content.value);
+const isLive = computed(() => !isNew && rule.enable && !isChanged.value && mayAct());
 
 const index = computed(() => {
   const at = editor.samples.heard.findIndex((h) => h.n === chosen.value);
@@ -183,7 +184,7 @@ onBeforeRouteLeave(() => isFixed.value || !isChanged.value || (isNew && !deeds.l
         <step-filter :editor="editor" :outcome="outcome" :keys="keys" :figure="figure('failed.no_result')" :is-fixed="isFixed" />
         <step-fields :editor="editor" :outcome="outcome" :keys="keys" :is-fixed="isFixed" />
         <div class="deeds">
-          <step-deed v-for="(d, i) in deeds" :key="d.n" :deed="d" :servers="servers" :texts="textsOf(i)" :is-fixed="isFixed" :trouble="stalls.get(actionIdOf(d)) ?? ''"
+          <step-deed v-for="(d, i) in deeds" :key="d.n" :deed="d" :servers="servers" :texts="textsOf(i)" :is-fixed="isFixed" :is-live="isLive" :trouble="stalls.get(actionIdOf(d)) ?? ''"
             @remove="deeds.splice(i, 1)" @connector-made="servers.push($event)" />
           <section v-if="!isFixed" class="card step step-add" :aria-label="t('rule.then')">
             <h2>{{ t(deeds.length ? "rule.thenAlso" : "rule.then") }}</h2>
@@ -196,7 +197,7 @@ onBeforeRouteLeave(() => isFixed.value || !isChanged.value || (isNew && !deeds.l
         </div>
       </div>
       <div class="below">
-        <messages v-model="chosen" :editor="editor" :is-live="!isNew && rule.enable && !isChanged && mayAct()" :uses-client="usesClient" />
+        <messages v-model="chosen" :editor="editor" :is-live="isLive" :uses-client="usesClient" />
         <section class="card">
           <h2>SQL<span class="aside">{{ t("rule.sqlAbout") }}</span></h2>
           <sql-text :key="String(isFixed)" ref="text" :text="editor.sql.value" :wrong="editor.problem.value" :functions="editor.functions.value" :columns="editor.event.value?.columns ?? []"

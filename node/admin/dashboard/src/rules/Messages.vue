@@ -44,7 +44,7 @@ const publish = () => act(t("rule.published", { topic: own.value.topic }), () =>
     <h2>
       {{ t("rule.messages") }}
       <state-tag v-if="s.state.isWanted" :kind="isOn ? 'good' : s.state.problem ? 'bad' : 'warn'">{{ t(isOn ? "rule.listening" : "socket.connecting") }}</state-tag>
-      <el-button v-if="!isEvent && mayAct()" size="small" class="aside-end" :type="s.state.isWanted ? undefined : 'primary'" data-test="listen" @click="s.state.isWanted ? s.stop() : s.listen()">
+      <el-button v-if="!isEvent && mayAct()" size="small" class="aside-end" data-test="listen" @click="s.state.isWanted ? s.stop() : s.listen()">
         {{ t(s.state.isWanted ? "rule.listenEnd" : "rule.listen") }}
       </el-button>
     </h2>

@@ -10,11 +10,12 @@ import { rulesApi } from "./api";
 import ConnectorDialog from "./ConnectorDialog.vue";
 import FieldForm from "./FieldForm.vue";
 import { KINDS } from "./kinds";
+import LastMessage from "./LastMessage.vue";
 import { hasGap, previewOf } from "./preview";
 import RuleStep from "./RuleStep.vue";
 
-// texts: of each result, what the templates of this deed become; none: nothing is done.
-const props = defineProps<{ deed: Deed; servers: string[]; texts: (string | null)[][]; isFixed: boolean; trouble: string }>();
+// texts: of each result, what the templates of this deed become; none: nothing is done. isLive: the rule is at work as it is shown.
+const props = defineProps<{ deed: Deed; servers: string[]; texts: (string | null)[][]; isFixed: boolean; isLive: boolean; trouble: string }>();
 const emit = defineEmits<{ remove: []; connectorMade: [id: string] }>();
 const { t } = useI18n();
 const isProbing = ref(false);
@@ -71,6 +72,7 @@ async function probe() {
         </el-select>
         <el-checkbox v-if="typeof d.retain === 'boolean'" v-model="d.retain" :disabled="isFixed">{{ t("socket.retain") }}</el-checkbox>
       </div>
+      <last-message v-if="isLive && /^[^$+#]+$/.test(d.topic)" :key="d.topic" :topic="d.topic" />
     </template>
     <template v-else-if="d.kind === 'http'">
       <label class="small" :for="`url-${d.n}`">{{ t("rule.url") }}</label>

@@ -47,6 +47,7 @@ async function add(row: Row, at: string) {
   await nextTick();
   const all = rows.value?.querySelectorAll<HTMLInputElement>(`${at} input`);
   all?.[all.length - 1]?.focus();
+  all?.[all.length - 1]?.select(); // what is typed replaces the suggested value
 }
 // The message that is looked at goes on: a number is above the whole one below it.
 const pick = (k: Key) => {
