@@ -52,7 +52,7 @@ function status(f: Feature): { kind: "bad" | "warn" | "good" | "none"; text: str
 const settingsOf = (f: Feature): RouteLocationRaw => ({ path: "/settings/configuration", query: { search: f.keys } });
 const columns = computed(() => [
   { key: "title", label: t("builtIn.feature") },
-  { key: "about", label: t("plugin.does") },
+  { key: "about", label: t("plugin.description") },
   { key: "state", label: t("cluster.state"), value: (f: Feature) => status(f).text },
 ]);
 </script>

@@ -31,7 +31,7 @@ async function csvSave() {
 
 <template>
   <div class="list-tools">
-    <span v-if="list.total.value !== null">{{ t("list.total", { n: count(list.total.value) }) }}</span>
+    <span v-if="list.total.value !== null">{{ t("list.total", { n: count(list.total.value) }, list.total.value) }}</span>
     <span class="grow"></span>
     <slot />
     <copy-button :text="link" :label="t('list.link')" data-test="list-link" />

@@ -9,6 +9,8 @@ const props = defineProps<{ list: List<T> }>();
 const { t } = useI18n();
 const from = computed(() => (props.list.page.value - 1) * props.list.limit.value + 1);
 const to = computed(() => from.value + props.list.rows.value.length - 1);
+// No choice of the pager would change such a list.
+const isShort = computed(() => props.list.page.value === 1 && !props.list.hasNext.value && props.list.rows.value.length <= LIMITS[0]);
 
 function limitSet(n: number) {
   props.list.limit.value = n;
@@ -17,7 +19,7 @@ function limitSet(n: number) {
 </script>
 
 <template>
-  <nav v-if="list.rows.value.length" class="pager" :aria-label="t('list.pages')">
+  <nav v-if="list.rows.value.length && !isShort" class="pager" :aria-label="t('list.pages')">
     <span role="status">{{ list.total.value === null
       ? t("list.range", { from: count(from), to: count(to) })
       : t("list.rangeOf", { from: count(from), to: count(to), total: count(list.total.value) }) }}</span>

@@ -9,26 +9,26 @@ import { name } from "./names";
 
 const EXAMPLES = 3;
 
-function sentence(key: "act.hitsClients" | "act.hitsMessages" | "act.hitsJobs", { meta }: Page<unknown>, names: string[]): string {
+function sentence(of: "Clients" | "Messages" | "Jobs", { meta }: Page<unknown>, names: string[]): string {
   const n = meta.count ?? 0;
   const examples = names.length ? ` (${names.map((one) => name(one, 40)).join(", ")}${n > names.length ? ", …" : ""})` : "";
-  return `${t(key, { n: count(n), examples })}${meta.missing?.length ? ` ${t("list.missing", { nodes: meta.missing.join(", ") })}` : ""}`;
+  return `${n ? t(`act.hits${of}`, { n: count(n), examples }) : t(`act.hitsNone.${of}`)}${meta.missing?.length ? ` ${t("list.missing", { nodes: meta.missing.join(", ") })}` : ""}`;
 }
 
 // A sorted list is always counted.
 export async function clientsHit(query: Query): Promise<string> {
   const page = await api.clients({ ...query, conn_state: "connected", sort: "clientid", limit: EXAMPLES });
-  return sentence("act.hitsClients", page, page.data.map((c) => c.clientid));
+  return sentence("Clients", page, page.data.map((c) => c.clientid));
 }
 
 export async function retainedHit(query: Query): Promise<string> {
   const page = await api.retained({ ...query, sort: "topic", limit: EXAMPLES });
-  return sentence("act.hitsMessages", page, page.data.map((m) => m.topic));
+  return sentence("Messages", page, page.data.map((m) => m.topic));
 }
 
 export async function jobsHit(topic: string): Promise<string> {
   const page = await api.groups({ topic });
-  return sentence("act.hitsJobs", { ...page, meta: { ...page.meta, count: page.data.reduce((n, g) => n + jobsOf(g), 0) } }, []);
+  return sentence("Jobs", { ...page, meta: { ...page.meta, count: page.data.reduce((n, g) => n + jobsOf(g), 0) } }, []);
 }
 
 // The backlogs that end with these subscriptions of some clients: those are their last members, and the settings do not name the group.

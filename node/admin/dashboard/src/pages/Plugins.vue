@@ -9,11 +9,13 @@ import { plain } from "../lib/names";
 import { act, isSure } from "../lib/act";
 import { confFile, confFileFind } from "../lib/confFile";
 import { bytes, count, time } from "../lib/format";
+import { nodesReload } from "../lib/nodes";
 import { usePoll } from "../lib/poll";
 import { mayAct } from "../lib/session";
 import BuiltInFeatures from "../components/BuiltInFeatures.vue";
 import DataTable from "../components/DataTable.vue";
 import Facts from "../components/Facts.vue";
+import MainButton from "../components/MainButton.vue";
 import PageHead from "../components/PageHead.vue";
 import StateTag from "../components/StateTag.vue";
 
@@ -23,6 +25,7 @@ const plugins = shallowRef<Plugin[]>([]);
 const part = ref("all");
 const search = ref("");
 const openName = ref("");
+const isAdding = ref(false);
 const poll = usePoll(async () => {
   plugins.value = await api.plugins();
 }, 3000);
@@ -43,7 +46,6 @@ const does = (p: Plugin) => DOES.filter((e) => p.events.includes(e)).map((e) => 
 const faulty = (p: Plugin) => p.running_status.find((n) => n.state === "failed");
 const warned = (p: Plugin) => p.running_status.find((n) => n.warning);
 const kind = (p: Plugin) => (faulty(p) ? "bad" : warned(p) ? "warn" : running(p) ? "good" : "none");
-// Where one is named, for who has none.
 const example = "plugins:\n  mosquitto:\n    my_plugin: {file: /path/to/my_plugin.so}";
 confFileFind();
 const state = (p: Plugin) => {
@@ -73,10 +75,15 @@ async function change(p: Plugin, verb: "start" | "stop" | "restart") {
   await act(t(`plugin.${verb}Done`, { name: p.name }), () => api.pluginAct(p.name, verb));
   await poll.now();
 }
+async function reload(): Promise<void> {
+  if (await nodesReload()) isAdding.value = false;
+  await poll.now();
+}
 </script>
 
 <template>
   <page-head :title="t('nav.plugins')" />
+  <main-button data-test="plugin-add" @click="isAdding = true">{{ t("plugin.add") }}</main-button>
   <div class="filters">
     <el-radio-group v-model="part" :aria-label="t('nav.plugins')">
       <el-radio-button v-for="one in parts" :key="one.key" :value="one.key">{{ t(`plugin.parts.${one.key}`) }} ({{ one.n }})</el-radio-button>
@@ -85,7 +92,7 @@ async function change(p: Plugin, verb: "start" | "stop" | "restart") {
   </div>
   <section class="card flush">
     <data-table :columns="columns" :rows="shown" :row-key="(p) => p.name" :caption="t('nav.plugins')" :is-loading="poll.isLoading.value"
-      :error="poll.error.value" :empty="t(plugins.length ? 'plugin.noneSuch' : 'plugin.none')" :empty-hint="plugins.length ? '' : t('plugin.noneHint', { file: confFile })">
+      :error="poll.error.value" :empty="t(plugins.length ? 'plugin.noneSuch' : 'plugin.none')" :empty-hint="plugins.length ? '' : t('plugin.noneHint')">
       <template #name="{ row }">
         <el-button link type="primary" :aria-expanded="openName === row.name" :data-test="`open-${row.name}`"
           @click="openName = openName === row.name ? '' : row.name">{{ row.name }}</el-button>
@@ -97,9 +104,6 @@ async function change(p: Plugin, verb: "start" | "stop" | "restart") {
         <div v-if="faulty(row)" class="hint" data-test="fault">{{ said(faulty(row)!.error) }}</div>
         <div v-else-if="warned(row)" class="hint" data-test="warning">{{ said(warned(row)!.warning) }}</div>
       </template>
-      <template v-if="!plugins.length" #empty>
-        <pre class="payload example" data-test="plugin-example">{{ example }}</pre>
-      </template>
       <template v-if="mayAct()" #actions="{ row }">
         <el-button v-if="running(row)" size="small" @click="change(row, 'restart')">{{ t("plugin.restart") }}</el-button>
         <el-button size="small" data-test="toggle" @click="change(row, running(row) ? 'stop' : 'start')">
@@ -108,11 +112,11 @@ async function change(p: Plugin, verb: "start" | "stop" | "restart") {
       </template>
     </data-table>
   </section>
-  <details v-if="plugins.length" class="card">
-    <summary>{{ t("plugin.add") }}</summary>
-    <p class="hint">{{ t("plugin.noneHint", { file: confFile }) }}</p>
-    <pre class="payload example">{{ example }}</pre>
-  </details>
+  <el-dialog v-if="isAdding" model-value :title="t('plugin.add')" width="min(600px, 94vw)" @close="isAdding = false">
+    <p>{{ t("plugin.addHow", { file: confFile }) }}</p>
+    <pre class="payload" data-test="plugin-example">{{ example }}</pre>
+    <template #footer><el-button type="primary" data-test="plugin-reload" @click="reload">{{ t("alarm.remedies.reload") }}</el-button></template>
+  </el-dialog>
   <template v-if="open">
     <facts v-for="n in open.running_status" :key="n.node" :title="`${open.name} · ${n.node}`" :facts="factsOf(n)">
       <p v-if="n.error" class="hint">{{ said(n.error) }}</p>

@@ -27,7 +27,7 @@ const columns = computed(() => [
 </script>
 
 <template>
-  <page-head :title="t('nav.clients')" />
+  <page-head :title="t('refused.title')" />
   <p class="hint lead">{{ t("refused.about") }}</p>
   <form class="filters" role="search" @submit.prevent="list.go(1)">
     <el-input v-model="filter.search" class="wide" :placeholder="t('refused.has')" :aria-label="t('refused.has')" clearable @clear="list.go(1)" />

@@ -13,13 +13,13 @@ const filter = reactive({ search: "" });
 const list = useList(api.topics, filter, 10000, { nameField: "topic" });
 const columns = computed(() => [
   { key: "topic", label: t("subscription.filter"), isCode: true },
-  { key: "node", label: t("topic.nodes"), isCode: true },
+  { key: "node", label: t("topic.routedTo"), isCode: true },
 ]);
 const nodes = (node: string | string[] | undefined) => (Array.isArray(node) ? node.join(", ") : (node ?? "–"));
 </script>
 
 <template>
-  <page-head :title="t('nav.topics')" />
+  <page-head :title="t('topic.filters')" />
   <p class="hint lead">{{ t("topic.about") }}</p>
   <form class="filters" role="search" @submit.prevent="list.go(1)">
     <el-input v-model="filter.search" class="wide" :placeholder="t('group.filterHas')" :aria-label="t('group.filterHas')" clearable data-test="search" @clear="list.go(1)" />

@@ -57,7 +57,7 @@ const subscriptionColumns = computed(() => [
   { key: "clientid", label: t("client.id"), isCode: true },
   { key: "filter", label: t("subscription.filter"), isCode: true },
   { key: "qos", label: "QoS", isNumber: true },
-  { key: "node", label: t("node.name"), isCode: true },
+  { key: "node", label: t("why.sessionOn"), isCode: true },
 ]);
 </script>
 
@@ -90,6 +90,7 @@ const subscriptionColumns = computed(() => [
     <section>
       <p class="hint">
         {{ why.watched_since ? t("why.recorded", { at: time(why.watched_since) }) : t("why.off") }}
+        <router-link v-if="!why.watched_since" :to="{ path: '/settings/configuration', query: { search: 'journal.enable' } }">{{ t("alarm.remedies.setting") }}</router-link>
         <template v-if="why.complete_since">{{ t("why.complete", { at: time(why.complete_since) }) }}</template>
       </p>
     </section>
