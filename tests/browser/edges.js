@@ -74,7 +74,8 @@ export function edges({ browser, url, state, serve }) {
       await page.getByText("51 to 100 of 137").waitFor();
       await page.getByPlaceholder("Client ID, username or address contains").fill("sensor-000");
       await page.keyboard.press("Enter");
-      await page.getByText("1 to 9 of 9").waitFor();
+      await page.getByText("9 rows", { exact: true }).waitFor();
+      same(await page.getByTestId("page-next").count(), 0, "pagers of a short list");
       await page.getByPlaceholder("Client ID, username or address contains").fill("nobody");
       await page.keyboard.press("Enter");
       await page.getByText("Nothing matches.").waitFor();
@@ -382,6 +383,7 @@ export function edges({ browser, url, state, serve }) {
     ["edge_dead_node_and_why", async () => {
       state.isNodeDead = true;
       const page = await asAdmin(url, ["status of 503"]);
+      await page.getByTestId("nav-nodes").click();
       const troubles = page.getByTestId("troubles");
       await troubles.getByText("covey@10.0.0.1 sees covey@10.0.0.3 as dead, since ").waitFor();
       await troubles.getByText("Reason: suspicion timed out, the connection was lost.").first().waitFor();

@@ -55,10 +55,13 @@ export function flow({ browser, url }) {
       const steps = page.getByTestId("first-steps");
       await steps.getByText(`mqtt://127.0.0.1:${env.BROKER_PORT}`).waitFor();
       await steps.getByRole("link", { name: "Load a plugin" }).click();
-      await page.getByTestId("plugin-example").waitFor();
       await page.getByTestId("built-in").locator("tr[data-row='auth_password_file']").getByText("on", { exact: true }).waitFor();
       same(await page.getByTestId("feature").filter({ hasText: /^[a-z_]+$/ }).count(), 0, "built-in features without a title");
-      await page.getByText(/Name yours in \/.*\.yaml as below/).waitFor();
+      await page.getByTestId("plugin-add").click();
+      await page.getByText(/Add it to \/.*\.yaml on each node as below/).waitFor();
+      await page.getByTestId("plugin-reload").click();
+      await page.getByText("The configuration is reloaded.").waitFor();
+      await page.getByTestId("plugin-example").waitFor({ state: "detached" });
       await go(page, "overview");
       await steps.getByRole("link", { name: "Exchange a message" }).click();
       await page.getByTestId("connect").waitFor();
@@ -133,10 +136,10 @@ export function flow({ browser, url }) {
       await page.route("**/api/v5/cluster", async (route) => {
         const cluster = await (await route.fetch()).json();
         const partitions = [cluster.self, "other", null].map((leader) => ({ leader, copies: leader ? [cluster.self] : [] }));
-        await route.fulfill({ json: { ...cluster, replication: { state: "degraded", partitions } } });
+        await route.fulfill({ json: { ...cluster, replication: { partitions } } });
       });
       await go(page, "nodes");
-      await page.getByTestId("replication").getByText("Replicas are missing").waitFor();
+      await page.getByTestId("verdict").getByText("This is a single node").waitFor();
       await page.locator("tbody tr", { hasText: /1 \/ 3\s*2 \/ 3/ }).waitFor();
       await page.unrouteAll({ behavior: "wait" });
       clean();

@@ -13,7 +13,7 @@ const PAGES = {
 };
 // A column sorts unless it is listed here, or is empty in all rows, as the topics of the mock client's events are.
 const MAP = ["As seen by", "covey@10.0.0.1", "covey@10.0.0.2", "covey@10.0.0.3"];
-const UNSORTED = { overview: MAP, nodes: MAP, client: ["Topic or filter"], groups: ["Nodes"], group: ["Payload"], rules: ["Source → target"], topic: ["Time", "Payload", "Publisher", "QoS", "Size"], devicerules: ["ACL"], tree: ["Last value", "Messages", "Last message"] };
+const UNSORTED = { nodes: MAP, client: ["Topic or filter"], groups: ["Nodes"], group: ["Payload"], rules: ["Source → target"], topic: ["Time", "Payload", "Publisher", "QoS", "Size"], devicerules: ["ACL"], tree: ["Last value", "Messages", "Last message"] };
 const LOOKS = [
   ["light", { colorScheme: "light" }, Object.keys(PAGES)],
   ["dark", { colorScheme: "dark" }, ["overview", "clients", "client", "websocket", "users", "topicmetrics", "trace", "banned", "rules", "rule"]],

@@ -11,12 +11,14 @@ import { edges } from "./edges.js";
 import { logins } from "./logins.js";
 import { flow } from "./flow.js";
 import { looks } from "./looks.js";
+import { newcomer } from "./newcomer.js";
 import { operate } from "./operate.js";
 import { ruleEditor } from "./rule_editor.js";
 import { rules } from "./rules.js";
 import { sso } from "./sso.js";
 import { tabs } from "./tabs.js";
 import { topic } from "./topic.js";
+import { watchPages } from "./watch.js";
 
 // No GPU is emulated, and no script runs long enough to repay the optimizing compilers.
 const CHROMIUM_FLAGS = ["--disable-gpu", "--disable-software-rasterizer", "--js-flags=--no-opt --no-maglev --min-semi-space-size=16"];
@@ -61,7 +63,7 @@ if (isBuilt) {
   try {
     const context = { browser, serve };
     // The flow checks more with the broker. With the mock server it shows only that the mock is true to it.
-    for (const part of isMock ? [...(isLong ? [flow] : []), edges, tabs, logins, rules, ruleEditor, devices, builtIn, looks] : [flow, rules, ruleEditor, devices, operate, topic, backups, administer, sso]) {
+    for (const part of isMock ? [...(isLong ? [flow] : []), edges, watchPages, tabs, logins, rules, ruleEditor, devices, builtIn, looks] : [flow, rules, ruleEditor, devices, newcomer, operate, topic, backups, administer, sso]) {
       const mock = isMock ? await serve({ wsPort: Number(env.BROKER_WS_PORT) }) : undefined;
       context.url = mock?.url ?? env.BROKER_URL;
       context.state = mock?.state;

@@ -77,7 +77,7 @@ export function operate({ browser, url }) {
       await click(page.getByTestId("nav-clients"));
       await page.getByTestId("sort-clientid").waitFor();
       await search("PUMP");
-      await page.getByText("Rows: 3").waitFor();
+      await page.getByText("3 rows").waitFor();
       same(await ids(), "=1+pump Pump-2 pump-10", "a short list is sorted by name");
       await click(page.getByTestId("list-link"));
       done();
@@ -106,7 +106,7 @@ export function operate({ browser, url }) {
       await go(page, "topics/retained");
       await page.getByTestId("sort-payload_size").waitFor();
       await search("OLD/");
-      await page.getByText("Rows: 2").waitFor();
+      await page.getByText("2 rows").waitFor();
       await page.getByTestId("clean").click();
       await page.getByText("Messages affected: 2 (old/1, old/2).").waitFor();
       await pictures("clean");
@@ -348,7 +348,7 @@ export function operate({ browser, url }) {
       await page.getByTestId("language").click();
       await page.getByText(/^有任务在 \d+ 秒后仍未完成/).waitFor();
       await page.getByTestId("language").click();
-      await page.getByRole("link", { name: `backlog_old/${group}` }).click();
+      await page.locator(`[data-alarm='backlog_old/${group}']`).getByTestId("remedy").click();
 
       const answer = async (button) => {
         await page.getByTestId("purge").click();
