@@ -114,7 +114,7 @@ onBeforeRouteUpdate((to, from) => to.path === from.path || mayLeave());
       </div>
       <div v-for="k in card.keys" :key="k.key" class="setting" :class="{ 'is-edited': drafts.has(k.key), 'is-error': faults.has(k.key) }" :data-key="k.key">
         <div>
-          <label :for="idOf(k)">{{ labelOf(k.key) ?? k.key }}</label><span class="key">{{ k.key }}</span>
+          <label :for="idOf(k)">{{ labelOf(k.key) ?? k.key }}</label><span class="key-name">{{ k.key }}</span>
           <p class="field-note" data-test="help">{{ withLabels(helpOf(k)) }}</p>
         </div>
         <div>
