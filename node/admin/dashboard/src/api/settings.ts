@@ -18,7 +18,6 @@ export interface Outcome {
   warning?: string; // why the server of a login method or user source has failed its trial
 }
 export interface Preview extends Outcome {
-  dry_run?: true; // absent: a node of an earlier release has answered, and has made the change
   is_set: boolean;
   value?: SettingValue;
   cost: Cost[];

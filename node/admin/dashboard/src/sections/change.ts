@@ -55,9 +55,8 @@ export const outcomeText = (done: string, { not_in_force }: Outcome): string =>
 
 // Returns the message of success, or "" if the operator has cancelled. Throws the node's refusal.
 export async function settingChange(key: string, change: Change, { name = key, question }: Wording = {}): Promise<string> {
-  const preview = await settings.preview(key, change);
-  if (preview.dry_run && !(await isWanted(name, change, preview, question))) return "";
-  return outcomeText(t(`cost.done.${change.verb}`, { name }), preview.dry_run ? await settings.apply(key, change) : preview);
+  if (!(await isWanted(name, change, await settings.preview(key, change), question))) return "";
+  return outcomeText(t(`cost.done.${change.verb}`, { name }), await settings.apply(key, change));
 }
 
 // The state of a dialog that changes one setting. After a refusal or a cancelled question, onChanged is not called.
