@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
-import { addBridge, admitDevices, confirm, drainNode, limitListener, openTlsListener, setLimit } from "./administer_steps.js";
+import { addBridge, admitDevices, confirm, drainNode, limitListener, openTlsListener, setMessageSize } from "./administer_steps.js";
 import { backupDownload } from "./backups.js";
 import { check, env, hiddenWidth, isLong, openAsAdmin, picture, release, same, until } from "./browser.js";
 
@@ -55,7 +55,7 @@ async function story(page, pictures) {
   const steps = { backup: 0 };
   steps.listener = await openTlsListener(page, { name: "devices", certFile: file("server.pem"), keyFile: file("server.key"), shown: () => pictures("listener-form") });
   steps.passwords = await admitDevices(page, { csv: "\ufeffuser_id,password\r\npump,pump-secret\r\n", shown: () => pictures("import") });
-  steps.limit = await setLimit(page, "mqtt.max_packet_size", "64KB");
+  steps.limit = await setMessageSize(page, "64KB");
   const [first, second, third] = [await device(0, { clientId: "first" }), await device(1, { clientId: "second" }), await device(2, { clientId: "third" })];
 
   steps.bridge = await addBridge(page, { name: "office", server: env.OFFICE_ADDRESS, out: "plant/#", shown: () => pictures("bridge-form") });
@@ -64,9 +64,15 @@ async function story(page, pictures) {
   await until(() => third.publishAsync("plant/pump", "7", { qos: 1 }).then(() => office.payloads.includes("7"), () => false), "a message crosses the bridge");
   await pictures("bridges");
 
-  const backup = await backupDownload(page, (locator) => (steps.backup++, locator.click()));
+  const backup = await backupDownload(page, { passphrase: "a passphrase for the story", onStep: () => steps.backup++ });
   const verified = spawnSync(env.COVEY_BIN, ["verify-backup", backup], { encoding: "utf8", env: { PATH: env.PATH } });
   check(verified.status === 0 && verified.stdout.includes("with 3 nodes"), `verify-backup: ${verified.stdout}${verified.stderr}`);
+  const whole = page.getByTestId("backups").locator("tbody tr").filter({ hasText: "needs its passphrase" });
+  same(`${await whole.count()} ${await whole.getByTestId("lacks").count()}`, "1 0", "backups with a passphrase, and what they lack");
+  await page.getByTestId("backup-now").click();
+  await page.getByTestId("backup-begin").click();
+  await page.getByTestId("lacks").getByText("The keys and passwords of listeners.ssl.devices").waitFor({ timeout: 90000 });
+  await pictures("backups");
 
   steps.drain = await drainNode(page, NODES[2]);
   await until(() => third.reason === USE_ANOTHER_SERVER, "the drained node has sent its client away");
@@ -107,7 +113,7 @@ async function listenersChange(page, pictures) {
   same(await page.locator("#section-ssl_options-key").inputValue(), "******", "the stored key");
   await page.locator("#section-ssl_options-key").fill(readFileSync(file("alice.key"), "utf8"));
   await page.getByTestId("section-save").click();
-  await page.getByRole("dialog").getByText("is not the key of the first certificate").waitFor();
+  await page.getByTestId("section-ssl_options-key-fault").getByText("is not the key of the first certificate").waitFor();
   await pictures("listener-refused");
   await page.keyboard.press("Escape");
 
@@ -134,6 +140,8 @@ async function loginsChange(page, pictures) {
   await confirm(page, "Delete");
   await page.getByTestId("login-jwt").getByText("off", { exact: true }).waitFor();
   await page.getByTestId("section-restore").click();
+  await page.getByTestId("undo-values").getByText("Or a shared secret (HMAC): ******").waitFor();
+  await confirm(page, "Undo");
   await page.getByTestId("login-jwt").getByText("on", { exact: true }).waitFor();
 
   await page.getByTestId("devices-sources").click();

@@ -58,16 +58,14 @@ export async function limitListener(page, id, most) {
   return steps;
 }
 
-/** Sets any key for all nodes. @param {Page} page @param {string} key @param {string} value */
-export async function setLimit(page, key, value) {
-  const row = page.locator(`tr[data-row='${key}']`);
+/** Sets the largest message for all nodes. @param {Page} page @param {string} size */
+export async function setMessageSize(page, size) {
   const steps = await counted(
     () => page.getByTestId("nav-settings").click(),
-    () => page.getByRole("link", { name: "Configuration" }).click(),
-    () => row.getByRole("button").click(),
-    () => page.locator("#setting-value").fill(value),
-    () => confirm(page, "Save"));
-  await row.getByText("cluster setting").waitFor();
+    () => page.getByLabel("Maximum message size", { exact: true }).fill(size),
+    () => page.getByTestId("settings-save").click());
+  await page.getByText("Maximum message size is saved.").waitFor();
+  await page.locator("[data-key].is-edited").waitFor({ state: "detached" });
   return steps;
 }
 

@@ -10,11 +10,14 @@ import { passwordSet } from "./rules.js";
 
 const mqtt = createRequire(join(env.DASHBOARD, "package.json"))("mqtt");
 
-// From any page, makes a backup and downloads it, by three calls of `click`. Returns the path of the file, which lasts as long as the page's context.
-export async function backupDownload(page, click = (locator) => locator.click()) {
+// From any page, makes a backup and downloads it. Calls onStep for each click and filled field. Returns the path of the file, which lasts as long as the page's context.
+export async function backupDownload(page, { passphrase, onStep = () => undefined } = {}) {
+  const click = (locator) => (onStep(), locator.click());
   await click(page.getByTestId("nav-backups"));
+  await click(page.getByTestId("backup-now"));
+  for (const field of passphrase ? ["#backup-passphrase", "#backup-again"] : []) await page.locator(field).fill(passphrase).then(onStep);
   const [begun] = await Promise.all([
-    page.waitForResponse((r) => r.request().method() === "POST" && r.url().endsWith("/backups")), click(page.getByTestId("backup-now"))]);
+    page.waitForResponse((r) => r.request().method() === "POST" && r.url().endsWith("/backups")), click(page.getByTestId("backup-begin"))]);
   const { name } = await begun.json();
   const [saved] = await Promise.all([
     page.waitForEvent("download", { timeout: 90000 }), click(page.locator(`tr[data-row="${name}"]`).getByTestId("download"))]);

@@ -288,7 +288,7 @@ export function edges({ browser, url, state, serve }) {
       same(await page.locator("tbody tr").count(), 5);
       await page.getByText("Hide defaults").click();
       await until(async () => (await page.locator("tbody tr").count()) === 2, "defaults are hidden");
-      await page.getByPlaceholder("Key or value contains").fill("COVEY_MQTT");
+      await page.getByPlaceholder("Key, help or value contains").fill("COVEY_MQTT");
       await until(async () => (await page.locator("tbody tr").count()) === 1, "the place is searched too");
       clean(page);
       await release(page);

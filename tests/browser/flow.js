@@ -302,7 +302,7 @@ export function flow({ browser, url }) {
         publish("work", "jobs/1");
         await until(async () => (await jobs.locator("td").nth(3).innerText()) === "1", "it is counted");
         await go(page, "diagnostics/slow");
-        await page.getByTestId("off-note").getByText("slow_subs: {enable: true}").waitFor();
+        await page.getByTestId("off-note").getByText("Switch the list on below").waitFor();
         same(await page.getByText("No slow subscribers.").count(), 0, "nobody has looked");
       } finally {
         member.kill();

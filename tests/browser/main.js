@@ -14,6 +14,7 @@ import { looks } from "./looks.js";
 import { operate } from "./operate.js";
 import { ruleEditor } from "./rule_editor.js";
 import { rules } from "./rules.js";
+import { settings } from "./settings.js";
 import { sso } from "./sso.js";
 import { tabs } from "./tabs.js";
 import { topic } from "./topic.js";
@@ -51,6 +52,7 @@ function command(program, ...args) {
 if (isMock) {
   await test("texts", () => command("node", "--test", "test/texts.test.js"));
   await test("names", () => command("node", "--test", "test/names.test.js"));
+  await test("key_values", () => command("node", "--test", "test/key_values.test.js"));
   await test("payloads", () => command("node", "--test", "test/payload.test.js"));
   await test("alarm_rows", () => command("node", "--test", "test/alarm_rows.test.js"));
 }
@@ -61,7 +63,7 @@ if (isBuilt) {
   try {
     const context = { browser, serve };
     // The flow checks more with the broker. With the mock server it shows only that the mock is true to it.
-    for (const part of isMock ? [...(isLong ? [flow] : []), edges, tabs, logins, rules, ruleEditor, devices, builtIn, looks] : [flow, rules, ruleEditor, devices, operate, topic, backups, administer, sso]) {
+    for (const part of isMock ? [...(isLong ? [flow] : []), edges, tabs, logins, rules, ruleEditor, devices, builtIn, settings, looks] : [flow, rules, ruleEditor, devices, operate, topic, settings, backups, administer, sso]) {
       const mock = isMock ? await serve({ wsPort: Number(env.BROKER_WS_PORT) }) : undefined;
       context.url = mock?.url ?? env.BROKER_URL;
       context.state = mock?.state;

@@ -193,7 +193,7 @@ export function operate({ browser, url }) {
       const row = page.locator("tr[data-row='mqtt.max_clientid_len']");
       const connects = () => connect("x".repeat(31)).then(() => true, () => false);
       await page.goto(`${url}#/settings/configuration`);
-      await page.getByPlaceholder("Key or value contains").fill("mqtt.max_");
+      await page.getByPlaceholder("Key, help or value contains").fill("mqtt.max_");
       await click(row.getByRole("button", { name: "Change" }));
       await page.locator("#setting-value").fill("3");
       await page.keyboard.press("Enter");
@@ -207,6 +207,7 @@ export function operate({ browser, url }) {
       same(await connects(), false, "a longer client id");
       await row.getByRole("button", { name: "Change" }).click();
       await page.getByRole("button", { name: "Undo last change" }).click();
+      await page.getByRole("button", { name: "Undo", exact: true }).click();
       await row.getByText("default").waitFor();
       same(await connects(), true, "after the undo");
     }, ["400"])],
