@@ -43,7 +43,7 @@ export function looks({ browser, url, state }) {
       }
       const wide = await page.evaluate(() => document.documentElement.scrollWidth - document.documentElement.clientWidth);
       same(wide, 0, `${name} is wider than the screen by`);
-      const cut = await page.locator("#page-head").evaluate((head) => [...head.querySelectorAll("button")]
+      const cut = await page.locator("header.top").evaluate((head) => [...head.querySelectorAll("button")]
         .filter((b) => b.getBoundingClientRect().right > head.getBoundingClientRect().right).map((b) => b.innerText).join());
       same(cut, "", `buttons of ${name} are cut off`);
       await picture(page, `${look}-${name}`);

@@ -144,9 +144,7 @@ onBeforeRouteLeave(() => isFixed.value || !isChanged.value || (isNew && !deeds.l
 </script>
 
 <template>
-  <page-head :title="isNew ? t('rule.new') : rule.id" back="/rules" :back-title="t('nav.rules')">
-    <el-button v-if="!isFixed" class="aside-end" :disabled="!steps.undo" data-test="undo" @click="text?.undo()">{{ t("rule.undo") }}</el-button>
-  </page-head>
+  <page-head :title="isNew ? t('rule.new') : rule.id" back="/rules" :back-title="t('nav.rules')" />
   <main-button v-if="!isFixed" :disabled="!maySave" :loading="isSaving" data-test="rule-save" @click="save">{{ t("act.save") }}</main-button>
   <problem v-if="failure" :error="failure" />
   <template v-else>
@@ -164,7 +162,10 @@ onBeforeRouteLeave(() => isFixed.value || !isChanged.value || (isNew && !deeds.l
         <el-input id="rule-about" v-model="rule.description" :disabled="isFixed" />
       </div>
       <el-switch v-model="rule.enable" :active-text="t('rule.on')" :aria-label="t('rule.on')" :disabled="isFixed" data-test="rule-enable" />
-      <el-button v-if="!isNew" size="small" :title="t('rule.yamlAbout')" data-test="rule-yaml" @click="download">YAML</el-button>
+      <span>
+        <el-button v-if="!isFixed" size="small" :disabled="!steps.undo" data-test="undo" @click="text?.undo()">{{ t("rule.undo") }}</el-button>
+        <el-button v-if="!isNew" size="small" :title="t('rule.yamlAbout')" data-test="rule-yaml" @click="download">YAML</el-button>
+      </span>
       <p v-if="!isIdName" class="form-note bad" role="alert">{{ t("rule.idRule") }}</p>
       <p v-if="original && !rule.enable" class="hint small">{{ t("rule.copyOff") }}</p>
       <p v-if="isConfig" class="hint small">{{ t("rule.config") }}</p>
