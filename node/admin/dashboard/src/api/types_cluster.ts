@@ -29,7 +29,6 @@ export interface Node {
   drain_left?: number;
   drained?: boolean; // it may stop
   drain_waits_for?: string[]; // the nodes because of which it may not stop yet
-  drain_message?: string;
   zone?: string;
   cpu_use?: number; // per cent of its processors
   cpus?: number;

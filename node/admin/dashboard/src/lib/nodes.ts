@@ -4,7 +4,6 @@ import { api } from "../api/broker";
 import { ApiError, errorText } from "../api/http";
 import type { Cluster, Node } from "../api/types";
 import { t } from "../i18n";
-import { said } from "../i18n/said";
 import { act } from "./act";
 import { NONE, count, short } from "./format";
 
@@ -27,7 +26,6 @@ export function nodeState(node: Node | undefined): { kind: "good" | "warn" | "ba
 export function drainNote(node: Node): string {
   if (!node.draining || node.drained) return "";
   if (node.drain_left) return t("maintenance.left", { n: count(node.drain_left) });
-  if (node.drain_message) return said(node.drain_message);
   return node.drain_waits_for?.length ? t("maintenance.waitsFor", { nodes: node.drain_waits_for.join(", ") }) : t("maintenance.replicasNeeded");
 }
 
