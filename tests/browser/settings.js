@@ -162,7 +162,7 @@ async function bridgeButtons({ page, connect }) {
   await page.getByTestId("section-out-fault").waitFor();
   await page.locator("#section-out").fill("across/#");
   await page.getByTestId("section-test").click();
-  await page.getByRole("dialog").getByRole("alert").getByText(/refused/i).waitFor();
+  await page.getByRole("dialog").locator(".problem").getByText(/connect/i).waitFor();
   await server.fill(`mqtt://127.0.0.1:${env.PAIR_PORT}`);
   await page.getByTestId("section-test").click();
   await page.getByTestId("section-tested").waitFor();

@@ -21,7 +21,7 @@ export interface Card {
 export const CARDS: Card[] = [
   { name: "messages", subject: "mqtt", keys: /^mqtt\.(max_packet_size|max_qos_allowed|upgrade_qos|max_topic_)/ },
   { name: "subscriptions", subject: "mqtt", keys: /^mqtt\.(\w+_subscription(_strategy)?|ignore_loop_deliver)$/ },
-  { name: "expiry", subject: "sessions", keys: /^mqtt\.\w*session_expiry/ },
+  { name: "expiry", subject: "sessions", keys: /^mqtt\.\w*_expiry/ },
   { name: "queue", subject: "sessions", keys: /^mqtt\.(max_)?mqueue_/ },
   { name: "inflight", subject: "sessions", keys: /^mqtt\.(max_inflight|receive_maximum|max_awaiting_rel|await_rel_timeout)$/ },
   { name: "groups", subject: "sessions", keys: /^mqtt\.\w*(backlog|workers)/, links: { groups: "/groups" } },
