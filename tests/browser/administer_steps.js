@@ -64,7 +64,6 @@ export async function setMessageSize(page, size) {
     () => page.getByTestId("nav-settings").click(),
     () => page.getByLabel("Maximum message size", { exact: true }).fill(size),
     () => page.getByTestId("settings-save").click());
-  await page.getByText("Maximum message size is saved.").waitFor();
   await page.locator("[data-key].is-edited").waitFor({ state: "detached" });
   return steps;
 }

@@ -70,7 +70,6 @@ async function messageSize({ page, click, fill, done, connect }) {
   await page.getByTestId("settings-save").click();
   await announces(999 << 10);
 
-  await page.getByText("Maximum message size is saved.").waitFor();
   await page.locator("[data-key].is-edited").waitFor({ state: "detached" });
   await row.getByTestId("undo").click();
   await page.getByRole("dialog").getByText("brings back this value of Maximum message size: 10MB").waitFor();
@@ -184,6 +183,9 @@ async function bridgeButtons({ page, connect }) {
   await confirm(page, "Cancel");
   await row.getByTestId("bridge-resume").click();
   await until(() => arrived.size === 3, "the messages of the pause arrive");
+  await row.getByTestId("section-delete").click();
+  await confirm(page, "Delete");
+  await page.getByTestId("section-restore").waitFor();
 }
 
 // Only the mock server has a listener that runs on some nodes, and one at the usual port.

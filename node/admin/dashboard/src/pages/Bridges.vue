@@ -46,8 +46,7 @@ const poll = usePoll(async () => {
 }, 2000);
 const columns = computed(() => [
   { key: "name", label: t("section.name"), isCode: true },
-  { key: "server", label: t("section.field.server"), isCode: true },
-  { key: "topics", label: t("nav.topics"), value: (row: BridgeRow) => topicsOf(row).join() },
+  { key: "server", label: t("bridge.serverAndTopics"), isCode: true },
   { key: "state", label: t("cluster.state") },
   { key: "node", label: t("node.name"), isCode: true },
   ...["queued", "out", "in", "dropped"].map((key) => ({ key, label: t(`bridge.count.${key}`), isNumber: true })),
@@ -83,10 +82,12 @@ async function changed() {
   <main-button data-test="bridge-add" @click="edited = ''">{{ t("bridge.add") }}</main-button>
   <p class="hint lead">{{ t("bridge.about") }}</p>
   <section-notes :sections="sections" />
-  <section class="card flush">
+  <section class="card flush bridges">
     <data-table :columns="columns" :rows="bridges" :row-key="(b) => b.name" :caption="t('nav.bridges')" :is-loading="poll.isLoading.value"
       :error="poll.error.value" :empty="t('bridge.none')">
-      <template #topics="{ row }"><div v-for="text in topicsOf(row)" :key="text" class="code">{{ text }}</div></template>
+      <template #server="{ row }">
+        <div>{{ shortName(row.server) || NONE }}<div v-for="text in topicsOf(row)" :key="text" class="hint">{{ text }}</div></div>
+      </template>
       <template #state="{ row }">
         <state-tag :kind="row.error && KINDS[row.state] === 'good' ? 'warn' : KINDS[row.state]">{{ t(`bridge.state.${row.state}`) }}</state-tag>
         <div v-if="row.error" class="hint" data-test="bridge-error">{{ said(row.error) }}</div>
@@ -105,6 +106,7 @@ async function changed() {
         <el-button v-if="sections.find(keyOf(row.name))" size="small" :data-test="`bridge-${verbOf(row)}`" @click="pauseOrResume(row)">
           {{ t(`bridge.verb.${verbOf(row)}`) }}
         </el-button>
+        <br />
         <section-buttons :sections="sections" :setting="keyOf(row.name)" :question="t('bridge.deleteSure', { name: row.name })"
           @edit="edited = row.name" />
       </template>

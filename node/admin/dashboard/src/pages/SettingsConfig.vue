@@ -68,7 +68,7 @@ async function reloadAll() {
   <section class="card flush">
     <data-table :columns="columns" :rows="shown" :row-key="(l) => l.key" :caption="t('settings.configuration')" :is-loading="poll.isLoading.value"
       :error="poll.error.value" :empty="t('list.noMatch')">
-      <template #key="{ row }">{{ row.key }}<div v-if="labelOf(row.key)" class="hint key-label">{{ labelOf(row.key) }}</div></template>
+      <template #key="{ row }"><div>{{ row.key }}<div class="hint key-label">{{ labelOf(row.key) }}</div></div></template>
       <template #value="{ row }">{{ row.value || '""' }}</template>
       <template #from="{ row }"><span :class="{ faint: row.from === 'default' }">{{ origin(row.from) }}</span></template>
       <template #actions="{ row }">

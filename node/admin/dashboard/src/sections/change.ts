@@ -17,7 +17,7 @@ export interface Wording {
 
 const known = (key: string): boolean => i18n.global.te(key);
 const paragraph = (text: string): VNode => h("p", plain(text));
-const list = (lines: string[], name: string): VNode[] => (lines.length ? [h("ul", { "data-test": name }, lines.map((line) => h("li", plain(line))))] : []);
+const list = (lines: string[], name: string): VNode[] => (lines.length ? [h("ul", { class: name, "data-test": name }, lines.map((line) => h("li", plain(line))))] : []);
 const costText = (c: Cost): string => (known(`cost.kind.${c.kind}`) ? t(`cost.kind.${c.kind}`, { name: c.name, n: count(c.count) }) : said(c.text));
 const valueText = (value: unknown): string => (typeof value !== "string" ? JSON.stringify(value) : value.includes("-----BEGIN") ? "PEM" : value || '""');
 
