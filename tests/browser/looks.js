@@ -13,7 +13,7 @@ const PAGES = {
 };
 // A column sorts unless it is listed here, or is empty in all rows, as the topics of the mock client's events are.
 const MAP = ["As seen by", "covey@10.0.0.1", "covey@10.0.0.2", "covey@10.0.0.3"];
-const UNSORTED = { overview: MAP, nodes: MAP, client: ["Topic or filter"], groups: ["Nodes"], group: ["Payload"], rules: ["Source → target"], topic: ["Time", "Payload", "Publisher", "QoS", "Size"], devicerules: ["ACL"], tree: ["Last value", "Messages", "Last message"] };
+const UNSORTED = { nodes: MAP, client: ["Topic or filter"], groups: ["Nodes"], group: ["Payload"], rules: ["Source → target"], topic: ["Time", "Payload", "Publisher", "QoS", "Size"], devicerules: ["ACL"], tree: ["Last value", "Messages", "Last message"] };
 const LOOKS = [
   ["light", { colorScheme: "light" }, Object.keys(PAGES)],
   ["dark", { colorScheme: "dark" }, ["overview", "clients", "client", "websocket", "users", "topicmetrics", "trace", "banned", "rules", "rule"]],
@@ -43,7 +43,7 @@ export function looks({ browser, url, state }) {
       }
       const wide = await page.evaluate(() => document.documentElement.scrollWidth - document.documentElement.clientWidth);
       same(wide, 0, `${name} is wider than the screen by`);
-      const cut = await page.locator("#page-head").evaluate((head) => [...head.querySelectorAll("button")]
+      const cut = await page.locator("header.top").evaluate((head) => [...head.querySelectorAll("button")]
         .filter((b) => b.getBoundingClientRect().right > head.getBoundingClientRect().right).map((b) => b.innerText).join());
       same(cut, "", `buttons of ${name} are cut off`);
       await picture(page, `${look}-${name}`);

@@ -8,11 +8,10 @@ import type { LimitUsage } from "../api/types";
 import { bytes, count, short } from "../lib/format";
 import { useList } from "../lib/list";
 import { name } from "../lib/names";
-import { clientTabs } from "../lib/tabs";
 import DataTable from "../components/DataTable.vue";
 import PageHead from "../components/PageHead.vue";
-import PageTabs from "../components/PageTabs.vue";
 import Pager from "../components/Pager.vue";
+import SettingForm from "../sections/SettingForm.vue";
 
 const NEAR_PERCENT = 80;
 const { t } = useI18n();
@@ -35,11 +34,10 @@ const hasClients = (r: LimitUsage) => r.name && !(r.scope === "address" && r.nam
 
 <template>
   <page-head :title="t('nav.clients')" />
-  <page-tabs :label="t('nav.clients')" :tabs="clientTabs()" />
   <p class="hint lead">{{ t("limits.about") }}</p>
   <form class="filters" role="search" @submit.prevent="list.go(1)">
     <el-input v-model="filter.search" class="wide" :placeholder="t('limits.has')" :aria-label="t('limits.has')" clearable @clear="list.go(1)" />
-    <el-button native-type="submit" type="primary">{{ t("list.search") }}</el-button>
+    <el-button native-type="submit">{{ t("list.search") }}</el-button>
   </form>
   <section class="card flush">
     <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="keyOf" :caption="t('limits.title')" :is-loading="list.isLoading.value"
@@ -58,4 +56,5 @@ const hasClients = (r: LimitUsage) => r.name && !(r.scope === "address" && r.nam
     </data-table>
     <pager :list="list" />
   </section>
+  <setting-form :cards="['user', 'address']" @changed="list.now" />
 </template>

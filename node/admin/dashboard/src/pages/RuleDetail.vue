@@ -27,6 +27,7 @@ import StepDeed from "../rules/StepDeed.vue";
 import StepFields from "../rules/StepFields.vue";
 import StepFilter from "../rules/StepFilter.vue";
 import StepSource from "../rules/StepSource.vue";
+import MainButton from "../components/MainButton.vue";
 import PageHead from "../components/PageHead.vue";
 import Problem from "../components/Problem.vue";
 
@@ -53,6 +54,7 @@ let storedActions: RuleAction[] = [];
 
 const content = computed(() => JSON.stringify([rule.name, rule.description, rule.enable, editor.sql.value.trim(), deeds.map(({ known, saved: _, server, n, ...d }) => [d, known])]));
 const isChanged = computed(() => (isNew || saved.value !== "") && saved.value !== content.value);
+const isLive = computed(() => !isNew && rule.enable && !isChanged.value && mayAct());
 
 const index = computed(() => {
   const at = editor.samples.heard.findIndex((h) => h.n === chosen.value);
@@ -142,12 +144,8 @@ onBeforeRouteLeave(() => isFixed.value || !isChanged.value || (isNew && !deeds.l
 </script>
 
 <template>
-  <page-head :title="isNew ? t('rule.new') : rule.id" back="/rules" :back-title="t('nav.rules')">
-    <template v-if="!isFixed">
-      <el-button size="small" :disabled="!steps.undo" data-test="undo" @click="text?.undo()">{{ t("rule.undo") }}</el-button>
-      <el-button size="small" type="primary" :disabled="!maySave" :loading="isSaving" data-test="rule-save" @click="save">{{ t("act.save") }}</el-button>
-    </template>
-  </page-head>
+  <page-head :title="isNew ? t('rule.new') : rule.id" back="/rules" :back-title="t('nav.rules')" />
+  <main-button v-if="!isFixed" :disabled="!maySave" :loading="isSaving" data-test="rule-save" @click="save">{{ t("act.save") }}</main-button>
   <problem v-if="failure" :error="failure" />
   <template v-else>
     <section class="card rule-head">
@@ -164,7 +162,10 @@ onBeforeRouteLeave(() => isFixed.value || !isChanged.value || (isNew && !deeds.l
         <el-input id="rule-about" v-model="rule.description" :disabled="isFixed" />
       </div>
       <el-switch v-model="rule.enable" :active-text="t('rule.on')" :aria-label="t('rule.on')" :disabled="isFixed" data-test="rule-enable" />
-      <el-button v-if="!isNew" size="small" :title="t('rule.yamlAbout')" data-test="rule-yaml" @click="download">YAML</el-button>
+      <span>
+        <el-button v-if="!isFixed" size="small" :disabled="!steps.undo" data-test="undo" @click="text?.undo()">{{ t("rule.undo") }}</el-button>
+        <el-button v-if="!isNew" size="small" :title="t('rule.yamlAbout')" data-test="rule-yaml" @click="download">YAML</el-button>
+      </span>
       <p v-if="!isIdName" class="form-note bad" role="alert">{{ t("rule.idRule") }}</p>
       <p v-if="original && !rule.enable" class="hint small">{{ t("rule.copyOff") }}</p>
       <p v-if="isConfig" class="hint small">{{ t("rule.config") }}</p>
@@ -184,7 +185,7 @@ onBeforeRouteLeave(() => isFixed.value || !isChanged.value || (isNew && !deeds.l
         <step-filter :editor="editor" :outcome="outcome" :keys="keys" :figure="figure('failed.no_result')" :is-fixed="isFixed" />
         <step-fields :editor="editor" :outcome="outcome" :keys="keys" :is-fixed="isFixed" />
         <div class="deeds">
-          <step-deed v-for="(d, i) in deeds" :key="d.n" :deed="d" :servers="servers" :texts="textsOf(i)" :is-fixed="isFixed" :trouble="stalls.get(actionIdOf(d)) ?? ''"
+          <step-deed v-for="(d, i) in deeds" :key="d.n" :deed="d" :servers="servers" :texts="textsOf(i)" :is-fixed="isFixed" :is-live="isLive" :trouble="stalls.get(actionIdOf(d)) ?? ''"
             @remove="deeds.splice(i, 1)" @connector-made="servers.push($event)" />
           <section v-if="!isFixed" class="card step step-add" :aria-label="t('rule.then')">
             <h2>{{ t(deeds.length ? "rule.thenAlso" : "rule.then") }}</h2>
@@ -197,7 +198,7 @@ onBeforeRouteLeave(() => isFixed.value || !isChanged.value || (isNew && !deeds.l
         </div>
       </div>
       <div class="below">
-        <messages v-model="chosen" :editor="editor" :is-live="!isNew && rule.enable && !isChanged && mayAct()" :uses-client="usesClient" />
+        <messages v-model="chosen" :editor="editor" :is-live="isLive" :uses-client="usesClient" />
         <section class="card">
           <h2>SQL<span class="aside">{{ t("rule.sqlAbout") }}</span></h2>
           <sql-text :key="String(isFixed)" ref="text" :text="editor.sql.value" :wrong="editor.problem.value" :functions="editor.functions.value" :columns="editor.event.value?.columns ?? []"

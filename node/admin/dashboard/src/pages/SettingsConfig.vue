@@ -5,14 +5,15 @@ import { computed, ref, shallowRef } from "vue";
 import { useI18n } from "vue-i18n";
 import { useRoute } from "vue-router";
 import { api } from "../api/broker";
-import { ApiError, errorText } from "../api/http";
 import type { ConfigDifference, ConfigKey, SettingStatus } from "../api/types";
 import { said } from "../i18n/said";
 import { act } from "../lib/act";
+import { reloadErrorsOf } from "../lib/nodes";
 import { usePoll } from "../lib/poll";
 import { mayAct } from "../lib/session";
 import DataTable from "../components/DataTable.vue";
 import SettingDialog from "../components/SettingDialog.vue";
+import { hasWords, labelOf, searchText } from "../sections/subjects";
 
 const { t } = useI18n();
 const lines = shallowRef<ConfigKey[]>([]);
@@ -30,31 +31,20 @@ const poll = usePoll(async () => {
   differences.value = found;
 }, 0);
 const shown = computed(() =>
-  lines.value.filter((l) => (!isOwn.value || l.from !== "default") && `${l.key} ${l.value} ${l.from}`.toLowerCase().includes(search.value.trim().toLowerCase())));
+  lines.value.filter((l) => (!isOwn.value || l.from !== "default") && hasWords(`${searchText(l)} ${l.value} ${l.from}`, search.value)));
 const columns = computed(() => [
   { key: "key", label: t("key.name"), isCode: true },
   { key: "value", label: t("settings.value"), isCode: true, isWhole: true },
   { key: "from", label: t("settings.from"), isCode: true },
 ]);
-const origin = (from: string) => (from === "default" || from === "cluster" ? t(`settings.${from}`) : from);
+const origin = (from: string) => (["default", "cluster", "kept"].includes(from) ? t(`settings.${from}`) : from);
 
 async function changed() {
   opened.value = null;
   await poll.now();
 }
 async function reloadAll() {
-  const errors: string[] = [];
-  await act(() => (errors.length ? "" : t("settings.reloaded")), async () => {
-    for (const { node } of await api.nodes()) {
-      try {
-        await api.configReload(node);
-      } catch (e) {
-        if (!(e instanceof ApiError)) throw e;
-        errors.push(`${node}: ${errorText(e)}`);
-      }
-    }
-  });
-  reloadErrors.value = errors;
+  await act(() => (reloadErrors.value.length ? "" : t("settings.reloaded")), async () => (reloadErrors.value = await reloadErrorsOf()));
   await poll.now();
 }
 </script>
@@ -71,13 +61,14 @@ async function reloadAll() {
     </p>
   </div>
   <form class="filters" role="search" @submit.prevent>
-    <el-input v-model="search" :placeholder="t('settings.keySearch')" :aria-label="t('settings.keySearch')" clearable />
+    <el-input v-model="search" class="wide" :placeholder="t('settings.keySearch')" :aria-label="t('settings.keySearch')" clearable />
     <el-checkbox v-model="isOwn">{{ t("settings.own") }}</el-checkbox>
     <el-button v-if="mayAct()" data-test="reload-all" @click="reloadAll">{{ t("settings.reloadAll") }}</el-button>
   </form>
   <section class="card flush">
     <data-table :columns="columns" :rows="shown" :row-key="(l) => l.key" :caption="t('settings.configuration')" :is-loading="poll.isLoading.value"
       :error="poll.error.value" :empty="t('list.noMatch')">
+      <template #key="{ row }"><div>{{ row.key }}<div class="hint key-label">{{ labelOf(row.key) }}</div></div></template>
       <template #value="{ row }">{{ row.value || '""' }}</template>
       <template #from="{ row }"><span :class="{ faint: row.from === 'default' }">{{ origin(row.from) }}</span></template>
       <template #actions="{ row }">

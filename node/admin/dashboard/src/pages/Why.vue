@@ -57,7 +57,7 @@ const subscriptionColumns = computed(() => [
   { key: "clientid", label: t("client.id"), isCode: true },
   { key: "filter", label: t("subscription.filter"), isCode: true },
   { key: "qos", label: "QoS", isNumber: true },
-  { key: "node", label: t("node.name"), isCode: true },
+  { key: "node", label: t("why.sessionOn"), isCode: true },
 ]);
 </script>
 
@@ -67,7 +67,7 @@ const subscriptionColumns = computed(() => [
   <form class="filters" @submit.prevent="ask">
     <el-input v-model="clientid" data-test="why-client" :placeholder="t('client.id')" :aria-label="t('client.id')" clearable />
     <el-input v-model="topic" data-test="why-topic" :placeholder="t('why.topic')" :aria-label="t('why.topic')" clearable />
-    <el-button type="primary" native-type="submit" data-test="why-ask" :loading="isAsking" :disabled="!clientid && !topic">{{ t("why.ask") }}</el-button>
+    <el-button native-type="submit" data-test="why-ask" :loading="isAsking" :disabled="!clientid && !topic">{{ t("why.ask") }}</el-button>
   </form>
   <problem v-if="error" :error="error" />
   <template v-if="why">
@@ -90,6 +90,7 @@ const subscriptionColumns = computed(() => [
     <section>
       <p class="hint">
         {{ why.watched_since ? t("why.recorded", { at: time(why.watched_since) }) : t("why.off") }}
+        <router-link v-if="!why.watched_since" :to="{ path: '/settings/configuration', query: { search: 'journal.enable' } }">{{ t("alarm.remedies.setting") }}</router-link>
         <template v-if="why.complete_since">{{ t("why.complete", { at: time(why.complete_since) }) }}</template>
       </p>
     </section>
