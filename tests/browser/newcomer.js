@@ -40,6 +40,7 @@ async function deadLetterWhole({ page, click, done, connect, pictures }) {
   const properties = { contentType: "application/json", responseTopic: "bills/paid", correlationData: Buffer.from("bill-7"), userProperties: { shop: "<b>north</b>" } };
   await (await connect("shop", { port })).publishAsync("bills/7", bill, { qos: 1, properties });
 
+  await go(page, "alarms", click);
   await click(page.locator(`[data-alarm='dead_letters/${group}']`).getByRole("link", { name: "Read the dead letters" }));
   await click(page.getByTestId("dead-letters").getByTestId("view"));
   const dialog = page.getByRole("dialog");
@@ -47,17 +48,30 @@ async function deadLetterWhole({ page, click, done, connect, pictures }) {
   await click(dialog.getByTestId("show-all"));
   await dialog.getByTestId("show-all").waitFor({ state: "detached" });
   check((await dialog.getByTestId("payload").textContent()).endsWith('"total": "the last field"\n}'), "the payload is shown to its end");
-  done();
+  done(4);
   await pictures("dead-letter");
   const [download] = await Promise.all([page.waitForEvent("download"), dialog.getByTestId("download").click()]);
   check(readFileSync(await download.path(), "utf8") === bill, "the download is the payload");
   await dialog.getByTestId("delete").click();
   await confirmWith(page, "Delete");
   await page.getByTestId("dead-letters").waitFor({ state: "detached" });
-
-  await page.getByTestId("group-settings").click();
-  await until(async () => (await page.locator("#section-max_attempts").inputValue()) === "1", "the group's form has its settings");
   await (await connect("cashier", { port })).endAsync(); // a clean start ends its session
+}
+
+async function deadLettersOn({ page, click, fill, done, connect }) {
+  await (await connect("clerk", { port: Number(env.PAIR_PORT) })).subscribeAsync("$share/tax/returns", { qos: 1 });
+  await go(page, "groups", click);
+  await click(page.getByRole("link", { name: "tax", exact: true }));
+  await click(page.getByTestId("letters-on"));
+  await fill(page.locator("#section-max_attempts"), "5");
+  await click(page.getByTestId("section-save"));
+  await page.getByRole("dialog").waitFor({ state: "hidden" });
+  await page.getByTestId("group-facts").locator("div", { hasText: "Attempts per job" }).getByText("5", { exact: true }).waitFor();
+  done(5);
+  await go(page, "groups");
+  await page.locator("[data-group='tax']").getByTestId("section-delete").click();
+  await confirmWith(page, "Delete");
+  await page.locator("[data-group='tax']").waitFor({ state: "detached" });
 }
 
 async function upgrade({ page, click, done, pictures }) {
@@ -85,6 +99,7 @@ async function upgrade({ page, click, done, pictures }) {
 // They come before the other tests of these clusters, and leave them as they were.
 export const newcomer = ({ browser }) => [
   ["newcomer_sees_the_alert_of_a_first_rule", task(browser, env.PAIR_URL, alertInSight)],
+  ["newcomer_turns_on_dead_letters", task(browser, env.PAIR_URL, deadLettersOn)],
   ["newcomer_reads_a_dead_letter_whole", task(browser, env.PAIR_URL, deadLetterWhole)],
   ...(env.TRIO_URL ? [["newcomer_drains_a_node_for_an_upgrade", task(browser, env.TRIO_URL, upgrade)]] : []), // only root can make network namespaces
 ];
