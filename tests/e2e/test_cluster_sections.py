@@ -128,8 +128,7 @@ class Listeners(SectionCase):
         self.ctl(node, "export", str(export))
         node.stop()
         self.assertNotIn(pem("server.key").splitlines()[1].encode()[-20:], backup.read_bytes() + export.read_bytes())
-        self.ctl(lacking, "import", str(export))
-        until(lambda: "a secret of it is lost" in lacking.ask("alarms"), WAIT, lacking.log)
+        self.assertIn(f"{key}, which cannot work: the file lacks a secret of it", self.ctl(lacking, "import", str(export)))
         self.assertFalse(lacking.accepts(first))
         self.assertEqual(restored.cli("restore", str(backup), str(passphrase)).returncode, 0)
         until(lambda: restored.accepts(first), WAIT, restored.start().log)
@@ -166,7 +165,7 @@ class Refusals(SectionCase):
                 (listener, {**at, "ssl_options": tls(verify="verify_peer", cacert=pem("ca.pem"), crl=pem("ca.pem"))}, "no list of revoked"),
                 (listener, {**at, "ssl_options": {"certfile": f"{certs()}/server.pem"}}, "files of the machine"),
                 ("listeners.tcp.x", {"bind": f"127.0.0.1:{node.port}"}, "is taken by the listener tcp:default"),
-                ("listeners.tcp.x", {"bind": f"127.0.0.1:{node.http_port}"}, "is taken by the listener tcp:x"),
+                ("listeners.tcp.x", {"bind": f"127.0.0.1:{node.http_port}"}, f"listeners.tcp.x.bind: 127.0.0.1:{node.http_port} is taken by the dashboard"),
                 ("listeners.tcp.x", {**at, "bnid": "1"}, "did you mean listeners.tcp.x.bind"),
                 ("listeners.tcp.x", {**at, "access_rules": ["allow all, deny all"]}, "must be allow or deny"),
                 ("listeners.tcp.x", {**at, "mountpoint": "x" * 70000}, "more than 65535 bytes"),
@@ -231,6 +230,7 @@ class Bridges(SectionCase):
         until(lambda: any(row["state"] == "connected" for row in rows()), WAIT, rows)
         writer.publish("plant/a", b"later", qos=1)
         until(lambda: reader.recv_publish().payload == b"later", WAIT, nodes.log)
+        until(lambda: sum(row["queued"] for row in rows()) == 0, WAIT, rows)
         self.assertEqual(api.delete("/cluster_settings/bridges.office").status, 200)
         until(lambda: not rows() and "$bridge" not in str(api.get("/clients").data), WAIT, nodes.log)
 
@@ -283,9 +283,10 @@ class Logins(SectionCase, JwtCase):
             self.assertEqual(self.code(node, username="x", password=self.token(claims)), BAD_PASSWORD)
 
     def test_a_lost_secret_refuses_clients(self) -> None:
-        source, lacking = self.api_node(), self.node()
+        source, lacking = self.api_node(), self.node(start=False)
         self.put(source, "authentication.jwt", {"secret": SECRET.decode()})
         self.ctl(source, "export", os.path.join(source.dir, "export"))
-        self.ctl(lacking, "import", os.path.join(source.dir, "export"))
+        self.assertEqual(lacking.cli("restore", os.path.join(source.dir, "export")).returncode, 0)
+        lacking.start()
         until(lambda: "cluster_setting/authentication.jwt" in lacking.ask("alarms"), WAIT, lacking.log)
         self.assertEqual(self.code(lacking), DENIED)

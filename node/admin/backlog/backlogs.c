@@ -7,7 +7,7 @@
 #include "node/core/backlog/backlog_info.h"
 #include "proto/base/check.h"
 
-enum { FULL_PERCENT = 80, METRICS_ROWS_MAX = 1000 };
+enum { FULL_PERCENT = 80, METRICS_ROWS_MAX = 1000, HOUR_MS = 3600000 };
 
 const char *const backlog_ended_fields[JOB_ENDS] = {[JOB_END_ACKNOWLEDGED] = "ended_acknowledged",
                                                     [JOB_END_HANDED_OVER] = "ended_handed_over",
@@ -57,6 +57,7 @@ static void on_backlog(void *rows, const struct backlog_info *b)
     json_put(o, "backlog_bytes", json_of_u64(b->waiting_bytes));
     json_put(o, "backlog_percent", json_of_u64(by_len > by_bytes ? by_len : by_bytes));
     json_put(o, "inflight", json_of_u64(b->in_flight));
+    json_put(o, "orphan_left_ms", json_of_u64(b->orphan_left_ms));
     json_put(o, "oldest_age", json_of_u64(b->oldest_ms / 1000));
     json_put(o, "received", json_of_u64(b->totals.received));
     json_put(o, "redelivered", json_of_u64(b->totals.redelivered));
@@ -177,7 +178,14 @@ void backlogs_metrics_put(struct text *out, struct admin_env *env)
 
 /* ---- alarms ---- */
 
-enum { ALARM_BACKLOG_FULL, ALARM_BACKLOG_OLD, ALARM_DEAD_LETTERS_FULL, ALARM_DEAD_LETTERS_LOST };
+enum {
+    ALARM_BACKLOG_FULL,
+    ALARM_BACKLOG_OLD,
+    ALARM_BACKLOG_ORPHANED,
+    ALARM_DEAD_LETTERS_FULL,
+    ALARM_DEAD_LETTERS_LOST,
+    ALARM_DEAD_LETTERS
+};
 const struct alarm_help backlog_alarms[] = {
     [ALARM_BACKLOG_FULL] =
         {
@@ -195,6 +203,15 @@ const struct alarm_help backlog_alarms[] = {
             "mqtt.backlog_alarm_age.",
             "Find the message with `covey ctl shared_groups peek SUBSCRIPTION`. Check that the consumers are "
             "connected and acknowledge their messages.",
+        },
+    [ALARM_BACKLOG_ORPHANED] =
+        {
+            "Shared subscriptions",
+            "backlog_orphaned/SUBSCRIPTION",
+            "A shared group was removed from the settings while its jobs waited for a worker. They are "
+            "deleted after mqtt.orphaned_queue_expiry.",
+            "To keep the jobs, undo the change with `covey ctl config undo KEY`, or connect a worker. To "
+            "delete them now, run `covey ctl shared_groups purge SUBSCRIPTION`.",
         },
     [ALARM_DEAD_LETTERS_FULL] =
         {
@@ -214,6 +231,15 @@ const struct alarm_help backlog_alarms[] = {
             "Retry or delete the dead letters that wait, or raise the limit that the alarm names. For the "
             "reason not_delivered, subscribe to the group's dead_letter_topic.",
         },
+    [ALARM_DEAD_LETTERS] =
+        {
+            "Shared subscriptions",
+            "dead_letters/SUBSCRIPTION",
+            "Jobs of a shared subscription have failed, and wait as dead letters. This is a notice.",
+            "Read them on the group's page, or with `covey ctl dead_letters list SUBSCRIPTION`. Then retry "
+            "or "
+            "delete them.",
+        },
     {0},
 };
 
@@ -230,6 +256,21 @@ static void letters_alarms_check(struct admin_env *env, uint64_t wall_ms, const 
                  json_str(row, "letters_lost_why"));
 }
 
+/* Notices must leave room for warnings among the node's alarms. */
+static void letters_notices_check(struct admin_env *env, uint64_t wall_ms, const json_t *rows)
+{
+    enum { NOTICES_MAX = 32 };
+    for (size_t i = 0, n = 0; i < json_array_size(rows) && n < NOTICES_MAX; i++) {
+        const json_t *row = json_array_get(rows, i);
+        const long long waiting = json_int(row, "dead_letters", 0);
+        if (!waiting || json_int(row, "letters_percent", 0) >= FULL_PERCENT)
+            continue;
+        n++;
+        alarm_note(&env->alarms, wall_ms, &backlog_alarms[ALARM_DEAD_LETTERS], json_str(row, "topic"),
+                   "%lld dead letters wait: retry or delete them", waiting);
+    }
+}
+
 void backlogs_alarms_check(struct admin_env *env, uint64_t wall_ms)
 {
     const uint64_t age_max_ms = node_settings(env->conf.node)->backlogs.alarm_ms;
@@ -244,7 +285,12 @@ void backlogs_alarms_check(struct admin_env *env, uint64_t wall_ms)
         if (age_max_ms && (uint64_t)age_s * 1000 >= age_max_ms)
             alarm_on(&env->alarms, wall_ms, &backlog_alarms[ALARM_BACKLOG_OLD], json_str(row, "topic"),
                      "A job is not done after %lld s: look at the workers", age_s);
+        if (json_int(row, "orphan_left_ms", 0))
+            alarm_on(&env->alarms, wall_ms, &backlog_alarms[ALARM_BACKLOG_ORPHANED], json_str(row, "topic"),
+                     "%lld jobs of a group that is no longer configured are deleted within %lld h", jobs,
+                     (long long)(json_int(row, "orphan_left_ms", 0) + HOUR_MS - 1) / HOUR_MS);
         letters_alarms_check(env, wall_ms, row);
     }
+    letters_notices_check(env, wall_ms, rows);
     json_decref(rows);
 }

@@ -100,6 +100,7 @@ struct config_mqtt {
     uint64_t max_backlog_len;
     uint64_t max_backlog_bytes;
     uint64_t backlog_alarm_age_ms;
+    uint64_t orphaned_queue_expiry_ms;
     bool keep_named_backlogs;
     enum config_auto disconnect_stuck_workers;
     uint64_t max_bridge_mqueue_len;
@@ -348,6 +349,7 @@ struct config_listener {
     const char *id;   /* "tcp:default" */
     enum config_listener_kind kind;
     bool enable;
+    bool is_stopped;
     bool is_stored;       /* a cluster setting is about it as a whole, so a reload applies all of its keys */
     bool is_loopback;     /* only this machine can reach it */
     bool allow_anonymous; /* of a client that no authentication has checked */

@@ -7,6 +7,7 @@
 #include "node/core/backlog/dead_letter.h"
 #include "node/core/backlog/dead_letter_retry.h"
 #include "node/core/backlog/job_end.h"
+#include "node/core/backlog/keep.h"
 #include "node/core/backlog/lease.h"
 #include "node/core/partition/state.h"
 #include "node/core/session/queue_disk.h"
@@ -41,6 +42,9 @@ static struct backlog_info info_of(struct group_backlog *b)
     info.oldest_ms = wall_ms > created_ms ? wall_ms - created_ms : 0;
     if (b->shard->now_ms < b->losses.until_ms)
         info.losses = b->losses;
+    info.awaits_workers = b->session->subs_n && !b->consumers_n;
+    if (b->session->is_orphaned && backlog_members_online(b) < 0)
+        info.orphan_left_ms = backlog_orphan_left_ms(b);
     backlog_limits(b, &info.len_max, &info.bytes_max);
     return info;
 }
@@ -97,8 +101,11 @@ static struct job_info job_info_of(const struct group_backlog *b, uint64_t seq)
                            .id = seq,
                            .attempts = l ? l->attempts : 0,
                            .is_held = l && l->holder};
+    job.props = msg_props(job.msg);
     if (backlog_is_dead_letters(b)) {
-        const struct dead_letter letter = dead_letter_read(msg_props(job.msg));
+        const struct dead_letter letter = dead_letter_read(job.props);
+        job.props = letter.props;
+        job.worker = letter.worker;
         job.attempts = letter.attempts;
         job.reason = letter.reason;
     }
@@ -124,6 +131,17 @@ static bool has_job(const struct group_backlog *b, uint64_t id)
         if (seq == id)
             return true;
     return false;
+}
+
+bool backlog_peek_one(struct shard *sh, struct group_name name, uint64_t id,
+                      void (*fn)(void *ctx, const struct job_info *job), void *ctx)
+{
+    const struct group_backlog *b = backlog_named(sh, name);
+    if (!b || !has_job(b, id))
+        return false;
+    const struct job_info job = job_info_of(b, id);
+    fn(ctx, &job);
+    return true;
 }
 
 bool backlog_purge(struct shard *sh, struct group_name name, uint64_t id, uint64_t *count)
