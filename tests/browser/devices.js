@@ -65,7 +65,8 @@ export function devices({ browser, url, state }) {
       await picture(page, `off-${section}`);
     }
     await page.goto(`${url}#/plugins`);
-    await page.getByText("Name yours in /etc/covey/covey.yaml as below").waitFor();
+    await page.getByTestId("plugin-add").click();
+      await page.getByText("Add it to /etc/covey/covey.yaml on each node as below").waitFor();
     await picture(page, "plugins-none");
     same(page.problems.join("\n"), "", "the browser complains");
     await release(page);

@@ -133,6 +133,7 @@ async function retry(id?: number) {
     <state-tag v-if="group && isNearlyFull(group)" kind="bad">{{ t("group.nearlyFull") }}</state-tag>
   </page-head>
   <main-button v-if="group" data-test="group-settings" @click="isEditing = true">{{ t("nav.settings") }}</main-button>
+  <p class="code strong lead whole-topic">{{ name(topic) }}</p>
   <problem v-if="poll.error.value" :error="poll.error.value" />
   <p v-else-if="group === null" class="problem" role="alert">{{ t("group.gone") }}</p>
   <template v-if="group">
