@@ -137,6 +137,11 @@ listeners:
       # Example: /etc/covey/users-factory
       #password_file: ""
 
+      # Take no new connections; those that are open stay. Stop and Start in the dashboard set it
+      # for all nodes. Unlike enable, it needs no restart.
+      # Value: true or false (reload)
+      #stopped: false
+
       # Addresses that may connect: the first entry that matches decides, and an address that
       # matches none is allowed. Use it to let in your own networks only.
       # Value: a list of at most 1000 words such as [a, b] (reload)
@@ -188,6 +193,7 @@ listeners:
       #use_username_as_clientid: auto
       #authentication: [auto]
       #password_file: ""
+      #stopped: false
       #access_rules: []
       #proxy_protocol: false
       #proxy_protocol_trusted: []
@@ -311,6 +317,7 @@ listeners:
       #use_username_as_clientid: auto
       #authentication: [auto]
       #password_file: ""
+      #stopped: false
       #access_rules: []
       #proxy_protocol: false
       #proxy_protocol_trusted: []
@@ -362,6 +369,7 @@ listeners:
       #use_username_as_clientid: auto
       #authentication: [auto]
       #password_file: ""
+      #stopped: false
       #access_rules: []
       #proxy_protocol: false
       #proxy_protocol_trusted: []
@@ -427,6 +435,7 @@ listeners:
       #use_username_as_clientid: auto
       #authentication: [auto]
       #password_file: ""
+      #stopped: false
 
       # Connections that may wait to be accepted. Raise it when thousands of clients connect at the
       # same moment. The system's limit, net.core.somaxconn, counts too.
@@ -596,6 +605,12 @@ mqtt:
   # sessions.
   # Value: true or false (reload)
   #keep_named_backlogs: true
+
+  # How long the queue of a bridge or a shared group is kept after its settings were removed. Raise
+  # it when a mistake may go unnoticed for longer, as over a weekend.
+  # Value: a duration from 1s to 6d (reload)
+  # Example: 3d
+  #orphaned_queue_expiry: 1d
 
   # Disconnect a worker that acknowledges nothing for twice its group's ack_timeout; auto: but not
   # the only worker, while its window has room. Switch it off when a job may take that long.
@@ -1236,8 +1251,8 @@ topic_metrics:
   #topics: ""
 
 slow_subs:
-  # List clients that take long to acknowledge. Switch it on to find out who is slow. covey ctl
-  # slow_subs list shows them.
+  # List clients that take long to acknowledge. Switch it on to find out who is slow. The dashboard
+  # and covey ctl slow_subs list show them.
   # Value: true or false (reload)
   #enable: false
 
@@ -1668,7 +1683,7 @@ backup:
   # Example: 10GB
   #min_free_space: auto
 
-  # File with the passphrase that encrypts the passwords of connectors in these backups; without it
+  # File with the passphrase that encrypts passwords and private keys in these backups; without it
   # they are left out. Set it on every node if you have connectors or secret cluster settings.
   # Value: the path of a file or folder (reload)
   # Example: /etc/covey/passphrase
