@@ -49,6 +49,7 @@ foreach(source ${covey_unit_tests})
   if(names_it) # only there, so that ccache knows the others in all clones
     target_compile_definitions(${target} PRIVATE COVEY_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
   endif()
+  target_include_directories(${target} SYSTEM PRIVATE ${CMAKE_BINARY_DIR}) # generated headers
   set_target_properties(${target} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
   add_test(NAME unit/${area}/${name} COMMAND ${target})
   set_tests_properties(unit/${area}/${name} PROPERTIES LABELS unit TIMEOUT 900)
