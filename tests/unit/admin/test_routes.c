@@ -18,6 +18,8 @@ static bool is_hidden_from_viewers(const char *path)
            strcmp(path, "/nodes/{node}/backups/{name}") == 0 ||
            strcmp(path, "/clients/{clientid}/queue") == 0 ||
            strcmp(path, "/shared_groups/{topic}/backlog") == 0 || strcmp(path, "/events") == 0 ||
+           strcmp(path, "/shared_groups/{topic}/backlog/{id}") == 0 ||
+           strcmp(path, "/shared_groups/{topic}/dead_letters/{id}") == 0 ||
            strcmp(path, "/shared_groups/{topic}/dead_letters") == 0 || strcmp(path, "/configs/sections") == 0;
 }
 
