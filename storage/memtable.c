@@ -2,13 +2,14 @@
 #include "storage/memtable.h"
 
 #include "proto/base/check.h"
+#include "proto/base/hash.h"
 #include "proto/base/mem.h"
 
 #include <stdalign.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { HEIGHT_MAX = 10, BLOCK_BYTES = 256 << 10 };
+enum { HEIGHT_MAX = 10, BLOCK_BYTES = 256 << 10, BLOOM_WORDS = 8 << 10 };
 
 struct block {
     struct block *before;
@@ -22,6 +23,9 @@ struct memtable {
     uint8_t *free_at; /* the rest of the current block */
     size_t free_n;
     uint64_t random;
+    /* A Bloom filter of the keys, since most lookups are for absent ones. The lock that gives a reader its
+     * commit also makes that commit's bits visible. */
+    _Atomic uint64_t bloom[BLOOM_WORDS];
 };
 
 static uint8_t *block_add(struct memtable *m, size_t n)
@@ -118,10 +122,33 @@ struct memtable_node *memtable_seek(const struct memtable *m, enum store_table t
     return m ? search(m->heads[t], from, before) : NULL;
 }
 
+/* A key's bits lie in one word of the filter, so a lookup costs one cache miss at most. */
+static uint64_t bloom_bits(enum store_table t, struct bytes key, size_t *word)
+{
+    const uint64_t h = hash_bytes(key.p, key.n, t);
+    *word = (h >> 18) % BLOOM_WORDS;
+    return 1ull << (h & 63) | 1ull << (h >> 6 & 63) | 1ull << (h >> 12 & 63);
+}
+
+static bool bloom_may_have(const struct memtable *m, enum store_table t, struct bytes key)
+{
+    size_t word;
+    const uint64_t bits = bloom_bits(t, key, &word);
+    return (atomic_load_explicit(&m->bloom[word], memory_order_relaxed) & bits) == bits;
+}
+
+static void bloom_add(struct memtable *m, enum store_table t, struct bytes key)
+{
+    size_t word;
+    const uint64_t bits = bloom_bits(t, key, &word);
+    atomic_store_explicit(&m->bloom[word], atomic_load_explicit(&m->bloom[word], memory_order_relaxed) | bits,
+                          memory_order_relaxed);
+}
+
 const struct memtable_value *memtable_get(const struct memtable *m, enum store_table t, struct bytes key,
                                           uint64_t commit)
 {
-    const struct memtable_node *node = memtable_seek(m, t, key);
+    const struct memtable_node *node = m && bloom_may_have(m, t, key) ? memtable_seek(m, t, key) : NULL;
     return node && bytes_eq(memtable_key(node), key) ? memtable_value(node, commit) : NULL;
 }
 
@@ -137,6 +164,7 @@ struct memtable_node *memtable_insert(struct memtable *m, enum store_table t, st
     struct memtable_node *before[HEIGHT_MAX], *node = search(m->heads[t], key, before);
     if (node && bytes_eq(memtable_key(node), key))
         return node;
+    bloom_add(m, t, key);
     node = node_new(m, key, height_draw(m));
     for (uint8_t level = 0; level < node->height; level++) {
         atomic_init(&node->next[level],
