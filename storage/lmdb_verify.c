@@ -17,6 +17,8 @@
  * supervisor would end it. With pages of 4 KiB this is 1 GiB. */
 enum { TABLE_READS_MAX = 1 << 18 };
 
+enum { CACHE_LINE_BYTES = 64 };
+
 static void subtree_verify(struct verifier *v, const struct subtree *t);
 
 static void damage_add(struct verifier *v, size_t pgno)
@@ -95,6 +97,9 @@ unsigned lmdb_page_verify(const struct verifier *v, const struct subtree *t, con
     const unsigned n = (unsigned)(head.lower - sizeof head) / 2;
     struct bytes before = bytes_of(NULL, 0);
     uint64_t used = 0;
+    for (size_t at = head.upper; at < v->page_bytes;
+         at += CACHE_LINE_BYTES) /* the entries lie in any order */
+        __builtin_prefetch(page + at);
     for (unsigned i = 0; i < n; i++) {
         size_t offset = entry_offset(page, i);
         if (offset < head.upper || offset % 2 || offset + sizeof(struct lmdb_node) > v->page_bytes)
