@@ -128,9 +128,14 @@ static int apply(struct commit *c, const struct store_op *op, bool *skip_next)
     return MDB_SUCCESS;
 }
 
-static uint64_t stat_bytes(const MDB_stat *st)
+/* A table's counts of pages have no checksum. An impossible one must not make the store seem full, so the
+ * size of the file stands in for it. */
+static uint64_t stat_bytes(const struct lmdb_store *s, const MDB_stat *st)
 {
-    return (st->ms_branch_pages + st->ms_leaf_pages + st->ms_overflow_pages) * (uint64_t)st->ms_psize;
+    const uint64_t pages = st->ms_branch_pages + st->ms_leaf_pages + st->ms_overflow_pages;
+    MDB_envinfo info;
+    mdb_env_info(s->env, &info);
+    return (pages < info.me_mapsize / st->ms_psize ? pages : info.me_last_pgno) * st->ms_psize;
 }
 
 static int counts_get(struct lmdb_store *s, MDB_txn *txn, uint64_t counts[STORE_TABLES], uint64_t *data_bytes)
@@ -142,7 +147,7 @@ static int counts_get(struct lmdb_store *s, MDB_txn *txn, uint64_t counts[STORE_
         if (rc)
             return rc;
         counts[t] = st.ms_entries;
-        *data_bytes += stat_bytes(&st);
+        *data_bytes += stat_bytes(s, &st);
     }
     return MDB_SUCCESS;
 }

@@ -201,6 +201,20 @@ static void test_huge_table_does_not_delay_the_start(void **state)
     assert_string_equal(g->place.last, "storage not_verified table=queue reason=\"too large\"");
 }
 
+static void test_an_impossible_count_of_pages_does_not_fill_the_store(void **state)
+{
+    static const uint8_t value[3 * PAGE];
+    struct rig *g = *state;
+    const size_t pages = (size_t)1 << 32, head_at = name_at(&g->image, "queue") + strlen("queue");
+    uint64_t used, max;
+    file_patch(&g->image, head_at + offsetof(struct lmdb_db_head, overflow_pages), &pages, sizeof pages);
+    struct store *s = place_open(&g->place);
+    assert_int_equal(put_one(s, STORE_QUEUE, bytes_str("more"), bytes_of(value, sizeof value)), OK);
+    store_usage(s, &used, &max);
+    assert_true(used < max);
+    store_close(s);
+}
+
 struct findings {
     unsigned pages, records;
     enum store_table table; /* of the last one */
@@ -385,6 +399,7 @@ int main(void)
         TEST(test_damaged_name_makes_no_empty_table),
         TEST(test_damaged_page_of_the_meta_table_is_refused),
         TEST(test_huge_table_does_not_delay_the_start),
+        TEST(test_an_impossible_count_of_pages_does_not_fill_the_store),
         TEST(test_scrub_verifies_a_huge_table_and_goes_on_behind_damage),
         TEST(test_damaged_record_of_the_journal_is_flushed_away),
         TEST(test_deletion_of_damage_spares_whole_records_and_the_format),
