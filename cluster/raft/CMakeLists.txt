@@ -30,6 +30,7 @@ covey_library(NAME cluster_raft SOURCES
   repair_answer.c
   rows.c
   rows_view.c
+  salvaged.c
   scrubber.c
   spans.c
   state.c

@@ -5,7 +5,6 @@
 #include "cluster/raft/multiraft.h"
 #include "cluster/raft/ops.h"
 #include "cluster/raft/spans.h"
-#include "storage/salvage/salvage.h"
 #include "storage/walk.h"
 
 enum {
@@ -146,7 +145,7 @@ static enum err rows_copy(struct rebuild *r, uint32_t copy, struct buffer *gaps)
         e = e == OK ? batch_commit(r, COMMIT_BYTES) : e;
     }
     for (size_t at = 0; span_next(buffer_bytes(&spans), &at, &span);)
-        span_add(gaps, span.low, span.high, bytes_of(NULL, 0));
+        span_add_missing(gaps, span.low, span.high, span.key);
     buffer_fini(&cursor);
     buffer_fini(&ops);
     buffer_fini(&spans);
@@ -242,61 +241,5 @@ enum err rebuild_store(struct store *from, struct store *to, struct log_sink *lo
     store_batch_fini(&r.batch);
     if (e == OK)
         LOG(log, LOG_WARNING, "raft store_rebuilt rows_left_out=%s", r.has_skipped_rows ? "true" : "false");
-    return e;
-}
-
-/* ---- after a salvage ---- */
-
-/* After a forced recovery from this copy, a repair gives these rows up, and so reports them. */
-static void missing_note(struct rebuild *r, struct salvage *from, uint32_t group, uint32_t copy)
-{
-    uint8_t prefix[COPY_PREFIX_BYTES] = {0};
-    struct buffer gaps = {0};
-    struct salvage_walk w = {.salvage = from,
-                             .table = ROWS_TABLE,
-                             .prefix = bytes_of(prefix, sizeof prefix),
-                             .is_of_suspects = true};
-    be32_put(prefix, copy);
-    if (damage_record_get(r->reader, group, copy, &gaps) != OK)
-        gaps.n = 0;
-    while (salvage_next(&w))
-        if (w.key.n > COPY_PREFIX_BYTES + 1 && !salvage_has(from, ROWS_TABLE, w.key))
-            span_add_missing(&gaps, bytes_of(w.key.p + COPY_PREFIX_BYTES, w.key.n - COPY_PREFIX_BYTES));
-    if (gaps.n)
-        damage_record_put(&r->batch, group, copy, buffer_bytes(&gaps));
-    buffer_fini(&gaps);
-}
-
-static enum err salvaged_mark(struct rebuild *r, struct salvage *from, uint64_t id)
-{
-    struct node_record node = {0};
-    struct group_record group;
-    enum err e = node_record_get(r->reader, &node);
-    if (e != OK || node.groups > MULTIRAFT_GROUPS_MAX)
-        return ERR_CORRUPT;
-    for (uint32_t i = 0; i < node.groups; i++) {
-        if (group_record_get(r->reader, i, &group) != OK)
-            group = (struct group_record){0};
-        group.is_salvaged = group.copy != 0;
-        if (group.is_salvaged)
-            missing_note(r, from, i, group.copy);
-        node.last_copy = group.copy > node.last_copy ? group.copy : node.last_copy;
-        group_record_put(&r->batch, i, &group);
-    }
-    node.id = id;
-    node_record_put(&r->batch, &node);
-    return OK;
-}
-
-enum err rebuild_as_salvaged(struct store *store, struct salvage *from, uint64_t id)
-{
-    struct rebuild r = {.to = store};
-    enum err e = store_look_begin(&r.reader, store);
-    if (e != OK)
-        return e;
-    e = salvaged_mark(&r, from, id);
-    store_look_end(r.reader);
-    e = e == OK ? batch_commit(&r, 0) : e;
-    store_batch_fini(&r.batch);
     return e;
 }

@@ -9,15 +9,9 @@
 
 #include "cluster/raft/records.h"
 
-struct salvage;
-
 /* `to` is empty, and nothing else uses either store. ERR_CORRUPT: a record and its duplicate are damaged.
  * ERR_IO: the disk fails as a whole, or its read errors have passed meanwhile; the caller tries again later.
  * Other errors as store_commit(). */
 MUST_USE enum err rebuild_store(struct store *from, struct store *to, struct log_sink *log);
-
-/* Makes a store that a salvage has filled safe to start from. The node may have lost a vote or an entry, so
- * it gets the new Raft id, and its copies are marked as salvaged (records.h). Errors as store_commit(). */
-MUST_USE enum err rebuild_as_salvaged(struct store *store, struct salvage *from, uint64_t id);
 
 #endif

@@ -101,6 +101,20 @@ enum err record_restore(struct store_batch *b, struct store_reader *reader, stru
     return e == ERR_NOTFOUND ? OK : e;
 }
 
+bool records_may_be_lost(struct store_reader *reader, uint32_t groups,
+                         bool (*may_lack)(void *ctx, struct bytes prefix), void *ctx)
+{
+    uint8_t room[KEY_MAX], other[KEY_MAX];
+    if (!has_duplicates(reader))
+        return may_lack(ctx, bytes_of(NULL, 0));
+    for (uint32_t i = 0; i < 2 * groups; i++) {
+        const struct bytes key = i % 2 ? damage_key(room, i / 2) : group_key(room, i / 2);
+        if (may_lack(ctx, key) && may_lack(ctx, other_key(other, key)))
+            return true;
+    }
+    return may_lack(ctx, bytes_str("p")) && may_lack(ctx, bytes_str("P"));
+}
+
 void node_record_put(struct store_batch *b, const struct node_record *r)
 {
     RaftNodeRecord w = RAFT_NODE_RECORD__INIT;

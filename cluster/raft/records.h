@@ -89,6 +89,10 @@ void damage_record_put(struct store_batch *b, uint32_t group, uint32_t copy, str
 void damage_record_del(struct store_batch *b, uint32_t group);
 /* Overwrites a damaged record with its duplicate, or deletes it if it has none. */
 MUST_USE enum err record_restore(struct store_batch *b, struct store_reader *reader, struct bytes key);
+/* Returns true if a record may be lost together with its duplicate. may_lack() tells whether a key that
+ * begins with the prefix may be missing. */
+bool records_may_be_lost(struct store_reader *reader, uint32_t groups,
+                         bool (*may_lack)(void *ctx, struct bytes prefix), void *ctx);
 
 /* The term of an entry from `applied` on; 0 if the record does not tell. */
 uint64_t group_record_term(const struct group_record *r, uint64_t index);

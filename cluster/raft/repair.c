@@ -313,7 +313,7 @@ static void loss_report(struct group *g, struct store_reader *reader, const stru
         store_damaged_get(reader, ROWS_TABLE, position_key(room, g->log.copy, span->key), &value);
     value.n = has_value ? value.n - CHECKSUM_BYTES : 0;
     if (span->key.n && g->lost_rows.n < LOST_ROWS_BYTES_MAX)
-        span_add_missing(&g->lost_rows, span->key);
+        span_add_missing(&g->lost_rows, span->key, span->key, span->key);
     const struct bytes at = span->key.n ? span->key : span->low;
     LOG(g->m->conf.log, LOG_ERROR, "raft rows_lost group=%u", g->number);
     g->repair.open--;
@@ -346,10 +346,11 @@ static bool span_conclude(struct group *g, struct store_reader *reader, const st
         loss_report(g, reader, span);
     if (flags & SPAN_RESTORED)
         return false;
-    const enum err e = span->key.n && !(flags & SPAN_MISSING)
+    const enum err e = span->key.n
                            ? store_get(reader, ROWS_TABLE, position_key(room, g->log.copy, span->key), &value)
                            : ERR_CORRUPT;
-    if (e != ERR_CORRUPT) /* a batch has replaced or deleted the row, unless the read has failed */
+    /* A peer or a batch has replaced or deleted the row, unless the read has failed. */
+    if (e != ERR_CORRUPT && (e != ERR_NOTFOUND || !(flags & SPAN_MISSING)))
         return e != OK && e != ERR_NOTFOUND;
     const bool is_lost = !(flags & SPAN_CLOSED);
     if (is_lost && !gives_up)
@@ -382,7 +383,7 @@ static void conclude_step(struct group *g, struct store_reader *reader)
             continue;
         open++;
         if (r->spans.p[span.at] & SPAN_MISSING)
-            span_add_missing(&g->damage.gaps, span.key);
+            span_add_missing(&g->damage.gaps, span.low, span.high, span.key);
         else if (!span.key.n)
             span_add(&g->damage.gaps, span.low, span.high, span.key);
     }

@@ -18,10 +18,10 @@ void span_add(struct buffer *list, struct bytes low, struct bytes high, struct b
     position_add(list, key);
 }
 
-void span_add_missing(struct buffer *list, struct bytes key)
+void span_add_missing(struct buffer *list, struct bytes low, struct bytes high, struct bytes key)
 {
     const size_t at = list->n;
-    span_add(list, key, key, key);
+    span_add(list, low, high, key);
     list->p[at] = SPAN_MISSING;
 }
 

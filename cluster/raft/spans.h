@@ -11,7 +11,7 @@
 #include "cluster/raft/records.h"
 
 enum { POSITION_MAX = STORE_KEY_MAX - COPY_PREFIX_BYTES };
-enum { SPAN_MISSING = 0x80 }; /* a flag: a salvage has lost the row, so the file does not show the damage */
+enum { SPAN_MISSING = 0x80 }; /* a flag: the row was left out of a new file, which shows no damage */
 
 struct span {
     size_t at;              /* the offset of its flags in the list; repair.c has more of them */
@@ -20,7 +20,7 @@ struct span {
 };
 
 void span_add(struct buffer *list, struct bytes low, struct bytes high, struct bytes key);
-void span_add_missing(struct buffer *list, struct bytes key);
+void span_add_missing(struct buffer *list, struct bytes low, struct bytes high, struct bytes key);
 /* Walks a list: start with *at = 0. Returns false behind the last span, and at a malformed one. */
 bool span_next(struct bytes list, size_t *at, struct span *out);
 bool spans_are_valid(struct bytes list);

@@ -63,9 +63,10 @@ static enum err old_store_read(struct salvage *s, const char *path)
     return OK;
 }
 
-enum err salvage_open(struct salvage **out, const char *dir)
+static enum err salvage_begin(struct salvage **out, const char *dir, bool is_exact)
 {
     struct salvage *s = *out = mem_zalloc(sizeof *s);
+    s->is_exact = is_exact;
     s->dir = mem_text(dir);
     s->fd = s->lock_fd = -1;
     s->records = memtable_new();
@@ -78,6 +79,22 @@ enum err salvage_open(struct salvage **out, const char *dir)
     const enum err e = old_store_read(s, path);
     free(path);
     return e;
+}
+
+enum err salvage_open(struct salvage **out, const char *dir)
+{
+    return salvage_begin(out, dir, false);
+}
+
+enum err salvage_open_exact(struct salvage **out, const char *dir)
+{
+    const enum err e = salvage_begin(out, dir, true);
+    struct salvage *s = *out;
+    if (e != OK)
+        return e;
+    return s->has_read_failed                                   ? ERR_IO
+           : s->losses.commits || s->losses.has_unknown_commits ? ERR_CORRUPT
+                                                                : OK;
 }
 
 static void scratch_remove(const struct salvage *s)
@@ -146,6 +163,8 @@ enum err salvage_copy(struct salvage *s, struct store *to)
     }
     e = e == OK && b.ops ? store_commit(to, &list, 1) : e;
     store_batch_fini(&b);
+    if (e == OK && s->is_exact && s->has_read_failed)
+        return ERR_IO;
     return e == OK ? store_sync_now(to) : e;
 }
 

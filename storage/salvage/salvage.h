@@ -18,6 +18,7 @@ struct salvage;
 /* The records between these two keys may be missing, or be those of the commit before the last. */
 struct salvage_gap {
     struct bytes after, before; /* empty: the table's start, and its end */
+    bool has_known_keys;        /* it has only damaged records whose keys fit there, and these are suspects */
 };
 
 struct salvage_table {
@@ -37,11 +38,17 @@ struct salvage_losses {
 /* Locks the folder and reads the store. *out is the caller's also after an error, which salvage_why()
  * explains. ERR_NOTFOUND: there is no store. ERR_LOCKED, ERR_VERSION, ERR_IO. */
 MUST_USE enum err salvage_open(struct salvage **out, const char *dir);
+/* As salvage_open(), but takes only the records that the trees of the last commit lead to. So a record may be
+ * missing, but none is outdated. ERR_CORRUPT: a commit may be lost. ERR_IO also if any read has failed, since
+ * that may pass. */
+MUST_USE enum err salvage_open_exact(struct salvage **out, const char *dir);
 void salvage_close(struct salvage *s); /* NULL is fine */
 const char *salvage_why(const struct salvage *s);
 
 const struct salvage_losses *salvage_losses(const struct salvage *s);
 const char *salvage_table_name(enum store_table t);
+/* The first gap that ends behind the key; NULL: none. */
+const struct salvage_gap *salvage_gap_find(const struct salvage *s, enum store_table t, struct bytes key);
 /* Whether a gap may have keys that begin with the prefix. */
 bool salvage_has_gap(const struct salvage *s, enum store_table t, struct bytes prefix);
 /* Whether a suspect key begins with the prefix. */

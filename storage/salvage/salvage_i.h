@@ -25,8 +25,9 @@ struct salvage {
     struct memtable *records;
     struct memtable *suspects;
     struct salvage_losses losses;
+    bool is_exact;           /* see salvage_open_exact() */
     bool is_journal_counted; /* `unread` of the journal is exact */
-    bool has_read_failed;    /* a value that was intact has not been read again */
+    bool has_read_failed;    /* of a value that was intact; if is_exact, of anything */
     struct buffer value;
     const char *why;
 };
@@ -40,8 +41,6 @@ struct salvage_place salvage_place_of(const struct memtable_node *node);
 bool salvage_place_read(struct salvage *s, struct salvage_place place);
 void salvage_suspect_add(struct salvage *s, enum store_table t, struct bytes key);
 void salvage_key_delete(struct memtable *m, enum store_table t, struct bytes key);
-/* The first gap that ends behind the key; NULL: none. */
-const struct salvage_gap *salvage_gap_find(const struct salvage *s, enum store_table t, struct bytes key);
 
 /* salvage_pages.c: fills the index from the file. `checkpoint` may be NULL. */
 struct lmdb_meta;

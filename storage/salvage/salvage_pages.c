@@ -31,6 +31,7 @@ struct tree_walk {
     bool is_doubtful;  /* the tree and the free list claim the same page, so a right count proves nothing */
     uint64_t found;
     struct bytes last;
+    struct bytes gap_key; /* the last key of the open gap; empty: not all of its keys are known */
     uint32_t damaged_n;
 };
 
@@ -40,6 +41,7 @@ struct page_search {
     uint8_t *seen, *used, *free; /* a bit for each page: by this walk; by the last commit; in its free list */
     size_t bits_bytes;
     size_t free_txnid; /* the last key of the free list */
+    bool has_free_list;
     struct table_heads *heads;
     struct tree_walk tables[STORE_TABLES];
     struct buffer room;
@@ -61,6 +63,17 @@ static void bits_set(const struct page_search *p, uint8_t *bits, size_t first, s
 static void gap_open(struct tree_walk *w)
 {
     w->is_in_gap = w->has_gap = true;
+    w->gap_key = bytes_of(NULL, 0);
+}
+
+static void gap_open_at(const struct page_search *p, struct tree_walk *w, struct bytes key)
+{
+    const bool fits =
+        w->is_in_gap ? w->gap_key.n && bytes_cmp(w->gap_key, key) < 0 : bytes_cmp(w->last, key) < 0;
+    const struct memtable_node *suspect = memtable_seek(p->salvage->suspects, w->table, key);
+    gap_open(w);
+    if (fits && suspect && bytes_eq(memtable_key(suspect), key))
+        w->gap_key = memtable_key(suspect);
 }
 
 static void gap_close(struct page_search *p, struct tree_walk *w, struct bytes before)
@@ -69,7 +82,8 @@ static void gap_close(struct page_search *p, struct tree_walk *w, struct bytes b
     if (!w->is_in_gap)
         return;
     t->gaps = mem_room(t->gaps, t->gaps_n, &t->gaps_cap, sizeof *t->gaps);
-    t->gaps[t->gaps_n++] = (struct salvage_gap){w->last, before};
+    const bool has_known_keys = w->gap_key.n && (!before.n || bytes_cmp(w->gap_key, before) < 0);
+    t->gaps[t->gaps_n++] = (struct salvage_gap){w->last, before, has_known_keys};
     w->is_in_gap = false;
 }
 
@@ -204,7 +218,7 @@ static void entries_walk(struct page_search *p, struct tree_walk *w, const uint8
             w->found++;
             bits_set(p, p->used, pgno, 1);
         } else {
-            gap_open(w);
+            gap_open_at(p, w, r.key);
         }
     }
     if (filled != p->file.page_bytes) /* the page may have more entries than it says */
@@ -267,6 +281,8 @@ static void table_walk(struct page_search *p, enum store_table t)
         return;
     p->salvage->losses.is_damaged = true;
     if (w->is_unordered || !w->has_gap) {
+        /* A wrong pointer may have led to a free page, whose records are outdated. */
+        p->salvage->losses.has_unknown_commits |= p->salvage->is_exact && !p->has_free_list && w->found;
         p->salvage->losses.tables[t].gaps_n = 0;
         w->last = bytes_of(NULL, 0);
         gap_open(w);
@@ -333,14 +349,14 @@ static void table_count_check(struct page_search *p, enum store_table t)
 static void last_commit_read(struct page_search *p, const struct lmdb_meta *m)
 {
     struct table_heads heads = {0};
-    const bool has_free_list =
+    p->has_free_list =
         tree_walk(p, &(struct tree_walk){.kind = WALK_FREE_LIST}, &m->dbs[0]) && p->free_txnid == m->txnid;
-    if (!has_free_list)
+    if (!p->has_free_list)
         memset(p->free, 0, p->bits_bytes);
     heads_read(p, &heads, m, false);
     for (enum store_table t = 0; t < STORE_TABLES; t++)
         table_walk(p, t);
-    if (has_free_list && p->salvage->losses.is_damaged)
+    if (p->has_free_list && p->salvage->losses.is_damaged && !p->salvage->is_exact)
         orphans_take(p, m->last_pgno);
     for (enum store_table t = 0; t < STORE_TABLES; t++)
         table_count_check(p, t);
@@ -382,6 +398,7 @@ void salvage_pages_read(struct salvage *s, const struct lmdb_meta *checkpoint)
     struct lmdb_snapshot metas[LMDB_METAS];
     bool is_sure;
     lmdb_pages_init(&p.file, s->fd, metas);
+    p.file.has_read_failed = s->is_exact ? &s->has_read_failed : NULL;
     p.bits_bytes = p.file.count / 8 + 1;
     p.seen = mem_zalloc(3 * p.bits_bytes);
     p.used = p.seen + p.bits_bytes;
@@ -389,7 +406,8 @@ void salvage_pages_read(struct salvage *s, const struct lmdb_meta *checkpoint)
     const unsigned newer = newer_find(&p.file, metas, &is_sure);
     s->losses.has_unknown_commits = !checkpoint && !is_sure;
     last_commit_read(&p, checkpoint ? checkpoint : &metas[newer].page.meta);
-    older_commit_read(&p, &metas[checkpoint ? newer : !newer].page.meta);
+    if (!s->is_exact)
+        older_commit_read(&p, &metas[checkpoint ? newer : !newer].page.meta);
     buffer_fini(&p.room);
     free(p.seen);
 }

@@ -59,6 +59,11 @@ def flip_page(node: Node, client_id: str) -> None:
     flip(node, sorted(pages & set(store_pages.tables(store_of(node))["state"])))
 
 
+def losses_of(node: Node) -> list[tuple[str, str]]:
+    """The kind and the client id of each record that the node has reported as lost."""
+    return re.findall(r'partition record lost partition=\d+ kind="(\w+)" client_id="(.*)"', node.log())
+
+
 def wipe(node: Node) -> None:
     shutil.rmtree(os.path.join(node.data, "replicated"))
 
@@ -151,8 +156,7 @@ class RepairTest(PartitionCase):
         nodes.await_state("safe")
         self.assert_all_kept(nodes, but=IDS[5])
         self.assertIn("partition_data_lost: 3 damaged records", nodes[0].ask("health"))
-        self.assertCountEqual(re.findall(r'partition record lost partition=\d+ kind="(\w+)" client_id="(.*)"', nodes[0].log()),
-                              [("queued_messages", IDS[5]), ("session", "moses-its-session"), ("subscription", "keeps-its-session")])
+        self.assertCountEqual(losses_of(nodes[0]), [("queued_messages", IDS[5]), ("session", "moses-its-session"), ("subscription", "keeps-its-session")])
         self.assertEqual(self.total(nodes, "messages.dropped.store_damaged"), 1)
         self.assertEqual([self.fetch(nodes[0], i) for i in ("loses-its-session", "keeps-its-session")], [(False, [])] * 2)
         nodes[0].stop()
@@ -168,9 +172,43 @@ class RepairTest(PartitionCase):
         nodes.start()
         until(lambda: all(node.counted("replication.damage.lost") == 2 for node in nodes), 60, nodes.log)
         for node in nodes:
-            self.assertCountEqual(re.findall(r'partition record lost partition=\d+ kind="(\w+)" client_id="(.*)"', node.log()),
-                                  [("queued_messages", IDS[5]), ("session", "moses-its-session")])
+            self.assertCountEqual(losses_of(node), [("queued_messages", IDS[5]), ("session", "moses-its-session")])
         self.assert_all_kept(nodes, but=IDS[5])
+
+    def test_pages_that_are_damaged_in_all_copies_cost_only_their_damaged_records(self) -> None:
+        nodes = self.stopped_cluster()
+        for node in nodes[:2]:
+            flip_page(node, IDS[5])
+            flip_message(node, IDS[5])
+            flip(node, places_with(node, b"filter/keeps"))
+        wipe(nodes[2])
+        nodes.start().await_state("safe")
+        self.assert_all_kept(nodes, but=IDS[5])
+        self.assertEqual({loss for node in nodes for loss in losses_of(node)}, {("queued_messages", IDS[5]), ("subscription", "keeps-its-session")})
+        self.assertEqual(self.total(nodes, "messages.dropped.store_damaged"), 1)
+        self.assertEqual(self.fetch(nodes[0], "keeps-its-session"), (False, []))
+
+    def test_stores_that_do_not_open_and_lack_rows_keep_their_votes(self) -> None:
+        nodes = self.stopped_cluster()
+        for i in (0, 1):
+            flip(nodes[i], store_pages.tables(store_of(nodes[i]))["meta"][-1:])
+            for client_id in IDS[i::2]:
+                flip_message(nodes[i], client_id)
+        wipe(nodes[2])
+        nodes.start().await_state("safe")
+        self.assertEqual({i: self.fetch(nodes[0], i) for i in IDS}, {i: (True, [payload_of(i)]) for i in IDS})
+        self.assertEqual(self.total(nodes, "replication.damage.lost"), 0)
+        for node in nodes[:2]:
+            self.assertRegex(node.log(), r"(?s)store_set_aside.* whole=false keeps_votes=true")
+
+    def test_a_store_that_has_lost_a_vote_with_its_duplicate_gives_up_its_votes(self) -> None:
+        nodes = self.stopped_cluster()
+        for key in (b"g\x03", b"G\x03"):
+            head = b"\0\0\2\0" + key       # a record's flags, the length of its key, and the key
+            flip(nodes[0], [place + len(head) for place in places_with(nodes[0], head)])
+        nodes.start().await_state("safe")
+        self.assertIn("keeps_votes=false", nodes[0].log())
+        self.assertEqual({i: self.fetch(nodes[0], i) for i in IDS}, {i: (True, [payload_of(i)]) for i in IDS})
 
     def test_a_message_waits_for_the_node_that_is_down_and_the_scrub_mends_a_page(self) -> None:
         nodes = self.stopped_cluster()
@@ -185,7 +223,7 @@ class RepairTest(PartitionCase):
         self.assertEqual(self.total(nodes, "replication.damage.lost"), 0)
         nodes.start([2])
         self.assertEqual(waiting.recv(timeout=60).payload, payload_of(IDS[5]))
-        until(lambda: "store_rebuilt" in nodes[2].log() and nodes[0].ask("health").count(": healthy") == 3, 60, nodes.log)
+        until(lambda: "keeps_votes=true" in nodes[2].log() and nodes[0].ask("health").count(": healthy") == 3, 60, nodes.log)
         self.assertNotIn("store_set_aside", nodes[2].log())
 
     def test_a_page_that_hides_a_message_of_a_running_node_is_repaired(self) -> None:

@@ -78,7 +78,7 @@ class Replicas(SalvageCase):
         nodes.await_state("safe")
         self.assertEqual(self.missing(nodes[0], count), 0)
         self.assertNotIn("store_set_aside", nodes[0].log() + nodes[1].log())
-        self.assertIn("store_rebuilt", nodes[0].log())
+        self.assertIn("keeps_votes=true", nodes[0].log())
         self.assertGreater(nodes[1].counted("replication.damage.repaired"), 0)
 
     def test_replicas_whose_salvage_has_lost_nothing_keep_their_votes(self) -> None:

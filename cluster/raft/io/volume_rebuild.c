@@ -2,7 +2,7 @@
 #include "cluster/raft/io/volume_rebuild.h"
 
 #include "cluster/raft/rebuild.h"
-#include "storage/salvage/salvage.h"
+#include "cluster/raft/salvaged.h"
 
 #include <fcntl.h>
 #include <inttypes.h>
@@ -34,20 +34,59 @@ static enum err file_replace(const char *dir)
     return is_done ? OK : ERR_IO;
 }
 
-enum err volume_rebuild(const struct volume_conf *conf)
+static enum err new_store_open(struct store **out, const struct volume_conf *conf)
 {
     char dir[PATH_MAX];
-    struct store *from = NULL, *to = NULL;
-    struct store_conf store = {conf->dir, STORE_SYNC_ALWAYS, 0, conf->map_bytes_max, conf->log};
-    enum err e = store_open_lmdb(&from, &store);
     volume_rebuild_clean(conf);
-    store.dir = new_dir(dir, conf);
-    e = e == OK ? store_open_lmdb(&to, &store) : e;
-    e = e == OK ? rebuild_store(from, to, conf->log) : e;
-    store_close(to);
-    store_close(from);
+    return store_open_lmdb(
+        out, &(struct store_conf){new_dir(dir, conf), STORE_SYNC_ALWAYS, 0, conf->map_bytes_max, conf->log});
+}
+
+/* Closes the new store, and puts it into its place if e is OK. */
+static enum err new_store_finish(struct store *store, const struct volume_conf *conf, enum err e)
+{
+    store_close(store);
     e = e == OK ? file_replace(conf->dir) : e;
     volume_rebuild_clean(conf);
+    return e;
+}
+
+/* Fills the volume from the store in `dir`. With new_id 0, that fails unless the node can keep its votes. */
+static enum err salvage_run(const struct volume_conf *conf, const char *dir, uint64_t new_id)
+{
+    struct salvage *from;
+    struct salvage_room room = {0};
+    struct store *to = NULL;
+    enum err e = new_id ? salvage_open(&from, dir) : salvage_open_exact(&from, dir);
+    e = e == OK ? salvage_room_check(from, &room) : e;
+    e = e == OK ? new_store_open(&to, conf) : e;
+    e = e == OK ? salvage_copy(from, to) : e;
+    const bool is_whole = e == OK && salvage_is_whole(from);
+    if (e == OK && !is_whole)
+        e = new_id ? salvaged_mark_outdated(to, from, new_id) : salvaged_mark_gaps(to, from);
+    e = new_store_finish(to, conf, e);
+    if (e == OK)
+        LOG(conf->log, LOG_WARNING,
+            "raft store_salvaged records=%" PRIu64 " commits_lost=%" PRIu64 " whole=%s keeps_votes=%s",
+            room.records, salvage_losses(from)->commits, is_whole ? "true" : "false",
+            is_whole || !new_id ? "true" : "false");
+    salvage_close(from);
+    return e;
+}
+
+/* A salvage also gets the intact rows of a damaged page, but only a rebuild can tell whether read errors
+ * last. */
+enum err volume_rebuild(const struct volume_conf *conf)
+{
+    struct store *from = NULL, *to = NULL;
+    if (salvage_run(conf, conf->dir, 0) == OK)
+        return OK;
+    enum err e = store_open_lmdb(
+        &from, &(struct store_conf){conf->dir, STORE_SYNC_ALWAYS, 0, conf->map_bytes_max, conf->log});
+    e = e == OK ? new_store_open(&to, conf) : e;
+    e = e == OK ? rebuild_store(from, to, conf->log) : e;
+    store_close(from);
+    e = new_store_finish(to, conf, e);
     if (e != OK)
         LOG(conf->log, LOG_ERROR, "raft rebuild_failed error=\"%s\"", err_name(e));
     return e;
@@ -55,26 +94,9 @@ enum err volume_rebuild(const struct volume_conf *conf)
 
 void volume_salvage(const struct volume_conf *conf, const char *aside, uint64_t id)
 {
-    char dir[PATH_MAX];
-    struct salvage *from = NULL;
-    struct salvage_room room = {0};
-    struct store *to = NULL;
-    const struct store_conf store = {new_dir(dir, conf), STORE_SYNC_ALWAYS, 0, conf->map_bytes_max,
-                                     conf->log};
-    enum err e = mkdir(conf->dir, 0700) == 0 ? salvage_open(&from, aside) : ERR_IO;
-    e = e == OK ? salvage_room_check(from, &room) : e;
-    e = e == OK ? store_open_lmdb(&to, &store) : e;
-    e = e == OK ? salvage_copy(from, to) : e;
-    const bool is_whole = e == OK && salvage_is_whole(from);
-    e = e == OK && !is_whole ? rebuild_as_salvaged(to, from, id) : e;
-    store_close(to);
-    e = e == OK ? file_replace(conf->dir) : e;
-    volume_rebuild_clean(conf);
-    if (e == OK)
-        LOG(conf->log, LOG_WARNING,
-            "raft store_salvaged records=%" PRIu64 " commits_lost=%" PRIu64 " whole=%s", room.records,
-            salvage_losses(from)->commits, is_whole ? "true" : "false");
-    else
+    enum err e = mkdir(conf->dir, 0700) == 0 ? OK : ERR_IO;
+    if (e == OK && salvage_run(conf, aside, 0) != OK)
+        e = salvage_run(conf, aside, id);
+    if (e != OK)
         LOG(conf->log, LOG_ERROR, "raft salvage_failed error=\"%s\"", err_name(e));
-    salvage_close(from);
 }

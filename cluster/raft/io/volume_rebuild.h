@@ -10,8 +10,8 @@
  * store_open_lmdb() and rebuild_store(); they are logged. */
 MUST_USE enum err volume_rebuild(const struct volume_conf *conf);
 /* Fills the place of a volume that was set aside with what a salvage finds in the folder `aside`. The node
- * gets the new Raft id unless the salvage has lost nothing. If the salvage fails, for example for lack of
- * room, the place stays empty. Logs the outcome. */
+ * gets the new Raft id if the salvage may have lost a vote or a commit. If the salvage fails, for example for
+ * lack of room, the place stays empty. Logs the outcome. */
 void volume_salvage(const struct volume_conf *conf, const char *aside, uint64_t id);
 /* Deletes what a crash during a rebuild has left. */
 void volume_rebuild_clean(const struct volume_conf *conf);

@@ -142,6 +142,23 @@ static struct outcome image_check(const struct damaged_store *d, size_t length)
     return o;
 }
 
+/* An exact salvage gives no outdated record, and has a gap for each missing one. Returns false if it fails.
+ */
+static bool exact_check(const struct damaged_store *d)
+{
+    struct salvage *s;
+    const enum err e = salvage_open_exact(&s, d->place.dir);
+    for (unsigned n = 0; e == OK && n < KEYS * array_len(tables); n++) {
+        char buf[32];
+        struct bytes value = {0};
+        const bool is_there = salvage_get(s, tables[n / KEYS], key_of(buf, n % KEYS), &value);
+        assert_true(is_current(d, n % KEYS, is_there, value) ||
+                    (!is_there && salvage_has_gap(s, tables[n / KEYS], key_of(buf, n % KEYS))));
+    }
+    salvage_close(s);
+    return e == OK;
+}
+
 /* The number of keys that the store has as they were committed. */
 static unsigned store_check(struct damaged_store *d)
 {
@@ -393,7 +410,7 @@ static void test_random_damage(void **state)
     struct random r = random_of(103);
     uint8_t *whole = mem_dup(d->image.p, d->image.n);
     const uint32_t pages = (uint32_t)(d->image.n / PAGE), rounds = series_size(400, 40000);
-    unsigned damaged = 0, lost = 0;
+    unsigned damaged = 0, lost = 0, exact = 0;
     for (uint32_t round = 0; round < rounds; round++) {
         const uint32_t kind = random_below(&r, 8);
         const size_t cut = 1 + random_below(&r, random_below(&r, 2) ? 4 * PAGE : (uint32_t)d->image.n);
@@ -411,6 +428,7 @@ static void test_random_damage(void **state)
         const struct outcome o = image_check(d, length);
         damaged += o.losses.is_damaged;
         lost += o.lost;
+        exact += o.losses.is_damaged && exact_check(d);
         if (round % 4 == 0 && o.losses.is_damaged)
             store_replace(d, length);
         else if (round % 4 == 0)
@@ -418,7 +436,7 @@ static void test_random_damage(void **state)
         memcpy(d->image.p, whole, d->image.n);
     }
     print_message("%u of %u files were damaged, and %u records lost\n", damaged, rounds, lost);
-    assert_true(damaged > rounds / 4);
+    assert_true(damaged > rounds / 4 && exact > damaged / 2);
     free(whole);
 }
 
