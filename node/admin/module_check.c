@@ -12,6 +12,7 @@ static bool route_check(const struct api_route *r, struct text *why)
     const bool is_first = api_route_find(r->method, r->path, &params, &allowed) == r;
     const char *fault = !is_first                                ? "is hidden by an earlier one"
                         : r->body && r->body_form == API_NOTHING ? "has a body, but no body_form"
+                        : !r->role                               ? "has no role"
                                                                  : NULL;
     api_params_fini(&params);
     if (fault)

@@ -23,11 +23,11 @@ enum api_scope {
 };
 
 enum api_role {
-    API_OPEN,   /* anybody */
-    API_SELF,   /* whoever has logged in, also one who has to change the password first */
-    API_VIEWER, /* may look */
-    API_ADMIN,  /* may change */
-    API_PERSON, /* an administrator who has logged in: not by an API key */
+    API_OPEN = 1, /* anybody; not 0, so that a route without a role is not open */
+    API_SELF,     /* whoever has logged in, also one who has to change the password first */
+    API_VIEWER,   /* may look */
+    API_ADMIN,    /* may change */
+    API_PERSON,   /* an administrator who has logged in: not by an API key */
 };
 
 #define API_WHO_CTL "ctl" /* the name under which commands call routes */

@@ -247,6 +247,7 @@ static void a_mistake_in_a_row_is_named(void **state)
 {
     static const struct api_route formless[] = {
         {.method = API_PUT, .path = "/knocker", .body = &doorbell_shape}, {0}};
+    static const struct api_route roleless[] = {{.method = API_POST, .path = "/knocker"}, {0}};
     static const struct api_route again[] = {{.method = API_GET, .path = "/doorbell"}, {0}};
     (void)state;
     mistake_assert((struct admin_module){.commands = {doorbell_commands}},
@@ -255,6 +256,7 @@ static void a_mistake_in_a_row_is_named(void **state)
                    "the route GET /doorbell is hidden by an earlier one");
     mistake_assert((struct admin_module){.routes = {formless}},
                    "the route PUT /knocker has a body, but no body_form");
+    mistake_assert((struct admin_module){.routes = {roleless}}, "the route POST /knocker has no role");
 }
 
 int main(int argc, char **argv)
