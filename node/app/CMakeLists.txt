@@ -94,6 +94,12 @@ target_link_libraries(covey PRIVATE node_app)
 # The program is the process of each plugin, too, which finds the broker's functions there.
 set(plugin_exports -Wl,-u,mosquitto_broker_publish -Wl,-u,mosquitto_client_id_hashv -Wl,-u,mosquitto_control_generic_callback -Wl,-u,mosquitto_sub_matches_acl -Wl,--dynamic-list=${CMAKE_SOURCE_DIR}/node/plugins/mosquitto/exports.txt)
 target_link_options(covey PRIVATE ${plugin_exports})
+# The program's tables have 15,000 pointers, whose relocations would take 350 kB. glibc 2.36 reads them packed.
+include(CheckSymbolExists)
+check_symbol_exists(DT_RELR elf.h COVEY_HAS_RELR)
+if(COVEY_HAS_RELR AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 AND NOT COVEY_TESTS AND NOT COVEY_SANITIZE)
+  target_link_options(covey PRIVATE -Wl,-z,pack-relative-relocs)
+endif()
 set_target_properties(covey PROPERTIES LINK_DEPENDS ${CMAKE_SOURCE_DIR}/node/plugins/mosquitto/exports.txt)
 install(TARGETS covey RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 
