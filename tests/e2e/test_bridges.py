@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Covey's own bridges: what crosses, how they connect, and what they do when a broker refuses."""
 import contextlib
+import json
 import os
 import socket
 import ssl
@@ -272,6 +273,20 @@ class InACluster(BridgeCase, ClusterCase):
         self.peer(hub).publish("both/in/end", b"x", qos=1)
         self.assertEqual(self.before(there, "both/out/end"), [("both/out/queued", b"x")])
         self.assertEqual(self.before(here, "both/in/end"), [("both/in/1", b"x")])
+
+    def test_the_queue_is_counted_whichever_node_leads_it(self) -> None:
+        """Only the first node has the bridge, and a drain gives its session another leader."""
+        line = Line(self, Mosquitto(self).port)
+        nodes = self.cluster(3, each={0: self.settings(line.port, out=["out/#"])})
+        self.await_state(nodes[0], "up connected")
+        line.cut()
+        self.peer(nodes[1]).publish("out/1", b"x", qos=1, expect=(0,))
+
+        def is_counted_elsewhere() -> bool:
+            rows = json.loads(nodes[0].ask("api", "/bridges"))["data"]
+            return [row["queued"] for row in rows if row["node"] != "covey@n1"] == [1]
+        nodes[0].ask("cluster", "drain")
+        until(is_counted_elsewhere, WAIT, lambda: nodes[0].ask("api", "/bridges"))
 
     def test_a_node_that_has_left_gives_its_bridge_up(self) -> None:
         nodes = self.cluster(3, self.settings(Mosquitto(self).port, both=["both/#"]))

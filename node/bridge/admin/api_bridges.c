@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/admin/kit/ask.h"
 #include "node/admin/routes.h"
 #include "node/admin/settings/setting_change.h"
 #include "node/admin/walk.h"
@@ -43,8 +44,26 @@ static json_t *row(const struct api_call *c, const char *name, const struct brid
     json_put(o, "retried", json_of_u64(n->retried[SIDE_LOCAL] + n->retried[SIDE_REMOTE]));
     json_put(o, "queued", json_of_u64(bridges_queued_here(c->env, name)));
     json_put(o, "throttled", json_boolean(s->is_throttled));
-    topics_put(o, bridge_manager_record(c->env->conf.bridges, bytes_str(name)));
     return o;
+}
+
+static void on_waiting_queue(void *names, const struct bridge_queue_info *q)
+{
+    if (q->messages && !q->is_orphaned)
+        json_push(names, json_of_bytes(q->name));
+}
+
+/* A bridge's queue is at the leader of its session, whose configuration may lack the bridge. */
+static void foreign_queues_put(const struct api_call *c, json_t *rows)
+{
+    json_t *names = json_array();
+    bridge_queues_ask(c->env->conf.io, c->env->conf.node, on_waiting_queue, names);
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        const char *name = json_string_value(json_array_get(names, i));
+        if (!bridge_manager_record(c->env->conf.bridges, bytes_str(name)))
+            json_push(rows, row(c, name, &(struct bridge_status){.state = BRIDGE_OFF}));
+    }
+    json_decref(names);
 }
 
 static void list(struct api_call *c)
@@ -52,8 +71,13 @@ static void list(struct api_call *c)
     json_t *rows = json_array();
     struct bridge_status s;
     const char *name;
-    for (size_t i = 0; (name = bridge_manager_status_at(c->env->conf.bridges, i, &s)); i++)
-        json_push(rows, row(c, name, &s));
+    for (size_t i = 0; (name = bridge_manager_status_at(c->env->conf.bridges, i, &s)); i++) {
+        json_t *o = row(c, name, &s);
+        topics_put(o, bridge_manager_record(c->env->conf.bridges, bytes_str(name)));
+        json_push(rows, o);
+    }
+    if (c->env->conf.cluster && !c->is_local)
+        foreign_queues_put(c, rows);
     walk_answer(c, rows);
 }
 
