@@ -4,6 +4,7 @@ import pathlib
 import socket
 import subprocess
 import types
+from collections.abc import Callable
 from typing import Any
 
 from api import Api, ApiClusterCase
@@ -102,6 +103,37 @@ class SourcesOfThreeNodes(SourceCase, ApiClusterCase):
         self.store.revoke("loses", "new")
         until(lambda: not self.may(loses, "new"), 40, nodes.log)
         self.assertTrue(self.may(stays, "t"))
+
+    def deletion_follows_despite(self, fault: Callable[[TcpProxy], None]) -> None:
+        """The deleted user's client is behind so many others that a timeout for each of them would take minutes."""
+        stays, goes = f"stays-{fault.__name__}", f"goes-{fault.__name__}"
+        for name in (stays, goes):
+            self.store.add(name)
+            self.store.allow(name, "t")
+        proxy = TcpProxy(self, self.store.tls_port)
+        source = {**self.store.record, "request_timeout": "3s", "refresh_interval": "1h"}
+        nodes = self.cluster(3, {"user_sources": {"db": source}}, each={2: {"user_sources": {"db": {**source, "server": proxy.address}}}})
+        *others, deleted = (self.await_login(nodes[2], name) for name in [stays] * 100 + [goes])
+        self.store.delete(goes)
+        fault(proxy)
+        nodes[0].ask("auth", "refresh")
+        deleted.expect_disconnect(DENIED, timeout=60)
+        self.assertTrue(all(self.may(client, "t") for client in others))
+
+    def test_a_locked_table_of_acls_holds_up_no_deletion(self) -> None:
+        def lock(_: TcpProxy) -> None:
+            self.addCleanup(self.store.server.begin("BEGIN; LOCK TABLE mqtt_acl; SELECT pg_sleep(600)").wait)
+            self.addCleanup(self.store.ask, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE wait_event = 'PgSleep'")
+            until(lambda: "pg_sleep" in " ".join(self.store.server.ask("SELECT query FROM pg_stat_activity WHERE wait_event = 'PgSleep'")), 20, "the lock")
+        self.deletion_follows_despite(lock)
+
+    def test_a_silent_link_and_a_broken_query_hold_up_no_deletion(self) -> None:
+        def silence(proxy: TcpProxy) -> None:
+            proxy.target = self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
+            proxy.forget()
+            self.store.ask("ALTER TABLE mqtt_acl RENAME TO no_acl")
+            self.addCleanup(self.store.ask, "ALTER TABLE no_acl RENAME TO mqtt_acl")
+        self.deletion_follows_despite(silence)
 
     def test_stale_rows_admit_no_deleted_user(self) -> None:
         proxy = TcpProxy(self, self.store.tls_port)

@@ -13,10 +13,10 @@ struct refresher {
     struct hook_pools *sets;
     void (*answer)(void *ctx, struct source_set *set, struct review *r);
     void *ctx;
-    pthread_t thread;
-    bool is_running;
+    pthread_t threads[2];
+    uint32_t threads_n;
     pthread_mutex_t lock; /* for all below */
-    pthread_cond_t wake;
+    pthread_cond_t wake, stop;
     struct list urgent, routine;
     bool is_stopping;
 };
@@ -35,40 +35,55 @@ static struct review *review_pop(struct refresher *r)
     return l ? container_of(l, struct review, link) : NULL;
 }
 
-/* Sets *out to the next review, or to NULL if none comes for a while. Returns false at the stop. */
-static bool review_await(struct refresher *r, struct review **out)
+/* Returns the next review, or NULL at the stop. */
+static struct review *review_await(struct refresher *r)
 {
-    const struct timespec until = mono_in_ms(PROBE_EVERY_MS);
+    struct review *review = NULL;
     pthread_mutex_lock(&r->lock);
-    if (!r->is_stopping && list_is_empty(&r->urgent) && list_is_empty(&r->routine))
-        pthread_cond_clockwait(&r->wake, &r->lock, CLOCK_MONOTONIC, &until);
-    const bool goes_on = !r->is_stopping;
-    *out = goes_on ? review_pop(r) : NULL;
+    while (!r->is_stopping && !(review = review_pop(r)))
+        pthread_cond_wait(&r->wake, &r->lock);
     pthread_mutex_unlock(&r->lock);
-    return goes_on;
+    return review;
 }
 
 /* The sources are taken after the review, so they are never older than those that have admitted its client.
  */
-static void *refresher_run(void *arg)
+static void *reviews_run(void *arg)
 {
     struct refresher *r = arg;
     struct source_set none = {0};
-    struct review *review = NULL;
-    uint64_t probe_ms = 0;
+    for (struct review *review; (review = review_await(r));) {
+        struct hook_pool *pool = hook_pools_take(r->sets);
+        r->answer(r->ctx, pool ? hook_pool_ctx(pool) : &none, review);
+        hook_pool_unref(pool);
+    }
+    return NULL;
+}
+
+/* Returns false at the stop. */
+static bool probe_await(struct refresher *r)
+{
+    const struct timespec until = mono_in_ms(PROBE_EVERY_MS);
+    pthread_mutex_lock(&r->lock);
+    if (!r->is_stopping)
+        pthread_cond_clockwait(&r->stop, &r->lock, CLOCK_MONOTONIC, &until);
+    const bool goes_on = !r->is_stopping;
+    pthread_mutex_unlock(&r->lock);
+    return goes_on;
+}
+
+static void *probes_run(void *arg)
+{
+    struct refresher *r = arg;
     do {
         struct hook_pool *pool = hook_pools_take(r->sets);
-        struct source_set *set = pool ? hook_pool_ctx(pool) : &none;
-        if (review)
-            r->answer(r->ctx, set, review);
-        if (mono_ms() >= probe_ms) {
-            for (uint32_t i = 0; i < set->confs.n; i++)
-                source_probe(set->sources[i]);
+        struct source_set *set = pool ? hook_pool_ctx(pool) : NULL;
+        for (uint32_t i = 0; set && i < set->confs.n; i++)
+            source_probe(set->sources[i]);
+        if (set)
             source_set_recheck(set);
-            probe_ms = mono_ms() + PROBE_EVERY_MS;
-        }
         hook_pool_unref(pool);
-    } while (review_await(r, &review));
+    } while (probe_await(r));
     return NULL;
 }
 
@@ -80,6 +95,7 @@ struct refresher *refresher_new(struct hook_pools *sets,
     *r = (struct refresher){.sets = sets, .answer = answer, .ctx = ctx};
     pthread_mutex_init(&r->lock, NULL);
     pthread_cond_init(&r->wake, NULL);
+    pthread_cond_init(&r->stop, NULL);
     list_init(&r->urgent);
     list_init(&r->routine);
     return r;
@@ -87,8 +103,10 @@ struct refresher *refresher_new(struct hook_pools *sets,
 
 enum err refresher_start(struct refresher *r)
 {
-    r->is_running = r->is_running || pthread_create(&r->thread, NULL, refresher_run, r) == 0;
-    return r->is_running ? OK : ERR_LIMIT;
+    for (; r->threads_n < array_len(r->threads); r->threads_n++)
+        if (pthread_create(&r->threads[r->threads_n], NULL, r->threads_n ? probes_run : reviews_run, r) != 0)
+            return ERR_LIMIT;
+    return OK;
 }
 
 void refresher_stop(struct refresher *r)
@@ -96,10 +114,10 @@ void refresher_stop(struct refresher *r)
     pthread_mutex_lock(&r->lock);
     r->is_stopping = true;
     pthread_cond_signal(&r->wake);
+    pthread_cond_signal(&r->stop);
     pthread_mutex_unlock(&r->lock);
-    if (r->is_running)
-        pthread_join(r->thread, NULL);
-    r->is_running = false;
+    while (r->threads_n)
+        pthread_join(r->threads[--r->threads_n], NULL);
 }
 
 void refresher_free(struct refresher *r)
@@ -107,6 +125,7 @@ void refresher_free(struct refresher *r)
     for (struct review *review; (review = review_pop(r));)
         review_drop(review);
     pthread_cond_destroy(&r->wake);
+    pthread_cond_destroy(&r->stop);
     pthread_mutex_destroy(&r->lock);
     free(r);
 }

@@ -3,7 +3,8 @@
 #define COVEY_IO_SOURCES_REFRESHER_H
 
 /* The thread for reviews that need user sources (node/core/access/review.h). It takes one after the other, so
- * it never uses more than one connection to a database. It also probes the sources that are away. */
+ * it never uses more than one connection to a database. A second thread probes the sources, so that no review
+ * waits for the timeout of a probe. */
 
 #include "node/core/access/review.h"
 #include "node/io/sources/source_set.h"
@@ -14,7 +15,8 @@ struct refresher;
 struct refresher *refresher_new(struct hook_pools *sets,
                                 void (*answer)(void *ctx, struct source_set *set, struct review *r),
                                 void *ctx);
-/* Starts the thread unless it runs. ERR_LIMIT: there is none to be had. The owner's thread, as the next two.
+/* Starts the threads unless they run. ERR_LIMIT: there are none to be had. The owner's thread, as the next
+ * two.
  */
 MUST_USE enum err refresher_start(struct refresher *r);
 void refresher_stop(struct refresher *r);

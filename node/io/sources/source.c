@@ -20,6 +20,14 @@ enum {
     REPEAT_INTERVAL_MS = 2000,
     CONTROL_INTERVAL_MS = 1000,
     LOG_INTERVAL_MS = 10000,
+    STALL_TIMEOUTS = 2, /* in a row; a single one may be due to its client */
+    STALL_PAUSE = 4,    /* times the duration of the last timeout */
+};
+
+/* The timeouts of one kind of query, as while its table is locked. */
+struct stall {
+    uint32_t timeouts;
+    uint64_t until_ms; /* reviews leave such queries out until then, or until one is answered */
 };
 
 struct source {
@@ -33,8 +41,10 @@ struct source {
     uint64_t repeat_after_ms; /* of the thread that probes */
     pthread_mutex_t lock;     /* for all below */
     struct breaker breaker;
-    bool is_away;         /* the last attempt has got no answer */
-    uint64_t answered_ms; /* 0: never */
+    bool is_away;           /* the last attempt has got no answer */
+    bool is_down;           /* see source_is_down() */
+    struct stall stalls[3]; /* see stall_of() */
+    uint64_t answered_ms;   /* 0: never */
     struct failed_queries failed;
     struct query control; /* a recent query that has found a user; no words: there was none */
     uint64_t control_after_ms;
@@ -78,11 +88,18 @@ void source_free(struct source *s)
 struct attempt {
     const struct query *query;
     bool has_passed; /* its values have worked before */
-    bool is_probe;   /* of the breaker */
+    bool is_of_review;
+    bool is_probe; /* of the breaker */
     enum driver_result result;
     bool is_sent;
+    uint64_t began_ms;
     char error[CONNECTOR_ERROR_MAX];
 };
+
+static bool query_is_for_user(const struct query *q)
+{
+    return strcmp(q->purpose, "user") == 0;
+}
 
 static bool attempt_has_failed(const struct attempt *a)
 {
@@ -91,6 +108,7 @@ static bool attempt_has_failed(const struct attempt *a)
 
 static void attempt_run(struct source *s, struct attempt *a, struct rows *out)
 {
+    a->began_ms = mono_ms();
     a->result = connection_pool_ask(s->pool, a->query, out, &a->is_sent, a->error);
     if (a->result == DRIVER_BAD_VALUE && a->has_passed)
         a->result = DRIVER_FAILED;
@@ -122,6 +140,23 @@ static void failed_queries_update(struct source *s, const struct attempt *a, uin
     failed_queries_add(&s->failed, &f);
 }
 
+static struct stall *stall_of(struct source *s, const struct query *q)
+{
+    return &s->stalls[query_is_for_user(q) ? 0 : strcmp(q->purpose, "acl") == 0 ? 1 : 2];
+}
+
+/* Under the lock. An outage of the whole server ends the stalls, so that none outlasts it. */
+static void stalls_update(struct source *s, const struct attempt *a, uint64_t now_ms)
+{
+    struct stall *stall = a->query == &s->ping ? NULL : stall_of(s, a->query);
+    if (s->is_down)
+        memset(s->stalls, 0, sizeof s->stalls);
+    else if (stall && a->result != DRIVER_LOST)
+        *stall = (struct stall){0};
+    else if (stall && a->is_of_review && a->is_sent && ++stall->timeouts >= STALL_TIMEOUTS)
+        stall->until_ms = now_ms + STALL_PAUSE * (now_ms - a->began_ms);
+}
+
 /* Only a server that is away opens the breaker: a client may be able to make a query fail. */
 static void attempt_note(struct source *s, const struct attempt *a)
 {
@@ -136,6 +171,8 @@ static void attempt_note(struct source *s, const struct attempt *a)
         (a->query == &s->ping ? is_away : attempt_has_failed(a)) && now_ms >= s->log_after_ms;
     breaker_note(&s->breaker, !is_away, a->is_probe, now_ms);
     failed_queries_update(s, a, now_ms);
+    stalls_update(s, a, now_ms);
+    s->is_down = is_away && (s->is_down || a->query == &s->ping);
     s->is_away = is_away;
     if (is_away)
         memcpy(s->error, a->error, sizeof s->error);
@@ -150,11 +187,14 @@ static void attempt_note(struct source *s, const struct attempt *a)
         LOG(s->log, LOG_NOTICE, "auth source answers again source=%s", s->conf->name);
 }
 
-/* Returns false, and gives the attempt its outcome, if the breaker is open. */
+/* Returns false, and gives the attempt its outcome, if the breaker is open. Reviews come one after the other,
+ * so a timeout holds up all of them: they leave it to the probes to find the end of one. */
 static bool attempt_is_let(struct source *s, struct attempt *a)
 {
     pthread_mutex_lock(&s->lock);
-    const bool is_let = breaker_lets(&s->breaker, mono_ms(), &a->is_probe);
+    const bool would_time_out =
+        a->is_of_review && (s->is_down || mono_ms() < stall_of(s, a->query)->until_ms);
+    const bool is_let = !would_time_out && breaker_lets(&s->breaker, mono_ms(), &a->is_probe);
     a->has_passed |= failed_queries_has_passed(&s->failed, a->query);
     memcpy(a->error, s->error, sizeof a->error);
     pthread_mutex_unlock(&s->lock);
@@ -176,11 +216,12 @@ void source_health_get(struct source *s, struct source_health *out)
     pthread_mutex_unlock(&s->lock);
 }
 
-bool source_is_reachable(struct source *s)
+bool source_is_down(struct source *s)
 {
-    struct source_health health;
-    source_health_get(s, &health);
-    return health.is_reachable;
+    pthread_mutex_lock(&s->lock);
+    const bool is_down = s->is_down;
+    pthread_mutex_unlock(&s->lock);
+    return is_down;
 }
 
 /* The ping also goes out while the breaker is open, so that all nodes see the end of an outage at once. */
@@ -266,11 +307,6 @@ static void control_check(struct source *s, struct attempt *a)
     query_fini(&control);
 }
 
-static bool query_is_for_user(const struct query *q)
-{
-    return strcmp(q->purpose, "user") == 0;
-}
-
 static void server_ask(struct source *s, struct attempt *a, struct rows *out)
 {
     if (!attempt_is_let(s, a))
@@ -299,7 +335,8 @@ enum lookup_result source_fetch(struct source *s, struct lookup *l, const struct
     const bool is_cached = s->cache && strcmp(q->purpose, "bind") != 0;
     const bool reads_cache = is_cached && cache == SOURCE_CACHE_READ;
     const uint64_t asked_ms = mono_ms();
-    struct attempt a = {.query = q, .has_passed = cache == SOURCE_CACHE_RENEW};
+    struct attempt a = {
+        .query = q, .has_passed = cache == SOURCE_CACHE_RENEW, .is_of_review = cache == SOURCE_CACHE_RENEW};
     if (reads_cache && row_cache_find(s->cache, q, ROW_CACHE_FRESH, s->conf->cache_ms, out))
         return LOOKUP_OK;
     server_ask(s, &a, out);

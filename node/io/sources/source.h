@@ -39,7 +39,8 @@ struct source_health {
 };
 void source_health_get(struct source *s, struct source_health *out);
 
-bool source_is_reachable(struct source *s); /* as in source_health */
+/* Whether a ping has got no answer, and nothing has got one since. */
+bool source_is_down(struct source *s);
 
 /* Returns the cache, or NULL if the source keeps no rows. */
 struct row_cache *source_cache_find(struct source *s);

@@ -79,7 +79,7 @@ static bool rows_are_relayed(struct inquiry *i, const struct query *q, struct ro
 {
     struct source *s = i->set->sources[i->at];
     const uint64_t asked_ms = mono_ms();
-    if (!i->relay || source_is_reachable(s) ||
+    if (!i->relay || !source_is_down(s) ||
         !relay_ask(i->relay, i->set->confs.v[i->at].name, i->question, &i->lookup.login, q, out))
         return false;
     source_cache_set(s, &i->lookup.login, q, out, asked_ms);
