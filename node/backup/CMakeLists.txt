@@ -11,6 +11,7 @@ covey_module(NAME node_backup SOURCES
   expiry.c
   job.c
   left_out.c
+  missing_access.c
   module.c
   origin.c
   other_files.c

@@ -162,6 +162,8 @@ API_SHAPE(backup_shape, "backup", API_HAS("node", STRING, "The node that has the
           API_HAS("other_files", ARRAY, "The files of the data directory that it lacks, such as dynsec.json"),
           API_MAY_OF("missing_secrets", ARRAY, secret_holder_shape,
                      "Whose passwords and private keys it lacks; unknown for a file of an earlier release"),
+          API_MAY("missing_access", ARRAY,
+                  "The access control of the node's configuration that it lacks, such as authorization.file"),
           API_MAY("encrypted", BOOL, "Whether it has secrets, so that a restore needs the passphrase"));
 API_SHAPE(backup_begun_shape, "backup_begun", API_HAS("node", STRING, "The node that makes it"),
           API_HAS("name", STRING, "The name under which it is listed when it is complete"));

@@ -7,6 +7,7 @@
 #include "node/admin/peers.h"
 #include "node/admin/secrets/export_secrets.h"
 #include "node/backup/backup_conf.h"
+#include "node/backup/missing_access.h"
 #include "node/backup/origin.h"
 #include "node/backup/other_files.h"
 #include "node/backup/piece.h"
@@ -431,6 +432,7 @@ struct backup *backup_new(struct admin_env *env, const struct backup_options *o,
     b->started_ms = o->started_ms;
     b->skips_down_nodes = o->skips_down_nodes;
     b->lacks = json_pack("{so}", "other_files", other_files_list(env->conf.data_dir, env->conf.backup->dir));
+    json_put(b->lacks, "missing_access", missing_access_list(env));
     b->shared = (struct shared_scan){.secrets = &b->secrets, .ahead_ms = piece_ahead_ms(env->conf.node, 0)};
     nodes_find(b);
     unit_begin(b, PIECE_READY, 0);

@@ -10,6 +10,7 @@
 #include "node/backup/archive.h"
 #include "node/backup/backup_conf.h"
 #include "node/backup/left_out.h"
+#include "node/backup/origin.h"
 #include "node/backup/piece.h"
 #include "node/backup/schedule.h"
 #include "proto/base/mem.h"
@@ -25,9 +26,21 @@ struct backups *backups_of(const struct admin_env *env)
     return module_state(env, &backup_module);
 }
 
+static void backup_note_put(struct text *out, const json_t *row)
+{
+    struct text lacks = {0};
+    backup_lacks_put(&lacks, row);
+    if (lacks.n) {
+        text_add(out, "\n");
+        text_shown(out, json_bytes(row, "name"));
+        text_printf(out, ":\n%.*s", (int)lacks.n, lacks.p);
+    }
+    text_fini(&lacks);
+}
+
 static const struct ctl_listing backup_listings[] = {
     {CTL_ARRAY("backups", "list", "/backups", "created_at node kind size name missing_nodes other_files"),
-     .flags = LISTING_ALWAYS},
+     .flags = LISTING_ALWAYS, .note_put = backup_note_put},
     {CTL_ARRAY("backups", "status", "/backups/status", "last_backup_at next_backup_at interval keep max_age"),
      .flags = LISTING_ON_REQUEST},
     {0},

@@ -53,6 +53,7 @@ bool backup_origin_read(struct backup_origin *out, struct bytes entry)
                            strings_of(said, "other_files"));
     if (json_object_get(said, "missing_secrets")) {
         json_put(out->lacks, "missing_secrets", holders_of(json_object_get(said, "missing_secrets")));
+        json_put(out->lacks, "missing_access", strings_of(said, "missing_access"));
         json_put(out->lacks, "encrypted", json_boolean(json_bool(said, "encrypted", false)));
     }
     json_decref(said);
@@ -84,6 +85,9 @@ static void secrets_line_put(struct text *out, const json_t *holders)
 void backup_lacks_put(struct text *out, const json_t *lacks)
 {
     secrets_line_put(out, json_object_get(lacks, "missing_secrets"));
+    names_line_put(out, BACKUP_ACCESS_WARNING, json_object_get(lacks, "missing_access"),
+                   ". Copy that configuration and its files yourself: a restored node admits no client "
+                   "without these keys.\n");
     names_line_put(out, "Made without ", json_object_get(lacks, "missing_nodes"),
                    ". The backup has all replicated sessions. It lacks what only a node that was down had: "
                    "its local sessions, and the messages and changes that it had not passed on.\n");

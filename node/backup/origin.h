@@ -6,13 +6,16 @@
  *
  *     {"missing_nodes": the members that were down, "other_files": see other_files.h,
  *      "missing_secrets": [{"kind", "name"}] of the records whose secrets are left out,
+ *      "missing_access": the keys of missing_access.h,
  *      "encrypted": whether it has secrets, which need the passphrase}
  *
  * It follows the name, behind a NUL, so that 0.2.0 still reads the entry. Files of releases up to 0.3.0 lack
- * the last two fields. */
+ * the last three fields. */
 
 #include "node/admin/kit/json.h"
 #include "node/admin/kit/text.h"
+
+#define BACKUP_ACCESS_WARNING "Not in the backup: the access control of "
 
 struct backup_origin {
     uint64_t started_ms; /* wall clock */

@@ -257,7 +257,7 @@ API_SHAPE(
     API_MAY("replicas", INT, "Partitions of which it has a replica"),
     API_MAY("takes_devices", BOOL, "Whether it has a running listener that other machines can reach"),
     API_MAY("awaits_access", BOOL,
-            "Whether it refuses clients after its join, until it has the members' access control"),
+            "Whether it refuses clients after a join or a restore, until it has its access control"),
     API_MAY("log_path", STRING, "The log file, where there is one"),
     {.name = "peers", .type = API_ARRAY, .of = &peer_shape, .help = "What it believes of the others"});
 API_SHAPE(verdict_shape, "cluster_verdict",

@@ -32,6 +32,7 @@ struct ctl_listing {
     const char
         *newest_by; /* without --sort, this field sorts, and the latest row is first; NULL: none does */
     unsigned flags;
+    void (*note_put)(struct text *out, const json_t *row); /* lines below a terminal's table; may be NULL */
 };
 
 #define CTL_FIGURES(group_, verb_, path_) \

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The module that keeps a node closed after a join by token, until it has the access control of the members
- * (decision 106). The node compares itself with them again and again, and copies what can be copied. */
+ * (decision 106). The node compares itself with them again and again, and copies what can be copied.
+ * After a restore, the node stays closed until it has the access control that the backup names. */
 #include "node/admin/api_parts.h"
 #include "node/admin/fan.h"
 #include "node/admin/health/health.h"
@@ -9,6 +10,7 @@
 #include "node/admin/nodes/access_copy.h"
 #include "node/admin/nodes/command_cluster.h"
 #include "node/admin/settings/drift.h"
+#include "node/backup/missing_access.h"
 #include "node/core/access/gate.h"
 #include "node/file/file_replace.h"
 #include "proto/base/check.h"
@@ -37,18 +39,34 @@ struct access_wait {
     const char *asked;           /* the member whose offer is on its way; a string of `lacks` */
     uint64_t alarm_ms, copy_ms;  /* monotonic; no alarm and no further copy before these times */
     char path[PATH_MAX];         /* of ACCESS_AWAITED_FILE */
+    bool is_joining;
+    json_t *unrestored; /* see missing_access_check() */
 };
 
+enum { ALARM_ACCESS_MISSING, ALARM_ACCESS_NOT_RESTORED };
 static const struct alarm_help access_alarms[] = {
-    {
-        "Cluster",
-        ACCESS_MISSING_ALARM,
-        LEVEL_CRITICAL,
-        "This node has joined by a token, and lacks access control that the members have, such as a login "
-        "method in their configuration files. It refuses all clients, and /readyz answers 503.",
-        "Run `covey ctl config diff`. Give this node the members' values of the keys that the alarm names, "
-        "and run `covey ctl reload`. If no member answers, start one.",
-    },
+    [ALARM_ACCESS_MISSING] =
+        {
+            "Cluster",
+            ACCESS_MISSING_ALARM,
+            LEVEL_CRITICAL,
+            "This node has joined by a token, and lacks access control that the members have, such as a "
+            "login "
+            "method in their configuration files. It refuses all clients, and /readyz answers 503.",
+            "Run `covey ctl config diff`. Give this node the members' values of the keys that the alarm "
+            "names, "
+            "and run `covey ctl reload`. If no member answers, start one.",
+        },
+    [ALARM_ACCESS_NOT_RESTORED] =
+        {
+            "Configuration and certificates",
+            "access_not_restored",
+            LEVEL_CRITICAL,
+            "This node was restored, and its configuration lacks access control that the backup's node had, "
+            "such as an ACL file. It refuses all clients, and /readyz answers 503.",
+            "Set the keys that the alarm names, and run `covey ctl reload`. To admit clients without them, "
+            "delete the file " RESTORED_ACCESS_FILE " in the data directory.",
+        },
     {0},
 };
 
@@ -70,6 +88,18 @@ static void access_round_plan(const struct access_wait *w)
     const long ms = mono_ms() < w->alarm_ms || !w->lacks ? ACCESS_ROUND_MS : ACCESS_SLOW_ROUND_MS;
     const struct timeval pause = {.tv_sec = ms / 1000, .tv_usec = ms % 1000 * 1000};
     CHECK(evtimer_add(w->timer, &pause) == 0);
+}
+
+/* Closes or opens the node, and returns whether it is closed. */
+static bool access_update(struct access_wait *w)
+{
+    struct admin_env *env = w->api->env;
+    json_decref(w->unrestored);
+    w->unrestored = missing_access_check(env);
+    const bool is_closed = w->is_joining || w->unrestored;
+    if (is_closed != env->awaits_access)
+        access_closed_set(env, is_closed);
+    return is_closed;
 }
 
 static void on_access_offer(void *arg, enum err e, struct bytes answer)
@@ -130,7 +160,9 @@ static void on_access_compared(void *arg, const json_t *missing)
         /* If the file stays, the node only compares again after its next start. */
         if (unlink(w->path) == 0)
             (void)file_folder_sync(w->path);
-        access_closed_set(w->api->env, false);
+        w->is_joining = false;
+        if (access_update(w))
+            access_round_plan(w);
     } else if (!access_offer_ask(w)) {
         access_round_plan(w);
     }
@@ -152,9 +184,10 @@ static void on_access_timer(evutil_socket_t fd, short what, void *arg)
                                            .answer = API_ONE};
     struct access_wait *w = arg;
     (void)fd, (void)what;
-    if (!access_is_awaited(w)) {
-        access_closed_set(w->api->env, false);
-    } else if (!replica_has_heard(w->api->replica)) {
+    w->is_joining = w->is_joining && access_is_awaited(w);
+    if (!access_update(w))
+        return;
+    if (!w->is_joining || !replica_has_heard(w->api->replica)) {
         access_round_plan(w);
     } else {
         w->comparison = api_call_new(w->api, &route);
@@ -164,17 +197,15 @@ static void on_access_timer(evutil_socket_t fd, short what, void *arg)
 
 /* ---- the module ---- */
 
-static void access_judge(struct admin_env *env, struct health *h)
+static void access_join_judge(const struct access_wait *w, struct health *h)
 {
-    if (!env->awaits_access)
-        return;
-    const struct access_wait *w = module_state(env, &access_wait_module);
     struct text keys = {0};
     const char *key;
     json_t *member;
     json_object_foreach (w->lacks, key, member)
         text_printf(&keys, "%s%s", keys.n ? ", " : "", key);
-    const struct health_finding f = {.alarm = mono_ms() >= w->alarm_ms ? access_alarms : NULL,
+    const struct health_finding f = {.alarm = mono_ms() >= w->alarm_ms ? &access_alarms[ALARM_ACCESS_MISSING]
+                                                                       : NULL,
                                      .not_ready = "it lacks the access control of its cluster"};
     if (keys.n)
         health_add(h, f, "This node admits no client until it agrees with the members in %.*s", (int)keys.n,
@@ -182,6 +213,31 @@ static void access_judge(struct admin_env *env, struct health *h)
     else
         health_add(h, f, "This node admits no client until the members have told it their access control");
     text_fini(&keys);
+}
+
+static void access_restore_judge(const json_t *unrestored, struct health *h)
+{
+    const struct health_finding f = {.alarm = &access_alarms[ALARM_ACCESS_NOT_RESTORED],
+                                     .not_ready = "it lacks the access control that its backup names"};
+    struct text keys = {0};
+    json_names_put(&keys, unrestored);
+    if (keys.n)
+        health_add(h, f, "This restored node admits no client until its configuration sets %.*s", (int)keys.n,
+                   keys.p);
+    else
+        health_add(h, f, "This restored node admits no client while it cannot read %s", RESTORED_ACCESS_FILE);
+    text_fini(&keys);
+}
+
+static void access_judge(struct admin_env *env, struct health *h)
+{
+    if (!env->awaits_access)
+        return;
+    const struct access_wait *w = module_state(env, &access_wait_module);
+    if (w->is_joining)
+        access_join_judge(w, h);
+    if (w->unrestored)
+        access_restore_judge(w->unrestored, h);
 }
 
 static bool access_serve(struct admin_env *env, const struct peer_request *r)
@@ -211,11 +267,10 @@ static void *access_start(struct admin_env *env)
 
 static void access_ready(struct admin_env *env)
 {
-    const struct access_wait *w = module_state(env, &access_wait_module);
-    if (!env->conf.cluster || !access_is_awaited(w))
-        return;
-    access_closed_set(env, true);
-    access_round_plan(w);
+    struct access_wait *w = module_state(env, &access_wait_module);
+    w->is_joining = env->conf.cluster && access_is_awaited(w);
+    if (access_update(w))
+        access_round_plan(w);
 }
 
 static void access_free(struct admin_env *env)
@@ -223,6 +278,7 @@ static void access_free(struct admin_env *env)
     struct access_wait *w = module_state(env, &access_wait_module);
     event_free(w->timer);
     json_decref(w->lacks);
+    json_decref(w->unrestored);
     free(w);
 }
 

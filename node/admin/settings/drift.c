@@ -219,6 +219,11 @@ const struct api_route api_routes_drift[] = {
 
 /* ---- access control ---- */
 
+bool drift_allows_anonymous(const char *key, struct bytes value)
+{
+    return strstr(key, ".allow_anonymous") && bytes_eq(value, bytes_str("true"));
+}
+
 static bool is_full_member(const struct api_call *c, const json_t *part)
 {
     return digests_of(part) && strcmp(json_str(part, "node"), api_node_name(c)) != 0 &&
@@ -233,7 +238,7 @@ static const char *lack_find(const struct api_call *c, const json_t *own, const 
     for (size_t i = 0; i < json_array_size(c->parts); i++) {
         const json_t *part = json_array_get(c->parts, i), *row = row_of(part, key);
         if (!is_full_member(c, part) || !digest_of(row) ||
-            (strstr(key, ".allow_anonymous") && bytes_eq(json_bytes(row, "value"), bytes_str("true"))))
+            drift_allows_anonymous(key, json_bytes(row, "value")))
             continue;
         if (own_digest && strcmp(own_digest, digest_of(row)) == 0)
             return NULL;

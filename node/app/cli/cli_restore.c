@@ -5,6 +5,7 @@
 
 #include "node/app/cli/progress.h"
 #include "node/app/config/folder.h"
+#include "node/backup/missing_access.h"
 #include "node/backup/origin.h"
 #include "node/backup/restore.h"
 #include "proto/base/check.h"
@@ -27,6 +28,7 @@ struct run {
     struct progress progress;
     struct text origin; /* a line about it; empty for an export */
     struct text notes;  /* for standard error */
+    json_t *missing_access;
 };
 
 static bool fail(const char *subject, const char *why)
@@ -70,6 +72,8 @@ static void origin_note(struct run *r, struct bytes entry)
     r->origin.n = r->notes.n = 0;
     json_object_del(o.lacks, "missing_secrets"); /* the records show that, also in older files */
     backup_lacks_put(&r->notes, o.lacks);
+    json_decref(r->missing_access);
+    r->missing_access = json_incref(json_object_get(o.lacks, "missing_access"));
     json_decref(o.lacks);
     text_add(&r->origin, o.nodes_n > 1 ? "Backup of the cluster " : "Backup of the node ");
     text_escaped(&r->origin, o.name, "");
@@ -157,6 +161,7 @@ static void run_fini(struct run *r)
     export_secrets_fini(&r->secrets);
     text_fini(&r->origin);
     text_fini(&r->notes);
+    json_decref(r->missing_access);
 }
 
 int cli_verify_backup(const struct cli *cli)
@@ -209,14 +214,20 @@ static bool store_build(struct run *r, const struct config *conf, const char *di
     return e == OK ? is_whole : fail(dir, err_name(e));
 }
 
+/* The mark comes first, so that no crash leaves the store without it. */
+static bool store_install(const struct run *r, const char *scratch, const char *dir)
+{
+    return (missing_access_mark(dir, r->missing_access) && store_lmdb_move(scratch, dir)) ||
+           fail(dir, strerror(errno));
+}
+
 static bool folder_fill(struct run *r, const struct config *conf)
 {
     const char *dir = conf->node.data_dir;
     char scratch[PATH_MAX];
     snprintf(scratch, sizeof scratch, "%s/restoring", dir);
     store_lmdb_remove(scratch); /* of a restore that was killed */
-    const bool is_done =
-        store_build(r, conf, scratch) && (store_lmdb_move(scratch, dir) || fail(dir, strerror(errno)));
+    const bool is_done = store_build(r, conf, scratch) && store_install(r, scratch, dir);
     store_lmdb_remove(scratch);
     return is_done;
 }
