@@ -65,6 +65,7 @@ covey_library(NAME node_admin SOURCES
   kit/heap_trimmer.c
   kit/history.c
   kit/json.c
+  kit/json_base64.c
   kit/numbers.c
   kit/offload.c
   kit/openapi.c

@@ -9,6 +9,7 @@ covey_library(NAME node_app
     cli/cli_config.c
     cli/cli_confirm.c
     cli/cli_ctl.c
+    cli/cli_dead_letter.c
     cli/cli_import.c
     cli/cli_join.c
     cli/cli_listing.c

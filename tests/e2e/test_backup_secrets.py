@@ -7,6 +7,7 @@ from api import Api
 from harness import tls_context, until
 from test_backup_schedule import ANY_SPACE, path_of
 from test_cluster_sections import WAIT, SectionCase, pem, tls
+from test_ctl_listings import at_terminal
 
 PASSPHRASE = " the länger the better "
 GROUPS = '{"jobs": {"max_attempts": 7}}'
@@ -37,9 +38,10 @@ class Secrets(SectionCase):
         row = self.made(node.api, None, plain)
         self.assertEqual((sorted(f"{m['kind']} {m['name']}" for m in row["missing_secrets"]), row["encrypted"]), (lacking, False))
         for said in (self.ctl(node, "backups", "create"), node.cli("ctl", "backup", str(plain) + "2").stderr, node.cli("verify-backup", str(plain)).stderr,
-                     self.node(start=False).cli("restore", str(plain)).stdout):
+                     self.node(start=False).cli("restore", str(plain)).stdout, at_terminal(node, "backups list")[1]):
             self.assertEqual([name for name in lacking if name in said], lacking, said)
             self.assertNotIn("passwords of connectors", said)
+        self.assertNotIn("bridges.cloud", self.ctl(node, "backups", "list"))
 
         for wrong in ("", "too short", "# a comment in a file", "a first long line\nand a second long line", " " * 16 + "short"):
             self.refused(node.api.post("/backups", {"passphrase": wrong}), 400, "BAD_REQUEST", "passphrase: ")

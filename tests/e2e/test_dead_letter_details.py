@@ -10,6 +10,7 @@ from typing import Any
 from api import Api, ApiClusterCase, part
 from harness import until, wire
 from partitions import PartitionCase
+from test_ctl_listings import at_terminal
 from workers import GROUP, Workers, connect, jobs_have, never
 
 WAIT = 40
@@ -49,7 +50,12 @@ class Details(Workers, PartitionCase, ApiClusterCase):
         self.assertEqual(row["worker"], "wörker")
         self.assertAlmostEqual(datetime.datetime.fromisoformat(letter["failed_at"]).timestamp(), rejected_at, delta=WAIT)
         for node in nodes:
-            self.assertEqual(json.loads(node.ask("dead_letters", "show", GROUP, str(row["id"])))["worker"], "wörker")
+            shown = json.loads(node.cli("ctl", "dead_letters", "show", GROUP, str(row["id"])).stdout)
+            self.assertEqual((shown["worker"], base64.b64decode(shown["payload"]) == payload), ("wörker", True))
+        fields, dump = at_terminal(nodes[0], f"dead_letters show {GROUP} {row['id']}")[1].split("\n\n")
+        self.assertRegex(fields, r"(?s)reason +rejected\n.*content_type +image/png\n")
+        self.assertTrue(b"".join(bytes.fromhex(line[8:]) for line in dump.splitlines()) == payload)
+        self.assertEqual(at_terminal(nodes[0], f"dead_letters show {GROUP} 999"), (1, "None of the oldest 1000 has this id.\n"))
         self.refused(api.get(f"{PATH}/dead_letters/{row['id'] + 1}"), 404, "NOT_FOUND")
         viewer = Api(api.port, key=tuple(nodes[0].ask("api_keys", "add", "looker", "viewer").strip().split(":")))
         self.assertEqual(viewer.get(f"{PATH}/dead_letters/{row['id']}").status, 403)
@@ -61,6 +67,11 @@ class Details(Workers, PartitionCase, ApiClusterCase):
         self.assertEqual(api.post(f"{PATH}/dead_letters/retry").data, {"retried": 1})
         self.assertEqual(worker.recv(timeout=WAIT).prop_all(wire.USER_PROPERTY), USER)
         until(lambda: not notices(), WAIT, nodes.log)
+
+        self.publisher(nodes[2]).publish("orders/2", '{"für":\n1}\x1b'.encode(), qos=1)
+        worker.send(wire.ack(wire.PUBACK, worker.recv(timeout=WAIT).pid, 0x80))
+        row, = until(lambda: api.get(f"{PATH}/dead_letters").data, WAIT, nodes.log)
+        self.assertIn('\n\n{"für":\n1}\\x1b\n', at_terminal(nodes[0], f"dead_letters show {GROUP} {row['id']}")[1])
 
     def test_workers_are_shown_at_the_nodes_of_their_connections(self) -> None:
         nodes, api = self.api_cluster(settings={"cluster.without_majority": "refuse", "slow_subs.enable": True, "slow_subs.threshold": "1ms"})

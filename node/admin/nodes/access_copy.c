@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/nodes/access_copy.h"
 
+#include "node/admin/kit/json_base64.h"
 #include "node/admin/reload.h"
 #include "node/admin/settings/setting_status.h"
 #include "node/file/file_replace.h"
@@ -44,20 +45,11 @@ bool access_copy_wants(const struct admin_env *env, const char *key)
 
 /* ---- the member's side ---- */
 
-static json_t *copy_encode(struct bytes b)
-{
-    const size_t n = sodium_base64_encoded_len(b.n, sodium_base64_VARIANT_ORIGINAL);
-    char *text = mem_alloc(n);
-    json_t *encoded = json_of_str(sodium_bin2base64(text, n, b.p, b.n, sodium_base64_VARIANT_ORIGINAL));
-    free(text);
-    return encoded;
-}
-
 /* As in the comparison of the nodes, the text in force counts, and not the file. */
 static json_t *acl_offer(const struct admin_env *env)
 {
     struct acl *acl = acl_file_acl(env->conf.acl_file);
-    json_t *files = acl ? json_pack("[o]", copy_encode(acl_text(acl))) : NULL;
+    json_t *files = acl ? json_pack("[o]", json_of_base64(acl_text(acl))) : NULL;
     acl_unref(acl);
     return files;
 }
@@ -72,7 +64,7 @@ static json_t *files_offer(const struct admin_setting *m)
             json_decref(files);
             return NULL;
         }
-        json_push(files, copy_encode(bytes_of(text.p, text.n)));
+        json_push(files, json_of_base64(bytes_of(text.p, text.n)));
         left -= text.n;
         filetext_fini(&text);
     }

@@ -5,12 +5,14 @@
 #include "node/admin/settings/setting_try.h"
 #include "node/app/cli/cli_admins.h"
 #include "node/app/cli/cli_confirm.h"
+#include "node/app/cli/cli_dead_letter.h"
 #include "node/app/cli/cli_listing.h"
 #include "node/app/cli/ctl.h"
 #include "node/app/cli/ctl_help.h"
 #include "node/app/cli/ctl_overview.h"
 #include "node/app/cli/ctl_rows.h"
 #include "node/app/cli/terminal.h"
+#include "node/backup/origin.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -144,16 +146,28 @@ static enum err misuse_send(const struct config *conf, const char *const *words,
     return e;
 }
 
-/* The first line of the answer may be a warning, which goes to stderr. */
-static enum err setting_send(const struct config *conf, const char *const *words, size_t n, int *status)
+/* Returns how the warnings in the command's answer begin; NULL: the answer is printed as it comes. */
+static const char *warning_prefix(const char *const *words, size_t n)
+{
+    if (n > 1 && strcmp(words[0], "config") == 0 && strcmp(words[1], "set") == 0)
+        return SETTING_WARNING;
+    const bool is_backup = n > 1 && strcmp(words[0], "backups") == 0 && strcmp(words[1], "create") == 0;
+    return is_backup && !terminal_is_output() ? BACKUP_ACCESS_WARNING : NULL;
+}
+
+/* The lines of the answer that begin with `warning` go to stderr. */
+static enum err warned_send(const struct config *conf, const char *const *words, size_t n,
+                            const char *warning, int *status)
 {
     char *text;
     const enum err e = cli_ctl_text(conf, words, n, &text, status);
-    const char *end = bytes_starts(bytes_str(text), bytes_str(SETTING_WARNING)) ? strchr(text, '\n') : NULL;
-    const char *rest = end ? end + 1 : text;
-    fwrite(text, 1, (size_t)(rest - text), stderr);
-    fputs(rest, terminal_answers());
-    fflush(terminal_answers());
+    for (const char *line = text, *end; *line; line = end) {
+        end = line + strcspn(line, "\n");
+        end += *end == '\n';
+        FILE *out = strncmp(line, warning, strlen(warning)) == 0 ? stderr : terminal_answers();
+        fwrite(line, 1, (size_t)(end - line), out);
+        fflush(out);
+    }
     free(text);
     return e;
 }
@@ -170,17 +184,18 @@ static int words_run(const struct config *conf, const char *const *words, size_t
     if (strcmp(words[0], "backup") == 0 && !command_is_misused(words, (uint32_t)n) &&
         !command_asks_for_help(words, (uint32_t)n))
         return cli_backup(conf, words + 1, n - 1);
-    if (cli_listing_run(conf, words, n, &status) || cli_cluster_setup_run(conf, words, n, &status))
+    if (cli_listing_run(conf, words, n, &status) || cli_cluster_setup_run(conf, words, n, &status) ||
+        cli_dead_letter_run(conf, words, n, &status))
         return status;
     if (is_join(words, n))
         return join_confirm(conf, words) ? cli_join(conf, words[2]) : 1;
     if (!cli_confirm(conf, words, &n))
         return 1;
-    const bool is_setting = n > 1 && strcmp(words[0], "config") == 0 && strcmp(words[1], "set") == 0;
+    const char *warning = warning_prefix(words, n);
     enum err e = command_is_misused(words, (uint32_t)n) ? misuse_send(conf, words, n, &status)
-                 : is_setting                           ? setting_send(conf, words, n, &status)
-                              : ctl_call(conf->node.ctl_socket, words, n, CTL_SILENCE_MAX_MS,
-                                         terminal_answers(), &status);
+                 : warning                              ? warned_send(conf, words, n, warning, &status)
+                           : ctl_call(conf->node.ctl_socket, words, n, CTL_SILENCE_MAX_MS, terminal_answers(),
+                                      &status);
     if (e == ERR_CLOSED && strcmp(words[0], "help") == 0)
         return help_offline(conf);
     if (e)

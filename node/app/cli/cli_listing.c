@@ -104,6 +104,16 @@ static bool is_by_field(const struct run *r)
     return r->listing->fields && !r->has_options;
 }
 
+static void row_notes_print(const struct ctl_listing *l, const json_t *rows)
+{
+    struct text notes = {0};
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        l->note_put(&notes, json_array_get(rows, i));
+    if (notes.n)
+        fwrite(notes.p, 1, notes.n, stdout);
+    text_fini(&notes);
+}
+
 static void rows_print(struct run *r, json_t *rows)
 {
     while (json_array_size(rows) > r->limit - r->printed)
@@ -116,6 +126,8 @@ static void rows_print(struct run *r, json_t *rows)
     }
     if (!r->options[JSON]) {
         table_print(&r->table, rows, stdout);
+        if (r->listing->note_put && terminal_is_output())
+            row_notes_print(r->listing, rows);
         return;
     }
     for (size_t i = 0, n; i < json_array_size(rows); i++) {
@@ -172,15 +184,6 @@ static json_t *figures_transpose(struct run *r, json_t *nodes)
 
 /* ---- asking --------------------------------------------------------------------------------------- */
 
-static void notes_print(const struct ctl_rows *answer)
-{
-    const char *message = answer->status ? json_str(json_array_get(answer->values, 0), "message") : NULL;
-    if (message)
-        fprintf(stderr, "%s\n", message);
-    for (size_t i = 0; i < json_array_size(answer->notes); i++)
-        fprintf(stderr, "%s\n", json_string_value(json_array_get(answer->notes, i)));
-}
-
 enum asked { ASKED, ASKED_FAILED /* and said */, ASKED_IN_VAIN /* nothing is printed yet */ };
 
 /* Takes `words`. *values: the lines of JSON, which the caller frees; NULL after a failure. */
@@ -194,7 +197,7 @@ static enum asked ask(struct run *r, json_t *words, json_t **values)
     if (result != ASKED_IN_VAIN && answer.error)
         cli_ctl_fail(r->conf, answer.error);
     else if (result != ASKED_IN_VAIN)
-        notes_print(&answer);
+        ctl_rows_notes_print(&answer);
     for (size_t i = 0; i < json_array_size(answer.missing); i++)
         json_put(r->missing, json_string_value(json_array_get(answer.missing, i)), json_true());
     *values = is_good ? json_incref(answer.values) : NULL;

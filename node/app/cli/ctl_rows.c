@@ -45,6 +45,15 @@ bool ctl_rows_ask(struct ctl_rows *out, const struct config *conf, json_t *words
     return out->error == OK && out->status == 0;
 }
 
+void ctl_rows_notes_print(const struct ctl_rows *answer)
+{
+    const char *message = answer->status ? json_str(json_array_get(answer->values, 0), "message") : NULL;
+    if (message)
+        fprintf(stderr, "%s\n", message);
+    for (size_t i = 0; i < json_array_size(answer->notes); i++)
+        fprintf(stderr, "%s\n", json_string_value(json_array_get(answer->notes, i)));
+}
+
 void ctl_rows_fini(struct ctl_rows *r)
 {
     json_decref(r->values);

@@ -22,6 +22,8 @@ struct ctl_rows {
 /* Sends the words, an array of strings that it takes. True if the command has succeeded. In both cases the
  * caller calls ctl_rows_fini(). */
 bool ctl_rows_ask(struct ctl_rows *out, const struct config *conf, json_t *words);
+/* Prints the message of a refusal, and the notes, to stderr. */
+void ctl_rows_notes_print(const struct ctl_rows *answer);
 void ctl_rows_fini(struct ctl_rows *r);
 /* Returns the answer of a GET of the API, or NULL if the call has failed. */
 json_t *ctl_api_get(const struct config *conf, const char *path);
