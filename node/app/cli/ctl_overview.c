@@ -42,12 +42,29 @@ static void __attribute__((format(printf, 2, 3))) line_print(int indent, const c
 
 /* ---- problems ------------------------------------------------------------------------------------- */
 
+/* A node's reasons for not being ready become one problem. */
+static void unready_reasons_join(json_t *problems)
+{
+    json_t *first = row_find(problems, "name", "not ready");
+    for (size_t i = 0; i < json_array_size(problems);) {
+        const json_t *p = json_array_get(problems, i);
+        if (p == first || !is_word(p, "name", "not ready")) {
+            i++;
+            continue;
+        }
+        json_put(first, "message",
+                 json_sprintf("%s; %s", json_str(first, "message"), json_str(p, "message")));
+        json_array_remove(problems, i);
+    }
+}
+
 /* Several nodes report the same alarm: it is one problem, with the first node's message. */
 static json_t *problems_gather(const struct overview *o, const char *list)
 {
     json_t *all = json_array(), *node, *problem;
     size_t i, j;
     json_array_foreach (o->health, i, node) {
+        unready_reasons_join(json_object_get(node, list));
         json_array_foreach (json_object_get(node, list), j, problem) {
             json_t *known = row_find(all, "name", json_str(problem, "name"));
             if (known &&
