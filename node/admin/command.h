@@ -29,6 +29,7 @@ struct waiting {
     uint64_t until_ms; /* monotonic */
     uint64_t told_ms;
     struct net_addr addr;
+    bool has_begun_drain; /* the node was not draining before the command */
 };
 
 struct call {

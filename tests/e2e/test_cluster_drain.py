@@ -7,6 +7,7 @@ from cluster import ClusterCase
 from harness import until
 from mqttlib import DISCONNECT, V5, V311, unique
 from streams import WAIT, Numbers, Stream
+from test_ctl_listings import at_terminal
 from wire import *  # noqa: F403
 
 LONG = [(SESSION_EXPIRY, 3600)]
@@ -121,6 +122,33 @@ class Drain(ClusterCase):
         self.assertNotEqual(done.returncode, 0)
         self.assertIn("There is no other node that takes clients.", done.stdout + done.stderr)
         client.barrier()
+        self.connected(nodes[0])
+
+    def test_the_last_serving_node_is_not_drained_by_accident(self) -> None:
+        nodes = self.drained()
+        last = nodes[2]
+        self.assertEqual([self.drain(nodes[i]).stderr for i in (0, 1)], ["", ""])
+        until(lambda: last.ask("api", "/cluster").count('"draining":true') == 2, WAIT, nodes.log)
+        status, seen = at_terminal(last, "cluster drain", "n\n")
+        self.assertEqual((status, "Nothing was changed." in seen), (1, True), seen)
+        self.assertEqual(self.drain(last, "--wait", "3").returncode, 1)
+        self.connected(last)
+
+        done = self.drain(last)
+        self.assertEqual((done.returncode, "no other node takes clients" in done.stderr), (0, True), done)
+        status, seen = at_terminal(last, "cluster drain --wait 3 --yes")     # the earlier drain stays
+        self.assertEqual((status, "There is no other node" in seen), (1, True), seen)
+        until(lambda: all("all running nodes are drained" in node.ask("health") for node in nodes), WAIT, nodes.log)
+        self.assertEqual(self.drain(last, "--stop").stderr, "")
+        until(lambda: "no_listener" not in last.ask("health"), WAIT, nodes.log)
+
+    def test_health_names_a_node_that_is_not_ready_once(self) -> None:
+        nodes = self.drained()
+        self.drain(nodes[0])
+        nodes[0].ask("cluster", "hold", "600")
+        seen = " ".join(at_terminal(nodes[1], "health")[1].split())
+        self.assertEqual(seen.count("not ready, on covey@n1"), 1, seen)
+        self.assertIn("moved to other nodes; its cluster is being merged", seen)
 
 
 if __name__ == "__main__":

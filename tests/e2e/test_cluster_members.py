@@ -128,6 +128,17 @@ class Drift(TokenCase):
 
 
 class SinglePoints(TokenCase):
+    def test_health_says_when_the_only_listening_node_is_gone(self) -> None:
+        bridge = netns.Bridge("10.88.3")
+        self.addCleanup(bridge.remove)
+        first, other = self.machines(2, bridge=bridge, each={0: {"listeners.tcp.own.bind": "10.88.3.10:1883"}}).form().nodes
+        self.ctl(first, "cluster", "drain")
+        self.assertIn("no_listener", other.ask("api", "/cluster/single_points"))
+        self.ctl(first, "cluster", "drain", "--stop")
+        self.assertNotIn("no_listener", other.ask("api", "/cluster/single_points"))
+        first.stop()
+        until(lambda: "no_listener" in health(other, "problems"), WAIT, other.log)
+
     def test_the_first_nodes_listeners_and_bridges_are_named_and_shared(self) -> None:
         bridge = netns.Bridge("10.88.3")
         self.addCleanup(bridge.remove)

@@ -206,6 +206,8 @@ static bool drain_look(struct call *c, const struct mesh_info *info, json_t *awa
         return false;
     }
     if (!info->is_draining || is_hopeless) {
+        if (info->is_draining && c->waiting.has_begun_drain)
+            (void)node_drain_set(c->env, &(struct node_drain){0});
         call_fail(c, is_hopeless ? "There is no other node that takes clients." : "The drain was stopped.");
         return false;
     }
@@ -288,6 +290,7 @@ static void drain(struct call *c)
 {
     const char *path = "/nodes/{node}/drain", *self = node_conf(c->env->conf.node)->name;
     struct drain_args a;
+    c->waiting.has_begun_drain = node_drain_state(c->env) == NODE_SERVING;
     if (!drain_args_read(c, &a))
         call_fail(c, "Usage: cluster drain [--rate CLIENTS_PER_SECOND] [--wait SECONDS] [--copies] | --stop");
     else if (a.is_stop)

@@ -41,6 +41,16 @@ bool node_has_successor(const struct mesh_info *info)
     return false;
 }
 
+enum node_drain_state node_drain_state(const struct admin_env *env)
+{
+    struct mesh_info info;
+    enum node_drain_state state = NODE_SERVING;
+    if (cluster_view_info(env->conf.cluster, &info) && info.is_draining)
+        state = node_has_successor(&info) ? NODE_DRAINING : NODE_DRAINING_LAST;
+    free(info.peers);
+    return state;
+}
+
 /* ---- forget ---- */
 
 struct forgetting {

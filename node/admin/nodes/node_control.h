@@ -17,6 +17,8 @@ struct node_drain {
 const char *node_drain_set(struct admin_env *env, struct node_drain *d);
 /* Whether another node takes clients. */
 bool node_has_successor(const struct mesh_info *info);
+enum node_drain_state { NODE_SERVING, NODE_DRAINING, NODE_DRAINING_LAST /* without a successor */ };
+enum node_drain_state node_drain_state(const struct admin_env *env);
 
 /* `who` is a name or an id. *is_unknown tells that the cluster has no such node. */
 const char *node_forget(struct admin_env *env, const char *who, bool *is_unknown);

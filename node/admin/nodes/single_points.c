@@ -5,6 +5,7 @@
 #include "node/admin/fan.h"
 #include "node/admin/health/cluster_poll.h"
 #include "node/admin/module.h"
+#include "node/admin/nodes/node_control.h"
 #include "node/bridge/bridge_manager.h"
 #include "proto/base/mem.h"
 
@@ -33,15 +34,16 @@ bool node_takes_devices(const struct admin_env *env)
 
 #define SINGLE_LISTENER "listener"
 #define SINGLE_BRIDGE   "bridge/"
+#define NO_LISTENER     "no_listener"
 
-/* A node's part is {ID: true} of what it can do. */
+/* A node's part is {ID: true} of what it can do. The listener of a drained node is false. */
 static void abilities_list(struct api_call *c)
 {
     json_t *ids = json_object();
     struct bridge_status status;
     const char *name;
     if (node_takes_devices(c->env))
-        json_put(ids, SINGLE_LISTENER, json_true());
+        json_put(ids, SINGLE_LISTENER, json_boolean(node_drain_state(c->env) == NODE_SERVING));
     for (size_t i = 0; (name = bridge_manager_status_at(c->env->conf.bridges, i, &status)); i++) {
         json_t *id = json_sprintf(SINGLE_BRIDGE "%s", name);
         if (id && status.state != BRIDGE_OFF)
@@ -85,10 +87,30 @@ static const char *bridge_of_id(const char *id)
 
 static json_t *single_point_row(const char *id, const char *node)
 {
-    json_t *message = bridge_of_id(id)
+    json_t *message = !node ? json_sprintf("No running node takes devices from other machines")
+                      : bridge_of_id(id)
                           ? json_sprintf("Only %s can run the bridge %s", node, bridge_of_id(id))
                           : json_sprintf("Only %s listens for devices from other machines", node);
-    return json_pack("{ss ss so}", "id", id, "node", node, "message", message);
+    return json_pack("{ss ss* so}", "id", id, "node", node, "message", message);
+}
+
+/* Whether each node that may listen for other machines is down or drained, and there is such a node. */
+static bool are_listeners_lost(const struct api_call *c)
+{
+    bool has_lost_one = json_object_size(c->missing_why) > 0;
+    const char *node;
+    json_t *why;
+    json_object_foreach (c->missing_why, node, why)
+        if (strcmp(json_string_value(why), "down") != 0)
+            return false;
+    for (size_t i = 0; i < json_array_size(c->parts); i++) {
+        const json_t *part = json_array_get(c->parts, i);
+        const json_t *listener = json_object_get(json_object_get(part, "answer"), SINGLE_LISTENER);
+        if (json_int(part, "status", 0) != 200 || json_is_true(listener))
+            return false;
+        has_lost_one |= listener != NULL;
+    }
+    return has_lost_one;
 }
 
 /* A node that does not answer, or is of an earlier release, may be able to do anything. */
@@ -104,11 +126,14 @@ static void single_points_find(struct api_call *c)
             if (able_count(c, id) == 1)
                 json_push(rows, single_point_row(id, json_str(part, "node")));
     }
+    if (are_listeners_lost(c) && !is_on_one_machine(c->env))
+        json_push(rows, single_point_row(NO_LISTENER, NULL));
     api_reply(c, 200, rows);
 }
 
-API_SHAPE(single_point_shape, "single_point", API_HAS("id", STRING, "listener, or bridge/NAME"),
-          API_HAS("node", STRING, "The only node that can do it"), API_HAS("message", STRING, "For people"));
+API_SHAPE(single_point_shape, "single_point",
+          API_HAS("id", STRING, "listener, bridge/NAME, or no_listener if no node takes devices"),
+          API_MAY("node", STRING, "The only node that can do it"), API_HAS("message", STRING, "For people"));
 
 static const struct api_route single_point_routes[] = {
     {.method = API_GET,
@@ -121,13 +146,13 @@ static const struct api_route single_point_routes[] = {
      .shape = &single_point_shape,
      .tag = "Nodes",
      .summary =
-         "What only one node can do: take devices, or run a bridge. Empty while a node does not answer"},
+         "What only one node can do: take devices, or run a bridge. Unknown while a node does not answer"},
     {0},
 };
 
 /* ---- the alarms ---- */
 
-enum { ALARM_SINGLE_LISTENER, ALARM_SINGLE_BRIDGE };
+enum { ALARM_SINGLE_LISTENER, ALARM_SINGLE_BRIDGE, ALARM_NO_LISTENER };
 static const struct alarm_help single_point_alarms[] = {
     [ALARM_SINGLE_LISTENER] =
         {
@@ -149,25 +174,40 @@ static const struct alarm_help single_point_alarms[] = {
             "If the other nodes can reach the other broker, run `covey ctl cluster share bridges.BRIDGE` on "
             "this node.",
         },
+    [ALARM_NO_LISTENER] =
+        {
+            "Cluster",
+            "no_listener",
+            LEVEL_CRITICAL,
+            "No running node takes devices: each one is drained, or listens only on loopback addresses while "
+            "another node is down or drained.",
+            "End a drain with `covey ctl cluster drain --stop`, start a node that is down, or add a listener "
+            "for all nodes.",
+        },
     {0},
 };
 
 static void single_point_raise(struct admin_env *env, const json_t *row, uint64_t wall_ms)
 {
     const char *bridge = bridge_of_id(json_str(row, "id"));
-    if (strcmp(json_str(row, "node"), node_conf(env->conf.node)->name) != 0)
+    const char *node = json_str(row, "node");
+    if (node && strcmp(node, node_conf(env->conf.node)->name) != 0)
         return;
     if (bridge)
         alarm_note(&env->alarms, wall_ms, &single_point_alarms[ALARM_SINGLE_BRIDGE], bridge, "%s",
                    json_str(row, "message"));
     else
-        alarm_on(&env->alarms, wall_ms, &single_point_alarms[ALARM_SINGLE_LISTENER], NULL, "%s",
+        alarm_on(&env->alarms, wall_ms,
+                 &single_point_alarms[node ? ALARM_SINGLE_LISTENER : ALARM_NO_LISTENER], NULL, "%s",
                  json_str(row, "message"));
 }
 
 static void single_points_tick(struct admin_env *env, uint64_t wall_ms)
 {
     cluster_poll_tick(module_state(env, &single_points_module), wall_ms, single_point_raise);
+    if (node_drain_state(env) == NODE_DRAINING_LAST)
+        alarm_on(&env->alarms, wall_ms, &single_point_alarms[ALARM_NO_LISTENER], NULL,
+                 "No node takes devices: all running nodes are drained");
 }
 
 static void *single_points_start(struct admin_env *env)

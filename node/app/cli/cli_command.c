@@ -104,7 +104,7 @@ const struct cli_command cli_commands[] = {
      "--search TEXT  only the rows with this text, in any letter case\n"
      "--sort FIELD   sort by a field; with --desc, the largest first\n"
      "--limit N      only the first N rows\n"
-     "--yes          as the last word of a ban or a deletion: do not ask\n"
+     "--yes          as the last word of a ban, a deletion or a drain: do not ask\n"
      "\nExamples:\n"
      "  covey ctl help\n"
      "  covey ctl status\n"

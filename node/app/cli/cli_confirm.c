@@ -87,12 +87,40 @@ static bool cost_confirm(const struct config *conf, const struct command *m, con
     return !has_cost || cli_ask("This changes the setting on all nodes.");
 }
 
+static bool is_last_serving_node(const struct config *conf)
+{
+    json_t *cluster = ctl_api_get(conf, "/cluster"), *member;
+    const json_t *members = json_object_get(cluster, "members");
+    bool is_last = json_array_size(members) > 0;
+    size_t i;
+    json_array_foreach (members, i, member)
+        is_last &=
+            !bytes_eq(json_bytes(member, "link"), bytes_str("up")) || json_bool(member, "draining", false);
+    json_decref(cluster);
+    return is_last;
+}
+
+/* Scripts drain the last node before it stops, so they are only warned. */
+static bool drain_confirm(const struct config *conf, const char *const *words, size_t *n)
+{
+    const bool is_sure = strcmp(words[*n - 1], "--yes") == 0;
+    *n -= is_sure;
+    if (strcmp(words[*n - 1], "--stop") == 0 || command_asks_for_help(words, (uint32_t)*n) ||
+        !is_last_serving_node(conf))
+        return true;
+    fputs("Warning: no other node takes clients. No device can connect while this node is drained.\n",
+          stderr);
+    return is_sure || cli_ask("This drains the last serving node.");
+}
+
 bool cli_confirm(const struct config *conf, const char *const *words, size_t *n)
 {
     const struct ctl_question *q = ctl_question_find(words, *n);
     const struct command *m = command_find(words, (uint32_t)*n);
     if (m && m->flags & COMMAND_COSTS)
         return cost_confirm(conf, m, words, n);
+    if (*n > 1 && strcmp(words[0], "cluster") == 0 && strcmp(words[1], "drain") == 0)
+        return drain_confirm(conf, words, n);
     if (!q)
         return true;
     if (*n > q->words_min && strcmp(words[*n - 1], "--yes") == 0 && strcmp(words[*n - 2], "--reason") != 0) {
