@@ -6,6 +6,7 @@ export function backupRoutes({ at, ago, nodes }) {
   const rows = [0, 1, 2, 3].map((days) => ({
     node: nodes[days % 2], name: `${nodes[days % 2]}-${days}.backup`, kind: days === 2 ? "manual" : "scheduled", created_at: ago(3600 + days * DAY_S),
     size: 48e6 - days * 1e6, missing_nodes: days ? [] : [nodes[2]], other_files: days < 2 ? ["dynsec.json"] : [],
+    missing_access: days === 1 ? ["authorization.file"] : [],
     encrypted: days === 2, missing_secrets: days === 2 ? [] : [{ kind: "setting", name: "listeners.ssl.devices" }],
   }));
   const states = [{ running: "next.backup", running_bytes: 12e6 }, { error: "/var/lib/covey/backups: less than 256 MB would stay free (backup.min_free_space)" }];

@@ -10,6 +10,7 @@ export interface Backup {
   size: number;
   missing_nodes: string[];
   other_files: string[];
+  missing_access?: string[];
   // These two are absent in a backup of an earlier release.
   missing_secrets?: { kind: "setting" | "connector" | "action"; name: string }[];
   encrypted?: boolean; // it has secrets, which need the passphrase

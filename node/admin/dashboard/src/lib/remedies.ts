@@ -2,10 +2,10 @@
 // The kinds of alarms, by the page or the call that mends them. The names are those of the texts in `alarm.remedies`.
 const KINDS = {
   node: "store_failing store_damaged store_set_aside store_nearly_full store_full disk_slow partition_damaged partition_data_lost log_failing descriptors_nearly_used",
-  nodes: "node_down node_stopped node_unlinked node_name node_id other_cluster session_copies no_quorum seed",
+  nodes: "node_down node_stopped node_unlinked node_name node_id other_cluster session_copies no_quorum no_listener seed",
   events: "replica_conflict records_left_out",
   backups: "backup_failed backup_old",
-  reload: "configuration password_file authorization_file access_missing",
+  reload: "configuration password_file authorization_file access_missing access_not_restored",
   setting: "config_drift cluster_setting",
   listeners: "certificates certificate_expires certificate_out_of_date listener_address single_listener",
   logins: "authentication_server authorization_server authentication_response authorization_response jwks_server jwt_claims",

@@ -65,6 +65,7 @@ const hasPassphrase = computed(() => status.value?.nodes.every((n) => n.has_pass
 function lacksOf(b: Backup): string[] {
   return [
     ...(b.missing_nodes.length ? [t("backup.lacksNodes", { nodes: name(b.missing_nodes.join(", ")) })] : []),
+    ...(b.missing_access?.length ? [t("backup.lacksAccess", { keys: name(b.missing_access.join(", ")) })] : []),
     ...(b.other_files.length ? [t("backup.lacksFiles", { files: name(b.other_files.join(", ")) })] : []),
     ...(b.missing_secrets?.map((secret) => t(`backup.lacksSecret.${secret.kind}`, { name: name(secret.name) })) ?? [t("backup.lacksUnknown")]),
   ];
