@@ -130,12 +130,12 @@ class Drain(ClusterCase):
         self.assertEqual([self.drain(nodes[i]).stderr for i in (0, 1)], ["", ""])
         until(lambda: last.ask("api", "/cluster").count('"draining":true') == 2, WAIT, nodes.log)
         status, seen = at_terminal(last, "cluster drain", "n\n")
-        self.assertEqual((status, "Nothing was changed." in seen), (1, True), seen)
+        self.assertEqual((status, "no other node takes clients" in seen, "Nothing was changed." in seen), (1, True, True), seen)
         self.assertEqual(self.drain(last, "--wait", "3").returncode, 1)
         self.connected(last)
 
         done = self.drain(last)
-        self.assertEqual((done.returncode, "no other node takes clients" in done.stderr), (0, True), done)
+        self.assertEqual((done.returncode, done.stderr), (0, ""), done)
         status, seen = at_terminal(last, "cluster drain --wait 3 --yes")     # the earlier drain stays
         self.assertEqual((status, "There is no other node" in seen), (1, True), seen)
         until(lambda: all("all running nodes are drained" in node.ask("health") for node in nodes), WAIT, nodes.log)

@@ -1,13 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """What has been released stays usable: released.json may lack what the program has, never the other way round."""
-import re
-
 import surface
 from ctl_output import ctl_output
 from harness import Case
-
-# Lines that 0.3.0 does not print. They may only begin standard error, which follows the line "--" of a record.
-NEW_WARNINGS = re.compile(r"(?<=\n--\n)(Not in the backup: the access control of |Warning: no other node takes clients\.).*\n")
 
 
 class Released(Case):
@@ -24,4 +19,4 @@ class Released(Case):
 
     def test_commands_print_the_same(self) -> None:
         self.needs_covey()
-        self.assertMultiLineEqual("".join(surface.released()["ctl_output"]), NEW_WARNINGS.sub("", "".join(ctl_output())))
+        self.assertMultiLineEqual("".join(surface.released()["ctl_output"]), "".join(ctl_output()))

@@ -36,7 +36,7 @@ class RestoredAccess(TokenCase):
     def test_a_backup_names_the_keys(self) -> None:
         node = self.node({**ANY_SPACE, **self.access, "mqtt.allow_anonymous": True})
         self.ctl(node, "config", "set", "authorization.deny_action", "disconnect")
-        for said in (node.cli("ctl", "backups", "create").stderr, node.cli("ctl", "backup", self.path).stderr,
+        for said in (at_terminal(node, "backups create")[1], node.cli("ctl", "backup", self.path).stderr,
                      node.cli("verify-backup", self.path).stderr, self.node(start=False).cli("restore", self.path).stderr,
                      at_terminal(node, "backups list")[1]):
             self.assertIn(f"Not in the backup: the access control of {KEYS}. ", said)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/api/subject.h"
 
+#include "node/admin/kit/json_base64.h"
 #include "node/admin/kit/ask.h"
 #include "proto/base/mem.h"
 #include "proto/topic/topic.h"
@@ -10,12 +11,7 @@
 
 json_t *subject_base64(struct bytes b)
 {
-    size_t n = sodium_base64_encoded_len(b.n, sodium_base64_VARIANT_ORIGINAL);
-    char *text = mem_alloc(n);
-    sodium_bin2base64(text, n, b.p, b.n, sodium_base64_VARIANT_ORIGINAL);
-    json_t *v = json_of_str(text);
-    free(text);
-    return v;
+    return json_of_base64(b);
 }
 
 struct session_call {

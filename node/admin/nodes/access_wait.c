@@ -51,11 +51,9 @@ static const struct alarm_help access_alarms[] = {
             ACCESS_MISSING_ALARM,
             LEVEL_CRITICAL,
             "This node has joined by a token, and lacks access control that the members have, such as a "
-            "login "
-            "method in their configuration files. It refuses all clients, and /readyz answers 503.",
+            "login method in their configuration files. It refuses all clients, and /readyz answers 503.",
             "Run `covey ctl config diff`. Give this node the members' values of the keys that the alarm "
-            "names, "
-            "and run `covey ctl reload`. If no member answers, start one.",
+            "names, and run `covey ctl reload`. If no member answers, start one.",
         },
     [ALARM_ACCESS_NOT_RESTORED] =
         {

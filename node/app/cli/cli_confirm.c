@@ -100,13 +100,13 @@ static bool is_last_serving_node(const struct config *conf)
     return is_last;
 }
 
-/* Scripts drain the last node before it stops, so they are only warned. */
+/* Scripts drain the last node before it stops, so only a person is warned. */
 static bool drain_confirm(const struct config *conf, const char *const *words, size_t *n)
 {
     const bool is_sure = strcmp(words[*n - 1], "--yes") == 0;
     *n -= is_sure;
-    if (strcmp(words[*n - 1], "--stop") == 0 || command_asks_for_help(words, (uint32_t)*n) ||
-        !is_last_serving_node(conf))
+    if (!is_at_terminal() || strcmp(words[*n - 1], "--stop") == 0 ||
+        command_asks_for_help(words, (uint32_t)*n) || !is_last_serving_node(conf))
         return true;
     fputs("Warning: no other node takes clients. No device can connect while this node is drained.\n",
           stderr);

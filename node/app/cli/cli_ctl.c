@@ -155,7 +155,8 @@ static const char *warning_prefix(const char *const *words, size_t n)
     return is_backup && !terminal_is_output() ? BACKUP_ACCESS_WARNING : NULL;
 }
 
-/* The lines of the answer that begin with `warning` go to stderr. */
+/* The lines of the answer that begin with `warning` go to stderr. Releases up to 0.3.0 print no warning about
+ * access, so a script does not get that one. */
 static enum err warned_send(const struct config *conf, const char *const *words, size_t n,
                             const char *warning, int *status)
 {
@@ -165,7 +166,8 @@ static enum err warned_send(const struct config *conf, const char *const *words,
         end = line + strcspn(line, "\n");
         end += *end == '\n';
         FILE *out = strncmp(line, warning, strlen(warning)) == 0 ? stderr : terminal_answers();
-        fwrite(line, 1, (size_t)(end - line), out);
+        if (out != stderr || isatty(STDERR_FILENO) || strcmp(warning, BACKUP_ACCESS_WARNING) != 0)
+            fwrite(line, 1, (size_t)(end - line), out);
         fflush(out);
     }
     free(text);
