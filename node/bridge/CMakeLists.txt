@@ -3,6 +3,7 @@ covey_library(NAME node_bridge SOURCES
   bridge_manager.c
   conf.c
   echo_filter.c
+  former_topics.c
   password.c
   relay.c
   relay_flight.c

@@ -9,6 +9,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "storage/writer.h"
 
 #include <errno.h>
 #include <pthread.h>
@@ -358,6 +359,7 @@ static void bridge_destroy(struct bridge *b)
 {
     for (enum side s = 0; s < SIDES; s++) {
         mqtt_filters_fini(&b->relay.filters[s]);
+        former_topics_fini(&b->relay.former[s]);
         suspects_reset(&b->relay.destinations[s].suspects);
     }
     for (size_t i = 0; i < json_array_size(b->servers.servers); i++)
@@ -375,9 +377,14 @@ static void bridge_destroy(struct bridge *b)
 static void *run(void *arg)
 {
     struct bridge *b = arg;
-    bridge_free(b->predecessor);
+    if (b->predecessor) {
+        bridge_free(b->predecessor);
+        writer_flush(b->env.writer);
+    }
     mqtt_filters_init(&b->relay.filters[SIDE_LOCAL], b->env.store, b->env.writer, "bridge-local", b->name);
     mqtt_filters_init(&b->relay.filters[SIDE_REMOTE], b->env.store, b->env.writer, "bridge-remote", b->name);
+    for (enum side s = 0; s < SIDES; s++)
+        former_topics_init(&b->relay.former[s], &b->conf, s, b->name, b->env.store, &b->relay.filters[s]);
     while (!flag_get(&b->is_stopping))
         step(b);
     if (flag_get(&b->is_removed) && flag_get(&b->is_owner))

@@ -154,6 +154,22 @@ bool bridge_is_paused(const json_t *record)
     return bridge_switch_is_on(record, "paused");
 }
 
+static uint64_t bridge_packet_size_max(const json_t *record)
+{
+    const struct schema schema = bridge_schema();
+    json_t *keys = schema_resolve(&schema, record);
+    const uint64_t size = (uint64_t)option_int(keys, "max_packet_size");
+    json_decref(keys);
+    return size ? size : UINT64_MAX;
+}
+
+bool bridge_change_discards(const json_t *before, const json_t *after)
+{
+    return bridge_is_enabled(after) && !json_equal(before, after) &&
+           (bridge_switch_is_on(after, "local_clean_start") ||
+            bridge_packet_size_max(after) < bridge_packet_size_max(before));
+}
+
 /* ---- servers as URLs -------------------------------------------------------------------------------- */
 
 static const char *const schemes[] = {"mqtt://", "mqtts://"}; /* without and with TLS */
@@ -216,12 +232,25 @@ static void topic_fini(struct bridge_topic *t)
     free(t->filter[SIDE_REMOTE]);
 }
 
+void bridge_topics_free(struct bridge_topic *topics, uint32_t n)
+{
+    for (uint32_t i = 0; i < n; i++)
+        topic_fini(&topics[i]);
+    free(topics);
+}
+
+const struct bridge_topic *bridge_topics_find(const struct bridge_topic *topics, uint32_t n, enum side from,
+                                              struct bytes topic)
+{
+    for (uint32_t i = 0; i < n; i++)
+        if (topics[i].is_read[from] && topic_match(bytes_str(topics[i].filter[from]), topic))
+            return &topics[i];
+    return NULL;
+}
+
 const struct bridge_topic *bridge_topic_find(const struct bridge_conf *c, enum side from, struct bytes topic)
 {
-    for (const struct bridge_topic *t = c->topics; t < c->topics + c->topics_n; t++)
-        if (t->is_read[from] && topic_match(bytes_str(t->filter[from]), topic))
-            return t;
-    return NULL;
+    return bridge_topics_find(c->topics, c->topics_n, from, topic);
 }
 
 struct bytes bridge_topic_map(const struct bridge_topic *t, enum side from, struct bytes topic,
@@ -265,9 +294,7 @@ void bridge_conf_init(struct bridge_conf *c, const json_t *record)
 
 void bridge_conf_fini(struct bridge_conf *c)
 {
-    for (uint32_t i = 0; i < c->topics_n; i++)
-        topic_fini(&c->topics[i]);
-    free(c->topics);
+    bridge_topics_free(c->topics, c->topics_n);
     json_decref(c->keys);
 }
 

@@ -39,6 +39,8 @@ struct schema bridge_schema(void);
 /* `record` may be NULL. */
 bool bridge_is_enabled(const json_t *record);
 bool bridge_is_paused(const json_t *record);
+/* Returns true if this change of a record may delete queued messages. `before` may be NULL. */
+bool bridge_change_discards(const json_t *before, const json_t *after);
 /* Turns the servers of a record, which need not be valid, from URLs into HOST:PORT and ssl.enable. */
 void bridge_urls_resolve(json_t *record);
 /* Reports the problems of all bridges, given as the JSON text of the key `bridges`. */
@@ -50,7 +52,11 @@ void bridge_confs_passwords_check(const char *json, struct schema_report *report
 void bridge_conf_init(struct bridge_conf *c, const json_t *record);
 void bridge_conf_fini(struct bridge_conf *c);
 
+void bridge_topics_free(struct bridge_topic *topics, uint32_t n);
 /* Returns the first entry that takes messages with this topic from a side, or NULL. */
+const struct bridge_topic *bridge_topics_find(const struct bridge_topic *topics, uint32_t n, enum side from,
+                                              struct bytes topic);
+/* Like bridge_topics_find(), among the entries of a bridge. */
 const struct bridge_topic *bridge_topic_find(const struct bridge_conf *c, enum side from, struct bytes topic);
 /* Returns the name that a matching topic of side `from` has on the other side: `topic` itself or a view of
  * `buffer`. The result is empty if no such topic is possible. */

@@ -68,9 +68,15 @@ static void message_relay(struct relay *r, enum side from, const struct publish 
     const enum side to = side_other(from);
     const struct bridge_topic *t = bridge_topic_find(r->c->conf, from, p->m.topic);
     struct message_in m = p->m;
-    if (!t || bytes_eq(m.topic, r->state_topic) ||
+    if (bytes_eq(m.topic, r->state_topic) ||
         (r->has_echoes && from == SIDE_REMOTE && echo_filter_take(&r->echoes, &m, r->now_ms))) {
         flight_skip(r, to, p, NULL);
+        return;
+    }
+    if (!t)
+        t = bridge_topics_find(r->c->former[from].v, r->c->former[from].n, from, m.topic);
+    if (!t) {
+        flight_skip(r, to, p, "it matches none of the bridge's topics");
         return;
     }
     m.topic = bridge_topic_map(t, from, m.topic, r->topic);

@@ -7,6 +7,7 @@
  * message stays in the queue of its source until its destination has acknowledged it, and QoS 2 is exactly
  * once from broker to broker. */
 
+#include "node/bridge/former_topics.h"
 #include "node/bridge/retained_log.h"
 #include "node/bridge/suspects.h"
 #include "node/retry/throttle.h"
@@ -46,6 +47,7 @@ struct relay_context {
     const char *client_id; /* at the other broker */
     struct mqtt_client clients[SIDES];
     struct mqtt_filters filters[SIDES];
+    struct former_topics former[SIDES];
     struct retained_log *retained; /* the log of the server that is connected */
     /* A bit for each QoS 2 packet identifier that a side may still hold of a lost session of the other. */
     uint8_t stale_ids[SIDES][(UINT16_MAX + 1) / 8];

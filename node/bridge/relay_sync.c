@@ -125,8 +125,9 @@ static void probe(struct relay *r, enum side side)
 {
     struct relay_side *s = &r->sides[side];
     const struct retained_log *log = r->c->retained;
+    const bool awaits_drain = side == SIDE_REMOTE && r->c->former[side].n;
     if (s->probe_ping || r->now_ms < s->probe_ms + PROBE_MS ||
-        (r->phase == SYNC_DONE && log->written_ms[side] < log->settled_ms[side]))
+        (r->phase == SYNC_DONE && !awaits_drain && log->written_ms[side] < log->settled_ms[side]))
         return;
     mqtt_client_ping(s->client, r->now_ms);
     s->probe_ping = s->client->pings;
@@ -190,14 +191,15 @@ bool sync_on_retained(struct relay *r, enum side from, const struct publish *p, 
     struct retained_entry *e = retained_log_entry(log, local_topic);
     const uint64_t value = retained_log_value(log, m->payload);
     const struct bridge_topic *way_back = bridge_topic_find(r->c->conf, side_other(from), mapped);
-    if (r->phase == (from == SIDE_LOCAL ? SYNC_LOCAL : SYNC_REMOTE) && e->replayed[from] != log->connection &&
-        m->payload.n) {
+    const struct bridge_topic *way = bridge_topic_find(r->c->conf, from, m->topic); /* NULL: a former one */
+    if (way && r->phase == (from == SIDE_LOCAL ? SYNC_LOCAL : SYNC_REMOTE) &&
+        e->replayed[from] != log->connection && m->payload.n) {
         if (!p->dup) /* a duplicate is from an earlier connection, and the replay is still to come */
             e->replayed[from] = log->connection;
         if (r->now_ms < s->replay_began_ms + PHASE_MS_MAX || mqtt_queue_size(&s->held))
             s->replay_active_ms = r->now_ms;
         if (from == SIDE_REMOTE && !p->dup)
-            r->has_replayed[bridge_topic_find(r->c->conf, from, m->topic) - r->c->conf->topics] = true;
+            r->has_replayed[way - r->c->conf->topics] = true;
         const struct message_in crossing = {.topic = mapped, .payload = m->payload, .retain = true};
         if ((from == SIDE_LOCAL ? is_old_local(r, e, value, way_back)
                                 : is_old_remote(r, e, local_topic, value)) ||
@@ -259,6 +261,16 @@ void sync_begin(struct relay *r)
     json_decref(wanted);
 }
 
+/* The other broker may go on sending a former topic, so its entry ends once that broker's queue has crossed.
+ */
+static void former_topics_expire(struct relay *r)
+{
+    const struct relay_side *s = &r->sides[SIDE_REMOTE];
+    if (r->c->former[SIDE_REMOTE].n && r->phase == SYNC_DONE && !s->unacked &&
+        r->c->retained->settled_ms[SIDE_REMOTE] >= s->replay_active_ms)
+        former_topics_forget(&r->c->former[SIDE_REMOTE], r->c->conf, SIDE_REMOTE);
+}
+
 void sync_tick(struct relay *r)
 {
     const uint64_t replayed_ms =
@@ -277,6 +289,7 @@ void sync_tick(struct relay *r)
             r->c->destinations[s].replay_ends = r->c->destinations[s].isolated_left = 0;
         r->c->on_event(r->c, RELAY_SYNCED, "");
     }
+    former_topics_expire(r);
     retained_log_write_back(r->c->retained, r->now_ms, write_back, r);
     for (enum side s = 0; s < SIDES; s++)
         probe(r, s);

@@ -96,7 +96,7 @@ class Messages(BridgeCase):
         site.configure(self.settings(hub.port, both=["new/#"]))
         self.peer(hub).publish("old/1", b"queued", qos=1, expect=(0,))
         site.start()
-        self.await_state(site, "up connected server=127.0.0.1:%d out=0 in=0" % hub.port)
+        self.await_state(site, "up connected server=127.0.0.1:%d out=0 in=1" % hub.port)
         for broker in (site, hub):
             listed = broker.cli("ctl", "subscriptions", "list").stdout
             self.assertEqual(("new/#" in listed, "old/#" in listed), (True, False), listed)

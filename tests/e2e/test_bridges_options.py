@@ -127,6 +127,9 @@ class Starting(BridgeCase, ApiCase):
         self.reload(site, self.settings(hub.port, into=["new/#"], unsubscribe=False))
         until(lambda: "new/#" in hub.log(), WAIT, "the new subscription")
         self.assertNotIn("UNSUBSCRIBE", hub.log())
+        self.await_state(site)
+        self.peer(hub).publish("old/1", qos=1)
+        self.await_state(site, 'in=0 dropped=1 last_drop="in old/1: it matches none')
 
     def test_topic_aliases_and_the_receive_maximum(self) -> None:
         """The test is the server. An alias beyond the bridge's maximum ends the connection."""
