@@ -55,6 +55,7 @@ uint64_t jobs_end_all(struct group_backlog *b, enum job_end why)
         LOG(b->shard->node->conf.log, LOG_WARNING, "backlog deleted backlog=\"%s\" jobs=%llu why=\"%s\"",
             log_escape(id, backlog_id(b)), (unsigned long long)n,
             why == JOB_END_PURGED ? "an operator has purged it"
+            : b->expiry_reason    ? b->expiry_reason
                                   : "its last subscription has ended, and shared_groups does not keep it");
     jobs_count_end(b, why, n);
     session_end(b->session);

@@ -43,13 +43,18 @@ bool group_abandons_jobs(const struct shard *sh, struct group_name name)
            !group_is_subscribed(sh, name);
 }
 
+static bool is_past_keep_for(const struct group_backlog *b)
+{
+    const struct group_settings *own = backlog_settings(b);
+    return own && own->keep_ms && b->shard->now_ms - b->attended_ms >= own->keep_ms;
+}
+
 static bool should_be_kept(const struct group_backlog *b)
 {
     const struct group_settings *own = backlog_settings(b);
     const uint64_t unattended_ms = b->shard->now_ms - b->attended_ms;
     const bool is_kept = b->session->subs_n > 0 || b->session->is_orphaned;
-    if (!own || backlog_is_dead_letters(b) || !backlog_name(b).filter.n ||
-        (own->keep_ms && unattended_ms >= own->keep_ms))
+    if (!own || backlog_is_dead_letters(b) || !backlog_name(b).filter.n || is_past_keep_for(b))
         return false;
     if (group_keeps(b->shard->settings, backlog_name(b), b->session->mount))
         return is_kept || b->consumers_n || unattended_ms >= KEEP_DELAY_MS;
@@ -106,6 +111,12 @@ void backlog_keep_update(struct group_backlog *b)
         if (!backlog_settings(b) && jobs_count(b))
             orphan_begin(b);
     }
+    if (s->subs_n || b->consumers_n)
+        b->expiry_reason = NULL;
+    else if (s->is_orphaned && !backlog_orphan_left_ms(b))
+        b->expiry_reason = "its group was removed, and mqtt.orphaned_queue_expiry has passed";
+    else if (is_past_keep_for(b))
+        b->expiry_reason = "no worker has come within the keep_for of its group";
     if (s->is_orphaned && (s->subs_n || !jobs_count(b) || !backlog_orphan_left_ms(b)))
         orphan_end(b);
 }

@@ -94,12 +94,13 @@ struct group_backlog {
     struct job_totals totals;
     struct job_rates rates;
     struct letter_losses losses;
-    uint64_t letters_kept; /* of dead letters: how many it has taken */
-    uint64_t retry_end;    /* of dead letters: those below this number go back to their backlog */
-    uint64_t since_ms;     /* when this shard has heard of it, or has last known a member */
-    uint64_t attended_ms;  /* when it last had a consumer, or else its first look; 0: before that */
-    bool had_route;        /* this node has known a member */
-    bool is_counted;       /* `totals` has the jobs that were loaded or imported */
+    uint64_t letters_kept;     /* of dead letters: how many it has taken */
+    uint64_t retry_end;        /* of dead letters: those below this number go back to their backlog */
+    uint64_t since_ms;         /* when this shard has heard of it, or has last known a member */
+    uint64_t attended_ms;      /* when it last had a consumer, or else its first look; 0: before that */
+    const char *expiry_reason; /* names the setting by which it is no longer kept; NULL: none has expired */
+    bool had_route;            /* this node has known a member */
+    bool is_counted;           /* `totals` has the jobs that were loaded or imported */
     bool has_owner, is_owner_connected;
     uint16_t id_n;
     char id[];
