@@ -210,16 +210,21 @@ static json_t *setting_item(const char *key, const json_t *record)
     return json_pack("{ss ss sO}", "kind", "setting", "name", key, "record", record);
 }
 
+/* Returns the state that undoes a change of this record, which may be NULL. */
+static json_t *undo_state_new(const json_t *record)
+{
+    return record ? json_incref(json_object_get(record, "now")) : json_pack("{sb}", "unset", true);
+}
+
 void setting_put(struct setting_table *t, const char *key, json_t *state,
                  void (*done)(void *arg, enum err result), void *arg)
 {
     struct node *node = t->env->conf.node;
     struct change *c = change_new(&t->changes);
     const json_t *old = setting_record(t, key);
-    json_t *before = json_object_get(old, "now");
-    json_t *record = json_pack("{sI sI so so}", "stamp", (json_int_t)node_stamp(node, own_now_ms()), "node",
-                               (json_int_t)(node_tag(node) >> 1), "now", state, "before",
-                               before ? json_incref(before) : json_pack("{sb}", "unset", true));
+    json_t *record =
+        json_pack("{sI sI so so}", "stamp", (json_int_t)node_stamp(node, own_now_ms()), "node",
+                  (json_int_t)(node_tag(node) >> 1), "now", state, "before", undo_state_new(old));
     CHECK(setting_is_whole(bytes_str(key), record));
     change_add(c, setting_item(key, record), old ? setting_item(key, old) : NULL);
     setting_store(&c->batch, bytes_str(key), record);
@@ -351,10 +356,26 @@ void setting_restore(struct store_batch *batch, struct bytes key, struct bytes s
     json_decref(record);
 }
 
+/* An import is the last change of the keys that it alters. The other keys keep the undo that they had. */
 void setting_table_load_imported(struct setting_table *t)
 {
+    struct change *c = change_new(&t->changes);
+    json_t *earlier = json_copy(t->records), *record;
+    const char *key;
     settings_load(t);
+    json_object_foreach (t->records, key, record) {
+        const json_t *old = json_object_get(earlier, key);
+        if (record == old)
+            continue;
+        if (!json_equal(json_object_get(old, "now"), json_object_get(record, "now")))
+            json_put(record, "before", undo_state_new(old));
+        else if (json_object_get(old, "before"))
+            json_put(record, "before", json_incref(json_object_get(old, "before")));
+        setting_store(&c->batch, bytes_str(key), record);
+    }
+    json_decref(earlier);
     setting_table_apply(t);
+    change_submit(c, NULL, NULL);
 }
 
 /* ---- life ---- */
