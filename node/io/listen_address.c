@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 static const struct sockaddr_in *as_ipv4(const struct sockaddr *addr)
 {
@@ -41,6 +42,18 @@ const char *listen_address_fault(int error)
     return error == EADDRINUSE      ? "the address is in use"
            : error == EADDRNOTAVAIL ? "the machine has no such address"
                                     : strerror(error);
+}
+
+/* Connecting a UDP socket sends nothing, and needs SO_BROADCAST for a broadcast address. */
+bool listen_address_is_broadcast(const struct sockaddr *addr)
+{
+    const int fd = addr->sa_family == AF_INET ? socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0) : -1;
+    if (fd < 0)
+        return false;
+    const bool is_broadcast = IN_MULTICAST(ntohl(as_ipv4(addr)->sin_addr.s_addr)) ||
+                              (connect(fd, addr, sizeof(struct sockaddr_in)) != 0 && errno == EACCES);
+    close(fd);
+    return is_broadcast;
 }
 
 static bool is_wildcard(const struct sockaddr *addr)

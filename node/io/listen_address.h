@@ -14,6 +14,8 @@ uint16_t listen_address_port(const struct sockaddr *addr);
 void listen_address_format(char *out, size_t size, const struct sockaddr *addr);
 /* Explains an errno of bind(). */
 const char *listen_address_fault(int error);
+/* Whether this is a broadcast or multicast address of IPv4, which can be bound but takes no connections. */
+bool listen_address_is_broadcast(const struct sockaddr *addr);
 /* Whether sockets at both addresses would conflict. */
 bool listen_addresses_overlap(const struct sockaddr *a, const struct sockaddr *b);
 /* Whether a socket listens at an address that overlaps `addr`, and is none of the n addresses in `own`.

@@ -223,6 +223,8 @@ const char *io_listener_try(struct io *io, const char *name, struct sockaddr_sto
     if (l)
         l->is_moving = false;
     pthread_mutex_unlock(&io->listener_lock);
+    if (!error && listen_address_is_broadcast((const struct sockaddr *)&addr))
+        return listen_address_fault(EADDRNOTAVAIL);
     return error ? listen_address_fault(error) : NULL;
 }
 

@@ -50,7 +50,7 @@ class Moves(ListenerCase):
         self.squat("127.0.0.1", taken)
         self.squat("127.0.0.2", port)
         for bind, cause in ((f"{FOREIGN}:{port}", "the machine has no such address"), (f"127.0.0.1:{taken}", "the address is in use"),
-                            (f"0.0.0.0:{port}", "the address is in use")):
+                            (f"0.0.0.0:{port}", "the address is in use"), (f"127.255.255.255:{port}", "the machine has no such address")):
             for is_dry in (False, True):
                 answer = node.api.call("PUT", f"/cluster_settings/{LAB}", {"value": {"bind": bind}}, dry_run=is_dry)
                 self.refused(answer, 400, "UPDATE_FAILED", f"{LAB}.bind: no node can listen on {bind}: {cause}")
