@@ -2,8 +2,10 @@
 #include "node/app/setting_losses.h"
 
 #include "node/admin/kit/json.h"
+#include "node/admin/settings/cost_count.h"
 #include "node/bridge/conf.h"
 #include "node/io/io.h"
+#include "proto/base/check.h"
 
 #include <unistd.h>
 
@@ -23,18 +25,133 @@ static uint32_t listener_logins(const struct config_listener *l)
     return logins;
 }
 
-/* A reload removes, disables and moves only the listeners that are cluster settings, before or after it. */
-static json_t *listener_losses(const struct config_listener *before, const struct config_listener *after)
+/* ---- keys that can shut clients out ---- */
+
+static bool number_falls(const void *before, const void *after)
 {
+    return *(const uint64_t *)after < *(const uint64_t *)before;
+}
+
+static bool set_shrinks(const void *before, const void *after)
+{
+    return (*(const uint64_t *)before & ~*(const uint64_t *)after) != 0;
+}
+
+static bool switch_goes_on(const void *before, const void *after)
+{
+    return !*(const bool *)before && *(const bool *)after;
+}
+
+static bool switch_goes_off(const void *before, const void *after)
+{
+    return *(const bool *)before && !*(const bool *)after;
+}
+
+static bool switch_flips(const void *before, const void *after)
+{
+    return *(const bool *)before != *(const bool *)after;
+}
+
+/* An empty string restricts nothing. */
+static bool string_is_new(const void *before, const void *after)
+{
+    const struct bytes text = bytes_str(*(const char *const *)after);
+    return text.n && !bytes_eq(text, bytes_str(*(const char *const *)before));
+}
+
+/* An empty list restricts nothing. */
+static bool list_is_new(const void *before, const void *after)
+{
+    const struct config_list *old = before, *list = after;
+    for (size_t i = 0; i < list->n; i++)
+        if (old->n != list->n || strcmp(old->v[i], list->v[i]) != 0)
+            return true;
+    return false;
+}
+
+static bool ssl_requires_cert(const struct config_ssl *ssl)
+{
+    return (ssl->verify == VERIFY_PEER && ssl->fail_if_no_peer_cert) ||
+           ssl->peer_cert_as_clientid != CERT_NAME_DISABLED;
+}
+
+static bool cert_becomes_required(const void *before, const void *after)
+{
+    return !ssl_requires_cert(before) && ssl_requires_cert(after);
+}
+
+#define IN_LISTENER(field) offsetof(struct config_listener, field), true
+#define IN_CONFIG(field)   offsetof(struct config, field), false
+
+static const struct restriction {
+    bool (*is_stricter)(const void *before, const void *after);
+    size_t offset;
+    bool is_in_listener;
+    uint32_t refuses;  /* bits of enum client_class */
+    const char *limit; /* the key, if only what a client does later shows whether it is affected */
+} restrictions[] = {
+    {cert_becomes_required, IN_LISTENER(ssl), CLIENTS_WITHOUT_CERT, NULL},
+    {string_is_new, IN_LISTENER(ssl.cacert), CLIENTS_WITH_CERT, NULL},
+    {string_is_new, IN_LISTENER(ssl.crl), CLIENTS_WITH_CERT, NULL},
+    {switch_goes_on, IN_LISTENER(use_username_as_clientid), CLIENTS_WITHOUT_USERNAME, NULL},
+    {set_shrinks, IN_LISTENER(ssl.versions), CLIENTS_OF_ANY_CLASS, NULL},
+    {list_is_new, IN_LISTENER(ssl.ciphers), CLIENTS_OF_ANY_CLASS, NULL},
+    {list_is_new, IN_LISTENER(access_rules), CLIENTS_OF_ANY_CLASS, NULL},
+    {switch_flips, IN_LISTENER(proxy_protocol), CLIENTS_OF_ANY_CLASS, NULL},
+    {list_is_new, IN_LISTENER(proxy_protocol_trusted), CLIENTS_OF_ANY_CLASS, NULL},
+    {string_is_new, IN_LISTENER(ws.mqtt_path), CLIENTS_OF_ANY_CLASS, NULL},
+    {list_is_new, IN_LISTENER(ws.allowed_origins), CLIENTS_OF_ANY_CLASS, NULL},
+    {switch_goes_on, IN_LISTENER(ws.fail_if_no_subprotocol), CLIENTS_OF_ANY_CLASS, NULL},
+    {number_falls, IN_LISTENER(max_packet_size), 0, "max_packet_size"},
+    {number_falls, IN_LISTENER(ws.max_frame_size), 0, "websocket.max_frame_size"},
+    {number_falls, IN_CONFIG(mqtt.max_qos_allowed), 0, "mqtt.max_qos_allowed"},
+    {number_falls, IN_CONFIG(mqtt.max_clientid_len), 0, "mqtt.max_clientid_len"},
+    {number_falls, IN_CONFIG(mqtt.max_topic_levels), 0, "mqtt.max_topic_levels"},
+    {number_falls, IN_CONFIG(mqtt.max_subscriptions), 0, "mqtt.max_subscriptions"},
+    {number_falls, IN_CONFIG(mqtt.session_expiry_interval_ms), 0, "mqtt.session_expiry_interval"},
+    {number_falls, IN_CONFIG(mqtt.max_session_expiry_interval_ms), 0, "mqtt.max_session_expiry_interval"},
+    {switch_goes_off, IN_CONFIG(mqtt.retain_available), 0, "mqtt.retain_available"},
+    {switch_goes_off, IN_CONFIG(mqtt.wildcard_subscription), 0, "mqtt.wildcard_subscription"},
+    {switch_goes_off, IN_CONFIG(mqtt.shared_subscription), 0, "mqtt.shared_subscription"},
+    {switch_goes_off, IN_CONFIG(mqtt.exclusive_subscription), 0, "mqtt.exclusive_subscription"},
+    {switch_goes_off, IN_CONFIG(retainer.enable), 0, "retainer.enable"},
+    {switch_goes_off, IN_CONFIG(delayed.enable), 0, "delayed.enable"},
+};
+
+static const void *restriction_value(const struct restriction *r, const struct config *conf,
+                                     const struct config_listener *l)
+{
+    return (r->is_in_listener ? (const char *)l : (const char *)conf) + r->offset;
+}
+
+/* ---- losses ---- */
+
+/* A reload removes, disables and moves only the listeners that are cluster settings, before or after it. */
+static json_t *listener_losses(const struct config *now, const struct config *next,
+                               const struct config_listener *before)
+{
+    const struct config_listener *after = listener_of_id(next, before->id);
     const bool is_dynamic = before->is_stored || (after && after->is_stored);
     const bool is_removed = is_dynamic && !after;
     const bool is_disabled = is_dynamic && after && before->enable && !after->enable;
     const bool is_moved = is_dynamic && after && strcmp(before->bind_text, after->bind_text) != 0;
     const bool is_stopped = after && !before->is_stopped && after->is_stopped;
     const uint32_t kept = is_disabled ? 0 : listener_logins(after ? after : before);
-    return json_pack("{sb sb si}", "is_removed", is_removed, "closes",
+    json_t *limits = json_array();
+    uint32_t refuses = 0;
+    for (const struct restriction *r = restrictions; after && r < restrictions + array_len(restrictions);
+         r++) {
+        if (!r->is_stricter(restriction_value(r, now, before), restriction_value(r, next, after)))
+            continue;
+        refuses |= r->refuses;
+        if (r->limit)
+            json_push(limits, json_of_str(r->limit));
+    }
+    const bool has_less_capacity = after && after->max_connections < before->max_connections;
+    return json_pack("{sb sb si si so sI}", "is_removed", is_removed, "closes",
                      is_removed || is_disabled || is_moved || is_stopped, "logins",
-                     (int)(listener_logins(before) & ~kept));
+                     (int)(listener_logins(before) & ~kept), "refuses", (int)refuses, "limits", limits,
+                     "capacity", (json_int_t)(has_less_capacity ? after->max_connections : 0));
 }
 
 static bool source_has_users(const json_t *record)
@@ -61,15 +178,48 @@ static json_t *members_lost(const char *before, const char *after, bool (*is_use
     return lost;
 }
 
+static json_t *bridges_discarding(const char *before, const char *after)
+{
+    json_t *old = json_loads(before, 0, NULL), *now = json_loads(after, 0, NULL), *names = json_object(),
+           *record;
+    const char *name;
+    json_object_foreach (now, name, record)
+        if (bridge_change_discards(json_object_get(old, name), record))
+            json_put(names, name, json_true());
+    json_decref(now);
+    json_decref(old);
+    return names;
+}
+
+static uint64_t group_keep_ms(const struct config *conf, const char *name)
+{
+    for (uint32_t i = 0; i < conf->groups_n; i++)
+        if (conf->groups[i].keep_ms && strcmp(conf->groups[i].name, name) == 0)
+            return conf->groups[i].keep_ms;
+    return CONFIG_INFINITY;
+}
+
+static json_t *groups_expiring(const struct config *now, const struct config *next)
+{
+    json_t *names = json_object();
+    for (uint32_t i = 0; i < next->groups_n; i++)
+        if (group_keep_ms(next, next->groups[i].name) < group_keep_ms(now, next->groups[i].name))
+            json_put(names, next->groups[i].name, json_true());
+    return names;
+}
+
 static json_t *losses_between(const struct config *now, const struct config *next)
 {
     json_t *listeners = json_object();
     for (const struct config_listener *l = now->listeners; l < now->listeners + now->listeners_n; l++)
-        json_put(listeners, l->id, listener_losses(l, listener_of_id(next, l->id)));
-    return json_pack("{so so so so}", "listeners", listeners, "user_sources",
+        json_put(listeners, l->id, listener_losses(now, next, l));
+    return json_pack("{so so so so so so sb}", "listeners", listeners, "user_sources",
                      members_lost(now->user_sources, next->user_sources, source_has_users), "bridges",
                      members_lost(now->bridges, next->bridges, bridge_is_enabled), "groups",
-                     members_lost(now->shared_groups, next->shared_groups, is_there));
+                     members_lost(now->shared_groups, next->shared_groups, is_there), "discarding_bridges",
+                     bridges_discarding(now->bridges, next->bridges), "expiring_groups",
+                     groups_expiring(now, next), "orphans_expire_sooner",
+                     next->mqtt.orphaned_queue_expiry_ms < now->mqtt.orphaned_queue_expiry_ms);
 }
 
 /* Probes the addresses that cluster settings would open anew. */

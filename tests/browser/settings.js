@@ -68,6 +68,8 @@ async function messageSize({ page, click, fill, done, connect }) {
   await row.locator(".el-select").click();
   await page.getByRole("option", { name: "KB", exact: true }).click();
   await page.getByTestId("settings-save").click();
+  await page.getByRole("dialog").getByText("get a stricter max_packet_size").waitFor();
+  await confirm(page, "Save anyway");
   await announces(999 << 10);
 
   await page.locator("[data-key].is-edited").waitFor({ state: "detached" });
@@ -76,6 +78,7 @@ async function messageSize({ page, click, fill, done, connect }) {
   await confirm(page, "Undo");
   await until(async () => (await size.inputValue()) === "10", "the field has the value that came back");
   await row.getByTestId("reset").click();
+  await confirm(page, "Reset anyway");
   await announces(1 << 20);
 
   await go(page, "diagnostics/slow");

@@ -7,8 +7,8 @@ from typing import Any
 
 from api import Answer, Api
 from bridging import BridgeCase
-from harness import LAST_RELEASE, Node, Raw, released, until
-from test_cluster_sections import MASK, SectionCase
+from harness import LAST_RELEASE, Node, Raw, certs, released, tls_context, until
+from test_cluster_sections import MASK, SectionCase, pem, tls
 from test_ctl_listings import at_terminal
 from user_sources import Keys
 from wire import SESSION_EXPIRY
@@ -101,8 +101,54 @@ class OneNode(CostCase):
             metrics = node.api.get("/metrics").data[0]
             return [metrics["messages.dropped.session_ended"], metrics["messages.shared.ended.abandoned"]]
         until(lambda: lost() == [8, 3], WAIT, lost)
-        until(lambda: "bridge queue deleted bridge=up messages=5" in node.log() and "backlog deleted" in node.log(), WAIT, node.log)
+        until(lambda: "bridge queue deleted bridge=up messages=5" in node.log() and "orphaned_queue_expiry has passed" in node.log(), WAIT, node.log)
         self.await_alarms([node])
+
+    def test_keys_that_delete_messages_have_a_cost(self) -> None:
+        node = self.api_node()
+        self.queues_fill(node)
+        messages, jobs = [("bridge_messages_deleted", "up", 5)], [("group_messages_deleted", "jobs", 3)]
+        for key, value, cost in (("bridges.up", bridge(1, local_clean_start=True), messages), ("bridges.up", bridge(1, max_packet_size=64), messages),
+                                 ("shared_groups.jobs", {"keep_for": "5s"}, jobs), ("mqtt.orphaned_queue_expiry", "10s", [])):
+            self.assertEqual(cost_of(self.dry_run(node.api, "PUT", key, value)), cost, value)
+        self.ctl(node, "config", "unset", "shared_groups.jobs")
+        self.await_alarms([node], GROUP_ALARM)
+        for expiry, cost in (("10s", jobs), ("2d", [])):
+            self.assertEqual(cost_of(self.dry_run(node.api, "PUT", "mqtt.orphaned_queue_expiry", expiry)), cost)
+        self.ctl(node, "config", "undo", "shared_groups.jobs")
+        self.await_alarms([node])
+        self.put(node, "shared_groups.jobs", {"keep_for": "1s"})
+        until(lambda: 'jobs=3 why="no worker has come within the keep_for' in node.log(), WAIT, node.log)
+
+    def test_keys_that_shut_clients_out_have_a_cost(self) -> None:
+        node, port = self.api_node(), self.free_port()
+
+        def listener(**options: Any) -> dict[str, Any]:
+            return {"bind": f"127.0.0.1:{port}", "allow_anonymous": True, "ssl_options": tls(cacert=pem("ca.pem"), verify="verify_peer", **options)}
+        self.put(node, "listeners.ssl.lab", listener())
+        for context in (tls_context(), tls_context(), tls_context(certfile=f"{certs()}/alice.pem", keyfile=f"{certs()}/alice.key")):
+            self.client_at(node, port, context).connect()
+        for key, value, cost in (("listeners.ssl.lab", listener(fail_if_no_peer_cert=True), [("clients_refused", "ssl:lab", 2)]),
+                                 ("listeners.ssl.lab", {**listener(), "access_rules": ["deny all"]}, [("clients_refused", "ssl:lab", 3)]),
+                                 ("listeners.ssl.lab", {**listener(), "max_connections": 2}, [("clients_refused", "ssl:lab", 1)]),
+                                 ("listeners.ssl.lab", {**listener(), "max_connections": 3}, []),
+                                 ("mqtt.use_username_as_clientid", "true", [("clients_refused", "ssl:lab", 3)]),
+                                 ("mqtt.max_packet_size", "100", [("clients_limited", "max_packet_size", 3)]),
+                                 ("mqtt.max_packet_size", "10MB", []),
+                                 ("mqtt.max_qos_allowed", "0", [("clients_limited", "mqtt.max_qos_allowed", 3)]),
+                                 ("retainer.enable", "false", [("clients_limited", "retainer.enable", 3)])):
+            self.assertEqual(cost_of(self.dry_run(node.api, "PUT", key, value)), cost, key)
+
+    def test_an_import_can_be_undone(self) -> None:
+        node = self.api_node()
+        export = os.path.join(node.dir, "export")
+        for words in ("config set mqtt.max_inflight 5", "config set mqtt.max_inflight 6", "config set mqtt.max_mqueue_len 7", f"export {export}",
+                      "config set mqtt.max_mqueue_len 8", f"import {export}"):
+            self.ctl(node, *words.split())
+        node.stop()
+        node.start()
+        for key, value in (("mqtt.max_inflight", 5), ("mqtt.max_mqueue_len", 8)):
+            self.assertIn(f"would be {value}", self.ctl(node, "config", "undo", key, "--dry-run"))
 
     def test_an_operator_deletes_them_at_once(self) -> None:
         node = self.api_node()
@@ -239,6 +285,35 @@ class ThreeNodes(CostCase):
             cluster.start([nodes.index(leader)])
         self.queues_come_back(nodes[0])
         self.await_alarms(nodes)
+
+    def test_queues_cross_by_former_topics_after_a_failover(self) -> None:
+        cluster, hub = self.cluster(3), self.node()
+        first, _, last = cluster
+
+        def change(**keys: Any) -> None:
+            self.ctl(last, "config", "set", "bridges.up", json.dumps(bridge(hub.port, **keys)))
+        old = {"remote_prefix": "site/", "in": ["in/#"]}
+        change(**old)
+        self.await_state(first)
+        change(**old, paused=True)
+        until(lambda: '"connected":false' in hub.ask("api", "/clients"), WAIT, cluster.log)
+        there, writer = self.peer(hub, "site/out/#", "new/#"), self.peer(hub)
+        here = self.peer(last, "in/#")
+        for number in range(40):
+            here.publish("out/a", b"%d" % number, qos=1 + number % 2, retain=number == 39, expect=(0,))
+            writer.publish("site/in/a", b"%d" % number, qos=1 + number % 2, retain=number == 39, expect=(0,))
+        change(local_prefix="typo/", paused=True)
+        first.stop()
+        change(out=["new/#"])
+        for client, topic in ((there, "site/out/a"), (here, "in/a")):
+            got = [self.take(client) for _ in range(40)]
+            self.assertEqual(sorted((p.topic, int(p.payload), p.qos) for p in got), [(topic, n, 1 + n % 2) for n in range(40)])
+        self.await_state(cluster[1])
+        writer.publish("site/in/a", qos=1, expect=(0x10,))
+        for topic in ("out/a", "typo/out/a", "new/a"):
+            here.publish(topic, qos=1)
+        self.assertEqual(self.before(there, "new/a"), [])
+        self.await_state(cluster[1], "out=41 in=40 dropped=0")
 
     def test_beside_a_node_of_the_last_release(self) -> None:
         nodes = self.cluster(2, start=False)

@@ -6,14 +6,16 @@
 #include "node/core/conn.h"
 #include "node/core/roam/drain.h"
 #include "node/io/access/credentials.h"
+#include "node/rights/identity.h"
 #include "proto/base/mem.h"
 
 #include <stdlib.h>
 
 const char *cost_kind_name(enum cost_kind kind)
 {
-    static const char *const names[COST_KINDS] = {"listener_closed", "clients_disconnected",
-                                                  "clients_refused", "bridge_messages", "group_messages"};
+    static const char *const names[COST_KINDS] = {
+        "listener_closed", "clients_disconnected", "clients_refused",         "bridge_messages",
+        "group_messages",  "clients_limited",      "bridge_messages_deleted", "group_messages_deleted"};
     return names[kind];
 }
 
@@ -34,8 +36,9 @@ void cost_add(json_t *counts, enum cost_kind kind, struct bytes name, uint64_t n
 struct listener_cost {
     const char *id;
     bool is_removed;
-    uint32_t lost_logins;
-    uint64_t disconnected, refused;
+    uint32_t lost_logins, refused_classes;
+    const json_t *limits;
+    uint64_t capacity, disconnected, refused, others;
 };
 
 struct client_census {
@@ -60,6 +63,13 @@ static uint32_t client_logins(const struct conn *c)
            (c->username ? 0 : LOGIN_ANONYMOUS);
 }
 
+static uint32_t client_classes(const struct conn *c)
+{
+    const struct identity *identity = conn_extra(c)->identity;
+    return (identity && !identity->is_psk ? CLIENTS_WITH_CERT : CLIENTS_WITHOUT_CERT) |
+           (c->username ? 0u : CLIENTS_WITHOUT_USERNAME);
+}
+
 static bool client_loses_source(const struct client_census *census, const struct conn *c)
 {
     for (size_t i = 0; c->credential.kind == CREDENTIAL_SOURCE && i < census->lost_sources_n; i++)
@@ -76,8 +86,11 @@ static void on_client(void *arg, const struct conn *c)
             continue;
         if (l->is_removed || client_loses_source(census, c))
             l->disconnected++;
-        else if (l->lost_logins & client_logins(c))
+        else if (l->lost_logins & client_logins(c) || l->refused_classes & client_classes(c) ||
+                 (l->capacity && l->others == l->capacity))
             l->refused++;
+        else
+            l->others++;
         return;
     }
 }
@@ -100,8 +113,12 @@ static void clients_count(const struct admin_env *env, const json_t *losses, jso
     json_object_foreach (listeners, name, loss) {
         const struct listener_cost l = {.id = name,
                                         .is_removed = json_bool(loss, "is_removed", false),
-                                        .lost_logins = (uint32_t)json_int(loss, "logins", 0)};
-        if (l.is_removed || l.lost_logins || census.lost_sources_n)
+                                        .lost_logins = (uint32_t)json_int(loss, "logins", 0),
+                                        .refused_classes = (uint32_t)json_int(loss, "refuses", 0),
+                                        .limits = json_object_get(loss, "limits"),
+                                        .capacity = (uint64_t)json_int(loss, "capacity", 0)};
+        if (l.is_removed || l.lost_logins || l.capacity || l.refused_classes || json_array_size(l.limits) ||
+            census.lost_sources_n)
             census.listeners[census.listeners_n++] = l;
     }
     for (uint32_t i = 0; census.listeners_n && i < io_workers(env->conf.io); i++)
@@ -109,6 +126,9 @@ static void clients_count(const struct admin_env *env, const json_t *losses, jso
     for (const struct listener_cost *l = census.listeners; l < census.listeners + census.listeners_n; l++) {
         cost_add(counts, COST_CLIENTS_DISCONNECTED, bytes_str(l->id), l->disconnected);
         cost_add(counts, COST_CLIENTS_REFUSED, bytes_str(l->id), l->refused);
+        for (size_t i = 0; i < json_array_size(l->limits); i++)
+            cost_add(counts, COST_CLIENTS_LIMITED, bytes_str(json_string_value(json_array_get(l->limits, i))),
+                     l->others);
     }
     free(census.lost_sources);
     free(census.listeners);
@@ -127,22 +147,33 @@ static void listeners_count(const struct admin_env *env, const json_t *listeners
 /* ---- messages ---- */
 
 struct queue_census {
-    const json_t *bridges, *groups;
+    const json_t *losses;
     json_t *counts;
 };
+
+static bool losses_name(const struct queue_census *census, const char *list, struct bytes name)
+{
+    return json_object_getn(json_object_get(census->losses, list), (const char *)name.p, name.n) != NULL;
+}
 
 static void on_bridge_queue(void *arg, const struct bridge_queue_info *q)
 {
     const struct queue_census *census = arg;
-    if (json_object_getn(census->bridges, (const char *)q->name.p, q->name.n))
+    if (losses_name(census, "bridges", q->name))
         cost_add(census->counts, COST_BRIDGE_MESSAGES, q->name, q->messages);
+    else if (losses_name(census, "discarding_bridges", q->name))
+        cost_add(census->counts, COST_BRIDGE_MESSAGES_DELETED, q->name, q->messages);
 }
 
 static void on_group_backlog(void *arg, const struct backlog_info *b)
 {
     const struct queue_census *census = arg;
-    if (b->awaits_workers && json_object_getn(census->groups, (const char *)b->name.group.p, b->name.group.n))
+    if (b->awaits_workers && losses_name(census, "groups", b->name.group))
         cost_add(census->counts, COST_GROUP_MESSAGES, b->name.group, b->waiting);
+    else if (((b->awaits_workers || b->orphan_left_ms) &&
+              losses_name(census, "expiring_groups", b->name.group)) ||
+             (b->orphan_left_ms && json_bool(census->losses, "orphans_expire_sooner", false)))
+        cost_add(census->counts, COST_GROUP_MESSAGES_DELETED, b->name.group, b->waiting);
 }
 
 static void backlogs_visit(struct shard *sh, void *census)
@@ -152,12 +183,11 @@ static void backlogs_visit(struct shard *sh, void *census)
 
 static void messages_count(const struct admin_env *env, const json_t *losses, json_t *counts)
 {
-    struct queue_census census = {json_object_get(losses, "bridges"), json_object_get(losses, "groups"),
-                                  counts};
-    if (json_object_size(census.bridges))
-        bridge_queues_ask(env->conf.io, env->conf.node, on_bridge_queue, &census);
-    for (uint32_t i = 0; json_object_size(census.groups) && i < io_workers(env->conf.io); i++)
-        shard_ask(env->conf.io, i, backlogs_visit, &census);
+    struct queue_census census = {losses, counts};
+    bridge_queues_ask(env->conf.io, env->conf.node, on_bridge_queue, &census);
+    for (uint32_t i = 0; i < io_workers(env->conf.io); i++)
+        if (backlogs_exist(env->conf.node, i))
+            shard_ask(env->conf.io, i, backlogs_visit, &census);
 }
 
 json_t *cost_count(const struct admin_env *env, const json_t *values)

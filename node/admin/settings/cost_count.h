@@ -5,12 +5,22 @@
 /* Counts what other cluster settings would cost on this node. admin_conf.settings_losses says what would end,
  * or returns NULL if the node's configuration has an error:
  *
- *     {"listeners": {ID: {"is_removed", "closes", "logins": the lost bits of admin_conf.login_methods}},
+ *     {"listeners": {ID: {"is_removed", "closes", "logins": the lost bits of admin_conf.login_methods,
+ *                         "refuses": bits of enum client_class, "limits": [each key that gets stricter],
+ *                         "capacity": max_connections if it falls, else 0}},
+ *      "discarding_bridges": {NAME: true}, "expiring_groups": {NAME: true}, "orphans_expire_sooner",
  *      "user_sources": {NAME: true}, "bridges": {NAME: true}, "groups": {NAME: true},
  *      "addresses": {ID: {"bind": an address that the listener would open, "fault": why it could not}}} */
 
 #include "node/admin/env.h"
 #include "node/admin/kit/json.h"
+
+enum client_class {
+    CLIENTS_WITH_CERT = 1,
+    CLIENTS_WITHOUT_CERT = 2,
+    CLIENTS_WITHOUT_USERNAME = 4,
+    CLIENTS_OF_ANY_CLASS = CLIENTS_WITH_CERT | CLIENTS_WITHOUT_CERT,
+};
 
 enum cost_kind {
     COST_LISTENER_CLOSED,
@@ -18,9 +28,14 @@ enum cost_kind {
     COST_CLIENTS_REFUSED,
     COST_BRIDGE_MESSAGES,
     COST_GROUP_MESSAGES,
+    COST_CLIENTS_LIMITED,
+    COST_BRIDGE_MESSAGES_DELETED,
+    COST_GROUP_MESSAGES_DELETED,
     COST_KINDS
 };
-#define COST_KIND_WORDS "listener_closed|clients_disconnected|clients_refused|bridge_messages|group_messages"
+#define COST_KIND_WORDS                                                                    \
+    "listener_closed|clients_disconnected|clients_refused|bridge_messages|group_messages|" \
+    "clients_limited|bridge_messages_deleted|group_messages_deleted"
 const char *cost_kind_name(enum cost_kind kind);
 
 /* Adds to counts, which are {KIND: {NAME: a number above 0}}. */

@@ -124,6 +124,13 @@ static json_t *cost_text(enum cost_kind kind, const char *name, long long n)
     case COST_BRIDGE_MESSAGES:
         return json_sprintf("messages that lose the bridge %s, and are deleted unless it comes back: %lld",
                             name, n);
+    case COST_CLIENTS_LIMITED:
+        return json_sprintf("clients that get a stricter %s at their next login: %lld", name, n);
+    case COST_BRIDGE_MESSAGES_DELETED:
+        return json_sprintf("waiting messages that the bridge %s may delete for good: %lld", name, n);
+    case COST_GROUP_MESSAGES_DELETED:
+        return json_sprintf("waiting jobs of the group %s that are deleted sooner, possibly at once: %lld",
+                            name, n);
     case COST_GROUP_MESSAGES:
     case COST_KINDS:
         break;
