@@ -93,6 +93,7 @@ class Client(BridgeCase):
                 node.start()
                 self.await_source(node, "mqtt:in connected received=0")
                 self.assertNotIn("in/#", hub.cli("ctl", "subscriptions", "list").stdout)
+                until(lambda: "source messages dropped source=mqtt:in count=" in node.log(), WAIT, node.log)
 
     def test_a_broken_line_and_a_reload_bring_nothing_old(self) -> None:
         hub = self.node()

@@ -41,6 +41,7 @@ struct mqtt_source {
     int is_stopping, is_owner; /* atomic */
     uint16_t acks[BATCH_MAX];  /* packet identifiers to acknowledge, in order */
     uint32_t acks_n, dispatched;
+    uint32_t dropped;     /* messages of the batch that do not match the filter */
     pthread_mutex_t lock; /* guards `status` */
     struct mqtt_source_status status;
 };
@@ -158,6 +159,8 @@ static bool publish_handle(struct mqtt_source *s, struct batch *b, const struct 
         s->acks[s->acks_n++] = p.packet_id;
     if (topic_match(s->filter.filter, p.m.topic))
         dispatch(s, b, &p.m, p.dup);
+    else
+        s->dropped++;
     return true;
 }
 
@@ -167,7 +170,7 @@ static bool batch_run(struct mqtt_source *s, struct mqtt_packet *packet)
 {
     struct batch *b = batch_new();
     bool is_ok;
-    s->acks_n = s->dispatched = 0;
+    s->acks_n = s->dispatched = s->dropped = 0;
     do {
         is_ok = publish_handle(s, b, packet);
         mqtt_client_consume(&s->client, packet);
@@ -176,6 +179,10 @@ static bool batch_run(struct mqtt_source *s, struct mqtt_packet *packet)
     if (!batch_wait(s, b))
         is_ok = option_fail(s->client.error, "what rules make of it cannot be kept");
     batch_unref(b);
+    if (is_ok && s->dropped)
+        LOG(s->conf.log, LOG_WARNING,
+            "source messages dropped source=%s count=%u why=\"they are of a former topic\"", s->name,
+            s->dropped);
     for (uint32_t i = 0; is_ok && i < s->acks_n; i++)
         mqtt_put_ack(&s->client.out, PACKET_PUBACK, s->acks[i]);
     return is_ok && mqtt_client_drain(&s->client);
