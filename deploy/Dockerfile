@@ -15,10 +15,16 @@ ARG DASHBOARD=npm
 FROM ${BASE} AS none
 RUN mkdir /dashboard
 
+# Only the texts of the modules, so that a change of a C source does not build the dashboard again.
+FROM ${BASE} AS texts
+COPY node /src/node
+RUN mkdir /texts && cd /src && find node -name dashboard.json -exec cp --parents -t /texts {} +
+
 FROM ${BASE} AS npm
 ARG DASHBOARD
 COPY deploy/packages /src/deploy/packages
 RUN [ "${DASHBOARD}" != npm ] || /src/deploy/packages/install dashboard
+COPY --from=texts /texts /src
 COPY node/admin/dashboard /src/node/admin/dashboard
 RUN mkdir /dashboard && { [ "${DASHBOARD}" != npm ] || /src/node/admin/dashboard/scripts/build /dashboard; }
 

@@ -3,10 +3,12 @@
 import json
 import re
 from collections.abc import Iterator
+from pathlib import PurePath
 
 from tree import Tree
 
 TRANSLATIONS = "node/admin/dashboard/src/i18n/zh-said.json"
+MODULE_TEXTS = "dashboard.json"
 SOURCES = re.compile(r"(node|proto/mqtt|proto/topic|cluster/core)/.*\.(c|h|y|re)$|proto/base/padding\.h$")
 # These files write for a terminal, the log, $SYS, Prometheus or another program. "Why" is translated by the codes of its findings.
 NOT_SHOWN = re.compile(r"node/(import|app|admin/(command|dashboard))/|node/admin/metrics/(?!expiries)|.*/command(_\w+)?\.[ch]$"
@@ -53,17 +55,35 @@ def sentences(source: str) -> Iterator[tuple[int, str]]:
                 yield source.count("\n", 0, m.start()) + 1, text
 
 
+def translations_place(tree: Tree, source: str) -> str:
+    """Where the Chinese of a source's sentences belongs: in the folder of its module, or else in the dashboard."""
+    for folder in PurePath(source).parents:
+        build = f"{folder}/CMakeLists.txt"
+        if build in tree.files and re.search(r"^covey_module\(", tree.text(build), re.M):
+            return f'"sentences" of {folder}/{MODULE_TEXTS}'
+    return TRANSLATIONS
+
+
 def messages_are_translated(tree: Tree) -> Iterator[str]:
-    translations: dict[str, str] = json.loads(tree.text(TRANSLATIONS)) if TRANSLATIONS in tree.files else {}
+    tables: dict[str, dict[str, str]] = {}
+    for name in tree.named(TRANSLATIONS, f"/{MODULE_TEXTS}"):
+        try:
+            if name.startswith("node/"):
+                texts = json.loads(tree.text(name))
+                tables[name] = texts if name == TRANSLATIONS else texts.get("sentences", {})
+        except json.JSONDecodeError as error:
+            yield f"{name}:{error.lineno}: {error.msg}"
+            return
     sources = [name for name in tree.files if SOURCES.match(name) and not NOT_SHOWN.match(name)]
     said = set()
     for name in sources:
         for line, text in sentences(tree.text(name)):
             said.add(text)
-            if text not in translations:
-                yield f"{name}:{line}: add {json.dumps(text)} to {TRANSLATIONS}"
-    for english, chinese in translations.items():
-        if english not in said:
-            yield f"{TRANSLATIONS}: no source says {json.dumps(english)} any more"
-        elif english.count("%s") != len(re.findall(r"%(\d\$)?[sS]", chinese)) or not re.search("[\u4e00-\u9fff]", chinese):
-            yield f"{TRANSLATIONS}: {json.dumps(english)} needs a Chinese text with as many %s"
+            if not any(text in table for table in tables.values()):
+                yield f"{name}:{line}: add {json.dumps(text)} to {translations_place(tree, name)}"
+    for name, table in tables.items():
+        for english, chinese in table.items():
+            if english not in said:
+                yield f"{name}: no source says {json.dumps(english)} any more"
+            elif english.count("%s") != len(re.findall(r"%(\d\$)?[sS]", chinese)) or not re.search("[\u4e00-\u9fff]", chinese):
+                yield f"{name}: {json.dumps(english)} needs a Chinese text with as many %s"

@@ -40,6 +40,12 @@ if(with_dashboard)
     endif()
   endforeach()
   list(APPEND inputs ${here}/index.html ${here}/tsconfig.json ${here}/package.json ${here}/package-lock.json)
+  # The texts of modules. Watching their folders would configure again whenever an editor saves a source, so a new file is
+  # found only by the next configuration. The list is written only when it changes, which covers a file that is gone.
+  file(GLOB_RECURSE module_texts ${CMAKE_SOURCE_DIR}/node/dashboard.json)
+  file(CONFIGURE OUTPUT module_texts.txt CONTENT "${module_texts}")
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${module_texts})
+  list(APPEND inputs ${module_texts} ${out}/module_texts.txt)
   add_custom_command(OUTPUT ${out}/static_files.c
     COMMAND ${here}/scripts/build ${out} ${COVEY_NPM} ${COVEY_NODE}
     DEPENDS ${inputs} WORKING_DIRECTORY ${here} COMMENT "Building the dashboard" VERBATIM)

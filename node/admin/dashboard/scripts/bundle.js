@@ -6,6 +6,7 @@ import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
 import { licenses } from "./licenses.js";
+import { modulesPlugin } from "./modules.js";
 import { compileComponent } from "./vue.js";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..");
@@ -47,7 +48,7 @@ export const options = (isProd) => ({
   metafile: true,
   write: false,
   logOverride: { "import-is-undefined": "error", "ignored-bare-import": "silent" },
-  plugins: [vuePlugin(isProd), elementPlugin],
+  plugins: [vuePlugin(isProd), elementPlugin, modulesPlugin],
   define: {
     __VUE_OPTIONS_API__: "true",
     __VUE_PROD_DEVTOOLS__: "false",

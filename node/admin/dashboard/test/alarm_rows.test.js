@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import test from "node:test";
+import { moduleTexts } from "../scripts/modules.js";
 import { load } from "./load.js";
 
 const { activeRows, alarmsJoined } = await load("alarmRows.ts");
@@ -32,9 +33,10 @@ test("every alarm of the program has a title, advice and a remedy, in both langu
   assert.ok(alarms.length > 50);
   for (const language of ["en", "zh"]) {
     const { kinds, remedies } = JSON.parse(read(`../src/i18n/${language}.json`)).alarm;
+    for (const [kind, alarm] of Object.entries(moduleTexts("alarms"))) kinds[kind] = alarm[language];
     const isWhole = ([, kind, subject]) => kinds[kind]?.title && kinds[kind].advice && kinds[kind].title.includes("{subject}") === Boolean(subject);
-    assert.deepEqual(alarms.filter((alarm) => !isWhole(alarm)).map(([, kind]) => kind), [], `alarm.kinds of ${language}.json lacks these, or their subjects`);
+    assert.deepEqual(alarms.filter((alarm) => !isWhole(alarm)).map(([, kind]) => kind), [], `dashboard.json of their module, or ${language}.json, lacks these alarms or their {subject}`);
     assert.deepEqual(Object.keys(remedies).sort(), Object.keys(REMEDIES).sort());
-    assert.deepEqual(Object.values(REMEDIES).flat().sort(), Object.keys(kinds).sort(), "each kind has one remedy in lib/remedies.ts");
+    assert.deepEqual(Object.values(REMEDIES).flat().sort(), Object.keys(kinds).sort(), "each kind has one of the remedies of lib/remedies.ts");
   }
 });

@@ -3,10 +3,11 @@
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
+import { modulesPlugin } from "../scripts/modules.js";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 
 export async function load(file) {
-  const built = await build({ entryPoints: [join(root, "src", "lib", file)], bundle: true, format: "esm", write: false });
+  const built = await build({ entryPoints: [join(root, "src", "lib", file)], bundle: true, format: "esm", write: false, plugins: [modulesPlugin] });
   return import(`data:text/javascript,${encodeURIComponent(built.outputFiles[0].text)}`);
 }

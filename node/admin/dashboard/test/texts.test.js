@@ -5,12 +5,14 @@ import { readFileSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
+import { moduleTexts } from "../scripts/modules.js";
 import { load } from "./load.js";
 
 const src = join(dirname(fileURLToPath(import.meta.url)), "..", "src");
 const flat = (o, at = "") => Object.entries(o).flatMap(([k, v]) => (typeof v === "object" ? flat(v, `${at}${k}.`) : [[at + k, v]]));
 const parsed = (file) => JSON.parse(readFileSync(join(src, "i18n", `${file}.json`), "utf8"));
-const read = (language) => new Map(flat({ ...parsed(language), ...parsed(`${language}-administer`) }));
+const alarms = (language) => Object.entries(moduleTexts("alarms")).flatMap(([kind, alarm]) => flat(alarm[language] ?? {}, `alarm.kinds.${kind}.`));
+const read = (language) => new Map([...flat({ ...parsed(language), ...parsed(`${language}-administer`) }), ...alarms(language)]);
 const en = read("en");
 const zh = read("zh");
 const holes = (text) => [...text.matchAll(/\{(\w+)\}/g)].map((m) => m[1]).filter((hole, i, all) => all.indexOf(hole) === i).sort().join(); // singular and plural share their holes
@@ -53,7 +55,7 @@ test("texts that are there are asked for", () => {
 });
 
 test("sentences of the node are translated with their values, and names stay", async () => {
-  const table = Object.assign({}, ...["zh-said", "zh-joined"].map(parsed));
+  const table = Object.assign(moduleTexts("sentences"), ...["zh-said", "zh-joined"].map(parsed));
   const said = (await load("translate.ts")).translator(table);
   for (const [english, chinese] of [
     ["who: not an IP address, or network as 10.0.0.0/8", "who：不是 IP 地址，也不是 10.0.0.0/8 这样的网段"],

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import moduleAlarms from "modules:alarms";
 import { createI18n } from "vue-i18n";
 import enAdminister from "./en-administer.json";
 import enGeneral from "./en.json";
@@ -8,6 +9,10 @@ import zhGeneral from "./zh.json";
 // The files *-administer.json have the texts of the pages that change settings. No group of texts is in both files of a language.
 const en = { ...enGeneral, ...enAdminister };
 const zh = { ...zhGeneral, ...zhAdminister };
+for (const [kind, alarm] of Object.entries(moduleAlarms)) {
+  Object.assign(en.alarm.kinds, { [kind]: alarm.en });
+  Object.assign(zh.alarm.kinds, { [kind]: alarm.zh });
+}
 
 export type Language = "en" | "zh";
 const KEPT = "covey.language";

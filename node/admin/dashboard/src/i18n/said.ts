@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// The node gives reasons and errors in English. zh-said.json has their Chinese; tests/tidy finds those that it lacks.
+// The node gives reasons and errors in English. zh-said.json and the modules have their Chinese; tests/tidy finds what they lack.
 // zh-joined.json has single words, and the sentences that the node joins from several strings.
 // en-said.json has the usual terms for some sentences, which scripts and older nodes know as they are.
+import moduleSentences from "modules:sentences";
 import { i18n } from ".";
 import { plain } from "../lib/names";
 import { translator } from "../lib/translate";
@@ -14,5 +15,5 @@ let inChinese: ((text: string) => string) | undefined;
 
 // Returns a text of the node as a page shows it.
 export function said(text = ""): string {
-  return plain(i18n.global.locale.value === "zh" ? (inChinese ??= translator({ ...zh, ...joined }))(text) : inEnglish.get(text) ?? text);
+  return plain(i18n.global.locale.value === "zh" ? (inChinese ??= translator({ ...moduleSentences, ...zh, ...joined }))(text) : inEnglish.get(text) ?? text);
 }

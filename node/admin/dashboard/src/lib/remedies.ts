@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // The kinds of alarms, by the page or the call that mends them. The names are those of the texts in `alarm.remedies`.
+// A module's dashboard.json adds its alarms to these.
+import moduleAlarms from "modules:alarms";
+
 const KINDS = {
   node: "store_failing store_damaged store_set_aside store_nearly_full store_full disk_slow partition_damaged partition_data_lost log_failing descriptors_nearly_used",
   nodes: "node_down node_stopped node_unlinked node_name node_id other_cluster session_copies no_quorum seed",
@@ -9,16 +12,18 @@ const KINDS = {
   setting: "config_drift cluster_setting",
   listeners: "certificates certificate_expires certificate_out_of_date listener_address single_listener",
   logins: "authentication_server authorization_server authentication_response authorization_response jwks_server jwt_claims",
-  sources: "user_source user_source_row logins_waiting",
-  refresh: "users_deleted acl_entries_deleted",
+  sources: "logins_waiting",
+  refresh: "",
   groups: "backlog_orphaned",
   group: "backlog_full backlog_old",
   letters: "dead_letters dead_letters_full dead_letters_lost",
   rules: "action_waits action_deleted",
   connectors: "source_down connector_unsupported",
   bridges: "bridge_down bridge_refused bridge_stalled bridge_orphaned single_bridge",
-  plugins: "plugin plugin_commands",
+  plugins: "",
 };
 
 export type RemedyName = keyof typeof KINDS;
-export const REMEDIES = Object.fromEntries(Object.entries(KINDS).map(([remedy, kinds]) => [remedy, kinds.split(" ")])) as Record<RemedyName, string[]>;
+const moduleKinds = (remedy: string): string[] => Object.keys(moduleAlarms).filter((kind) => moduleAlarms[kind].remedy === remedy);
+export const REMEDIES = Object.fromEntries(Object.entries(KINDS).map(([remedy, kinds]) =>
+  [remedy, [...kinds.split(" ").filter(Boolean), ...moduleKinds(remedy)]])) as Record<RemedyName, string[]>;
