@@ -66,6 +66,7 @@ test("sentences of the node are translated with their values, and names stay", a
     ["3 of 16 partitions have no leader: start the nodes that are down", "16 个分区中有 3 个没有领导者：请启动已宕机的节点"],
     ["Sessions: 3 of 16 partitions have no leader: start the nodes that are down", "会话：16 个分区中有 3 个没有领导者：请启动已宕机的节点"],
     ["The plugin rule does not run: its process has ended with status 1.", "插件 rule 未运行：其进程已退出，状态码 1"],
+    ['"1x" is not 64B', "“1x”不是 64B"],
     ['relation "haet" does not exist', 'relation "haet" does not exist'],
   ]) assert.equal(said(english), chinese);
   const left = Object.keys(table).filter((english) => !/[\u4e00-\u9fff]/.test(said(english.replaceAll("%s", "7"))));

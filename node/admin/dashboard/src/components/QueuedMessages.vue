@@ -33,7 +33,7 @@ defineExpose({ refresh: poll.now });
 <template>
   <section class="card flush" :data-test="of === 'deadLetters' ? 'dead-letters' : 'queue'">
     <h2>{{ title }}<span class="aside">{{ rows.length && rows.length < length ? t("client.waitingOf", { n: count(rows.length), all: count(length) }) : count(Math.max(length, rows.length)) }}</span><slot /></h2>
-    <div class="bounded">
+    <div class="bounded queued">
       <data-table :columns="columns" :rows="rows" :row-key="(m) => String(m.n)" :caption="title" :is-loading="poll.isLoading.value"
         :error="poll.error.value" :empty="t('client.waitingOnDisk')">
         <template #publish_at="{ row }">{{ time(row.publish_at) }}</template>
@@ -43,7 +43,7 @@ defineExpose({ refresh: poll.now });
         <template #worker="{ row }"><router-link v-if="row.worker" :to="`/clients/${encodeURIComponent(row.worker)}`">{{ name(row.worker) }}</router-link><template v-else>{{ NONE }}</template></template>
         <template #attempts="{ row }">{{ count(row.attempts) }}</template>
         <template v-if="$slots.actions" #actions="{ row }"><slot name="actions" :row="row" /></template>
-        <template #payload="{ row }">{{ plain(previewOf(row)) || t("payload.empty") }}</template>
+        <template #payload="{ row }"><span class="two-lines">{{ plain(previewOf(row)) || t("payload.empty") }}</span></template>
       </data-table>
     </div>
   </section>

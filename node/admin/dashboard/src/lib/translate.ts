@@ -12,6 +12,8 @@ const DEPTH_MAX = 6;
 const SEPARATORS: Record<string, string> = { ": ": "\uff1a", "; ": "\uff1b", ", ": "\uff0c", " or ": " \u6216 " };
 const HEADS = ["Denied", "Sessions"]; // single words before a colon that are no names
 const lower = (text: string) => text.replace(/[A-Z]/g, (c) => c.toLowerCase());
+// A space stands between a Chinese character and a Latin letter or a digit.
+const gap = (chinese = "", latin = ""): string => (/[\u4e00-\u9fff]/.test(chinese) && /\w/.test(latin) ? " " : "");
 
 // Returns the texts between the pieces, if the text consists of all of them in their order.
 function valuesOf(text: string, folded: string, pieces: string[]): string[] | undefined {
@@ -35,9 +37,10 @@ export function translator(table: Record<string, string>): (text: string) => str
 
   function filled(translation: string, values: string[], depth: number): string {
     let next = 0;
-    return translation.replace(/%(?:(\d)\$)?([sS])/g, (_, place?: string, kind?: string) => {
+    return translation.replace(/%(?:(\d)\$)?([sS])/g, (hole: string, place: string | undefined, kind: string, at: number) => {
       const value = values[place ? Number(place) - 1 : next++];
-      return kind === "S" ? (exact.get(value) ?? value) : translated(value, depth + 1);
+      const text = kind === "S" ? (exact.get(value) ?? value) : translated(value, depth + 1);
+      return `${gap(translation[at - 1], text[0])}${text}${gap(translation[at + hole.length], text[text.length - 1])}`;
     });
   }
 

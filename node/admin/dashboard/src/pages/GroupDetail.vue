@@ -83,7 +83,7 @@ const settings = computed(() => {
   const s = group.value?.settings, limit = (n: number | undefined, shown = count) => (n ? shown(n) : t("group.noLimit"));
   return [
     { label: t("group.maxAttempts"), value: limit(s?.max_attempts) },
-    { label: t("group.ackTimeout"), value: limit(s?.ack_timeout_ms, duration) },
+    { label: t("group.ackTimeout"), value: limit(s?.ack_timeout_ms, (ms) => (ms && ms % 1000 ? `${count(ms)} ${t("subject.unit.ms")}` : duration(ms))) },
     { label: t("group.prefetch"), value: limit(s?.prefetch) },
     { label: t("group.deadLetterTopic"), value: s?.dead_letter_topic || NONE, isCode: true },
   ];
