@@ -41,8 +41,7 @@ export async function admitDevices(page, { csv, shown }) {
     () => page.getByTestId("nav-devices").click(),
     () => page.getByTestId("device-import").click(),
     () => upload(page, "import-file", { name: "users.csv", mimeType: "text/csv", buffer: Buffer.from(csv) }).then(shown),
-    () => page.getByTestId("import-send").click().then(() => page.getByRole("dialog").waitFor({ state: "hidden" })),
-    () => page.getByTestId("device-switch").locator(".el-switch").click(),
+    () => page.getByTestId("import-send").click(),
     () => confirm(page, "Turn on"));
 }
 

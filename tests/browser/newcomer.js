@@ -86,6 +86,7 @@ async function upgrade({ page, click, done, pictures }) {
   done();
 
   await second.card.getByTestId("node-drain").click();
+  await page.getByText(`Already down or drained: ${third.name}. Nodes left to take clients: 1.`).waitFor();
   await confirmWith(page, "Drain");
   await second.card.getByTestId("drain-note").getByText(third.name).waitFor(SLOW);
   await second.card.getByText("must not stop yet").waitFor();

@@ -423,7 +423,6 @@ export function operate({ browser, url }) {
     ["operate_passwords_and_one_topic_by_mouse", task(browser, env.PLAIN_URL, async ({ page, connect, pictures }) => {
       const port = Number(env.PLAIN_PORT), login = { port, username: "press", password: "secret" };
       const turnOn = async (hits) => {
-        await page.getByTestId("device-switch").locator(".el-switch").click();
         await page.getByText(hits).waitFor();
         await page.getByRole("dialog").getByRole("button", { name: "Turn on" }).click();
         await page.getByTestId("device-switch").getByText(/^On: /).waitFor();
@@ -433,12 +432,13 @@ export function operate({ browser, url }) {
       await page.getByTestId("device-add").click();
       for (const [field, text] of [["name", "press"], ["password", "secret"], ["topic", "press/#"]]) await page.locator(`#device-${field}`).fill(text);
       await page.getByTestId("device-save").click();
-      await page.getByRole("cell", { name: "press", exact: true }).waitFor();
+      await page.getByRole("dialog").getByText("Turn it on now?").waitFor();
       await pictures("devices");
       const press = await connect("press-1", login);
       await turnOn("Connected clients affected: 1 (anonymous).");
       await page.getByTestId("devices-rules").click();
       await page.getByText("allow publish and subscribe press/#").waitFor();
+      await page.getByTestId("device-switch").locator(".el-switch").click();
       await turnOn("Connected clients affected: 1 (anonymous).");
       const refusal = (promise) => promise.then(() => 0, (e) => e.code);
       same(await refusal(connect("again", { port })), 0x87, "without a user name");

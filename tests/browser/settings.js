@@ -55,6 +55,11 @@ async function messageSize({ page, click, fill, done, connect }) {
   await row.getByTestId("reset").waitFor();
   done(3);
   await announces(10 << 20);
+  await row.getByTestId("new-connections").waitFor();
+  await row.getByTestId("retained-limit").getByRole("button", { name: "Raise it to 10MB too" }).click();
+  await page.getByTestId("settings-save").click();
+  await page.getByText("Maximum size of a retained message is saved.").waitFor();
+  same(await row.getByTestId("retained-limit").count(), 0, "notes on the limit of retained messages");
 
   await size.fill("999");
   await page.keyboard.press("Enter");
@@ -104,6 +109,11 @@ async function deadLetters({ page, click, fill, search, done, connect }) {
   await page.locator("#section-ack_timeout").fill("200ms");
   await page.getByTestId("section-save").click();
   await page.getByRole("dialog").waitFor({ state: "hidden" });
+  await page.getByText("Group configuration printers is saved.").last().waitFor();
+  await row.getByTestId("section-change").click();
+  await page.getByTestId("section-undo").click();
+  same(await page.getByTestId("undo-values").innerText(), "Acknowledgement timeout: 200ms \u2192 not set\nDead letter topic (optional): dead \u2192 not set", "what Undo changes");
+  await confirm(page, "Cancel");
 
   const [watcher, worker] = [await connect("undertaker"), await connect("printer", { customHandleAcks: () => undefined })];
   const letters = [];

@@ -23,14 +23,24 @@ const isOff = computed(() => without.value.length === nodes.value.length);
 const fixedBy = computed(() => nodes.value.find((s) => s.fixed_by)?.fixed_by ?? (isOn.value && !nodes.value.some((s) => s.enable) ? "covey.yaml" : ""));
 const text = (key: string) => t(`device.switch.${props.name}.${key}`);
 
-async function turn(enable: boolean) {
+async function turn(enable: boolean, lead = "") {
   const isMeant = enable
-    ? await isSureOf(t("device.turnOn"), () => clientsHit({ shut_out_by: props.name }), `${text("onSure")} ${t("device.reloads")}`)
+    ? await isSureOf(t("device.turnOn"), async () => `${lead} ${await clientsHit({ shut_out_by: props.name })}`, `${text("onSure")} ${t("device.reloads")}`)
     : await isSure(t("device.turnOff"), `${text("offSure")} ${t("device.reloads")}`, t("device.turnOff"));
   if (!isMeant) return;
   await act("", () => api.deviceSwitchSet(props.name, enable));
   await poll.now();
 }
+
+// Asks once whether to turn the switch on, so that an operator can first enter all users.
+let isOffered = false;
+async function offer(lead: string): Promise<void> {
+  await poll.now();
+  if (isOffered || isOn.value || fixedBy.value) return;
+  isOffered = true;
+  await turn(true, lead);
+}
+defineExpose({ offer });
 </script>
 
 <template>

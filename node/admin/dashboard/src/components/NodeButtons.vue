@@ -8,7 +8,7 @@ import { act, isSure } from "../lib/act";
 import { count } from "../lib/format";
 import { nodeKind, nodeState } from "../lib/nodes";
 
-const props = defineProps<{ node: Node }>();
+const props = defineProps<{ node: Node; nodes: Node[] }>();
 const emit = defineEmits<{ changed: [] }>();
 const { t } = useI18n();
 
@@ -18,7 +18,10 @@ async function change(done: string, run: (name: string) => Promise<unknown>): Pr
 }
 async function drain(): Promise<void> {
   const { node, live_connections } = props.node;
-  if (await isSure(t("maintenance.drain"), t("maintenance.drainSure", { node, n: count(live_connections) }), t("maintenance.drain")))
+  const absent = props.nodes.filter((other) => other.draining || nodeKind(other) === "bad").map((other) => other.node);
+  const sentences = [t("maintenance.drainSure", { node, n: count(live_connections) }), t("maintenance.drainClients")];
+  if (absent.length) sentences.push(t("maintenance.drainOthers", { nodes: absent.join(", "), n: props.nodes.length - absent.length - 1 }));
+  if (await isSure(t("maintenance.drain"), sentences.join(" "), t("maintenance.drain")))
     await change("maintenance.drainBegun", api.nodeDrain);
 }
 async function forget(): Promise<void> {

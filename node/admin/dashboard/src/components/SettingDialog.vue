@@ -10,7 +10,7 @@ import { faultOf } from "../lib/keyValues";
 import { mayAct } from "../lib/session";
 import { useSettingChange } from "../sections/change";
 import { isOverridden } from "../sections/fields";
-import { helpOf, labelOf } from "../sections/subjects";
+import { helpOf, isForNewConnections, labelOf } from "../sections/subjects";
 import Problem from "./Problem.vue";
 
 const props = defineProps<{ setting: ConfigKey }>();
@@ -36,6 +36,7 @@ const save = () => maySave.value && send({ verb: "set", value: value.value });
   <el-dialog model-value :title="setting.key" width="min(600px, 94vw)" @close="emit('close')">
     <p v-if="labelOf(setting.key)"><strong>{{ labelOf(setting.key) }}</strong></p>
     <p :lang="helpOf(setting) === setting.help ? 'en' : undefined">{{ helpOf(setting) }}</p>
+    <p v-if="isForNewConnections(setting)">{{ t("subject.newConnections") }}</p>
     <dl class="setting-facts">
       <dt>{{ t("settings.allowed") }}</dt><dd>{{ said(setting.allowed) }}</dd>
       <dt>{{ t("settings.defaultValue") }}</dt><dd class="code">{{ setting.default || '""' }}</dd>

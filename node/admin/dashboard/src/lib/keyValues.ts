@@ -30,6 +30,12 @@ export function amountText({ number, unit }: Amount, keyword = ""): string {
   return !typed ? keyword : NUMBER.exec(typed)?.[0] === typed ? typed + unit : typed;
 }
 
+// NaN for what is no size, such as infinity.
+export function sizeBytes(value: string): number {
+  const { number, unit } = amountOf(value.toUpperCase().replace(/ /g, ""), "size");
+  return Number(number) * 1024 ** UNITS.size.indexOf(unit);
+}
+
 // Splits a list as the node writes it: [a, b], or with each entry in quotes, in which a quote is doubled.
 export const entriesOf = (list: string): string[] =>
   [...list.replace(/^\[(.*)\]$/, "$1").matchAll(/"((?:[^"]|"")*)"|'((?:[^']|'')*)'|[^,\s][^,]*/g)]
@@ -41,6 +47,12 @@ export const listText = (entries: string[]): string =>
 // Returns the values of nested maps by their paths with dots. Lists and empty maps are values.
 export const flatEntries = (map: object, parent = ""): [string, unknown][] => Object.entries(map).flatMap(([name, value]): [string, unknown][] =>
   value && typeof value === "object" && !Array.isArray(value) && Object.keys(value).length ? flatEntries(value, `${parent}${name}.`) : [[parent + name, value]]);
+
+// Returns each path at which two nested maps differ, with both values. A value that a map lacks is undefined.
+export function differences(from: object, to: object): [string, unknown, unknown][] {
+  const [a, b] = [from, to].map((map) => new Map(flatEntries(map)));
+  return [...new Set([...b.keys(), ...a.keys()])].filter((path) => JSON.stringify(a.get(path)) !== JSON.stringify(b.get(path))).map((path) => [path, a.get(path), b.get(path)]);
+}
 
 // Splits a refusal into the key that it blames and the cause. "bridges: office.server: must be given" blames bridges.office.server.
 export function faultOf(message: string): { path: string; cause: string } {

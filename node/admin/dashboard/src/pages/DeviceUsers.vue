@@ -23,12 +23,19 @@ const columns = computed(() => [
 ]);
 const edited = ref<"new" | "old" | null>(null);
 const isImporting = ref(false);
+const passwords = ref<InstanceType<typeof DeviceSwitch>>();
 const form = reactive({ user_id: "", password: "", is_superuser: false, topic: "" });
 const isReady = computed(() => form.user_id !== "" && (edited.value === "old" || form.password !== ""));
 
 function open(user?: DeviceUser) {
   edited.value = user ? "old" : "new";
   Object.assign(form, { user_id: user?.user_id ?? "", password: "", topic: "", is_superuser: user?.is_superuser ?? false });
+}
+async function saved(): Promise<void> {
+  edited.value = null;
+  isImporting.value = false;
+  await list.now();
+  await passwords.value?.offer(t("device.offer"));
 }
 async function save() {
   if (!isReady.value) return;
@@ -39,8 +46,7 @@ async function save() {
     edited.value = "old"; // a topic that is refused can be corrected
     if (topic && !is_superuser) await api.deviceRuleAdd(user_id, { permission: "allow", action: "all", topic });
   });
-  if (done) edited.value = null;
-  await list.now();
+  await (done ? saved() : list.now());
 }
 async function remove(user: DeviceUser) {
   if (!(await isSureOf(t("user.delete"), () => clientsHit({ username: user.user_id }), t("device.deleteSure", { name: user.user_id })))) return;
@@ -52,7 +58,7 @@ async function remove(user: DeviceUser) {
 <template>
   <main-button data-test="device-add" @click="open()">{{ t("user.add") }}</main-button>
   <p class="hint lead">{{ t("device.about") }}</p>
-  <device-switch name="authentication" />
+  <device-switch ref="passwords" name="authentication" />
   <form class="filters" role="search" @submit.prevent="list.go(1)">
     <el-input v-model="filter.search" :placeholder="t('ban.whoHas')" :aria-label="t('ban.whoHas')" clearable @clear="list.go(1)" />
     <el-button native-type="submit">{{ t("list.search") }}</el-button>
@@ -69,7 +75,7 @@ async function remove(user: DeviceUser) {
     </data-table>
     <pager :list="list" />
   </section>
-  <user-import-dialog v-if="isImporting" @imported="isImporting = false; list.now()" @close="isImporting = false" />
+  <user-import-dialog v-if="isImporting" @imported="saved" @close="isImporting = false" />
   <el-dialog v-if="edited" model-value :title="t(edited === 'new' ? 'user.add' : 'user.change')" width="min(440px, 92vw)" @close="edited = null">
     <el-form label-position="top" @submit.prevent="save">
       <el-form-item :label="t('device.name')" for="device-name">

@@ -59,7 +59,7 @@ const columns = computed(() => [
   <add-node />
   <cluster-verdict v-if="nodes.length" :verdict="poll.error.value ? undefined : cluster?.verdict">
     <cluster-drawing v-slot="{ node }" :nodes="nodes" :cluster="cluster" :class="{ 'is-old': poll.error.value }">
-      <node-buttons v-if="mayMaintain" :node="node" @changed="poll.now" />
+      <node-buttons v-if="mayMaintain" :node="node" :nodes="nodes" @changed="poll.now" />
     </cluster-drawing>
   </cluster-verdict>
   <node-maintenance v-if="mayMaintain" @changed="poll.now" />

@@ -14,6 +14,7 @@ import FieldForm from "../rules/FieldForm.vue";
 import { isFilled, shownOf, valueAt, valuePut, type Values } from "../rules/kinds";
 import { useSettingChange } from "./change";
 import { isEditable, isOverridden, sectionOf, valuesInForce, valuesOf, type Form } from "./fields";
+import { sectionName } from "./sections";
 
 const props = defineProps<{
   title: string;
@@ -63,7 +64,10 @@ const missing = computed(() => [
   ...fields.value.filter((f) => !isFilled([f], values)).map((f) => t(textKey(f.path.replace(/\./g, "_")))),
 ]);
 const whyNot = computed(() => props.obstacle || (missing.value.length ? t("section.missing", { fields: missing.value.join("; ") }) : ""));
-const save = () => whyNot.value || change(key.value, { verb: "set", value: section() });
+const save = () => whyNot.value || change(key.value, { verb: "set", value: section() }, { name: sectionName(key.value) });
+const undo = (): Promise<void> => change(key.value, { verb: "undo" }, { name: sectionName(key.value), stored: props.stored?.value });
+// Only a secret that the node sends to a server is bound to an address.
+const sendsSecrets = computed(() => !/^(listeners\.|authentication\.jwt)/.test(key.value));
 
 const isTested = ref(false);
 const trial = useSubmit(() => (isTested.value = true));
@@ -112,13 +116,13 @@ watch(all, (now, before) => {
       </el-form-item>
       <field-form id="section" :key="prefix" :fields="fields" :values="values" :text-key="textKey" :help-key="helpKey" :faults="faults" />
       <field-form v-if="hasMore" id="section" :fields="more" :values="values" :text-key="textKey" :help-key="helpKey" :faults="faults" />
-      <p v-if="JSON.stringify(stored?.value ?? {}).includes('******')" class="form-note">{{ t("section.masked") }}</p>
+      <p v-if="JSON.stringify(stored?.value ?? {}).includes('******')" class="form-note">{{ t("section.masked") }} {{ sendsSecrets ? t("section.maskedSent") : "" }}</p>
       <problem v-if="error && !Object.keys(faults).length" :error="error" />
       <p v-if="isTested" class="form-note good" role="status" data-test="section-tested">{{ t("bridge.tested") }}</p>
       <p v-if="whyNot" class="form-note" role="status" data-test="section-why-not">{{ whyNot }}</p>
       <div class="form-end wraps">
         <el-button v-if="!hasMore" data-test="section-more" @click="hasMore = true">{{ t("section.more") }}</el-button>
-        <el-button v-if="stored?.can_undo" :disabled="isBusy" data-test="section-undo" @click="change(key, { verb: 'undo' })">{{ t("settings.undo") }}</el-button>
+        <el-button v-if="stored?.can_undo" :disabled="isBusy" data-test="section-undo" @click="undo">{{ t("settings.undo") }}</el-button>
         <el-button v-if="test" :loading="trial.isBusy.value" :disabled="whyNot !== ''" data-test="section-test" @click="runTest">{{ t("bridge.test") }}</el-button>
         <el-button type="primary" native-type="submit" :disabled="isBusy || whyNot !== ''" data-test="section-save">{{ t("act.save") }}</el-button>
       </div>

@@ -3,7 +3,7 @@
 <script setup lang="ts">
 import { useI18n } from "vue-i18n";
 import { said } from "../i18n/said";
-import type { Sections } from "./sections";
+import { sectionName, type Sections } from "./sections";
 
 defineProps<{ sections: Sections }>();
 const { t } = useI18n();
@@ -15,7 +15,7 @@ const { t } = useI18n();
     {{ t(row.status === "overridden" ? "settings.overridden" : "settings.notInForce", { key: row.key, node: row.node, why: said(row.reason) }) }}
   </p>
   <p v-if="sections.deleted.value" class="problem warn" role="status">
-    {{ t("section.deleted", { key: sections.deleted.value }) }}
+    {{ t("section.deleted", { key: sectionName(sections.deleted.value) }) }}
     <el-button size="small" data-test="section-restore" @click="sections.restore">{{ t("section.undo") }}</el-button>
   </p>
 </template>

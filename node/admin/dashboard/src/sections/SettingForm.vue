@@ -10,7 +10,7 @@ import type { Change } from "../api/settings";
 import type { ConfigKey, SettingStatus } from "../api/types";
 import { said } from "../i18n/said";
 import { act, isSure } from "../lib/act";
-import { faultOf } from "../lib/keyValues";
+import { faultOf, sizeBytes } from "../lib/keyValues";
 import { usePoll } from "../lib/poll";
 import { mayAct, session } from "../lib/session";
 import MainButton from "../components/MainButton.vue";
@@ -18,7 +18,9 @@ import Problem from "../components/Problem.vue";
 import { settingChange } from "./change";
 import { isOverridden } from "./fields";
 import SettingInput from "./SettingInput.vue";
-import { CARDS, cardOf, choiceText, hasWords, helpOf, labelOf, linkText, searchText, withLabels } from "./subjects";
+import { CARDS, cardOf, choiceText, hasWords, helpOf, isForNewConnections, labelOf, linkText, searchText, withLabels } from "./subjects";
+
+const MESSAGE_SIZE = "mqtt.max_packet_size";
 
 // cards: the names of those to show. A search shows what it finds in all cards instead.
 const props = defineProps<{ cards: string[]; search?: string }>();
@@ -55,6 +57,12 @@ function defaultText(k: ConfigKey): string {
   if (k.keyword && (k.default === k.keyword || (k.keyword === "infinity" && k.default === "0"))) return t(`subject.keyword.${k.keyword}`);
   return ["", "[]"].includes(k.default) ? t("subject.empty") : k.choices.length ? choiceText(k.default) : k.default;
 }
+const valueOf = (k: ConfigKey): string => drafts.get(k.key) ?? k.value;
+// The limit of retained messages, while clients may send larger ones.
+const retainedLimit = computed(() => {
+  const [size, limit] = [MESSAGE_SIZE, "retainer.max_payload_size"].map((key) => keys.value.find((k) => k.key === key));
+  return size && limit && sizeBytes(valueOf(size)) > (sizeBytes(valueOf(limit)) || Infinity) ? limit : undefined;
+});
 function edit(k: ConfigKey, value: string): void {
   faults.delete(k.key);
   if (value === k.value) drafts.delete(k.key);
@@ -118,8 +126,13 @@ onBeforeRouteUpdate((to, from) => to.path === from.path || mayLeave());
           <p class="field-note" data-test="help">{{ withLabels(helpOf(k)) }}</p>
         </div>
         <div>
-          <setting-input :id="idOf(k)" :setting="k" :is-fixed="isFixed(k)" :model-value="drafts.get(k.key) ?? k.value" @update:model-value="edit(k, $event)" />
+          <setting-input :id="idOf(k)" :setting="k" :is-fixed="isFixed(k)" :model-value="valueOf(k)" @update:model-value="edit(k, $event)" />
           <p v-if="faults.has(k.key)" class="field-note bad" role="alert">{{ withLabels(said(faults.get(k.key))) }}</p>
+          <p v-else-if="k.key === MESSAGE_SIZE && retainedLimit" class="field-note warn" role="status" data-test="retained-limit">
+            {{ t("subject.retainedLimit", { limit: valueOf(retainedLimit) }) }}
+            <button v-if="!isFixed(retainedLimit)" type="button" @click="edit(retainedLimit, valueOf(k))">{{ t("subject.retainedRaise", { size: valueOf(k) }) }}</button>
+          </p>
+          <p v-if="isForNewConnections(k) && (drafts.has(k.key) || k.can_undo)" class="field-note" data-test="new-connections">{{ t("subject.newConnections") }}</p>
           <p v-for="row in exceptions.filter(({ key }) => key === k.key)" :key="row.node" class="field-note bad" role="status">
             {{ t("subject.notOn", { node: row.node, why: said(row.reason) }) }}
           </p>

@@ -6,13 +6,14 @@ import { settings, type Change, type Cost, type Outcome, type Preview } from "..
 import { i18n, t } from "../i18n";
 import { said } from "../i18n/said";
 import { count } from "../lib/format";
-import { flatEntries } from "../lib/keyValues";
+import { differences } from "../lib/keyValues";
 import { plain } from "../lib/names";
 import { useSubmit } from "../lib/submit";
 
 export interface Wording {
   name?: string; // what the operator calls the setting, if not by its key
   question?: string; // asked even if the change costs nothing
+  stored?: object; // the values of a section now, with which an Undo is compared
 }
 
 const known = (key: string): boolean => i18n.global.te(key);
@@ -21,22 +22,27 @@ const list = (lines: string[], name: string): VNode[] => (lines.length ? [h("ul"
 const costText = (c: Cost): string => (known(`cost.kind.${c.kind}`) ? t(`cost.kind.${c.kind}`, { name: c.name, n: count(c.count) }) : said(c.text));
 const valueText = (value: unknown): string => (typeof value !== "string" ? JSON.stringify(value) : value.includes("-----BEGIN") ? "PEM" : value || '""');
 
-function fieldText([path, value]: [string, unknown]): string {
-  const label = `section.field.${path.replace(/\./g, "_")}`;
-  return `${known(label) ? t(label) : path}: ${valueText(value)}`;
+function fieldText([path, now, then]: [string, unknown, unknown]): string {
+  const field = path.replace(/\./g, "_"), textOr = (key: string, raw: string): string => (known(key) ? t(key) : raw);
+  const shown = (value: unknown): string => (value === undefined ? t("cost.undoUnset")
+    : textOr(`section.option.${field}_${value}`, typeof value === "boolean" ? t(value ? "yes" : "no") : valueText(value)));
+  return `${textOr(`section.field.${field}`, path)}: ${now === undefined || shown(now) === shown(then) ? "" : `${shown(now)} \u2192 `}${shown(then)}`;
 }
 
-function undoText(name: string, { is_set, value = "" }: Preview): VNode[] {
+function undoText(name: string, { is_set, value = "" }: Preview, stored: object = {}): VNode[] {
   if (!is_set) return [paragraph(t("cost.undoRemoves", { name }))];
   if (typeof value === "string") return [paragraph(t("cost.undoValue", { name, value: valueText(value) }))];
-  const fields = flatEntries(value).map(fieldText);
-  return [paragraph(t(fields.length ? "cost.undoValues" : "cost.undoDefaults", { name })), ...list(fields, "undo-values")];
+  const fields = differences(stored, value).map(fieldText);
+  return [
+    paragraph(t(fields.length ? "cost.undoValues" : Object.keys(value).length ? "cost.undoSame" : "cost.undoDefaults", { name })), ...list(fields, "undo-values"),
+    ...(JSON.stringify(stored).includes("******") ? [paragraph(t("cost.undoSecrets"))] : []), // masked secrets cannot be compared
+  ];
 }
 
-async function isWanted(name: string, { verb }: Change, preview: Preview, question?: string): Promise<boolean> {
+async function isWanted(name: string, { verb }: Change, preview: Preview, question?: string, stored?: object): Promise<boolean> {
   const { cost, warning, not_counted } = preview;
   const parts = [
-    ...(question ? [paragraph(question)] : []), ...(verb === "undo" ? undoText(name, preview) : []),
+    ...(question ? [paragraph(question)] : []), ...(verb === "undo" ? undoText(name, preview, stored) : []),
     ...(warning ? [paragraph(t("settings.trialFailed")), paragraph(said(warning))] : []),
     ...(cost.length ? [paragraph(t("cost.lead")), ...list(cost.map(costText), "cost")] : []),
   ];
@@ -54,8 +60,8 @@ export const outcomeText = (done: string, { not_in_force }: Outcome): string =>
   not_in_force.length ? `${done} ${t("cost.except", { nodes: not_in_force.map((row) => row.node).join(", ") })}` : done;
 
 // Returns the message of success, or "" if the operator has cancelled. Throws the node's refusal.
-export async function settingChange(key: string, change: Change, { name = key, question }: Wording = {}): Promise<string> {
-  if (!(await isWanted(name, change, await settings.preview(key, change), question))) return "";
+export async function settingChange(key: string, change: Change, { name = key, question, stored }: Wording = {}): Promise<string> {
+  if (!(await isWanted(name, change, await settings.preview(key, change), question, stored))) return "";
   return outcomeText(t(`cost.done.${change.verb}`, { name }), await settings.apply(key, change));
 }
 

@@ -43,6 +43,13 @@ export const CARDS: Card[] = [
 
 export const cardOf = (k: ConfigKey): Card | undefined => CARDS.find((card) => card.keys.test(k.key));
 
+// A connection keeps the settings that its listener had when it began. The core reads these keys from there (conn.settings).
+const KEPT_BY_CONNECTIONS = ["retainer.enable", ...`max_packet_size max_clientid_len use_username_as_clientid max_topic_levels max_qos_allowed max_topic_alias
+  max_topic_alias_outbound retain_available wildcard_subscription shared_subscription exclusive_subscription idle_timeout max_inflight receive_maximum
+  max_awaiting_rel await_rel_timeout session_expiry_interval max_session_expiry_interval max_subscriptions keepalive_multiplier server_keepalive
+  response_information max_outbuf`.split(/\s+/).map((name) => `mqtt.${name}`)];
+export const isForNewConnections = (k: ConfigKey): boolean => KEPT_BY_CONNECTIONS.includes(k.key);
+
 type Texts = Record<string, string | undefined>;
 const texts = (): { label: Texts; choice: Texts; help?: Texts } => (i18n.global.locale.value === "zh" ? zh : en);
 
