@@ -483,7 +483,7 @@ export function edges({ browser, url, state, serve }) {
       await page.setViewportSize({ width: 390, height: 800 });
       for (const path of ["", "nodes", "nodes/covey%4010.0.0.1", "clients", "clients/kickme", "subscriptions", "topics", "retained", "groups", "groups/%24share%2Fworkers%2Forders%2F%23", "delayed", "topic-metrics", "slow", "why?topic=plant/1", "rules", "rules/hot_units", "rules/+", "connectors", "traces", "traces/old", "banned", "devices/users", "devices/rules", "plugins", "listeners", "alarms", "settings/users", "settings/keys", "settings/configuration", "tools/websocket", "tools/http"]) {
         await page.goto(`${url}#/${path}`);
-        await page.locator("main > *").first().waitFor();
+        await page.locator("main > :visible").first().waitFor();
         // innerText: what a narrow screen hides names nothing.
         const nameless = await page.evaluate(() => [...document.querySelectorAll("button, a, input, select, textarea")]
           .filter((e) => e.checkVisibility({ visibilityProperty: true }) && !e.innerText.trim() && !e.getAttribute("aria-label") && !e.labels?.length && !e.closest("label"))

@@ -33,7 +33,7 @@ export function looks({ browser, url, state }) {
     for (const name of pages) {
       await page.goto(`${url}#/${PAGES[name]}`);
       await settled(page); // before it, what is seen may be the page before
-      await page.locator("main > *").first().waitFor();
+      await page.locator("main > :visible").first().waitFor();
       if (name === "websocket") await page.locator("#client-id").waitFor();
       if (name === "rule") await page.getByTestId("sql").waitFor();
       if (look !== "phone") same(await hiddenWidth(page), 0, `a table of ${name} is cut off by`);

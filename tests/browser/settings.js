@@ -47,7 +47,7 @@ async function labelsAndSearch({ page }) {
 }
 
 async function messageSize({ page, click, fill, done, connect }) {
-  const row = rowOf(page, "mqtt.max_packet_size"), size = page.getByLabel("Maximum message size", { exact: true });
+  const row = rowOf(page, "mqtt.max_packet_size"), size = row.getByLabel("Maximum message size", { exact: true });
   const announces = (bytes) => until(async () => (await connect("sized")).connackPacket.properties.maximumPacketSize === bytes, `clients may send ${bytes} bytes`);
   await go(page, "settings", click);
   await fill(size, "10");

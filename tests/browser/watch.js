@@ -41,7 +41,7 @@ export function watchPages({ browser, url, state }) {
         await page.goto(`${url}#/${path}`);
         await page.locator(`[data-test='nav-${entry}'][aria-current='page']`).waitFor();
         await settled(page);
-        await page.locator("main > :not(nav)").first().waitFor();
+        await page.locator("main > :not(nav):visible").first().waitFor();
         same(page.url(), `${url}#/${path}`, "the address stays");
         const filled = ".el-button--primary:not(.is-link)", main = page.locator(`#page-main ${filled}`);
         if (WITH_MAIN_BUTTON.includes(path)) await main.waitFor();
