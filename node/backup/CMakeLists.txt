@@ -23,4 +23,4 @@ covey_module(NAME node_backup SOURCES
   schedule.c
   shared.c
   transfer_apply.c
-  DEPS node_admin_damage)
+  DEPS node_damage)

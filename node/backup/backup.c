@@ -3,7 +3,7 @@
 
 #include "node/admin/api_parts.h"
 #include "node/admin/command/dump.h"
-#include "node/admin/damage/damage.h"
+#include "node/damage/damage.h"
 #include "node/admin/peers.h"
 #include "node/admin/secrets/export_secrets.h"
 #include "node/backup/backup_conf.h"

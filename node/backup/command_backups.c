@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `covey ctl backups`: the backups that the nodes keep in backup.dir. */
 #include "node/admin/command/api_request.h"
-#include "node/admin/damage/damage.h"
+#include "node/damage/damage.h"
 #include "node/admin/settings/setting_status.h"
 #include "node/backup/archive.h"
 #include "node/backup/backup_conf.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/backup/piece.h"
 
-#include "node/admin/damage/damage.h"
+#include "node/damage/damage.h"
 #include "node/admin/env.h"
 #include "node/admin/kit/ask.h"
 #include "node/core/clock/own_time.h"

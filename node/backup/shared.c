@@ -2,7 +2,7 @@
 #include "node/backup/shared.h"
 
 #include "node/admin/command/dump.h"
-#include "node/admin/damage/damage.h"
+#include "node/damage/damage.h"
 #include "node/admin/env.h"
 #include "node/admin/accounts/accounts.h"
 #include "node/admin/kit/act.h"

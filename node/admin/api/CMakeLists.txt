@@ -25,4 +25,4 @@ covey_module(NAME node_admin_api SOURCES
   columns.c
   message.c
   subject.c
-  DEPS node_admin_nodes node_admin_backlog node_admin_why node_change)
+  DEPS node_admin_nodes node_admin_backlog node_why node_change)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/fan.h"
 #include "node/admin/routes.h"
-#include "node/admin/why/why.h"
+#include "node/why/why.h"
 #include "node/rules/admin/rule_health.h"
 #include "proto/topic/topic.h"
 

@@ -26,7 +26,7 @@ struct figures {
     const struct replication_ops *replication; /* NULL: sessions are not replicated */
 
     uint64_t commit_us_max;
-    uint64_t damaged, damage_found, scrub_bytes, scrub_passes; /* node/admin/damage sets these */
+    uint64_t damaged, damage_found, scrub_bytes, scrub_passes; /* node/damage sets these */
     struct sys_figure stats[FIGURES_STATS_MAX];
     uint32_t stats_n;
     struct sys_figure metrics[FIGURES_METRICS_MAX];

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/salvage/node_salvage.h"
 
-#include "node/admin/damage/damage_list.h"
+#include "node/damage/damage_list.h"
 #include "node/admin/replica/stored_state.h"
 #include "node/file/file_replace.h"
 #include "proto/base/clock.h"

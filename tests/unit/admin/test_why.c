@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The sentence that follows from how things stand and what has happened, and one answer of many nodes. */
-#include "node/admin/why/why.h"
+#include "node/why/why.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,0 @@
-covey_module(NAME node_admin_user_sources SOURCES
-  api_user_sources.c
-  module.c
-  source_peers.c)

@@ -1,9 +1,0 @@
-covey_module(NAME node_admin_why SOURCES
-  command_why.c
-  why_answer.c
-  why_case.c
-  why_findings.c
-  why_judge.c
-  why_part.c
-  why_rules.c
-  DEPS node_bridge_admin)

@@ -1,0 +1,4 @@
+covey_module(NAME node_user_sources SOURCES
+  api_user_sources.c
+  module.c
+  source_peers.c)
