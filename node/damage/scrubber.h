@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef COVEY_ADMIN_SCRUBBER_H
-#define COVEY_ADMIN_SCRUBBER_H
+#ifndef COVEY_DAMAGE_SCRUBBER_H
+#define COVEY_DAMAGE_SCRUBBER_H
 
 /* Runs the scrub (storage/scrub.h) of the node's own store at its configured pace. It only reads: the store
  * notes the damage (storage/damage.h). */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef COVEY_ADMIN_API_WHY_H
-#define COVEY_ADMIN_API_WHY_H
+#ifndef COVEY_WHY_H
+#define COVEY_WHY_H
 
 /* Why did a message not arrive? Of a client, of a topic, or of both: how things stand now on each node
  * (explain.h), what has happened (journal.h), and a plain sentence that follows from both. */

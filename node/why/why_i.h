@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef COVEY_ADMIN_API_WHY_I_H
-#define COVEY_ADMIN_API_WHY_I_H
+#ifndef COVEY_WHY_I_H
+#define COVEY_WHY_I_H
 
 /* Between the files that judge why a message did not arrive. Views into the answer that is judged. */
 
