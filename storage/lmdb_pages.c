@@ -8,6 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+enum { SPARE_PAGES = 1 << 20 };
+
 static bool range_read(int fd, void *out, size_t n, size_t at)
 {
     return lmdb_file_read(fd, out, n, (off_t)at) == (ssize_t)n;
@@ -41,6 +43,11 @@ void lmdb_pages_init(struct lmdb_pages *f, int fd, struct lmdb_snapshot metas[LM
     f->count = fstat(fd, &st) == 0 ? (size_t)st.st_size / f->page_bytes : 0;
     for (unsigned slot = 0; slot < LMDB_METAS; slot++)
         metas[slot] = meta_read(fd, slot, f->page_bytes);
+    /* A write to a wrong page number may have made the file longer by a huge hole. The sum leaves a margin
+     * for a damaged meta page. */
+    const size_t most = metas[0].page.meta.last_pgno + metas[1].page.meta.last_pgno + SPARE_PAGES;
+    if (metas[0].is_sound && metas[1].is_sound && most < f->count)
+        f->count = most;
 }
 
 /* ---- pages ---- */

@@ -13,7 +13,8 @@ struct leaf {
     const struct lmdb_pages *file;
     enum store_table table;
     uint8_t *page;
-    unsigned suspect; /* the first entry that cannot be read; the number of entries if there is none */
+    unsigned suspect;    /* the first entry that cannot be read; the number of entries if there is none */
+    bool was_consistent; /* so most tries pass that test, and are too many to correct a value in each */
     struct buffer room, corrected;
 };
 
@@ -65,7 +66,8 @@ static bool bits_try(struct leaf *l, size_t at, size_t n)
     for (size_t bit = 8 * at; bit < 8 * (at + n) && bit < 8 * l->file->page_bytes; bit++) {
         l->page[bit / 8] ^= (uint8_t)(1u << bit % 8);
         if (leaf_is_consistent(l) &&
-            (l->suspect >= lmdb_page_entries(l->file, l->page) || entry_is_readable(l, l->suspect, false)))
+            (l->suspect >= lmdb_page_entries(l->file, l->page) ||
+             entry_is_readable(l, l->suspect, !l->was_consistent && l->table == STORE_JOURNAL)))
             return true;
         l->page[bit / 8] ^= (uint8_t)(1u << bit % 8);
     }
@@ -85,10 +87,19 @@ static bool suspect_correct(struct leaf *l)
     return bits_try(l, offset, sizeof e.node + rest);
 }
 
+/* A peer can give back a row, but not a node's votes, its commits or the heads of its tables. */
+static bool is_irreplaceable(enum store_table t)
+{
+    return t == STORE_TABLES || t == STORE_JOURNAL || t == STORE_META;
+}
+
 bool salvage_leaf_correct(const struct lmdb_pages *f, enum store_table t, uint8_t *page)
 {
     struct leaf l = {.file = f, .table = t};
     l.page = page;
+    l.was_consistent = leaf_is_consistent(&l);
+    if (l.was_consistent && !is_irreplaceable(t))
+        return false;
     const unsigned n = lmdb_page_entries(f, page);
     while (l.suspect < n && entry_is_readable(&l, l.suspect, t == STORE_JOURNAL))
         l.suspect++;

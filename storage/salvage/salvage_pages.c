@@ -225,13 +225,6 @@ static void entries_walk(struct page_search *p, struct tree_walk *w, const uint8
         gap_open(w);
 }
 
-/* A peer can give back a row, but not a node's votes, its commits or the heads of its tables. */
-static bool is_irreplaceable(const struct tree_walk *w)
-{
-    return !w->is_older && (w->kind == WALK_MAIN ||
-                            (w->kind == WALK_TABLE && (w->table == STORE_JOURNAL || w->table == STORE_META)));
-}
-
 static void page_walk(struct page_search *p, struct tree_walk *w, size_t pgno, unsigned depth)
 {
     uint8_t *page = mem_alloc(p->file.page_bytes);
@@ -245,7 +238,7 @@ static void page_walk(struct page_search *p, struct tree_walk *w, size_t pgno, u
         w->is_doubtful = true;
     } else {
         bits_set(p, p->seen, pgno, 1);
-        if (is_irreplaceable(w) && lmdb_page_head(page).flags == LMDB_PAGE_LEAF)
+        if (!w->is_older && w->kind != WALK_FREE_LIST && lmdb_page_head(page).flags == LMDB_PAGE_LEAF)
             p->salvage->losses.is_damaged |=
                 salvage_leaf_correct(&p->file, w->kind == WALK_MAIN ? STORE_TABLES : w->table, page);
         entries_walk(p, w, page, pgno, depth);
