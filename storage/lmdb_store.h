@@ -80,6 +80,7 @@ struct lmdb_path {
     bool checks_order;                                             /* of the keys, too */
     bool has_siblings;      /* the neighbours of each page are verified too, for a merge with them */
     struct bytes low, high; /* result: the range of the last page, as views of the map; empty: no bound */
+    const uint8_t *leaf;    /* result: that page, if its values may name other pages; else NULL */
 };
 
 /* Whether the key belongs to the last page of the path. */
@@ -167,6 +168,13 @@ enum err lmdb_verify(struct lmdb_store *s, const struct lmdb_file_info *info, co
  * call ends. Only the writer may ask for STORE_FREE_LIST. */
 int lmdb_path_verify(struct lmdb_store *s, MDB_txn *txn, enum store_table t, struct bytes key,
                      struct lmdb_path *path);
+/* For a writer, inside the guard, after lmdb_path_verify(). Verifies the page numbers that LMDB would free or
+ * reuse with the record of this key, or with those of the leaf that begin with it. */
+int lmdb_path_values_verify(const struct lmdb_store *s, enum store_table table, const struct lmdb_path *path,
+                            struct bytes key, bool is_prefix);
+/* For a writer, inside the guard. Verifies the page with the heads of the tables, which each commit changes.
+ */
+int lmdb_main_verify(const struct lmdb_store *s);
 
 /* lmdb_damage.c: makes the pages of s->damage inaccessible in a new map. */
 int lmdb_damage_protect(struct lmdb_store *s);

@@ -160,8 +160,7 @@ static bool overflow_verify(struct verifier *v, const struct entry *e)
         return false;
     if (!page_read(v, pgno, &head, sizeof head))
         return true;
-    bool is_whole = head.pgno == pgno && head.flags == LMDB_PAGE_OVERFLOW &&
-                    (uint64_t)head.pages * v->page_bytes >= sizeof head + e->node.data_bytes &&
+    bool is_whole = overflow_head_fits(&head, pgno, e, v->page_bytes) &&
                     (head.pages == 1 || pages_claim(v, pgno + 1, head.pages - 1));
     if (!is_whole)
         damage_add(v, pgno);

@@ -58,6 +58,14 @@ static inline size_t entry_child(const struct entry *e)
     return (size_t)((uint64_t)e->node.flags << 32 | e->node.data_bytes);
 }
 
+/* Whether this head, of the page `pgno`, may be that of the entry's large value. */
+static inline bool overflow_head_fits(const struct lmdb_page_head *head, size_t pgno, const struct entry *e,
+                                      size_t page_bytes)
+{
+    return head->pgno == pgno && head->flags == LMDB_PAGE_OVERFLOW &&
+           (uint64_t)head->pages * page_bytes >= sizeof *head + e->node.data_bytes;
+}
+
 /* The number of entries; 0 if the page is not the expected one, or its entries do not fill it exactly from
  * `upper` on, or their keys are out of order. */
 unsigned lmdb_page_verify(const struct verifier *v, const struct subtree *t, const uint8_t *page);

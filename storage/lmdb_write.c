@@ -186,6 +186,14 @@ static uint32_t format_of(const uint64_t counts[STORE_TABLES])
                                                                                 : STORE_FORMAT;
 }
 
+static int format_update(struct commit *c)
+{
+    const int rc =
+        lmdb_path_verify(c->s, c->txn, STORE_META, bytes_str(STORE_FORMAT_KEY), &(struct lmdb_path){0});
+    c->s->needs_damaged_page = rc != MDB_SUCCESS;
+    return rc ? rc : lmdb_format_put(c->s, c->txn, format_of(c->counts));
+}
+
 static int apply_all(void *ctx)
 {
     struct commit *c = ctx;
@@ -202,7 +210,7 @@ static int apply_all(void *ctx)
     }
     int rc = counts_get(c->s, c->txn, c->counts, &c->data_bytes);
     if (!rc && (c->lacks_format || format_of(c->counts) != c->s->format))
-        rc = lmdb_format_put(c->s, c->txn, format_of(c->counts));
+        rc = format_update(c);
     return rc ? rc : room_check(c);
 }
 
@@ -222,6 +230,7 @@ static bool is_left(int rc)
 
 struct page_check {
     const struct commit *commit;
+    struct store_op op;
     enum store_table table;
     struct bytes key;
     struct lmdb_path path;
@@ -248,27 +257,51 @@ static bool page_check(struct page_check *k, enum store_table table, struct byte
     return lmdb_try(k->commit->s, page_check_run, k) == MDB_SUCCESS;
 }
 
+static int values_check_run(void *ctx)
+{
+    const struct page_check *k = ctx;
+    return lmdb_path_values_verify(k->commit->s, k->table, &k->path, k->op.key,
+                                   k->op.kind == STORE_DEL_PREFIX);
+}
+
+static bool values_check(struct page_check *k)
+{
+    return !k->path.leaf || lmdb_try(k->commit->s, values_check_run, k) == MDB_SUCCESS;
+}
+
+static int main_check_run(void *store)
+{
+    return lmdb_main_verify(store);
+}
+
+static bool op_check(struct page_check *k)
+{
+    const struct store_op *op = &k->op;
+    const bool is_range = op->kind == STORE_DEL_PREFIX;
+    if (is_range && !op->key.n && k->commit->s->damage.tables & 1u << op->table)
+        return true; /* apply() refuses it, and the store stays writable */
+    bool is_sound = page_check(k, op->table, op->key, is_range || op->kind == STORE_DEL) && values_check(k);
+    while (is_sound && is_range && bytes_starts(k->path.high, op->key) && bytes_cmp(k->key, k->path.high) < 0)
+        is_sound = page_check(k, op->table, k->path.high, true) && values_check(k);
+    return is_sound;
+}
+
 /* LMDB changes a copy of each page on the heap, where the guard cannot stop it. So the pages are verified
  * first. Returns false if the transaction needs a damaged one. Those that it may need, as neighbours or of
  * the free list, are only protected. */
 static bool pages_check(const struct commit *c)
 {
     static const uint8_t last[] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
-    struct page_check k = {.commit = c};
-    struct store_op op;
-    bool are_sound = true;
+    struct page_check k = {.commit = c, .op = {.kind = STORE_DEL_PREFIX, .table = STORE_FREE_LIST}};
+    bool are_sound = lmdb_try(c->s, main_check_run, c->s) == MDB_SUCCESS;
     page_check(&k, STORE_FREE_LIST, bytes_of(NULL, 0), true);
+    are_sound = are_sound && values_check(&k);
     page_check(&k, STORE_FREE_LIST, bytes_of(last, sizeof last), true);
-    for (unsigned i = 0; i < c->n; i++) {
-        for (size_t at = 0; are_sound && store_batch_next(c->batches[i], &at, &op);) {
-            are_sound = page_check(&k, op.table, op.key, op.kind == STORE_DEL || op.kind == STORE_DEL_PREFIX);
-            while (are_sound && op.kind == STORE_DEL_PREFIX && op.key.n &&
-                   bytes_starts(k.path.high, op.key) && bytes_cmp(k.key, k.path.high) < 0)
-                are_sound = page_check(&k, op.table, k.path.high, true);
-        }
-    }
+    for (unsigned i = 0; i < c->n; i++)
+        for (size_t at = 0; are_sound && store_batch_next(c->batches[i], &at, &k.op);)
+            are_sound = op_check(&k);
     if (!are_sound)
-        store_damage_note(&c->s->base, op.table, bytes_of(NULL, 0));
+        store_damage_note(&c->s->base, k.op.table, bytes_of(NULL, 0));
     return are_sound;
 }
 

@@ -80,4 +80,11 @@ static inline size_t image_find(const struct image *f, size_t at, struct bytes t
     return (size_t)(found - f->p);
 }
 
+static inline void file_patch(const struct image *f, size_t at, const void *bytes, size_t n)
+{
+    int fd = open(f->path, O_WRONLY);
+    assert_int_equal(pwrite(fd, bytes, n, (off_t)at), n);
+    close(fd);
+}
+
 #endif

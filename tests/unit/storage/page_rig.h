@@ -80,13 +80,6 @@ static inline size_t queue_leaf(const struct image *f, unsigned i)
     return node_of(f, root_of(f, "queue"), i).data_bytes;
 }
 
-static inline void file_patch(const struct image *f, size_t at, const void *bytes, size_t n)
-{
-    int fd = open(f->path, O_WRONLY);
-    assert_int_equal(pwrite(fd, bytes, n, (off_t)at), n);
-    close(fd);
-}
-
 /* Runs fn in a child, because a store whose writer has met damage cannot be closed. Returns the child's exit
  * status, or minus its signal. */
 static inline int in_child(struct place *p, int (*fn)(struct store *s))

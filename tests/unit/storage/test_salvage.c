@@ -10,6 +10,8 @@
 #include "storage/salvage/salvage.h"
 #include "tests/unit/series.h"
 
+#include <sys/wait.h>
+
 enum { KEYS = 300, PAGE = 4096, JOURNAL_COMMITS = 12, JOURNAL_KEYS = 10, VERSIONS_MAX = 64 };
 
 static const enum store_table tables[] = {STORE_RETAINED, STORE_QUEUE};
@@ -30,9 +32,10 @@ static struct bytes version_value(uint8_t buf[9000], unsigned i, unsigned versio
 }
 
 /* Changes `count` keys, and deletes a few of them. */
-static void keys_commit(struct damaged_store *d, struct store *s, unsigned first, unsigned step,
-                        unsigned count, enum store_way way)
+static enum err keys_try(struct damaged_store *d, struct store *s, unsigned first, unsigned step,
+                         unsigned count, enum store_way way)
 {
+    const struct damaged_store before = *d;
     struct store_batch b = {0};
     char key[32];
     uint8_t value[9000];
@@ -46,8 +49,17 @@ static void keys_commit(struct damaged_store *d, struct store *s, unsigned first
             else
                 store_batch_put(&b, tables[t], key_of(key, i), version_value(value, i, d->version));
     }
-    assert_int_equal(store_commit_by(s, &(const struct store_batch *){&b}, 1, way), OK);
+    const enum err e = store_commit_by(s, &(const struct store_batch *){&b}, 1, way);
     store_batch_fini(&b);
+    if (e != OK)
+        *d = before;
+    return e;
+}
+
+static void keys_commit(struct damaged_store *d, struct store *s, unsigned first, unsigned step,
+                        unsigned count, enum store_way way)
+{
+    assert_int_equal(keys_try(d, s, first, step, count, way), OK);
 }
 
 /* The image is the file as a crash leaves it. Its free pages have older versions of the records. */
@@ -440,12 +452,67 @@ static void test_random_damage(void **state)
     free(whole);
 }
 
+/* The commits change every record, and go on until one is refused. */
+static unsigned lost_after_late_bit(struct damaged_store d, size_t bit)
+{
+    struct salvage *salvage;
+    image_save(&d.image, d.image.n);
+    struct store *s = place_open(&d.place);
+    file_patch(&d.image, bit / 8, &(uint8_t){d.image.p[bit / 8] ^ 1u << bit % 8}, 1);
+    for (unsigned i = 0; i < 8 && keys_try(&d, s, 75 * i, 1, 75, STORE_TO_TABLES) == OK; i++)
+        continue;
+    store_close(s);
+    assert_int_equal(salvage_open(&salvage, d.place.dir), OK);
+    const unsigned lost = salvage_check(&d, salvage).lost;
+    salvage_close(salvage);
+    return lost;
+}
+
+static void test_a_bit_in_a_page_head_of_an_open_store_costs_one_record_at_most(void **state)
+{
+    struct damaged_store *d = *state;
+    const size_t main_page = meta_of(d, true)->meta.dbs[1].root;
+    unsigned tried = 0;
+    for (size_t pgno = LMDB_METAS; pgno < d->image.n / PAGE; pgno++) {
+        const struct lmdb_page_head head = lmdb_page_head(d->image.p + pgno * PAGE);
+        const size_t step = pgno == main_page ? 5 : head.flags == LMDB_PAGE_OVERFLOW ? 32 : 127;
+        for (size_t bit = pgno % step; head.pgno == pgno && bit < 8 * sizeof head; bit += step, tried++) {
+            /* A store whose writer has met damage cannot be freed. */
+            int status;
+            fflush(NULL);
+            const pid_t child = fork();
+            if (child == 0) {
+                setenv("CMOCKA_TEST_ABORT", "1", 1);
+                _exit(lost_after_late_bit(*d, 8 * pgno * PAGE + bit) > 1);
+            }
+            assert_int_equal(waitpid(child, &status, 0), child);
+            if (status)
+                fail_msg("bit %zu of page %zu: status %d", bit, pgno, status);
+        }
+    }
+    assert_true(tried > 100);
+}
+
+static void test_a_huge_hole_behind_the_last_page_is_not_searched(void **state)
+{
+    struct damaged_store *d = *state;
+    struct lmdb_snapshot metas[LMDB_METAS];
+    struct lmdb_pages file;
+    const int fd = open(d->image.path, O_RDWR);
+    assert_int_equal(ftruncate(fd, (off_t)1 << 40), 0);
+    lmdb_pages_init(&file, fd, metas);
+    close(fd);
+    assert_in_range(file.count, d->image.n / PAGE, 2 << 20);
+}
+
 #define TEST(name, setup) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_a_whole_store_has_no_damage, with_journal),
+        TEST(test_a_bit_in_a_page_head_of_an_open_store_costs_one_record_at_most, with_journal),
+        TEST(test_a_huge_hole_behind_the_last_page_is_not_searched, with_journal),
         TEST(test_a_damaged_commit_costs_the_keys_that_it_changed_last, with_journal),
         TEST(test_a_wrong_bit_in_a_commit_costs_nothing, with_journal),
         TEST(test_a_wrong_bit_in_the_structure_of_the_journal_costs_nothing, with_journal),
