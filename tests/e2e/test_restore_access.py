@@ -63,6 +63,20 @@ class RestoredAccess(TokenCase):
         self.assertTrue(device.connack.session_present)
         device.publish("secret/x", b"", 1, expect=(DENIED,))
 
+    def test_a_waiting_node_joins_no_cluster(self) -> None:
+        self.ctl(self.node(self.access), "backup", self.path)
+        machines = self.machines(2)
+        founder, node = machines
+        self.assertEqual(machines.typed(0, "covey cluster init" + machines.address_option(0)).returncode, 0)
+        node.kill()
+        os.rename(node.data, node.data + ".old")
+        self.restore(node)
+        token = self.ctl(founder, "cluster", "token").split()[-1]
+        for words in (("cluster", "join", token, "--merge", *machines.address_option(1).split()), ("ctl", "cluster", "join", "127.0.0.1:1")):
+            done = node.cli(*words)
+            self.assertIn("This restored node cannot join", done.stdout + done.stderr)
+            self.assertEqual(done.returncode, 1)
+
     def test_a_node_opens_with_the_keys_or_without_the_mark(self) -> None:
         self.ctl(self.node(self.access), "backup", self.path)
         node = self.restore(self.node(self.access, start=False))

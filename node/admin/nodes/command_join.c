@@ -4,6 +4,7 @@
 #include "cluster/io/sockaddr.h"
 #include "node/admin/nodes/command_cluster.h"
 #include "node/backup/left_out.h"
+#include "node/backup/missing_access.h"
 #include "node/core/partition/status.h"
 #include "node/mesh/mesh.h"
 #include "proto/base/clock.h"
@@ -168,10 +169,25 @@ static bool has_left_check(struct call *c)
     return info.self.state == MEMBER_LEFT;
 }
 
+/* Fails the call on a restored node that lacks its access control, since other nodes would serve its data. */
+static bool awaits_access_check(struct call *c)
+{
+    json_t *keys = missing_access_check(c->env);
+    const bool awaits = keys != NULL;
+    json_decref(keys);
+    if (awaits)
+        call_fail(c,
+                  "This restored node cannot join: it lacks the access control of its backup, and the "
+                  "cluster would serve its data without it.\n"
+                  "Set the keys that covey ctl health names, here and on the cluster's nodes, and reload.\n"
+                  "To join without them, delete the file " RESTORED_ACCESS_FILE " in the data directory.");
+    return awaits;
+}
+
 /* Names are left to the configuration: a name server that does not answer would hold up everything here. */
 void command_join(struct call *c)
 {
-    if (has_left_check(c))
+    if (has_left_check(c) || awaits_access_check(c))
         return;
     if (strstr(c->args[0], JOIN_TOKEN_PREFIX)) {
         command_join_by_token(c);
