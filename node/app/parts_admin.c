@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/parts.h"
 
+#include "node/admin/settings/setting_former.h"
 #include "node/bridge/admin/bridges.h"
 #include "node/core/roam/roster.h"
 #include "node/import/emqx_users.h"
@@ -109,6 +110,7 @@ enum err parts_bridges_start(struct parts *p)
                                    .queue_length = bridge_queue_length,
                                    .ctx = p};
     p->bridges = bridge_manager_new(&env, p->cluster ? p->conf->cluster.name : NULL);
+    bridge_manager_former_set(p->bridges, setting_former_load(p->store));
     bridges_follow(p);
     return OK;
 }

@@ -178,13 +178,14 @@ static json_t *members_lost(const char *before, const char *after, bool (*is_use
     return lost;
 }
 
-static json_t *bridges_discarding(const char *before, const char *after)
+static json_t *bridges_discarding(const char *before, const char *after,
+                                  bool (*discards)(const json_t *before, const json_t *after))
 {
     json_t *old = json_loads(before, 0, NULL), *now = json_loads(after, 0, NULL), *names = json_object(),
            *record;
     const char *name;
     json_object_foreach (now, name, record)
-        if (bridge_change_discards(json_object_get(old, name), record))
+        if (discards(json_object_get(old, name), record))
             json_put(names, name, json_true());
     json_decref(now);
     json_decref(old);
@@ -213,12 +214,13 @@ static json_t *losses_between(const struct config *now, const struct config *nex
     json_t *listeners = json_object();
     for (const struct config_listener *l = now->listeners; l < now->listeners + now->listeners_n; l++)
         json_put(listeners, l->id, listener_losses(now, next, l));
-    return json_pack("{so so so so so so sb}", "listeners", listeners, "user_sources",
+    return json_pack("{so so so so so so so sb}", "listeners", listeners, "user_sources",
                      members_lost(now->user_sources, next->user_sources, source_has_users), "bridges",
                      members_lost(now->bridges, next->bridges, bridge_is_enabled), "groups",
                      members_lost(now->shared_groups, next->shared_groups, is_there), "discarding_bridges",
-                     bridges_discarding(now->bridges, next->bridges), "expiring_groups",
-                     groups_expiring(now, next), "orphans_expire_sooner",
+                     bridges_discarding(now->bridges, next->bridges, bridge_change_discards), "clean_bridges",
+                     bridges_discarding(now->bridges, next->bridges, bridge_change_discards_remote),
+                     "expiring_groups", groups_expiring(now, next), "orphans_expire_sooner",
                      next->mqtt.orphaned_queue_expiry_ms < now->mqtt.orphaned_queue_expiry_ms);
 }
 

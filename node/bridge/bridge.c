@@ -406,7 +406,7 @@ static void state_topic_fill(json_t *keys, const char *client_id)
 }
 
 struct bridge *bridge_new(const struct bridge_env *env, const char *name, const json_t *record,
-                          struct bridge *predecessor)
+                          const json_t *shared_former, struct bridge *predecessor)
 {
     struct bridge *b = mem_zalloc(sizeof *b);
     struct relay_context *c = &b->relay;
@@ -415,6 +415,7 @@ struct bridge *bridge_new(const struct bridge_env *env, const char *name, const 
     b->env = *env;
     b->predecessor = predecessor;
     bridge_conf_init(&b->conf, record);
+    b->conf.shared_former = json_deep_copy(shared_former);
     snprintf(b->name, sizeof b->name, "%s", name);
     snprintf(b->local_id, sizeof b->local_id, BRIDGE_ID_PREFIX "%s", name);
     snprintf(b->default_id, sizeof b->default_id, "%s.%s", env->site, name);

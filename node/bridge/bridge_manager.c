@@ -13,12 +13,14 @@ struct entry {
     struct entry *next;
     char *name;
     json_t *record;        /* NULL: removed from the configuration */
+    json_t *former;        /* the shared entries with which the bridge has started, or NULL */
     struct bridge *bridge; /* NULL, or possibly ending, if the record is absent or disabled */
 };
 
 struct bridge_manager {
     struct bridge_env env;
     struct entry *entries;
+    json_t *former; /* see bridge_manager_former_set() */
     char site[OPTION_HOST_MAX];
     struct job_assignment assignment;
 };
@@ -28,6 +30,14 @@ static void owner_update(const struct bridge_manager *m, const struct entry *e)
 {
     if (e->bridge && bridge_is_enabled(e->record))
         bridge_owner_set(e->bridge, job_runs_here(&m->assignment, e->name));
+}
+
+static void entry_start(struct bridge_manager *m, struct entry *e)
+{
+    json_decref(e->former);
+    e->former = json_incref(json_object_get(m->former, e->name));
+    e->bridge = bridge_new(&m->env, e->name, e->record, e->former, e->bridge);
+    owner_update(m, e);
 }
 
 static void entry_set(struct bridge_manager *m, struct entry *e, json_t *record, uint32_t orphan_expiry_s)
@@ -41,14 +51,29 @@ static void entry_set(struct bridge_manager *m, struct entry *e, json_t *record,
             bridge_remove(e->bridge, orphan_expiry_s);
         return;
     }
-    e->bridge = bridge_new(&m->env, e->name, record, e->bridge);
-    owner_update(m, e);
+    entry_start(m, e);
+}
+
+void bridge_manager_former_set(struct bridge_manager *m, json_t *by_name)
+{
+    json_decref(m->former);
+    m->former = by_name;
+}
+
+void bridge_manager_former_apply(struct bridge_manager *m)
+{
+    for (struct entry *e = m->entries; e; e = e->next) {
+        const json_t *former = json_object_get(m->former, e->name);
+        if (former && !json_equal(former, e->former) && bridge_is_enabled(e->record))
+            entry_start(m, e);
+    }
 }
 
 static void entry_free(struct entry *e)
 {
     bridge_free(e->bridge);
     json_decref(e->record);
+    json_decref(e->former);
     free(e->name);
     free(e);
 }
@@ -156,5 +181,6 @@ void bridge_manager_free(struct bridge_manager *m)
         entry_free(e);
     }
     job_assignment_fini(&m->assignment);
+    json_decref(m->former);
     free(m);
 }

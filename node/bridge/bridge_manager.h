@@ -18,6 +18,10 @@ void bridge_manager_free(struct bridge_manager *m);
  * returns on the owner, the messages for new bridges are being queued. The queues of bridges that are removed
  * or disabled expire after `orphan_expiry_s`. */
 void bridge_manager_update(struct bridge_manager *m, const char *json, uint32_t orphan_expiry_s);
+/* Takes {NAME: the shared entries of former_topics.h}, for the bridges that start from now on. */
+void bridge_manager_former_set(struct bridge_manager *m, json_t *by_name);
+/* Restarts the bridges that have started with other shared entries. */
+void bridge_manager_former_apply(struct bridge_manager *m);
 /* Says which bridges this node connects. Call it regularly: it also frees the bridges that have ended. */
 void bridge_manager_assign(struct bridge_manager *m, const struct job_assignment *assignment);
 /* See bridge_queue_report(). */

@@ -170,6 +170,13 @@ bool bridge_change_discards(const json_t *before, const json_t *after)
             bridge_packet_size_max(after) < bridge_packet_size_max(before));
 }
 
+bool bridge_change_discards_remote(const json_t *before, const json_t *after)
+{
+    return (json_array_size(json_object_get(before, "in")) ||
+            json_array_size(json_object_get(before, "both"))) &&
+           !bridge_switch_is_on(before, "clean_start") && bridge_switch_is_on(after, "clean_start");
+}
+
 /* ---- servers as URLs -------------------------------------------------------------------------------- */
 
 static const char *const schemes[] = {"mqtt://", "mqtts://"}; /* without and with TLS */
@@ -296,6 +303,7 @@ void bridge_conf_fini(struct bridge_conf *c)
 {
     bridge_topics_free(c->topics, c->topics_n);
     json_decref(c->keys);
+    json_decref(c->shared_former);
 }
 
 /* ---- validation ------------------------------------------------------------------------------------- */

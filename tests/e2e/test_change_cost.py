@@ -7,7 +7,7 @@ from typing import Any
 
 from api import Answer, Api
 from bridging import BridgeCase
-from harness import LAST_RELEASE, Node, Raw, certs, released, tls_context, until
+from harness import LAST_RELEASE, Node, Raw, certs, released, scratch, tls_context, until
 from test_cluster_sections import MASK, SectionCase, pem, tls
 from test_ctl_listings import at_terminal
 from user_sources import Keys
@@ -119,6 +119,33 @@ class OneNode(CostCase):
         self.await_alarms([node])
         self.put(node, "shared_groups.jobs", {"keep_for": "1s"})
         until(lambda: 'jobs=3 why="no worker has come within the keep_for' in node.log(), WAIT, node.log)
+
+    def test_clean_start_has_a_cost_with_incoming_topics(self) -> None:
+        node = self.api_node()
+        clean = bridge(1, both=["a"], clean_start=True)
+        for before, cost in ((bridge(1), []), (bridge(1, both=["a"]), [("bridge_session_deleted", "up", 1)]), (clean, [])):
+            self.put(node, "bridges.up", before)
+            self.assertEqual(cost_of(self.dry_run(node.api, "PUT", "bridges.up", clean)), cost)
+
+    def test_a_backup_has_the_former_topics(self) -> None:
+        node, hub, restored, path = self.api_node(), self.node(), self.node(start=False), f"{scratch()}/covey.backup"
+        self.put(node, "bridges.up", bridge(1))
+        self.peer(node).publish("out/a", qos=1, expect=(0,))
+        self.put(node, "bridges.up", bridge(hub.port, out=["new/#"], paused=True))
+        self.ctl(node, "backup", path)
+        self.assertEqual(restored.cli("restore", path).returncode, 0)
+        there = self.peer(hub, "out/#")
+        self.ctl(restored.start(), "bridges", "resume", "up")
+        self.assertEqual(self.take(there).topic, "out/a")
+
+    def test_an_ended_topic_does_not_cross_after_a_restart(self) -> None:
+        node, hub = self.api_node(), self.node()
+        for topic in ("old/#", "new/#"):
+            self.put(node, "bridges.up", bridge(hub.port, both=[topic], unsubscribe=False))
+            self.await_state(node)
+        node.stop()
+        self.peer(hub).publish("old/a", qos=1, expect=(0,))
+        self.await_state(node.start(), "in=0 dropped=1")
 
     def test_keys_that_shut_clients_out_have_a_cost(self) -> None:
         node, port = self.api_node(), self.free_port()
@@ -315,11 +342,55 @@ class ThreeNodes(CostCase):
         self.assertEqual(self.before(there, "new/a"), [])
         self.await_state(cluster[1], "out=41 in=40 dropped=0")
 
+    def test_a_node_that_was_down_learns_the_former_topics(self) -> None:
+        cluster, hub = self.cluster(3), self.node()
+        first, second, last = cluster
+
+        def change(**keys: Any) -> None:
+            self.ctl(last, "config", "set", "bridges.up", json.dumps(bridge(hub.port, **keys)))
+        change()
+        self.await_state(first)
+        first.stop()
+        added = {"out": ["up/#"], "in": ["down/#"]}
+        change(**added)
+        self.await_state(second)
+        change(**added, paused=True)
+        until(lambda: '"connected":false' in hub.ask("api", "/clients"), WAIT, cluster.log)
+        there, here = self.peer(hub, "up/#"), self.peer(last, "down/#")
+        here.publish("up/a", qos=1, expect=(0,))
+        there.publish("down/a", qos=1, expect=(0,))
+        change(paused=True)
+        cluster.start([0])
+        second.stop()
+        change()
+        self.assertEqual((self.take(there).topic, self.take(here).topic), ("up/a", "down/a"))
+        self.await_state(first)
+        there.publish("down/a", qos=1, expect=(0x10,))
+
+    def test_a_node_that_has_missed_a_change_and_its_undo(self) -> None:
+        cluster, hub = self.cluster(3), self.node()
+        first, second, last = cluster
+        self.ctl(last, "config", "set", "bridges.up", json.dumps(bridge(hub.port)))
+        self.await_state(first)
+        first.stop()
+        self.await_state(second)
+        self.ctl(second, "config", "set", "bridges.up", json.dumps(bridge(1, out=["up/#"])))
+        self.peer(last).publish("up/a", qos=1, expect=(0,))
+        there = self.peer(hub, "up/#")
+        self.ctl(hub, "listeners", "stop", "tcp:default")
+        self.ctl(last, "config", "undo", "bridges.up")
+        second.stop()
+        cluster.start([0])
+        self.await_state(first, "up disconnected")
+        self.ctl(hub, "listeners", "start", "tcp:default")
+        self.assertEqual(self.take(there).topic, "up/a")
+
     def test_beside_a_node_of_the_last_release(self) -> None:
         nodes = self.cluster(2, start=False)
         nodes[0].program = released(LAST_RELEASE)
         nodes.start()
         self.assertEqual(self.ctl(nodes[1], "config", "set", "shared_groups", EXAMPLE), "ok\n")
+        self.ctl(nodes[1], "config", "set", "bridges.up", json.dumps(bridge(1, out=["former/#"])))
         self.assertEqual(self.ctl(nodes[1], "config", "set", "bridges.up", json.dumps(bridge(0, server="mqtts://127.0.0.1:1"))), "ok\n")
         for words in (("config", "set", "shared_groups.mail", "{}"), ("bridges", "pause", "up")):
             self.assertIn("the node covey@n1 cannot use this setting", self.ctl(nodes[1], *words, status=1))

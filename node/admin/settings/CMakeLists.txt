@@ -9,6 +9,7 @@ covey_module(NAME node_admin_settings SOURCES
   setting_change.c
   setting_cost.c
   setting_file.c
+  setting_former.c
   setting_import.c
   setting_status.c
   setting_table.c

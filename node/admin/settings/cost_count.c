@@ -14,8 +14,9 @@
 const char *cost_kind_name(enum cost_kind kind)
 {
     static const char *const names[COST_KINDS] = {
-        "listener_closed", "clients_disconnected", "clients_refused",         "bridge_messages",
-        "group_messages",  "clients_limited",      "bridge_messages_deleted", "group_messages_deleted"};
+        "listener_closed",         "clients_disconnected",   "clients_refused",
+        "bridge_messages",         "group_messages",         "clients_limited",
+        "bridge_messages_deleted", "group_messages_deleted", "bridge_session_deleted"};
     return names[kind];
 }
 
@@ -184,6 +185,10 @@ static void backlogs_visit(struct shard *sh, void *census)
 static void messages_count(const struct admin_env *env, const json_t *losses, json_t *counts)
 {
     struct queue_census census = {losses, counts};
+    const char *name;
+    json_t *loss;
+    json_object_foreach (json_object_get(losses, "clean_bridges"), name, loss)
+        cost_add(counts, COST_BRIDGE_SESSION_DELETED, bytes_str(name), 1);
     bridge_queues_ask(env->conf.io, env->conf.node, on_bridge_queue, &census);
     for (uint32_t i = 0; i < io_workers(env->conf.io); i++)
         if (backlogs_exist(env->conf.node, i))

@@ -9,6 +9,7 @@
  *                         "refuses": bits of enum client_class, "limits": [each key that gets stricter],
  *                         "capacity": max_connections if it falls, else 0}},
  *      "discarding_bridges": {NAME: true}, "expiring_groups": {NAME: true}, "orphans_expire_sooner",
+ *      "clean_bridges": {NAME: true} of those that get clean_start,
  *      "user_sources": {NAME: true}, "bridges": {NAME: true}, "groups": {NAME: true},
  *      "addresses": {ID: {"bind": an address that the listener would open, "fault": why it could not}}} */
 
@@ -31,11 +32,12 @@ enum cost_kind {
     COST_CLIENTS_LIMITED,
     COST_BRIDGE_MESSAGES_DELETED,
     COST_GROUP_MESSAGES_DELETED,
+    COST_BRIDGE_SESSION_DELETED,
     COST_KINDS
 };
 #define COST_KIND_WORDS                                                                    \
     "listener_closed|clients_disconnected|clients_refused|bridge_messages|group_messages|" \
-    "clients_limited|bridge_messages_deleted|group_messages_deleted"
+    "clients_limited|bridge_messages_deleted|group_messages_deleted|bridge_session_deleted"
 const char *cost_kind_name(enum cost_kind kind);
 
 /* Adds to counts, which are {KIND: {NAME: a number above 0}}. */

@@ -131,6 +131,8 @@ static json_t *cost_text(enum cost_kind kind, const char *name, long long n)
     case COST_GROUP_MESSAGES_DELETED:
         return json_sprintf("waiting jobs of the group %s that are deleted sooner, possibly at once: %lld",
                             name, n);
+    case COST_BRIDGE_SESSION_DELETED:
+        return json_sprintf("the bridge %s deletes all messages that wait for it at the other broker", name);
     case COST_GROUP_MESSAGES:
     case COST_KINDS:
         break;

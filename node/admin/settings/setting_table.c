@@ -6,6 +6,8 @@
 #include "node/admin/secrets/export_secrets.h"
 #include "node/admin/secrets/setting_section.h"
 #include "node/admin/settings/setting_file.h"
+#include "node/admin/settings/setting_former.h"
+#include "node/bridge/bridge_manager.h"
 #include "node/kit/hlc.h"
 #include "node/kit/merge.h"
 #include "proto/base/check.h"
@@ -14,8 +16,6 @@
 
 #include <ctype.h>
 #include <stdlib.h>
-
-#define SETTING_PREFIX "settings/"
 
 struct setting_table {
     struct admin_env *env;
@@ -119,13 +119,19 @@ json_t *setting_values_pending(const struct setting_table *t)
     return is_same ? NULL : values;
 }
 
+/* A bridge's former topics can change without its value: the node may have missed a change and its undo. */
 void setting_table_apply(struct setting_table *t)
 {
+    struct bridge_manager *bridges = t->env->stored_settings ? t->env->conf.bridges : NULL;
+    if (bridges)
+        bridge_manager_former_set(bridges, setting_former_by_bridge(t->records));
     json_t *pending = setting_values_pending(t);
     if (!pending)
         t->env->settings_fault[0] = 0;
     else if (t->env->stored_settings)
         admin_reload(t->env);
+    if (bridges)
+        bridge_manager_former_apply(bridges);
     json_decref(pending);
 }
 
@@ -222,9 +228,12 @@ void setting_put(struct setting_table *t, const char *key, json_t *state,
     struct node *node = t->env->conf.node;
     struct change *c = change_new(&t->changes);
     const json_t *old = setting_record(t, key);
+    const uint64_t stamp = node_stamp(node, own_now_ms());
+    if (setting_section_kind(key) == SECTION_BRIDGE)
+        state = setting_former_add(state, json_object_get(old, "now"), stamp);
     json_t *record =
-        json_pack("{sI sI so so}", "stamp", (json_int_t)node_stamp(node, own_now_ms()), "node",
-                  (json_int_t)(node_tag(node) >> 1), "now", state, "before", undo_state_new(old));
+        json_pack("{sI sI so so}", "stamp", (json_int_t)stamp, "node", (json_int_t)(node_tag(node) >> 1),
+                  "now", state, "before", undo_state_new(old));
     CHECK(setting_is_whole(bytes_str(key), record));
     change_add(c, setting_item(key, record), old ? setting_item(key, old) : NULL);
     setting_store(&c->batch, bytes_str(key), record);

@@ -11,6 +11,7 @@
  *
  * A state may also have "bound": true, see SETTING_BOUND in setting_file.h. One that the node has set by
  * itself has "why", a sentence for the operator.
+ * The state of a bridge may have "former": the shared entries of node/bridge/former_topics.h.
  * An export has only the state of each key that is set. */
 
 #include "node/admin/kit/text.h"
@@ -22,6 +23,7 @@ struct export_secrets;
 struct setting_table;
 struct store_reader;
 
+#define SETTING_PREFIX "settings/" /* of the keys in the store */
 enum { SETTING_KEY_MAX = 191, SETTING_VALUE_MAX = 65535 };
 
 /* Reads the table from the store. Nothing comes into force before setting_table_apply(). */

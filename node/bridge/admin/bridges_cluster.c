@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/bridge/admin/bridges_cluster.h"
 
+#include "node/admin/api_parts.h"
 #include "node/admin/job_owners.h"
 #include "node/bridge/admin/bridges.h"
 #include "node/rules/admin/rule_registry.h"
@@ -64,7 +65,9 @@ void bridges_cluster_tick(struct admin_env *env)
     job_owners_poll(c->owners, env, own, request);
     job_owners_assign(c->owners, &bridge_jobs, &c->bridges);
     job_owners_assign(c->owners, &source_jobs, &c->sources);
-    bridge_manager_assign(env->conf.bridges, &c->bridges);
+    /* A member that returns may have outdated topics, by which it would drop queued messages. */
+    if (!env->conf.had_members || replica_has_heard(env->api->replica))
+        bridge_manager_assign(env->conf.bridges, &c->bridges);
     source_manager_assign(rule_registry_source_manager(env->conf.rule_registry), &c->sources);
     queues_report(env, idle);
     json_decref(request);
