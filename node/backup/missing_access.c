@@ -67,3 +67,11 @@ json_t *missing_access_check(const struct admin_env *env)
     (void)missing_access_mark(data_dir, NULL); /* a file that stays is checked again at the next start */
     return NULL;
 }
+
+bool missing_access_is_awaited(const struct admin_env *env)
+{
+    json_t *keys = missing_access_check(env);
+    const bool is_awaited = keys != NULL;
+    json_decref(keys);
+    return is_awaited;
+}

@@ -18,5 +18,6 @@ bool missing_access_mark(const char *data_dir, const json_t *keys);
 /* Returns the keys of the file that the configuration does not set; the array is empty if the file cannot be
  * read. NULL: the node awaits nothing, and the file is removed. */
 json_t *missing_access_check(const struct admin_env *env);
+bool missing_access_is_awaited(const struct admin_env *env);
 
 #endif

@@ -52,7 +52,8 @@ class RestoredAccess(TokenCase):
         os.rename(node.data, node.data + ".old")
         self.assert_closed(self.restore(node), f"sets {KEYS}")
         self.assertIn(KEYS, node.cli("ctl", "backup", self.path + "2").stderr)
-        self.assertEqual(machines.typed(2, "covey cluster init" + machines.address_option(2)).returncode, 0)
+        self.assertIn("The node has made no token", machines.typed(2, "covey cluster init" + machines.address_option(2)).stderr)
+        self.assertIn("lacks the access control", node.cli("ctl", "cluster", "token").stdout)
         node.kill()
         node.configure({**node.settings, **self.access, "authorization.file": None})
         node.start()
@@ -62,6 +63,7 @@ class RestoredAccess(TokenCase):
         device = self.admitted(node, "kept", is_kept=True, login=LOGIN)
         self.assertTrue(device.connack.session_present)
         device.publish("secret/x", b"", 1, expect=(DENIED,))
+        self.assertIn("covey cluster join", self.ctl(node, "cluster", "token"))
 
     def test_a_waiting_node_joins_no_cluster(self) -> None:
         self.ctl(self.node(self.access), "backup", self.path)

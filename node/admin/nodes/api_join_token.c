@@ -3,6 +3,7 @@
 #include "cluster/io/join_token.h"
 #include "node/admin/api_call.h"
 #include "node/admin/routes.h"
+#include "node/backup/missing_access.h"
 
 #include <sodium.h>
 #include <stdlib.h>
@@ -33,6 +34,10 @@ static void token_make(struct api_call *c)
     if (!is_clustered) {
         api_fail(c, 409, "NOT_CLUSTERED",
                  "This node is not part of a cluster. Run covey cluster init on it.");
+    } else if (missing_access_is_awaited(c->env)) {
+        api_fail(c, 503, "SERVICE_UNAVAILABLE",
+                 "This restored node lacks the access control of its backup. Set the keys that covey ctl "
+                 "health names first.");
     } else if (secret_of_node(&secret, conf->secret_file, conf->cluster_name, conf->log) != OK) {
         api_fail(c, 503, "SERVICE_UNAVAILABLE", "The cluster secret cannot be read. The log says why.");
     } else {

@@ -172,9 +172,7 @@ static bool has_left_check(struct call *c)
 /* Fails the call on a restored node that lacks its access control, since other nodes would serve its data. */
 static bool awaits_access_check(struct call *c)
 {
-    json_t *keys = missing_access_check(c->env);
-    const bool awaits = keys != NULL;
-    json_decref(keys);
+    const bool awaits = missing_access_is_awaited(c->env);
     if (awaits)
         call_fail(c,
                   "This restored node cannot join: it lacks the access control of its backup, and the "
