@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cluster/raft/damage.h"
 
+#include "cluster/raft/ops.h"
+#include "cluster/raft/spans.h"
 #include "proto/base/check.h"
 
 void damage_store(struct group *g)
@@ -36,6 +38,19 @@ void damage_mark_neighbours(struct multiraft *m, uint32_t copy)
         damage_mark(below);
     if (above)
         damage_mark(above);
+}
+
+void damage_on_batch(struct group *g, struct bytes ops)
+{
+    bool is_changed = false;
+    for (struct store_op op; g->damage.gaps.n && ops_take(&ops, &op);) {
+        if (spans_clear_missing(&g->damage.gaps, &op)) {
+            spans_clear_missing(&g->repair.spans, &op);
+            is_changed = true;
+        }
+    }
+    if (is_changed)
+        damage_store(g);
 }
 
 bool damage_load(struct group *g, struct store_reader *reader)

@@ -13,6 +13,8 @@ void damage_mark(struct group *g);
 void damage_mark_neighbours(struct multiraft *m, uint32_t copy);
 /* Adds the mark and the gaps to the next commit, if the copy is marked. */
 void damage_store(struct group *g);
+/* Notes a batch that is being applied: a row that it writes or deletes is no longer missing. */
+void damage_on_batch(struct group *g, struct bytes ops);
 /* Returns false if a fault is noted. */
 bool damage_load(struct group *g, struct store_reader *reader);
 /* Removes the mark, and ends the repair. */

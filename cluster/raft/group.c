@@ -403,8 +403,10 @@ bool group_apply(struct group *g, uint64_t index, uint64_t bytes_max)
             !group_entry_data(g, next, &data))
             break;
         are_batches &= kind == ENTRY_BATCH;
-        if (kind == ENTRY_BATCH)
+        if (kind == ENTRY_BATCH) {
             ops_apply(&g->m->pending, g->log.copy, data);
+            damage_on_batch(g, data);
+        }
         if (kind == ENTRY_CONFIG) {
             CHECK(group_config_decode(&g->record.config, data));
             g->record.config_index = next;

@@ -57,6 +57,22 @@ bool spans_have_key(struct bytes list, struct bytes key)
     return false;
 }
 
+bool spans_clear_missing(struct buffer *list, const struct store_op *op)
+{
+    struct span span;
+    bool is_changed = false;
+    for (size_t at = 0; span_next(buffer_bytes(list), &at, &span);) {
+        if (!(list->p[span.at] & SPAN_MISSING) || !span.key.n || span.key.p[0] != op->table)
+            continue;
+        const struct bytes key = bytes_of(span.key.p + 1, span.key.n - 1);
+        if (op->kind == STORE_DEL_PREFIX ? bytes_starts(key, op->key) : bytes_eq(key, op->key)) {
+            list->p[span.at] &= (uint8_t)~SPAN_MISSING;
+            is_changed = true;
+        }
+    }
+    return is_changed;
+}
+
 static bool begins_before_end(const struct span *a, const struct span *b)
 {
     return !b->high.n || bytes_cmp(a->low, b->high) < 0;

@@ -24,6 +24,8 @@ void span_add_missing(struct buffer *list, struct bytes low, struct bytes high, 
 /* Walks a list: start with *at = 0. Returns false behind the last span, and at a malformed one. */
 bool span_next(struct bytes list, size_t *at, struct span *out);
 bool spans_are_valid(struct bytes list);
+/* Takes SPAN_MISSING from the rows that the operation writes or deletes. Returns false if none had it. */
+bool spans_clear_missing(struct buffer *list, const struct store_op *op);
 bool spans_have_key(struct bytes list, struct bytes key);
 bool spans_overlap(struct bytes list, const struct span *span);
 

@@ -3,3 +3,5 @@ target_link_libraries(sim_raft PRIVATE cluster_raft store_in_memory PkgConfig::P
 set_target_properties(sim_raft PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests OUTPUT_NAME covey-sim-raft)
 covey_series(raft/faults 2000 sim_raft --seeds)
 covey_series(raft/scenarios 20 sim_raft scenarios --seeds)
+# In this seed, the log of the last copy deletes a row that a rebuild has left out.
+covey_series(raft/deleted_gap 1 sim_raft --from 1909 --seeds)
