@@ -162,6 +162,7 @@ class SinglePoints(TokenCase):
         self.assertEqual(shared.returncode, 1, shared.stderr)
         self.assertIn("listeners.tcp.own: The other nodes cannot listen on 10.88.3.10:1883", shared.stderr)
         self.assertEqual(self.ctl(first, "cluster", "local-settings"), "listeners.tcp.own\n")
+        self.assertIn('"key":"listeners.tcp.own"', self.ctl(first, "cluster", "local-settings", "--json"))
         until(lambda: first.ask("api", "/cluster/single_points") == "[]\n", WAIT, machines.log)
         self.assertEqual(self.ctl(first, "config", "diff"), "")
         with tls_context().wrap_socket(new.connect(8883), server_hostname="localhost") as sock:

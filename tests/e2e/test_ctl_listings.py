@@ -18,7 +18,7 @@ from wire import SESSION_EXPIRY
 WAIT = 20
 ARGUMENTS = {"<clientid>": "Pump-2", "<topic>": "t/0", "<id>": "r", "<key>": "mqtt", "<subscription>": "$share/g/jobs", "list": "list"}
 # Each has a --json of its own, or is about this node's view of the others.
-OWN_FORMS = {"cluster status", "cluster pending", "plugins list", "plugins show"}
+OWN_FORMS = {"cluster status", "cluster pending", "dead_letters show", "plugins list", "plugins show"}
 
 
 def listings(node: Any) -> list[str]:

@@ -52,6 +52,7 @@ class Details(Workers, PartitionCase, ApiClusterCase):
         for node in nodes:
             shown = json.loads(node.cli("ctl", "dead_letters", "show", GROUP, str(row["id"])).stdout)
             self.assertEqual((shown["worker"], base64.b64decode(shown["payload"]) == payload), ("wörker", True))
+        self.assertEqual(json.loads(at_terminal(nodes[0], f"dead_letters show {GROUP} {row['id']} --json")[1])["payload"], shown["payload"])
         fields, dump = at_terminal(nodes[0], f"dead_letters show {GROUP} {row['id']}")[1].split("\n\n")
         self.assertRegex(fields, r"(?s)reason +rejected\n.*content_type +image/png\n")
         self.assertTrue(b"".join(bytes.fromhex(line[8:]) for line in dump.splitlines()) == payload)

@@ -35,6 +35,10 @@ static void local_setting_put(struct call *c, const char *key)
 {
     if (is_cluster_setting(c->env, key))
         return;
+    if (call_has(c, "--json")) {
+        call_row_put(c, json_pack("{so}", "key", json_of_str(key)));
+        return;
+    }
     text_shown(&c->out, bytes_str(key));
     text_add(&c->out, "\n");
 }
@@ -170,7 +174,7 @@ static void setting_share(struct call *c)
 
 const struct command commands_share[] = {
     {"cluster", "local-settings", "",
-     "List this node's bridges and public listeners that are no cluster settings", 0, 0, COMMAND_LOOKS,
+     "List this node's bridges and public listeners that are no cluster settings", 0, 0, COMMAND_ROWS,
      local_settings_list},
     {"cluster", "share", "<key>", "Make a listener or bridge of this node's configuration a cluster setting",
      1, 1, COMMAND_CHANGES | COMMAND_REPLICATES, setting_share},

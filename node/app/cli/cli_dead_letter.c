@@ -98,10 +98,10 @@ static void letter_fields_print(json_t *letter)
     json_decref(fields);
 }
 
-static void letter_print(json_t *letter, struct bytes payload)
+static void letter_print(json_t *letter, struct bytes payload, bool is_json)
 {
     struct text out = {0};
-    if (terminal_is_output()) {
+    if (!is_json && terminal_is_output()) {
         letter_fields_print(letter);
         text_add(&out, "\n");
         if (utf8_is_valid(payload))
@@ -119,14 +119,15 @@ static void letter_print(json_t *letter, struct bytes payload)
 
 bool cli_dead_letter_run(const struct config *conf, const char *const *words, size_t n, int *status)
 {
-    if (n != 4 || strcmp(words[0], "dead_letters") != 0 || strcmp(words[1], "show") != 0 || !*words[3] ||
-        words[3][strspn(words[3], "0123456789")])
+    const bool is_json = n == 5 && strcmp(words[4], "--json") == 0;
+    if (n - is_json != 4 || strcmp(words[0], "dead_letters") != 0 || strcmp(words[1], "show") != 0 ||
+        !*words[3] || words[3][strspn(words[3], "0123456789")])
         return false;
     struct text payload = {0};
     json_t *letter = letter_read(conf, words, &payload);
     *status = !letter;
     if (letter)
-        letter_print(letter, bytes_of(payload.p, payload.n));
+        letter_print(letter, bytes_of(payload.p, payload.n), is_json);
     json_decref(letter);
     text_fini(&payload);
     return true;
