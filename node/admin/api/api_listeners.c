@@ -154,7 +154,7 @@ static bool stop_store(struct api_call *c, bool stops)
 {
     char section[SETTING_KEY_MAX + 1], key[sizeof section + sizeof ".stopped"];
     snprintf(key, sizeof key, "%s.stopped", setting_listener_key(section, api_param(c, 0)));
-    const json_t *state = json_object_get(setting_record(c->api->settings, key), "now");
+    const json_t *state = setting_state(c->api->settings, key);
     c->is_replicated = true;
     if (stops ? bytes_eq(json_bytes(state, "value"), bytes_str("true")) : !setting_is_set(state))
         return false;

@@ -47,8 +47,8 @@ static void listeners_tick(struct admin_env *env, uint64_t wall_ms)
         char key[SETTING_KEY_MAX + 1];
         struct io_listener_info l;
         io_listener_info(env->conf.io, i, &l);
-        const json_t *record = setting_record(env->stored_settings, setting_listener_key(key, l.name));
-        if (l.bind_error && !setting_is_set(json_object_get(record, "now")))
+        const json_t *state = setting_state(env->stored_settings, setting_listener_key(key, l.name));
+        if (l.bind_error && !setting_is_set(state))
             alarm_on(&env->alarms, wall_ms, listener_alarms, l.name, "%s", l.bind_fault);
     }
 }

@@ -26,7 +26,7 @@ static json_t *own_bridges_load(const struct admin_env *env)
 
 static bool is_cluster_setting(const struct admin_env *env, const char *key)
 {
-    return setting_is_set(json_object_get(setting_record(env->stored_settings, key), "now"));
+    return setting_is_set(setting_state(env->stored_settings, key));
 }
 
 /* ---- the list ---- */
@@ -49,10 +49,8 @@ static void local_settings_list(struct call *c)
     struct io_listener_info l;
     for (uint32_t i = 0; i < io_listeners(c->env->conf.io); i++) {
         io_listener_info(c->env->conf.io, i, &l);
-        const int type_n = (int)strcspn(l.name, ":");
-        snprintf(key, sizeof key, "listeners.%.*s.%s", type_n, l.name, l.name + type_n + 1);
         if (listener_is_reachable(&l))
-            local_setting_put(c, key);
+            local_setting_put(c, setting_listener_key(key, l.name));
     }
     json_t *bridges = own_bridges_load(c->env), *section;
     const char *name;

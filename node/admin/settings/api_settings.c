@@ -110,7 +110,7 @@ static void value_set(struct api_call *c)
 
 static void value_unset(struct api_call *c)
 {
-    if (setting_is_set(json_object_get(setting_record(c->api->settings, api_param(c, 0)), "now")))
+    if (setting_is_set(setting_state(c->api->settings, api_param(c, 0))))
         setting_change(c, api_param(c, 0), json_pack("{sb}", "unset", true));
     else
         api_fail(c, 404, "NOT_FOUND", "The cluster has no setting of this key.");

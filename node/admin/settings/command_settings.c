@@ -11,7 +11,7 @@
 
 static void setting_line_put(struct call *c, const struct admin_setting *m)
 {
-    const json_t *state = json_object_get(setting_record(c->env->stored_settings, m->key), "now");
+    const json_t *state = setting_state(c->env->stored_settings, m->key);
     text_printf(&c->out, "%s: ", m->key);
     text_shown(&c->out, bytes_str(*m->value ? m->value : "\"\""));
     text_add(&c->out, "  # ");
@@ -39,7 +39,7 @@ static void config_get(struct call *c)
         else
             setting_line_put(c, m);
     }
-    const json_t *state = json_object_get(setting_record(c->env->stored_settings, c->args[0]), "now");
+    const json_t *state = setting_state(c->env->stored_settings, c->args[0]);
     json_t *section = c->args_n == 1 && !c->out.n ? setting_section_masked(state) : NULL;
     if (section)
         json_line_put(&c->out, section);

@@ -179,7 +179,7 @@ static bool setting_change_count(struct api_call *c)
 static char *setting_change_check(struct api_call *c, const char *key, json_t *state)
 {
     const struct admin_conf *conf = &c->env->conf;
-    const json_t *old = json_object_get(setting_record(c->api->settings, key), "now");
+    const json_t *old = setting_state(c->api->settings, key);
     json_t *before = setting_values(c->api->settings, NULL, NULL);
     json_t *after = setting_values(c->api->settings, key, state);
     const struct setting_change_view change = {key, c->route->body != NULL, before, after,
@@ -236,7 +236,7 @@ static json_t *section_read(const struct api_call *c)
 
 json_t *setting_section_of_call(struct api_call *c, const char *key)
 {
-    const json_t *before = json_object_get(setting_record(c->api->settings, key), "now");
+    const json_t *before = setting_state(c->api->settings, key);
     json_t *section = section_read(c), *state = NULL;
     struct text why = {0};
     if (setting_section_kind(key) == SECTION_BRIDGE) /* earlier releases take no URL */

@@ -68,8 +68,7 @@ static void status_find(json_t *row, const struct admin_env *env, const char *ke
     else if (strcmp(m->from, SETTING_ORIGIN) != 0)
         status_set(row, "overridden", rival ? rival : m->from);
     else
-        status_set(row, "in_force",
-                   json_str(json_object_get(setting_record(env->stored_settings, key), "now"), "why"));
+        status_set(row, "in_force", json_str(setting_state(env->stored_settings, key), "why"));
 }
 
 static json_t *status_row_add(json_t *rows, const struct admin_env *env, const char *key, const char *value)
@@ -88,7 +87,7 @@ json_t *setting_status_rows(const struct admin_env *env)
     json_object_del(values, SETTING_BOUND);
     json_object_del(taken, SETTING_BOUND);
     json_object_foreach (values, key, value) {
-        const json_t *state = json_object_get(setting_record(env->stored_settings, key), "now");
+        const json_t *state = setting_state(env->stored_settings, key);
         json_t *row = status_row_add(rows, env, key, setting_shown(state));
         if (json_equal(value, json_object_get(taken, key)))
             status_find(row, env, key);

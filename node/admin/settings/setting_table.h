@@ -46,6 +46,8 @@ void setting_table_apply(struct setting_table *t);
 
 /* Borrowed. NULL: the key was never set. */
 const json_t *setting_record(const struct setting_table *t, const char *key);
+/* Returns the present state of the key, borrowed. NULL: the key was never set. */
+const json_t *setting_state(const struct setting_table *t, const char *key);
 bool setting_is_set(const json_t *state);
 /* Takes the state. done is called as for change_submit(). */
 void setting_put(struct setting_table *t, const char *key, json_t *state,

@@ -50,13 +50,18 @@ static void count_print(const struct config *conf, const struct ctl_question *q,
     ctl_rows_fini(&answer);
 }
 
-bool cli_ask(const char *what)
+bool cli_answer_is_yes(void)
 {
     char line[16];
+    return prompt_line(stdin, line, sizeof line) > 0 && (strcmp(line, "y") == 0 || strcmp(line, "yes") == 0);
+}
+
+bool cli_ask(const char *what)
+{
     if (!is_at_terminal())
         return true;
     fprintf(stderr, "%s Go on? [y/N] ", what);
-    if (prompt_line(stdin, line, sizeof line) > 0 && (strcmp(line, "y") == 0 || strcmp(line, "yes") == 0))
+    if (cli_answer_is_yes())
         return true;
     fprintf(stderr, "Nothing was changed.\n");
     return false;

@@ -15,5 +15,7 @@ struct config;
 bool cli_confirm(const struct config *conf, const char *const *words, size_t *n);
 /* The question itself: says `what` and asks. True also if there is no terminal. */
 bool cli_ask(const char *what);
+/* Reads the answer to a question from stdin. */
+bool cli_answer_is_yes(void);
 
 #endif

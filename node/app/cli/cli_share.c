@@ -2,15 +2,14 @@
 #include "node/app/cli/cli_share.h"
 
 #include "node/app/cli/cli_command.h"
+#include "node/app/cli/cli_confirm.h"
 #include "node/app/cli/ctl_rows.h"
-#include "node/app/cli/prompt.h"
 
 #include <stdlib.h>
 #include <unistd.h>
 
 static bool share_ask(const json_t *keys)
 {
-    char line[16];
     fputs("\nNodes that join do not get these listeners and bridges of this node's configuration:\n", stderr);
     for (size_t i = 0; i < json_array_size(keys); i++)
         fprintf(stderr, "  %s\n", json_string_value(json_array_get(keys, i)));
@@ -19,7 +18,7 @@ static bool share_ask(const json_t *keys)
         return false;
     }
     fputs("Make them cluster settings, with their certificates, keys and passwords? [y/N] ", stderr);
-    return prompt_line(stdin, line, sizeof line) > 0 && (strcmp(line, "y") == 0 || strcmp(line, "yes") == 0);
+    return cli_answer_is_yes();
 }
 
 static bool share_one(const struct config *conf, const char *key)

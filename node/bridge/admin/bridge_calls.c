@@ -35,7 +35,7 @@ static void paused_set(struct api_call *c, json_t *paused)
     char key[BRIDGE_KEY_MAX];
     if (!key_of_call(c, key))
         return;
-    const json_t *old = json_object_get(setting_record(c->api->settings, key), "now");
+    const json_t *old = setting_state(c->api->settings, key);
     json_t *section = setting_section_masked(old), *state = NULL;
     struct text why = {0};
     json_object_del(section, "paused");
