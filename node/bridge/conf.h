@@ -42,7 +42,7 @@ bool bridge_is_enabled(const json_t *record);
 bool bridge_is_paused(const json_t *record);
 /* Returns true if this change of a record may delete queued messages. `before` may be NULL. */
 bool bridge_change_discards(const json_t *before, const json_t *after);
-/* The same for the messages that wait at the other broker. */
+/* Returns true if this change of a record deletes the messages that wait at the other broker. */
 bool bridge_change_discards_remote(const json_t *before, const json_t *after);
 /* Turns the servers of a record, which need not be valid, from URLs into HOST:PORT and ssl.enable. */
 void bridge_urls_resolve(json_t *record);

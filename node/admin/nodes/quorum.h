@@ -2,7 +2,7 @@
 #ifndef COVEY_ADMIN_NODES_QUORUM_H
 #define COVEY_ADMIN_NODES_QUORUM_H
 
-/* What the loss of nodes would do to the quorums of the partitions. No I/O. */
+/* These functions judge whether the partitions would keep their quorums without some nodes. No I/O. */
 
 #include "node/admin/kit/json.h"
 #include "node/core/partition/status.h"

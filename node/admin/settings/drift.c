@@ -247,8 +247,7 @@ static const char *lack_find(const struct api_call *c, const json_t *own, const 
     return member;
 }
 
-/* Of a listener, members report only keys that decide on access. The listener may yet have to reach this
- * node. */
+/* Members report a listener's key only if it decides on access. This node may not have the listener yet. */
 static bool key_decides_access(const struct admin_env *env, const char *key)
 {
     const struct admin_setting *m = admin_setting_find(env, key);

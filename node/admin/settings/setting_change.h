@@ -9,7 +9,7 @@
 
 struct call;
 
-/* Of the answer. */
+/* The shape of the answer to a change of a setting. */
 extern const struct api_shape setting_outcome_shape;
 
 /* Answers the call, now or later. Takes the state (setting_table.h). */

@@ -2,7 +2,7 @@
 #ifndef COVEY_ADMIN_SETTINGS_SETTING_COST_H
 #define COVEY_ADMIN_SETTINGS_SETTING_COST_H
 
-/* What a change of a cluster setting would cost, summed over all nodes (decision 105). Each node counts for
+/* The cost of a change of a cluster setting is summed over all nodes (decision 105). Each node counts for
  * itself (cost_count.h), because the nodes' files differ:
  *
  *     {"setting_cost": {"key", "state"}}
@@ -34,7 +34,7 @@ json_t *setting_cost_rows(const struct setting_cost *cost);
 /* Returns {"bind", "fault"} if the listener of this key would get an address that no node can open, and else
  * NULL. Nodes that have not answered, or whose files override the address, do not count. */
 const json_t *setting_cost_unusable_address(const struct setting_cost *cost, const char *key);
-/* For admin_module.serve. */
+/* Answers another node's request for this node's part of a cost. False: the request is of another kind. */
 bool setting_cost_serve(struct admin_env *env, const struct peer_request *r);
 
 #endif

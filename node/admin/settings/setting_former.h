@@ -12,7 +12,7 @@ struct store;
 json_t *setting_former_add(json_t *state, const json_t *old, uint64_t stamp);
 /* Returns {NAME: former topics} for {KEY: record}. */
 json_t *setting_former_by_bridge(json_t *records);
-/* The same from the store, since bridges start before the table of settings exists. */
+/* Reads {NAME: former topics} from the store, since bridges start before the table of settings exists. */
 json_t *setting_former_load(struct store *store);
 
 #endif

@@ -37,7 +37,7 @@ void setting_table_store_all(const struct setting_table *t, struct store_batch *
 /* Returns the values in the form of setting_file.h, sorted by key. With a key, as they would be if that key
  * had `state`. */
 json_t *setting_values(const struct setting_table *t, const char *key, const json_t *state);
-/* The same for {KEY: state} of keys that are set. */
+/* Returns the values of {KEY: state}, whose keys are all set, in the form of setting_values(). */
 json_t *setting_values_of(json_t *states);
 /* Returns the values if they differ from those of the file, and else NULL. */
 json_t *setting_values_pending(const struct setting_table *t);

@@ -182,7 +182,7 @@ bool config_listener_blame(struct config_build *b, size_t at, const char *by, co
     return b->conf->listeners[at].is_stored;
 }
 
-/* Of two listeners with one address, the error names the one that is being changed, or else the later one. */
+/* If two listeners have one address, the error names the one that is being changed, or else the later one. */
 static void clashes_check(struct config_build *b, size_t at)
 {
     const struct config_listener *all = b->conf->listeners;

@@ -47,7 +47,7 @@ char *config_file_read(const char *file, size_t *n, struct config_report *report
 struct config *config_load(const struct config_source *source, struct config_report *report);
 void config_free(struct config *conf); /* NULL is fine */
 
-/* For admin_conf.yaml_map. */
+/* Returns a YAML map as JSON, or NULL if the text is not one valid map. */
 struct json_t *config_yaml_map(const char *text);
 
 /* Where a value came from. */
