@@ -49,6 +49,8 @@ void store_damage_note(struct store *s, enum store_table t, struct bytes key)
     struct damage_notes *notes = s->damage_notes;
     if (t == STORE_JOURNAL)
         atomic_store(&s->is_journal_damaged, true);
+    if (!notes)
+        return;
     pthread_mutex_lock(&notes->lock);
     if ((notes->n < DAMAGE_NOTES_MAX || !key.n) && !is_noted(notes, t, key)) {
         notes->v = mem_room(notes->v, notes->n, &notes->cap, sizeof *notes->v);

@@ -3,11 +3,9 @@
 
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
-#include "storage/damage.h"
-#include "storage/journal_ecc.h"
+#include "storage/journal_log.h"
 #include "storage/stage.h"
 #include "storage/store_ops.h"
-#include "storage/walk.h"
 
 #include <pthread.h>
 
@@ -15,11 +13,10 @@ enum {
     PAGE_BYTES = 4096,
     SCATTERED_OPS_MIN = 8, /* a commit with fewer writes as few pages as a record of the journal */
     SLICE_COST_MIN = 64 << 10,
+    OWN_SLICE_COST_MIN = 512 << 10, /* of a slice that needs a transaction of its own */
     CHEAP_FLUSH_KEYS = 2048,
     LAZY_BYTES_MAX = 1 << 20, /* that wait for the next record */
     SPARE_BYTES = 8 << 20,    /* for the pages that slices copy */
-    /* Flushed records go in small groups. LMDB writes a long list of free pages again with each commit. */
-    TRIM_RECORDS = 64,
 };
 
 /* How far the frozen memtable is flushed. */
@@ -38,9 +35,7 @@ struct journal {
     _Atomic uint64_t generation; /* changes with the memtables; odd while there are some */
     _Atomic uint64_t counts[STORE_TABLES];
 
-    uint64_t first, next; /* the numbers of the stored records */
-    uint64_t flushed;     /* the tables have all that the records below this have */
-    uint64_t frozen_end;  /* the same when the frozen memtable is flushed */
+    struct journal_log log;
     struct place place;
     struct buffer unwritten; /* changes for the next record */
     struct stage_sums in_active, in_frozen;
@@ -96,7 +91,7 @@ static void memtables_set(struct journal *j, struct memtable *active, struct mem
 
 static void begin(struct journal *j)
 {
-    CHECK(!j->active && !j->next && !j->unwritten.n && !j->in_active.keys);
+    CHECK(!j->active && !j->log.next && !j->unwritten.n && !j->in_active.keys);
     for (int t = 0; t < STORE_TABLES; t++)
         atomic_store(&j->counts[t], atomic_load(&j->store->counts[t]));
     memtables_set(j, memtable_new(), NULL);
@@ -106,7 +101,7 @@ static void freeze(struct journal *j)
 {
     CHECK(j->active && !j->frozen);
     j->place = (struct place){0, memtable_seek(j->active, 0, bytes_of(NULL, 0))};
-    j->frozen_end = j->next;
+    journal_log_freeze(&j->log);
     j->in_frozen = j->in_active;
     j->in_active = (struct stage_sums){0};
     j->credit = 0;
@@ -118,13 +113,11 @@ static void frozen_drop(struct journal *j, bool is_last)
     struct memtable *frozen = j->frozen, *active = j->active;
     memtables_set(j, is_last ? NULL : active, NULL);
     memtable_unref(frozen);
-    j->flushed = j->frozen_end;
     j->in_frozen = (struct stage_sums){0};
     if (!is_last)
         return;
     memtable_unref(active);
     j->in_active = j->in_frozen;
-    j->first = j->flushed = j->next = 0;
     buffer_fini(&j->unwritten);
     store_batch_fini(&j->batch);
     j->store->ops->reserve(j->store, 0);
@@ -153,43 +146,35 @@ static struct place slice_put(struct journal *j, uint64_t cost_max)
     return at;
 }
 
-static struct bytes record_key(uint8_t key[8], uint64_t number)
+/* Returns false if the unwritten changes have to go to the table. */
+static bool unwritten_append(struct journal *j)
 {
-    be64_put(key, number);
-    return bytes_of(key, 8);
+    if (!j->unwritten.n)
+        return j->log.is_appending;
+    if (!journal_log_append(&j->log, buffer_bytes(&j->unwritten)))
+        return false;
+    buffer_reset(&j->unwritten);
+    return true;
 }
 
 /* One transaction: a slice, the record of all unwritten changes, and the end of old records. may_end: it
  * empties the journal if the tables then have everything. */
 static enum err transact(struct journal *j, uint64_t slice_cost, bool may_end)
 {
-    uint8_t key[8];
-    const struct store_batch *batch = &j->batch;
-    CHECK(!batch->ops && j->first <= j->flushed && j->flushed <= j->next);
-    /* The records of a memtable stay until all of it is in the tables. */
-    CHECK(!j->frozen || (j->flushed <= j->frozen_end && j->frozen_end <= j->next));
+    CHECK(!j->batch.ops);
     const struct place at = j->frozen ? slice_put(j, slice_cost) : j->place;
     const uint64_t flush_cost = stage_cost(j->batch.ops, j->batch.n);
     const bool is_flushed = j->frozen && at.table == STORE_TABLES;
-    const bool is_last = is_flushed && may_end && !j->in_active.keys, has_record = !is_last && j->unwritten.n;
-    const uint64_t trimmed = j->flushed - j->first < TRIM_RECORDS ? j->flushed - j->first : TRIM_RECORDS;
-    const uint64_t first = j->first + (may_end || j->next % (TRIM_RECORDS / 4) == 0 ? trimmed : 0);
-    if (is_last)
-        store_batch_del_prefix(&j->batch, STORE_JOURNAL, bytes_of(NULL, 0));
-    for (uint64_t number = j->first; !is_last && number < first; number++)
-        store_batch_del(&j->batch, STORE_JOURNAL, record_key(key, number));
-    if (has_record)
-        journal_ecc_put(&j->batch, record_key(key, j->next), buffer_bytes(&j->unwritten));
+    const bool is_last = is_flushed && may_end && !j->in_active.keys;
+    const struct journal_log_step step = {buffer_bytes(&j->unwritten), is_flushed, is_last, may_end};
     atomic_fetch_add(&j->store->flush_cost_begun, flush_cost);
-    const enum err e = j->store->ops->commit(j->store, &batch, 1);
+    const enum err e = journal_log_commit(&j->log, &j->batch, &step);
     atomic_fetch_add(&j->store->flush_cost_ended, flush_cost);
     store_batch_reset(&j->batch);
+    j->credit = 0;
     if (e != OK)
         return e;
-    j->first = first;
-    j->next += has_record;
     j->place = at;
-    j->credit = 0;
     buffer_reset(&j->unwritten);
     if (is_flushed)
         frozen_drop(j, is_last);
@@ -204,6 +189,8 @@ enum err journal_flush(struct journal *j, uint64_t cost_max)
         return OK;
     if (!j->frozen)
         freeze(j);
+    if (j->log.is_appending) /* a slice may have parts of lazy commits, so their record goes first */
+        unwritten_append(j);
     const enum err e = transact(j, cost_max, true);
     return e == ERR_NOSPC ? transact(j, SLICE_COST_MIN, true) : e;
 }
@@ -231,20 +218,32 @@ static void stage_publish(struct journal *j, const struct stage *s)
     pthread_mutex_unlock(&j->lock);
 }
 
+/* Once the file has the record, a slice that fails does not fail the commit. The next record then goes to the
+ * table, and meets the error. */
+static enum err record_write(struct journal *j)
+{
+    j->credit += SLICE_COST_MIN;
+    if (!unwritten_append(j))
+        return transact(j, j->credit, false);
+    if (j->frozen && j->credit >= OWN_SLICE_COST_MIN)
+        (void)transact(j, j->credit, false);
+    return OK;
+}
+
 /* ERR_AGAIN: the journal cannot take the commit. */
 static enum err record_commit(struct journal *j, const struct store_batch *const *batches, unsigned n,
                               bool is_lazy, uint64_t limit)
 {
     if (!j->active)
         begin(j);
-    if (!j->frozen && j->in_active.cost >= limit)
+    if (!j->frozen && (j->in_active.cost >= limit || journal_log_needs_flush(&j->log)))
         freeze(j);
     const size_t unwritten_n = j->unwritten.n;
     struct stage s = stage_of(j);
     enum err e = stage_batches(&s, batches, n, limit) == OK ? OK : ERR_AGAIN;
     j->credit += 2 * s.sums.cost;
     if (e == OK && (!is_lazy || j->unwritten.n > LAZY_BYTES_MAX))
-        e = transact(j, SLICE_COST_MIN + j->credit, false);
+        e = record_write(j);
     if (e == OK) {
         stage_publish(j, &s);
     } else {
@@ -277,8 +276,10 @@ enum err journal_commit(struct journal *j, const struct store_batch *const *batc
     }
     /* A commit that is acknowledged from the journal has its room in the file, whoever fills the disk later.
      */
-    if (stage_cost(ops, bytes) < limit && is_worth_a_record(j, ops, bytes, way) &&
-        s->ops->reserve(s, SPARE_BYTES + j->in_active.room + j->in_frozen.room + 3 * bytes + 64 * ops)) {
+    const bool is_wanted = stage_cost(ops, bytes) < limit && is_worth_a_record(j, ops, bytes, way);
+    const bool lacks_room = is_wanted && !s->ops->reserve(s, SPARE_BYTES + j->in_active.room +
+                                                                 j->in_frozen.room + 3 * bytes + 64 * ops);
+    if (is_wanted && !lacks_room) {
         const enum err e = record_commit(j, batches, n, way == STORE_LAZILY, limit);
         if (e != ERR_AGAIN)
             return e;
@@ -287,57 +288,43 @@ enum err journal_commit(struct journal *j, const struct store_batch *const *batc
     while (e == OK && j->active)
         e = journal_flush(j, UINT64_MAX);
     /* A record that is left would undo the commit when the store is opened. */
-    CHECK(e != OK || (journal_is_empty(j) && !j->next && !j->unwritten.n));
+    CHECK(e != OK || (journal_is_empty(j) && !j->log.next && !j->unwritten.n));
+    if (e == OK && lacks_room && j->log.ring.blocks)
+        journal_log_remove_file(&j->log);
     return e == OK ? s->ops->commit(s, batches, n) : e;
 }
 
 /* ---- life ---- */
 
-/* The read has noted the damage, so the next commit flushes the journal and deletes the record. */
-static enum err damaged_record_load(struct journal *j, struct stage *s, struct bytes key)
+static enum err record_stage(void *stage, struct bytes record)
 {
-    struct bytes stored;
-    struct buffer record = {0};
-    const bool is_corrected = store_damaged_get(j->reader, STORE_JOURNAL, key, &stored) &&
-                              journal_ecc_correct(&record, key, stored);
-    const enum err e = is_corrected ? stage_record(s, buffer_bytes(&record)) : ERR_CORRUPT;
-    buffer_fini(&record);
-    return e;
+    return stage_record(stage, record);
 }
 
+/* The table's count of records has no checksum, so a seek decides whether there are any. */
 static enum err records_load(struct journal *j)
 {
-    uint8_t last[8];
-    struct store_walk w = {.reader = j->reader, .table = STORE_JOURNAL};
+    if (store_seek(j->reader, STORE_JOURNAL, bytes_of(NULL, 0), &(struct bytes){0}, &(struct bytes){0}) ==
+        ERR_NOTFOUND)
+        return OK;
     begin(j);
     struct stage s = stage_of(j);
     s.record = NULL;
-    for (bool is_first = true; store_walk_next(&w); is_first = false) {
-        if (w.key.n != 8 || (!is_first && be64_get(w.key.p) != j->next))
-            return ERR_CORRUPT;
-        j->next = be64_get(w.key.p) + 1;
-        if (is_first)
-            j->first = j->flushed = j->next - 1;
-        const enum err e = w.result == OK ? stage_record(&s, w.value) : damaged_record_load(j, &s, w.key);
-        if (e != OK)
-            return e;
-        /* A change that meets a damaged page of its table costs the reader its position. */
-        w.is_begun = false;
-        w.behind = record_key(last, j->next - 1);
-    }
+    const enum err e = journal_log_load(&j->log, j->reader, record_stage, &s);
     stage_publish(j, &s);
-    return w.result == ERR_NOTFOUND ? OK : w.result;
+    return e;
 }
 
 enum err journal_open(struct journal **out, struct store *s)
 {
     struct journal *j = mem_zalloc(sizeof *j);
-    j->store = s;
+    j->store = j->log.store = s;
+    j->log.ring.file = s->journal_file;
     pthread_mutex_init(&j->lock, NULL);
     enum err e = store_reader_new(&j->reader, s);
     if (e == OK)
         j->reader->is_raw = true;
-    if (e == OK && atomic_load(&s->counts[STORE_JOURNAL]) && (e = store_read_begin(j->reader)) == OK) {
+    if (e == OK && (e = store_read_begin(j->reader)) == OK) {
         e = records_load(j);
         store_read_end(j->reader);
     }
@@ -346,6 +333,15 @@ enum err journal_open(struct journal **out, struct store *s)
     else
         journal_free(j);
     return e;
+}
+
+void journal_close(struct journal *j)
+{
+    while (j->active && journal_flush(j, UINT64_MAX) == OK)
+        continue;
+    if (!j->active)
+        journal_log_remove_file(&j->log);
+    journal_free(j);
 }
 
 void journal_free(struct journal *j)

@@ -3,13 +3,9 @@
 #define COVEY_STORAGE_JOURNAL_H
 
 /* A store's write-ahead log. A commit that changes many scattered records would copy a page for each. So
- * under load it appends one record to STORE_JOURNAL instead, and its changes stay in a memtable, where
+ * under load it appends one record (journal_log.h) instead, and its changes stay in a memtable, where
  * readers find them. A full memtable is frozen, and flushed to the tables in the order of its keys, a slice
  * with each later commit. A record that was deleted meanwhile never reaches them.
- *
- *     STORE_JOURNAL  key    be64 number, without gaps
- *                    value  changes: u8 table | u8 1 put, 0 delete | be16 length, key | be32 length, value
- *                           The last one has the sums of journal_ecc.h.
  *
  * Conditions and prefixes are resolved before a change is recorded. So the records may be applied to tables
  * that have some of them already, which is what opening a store after a crash does. A commit goes straight to
@@ -19,9 +15,11 @@
 
 struct journal;
 
-/* Reads the records of STORE_JOURNAL into a memtable. ERR_CORRUPT: one is missing, or damaged beyond
+/* Reads the records into a memtable. ERR_CORRUPT: one is missing, or damaged beyond
  * correction. */
 MUST_USE enum err journal_open(struct journal **out, struct store *s);
+/* Flushes all that it can, and frees the journal. */
+void journal_close(struct journal *j);
 /* Frees the memory and writes nothing. NULL is fine. */
 void journal_free(struct journal *j);
 

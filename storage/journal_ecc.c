@@ -6,7 +6,7 @@
 
 #define ECC_KEY "ecc"
 
-enum { ECC_WORD_BYTES = 4, ECC_BLOCK_BYTES = 1024, ECC_SUMS_BYTES = 16 };
+enum { ECC_WORD_BYTES = 4, ECC_BLOCK_BYTES = 1024 };
 
 /* `weighted` counts the last word once, the one before it twice, and so on. */
 struct ecc_sums {
@@ -42,8 +42,7 @@ static size_t ecc_block_bytes(size_t at, size_t n)
     return n - at < ECC_BLOCK_BYTES ? n - at : ECC_BLOCK_BYTES;
 }
 
-/* Writes the sums of n bytes behind them. */
-static void ecc_sums_put(uint8_t *p, size_t n)
+void ecc_sums_put(uint8_t *p, size_t n)
 {
     uint8_t *out = p + n;
     for (size_t at = 0; at < n; at += ECC_BLOCK_BYTES) {
@@ -70,7 +69,7 @@ bool journal_ecc_is_change(const struct store_op *change)
 
 /* A word that has changed by d changes the plain sum by d, and the weighted one by d times its place from the
  * end. The block stays as it is if its sums point to no word. */
-static void ecc_block_restore(uint8_t *p, size_t n, const uint8_t sums[ECC_SUMS_BYTES])
+void ecc_block_restore(uint8_t *p, size_t n, const uint8_t sums[ECC_SUMS_BYTES])
 {
     const struct ecc_sums now = ecc_sums_of(p, n);
     const uint64_t words = (n + ECC_WORD_BYTES - 1) / ECC_WORD_BYTES;

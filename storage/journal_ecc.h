@@ -13,6 +13,13 @@
 #include "proto/base/buffer.h"
 #include "storage/batch.h"
 
+enum { ECC_SUMS_BYTES = 16 };
+
+/* Writes the sums of n bytes behind them. */
+void ecc_sums_put(uint8_t *p, size_t n);
+/* Corrects one word of up to a KiB. A checksum has to confirm the result. */
+void ecc_block_restore(uint8_t *p, size_t n, const uint8_t sums[ECC_SUMS_BYTES]);
+
 /* Adds the record with these changes to the batch. */
 void journal_ecc_put(struct store_batch *b, struct bytes key, struct bytes changes);
 /* Whether the change of a record is the one with the sums. */

@@ -2,6 +2,7 @@
 #include "storage/lmdb_store.h"
 
 #include "proto/base/mem.h"
+#include "storage/journal_file.h"
 #include "storage/lmdb_pages.h"
 
 #include <errno.h>
@@ -115,6 +116,7 @@ static void lmdb_close(struct store *base)
     pthread_mutex_destroy(&s->swap_lock);
     free(s->damage.pages);
     damage_notes_free(s->base.damage_notes);
+    journal_file_free(s->base.journal_file);
     free(s->checkpoint);
     free(s->path);
     free(s->dir);
@@ -140,6 +142,7 @@ static struct lmdb_store *lmdb_store_new(const struct store_conf *conf)
     struct lmdb_store *s = mem_zalloc(sizeof(*s));
     s->base.ops = &lmdb_ops;
     s->base.damage_notes = damage_notes_new();
+    s->base.journal_file = journal_file_new(conf->dir, conf->log);
     s->log = conf->log;
     s->sync = conf->sync;
     s->map_bytes_max = conf->map_bytes_max;

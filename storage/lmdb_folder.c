@@ -4,6 +4,7 @@
 
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
+#include "storage/journal_file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -56,8 +57,8 @@ bool store_lmdb_exists(const char *dir)
 
 void store_lmdb_remove(const char *dir)
 {
-    static const char *const names[] = {"store",          "store-lock", "store.new",
-                                        "store.new-lock", "checkpoint", "lock"};
+    static const char *const names[] = {"store",      "store-lock",      "store.new", "store.new-lock",
+                                        "checkpoint", JOURNAL_FILE_NAME, "lock"};
     for (size_t i = 0; i < array_len(names); i++) {
         char *path = lmdb_path_in(dir, names[i]);
         unlink(path);

@@ -3,6 +3,7 @@
 
 #include "proto/base/check.h"
 #include "storage/checksum.h"
+#include "storage/journal_log.h"
 
 #include <errno.h>
 
@@ -15,6 +16,7 @@ struct commit {
     uint64_t counts[STORE_TABLES];
     uint64_t data_bytes;
     uint64_t taken_before; /* where the pages in use ended at the beginning */
+    bool has_anchor;       /* it stores one; see journal_log.h */
     bool lacks_format;     /* that record was deleted, as a damaged one is, and has to be written again */
 };
 
@@ -114,6 +116,8 @@ static int apply(struct commit *c, const struct store_op *op, bool *skip_next)
     }
     switch (op->kind) {
     case STORE_PUT:
+        c->has_anchor |=
+            op->table == STORE_JOURNAL && journal_anchor_read(op->value, &(struct journal_range){0});
         return lmdb_put(*cursor, op->table, op->key, op->value);
     case STORE_DEL:
         c->lacks_format |= op->table == STORE_META && bytes_eq(op->key, bytes_str(STORE_FORMAT_KEY));
@@ -180,10 +184,12 @@ static int room_check(const struct commit *c)
     return taken <= max || taken <= c->taken_before ? MDB_SUCCESS : MDB_MAP_FULL;
 }
 
-static uint32_t format_of(const uint64_t counts[STORE_TABLES])
+static uint32_t format_of(const struct commit *c)
 {
-    return counts[STORE_BLOBS] || counts[STORE_PIECES] || counts[STORE_JOURNAL] ? STORE_FORMAT_NEWEST
-                                                                                : STORE_FORMAT;
+    if (c->counts[STORE_JOURNAL] && (c->has_anchor || c->s->format == STORE_FORMAT_JOURNAL_FILE))
+        return STORE_FORMAT_JOURNAL_FILE;
+    return c->counts[STORE_BLOBS] || c->counts[STORE_PIECES] || c->counts[STORE_JOURNAL] ? STORE_FORMAT_BLOBS
+                                                                                         : STORE_FORMAT;
 }
 
 static int format_update(struct commit *c)
@@ -191,7 +197,7 @@ static int format_update(struct commit *c)
     const int rc =
         lmdb_path_verify(c->s, c->txn, STORE_META, bytes_str(STORE_FORMAT_KEY), &(struct lmdb_path){0});
     c->s->needs_damaged_page = rc != MDB_SUCCESS;
-    return rc ? rc : lmdb_format_put(c->s, c->txn, format_of(c->counts));
+    return rc ? rc : lmdb_format_put(c->s, c->txn, format_of(c));
 }
 
 static int apply_all(void *ctx)
@@ -209,7 +215,7 @@ static int apply_all(void *ctx)
         }
     }
     int rc = counts_get(c->s, c->txn, c->counts, &c->data_bytes);
-    if (!rc && (c->lacks_format || format_of(c->counts) != c->s->format))
+    if (!rc && (c->lacks_format || format_of(c) != c->s->format))
         rc = format_update(c);
     return rc ? rc : room_check(c);
 }
@@ -338,15 +344,7 @@ static void txnid_load(struct lmdb_store *s)
  * a large delete finds none of them before such a step, so one is made that changes nothing. */
 static int step(struct lmdb_store *s)
 {
-    MDB_txn *txn;
-    int rc = mdb_txn_begin(s->env, NULL, 0, &txn);
-    if (rc)
-        return rc;
-    rc = lmdb_format_put(s, txn, s->format);
-    if (rc)
-        mdb_txn_abort(txn);
-    else
-        rc = mdb_txn_commit(txn);
+    const int rc = transact(&(struct commit){.s = s, .lacks_format = true});
     if (rc == MDB_SUCCESS)
         txnid_load(s);
     return rc;
@@ -371,7 +369,7 @@ static void commit_ok(struct lmdb_store *s, const struct commit *c)
 {
     txnid_load(s);
     s->is_stepped = false;
-    s->format = format_of(c->counts);
+    s->format = format_of(c);
     counts_publish(s, c->counts, c->data_bytes);
     lmdb_room_release(s);
     if (s->failures) {

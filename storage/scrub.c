@@ -40,6 +40,7 @@ enum err scrub_step(struct scrub *s, struct store_reader *r, struct scrub_step *
             return e == ERR_AGAIN ? OK : e;
     }
     s->table = STORE_META;
+    atomic_store(&r->store->is_journal_scrub_due, true);
     step->is_pass_done = true;
     return OK;
 }

@@ -3,7 +3,8 @@
 #define COVEY_STORAGE_SCRUB_H
 
 /* A scrub reads all records of a store in small steps, so that damage is found before a client needs the
- * record. It has no clock or thread: its owner decides when the next step is due. */
+ * record. It has no clock or thread: its owner decides when the next step is due. After a pass, the next
+ * commits verify the journal's file. */
 
 #include "storage/store.h"
 

@@ -3,7 +3,7 @@
 #define COVEY_STORAGE_STAGE_H
 
 /* Carries out operations on a memtable, and writes the puts and deletes that they come to as a record of the
- * journal (journal.h). */
+ * journal (journal_log.h). */
 
 #include "proto/base/buffer.h"
 #include "storage/overlay.h"

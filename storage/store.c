@@ -12,9 +12,8 @@ void store_close(struct store *s)
 {
     if (!s)
         return;
-    while (!store_journal_is_empty(s) && journal_flush(s->journal, UINT64_MAX) == OK)
-        continue;
-    journal_free(s->journal);
+    if (s->journal)
+        journal_close(s->journal);
     CHECK(atomic_load(&s->readers) == 0);
     s->ops->close(s);
 }
@@ -43,9 +42,10 @@ enum err store_journal_open(struct store *s)
     return journal_open(&s->journal, s);
 }
 
-void store_journal_limit(struct store *s, uint64_t cost)
+void store_journal_set(struct store *s, uint64_t cost, uint32_t format_max)
 {
-    atomic_store(&s->journal_limit, cost);
+    atomic_store(&s->is_journal_file_allowed, !format_max || format_max >= STORE_FORMAT_JOURNAL_FILE);
+    atomic_store(&s->journal_limit, format_max == STORE_FORMAT ? 0 : cost);
 }
 
 bool store_journal_is_empty(struct store *s)

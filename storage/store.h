@@ -71,9 +71,9 @@ MUST_USE enum err store_commit_by(struct store *s, const struct store_batch *con
 /* Gives a store its journal, with what a crash has left in it; store_open_lmdb() does so itself. Another call
  * drops the journal's memory first, as a crash does. No snapshot may be open. */
 MUST_USE enum err store_journal_open(struct store *s);
-/* The stage_cost() of the changes that gather before they are flushed; 0, as at first: the journal takes no
- * more. Any thread. */
-void store_journal_limit(struct store *s, uint64_t cost);
+/* cost: the stage_cost() of the changes that gather before they are flushed; with 0, as at first, the journal
+ * takes no more. format_max: the newest format that the store may get (store_ops.h); 0: any. Any thread. */
+void store_journal_set(struct store *s, uint64_t cost, uint32_t format_max);
 bool store_journal_is_empty(struct store *s);
 /* Flushes a slice of the journal. In the thread that commits; store_close() flushes all. */
 MUST_USE enum err store_journal_flush(struct store *s);

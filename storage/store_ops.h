@@ -44,6 +44,8 @@ struct store {
     void *watcher_ctx;
     _Atomic uint64_t end_bytes;
     struct journal *journal; /* NULL: it has none */
+    struct journal_file *journal_file;
+    atomic_bool is_journal_file_allowed, is_journal_scrub_due;
     _Atomic uint64_t journal_limit;
     _Atomic uint64_t flush_cost_begun, flush_cost_ended; /* see struct store_flushes */
     struct damage_notes *damage_notes;                   /* NULL: the store notes no damage */
@@ -73,9 +75,10 @@ struct store_reader {
  * from its creation on. Format 1 is what Covey 0.1.0 writes; tests/e2e/store_format_1.tar.xz is one of its
  * stores, which every later program opens whole. Records may get new fields that older ones lack; what older
  * programs could not read right needs another number. A store has format 2 for as long as one of the tables
- * from STORE_BLOBS on has a record. */
+ * from STORE_BLOBS on has a record, and format 3 from the first use of the journal's file until the journal
+ * is empty. */
 #define STORE_FORMAT_KEY "format"
-enum { STORE_FORMAT = 1, STORE_FORMAT_NEWEST = 2 };
+enum { STORE_FORMAT = 1, STORE_FORMAT_BLOBS = 2, STORE_FORMAT_JOURNAL_FILE = 3, STORE_FORMAT_NEWEST = 3 };
 
 /* Does value go over what is stored? See store_batch_if_newer(). stored.p NULL: nothing is. */
 static inline bool store_is_newer(struct bytes stored, struct bytes value)

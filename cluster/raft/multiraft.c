@@ -123,7 +123,6 @@ static void run(struct multiraft *m)
 {
     m->phase = PHASE_RUNNING;
     m->is_status_changed = true;
-    scrubber_on_start(m);
     for (struct group *g = m->groups; g < m->groups + m->conf.groups; g++) {
         if (g->log.copy && !group_is_suspended(g))
             group_start(g);

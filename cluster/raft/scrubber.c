@@ -101,11 +101,6 @@ static void on_noted(void *m, enum store_table table, struct bytes key)
         damage_report_replaced(m, "a record of the journal");
 }
 
-void scrubber_on_start(struct multiraft *m)
-{
-    store_damage_take(m->conf.store, on_noted, m);
-}
-
 uint64_t scrubber_deadline_ms(const struct multiraft *m)
 {
     return m->is_scrubbing && m->conf.scrub->rate ? m->scrub_due_ms : UINT64_MAX;
@@ -114,6 +109,7 @@ uint64_t scrubber_deadline_ms(const struct multiraft *m)
 void scrubber_flush(struct multiraft *m)
 {
     const uint64_t rate = m->conf.scrub ? m->conf.scrub->rate : 0;
+    store_damage_take(m->conf.store, on_noted, m);
     if (!rate || m->now_ms < m->scrub_due_ms)
         return;
     if (!m->is_scrubbing) {

@@ -6,9 +6,7 @@
 
 #include "cluster/raft/state.h"
 
-/* Reports the records of the journal that the store has corrected when it was opened. */
-void scrubber_on_start(struct multiraft *m);
-/* Takes the next step, if it is due. */
+/* Reports the damage that the store has found in its journal, and takes the next step if it is due. */
 void scrubber_flush(struct multiraft *m);
 /* When the next step of a pass is due; UINT64_MAX between passes, which begin at a tick. */
 uint64_t scrubber_deadline_ms(const struct multiraft *m);

@@ -16,7 +16,7 @@ enum { OTHER_FILES_MAX = 20 };
 /* Files that a backup has in another form or that a restored node makes anew, and backups and exports. */
 /* clang-format off */
 static const char *const own_files[] = {
-    "store", "store-lock", "lock", "compacting", "restoring", "replicated*", SETTING_FILE, "device_switches", "devices-import*",
+    "store", "store-lock", "store-journal", "lock", "compacting", "restoring", "replicated*", SETTING_FILE, "device_switches", "devices-import*",
     "cluster_membership", "cluster_secret", "*_access_awaited", "admin_password", "logins", "revocations", "jwks-cache",
     "timeline", "journal", "snapshot", "log", "trace", "covey.pid", "left-out*", "backups", "*.backup*", "*.dump", "*.new", "lost+found", ".*", "plugins/*/.*"};
 /* clang-format on */

@@ -33,7 +33,7 @@ struct node_conf {
     uint64_t epoch;            /* of this start of it */
     bool is_clustered;         /* other nodes may come: routes are journaled, client ids claimed */
     uint64_t outbox_bytes_max; /* of the unanswered messages of one source of streams; 0: no limit */
-    uint64_t journal_cost;     /* as in store_journal_limit() */
+    uint64_t journal_cost;     /* as in store_journal_set() */
     uint32_t blob_bytes; /* a payload of this size for many queues is stored once, see session/blobs.h; 0:
                             none is */
     uint32_t local_blob_bytes;  /* in the node's own store, only if its copies would have so many bytes */

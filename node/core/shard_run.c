@@ -224,8 +224,8 @@ void shard_tick(struct shard *sh)
     if (sh->number == 0 && sh->now_ms >= sh->sweep_ms)
         retained_sweep(sh);
     if (sh->number == 0 && sh->node->conf.store)
-        store_journal_limit(sh->node->conf.store,
-                            peers_has_old(&sh->node->peers) ? 0 : sh->node->conf.journal_cost);
+        store_journal_set(sh->node->conf.store, sh->node->conf.journal_cost,
+                          peers_store_format(&sh->node->peers));
 }
 
 uint64_t shard_due_ms(const struct shard *sh)

@@ -138,7 +138,8 @@ void peer_note(struct mesh *m, struct peer *p)
     e.number = p->number;
     e.is_bare = p->is_bare || p->features & RPC_FEATURE_PARTITIONS;
     e.reads_format_2 = p->version ? p->features & RPC_FEATURE_FORMAT_2 : p->noted.reads_format_2;
-    peers_set_old(m->view, p->number, !e.reads_format_2);
+    e.reads_format_3 = p->version ? p->features & RPC_FEATURE_FORMAT_3 : p->noted.reads_format_3;
+    peers_set_formats(m->view, p->number, e.reads_format_2, e.reads_format_3);
     snprintf(e.name, sizeof e.name, "%s", p->name);
     if (memcmp(&e, &p->noted, sizeof e) == 0)
         return;
@@ -149,7 +150,7 @@ void peer_note(struct mesh *m, struct peer *p)
 void peer_free(struct mesh *m, struct peer *p)
 {
     m->peers[p->number] = NULL;
-    peers_set_old(m->view, p->number, false);
+    peers_set_formats(m->view, p->number, true, true);
     set_absent(m, p, false);
     peer_met(m, p);
     forward_drop(p);

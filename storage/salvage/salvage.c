@@ -5,6 +5,7 @@
 #include "storage/salvage/salvage_i.h"
 
 #include "storage/aside.h"
+#include "storage/journal_file.h"
 #include "storage/lmdb_checkpoint.h"
 #include "storage/lmdb_store.h"
 
@@ -46,7 +47,6 @@ const char *salvage_table_name(enum store_table t)
 static enum err old_store_read(struct salvage *s, const char *path)
 {
     struct lmdb_checkpoint checkpoint;
-    struct bytes format;
     s->fd = open(path, O_RDONLY | O_CLOEXEC);
     if (s->fd < 0)
         return errno == ENOENT ? salvage_fail(s, ERR_NOTFOUND, "it has no store") : errno_fail(s);
@@ -55,8 +55,7 @@ static enum err old_store_read(struct salvage *s, const char *path)
     free(checkpoint_path);
     salvage_pages_read(s, has_checkpoint ? &checkpoint.page.meta : NULL);
     salvage_journal_apply(s);
-    if (salvage_get(s, STORE_META, bytes_str(STORE_FORMAT_KEY), &format) && format.n == 4 &&
-        be32_get(format.p) > STORE_FORMAT_NEWEST)
+    if (salvage_format(s) > STORE_FORMAT_NEWEST)
         return salvage_fail(s, ERR_VERSION, "its store was written by a newer version");
     salvage_key_delete(s->records, STORE_META, bytes_str(STORE_FORMAT_KEY)); /* the new store has its own */
     s->losses.is_damaged = s->losses.is_damaged || lmdb_has_damaged_pages(s->dir);
@@ -213,6 +212,7 @@ static enum err aside_fill(struct salvage *s)
         snprintf(s->aside, sizeof s->aside, "%s/store" ASIDE_INFIX "%" PRIu64, s->dir, changed_ms + i);
         error = mkdir(s->aside, 0700) == 0 || errno == EEXIST ? aside_link(s, "store") : errno;
     }
+    error = error ? error : aside_link(s, JOURNAL_FILE_NAME);
     errno = error ? error : aside_link(s, "checkpoint");
     return !errno && lmdb_folder_sync(s->aside) && lmdb_folder_sync(s->dir) ? OK : errno_fail(s);
 }

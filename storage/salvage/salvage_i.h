@@ -39,6 +39,8 @@ void salvage_value_put(struct salvage *s, enum store_table t, struct bytes key, 
 struct salvage_place salvage_place_of(const struct memtable_node *node);
 /* Reads the bytes into s->value, without a look at their checksum. */
 bool salvage_place_read(struct salvage *s, struct salvage_place place);
+/* The format of the old store; 0 if that record is lost. */
+uint32_t salvage_format(struct salvage *s);
 void salvage_suspect_add(struct salvage *s, enum store_table t, struct bytes key);
 void salvage_key_delete(struct memtable *m, enum store_table t, struct bytes key);
 

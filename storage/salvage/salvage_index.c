@@ -65,6 +65,13 @@ bool salvage_get(struct salvage *s, enum store_table t, struct bytes key, struct
     return is_read;
 }
 
+uint32_t salvage_format(struct salvage *s)
+{
+    struct bytes value;
+    return salvage_get(s, STORE_META, bytes_str(STORE_FORMAT_KEY), &value) && value.n == 4 ? be32_get(value.p)
+                                                                                           : 0;
+}
+
 bool salvage_next(struct salvage_walk *w)
 {
     const struct memtable *m = w->is_of_suspects ? w->salvage->suspects : w->salvage->records;

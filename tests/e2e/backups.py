@@ -4,6 +4,7 @@ import hashlib
 import struct
 from collections.abc import Iterable, Iterator
 
+import journal_file
 from store_pages import NO_ROOT, PAGE
 
 Tables = dict[str, dict[bytes, bytes]]
@@ -44,7 +45,8 @@ def records(path: str) -> Tables:
     """As raw_records(), with the changes of the journal applied."""
     tables = raw_records(path)
     for _, record in sorted(tables.pop("journal", {}).items()):
-        replay(record, tables)
+        is_anchor = record.startswith(journal_file.ANCHOR)
+        replay(b"".join(r.data for r in journal_file.records(path, record)) if is_anchor else record, tables)
     return tables
 
 

@@ -10,7 +10,9 @@ import shutil
 import struct
 import subprocess
 
+import backups
 import harness
+import journal_file
 import store_pages
 from cluster import Cluster
 from harness import Node, series_size, until, wire
@@ -34,10 +36,10 @@ def values(path: pathlib.Path, table: str) -> list[range]:
     return found
 
 
-def commits(path: pathlib.Path, text: bytes) -> list[range]:
-    """The records of the journal that have the text. Those with messages have no ban."""
-    data = path.read_bytes()
-    return [r for r in values(path, "journal") if text in data[r.start:r.stop] and (text != b"<away" or b"banned" not in data[r.start:r.stop])]
+def commits(path: pathlib.Path, text: bytes = b"") -> list[journal_file.Record]:
+    """The records in the file of the journal that have the text. Those with messages have no ban."""
+    anchors = [value for value in backups.raw_records(str(path))["journal"].values() if value.startswith(journal_file.ANCHOR)]
+    return [r for anchor in anchors for r in journal_file.records(path, anchor) if text in r.data and (text != b"<away" or b"banned" not in r.data)]
 
 
 def flip(path: pathlib.Path, offset: int, bit: int = 0) -> None:
@@ -45,11 +47,12 @@ def flip(path: pathlib.Path, offset: int, bit: int = 0) -> None:
         os.pwrite(file.fileno(), bytes([os.pread(file.fileno(), 1, offset)[0] ^ 1 << bit]), offset)
 
 
-def spoil(path: pathlib.Path, offset: int, bit: int = 0) -> None:
-    """Flips bits in three words, of which two share a block. That is more than a record of the journal can correct."""
-    flip(path, offset, bit)
-    flip(path, offset + 32)
-    flip(path, offset + 36)
+def flip_in_commits(path: pathlib.Path, chance: random.Random) -> None:
+    """Flips three bits in each commit, and one in the anchor."""
+    for record in commits(path):
+        for _ in range(3):
+            flip(record.path, record.offset(chance.randrange(len(record.data))), chance.randrange(8))
+    flip(path, chance.choice(values(path, "journal")[-1]), chance.randrange(8))
 
 
 def flip_everywhere(path: pathlib.Path, text: bytes) -> None:
@@ -74,7 +77,7 @@ def zero(path: pathlib.Path, offset: int) -> None:
 
 
 def digest(path: pathlib.Path) -> bytes:
-    return hashlib.sha256(path.read_bytes()).digest()
+    return hashlib.sha256(path.read_bytes() + journal_file.path_of(path).read_bytes()).digest()
 
 
 def payload(session: str, number: int) -> bytes:
@@ -99,7 +102,7 @@ class SalvageCase(PartitionCase):
 
 class SingleNode(SalvageCase):
     """All tests damage copies of one data directory, of a node that was killed under load."""
-    image = b""
+    image = journal = b""
     kept = ""
     count = 0       # acknowledged messages of each session
 
@@ -124,6 +127,7 @@ class SingleNode(SalvageCase):
             node.freeze()
         node.kill()
         SingleNode.count, SingleNode.image = count, path.read_bytes()[:used_bytes(path)]
+        SingleNode.journal = journal_file.path_of(path).read_bytes()
         SingleNode.kept = shutil.copy(os.path.join(node.data, "device_switches"), harness.scratch())
 
     def setUp(self) -> None:
@@ -134,11 +138,15 @@ class SingleNode(SalvageCase):
         self.path = pathlib.Path(self.it.data, "store")
         self.reset()
 
+    def files_write(self) -> None:
+        self.path.write_bytes(self.image)
+        journal_file.path_of(self.path).write_bytes(self.journal)
+
     def reset(self) -> None:
         self.it.kill()
         shutil.rmtree(self.it.data, ignore_errors=True)
         os.mkdir(self.it.data)
-        self.path.write_bytes(self.image)
+        self.files_write()
         shutil.copy(self.kept, self.it.data)
 
     def assert_start_fails(self) -> None:
@@ -171,13 +179,11 @@ class SingleNode(SalvageCase):
 
     def spoil_in_journal(self, record: int) -> None:
         """Spoils the first payload in that record."""
-        value = commits(self.path, b"<away")[record]
-        spoil(self.path, self.image.index(b"<away", value.start, value.stop) + 20)
+        commit = commits(self.path, b"<away")[record]
+        commit.spoil(commit.data.index(b"<away") + 20)
 
-    def test_a_wrong_bit_in_each_commit_is_corrected(self) -> None:
-        chance = random.Random(1)
-        for record in values(self.path, "journal"):
-            flip(self.path, chance.choice(record), chance.randrange(8))
+    def test_wrong_bits_in_each_commit_are_corrected(self) -> None:
+        flip_in_commits(self.path, random.Random(1))
         self.assertEqual(self.missing(), {})
         self.assert_restricted(self.it)
         self.assertIn("storage journal_corrected", self.it.log())
@@ -214,7 +220,7 @@ class SingleNode(SalvageCase):
         self.assertTrue(named)
 
     def test_a_commit_of_unknown_contents_needs_consent(self) -> None:
-        spoil(self.path, values(self.path, "journal")[2].start + 2, 7)     # the length of a key
+        commits(self.path)[2].spoil(2, 7)     # the length of a key
         self.assert_start_fails()
         self.assertIn(ACCEPT, self.salvage(status=1))
         self.assertEqual(glob.glob(f"{self.path}.aside-*"), [])
@@ -224,11 +230,10 @@ class SingleNode(SalvageCase):
 
     def test_a_commit_with_a_ban_needs_consent_wherever_the_wrong_bit_is(self) -> None:
         record = commits(self.path, b"banned late")[0]
-        ban = self.image.index(bytes([11, 1, 0, 16]), record.start, record.stop)     # table, put, the length of the key
-        for offset, bit in ((ban, 3), (ban + 4, 6), (self.image.index(b"banned late", ban), 0)):
+        ban = record.data.index(bytes([11, 1, 0, 16]))     # table, put, the length of the key
+        for offset, bit in ((ban, 3), (ban + 4, 6), (record.data.index(b"banned late", ban), 0)):
             self.reset()
-            flip(self.path, offset, bit)
-            flip(self.path, record.stop - 1)    # in the checksum, so that it confirms no correction
+            record.spoil(offset, bit)
             self.assertIn(ACCEPT, self.salvage(status=1))
 
     def test_the_older_meta_page_prevents_no_start_and_the_newer_one_costs_nothing(self) -> None:
@@ -239,6 +244,12 @@ class SingleNode(SalvageCase):
         self.assert_start_fails()
         self.assertIn("Nothing is lost.", self.salvage())
         self.assertEqual(self.missing(), {})
+
+    def test_a_store_without_the_file_of_its_journal_does_not_start(self) -> None:
+        journal_file.path_of(self.path).unlink()
+        self.assert_start_fails()
+        self.assertIn(ACCEPT, self.salvage(status=1))
+        self.assert_reported(self.salvage(ACCEPT), self.missing())
 
     def test_a_cut_file(self) -> None:
         os.truncate(self.path, len(self.image) - 2 * PAGE)
@@ -270,9 +281,9 @@ class SingleNode(SalvageCase):
         self.it.data = self.mounted("6m")
         self.it.configure({})
         self.path = pathlib.Path(self.it.data, "store")
-        self.path.write_bytes(self.image)
+        self.files_write()
         self.spoil_in_journal(1)
-        for path in (self.it.data, self.path):
+        for path in (self.it.data, self.path, journal_file.path_of(self.path)):
             os.chown(path, 4711, 4711)
         self.assertIn("too little free space", self.salvage(status=1))
         subprocess.run(["mount", "-o", "remount,size=64m", self.it.data], check=True)
@@ -293,6 +304,7 @@ class SingleNode(SalvageCase):
                 self.reset()
                 for _ in range(chance.choice((1, 4, 20))):
                     flip(self.path, chance.choice(chance.choice(places)), chance.randrange(8))
+                    flip(journal_file.path_of(self.path), chance.randrange(len(self.journal)), chance.randrange(8))
                 if seed % 3 == 0:
                     os.truncate(self.path, len(self.image) - chance.randrange(len(self.image) // 4))
                 report = self.salvage(ACCEPT)

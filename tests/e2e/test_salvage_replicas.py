@@ -8,7 +8,7 @@ import shutil
 import store_pages
 from cluster import Cluster
 from harness import Node, until, wire
-from test_salvage import SESSIONS, SalvageCase, commits, flip, meta_pages, payload, spoil, values
+from test_salvage import SESSIONS, SalvageCase, commits, flip, flip_in_commits, meta_pages, payload
 
 
 class Replicas(SalvageCase):
@@ -47,7 +47,7 @@ class Replicas(SalvageCase):
     def journal_damage(self, node: Node, number: int) -> None:
         path = pathlib.Path(node.data, "replicated", "store")
         commit = commits(path, b"<away")[number]
-        spoil(path, path.read_bytes().index(b"<away", commit.start))
+        commit.spoil(commit.data.index(b"<away"))
 
     def missing(self, node: Node, count: int) -> int:
         """How many acknowledged messages the sessions lack. They have no other message."""
@@ -70,8 +70,7 @@ class Replicas(SalvageCase):
         chance = random.Random(1)
         paths = [pathlib.Path(node.data, "replicated", "store") for node in nodes]
         for path in paths:
-            for record in values(path, "journal")[::5]:
-                flip(path, chance.choice(record), chance.randrange(8))
+            flip_in_commits(path, chance)
         flip(paths[0], store_pages.tables(str(paths[0]))["state"][-1] + 12, 1)      # the page's count of records
         shutil.rmtree(paths[2].parent)
         nodes.start()
@@ -107,11 +106,9 @@ class Replicas(SalvageCase):
         nodes, _ = self.crashed_under_load(late_filter="late/filter")
         for node in nodes:
             path = pathlib.Path(node.data, "replicated", "store")
-            data = path.read_bytes()
             for commit in commits(path, b"late/filter"):
-                for match in re.compile(b"late/filter").finditer(data, commit.start, commit.stop):
-                    for distance in (0, 4, 8):
-                        flip(path, match.start() + distance)
+                for match in re.finditer(b"late/filter", commit.data):
+                    commit.spoil(match.start())
             node.spawn()
         until(lambda: "16 partitions would go on" in nodes[0].ask("cluster", "recover"), 60, nodes.log)
         self.ctl(nodes[0], "cluster", "recover", "--accept-loss")

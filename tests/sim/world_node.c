@@ -222,6 +222,7 @@ static void store_step(struct world_node *n, uint32_t i)
         else if (world_chance(w, w->fault_percent))
             store_mem_fail_next(n->store, world_chance(w, 50) ? ERR_NOSPC : ERR_IO, 1);
         enum err e = store_commit_by(n->store, &b, 1, STORE_UNDER_LOAD);
+        store_mem_fail_next(n->store, OK, 0); /* a commit that changes nothing needs no write */
         world_trace(w, "n%u shard %u commit %u ops: %s", n->number, i, b->ops, err_name(e));
         store_batch_reset(&c->batch);
         c->under_way = false;

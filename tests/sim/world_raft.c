@@ -104,7 +104,7 @@ static void on_commit_begin(void *ctx, struct store_batch *batch, bool is_lazy)
     CHECK(!r->batch);
     r->batch = batch;
     r->way = is_lazy ? STORE_LAZILY : STORE_UNDER_LOAD;
-    store_journal_limit(r->file, w->timers.journal_cost);
+    store_journal_set(r->file, w->timers.journal_cost, 0);
     if (is_lazy && w->timers.journal_cost) {
         r->commit_ms = w->now_ms;
         return;
@@ -138,6 +138,8 @@ void replicas_commit_some(struct world_node *n)
     const struct raft_node *r = raft_node_of(n);
     if (r->batch && world_chance(n->world, 50))
         CHECK(store_commit_by(r->file, &r->batch, 1, r->way) == OK);
+    else if (r->batch)
+        store_mem_tear(r->file, r->batch, n->world->now_ms * 0x9e3779b97f4a7c15u);
 }
 
 void replicas_wipe(struct world_node *n)

@@ -3,6 +3,7 @@
 
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
+#include "tests/store/mem_file.h"
 #include "tests/store/mem_tree.h"
 #include "storage/store_ops.h"
 
@@ -15,6 +16,7 @@ struct mem_store {
     struct mem_tree *roots[STORE_TABLES];
     enum err fault;
     unsigned faults;
+    struct mem_file file;
 };
 
 struct mem_reader {
@@ -85,10 +87,10 @@ static struct mem_tree *apply(struct mem_tree *root, const struct store_op *op, 
 
 static enum err fault_take(struct mem_store *s)
 {
-    enum err e = OK;
+    enum err e = s->file.loses_power ? ERR_IO : OK;
     pthread_mutex_lock(&s->lock);
     if (s->faults) {
-        s->faults--;
+        s->file.fails_to_sync = --s->faults;
         e = s->fault;
     }
     pthread_mutex_unlock(&s->lock);
@@ -203,6 +205,7 @@ static void mem_close(struct store *base)
 {
     struct mem_store *s = store_of(base);
     roots_unref(s->roots);
+    buffer_fini(&s->file.bytes);
     pthread_mutex_destroy(&s->lock);
     free(s);
 }
@@ -232,6 +235,8 @@ static struct mem_store *mem_store_new(void)
 {
     struct mem_store *s = mem_zalloc(sizeof(*s));
     s->base.ops = &mem_ops;
+    s->base.journal_file = &s->file.base;
+    mem_file_init(&s->file);
     pthread_mutex_init(&s->lock, NULL);
     return s;
 }
@@ -254,7 +259,19 @@ void store_mem_fail_next(struct store *base, enum err e, unsigned n)
     pthread_mutex_lock(&s->lock);
     s->fault = e;
     s->faults = n;
+    s->file.fails_to_sync = n;
     pthread_mutex_unlock(&s->lock);
+}
+
+/* The first sector and the parity do not arrive, so the record cannot be completed. */
+void store_mem_tear(struct store *base, const struct store_batch *batch, uint64_t sectors)
+{
+    struct mem_file *f = &store_of(base)->file;
+    f->loses_power = true;
+    f->arriving_sectors = sectors & ~0x81ull;
+    const enum err e = store_commit_by(base, &batch, 1, STORE_UNDER_LOAD);
+    CHECK(e != OK || !f->is_off); /* a commit that changes nothing needs no write */
+    f->loses_power = f->is_off = false;
 }
 
 struct store *store_mem_clone(const struct store *base)
@@ -262,6 +279,7 @@ struct store *store_mem_clone(const struct store *base)
     CHECK(base->ops == &mem_ops);
     struct mem_store *from = (struct mem_store *)(uintptr_t)base, *s = mem_store_new();
     roots_ref(from, s->roots);
+    buffer_put(&s->file.bytes, buffer_bytes(&from->file.bytes));
     for (int t = 0; t < STORE_TABLES; t++)
         atomic_store(&s->base.counts[t], mem_tree_count(s->roots[t]));
     CHECK(store_journal_open(&s->base) == OK);

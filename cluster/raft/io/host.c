@@ -156,8 +156,8 @@ static void room_update(struct host *h, uint64_t now_ms)
     /* A store that was full has room again only with some to spare, so that it does not flap. */
     uint64_t reserve = reserve_bytes(capacity) + (h->is_full ? reserve_bytes(capacity) / 8 : 0);
     h->is_full = volume_used(h->volume) + reserve >= capacity;
-    h->is_cramped = !h->conf.keeps_format_1 && store_end_bytes(volume_store(h->volume)) + reserve >= capacity;
-    store_journal_limit(volume_store(h->volume), h->conf.keeps_format_1 ? 0 : JOURNAL_COST);
+    h->is_cramped = h->conf.format_max != 1 && store_end_bytes(volume_store(h->volume)) + reserve >= capacity;
+    store_journal_set(volume_store(h->volume), JOURNAL_COST, h->conf.format_max);
     multiraft_set_room(h->node, !h->is_full);
     h->room_due_ms = now_ms + ROOM_INTERVAL_MS;
 }
@@ -362,7 +362,7 @@ void host_set_mode(struct host *h, enum multiraft_mode mode)
     h->mode = mode;
 }
 
-void host_keep_format_1(struct host *h, bool is_kept)
+void host_limit_format(struct host *h, uint32_t format_max)
 {
-    h->conf.keeps_format_1 = is_kept;
+    h->conf.format_max = format_max;
 }

@@ -26,7 +26,7 @@ struct host_conf {
     const struct secret *secret;
     const char *dir;
     uint64_t map_bytes_max;
-    bool keeps_format_1; /* release 0.2.0 can open the file at any time: it gets no journal and no pieces */
+    uint32_t format_max; /* of the store, so that an older release can open it at any time; 0: any */
     /* The host takes log, groups, expect and the times from this. It lowers the sizes for a small store. */
     struct multiraft_conf raft;
     /* May call the node. After MULTIRAFT_SET_ASIDE and MULTIRAFT_REBUILD the store is closed, so the caller
@@ -51,7 +51,7 @@ void host_set_expect(struct host *h, uint32_t expect);
 void host_set_members(struct host *h, const struct host_member *members, uint32_t n);
 void host_set_mode(struct host *h, enum multiraft_mode mode);
 
-void host_keep_format_1(struct host *h, bool is_kept);
+void host_limit_format(struct host *h, uint32_t format_max);
 
 /* The node, to be called until the event loop goes on; the host flushes it then. NULL: the store was set
  * aside and no new one can be made yet. */

@@ -30,7 +30,8 @@ struct peers {
     uint32_t link_changes; /* links that have ended or begun: clients may have been elsewhere unheard */
     uint32_t missed; /* peers of which nothing has been heard since our start, and that may be starting too */
     uint64_t old; /* members that were not last seen with 0.3.0 or later, and so cannot read store format 2 */
-    uint64_t absent;    /* peers without a link */
+    uint64_t without_format_3; /* they run 0.3.0 or older, or have not said what they run */
+    uint64_t absent;           /* peers without a link */
     uint64_t has_drain; /* not 0: a drain has begun, and a load balancer may close this node's connections */
     uint32_t is_draining;  /* clients are told to go to another node */
     uint32_t is_held;      /* and no message is taken: the sessions are being copied to another cluster */
@@ -89,12 +90,18 @@ static inline bool peers_has_old(const struct peers *p)
 {
     return peers_get(&p->old) != 0;
 }
-static inline void peers_set_old(struct peers *p, uint32_t peer, bool is_old)
+/* The newest store format that all members can read. */
+static inline uint32_t peers_store_format(const struct peers *p)
 {
-    if (is_old)
-        __atomic_or_fetch(&p->old, 1ull << peer, __ATOMIC_RELEASE);
-    else
-        __atomic_and_fetch(&p->old, ~(1ull << peer), __ATOMIC_RELEASE);
+    return peers_has_old(p) ? 1 : peers_get(&p->without_format_3) ? 2 : 3;
+}
+/* One thread at a time. */
+static inline void peers_set_formats(struct peers *p, uint32_t peer, bool reads_2, bool reads_3)
+{
+    const uint64_t others = ~(1ull << peer);
+    __atomic_store_n(&p->old, (p->old & others) | (uint64_t)!reads_2 << peer, __ATOMIC_RELEASE);
+    __atomic_store_n(&p->without_format_3, (p->without_format_3 & others) | (uint64_t)!reads_3 << peer,
+                     __ATOMIC_RELEASE);
 }
 static inline bool peers_any(const struct peers *p)
 {

@@ -212,7 +212,7 @@ static void on_look(evutil_socket_t fd, short what, void *arg)
     if (!r->is_asking)
         cluster_io_call(r->cluster, news_tell, r);
     r->is_asking = true;
-    host_keep_format_1(r->host, peers_has_old(r->peers));
+    host_limit_format(r->host, peers_store_format(r->peers));
     leads_tell_room(&r->leads);
     file_loan_offer(&r->loan, node ? host_store(r->host) : NULL);
     if (r->handed_over && (!node || multiraft_is_handed_over(node) || mono_ms() >= r->hand_over_until_ms)) {
@@ -390,7 +390,7 @@ static enum err host_start(struct replication *r)
                              .name = r->conf.cluster.mesh.name,
                              .zone = r->conf.zone,
                              .map_bytes_max = r->conf.map_bytes_max,
-                             .keeps_format_1 = true,
+                             .format_max = 1,
                              .secret = &r->secret,
                              .dir = r->dir,
                              .on_event = on_event,

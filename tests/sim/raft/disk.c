@@ -115,7 +115,7 @@ static enum err write_now(struct node *n)
         return ERR_NOSPC;
     if (!flaws_write(d, batch))
         return ERR_CORRUPT;
-    store_journal_limit(d->store, d->capacity || d->is_damaged ? 0 : world.journal_cost);
+    store_journal_set(d->store, d->capacity || d->is_damaged ? 0 : world.journal_cost, 0);
     CHECK(store_commit_by(d->store, &batch, 1, n->way) == OK);
     d->id = multiraft_id(n->raft);
     n->commits++;
@@ -141,5 +141,7 @@ void disk_commit_cut(struct node *n)
 {
     if (n->batch && !n->is_written && n->hung_until_ms <= world.now_ms && random_below(3) == 0)
         write_now(n);
+    else if (n->batch && !n->is_written && !n->disk->is_damaged)
+        store_mem_tear(n->disk->store, n->batch, world.now_ms * 0x9e3779b97f4a7c15u);
     n->batch = NULL;
 }

@@ -131,7 +131,7 @@ static void a_commit_that_flushes_the_journal_has_the_time_for_that(void **state
     enum { ROWS = 10000, ROW_BYTES = 1000 };
     (void)state;
     assert_int_equal(store_journal_open(rig.conf.store), OK);
-    store_journal_limit(rig.conf.store, UINT32_MAX);
+    store_journal_set(rig.conf.store, UINT32_MAX, 0);
     for (uint32_t i = 0; i < ROWS; i++)
         row_add(i, ROW_BYTES);
     assert_int_equal(

@@ -66,8 +66,8 @@ static inline void place_path(const struct place *p, const char *name, char out[
 
 static inline void place_fini(struct place *p)
 {
-    static const char *const names[] = {"store",     "store-lock",     "lock",
-                                        "store.new", "store.new-lock", "checkpoint"};
+    static const char *const names[] = {"store",          "store-lock", "lock",         "store.new",
+                                        "store.new-lock", "checkpoint", "store-journal"};
     char path[128];
     for (size_t i = 0; i < array_len(names); i++) {
         place_path(p, names[i], path);

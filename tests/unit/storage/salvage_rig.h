@@ -15,7 +15,7 @@ static const enum store_table tables[] = {STORE_RETAINED, STORE_QUEUE};
 
 struct damaged_store {
     struct place place;
-    struct image image;
+    struct image image, journal;
     unsigned versions[KEYS]; /* the same in both tables; odd: the key is deleted */
     unsigned version;        /* of the last commit */
 };
@@ -59,8 +59,25 @@ static inline void keys_commit(struct damaged_store *d, struct store *s, unsigne
     assert_int_equal(keys_try(d, s, first, step, count, way), OK);
 }
 
+static inline void journal_load(struct damaged_store *d)
+{
+    place_path(&d->place, "store-journal", d->journal.path);
+    const int fd = open(d->journal.path, O_RDONLY);
+    d->journal.n = (size_t)lseek(fd, 0, SEEK_END);
+    d->journal.p = mem_alloc(d->journal.n);
+    assert_int_equal(pread(fd, d->journal.p, d->journal.n, 0), d->journal.n);
+    close(fd);
+}
+
+static inline void files_save(const struct damaged_store *d, size_t length)
+{
+    image_save(&d->image, length);
+    if (d->journal.p)
+        image_save(&d->journal, d->journal.n);
+}
+
 /* The image is the file as a crash leaves it. Its free pages have older versions of the records. */
-static inline void store_make(struct damaged_store *d, unsigned journal_commits)
+static inline void store_make(struct damaged_store *d, unsigned journal_commits, uint32_t format)
 {
     place_init_in_memory(&d->place);
     d->place.conf.sync = STORE_SYNC_ALWAYS;
@@ -68,24 +85,32 @@ static inline void store_make(struct damaged_store *d, unsigned journal_commits)
     keys_commit(d, s, 0, 1, KEYS, STORE_TO_TABLES);
     for (unsigned i = 0; i < 6; i++)
         keys_commit(d, s, 50 * i, 1, 40, STORE_TO_TABLES);
-    store_journal_limit(s, 16 << 20);
+    store_journal_set(s, 16 << 20, format);
     for (unsigned i = 0; i < journal_commits; i++)
         keys_commit(d, s, 1 + 5 * i, 5, JOURNAL_KEYS, STORE_UNDER_LOAD);
-    assert_int_equal(store_count(s, STORE_JOURNAL), journal_commits);
+    assert_int_equal(store_count(s, STORE_JOURNAL), format == 2 ? journal_commits : 1);
     image_load(&d->image, &d->place);
+    if (format == 3)
+        journal_load(d);
     store_close(s);
-    image_save(&d->image, d->image.n);
+    files_save(d, d->image.n);
 }
 
 static inline int with_journal(void **state)
 {
-    store_make(*state = mem_zalloc(sizeof(struct damaged_store)), JOURNAL_COMMITS);
+    store_make(*state = mem_zalloc(sizeof(struct damaged_store)), JOURNAL_COMMITS, 2);
+    return 0;
+}
+
+static inline int with_journal_file(void **state)
+{
+    store_make(*state = mem_zalloc(sizeof(struct damaged_store)), JOURNAL_COMMITS, 3);
     return 0;
 }
 
 static inline int without_journal(void **state)
 {
-    store_make(*state = mem_zalloc(sizeof(struct damaged_store)), 0);
+    store_make(*state = mem_zalloc(sizeof(struct damaged_store)), 0, 2);
     return 0;
 }
 
@@ -94,6 +119,7 @@ static inline int teardown(void **state)
     struct damaged_store *d = *state;
     place_fini(&d->place);
     free(d->image.p);
+    free(d->journal.p);
     free(d);
     return 0;
 }

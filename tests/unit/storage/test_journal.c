@@ -5,7 +5,10 @@
 #include "tests/unit/series.h"
 #include "tests/unit/storage/random_ops.h"
 
+#include "storage/journal_block.h"
+#include "storage/scrub.h"
 #include "storage/store_ops.h"
+#include "tests/store/mem_file.h"
 
 #include <pthread.h>
 
@@ -30,9 +33,11 @@ static int teardown(void **state)
     return 0;
 }
 
+static uint32_t format_max;
+
 static struct store *journaled(struct store *s)
 {
-    store_journal_limit(s, LIMIT);
+    store_journal_set(s, LIMIT, format_max);
     return s;
 }
 
@@ -100,7 +105,7 @@ static void history_commit(struct history *h, struct store *s, struct random *r)
     uint8_t number[4];
     be32_put(number, ++h->commits);
     store_batch_put(&batch, STORE_META, bytes_str("last"), bytes_of(number, sizeof number));
-    store_mem_fail_next(s, ERR_IO, random_below(r, 10) == 0);
+    store_mem_fail_next(s, ERR_IO, random_below(r, format_max == 2 ? 10 : 40) == 0);
     const enum err e = commit_by(s, way);
     store_mem_fail_next(s, OK, 0);
     if (e != OK)
@@ -146,11 +151,11 @@ static void run_model(uint64_t seed)
     struct pinned pinned;
     struct store *s = store_new_mem();
     uint32_t journaled_n = 0;
-    store_journal_limit(s, 60000u << seed % 4);
     model_begin(&h.now);
     model_begin(&h.durable);
     pinned_begin(&pinned, s, &h.now);
     for (int round = 0; round < 150; round++) {
+        store_journal_set(s, 60000u << seed % 4 * 2, random_below(&r, 50) ? format_max : 2);
         history_commit(&h, s, &r);
         journaled_n += !store_journal_is_empty(s);
         if (random_below(&r, 20) == 0)
@@ -194,6 +199,82 @@ static void a_crash_during_a_flush_loses_nothing(void **state)
     }
 }
 
+/* ---- the file ---- */
+
+static struct mem_file *file_of(struct store *s)
+{
+    return container_of(s->journal_file, struct mem_file, base);
+}
+
+/* Returns how many syncs the file got for the last 100 of 300 commits. */
+static unsigned steady_syncs(struct store *s, uint32_t first)
+{
+    for (uint32_t i = 0; i < 300; i++) {
+        file_of(s)->syncs = i == 200 ? 0 : file_of(s)->syncs;
+        commit_ten(s, first + 10 * i, "queued", STORE_UNDER_LOAD);
+    }
+    assert_int_equal(store_count(s, STORE_JOURNAL), 1);
+    return file_of(s)->syncs;
+}
+
+static void commits_return_to_the_file_after_a_crash_and_after_its_failure(void **state)
+{
+    struct store *s = journaled(store_new_mem());
+    (void)state;
+    assert_int_equal(steady_syncs(s, 0), 100);
+    assert_int_equal(store_journal_open(s), OK);
+    assert_int_equal(steady_syncs(s, 3000), 100);
+    file_of(s)->fails_to_sync = true;
+    for (uint32_t i = 0; i < 100; i++)
+        commit_ten(s, 6000 + 10 * i, "in the table", STORE_UNDER_LOAD);
+    file_of(s)->fails_to_sync = false;
+    assert_int_equal(steady_syncs(s, 7000), 100);
+    assert_int_equal(store_journal_open(s), OK);
+    assert_int_equal(store_count(s, STORE_QUEUE), 10000);
+    store_close(s);
+}
+
+/* Five records in the table precede each range, whose first five records change the same keys for the last
+ * time. */
+static void a_crash_after_any_commit_brings_back_no_older_value(void **state)
+{
+    struct store *s = store_new_mem();
+    struct model m;
+    char value[16];
+    (void)state;
+    model_begin(&m);
+    for (uint32_t i = 0; i < 400; i++) {
+        store_journal_set(s, LIMIT, i % 200 < 5 ? 2 : 3);
+        snprintf(value, sizeof value, "%u", i);
+        commit_ten(s, i % 200 < 10 ? 10 * (i % 5) : 50 + 10 * (i % 7), i % 3 ? value : NULL,
+                   STORE_UNDER_LOAD);
+        model_apply(&m, &batch);
+        struct store *crashed = store_mem_clone(s);
+        check(&m, crashed);
+        store_close(crashed);
+    }
+    model_fini(&m);
+    store_close(s);
+}
+
+static void the_scrub_finds_a_lost_block_and_the_journal_is_flushed(void **state)
+{
+    struct store *s = journaled(store_new_mem());
+    struct store_reader *r;
+    (void)state;
+    for (uint32_t i = 0; i < 10; i++)
+        commit_ten(s, 10 * i, "queued", STORE_UNDER_LOAD);
+    memset(file_of(s)->bytes.p + 7 * JOURNAL_BLOCK_BYTES, 0, JOURNAL_BLOCK_BYTES);
+    assert_int_equal(store_look_begin(&r, s), OK);
+    assert_int_equal(scrub_step(&(struct scrub){0}, r, &(struct scrub_step){.bytes_max = UINT64_MAX}), OK);
+    store_look_end(r);
+    for (uint32_t i = 10; i < 15; i++)
+        commit_ten(s, 10 * i, "queued", STORE_UNDER_LOAD);
+    assert_int_equal(store_journal_open(s), OK);
+    assert_int_equal(store_count(s, STORE_QUEUE), 150);
+    store_close(s);
+}
+
 /* ---- in LMDB ---- */
 
 static void a_record_that_is_deleted_meanwhile_never_reaches_its_table(void **state)
@@ -221,14 +302,14 @@ static void the_journal_stays_short(void **state)
     store_close(s);
 }
 
-static void only_a_store_with_a_journal_has_format_2(void **state)
+static void only_a_store_with_a_journal_has_a_newer_format(void **state)
 {
     struct store *s = journaled(place_open(&place));
     (void)state;
     commit_ten(s, 0, "at rest", STORE_AT_REST);
     assert_int_equal(format_of(s), 1);
     commit_ten(s, 10, "under load", STORE_UNDER_LOAD);
-    assert_int_equal(format_of(s), 2);
+    assert_int_equal(format_of(s), format_max);
     commit_ten(s, 20, "lazy", STORE_LAZILY);
     store_close(s);
     s = place_open(&place);
@@ -253,6 +334,7 @@ static void compaction_keeps_the_journal(void **state)
     (void)state;
     commit_ten(s, 0, "before", STORE_UNDER_LOAD);
     assert_int_equal(store_compact(s, &(struct store_compaction){0}), OK);
+    assert_int_equal(format_of(s), format_max);
     commit_ten(s, 10, "after", STORE_UNDER_LOAD);
     assert_int_equal(store_journal_open(s), OK);
     assert_int_equal(store_count(s, STORE_QUEUE), 20);
@@ -267,7 +349,10 @@ static void a_store_whose_journal_has_a_gap_does_not_open(void **state)
         commit_ten(s, 10 * i, "queued", STORE_UNDER_LOAD);
     store_batch_reset(&batch);
     store_batch_del(&batch, STORE_JOURNAL, bytes_of((uint8_t[8]){[7] = 1}, 8));
-    assert_int_equal(s->ops->commit(s, &(const struct store_batch *){&batch}, 1), OK);
+    if (format_max == 2)
+        assert_int_equal(s->ops->commit(s, &(const struct store_batch *){&batch}, 1), OK);
+    else
+        s->journal_file->remove(s->journal_file);
     assert_int_equal(store_journal_open(s), ERR_CORRUPT);
     store_close(s);
     assert_int_equal(store_open_lmdb(&s, &place.conf), ERR_CORRUPT);
@@ -301,8 +386,9 @@ static void readers_see_whole_commits_while_memtables_change(void **state)
     struct store *s = store_new_mem();
     pthread_t reader;
     (void)state;
-    store_journal_limit(s, 30000);
+    store_journal_set(s, 30000, format_max);
     commit_ten(s, 0, "v", STORE_TO_TABLES);
+    atomic_store(&is_over, false);
     assert_int_equal(pthread_create(&reader, NULL, reader_run, s), 0);
     for (uint32_t i = 1; i < 1500; i++) {
         commit_ten(s, 10 * i, "v", i % 17 ? STORE_UNDER_LOAD : STORE_TO_TABLES);
@@ -322,11 +408,20 @@ int main(void)
         TEST(a_crash_during_a_flush_loses_nothing),
         TEST(a_record_that_is_deleted_meanwhile_never_reaches_its_table),
         TEST(the_journal_stays_short),
-        TEST(only_a_store_with_a_journal_has_format_2),
+        TEST(only_a_store_with_a_journal_has_a_newer_format),
         TEST(a_small_store_has_no_journal),
         TEST(compaction_keeps_the_journal),
         TEST(a_store_whose_journal_has_a_gap_does_not_open),
         TEST(readers_see_whole_commits_while_memtables_change),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    const struct CMUnitTest of_file[] = {
+        TEST(commits_return_to_the_file_after_a_crash_and_after_its_failure),
+        TEST(a_crash_after_any_commit_brings_back_no_older_value),
+        TEST(the_scrub_finds_a_lost_block_and_the_journal_is_flushed),
+    };
+    format_max = 2;
+    int failed = cmocka_run_group_tests_name("in_the_table", tests, NULL, NULL);
+    format_max = 3;
+    failed += cmocka_run_group_tests_name("in_the_file", tests, NULL, NULL);
+    return failed + cmocka_run_group_tests(of_file, NULL, NULL);
 }

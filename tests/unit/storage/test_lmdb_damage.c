@@ -113,7 +113,7 @@ static void test_newer_format(void **state)
 {
     struct place *p = *state;
     struct store *s = place_open(p);
-    uint8_t format[4] = {0, 0, 0, 3};
+    uint8_t format[4] = {0, 0, 0, STORE_FORMAT_NEWEST + 1};
     assert_int_equal(put_one(s, STORE_META, bytes_str("format"), bytes_of(format, 4)), OK);
     store_close(s);
     check_open(p, ERR_VERSION, "newer version");

@@ -9,6 +9,7 @@
 
 #include "tests/unit/storage/model.h"
 
+#include "storage/journal_file.h"
 #include "storage/lmdb_checkpoint.h"
 #include "storage/lmdb_store.h"
 #include "tests/unit/series.h"
@@ -35,8 +36,8 @@ struct file {
     size_t pending_n;
 };
 
-enum { STORE, CHECKPOINT, FILES };
-static const char *const file_names[FILES] = {"store", "checkpoint"};
+enum { STORE, CHECKPOINT, JOURNAL, FILES };
+static const char *const file_names[FILES] = {"store", "checkpoint", JOURNAL_FILE_NAME};
 
 static struct disk {
     bool is_on; /* the calls are noted */
@@ -168,13 +169,25 @@ int fsync(int fd)
     return f ? sync_noted(f) : REAL(sync_fn, "fsync")(fd);
 }
 
+/* The removal is taken to be durable at once, which is the worst case. */
+int unlink(const char *path)
+{
+    struct file *f = &disk.files[JOURNAL];
+    if (disk.is_on && strcmp(path, f->path) == 0) {
+        pending_clear(f);
+        memset(f->bytes, 0, f->used);
+        f->used = 0;
+    }
+    return unlinkat(AT_FDCWD, path, 0);
+}
+
 static struct test {
     struct place place; /* where the store runs */
     struct place after; /* where it is opened after a cut */
     struct model known; /* what is stored for certain */
     struct model maybe; /* what may be instead: a commit under way, or failed and not yet taken back */
     bool has_maybe;
-    unsigned cuts;
+    unsigned cuts, in_file;
 } test;
 
 static bool is_model(const struct model *m, struct store *s)
@@ -183,7 +196,7 @@ static bool is_model(const struct model *m, struct store *s)
     struct bytes key, value;
     bool is_same = true;
     assert_int_equal(store_read_begin(r), OK);
-    for (int t = STORE_SESSIONS; t < STORE_TABLES && is_same; t++) {
+    for (int t = STORE_SESSIONS; t < STORE_JOURNAL && is_same; t++) {
         size_t i = 0;
         enum err e = store_seek(r, (enum store_table)t, bytes_of(NULL, 0), &key, &value);
         for (; e == OK && is_same; e = store_next(r, &key, &value), i++)
@@ -215,7 +228,7 @@ static void file_leave(const struct file *f, const char *name)
     place_path(&test.after, name, path);
     int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC, 0600);
     assert_int_equal(write(fd, bytes, f->used), f->used);
-    assert_int_equal(ftruncate(fd, (off_t)f->size), 0);
+    assert_int_equal(ftruncate(fd, (off_t)(f == &disk.files[JOURNAL] ? f->used : f->size)), 0);
     close(fd);
     free(bytes);
 }
@@ -223,8 +236,9 @@ static void file_leave(const struct file *f, const char *name)
 static void cut_now(void)
 {
     disk.is_on = false;
-    for (int i = 0; i < FILES && disk.files[i].size; i++)
-        file_leave(&disk.files[i], file_names[i]);
+    for (int i = 0; i < FILES; i++)
+        if (disk.files[i].size)
+            file_leave(&disk.files[i], file_names[i]);
     struct store *s = place_open(&test.after);
     assert_true(is_model(&test.known, s) || (test.has_maybe && is_model(&test.maybe, s)));
     /* It is whole as well for the writer. */
@@ -270,10 +284,12 @@ static void file_begin(struct file *f, const char *name)
 {
     place_path(&test.place, name, f->path);
     int fd = open(f->path, O_RDONLY);
-    if (fd < 0)
+    if (fd < 0 && f != &disk.files[JOURNAL])
         return; /* no checkpoint, where there are none */
-    f->size = f == &disk.files[STORE] ? DISK_BYTES : 2 * LMDB_CHECKPOINT_SLOT_BYTES;
+    f->size = f != &disk.files[CHECKPOINT] ? DISK_BYTES : 2 * LMDB_CHECKPOINT_SLOT_BYTES;
     f->bytes = mem_zalloc(f->size);
+    if (fd < 0)
+        return;
     assert_true(read(fd, f->bytes, f->size) > 0);
     f->used = f->size;
     while (f == &disk.files[STORE] && f->used > 0 && f->bytes[f->used - 1] == 0)
@@ -310,7 +326,10 @@ static void commit_step(struct store *s, struct store_batch *b)
     model_replace(&test.maybe, &test.known);
     model_apply(&test.maybe, b);
     test.has_maybe = true;
-    enum err e = commit_one(s, b);
+    while (!store_journal_is_empty(s) && random_below(&disk.random, 20) == 0 && store_journal_flush(s) == OK)
+        continue;
+    enum err e = store_commit_by(s, &(const struct store_batch *){b}, 1, STORE_UNDER_LOAD);
+    test.in_file += lmdb_store_of(s)->format == STORE_FORMAT_JOURNAL_FILE;
     if (e == OK)
         model_replace(&test.known, &test.maybe);
     assert_true(e == OK || e == ERR_IO);
@@ -341,7 +360,8 @@ static void interval_step(struct store *s, struct store_batch *b)
     cut_now();
 }
 
-static void run(uint64_t seed, enum store_sync sync, unsigned sync_fault, unsigned meta_fault)
+static void run(uint64_t seed, enum store_sync sync, unsigned sync_fault, unsigned meta_fault,
+                uint64_t journal_cost)
 {
     struct store_batch b;
     store_batch_init(&b);
@@ -350,15 +370,17 @@ static void run(uint64_t seed, enum store_sync sync, unsigned sync_fault, unsign
     place_init_in_memory(&test.place);
     place_init_in_memory(&test.after);
     test.place.conf.sync = sync;
-    test.place.conf.map_bytes_max = test.after.conf.map_bytes_max = DISK_BYTES;
+    test.place.conf.map_bytes_max = test.after.conf.map_bytes_max = journal_cost ? 0 : DISK_BYTES;
     struct store *s = place_open(&test.place);
+    store_journal_set(s, journal_cost, 0);
     recording_begin(s);
-    while (test.cuts < series_size(150, 400))
+    while (test.cuts < series_size(150, 400) * (journal_cost ? 2 : 1))
         (sync == STORE_SYNC_ALWAYS ? commit_step : interval_step)(s, &b);
     disk.is_on = false;
     assert_true(is_model(&test.known, s));
     store_close(s);
     print_message("%u faults, %u cuts\n", disk.faults, test.cuts);
+    assert_true(test.in_file > 10 || !journal_cost);
     assert_true(disk.faults > 5 || !(sync_fault + meta_fault));
     for (int i = 0; i < FILES; i++)
         file_end(&disk.files[i]);
@@ -372,32 +394,41 @@ static void run(uint64_t seed, enum store_sync sync, unsigned sync_fault, unsign
 static void test_cut_on_a_sound_disk(void **state)
 {
     (void)state;
-    run(1, STORE_SYNC_ALWAYS, 0, 0);
+    run(1, STORE_SYNC_ALWAYS, 0, 0, 0);
 }
 
 static void test_cut_on_a_disk_that_fails_to_sync(void **state)
 {
     (void)state;
-    run(2, STORE_SYNC_ALWAYS, 4, 0);
+    run(2, STORE_SYNC_ALWAYS, 4, 0, 0);
 }
 
 static void test_cut_on_a_disk_that_fails_at_meta_pages(void **state)
 {
     (void)state;
-    run(3, STORE_SYNC_ALWAYS, 0, 4);
-    run(4, STORE_SYNC_ALWAYS, 5, 5);
+    run(3, STORE_SYNC_ALWAYS, 0, 4, 0);
+    run(4, STORE_SYNC_ALWAYS, 5, 5, 0);
+}
+
+static void test_cut_with_a_journal(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 0; seed < series_size(1, 20); seed++) {
+        run(100 + seed, STORE_SYNC_ALWAYS, 0, 0, 40000);
+        run(200 + seed, STORE_SYNC_ALWAYS, 12, 12, 40000);
+    }
 }
 
 static void test_cut_between_syncs(void **state)
 {
     (void)state;
-    run(5, STORE_SYNC_INTERVAL, 0, 0);
+    run(5, STORE_SYNC_INTERVAL, 0, 0, 0);
 }
 
 static void test_cut_between_syncs_that_fail(void **state)
 {
     (void)state;
-    run(6, STORE_SYNC_INTERVAL, 4, 0);
+    run(6, STORE_SYNC_INTERVAL, 4, 0, 0);
 }
 
 int main(void)
@@ -406,6 +437,7 @@ int main(void)
         cmocka_unit_test(test_cut_on_a_sound_disk),
         cmocka_unit_test(test_cut_on_a_disk_that_fails_to_sync),
         cmocka_unit_test(test_cut_on_a_disk_that_fails_at_meta_pages),
+        cmocka_unit_test(test_cut_with_a_journal),
         cmocka_unit_test(test_cut_between_syncs),
         cmocka_unit_test(test_cut_between_syncs_that_fail),
     };

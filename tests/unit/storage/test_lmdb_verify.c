@@ -303,7 +303,7 @@ static void test_damaged_record_of_the_journal_is_flushed_away(void **state)
     const struct store_batch *list = &b;
     struct image now;
     char name[32];
-    store_journal_limit(s, 16 << 20);
+    store_journal_set(s, 16 << 20, 2);
     store_batch_init(&b);
     for (unsigned i = 0; i < 10; i++)
         store_batch_put(&b, STORE_SUBS, key_of(name, i), text);

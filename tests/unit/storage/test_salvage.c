@@ -13,7 +13,7 @@
 static struct outcome image_check(const struct damaged_store *d, size_t length)
 {
     struct salvage *s;
-    image_save(&d->image, length);
+    files_save(d, length);
     assert_int_equal(salvage_open(&s, d->place.dir), OK);
     const struct outcome o = salvage_check(d, s);
     salvage_close(s);
@@ -80,11 +80,18 @@ static void store_replace(struct damaged_store *d, size_t length)
     assert_int_equal(store_check(d), 2 * KEYS - o.lost);
 }
 
+/* Returns the offset of the table's head. */
+static size_t head_find(const struct damaged_store *d, const char *table, struct lmdb_db_head *db)
+{
+    const size_t name = image_find(&d->image, meta_of(d, true)->meta.dbs[1].root * PAGE, bytes_str(table));
+    memcpy(db, d->image.p + name + strlen(table), sizeof *db);
+    return name + strlen(table);
+}
+
 static size_t root_offset(const struct damaged_store *d, const char *table)
 {
     struct lmdb_db_head db;
-    const size_t name = image_find(&d->image, meta_of(d, true)->meta.dbs[1].root * PAGE, bytes_str(table));
-    memcpy(&db, d->image.p + name + strlen(table), sizeof db);
+    head_find(d, table, &db);
     assert_true(db.depth > 1);
     return db.root * PAGE;
 }
@@ -182,6 +189,39 @@ static void test_a_wrong_bit_in_the_structure_of_the_journal_costs_nothing(void 
     bits_check(d, heads, lmdb_page_head(d->image.p + heads).lower);
     bits_check(d, image_find(&d->image, heads, bytes_str("journal")) - 8, 8 + strlen("journal"));
     bits_check(d, (size_t)((uint8_t *)meta_of(d, true) - d->image.p), sizeof(struct lmdb_meta_page));
+}
+
+static void test_a_wrong_bit_on_the_way_to_the_file_of_the_journal_costs_nothing(void **state)
+{
+    struct damaged_store *d = *state;
+    struct lmdb_db_head db;
+    const size_t head = head_find(d, "journal", &db);
+    const struct lmdb_page_head page = lmdb_page_head(d->image.p + db.root * PAGE);
+    bits_check(d, db.root * PAGE, page.lower);
+    bits_check(d, db.root * PAGE + page.upper, PAGE - page.upper);
+    d->image.p[head + offsetof(struct lmdb_db_head, entries)] ^= 1;
+    files_save(d, d->image.n);
+    assert_int_equal(store_check(d), 2 * KEYS);
+}
+
+static void test_the_file_of_the_journal_is_read_without_its_anchor(void **state)
+{
+    struct damaged_store *d = *state;
+    struct lmdb_db_head db;
+    head_find(d, "journal", &db);
+    memset(d->image.p + db.root * PAGE, 0, PAGE);
+    assert_int_equal(image_check(d, d->image.n).lost, 0);
+    store_replace(d, d->image.n);
+}
+
+static void test_a_lost_block_of_the_journal_costs_the_keys_that_it_changed_last(void **state)
+{
+    struct damaged_store *d = *state;
+    memset(d->journal.p + 4 * PAGE, 0, PAGE);
+    const struct outcome o = image_check(d, d->image.n);
+    assert_true(o.losses.commits == 1 && o.losses.has_unknown_commits && o.lost == 2);
+    assert_false(exact_check(d));
+    store_replace(d, d->image.n);
 }
 
 static void test_a_missing_commit_is_reported(void **state)
@@ -376,6 +416,11 @@ int main(void)
         TEST(test_a_damaged_commit_costs_the_keys_that_it_changed_last, with_journal),
         TEST(test_a_wrong_bit_in_a_commit_costs_nothing, with_journal),
         TEST(test_a_wrong_bit_in_the_structure_of_the_journal_costs_nothing, with_journal),
+        TEST(test_a_whole_store_has_no_damage, with_journal_file),
+        TEST(test_a_wrong_bit_on_the_way_to_the_file_of_the_journal_costs_nothing, with_journal_file),
+        TEST(test_the_file_of_the_journal_is_read_without_its_anchor, with_journal_file),
+        TEST(test_a_lost_block_of_the_journal_costs_the_keys_that_it_changed_last, with_journal_file),
+        TEST(test_random_damage, with_journal_file),
         TEST(test_a_missing_commit_is_reported, with_journal),
         TEST(test_the_records_below_a_lost_page_are_found, without_journal),
         TEST(test_a_wrong_bit_in_the_older_meta_page_prevents_no_start, without_journal),
