@@ -268,8 +268,10 @@ enum err lmdb_env_up(struct lmdb_store *s)
     if (e == OK) {
         mdb_env_info(s->env, &info);
         s->txnid = info.me_last_txnid;
-        e = durable_begin(s);
+        e = lmdb_fail(s, lmdb_sums_begin(s));
     }
+    if (e == OK)
+        e = durable_begin(s);
     if (e != OK)
         lmdb_env_down(s);
     return e;
@@ -280,6 +282,7 @@ void lmdb_env_down(struct lmdb_store *s)
     if (s->pin)
         mdb_txn_abort(s->pin);
     s->pin = NULL;
+    lmdb_sums_end(s);
     mdb_env_close(s->env);
     s->env = NULL;
 }

@@ -6,7 +6,8 @@
 
 /* Verifies the pages on the way to a key in the map of an open store, before LMDB follows them. */
 
-/* Keys out of order are reported, but they do not harm a writer, and the page's records stay readable. */
+/* A page whose keys are out of order stays readable. A writer would miss records in it, or store them twice.
+ */
 static bool mapped_verify(struct lmdb_store *s, enum store_table table, struct subtree t,
                           struct lmdb_path *path)
 {
@@ -16,13 +17,18 @@ static bool mapped_verify(struct lmdb_store *s, enum store_table table, struct s
     const uint8_t *page = s->map + t.pgno * s->page_bytes;
     size_t *verified = t.depth == 1 ? &path->leaves[t.pgno % LMDB_PATH_LEAVES]
                                     : &path->branches[t.pgno % LMDB_PATH_BRANCHES];
-    if (*verified != t.pgno && !lmdb_page_verify(&v, &t, page)) {
+    if (*verified == t.pgno)
+        return true;
+    const bool is_unchanged = lmdb_sum_matches(s, t.pgno);
+    t.ignores_order |= s->page_sums[t.pgno] && path->is_of_writer;
+    if (!is_unchanged || !lmdb_page_verify(&v, &t, page)) {
         store_damage_note(&s->base, table, bytes_of(NULL, 0));
         t.ignores_order = true;
-        if (!lmdb_page_verify(&v, &t, page)) {
+        const bool is_readable = is_unchanged && lmdb_page_verify(&v, &t, page);
+        if (!is_readable)
             lmdb_damage_protect_late(s, table, t.pgno);
+        if (!is_readable || path->is_of_writer)
             return false;
-        }
     }
     *verified = t.pgno;
     return true;
@@ -53,17 +59,10 @@ static struct subtree child_of(const struct subtree *t, const uint8_t *page, uns
     return child;
 }
 
-static struct lmdb_meta mapped_meta(const struct lmdb_store *s)
-{
-    struct lmdb_meta_page page;
-    memcpy(&page, s->map + s->txnid % LMDB_METAS * s->page_bytes, sizeof page);
-    return page.meta;
-}
-
 static int head_get(const struct lmdb_store *s, MDB_txn *txn, enum store_table table, struct lmdb_db_head *db)
 {
     if (table == STORE_FREE_LIST) {
-        *db = mapped_meta(s).dbs[0];
+        *db = lmdb_mapped_meta(s).dbs[0];
         return MDB_SUCCESS;
     }
     MDB_val name = {strlen(lmdb_table_names[table]), (void *)(uintptr_t)lmdb_table_names[table]}, head;
@@ -87,7 +86,7 @@ int lmdb_path_verify(struct lmdb_store *s, MDB_txn *txn, enum store_table table,
     struct subtree t = {.kind = table == STORE_FREE_LIST ? TREE_FREE : TREE_TABLE,
                         .pgno = db.root,
                         .depth = db.depth,
-                        .ignores_order = !path->checks_order};
+                        .ignores_order = !path->checks_order && !path->is_of_writer};
     while (t.depth && mapped_verify(s, table, t, path)) {
         const uint8_t *page = s->map + t.pgno * s->page_bytes;
         if (t.depth == 1) {
@@ -115,18 +114,14 @@ int lmdb_path_verify(struct lmdb_store *s, MDB_txn *txn, enum store_table table,
 /* LMDB frees a page by the number in its head. With a wrong one, a later commit would overwrite a page that
  * is in use, or write far behind the end of the file. */
 
-static bool pages_exist(const struct lmdb_store *s, size_t pgno, size_t n)
-{
-    const size_t last = mapped_meta(s).last_pgno;
-    return last < s->map_bytes / s->page_bytes && pgno >= LMDB_METAS && pgno <= last && n <= last - pgno + 1;
-}
-
 int lmdb_main_verify(const struct lmdb_store *s)
 {
-    const struct lmdb_db_head db = mapped_meta(s).dbs[1];
+    const struct lmdb_db_head db = lmdb_mapped_meta(s).dbs[1];
     const struct subtree t = {.kind = TREE_MAIN, .pgno = db.root, .depth = db.depth};
-    return pages_exist(s, t.pgno, 1) && lmdb_page_verify(&(struct verifier){.page_bytes = s->page_bytes}, &t,
-                                                         s->map + t.pgno * s->page_bytes)
+    return lmdb_sum_matches(s, s->txnid % LMDB_METAS) && lmdb_pages_exist(s, t.pgno, 1) &&
+                   lmdb_sum_matches(s, t.pgno) &&
+                   lmdb_page_verify(&(struct verifier){.page_bytes = s->page_bytes}, &t,
+                                    s->map + t.pgno * s->page_bytes)
                ? MDB_SUCCESS
                : MDB_CORRUPTED;
 }
@@ -146,10 +141,10 @@ static bool surplus_is_sound(const struct lmdb_store *s, const struct lmdb_page_
 static bool overflow_is_sound(const struct lmdb_store *s, const struct entry *e)
 {
     const size_t pgno = lmdb_size_at(e->data);
-    if (!pages_exist(s, pgno, 1))
+    if (!lmdb_pages_exist(s, pgno, 1))
         return false;
     const struct lmdb_page_head head = lmdb_page_head(s->map + pgno * s->page_bytes);
-    return overflow_head_fits(&head, pgno, e, s->page_bytes) && pages_exist(s, pgno, head.pages) &&
+    return overflow_head_fits(&head, pgno, e, s->page_bytes) && lmdb_pages_exist(s, pgno, head.pages) &&
            surplus_is_sound(s, &head, e->node.data_bytes);
 }
 
@@ -157,7 +152,7 @@ static bool overflow_is_sound(const struct lmdb_store *s, const struct entry *e)
 static bool free_pages_are_sound(const struct lmdb_store *s, const struct entry *e)
 {
     struct bytes pgnos;
-    size_t txnid, above = mapped_meta(s).last_pgno + 1;
+    size_t txnid, above = lmdb_mapped_meta(s).last_pgno + 1;
     if (!lmdb_free_record_read(e->key, bytes_of(e->data, e->node.data_bytes), &txnid, &pgnos))
         return false;
     for (uint32_t at = 0; at < pgnos.n; at += sizeof(size_t)) {

@@ -145,9 +145,11 @@ static int snapshot_take(struct lmdb_store *s, struct lmdb_reader *r)
     r->renewed = 0;
     r->is_spoilt = false;
     r->path_table = STORE_TABLES;
-    /* Branches are read so often that they stay in memory. So they are not verified again for each snapshot.
-     */
+    /* Branches are read so often that they stay in memory. So they are not verified again for each snapshot,
+     * except by the scrub. */
     memset(r->path.leaves, 0, sizeof r->path.leaves);
+    if (r->base.verifies_pages)
+        memset(r->path.branches, 0, sizeof r->path.branches);
     return r->txn ? mdb_txn_renew(r->txn) : mdb_txn_begin(s->env, NULL, MDB_RDONLY, &r->txn);
 }
 

@@ -43,6 +43,7 @@ struct lmdb_store {
     const uint8_t *map; /* where page 0 is mapped */
     size_t page_bytes;
     size_t map_bytes;
+    _Atomic uint32_t *page_sums; /* by page number; 0: none. See lmdb_sums.c */
     atomic_size_t file_bytes;    /* at least so much of the map has a file behind it */
     uint64_t alloc_bytes;        /* so much of the file has blocks on the disk */
     uint64_t alloc_end;          /* behind this there are none */
@@ -78,6 +79,7 @@ enum { LMDB_PATH_LEAVES = 8, LMDB_PATH_BRANCHES = 64 };
 struct lmdb_path {
     size_t leaves[LMDB_PATH_LEAVES], branches[LMDB_PATH_BRANCHES]; /* that were verified, by their numbers */
     bool checks_order;                                             /* of the keys, too */
+    bool is_of_writer;                                             /* keys out of order fail the check */
     bool has_siblings;      /* the neighbours of each page are verified too, for a merge with them */
     struct bytes low, high; /* result: the range of the last page, as views of the map; empty: no bound */
     const uint8_t *leaf;    /* result: that page, if its values may name other pages; else NULL */
@@ -175,6 +177,15 @@ int lmdb_path_values_verify(const struct lmdb_store *s, enum store_table table, 
 /* For a writer, inside the guard. Verifies the page with the heads of the tables, which each commit changes.
  */
 int lmdb_main_verify(const struct lmdb_store *s);
+
+/* lmdb_sums.c: when the environment is up, when it goes down, and after each new transaction. */
+int lmdb_sums_begin(struct lmdb_store *s);
+void lmdb_sums_end(struct lmdb_store *s);
+void lmdb_sums_update(struct lmdb_store *s);
+/* Inside the guard. True also for a page without a checksum. */
+bool lmdb_sum_matches(const struct lmdb_store *s, size_t pgno);
+/* For a writer, inside the guard. Checks the oldest records of the free list, which name so many pages. */
+bool lmdb_free_sums_match(struct lmdb_store *s, size_t pages);
 
 /* lmdb_damage.c: makes the pages of s->damage inaccessible in a new map. */
 int lmdb_damage_protect(struct lmdb_store *s);

@@ -2,7 +2,7 @@
 #ifndef COVEY_STORAGE_LMDB_VERIFY_I_H
 #define COVEY_STORAGE_LMDB_VERIFY_I_H
 
-/* The check of one page, which lmdb_verify.c and lmdb_path.c share. */
+/* The check of one page, which lmdb_verify.c, lmdb_path.c and lmdb_sums.c share. */
 
 #include "storage/lmdb_format.h"
 #include "storage/lmdb_store.h"
@@ -64,6 +64,20 @@ static inline bool overflow_head_fits(const struct lmdb_page_head *head, size_t 
 {
     return head->pgno == pgno && head->flags == LMDB_PAGE_OVERFLOW &&
            (uint64_t)head->pages * page_bytes >= sizeof *head + e->node.data_bytes;
+}
+
+/* The meta page of the last commit. Only the writer may ask. */
+static inline struct lmdb_meta lmdb_mapped_meta(const struct lmdb_store *s)
+{
+    struct lmdb_meta_page page;
+    memcpy(&page, s->map + s->txnid % LMDB_METAS * s->page_bytes, sizeof page);
+    return page.meta;
+}
+
+static inline bool lmdb_pages_exist(const struct lmdb_store *s, size_t pgno, size_t n)
+{
+    const size_t last = lmdb_mapped_meta(s).last_pgno;
+    return last < s->map_bytes / s->page_bytes && pgno >= LMDB_METAS && pgno <= last && n <= last - pgno + 1;
 }
 
 /* The number of entries; 0 if the page is not the expected one, or its entries do not fill it exactly from

@@ -15,6 +15,7 @@ struct commit {
     MDB_cursor *cursors[STORE_TABLES];
     uint64_t counts[STORE_TABLES];
     uint64_t data_bytes;
+    uint64_t bytes_max;    /* see bytes_estimate() */
     uint64_t taken_before; /* where the pages in use ended at the beginning */
     bool has_anchor;       /* it stores one; see journal_log.h */
     bool lacks_format;     /* that record was deleted, as a damaged one is, and has to be written again */
@@ -275,9 +276,14 @@ static bool values_check(struct page_check *k)
     return !k->path.leaf || lmdb_try(k->commit->s, values_check_run, k) == MDB_SUCCESS;
 }
 
-static int main_check_run(void *store)
+/* A search for adjacent pages reads more of the free list than it takes. */
+static int main_check_run(void *ctx)
 {
-    return lmdb_main_verify(store);
+    enum { SEARCHED_PAGES = 4096 };
+    const struct commit *c = ((const struct page_check *)ctx)->commit;
+    const int rc = lmdb_main_verify(c->s);
+    return rc || lmdb_free_sums_match(c->s, SEARCHED_PAGES + c->bytes_max / c->s->page_bytes) ? rc
+                                                                                              : MDB_CORRUPTED;
 }
 
 static bool op_check(struct page_check *k)
@@ -298,8 +304,9 @@ static bool op_check(struct page_check *k)
 static bool pages_check(const struct commit *c)
 {
     static const uint8_t last[] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
-    struct page_check k = {.commit = c, .op = {.kind = STORE_DEL_PREFIX, .table = STORE_FREE_LIST}};
-    bool are_sound = lmdb_try(c->s, main_check_run, c->s) == MDB_SUCCESS;
+    struct page_check k = {
+        .commit = c, .op = {.kind = STORE_DEL_PREFIX, .table = STORE_FREE_LIST}, .path.is_of_writer = true};
+    bool are_sound = lmdb_try(c->s, main_check_run, &k) == MDB_SUCCESS;
     page_check(&k, STORE_FREE_LIST, bytes_of(NULL, 0), true);
     are_sound = are_sound && values_check(&k);
     page_check(&k, STORE_FREE_LIST, bytes_of(last, sizeof last), true);
@@ -337,7 +344,10 @@ static void txnid_load(struct lmdb_store *s)
 {
     MDB_envinfo info;
     mdb_env_info(s->env, &info);
+    if (s->txnid == info.me_last_txnid) /* the transaction has changed nothing */
+        return;
     s->txnid = info.me_last_txnid;
+    lmdb_sums_update(s);
 }
 
 /* Pages that a transaction frees can be used again by the next but one. In a full map what comes right after
@@ -401,7 +411,8 @@ static enum err commit_locked(struct lmdb_store *s, struct commit *c)
     enum err e = lmdb_recover(s);
     if (e != OK)
         return e;
-    lmdb_room_make(s, bytes_estimate(s, c->batches, c->n));
+    c->bytes_max = bytes_estimate(s, c->batches, c->n);
+    lmdb_room_make(s, c->bytes_max);
     int rc = transact(c);
     if (rc == MDB_MAP_FULL && !s->is_stepped) {
         s->is_stepped = true;

@@ -2,7 +2,6 @@
 #include "tests/store/mem_file.h"
 
 #include "proto/base/check.h"
-#include "proto/base/list.h"
 #include "storage/journal_block.h"
 
 static struct mem_file *mem_file_of(struct journal_file *f)

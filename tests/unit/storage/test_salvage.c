@@ -356,7 +356,7 @@ static void test_random_damage(void **state)
 static unsigned lost_after_late_bit(struct damaged_store d, size_t bit)
 {
     struct salvage *salvage;
-    image_save(&d.image, d.image.n);
+    files_save(&d, d.image.n);
     struct store *s = place_open(&d.place);
     file_patch(&d.image, bit / 8, &(uint8_t){d.image.p[bit / 8] ^ 1u << bit % 8}, 1);
     for (unsigned i = 0; i < 8 && keys_try(&d, s, 75 * i, 1, 75, STORE_TO_TABLES) == OK; i++)
@@ -368,29 +368,53 @@ static unsigned lost_after_late_bit(struct damaged_store d, size_t bit)
     return lost;
 }
 
-static void test_a_bit_in_a_page_head_of_an_open_store_costs_one_record_at_most(void **state)
+/* Half of the bits are in the heads of pages, and half in their entries, but for the values of the tables. */
+static size_t structure_bit(const struct damaged_store *d, size_t pgno, struct random *r)
+{
+    const struct lmdb_pages file = {.page_bytes = PAGE};
+    const uint8_t *page = d->image.p + pgno * PAGE;
+    const struct lmdb_page_head head = lmdb_page_head(page);
+    struct lmdb_entry e;
+    if (pgno < LMDB_METAS)
+        return random_below(r, 8 * sizeof(struct lmdb_meta_page));
+    if (head.flags == LMDB_PAGE_OVERFLOW)
+        return random_below(r, 8 * sizeof head);
+    if (random_below(r, 2))
+        return random_below(r, 8 * head.lower);
+    assert_true(lmdb_entry_get(&file, page, random_below(r, lmdb_page_entries(&file, page)), &e));
+    const uint32_t data_n = bytes_starts(e.key, bytes_str("key-")) && !e.pgno ? 0 : e.data.n;
+    return 8 * ((size_t)(e.key.p - page) - sizeof e.node) +
+           random_below(r, 8 * (sizeof e.node + e.key.n + data_n));
+}
+
+static void test_a_bit_in_the_structure_of_an_open_store_costs_one_record_at_most(void **state)
 {
     struct damaged_store *d = *state;
-    const size_t main_page = meta_of(d, true)->meta.dbs[1].root;
-    unsigned tried = 0;
-    for (size_t pgno = LMDB_METAS; pgno < d->image.n / PAGE; pgno++) {
-        const struct lmdb_page_head head = lmdb_page_head(d->image.p + pgno * PAGE);
-        const size_t step = pgno == main_page ? 5 : head.flags == LMDB_PAGE_OVERFLOW ? 32 : 127;
-        for (size_t bit = pgno % step; head.pgno == pgno && bit < 8 * sizeof head; bit += step, tried++) {
-            /* A store whose writer has met damage cannot be freed. */
-            int status;
-            fflush(NULL);
-            const pid_t child = fork();
-            if (child == 0) {
-                setenv("CMOCKA_TEST_ABORT", "1", 1);
-                _exit(lost_after_late_bit(*d, 8 * pgno * PAGE + bit) > 1);
-            }
-            assert_int_equal(waitpid(child, &status, 0), child);
-            if (status)
-                fail_msg("bit %zu of page %zu: status %d", bit, pgno, status);
+    struct random r = random_of(108);
+    const struct lmdb_meta *m = &meta_of(d, true)->meta;
+    const size_t roots[] = {0, 1, m->dbs[0].root, m->dbs[1].root, root_offset(d, "queue") / PAGE};
+    unsigned failed = 0;
+    for (unsigned tried = 0; tried < series_size(300, 5000);) {
+        const size_t pgno = tried % 2 ? roots[random_below(&r, array_len(roots))]
+                                      : random_below(&r, (uint32_t)(d->image.n / PAGE));
+        if (lmdb_page_head(d->image.p + pgno * PAGE).pgno != pgno)
+            continue;
+        const size_t bit = structure_bit(d, pgno, &r);
+        int status;
+        fflush(NULL);
+        const pid_t child = fork(); /* a store whose writer has met damage cannot be freed */
+        if (child == 0) {
+            setenv("CMOCKA_TEST_ABORT", "1", 1);
+            const unsigned lost = lost_after_late_bit(*d, 8 * pgno * PAGE + bit);
+            _exit(lost < 2 ? 0 : lost < 255 ? (int)lost : 255);
         }
+        assert_int_equal(waitpid(child, &status, 0), child);
+        if (status)
+            print_message("bit %zu of page %zu: status %#x\n", bit, pgno, (unsigned)status);
+        failed += status != 0;
+        tried++;
     }
-    assert_true(tried > 100);
+    assert_int_equal(failed, 0);
 }
 
 static void test_a_huge_hole_behind_the_last_page_is_not_searched(void **state)
@@ -411,7 +435,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_a_whole_store_has_no_damage, with_journal),
-        TEST(test_a_bit_in_a_page_head_of_an_open_store_costs_one_record_at_most, with_journal),
+        TEST(test_a_bit_in_the_structure_of_an_open_store_costs_one_record_at_most, with_journal_file),
         TEST(test_a_huge_hole_behind_the_last_page_is_not_searched, with_journal),
         TEST(test_a_damaged_commit_costs_the_keys_that_it_changed_last, with_journal),
         TEST(test_a_wrong_bit_in_a_commit_costs_nothing, with_journal),
