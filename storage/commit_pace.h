@@ -2,7 +2,7 @@
 #ifndef COVEY_STORAGE_COMMIT_PACE_H
 #define COVEY_STORAGE_COMMIT_PACE_H
 
-/* Spaces commits under steady load. A commit writes some 30 KB and syncs, however little it
+/* Spaces commits under steady load. A commit writes 4 KB or more and syncs, however little it
  * holds. No I/O and no clock: the caller passes the time.
  *
  * A commit is delayed only after a run of commits without a break. Delays end at multiples of the spacing, so
