@@ -21,7 +21,9 @@ static const char *const may_differ[] = {
     "rule_engine.allow_link_local",
     /* what it records about itself, and for how long */
     "log.*", "trace.*", "journal.*", "slow_subs.*", "topic_metrics.*", "sys_topics.*_interval",
-    "backup.max_age", "backup.passphrase_file", "dashboard.token_expired_time"};
+    "backup.max_age", "backup.passphrase_file", "dashboard.token_expired_time",
+    /* what only its first start reads */
+    "dashboard.default_*"};
 static const char *const access_keys[] = {"authentication.*",     "authorization.*",
                                           "user_sources",         "plugins.*",
                                           "mqtt.allow_anonymous", "mqtt.use_username_as_clientid"};

@@ -418,6 +418,7 @@ struct config {
     struct config_http http;
     struct config_http https;
     uint64_t token_expired_time_ms;
+    const char *default_username, *default_password, *api_key_file;
     struct config_sso sso;
     struct config_listener *listeners; /* also those that are not enabled */
     size_t listeners_n;

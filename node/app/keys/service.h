@@ -34,7 +34,16 @@
         NULL,                                                                                                \
         "time without use after which a login to dashboard or API ends; it ends after a day at the latest",  \
         "Lower it where others can use the same browser.", "10m"),                                           \
+    KEY("dashboard.default_username", STRING, 0, default_username, "admin", 0, 64, NULL,                     \
+        "name of the administrator that the first start creates with dashboard.default_password",            \
+        "Set it before the first start. A later change has no effect.", "operator"),                         \
+    KEY("dashboard.default_password", STRING, SECRET, default_password, "", 0, 4000, NULL,                   \
+        "password of that administrator, of 8 to 128 bytes, or file://PATH; empty: admin gets a random password, in the file admin_password of node.data_dir", \
+        "Set it before the first start, on all nodes. A later change has no effect.", "file:///run/secrets/dashboard"), \
     SSO_KEYS,                                                                                                \
+    KEY("api_key.bootstrap_file", PATH, 0, api_key_file, "", 0, 0, NULL,                                     \
+        "file with an API key on each line, as KEY:SECRET or KEY:SECRET:ROLE; Covey notices when it changes", \
+        "Set it on all nodes when programs need the API from the first start on.", "/etc/covey/api-keys"),   \
     KEY("trace.max_file_size", SIZE, 0, trace.max_file_size, "64MB", 4 * KB, TB, NULL,                       \
         "size at which a trace ends; its file is NAME.log in the folder trace of node.data_dir",             \
         "Raise it to trace a busy client for longer.", "1GB"),                                               \
