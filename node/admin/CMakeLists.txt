@@ -5,6 +5,7 @@ covey_library(NAME node_admin SOURCES
   accounts/account_table.c
   accounts/accounts.c
   accounts/first_user.c
+  accounts/key_file.c
   admin.c
   api.c
   api_call.c

@@ -19,6 +19,7 @@ struct api {
     struct offload *trials; /* of servers, which may be silent for long: logins do not wait for them */
     int is_stopping;        /* atomic: trials and imports are given up */
     struct accounts *accounts;
+    json_t *file_keys; /* of api_key.bootstrap_file (accounts/key_file.h); NULL: there is no such file */
     struct devices *devices;
     struct switch_table *switches;
     struct tokens *tokens;

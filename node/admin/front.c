@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/front.h"
 
+#include "node/admin/accounts/key_file.h"
 #include "node/admin/api_parts.h"
 #include "node/admin/http/multipart.h"
 #include "node/admin/login/logins.h"
@@ -84,24 +85,49 @@ static bool who_by_token(struct api_call *c, const char *token)
     return true;
 }
 
-static bool key_is_right(const json_t *record, const char *api_key, const char *secret)
+static bool key_is_right(const json_t *record, const char *secret)
 {
     char hash[65];
-    const char *id = json_str(record, "api_key"), *known = json_str(record, "hash");
+    const char *known = json_str(record, "hash");
     uint64_t expired_at = (uint64_t)json_int(record, "expired_at", 0);
-    if (!id || !known || strcmp(id, api_key) != 0 || strlen(known) != 64)
+    if (!known || strlen(known) != 64)
         return false;
     account_secret_hash(hash, secret);
     return sodium_memcmp(hash, known, 64) == 0 && json_bool(record, "enable", false) &&
            (!expired_at || wall_ms() < expired_at);
 }
 
-static bool who_by_key(struct api_call *c, const char *base64)
+static const json_t *key_by_id(const json_t *keys, const char *api_key, const char **name_out)
 {
-    char pair[256];
-    size_t n = 0;
     const char *name;
     json_t *record;
+    json_object_foreach ((json_t *)(uintptr_t)keys, name, record) {
+        if (bytes_eq(json_bytes(record, "api_key"), bytes_str(api_key))) {
+            *name_out = name;
+            return record;
+        }
+    }
+    return NULL;
+}
+
+/* A publisher has an administrator's role for the routes that publish, and none for any other route. */
+static bool key_accept(struct api_call *c, const char *name, const json_t *record)
+{
+    const bool is_publisher = bytes_eq(json_bytes(record, "role"), bytes_str("publisher"));
+    snprintf(c->who.name, sizeof c->who.name, "%s", name);
+    if (is_publisher && strcmp(c->route->path, "/publish") != 0 &&
+        strcmp(c->route->path, "/publish/bulk") != 0)
+        return refuse(c, 403, "FORBIDDEN", "This API key may only publish.");
+    c->who.role = is_publisher || is_admin(record) ? API_ADMIN : API_VIEWER;
+    return true;
+}
+
+static bool who_by_key(struct api_call *c, const char *base64)
+{
+    char pair[2 * (KEY_FILE_FIELD_MAX + 1)];
+    size_t n = 0;
+    const char *name = "";
+    const json_t *record = NULL;
     if (sodium_base642bin((uint8_t *)pair, sizeof pair - 1, base64, strlen(base64), NULL, &n, NULL,
                           sodium_base64_VARIANT_ORIGINAL) != 0)
         n = 0;
@@ -109,14 +135,20 @@ static bool who_by_key(struct api_call *c, const char *base64)
     char *secret = strchr(pair, ':');
     if (secret) {
         *secret++ = 0;
-        json_object_foreach ((json_t *)(uintptr_t)accounts_all(c->api->accounts, ACCOUNT_KEY), name, record) {
-            if (!key_is_right(record, pair, secret))
-                continue;
-            snprintf(c->who.name, sizeof c->who.name, "%s", name);
-            c->who.role = is_admin(record) ? API_ADMIN : API_VIEWER;
-            return true;
-        }
+        record = key_by_id(c->api->file_keys, pair, &name);
+        if (!record)
+            record = key_by_id(accounts_all(c->api->accounts, ACCOUNT_KEY), pair, &name);
     }
+    const bool is_weak = json_bool(record, "weak", false);
+    if (is_weak && guard_wait_ms(&c->api->guard, c->who.address, name, mono_ms())) {
+        c->retry_s = GUARD_WAIT_MS / 1000;
+        return refuse(c, 429, "TOO_MANY_REQUESTS",
+                      "Too many wrong secrets for this API key: try again later.");
+    }
+    if (record && key_is_right(record, secret))
+        return key_accept(c, name, record);
+    if (is_weak)
+        guard_on_failure(&c->api->guard, c->who.address, name, mono_ms());
     return refuse_unknown(c, "BAD_API_KEY_OR_SECRET",
                           "The API key or its secret is wrong, expired or disabled.");
 }

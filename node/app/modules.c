@@ -32,6 +32,7 @@
     X(backup)            \
     X(why)               \
     X(login)             \
+    X(key_file)          \
     X(sso)               \
     X(rules)             \
     X(plugins)           \

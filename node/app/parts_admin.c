@@ -161,6 +161,9 @@ enum err parts_admin_start(struct parts *p)
         .registry = p->registry,
         .boot_wall_ms = p->boot_wall_ms,
         .token_idle_ms = p->conf->token_expired_time_ms,
+        .default_username = p->conf->default_username,
+        .default_password = p->conf->default_password,
+        .api_key_file = p->conf->api_key_file,
         .read_user_export = emqx_users_read,
         .log = p->log,
     };

@@ -71,7 +71,7 @@ static void accounts_pass(struct pass *p, const struct accounts *accounts)
 {
     const char *name;
     json_t *record;
-    if (json_bool(account_find(accounts, ACCOUNT_USER, "admin"), "first", false))
+    if (account_table_first(accounts_table(accounts)))
         return;
     for (int k = 0; k < ACCOUNT_KINDS; k++)
         json_object_foreach ((json_t *)(uintptr_t)accounts_all(accounts, (enum account_kind)k), name,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/accounts/accounts.h"
+#include "node/admin/accounts/account_store.h"
 #include "node/admin/command.h"
 #include "node/backup/transfer.h"
 #include "node/admin/kit/ask.h"

@@ -162,7 +162,7 @@ static void answer_take(struct tables_peer *p, const json_t *answer)
     const bool has_crossed = message_merge(t, answer, &rank);
     if (!p->is_met)
         t->conf.ops->on_met(t->conf.ctx, p->name);
-    p->is_met = t->startup.has_heard = true;
+    p->is_met = t->startup.has_heard = t->startup.has_met_peer = true;
     p->is_of_home = rank == IDENTITY_SAME;
     tables_each (table, t)
         if (table->crosses_clusters ? has_crossed : p->is_of_home)

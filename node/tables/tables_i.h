@@ -68,7 +68,7 @@ struct identity {
 struct startup {
     enum tables_state state;
     bool is_newcomer, is_marked, has_warned;
-    bool has_contact, has_heard;
+    bool has_contact, has_heard, has_met_peer;
 };
 
 struct tables {

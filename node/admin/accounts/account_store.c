@@ -2,6 +2,7 @@
 #include "node/admin/accounts/account_store.h"
 
 #include "node/admin/kit/text.h"
+#include "proto/base/check.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -66,4 +67,24 @@ void account_record_store(struct store_batch *batch, enum account_kind kind, con
         store_batch_del(batch, STORE_META, gone);
     text_fini(&key);
     text_fini(&gone_key);
+}
+
+void account_restore(struct store_batch *batch, enum account_kind kind, struct bytes name,
+                     struct bytes record, uint64_t stamp, uint64_t tag)
+{
+    char text[ACCOUNT_NAME_MAX + 1] = "";
+    json_t *o = json_loadb((const char *)record.p, record.n, 0, NULL);
+    CHECK(json_is_object(o) && name.n <= ACCOUNT_NAME_MAX); /* account_is_sound() */
+    memcpy(text, name.p, name.n);
+    json_put(o, "stamp", json_of_u64(stamp));
+    json_put(o, "node", json_of_u64(tag >> 1));
+    if (kind == ACCOUNT_USER) {
+        const char *configured = account_configured_name(o);
+        if (configured)
+            snprintf(text, sizeof text, "%s", configured);
+        account_first_fields_del(o);
+        json_put(o, "since", json_of_u64(stamp));
+    }
+    account_record_store(batch, kind, text, o);
+    json_decref(o);
 }

@@ -16,5 +16,8 @@ void account_history_store(struct store_batch *batch, enum account_kind kind, co
 /* Returns a new reference, or NULL if this version of the record has no history. */
 json_t *account_history_load(struct store_reader *r, enum account_kind kind, const char *name,
                              const json_t *record);
+/* Adds a record of an export to a batch, as a change of this node. Any thread. */
+void account_restore(struct store_batch *batch, enum account_kind kind, struct bytes name,
+                     struct bytes record, uint64_t stamp, uint64_t tag);
 
 #endif

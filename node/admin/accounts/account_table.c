@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/accounts/account_table.h"
 
+#include "node/admin/accounts/account_new.h"
 #include "node/kit/hlc.h"
 #include "proto/base/check.h"
 
@@ -235,10 +236,28 @@ bool account_table_trim(struct account_table *t, enum account_kind kind, char ou
     return true;
 }
 
+json_t *account_table_first(const struct account_table *t)
+{
+    json_t *user = json_object_get(t->all[ACCOUNT_USER], first_user);
+    return json_bool(user, "first", false) ? user : NULL;
+}
+
+const char *account_configured_name(const json_t *user)
+{
+    const char *name = json_bool(user, "first", false) ? json_str(user, "username") : NULL;
+    return name && account_name_is_good(name) ? name : NULL;
+}
+
+void account_first_fields_del(json_t *user)
+{
+    json_object_del(user, "first");
+    json_object_del(user, "salt");
+    json_object_del(user, "username");
+}
+
 bool account_table_first_is_over(const struct account_table *t)
 {
-    const json_t *first = json_object_get(t->all[ACCOUNT_USER], first_user);
-    return json_bool(first, "first", false) && (json_object_size(t->all[ACCOUNT_USER]) > 1 || *t->saved);
+    return account_table_first(t) && (json_object_size(t->all[ACCOUNT_USER]) > 1 || *t->saved);
 }
 
 /* ---- the last administrator ----------------------------------------------------------------------- */
@@ -279,8 +298,10 @@ void account_table_settle(struct account_table *t)
     struct lost best = {0};
     const char *name;
     json_t *record, *users = t->all[ACCOUNT_USER];
+    json_t *first = account_table_first(t);
+    const char *configured = json_object_size(users) == 1 ? account_configured_name(first) : NULL;
     json_decref(t->users);
-    t->users = json_incref(users);
+    t->users = configured ? json_pack("{sO}", configured, first) : json_incref(users);
     t->saved[0] = 0;
     if (has_admin(t))
         return;

@@ -12,6 +12,7 @@
  * user: {"hash": Argon2id, "role", "description", "must_change", "created_at" (ms),
  *        "since": stamp of its password, which logins go by,
  *        "first": made by a first start; "salt": what the password of that was made from,
+ *        "username": only of a first user with a configured password; the name by which it logs in,
  *        "admin_until": stamp of the change since which an administrator is none; with it a tombstone has
  *        "was": the record of that user, an administrator}
  * key:  {"api_key", "hash": of the secret, "role", "desc", "enable", "expired_at" (ms, 0: never),
@@ -21,6 +22,7 @@
  *
  * The user of a first start ranks below what anybody has done, and of two the older one ranks higher: three
  * nodes that start at once agree on one, and a node that comes later on that of the others.
+ * Its record is always kept as "admin", so nodes with different dashboard.default_username agree too.
  *
  * Two changes that each leave an administrator can leave none together, when both sides of a partition make
  * one. Then the administrator who was lost last is taken back: of all that are known the one with the highest
@@ -92,6 +94,13 @@ bool account_table_trim(struct account_table *t, enum account_kind kind, char ou
 void account_table_settle(struct account_table *t);
 /* {name: record} as they are now; borrowed until the next change. */
 const json_t *account_table_now(const struct account_table *t, enum account_kind kind);
+/* Returns the user of a first start while it is unchanged, or NULL. Borrowed. */
+json_t *account_table_first(const struct account_table *t);
+/* Returns the "username" of a first user with a configured password; NULL for any other record, and for NULL.
+ */
+const char *account_configured_name(const json_t *user);
+/* Removes the fields that make a record the user of a first start. */
+void account_first_fields_del(json_t *user);
 /* The user of a first start, while there is another user: it is of no use any more. */
 bool account_table_first_is_over(const struct account_table *t);
 

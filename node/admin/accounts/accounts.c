@@ -4,7 +4,6 @@
 #include "node/admin/accounts/first_user.h"
 #include "node/admin/accounts/account_store.h"
 #include "node/kit/hlc.h"
-#include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "storage/walk.h"
@@ -118,8 +117,7 @@ static bool all_load(struct accounts *a, struct change *imported)
 /* NULL: somebody has chosen a password. */
 static const json_t *first_user(const struct accounts *a)
 {
-    const json_t *user = account_find(a, ACCOUNT_USER, "admin");
-    return json_bool(user, "first", false) ? user : NULL;
+    return account_table_first(&a->table);
 }
 
 /* ---- writing it ----------------------------------------------------------------------------------- */
@@ -215,7 +213,7 @@ static void first_done(void *arg)
     const json_t *user = first_user(j->a);
     if (!user) /* a password has been chosen meanwhile */
         first_user_file_remove(&j->a->env->conf);
-    else
+    else if (!account_configured_name(user))
         LOG(j->a->env->conf.log, LOG_NOTICE, "api first user is of another node password_file_%s",
             j->is_written ? "written" : "there");
     free(j->salt);
@@ -251,12 +249,37 @@ static char *first_hash(const struct accounts *a)
     return mem_dup(hash ? hash : "", hash ? strlen(hash) : 0);
 }
 
+/* Any other user ends the first one. One with a configured password is in use, so it becomes an ordinary user
+ * instead. It keeps its stamp, and so ranks below a change that another node has made to it meanwhile. */
+static void configured_user_keep(struct accounts *a)
+{
+    json_t *first = json_incref(account_table_first(&a->table));
+    const char *name = account_configured_name(first);
+    if (name) {
+        struct change *c = change_new(&a->changes);
+        name_forget(a, &c->batch, ACCOUNT_USER, "admin");
+        if (!account_table_get(&a->table, ACCOUNT_USER, name)) {
+            const struct account_version kept = {.record = json_copy(first)};
+            account_first_fields_del(kept.record);
+            /* A failure of the store does not revert it. */
+            change_add(c, account_item(ACCOUNT_USER, name, kept), account_item(ACCOUNT_USER, name, kept));
+            account_table_put(&a->table, ACCOUNT_USER, name, kept);
+            version_store(a, &c->batch, ACCOUNT_USER, name);
+        }
+        settle(a);
+        submit(a, c, NULL, NULL);
+    }
+    json_decref(first);
+}
+
 static void first_user_begin(struct accounts *a)
 {
     struct node *node = a->env->conf.node;
     const json_t *users = a->table.all[ACCOUNT_USER];
     bool was_there = json_object_size(users) + json_object_size(a->table.gone[ACCOUNT_USER]) > 0;
     if (was_there) {
+        if (account_table_first_is_over(&a->table)) /* the node has stopped during an import */
+            configured_user_keep(a);
         if (json_str(first_user(a), "salt") && !first_user_file_exists(&a->env->conf))
             first_user_follow(a, "");
         return;
@@ -291,16 +314,17 @@ void account_put(struct accounts *a, enum account_kind kind, const char *name, j
                  void (*done)(void *arg, enum err result), void *arg)
 {
     struct node *node = a->env->conf.node;
-    if (kind == ACCOUNT_USER)
+    if (kind == ACCOUNT_USER) {
+        configured_user_keep(a);
         saved_keep(a, name);
+        account_first_fields_del(record);
+    }
     uint64_t stamp = node_stamp(node, own_now_ms()), tag = node_tag(node) >> 1;
     const json_t *now = account_find(a, kind, name);
     const char *hash = json_str(now, "hash"), *next = json_str(record, "hash");
     if (record) {
         json_put(record, "stamp", json_of_u64(stamp));
         json_put(record, "node", json_of_u64(tag));
-        json_object_del(record, "first");
-        json_object_del(record, "salt");
         if (kind == ACCOUNT_USER && (!hash || strcmp(hash, next) != 0))
             json_put(record, "since", json_of_u64(stamp));
     } else {
@@ -387,23 +411,6 @@ void accounts_forget(struct accounts *a)
 
 /* ---- import --------------------------------------------------------------------------------------- */
 
-void account_restore(struct store_batch *batch, enum account_kind kind, struct bytes name,
-                     struct bytes record, uint64_t stamp, uint64_t tag)
-{
-    char text[ACCOUNT_NAME_MAX + 1] = "";
-    json_t *o = json_loadb((const char *)record.p, record.n, 0, NULL);
-    CHECK(json_is_object(o) && name.n <= ACCOUNT_NAME_MAX); /* account_is_sound() */
-    memcpy(text, name.p, name.n);
-    json_put(o, "stamp", json_of_u64(stamp));
-    json_put(o, "node", json_of_u64(tag >> 1));
-    json_object_del(o, "first");
-    json_object_del(o, "salt");
-    if (kind == ACCOUNT_USER)
-        json_put(o, "since", json_of_u64(stamp));
-    account_record_store(batch, kind, text, o);
-    json_decref(o);
-}
-
 void accounts_read_again(struct accounts *a)
 {
     char *first = first_hash(a);
@@ -411,6 +418,8 @@ void accounts_read_again(struct accounts *a)
     if (!all_load(a, imported))
         LOG(a->env->conf.log, LOG_ERROR, "api accounts not read");
     change_submit(imported, NULL, NULL);
+    if (account_table_first_is_over(&a->table))
+        configured_user_keep(a);
     first_user_follow(a, first);
     free(first);
 }

@@ -47,10 +47,7 @@ const struct account_table *accounts_table(const struct accounts *a);
 
 /* ---- export and import ---------------------------------------------------------------------------- */
 
-/* Adds a record of an export to a batch, as a change of this node. Any thread. */
-void account_restore(struct store_batch *batch, enum account_kind kind, struct bytes name,
-                     struct bytes record, uint64_t stamp, uint64_t tag);
-/* Such a batch has been stored. */
+/* A batch of account_restore() has been stored. */
 void accounts_read_again(struct accounts *a);
 
 #endif

@@ -2,9 +2,8 @@
 #include "node/admin/accounts/first_user.h"
 
 #include "cluster/io/secret.h"
-#include "node/admin/accounts/account_new.h"
 #include "node/file/file_replace.h"
-#include "proto/base/clock.h"
+#include "node/file/filetext.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -59,6 +58,24 @@ static bool password_make(const struct admin_conf *conf, char out[FIRST_PASSWORD
     return true;
 }
 
+const char *first_user_password_read(char out[ACCOUNT_PASSWORD_MAX + 1], const char *value)
+{
+    static const char scheme[] = "file://";
+    struct filetext file = {0};
+    const char *fault = NULL;
+    if (bytes_starts(bytes_str(value), bytes_str(scheme))) {
+        fault = sso_secret_read(&file, value + strlen(scheme), 0);
+        value = file.p;
+    }
+    if (!fault && (strlen(value) < ACCOUNT_PASSWORD_MIN || strlen(value) > ACCOUNT_PASSWORD_MAX))
+        fault = "the password must have 8 to 128 bytes";
+    else if (!fault && strpbrk(value, "\r\n"))
+        fault = "the password has a line break";
+    snprintf(out, ACCOUNT_PASSWORD_MAX + 1, "%s", fault ? "" : value);
+    filetext_fini(&file);
+    return fault;
+}
+
 /* ---- the file ------------------------------------------------------------------------------------- */
 
 static const char *path_of(char path[FIRST_PATH_MAX], const struct admin_conf *conf)
@@ -91,7 +108,7 @@ bool first_user_file_exists(const struct admin_conf *conf)
 /* ---- the user ------------------------------------------------------------------------------------- */
 
 /* The file first: a user with a password that nobody knows would be in the way for ever. */
-json_t *first_user_make(const struct admin_conf *conf, uint64_t stamp, uint64_t tag)
+static json_t *generated_user_make(const struct admin_conf *conf)
 {
     char password[FIRST_PASSWORD_N + 1], hash[ACCOUNT_HASH_MAX], salt[SALT_TEXT_N], path[FIRST_PATH_MAX];
     json_t *user = NULL;
@@ -100,15 +117,44 @@ json_t *first_user_make(const struct admin_conf *conf, uint64_t stamp, uint64_t 
         !file_write(path, password)) {
         LOG(conf->log, LOG_ERROR, "api no first user path=\"%s\" system=\"%s\"", path, strerror(errno));
     } else {
-        user = json_pack("{s:s, s:s, s:s, s:b, s:b, s:I, s:I, s:I}", "hash", hash, "role", "administrator",
-                         "description", "", "must_change", 1, "first", 1, "stamp", (json_int_t)stamp, "since",
-                         (json_int_t)stamp, "node", (json_int_t)tag);
-        json_put(user, "created_at", json_of_u64(wall_ms()));
+        user = account_user_new(hash, "administrator", "");
+        json_put(user, "must_change", json_true());
         if (salt[0])
             json_put(user, "salt", json_of_str(salt));
         LOG(conf->log, LOG_NOTICE, "api first user made user=admin password_file=\"%s\"", path);
     }
     sodium_memzero(password, sizeof password);
+    return user;
+}
+
+static json_t *configured_user_make(const struct admin_conf *conf)
+{
+    char password[ACCOUNT_PASSWORD_MAX + 1], hash[ACCOUNT_HASH_MAX];
+    const char *fault = first_user_password_read(password, conf->default_password);
+    if (!fault && !account_hash(hash, password))
+        fault = strerror(errno);
+    sodium_memzero(password, sizeof password);
+    if (fault) {
+        LOG(conf->log, LOG_ERROR, "api no first user why=\"dashboard.default_password: %s\"", fault);
+        return NULL;
+    }
+    json_t *user = account_user_new(hash, "administrator", "");
+    json_put(user, "username", json_of_str(conf->default_username));
+    LOG(conf->log, LOG_NOTICE, "api first user made user=%s from=dashboard.default_password",
+        conf->default_username);
+    return user;
+}
+
+json_t *first_user_make(const struct admin_conf *conf, uint64_t stamp, uint64_t tag)
+{
+    const bool is_configured = conf->default_password && *conf->default_password;
+    json_t *user = is_configured ? configured_user_make(conf) : generated_user_make(conf);
+    if (!user)
+        return NULL;
+    json_put(user, "first", json_true());
+    json_put(user, "stamp", json_of_u64(stamp));
+    json_put(user, "since", json_of_u64(stamp));
+    json_put(user, "node", json_of_u64(tag));
     return user;
 }
 

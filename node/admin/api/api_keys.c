@@ -24,6 +24,8 @@ static json_t *key_of(const char *name, const json_t *record)
     json_put(o, "expired_at", until ? json_of_time(until) : json_of_str("infinity"));
     json_put(o, "expired", json_boolean(until && until <= wall_ms()));
     json_put(o, "created_at", json_of_time((uint64_t)json_int(record, "created_at", 0)));
+    if (json_bool(record, "from_file", false))
+        json_put(o, "from_file", json_true());
     return o;
 }
 
@@ -34,12 +36,25 @@ static void list(struct api_call *c)
     json_t *record;
     json_object_foreach ((json_t *)(uintptr_t)accounts_all(c->api->accounts, ACCOUNT_KEY), name, record)
         json_push(all, key_of(name, record));
+    json_object_foreach (c->api->file_keys, name, record)
+        json_push(all, key_of(name, record));
     api_reply(c, 200, all);
+}
+
+static const json_t *key_by_name(const struct api *a, const char *name)
+{
+    const json_t *record = account_find(a->accounts, ACCOUNT_KEY, name);
+    return record ? record : json_object_get(a->file_keys, name);
 }
 
 static const json_t *key_wanted(struct api_call *c)
 {
-    const json_t *record = account_find(c->api->accounts, ACCOUNT_KEY, api_param(c, 0));
+    const json_t *record = key_by_name(c->api, api_param(c, 0));
+    if (c->route->method != API_GET && json_bool(record, "from_file", false)) {
+        api_fail(c, 400, "BAD_REQUEST",
+                 "This key is in api_key.bootstrap_file: change that file on all nodes.");
+        return NULL;
+    }
     if (!record)
         api_fail(c, 404, "NOT_FOUND", "There is no API key of this name.");
     return record;
@@ -98,7 +113,7 @@ static void add(struct api_call *c)
 {
     const char *name = json_str(c->body, "name");
     char id[2 * KEY_ID_N + 1], secret[2 * KEY_SECRET_N + 1], hash[65];
-    if (account_find(c->api->accounts, ACCOUNT_KEY, name)) {
+    if (key_by_name(c->api, name)) {
         api_fail(c, 400, "ALREADY_EXISTS", "name: there is a key of this name");
         return;
     }
@@ -164,7 +179,8 @@ static void key_remove(struct api_call *c)
 API_SHAPE(key_shape, "api_key", API_HAS("name", STRING, "Name of the key"),
           API_HAS("api_key", STRING, "What stands before the colon in HTTP Basic"),
           API_MAY("api_secret", STRING, "What stands behind it; only in the answer that makes the key"),
-          API_HAS("role", STRING, "What it may do: administrator or viewer"),
+          API_HAS("role", STRING, "What it may do: administrator, viewer, or in the file also publisher"),
+          API_MAY("from_file", BOOL, "True for a key of api_key.bootstrap_file, which the API cannot change"),
           API_HAS("desc", STRING, "For people"), API_HAS("enable", BOOL, "Whether it is taken"),
           API_HAS("expired_at", STRING, "A time, or infinity"),
           API_HAS("expired", BOOL, "Whether that time is over"),

@@ -94,13 +94,24 @@ static bool login_finish(struct api_call *c)
     return login_reply(c, token);
 }
 
+/* A node with a new disk has dashboard.default_password again, which the cluster may have replaced. */
+static bool user_is_current(struct api_call *c, const json_t *record)
+{
+    if (!account_configured_name(record) || replica_knows_users(c->api->replica))
+        return true;
+    c->retry_s = 1;
+    api_fail(c, 503, "STARTING",
+             "This node is new, and no other node has told it the cluster's users yet: try again.");
+    return false;
+}
+
 static void login(struct api_call *c)
 {
     const char *user = json_str(c->body, "username");
     const json_t *record = account_find(c->api->accounts, ACCOUNT_USER, user);
     snprintf(c->who.name, sizeof c->who.name, "%s", user);
     c->who.is_person = true;
-    if (passwords_are_on(c) && secret_may_try(c, user))
+    if (passwords_are_on(c) && user_is_current(c, record) && secret_may_try(c, user))
         secret_run(c, json_str(c->body, "password"), json_str(record, "hash"), NULL, login_finish);
 }
 
@@ -157,7 +168,7 @@ const struct api_route api_routes_login[] = {
      .shape = &api_login_shape,
      .tag = "Login",
      .summary = "Log in: a token for further calls",
-     .refusals = "401 BAD_USERNAME_OR_PWD, 403 SSO_ONLY, 429 TOO_MANY_REQUESTS, 503 BUSY"},
+     .refusals = "401 BAD_USERNAME_OR_PWD, 403 SSO_ONLY, 429 TOO_MANY_REQUESTS, 503 BUSY, 503 STARTING"},
     {.method = API_POST,
      .path = "/logout",
      .role = API_SELF,

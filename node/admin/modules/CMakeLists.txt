@@ -4,6 +4,7 @@ covey_module(NAME node_admin_modules SOURCES
   clients.c
   configuration.c
   diagnose.c
+  key_file.c
   messages.c
   monitoring.c
   DEPS node_admin_api)

@@ -197,7 +197,7 @@ static void count_put(struct text *out, const char *what, uint64_t n)
 static uint64_t skipped_accounts_count(const struct accounts *accounts)
 {
     uint64_t n = 0;
-    if (!json_bool(account_find(accounts, ACCOUNT_USER, "admin"), "first", false))
+    if (!account_table_first(accounts_table(accounts)))
         return 0;
     for (int k = 0; k < ACCOUNT_KINDS; k++)
         n += json_object_size(accounts_all(accounts, (enum account_kind)k));

@@ -164,8 +164,8 @@ static void oldest_name(const struct accounts *accounts, char out[TABLES_ID_N])
 static void origin_get(void *ctx, struct tables_origin *out)
 {
     const struct replica *r = ctx;
-    const json_t *admin = account_find(r->api->accounts, ACCOUNT_USER, "admin");
-    if (json_bool(admin, "first", false))
+    const json_t *admin = account_table_first(accounts_table(r->api->accounts));
+    if (admin)
         snprintf(out->first_user, sizeof out->first_user, "%llx-%llx",
                  (unsigned long long)json_int(admin, "stamp", 0),
                  (unsigned long long)json_int(admin, "node", 0));
@@ -300,6 +300,11 @@ bool replica_has_heard(struct replica *r)
     if (r && !tables_has_heard(r->tables))
         view_give(r);
     return !r || tables_has_heard(r->tables);
+}
+
+bool replica_knows_users(struct replica *r)
+{
+    return !r || (replica_has_heard(r) && !tables_awaits_first_peer(r->tables));
 }
 
 /* ---- life ---- */

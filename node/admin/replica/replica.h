@@ -38,6 +38,8 @@ enum tables_peer_state replica_peer_state(const struct replica *r, const char *n
 
 /* Does this node know the logins of the others? Not for a moment after its start. r may be NULL. */
 bool replica_has_heard(struct replica *r);
+/* Like replica_has_heard(), but a node with a new disk waits for its seeds without a time limit. */
+bool replica_knows_users(struct replica *r);
 
 /* Returns the answer to a request of another node and sets *status. NULL: the request is not about the shared
  * tables. */

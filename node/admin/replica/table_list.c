@@ -33,7 +33,7 @@ static uint32_t accounts_count(void *accounts)
     size_t n = 0;
     for (int k = 0; k < ACCOUNT_KINDS; k++)
         n += json_object_size(t->all[k]) + json_object_size(t->gone[k]);
-    return (uint32_t)n - json_bool(json_object_get(t->all[ACCOUNT_USER], "admin"), "first", false);
+    return (uint32_t)n - (account_table_first(t) != NULL);
 }
 
 static void accounts_give_up(void *accounts, const json_t *theirs)

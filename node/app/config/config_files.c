@@ -2,6 +2,8 @@
 #include "node/app/config/config_files.h"
 
 #include "cluster/io/secret.h"
+#include "node/admin/accounts/first_user.h"
+#include "node/admin/accounts/key_file.h"
 #include "node/app/config/folder.h"
 #include "node/app/config/settings.h"
 #include "node/io/access/acl_file.h"
@@ -181,6 +183,38 @@ static void data_dir_judge(const struct judge *j)
     say(j, CONFIG_WARNING, "node.data_dir", &fault);
 }
 
+static void first_user_judge(const struct judge *j)
+{
+    const char *name = j->conf->default_username, *value = j->conf->default_password;
+    char password[ACCOUNT_PASSWORD_MAX + 1];
+    struct file_fault fault;
+    const char *why = *value ? first_user_password_read(password, value) : NULL;
+    sodium_memzero(password, sizeof password);
+    if (why) {
+        snprintf(fault.text, sizeof fault.text, "%s", why);
+        say(j, CONFIG_ERROR, "dashboard.default_password", &fault);
+    }
+    if (!account_name_is_good(name))
+        say(j, CONFIG_ERROR, "dashboard.default_username",
+            &(struct file_fault){"must consist of letters, digits and ._@-"});
+    else if (!*value && strcmp(name, "admin") != 0)
+        say(j, CONFIG_WARNING, "dashboard.default_username",
+            &(struct file_fault){"has no effect without dashboard.default_password"});
+}
+
+static void api_keys_judge(const struct judge *j)
+{
+    struct key_file file;
+    if (!*j->conf->api_key_file)
+        return;
+    key_file_read(&file, j->conf->api_key_file);
+    if (*file.fault.text)
+        say(j, CONFIG_ERROR, "api_key.bootstrap_file", &file.fault);
+    if (*file.warning.text)
+        say(j, CONFIG_WARNING, "api_key.bootstrap_file", &file.warning);
+    json_decref(file.keys);
+}
+
 void config_files_judge(const struct config *conf, struct config_report *report)
 {
     const struct judge j = {conf, report};
@@ -192,6 +226,8 @@ void config_files_judge(const struct config *conf, struct config_report *report)
         say(&j, CONFIG_WARNING, "backup.passphrase_file", &fault);
     rules_judge(&j);
     authn_judge(&j);
+    first_user_judge(&j);
+    api_keys_judge(&j);
     for (size_t i = 0; i < conf->listeners_n; i++)
         listener_judge(&j, &conf->listeners[i]);
     if (conf->https.enable)

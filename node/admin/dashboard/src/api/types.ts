@@ -267,6 +267,7 @@ export interface ApiKey {
   created_at?: string;
   desc?: string;
   enable?: boolean;
+  from_file?: boolean; // the API cannot change it
   expired?: boolean;
   role?: string;
 }

@@ -67,8 +67,8 @@ async function remove(k: ApiKey) {
       <template #created_at="{ row }">{{ time(row.created_at) }}</template>
       <template #expired_at="{ row }">{{ until(row) }}</template>
       <template #actions="{ row }">
-        <el-button size="small" @click="toggle(row)">{{ t(row.enable === false ? "key.turnOn" : "key.turnOff") }}</el-button>
-        <el-button size="small" @click="remove(row)">{{ t("key.delete") }}</el-button>
+        <el-button size="small" :disabled="row.from_file" @click="toggle(row)">{{ t(row.enable === false ? "key.turnOn" : "key.turnOff") }}</el-button>
+        <el-button size="small" :disabled="row.from_file" @click="remove(row)">{{ t("key.delete") }}</el-button>
       </template>
     </data-table>
   </section>
