@@ -46,6 +46,7 @@
     X(user_sources)      \
     X(api_commands)      \
     X(stop_permit)       \
+    X(zones)             \
     X(access_wait)       \
     X(single_points)
 /* clang-format on */

@@ -17,7 +17,7 @@ def width(text: str) -> int:
 
 class Terminal(ClusterCase):
     def test_cluster_status_begins_with_a_verdict(self) -> None:
-        nodes = self.cluster(3, each={0: {"cluster.zone": "east"}})
+        nodes = self.cluster(3, each={i: {"cluster.zone": zone} for i, zone in enumerate(("east", "west", "north"))})
         nodes.await_state("safe")
         first, names = nodes[0], [nodes.name(i) for i in range(3)]
         self.connected(nodes[1], "pump")
@@ -38,6 +38,7 @@ class Terminal(ClusterCase):
         heading, *rows = [line.split() for line in seen.split("\n\n")[1].splitlines()]
         table = [dict(zip(heading, row)) for row in rows]
         self.assertEqual([(r["node"], r["state"], r["clients"]) for r in table], [(name, "running", n) for name, n in zip(names, "010")])
+        self.assertEqual([r["zone"] for r in table], ["east", "west", "north"])
         self.assertRegex(at_terminal(first, "nodes")[1], r"^(Healthy|Not healthy|Health unknown): .*\d of 3 nodes")
         self.assertRegex(first.cli("ctl", "cluster", "status").stdout, r"^Cluster status: #\{running_nodes => \[")
         self.assertRegex(at_terminal(first, "cluster status --verbose")[1], r"^Cluster status: #\{running_nodes => \[")

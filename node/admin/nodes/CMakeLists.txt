@@ -17,4 +17,5 @@ covey_module(NAME node_admin_nodes SOURCES
   rebalance.c
   single_points.c
   stop_permit.c
+  zones.c
   DEPS node_backup)

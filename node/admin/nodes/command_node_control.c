@@ -75,11 +75,18 @@ static void rebalance(struct call *c)
     json_decref(body);
 }
 
+static void zones_list(struct call *c)
+{
+    api_request_named(c, API_GET, "/cluster/zones", NULL, NULL);
+}
+
 const struct command commands_node_control[] = {
     {"cluster", "drain-node", "<name> [--rate N] [--copies] [--stop]",
      "Drain any node, as cluster drain does this one", 1, 4, COMMAND_CHANGES, drain_node},
     {"cluster", "rebalance", "[--rate N] [--dry-run] [--stop]",
      "Disconnect the clients that nodes have above their share; --dry-run only counts them", 0, 3,
      COMMAND_CHANGES, rebalance},
+    {"cluster", "zones", "", "List the zones, and the partitions that depend on each", 0, 0, COMMAND_LOOKS,
+     zones_list},
     {0},
 };

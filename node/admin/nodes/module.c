@@ -14,6 +14,8 @@ extern const struct command commands_cluster[], commands_node_control[], command
 
 static const struct ctl_listing cluster_listings[] = {
     {CTL_FIGURES("cluster", "metrics", NULL)},
+    {CTL_ARRAY("cluster", "zones", "/cluster/zones", "zone replicas partitions_at_risk problem nodes"),
+     .flags = LISTING_ALWAYS},
     {CTL_COMMAND("cluster", "local-settings", "key node"), .flags = LISTING_ON_REQUEST},
     {0},
 };

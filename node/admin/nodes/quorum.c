@@ -38,6 +38,61 @@ bool quorum_needs_node(const struct replication_status *s, const json_t *leaving
     return is_needed;
 }
 
+/* ---- zones ---- */
+
+static bool node_is_in_zone(const char *node, const json_t *zones, const char *zone)
+{
+    const char *own = json_str(zones, node);
+    return own && strcmp(own, zone) == 0;
+}
+
+/* Returns NULL if there is none. The loss of a single node is the subject of quorum_verdict(). */
+static const char *zone_problem(const struct replication_status *s, const json_t *zones, const char *zone,
+                                size_t nodes_n, int at_risk)
+{
+    const bool is_only_known = nodes_n == json_object_size(zones);
+    if (!*zone)
+        return is_only_known ? NULL : "zone_missing";
+    if (!at_risk || nodes_n < 2)
+        return NULL;
+    if (!is_only_known)
+        return "zone_quorum";
+    return nodes_n >= s->nodes_n ? "zone_single" : NULL;
+}
+
+static json_t *zone_row(const struct replication_status *s, json_t *zones, const char *zone)
+{
+    json_t *nodes = json_array(), *value;
+    const char *node;
+    int replicas = 0, at_risk = 0;
+    json_object_foreach (zones, node, value)
+        if (node_is_in_zone(node, zones, zone))
+            fan_name_put(nodes, node);
+    for (const struct partition_status *p = s->partitions; p < s->partitions + s->partitions_n; p++) {
+        int inside = 0;
+        for (const struct partition_voter *v = p->voters; v < p->voters + p->voters_n; v++)
+            inside += v->node < s->nodes_n && node_is_in_zone(s->nodes[v->node].name, zones, zone);
+        replicas += inside;
+        at_risk += inside && 2 * inside >= p->voters_n;
+    }
+    return json_pack("{ss so si si ss*}", "zone", zone, "nodes", nodes, "replicas", replicas,
+                     "partitions_at_risk", at_risk, "problem",
+                     zone_problem(s, zones, zone, json_array_size(nodes), at_risk));
+}
+
+json_t *quorum_zones(const struct replication_status *s, json_t *zones)
+{
+    json_t *names = json_array(), *rows = json_array(), *zone;
+    const char *node;
+    size_t i;
+    json_object_foreach (zones, node, zone)
+        fan_name_put(names, json_string_value(zone));
+    json_array_foreach (names, i, zone)
+        json_push(rows, zone_row(s, zones, json_string_value(zone)));
+    json_decref(names);
+    return rows;
+}
+
 /* ---- the verdict ---- */
 
 /* Adds the nodes that are down and have a vote in an endangered partition, or else those whose replica of one

@@ -12,6 +12,10 @@
  * sorted array gets the names of the other nodes that such partitions miss. */
 bool quorum_needs_node(const struct replication_status *s, const json_t *leaving, json_t *awaited);
 
+/* Returns the rows of GET /cluster/zones. `zones` is {node: zone}, with "" for a node without one. It lacks
+ * the nodes whose zones are unknown. */
+json_t *quorum_zones(const struct replication_status *s, json_t *zones);
+
 /* Whether the sessions would survive the loss of any one node, and why not: `verdict` of GET /cluster. s is
  * NULL for a node without a cluster. */
 json_t *quorum_verdict(const struct replication_status *s);

@@ -157,14 +157,22 @@ static void partitions_put(json_t *row, const json_t *partitions)
     json_put(row, "replicas", json_of_u64(replicas));
 }
 
+static bool has_zones(const struct overview *o)
+{
+    for (size_t i = 0; i < json_array_size(o->nodes); i++)
+        if (json_str(json_array_get(o->nodes, i), "zone"))
+            return true;
+    return false;
+}
+
 static void nodes_print(const struct overview *o)
 {
     const json_t *partitions = json_object_get(json_object_get(o->cluster, "replication"), "partitions");
     const json_t *members = json_object_get(o->cluster, "members");
-    struct table t = {.columns = json_pack("[ss ss* sss s*s*]", "node", "state", "version",
-                                           members ? "address" : NULL, "uptime", "clients", "memory",
-                                           json_array_size(partitions) ? "leads" : NULL,
-                                           json_array_size(partitions) ? "replicas" : NULL)};
+    struct table t = {
+        .columns = json_pack("[ss ss* sss s*s*s*]", "node", "state", "version", members ? "address" : NULL,
+                             "uptime", "clients", "memory", json_array_size(partitions) ? "leads" : NULL,
+                             json_array_size(partitions) ? "replicas" : NULL, has_zones(o) ? "zone" : NULL)};
     json_t *node;
     size_t i;
     json_array_foreach (o->nodes, i, node) {

@@ -98,9 +98,43 @@ static void the_verdict_names_its_cause(void **state)
     assert_verdict(REPLICATION_UNFOUNDED, "single_node", "[]");
 }
 
+/* `letters` has the zone of each node: "-" is none, and "?" is unknown. */
+static void assert_zone_problems(const char *letters, const char *wanted)
+{
+    json_t *zones = json_object(), *row;
+    char found[200] = "";
+    size_t i;
+    for (i = 0; letters[i]; i++)
+        if (letters[i] != '?')
+            json_put(zones, s.nodes[i].name, json_stringn(letters + i, letters[i] != '-'));
+    json_t *rows = quorum_zones(&s, zones);
+    json_array_foreach (rows, i, row)
+        if (json_str(row, "problem"))
+            snprintf(found + strlen(found), sizeof found - strlen(found), "%s:%s ", json_str(row, "zone"),
+                     json_str(row, "problem"));
+    assert_string_equal(found, wanted);
+    json_decref(rows);
+    json_decref(zones);
+}
+
+static void zones_are_judged_by_their_voters(void **state)
+{
+    (void)state;
+    assert_zone_problems("abca", "");
+    assert_zone_problems("----", "");
+    assert_zone_problems("aa??", "");
+    assert_zone_problems("abba", "b:zone_quorum ");
+    assert_zone_problems("aabc", "a:zone_quorum ");
+    assert_zone_problems("aab?", "a:zone_quorum ");
+    assert_zone_problems("abc-", ":zone_missing ");
+    assert_zone_problems("aa--", ":zone_missing a:zone_quorum ");
+    assert_zone_problems("aaaa", "a:zone_single ");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(zones_are_judged_by_their_voters, setup),
         cmocka_unit_test_setup(a_node_waits_only_for_those_that_share_a_partition_with_it, setup),
         cmocka_unit_test_setup(each_replica_is_needed_without_a_leader_or_with_a_lost_voter, setup),
         cmocka_unit_test_setup(the_verdict_names_its_cause, setup),

@@ -4,11 +4,13 @@ import { computed, shallowRef } from "vue";
 import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
 import type { Cluster, Monitor, Node } from "../api/types";
+import { activeAlarms } from "../lib/alarms";
 import { bytes, bytesOf, count, duration, short, size } from "../lib/format";
 import { cpuOf, nodePath, nodeState, partitionsOf } from "../lib/nodes";
 import { usePoll } from "../lib/poll";
 import { mayAct } from "../lib/session";
 import AddNode from "../components/AddNode.vue";
+import AlarmList from "../components/AlarmList.vue";
 import ClusterDrawing from "../components/ClusterDrawing.vue";
 import ClusterMap from "../components/ClusterMap.vue";
 import ClusterVerdict from "../components/ClusterVerdict.vue";
@@ -30,6 +32,7 @@ async function withRates(node: Node): Promise<Node & Partial<Rates>> {
 const poll = usePoll(async () => {
   [nodes.value, cluster.value] = await Promise.all([api.nodes().then((all) => Promise.all(all.map(withRates))), api.cluster().catch(() => null)]);
 }, 3000);
+const zoneAlarms = computed(() => (activeAlarms.value ?? []).filter((alarm) => alarm.kind.startsWith("zone_")));
 const mayMaintain = computed(() => mayAct() && nodes.value.length > 1);
 function share(node: Node, which: "led" | "held"): string {
   const partitions = partitionsOf(cluster.value, node);
@@ -62,6 +65,7 @@ const columns = computed(() => [
       <node-buttons v-if="mayMaintain" :node="node" :nodes="nodes" @changed="poll.now" />
     </cluster-drawing>
   </cluster-verdict>
+  <section v-if="zoneAlarms.length" class="card flush" :aria-label="t('nav.alarms')"><alarm-list :alarms="zoneAlarms" /></section>
   <node-maintenance v-if="mayMaintain" @changed="poll.now" />
   <section class="card flush">
     <data-table :columns="columns" :rows="nodes" :row-key="(n) => n.node" :caption="t('nav.nodes')" :is-loading="poll.isLoading.value"
