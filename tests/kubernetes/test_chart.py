@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The values of the chart, the plain manifests, and the commands of docs/operations/kubernetes.md."""
+import base64
 import filecmp
 import json
 import os
@@ -53,17 +54,41 @@ class TestRendering(unittest.TestCase):
     def config(self, values: dict[str, Any]) -> Any:
         return yaml.safe_load(self.rendered(values)["ConfigMap/covey"]["data"]["covey.yaml"])
 
-    def test_a_client_certificate_is_enough_only_without_another_login(self) -> None:
+    def refusal(self, values: dict[str, Any]) -> str:
+        return call("helm", "template", "covey", CHART, "--values", "-", stdin=json.dumps(values), check=False).stderr
+
+    def test_a_client_certificate_is_enough_only_if_a_value_says_so(self) -> None:
         def anonymous(**values: Any) -> list[str]:
-            listeners = self.config({"tls": {"existingSecret": "tls", "requireClientCertificate": True}, **values})["listeners"]
-            return [kind for kind, named in listeners.items() if named["default"].get("allow_anonymous")]
-        self.assertEqual(anonymous(), ["ssl", "wss"])
-        self.assertEqual(anonymous(config={"authentication": {"threads": 4, "built_in_database": "auto"}}), ["ssl", "wss"])
-        for method in ({"jwt": {"jwks_url": "https://a"}}, {"http": {"url": "http://a"}}, {"built_in_database": True}, {"password_file": "/a"}):
-            self.assertEqual(anonymous(config={"authentication": method}), [], method)
-        self.assertEqual(anonymous(users={"existingSecret": "users"}), [])
-        self.assertEqual(anonymous(extraEnv=[{"name": "COVEY_AUTHENTICATION__HTTP__URL", "value": "http://a"}]), [])
-        self.assertEqual(anonymous(config={"listeners": {"ssl": {"default": {"password_file": "/a"}}}}), ["wss"])
+            return [kind for kind, named in self.config(values)["listeners"].items() if named["default"].get("allow_anonymous")]
+        tls = {"existingSecret": "tls", "requireClientCertificate": True}
+        self.assertEqual(anonymous(tls={**tls, "certificateIsEnough": True}), ["ssl", "wss"])
+        self.assertEqual(anonymous(tls={**tls, "certificateIsEnough": False}), [])
+        self.assertEqual(anonymous(tls=tls, users={"existingSecret": "users"}), [])
+        self.assertIn("set tls.certificateIsEnough", self.refusal({"tls": tls, "config": {"user_sources": {"db": {"type": "redis"}}}}))
+        self.assertIn("needs tls.requireClientCertificate", self.refusal({"tls": {"existingSecret": "tls", "certificateIsEnough": True}}))
+
+    def test_sources_and_plugins_keep_their_order(self) -> None:
+        members = {"restricted": {"query": "a < 'b'\n", "n": 2000000}, "fleet": {}, "007": {}}
+        config = {"user_sources": members, "plugins": {"mosquitto": members}, "plugins.exhook": members}
+        order = dict.fromkeys(("userSources", "mosquitto", "exhook"), list(members))
+        rendered = self.config({"config": config, "order": order})
+        for key in ("user_sources", "plugins.mosquitto", "plugins.exhook"):
+            self.assertEqual(list(rendered[key].items()), list(members.items()))
+        for names in ([], ["fleet"], [*members, "fleet"]):
+            self.assertIn("order.userSources", self.refusal({"config": config, "order": {**order, "userSources": names}}))
+
+    def test_the_first_password_and_api_keys_are_only_in_secrets(self) -> None:
+        values = {"dashboard": {"username": "ops", "password": "hush hush"}, "apiKeys": {"file": "app:hush\n"}}
+        parts, config = self.rendered(values), self.config(values)
+        pod = parts["StatefulSet/covey"]["spec"]["template"]["spec"]
+        folders = {mount["name"]: mount["mountPath"] for mount in pod["containers"][0]["volumeMounts"]}
+        files = {f"{folders.get(volume['name'])}/{key}": base64.b64decode(text) for volume in pod["volumes"] if "secret" in volume
+                 for key, text in parts[f"Secret/{volume['secret']['secretName']}"]["data"].items()}
+        self.assertEqual(files[config["dashboard"]["default_password"].removeprefix("file://")], b"hush hush")
+        self.assertEqual((files[config["api_key"]["bootstrap_file"]], config["dashboard"]["default_username"]), (b"app:hush\n", "ops"))
+        self.assertNotIn("hush", json.dumps(parts))
+        self.assertIn("8 to 128", self.refusal({"dashboard": {"password": "public"}}))
+        self.assertEqual(self.config({"dashboard": None, "apiKeys": None, "order": None}), self.config({}))
 
     def test_a_parent_chart_switches_it_on_and_off(self) -> None:
         parent = scratch()

@@ -26,7 +26,7 @@ resources:
   limits: { memory: 1Gi }
 
 # Whether the pods go to different machines and zones: preferred or required. With required, a pod that finds no such
-# place does not start.
+# place does not start. It takes three zones to survive the loss of one.
 spread:
   machines: preferred
   zones: preferred
@@ -48,6 +48,19 @@ users:
   # true: everybody who reaches the Service may publish and subscribe.
   allowAnonymous: false
 
+# The first administrator. Only the first start of the cluster reads this. Without a password, admin gets a random one.
+dashboard:
+  username: admin
+  password: ""
+  # Or a Secret with the key "password".
+  existingSecret: ""
+
+apiKeys:
+  # Lines of KEY:SECRET or KEY:SECRET:ROLE. A change needs no restart.
+  file: ""
+  # Or a Secret with such a file under the key "keys".
+  existingSecret: ""
+
 # The text of an ACL file. Empty: all topics are allowed.
 acl: ""
 
@@ -56,9 +69,11 @@ tls:
   existingSecret: ""
   # true: the ports without TLS are closed.
   only: false
-  # true: a client of the TLS ports needs a certificate that ca.crt of that Secret has signed. If the values configure
-  # no users and no other way to log in, the certificate is enough.
+  # true: a client of the TLS ports needs a certificate that ca.crt of that Secret has signed.
   requireClientCertificate: false
+  # true: such a client needs no user name and no password. false: it also has to log in. With
+  # requireClientCertificate and no password file, you have to choose.
+  certificateIsEnough: null
 
 plugins:
   # An image with cp and the plugins' files. They are copied to the nodes' plugin directory; config.plugins runs them.
@@ -102,6 +117,13 @@ maintenance: false
 
 # Any settings of covey.yaml. They override those that the chart makes.
 config: {}
+
+# Helm sorts maps by name. If config.user_sources, config.plugins.mosquitto or config.plugins.exhook has several members,
+# list them here in the order in which a node asks them.
+order:
+  userSources: []
+  mosquitto: []
+  exhook: []
 
 # Added to the pods as they are.
 podAnnotations: {}

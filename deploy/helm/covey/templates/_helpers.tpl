@@ -44,24 +44,45 @@ resources:
 {{- if .Values.users.passwordFile }}{{ include "covey.name" . }}-users{{ else }}{{ .Values.users.existingSecret }}{{ end -}}
 {{- end }}
 
-{{/* Not empty if the values configure a way to log in for the TLS listener of this kind. Takes (list $ KIND). */}}
-{{- define "covey.hasLogin" -}}
-{{- $top := first . -}}
-{{- $config := $top.Values.config -}}
-{{- include "covey.usersSecret" $top -}}
-{{- range $key, $value := omit ($config.authentication | default dict) "threads" "remembered_passwords" "argon2" -}}
-{{- if and $value (not (has (toString $value) (list "auto" "false"))) }}{{ $key }}{{ end -}}
+{{/* The same for the dashboard's first password, and for API keys. The values of an older release lack both maps. */}}
+{{- define "covey.dashboardSecret" -}}
+{{- with .Values.dashboard }}{{ if .password }}{{ include "covey.name" $ }}-dashboard{{ else }}{{ .existingSecret | default "" }}{{ end }}{{ end -}}
+{{- end }}
+
+{{- define "covey.apiKeysSecret" -}}
+{{- with .Values.apiKeys }}{{ if .file }}{{ include "covey.name" $ }}-api-keys{{ else }}{{ .existingSecret | default "" }}{{ end }}{{ end -}}
+{{- end }}
+
+{{/*
+Helm sorts the keys of a map. This removes a map of several members from its parent, and prints it in the order that a
+list of .Values.order gives. Takes (list $ PARENT KEY PATH LIST).
+*/}}
+{{- define "covey.ordered" -}}
+{{- $parent := index . 1 }}{{ $key := index . 2 }}{{ $path := index . 3 }}{{ $list := index . 4 -}}
+{{- $members := get $parent $key -}}
+{{- if and (kindIs "map" $members) (gt (len $members) 1) -}}
+{{- $names := get ((first .).Values.order | default dict) $list | default list -}}
+{{- if ne (sortAlpha $names | toJson) (keys $members | sortAlpha | toJson) -}}
+{{- fail (printf "Helm loses the order of config.%s: list each of %s once in order.%s" $path (keys $members | sortAlpha | join ", ") $list) -}}
 {{- end -}}
-{{- $listener := dig "listeners" (last .) "default" dict $config -}}
-{{- if or $listener.password_file $listener.authentication }}listener{{ end -}}
-{{- range $top.Values.extraEnv -}}
-{{- if hasPrefix "COVEY_AUTHENTICATION__" .name }}{{ .name }}{{ end -}}
+{{- $_ := unset $parent $key }}
+{{ $path }}:
+{{- range $names }}
+  {{ quote . }}: {{ get $members . | toRawJson }}
+{{- end -}}
 {{- end -}}
 {{- end }}
 
 {{/* covey.yaml. It is the same for any number of pods from three on, so that scaling restarts none. */}}
 {{- define "covey.config" -}}
-{{- mergeOverwrite (include "covey.defaults" . | fromYaml) (deepCopy .Values.config) | toYaml -}}
+{{- $config := mergeOverwrite (include "covey.defaults" . | fromYaml) (deepCopy .Values.config) -}}
+{{- $ordered := include "covey.ordered" (list . $config "user_sources" "user_sources" "userSources") -}}
+{{- range $kind := list "mosquitto" "exhook" -}}
+{{- $path := print "plugins." $kind -}}
+{{- $ordered = print $ordered (include "covey.ordered" (list $ ($config.plugins | default dict) $kind $path $kind)) -}}
+{{- $ordered = print $ordered (include "covey.ordered" (list $ $config $path $path $kind)) -}}
+{{- end -}}
+{{- toYaml $config }}{{ $ordered -}}
 {{- end }}
 
 {{- define "covey.defaults" -}}
@@ -81,7 +102,7 @@ listeners:
   {{ $kind }}:
     default:
       bind: "{{ $any }}:{{ $port }}"
-      {{- if and $v.tls.requireClientCertificate (not (include "covey.hasLogin" (list $ $kind))) }}
+      {{- if $v.tls.certificateIsEnough }}
       allow_anonymous: true
       {{- end }}
       ssl_options:
@@ -119,7 +140,15 @@ cluster:
   expect: {{ min $v.replicas 3 }}
   without_majority: {{ ge (int $v.replicas) 3 | ternary "refuse" "serve" }}
   autoclean: 1h
+{{- if include "covey.apiKeysSecret" . }}
+api_key:
+  bootstrap_file: /etc/covey-api-keys/keys
+{{- end }}
 dashboard:
+  {{- if include "covey.dashboardSecret" . }}
+  default_username: {{ $v.dashboard.username | default "admin" | quote }}
+  default_password: file:///etc/covey-dashboard/password
+  {{- end }}
   listeners:
     http:
       bind: "{{ $any }}:18083"
@@ -133,6 +162,22 @@ log:
 {{- $v := .Values -}}
 {{- if and (or $v.tls.only $v.tls.requireClientCertificate) (not $v.tls.existingSecret) -}}
 {{- fail "tls.only and tls.requireClientCertificate need tls.existingSecret" -}}
+{{- end -}}
+{{- if and $v.tls.certificateIsEnough (not $v.tls.requireClientCertificate) -}}
+{{- fail "tls.certificateIsEnough needs tls.requireClientCertificate" -}}
+{{- end -}}
+{{- /* Earlier charts let a certificate suffice here, so a default would lock those clients out at an upgrade. */ -}}
+{{- if and $v.tls.requireClientCertificate (not (kindIs "bool" $v.tls.certificateIsEnough)) (not (include "covey.usersSecret" .)) -}}
+{{- fail "set tls.certificateIsEnough: true admits a client by its certificate alone, false also needs a login" -}}
+{{- end -}}
+{{- if and ($v.dashboard).password ($v.dashboard).existingSecret -}}
+{{- fail "give dashboard.password or dashboard.existingSecret, not both" -}}
+{{- end -}}
+{{- if and ($v.dashboard).password (or (lt (len $v.dashboard.password) 8) (gt (len $v.dashboard.password) 128)) -}}
+{{- fail "dashboard.password must have 8 to 128 bytes" -}}
+{{- end -}}
+{{- if and ($v.apiKeys).file ($v.apiKeys).existingSecret -}}
+{{- fail "give apiKeys.file or apiKeys.existingSecret, not both" -}}
 {{- end -}}
 {{- if and $v.users.passwordFile $v.users.existingSecret -}}
 {{- fail "give users.passwordFile or users.existingSecret, not both" -}}

@@ -11,14 +11,19 @@ metadata:
 data:
   secret: {{ $kept | default (randBytes 32 | printf "%s\n" | b64enc) | quote }}
 {{- end }}
-{{- with .Values.users.passwordFile }}
+{{- range list
+  (dict "name" (include "covey.usersSecret" .) "key" "passwords" "text" .Values.users.passwordFile)
+  (dict "name" (include "covey.dashboardSecret" .) "key" "password" "text" (.Values.dashboard).password)
+  (dict "name" (include "covey.apiKeysSecret" .) "key" "keys" "text" (.Values.apiKeys).file) }}
+{{- if .text }}
 ---
 apiVersion: v1
 kind: Secret
 metadata:
-  name: {{ include "covey.usersSecret" $ }}
+  name: {{ .name }}
   labels:
     {{- include "covey.labels" $ | nindent 4 }}
 data:
-  passwords: {{ b64enc . | quote }}
+  {{ .key }}: {{ b64enc .text | quote }}
+{{- end }}
 {{- end }}

@@ -1,7 +1,8 @@
 {{- include "covey.validate" . }}
 {{- $v := .Values }}
 {{- $name := include "covey.name" . }}
-{{- $users := include "covey.usersSecret" . -}}
+{{- $secrets := dict "users" (include "covey.usersSecret" .) "tls" $v.tls.existingSecret
+  "dashboard" (include "covey.dashboardSecret" .) "api-keys" (include "covey.apiKeysSecret" .) -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -201,11 +202,10 @@ spec:
             - { name: secret-copy, mountPath: /run/covey-cluster, readOnly: true }
             - { name: run, mountPath: /run/covey }
             - { name: tmp, mountPath: /tmp }
-            {{- if $users }}
-            - { name: users, mountPath: /etc/covey-users, readOnly: true }
+            {{- range $volume, $secret := $secrets }}
+            {{- if $secret }}
+            - { name: {{ $volume }}, mountPath: /etc/covey-{{ $volume }}, readOnly: true }
             {{- end }}
-            {{- if $v.tls.existingSecret }}
-            - { name: tls, mountPath: /etc/covey-tls, readOnly: true }
             {{- end }}
             {{- if $v.plugins.image }}
             - { name: plugins, mountPath: /opt/covey, readOnly: true }
@@ -227,13 +227,11 @@ spec:
           emptyDir: { medium: Memory, sizeLimit: 1Mi }
         - name: tmp
           emptyDir: { sizeLimit: 64Mi }
-        {{- with $users }}
-        - name: users
-          secret: { secretName: {{ quote . }}, defaultMode: 256 }
+        {{- range $volume, $secret := $secrets }}
+        {{- if $secret }}
+        - name: {{ $volume }}
+          secret: { secretName: {{ quote $secret }}, defaultMode: 256 }
         {{- end }}
-        {{- with $v.tls.existingSecret }}
-        - name: tls
-          secret: { secretName: {{ quote . }}, defaultMode: 256 }
         {{- end }}
         {{- if $v.plugins.image }}
         - name: plugins
