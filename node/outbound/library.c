@@ -22,6 +22,8 @@ bool library_load(struct library *l, char error[CONNECTOR_ERROR_MAX])
     pthread_mutex_lock(&lock);
     if (!l->is_loaded) {
         void *file = dlopen(l->file, RTLD_NOW | RTLD_LOCAL);
+        for (const char *const *other = l->other_files; !file && other && *other; other++)
+            file = dlopen(*other, RTLD_NOW | RTLD_LOCAL);
         l->is_loaded = file ? functions_find(l, file, error)
                             : option_fail(error, "%s is not installed on this node: it is in the package %s",
                                           l->file, l->package);

@@ -14,16 +14,18 @@
 
 #include "node/outbound/outbound.h"
 
-#define LIBRARY_FIELD(f) __typeof__(f) *f;
-#define LIBRARY_NAME(f)  #f,
-#define LIBRARY(file_, package_, names_, lib_)                                                      \
-    {                                                                                               \
-        .file = file_, .package = package_, .names = names_, .n = sizeof names_ / sizeof names_[0], \
-        .functions = &(lib_),                                                                       \
+#define LIBRARY_FIELD(f)                       __typeof__(f) *f;
+#define LIBRARY_NAME(f)                        #f,
+#define LIBRARY(file_, package_, names_, lib_) LIBRARY_OR(file_, NULL, package_, names_, lib_)
+#define LIBRARY_OR(file_, other_files_, package_, names_, lib_)                           \
+    {                                                                                     \
+        .file = file_, .other_files = other_files_, .package = package_, .names = names_, \
+        .n = sizeof names_ / sizeof names_[0], .functions = &(lib_),                      \
     }
 
 struct library {
-    const char *file, *package; /* the soname, and the Debian package that has it */
+    const char *file, *package;     /* the soname, and the Debian package that has it */
+    const char *const *other_files; /* sonames of compatible versions; ends with NULL, and may be NULL */
     const char *const *names;
     size_t n;
     void *functions;

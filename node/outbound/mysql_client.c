@@ -5,8 +5,13 @@
 #include "node/outbound/lifetime.h"
 #include "proto/base/clock.h"
 
+#include <dlfcn.h>
+#include <limits.h>
 #include <mariadb/errmsg.h>
 #include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
 
 #define FUNCTIONS(X)            \
     X(mysql_init)               \
@@ -50,6 +55,25 @@ bool mysql_client_query(const struct connector_conf *conf, MYSQL *conn, const ch
     return !failed;
 }
 
+/* MySQL 8 logs in by a plugin of the client library, which looks for it in the folder of Debian's package.
+ * Covey's archive has the plugins beside the library instead. */
+static void plugin_dir_set(MYSQL *conn)
+{
+    char path[PATH_MAX];
+    void *function;
+    Dl_info info;
+    memcpy(&function, &lib.mysql_init, sizeof function);
+    const char *slash = dladdr(function, &info) ? strrchr(info.dli_fname, '/') : NULL;
+    if (!slash || getenv("MARIADB_PLUGIN_DIR"))
+        return;
+    snprintf(path, sizeof path, "%.*s/mariadb/caching_sha2_password.so", (int)(slash - info.dli_fname),
+             info.dli_fname);
+    if (access(path, R_OK) != 0)
+        return;
+    *strrchr(path, '/') = 0;
+    lib.mysql_options(conn, MYSQL_PLUGIN_DIR, path);
+}
+
 static void options_set(MYSQL *conn, const json_t *ssl)
 {
     static const struct {
@@ -76,6 +100,7 @@ static bool log_in(const struct connector_conf *conf, MYSQL *conn, const char *h
     const json_t *c = conf->connector;
     const uint64_t until_ms = mono_ms() + option_connect_ms(c);
     MYSQL *made = NULL;
+    plugin_dir_set(conn);
     options_set(conn, json_object_get(c, "ssl"));
     int status = lib.mysql_real_connect_start(&made, conn, host, option_text(c, "username", ""),
                                               option_text(c, "password", ""), option_text(c, "database", ""),

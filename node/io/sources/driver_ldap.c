@@ -38,7 +38,10 @@ static struct {
     FUNCTIONS(LIBRARY_FIELD)
 } lib;
 static const char *const names[] = {FUNCTIONS(LIBRARY_NAME)};
-static struct library library = LIBRARY(SONAME_LDAP, "libldap", names, lib);
+/* OpenLDAP 2.6 and 2.5 have different sonames, and the same interface for these functions. */
+static const char *const ldap_sonames[] = {"libldap.so.2", "libldap-2.5.so.0", NULL};
+static struct library library =
+    LIBRARY_OR(SONAME_LDAP, ldap_sonames, "libldap2 (Debian 12: libldap-2.5-0)", names, lib);
 
 /* slapd closes an anonymous connection at a request of 256 KB, which would count as an outage. */
 enum { SEARCH_BYTES_MAX = 128 << 10 };
