@@ -1,7 +1,7 @@
 # libraft of cowsql, for cluster/raft: the target Raft::Raft, if it is there. It is linked statically, which leaves
 # out its libuv backend. See docs/internals/decisions/0058-replicated-store.md.
 set(COVEY_RAFT AUTO CACHE STRING "build clustering and its replicated store: ON, OFF, or AUTO if libraft is installed")
-set(raft_help "deploy/packages/install raft installs version 0.22.1; on Debian 12 it comes from bookworm-backports")
+set(raft_help "deploy/packages/install raft installs version 0.22.1, as a package or from its source")
 if(NOT COVEY_RAFT)
   return()
 endif()

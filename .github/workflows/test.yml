@@ -11,7 +11,7 @@ jobs:
   test:
     name: tests/run ${{ matrix.part }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: ${{ matrix.part == 'long' && 300 || 120 }}
     strategy:
       fail-fast: false
       matrix:

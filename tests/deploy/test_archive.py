@@ -84,8 +84,9 @@ class TestArchive(unittest.TestCase):
         named = set(re.findall(r"(?m)^lib[\w-]+\.so\.\d+$", run("strings", f"{self.folder}/bin/covey").stdout))
         self.assertIn("libcurl.so.4", named)
         # The loader resolves each library with all that it needs, as dlopen() would. Only later Mosquittos have their common library.
+        # The archive has libldap under its soname of Debian 12.
         loader = run("patchelf", "--print-interpreter", f"{self.folder}/bin/covey").stdout.strip()
-        libraries = [*sorted(named - {"libmosquitto_common.so.1"}), "/opt/covey/lib/mariadb/caching_sha2_password.so"]
+        libraries = [*sorted(named - {"libmosquitto_common.so.1", "libldap.so.2"}), "/opt/covey/lib/mariadb/caching_sha2_password.so"]
         done = run(*self.inside(loader, "--preload", " ".join(libraries), "/opt/covey/bin/covey", "version"), env={"PATH": os.environ["PATH"]})
         self.assertEqual(done.stderr, "")
 
@@ -96,6 +97,7 @@ class TestArchive(unittest.TestCase):
         listed = set(re.findall(r"(?m)^([a-z]\S+) \S+=\S+$", notice))
         patterns = [f"*/{name}" for name in os.listdir(f"{self.folder}/lib") if ".so" in name]
         owners = set(re.findall(r"(?m)^([\w.+-]+):\w+: (?:/usr)?/lib/[\w-]+/[^/]+$", run("dpkg-query", "--search", *patterns).stdout))
-        self.assertEqual(listed, owners | {"libraft-dev", "libhiredis-dev"})
+        raft = set() if os.path.exists(f"{self.folder}/licenses/libraft/LICENSE") else {"libraft-dev"}
+        self.assertEqual(listed, owners | raft | {"libhiredis-dev"})
         for name in (*(f"{package}.txt" for package in listed), "common-licenses/LGPL-3", "common-licenses/GPL-3"):
             self.assertGreater(os.path.getsize(f"{self.folder}/licenses/{name}"), 100, name)

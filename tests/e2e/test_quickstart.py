@@ -161,7 +161,7 @@ class Quickstart(Case):
 class OtherDistribution(Case):
     """A machine without apt, and a program that only pretends to be built."""
 
-    def quickstart(self, programs: dict[str, str], *options: str) -> subprocess.CompletedProcess[str]:
+    def quickstart(self, programs: dict[str, str], *options: str, **env: str) -> subprocess.CompletedProcess[str]:
         """Runs it with nothing in PATH but basic tools and these shell scripts."""
         clone, tools = harness.scratch(), harness.scratch()
         shutil.copytree(f"{ROOT}/deploy", f"{clone}/deploy")
@@ -172,7 +172,15 @@ class OtherDistribution(Case):
             with open(f"{tools}/{name}", "w", encoding="ascii") as file:
                 file.write(f"#!/bin/sh\n{text}\n")
             os.chmod(f"{tools}/{name}", 0o755)
-        return subprocess.run([f"{clone}/deploy/quickstart", *options], env={"PATH": tools}, capture_output=True, text=True, timeout=60, check=False)
+        return subprocess.run([f"{clone}/deploy/quickstart", *options], env={"PATH": tools, **env}, capture_output=True, text=True,
+                              timeout=60, check=False)
+
+    def test_an_unsupported_system_is_named_before_anything_is_installed(self) -> None:
+        for glibc, env, text in (("2.36", {"HOSTTYPE": "arm"}, "64-bit"), ("2.36", {"OSTYPE": "linux-musl"}, "with glibc"),
+                                 ("2.36", {"OSTYPE": "darwin24"}, "needs Linux"), ("2.35", {}, "too old")):
+            done = self.quickstart({"getconf": f"echo glibc {glibc}", "apt-get": "exit 1", "dpkg-query": "exit 1"}, **env)
+            self.assertEqual((done.returncode, done.stdout), (1, ""))
+            self.assertRegex(done.stderr, f"^.*{text}.*\nNothing was installed")
 
     def test_all_that_is_missing_is_named_before_the_build(self) -> None:
         done = self.quickstart({"cmake": "echo cmake version 3.22.1", "ninja": ""})
