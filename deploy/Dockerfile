@@ -64,6 +64,8 @@ RUN /tmp/packages/install runtime sinks \
     && useradd --uid 10001 --gid 10001 --no-create-home --home-dir /var/lib/covey --shell /usr/sbin/nologin covey \
     && install -d -o 10001 -g 10001 -m 0700 /var/lib/covey /run/covey /run/covey-cluster
 COPY --from=build /covey /usr/local/bin/covey
+# For scripts and health checks that were written for EMQX. The Debian package has no such link: EMQX may be installed.
+RUN ln -s covey /usr/local/bin/emqx_ctl
 COPY --from=build /stamp.so /usr/lib/covey/plugins/stamp.so
 COPY LICENSE deploy/debian/copyright /usr/share/doc/covey/
 COPY deploy/image/covey.yaml /etc/covey/covey.yaml

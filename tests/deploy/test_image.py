@@ -83,6 +83,7 @@ class TestImage(unittest.TestCase):
             self.assertEqual(client.recv_publish().payload, b"x")
             status = engine().docker("exec", name, "covey", "ctl", "status").stdout
             self.assertIn("is started", status)
+            self.assertIn("is started", engine().docker("exec", name, "emqx_ctl", "status").stdout)
             engine().docker("stop", "-t", "20", name)
         self.assertEqual(engine().inspect(name, "{{.State.ExitCode}}"), "0")
         logs = engine().docker("logs", name)
