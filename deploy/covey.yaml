@@ -1734,6 +1734,19 @@ dashboard:
   # Value: a duration from 1m to 1d
   # Example: 10m
   #token_expired_time: 60m
+
+  # Name of the administrator that the first start creates with dashboard.default_password. Set it
+  # before the first start. A later change has no effect.
+  # Value: a text of one line
+  # Example: operator
+  #default_username: admin
+
+  # Password of that administrator, of 8 to 128 bytes, or file://PATH; empty: admin gets a random
+  # password, in the file admin_password of node.data_dir. Set it before the first start, on all
+  # nodes. A later change has no effect.
+  # Value: a text of one line
+  # Example: file:///run/secrets/dashboard
+  #default_password: ""
   sso:
     # Groups, or user:NAME, that log in as administrators by OpenID Connect or the proxy. Set it
     # together with dashboard.oidc or dashboard.proxy_login.
@@ -1832,6 +1845,13 @@ dashboard:
     # Value: a text of 1 to 1 characters (reload)
     # Example: "|"
     #groups_separator: ","
+
+api_key:
+  # File with an API key on each line, as KEY:SECRET or KEY:SECRET:ROLE; Covey notices when it
+  # changes. Set it on all nodes when programs need the API from the first start on.
+  # Value: the path of a file or folder
+  # Example: /etc/covey/api-keys
+  #bootstrap_file: ""
 
 trace:
   # Size at which a trace ends; its file is NAME.log in the folder trace of node.data_dir. Raise it
