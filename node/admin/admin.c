@@ -90,7 +90,7 @@ static enum err admin_open(struct admin *a)
     CHECK(a->reload_event && event_add(a->reload_event, NULL) == 0);
     modules_prepare(&a->env);
     enum err e = OK;
-    if (admin_has_http(&a->env.conf))
+    if (admin_has_http(&a->env.conf) || a->env.conf.http[ADMIN_API_V4].addr_n)
         e = http_new(&a->http, &a->env);
     else
         api_new(&a->env);

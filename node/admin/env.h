@@ -65,7 +65,7 @@ struct password_cost {
 };
 
 /* Where HTTP is answered. */
-enum { ADMIN_HTTP, ADMIN_HTTPS };
+enum { ADMIN_HTTP, ADMIN_HTTPS, ADMIN_API_V4, ADMIN_LISTENERS };
 struct admin_http {
     struct sockaddr_storage addr;
     socklen_t addr_n;         /* 0: nowhere */
@@ -101,7 +101,7 @@ struct admin_conf {
     struct bridge_manager *bridges;
     struct supervisor *supervisor; /* of plugins */
     struct registry *registry;
-    struct admin_http http[ADMIN_HTTPS + 1];
+    struct admin_http http[ADMIN_LISTENERS];
     const char *data_dir;
     const char *log_file; /* NULL: the log goes elsewhere */
     const struct admin_setting *settings;

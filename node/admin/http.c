@@ -43,7 +43,7 @@ struct http {
         struct evhttp *server; /* NULL: there is none */
         struct evconnlistener *listener;
         struct certs *certs; /* NULL: without TLS */
-    } listeners[ADMIN_HTTPS + 1];
+    } listeners[ADMIN_LISTENERS];
     struct event *timer;
     struct http_conn {
         struct bufferevent *bev; /* NULL: free; else a reference of our own */
@@ -105,6 +105,12 @@ static void deadline_set(struct http *h, struct evhttp_request *req, uint64_t un
             c->until_ms = until_ms;
 }
 
+static bool serves_path(const struct http_listener *l, const char *path)
+{
+    return l != &l->http->listeners[ADMIN_API_V4] || strcmp(path, "/status") == 0 ||
+           bytes_starts(bytes_str(path), bytes_str("/api/v4"));
+}
+
 static void on_request(struct evhttp_request *req, void *arg)
 {
     const struct http_listener *l = arg;
@@ -117,6 +123,10 @@ static void on_request(struct evhttp_request *req, void *arg)
     bool is_read = method == EVHTTP_REQ_GET || method == EVHTTP_REQ_HEAD;
     struct http_answer a = {.status = 200};
     deadline_set(h, req, mono_ms() + ANSWER_MS); /* how long the rest takes is up to this node */
+    if (path && !serves_path(l, path)) {
+        http_refuse(req, 404, "NOT_FOUND", "This address serves only /api/v4 and /status.");
+        return;
+    }
     if (method == EVHTTP_REQ_GET && path && strcmp(path, "/mqtt") == 0) {
         if (ws_proxy_take(h->ws_proxy, req))
             deadline_set(h, req, UINT64_MAX);
@@ -167,7 +177,7 @@ static void conn_drop(struct http *h, struct http_conn *c)
 static void accepting_set(struct http *h, bool is_accepting)
 {
     h->is_full = !is_accepting;
-    for (struct http_listener *l = h->listeners; l <= h->listeners + ADMIN_HTTPS; l++) {
+    for (struct http_listener *l = h->listeners; l < h->listeners + ADMIN_LISTENERS; l++) {
         if (l->listener && is_accepting)
             evconnlistener_enable(l->listener);
         else if (l->listener)
@@ -277,7 +287,11 @@ static struct evhttp *server_make(struct http_listener *l)
 /* Listens, and answers from then on. */
 static enum err listener_open(struct http *h, int at)
 {
-    static const char *const names[] = {[ADMIN_HTTP] = "http", [ADMIN_HTTPS] = "https"};
+    static const char *const names[] = {
+        [ADMIN_HTTP] = "http", [ADMIN_HTTPS] = "https", [ADMIN_API_V4] = "api_v4"};
+    static const char *const hints[] = {[ADMIN_HTTP] = "dashboard.listeners.http.bind and .enable",
+                                        [ADMIN_HTTPS] = "dashboard.listeners.https.bind and .enable",
+                                        [ADMIN_API_V4] = "api_v4.bind"};
     const struct admin_http *conf = &h->env->conf.http[at];
     struct log_sink *log = h->env->conf.log;
     struct http_listener *l = &h->listeners[at];
@@ -293,8 +307,8 @@ static enum err listener_open(struct http *h, int at)
     if (!l->listener) {
         enum err e = error_of(errno);
         LOG(log, LOG_ERROR, "%s not started address=%s error=\"%s\"%s%s%s", names[at], conf->text,
-            strerror(errno), e == ERR_EXISTS ? " hint=\"see dashboard.listeners." : "",
-            e == ERR_EXISTS ? names[at] : "", e == ERR_EXISTS ? ".bind and .enable\"" : "");
+            strerror(errno), e == ERR_EXISTS ? " hint=\"see " : "", e == ERR_EXISTS ? hints[at] : "",
+            e == ERR_EXISTS ? "\"" : "");
         return e;
     }
     l->server = server_make(l);
@@ -309,7 +323,7 @@ enum err http_new(struct http **out, struct admin_env *env)
     h->env = env;
     h->timer = evtimer_new(env->base, on_timer, h);
     CHECK(h->timer);
-    for (int i = ADMIN_HTTP; i <= ADMIN_HTTPS; i++) {
+    for (int i = ADMIN_HTTP; i < ADMIN_LISTENERS; i++) {
         enum err e = listener_open(h, i);
         if (e != OK) {
             http_free(h);
@@ -337,7 +351,7 @@ void http_free(struct http *h)
     h->env->https_certs = NULL;
     ws_proxy_free(h->ws_proxy);
     api_free(h->api);
-    for (int i = ADMIN_HTTP; i <= ADMIN_HTTPS; i++)
+    for (int i = ADMIN_HTTP; i < ADMIN_LISTENERS; i++)
         listener_close(&h->listeners[i]);
     for (struct http_conn *c = h->conns; c < h->conns + CONNS_MAX; c++)
         if (c->bev)

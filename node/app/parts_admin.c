@@ -172,5 +172,7 @@ enum err parts_admin_start(struct parts *p)
         ac.http[ADMIN_HTTP] = http_of(&p->conf->http);
     if (p->conf->https.enable)
         ac.http[ADMIN_HTTPS] = http_of(&p->conf->https);
+    if (p->conf->api_v4.enable)
+        ac.http[ADMIN_API_V4] = http_of(&p->conf->api_v4);
     return admin_new(&p->admin, &ac);
 }

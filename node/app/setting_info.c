@@ -18,7 +18,7 @@ static const char *const may_differ[] = {
     /* where it listens, and what it connects to */
     "listeners.*", "dashboard.listeners.*", "dashboard.oidc.dashboard_url", "dashboard.oidc.proxy",
     "dashboard.proxy_login.from", "bridges", "rule_engine.connectors", "rule_engine.sources",
-    "rule_engine.allow_link_local",
+    "rule_engine.allow_link_local", "api_v4.bind",
     /* what it records about itself, and for how long */
     "log.*", "trace.*", "journal.*", "slow_subs.*", "topic_metrics.*", "sys_topics.*_interval",
     "backup.max_age", "backup.passphrase_file", "dashboard.token_expired_time",

@@ -153,7 +153,8 @@ static void http_bind_check(struct config_build *b, const char *path, const stru
     for (size_t i = 0; i < b->conf->listeners_n; i++) {
         const struct config_listener *l = &b->conf->listeners[i];
         if (l->enable && l->bind.len && config_addr_collides(&l->bind, &http->bind) &&
-            !config_listener_blame(b, i, "the dashboard", http->bind_text))
+            !config_listener_blame(b, i, http == &b->conf->api_v4 ? "api_v4" : "the dashboard",
+                                   http->bind_text))
             bind_taken(b, path, http, l->id, l->bind_text);
     }
 }
@@ -175,6 +176,17 @@ static void https_check(struct config_build *b)
     config_build_file_check(b, keyfile);
 }
 
+static void api_v4_check(struct config_build *b)
+{
+    const struct config *conf = b->conf;
+    static const char bind[] = "api_v4.bind";
+    http_bind_check(b, bind, &conf->api_v4);
+    if (conf->http.enable && config_addr_collides(&conf->http.bind, &conf->api_v4.bind))
+        bind_taken(b, bind, &conf->api_v4, "dashboard.listeners.http", conf->http.bind_text);
+    if (conf->https.enable && config_addr_collides(&conf->https.bind, &conf->api_v4.bind))
+        bind_taken(b, bind, &conf->api_v4, "dashboard.listeners.https", conf->https.bind_text);
+}
+
 static void http_check(struct config_build *b)
 {
     if (b->conf->http.enable)
@@ -185,6 +197,8 @@ static void http_check(struct config_build *b)
                           "dashboard.listeners.https, or ssh -L");
     if (b->conf->https.enable)
         https_check(b);
+    if (b->conf->api_v4.enable)
+        api_v4_check(b);
 }
 
 static void overload_check(struct config_build *b)

@@ -81,6 +81,8 @@ static void bind_check(struct config_build *b)
         other = "dashboard.listeners.http";
     if (conf->https.enable && config_addr_collides(&conf->https.bind, bind))
         other = "dashboard.listeners.https";
+    if (conf->api_v4.enable && config_addr_collides(&conf->api_v4.bind, bind))
+        other = "api_v4";
     if (other)
         error(b, "cluster.bind",
               config_arena_printf(b->report->arena, "%s is taken by the listener %s",

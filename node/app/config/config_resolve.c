@@ -267,6 +267,9 @@ void config_resolve(struct config_build *b)
     user_sources_resolve(b->conf);
     b->conf->http.bind_text = config_addr_text(&b->conf->http.bind, b->conf->arena);
     b->conf->https.bind_text = config_addr_text(&b->conf->https.bind, b->conf->arena);
+    b->conf->api_v4.enable = b->conf->api_v4.bind.len != 0;
+    if (b->conf->api_v4.enable)
+        b->conf->api_v4.bind_text = config_addr_text(&b->conf->api_v4.bind, b->conf->arena);
     for (size_t i = 0; i < b->conf->listeners_n; i++)
         listener_resolve(b, i), localhost_resolve(b, i);
     own_files_resolve(b);
@@ -275,7 +278,7 @@ void config_resolve(struct config_build *b)
         struct config_value v;
         item->is_dynamic = item->listener != SIZE_MAX && b->conf->listeners[item->listener].is_stored;
         config_value_fetch(item->key, &v, config_build_base(b, item));
-        if (item->key->type == CONFIG_ADDR && v.addr.len == 0)
+        if (item->key->type == CONFIG_ADDR && v.addr.len == 0 && !(item->key->flags & CONFIG_F_DISABLED))
             continue;
         /* The store and the cluster thread make their own choice. */
         v.is_auto = item->is_auto && ((item->key->type == CONFIG_SIZE && v.u == 0) ||

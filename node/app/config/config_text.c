@@ -62,7 +62,7 @@ const char *config_value_text(const struct config_key *key, const struct config_
             return config_arena_take(arena, list_text_write(&v->s, 1));
         return v->s;
     case CONFIG_ADDR:
-        return config_addr_text(&v->addr, arena);
+        return v->addr.len ? config_addr_text(&v->addr, arena) : "disabled";
     case CONFIG_LIST:
         if (key->flags & CONFIG_F_PATHS && v->list.n < 2)
             return v->list.n ? v->list.v[0] : "";

@@ -256,7 +256,8 @@ bool config_value_parse(struct config_value *out, const struct config_key *key, 
     case CONFIG_PATH:
         return string_parse(key, text, &out->s, arena);
     case CONFIG_ADDR:
-        return config_addr_parse(&out->addr, text);
+        return ((key->flags & CONFIG_F_DISABLED) && strcasecmp(text, "disabled") == 0) ||
+               config_addr_parse(&out->addr, text);
     case CONFIG_LIST:
         if (key->flags & CONFIG_F_PATHS)
             return paths_parse(key, text, &out->list, arena);

@@ -44,6 +44,9 @@
     KEY("api_key.bootstrap_file", PATH, 0, api_key_file, "", 0, 0, NULL,                                     \
         "file with an API key on each line, as KEY:SECRET or KEY:SECRET:ROLE; Covey notices when it changes", \
         "Set it on all nodes when programs need the API from the first start on.", "/etc/covey/api-keys"),   \
+    KEY("api_v4.bind", ADDR, DISABLED, api_v4.bind, "disabled", 1, 65535, NULL,                              \
+        "an extra HTTP address that serves only /api/v4 and /status; the dashboard's addresses serve both anyway", \
+        "Set it for back ends and monitoring that call EMQX 4 on port 8081.", "10.0.0.1:8081"),              \
     KEY("trace.max_file_size", SIZE, 0, trace.max_file_size, "64MB", 4 * KB, TB, NULL,                       \
         "size at which a trace ends; its file is NAME.log in the folder trace of node.data_dir",             \
         "Raise it to trace a busy client for longer.", "1GB"),                                               \

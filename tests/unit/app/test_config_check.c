@@ -71,6 +71,9 @@ static void tls_needs_its_files(void **state)
 static void https_needs_its_files_and_an_address_of_its_own(void **state)
 {
     (void)state;
+    SAYS("api_v4.bind: disabled\n", "");
+    SAYS("api_v4.bind: 18083\n", "covey.yaml:1: api_v4.bind: 0.0.0.0:18083 is taken by the listener "
+                                 "dashboard.listeners.http on 127.0.0.1:18083\n");
     SAYS("dashboard.listeners.https.certfile: nowhere.pem\n", "");
     SAYS("dashboard.listeners.https.enable: true\n",
          "dashboard.listeners.https.certfile: must be given, since the listener is enabled\n");
