@@ -130,7 +130,7 @@ static bool is_on(const struct shard *sh, enum event e)
 static void put_conn(struct json *j, const struct conn *c)
 {
     put_member(j, "ipaddress", bytes_str(c->peer.address));
-    put_number(j, "sockport", c->peer.port);
+    put_number(j, "sockport", c->settings->port);
     put_member(j, "proto_name", bytes_str(c->version == MQTT_V31 ? "MQIsdp" : "MQTT"));
     put_number(j, "proto_ver", c->version);
 }

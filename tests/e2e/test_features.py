@@ -271,7 +271,7 @@ class Events(ClusterCase):
                                                 "expiry_interval", "clean_start", "connack")},
                          {"username": "bob", "ipaddress": "127.0.0.1", "proto_name": "MQTT", "proto_ver": 5,
                           "keepalive": 60, "expiry_interval": 7, "clean_start": True, "connack": 0})
-        self.assertGreater(found["sockport"], 0)
+        self.assertEqual(found["sockport"], nodes[0].port)
         client.subscribe("a/+", 1, no_local=True)
         found = self.event(watcher, name, client_id, "subscribed")
         self.assertEqual((found["topic"], found["subopts"]),

@@ -66,6 +66,8 @@ static struct bytes listener_pack(const struct settings *set, const char *node)
     m.node = text_of(node);
     m.mountpoint = text_of(set->mountpoint);
     m.response_info = text_of(set->response_info);
+    m.has_port = set->port != 0;
+    m.port = set->port;
     m.n_values = array_len(values);
     m.values = values;
     return proto_pack(&m.base);
@@ -206,8 +208,11 @@ bool hello_rights(const struct hello *h, struct own_rights *out)
 static bool settings_read(struct settings *set, const Covey__Tunnel__Listener *m)
 {
     size_t at = 0;
-    *set = (struct settings){
-        .listener = m->name, .edge = m->node, .mountpoint = m->mountpoint, .response_info = m->response_info};
+    *set = (struct settings){.listener = m->name,
+                             .edge = m->node,
+                             .mountpoint = m->mountpoint,
+                             .response_info = m->response_info,
+                             .port = (uint16_t)m->port};
 #define X(field)           \
     if (at == m->n_values) \
         return false;      \
