@@ -239,6 +239,11 @@ int cli_main(int argc, char **argv, const char *const *env, cli_node_fn *node_ru
 {
     struct cli cli = {.env = env, .node_run = node_run, .wait_s = WAIT_DEFAULT_S};
     struct parse p = {.cli = &cli};
+    if (argc &&
+        strcmp(basename(argv[0]), "emqx_ctl") == 0) { /* a link, for scripts that were written for EMQX */
+        p.command = cli_command_find("ctl");
+        return command_run(&p, argc, argv);
+    }
     if (argp_parse(&argp_top, argc, argv, ARGP_IN_ORDER, NULL, &p) || p.next == 0)
         return 1;
     p.command = cli_command_find(argv[p.next]);
