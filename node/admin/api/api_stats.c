@@ -9,24 +9,16 @@
 /* Figures: stats are what there is now, metrics what was counted since the start, monitor their way over
  * time. */
 
-static json_t *figures_of(const struct sys_figure *v, uint32_t n)
-{
-    json_t *o = json_object();
-    for (uint32_t i = 0; i < n; i++)
-        json_put(o, v[i].name, json_of_u64(v[i].value));
-    return o;
-}
-
 static json_t *stats_here(struct api_call *c)
 {
     figures_gather(&c->env->figures);
-    return figures_of(c->env->figures.stats, c->env->figures.stats_n);
+    return numbers_json(c->env->figures.stats, c->env->figures.stats_n);
 }
 
 static json_t *metrics_here(struct api_call *c)
 {
     figures_gather(&c->env->figures);
-    return figures_of(c->env->figures.metrics, c->env->figures.metrics_n);
+    return numbers_json(c->env->figures.metrics, c->env->figures.metrics_n);
 }
 
 /* [{"node": ..., figures}] */

@@ -3,6 +3,7 @@
 
 #include "node/admin/kit/replication_view.h"
 #include "node/admin/kit/ask.h"
+#include "node/admin/kit/numbers.h"
 #include "proto/base/check.h"
 
 #include <sys/statvfs.h>
@@ -210,6 +211,23 @@ static void add_cluster(struct figures *f)
     add_replication(f);
 }
 
+/* A peak is the highest count that figures_gather() has seen. The monitor calls it every ten seconds. */
+static void add_peaks(struct figures *f)
+{
+    static const char *const names[FIGURES_PEAKS][2] = {
+        {"live_connections.count", "live_connections.max"},
+        {"sessions.count", "sessions.max"},
+        {"subscriptions.count", "subscriptions.max"},
+        {"topics.count", "topics.max"},
+        {"retained.count", "retained.max"},
+    };
+    for (size_t i = 0; i < FIGURES_PEAKS; i++) {
+        const uint64_t count = numbers_find(f->stats, f->stats_n, names[i][0]);
+        f->peaks[i] = count > f->peaks[i] ? count : f->peaks[i];
+        stat_add(f, names[i][1], f->peaks[i]);
+    }
+}
+
 void figures_gather(struct figures *f)
 {
     struct totals t = {0};
@@ -229,4 +247,5 @@ void figures_gather(struct figures *f)
     add_io(f);
     add_storage(f);
     add_cluster(f);
+    add_peaks(f);
 }

@@ -11,7 +11,8 @@
 #include "node/watch/sys.h"
 
 enum {
-    FIGURES_STATS_MAX = 32,
+    FIGURES_PEAKS = 5,
+    FIGURES_STATS_MAX = 32 + FIGURES_PEAKS,
     FIGURES_METRICS_MAX = COUNTERS + MESH_COUNTERS_N + CLUSTER_FAULTS_N + 56,
     FIGURES_NAME_MAX = 48
 };
@@ -26,6 +27,7 @@ struct figures {
     const struct replication_ops *replication; /* NULL: sessions are not replicated */
 
     uint64_t commit_us_max;
+    uint64_t peaks[FIGURES_PEAKS];
     uint64_t damaged, damage_found, scrub_bytes, scrub_passes; /* node/damage sets these */
     struct sys_figure stats[FIGURES_STATS_MAX];
     uint32_t stats_n;

@@ -9,6 +9,14 @@ uint64_t numbers_find(const struct sys_figure *v, uint32_t n, const char *name)
     return 0;
 }
 
+json_t *numbers_json(const struct sys_figure *v, uint32_t n)
+{
+    json_t *o = json_object();
+    for (uint32_t i = 0; i < n; i++)
+        json_put(o, v[i].name, json_of_u64(v[i].value));
+    return o;
+}
+
 void numbers_add(json_t *sum, const json_t *from)
 {
     const char *name;

@@ -58,6 +58,13 @@ const struct family families[] = {
     {"io.admin_hold_us.max", "covey_admin_hold_max_seconds", NULL, US,
      "The most processor time that one step of a list or command has taken of a worker."},
     {"io.lag_ms.max", NULL, NULL, 0, NULL}, /* covey_loop_lag_seconds has it of each worker */
+    {"live_connections.max", "covey_live_connections_peak", NULL, 0,
+     "The highest sample of covey_live_connections."},
+    {"sessions.max", "covey_sessions_peak", NULL, 0, "The highest sample of covey_sessions."},
+    {"subscriptions.max", "covey_subscriptions_peak", NULL, 0, "The highest sample of covey_subscriptions."},
+    {"topics.max", "covey_topics_peak", NULL, 0, "The highest sample of covey_topics."},
+    {"retained.max", "covey_retained_messages_peak", NULL, 0,
+     "The highest sample of covey_retained_messages."},
 
     /* Packets and messages. */
     {"bytes.received", "covey_bytes_received_total", NULL, 0, "Bytes of MQTT packets received."},
