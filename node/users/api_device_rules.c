@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/api_parts.h"
 #include "node/admin/api_call.h"
+#include "node/users/api_switches.h"
 #include "node/users/device_call.h"
 #include "node/users/device_padding.h"
 #include "node/users/device_rules.h"
@@ -43,13 +44,42 @@ static const struct registry *registry_of(const struct api_call *c)
     return devices_registry(c->api->devices);
 }
 
-static void sources(struct api_call *c)
+static json_t *source_of(const struct api_call *c)
 {
-    json_t *all = json_array(), *o = json_object();
+    json_t *o = json_object();
     json_put(o, "type", json_of_str("built_in_database"));
     json_put(o, "enable", json_boolean(acl_has_made(c->env->conf.acl_file)));
-    json_push(all, o);
-    api_reply(c, 200, all);
+    return o;
+}
+
+static void sources(struct api_call *c)
+{
+    api_reply(c, 200, json_pack("[o]", source_of(c)));
+}
+
+static void source_show(struct api_call *c)
+{
+    api_reply(c, 200, source_of(c));
+}
+
+static bool source_is_as_wanted(const struct api_call *c)
+{
+    return acl_has_made(c->env->conf.acl_file) == json_bool(c->body, "enable", true);
+}
+
+static void source_verify(struct api_call *c)
+{
+    if (!source_is_as_wanted(c))
+        api_fail(c, 400, "UPDATE_FAILED",
+                 "The built-in ACL stays in force beside the ACL file: see authorization.built_in_database.");
+}
+
+static void source_put(struct api_call *c)
+{
+    if (source_is_as_wanted(c))
+        api_reply(c, 204, NULL);
+    else
+        switch_call_run(c, SWITCH_AUTHORIZATION, source_verify);
 }
 
 /* ---- looking -------------------------------------------------------------------------------------- */
@@ -194,11 +224,52 @@ static void all_drop(struct api_call *c)
     drop(c, REGISTRY_OF_ALL, bytes_str("all"));
 }
 
+static bool purge_step(struct api_call *c);
+
+/* Deletes as many ACLs as one change may have; purge_step() goes on with the rest. */
+static void purge(struct api_call *c)
+{
+    const struct registry *r = registry_of(c);
+    struct registry_record *v = mem_alloc(DEVICES_CHANGES_MAX * sizeof *v);
+    uint32_t n = 0;
+    for (enum registry_kind kind = REGISTRY_OF_CLIENT; kind <= REGISTRY_OF_ALL; kind++) {
+        for (uint32_t at = 0; at < registry_places(r, kind) && n < DEVICES_CHANGES_MAX; at++) {
+            const struct registry_record *m = registry_at(r, kind, at);
+            if (!m->is_gone) /* the change frees m */
+                v[n++] = (struct registry_record){.kind = kind,
+                                                  .name = bytes_of(mem_dup(m->name.p, m->name.n), m->name.n),
+                                                  .is_gone = true};
+        }
+    }
+    if (!n)
+        api_reply(c, 204, NULL);
+    else if (c->api->is_stopping)
+        api_fail(c, 503, "SERVICE_UNAVAILABLE", "The node is stopping.");
+    else
+        device_store(c, v, n, 204, NULL);
+    if (c->is_waiting && n == DEVICES_CHANGES_MAX)
+        c->step = purge_step;
+    while (n)
+        free((void *)(uintptr_t)v[--n].name.p);
+    free(v);
+}
+
+static bool purge_step(struct api_call *c)
+{
+    device_store_answer(c);
+    if (c->status == 204)
+        purge(c);
+    return c->is_waiting;
+}
+
 /* ---- the table ------------------------------------------------------------------------------------ */
 
 #define RULES API_HAS_OF("rules", ARRAY, device_rule_shape, "The first that fits decides")
 API_SHAPE(source_shape, "device_rules_source", API_HAS("type", STRING, "built_in_database"),
           API_HAS("enable", BOOL, "These ACL entries are asked (authorization.built_in_database)"));
+API_SHAPE(source_body, "device_rules_source_change",
+          API_HAS_WORD("type", "built_in_database", "built_in_database"),
+          API_MAY("enable", BOOL, "true by default"), API_MAY("max_rules", ANY, "Ignored"));
 API_SHAPE(user_shape, "device_rules_of_user", API_HAS("username", STRING, "User name"), RULES);
 API_SHAPE(client_shape, "device_rules_of_client", API_HAS("clientid", STRING, "Client id"), RULES);
 API_SHAPE(all_shape, "device_rules_of_all", RULES);
@@ -220,11 +291,20 @@ static const struct api_field clients_query[] = {
     .method = API_##method_, .path = "/authorization/sources" path_, .scope = API_HERE, .role = API_##role_, \
     .run = run_, .tag = "Devices"
 #define RULES_PATH "/built_in_database/rules/"
-#define PUT_BODY   .body = &put_body, .body_form = API_ONE
+#define SOURCE_BODY \
+    .body = &source_body, .body_form = API_ONE, .refusals = "400 UPDATE_FAILED, 503 SERVICE_UNAVAILABLE"
+#define PUT_BODY .body = &put_body, .body_form = API_ONE
 
 const struct api_route api_routes_device_rules[] = {
     {ROUTE(GET, "", VIEWER, sources), .answer = API_LIST, .shape = &source_shape,
      .summary = "Where the ACL is kept, besides the file"},
+    {ROUTE(POST, "", ADMIN, source_put), SOURCE_BODY, .summary = "Switch the built-in ACL on or off"},
+    {ROUTE(GET, "/built_in_database", VIEWER, source_show), .answer = API_ONE, .shape = &source_shape,
+     .summary = "Whether the built-in ACL is in force"},
+    {ROUTE(PUT, "/built_in_database", ADMIN, source_put), SOURCE_BODY,
+     .summary = "Switch the built-in ACL on or off"},
+    {ROUTE(DELETE, "/built_in_database/rules", ADMIN, purge),
+     .summary = "Delete every entry of the built-in ACL"},
     {ROUTE(GET, RULES_PATH "users", VIEWER, users), .query = users_query, .answer = API_PAGE,
      .shape = &user_shape, .summary = "A page of the ACLs by user name"},
     {ROUTE(POST, RULES_PATH "users", ADMIN, users_add), .body = &user_shape, .body_form = API_LIST,

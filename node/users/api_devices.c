@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/api_parts.h"
 #include "node/admin/api_call.h"
+#include "node/users/api_switches.h"
 #include "node/users/device_call.h"
 #include "node/users/device_import.h"
 #include "node/users/device_padding.h"
@@ -27,16 +28,35 @@ static json_t *user_of(const struct registry_record *m)
 
 /* ---- where they are kept -------------------------------------------------------------------------- */
 
-static void databases(struct api_call *c)
+static json_t *database_of(const struct api_call *c)
 {
-    json_t *all = json_array(), *o = json_object();
+    json_t *o = json_object();
     json_put(o, "id", json_of_str(DEVICE_DATABASE));
     json_put(o, "mechanism", json_of_str("password_based"));
     json_put(o, "backend", json_of_str("built_in_database"));
     json_put(o, "user_id_type", json_of_str("username"));
     json_put(o, "enable", json_boolean(devices_are_let_in(c->api->devices)));
-    json_push(all, o);
-    api_reply(c, 200, all);
+    return o;
+}
+
+static void databases(struct api_call *c)
+{
+    api_reply(c, 200, json_pack("[o]", database_of(c)));
+}
+
+static void database_answer(struct api_call *c)
+{
+    api_reply(c, 200, database_of(c));
+}
+
+static void database_add(struct api_call *c)
+{
+    if (devices_are_let_in(c->api->devices))
+        api_fail(c, 409, "ALREADY_EXISTS", "The built-in database is in use already.");
+    else if (json_bool(c->body, "enable", true))
+        switch_call_run(c, SWITCH_AUTHENTICATION, database_answer);
+    else
+        database_answer(c);
 }
 
 /* Every call names the database; there is one. */
@@ -53,7 +73,8 @@ static bool is_database(struct api_call *c)
 static bool is_wanted(const struct api_call *c, const struct registry_record *m)
 {
     const json_t *wanted = json_object_get(c->query, "is_superuser");
-    return !wanted || json_is_true(wanted) == m->is_superuser;
+    return (!wanted || json_is_true(wanted) == m->is_superuser) &&
+           walk_is(json_str(c->query, "user_id"), m->name);
 }
 
 static void list(struct api_call *c)
@@ -271,6 +292,11 @@ API_SHAPE(database_shape, "device_database", API_HAS("id", STRING, "What the oth
           API_HAS("mechanism", STRING, "password_based"), API_HAS("backend", STRING, "built_in_database"),
           API_HAS("user_id_type", STRING, "username"),
           API_HAS("enable", BOOL, "A listener lets these users in (authentication.built_in_database)"));
+API_SHAPE(database_body, "device_database_new", API_HAS_WORD("mechanism", "password_based", "password_based"),
+          API_HAS_WORD("backend", "built_in_database", "built_in_database"),
+          {"user_id_type", API_STRING, 0, 0, 0, "username", NULL, "username"},
+          API_MAY("enable", BOOL, "true by default"),
+          API_MAY("password_hash_algorithm", OBJECT, "Ignored: new passwords get Argon2id"));
 API_SHAPE(user_shape, "device_user", API_HAS("user_id", STRING, "User name"),
           API_HAS("is_superuser", BOOL, SUPERUSER));
 API_SHAPE(new_body, "device_user_new",
@@ -286,6 +312,7 @@ API_SHAPE(imported_shape, "device_user_imported", API_HAS("success", INT, "Users
 static const struct api_field list_query[] = {
     WALK_PAGE_FIELDS,
     ORDER_FIELDS("user_id|is_superuser", "the name"),
+    API_MAY("user_id", STRING, "This user name"),
     API_MAY("like_user_id", STRING, "Those with this in their names"),
     API_MAY("is_superuser", BOOL, "Only those who are, or are not"),
     {0},
@@ -306,6 +333,9 @@ static const struct api_field import_query[] = {
 const struct api_route api_routes_devices[] = {
     {ROUTE(GET, "", VIEWER, databases), .answer = API_LIST, .shape = &database_shape,
      .summary = "Where users of devices are kept"},
+    {ROUTE(POST, "", ADMIN, database_add), .body = &database_body, .body_form = API_ONE, .answer = API_ONE,
+     .shape = &database_shape, .summary = "Switch the users of devices on",
+     .refusals = "400 UPDATE_FAILED, 409 ALREADY_EXISTS, 503 SERVICE_UNAVAILABLE"},
     {ROUTE(GET, "/{id}/users", VIEWER, list), .query = list_query, .answer = API_PAGE, .shape = &user_shape,
      .summary = "A page of the users of devices; they are the same on all nodes",
      .refusals = "404 NOT_FOUND"},

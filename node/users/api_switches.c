@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/users/api_switches.h"
+
 #include "node/admin/api_parts.h"
 #include "node/admin/fan.h"
 #include "node/admin/reload.h"
@@ -52,6 +54,8 @@ struct turning {
     struct api_call *call;
     struct api_call *check; /* lists the switches of all nodes; NULL: not begun */
     enum err result;
+    enum device_switch which;
+    void (*on_success)(struct api_call *c);
 };
 
 static void turning_free(void *state)
@@ -74,12 +78,12 @@ static bool is_in_force(const json_t *rows, const char *node, const char *name)
 
 /* A node that runs, and does not follow, must not hide behind the others: it may still admit everybody. Nodes
  * that do not answer are named by the header Covey-Pending. */
-static void open_nodes_report(struct api_call *c, const struct api_call *check)
+static void open_nodes_report(struct api_call *c, const struct api_call *check, enum device_switch s)
 {
     json_t *nodes = fan_nodes(c);
     for (size_t i = 0; i < json_array_size(nodes) && c->status == 204; i++) {
         const char *node = json_string_value(json_array_get(nodes, i));
-        if (!json_object_get(check->missing_why, node) && !is_in_force(check->answer, node, api_param(c, 0)))
+        if (!json_object_get(check->missing_why, node) && !is_in_force(check->answer, node, switch_name(s)))
             api_fail(c, 400, "UPDATE_FAILED",
                      "The switch is on, but %s does not follow it: see that node's version, configuration "
                      "and alarms.",
@@ -98,7 +102,9 @@ static bool change_answer(struct api_call *c)
         api_fail(c, 400, "UPDATE_FAILED", "The switch takes effect when the configuration can be read: %s",
                  c->env->reload->fault);
     else if (t->check)
-        open_nodes_report(c, t->check);
+        open_nodes_report(c, t->check, t->which);
+    if (c->status == 204 && t->on_success)
+        t->on_success(c);
     return false;
 }
 
@@ -122,24 +128,28 @@ static void on_turned(void *arg, enum err result)
     fan_run(t->check, on_checked, t);
 }
 
-static void change(struct api_call *c)
+void switch_call_run(struct api_call *c, enum device_switch s, void (*on_success)(struct api_call *c))
 {
-    const enum device_switch s = switch_find(api_param_bytes(c, 0));
-    if (s == SWITCHES) {
-        api_fail(c, 404, "NOT_FOUND", "The switches are " SWITCH_NAMES ".");
-        return;
-    }
     if (fixed_by(c->env, s)) {
         api_fail(c, 400, "UPDATE_FAILED", "%s is set by %s: change it there.", switch_key(s),
                  fixed_by(c->env, s));
         return;
     }
     struct turning *t = c->state = mem_zalloc(sizeof *t);
-    t->call = c;
+    *t = (struct turning){.call = c, .which = s, .on_success = on_success};
     c->state_free = turning_free;
     c->step = change_answer;
     c->is_waiting = c->is_replicated = true;
     switch_turn(c->api->switches, s, json_bool(c->body, "enable", true), on_turned, t);
+}
+
+static void change(struct api_call *c)
+{
+    const enum device_switch s = switch_find(api_param_bytes(c, 0));
+    if (s == SWITCHES)
+        api_fail(c, 404, "NOT_FOUND", "The switches are " SWITCH_NAMES ".");
+    else
+        switch_call_run(c, s, NULL);
 }
 
 /* ---- the table ------------------------------------------------------------------------------------ */

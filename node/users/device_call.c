@@ -31,7 +31,7 @@ static void on_stored(void *arg, enum err result)
     api_call_wake(s->call);
 }
 
-static bool answer(struct api_call *c)
+bool device_store_answer(struct api_call *c)
 {
     struct storing *s = c->state;
     if (s->result != OK) {
@@ -75,7 +75,7 @@ void device_store(struct api_call *c, struct registry_record *v, uint32_t n, int
         c->state_free(c->state);
     c->state = s;
     c->state_free = storing_free;
-    c->step = answer;
+    c->step = device_store_answer;
     c->is_waiting = true;
     c->is_replicated = true;
     devices_put(c->api->devices, v, n, on_stored, s);

@@ -12,6 +12,8 @@
 /* devices_put() for a call, which waits for it and is answered then: with status and answer, which is taken,
  * or that it cannot be stored. */
 void device_store(struct api_call *c, struct registry_record *v, uint32_t n, int status, json_t *answer);
+/* The step that device_store() sets. A step that takes its place calls it first. */
+bool device_store_answer(struct api_call *c);
 /* Answers with the page of a table that the call asks for; like: part of a name, or NULL. */
 void device_page(struct api_call *c, enum registry_kind kind, const char *like,
                  bool (*is_wanted)(const struct api_call *c, const struct registry_record *m),

@@ -19,6 +19,8 @@ EXEMPT = {
     "route POST /user_sources/test": "it only tries a login",
     "route POST /plugins/install": "it is always refused",
     "route POST /login/*": "it needs an identity provider, and gives only a token for the API",
+    "route POST /authentication": "it is refused while the built-in users are in force; a step turns the same switch",
+    "route DELETE /authorization/*/rules": "it deletes the entries that all other steps need; steps delete each kind of them",
     "command cluster init": "it founds a cluster, and the steps have one",
     "command cluster join": "it merges two clusters, of which one gives up its users; the steps add nodes by token",
     "command cluster hold": "it is a part of that merge",

@@ -186,6 +186,8 @@ async def switches(op: Operator, dice: Random) -> None:
         await op.change("switches", f"devices switch {name} off")
         await op.check()
         await op.change("switches", (f"PUT /device_switches/{name}", {"enable": True}))
+    for call in ("POST /authorization/sources", "PUT /authorization/sources/built_in_database"):
+        await op.do(call, {"type": "built_in_database", "enable": True})
     await op.refuse("devices switch authentication perhaps")
 
 

@@ -54,8 +54,8 @@ async def subscriptions(op: Operator, dice: Random) -> None:
     await op.do("POST /publish/bulk", list(map(message, topics)))
     await op.refuse(f"subscriptions add {name} a/#/b 1", ("POST /publish", message("a/#")))
     await op.do(f"subscriptions del {name} {topics[0]}")
-    for topic in topics[1:]:
-        await op.do(f"POST /clients/{name}/unsubscribe", {"topic": topic})
+    await op.do(f"POST /clients/{name}/unsubscribe", {"topic": topics[1]})
+    await op.do(f"POST /clients/{name}/unsubscribe/bulk", [{"topic": topic} for topic in topics[2:]])
     await op.shows(f"/clients/{name}/subscriptions", "more", False)
 
 

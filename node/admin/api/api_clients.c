@@ -44,6 +44,11 @@ static bool state_is(const char *wanted, bool is_connected)
     return !wanted || (strcmp(wanted, "connected") == 0) == is_connected;
 }
 
+static bool is_between(const json_t *query, const char *from, const char *to, int64_t n)
+{
+    return json_int(query, from, n) <= n && n <= json_int(query, to, n);
+}
+
 static bool fields_match(const json_t *q, const struct inspect_session *s)
 {
     const char *username = json_str(q, "username");
@@ -59,6 +64,9 @@ static bool fields_match(const json_t *q, const struct inspect_session *s)
            walk_is(json_str(q, "ip_address"), bytes_str(s->address)) &&
            state_is(json_str(q, "conn_state"), s->is_connected) &&
            flag_is(q, "clean_start", s->clean_start) && json_int(q, "proto_ver", s->version) == s->version &&
+           walk_is(json_str(q, "proto_name"), bytes_str(s->version == 3 ? "MQIsdp" : "MQTT")) &&
+           is_between(q, "gte_mqueue_len", "lte_mqueue_len", (int64_t)s->queued) &&
+           is_between(q, "gte_mqueue_dropped", "lte_mqueue_dropped", (int64_t)s->dropped) &&
            walk_contains(json_str(q, "like_clientid"), inspect_session_id(s)) &&
            walk_contains(json_str(q, "like_username"), inspect_session_username(s)) &&
            is_within(q, "gte_created_at", "lte_created_at", s->created_ms) &&
@@ -331,6 +339,7 @@ static const struct api_field clients_query[] = {
     {"conn_state", API_STRING, 0, 0, 0, "connected|idle|disconnected", NULL, "connected, or not"},
     API_MAY("clean_start", BOOL, "Asked for a new session"),
     {"proto_ver", API_INT, 0, 3, 5, NULL, NULL, "Version of MQTT"},
+    API_MAY("proto_name", STRING, "MQTT, or MQIsdp"),
     API_MAY("like_clientid", STRING, "Client ids with this in them"),
     API_MAY("like_username", STRING, "User names with this in them"),
     API_MAY("gte_created_at", STRING, "Sessions that began then or later"),
@@ -338,6 +347,10 @@ static const struct api_field clients_query[] = {
     API_MAY("gte_connected_at", STRING, "Connections that began then or later"),
     API_MAY("lte_connected_at", STRING, "Connections that began then or earlier"),
     API_MAY("lte_disconnected_at", STRING, "Sessions whose client has been away since then or earlier"),
+    API_MAY("gte_mqueue_len", INT, "Sessions with at least so many queued messages"),
+    API_MAY("lte_mqueue_len", INT, "Sessions with at most so many queued messages"),
+    API_MAY("gte_mqueue_dropped", INT, "Sessions with at least so many dropped messages"),
+    API_MAY("lte_mqueue_dropped", INT, "Sessions with at most so many dropped messages"),
     API_MAY("holds_queue", BOOL, "Whether the session is a bridge or a member of a work queue"),
     {"ban_as", API_STRING, 0, 0, 0, BAN_AS_NAMES, NULL,
      "With ban_who: only the clients that such a ban would hit"},

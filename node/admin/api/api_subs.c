@@ -25,6 +25,9 @@ static bool topic_is(const json_t *q, const struct inspect_sub *s)
     const char *exact = json_str(q, "topic"), *name = json_str(q, "match_topic");
     if (name && !topic_match(inspect_sub_filter(s), bytes_str(name)))
         return false;
+    const struct bytes filter = json_bytes(q, "matched_by");
+    if (filter.n && !topic_match(filter, inspect_sub_filter(s)))
+        return false;
     if (!exact)
         return true;
     json_t *text = subject_topic(s);
@@ -52,8 +55,8 @@ static bool has_any(const json_t *query, const char *const names[])
 /* Begins a walk whose `filter` is the query if that has more conditions than `search`. */
 static void subs_walk_begin(struct api_call *c, const struct walk_kind *kind)
 {
-    static const char *const conditions[] = {"clientid", "qos",         "durable", "share_group",
-                                             "topic",    "match_topic", "node",    NULL};
+    static const char *const conditions[] = {"clientid",    "qos",        "durable", "share_group", "topic",
+                                             "match_topic", "matched_by", "node",    NULL};
     walk_begin(c, kind, WALK_SOME);
     ((struct walk *)c->state)->filter = has_any(c->query, conditions) ? c->query : NULL;
 }
@@ -89,7 +92,13 @@ static const struct walk_kind all_subs = {
 
 static void list(struct api_call *c)
 {
-    subs_walk_begin(c, &all_subs);
+    const struct bytes filter = json_bytes(c->query, "matched_by");
+    const enum topic_verdict verdict =
+        filter.n ? topic_filter_parse(filter, 0, &(struct topic_filter){0}) : TOPIC_OK;
+    if (verdict != TOPIC_OK)
+        api_fail(c, 400, "BAD_REQUEST", "matched_by: %s", topic_verdict_text(verdict));
+    else
+        subs_walk_begin(c, &all_subs);
 }
 
 /* ---- filters -------------------------------------------------------------------------------------- */
@@ -205,6 +214,15 @@ static enum act_result subscribe_one(struct api_call *c, const json_t *item, str
     return a->result;
 }
 
+static void withheld_report(const struct api_call *c, const struct act *a, json_t *answer)
+{
+    char id[LOG_ESCAPED_MAX], filter[LOG_ESCAPED_MAX];
+    json_put(answer, "withheld", json_of_str(a->withheld));
+    LOG(c->env->conf.log, LOG_WARNING,
+        "acl withholds messages of a new subscription client_id=\"%s\" filter=\"%s\"",
+        log_escape(id, a->client_id), log_escape(filter, a->item.filter));
+}
+
 static json_t *subscribed(const struct api_call *c, const struct act *a)
 {
     json_t *o = json_object();
@@ -218,6 +236,8 @@ static json_t *subscribed(const struct api_call *c, const struct act *a)
     json_put(o, "nl", json_of_u64(a->item.no_local));
     json_put(o, "rap", json_of_u64(a->item.retain_as_published));
     json_put(o, "rh", json_of_u64(a->item.retain_handling));
+    if (*a->withheld)
+        withheld_report(c, a, o);
     return o;
 }
 
@@ -265,6 +285,15 @@ static void unsubscribe(struct api_call *c)
         api_reply(c, 204, NULL);
 }
 
+static void unsubscribe_bulk(struct api_call *c)
+{
+    struct act a = {.result = ACT_OK};
+    for (size_t i = 0; i < json_array_size(c->body) && a.result == ACT_OK; i++)
+        unsubscribe_one(c, json_array_get(c->body, i), &a);
+    if (!act_failed(c, &a))
+        api_reply(c, 204, NULL);
+}
+
 /* ---- the table ------------------------------------------------------------------------------------ */
 
 API_SHAPE(subscribe_shape, "subscribe",
@@ -278,7 +307,8 @@ API_SHAPE(unsubscribe_shape, "unsubscribe",
 API_SHAPE(subscribed_shape, "subscribed", API_HAS("node", STRING, "The node of the client"),
           API_HAS("clientid", STRING, "Client identifier"), API_HAS("topic", STRING, "Topic filter"),
           API_HAS("qos", INT, "Highest QoS that it is sent"), API_HAS("nl", INT, "No Local"),
-          API_HAS("rap", INT, "Retain As Published"), API_HAS("rh", INT, "Retain Handling"));
+          API_HAS("rap", INT, "Retain As Published"), API_HAS("rh", INT, "Retain Handling"),
+          API_MAY("withheld", STRING, "Why the ACL keeps messages of this filter from the client"));
 API_SHAPE(topic_shape, "topic", API_HAS("topic", STRING, "Topic filter"),
           API_HAS("node", STRING,
                   "The node to which messages are routed; for persistent sessions, their leader"));
@@ -291,6 +321,7 @@ static const struct api_field subs_query[] = {
     {"qos", API_INT, 0, 0, 2, NULL, NULL, "Only those of this QoS"},
     API_MAY("topic", STRING, "This topic filter"),
     API_MAY("match_topic", STRING, "Filters that a message of this topic goes to"),
+    API_MAY("matched_by", STRING, "Filters that this filter matches, as if they were topics"),
     API_MAY("share_group", STRING, "Shared subscriptions of this group"),
     API_MAY("durable", BOOL, "Only those that outlive the connection, or not"),
     {0},
@@ -319,6 +350,9 @@ const struct api_route api_routes_subs[] = {
      .summary = "Add several subscriptions to a client; stops at the first refusal"},
     {OF_CLIENT(API_POST, "unsubscribe", API_ADMIN, unsubscribe), .body = &unsubscribe_shape,
      .body_form = API_ONE, .summary = "Unsubscribe a client"},
+    {OF_CLIENT(API_POST, "unsubscribe/bulk", API_ADMIN, unsubscribe_bulk), .body = &unsubscribe_shape,
+     .body_form = API_LIST,
+     .summary = "Remove several subscriptions of a client; stops at the first refusal"},
     {.method = API_GET,
      .path = "/subscriptions",
      .scope = API_ALL,

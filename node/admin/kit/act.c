@@ -2,11 +2,15 @@
 #include "node/admin/kit/act.h"
 
 #include "node/admin/kit/ask.h"
+#include "node/core/access/gate.h"
 #include "node/core/conn.h"
 #include "node/core/retain/retained.h"
 #include "node/core/session/session.h"
 #include "node/core/session/will.h"
 #include "node/core/subscribe.h"
+#include "proto/topic/topic.h"
+
+#include <stdio.h>
 
 static const char kicked[] = "Ended by an administrator";
 
@@ -43,6 +47,15 @@ static void act_answer(struct act *a, enum reason code)
     a->result = code < RC_UNSPECIFIED_ERROR ? ACT_OK : ACT_REFUSED;
 }
 
+static void withheld_find(struct shard *sh, struct session *s, struct act *a)
+{
+    struct topic_filter f;
+    if (topic_filter_parse(a->item.filter, 0, &f) != TOPIC_OK)
+        return;
+    const char *why = gate_explain(sh, s, ACL_SUBSCRIBE, f.filter);
+    snprintf(a->withheld, sizeof a->withheld, "%s", why ? why : "");
+}
+
 void act_subscribe(struct shard *sh, void *arg)
 {
     struct act *a = arg;
@@ -52,6 +65,8 @@ void act_subscribe(struct shard *sh, void *arg)
         return;
     }
     act_answer(a, session_subscribe(s, &a->item, 0, GRANTED_BY_OTHERS, &a->text));
+    if (a->result == ACT_OK)
+        withheld_find(sh, s, a);
     if (a->result == ACT_OK && s->conn && s->conn->replay)
         replay_run(s->conn);
 }

@@ -16,8 +16,9 @@ struct act {
     struct subscribe_item item; /* of the subscribe; its filter of the unsubscribe too */
     bool drops_will;            /* of the discard */
     enum act_result result;
-    enum reason code; /* of ACT_REFUSED */
-    const char *text; /* static, or NULL */
+    enum reason code;   /* of ACT_REFUSED */
+    const char *text;   /* static, or NULL */
+    char withheld[160]; /* of the subscribe: why the ACL denies deliveries of the filter, or "" */
 };
 
 /* Ends the client's connection; its session stays as long as it was to. ACT_NOT_FOUND: not connected. */

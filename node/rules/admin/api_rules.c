@@ -166,6 +166,14 @@ static void store(struct api_call *c, int status, const char *id, json_t *record
     secret_store(c, ACCOUNT_RULE, id, record, rule_stored);
 }
 
+static void rule_create(struct api_call *c, int status, const char *id)
+{
+    if (rule_registry_count(registry_of(c)) >= RULES_MAX)
+        api_fail(c, 400, "BAD_REQUEST", "There are %d rules already.", RULES_MAX);
+    else
+        store(c, status, id, record_of(c, id, NULL));
+}
+
 static void add(struct api_call *c)
 {
     const char *given = json_str(c->body, "id");
@@ -176,10 +184,8 @@ static void add(struct api_call *c)
         snprintf(id, sizeof id, "rule_%08x", randombytes_random());
     if (rule_registry_find(registry_of(c), id))
         api_fail(c, 400, "BAD_REQUEST", "id: there is a rule of this id");
-    else if (rule_registry_count(registry_of(c)) >= RULES_MAX)
-        api_fail(c, 400, "BAD_REQUEST", "There are %d rules already.", RULES_MAX);
     else
-        store(c, 201, id, record_of(c, id, NULL));
+        rule_create(c, 201, id);
 }
 
 /* Returns the rule that the path names. Replies with an error and returns NULL if the rule does not exist or
@@ -195,6 +201,10 @@ static const struct rule_entry *rule_editable(struct api_call *c)
 
 static void change(struct api_call *c)
 {
+    if (json_object_get(c->body, "sql") && !rule_registry_find(registry_of(c), api_param(c, 0))) {
+        rule_create(c, 200, api_param(c, 0));
+        return;
+    }
     const struct rule_entry *r = rule_editable(c);
     if (r)
         store(c, 200, r->id, record_of(c, r->id, r->record));
@@ -389,7 +399,8 @@ const struct api_route api_routes_rules[] = {
     {ROUTE(GET, "/rules/{id}", VIEWER, show), .answer = API_ONE, .shape = &rule_shape, .summary = "One rule",
      .refusals = "404 NOT_FOUND"},
     {ROUTE(PUT, "/rules/{id}", ADMIN, change), .body = &rule_change_body, .body_form = API_ONE,
-     .answer = API_ONE, .shape = &rule_shape, .summary = "Change a rule, or switch it off",
+     .answer = API_ONE, .shape = &rule_shape,
+     .summary = "Change a rule, or switch it off; with sql, create it if it is missing",
      .refusals = "404 NOT_FOUND"},
     {ROUTE(PUT, "/rules/{id}/enable/{enable}", ADMIN, rule_switch), .summary = "Switch a rule on or off",
      .refusals = "404 NOT_FOUND"},
