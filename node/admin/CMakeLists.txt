@@ -47,6 +47,7 @@ covey_library(NAME node_admin SOURCES
   health/login_alarm.c
   herald.c
   http.c
+  http/api_http.c
   http/download.c
   http/http_reply.c
   http/http_static.c

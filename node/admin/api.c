@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/api.h"
 
+#include "node/admin/http/api_http.h"
 #include "node/admin/api_parts.h"
-#include "node/admin/audit.h"
 #include "node/admin/everywhere.h"
 #include "node/admin/fan.h"
 #include "node/admin/front.h"
@@ -15,8 +15,6 @@
 #include "node/admin/replica/pending.h"
 #include "node/admin/routes.h"
 #include "node/admin/serve.h"
-#include "node/admin/timeline/change_list.h"
-#include "node/admin/timeline/timeline.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -34,14 +32,6 @@ struct request {
     struct api_call *call;
     char *path;
 };
-
-/* answer NULL: without a body. */
-static void reply(struct evhttp_request *req, int status, const json_t *answer)
-{
-    size_t n = 0;
-    char *text = answer ? json_text(answer, &n) : NULL;
-    http_reply_text(req, status, "application/json", text, n);
-}
 
 static void retry_put(struct evhttp_request *req, uint32_t retry_s)
 {
@@ -92,12 +82,7 @@ static void request_answer(struct request *r, const json_t *missing)
 {
     struct api_call *c = r->call;
     const bool is_file = c->route->answer == API_FILE;
-    const bool is_dry_run = json_bool(c->query, "dry_run", false) && c->status < 300;
-    if ((c->route->method != API_GET || is_file) && !c->route->is_unaudited && !is_dry_run) {
-        audit_log(c->env->conf.log, &c->who, c->route->method, r->path, c->status);
-        change_list_log(c->env->conf.log, "api", c->status < 300 ? c->changes : NULL);
-        timeline_add_call(c);
-    }
+    api_http_audit(c, r->path);
     if (r->req) {
         struct evhttp_request *req = r->req;
         if (c->retry_s)
@@ -108,7 +93,7 @@ static void request_answer(struct request *r, const json_t *missing)
         if (is_file && c->status == 200)
             download_begin(c, req);
         else
-            reply(req, c->status, c->answer);
+            api_http_reply(req, c->status, c->answer);
     }
     request_end(r);
 }
@@ -140,27 +125,6 @@ static void on_close(struct evhttp_connection *conn, void *arg)
 
 /* ---- requests ------------------------------------------------------------------------------------- */
 
-static bool method_of(struct evhttp_request *req, enum api_method *m)
-{
-    switch (evhttp_request_get_command(req)) {
-    case EVHTTP_REQ_GET:
-    case EVHTTP_REQ_HEAD:
-        *m = API_GET;
-        return true;
-    case EVHTTP_REQ_POST:
-        *m = API_POST;
-        return true;
-    case EVHTTP_REQ_PUT:
-        *m = API_PUT;
-        return true;
-    case EVHTTP_REQ_DELETE:
-        *m = API_DELETE;
-        return true;
-    default:
-        return false;
-    }
-}
-
 static void refuse_method(struct evhttp_request *req, unsigned allowed)
 {
     struct text t = {0};
@@ -174,29 +138,12 @@ static void refuse_method(struct evhttp_request *req, unsigned allowed)
     text_fini(&t);
 }
 
-static void read_and_run(struct request *r, enum api_method method)
+static void read_and_run(struct request *r)
 {
-    struct evhttp_request *req = r->req;
-    const struct evhttp_uri *uri = evhttp_request_get_evhttp_uri(req);
-    struct evkeyvalq *headers = evhttp_request_get_input_headers(req);
-    struct evbuffer *body = evhttp_request_get_input_buffer(req);
-    const char *query = evhttp_uri_get_query(uri);
-    char *address = NULL;
-    ev_uint16_t port;
-    size_t n = evbuffer_get_length(body);
-    evhttp_connection_get_peer(evhttp_request_get_connection(req), &address, &port);
-    struct front_request f = {
-        .method = method,
-        .query = query ? query : "",
-        .authorization = evhttp_find_header(headers, "Authorization"),
-        .content_type = evhttp_find_header(headers, "Content-Type"),
-        .fetch_site = evhttp_find_header(headers, "Sec-Fetch-Site"),
-        .address = address ? address : "",
-        .body = bytes_of(evbuffer_pullup(body, -1), n),
-    };
-    r->call->headers = headers;
+    const struct front_request f = api_http_read(r->req);
+    r->call->headers = evhttp_request_get_input_headers(r->req);
     bool may_run = front_read(r->call, &f);
-    evbuffer_drain(body, n);
+    evbuffer_drain(evhttp_request_get_input_buffer(r->req), f.body.n);
     if (may_run)
         fan_run(r->call, on_fan, r);
     else
@@ -205,11 +152,9 @@ static void read_and_run(struct request *r, enum api_method method)
 
 static void take(struct api *a, struct evhttp_request *req, const char *path)
 {
-    enum api_method method = API_METHODS;
     struct api_params params = {0};
     unsigned allowed = 0;
-    bool is_known = method_of(req, &method);
-    const struct api_route *route = api_route_find(is_known ? method : API_METHODS, path, &params, &allowed);
+    const struct api_route *route = api_route_find(api_http_method(req), path, &params, &allowed);
     if (!route && allowed) {
         refuse_method(req, allowed);
     } else if (!route) {
@@ -221,7 +166,7 @@ static void take(struct api *a, struct evhttp_request *req, const char *path)
         r->call = api_call_new(a, route);
         r->call->params = params;
         evhttp_connection_set_closecb(evhttp_request_get_connection(req), on_close, r);
-        read_and_run(r, method);
+        read_and_run(r);
     }
 }
 
@@ -229,21 +174,23 @@ static void take(struct api *a, struct evhttp_request *req, const char *path)
 static void describe(struct api *a, struct evhttp_request *req)
 {
     json_t *o = openapi_make(node_conf(a->env->conf.node)->version);
-    reply(req, 200, o);
+    api_http_reply(req, 200, o);
     json_decref(o);
 }
 
 bool api_take(struct api *a, struct evhttp_request *req, const char *path)
 {
     size_t n = sizeof prefix - 1;
-    enum api_method method;
     if (strcmp(path, "/api-docs") == 0 || strcmp(path, "/api-docs/swagger.json") == 0) {
-        if (method_of(req, &method) && method == API_GET)
+        if (api_http_method(req) == API_GET)
             describe(a, req);
         else
             refuse_method(req, 1u << API_GET);
         return true;
     }
+    modules_each (m)
+        if (m->http_take && m->http_take(a->env, req, path))
+            return true;
     if (strncmp(path, prefix, n) != 0 || path[n] != '/')
         return false;
     take(a, req, path + n);

@@ -19,6 +19,7 @@ struct evkeyvalq;
 struct api_window {
     uint64_t skip; /* of the rows that match */
     uint32_t take;
+    bool wants_count; /* of all rows that match, also if the list has to be read to its end for that */
     /* A later page of a sorted list takes two rounds, because most of the rows that are merged are not shown.
      */
     bool is_brief; /* the first round: no rows, but the columns for order_merge() */

@@ -392,8 +392,10 @@ static void page_begin(struct fan *f)
     uint64_t page = (uint64_t)page_number(f->head), limit = (uint64_t)page_limit(f->head);
     f->rows = json_array();
     f->is_counted = true;
-    f->window = (struct api_window){
-        .skip = (page - 1) * limit, .take = (uint32_t)limit + 1, .ids = f->head->window.ids};
+    f->window = (struct api_window){.skip = (page - 1) * limit,
+                                    .take = (uint32_t)limit + 1,
+                                    .wants_count = f->head->window.wants_count,
+                                    .ids = f->head->window.ids};
     if (sort_field(f) && page * limit > ORDER_DEPTH_MAX) {
         api_fail(f->head, 400, "BAD_REQUEST",
                  "page: a sorted list ends at row %d; filter it, or leave out sort", ORDER_DEPTH_MAX);

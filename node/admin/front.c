@@ -189,41 +189,23 @@ static bool is_permitted(struct api_call *c)
 
 /* ---- what ----------------------------------------------------------------------------------------- */
 
-static bool query_part(struct api_call *c, const char *p, size_t n, struct text *why)
+static bool query_add(void *call, const char *name, const char *value, struct text *why)
 {
-    size_t name_n = 0, value_n, unused;
-    char *copy = mem_dup(p, n);
-    for (size_t i = 0; i < n; i++)
-        copy[i] = copy[i] == '+' ? ' ' : copy[i];
-    while (name_n < n && copy[name_n] != '=')
-        name_n++;
-    size_t at = name_n < n ? name_n + 1 : n;
-    char *name = api_decode(copy, name_n, &unused), *value = api_decode(copy + at, n - at, &value_n);
-    bool is_good = name && value && api_query_add(c->route->query, c->query, name, value, why);
-    if (!name || !value)
-        text_add(why, "The query is not well formed.");
-    free(name);
-    free(value);
-    free(copy);
-    return is_good;
+    const struct api_call *c = call;
+    return api_query_add(c->route->query, c->query, name, value, why);
 }
 
 static bool query_read(struct api_call *c, const char *query)
 {
     struct text why = {0};
-    bool is_good = true;
-    for (const char *p = query; *p && is_good;) {
-        size_t n = strcspn(p, "&");
-        is_good = n == 0 || query_part(c, p, n, &why);
-        p += n + (p[n] == '&');
-    }
+    bool is_good = api_query_each(query, query_add, c, &why);
     if (!is_good)
         api_fail(c, 400, "BAD_REQUEST", "%.*s", (int)why.n, why.p);
     text_fini(&why);
     return is_good;
 }
 
-static bool has_type(const struct front_request *r, const char *type)
+bool front_has_type(const struct front_request *r, const char *type)
 {
     return r->content_type && strncasecmp(r->content_type, type, strlen(type)) == 0;
 }
@@ -232,9 +214,9 @@ static bool file_read(struct api_call *c, const struct front_request *r)
 {
     struct multipart_file file = {.content = r->body};
     const char *why = NULL;
-    if (has_type(r, "multipart/form-data"))
+    if (front_has_type(r, "multipart/form-data"))
         why = multipart_file(r->content_type, r->body, &file);
-    else if (!has_type(r, "text/csv") && !has_type(r, "application/json"))
+    else if (!front_has_type(r, "text/csv") && !front_has_type(r, "application/json"))
         return refuse(c, 415, "UNSUPPORTED_MEDIA_TYPE",
                       "The body must be application/json, text/csv or multipart/form-data.");
     if (why || !file.content.n)
@@ -254,9 +236,9 @@ static bool body_read(struct api_call *c, const struct front_request *r)
         return r->body.n == 0 || refuse(c, 400, "BAD_REQUEST", "This call takes no body.");
     if (c->route->has_optional_body && !r->body.n)
         return true;
-    if (c->route->takes_file && (!has_type(r, "application/json") || json_object_size(c->query)))
+    if (c->route->takes_file && (!front_has_type(r, "application/json") || json_object_size(c->query)))
         return file_read(c, r);
-    if (!has_type(r, "application/json"))
+    if (!front_has_type(r, "application/json"))
         return refuse(c, 415, "UNSUPPORTED_MEDIA_TYPE", "The body must be application/json.");
     if (!text_begin(&body))
         return refuse(c, 400, "BAD_REQUEST", "The body is UTF-16, and must be UTF-8.");
@@ -282,12 +264,17 @@ static bool is_of_another_site(const struct front_request *r)
            strcmp(r->fetch_site, "none") != 0;
 }
 
-bool front_read(struct api_call *c, const struct front_request *r)
+bool front_admit(struct api_call *c, const struct front_request *r)
 {
     snprintf(c->who.address, sizeof c->who.address, "%s", r->address);
     if (is_of_another_site(r))
         return refuse(c, 403, "FORBIDDEN", "Pages of other sites change nothing.");
     if (c->env->closes & CLOSES_API)
         return refuse(c, 503, "STORE_DAMAGED", "This node admits nobody while its store is damaged.");
-    return who_read(c, r->authorization) && is_permitted(c) && query_read(c, r->query) && body_read(c, r);
+    return who_read(c, r->authorization) && is_permitted(c);
+}
+
+bool front_read(struct api_call *c, const struct front_request *r)
+{
+    return front_admit(c, r) && query_read(c, r->query) && body_read(c, r);
 }

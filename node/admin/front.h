@@ -25,6 +25,9 @@ struct front_request {
 /* Fills in the call that a request asks for, allocated by api_call_new(). False: it is refused, c->status and
  * c->answer say how. */
 bool front_read(struct api_call *c, const struct front_request *r);
+/* The first half of front_read(): authenticates the request, and checks the role that c's route needs. */
+bool front_admit(struct api_call *c, const struct front_request *r);
+bool front_has_type(const struct front_request *r, const char *type); /* as its Content-Type */
 /* Returns true if this node accepts a login with these fields of a token, and then gives `who` its role. */
 bool front_login_accept(const struct api *a, const char *user, int64_t since, const struct token_sso *sso,
                         struct api_who *who);

@@ -7,6 +7,7 @@
 #include "node/admin/http/ws_proxy.h"
 #include "node/admin/http/http_reply.h"
 #include "node/admin/http/http_static.h"
+#include "node/admin/module.h"
 #include "node/io/own_name.h"
 #include "node/io/tls/certs.h"
 #include "proto/base/check.h"
@@ -67,14 +68,20 @@ bool http_query_is(const char *query, const char *name, const char *value)
 
 /* ---- answers -------------------------------------------------------------------------------------- */
 
+static const struct http_route *route_in(const struct http_route *table, const char *path)
+{
+    for (const struct http_route *r = table; r && r->path; r++)
+        if (strcmp(r->path, path) == 0)
+            return r;
+    return NULL;
+}
+
 static const struct http_route *route_find(const char *path)
 {
-    static const struct http_route *const tables[] = {http_routes_health, http_routes_metrics};
-    for (size_t i = 0; i < array_len(tables); i++)
-        for (const struct http_route *r = tables[i]; r->path; r++)
-            if (strcmp(r->path, path) == 0)
-                return r;
-    return NULL;
+    const struct http_route *r = route_in(http_routes_health, path);
+    modules_each (m)
+        r = r ? r : route_in(m->http_routes, path);
+    return r ? r : route_in(http_routes_metrics, path);
 }
 
 /* Whoever has a name in the DNS can let it point to a loopback address: his page, open in a browser here, may
@@ -289,9 +296,9 @@ static enum err listener_open(struct http *h, int at)
 {
     static const char *const names[] = {
         [ADMIN_HTTP] = "http", [ADMIN_HTTPS] = "https", [ADMIN_API_V4] = "api_v4"};
-    static const char *const hints[] = {[ADMIN_HTTP] = "dashboard.listeners.http.bind and .enable",
-                                        [ADMIN_HTTPS] = "dashboard.listeners.https.bind and .enable",
-                                        [ADMIN_API_V4] = "api_v4.bind"};
+    static const char *const keys[] = {[ADMIN_HTTP] = "dashboard.listeners.http.bind",
+                                       [ADMIN_HTTPS] = "dashboard.listeners.https.bind",
+                                       [ADMIN_API_V4] = "api_v4.bind"};
     const struct admin_http *conf = &h->env->conf.http[at];
     struct log_sink *log = h->env->conf.log;
     struct http_listener *l = &h->listeners[at];
@@ -307,7 +314,7 @@ static enum err listener_open(struct http *h, int at)
     if (!l->listener) {
         enum err e = error_of(errno);
         LOG(log, LOG_ERROR, "%s not started address=%s error=\"%s\"%s%s%s", names[at], conf->text,
-            strerror(errno), e == ERR_EXISTS ? " hint=\"see " : "", e == ERR_EXISTS ? hints[at] : "",
+            strerror(errno), e == ERR_EXISTS ? " hint=\"see " : "", e == ERR_EXISTS ? keys[at] : "",
             e == ERR_EXISTS ? "\"" : "");
         return e;
     }

@@ -12,7 +12,9 @@ struct api_route;
 struct command;
 struct ctl_listing;
 struct ctl_question;
+struct evhttp_request;
 struct health;
+struct http_route;
 struct node_id;
 struct replica;
 struct text;
@@ -64,6 +66,7 @@ struct admin_module {
     const struct ctl_listing *listings;
     const struct ctl_question *questions;
     const struct alarm_help *alarms[MODULE_TABLES_MAX];
+    const struct http_route *http_routes; /* paths that need no login (http.h) */
 
     /* Runs once a second. An alarm ends unless each tick raises it again. */
     void (*tick)(struct admin_env *env, uint64_t wall_ms);
@@ -77,6 +80,9 @@ struct admin_module {
     void (*metrics_put)(struct text *out, struct admin_env *env);
     /* Returns false if the request is not the module's. Otherwise calls r->done once, now or later. */
     bool (*serve)(struct admin_env *env, const struct peer_request *r);
+    /* Returns false if the path is not the module's. Otherwise answers the request, now or later
+     * (http/api_http.h). */
+    bool (*http_take)(struct admin_env *env, struct evhttp_request *req, const char *path);
     struct module_tables tables;
 
     /* The steps of the node's start, each in the order of the list. */

@@ -22,6 +22,8 @@ char *serve_request_write(const struct api_call *head, const struct api_window *
     json_put(o, "who", who);
     json_put(o, "skip", json_of_u64(window->skip));
     json_put(o, "take", json_of_u64(window->take));
+    if (window->wants_count)
+        json_put(o, "wants_count", json_true());
     if (window->is_brief)
         json_put(o, "is_brief", json_true());
     if (window->ids)
@@ -113,6 +115,7 @@ struct api_call *serve_request_read(struct api *a, const json_t *o)
     }
     c->window.skip = (uint64_t)json_int(o, "skip", 0);
     c->window.take = (uint32_t)json_int(o, "take", 0);
+    c->window.wants_count = json_bool(o, "wants_count", false);
     c->window.is_brief = json_bool(o, "is_brief", false);
     c->window.ids = json_incref(json_object_get(o, "ids"));
     const char *name = json_str(who, "name"), *address = json_str(who, "address");

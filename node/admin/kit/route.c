@@ -49,6 +49,36 @@ char *api_decode(const char *p, size_t n, size_t *out_n)
     return NULL;
 }
 
+static bool query_part(const char *p, size_t n, api_query_fn *add, void *arg, struct text *why)
+{
+    size_t name_n = 0, value_n, unused;
+    char *copy = mem_dup(p, n);
+    for (size_t i = 0; i < n; i++)
+        copy[i] = copy[i] == '+' ? ' ' : copy[i];
+    while (name_n < n && copy[name_n] != '=')
+        name_n++;
+    size_t at = name_n < n ? name_n + 1 : n;
+    char *name = api_decode(copy, name_n, &unused), *value = api_decode(copy + at, n - at, &value_n);
+    bool is_good = name && value && add(arg, name, value, why);
+    if (!name || !value)
+        text_add(why, "The query is not well formed.");
+    free(name);
+    free(value);
+    free(copy);
+    return is_good;
+}
+
+bool api_query_each(const char *query, api_query_fn *add, void *arg, struct text *why)
+{
+    bool is_good = true;
+    for (const char *p = query; *p && is_good;) {
+        size_t n = strcspn(p, "&");
+        is_good = n == 0 || query_part(p, n, add, arg, why);
+        p += n + (p[n] == '&');
+    }
+    return is_good;
+}
+
 void api_params_fini(struct api_params *p)
 {
     for (uint32_t i = 0; i < p->count; i++)
@@ -75,7 +105,7 @@ static bool param_take(struct api_params *params, const char *p, size_t n)
 }
 
 /* Part by part: what is in braces takes one whole part. */
-static bool path_match(const char *pattern, const char *path, struct api_params *params)
+bool api_path_match(const char *pattern, const char *path, struct api_params *params)
 {
     while (*pattern == '/' && *path == '/') {
         size_t want = strcspn(++pattern, "/"), have = strcspn(++path, "/");
@@ -99,7 +129,7 @@ const struct api_route *api_route_find(enum api_method method, const char *path,
     const struct api_route *table;
     for (size_t t = 0; (table = api_table_at(t)); t++) {
         for (const struct api_route *r = table; r->path; r++) {
-            bool matches = path_match(r->path, path, params);
+            bool matches = api_path_match(r->path, path, params);
             if (matches && r->method == method)
                 return r;
             *allowed |= matches ? 1u << r->method : 0;

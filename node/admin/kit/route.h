@@ -103,6 +103,15 @@ void api_params_fini(struct api_params *p);
 const struct api_route *api_route_find(enum api_method method, const char *path, struct api_params *params,
                                        unsigned *allowed);
 
+/* Matches a path against one pattern. `params` starts as zeros, and needs api_params_fini() in either case.
+ */
+bool api_path_match(const char *pattern, const char *path, struct api_params *params);
+
+/* Calls `add` with each decoded parameter of a query. Returns false if `add` does, or the query is malformed.
+ */
+typedef bool api_query_fn(void *arg, const char *name, const char *value, struct text *why);
+bool api_query_each(const char *query, api_query_fn *add, void *arg, struct text *why);
+
 /* A part of an address without its %XX, from malloc(), NUL-terminated; NULL: not well formed. */
 char *api_decode(const char *p, size_t n, size_t *out_n);
 /* Returns the path with `argument`, percent-encoded, in the place of its "{}", if it has one. From malloc().

@@ -141,14 +141,14 @@ void row_window_offer(struct row_window *w, const void *record)
         sorted_offer(w, record);
     } else if (w->skipped < w->call->window.skip) {
         w->skipped++;
-    } else if (!row_window_is_full(w)) {
+    } else if (json_array_size(w->rows) < w->call->window.take) {
         json_push(w->rows, w->kind->row(w->call, record));
     }
 }
 
 bool row_window_is_full(const struct row_window *w)
 {
-    return !w->is_sorted && json_array_size(w->rows) >= w->call->window.take;
+    return !w->is_sorted && !w->call->window.wants_count && json_array_size(w->rows) >= w->call->window.take;
 }
 
 static json_t *key_json(const struct brief *b)

@@ -48,7 +48,7 @@ struct row_window {
 void row_window_init(struct row_window *w, struct api_call *c, const struct window_kind *kind);
 void row_window_fini(struct row_window *w);
 void row_window_offer(struct row_window *w, const void *record);
-/* True if no further record can change the rows. */
+/* True if no further record can change the answer. */
 bool row_window_is_full(const struct row_window *w);
 /* Answers the call, for fan.c. Takes `count`, the number of all that match. With NULL it is the number of
  * offered records, or unknown if the window is full. */
