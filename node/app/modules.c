@@ -44,6 +44,7 @@
     X(timeline)          \
     X(damage)            \
     X(user_sources)      \
+    X(emqx_api)          \
     X(api_commands)      \
     X(stop_permit)       \
     X(zones)             \
