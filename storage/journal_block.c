@@ -31,8 +31,11 @@ static uint32_t sector_checksum(const uint8_t *sector, size_t i)
 
 static void sector_xor(uint8_t *restrict to, const uint8_t *restrict from)
 {
-    for (size_t at = 0; at < SECTOR_DATA_BYTES; at += sizeof(uint32_t))
-        be32_put(to + at, be32_get(to + at) ^ be32_get(from + at));
+    enum { VECTOR_PART_BYTES = SECTOR_DATA_BYTES / 16 * 16 }; /* -O2 vectorizes only a loop without a rest */
+    for (size_t at = 0; at < VECTOR_PART_BYTES; at++)
+        to[at] ^= from[at];
+    for (size_t at = VECTOR_PART_BYTES; at < SECTOR_DATA_BYTES; at++)
+        to[at] ^= from[at];
 }
 
 /* How much of the record the block has. */

@@ -76,13 +76,13 @@ static int key_cmp(enum tree_kind kind, struct bytes a, struct bytes b)
     return (size_get(a.p) > size_get(b.p)) - (size_get(a.p) < size_get(b.p));
 }
 
-static bool key_is_in_order(const struct subtree *t, struct bytes before, struct bytes key)
+static bool key_is_in_order(const struct subtree *t, struct bytes before, struct bytes key, bool is_last)
 {
     if (t->kind == TREE_FREE ? key.n != sizeof(size_t) : key.n == 0 || key.n > STORE_KEY_MAX)
         return false;
     if (t->ignores_order)
         return true;
-    if (t->high.n && key_cmp(t->kind, key, t->high) >= 0)
+    if (is_last && t->high.n && key_cmp(t->kind, key, t->high) >= 0)
         return false;
     return before.n ? key_cmp(t->kind, before, key) < 0 : !t->low.n || key_cmp(t->kind, t->low, key) <= 0;
 }
@@ -115,7 +115,7 @@ unsigned lmdb_page_verify(const struct verifier *v, const struct subtree *t, con
         used += bytes;
         if (t->depth > 1 && i == 0) /* LMDB ignores the first key of a branch */
             continue;
-        if (!key_is_in_order(t, before, e.key))
+        if (!key_is_in_order(t, before, e.key, i + 1 == n))
             return 0;
         before = e.key;
     }
