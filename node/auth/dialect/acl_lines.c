@@ -222,16 +222,18 @@ static bool share_prefix_cut(struct acl_entry *e)
     return strcmp(e->action, "subscribe_only") == 0;
 }
 
-static void entry_put(struct acl_lines *out, struct acl_entry e, bool is_eq)
+static void entry_put(const struct dialect *d, struct acl_lines *out, struct acl_entry e, bool is_eq)
 {
     is_eq |= cell_is(e.topic, "eq"); /* before a condition, the parser would take it for the keyword */
     /* In an ACL of EMQX, a wildcard at the start may also match $SYS. A denial keeps that reach. */
-    const bool is_wide = !e.allows && !is_eq && (e.topic.p[0] == '#' || e.topic.p[0] == '+');
-    if (is_wide && e.topic.p[0] == '#' && !(e.conditions && *e.conditions))
+    const bool reaches_sys = !e.allows || (d->wildcards_match_sys && strcmp(e.action, "publish") != 0);
+    const bool is_wide = reaches_sys && !is_eq && (e.topic.p[0] == '#' || e.topic.p[0] == '+');
+    if (is_wide && !e.allows && e.topic.p[0] == '#' && !(e.conditions && *e.conditions))
         e.topic.n = 0;
     line_put(out, &e, is_eq, "");
     if (is_wide && e.topic.n) {
         const bool is_all = e.topic.p[0] == '#';
+        e.action = e.allows && strcmp(e.action, "all") == 0 ? "subscribe" : e.action;
         e.topic = bytes_of(e.topic.p + !is_all, e.topic.n - !is_all);
         line_put(out, &e, false, is_all ? "$SYS/" : "$SYS");
     }
@@ -255,9 +257,9 @@ void acl_entry_add(struct lookup *l, struct acl_lines *out, struct acl_entry e)
         row_reject(l, &as_stored, "the topic %s",
                    fault ? fault : "has a placeholder that this dialect does not fill");
     else
-        entry_put(out, e, reading != READING_FILTER);
+        entry_put(l->dialect, out, e, reading != READING_FILTER);
     e.topic = bytes_of(meant.p, meant.n);
     if (reading == READING_BOTH && !e.allows && !topic_fault(e.topic))
-        entry_put(out, e, false);
+        entry_put(l->dialect, out, e, false);
     free(meant.p);
 }

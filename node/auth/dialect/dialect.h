@@ -20,6 +20,7 @@ struct dialect {
     struct hash_algorithm hash;
     bool is_salt_text; /* of go-auth, see stored_hash.h */
     bool has_superusers;
+    bool wildcards_match_sys;
     struct {
         const char *base_dn, *filter;
         bool binds; /* the server checks the password; otherwise Covey reads its hash */
