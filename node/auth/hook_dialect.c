@@ -47,8 +47,7 @@ struct hook_values hook_dialect_values(enum hook_dialect d, const struct hook_va
 {
     struct hook_values out = *v;
     bool is_publish = bytes_eq(v->action, bytes_str("publish"));
-    if (hook_dialect_is_by_status(d))
-        out.access = bytes_str(is_publish ? "2" : d == HOOK_DIALECT_EMQX4 ? "1" : "4");
+    out.access = bytes_str(is_publish ? "2" : d == HOOK_DIALECT_GO_AUTH ? "4" : "1");
     if (d == HOOK_DIALECT_EMQX4) {
         out.username = or_undefined(v->username);
         out.password = or_undefined(v->password);

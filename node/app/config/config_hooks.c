@@ -99,8 +99,8 @@ static void dialect_check(const struct hook_section *s)
     bool is_by_status = hook_dialect_is_by_status(h->dialect);
     if (h->response_mode != RESPONSE_STATUS && h->dialect != HOOK_DIALECT_GO_AUTH)
         hook_error(s, "response_mode", "needs the dialect go-auth");
-    if (!is_by_status && (strstr(h->url, "${access}") || strstr(h->body, "${access}")))
-        hook_error(s, "dialect", "must be emqx4 or go-auth, since the request has ${access}");
+    if (h->dialect == HOOK_DIALECT_NONE && (strstr(h->url, "${access}") || strstr(h->body, "${access}")))
+        hook_error(s, "dialect", "must be emqx4 or go-auth, or else emqx5, since the request has ${access}");
     if (s->use != HOOK_AUTHN || !*h->superuser_url)
         return;
     hook_error(s, "superuser_url",
