@@ -149,20 +149,25 @@ static void on_authenticated(struct shard *sh, const struct told_authenticated *
 /* ---- subscriptions -------------------------------------------------------------------------------- */
 
 static void emit_subscription(struct shard *sh, enum rule_event_type kind, const struct session *s,
-                              struct bytes filter, const struct subscription *sub)
+                              struct bytes filter, const struct told_subscribed *made)
 {
     struct event_fields f = begin(sh, kind);
     struct event_client who = rules_client(s, s->conn);
     fields_add_client(&f, &who, RULE_WANTS_ALL);
     fields_add(&f, "topic", value_text(filter));
-    if (sub)
-        fields_add(&f, "qos", value_int(sub->qos));
+    if (made) {
+        fields_add(&f, "qos", value_int(made->sub->qos));
+        fields_add(&f, "nl", value_int(made->sub->no_local));
+        fields_add(&f, "rap", value_int(made->sub->retain_as_published));
+        fields_add(&f, "rh", value_int(made->sub->retain_handling));
+        fields_add(&f, "is_new", value_bool(made->is_new));
+    }
     emit(sh, kind, &f, 0);
 }
 
 static void on_subscribed(struct shard *sh, const struct told_subscribed *t)
 {
-    emit_subscription(sh, ON_SESSION_SUBSCRIBED, t->session, t->filter, t->sub);
+    emit_subscription(sh, ON_SESSION_SUBSCRIBED, t->session, t->filter, t);
 }
 
 static void on_unsubscribed(struct shard *sh, const struct told_unsubscribed *t)

@@ -72,7 +72,10 @@ const struct rule_event_kind rule_event_kinds[] = {
      "\"is_anonymous\":[false,\"whether nobody was asked\"]," WHO ALL,
      "SELECT clientid, username FROM \"$events/client_check_authn_complete\" WHERE reason_code <> 'success'"},
     {"session.subscribed", "$events/session_subscribed", "Subscribed", "已订阅", "a client has subscribed",
-     "客户端订阅了主题", "{\"topic\":[\"plant/#\",\"topic filter\"],\"qos\":[1,\"QoS\"]," WHO ALL,
+     "客户端订阅了主题",
+     "{\"topic\":[\"plant/#\",\"topic filter\"],\"qos\":[1,\"QoS\"],"
+     "\"nl\":[0,\"No Local\"],\"rap\":[0,\"Retain As Published\"],\"rh\":[0,\"Retain Handling\"],"
+     "\"is_new\":[true,\"false if it replaces a subscription\"]," WHO ALL,
      "SELECT clientid, topic FROM \"$events/session_subscribed\" WHERE topic = '#'"},
     {"session.unsubscribed", "$events/session_unsubscribed", "Unsubscribed", "已取消订阅",
      "a client has unsubscribed", "客户端取消了订阅", "{\"topic\":[\"plant/#\",\"topic filter\"]," WHO ALL,
