@@ -33,6 +33,7 @@ covey_library(NAME node_app
     config/config_hooks.c
     config/config_keys.c
     config/config_listener_check.c
+    config/config_libraries.c
     config/config_load.c
     config/config_membership.c
     config/config_number.c

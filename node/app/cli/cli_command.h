@@ -59,6 +59,8 @@ int cli_ping(const struct cli *cli);
 int cli_pid(const struct cli *cli);
 /* cli_config.c */
 int cli_check_config(const struct cli *cli);
+/* As check-config, but loads no client library: the file may be meant for a container. */
+int cli_config_file_check(const struct cli *cli, const char *file);
 int cli_config(const struct cli *cli);
 /* cli_ctl.c */
 int cli_ctl(const struct cli *cli);

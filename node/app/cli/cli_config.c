@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/cli/cli_command.h"
 
+#include "node/app/config/config_libraries.h"
 #include "node/app/config/config_records.h"
 #include "node/app/config/config_show.h"
 #include "node/app/config/config_suggest.h"
@@ -53,15 +54,25 @@ struct config *cli_config_load(const struct cli *cli, enum config_files files)
     return conf;
 }
 
-int cli_check_config(const struct cli *cli)
+/* The messages of a connector wait on disk, but a user source refuses every login. */
+static void on_library_missing(void *report, enum library_need need, const char *path, const char *error)
+{
+    if (need != LIBRARY_FOR_DISABLED_CONNECTOR)
+        config_report_add(report, need == LIBRARY_FOR_LOGINS ? CONFIG_ERROR : CONFIG_WARNING, "", path, "%s",
+                          error);
+}
+
+static int check_and_print(const struct cli *cli, const char *named, bool loads_libraries)
 {
     struct config_report report;
     struct cli with_file = *cli;
-    if (cli->args_n)
-        with_file.config_file = cli->args[0];
+    if (named)
+        with_file.config_file = named;
     const char *file = cli_config_file(&with_file);
     config_report_init(&report);
     struct config *conf = load(&with_file, CONFIG_FILES_CHECKED, &report);
+    if (conf && loads_libraries)
+        config_libraries_check(conf->user_sources, conf->connectors, on_library_missing, &report);
     config_report_print(&report, stderr);
     if (!file)
         file = "no file, defaults and environment only";
@@ -71,10 +82,20 @@ int cli_check_config(const struct cli *cli)
         printf("%s: OK, %zu warning%s\n", file, report.n, report.n == 1 ? "" : "s");
     else
         printf("%s: OK\n", file);
-    int status = conf ? 0 : 1;
+    int status = conf && !report.errors ? 0 : 1;
     config_free(conf);
     config_report_fini(&report);
     return status;
+}
+
+int cli_check_config(const struct cli *cli)
+{
+    return check_and_print(cli, cli->args_n ? cli->args[0] : NULL, true);
+}
+
+int cli_config_file_check(const struct cli *cli, const char *file)
+{
+    return check_and_print(cli, file, false);
 }
 
 static void explain_fail(const char *path)

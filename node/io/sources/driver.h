@@ -25,7 +25,8 @@ struct driver {
     enum driver_result (*ask)(void *connection, const struct query *q, struct rows *out,
                               char error[CONNECTOR_ERROR_MAX]);
     void (*close)(void *connection);
-    const char *ping; /* the only word of a query that shows whether the server answers */
+    const char *ping;        /* the only word of a query that shows whether the server answers */
+    struct library *library; /* what open() loads; NULL: nothing */
 };
 
 /* Returns NULL if this build leaves the driver out (cmake/CoveyFeatures.cmake). */

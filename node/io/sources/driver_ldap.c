@@ -280,4 +280,4 @@ static void *on_open(const struct connector_conf *conf, char error[CONNECTOR_ERR
     return NULL;
 }
 
-const struct driver driver_ldap = {on_open, on_ask, on_close, "ping"};
+const struct driver driver_ldap = {on_open, on_ask, on_close, "ping", &library};

@@ -231,4 +231,4 @@ static enum driver_result on_ask(void *connection, const struct query *q, struct
     return result == DRIVER_BAD_VALUE ? cause_find(connection, q) : result;
 }
 
-const struct driver driver_mysql = {on_open, on_ask, on_close, "SELECT 1"};
+const struct driver driver_mysql = {on_open, on_ask, on_close, "SELECT 1", &library};

@@ -200,4 +200,4 @@ static enum driver_result on_ask(void *connection, const struct query *q, struct
     return result == DRIVER_FAILED && x.is_about_data ? cause_find(connection, &x) : result;
 }
 
-const struct driver driver_pgsql = {on_open, on_ask, on_close, "SELECT 1"};
+const struct driver driver_pgsql = {on_open, on_ask, on_close, "SELECT 1", &library};

@@ -89,4 +89,4 @@ static enum driver_result on_ask(void *connection, const struct query *q, struct
     return result;
 }
 
-const struct driver driver_redis = {on_open, on_ask, on_close, "PING"};
+const struct driver driver_redis = {on_open, on_ask, on_close, "PING", NULL};

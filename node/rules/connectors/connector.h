@@ -69,7 +69,8 @@ static inline void send_job_finish(struct send_job *job, enum send_result result
 }
 
 struct connector_type {
-    const char *name; /* "http" */
+    const char *name;        /* "http" */
+    struct library *library; /* what an instance loads; NULL: nothing */
     /* The server decides the jobs of one send() in the order given, so that a job which it accepts is
      * evidence against an earlier one which it has refused. */
     bool is_sequential;

@@ -438,6 +438,7 @@ static bool kafka_probe(void *instance, char error[CONNECTOR_ERROR_MAX])
 
 const struct connector_type connector_kafka = {
     .name = "kafka",
+    .library = &library,
     .validate = validate,
     .action_parse = action_parse,
     .open = kafka_open,

@@ -274,6 +274,7 @@ static bool mysql_probe(void *instance, char error[CONNECTOR_ERROR_MAX])
 
 const struct connector_type connector_mysql = {
     .name = "mysql",
+    .library = &library,
     .is_sequential = true,
     .validate = option_server_validate,
     .action_parse = action_parse,

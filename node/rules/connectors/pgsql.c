@@ -255,6 +255,7 @@ static bool pgsql_probe(void *instance, char error[CONNECTOR_ERROR_MAX])
 
 const struct connector_type connector_pgsql = {
     .name = "pgsql",
+    .library = &library,
     .is_sequential = true,
     .validate = option_servers_validate,
     .action_parse = action_parse,
