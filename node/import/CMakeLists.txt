@@ -2,8 +2,10 @@ covey_library(NAME node_import
   SOURCES
     emqx.c
     emqx_acl.c
+    emqx_api.c
     emqx_authn.c
     emqx_authz.c
+    emqx_auto_subscribe.c
     emqx_compose.c
     emqx_data_export.c
     emqx_env.c
@@ -11,19 +13,24 @@ covey_library(NAME node_import
     emqx_http.c
     emqx_jwt.c
     emqx_listeners.c
+    emqx_loaded.c
     emqx_mounts.c
     emqx_plugin_http.c
-  emqx_plugins.c
+    emqx_plugins.c
     emqx_releases.c
     emqx_rules.c
     emqx_settings.c
+    emqx_shipped.c
     emqx_sources.c
+    emqx_tables.c
     emqx_users.c
+    emqx_web_hook.c
     hocon.c
     hocon_items.c
     import.c
     json_list.c
     listeners.c
+    mnesia.c
     mosquitto.c
     mosquitto_access.c
     mosquitto_bridges.c
@@ -35,5 +42,5 @@ covey_library(NAME node_import
     sources.c
     terms.c
     write.c
-  DEPS node_auth node_kit proto_topic proto_base
+  DEPS node_auth node_auth_dialect node_kit proto_topic proto_base
   LIBS PkgConfig::SODIUM PkgConfig::JANSSON PkgConfig::YAML)

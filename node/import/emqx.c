@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/import/emqx_i.h"
+#include "node/import/mnesia.h"
 #include "proto/base/check.h"
 #include "proto/base/textfile.h"
 
@@ -25,6 +26,23 @@ bool emqx_is_off(struct emqx *e, const char *under)
             items[k]->is_done = true;
     }
     return is_off;
+}
+
+const struct emqx_file *emqx_file_find(const struct emqx *e, enum emqx_kind kind)
+{
+    for (const struct emqx_file *f = e->files; f < e->files + e->files_n; f++)
+        if (f->kind == kind)
+            return f;
+    return NULL;
+}
+
+bool emqx_is_in_a_file(const struct emqx *e, const char *under)
+{
+    hocon_each (item, &e->conf, under)
+        for (const struct emqx_file *f = e->files; f < e->files + e->files_n; f++)
+            if (f->kind == EMQX_SETTINGS && item->at.line && strcmp(item->at.file, f->name) == 0)
+                return true;
+    return false;
 }
 
 /* ---- kinds of files ------------------------------------------------------------------------------- */
@@ -61,6 +79,10 @@ static const char *start_of(struct import *i, struct bytes text)
 static enum emqx_kind kind_of(struct import *i, const char *name, struct bytes text)
 {
     const char *start = start_of(i, text);
+    if (mnesia_is_backup(text))
+        return EMQX_TABLE;
+    if (has_ending(name, "loaded_plugins") || has_ending(name, "loaded_modules"))
+        return EMQX_LOADED;
     if (has_ending(name, ".csv") || has_ending(name, ".json") || has_ending(name, ".tsv") ||
         import_is_among(start, "user_id* \"user_id\"* sep=* [* {\"version\"*"))
         return EMQX_USERS;
@@ -87,88 +109,139 @@ static enum layer layer_of(const struct emqx_file *f)
                                                    : FILES;
 }
 
+/* A plugin's file has none of these sections, so it leaves emqx.conf as it is shipped. */
+static void settings_read(struct emqx *e, const struct emqx_file *f)
+{
+    const json_int_t before = e->conf.serial;
+    hocon_read(&e->conf, f->name, f->text);
+    e->has_settings_file |= has_ending(f->role, "emqx.conf");
+    for (const struct hocon_item *item = e->conf.v; item < e->conf.v + e->conf.n; item++)
+        e->has_settings_file |= item->serial > before &&
+                                import_is_among(item->path, "node.* listener.* zone.* allow_anonymous acl_*");
+}
+
 static void layer_read(struct emqx *e, enum layer layer)
 {
-    struct emqx_variables variables = {0};
     for (const struct emqx_file *f = e->files; f < e->files + e->files_n && !e->i->failure; f++) {
         if (layer_of(f) != layer)
             continue;
-        if (!e->main || has_ending(f->role, "emqx.conf"))
+        if (!e->main || has_ending(f->role, "emqx.conf") ||
+            (layer == VARIABLES && !e->has_settings_file && e->is_4))
             e->main = f->name;
-        e->has_settings_file |= f->kind == EMQX_SETTINGS;
         e->has_cluster_hocon |= layer == DASHBOARD || has_ending(f->role, "cluster-override.conf");
         if (f->kind == EMQX_SETTINGS)
-            hocon_read(&e->conf, f->name, f->text);
-        else if (f->kind == EMQX_VARIABLES)
-            emqx_env_read(e, &variables, f->name, f->text);
-        else
-            emqx_compose_read(e, &variables, f->name, f->text);
+            settings_read(e, f);
     }
-    emqx_env_apply(e, &variables);
+}
+
+/* ---- the files of a container --------------------------------------------------------------------- */
+
+static bool has_file(const struct emqx *e, const char *role)
+{
+    for (const struct emqx_file *f = e->files; f < e->files + e->files_n; f++)
+        if (has_ending(f->role, strrchr(role, '/') + 1))
+            return true;
+    return false;
+}
+
+/* Adds a file that the container mounts, unless the command line has one of that name. */
+static void mounted_add(struct emqx *e, enum emqx_kind kind, const char *role)
+{
+    uint32_t n;
+    const char *name = has_file(e, role) ? NULL : emqx_mounted(e, role);
+    const char *text = name ? import_read(e->i, (struct import_place){name, 0}, name, &n) : NULL;
+    if (text) /* import_read() takes no more than IMPORT_FILES_MAX */
+        e->files[e->files_n++] = (struct emqx_file){name, bytes_of(text, n), kind, role};
+}
+
+/* A mounted directory has the files of all plugins, so only those of the loaded ones count. A file that is
+ * mounted by itself is meant to be used. */
+static void plugin_files_add(struct emqx *e)
+{
+    const char *names = import_text(e->i, "emqx_management emqx_dashboard emqx_retainer %s",
+                                    e->plugins.names ? e->plugins.names : "");
+    for (const char *p = names; *(p += strspn(p, " ")); p += strcspn(p, " "))
+        mounted_add(e, EMQX_SETTINGS, import_text(e->i, "etc/plugins/%.*s.conf", (int)strcspn(p, " "), p));
+    for (size_t k = 0; k < e->mounts_n && !e->plugins.is_whole; k++)
+        if (import_is_among(e->mounts[k].target, "/opt/emqx/etc/plugins/*"))
+            mounted_add(e, EMQX_SETTINGS, e->mounts[k].target);
+}
+
+static void unread_name(struct emqx *e, const char *role)
+{
+    if (has_file(e, role) || !emqx_may_have_own(e, role))
+        return;
+    e->has_unseen = true;
+    import_widen(e->i, e->i->service.place,
+                 "the container's %s is not read; if it has one, give that file too", role);
+}
+
+/* ---- the import ----------------------------------------------------------------------------------- */
+
+/* The variables say which files there are, and then override them. */
+static void all_read(struct emqx *e)
+{
+    struct emqx_variables variables = {0};
+    for (const struct emqx_file *f = e->files; f < e->files + e->files_n && !e->i->failure; f++)
+        if (f->kind == EMQX_VARIABLES)
+            emqx_env_read(e, &variables, f->name, f->text);
+        else if (f->kind == EMQX_COMPOSE)
+            emqx_compose_read(e, &variables, f->name, f->text);
+    mounted_add(e, EMQX_SETTINGS, "etc/emqx.conf");
+    if (!e->is_4) {
+        mounted_add(e, EMQX_SETTINGS, "etc/base.hocon");
+        mounted_add(e, EMQX_SETTINGS, "data/configs/cluster.hocon");
+    }
+    mounted_add(e, EMQX_LOADED, "data/loaded_plugins");
+    mounted_add(e, EMQX_LOADED, "data/loaded_modules");
+    emqx_loaded_read(e, &variables);
+    plugin_files_add(e);
+    for (int layer = BASE; layer < LAYERS; layer++) {
+        layer_read(e, (enum layer)layer);
+        if (layer == VARIABLES)
+            emqx_env_apply(e, &variables);
+    }
 }
 
 static void all_take(struct emqx *e)
 {
-    for (int layer = BASE; layer < LAYERS; layer++)
-        layer_read(e, (enum layer)layer);
-    if (e->i->failure)
-        return;
     emqx_version_settle(e);
+    if (!e->has_settings_file)
+        unread_name(e, "etc/emqx.conf");
+    if (!e->is_4)
+        unread_name(e, "data/configs/cluster.hocon");
+    emqx_shipped_settings(e);
     emqx_exhook(e);
     emqx_listeners(e);
     emqx_plugins(e);
     emqx_authn(e);
     emqx_authz(e);
+    emqx_web_hook(e);
     emqx_rules(e);
+    emqx_api(e);
     emqx_rest(e);
-}
-
-/* Adds the files of settings that the container has, unless the command line has one for the same layer. */
-static void mounted_add(struct emqx *e, struct emqx_file *files)
-{
-    static const char *const roles[] = {"etc/base.hocon", "data/configs/cluster.hocon", "etc/emqx.conf"};
-    for (size_t k = 0; k < array_len(roles) && !e->i->failure; k++) {
-        struct emqx_file f = {.kind = EMQX_SETTINGS, .role = roles[k]};
-        bool is_given = false;
-        uint32_t n;
-        for (size_t at = 0; at < e->files_n; at++)
-            is_given |= layer_of(&files[at]) == layer_of(&f);
-        if (is_given)
-            continue;
-        f.name = emqx_mounted(e, f.role);
-        const char *text = f.name ? import_read(e->i, (struct import_place){f.name, 0}, f.name, &n) : NULL;
-        if (text) { /* import_read() takes no more than IMPORT_FILES_MAX */
-            f.text = bytes_of(text, n);
-            files[e->files_n++] = f;
-        } else if (layer_of(&f) != BASE && (e->is_built || emqx_is_mounted(e, f.role))) {
-            e->has_unseen = true;
-            import_widen(e->i, e->service,
-                         "the container's %s is not read; if it has one, give that file too", f.role);
-        }
-    }
 }
 
 bool import_emqx(struct import *i, const char *const *names, size_t names_n)
 {
     struct emqx_file files[IMPORT_FILES_MAX];
-    struct emqx e = {.i = i, .files = files, .files_n = names_n};
+    struct emqx e = {.i = i, .files = files, .files_n = names_n, .ports = ""};
     if (names_n > IMPORT_FILES_MAX)
         return import_fail(i, (struct import_place){"", 0}, "too many files");
     for (size_t n = 0; n < names_n; n++) {
         uint32_t text_n = 0;
-        const char *text = import_read(i, (struct import_place){names[n], 0}, names[n], &text_n);
+        const char *text = import_read_any(i, (struct import_place){names[n], 0}, names[n], &text_n);
         if (text && import_is_blank(bytes_of(text, text_n)))
             import_fail(i, (struct import_place){names[n], 0}, "is empty: is it whole?");
         if (i->failure || import_is_foreign(i, names[n], bytes_of(text, text_n)))
             return false;
         struct bytes all = bytes_of(text, text_n);
         files[n] = (struct emqx_file){names[n], all, kind_of(i, names[n], all), names[n]};
-        if (files[n].kind == EMQX_COMPOSE)
-            emqx_compose_mounts(&e, names[n], all);
     }
-    mounted_add(&e, files);
     hocon_init(&e.conf, i);
-    all_take(&e);
+    all_read(&e);
+    if (!i->failure)
+        all_take(&e);
     hocon_fini(&e.conf);
     return import_finish(i);
 }

@@ -5,6 +5,7 @@
 #include "node/kit/pattern.h"
 #include "proto/base/check.h"
 #include "proto/topic/topic.h"
+#include "proto/topic/utf8.h"
 
 /* acl.conf: {allow|deny, WHO, ACTION, TOPICS}. What Covey cannot say in the same way it says more strictly:
  * an entry that allows is left out, and one that denies applies to more. */
@@ -20,8 +21,8 @@ struct entry {
 
 static void stricter(const struct entry *r, const char *why)
 {
-    import_note_add(r->e->i, r->at, "this ACL entry %s; %s; see docs/guide/authorization.md",
-                    r->allows ? "is left out" : "denies more than before", why);
+    import_break(r->e->i, r->at, "this ACL entry %s; %s; see docs/guide/authorization.md",
+                 r->allows ? "is left out" : "denies more than before", why);
 }
 
 /* ---- topics --------------------------------------------------------------------------------------- */
@@ -55,7 +56,7 @@ const char *emqx_placeholders_fit(struct emqx *e, struct bytes text)
 }
 
 /* Version 4 has %c and %u, as whole levels; version 5 has ${..}. To each the other's are plain text. */
-static bool has_text_for_placeholder(const struct emqx *e, struct bytes filter)
+bool emqx_has_text_for_placeholder(const struct emqx *e, struct bytes filter)
 {
     struct bytes level;
     for (uint32_t at = 0; topic_level_next(filter, &at, &level);)
@@ -82,7 +83,7 @@ static const char *filter_read(const struct entry *r, const struct term *topic,
     const char *fitted = entry->is_literal ? "" : emqx_placeholders_fit(r->e, entry->filter);
     if (!fitted)
         return "it has a placeholder that Covey cannot fill as EMQX did";
-    if (!entry->is_literal && r->allows && has_text_for_placeholder(r->e, entry->filter))
+    if (!entry->is_literal && r->allows && emqx_has_text_for_placeholder(r->e, entry->filter))
         import_widen(r->e->i, r->at,
                      "this version of EMQX took a placeholder of this entry for text; here it is "
                      "the client's name or id");
@@ -100,10 +101,12 @@ static void topic_take(const struct entry *r, struct import_acl_entry entry, con
         entry.filter.n = 0;
         entry.is_literal = false;
     }
-    if (!r->allows &&
-        !*r->conditions) /* in version 4, which has no conditions, a wildcard also matches $SYS */
-        import_acl_add_wide_denial(r->e->i, &entry);
-    else if (!why || !r->allows)
+    if (why && r->allows)
+        return;
+    /* In version 4, which has no conditions, a wildcard also matches $SYS. */
+    if ((!r->allows || r->e->is_4) && !*r->conditions)
+        import_acl_add_wide(r->e->i, &entry);
+    else
         import_acl_add(r->e->i, &entry);
 }
 
@@ -135,6 +138,11 @@ static void unknown_take(const struct entry *r, const char *why)
         subject_take(r, "all", bytes_of("", 0));
 }
 
+static bool is_name(struct bytes text)
+{
+    return text.n && !import_has_control(text) && utf8_is_valid(text);
+}
+
 static bool is_pattern(struct bytes text)
 {
     char why[120];
@@ -151,7 +159,7 @@ static void name_take(const struct entry *r, const char *who, const struct term 
     const struct term *text = is_re ? term_member(value, 1) : value;
     if (term_is(value, "all") && who[0] != 'a' && (!r->e->is_5 || !r->allows)) {
         subject_take(r, "all", bytes_of("", 0));
-    } else if (!text || text->kind != TERM_STRING || !text->text.n || import_has_control(text->text)) {
+    } else if (!text || text->kind != TERM_STRING || !is_name(text->text)) {
         unknown_take(r, "Covey cannot say which clients it is about");
     } else if (is_re && !is_pattern(text->text)) {
         unknown_take(r, "Covey cannot use its regular expression");
@@ -229,47 +237,71 @@ static bool conditions_read(struct entry *r, const struct term *action)
     return is_known;
 }
 
-static void entry_take(struct emqx *e, const struct term *t)
+/* Fills *r from the tuple `t`, which ends with `action` and the topics. action NULL: the entry is about
+ * everything. False: the entry is left out. */
+static bool entry_read(struct entry *r, struct emqx *e, const struct term *t, const struct term *action)
 {
-    struct entry r = {.e = e, .at = t->at, .allows = term_is(term_member(t, 0), "allow"), .action = "all"};
-    const struct term *action = term_member(t, 2), *topics = term_member(t, 3);
+    const struct term *topics = action ? action->next : NULL;
     const struct term *plain = action && action->kind == TERM_TUPLE ? term_member(action, 0) : action;
-    if ((!r.allows && !term_is(term_member(t, 0), "deny")) || !term_member(t, 1) || (action && !topics) ||
-        term_member(t, 4)) {
-        import_fail(e->i, t->at, "an ACL entry is {allow|deny, WHO, ACTION, TOPICS}");
-        return;
-    }
+    *r = (struct entry){.e = e, .at = t->at, .allows = term_is(term_member(t, 0), "allow"), .action = "all"};
+    if ((!r->allows && !term_is(term_member(t, 0), "deny")) || !term_member(t, 1) || (action && !topics) ||
+        term_member(t, 4))
+        return import_fail(e->i, t->at, "an ACL entry is {allow|deny, WHO, ACTION, TOPICS}");
     if (term_is(plain, "publish") || term_is(plain, "subscribe"))
-        r.action = term_is(plain, "publish") ? "publish" : "subscribe";
-    else if (action && !term_is(plain, "pubsub") && !term_is(plain, "all")) {
-        import_fail(e->i, t->at, "publish, subscribe or all is expected");
-        return;
-    }
-    r.topics = term_is(topics, "all") ? NULL : topics;
-    if (plain != action && !conditions_read(&r, action)) {
-        stricter(&r, "it has a condition that Covey does not know");
-        if (r.allows)
-            return;
-    }
-    who_take(&r, term_member(t, 1));
+        r->action = term_is(plain, "publish") ? "publish" : "subscribe";
+    else if (action && !term_is(plain, "pubsub") && !term_is(plain, "all"))
+        return import_fail(e->i, t->at, "publish, subscribe or all is expected");
+    r->topics = term_is(topics, "all") ? NULL : topics;
+    if (plain == action || conditions_read(r, action))
+        return true;
+    stricter(r, "it has a condition that Covey does not know");
+    return !r->allows;
 }
 
 void emqx_acl(struct emqx *e, const char *file, struct bytes text)
 {
     struct import_place at = {file, 1};
+    struct entry r;
     const struct term *t;
     e->i->has_acl = true;
     while (!e->i->failure && (t = term_next(e->i, &text, &at)))
-        entry_take(e, t);
+        if (entry_read(&r, e, t, term_member(t, 2)))
+            who_take(&r, term_member(t, 1));
 }
 
-bool emqx_acl_ban(struct emqx *e, const char *kind, const char *who)
+/* An entry is {allow|deny, ACTION, TOPIC}. EMQX 5.10 has a further WHO before the action. */
+void emqx_acl_stored(struct emqx *e, const char *who, const struct term *name, const struct term *list)
 {
-    struct import_acl_entry denial = {
+    struct entry r;
+    for (const struct term *t = list->first; t; t = t->next) {
+        const bool has_who = term_member(t, 3) != NULL;
+        const bool is_narrower = has_who && !term_is(term_member(t, 1), "all");
+        if (!entry_read(&r, e, t, term_member(t, has_who ? 2 : 1)))
+            continue;
+        if (is_narrower)
+            stricter(&r, "it has a further condition on the client");
+        if (is_narrower && r.allows)
+            continue;
+        if (who)
+            name_take(&r, who, name);
+        else
+            subject_take(&r, "all", bytes_of("", 0));
+    }
+}
+
+/* A ban refused the connection, which the ACL cannot. */
+void emqx_ban_take(struct emqx *e, struct import_place at, const char *kind, const char *who)
+{
+    const struct import_acl_entry denial = {
         .who = who_of(e->i, bytes_str(kind)), .user = bytes_str(who), .action = "all"};
-    if (!denial.who || !*who || import_has_control(denial.user) ||
-        (denial.who[0] == 'a' && !import_is_address(e->i, denial.user)))
-        return false;
+    if (!denial.who || !is_name(denial.user) ||
+        (denial.who[0] == 'a' && !import_is_address(e->i, denial.user))) {
+        import_doubt(e->i, at, "a ban");
+        return;
+    }
     import_acl_add(e->i, &denial);
-    return true;
+    import_widen(e->i, at,
+                 "the ban of the %s \"%s\" is a denial in acl.conf now, without an end; the client can still "
+                 "log in; ban it again with covey ctl ban add",
+                 kind, who);
 }

@@ -5,10 +5,11 @@
  * have its own; an empty chain admits everybody. Version 4 has allow_anonymous. */
 
 struct chain {
-    bool is_given;  /* the files have the key, if only as [] */
-    bool has_some;  /* an authenticator is enabled */
-    bool has_users; /* the chain has the built-in database */
-    bool has_http;  /* the server that authentication.http names */
+    const char *name; /* as the table of users has it */
+    bool is_given;    /* the files have the key, if only as [] */
+    bool has_some;    /* an authenticator is enabled */
+    bool has_users;   /* the chain has the built-in database */
+    bool has_http;    /* the server that authentication.http names */
     bool is_http_first;
     bool has_sources;    /* the user sources, all of which are in one chain */
     const char *methods; /* all that are carried over, each behind ", " */
@@ -20,6 +21,7 @@ struct authn {
     struct emqx *e;
     struct emqx_hash hash;
     struct import_place database; /* the first built-in database; file NULL: none */
+    const char *database_chain;   /* the name of its chain */
     const struct hocon_item *bootstrap;
     bool has_export;
     bool has_http;
@@ -91,16 +93,18 @@ static void database_take(struct authn *a, struct chain *c, const char *under, s
     c->has_users = true;
     method_add(a, c, of_users);
     other_name(a, c);
-    if (id_type && strcmp(id_type->value, "username") != 0)
-        import_widen(
-            e->i, id_type->at,
-            "users are known by user name here, and may choose any client id; have clients send their "
-            "id as user name too");
+    if (id_type && strcmp(id_type->value, "username") != 0) {
+        import_break(e->i, id_type->at, "clients that log in by their client id are refused");
+        import_widen(e->i, id_type->at,
+                     "users are known by user name here, and may choose any client id; have clients send "
+                     "their id as user name too");
+    }
     if (a->database.file) {
         import_widen(e->i, at, "this database had users of its own; all imported users can log in here now");
         return;
     }
     a->database = at;
+    a->database_chain = c->name;
     a->bootstrap = hocon_take(&e->conf, under, "bootstrap_file");
     a->hash = (struct emqx_hash){.name = hocon_take_value(&e->conf, algorithm, "name", "sha256"),
                                  .position = hocon_take_value(&e->conf, algorithm, "salt_position", "prefix"),
@@ -154,11 +158,12 @@ static void authenticator_take(struct authn *a, struct chain *c, const char *und
 }
 
 /* A chain is a list of authenticators, or a single one. */
-static struct chain chain_take(struct authn *a, const char *path)
+static struct chain chain_take(struct authn *a, const char *name, const char *path)
 {
     struct emqx *e = a->e;
     const struct hocon_item *first = hocon_first(&e->conf, path), *list = hocon_find(&e->conf, "", path);
-    struct chain c = {.is_given = first != NULL,
+    struct chain c = {.name = name,
+                      .is_given = first != NULL,
                       .methods = "",
                       .at = first ? first->at : (struct import_place){e->main, 0}};
     bool is_single = false;
@@ -197,17 +202,19 @@ static void users_take(struct authn *a)
         if (f->kind == EMQX_USERS)
             emqx_users(e, f->name, f->text, &a->hash);
     }
+    const bool has_table = emqx_tables_users(e, a->database_chain, &a->hash);
+    a->has_export |= has_table;
     import_users_settle(e->i);
     if (text && e->i->users_n && !a->has_export)
         import_widen(e->i, file->at,
                      "these users have their first passwords again; if some were changed in EMQX, export the "
                      "users and give that file too");
-    if (a->database.file && !e->i->users_n)
-        import_break(e->i, a->database, "the users of the built-in database cannot log in");
-    if (a->database.file && !e->i->users_n)
-        import_note_add(e->i, a->database,
-                        "there are no users yet, and nobody can log in; export them in the dashboard of EMQX "
-                        "and give that file too, or covey passwd add");
+    if (!a->database.file || e->i->users_n || has_table)
+        return;
+    import_break(e->i, a->database, "the users of the built-in database cannot log in");
+    import_note_add(e->i, a->database,
+                    "there are no users yet, and nobody can log in; unpack the archive of emqx ctl data "
+                    "export and give its mnesia/* too, or covey passwd add");
 }
 
 /* ---- listeners ------------------------------------------------------------------------------------ */
@@ -220,7 +227,7 @@ static const char *why_unsure(const struct authn *a, const struct chain *c)
         return "a server of hooks may have refused them";
     if (e->other_logins.file || e->plugin_logins)
         return "a plugin may have refused them";
-    if (a->has_export && !a->database.file)
+    if ((a->has_export || (e->is_4 && e->i->has_users)) && !a->database.file)
         return "there are users with passwords";
     if (!e->is_4 && !c->is_given && !e->has_cluster_hocon)
         return "the dashboard of EMQX saves authentication in data/configs/cluster.hocon; give that file too";
@@ -260,6 +267,23 @@ static void certificate_take(struct authn *a, struct import_listener *l, bool is
                               "asked for more; if that is meant, set its authentication to [certificate]");
 }
 
+/* A server decides about every client, unless it ignores some. The remedy opens no other listener. */
+static void anonymous_name(const struct authn *a, struct import_listener *l, struct import_place at,
+                           const char *why)
+{
+    const struct emqx *e = a->e;
+    const bool has_server = e->has_exhook || (e->plugin_logins && strstr(e->plugin_logins, "http"));
+    if (!has_server && !e->plugin_logins && !e->i->users_n)
+        l->methods = "";
+    if (!l->is_disabled)
+        (has_server ? import_remind : import_break)(
+            e->i, at,
+            "the listener %s refuses anonymous clients; %s; if they are to connect there, set "
+            "%s.allow_anonymous%s",
+            l->id, why, l->under,
+            e->is_4 && !has_server ? "; if not, import again with allow_anonymous = false" : "");
+}
+
 static void listener_take(struct authn *a, struct import_listener *l, const struct chain *c)
 {
     struct emqx *e = a->e;
@@ -270,6 +294,9 @@ static void listener_take(struct authn *a, struct import_listener *l, const stru
     bool was_open =
         e->is_4 ? emqx_is_on(anonymous) : is_unchecked || (!c->has_some && (!enable || emqx_is_on(enable)));
     const char *unsure = was_open && !is_unchecked ? why_unsure(a, c) : NULL;
+    if (was_open && !unsure && anonymous && !anonymous->at.line &&
+        (!e->i->service.place.file || e->has_unseen))
+        unsure = "only the shipped emqx.conf admits them; give yours too";
     l->admits_anonymous = was_open && !unsure;
     if (is_unchecked || l->admits_anonymous)
         l->methods = "";
@@ -278,30 +305,29 @@ static void listener_take(struct authn *a, struct import_listener *l, const stru
     if (import_get(e->i, import_listener_key(e->i, l, "ssl_options.peer_cert_as_username")))
         certificate_take(a, l,
                          !was_open || (!is_unchecked && (e->has_exhook || e->other_logins.file ||
-                                                         e->plugin_logins || (e->is_4 && a->has_export))));
+                                                         e->plugin_logins || (e->is_4 && e->i->has_users))));
     else if (unsure)
-        import_note_add(e->i, anonymous ? anonymous->at : c->at,
-                        "anonymous clients are refused; %s; if EMQX admitted them, set mqtt.allow_anonymous",
-                        unsure);
+        anonymous_name(a, l, anonymous ? anonymous->at : c->at, unsure);
     else if (anonymous && !was_open && !import_is_among(anonymous->value, "false false_quick_deny"))
-        import_note_add(e->i, anonymous->at,
-                        "anonymous clients are refused; the value is neither true nor false");
+        import_break(e->i, anonymous->at,
+                     "anonymous clients are refused; the value is neither true nor false");
     else if (e->is_4 && !anonymous)
         import_note_add(e->i, c->at, "anonymous clients are refused, as in EMQX 4 without allow_anonymous");
     else if (enable && !was_open && !c->has_some)
-        import_note_add(e->i, enable->at,
-                        "clients need a password now; Covey cannot admit any user name and refuse "
-                        "clients without one");
+        import_break(e->i, enable->at,
+                     "clients need a password now; Covey cannot admit any user name and refuse "
+                     "clients without one");
 }
 
 void emqx_authn(struct emqx *e)
 {
     struct import *i = e->i;
     struct authn a = {.e = e, .hash = {.name = "sha256", .position = "prefix"}};
-    struct chain global = chain_take(&a, "authentication"), own[IMPORT_LISTENERS_MAX];
+    struct chain global = chain_take(&a, "mqtt:global", "authentication"), own[IMPORT_LISTENERS_MAX];
     const unsigned listeners_n = i->listeners_n;
     for (unsigned n = 0; n < listeners_n; n++)
-        own[n] = chain_take(&a, import_listener_key(i, &i->listeners[n], "authentication"));
+        own[n] =
+            chain_take(&a, i->listeners[n].id, import_listener_key(i, &i->listeners[n], "authentication"));
     users_take(&a);
     for (unsigned n = 0; n < listeners_n; n++)
         listener_take(&a, &i->listeners[n], own[n].has_some ? &own[n] : &global);

@@ -6,9 +6,12 @@
 
 struct authz {
     struct emqx *e;
-    bool has_file;    /* an acl.conf has been read */
-    bool has_entries; /* acl.conf stands for an earlier source */
-    bool has_server;  /* authorization.http is set: Covey asks no later source */
+    const struct emqx_file *given; /* an acl.conf of the command line */
+    bool has_file;                 /* an acl.conf has been read */
+    bool has_entries;              /* acl.conf stands for an earlier source */
+    bool has_late_database;        /* a user source is asked after acl.conf */
+    bool is_cut;                   /* a source is left out with all later ones */
+    bool has_server;               /* authorization.http is set: Covey asks no later source */
 };
 
 /* why: NULL, or a reason besides the type of the source. */
@@ -59,8 +62,7 @@ static void superusers_take(struct import *i)
 static void unchecked_take(struct emqx *e)
 {
     for (const struct import_listener *l = e->i->listeners; l < e->i->listeners + e->i->listeners_n; l++) {
-        const struct hocon_item *enable = emqx_zone_take(e, l, "enable_acl");
-        if (enable && import_is_among(enable->value, "off false"))
+        if (emqx_skips_acl(e, l))
             import_acl_add(
                 e->i, &(struct import_acl_entry){.allows = true, .who = "all", .on = l->id, .action = "all"});
     }
@@ -79,8 +81,7 @@ static void no_match_take(struct emqx *e)
         *(is_allow ? &allowance : &denial) = item;
     }
     if (allowance && !allows)
-        import_leave_out(e->i, allowance->at, allowance->name,
-                         "another zone denies, and Covey has one setting");
+        import_lose(e->i, allowance->at, allowance->name, "another zone denies, and Covey has one setting");
     if (e->is_4 && !allowance && !denial)
         import_note_add(e->i, (struct import_place){e->main, 0},
                         "what acl.conf does not allow is denied, as in EMQX 4 without acl_nomatch");
@@ -90,36 +91,12 @@ static void no_match_take(struct emqx *e)
 
 /* ---- files ---------------------------------------------------------------------------------------- */
 
-static const struct emqx_file *given_find(const struct emqx *e)
-{
-    for (const struct emqx_file *f = e->files; f < e->files + e->files_n; f++)
-        if (f->kind == EMQX_ACL)
-            return f;
-    return NULL;
-}
-
 static void given_take(struct authz *z)
 {
     for (const struct emqx_file *f = z->e->files; f < z->e->files + z->e->files_n; f++)
         if (f->kind == EMQX_ACL)
             emqx_acl(z->e, f->name, f->text);
     z->has_file = true;
-}
-
-/* The denials of the acl.conf that EMQX is shipped with. */
-static void shipped_take(struct emqx *e)
-{
-    struct import_acl_entry denial = {.who = "all", .action = "subscribe", .filter = bytes_str("$SYS/#")};
-    import_acl_add(e->i, &denial);
-    denial.is_literal = true;
-    denial.filter = bytes_str("#");
-    import_acl_add(e->i, &denial);
-    denial.filter = bytes_str("+/#");
-    import_acl_add(e->i, &denial);
-    import_widen(
-        e->i, (struct import_place){e->main, 0},
-        "there is no acl.conf beside this file, so only $SYS/# and # are denied, as in the one that EMQX "
-        "is shipped with; if you have changed it, give it as another FILE");
 }
 
 /* A file of the command line replaces the one that path names. path NULL: acl.conf beside the settings. */
@@ -131,13 +108,14 @@ static void file_take(struct authz *z, const struct hocon_item *path)
     const char *name = path ? emqx_file_of(e, path) : mounted ? mounted : "acl.conf", *text;
     uint32_t n;
     z->has_entries = true;
-    if (given_find(e) && path)
+    if (z->given && path)
         import_leave_out(e->i, at, path->name, "the ACL file of the command line replaces it; nothing to do");
-    if (given_find(e) && !z->has_file)
+    if (z->given && !z->has_file)
         given_take(z);
-    else if (!path && !e->i->whole(e->i->ctx, at.file, name))
-        shipped_take(e);
-    else if (!given_find(e) && (text = import_read(e->i, at, name, &n)))
+    else if (!z->given && (emqx_is_shipped(e, path ? path->value : "etc/acl.conf", "etc/acl.conf") ||
+                           (!path && !e->i->whole(e->i->ctx, at.file, name))))
+        emqx_shipped_acl(e);
+    else if (!z->given && (text = import_read(e->i, at, name, &n)))
         emqx_acl(e, name, bytes_of(text, n));
 }
 
@@ -156,16 +134,40 @@ static void cache_take(struct emqx *e)
         emqx_value_set(e, ttl, "authorization.http.cache_ttl", &why); /* a longer time gets the default */
 }
 
-/* Covey asks the ACL before the server, so a later source would overrule it. */
+/* Covey asks acl.conf before the server and before a late database, so a later source would overrule them. */
 static void later_close(struct authz *z, const char *under)
 {
-    z->has_file = z->e->i->has_acl = true;
+    z->is_cut = z->has_file = z->e->i->has_acl = true;
     import_set(z->e->i, "authorization.no_match", "deny");
     import_break(z->e->i, hocon_first(&z->e->conf, under)->at,
                  "what this source of authorization has allowed is denied");
-    hocon_leave_out(&z->e->conf, under, "a source behind the authorization server",
-                    "Covey asks the server last, and denies what it ignores; entries in acl.conf count "
-                    "before the server");
+    if (z->has_server)
+        hocon_leave_out(&z->e->conf, under, "a source behind the authorization server",
+                        "Covey asks the server last, and denies what it ignores; entries in acl.conf count "
+                        "before the server");
+    else
+        hocon_leave_out(&z->e->conf, under, "a source behind a database",
+                        "Covey cannot ask a database between two parts of acl.conf");
+}
+
+/* Adds a file or the built-in database to acl.conf. An export has the file's text as `rules`. */
+static bool entries_take(struct authz *z, const char *type, const char *under)
+{
+    struct emqx *e = z->e;
+    const bool is_file = strcmp(type, "file") == 0;
+    const struct hocon_item *item;
+    if (is_file && (item = hocon_take(&e->conf, under, "path"))) {
+        file_take(z, item);
+    } else if (is_file && (item = hocon_take(&e->conf, under, "rules"))) {
+        emqx_acl(e, import_text(e->i, "%s:%u: rules", item->at.file, (unsigned)item->at.line),
+                 bytes_str(item->value));
+    } else if (!is_file && e->acl_table) {
+        hocon_take(&e->conf, under, "max_rules");
+        emqx_table_acl(e);
+    } else {
+        return false;
+    }
+    return z->has_entries = true;
 }
 
 static void source_take(struct authz *z, const char *under)
@@ -176,12 +178,16 @@ static void source_take(struct authz *z, const char *under)
         hocon_leave_out(&e->conf, under, "a source of authorization", "it is off; nothing to do");
         return;
     }
-    if (z->has_server) {
+    const struct hocon_item *type = hocon_find(&e->conf, under, "type");
+    const bool is_local = type && import_is_among(type->value, "file built_in_database");
+    if (z->has_server || z->is_cut || (is_local && z->has_late_database)) {
         later_close(z, under);
         return;
     }
-    const struct hocon_item *type = hocon_take(&e->conf, under, "type");
-    const char *why = NULL;
+    hocon_take(&e->conf, under, "type");
+    const char *why = type && strcmp(type->value, "built_in_database") == 0
+                          ? "give mnesia/emqx_acl from the archive of emqx ctl data export"
+                          : NULL;
     if (type && strcmp(type->value, "http") == 0 && !(why = emqx_http_take(e, EMQX_HTTP_AUTHZ, under))) {
         z->has_server = true;
         cache_take(e);
@@ -189,12 +195,12 @@ static void source_take(struct authz *z, const char *under)
     }
     if (type && emqx_is_database(type->value) &&
         !(why = emqx_source_take(e, z->has_entries ? EMQX_SOURCE_ACL_AFTER_FILE : EMQX_SOURCE_ACL,
-                                 type->value, under)))
-        return;
-    if (type && strcmp(type->value, "file") == 0 && hocon_find(&e->conf, under, "path")) {
-        file_take(z, hocon_take(&e->conf, under, "path"));
+                                 type->value, under))) {
+        z->has_late_database = z->has_entries;
         return;
     }
+    if (is_local && entries_take(z, type->value, under))
+        return;
     const char *name = type && import_is_among(type->value, "built_in_database http ldap mongodb mysql "
                                                             "postgresql redis file")
                            ? type->value
@@ -210,16 +216,19 @@ static void sources_take(struct authz *z)
     const char *const *sources = hocon_members(&e->conf, "authorization.sources");
     if (list && (!list->is_list || *list->value))
         source_close(z, list->at, "an unknown source", NULL);
-    if (!list && !*sources)
+    if (e->is_4 && e->modules.is_whole && !import_is_among("emqx_mod_acl_internal", e->modules.names))
+        import_note_add(e->i, e->modules.at,
+                        "acl.conf is left out; emqx_mod_acl_internal is not loaded; nothing to do");
+    else if (!list && !*sources)
         file_take(z, e->is_4 ? hocon_take(&e->conf, "", "acl_file") : NULL);
     for (; *sources && !e->i->failure; sources++)
         source_take(z, *sources);
-    if (!z->has_file && given_find(e) && z->has_server) {
-        import_note_add(e->i, (struct import_place){given_find(e)->name, 0},
+    if (!z->has_file && z->given && z->has_server) {
+        import_note_add(e->i, (struct import_place){z->given->name, 0},
                         "this file is left out; no source of authorization names a file");
-    } else if (!z->has_file && given_find(e)) {
+    } else if (!z->has_file && z->given) {
         given_take(z);
-        import_widen(e->i, (struct import_place){given_find(e)->name, 0},
+        import_widen(e->i, (struct import_place){z->given->name, 0},
                      "no source of authorization names a file; EMQX did not use this one");
     }
 }
@@ -228,15 +237,19 @@ static void sources_take(struct authz *z)
 static void unseen_name(struct emqx *e)
 {
     const struct import_place at = {e->main, 0};
-    if (e->is_4 && !e->other_acl.file)
-        import_widen(e->i, at,
-                     "plugins of EMQX 4 have files of their own; if data/loaded_plugins has one that checks "
-                     "clients, give its file from etc/plugins too");
+    if (e->is_4 && !e->plugins.is_whole)
+        import_remind(e->i, at,
+                      "if plugins were loaded in the dashboard of EMQX, give data/loaded_plugins and their "
+                      "files from etc/plugins too");
+    if (e->is_4 && !emqx_file_find(e, EMQX_USERS))
+        import_remind(e->i, at,
+                      "if rules, applications or bans were made in the dashboard of EMQX, give the file of "
+                      "emqx_ctl data export too");
     if (!e->is_4 && !e->has_cluster_hocon &&
         (!hocon_first(&e->conf, "authentication") || !hocon_first(&e->conf, "authorization.sources")))
-        import_widen(e->i, at,
-                     "what was set in the dashboard of EMQX is not in these files; if there is a "
-                     "data/configs/cluster.hocon, give it too");
+        import_remind(e->i, at,
+                      "what was set in the dashboard of EMQX is not in these files; if there is a "
+                      "data/configs/cluster.hocon, give it too");
 }
 
 /* Version 4 asked its HTTP plugin before acl.conf, and Covey asks the server last. */
@@ -245,21 +258,21 @@ static void files_behind_server_close(struct emqx *e)
     hocon_take(&e->conf, "", "acl_file");
     e->i->has_acl = true;
     import_set(e->i, "authorization.no_match", "deny");
-    import_note_add(
+    import_remind(
         e->i, e->server_acl,
         "acl.conf is left out; Covey would ask it before the server, so it denies what the server ignores");
 }
 
 void emqx_authz(struct emqx *e)
 {
-    struct authz z = {.e = e};
+    struct authz z = {.e = e, .given = emqx_file_find(e, EMQX_ACL)};
     if (e->plugin_acl.file && (e->i->acl_n || e->other_acl.file))
         import_widen(e->i, e->plugin_acl,
                      "the ACL of this database may overrule the bans and denials at the top of acl.conf; see "
                      "acl_after_file");
     superusers_take(e->i);
-    if (e->is_4)
-        unchecked_take(e);
+    unchecked_take(e);
+    emqx_auto_subscribe(e);
     if (e->main)
         no_match_take(e);
     if (e->other_acl.file)

@@ -4,9 +4,12 @@
 #include <ctype.h>
 #include <yaml.h>
 
-/* A file of Docker Compose: the variables and volumes of the first service that runs EMQX. */
+/* A file of Docker Compose: the variables and volumes of the service that runs EMQX. */
 
 enum { MERGES_MAX = 64 }; /* maps that "<<" brings in; aliases could repeat them without an end */
+
+/* Why a service may be EMQX. Its clients have variables such as EMQX_HOST too. */
+enum evidence { BY_NOTHING, BY_VARIABLE, BY_SETTING, BY_NAME, BY_IMAGE };
 
 struct compose {
     struct emqx *e;
@@ -14,6 +17,9 @@ struct compose {
     const char *file;
     yaml_document_t document;
     unsigned merges_n;
+    bool is_chart;          /* the values of a Helm chart */
+    yaml_node_t *broker;    /* the service that most likely runs EMQX */
+    enum evidence evidence; /* for that service */
 };
 
 typedef void member_fn(struct compose *c, yaml_node_t *key, yaml_node_t *value, void *ctx);
@@ -90,12 +96,18 @@ static yaml_node_t *member_find(struct compose *c, yaml_node_t *map, const char 
 
 /* ---- variables ------------------------------------------------------------------------------------ */
 
-/* "$$" is a "$"; any other one refers to a variable of the machine. value NULL: so does the name alone. */
+/* "$$" is a "$"; any other one refers to a variable of the machine. value NULL: so does the name alone.
+ * Helm has templates instead. */
 static void variable_add(struct compose *c, const yaml_node_t *node, const char *name, const char *value)
 {
     struct emqx_variable v = {.name = name, .at = place_of(c, node), .is_unsure = !value};
     char *out = import_keep(c->e->i, value, value ? strlen(value) : 0);
     v.value = out;
+    if (c->is_chart) {
+        v.is_unsure |= strstr(out, "{{") != NULL;
+        emqx_env_add(c->e, c->to, v);
+        return;
+    }
     for (const char *p = value; p && *p; p++) {
         v.is_unsure |= p[0] == '$' && (p[1] == '{' || p[1] == '_' || isalpha((uint8_t)p[1]));
         p += p[0] == '$' && p[1] == '$';
@@ -169,7 +181,6 @@ static void lines_leave_out(struct compose *c, const yaml_node_t *key, const yam
 static void mounts_take(struct compose *c, yaml_node_t *service)
 {
     yaml_node_t *volumes = member_find(c, service, "volumes"), *one;
-    c->e->service = place_of(c, service);
     c->e->is_built |= member_find(c, service, "build") || member_find(c, service, "configs");
     for (size_t n = 0; !c->e->i->failure && (one = element_at(c, volumes, n)); n++) {
         const char *text = text_of(c, one), *colon = strstr(text, ":/"), *target = colon ? colon + 1 : text;
@@ -182,10 +193,26 @@ static void mounts_take(struct compose *c, yaml_node_t *service)
     }
 }
 
+/* "[ADDRESS:][PORT:]TARGET[/tcp]", or a map. */
+static void ports_take(struct compose *c, yaml_node_t *ports)
+{
+    enum { PORTS_MAX = 256 };
+    yaml_node_t *one;
+    for (size_t n = 0; n < PORTS_MAX && (one = element_at(c, ports, n)); n++) {
+        const char *text = text_of(c, one->type == YAML_MAPPING_NODE ? member_find(c, one, "target") : one);
+        const char *target = strchr(text, ':') ? strrchr(text, ':') + 1 : text;
+        c->e->ports = import_text(c->e->i, "%s %lu", c->e->ports, strtoul(target, NULL, 10));
+    }
+}
+
 static void on_service_member(struct compose *c, yaml_node_t *key, yaml_node_t *value, void *ctx)
 {
     const char *name = text_of(c, key);
-    (void)ctx;
+    struct import_service *service = ctx;
+    if (import_is_among(name, "image build environment env_file volumes configs healthcheck command "
+                              "entrypoint user working_dir") &&
+        !strstr(service->old_keys, name))
+        service->old_keys = import_text(c->e->i, "%s, %s", service->old_keys, name);
     if (import_is_among(name, "environment env_file"))
         return;
     if (import_is_among(name, "extends command entrypoint"))
@@ -198,19 +225,24 @@ static void version_take(struct emqx *e, const char *image)
 {
     const char *colon = strrchr(image, ':'), *tag = colon && !strchr(colon, '/') ? colon + 1 : "latest";
     e->is_4 = import_is_among(tag, "4.* v4.* 4 3.* v3.*");
-    e->is_5 = *image && !e->is_4;
+    e->is_5 = *image && !e->is_4 && !strchr(image, '$') && !e->is_built;
 }
 
-static void service_take(struct compose *c, yaml_node_t *service)
+static void service_take(struct compose *c, const char *name, yaml_node_t *service)
 {
-    version_take(c->e, text_of(c, member_find(c, service, "image")));
+    struct emqx *e = c->e;
+    e->i->service = (struct import_service){place_of(c, service), name, ""};
+    mounts_take(c, service);
+    version_take(e, text_of(c, member_find(c, service, "image")));
+    ports_take(c, member_find(c, service, "ports"));
     env_files_take(c, member_find(c, service, "env_file"));
     environment_take(c, member_find(c, service, "environment"));
-    members_each(c, service, on_service_member, NULL);
-    if (strcmp(text_of(c, member_find(c, service, "network_mode")), "host") != 0)
-        import_widen(c->e->i, place_of(c, service),
-                     "outside a container every listener can be reached, not only the published ports; "
-                     "check the bind of each");
+    members_each(c, service, on_service_member, &e->i->service);
+    e->has_host_network = strcmp(text_of(c, member_find(c, service, "network_mode")), "host") == 0;
+    if (!e->has_host_network)
+        import_remind(e->i, place_of(c, service),
+                      "if you run the result outside a container, every listener can be reached, not only "
+                      "the published ports");
 }
 
 /* The values of EMQX's Helm chart. Its other keys may bring files and variables that the importer does not
@@ -219,43 +251,68 @@ static void chart_take(struct compose *c, yaml_node_t *values)
 {
     version_take(c->e, import_text(c->e->i, "emqx:%s",
                                    text_of(c, member_find(c, member_find(c, values, "image"), "tag"))));
+    c->is_chart = true;
     environment_take(c, member_find(c, values, "emqxConfig"));
     c->e->has_unseen = true;
-    import_widen(c->e->i, (struct import_place){c->file, 0},
-                 "of the values of a Helm chart, only emqxConfig is read; give the ACL, and the variables of "
-                 "its Secrets, as files too");
+    import_remind(
+        c->e->i, (struct import_place){c->file, 0},
+        "of the values of a Helm chart, only emqxConfig is read; give the ACL, and the variables of "
+        "its Secrets, as files too");
 }
 
 static void on_name(struct compose *c, yaml_node_t *key, yaml_node_t *value, void *ctx)
 {
+    enum evidence *evidence = ctx;
+    const char *name = text_of(c, key);
     (void)value;
-    *(bool *)ctx |= import_is_among(text_of(c, key), "EMQX_*");
+    if (import_is_among(name, "EMQX_*") && *evidence < BY_SETTING)
+        *evidence = strstr(name, "__") ? BY_SETTING : BY_VARIABLE;
 }
 
-/* By its image; a service that is built has none, and is known by its variables. */
-static bool runs_emqx(struct compose *c, yaml_node_t *service)
+static enum evidence evidence_of(struct compose *c, yaml_node_t *key, yaml_node_t *service)
 {
     const char *image = text_of(c, member_find(c, service, "image")), *slash = strrchr(image, '/');
     yaml_node_t *environment = member_find(c, service, "environment"), *one;
-    bool has_variable = false;
-    if (*image && !strchr(image, '$'))
-        return import_is_among(slash ? slash + 1 : image, "emqx emqx:* emqx@* emqx-enterprise* emqx-ee*");
-    members_each(c, environment, on_name, &has_variable);
+    enum evidence evidence = BY_NOTHING;
+    if (import_is_among(slash ? slash + 1 : image, "emqx emqx:* emqx@* emqx-enterprise* emqx-ee*"))
+        return BY_IMAGE;
+    if (*image && !strchr(image, '$') && !member_find(c, service, "build"))
+        return BY_NOTHING;
+    if (strstr(image, "emqx") || strcmp(text_of(c, key), "emqx") == 0)
+        return BY_NAME;
+    members_each(c, environment, on_name, &evidence);
     for (size_t n = 0; (one = element_at(c, environment, n)); n++)
-        on_name(c, one, NULL, &has_variable);
-    return has_variable || strstr(image, "emqx");
+        on_name(c, one, NULL, &evidence);
+    return evidence;
+}
+
+static void on_candidate(struct compose *c, yaml_node_t *key, yaml_node_t *value, void *ctx)
+{
+    const enum evidence evidence = evidence_of(c, key, value);
+    (void)ctx;
+    if (evidence > c->evidence) {
+        c->broker = value;
+        c->evidence = evidence;
+    }
+    c->merges_n = 0;
 }
 
 static void on_service(struct compose *c, yaml_node_t *key, yaml_node_t *value, void *ctx)
 {
-    bool *is_found = ctx, is_emqx = runs_emqx(c, value);
-    if (is_emqx && !*is_found)
-        service_take(c, value);
-    else
-        lines_leave_out(c, key, value,
-                        is_emqx ? "only the first service with EMQX is imported"
-                                : "it is not EMQX; nothing to do");
-    *is_found |= is_emqx;
+    bool *is_found = ctx;
+    const char *name = text_of(c, key);
+    if (value == c->broker && !*is_found) {
+        *is_found = true;
+        service_take(c, import_has_control(bytes_str(name)) ? NULL : name, value);
+    } else if (evidence_of(c, key, value) == BY_IMAGE) {
+        lines_leave_out(c, key, value, "only the first service with EMQX is imported");
+        import_break(c->e->i, place_of(c, key),
+                     "the service %s runs EMQX too, and would exchange no messages with Covey; "
+                     "deploy/compose.yaml has a cluster",
+                     name);
+    } else {
+        lines_leave_out(c, key, value, "it is not EMQX; nothing to do");
+    }
     c->merges_n = 0;
 }
 
@@ -285,28 +342,6 @@ static bool document_load(struct compose *c, struct bytes text)
     return is_loaded;
 }
 
-static void on_candidate(struct compose *c, yaml_node_t *key, yaml_node_t *value, void *ctx)
-{
-    yaml_node_t **service = ctx;
-    (void)key;
-    if (!*service && runs_emqx(c, value))
-        *service = value;
-    c->merges_n = 0;
-}
-
-void emqx_compose_mounts(struct emqx *e, const char *file, struct bytes text)
-{
-    struct compose c = {.e = e, .file = file};
-    if (!document_load(&c, text))
-        return;
-    yaml_node_t *root = yaml_document_get_root_node(&c.document);
-    yaml_node_t *service = member_find(&c, root, "environment") ? root : NULL;
-    members_each(&c, member_find(&c, root, "services"), on_candidate, (void *)&service);
-    if (service)
-        mounts_take(&c, service);
-    yaml_document_delete(&c.document);
-}
-
 void emqx_compose_read(struct emqx *e, struct emqx_variables *to, const char *file, struct bytes text)
 {
     struct compose c = {.e = e, .to = to, .file = file};
@@ -314,8 +349,9 @@ void emqx_compose_read(struct emqx *e, struct emqx_variables *to, const char *fi
         return;
     yaml_node_t *root = yaml_document_get_root_node(&c.document);
     bool is_found = member_find(&c, root, "environment") != NULL; /* a part of one service */
+    members_each(&c, member_find(&c, root, "services"), on_candidate, NULL);
     if (is_found)
-        service_take(&c, root);
+        service_take(&c, NULL, root);
     else if ((is_found = member_find(&c, root, "emqxConfig") != NULL))
         chart_take(&c, root);
     else

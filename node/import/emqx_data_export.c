@@ -45,14 +45,13 @@ static void user_take_4(struct import *i, struct import_place at, const json_t *
     else
         why = user_name_judge(bytes_str(name ? name : ""));
     if (why)
-        import_note_add(i, at, "the user \"%s\" is left out; %s; covey passwd add gives a password",
-                        name ? name : "", why);
+        import_break(i, at, "the user \"%s\" is left out; %s; covey passwd add gives a password",
+                     name ? name : "", why);
     else
         import_user_add(i, at, bytes_str(name))->digest = digest;
 }
 
-/* "who" is {"username": "anna"}, or the name beside "as". A ban refused the connection, which the ACL cannot.
- */
+/* "who" is {"username": "anna"}, or the name beside "as". */
 static void ban_take(struct emqx *e, struct import_place at, json_t *ban)
 {
     json_t *who = json_object_get(ban, "who");
@@ -61,13 +60,24 @@ static void ban_take(struct emqx *e, struct import_place at, json_t *ban)
     const char *name = !kind                 ? NULL
                        : json_is_object(who) ? member(e->i, who, kind)
                                              : member(e->i, ban, "who");
-    if (name && emqx_acl_ban(e, kind, name))
-        import_widen(e->i, at,
-                     "the ban of the %s \"%s\" is a denial in acl.conf now, without an end; the client can "
-                     "still log in; ban it again with covey ctl ban add",
-                     kind, name);
-    else
-        import_doubt(e->i, at, "a ban in blacklist");
+    emqx_ban_take(e, at, name ? kind : "", name ? name : "");
+}
+
+/* The file of API keys has no expiry. */
+static void applications_take(struct emqx *e, struct import_place at, const json_t *list)
+{
+    e->has_applications = true;
+    for (size_t n = 0; n < json_array_size(list); n++) {
+        const json_t *app = json_array_get(list, n);
+        const char *id = member(e->i, app, "id"), *secret = member(e->i, app, "secret");
+        if (!id || !secret || !json_is_true(json_object_get(app, "status")))
+            import_leave_out(e->i, at, "an application", "it is off; nothing to do");
+        else if (json_is_number(json_object_get(app, "expired")))
+            import_lose(e->i, at, import_text(e->i, "the application %s", id),
+                        "it expires; create an API key in the dashboard");
+        else
+            emqx_api_key_add(e, at, id, secret, "administrator");
+    }
 }
 
 void emqx_data_export_take(struct emqx *e, struct import_place at, const char *name, json_t *part)
@@ -89,11 +99,13 @@ void emqx_data_export_take(struct emqx *e, struct import_place at, const char *n
     if (strcmp(name, "acl_mnesia") == 0)
         e->other_acl = at;
     if (import_is_among(name, "acl_mnesia auth_clientid"))
-        import_leave_out(e->i, at, name, "set it up anew; see docs/guide/authorization.md");
+        import_lose(e->i, at, name, "set it up anew; see docs/guide/authorization.md");
     else if (import_is_among(name, "rules resources schemas"))
-        import_leave_out(e->i, at, name, "set them up anew; see docs/guide/rules.md");
-    else if (import_is_among(name, "apps users"))
-        import_leave_out(e->i, at, name, "the dashboard and the API get new passwords and keys");
+        import_lose(e->i, at, name, "set them up anew; see docs/guide/rules.md");
+    else if (strcmp(name, "users") == 0)
+        import_leave_out(e->i, at, name, "add the users of the dashboard with covey ctl admins add");
+    else if (strcmp(name, "apps") == 0)
+        applications_take(e, at, part);
     else
         import_doubt(e->i, at, name);
 }

@@ -134,13 +134,15 @@ static const char *path_of(struct import *i, const char *name)
     return path;
 }
 
-/* A value is HOCON if it is a list, an object or a text in quotes, and otherwise a text as it stands. */
+/* A value is HOCON if it is a list, an object or a text in quotes, and otherwise a text as it stands.
+ * Version 4 has no lists and objects. */
 static void variable_apply(struct emqx *e, const struct emqx_variable *v)
 {
     const char *path = path_of(e->i, v->name);
     struct bytes value = trimmed(bytes_str(v->value));
     bool is_address = value.n > 1 && value.p[0] == '[' && value.p[value.n - 1] != ']'; /* [::]:1883 */
-    if (!value.n || !strchr("[{\"", value.p[0]) || is_address) {
+    const bool is_template = v->is_unsure && strstr(v->value, "{{");
+    if (!value.n || !strchr(e->is_4 ? "\"" : "[{\"", value.p[0]) || is_address || is_template) {
         hocon_put(&e->conf, (struct hocon_item){.path = path,
                                                 .value = import_keep(e->i, value.p, value.n),
                                                 .at = v->at,

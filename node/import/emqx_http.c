@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/import/emqx_i.h"
+#include "proto/base/buffer.h"
 #include "proto/base/check.h"
 
 #include <ctype.h>
@@ -19,7 +20,8 @@ static const struct use {
 } uses[] = {
     [EMQX_HTTP_AUTHN] = {"authentication.http", "mechanism backend", "${password}*",
                          "the tuning of the HTTP authenticator"},
-    [EMQX_HTTP_AUTHZ] = {"authorization.http", "type", "${topic}* ${action}* ${qos}* ${retain}*",
+    [EMQX_HTTP_AUTHZ] = {"authorization.http", "type",
+                         "${topic}* ${action}* ${qos}* ${retain}* ${access}* ${mountpoint}*",
                          "the tuning of the authorization server"},
 };
 
@@ -28,12 +30,23 @@ static const char *key_of(struct emqx *e, const struct use *use, const char *nam
     return import_text(e->i, "%s.%s", use->section, name);
 }
 
+/* EMQX sends a placeholder that an authorization server cannot have, such as ${password}, as text. */
+static bool is_sent_as_text(const struct use *use, const char *p)
+{
+    return use == &uses[EMQX_HTTP_AUTHZ] && import_is_among(p, "${*") &&
+           p[2 + strspn(p + 2, "abcdefghijklmnopqrstuvwxyz_")] == '}' &&
+           !import_is_among(p, use->placeholders) &&
+           !import_is_among(p, "${}* ${username}* ${clientid}* ${peer* ${cert_* ${client_attrs}* "
+                               "${proto_name}* ${zone}* ${listener}*");
+}
+
 /* Can Covey fill all placeholders of a text as EMQX did? */
-static bool are_placeholders_known(const struct emqx *e, const struct use *use, const char *text)
+static bool are_placeholders_known(const struct emqx *e, const struct use *use, const char *text,
+                                   bool is_body)
 {
     for (const char *p = text; (p = strstr(p, "${")); p++)
         if (!import_is_among(p, "${username}* ${peerhost}* ${cert_common_name}*") &&
-            !import_is_among(p, use->placeholders) &&
+            !import_is_among(p, use->placeholders) && !(is_body && is_sent_as_text(use, p)) &&
             !(import_is_among(p, "${clientid}*") && !e->has_other_ids))
             return false;
     return true;
@@ -49,7 +62,7 @@ static bool is_of_connection(const char *header)
 static const char *item_check(struct emqx *e, const struct use *use, const struct hocon_item *item,
                               const char *name)
 {
-    if (item->is_unsure || !are_placeholders_known(e, use, item->value))
+    if (item->is_unsure || !are_placeholders_known(e, use, item->value, import_is_among(name, "body.*")))
         return import_text(e->i, "Covey cannot fill a placeholder of %s", name);
     if (import_is_among(name, "headers.*") && !is_of_connection(name + strlen("headers.")) &&
         (strstr(item->value, "${") || import_has_control(bytes_str(item->value))))
@@ -80,11 +93,12 @@ static const char *all_check(struct emqx *e, const struct use *use, const char *
 }
 
 /* Percent-encoded, but for the placeholders. */
-static const char *form_text(struct import *i, const char *text)
+static const char *form_text(struct import *i, const struct use *use, const char *text)
 {
     const char *out = "";
     for (size_t n; *text; text += n) {
-        bool is_placeholder = import_is_among(text, "${*") && strchr(text, '}');
+        bool is_placeholder =
+            import_is_among(text, "${*") && strchr(text, '}') && !is_sent_as_text(use, text);
         n = is_placeholder ? strcspn(text, "}") + 1 : 1;
         if (is_placeholder || isalnum((uint8_t)*text) || strchr("-_.", *text))
             out = import_text(i, "%s%.*s", out, (int)n, text);
@@ -94,8 +108,20 @@ static const char *form_text(struct import *i, const char *text)
     return out;
 }
 
+/* Escapes the $ of what is to be sent as text, so that Covey takes it for no placeholder. */
+static const char *json_body_text(struct import *i, const struct use *use, const char *json)
+{
+    struct buffer out = {0};
+    for (const char *p = json; *p; p++)
+        buffer_put(&out, is_sent_as_text(use, p) ? bytes_str("\\u0024") : bytes_of(p, 1));
+    const char *kept = import_keep(i, out.p, out.n);
+    buffer_fini(&out);
+    return kept;
+}
+
 /* NULL: the body is no map, or has a map in it where only texts can stand. */
-static const char *body_make(struct emqx *e, const char *under, bool is_get, bool is_form)
+static const char *body_make(struct emqx *e, const struct use *use, const char *under, bool is_get,
+                             bool is_form)
 {
     const char *path = import_text(e->i, "%s.body", under), *out = "";
     if (hocon_find(&e->conf, "", path))
@@ -105,14 +131,15 @@ static const char *body_make(struct emqx *e, const char *under, bool is_get, boo
         const struct hocon_item *item = hocon_find(&e->conf, "", *member);
         if (!item || item->is_list)
             return NULL;
-        out = import_text(e->i, "%s%s%s=%s", out, *out ? "&" : "", form_text(e->i, strrchr(*member, '.') + 1),
-                          form_text(e->i, item->value));
+        out = import_text(e->i, "%s%s%s=%s", out, *out ? "&" : "",
+                          form_text(e->i, use, strrchr(*member, '.') + 1), form_text(e->i, use, item->value));
     }
-    if (is_form && !is_get)
+    if (is_get ? strstr(out, "%24%7B") != NULL
+               : is_form) /* a query that is made of JSON would lose the escape */
         return out;
     json_t *body = hocon_json(&e->conf, path);
     char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
-    out = import_text(e->i, "%s", text ? text : "{}");
+    out = json_body_text(e->i, use, text ? text : "{}");
     free(text);
     json_decref(body);
     return out;
@@ -152,8 +179,8 @@ static void keys_take(struct emqx *e, const struct use *use, const char *under, 
                    e->i->whole(e->i->ctx, ca->at.file,
                                emqx_file_of(e, hocon_take(&e->conf, under, "ssl.cacertfile"))));
     if (import_is_among(url->value, "https:*"))
-        import_note_add(e->i, url->at, "Covey always checks this server's certificate; see %s.ssl.cacertfile",
-                        use->section);
+        import_remind(e->i, url->at, "Covey always checks this server's certificate; see %s.ssl.cacertfile",
+                      use->section);
 }
 
 const char *emqx_http_take(struct emqx *e, enum emqx_http which, const char *under)
@@ -161,14 +188,20 @@ const char *emqx_http_take(struct emqx *e, enum emqx_http which, const char *und
     const struct use *use = &uses[which];
     const char *const *headers = hocon_members(&e->conf, import_text(e->i, "%s.headers", under));
     const struct hocon_item *method = hocon_find(&e->conf, under, "method");
+    hocon_each (item, &e->conf, import_text(e->i, "%s.body", under))
+        if (which == EMQX_HTTP_AUTHZ && strcmp(item->value, "${proto_name}") == 0)
+            item->value = "mqtt";
     const char *why = all_check(e, use, under);
     if (why)
         return why;
-    const char *body = body_make(e, under, method && strcmp(method->value, "get") == 0, is_form(e, headers));
+    const char *body =
+        body_make(e, use, under, method && strcmp(method->value, "get") == 0, is_form(e, headers));
     if (!body)
         return "its body is no map of texts";
     keys_take(e, use, under, headers);
     import_set(e->i, key_of(e, use, "body"), "%s", body);
+    if (strstr(body, "${access}") || strstr(import_get(e->i, key_of(e, use, "url")), "${access}"))
+        import_set(e->i, key_of(e, use, "dialect"), "emqx5");
     hocon_take_all(&e->conf, import_text(e->i, "%s.body", under));
     hocon_take(&e->conf, under, "mechanism");
     hocon_take(&e->conf, under, "backend");

@@ -5,6 +5,7 @@
 /* Shared by the files of the importer for EMQX. */
 
 #include "node/import/hocon.h"
+#include "node/import/terms.h"
 
 /* How the built-in database keeps passwords. */
 struct emqx_hash {
@@ -14,7 +15,7 @@ struct emqx_hash {
     const char *iterations;
 };
 
-enum emqx_kind { EMQX_SETTINGS, EMQX_VARIABLES, EMQX_COMPOSE, EMQX_ACL, EMQX_USERS };
+enum emqx_kind { EMQX_SETTINGS, EMQX_VARIABLES, EMQX_COMPOSE, EMQX_ACL, EMQX_USERS, EMQX_TABLE, EMQX_LOADED };
 
 /* A file of the command line, or one that a Compose file mounts. */
 struct emqx_file {
@@ -33,19 +34,30 @@ struct emqx_mount {
     const char *target;
 };
 
+/* The plugins or the modules that version 4 loads at its start. */
+struct emqx_loaded {
+    const char *names; /* with blanks between them; NULL: no file and no variable has them */
+    struct import_place at;
+    bool is_whole; /* from the file, which also has what the dashboard has loaded */
+};
+
 struct emqx {
     struct import *i;
     struct hocon conf;
-    const struct emqx_file *files;
+    struct emqx_file *files; /* has room for IMPORT_FILES_MAX */
     size_t files_n;
     struct emqx_mount mounts[EMQX_MOUNTS_MAX];
     size_t mounts_n;
-    struct import_place service; /* the EMQX service of a Compose file */
-    bool has_unseen;             /* the container may have settings that were not read */
-    bool is_built;               /* the container's image is built from the user's files */
-    const char *main;            /* the main file with settings or variables; NULL: none was given */
-    bool has_settings_file;      /* not only variables */
-    bool has_cluster_hocon;      /* the settings that the dashboard of version 5 has saved */
+    const struct emqx_file *acl_table; /* of the built-in database; NULL: not given */
+    struct emqx_loaded plugins, modules;
+    const char *ports;      /* those that the container publishes, with blanks between them */
+    bool has_host_network;  /* the container shares the addresses of its machine */
+    bool has_applications;  /* an export has the API keys of version 4 */
+    bool has_unseen;        /* the container may have settings that were not read */
+    bool is_built;          /* the container's image is built from the user's files */
+    const char *main;       /* the main file with settings or variables; NULL: none was given */
+    bool has_settings_file; /* not only variables and the files of plugins */
+    bool has_cluster_hocon; /* the settings that the dashboard of version 5 has saved */
     bool is_4;
     bool is_5;          /* surely: neither is set if the files fit both */
     bool has_other_ids; /* EMQX gave clients their ids in a way that Covey lacks, so here they choose them */
@@ -78,17 +90,25 @@ void emqx_env_read(struct emqx *e, struct emqx_variables *to, const char *file, 
 void emqx_env_add(struct emqx *e, struct emqx_variables *to, struct emqx_variable variable);
 /* Puts the variables into e->conf in the order in which EMQX applies them, and frees the list. */
 void emqx_env_apply(struct emqx *e, struct emqx_variables *all);
-/* Adds the variables of the service that runs EMQX. */
+/* Adds the variables and the volumes of the service that runs EMQX. */
 void emqx_compose_read(struct emqx *e, struct emqx_variables *to, const char *file, struct bytes text);
 
-/* Adds the volumes of that service. Call before any settings are read. */
-void emqx_compose_mounts(struct emqx *e, const char *file, struct bytes text);
+/* Fills e->plugins and e->modules from their files and variables. */
+void emqx_loaded_read(struct emqx *e, const struct emqx_variables *variables);
+/* Does version 4 run the plugin whose settings are below a path? Without a list, it does if it has any. */
+bool emqx_is_loaded(const struct emqx *e, const char *plugin, const char *under);
+/* The first file of a kind; NULL: there is none. */
+const struct emqx_file *emqx_file_find(const struct emqx *e, enum emqx_kind kind);
+/* Has a file, and not only a variable, a setting below a path? */
+bool emqx_is_in_a_file(const struct emqx *e, const char *under);
 
 void emqx_mount_add(struct emqx *e, const char *compose, const char *source, const char *target);
 /* The file on this machine behind a name such as "etc/acl.conf" in the container; NULL: there is none. */
 const char *emqx_mounted(struct emqx *e, const char *name);
-/* Whether such a name is in any volume, readable or not. */
-bool emqx_is_mounted(struct emqx *e, const char *name);
+/* Might the container have its own file of such a name, from a volume or from its build? */
+bool emqx_may_have_own(struct emqx *e, const char *name);
+/* Does a setting's value name one of `files`, such as "etc/acl.conf", as the image has it? */
+bool emqx_is_shipped(struct emqx *e, const char *value, const char *files);
 /* The file that a setting names: in a mount, or else as it counts from emqx.conf. */
 const char *emqx_file_of(struct emqx *e, const struct hocon_item *item);
 /* Is enable, or enabled, false below a path? Then the caller names the line; else it is taken. */
@@ -100,12 +120,17 @@ bool emqx_is_on(const struct hocon_item *item);
 
 /* Finds the version, and gives the settings of version 4 the names of version 5. */
 void emqx_version_settle(struct emqx *e);
+/* Adds what the files of version 4's image set, where the input has only variables. */
+void emqx_shipped_settings(struct emqx *e);
 void emqx_exhook(struct emqx *e);
 void emqx_listeners(struct emqx *e);
 void emqx_plugins(struct emqx *e);
 void emqx_authn(struct emqx *e);
 void emqx_authz(struct emqx *e);
+/* Turns the web hook of version 4 into the records that emqx_rules() converts. */
+void emqx_web_hook(struct emqx *e);
 void emqx_rules(struct emqx *e);
+void emqx_api(struct emqx *e);
 /* Carries over the settings that Covey has under the same name, and names all that are left. */
 void emqx_rest(struct emqx *e);
 
@@ -113,6 +138,8 @@ void emqx_rest(struct emqx *e);
 
 /* A setting below mqtt as it applies at a listener, whose zone may have its own; NULL: not set. */
 const struct hocon_item *emqx_zone_take(struct emqx *e, const struct import_listener *l, const char *name);
+/* Does a listener of version 4 check no topics? */
+bool emqx_skips_acl(struct emqx *e, const struct import_listener *l);
 /* Sets a key of Covey to the value of an item. False: Covey has no such key (*why NULL), or refuses the
  * value. */
 bool emqx_value_set(struct emqx *e, const struct hocon_item *item, const char *key, const char **why);
@@ -124,11 +151,11 @@ const char *emqx_http_take(struct emqx *e, enum emqx_http use, const char *under
 /* The same for the JWT authenticator. */
 const char *emqx_jwt_take(struct emqx *e, const char *under);
 /* The same for a database, by its backend or type in version 5, which emqx_is_database() has accepted. */
-enum emqx_source { EMQX_SOURCE_USERS, EMQX_SOURCE_ACL, EMQX_SOURCE_ACL_AFTER_FILE };
+enum emqx_source { EMQX_SOURCE_USERS, EMQX_SOURCE_ACL, EMQX_SOURCE_ACL_AFTER_FILE, EMQX_SOURCE_OWN_ACL };
 bool emqx_is_database(const char *name);
 const char *emqx_source_take(struct emqx *e, enum emqx_source use, const char *database, const char *under);
 /* The same for the plugin of version 4 whose settings are below auth.TYPE. */
-const char *emqx_plugin_source_take(struct emqx *e, const char *type, bool is_after_file);
+const char *emqx_plugin_source_take(struct emqx *e, const char *type, enum emqx_source acl);
 /* The same for the HTTP plugin of version 4. */
 const char *emqx_plugin_http_take(struct emqx *e);
 
@@ -138,10 +165,25 @@ void emqx_records_update(struct emqx *e);
 const char *emqx_action_id(struct import *i, const char *id);
 /* Adds exported users, CSV or JSON, and what else an export of version 4 has. */
 void emqx_users(struct emqx *e, const char *file, struct bytes text, const struct emqx_hash *hash);
+/* Adds the bans in the tables of version 5, and the users of a chain such as "mqtt:global", which may be
+ * NULL. Returns true if the table with that chain's users was given. */
+bool emqx_tables_users(struct emqx *e, const char *chain, const struct emqx_hash *hash);
+/* Adds the entries of e->acl_table. */
+void emqx_table_acl(struct emqx *e);
+/* Adds a list of that table's entries. who: "user" or "client", with a name; NULL: everybody. */
+void emqx_acl_stored(struct emqx *e, const char *who, const struct term *name, const struct term *list);
+/* Adds the entries of the acl.conf that EMQX is shipped with. */
+void emqx_shipped_acl(struct emqx *e);
+/* Converts automatic subscriptions, and adds the ACL entries that let their messages through. */
+void emqx_auto_subscribe(struct emqx *e);
+void emqx_api_key_add(struct emqx *e, struct import_place at, const char *key, const char *secret,
+                      const char *role);
 /* Adds the entries of acl.conf. */
 void emqx_acl(struct emqx *e, const char *file, struct bytes text);
-/* Adds a denial of everything to a banned user name, client id or address. False: who is none of these. */
-bool emqx_acl_ban(struct emqx *e, const char *kind, const char *who);
+/* Adds a denial of everything to a banned user name, client id or address. */
+void emqx_ban_take(struct emqx *e, struct import_place at, const char *kind, const char *who);
+/* Does a filter have a placeholder that this version of EMQX took for text? */
+bool emqx_has_text_for_placeholder(const struct emqx *e, struct bytes filter);
 /* A text with %c and %u as Covey writes them; NULL: it has a placeholder that Covey cannot fill as EMQX did.
  */
 const char *emqx_placeholders_fit(struct emqx *e, struct bytes text);

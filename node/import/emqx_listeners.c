@@ -57,9 +57,8 @@ static void set_or_close(struct emqx *e, struct import_listener *l, struct hocon
 
 const struct hocon_item *emqx_zone_take(struct emqx *e, const struct import_listener *l, const char *name)
 {
-    /* Variables change the emqx.conf of the image, which puts its listeners into the zone "external". */
     const struct hocon_item *named = hocon_find(&e->conf, l->under, "zone");
-    const char *zone = named ? named->value : !e->is_4 ? "default" : e->has_settings_file ? "" : "external";
+    const char *zone = named ? named->value : e->is_4 ? "" : "default";
     const char *under =
         e->is_4 ? import_text(e->i, "zone.%s", zone) : import_text(e->i, "zones.%s.mqtt", zone);
     const struct hocon_item *item = e->is_4 ? hocon_take(&e->conf, l->under, name) : NULL;
@@ -69,6 +68,12 @@ const struct hocon_item *emqx_zone_take(struct emqx *e, const struct import_list
         item = hocon_take(
             &e->conf, e->is_4 && import_is_among(name, "allow_anonymous acl_nomatch") ? "" : "mqtt", name);
     return item;
+}
+
+bool emqx_skips_acl(struct emqx *e, const struct import_listener *l)
+{
+    const struct hocon_item *enable = e->is_4 ? emqx_zone_take(e, l, "enable_acl") : NULL;
+    return enable && import_is_among(enable->value, "off false");
 }
 
 /* A key of the zone, unless it has the value that turns it off. */
@@ -82,6 +87,9 @@ static const struct hocon_item *zone_take_unless(struct emqx *e, const struct im
 static void ids_leave_out(struct emqx *e, const struct hocon_item *item)
 {
     e->has_other_ids = true;
+    import_break(e->i, item->at,
+                 "clients keep the ids that they send; Covey takes an id only from the user name, or from "
+                 "the cn or dn of a certificate");
     import_widen(e->i, item->at,
                  "%s is left out; clients choose their ids here, so the ACL allows nothing by client id, but "
                  "${clientid} in the ACL of a token or a server's answer is the id that the client chose",
@@ -102,13 +110,13 @@ static void ids_take(struct emqx *e, const struct import_listener *l, bool has_t
         ids_leave_out(e, override);
     } else if (name && emqx_is_on(name)) {
         set(e, l, "use_username_as_clientid", "true");
-        import_note_add(e->i, name->at,
-                        "clients without a user name are refused; EMQX let them in under another id");
+        import_remind(e->i, name->at,
+                      "clients without a user name are refused; EMQX let them in under another id");
     } else if (!name && cert && has_certificates && import_is_among(cert->value, "cn dn")) {
         set(e, l, "ssl_options.peer_cert_as_clientid", cert->value);
         if (!emqx_is_on(hocon_find(&e->conf, l->under, "ssl_options.fail_if_no_peer_cert")))
-            import_note_add(e->i, cert->at,
-                            "clients without a certificate are refused; EMQX let them choose their ids");
+            import_remind(e->i, cert->at,
+                          "clients without a certificate are refused; EMQX let them choose their ids");
     } else if (name || cert) {
         ids_leave_out(e, name ? name : cert);
     }
@@ -182,9 +190,17 @@ static bool file_take(struct emqx *e, struct import_listener *l, const char *nam
 {
     const char *key = import_text(e->i, "ssl_options.%s", name);
     const struct hocon_item *item = hocon_take(&e->conf, l->under, key);
+    if (item && emqx_is_shipped(e, item->value, "etc/certs/cert.pem etc/certs/key.pem")) {
+        import_listener_close(e->i, l, (struct import_place){item->at.file, 0},
+                              "it has EMQX's trial certificate, whose key everybody has");
+        return false;
+    }
     const char *whole = item ? e->i->whole(e->i->ctx, item->at.file, emqx_file_of(e, item)) : NULL;
     if (whole)
         set(e, l, key, whole);
+    else if (item && strstr(item->value, "-----BEGIN")) /* an export has the text of the file */
+        import_listener_close(e->i, l, item->at,
+                              import_text(e->i, "save its %s as a file, and name that", key));
     else if (item)
         import_listener_close(e->i, l, item->at,
                               import_text(e->i, "%s is not there; name the file in %s", item->value, key));
@@ -216,6 +232,13 @@ static void tls_take(struct emqx *e, struct import_listener *l)
     const struct hocon_item *verify = hocon_take(&e->conf, l->under, "ssl_options.verify"), *crl;
     bool has_certificate = file_take(e, l, "certfile", no_certificate);
     file_take(e, l, "keyfile", has_certificate ? "it has no keyfile" : NULL);
+    const char *bind = import_get(e->i, import_listener_key(e->i, l, "bind"));
+    const char *port = strchr(bind, ':') ? strrchr(bind, ':') + 1 : bind;
+    if (!has_certificate && import_is_among(port, e->ports))
+        import_break(e->i, e->i->service.place,
+                     "the published port %s has no certificate; name your own, or remove the port if no "
+                     "client uses it",
+                     port);
     ciphers_take(e, l);
     if (!verify || strcmp(verify->value, "verify_none") == 0)
         return;
@@ -318,13 +341,12 @@ static void listener_add(struct emqx *e, const struct kind *kind, const char *un
     bool is_default = strcmp(name, "default") == 0;
     /* Version 4 opens only the listeners that its file has. "marked_for_deletion" is the value of a listener.
      */
-    bool is_off = emqx_is_off(e, under) || whole ||
-                  (e->is_4 && (e->has_settings_file || !is_default) && !hocon_find(&e->conf, under, "bind"));
+    bool is_off = emqx_is_off(e, under) || whole || (e->is_4 && !hocon_find(&e->conf, under, "bind"));
     if (is_off && is_default)
         import_set(e->i, enable, "false");
     if (is_off || !e->i->fit(e->i->ctx, enable, "true", false, &why)) {
-        hocon_leave_out(&e->conf, under, under,
-                        is_off ? "the listener is off" : "Covey cannot have such a name");
+        (is_off ? hocon_leave_out : hocon_lose)(
+            &e->conf, under, under, is_off ? "the listener is off" : "Covey cannot have such a name");
         return;
     }
     import_listener_add(e->i, first ? first->at : (struct import_place){e->main, 0}, kind->name, name);
@@ -349,7 +371,9 @@ void emqx_listeners(struct emqx *e)
             if (strcmp(*under, standard) != 0)
                 listener_add(e, &kinds[k], *under);
     }
-    hocon_leave_out(&e->conf, "listeners.quic", "listeners.quic", "Covey does not speak MQTT over QUIC");
+    for (const char *const *under = hocon_members(&e->conf, "listeners.quic"); *under; under++)
+        (emqx_is_off(e, *under) ? hocon_leave_out : hocon_lose)(&e->conf, *under, "listeners.quic",
+                                                                "Covey does not speak MQTT over QUIC");
     for (unsigned n = 0; n < i->listeners_n; n++) /* first for all, since one ACL serves them */
         ids_take(e, &i->listeners[n], kind_of(&i->listeners[n])->has_tls);
     for (unsigned n = 0; n < i->listeners_n; n++)

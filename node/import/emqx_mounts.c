@@ -43,17 +43,27 @@ const char *emqx_mounted(struct emqx *e, const char *name)
     return e->i->whole(e->i->ctx, m->compose, import_text(e->i, "%s%s", m->source, path + strlen(m->target)));
 }
 
-bool emqx_is_mounted(struct emqx *e, const char *name)
+bool emqx_may_have_own(struct emqx *e, const char *name)
 {
-    return mount_find(e, import_text(e->i, HOME "%s", name)) != NULL;
+    return e->is_built || mount_find(e, import_text(e->i, HOME "%s", name)) != NULL;
+}
+
+static const char *etc_dir_expand(struct import *i, const char *name)
+{
+    static const char folder[] = "${EMQX_ETC_DIR}/";
+    return strncmp(name, folder, sizeof folder - 1) == 0 ? import_text(i, "etc/%s", name + sizeof folder - 1)
+                                                         : name;
+}
+
+bool emqx_is_shipped(struct emqx *e, const char *value, const char *files)
+{
+    const char *name = import_is_among(value, HOME "*") ? value + strlen(HOME) : etc_dir_expand(e->i, value);
+    return e->i->service.place.file && import_is_among(name, files) && !emqx_may_have_own(e, name);
 }
 
 const char *emqx_file_of(struct emqx *e, const struct hocon_item *item)
 {
-    static const char folder[] = "${EMQX_ETC_DIR}/";
-    const char *name = item->value;
-    if (strncmp(name, folder, sizeof folder - 1) == 0)
-        name = import_text(e->i, "etc/%s", name + sizeof folder - 1);
+    const char *name = etc_dir_expand(e->i, item->value);
     const char *mounted = emqx_mounted(e, name);
     if (!mounted && e->main && strcmp(item->at.file, e->main) != 0 && import_is_among(name, "etc/* data/*"))
         mounted = e->i->whole(e->i->ctx, e->main,

@@ -23,10 +23,10 @@ struct plugin_request {
 /* NULL: Covey cannot fill this variable. A value without one stands as it is. */
 static const char *variable_convert(const struct emqx *e, enum plugin_request_kind kind, const char *value)
 {
-    static const char *const names[][3] = {{"%u", "${username}", "012"}, {"%c", "${clientid}", "012"},
-                                           {"%a", "${peerhost}", "012"}, {"%C", "${cert_common_name}", "012"},
-                                           {"%P", "${password}", "01"},  {"%t", "${topic}", "2"},
-                                           {"%m", "${mountpoint}", "2"}, {"%A", "${access}", "2"}};
+    static const char *const names[][3] = {
+        {"%u", "${username}", "012"},         {"%c", "${clientid}", "012"}, {"%a", "${peerhost}", "012"},
+        {"%C", "${cert_common_name}", "012"}, {"%P", "${password}", "01"},  {"%t", "${topic}", "2"},
+        {"%m", "${mountpoint}", "2"},         {"%A", "${access}", "2"},     {"%r", "mqtt", "012"}};
     if (strcmp(value, "%c") == 0 && e->has_other_ids)
         return NULL;
     for (size_t k = 0; k < array_len(names); k++)
@@ -85,6 +85,8 @@ static const char *plugin_request_read(struct emqx *e, enum plugin_request_kind 
 static const char *plugin_read(struct emqx *e, struct plugin_request r[PLUGIN_REQUESTS])
 {
     const char *why = NULL;
+    if (!emqx_is_in_a_file(e, "auth.http") && emqx_may_have_own(e, "etc/plugins/emqx_auth_http.conf"))
+        return "give the container's etc/plugins/emqx_auth_http.conf too";
     hocon_each (item, &e->conf, "auth.http") {
         const char *name = item->path + strlen("auth.http") + (item->path[strlen("auth.http")] != 0);
         if (item->is_unsure || item->is_list ||

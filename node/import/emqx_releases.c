@@ -18,11 +18,6 @@ static const struct bridge_type {
     {"redis_single", "redis", "command_template"},
 };
 
-static void item_add(struct emqx *e, struct import_place at, const char *path, const char *value)
-{
-    hocon_put(&e->conf, (struct hocon_item){.path = path, .value = value, .at = at, .is_quoted = true});
-}
-
 static void bridge_split(struct emqx *e, const struct bridge_type *type, const char *under)
 {
     const char *name = strrchr(under, '.') + 1;
@@ -44,7 +39,7 @@ static void bridge_split(struct emqx *e, const struct bridge_type *type, const c
         else
             hocon_move(&e->conf, item, import_text(e->i, "%s.%s", connector, key));
     }
-    item_add(e, at, import_text(e->i, "%s.connector", action), name);
+    hocon_put_text(&e->conf, at, import_text(e->i, "%s.connector", action), name);
 }
 
 /* EMQX fills placeholders in the URL of a connector, Covey only in the path of an action. */
@@ -64,7 +59,7 @@ static void url_split(struct emqx *e, const char *under)
         if (!connector || strcmp(connector->value, strrchr(under, '.') + 1) != 0)
             continue;
         if (!path)
-            item_add(e, at, import_text(e->i, "%s.parameters.path", *action), rest);
+            hocon_put_text(&e->conf, at, import_text(e->i, "%s.parameters.path", *action), rest);
         else if (!*path->value)
             path->value = rest;
         else

@@ -86,9 +86,9 @@ static void actions_settle(struct rules *r, json_t *rule, const char *under)
             json_array_set_new(actions, n, json_string(id));
             continue;
         }
-        import_note_add(i, hocon_first(&r->e->conf, import_text(i, "%s.actions", under))->at,
-                        "the rule %s does without the action %s, which is left out", strrchr(under, '.') + 1,
-                        id);
+        import_break(i, hocon_first(&r->e->conf, import_text(i, "%s.actions", under))->at,
+                     "the rule %s does without the action %s, which is left out", strrchr(under, '.') + 1,
+                     id);
         json_array_remove(actions, n);
     }
 }
@@ -108,8 +108,9 @@ static bool key_leave_out(struct emqx *e, const char *under, const char *problem
         has_some |= !item->is_done;
     if (!has_some || !hocon_is_within(path, under) || !path[strlen(under)])
         return false;
-    hocon_leave_out(&e->conf, path, path + strlen(under) + 1,
-                    "rules, connectors and actions of Covey have no such key; see docs/guide/connectors.md");
+    (strstr(path, ".local_topic") ? hocon_lose : hocon_leave_out)(
+        &e->conf, path, path + strlen(under) + 1,
+        "rules, connectors and actions of Covey have no such key; see docs/guide/connectors.md");
     return true;
 }
 
@@ -150,12 +151,12 @@ static void record_take(struct rules *r, struct section *s, const char *type, co
     why = why ? why : values_check(e, under);
     json_t *record = why ? NULL : record_make(r, s, type, under, &why);
     if (!record) {
-        hocon_leave_out(&e->conf, under, title, why);
+        (emqx_is_off(e, under) ? hocon_leave_out : hocon_lose)(&e->conf, under, title, why);
         return;
     }
     if (s == &r->rules)
         actions_settle(r, record, under);
-    if (s == &r->connectors) {
+    if (s == &r->connectors && !e->i->service.name) { /* a service replaces EMQX, and never runs beside it */
         const struct hocon_item *enable = hocon_find(&e->conf, under, "enable");
         json_object_set_new(record, "enable", json_false());
         import_note_add(

@@ -56,10 +56,11 @@ static const char *path_update(struct import *i, const char *path)
 
 void emqx_version_settle(struct emqx *e)
 {
-    bool has_old = false, has_new = e->has_cluster_hocon;
+    bool has_old = e->main && e->plugins.names,
+         has_new = e->has_cluster_hocon || emqx_file_find(e, EMQX_TABLE);
     for (struct hocon_item *item = e->conf.v; item < e->conf.v + e->conf.n; item++) {
-        has_old |=
-            import_is_among(item->path, "listener.* zone.* allow_anonymous acl_nomatch acl_file auth.*");
+        has_old |= import_is_among(item->path, "listener.* zone.* allow_anonymous acl_nomatch acl_file "
+                                               "auth.* web.hook.* management.* dashboard.default_user.*");
         has_new |= import_is_among(item->path, "listeners.* zones.* authentication* authorization.*");
         hocon_move(&e->conf, item, path_update(e->i, item->path));
     }
@@ -138,16 +139,16 @@ static const struct {
      NOT_NEEDED},
     {"durable_sessions durable_storage persistent_session_store session_persistence",
      "Covey keeps every session on disk; nothing to do"},
-    {"bridge bridges web", "set them up anew as connectors and actions; see docs/guide/connectors.md"},
+    {"bridge bridges", "set them up anew as connectors and actions; see docs/guide/connectors.md"},
     {"actions connectors sources rule_engine schema_registry",
      "Covey has no such setting; see docs/guide/rules.md"},
     {"api_key dashboard management audit",
-     "the dashboard and the API are open to this machine only, with new passwords and keys"},
+     "Covey has other keys for it; see docs/guide/dashboard-and-api.md"},
     {"cluster", "this node begins as a cluster of its own; see docs/operations/cluster.md"},
     {"gateway coap lwm2m stomp exproto file_transfer", "Covey speaks MQTT only"},
     {"log trace", "Covey logs to the journal or to log.file; see \"covey config explain log\""},
     {"prometheus opentelemetry", "/metrics is always there; see docs/reference/metrics.md"},
-    {"auto_subscribe rewrite topic_metrics module modules loaded_modules loaded_plugins retainer delayed "
+    {"auto_subscribe rewrite topic_metrics module modules retainer delayed "
      "slow_subs "
      "sys_topics flapping_detect flapping_detect_policy limiter",
      "Covey has other keys for it; see \"covey config keys\""},
@@ -195,6 +196,22 @@ static void zone_name(struct emqx *e, const struct hocon_item *item, const char 
                          "Covey has no zones; the settings below mqtt apply to all listeners");
 }
 
+/* Would clients or their messages miss a setting that is left out? Not if its section is switched off. */
+static bool is_missed(struct emqx *e, const struct hocon_item *item)
+{
+    if (!import_is_among(
+            item->path,
+            "bridge.* bridges.* gateway.* coap.* lwm2m.* stomp.* exproto.* rewrite.* module.rewrite.* "
+            "auto_subscribe.* psk_authentication.enable file_transfer.enable management.listener.https "
+            "dashboard.listener.https dashboard.listeners.https.bind") ||
+        !*item->value || strcmp(item->value, "0") == 0)
+        return false;
+    for (const char *dot = item->path; (dot = strchr(dot + 1, '.'));)
+        if (emqx_is_off(e, import_keep(e->i, item->path, (size_t)(dot - item->path))))
+            return false;
+    return true;
+}
+
 static void rest_name(struct emqx *e, const struct hocon_item *item)
 {
     const char *in_zone = zone_key(e, item->path), *key = in_zone ? in_zone : item->path, *why = NULL;
@@ -210,7 +227,8 @@ static void rest_name(struct emqx *e, const struct hocon_item *item)
     }
     for (size_t k = 0; k < array_len(sections); k++) {
         if (import_is_among(section, sections[k].names)) {
-            import_leave_out(e->i, item->at, k == 0 ? item->name : section, sections[k].why);
+            (is_missed(e, item) ? import_lose : import_leave_out)(
+                e->i, item->at, k == 0 ? item->name : section, sections[k].why);
             return;
         }
     }

@@ -188,27 +188,29 @@ static void shipped_keys_set(json_t *record, const char *type)
             import_source_set(record, keys[k][1], keys[k][2]);
 }
 
-static bool is_in_a_file(const struct emqx *e, const char *under)
+static void shared_acl_add(const struct conversion *c)
 {
-    for (const struct hocon_item *item = e->conf.v; item < e->conf.v + e->conf.n; item++)
-        for (const struct emqx_file *f = e->files; f < e->files + e->files_n; f++)
-            if (f->kind == EMQX_SETTINGS && hocon_is_within(item->path, under) &&
-                strcmp(item->at.file, f->name) == 0)
-                return true;
-    return false;
+    struct import *i = c->e->i;
+    import_source_add(i, c->record, IMPORT_SOURCE_ACL);
+    for (const struct import_listener *l = i->listeners; l < i->listeners + i->listeners_n; l++)
+        if (emqx_skips_acl(c->e, l))
+            import_break(i, l->place,
+                         "the listener %s had no ACL, and now the rows of the database apply there; add rows "
+                         "for its clients",
+                         l->id);
 }
 
-const char *emqx_plugin_source_take(struct emqx *e, const char *type, bool is_after_file)
+const char *emqx_plugin_source_take(struct emqx *e, const char *type, enum emqx_source acl)
 {
     struct conversion c = {.e = e, .under = import_text(e->i, "auth.%s", type), .record = json_object()};
     const char *file = import_text(e->i, "etc/plugins/emqx_auth_%s.conf", type), *why = NULL;
     import_source_set(c.record, "type", type);
     import_source_set(c.record, "dialect", "emqx4");
-    import_source_set(c.record, "acl_after_file", is_after_file ? "true" : NULL);
-    if (!is_in_a_file(e, c.under)) {
+    import_source_set(c.record, "acl_after_file", acl == EMQX_SOURCE_ACL_AFTER_FILE ? "true" : NULL);
+    import_source_set(c.record, "wildcards_match_sys", strcmp(type, "redis") != 0 ? "true" : NULL);
+    if (!emqx_is_in_a_file(e, c.under)) {
         shipped_keys_set(c.record, type);
-        why = e->is_built || emqx_is_mounted(e, file) ? import_text(e->i, "give the container's %s too", file)
-                                                      : NULL;
+        why = emqx_may_have_own(e, file) ? import_text(e->i, "give the container's %s too", file) : NULL;
     }
     why = why ? why : source_convert(&c);
     const bool has_users = json_object_get(c.record, "user_query"),
@@ -217,10 +219,11 @@ const char *emqx_plugin_source_take(struct emqx *e, const char *type, bool is_af
         why = source_fault(&c, IMPORT_SOURCE_USERS);
     if (!why && has_acl)
         why = source_fault(&c, IMPORT_SOURCE_ACL);
+    const bool is_own = has_users && has_acl && acl == EMQX_SOURCE_OWN_ACL;
     if (!why && has_users)
-        import_source_add(e->i, c.record, IMPORT_SOURCE_USERS);
-    if (!why && has_acl)
-        import_source_add(e->i, c.record, IMPORT_SOURCE_ACL);
+        import_source_add(e->i, c.record, is_own ? IMPORT_SOURCE_OWN_ACL : IMPORT_SOURCE_USERS);
+    if (!why && has_acl && !is_own)
+        shared_acl_add(&c);
     if (!why) {
         e->plugin_logins = has_users ? ", user_sources" : e->plugin_logins;
         e->plugin_acl = has_acl ? hocon_first(&e->conf, c.under)->at : e->plugin_acl;

@@ -21,25 +21,7 @@ enum { COLUMNS_MAX = 64, TITLE_LINES_MAX = 10, ROW_LINES_MAX = 20 };
 static const char known[] = "user_id password password_hash salt is_superuser";
 static const char remarks[] = "created_at updated_at comment description note";
 
-/* One user as exported; NULL: there is no such column. */
-struct row {
-    const char *id, *hash, *salt, *password, *superuser;
-};
-
-/* $pbkdf2-sha256$ITERATIONS$SALT$HASH: the salt is text there, whatever it looks like. */
-static const char *pbkdf2_of(struct import *i, const struct row *r, const struct emqx_hash *h)
-{
-    uint8_t hash[PWDIGEST_N_MAX];
-    char salt[4 * PWDIGEST_SALT_MAX], text[4 * PWDIGEST_N_MAX];
-    size_t n, salt_n = strlen(r->salt);
-    if (!hex_read(r->hash, hash, sizeof hash, &n) || salt_n > PWDIGEST_SALT_MAX || !h->mac || !h->iterations)
-        return "";
-    sodium_bin2base64(salt, sizeof salt, (const uint8_t *)r->salt, salt_n, sodium_base64_VARIANT_ORIGINAL);
-    sodium_bin2base64(text, sizeof text, hash, n, sodium_base64_VARIANT_ORIGINAL);
-    return import_text(i, "$pbkdf2-%s$%s$%s$%s", h->mac, h->iterations, salt, text);
-}
-
-static bool digest_of(struct pwdigest *d, const struct row *r, const struct emqx_hash *h)
+static bool digest_of(struct pwdigest *d, const struct emqx_user_row *r, const struct emqx_hash *h)
 {
     bool has_salt = strcmp(h->position, "disable") != 0;
     *d = (struct pwdigest){.name = strcmp(h->name, "sha") == 0 ? "sha1" : h->name,
@@ -52,7 +34,7 @@ static bool digest_of(struct pwdigest *d, const struct row *r, const struct emqx
 }
 
 /* NULL, or why the row has no password that can be used. */
-static const char *secret_read(struct import *i, const struct row *r, const struct emqx_hash *h,
+static const char *secret_read(struct import *i, const struct emqx_user_row *r, const struct emqx_hash *h,
                                struct import_user *u)
 {
     struct pwdigest digest = {0};
@@ -66,7 +48,7 @@ static const char *secret_read(struct import *i, const struct row *r, const stru
     else if (strcmp(h->name, "plain") == 0)
         u->password = bytes_str(r->hash);
     else if (strcmp(h->name, "pbkdf2") == 0)
-        u->hash = pbkdf2_of(i, r, h);
+        u->hash = import_pbkdf2(i, h->mac, h->iterations, bytes_str(r->salt), r->hash);
     else if (r->hash[0] == '$')
         u->hash = r->hash;
     else if (!*h->name)
@@ -81,7 +63,8 @@ static const char *secret_read(struct import *i, const struct row *r, const stru
     return u->hash ? pwhash_judge(u->hash) : NULL;
 }
 
-static const char *user_hand_over(const struct import *i, const struct row *r, const struct import_user *u)
+static const char *user_hand_over(const struct import *i, const struct emqx_user_row *r,
+                                  const struct import_user *u)
 {
     return i->export->take(i->export->ctx, &(struct exported_user){.name = u->name,
                                                                    .line = u->place.line,
@@ -92,8 +75,8 @@ static const char *user_hand_over(const struct import *i, const struct row *r, c
                                                                    .has_superuser = r->superuser != NULL});
 }
 
-static void user_take(struct import *i, struct import_place at, const struct row *r,
-                      const struct emqx_hash *h)
+void emqx_user_take(struct import *i, struct import_place at, const struct emqx_user_row *r,
+                    const struct emqx_hash *h)
 {
     struct bytes name = bytes_str(r->id ? r->id : "");
     struct import_user handed = {.name = name, .place = at};
@@ -112,8 +95,8 @@ static void user_take(struct import *i, struct import_place at, const struct row
             import_fail(i, at, "the user \"%s\": %s", r->id, why);
     } else if (why) {
         u->is_gone = true;
-        import_note_add(i, at, "the user \"%s\" is left out; %s; covey passwd add gives a password",
-                        r->id ? r->id : "", why);
+        import_break(i, at, "the user \"%s\" is left out; %s; covey passwd add gives a password",
+                     r->id ? r->id : "", why);
     } else if (is_unclear) {
         import_leave_out(i, at, "is_superuser", "it is neither true nor false, so the user is no superuser");
     }
@@ -228,16 +211,16 @@ static void row_take(struct import *i, struct import_place at, const struct fiel
                 i, at,
                 "the line has more fields than the header; put quotes around a field that has the separator");
         else
-            import_leave_out(i, at, "this line", "it has more fields than the header; correct it");
+            import_lose(i, at, "this line", "it has more fields than the header; correct it");
         return;
     }
-    user_take(i, at,
-              &(struct row){.id = column(header, row, "user_id"),
-                            .hash = column(header, row, "password_hash"),
-                            .password = column(header, row, "password"),
-                            .salt = salt ? salt : "",
-                            .superuser = column(header, row, "is_superuser")},
-              hash);
+    emqx_user_take(i, at,
+                   &(struct emqx_user_row){.id = column(header, row, "user_id"),
+                                           .hash = column(header, row, "password_hash"),
+                                           .password = column(header, row, "password"),
+                                           .salt = salt ? salt : "",
+                                           .superuser = column(header, row, "is_superuser")},
+                   hash);
 }
 
 static void csv_take(struct import *i, const char *file, struct bytes text, const struct emqx_hash *hash)
@@ -289,13 +272,13 @@ static void json_user_take(struct import *i, struct import_place at, json_t *o, 
     const char *salt = member(i, o, "salt");
     for (void *m = json_object_iter(o); m; m = json_object_iter_next(o, m))
         column_name(i, at, json_object_iter_key(m));
-    user_take(i, at,
-              &(struct row){.id = member(i, o, "user_id"),
-                            .hash = member(i, o, "password_hash"),
-                            .password = member(i, o, "password"),
-                            .salt = salt ? salt : "",
-                            .superuser = member(i, o, "is_superuser")},
-              hash);
+    emqx_user_take(i, at,
+                   &(struct emqx_user_row){.id = member(i, o, "user_id"),
+                                           .hash = member(i, o, "password_hash"),
+                                           .password = member(i, o, "password"),
+                                           .salt = salt ? salt : "",
+                                           .superuser = member(i, o, "is_superuser")},
+                   hash);
     row_release(i, mark);
 }
 

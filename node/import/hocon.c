@@ -301,7 +301,7 @@ static bool is_of_4(struct import *i, struct bytes text)
             bool is_old =
                 import_is_among(import_keep(i, name.p, name.n),
                                 "listener.* zone.* allow_anonymous acl_* auth.* bridge.* web.hook.* "
-                                "module.* modules.* management.*");
+                                "module.* modules.* management.* dashboard.default_user.*");
             if (!is_old && value.n && strchr("[{", value.p[0]))
                 return false;
             has_name |= is_old;

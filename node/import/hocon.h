@@ -39,6 +39,8 @@ bool hocon_read(struct hocon *h, const char *file, struct bytes text);
 bool hocon_read_value(struct hocon *h, struct import_place at, const char *path, struct bytes text);
 /* Adds one value; item.name is filled in. */
 void hocon_put(struct hocon *h, struct hocon_item item);
+/* Adds a text that the importer has made of the line `at`. */
+void hocon_put_text(struct hocon *h, struct import_place at, const char *path, const char *value);
 /* Gives an item another path, which lives as long as the import. */
 void hocon_move(struct hocon *h, struct hocon_item *item, const char *path);
 void hocon_fini(struct hocon *h);
@@ -67,5 +69,7 @@ bool hocon_is_within(const char *path, const char *section);
 const char *const *hocon_members(const struct hocon *h, const char *path);
 /* Names all items at and below a path that are not done, as import_leave_out() does. */
 void hocon_leave_out(struct hocon *h, const char *path, const char *name, const char *why);
+/* The same, as import_lose() does. */
+void hocon_lose(struct hocon *h, const char *path, const char *name, const char *why);
 
 #endif

@@ -98,6 +98,11 @@ void hocon_put(struct hocon *h, struct hocon_item item)
     }
 }
 
+void hocon_put_text(struct hocon *h, struct import_place at, const char *path, const char *value)
+{
+    hocon_put(h, (struct hocon_item){.path = path, .value = value, .at = at, .is_quoted = true});
+}
+
 void hocon_init(struct hocon *h, struct import *i)
 {
     *h = (struct hocon){.i = i,
@@ -174,15 +179,25 @@ const char *const *hocon_members(const struct hocon *h, const char *path)
     return (const char *const *)kept;
 }
 
-void hocon_leave_out(struct hocon *h, const char *path, const char *name, const char *why)
+static void items_name(struct hocon *h, const char *path, const char *name, const char *why, bool is_loss)
 {
     hocon_each (item, h, path) {
         if (item->is_done)
             continue;
         item->is_done = true;
         item->is_unsure = false; /* nobody reads its value */
-        import_leave_out(h->i, item->at, name, why);
+        (is_loss ? import_lose : import_leave_out)(h->i, item->at, name, why);
     }
+}
+
+void hocon_leave_out(struct hocon *h, const char *path, const char *name, const char *why)
+{
+    items_name(h, path, name, why, false);
+}
+
+void hocon_lose(struct hocon *h, const char *path, const char *name, const char *why)
+{
+    items_name(h, path, name, why, true);
 }
 
 static json_t *value_json(const struct hocon_item *item)

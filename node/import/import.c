@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/import/import.h"
 
+#include "node/import/mnesia.h"
 #include "proto/base/mem.h"
 #include "proto/base/textfile.h"
 
 #include <arpa/inet.h>
+#include <sodium.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -96,13 +98,13 @@ bool import_is_address(struct import *i, struct bytes text)
 
 /* ---- notes ---------------------------------------------------------------------------------------- */
 
-/* line 0: a group, whatever its first line is. */
-static struct import_note *note_find(const struct import *i, struct import_place place, const char *text)
+/* A group matches whatever its first line is. */
+static struct import_note *note_find(const struct import *i, const struct import_note *like)
 {
     for (size_t n = 0; n < i->notes_n; n++) {
         struct import_note *had = &i->notes[n];
-        if ((had->names_n || had->place.line == place.line) && strcmp(had->text, text) == 0 &&
-            strcmp(had->place.file, place.file) == 0)
+        if (had->kind == like->kind && (had->names_n || had->place.line == like->place.line) &&
+            strcmp(had->text, like->text) == 0 && strcmp(had->place.file, like->place.file) == 0)
             return had;
     }
     return NULL;
@@ -117,7 +119,7 @@ static struct import_note *note_new(struct import *i, struct import_note note)
 
 static void group_add(struct import *i, struct import_note note, const char *name)
 {
-    struct import_note *group = note_find(i, note.place, note.text);
+    struct import_note *group = note_find(i, &note);
     unsigned known = 0;
     if (!group)
         group = note_new(i, note);
@@ -138,11 +140,13 @@ static void group_add(struct import *i, struct import_note note, const char *nam
 static void note_add(struct import *i, struct import_note note)
 {
     if (i->notes_n >= IMPORT_NOTES_MAX) {
-        note.text = note.breaks   ? "there are too many notes to say all that will not work"
-                    : note.widens ? "there are too many notes; correct the others, and import again"
-                                  : "there are too many notes to print them all";
+        note.text = note.kind == IMPORT_NOTES_BREAKING
+                        ? "there are too many notes to say all that will not work"
+                    : note.kind == IMPORT_NOTES_WIDENING
+                        ? "there are too many notes; correct the others, and import again"
+                        : "there are too many notes to print them all";
         group_add(i, note, "the reason for this line");
-    } else if (!note_find(i, note.place, note.text)) {
+    } else if (!note_find(i, &note)) {
         note_new(i, note);
     }
 }
@@ -155,11 +159,21 @@ void import_note_add(struct import *i, struct import_place place, const char *fm
     va_end(ap);
 }
 
+void import_remind(struct import *i, struct import_place place, const char *fmt, ...)
+{
+    va_list ap;
+    va_start(ap, fmt);
+    note_add(i, (struct import_note){
+                    .place = place, .text = keep_printed(i, fmt, ap), .kind = IMPORT_NOTES_REMINDING});
+    va_end(ap);
+}
+
 void import_widen(struct import *i, struct import_place place, const char *fmt, ...)
 {
     va_list ap;
     va_start(ap, fmt);
-    note_add(i, (struct import_note){.place = place, .text = keep_printed(i, fmt, ap), .widens = true});
+    note_add(i, (struct import_note){
+                    .place = place, .text = keep_printed(i, fmt, ap), .kind = IMPORT_NOTES_WIDENING});
     va_end(ap);
 }
 
@@ -167,7 +181,8 @@ void import_break(struct import *i, struct import_place place, const char *fmt, 
 {
     va_list ap;
     va_start(ap, fmt);
-    note_add(i, (struct import_note){.place = place, .text = keep_printed(i, fmt, ap), .breaks = true});
+    note_add(i, (struct import_note){
+                    .place = place, .text = keep_printed(i, fmt, ap), .kind = IMPORT_NOTES_BREAKING});
     va_end(ap);
 }
 
@@ -176,12 +191,17 @@ void import_leave_out(struct import *i, struct import_place place, const char *n
     group_add(i, (struct import_note){.place = place, .text = why}, name);
 }
 
+void import_lose(struct import *i, struct import_place place, const char *name, const char *why)
+{
+    group_add(i, (struct import_note){.place = place, .text = why, .kind = IMPORT_NOTES_BREAKING}, name);
+}
+
 void import_doubt(struct import *i, struct import_place place, const char *name)
 {
     static const char why[] = "the importer does not understand it, and it may have kept clients out; "
                               "anonymous clients are refused now; check what it did for the others";
     i->is_in_doubt = true;
-    group_add(i, (struct import_note){.place = place, .text = why, .widens = true}, name);
+    group_add(i, (struct import_note){.place = place, .text = why, .kind = IMPORT_NOTES_WIDENING}, name);
 }
 
 bool import_is_blank(struct bytes text)
@@ -232,23 +252,33 @@ bool import_is_foreign(struct import *i, const char *file, struct bytes text)
                         "is a file of VerneMQ; the importer knows only Mosquitto and EMQX");
 }
 
-const char *import_read(struct import *i, struct import_place place, const char *name, uint32_t *n)
+const char *import_read_any(struct import *i, struct import_place place, const char *name, uint32_t *n)
 {
     const char *why = "too many files", *text = NULL;
     if (i->files_n++ < IMPORT_FILES_MAX)
         text = i->read(i->ctx, place.file, name, n, &why);
     if (!text)
         import_fail(i, place, "%s: %s", name, why);
+    else if (mnesia_is_backup(bytes_of(text, *n)))
+        return text;
     else if (is_archive(bytes_of(text, *n)))
         import_fail(i, (struct import_place){name, 0},
                     "is an archive; unpack it and give the files in it. Of a backup of EMQX 5, give "
-                    "cluster.hocon and acl.conf, and export the users as CSV or JSON");
+                    "cluster.hocon and mnesia/*");
     else if (*n && memchr(text, 0, *n))
         import_fail(i, (struct import_place){name, 0}, "is no text file: it has NUL bytes");
     else if (*n && memchr(text, '\r', *n) &&
              !memchr(text, '\n', *n)) /* the file would be one line, or one comment */
         import_fail(i, place, "%s: its lines end with a carriage return alone: save it with other line ends",
                     name);
+    return i->failure ? NULL : text;
+}
+
+const char *import_read(struct import *i, struct import_place place, const char *name, uint32_t *n)
+{
+    const char *text = import_read_any(i, place, name, n);
+    if (text && mnesia_is_backup(bytes_of(text, *n)))
+        import_fail(i, (struct import_place){name, 0}, "is a table of EMQX; give it to covey import emqx");
     return i->failure ? NULL : text;
 }
 
@@ -305,6 +335,20 @@ struct import_user *import_user_add(struct import *i, struct import_place place,
     struct import_user *u = &i->users[i->users_n++];
     *u = (struct import_user){.name = name, .place = place, .number = i->users_n, .file = i->users_file};
     return u;
+}
+
+const char *import_pbkdf2(struct import *i, const char *mac, const char *iterations, struct bytes salt,
+                          const char *hex_key)
+{
+    uint8_t key[PWDIGEST_N_MAX];
+    char salt_text[4 * PWDIGEST_SALT_MAX], key_text[4 * PWDIGEST_N_MAX];
+    size_t n;
+    if (!mac || !iterations || salt.n > PWDIGEST_SALT_MAX ||
+        sodium_hex2bin(key, sizeof key, hex_key, strlen(hex_key), NULL, &n, NULL) != 0)
+        return "";
+    sodium_bin2base64(salt_text, sizeof salt_text, salt.p, salt.n, sodium_base64_VARIANT_ORIGINAL);
+    sodium_bin2base64(key_text, sizeof key_text, key, n, sodium_base64_VARIANT_ORIGINAL);
+    return import_text(i, "$pbkdf2-%s$%s$%s$%s", mac, iterations, salt_text, key_text);
 }
 
 static int user_cmp(const void *a, const void *b)

@@ -17,18 +17,27 @@
 
 enum { IMPORT_NOTES_MAX = 1000, IMPORT_FILES_MAX = 200, IMPORT_LISTENERS_MAX = 60, IMPORT_NAMES_MAX = 8 };
 
+#define IMPORT_API_KEYS "api-keys"
+
 /* Where something stands. line 0: the whole file. */
 struct import_place {
     const char *file;
     uint32_t line;
 };
 
+/* In the order in which they are printed. */
+enum import_notes {
+    IMPORT_NOTES_PLAIN,
+    IMPORT_NOTES_REMINDING, /* the files cannot tell whether it matters */
+    IMPORT_NOTES_WIDENING,  /* more may come in than before */
+    IMPORT_NOTES_BREAKING,  /* rights or messages would be lost */
+};
+
 /* A note about one line, or about a group of lines that are left out for the same reason. */
 struct import_note {
     struct import_place place;
     const char *text; /* a group has its reason here */
-    bool widens;      /* more may come in than before */
-    bool breaks;      /* clients that work today would not */
+    enum import_notes kind;
     const char *names[IMPORT_NAMES_MAX];
     unsigned names_n; /* 0: no group */
     bool has_more_names;
@@ -72,6 +81,13 @@ struct import_problem {
     bool is_unknown_key; /* the record may do without the key at path */
 };
 
+/* The service of a Compose file that ran the old broker. */
+struct import_service {
+    struct import_place place; /* file NULL: there is none */
+    const char *name;          /* NULL: the file is only a part of a service */
+    const char *old_keys;      /* those that fit only the old image, each behind ", " */
+};
+
 struct import_block;
 struct user_export;
 
@@ -110,9 +126,12 @@ struct import {
     bool has_other_logins;  /* by a user source or a token */
     const char *key_file;   /* the name of a file with `key`, by which tokens are checked; NULL: none */
     struct bytes key;
+    const char *api_keys; /* the text of the file IMPORT_API_KEYS; NULL: none */
+    struct import_service service;
     char *acl; /* the text of acl.conf */
     size_t acl_n;
-    bool has_acl; /* there is to be an acl.conf, even an empty one */
+    bool has_acl;   /* there is to be an acl.conf, even an empty one */
+    bool has_grant; /* an entry of acl.conf allows something */
     struct import_note *notes;
     size_t notes_n;
     bool is_in_doubt;    /* see import_doubt() */
@@ -130,7 +149,6 @@ void import_fini(struct import *i);
 /* covey.yaml, from malloc(). */
 char *import_yaml(const struct import *i, const char *title);
 /* The notes of one kind, a line each and without control characters; from malloc(). */
-enum import_notes { IMPORT_NOTES_PLAIN, IMPORT_NOTES_WIDENING, IMPORT_NOTES_BREAKING };
 char *import_notes_text(const struct import *i, enum import_notes which);
 
 /* ---- for the importers: texts and files ----------------------------------------------------------- */
@@ -149,6 +167,8 @@ bool import_is_among(const char *word, const char *list);
 
 /* Reads a file that is named at place. NULL: the import has failed. An empty file is no failure. */
 const char *import_read(struct import *i, struct import_place place, const char *name, uint32_t *n);
+/* The same for a file that may also be a backup of a Mnesia table. */
+const char *import_read_any(struct import *i, struct import_place place, const char *name, uint32_t *n);
 /* Fails the import if the text is the configuration of a broker for which there is no importer. */
 bool import_is_foreign(struct import *i, const char *file, struct bytes text);
 bool import_is_blank(struct bytes text);
@@ -157,12 +177,16 @@ bool import_is_blank(struct bytes text);
 
 /* "WHAT; WHY; WHAT TO DO" */
 IMPORT_PRINTF(3, 4) void import_note_add(struct import *i, struct import_place place, const char *fmt, ...);
+/* A note with "CHECK", about something that the files do not show. */
+IMPORT_PRINTF(3, 4) void import_remind(struct import *i, struct import_place place, const char *fmt, ...);
 /* A note that is printed behind the others, with "MORE MAY COME IN". */
 IMPORT_PRINTF(3, 4) void import_widen(struct import *i, struct import_place place, const char *fmt, ...);
 /* A note of the last section, "WILL NOT WORK". While there is one, the importer does not advise to switch. */
 IMPORT_PRINTF(3, 4) void import_break(struct import *i, struct import_place place, const char *fmt, ...);
 /* "NAME is left out; WHY". All lines of a file with the same reason share one note. */
 void import_leave_out(struct import *i, struct import_place place, const char *name, const char *why);
+/* The same with "WILL NOT WORK", where clients would lose rights or messages. */
+void import_lose(struct import *i, struct import_place place, const char *name, const char *why);
 /* For a setting that is not understood and may have kept clients out: no listener admits anonymous clients,
  * and a widening note names the setting. */
 void import_doubt(struct import *i, struct import_place place, const char *name);
@@ -192,6 +216,9 @@ void import_listener_close(struct import *i, struct import_listener *l, struct i
                            const char *why);
 
 struct import_user *import_user_add(struct import *i, struct import_place place, struct bytes name);
+/* A hash of PBKDF2 as a password file has it; "" if a part is missing or malformed. */
+const char *import_pbkdf2(struct import *i, const char *mac, const char *iterations, struct bytes salt,
+                          const char *hex_key);
 /* Keeps the last of several users with one name in one file, and names the others. */
 void import_users_settle(struct import *i);
 
@@ -207,8 +234,9 @@ struct import_acl_entry {
     const char *conditions; /* as " qos=1"; they need a filter. NULL: none */
 };
 void import_acl_add(struct import *i, const struct import_acl_entry *entry);
-/* Adds a denial of a broker whose wildcards also match a first level that begins with $. */
-void import_acl_add_wide_denial(struct import *i, const struct import_acl_entry *denial);
+/* Adds an entry of a broker whose wildcards also match a first level that begins with $. One that allows
+ * gains only the right to read $SYS. */
+void import_acl_add_wide(struct import *i, const struct import_acl_entry *entry);
 /* Denies everything that the entries so far leave open, in place of a source of rights that is left out.
  * on: as in an entry. */
 void import_acl_close(struct import *i, const char *on, const char *source);

@@ -61,20 +61,46 @@ static bool admits_somebody(const struct import *i, const struct import_listener
                : has_method && (!l->methods || *l->methods);
 }
 
+static struct import_place main_place(const struct import *i)
+{
+    const char *file = i->listeners_n ? i->listeners[0].place.file : NULL;
+    return (struct import_place){file && *file ? file : "covey.yaml", 0};
+}
+
 static void logins_check(struct import *i)
 {
-    for (unsigned n = 0; n < i->listeners_n; n++)
-        if (admits_somebody(i, &i->listeners[n]))
-            return;
-    const char *file = i->listeners_n ? i->listeners[0].place.file : NULL;
-    import_break(i, (struct import_place){file && *file ? file : "covey.yaml", 0},
-                 "nobody can log in at any listener");
+    bool has_login = false;
+    for (const struct import_listener *l = i->listeners; l < i->listeners + i->listeners_n; l++) {
+        has_login |= admits_somebody(i, l);
+        if (l->admits_anonymous && !l->is_disabled && i->is_in_doubt)
+            import_break(i, l->place,
+                         "the listener %s refuses anonymous clients, because a setting is not understood; if "
+                         "that setting kept nobody out, remove it and import again",
+                         l->id);
+    }
+    if (!has_login)
+        import_break(i, main_place(i), "nobody can log in at any listener");
+}
+
+/* Databases, tokens and servers may bring rights of their own. */
+static void rights_check(struct import *i)
+{
+    const char *no_match = import_get(i, "authorization.no_match");
+    bool has_rights = !i->has_acl || i->has_grant || (no_match && strcmp(no_match, "allow") == 0);
+    for (size_t n = 0; n < i->settings_n; n++)
+        has_rights |=
+            import_is_among(i->settings[n].key, "user_sources authentication.jwt.* authentication.http.url "
+                                                "authorization.http.url plugins.exhook");
+    if (!has_rights)
+        import_break(i, main_place(i), "the ACL allows nothing, so no client can publish or subscribe");
 }
 
 bool import_finish(struct import *i)
 {
     logins_check(i);
-    bool has_methods = i->has_users || i->has_other_logins, has_open = false, has_closed = false;
+    rights_check(i);
+    bool has_methods = i->has_users || i->has_other_logins || import_get(i, "authentication.http.url");
+    bool has_open = false, has_closed = false;
     for (unsigned n = 0; n < i->listeners_n; n++) {
         has_open |= is_open(i, &i->listeners[n]);
         has_closed |= !is_open(i, &i->listeners[n]) && !i->listeners[n].is_disabled;

@@ -123,7 +123,8 @@ static bool is_same_file(const struct line *a, const struct line *b)
 
 static bool has_same_users(const struct access *a, const struct access *b)
 {
-    return is_same_file(a->passwords, b->passwords) && is_same_file(a->dynsec, b->dynsec);
+    return is_same_file(a->passwords, b->passwords) && is_same_file(a->dynsec, b->dynsec) &&
+           a->go_auth == b->go_auth;
 }
 
 static bool has_same_acl(const struct access *a, const struct access *b)
@@ -149,7 +150,9 @@ static void users_take(struct mosquitto *m)
             continue;
         i->has_users = true;
         i->users_file = l->users_file;
-        if (l->access.passwords)
+        if (l->access.go_auth)
+            mosquitto_go_auth_users(i, &m->backends);
+        else if (l->access.passwords)
             mosquitto_users(i, l->access.passwords);
         if (l->access.dynsec) /* Mosquitto asks the plugin first, so its users replace the others */
             mosquitto_dynsec_users(i, l->access.dynsec);
@@ -163,12 +166,11 @@ static void methods_settle(const struct mosquitto *m)
     for (const struct listener *l = m->listeners; m->go_auth && l < m->listeners + m->listeners_n; l++)
         if (!l->made->methods)
             l->made->methods = "password_file, built_in_database";
-        else if (!m->i->has_other_logins && strcmp(l->made->methods, "user_sources") == 0)
-            l->made->methods = "";
 }
 
-static void acl_take(struct import *i, const struct access *a, const char *on)
+static void acl_take(const struct mosquitto *m, const struct access *a, const char *on)
 {
+    struct import *i = m->i;
     if (a->plugin)
         import_acl_close(i, on, "the plugin");
     if (a->dynsec)
@@ -176,9 +178,11 @@ static void acl_take(struct import *i, const struct access *a, const char *on)
     if (a->acl)
         mosquitto_acl(i, a, on);
     i->has_acl |= a->go_auth != NULL; /* what no source allows is denied */
-    if (on && !a->plugin && !a->go_auth && !a->dynsec && !a->acl)
-        import_acl_add(i,
-                       &(struct import_acl_entry){.allows = true, .who = "all", .on = on, .action = "all"});
+    struct import_acl_entry rest = {.who = "all", .on = on, .action = "all"};
+    rest.allows = a->go_auth ? m->backends.allows_all : on && !a->plugin && !a->dynsec && !a->acl;
+    /* go-auth's HTTP server must not be asked about the clients of other listeners. */
+    if (rest.allows || (!a->go_auth && import_get(i, "authorization.http.url")))
+        import_acl_add(i, &rest);
 }
 
 /* An ACL file grants every subscription and checks each message. The plugin refuses subscriptions. */
@@ -189,10 +193,10 @@ static void acls_take(struct mosquitto *m)
     for (const struct listener *l = m->listeners; l < m->listeners + m->listeners_n; l++) {
         is_same &= has_same_acl(&l->access, &m->listeners[0].access);
         dynsec = dynsec ? dynsec : l->access.dynsec;
-        file = file ? file : l->access.acl;
+        file = file || l->access.go_auth ? file : l->access.acl;
     }
     for (unsigned n = 0; n < m->listeners_n && (n == 0 || !is_same); n++)
-        acl_take(m->i, &m->listeners[n].access, is_same ? NULL : m->listeners[n].made->id);
+        acl_take(m, &m->listeners[n].access, is_same ? NULL : m->listeners[n].made->id);
     if (m->i->has_acl && !dynsec && !m->go_auth)
         import_set(m->i, "authorization.subscriptions", "all");
     if (file && m->go_auth)

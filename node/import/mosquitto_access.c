@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/auth/dialect/stored_hash.h"
 #include "node/auth/users.h"
 #include "node/import/mosquitto_i.h"
 #include "proto/base/mem.h"
@@ -6,9 +7,11 @@
 #include "proto/topic/topic.h"
 #include "proto/topic/utf8.h"
 
+#include <jansson.h>
+#include <sodium.h>
 #include <stdlib.h>
 
-/* Password and ACL files of Mosquitto. */
+/* Password and ACL files of Mosquitto, and those of go-auth, which look alike. */
 
 /* ---- passwords ------------------------------------------------------------------------------------ */
 
@@ -46,8 +49,9 @@ static void user_take(struct import *i, struct import_place at, struct bytes lin
     }
     fault = fault ? fault : mosquitto_hash_fault(hash);
     if (fault)
-        import_note_add(i, at, "the user \"%.*s\" is left out; %s; covey passwd add makes a user",
-                        (int)name.n, (const char *)name.p, fault);
+        (import_is_among(hash, kinds_of_hashes) ? import_break : import_note_add)(
+            i, at, "the user \"%.*s\" is left out; %s; covey passwd add makes a user", (int)name.n,
+            (const char *)name.p, fault);
     if (!import_is_among(hash,
                          kinds_of_hashes)) /* Mosquitto drops the line, so an earlier one still counts */
         return;
@@ -71,6 +75,54 @@ void mosquitto_users(struct import *i, const struct line *file)
             user_take(i, (struct import_place){file->value, lines.number}, line);
 }
 
+/* Returns "" for a hash that is malformed. */
+static const char *go_auth_hash_convert(struct import *i, struct bytes hash, bool is_salt_text)
+{
+    uint8_t salt[PWDIGEST_SALT_MAX];
+    size_t n;
+    char *stored = stored_hash_of_go_auth(hash, is_salt_text);
+    char *rest = import_keep(i, stored, stored ? strlen(stored) : 0);
+    stored_hash_free(stored);
+    if (!import_is_among(rest, "pbkdf2$*"))
+        return rest;
+    rest += strlen("pbkdf2$");
+    const char *mac = strsep(&rest, "$"), *iterations = strsep(&rest, "$"), *hex = strsep(&rest, "$");
+    return sodium_hex2bin(salt, sizeof salt, hex, strlen(hex), NULL, &n, NULL) == 0
+               ? import_pbkdf2(i, mac, iterations, bytes_of(salt, n), rest)
+               : "";
+}
+
+void mosquitto_go_auth_users(struct import *i, const struct go_auth_backends *backends)
+{
+    uint32_t n;
+    const struct line *file = backends->passwords;
+    const char *text = import_read(i, file->at, file->value, &n);
+    const char *kind = strcmp(backends->hasher, "bcrypt") == 0     ? "$2*"
+                       : strcmp(backends->hasher, "argon2id") == 0 ? "$argon2id$*"
+                                                                   : "$pbkdf2-*";
+    struct text_lines lines = {.rest = bytes_of(text, text ? n : 0)};
+    for (struct bytes line; text_line_next(&lines, &line);) {
+        const struct import_place at = {file->value, lines.number};
+        if (!line.n || line.p[0] == '#')
+            continue;
+        const struct bytes name = field_take(&line), stored = field_take(&line);
+        if (!stored.n || line.n) {
+            import_leave_out(i, at, "this line", "it is not NAME:HASH, and go-auth ignores it too");
+            continue;
+        }
+        struct import_user *u = import_user_add(i, at, name);
+        u->hash = go_auth_hash_convert(i, stored, backends->is_salt_text);
+        const char *fault = import_is_among(u->hash, kind)
+                                ? pwhash_judge(u->hash)
+                                : "its hash is not of the kind that the option hasher names";
+        fault = fault ? fault : user_name_judge(name);
+        u->is_gone = fault != NULL;
+        if (fault)
+            import_break(i, at, "the user \"%.*s\" is left out; %s; covey passwd add makes a user",
+                         (int)name.n, (const char *)name.p, fault);
+    }
+}
+
 /* ---- filters -------------------------------------------------------------------------------------- */
 
 bool mosquitto_filter_check(struct import *i, struct import_place at, struct import_acl_entry *entry)
@@ -80,8 +132,8 @@ bool mosquitto_filter_check(struct import *i, struct import_place at, struct imp
     if (v == TOPIC_OK && !f.group.n)
         return true;
     if (!entry->allows && v != TOPIC_OK && utf8_is_valid(entry->filter)) {
-        import_note_add(i, at, "the denial of \"%.*s\" denies every topic now; %s; correct it in acl.conf",
-                        (int)entry->filter.n, entry->filter.p, topic_verdict_text(v));
+        import_break(i, at, "the denial of \"%.*s\" denies every topic now; %s; correct it in acl.conf",
+                     (int)entry->filter.n, entry->filter.p, topic_verdict_text(v));
         entry->filter.n = 0;
         entry->is_literal = false;
         return true;
@@ -142,20 +194,23 @@ static bool oddness_settle(struct import *i, struct import_place at, struct impo
     }
     if (!entry->allows)
         entry->filter = widened(i, f, is_pattern);
-    import_note_add(i, at,
-                    "this ACL entry %s; Mosquitto took for text what is a placeholder here, as %%u "
-                    "outside a pattern line; write ${username} in acl.conf if a name was meant",
-                    entry->allows ? "is left out" : "denies more than before");
+    import_break(i, at,
+                 "this ACL entry %s; Mosquitto took for text what is a placeholder here, as %%u "
+                 "outside a pattern line; write ${username} in acl.conf if a name was meant",
+                 entry->allows ? "is left out" : "denies more than before");
     return !entry->allows;
 }
 
 /* ---- the ACL file --------------------------------------------------------------------------------- */
 
+/* go-auth looks at all denials first. Its "read #" allows every subscription but that to "#". */
+enum entry_rank { RANK_GO_AUTH_DENIAL, RANK_USER, RANK_PATTERN, RANK_GO_AUTH_READ_ALL };
+
 /* Mosquitto looks at the lines of the user first, wherever they stand, and then at the patterns; in both at
  * denials first. Covey looks from the top, so the entries are sorted into that order. */
 struct entry {
     struct import_acl_entry entry;
-    bool is_pattern;
+    enum entry_rank rank;
     uint32_t line;
 };
 
@@ -168,6 +223,8 @@ struct reader {
     struct entry *v;
     uint32_t n;
     struct bytes user; /* the user of the next topic lines; n 0: clients without a name */
+    bool is_go_auth;
+    json_t *names; /* go-auth ignores the lines of a user who is not among these; NULL: of nobody */
 };
 
 static void entry_add(struct reader *r, struct import_acl_entry entry, bool is_pattern)
@@ -178,7 +235,18 @@ static void entry_add(struct reader *r, struct import_acl_entry entry, bool is_p
     }
     if (r->n % 256 == 0)
         r->v = mem_realloc(r->v, (r->n + 256) * sizeof *r->v);
-    r->v[r->n++] = (struct entry){entry, is_pattern, r->at.line};
+    enum entry_rank rank = is_pattern ? RANK_PATTERN : RANK_USER;
+    if (r->is_go_auth && !entry.allows)
+        rank = RANK_GO_AUTH_DENIAL;
+    else if (r->is_go_auth && strcmp(entry.action, "subscribe") == 0 &&
+             bytes_eq(entry.filter, bytes_str("#")))
+        rank = RANK_GO_AUTH_READ_ALL;
+    if ((rank == RANK_GO_AUTH_DENIAL || rank == RANK_GO_AUTH_READ_ALL) &&
+        import_get(r->i, "authorization.http.url"))
+        import_break(
+            r->i, r->at,
+            "go-auth asked the HTTP server about what this line does not allow, and Covey denies it");
+    r->v[r->n++] = (struct entry){entry, rank, r->at.line};
 }
 
 /* "[ACCESS] TOPIC". Only a space ends the access, and only behind one may the topic have spaces. */
@@ -188,14 +256,26 @@ static void topic_take(struct reader *r, struct bytes rest, bool is_pattern)
     if (memchr(rest.p, ' ', rest.n)) {
         struct bytes word = mosquitto_word(&entry.filter);
         const char *access = import_keep(r->i, word.p, word.n);
-        if (!import_is_among(access, "read write readwrite deny")) {
+        if (!import_is_among(access, "read write readwrite deny") &&
+            !(r->is_go_auth && strcmp(access, "subscribe") == 0)) {
             import_fail(r->i, r->at, "\"%s\" is not read, write, readwrite or deny", access);
             return;
         }
         entry.allows = strcmp(access, "deny") != 0;
-        entry.action = strcmp(access, "read") == 0    ? "subscribe"
-                       : strcmp(access, "write") == 0 ? "publish"
-                                                      : "all";
+        entry.action = strcmp(access, "read") == 0        ? "subscribe"
+                       : strcmp(access, "write") == 0     ? "publish"
+                       : strcmp(access, "subscribe") == 0 ? "subscribe_only"
+                                                          : "all";
+    }
+    is_pattern |= r->is_go_auth && !r->user.n; /* such a line is for everybody */
+    if (!is_pattern && r->names && !json_object_getn(r->names, (const char *)r->user.p, r->user.n)) {
+        import_leave_out(r->i, r->at, "this ACL entry",
+                         "its user is not in the password file, so go-auth ignores it too");
+        return;
+    }
+    if (r->is_go_auth && bytes_starts(entry.filter, bytes_str("$share/"))) {
+        import_lose(r->i, r->at, "this ACL entry", "write it into acl.conf without $share and the group");
+        return;
     }
     if (!is_pattern && (!utf8_is_valid(r->user) || import_has_control(r->user))) {
         import_leave_out(r->i, r->at, "this ACL entry", "no client can have the name of its user");
@@ -228,8 +308,8 @@ static int entry_cmp(const void *a, const void *b)
 {
     const struct entry *x = a, *y = b;
     int by_user = bytes_cmp(x->entry.user, y->entry.user);
-    if (x->is_pattern != y->is_pattern)
-        return x->is_pattern - y->is_pattern;
+    if (x->rank != y->rank)
+        return x->rank < y->rank ? -1 : 1;
     if (by_user)
         return by_user;
     if (x->entry.allows != y->entry.allows)
@@ -247,9 +327,38 @@ static void wildcards_deny(const struct reader *r)
     import_acl_add(r->i, &denial);
 }
 
+static void entries_write(const struct reader *r)
+{
+    for (uint32_t k = 0; k < r->n; k++) {
+        const bool is_first = k == 0 || r->v[k - 1].rank != r->v[k].rank;
+        if (is_first && r->v[k].rank == RANK_PATTERN)
+            wildcards_deny(r);
+        if (is_first && r->v[k].rank == RANK_GO_AUTH_READ_ALL)
+            import_acl_add(r->i, &(struct import_acl_entry){.who = "all",
+                                                            .on = r->on,
+                                                            .action = "subscribe_only",
+                                                            .filter = bytes_str("#"),
+                                                            .is_literal = true});
+        (r->is_go_auth ? import_acl_add_wide : import_acl_add)(r->i, &r->v[k].entry);
+    }
+}
+
+static json_t *user_names_of(const struct import *i, const char *file)
+{
+    json_t *names = json_object();
+    for (const struct import_user *u = i->users; u && u < i->users + i->users_n; u++)
+        if (strcmp(u->place.file, file) == 0)
+            json_object_setn_new(names, (const char *)u->name.p, u->name.n, json_true());
+    return names;
+}
+
 void mosquitto_acl(struct import *i, const struct access *a, const char *on)
 {
-    struct reader r = {.i = i, .on = on, .user = bytes_of("", 0)};
+    struct reader r = {.i = i,
+                       .on = on,
+                       .user = bytes_of("", 0),
+                       .is_go_auth = a->go_auth != NULL,
+                       .names = a->go_auth && a->passwords ? user_names_of(i, a->passwords->value) : NULL};
     struct bytes line;
     uint32_t n;
     const char *text = import_read(i, a->acl->at, a->acl->value, &n);
@@ -261,10 +370,7 @@ void mosquitto_acl(struct import *i, const struct access *a, const char *on)
     }
     if (r.n)
         qsort(r.v, r.n, sizeof *r.v, entry_cmp);
-    for (uint32_t k = 0; k < r.n; k++) {
-        if (r.v[k].is_pattern && (k == 0 || !r.v[k - 1].is_pattern))
-            wildcards_deny(&r);
-        import_acl_add(i, &r.v[k].entry);
-    }
+    entries_write(&r);
+    json_decref(r.names);
     free(r.v);
 }

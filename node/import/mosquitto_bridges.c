@@ -56,8 +56,7 @@ static void topic_take(struct mosquitto *m, struct bridge *b, struct import_plac
     if (b->topics_n == BRIDGE_TOPICS_MAX || !import_is_among(words[DIRECTION], "out in both") ||
         !import_is_among(words[QOS], "0 1 2") || !is_filter(m->i, words[HERE], words[PATTERN]) ||
         !is_filter(m->i, words[THERE], words[PATTERN])) {
-        import_note_add(m->i, at,
-                        "this topic is left out; a bridge cannot have it; see docs/guide/bridges.md");
+        import_break(m->i, at, "this topic is left out; a bridge cannot have it; see docs/guide/bridges.md");
         return;
     }
     if (!json_object_get(b->keys, words[DIRECTION]))
@@ -82,8 +81,8 @@ static const char *file_take(struct mosquitto *m, const struct bridge *b, const 
     const char *whole =
         l ? m->i->whole(m->i->ctx, l->at.file, import_text(m->i, "%s%s", l->value, end)) : NULL;
     if (l && !whole)
-        import_note_add(m->i, l->at, "the file %s is left out; it is not there; name it in the bridge %s",
-                        l->value, b->name);
+        import_break(m->i, l->at, "the file %s is left out; it is not there; name it in the bridge %s",
+                     l->value, b->name);
     return whole;
 }
 

@@ -153,10 +153,10 @@ static bool entry_read(const struct dynsec *d, const json_t *acl, struct import_
     entry->filter = out;
     entry->is_literal &= !is_odd;
     if (is_odd)
-        import_note_add(d->i, d->at,
-                        "the ACL entry for \"%s\" %s; it has text that would be a placeholder here; write "
-                        "${username} in acl.conf if a name was meant",
-                        text(acl, "topic"), entry->allows ? "is left out" : "denies more than before");
+        import_break(d->i, d->at,
+                     "the ACL entry for \"%s\" %s; it has text that would be a placeholder here; write "
+                     "${username} in acl.conf if a name was meant",
+                     text(acl, "topic"), entry->allows ? "is left out" : "denies more than before");
     return !is_odd || !entry->allows;
 }
 
@@ -253,23 +253,22 @@ static void subscription_allow(const struct subject *s, const struct import_acl_
     }
     if (has_parts && !sub->is_literal)
         rest_deny(s, sub->filter);
-    import_note_add(d->i, d->at,
-                    "a subscription within \"%.*s\" may be refused if the client may not receive all of it; "
-                    "one ACL decides both here; see acl.conf",
-                    sub->filter.n ? (int)sub->filter.n : 1,
-                    sub->filter.n ? (const char *)sub->filter.p : "#");
+    import_remind(d->i, d->at,
+                  "a subscription within \"%.*s\" may be refused if the client may not receive all of it; "
+                  "one ACL decides both here; see acl.conf",
+                  sub->filter.n ? (int)sub->filter.n : 1, sub->filter.n ? (const char *)sub->filter.p : "#");
 }
 
 static void subscription_take(const struct subject *s, const struct import_acl_entry *sub)
 {
     if (!sub->allows)
-        import_acl_add_wide_denial(s->d->i, sub);
+        import_acl_add_wide(s->d->i, sub);
     else if (s->refuses_wildcards && has_wildcard(sub->filter))
-        import_note_add(s->d->i, s->d->at,
-                        "the right to subscribe within \"%.*s\" is left out; the ACL cannot allow it without "
-                        "wildcards (allowwildcardsubs); write the topics into acl.conf",
-                        sub->filter.n ? (int)sub->filter.n : 1,
-                        sub->filter.n ? (const char *)sub->filter.p : "#");
+        import_break(s->d->i, s->d->at,
+                     "the right to subscribe within \"%.*s\" is left out; the ACL cannot allow it without "
+                     "wildcards (allowwildcardsubs); write the topics into acl.conf",
+                     sub->filter.n ? (int)sub->filter.n : 1,
+                     sub->filter.n ? (const char *)sub->filter.p : "#");
     else
         subscription_allow(s, sub);
 }

@@ -25,7 +25,7 @@ struct line {
 struct access {
     const struct line *passwords, *acl, *dynsec;
     const struct line *plugin;  /* one that is left out */
-    const struct line *go_auth; /* mosquitto-go-auth, whose databases are user sources */
+    const struct line *go_auth; /* mosquitto-go-auth, to which passwords and acl then belong */
 };
 
 struct listener {
@@ -33,6 +33,15 @@ struct listener {
     unsigned owner;
     struct access access;
     unsigned users_file; /* as in import_user */
+};
+
+/* What the backends of go-auth have become. */
+struct go_auth_backends {
+    const struct line *passwords, *acl; /* of the backend "files" */
+    const char *hasher;                 /* of those passwords */
+    bool is_salt_text;
+    bool allows_all; /* "files" is the only backend, and has no ACL */
+    bool has_superusers;
 };
 
 struct mosquitto {
@@ -43,6 +52,7 @@ struct mosquitto {
     struct listener listeners[IMPORT_LISTENERS_MAX];
     unsigned listeners_n;
     const struct line *go_auth; /* the one that has been carried over */
+    struct go_auth_backends backends;
 };
 
 /* ---- mosquitto_conf.c ----------------------------------------------------------------------------- */
@@ -68,9 +78,14 @@ void mosquitto_bridges(struct mosquitto *m);
 /* Fills m->listeners, and writes their settings. */
 void mosquitto_listeners(struct mosquitto *m);
 
-/* Carries the databases of mosquitto-go-auth over, unless that is done. NULL, or why the plugin is left out.
+/* Carries the backends of mosquitto-go-auth over, unless that is done. NULL, or why the plugin is left out.
  */
 const char *mosquitto_go_auth(struct mosquitto *m, const struct line *plugin);
+
+/* The methods of a listener with go-auth, as in import_listener. */
+const char *mosquitto_go_auth_methods(const struct mosquitto *m);
+/* Adds the users of go-auth's password file. */
+void mosquitto_go_auth_users(struct import *i, const struct go_auth_backends *backends);
 
 /* Adds the users of the password file that a line names. */
 void mosquitto_users(struct import *i, const struct line *file);

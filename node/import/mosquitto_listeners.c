@@ -52,11 +52,10 @@ static void bind_set(struct mosquitto *m, const struct listener *l, struct addre
     bool is_v6 = inet_pton(AF_INET6, host, bytes) == 1;
     if (interface || (!is_v6 && inet_pton(AF_INET, host, bytes) != 1)) {
         set(m, l, "bind", import_text(i, "127.0.0.1:%u", a.port));
-        import_note_add(
-            i, interface ? interface->at : a.at,
-            "port %u is open to this machine only; a listener of Covey has an address; write that "
-            "of %s into %s.bind",
-            a.port, interface ? interface->value : host, l->made->under);
+        import_break(i, interface ? interface->at : a.at,
+                     "port %u is open to this machine only; a listener of Covey has an address; write that "
+                     "of %s into %s.bind",
+                     a.port, interface ? interface->value : host, l->made->under);
         return;
     }
     set(m, l, "bind",
@@ -120,9 +119,12 @@ static void go_auth_take(struct mosquitto *m, struct listener *l)
     const char *why = a->plugin || a->passwords || a->acl || a->dynsec
                           ? "it stands beside other users or rights"
                           : mosquitto_go_auth(m, a->go_auth);
-    if (!why)
+    if (!why) {
+        a->passwords = m->backends.passwords;
+        a->acl = m->backends.acl;
         return;
-    import_note_add(m->i, a->go_auth->at, "go-auth does not become a user source; %s", why);
+    }
+    import_note_add(m->i, a->go_auth->at, "go-auth is not converted; %s", why);
     plugin_leave_out(m, a, a->go_auth, a->go_auth->value);
     a->go_auth = NULL;
 }
@@ -188,7 +190,7 @@ static void logins_take(struct mosquitto *m, struct listener *l, bool is_local)
     const struct line *empty_ids = mosquitto_take(m, access_owner(m, l), "allow_zero_length_clientid");
     bool has_users = l->access.passwords || l->access.dynsec;
     l->made->admits_anonymous = anonymous_take(m, l, is_local) && !l->access.plugin && !l->access.go_auth;
-    l->made->methods = l->access.go_auth ? "user_sources" : has_users ? NULL : "";
+    l->made->methods = l->access.go_auth ? mosquitto_go_auth_methods(m) : has_users ? NULL : "";
     if (mosquitto_is_on(as_id))
         set(m, l, "use_username_as_clientid", "true");
     if (empty_ids && !mosquitto_is_on(empty_ids))
@@ -262,6 +264,11 @@ static void names_take(struct mosquitto *m, const struct listener *l, bool has_p
     }
     l->made->admits_anonymous = false;
     l->made->methods = has_psk ? "psk" : "certificate";
+    if (l->access.go_auth && m->backends.has_superusers)
+        import_break(m->i, named->at,
+                     "at the listener %s, a superuser of go-auth is an ordinary client; add \"allow user "
+                     "NAME on %s all\" to acl.conf for each",
+                     l->made->id, l->made->id);
     if (!has_psk && !is_verified)
         import_listener_close(m->i, l->made, named->at,
                               "without require_certificate no client shows the certificate that it needs");

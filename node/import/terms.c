@@ -122,7 +122,7 @@ struct term *term_next(struct import *i, struct bytes *text, struct import_place
     struct term *t = read(&r);
     skip(&r);
     if (t && (r.p == r.end || *r.p++ != '.')) {
-        import_fail(i, r.at, "an ACL entry ends with a full stop");
+        import_fail(i, r.at, "an entry ends with a full stop");
         t = NULL;
     }
     *text = bytes_of(r.p, (size_t)(r.end - r.p));

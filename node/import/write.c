@@ -131,6 +131,7 @@ static void acl_append(struct import *i, const char *line)
 void import_acl_add(struct import *i, const struct import_acl_entry *r)
 {
     struct buffer t = {0};
+    i->has_grant |= r->allows;
     put_str(&t, r->allows ? "allow " : "deny ");
     put_str(&t, r->who ? r->who : "user");
     if (!r->who || r->user.n)
@@ -152,17 +153,20 @@ void import_acl_add(struct import *i, const struct import_acl_entry *r)
     buffer_fini(&t);
 }
 
-void import_acl_add_wide_denial(struct import *i, const struct import_acl_entry *denial)
+void import_acl_add_wide(struct import *i, const struct import_acl_entry *entry)
 {
-    struct import_acl_entry entry = *denial;
-    struct bytes f = entry.filter;
-    if (!entry.is_literal && (bytes_eq(f, bytes_str("#")) || bytes_eq(f, bytes_str("+/#"))))
-        entry.filter.n = 0;
-    import_acl_add(i, &entry);
-    if (entry.is_literal || !entry.filter.n || f.p[0] != '+')
+    struct import_acl_entry wide = *entry;
+    const struct bytes f = wide.filter;
+    const bool is_all = bytes_eq(f, bytes_str("#")) || bytes_eq(f, bytes_str("+/#"));
+    if (is_all && !wide.is_literal && !wide.allows)
+        wide.filter.n = 0;
+    import_acl_add(i, &wide);
+    if (wide.is_literal || !wide.filter.n || (!is_all && f.p[0] != '+') ||
+        (wide.allows && strcmp(wide.action, "publish") == 0))
         return;
-    entry.filter = bytes_str(import_text(i, "$SYS%.*s", (int)f.n - 1, f.p + 1));
-    import_acl_add(i, &entry);
+    wide.action = wide.allows && strcmp(wide.action, "all") == 0 ? "subscribe" : wide.action;
+    wide.filter = bytes_str(is_all ? "$SYS/#" : import_text(i, "$SYS%.*s", (int)f.n - 1, f.p + 1));
+    import_acl_add(i, &wide);
 }
 
 void import_acl_close(struct import *i, const char *on, const char *source)
@@ -256,16 +260,19 @@ static void put_group(struct buffer *t, const struct import_note *group)
 
 char *import_notes_text(const struct import *i, enum import_notes which)
 {
+    static const char *const headings[] = {[IMPORT_NOTES_PLAIN] = ": ",
+                                           [IMPORT_NOTES_REMINDING] = ": CHECK: ",
+                                           [IMPORT_NOTES_WIDENING] = ": MORE MAY COME IN: ",
+                                           [IMPORT_NOTES_BREAKING] = ": WILL NOT WORK: "};
     struct buffer t = {0};
     for (size_t n = 0; n < i->notes_n; n++) {
         const struct import_note *note = &i->notes[n];
-        if (note->widens != (which == IMPORT_NOTES_WIDENING) ||
-            note->breaks != (which == IMPORT_NOTES_BREAKING))
+        if (note->kind != which)
             continue;
         put_printable(&t, note->place.file);
         if (note->place.line)
             put_number(&t, ":", note->place.line);
-        put_str(&t, note->breaks ? ": WILL NOT WORK: " : note->widens ? ": MORE MAY COME IN: " : ": ");
+        put_str(&t, headings[which]);
         if (note->names_n)
             put_group(&t, note);
         put_printable(&t, note->text);

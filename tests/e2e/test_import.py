@@ -290,8 +290,8 @@ class Emqx(Imported):
         conf = self.take("emqx")
         said = self.bring("emqx", conf, os.path.join(os.path.dirname(conf), "users.csv"))
         for line in ("emqx.conf:4: node.cookie is left out", "emqx.conf:6: listeners.tcp.default.acceptors is left out",
-                     "emqx.conf:33: log is left out", "emqx.conf:34: bridges is left out", "acl.conf:5: this ACL entry denies more",
-                     "acl.conf:12: this ACL entry is left out"):
+                     "emqx.conf:33: log is left out", "emqx.conf:34: WILL NOT WORK: bridges is left out",
+                     "acl.conf:5: WILL NOT WORK: this ACL entry denies more", "acl.conf:12: WILL NOT WORK: this ACL entry is left out"):
             self.assertIn(line, said)
         self.assertNotIn("is disabled", said)
         for line in ("max_inflight: 7\n", "idle_timeout: 20000ms\n", "no_match: deny\n"):

@@ -400,7 +400,7 @@ class OfEmqx(Written):
                 said = self.run_import("emqx", {name: text}, {"more": "EMQX_MQTT__MAX_INFLIGHT=3\nEMQX_MQTT__MAX_MQUEUE_LEN=5\n"})
                 self.assertEqual([self.setting("mqtt.max_inflight"), self.setting("mqtt.max_mqueue_len")], [64, 5 if "more" in text else None])
                 self.assertIn("there are no users yet", said)
-                self.assertIn("not only the published ports", self.widenings())
+                self.assertRegex(said, "CHECK: .*not only the published ports")
                 self.assert_closed()
 
     def test_the_image_says_which_version_reads_the_variables(self) -> None:

@@ -69,9 +69,11 @@ class AgainstADatabase(SourceCase, Written):
         self.client({}, expect=DENIED)
 
     def test_a_plugin_of_emqx_4(self) -> None:
+        listeners = ("listener.tcp.external = 127.0.0.1:{port}\nlistener.tcp.internal = 127.0.0.1:{other}\nlistener.tcp.internal.zone = in\n"
+                     "zone.in.allow_anonymous = true\nzone.in.enable_acl = off\nzone.in.bypass_auth_plugins = true\n")
         self.store.ask(f"INSERT INTO mqtt_user VALUES ('four', '{sha256('secret')}', NULL, false);"
                        "CREATE TABLE acl4 AS SELECT 0 AS allow, NULL AS ipaddr, '$all' AS username, NULL AS clientid, 2 AS access, 'no' AS topic")
-        self.run_import("emqx", {"emqx.conf": PORTS_4 + "allow_anonymous = true\nacl_nomatch = allow\n", "emqx_auth_pgsql.conf": (
+        self.run_import("emqx", {"emqx.conf": listeners + "acl_nomatch = allow\n", "emqx_auth_pgsql.conf": (
             f"auth.pgsql.server = {self.at}\nauth.pgsql.pool = 8\nauth.pgsql.username = postgres\nauth.pgsql.database = postgres\n"
             "auth.pgsql.encoding = utf8\nauth.pgsql.ssl = off\nauth.pgsql.password_hash = sha256\n"
             "auth.pgsql.auth_query = select password_hash from mqtt_user where username = '%u' limit 1\n"
@@ -81,10 +83,11 @@ class AgainstADatabase(SourceCase, Written):
         client = self.client(who("four"))
         self.assertEqual([self.may(client, "yes"), self.may(client, "no")], [True, False])
         self.client(who("four", "other"), expect=BAD_PASSWORD)
+        self.assertTrue(self.may(self.client({}, other=True), "no"))
 
     def test_go_auth_at_all_listeners_and_at_one(self) -> None:
         self.store.ask(f"CREATE TABLE account AS SELECT 'gina' AS name, '{go_auth_hash('secret')}' AS hash;"
-                       "CREATE TABLE acls AS SELECT 'gina' AS name, 'up/%u' AS topic, 2 AS rw")
+                       "CREATE TABLE acls AS SELECT 'gina' AS name, 'up/%u' AS topic, 2 AS rw UNION SELECT 'gina', '+/broker/#', 4")
         host, port = self.at.split(":")
         plugin = (f"auth_plugin /mosquitto/go-auth.so\nauth_opt_backends postgres\nauth_opt_cache true\nauth_opt_pg_host {host}\nauth_opt_pg_port {port}\n"
                   "auth_opt_pg_dbname postgres\nauth_opt_pg_user postgres\nauth_opt_pg_password x\nauth_opt_pg_sslmode require\n"
@@ -98,6 +101,7 @@ class AgainstADatabase(SourceCase, Written):
             gina = self.client(who("gina"))
             self.assertEqual([self.may(gina, "up/gina"), self.may(gina, "up/other")], [True, False])
             gina.subscribe("#", expect=[DENIED])
+            gina.subscribe("$SYS/broker/uptime", expect=[0])
             self.client(who("gina", "other"), expect=BAD_PASSWORD)
             self.client({}, other=True, expect=0 if is_other_open else DENIED)
             process.kill()
@@ -129,10 +133,49 @@ class AgainstAnHttpServer(Written):
             self.client(login, expect=DENIED)
 
     def test_a_request_that_covey_cannot_make_closes_the_listeners(self) -> None:
-        for line in ("auth_req.params = proto=%r", "auth_req.method = put", "auth_req.headers.token = x"):
+        for line in ("auth_req.params = subject=%d", "auth_req.method = put", "auth_req.headers.token = x"):
             self.run_import("emqx", {"emqx.conf": f"{PORTS_4}allow_anonymous = true\nauth.http.auth_req = http://127.0.0.1:1/\nauth.http.{line}\n"})
             self.assertIn("the plugin emqx_auth_http is left out", self.said)
             self.assertIn(f"{BROKEN}: nobody can log in", self.said)
+
+
+class GoAuth(Written):
+    PLUGIN = "auth_plugin /go-auth.so\nauth_opt_backends "
+    HTTP = "auth_opt_http_host 127.0.0.1\nauth_opt_http_getuser_uri /user\nauth_opt_http_superuser_uri /super\nauth_opt_http_aclcheck_uri /acl\n"
+
+    def test_the_server_decides_only_at_its_listener(self) -> None:
+        def respond(path: str, *_: object) -> tuple[int, bytes]:
+            wanted = {"/user": b"password=secret", "/super": b"username=boss", "/acl": b"topic=yes"}[path]
+            return 200, b"ok" if wanted in server.asked[-1][3] else b"no"
+        server = Server(respond)
+        self.addCleanup(server.stop)
+        self.run_import("mosquitto", {"m.conf": (
+            "per_listener_settings true\nlistener {other} 127.0.0.1\nallow_anonymous true\nacl_file acl\nlistener {port} 127.0.0.1\n"
+            f"{self.PLUGIN}http\n{self.HTTP}auth_opt_http_port {server.port}\nauth_opt_http_params_mode form\nauth_opt_http_response_mode text\n")},
+            {"acl": "topic read a\n"})
+        self.assertIn(ADVICE, self.said)
+        self.assertIn("not about each delivery", self.widenings())
+        self.start_covey()
+        self.assertEqual([self.may_publish(who(name), topic) for name in ("anna", "boss") for topic in ("yes", "no")], [True, False, True, True])
+        self.assertEqual([self.comes_in(who("anna", "other")), self.comes_in({}), self.may_publish(who("boss"), "yes", other=True)], [False] * 3)
+
+    def test_the_two_files(self) -> None:
+        self.run_import("mosquitto", {"m.conf": f"{TWO}{self.PLUGIN}files\nauth_opt_files_password_path /auth/pw\nauth_opt_files_acl_path /auth/acl\n"}, {
+            "auth/pw": f"anna:{go_auth_hash('secret')}\nwarden:{go_auth_hash('key-1')}\n",
+            "auth/acl": "topic write up/%u\nuser anna\ntopic read #\ntopic write a/#\nuser warden\ntopic write #\ntopic subscribe s\n"
+                        "user ghost\ntopic #\npattern deny a/%u\n"})
+        self.assertIn(ADVICE, self.said)
+        self.assertNotIn("ghost", self.made("acl.conf"))
+        self.start_covey()
+        self.assertFalse(self.comes_in(who("anna", "other")))
+        self.assertEqual([self.may_publish(who("anna"), topic) for topic in ("up/anna", "up/bob", "a/b", "a/anna")], [True, False, True, False])
+        self.assertEqual([self.sees(who("anna"), topic, ["a/b", "a/anna"]) for topic in ("#", "a/#", "$SYS/x")], [(False, []), (True, ["a/b"]), (True, [])])
+        self.assertEqual(self.sees(who("warden", "key-1"), "s", ["s"]), (True, []))
+
+    def test_a_superuser_with_a_certificate_is_named(self) -> None:
+        self.run_import("mosquitto", {"m.conf": "listener 8883\ncertfile {certs}/server.pem\nkeyfile {certs}/server.key\ncafile {certs}/ca.pem\n"
+                                                f"require_certificate true\nuse_identity_as_username true\n{self.PLUGIN}redis\n"})
+        self.assertIn(f"m.conf:6: {BROKEN}: at the listener ssl:default, a superuser of go-auth is an ordinary client", self.said)
 
 
 class WhatWillNotWork(Written):
@@ -168,7 +211,7 @@ class WhatWillNotWork(Written):
 
     def test_variables_of_a_chart_change_the_shipped_file_of_a_plugin(self) -> None:
         self.run_import("emqx", {"values.yaml": "replicaCount: 3\nimage: {tag: 4.4.19}\nemqxConfig:\n  EMQX_LOADED_PLUGINS: emqx_recon,emqx_auth_mysql\n"
-                                                "  EMQX_AUTH__MYSQL__SERVER: db:3306\n"})
+                                                "  EMQX_AUTH__MYSQL__SERVER: db:3306\n  EMQX_ALLOW_ANONYMOUS: false\n"})
         self.assertNotIn(BROKEN, self.said)
         self.assertEqual([(name, made["server"], made["database"]) for name, made in self.sources().items()],
                          [("mysql", "db:3306", "mqtt"), ("mysql-acl", "db:3306", "mqtt")])

@@ -141,6 +141,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     if (is_good && i.is_in_doubt)
         closed_check(&i);
     notes_check(&i, IMPORT_NOTES_PLAIN);
+    notes_check(&i, IMPORT_NOTES_REMINDING);
     notes_check(&i, IMPORT_NOTES_WIDENING);
     notes_check(&i, IMPORT_NOTES_BREAKING);
     for (size_t k = 0; k < i.users_n; k++)

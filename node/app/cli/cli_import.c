@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/cli/cli_command.h"
 
+#include "node/app/config/config_libraries.h"
 #include "node/app/config/config_value.h"
 #include "node/file/filetext.h"
 #include "node/import/import.h"
@@ -30,6 +31,7 @@ struct job {
     size_t files_n;
     char to[PATH_BYTES_MAX]; /* without a slash at its end; "": none is named */
     const char *node_file;   /* the configuration of the node that is here already; NULL: there is none */
+    json_t *paths;           /* its keys are the absolute names that the importer has asked for */
 };
 
 static int fail(const char *what, const char *why)
@@ -126,6 +128,8 @@ static const char *on_whole(void *ctx, const char *beside, const char *name)
     bool is_there =
         whole && stat(whole, &st) == 0 && (is_directory ? S_ISDIR(st.st_mode) : S_ISREG(st.st_mode));
     const char *kept = is_there ? import_keep(&j->import, whole, strlen(whole)) : NULL;
+    if (kept)
+        json_object_set_new(j->paths, kept, json_true());
     free(whole);
     return kept;
 }
@@ -269,6 +273,8 @@ static int all_write(const struct job *j)
         status = users_write(j, file);
     if (status == 0 && i->key_file)
         status = file_write(j, i->key_file, (const char *)i->key.p, i->key.n);
+    if (status == 0 && i->api_keys)
+        status = file_write(j, IMPORT_API_KEYS, i->api_keys, strlen(i->api_keys));
     if (status == 0 && i->has_acl) {
         char *text = mem_alloc(sizeof acl_title + i->acl_n);
         memcpy(text, acl_title, sizeof acl_title);
@@ -309,11 +315,57 @@ static void places_take(struct job *j, const struct cli *cli)
     config_free(conf);
 }
 
+/* A JSON string is one of YAML too. */
+static void mount_print(const char *source, const char *target)
+{
+    json_t *mount = json_sprintf("%s:%s:ro", source, target);
+    printf("      - ");
+    json_dumpf(mount, stdout, JSON_ENCODE_ANY);
+    printf("\n");
+    json_decref(mount);
+}
+
+/* Certificates and keys stay where they are, so the container gets them under the same names. */
+static void service_changes_say(const struct job *j)
+{
+    const struct import_service *s = &j->import.service;
+    char *folder = realpath(j->to, NULL), *yaml = import_yaml(&j->import, "");
+    const char *path;
+    json_t *unused;
+    printf("\nTo run Covey as the service %s of %s:\n"
+           "1. Remove these keys from the service, and keep the others: %s\n"
+           "2. Add these:\n"
+           "    image: covey\n"
+           "    environment:\n"
+           "      COVEY_NODE__DATA_DIR: /var/lib/covey\n"
+           "    volumes:\n"
+           "      - covey-data:/var/lib/covey\n",
+           s->name, s->place.file, s->old_keys + strspn(s->old_keys, ", "));
+    mount_print(folder ? folder : j->to, "/etc/covey");
+    json_object_foreach (j->paths, path, unused)
+        if (strstr(yaml, path))
+            mount_print(path, path);
+    printf("3. Add \"covey-data:\" below \"volumes:\" at the top level of the file.\n"
+           "4. Let the image's user read what is mounted: chown -R 10001:10001 %s\n",
+           j->to);
+    free(yaml);
+    free(folder);
+}
+
 static void next_say(const struct job *j, const char *file)
 {
+    const struct import *i = &j->import;
     const char *slash = j->node_file ? strrchr(j->node_file, '/') : NULL;
+    printf("\n");
+    if (import_get(i, "user_sources"))
+        printf("Before you switch, start Covey on other ports, and try a login at the database:\n"
+               "  covey ctl auth test USER --password PASSWORD\n");
     printf("Next: stop the other broker, then ");
-    if (slash)
+    if (!i->service.name && import_get(i, "rule_engine.connectors"))
+        printf("enable the connectors in %s, then ", file);
+    if (i->service.name)
+        printf("change the service as above, then\n  docker compose up -d %s\n", i->service.name);
+    else if (slash)
         printf("as root\n  install -o covey -g covey -m 600 -t %.*s %s/*\n  systemctl restart covey\n",
                (int)(slash - j->node_file), j->node_file, j->to);
     else
@@ -323,23 +375,36 @@ static void next_say(const struct job *j, const char *file)
 static bool will_break(const struct import *i)
 {
     for (size_t n = 0; n < i->notes_n; n++)
-        if (i->notes[n].breaks)
+        if (i->notes[n].kind == IMPORT_NOTES_BREAKING)
             return true;
     return false;
 }
 
-static int result_check(const struct cli *cli, const struct job *j)
+static void on_library_needed(void *import, enum library_need need, const char *path, const char *error)
 {
-    struct cli with_file = *cli;
-    char file[4096];
-    const char *const args[] = {file};
-    snprintf(file, sizeof file, "%s/covey.yaml", j->to);
-    with_file.args = args;
-    with_file.args_n = 1;
+    (void)need;
+    import_break(import, (struct import_place){"covey.yaml", 0}, "%s: %s", path, error);
+}
+
+static int result_report(const struct cli *cli, struct job *j)
+{
+    struct import *i = &j->import;
+    const char *file = import_text(i, "%s/covey.yaml", j->to);
+    notes_print(i, IMPORT_NOTES_PLAIN);
     printf("\n");
-    int status = cli_check_config(&with_file);
-    if (status == 0 && !will_break(&j->import))
+    const int status = cli_config_file_check(cli, file);
+    if (i->service.name) /* the image has all libraries */
+        service_changes_say(j);
+    else
+        config_libraries_check(import_get(i, "user_sources"), import_get(i, "rule_engine.connectors"),
+                               on_library_needed, i);
+    notes_print(i, IMPORT_NOTES_REMINDING);
+    if (status == 0 && !will_break(i))
         next_say(j, file);
+    notes_print(i, IMPORT_NOTES_WIDENING);
+    notes_print(i, IMPORT_NOTES_BREAKING);
+    if (will_break(i))
+        printf("Do not switch yet. The notes above say what to do about each of these lines.\n");
     return status;
 }
 
@@ -385,6 +450,7 @@ int cli_import(const struct cli *cli)
         return fail("covey import mosquitto|emqx FILE... --to NEW-FOLDER; see \"covey import --help\"", NULL);
     if (sodium_init() < 0)
         return fail("no random numbers from the system", NULL);
+    j.paths = json_object();
     places_take(&j, cli);
     bool is_good = strcmp(j.from, "emqx") == 0 ? import_emqx(&j.import, j.files, j.files_n)
                                                : import_mosquitto(&j.import, j.files[0]);
@@ -393,15 +459,10 @@ int cli_import(const struct cli *cli)
         fprintf(stderr, "Nothing was written.\n");
     } else {
         status = all_write(&j);
-        if (status == 0) {
-            notes_print(&j.import, IMPORT_NOTES_PLAIN);
-            status = result_check(cli, &j);
-            notes_print(&j.import, IMPORT_NOTES_WIDENING);
-            notes_print(&j.import, IMPORT_NOTES_BREAKING);
-            if (will_break(&j.import))
-                printf("Do not switch yet. The notes above say what to do about each of these lines.\n");
-        }
+        if (status == 0)
+            status = result_report(cli, &j);
     }
     import_fini(&j.import);
+    json_decref(j.paths);
     return status;
 }
