@@ -1853,6 +1853,13 @@ api_key:
   # Example: /etc/covey/api-keys
   #bootstrap_file: ""
 
+api_v4:
+  # An extra HTTP address that serves only /api/v4 and /status; the dashboard's addresses serve both
+  # anyway. Set it for back ends and monitoring that call EMQX 4 on port 8081.
+  # Value: an address such as 127.0.0.1:1883, [::1]:1883, :1883, or disabled
+  # Example: 10.0.0.1:8081
+  #bind: disabled
+
 trace:
   # Size at which a trace ends; its file is NAME.log in the folder trace of node.data_dir. Raise it
   # to trace a busy client for longer.
