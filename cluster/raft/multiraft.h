@@ -133,12 +133,12 @@ enum multiraft_event_kind {
     MULTIRAFT_HAND_OVER,
     /* The leadership is over. Batches that were not reported as applied may be committed or not. */
     MULTIRAFT_STEP_DOWN,
-    /* The store has lost a term or a vote, or is a backup that lacks what this node has promised since. The
+    /* The store contradicts its peers, or is a backup that lacks what this node has promised since. The
      * node does nothing more. The host frees it, sets the store aside, and starts a new node on an empty one.
      */
     MULTIRAFT_SET_ASIDE,
-    /* A page of the store is damaged. The node does nothing more. The host frees it, replaces the store by
-     * what rebuild_store() makes of it, and starts a new node on that. */
+    /* A page of the store is damaged, or a record with its duplicate. The node does nothing more. The host
+     * frees it, replaces the store by what rebuild_store() makes of it, and starts a new node on that. */
     MULTIRAFT_REBUILD,
 };
 

@@ -69,7 +69,7 @@ void multiraft_on_read_error(struct multiraft *m, enum err e, const char *what)
 
 bool multiraft_read_ok(struct multiraft *m, enum err e, const char *what)
 {
-    if (e == ERR_IO)
+    if (e == ERR_IO || e == ERR_CORRUPT)
         multiraft_on_read_error(m, e, what);
     if (e != OK)
         multiraft_fail(m, e, what);

@@ -222,7 +222,7 @@ struct multiraft {
     uint64_t random;
     enum phase phase;
     enum err fault;     /* not OK: the phase changes before anything more is stored or sent */
-    bool needs_rebuild; /* the fault is a damaged page */
+    bool needs_rebuild; /* the fault is damage */
     uint64_t unreadable_since_ms, unreadable_ms; /* the first and the last of a run of read errors; 0: none */
     uint64_t resume_ms;
     enum multiraft_mode mode;

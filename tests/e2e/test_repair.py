@@ -201,6 +201,19 @@ class RepairTest(PartitionCase):
         for node in nodes[:2]:
             self.assertRegex(node.log(), r"(?s)store_set_aside.* whole=false keeps_votes=true")
 
+    def test_running_nodes_that_cannot_read_their_own_records_keep_their_rows(self) -> None:
+        """A new disk makes the others look up its record."""
+        nodes = self.stopped_cluster()
+        for node in nodes:
+            node.configure({**node.settings, "storage.scrub_rate": 0})
+        nodes.start().await_state("safe")
+        nodes[2].kill()
+        wipe(nodes[2])
+        for node in nodes[:2]:
+            flip(node, store_pages.tables(store_of(node))["meta"])
+        nodes.start([2]).await_state("safe")
+        self.assertEqual({i: self.fetch(nodes[0], i) for i in IDS}, {i: (True, [payload_of(i)]) for i in IDS})
+
     def test_a_store_that_has_lost_a_vote_with_its_duplicate_gives_up_its_votes(self) -> None:
         nodes = self.stopped_cluster()
         for key in (b"g\x03", b"G\x03"):
