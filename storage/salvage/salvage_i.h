@@ -50,11 +50,19 @@ void salvage_pages_read(struct salvage *s, const struct lmdb_meta *checkpoint);
 
 /* salvage_leaf.c. `stored` ends with its checksum. */
 bool salvage_record_is_intact(enum store_table t, struct bytes key, struct bytes stored);
-/* The table whose head is this record of LMDB's main tree, or STORE_TABLES. */
-enum store_table salvage_table_of_head(struct bytes key, struct bytes value);
 struct lmdb_pages;
 /* Returns true if it has corrected a wrong bit in this copy of a leaf page. STORE_TABLES: the main tree. */
 bool salvage_leaf_correct(const struct lmdb_pages *f, enum store_table t, uint8_t *page);
+/* The same for the layout of a branch page, and for the flags that say what a page is. */
+bool salvage_branch_correct(const struct lmdb_pages *f, uint8_t *page);
+
+/* salvage_heads.c. The table whose head is this record of LMDB's main tree, or STORE_TABLES. */
+enum store_table salvage_table_of_head(struct bytes key, struct bytes value);
+struct lmdb_db_head;
+void salvage_head_read(struct lmdb_db_head *out, const uint8_t *stored);
+/* Looks for a head by its name, in a leaf of the main tree whose offsets or entries are damaged. */
+bool salvage_head_search(const struct lmdb_pages *f, const uint8_t *page, enum store_table t,
+                         struct lmdb_db_head *out);
 
 /* salvage_journal.c: applies the journal's records to the other tables of the index. */
 void salvage_journal_apply(struct salvage *s);

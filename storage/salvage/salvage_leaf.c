@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Corrects one wrong bit in the structure of a leaf page: its bounds, or the offset, head or key of an entry.
  * The bit is found by trying. The page has to be consistent with it, and the entry has to pass its checksum
- * or name a table, so a correction is as sure as any other read. */
+ * or name a table, so a correction is as sure as any other read. The same search serves a branch page. */
 #include "storage/salvage/salvage_i.h"
 
 #include "storage/checksum.h"
@@ -37,14 +37,6 @@ static bool leaf_is_consistent(const struct leaf *l)
         filled += lmdb_entry_bytes(&e);
     }
     return filled == l->file->page_bytes;
-}
-
-enum store_table salvage_table_of_head(struct bytes key, struct bytes value)
-{
-    for (enum store_table t = 0; t < STORE_TABLES && value.n == sizeof(struct lmdb_db_head); t++)
-        if (bytes_eq(key, bytes_str(lmdb_table_names[t])))
-            return t;
-    return STORE_TABLES;
 }
 
 static bool entry_is_readable(struct leaf *l, unsigned i, bool may_correct_value)
@@ -85,6 +77,41 @@ static bool suspect_correct(struct leaf *l)
                             ? e.key.n + (e.node.flags & LMDB_NODE_OVERFLOW ? e.data.n : 0)
                             : 0;
     return bits_try(l, offset, sizeof e.node + rest);
+}
+
+/* Whether the entries lie one behind the other from `upper` to the end of the page, each with one offset. */
+static bool entries_tile_page(const struct lmdb_pages *f, const uint8_t *page)
+{
+    const struct lmdb_page_head head = lmdb_page_head(page);
+    size_t ends = head.upper,
+           filled = head.upper; /* each end is the start of another entry, or the page's end */
+    struct lmdb_entry e;
+    for (unsigned i = 0, n = lmdb_page_entries(f, page); i < n; i++) {
+        if (!lmdb_entry_get(f, page, i, &e))
+            return false;
+        const size_t start = (size_t)(e.key.p - page) - sizeof e.node;
+        ends ^= start ^ (start + lmdb_entry_bytes(&e));
+        filled += lmdb_entry_bytes(&e);
+    }
+    return (head.flags == LMDB_PAGE_BRANCH || head.flags == LMDB_PAGE_LEAF) && filled == f->page_bytes &&
+           ends == filled;
+}
+
+/* No checksum confirms this, but a wrong result would only be another wrong pointer. */
+bool salvage_branch_correct(const struct lmdb_pages *f, uint8_t *page)
+{
+    const struct lmdb_page_head head = lmdb_page_head(page);
+    const size_t end =
+        head.flags == LMDB_PAGE_BRANCH ? f->page_bytes : offsetof(struct lmdb_page_head, lower);
+    if (entries_tile_page(f, page))
+        return false;
+    for (size_t bit = 8 * offsetof(struct lmdb_page_head, flags); bit < 8 * end; bit++) {
+        page[bit / 8] ^= (uint8_t)(1u << bit % 8);
+        if (entries_tile_page(f, page))
+            return true;
+        page[bit / 8] ^= (uint8_t)(1u << bit % 8);
+    }
+    return false;
 }
 
 /* A peer can give back a row, but not a node's votes, its commits or the heads of its tables. */

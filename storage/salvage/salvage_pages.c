@@ -29,7 +29,7 @@ struct tree_walk {
     bool has_gap;      /* ever */
     bool is_unordered; /* the place of a loss cannot be told */
     bool is_doubtful;  /* the tree and the free list claim the same page, so a right count proves nothing */
-    uint64_t found;
+    uint64_t found, leaves;
     struct bytes last;
     struct bytes gap_key; /* the last key of the open gap; empty: not all of its keys are known */
     uint32_t damaged_n;
@@ -40,6 +40,7 @@ struct page_search {
     struct lmdb_pages file;
     uint8_t *seen, *used, *free; /* a bit for each page: by this walk; by the last commit; in its free list */
     size_t bits_bytes;
+    size_t pgno_mask;  /* no page of the store has a number with a higher bit, so such a bit is wrong */
     size_t free_txnid; /* the last key of the free list */
     bool has_free_list;
     struct table_heads *heads;
@@ -154,7 +155,7 @@ static bool head_take(struct page_search *p, const struct page_record *r)
     const enum store_table t = salvage_table_of_head(r->key, r->value);
     if (t == STORE_TABLES || p->heads->known >> t & 1)
         return false;
-    memcpy(&p->heads->dbs[t], r->value.p, r->value.n);
+    salvage_head_read(&p->heads->dbs[t], r->value.p);
     p->heads->known |= 1u << t;
     return true;
 }
@@ -221,6 +222,10 @@ static void entries_walk(struct page_search *p, struct tree_walk *w, const uint8
             gap_open_at(p, w, r.key);
         }
     }
+    w->leaves += head.flags != LMDB_PAGE_BRANCH;
+    for (enum store_table t = 0; w->kind == WALK_MAIN && t < STORE_TABLES; t++)
+        if (!(p->heads->known >> t & 1) && salvage_head_search(&p->file, page, t, &p->heads->dbs[t]))
+            p->heads->known |= 1u << t;
     if (filled != p->file.page_bytes) /* the page may have more entries than it says */
         gap_open(w);
 }
@@ -228,6 +233,8 @@ static void entries_walk(struct page_search *p, struct tree_walk *w, const uint8
 static void page_walk(struct page_search *p, struct tree_walk *w, size_t pgno, unsigned depth)
 {
     uint8_t *page = mem_alloc(p->file.page_bytes);
+    if (__builtin_popcountll(pgno & ~p->pgno_mask) <= 2)
+        pgno &= p->pgno_mask;
     if (depth == LMDB_DEPTH_MAX || !lmdb_page_read(&p->file, pgno, page)) {
         gap_open(w);
     } else if (bit_has(p->seen, pgno)) {
@@ -238,6 +245,8 @@ static void page_walk(struct page_search *p, struct tree_walk *w, size_t pgno, u
         w->is_doubtful = true;
     } else {
         bits_set(p, p->seen, pgno, 1);
+        if (!w->is_older && lmdb_page_head(page).flags != LMDB_PAGE_LEAF)
+            p->salvage->losses.is_damaged |= salvage_branch_correct(&p->file, page);
         if (!w->is_older && w->kind != WALK_FREE_LIST && lmdb_page_head(page).flags == LMDB_PAGE_LEAF)
             p->salvage->losses.is_damaged |=
                 salvage_leaf_correct(&p->file, w->kind == WALK_MAIN ? STORE_TABLES : w->table, page);
@@ -246,13 +255,14 @@ static void page_walk(struct page_search *p, struct tree_walk *w, size_t pgno, u
     free(page);
 }
 
-/* Returns true if the tree is whole. */
+/* Returns true if the tree is whole. If no page of it is free, one of its two counts is proof enough. */
 static bool tree_walk(struct page_search *p, struct tree_walk *w, const struct lmdb_db_head *db)
 {
     memset(p->seen, 0, p->bits_bytes);
     if (db->root != SIZE_MAX)
         page_walk(p, w, db->root, 0);
-    return !w->has_gap && !w->is_unordered && w->found == db->entries;
+    return !w->has_gap && !w->is_unordered &&
+           (w->found == db->entries || (p->has_free_list && w->leaves && w->leaves == db->leaf_pages));
 }
 
 static void heads_read(struct page_search *p, struct table_heads *heads, const struct lmdb_meta *m,
@@ -270,8 +280,11 @@ static void table_walk(struct page_search *p, enum store_table t)
 {
     struct tree_walk *w = &p->tables[t];
     *w = (struct tree_walk){.kind = WALK_TABLE, .table = t};
-    if (tree_walk(p, w, &p->heads->dbs[t]) && p->heads->known >> t & 1)
+    if (tree_walk(p, w, &p->heads->dbs[t]) && p->heads->known >> t & 1) {
+        p->salvage->losses.is_damaged |= p->heads->dbs[t].entries != w->found;
+        p->heads->dbs[t].entries = w->found;
         return;
+    }
     p->salvage->losses.is_damaged = true;
     if (w->is_unordered || !w->has_gap) {
         /* A wrong pointer may have led to a free page, whose records are outdated. */
@@ -392,6 +405,8 @@ void salvage_pages_read(struct salvage *s, const struct lmdb_meta *checkpoint)
     bool is_sure;
     lmdb_pages_init(&p.file, s->fd, metas);
     p.file.has_read_failed = s->is_exact ? &s->has_read_failed : NULL;
+    p.pgno_mask = SIZE_MAX >> __builtin_clzll(p.file.count | metas[0].page.meta.last_pgno |
+                                              metas[1].page.meta.last_pgno | 1);
     p.bits_bytes = p.file.count / 8 + 1;
     p.seen = mem_zalloc(3 * p.bits_bytes);
     p.used = p.seen + p.bits_bytes;

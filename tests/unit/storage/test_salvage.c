@@ -204,6 +204,39 @@ static void test_a_wrong_bit_on_the_way_to_the_file_of_the_journal_costs_nothing
     assert_int_equal(store_check(d), 2 * KEYS);
 }
 
+static void test_wrong_bits_in_the_heads_of_all_tables_cost_nothing(void **state)
+{
+    struct damaged_store *d = *state;
+    const struct lmdb_pages file = {.page_bytes = PAGE};
+    const uint8_t *page = d->image.p + meta_of(d, true)->meta.dbs[1].root * PAGE;
+    for (unsigned i = 0; i < STORE_TABLES; i++) {
+        struct lmdb_entry e;
+        assert_true(lmdb_entry_get(&file, page, i, &e));
+        uint8_t *head = d->image.p + (e.data.p - d->image.p);
+        *(head - 1 - i % 10) ^= 4; /* in the name, or in the node before it */
+        head[offsetof(struct lmdb_db_head, entries)] ^= 2;
+        head[offsetof(struct lmdb_db_head, root) + 4] ^= 1;
+    }
+    const struct outcome o = image_check(d, d->image.n);
+    assert_true(o.losses.is_damaged && !o.lost && !o.reported && exact_check(d));
+    assert_int_equal(o.losses.tables[STORE_PIECES].gaps_n, 0);
+}
+
+static void test_a_wrong_bit_in_the_layout_of_a_branch_leaves_no_gap(void **state)
+{
+    struct damaged_store *d = *state;
+    uint8_t *page = d->image.p + root_offset(d, "queue");
+    for (size_t bit = 0, end = 8 * (size_t)lmdb_page_head(page).lower; bit < end; bit += series_size(5, 1)) {
+        struct salvage *s;
+        page[bit / 8] ^= (uint8_t)(1u << bit % 8);
+        files_save(d, d->image.n);
+        assert_int_equal(salvage_open_exact(&s, d->place.dir), OK);
+        assert_true(salvage_is_whole(s) && !salvage_check(d, s).lost);
+        salvage_close(s);
+        page[bit / 8] ^= (uint8_t)(1u << bit % 8);
+    }
+}
+
 static void test_the_file_of_the_journal_is_read_without_its_anchor(void **state)
 {
     struct damaged_store *d = *state;
@@ -442,6 +475,8 @@ int main(void)
         TEST(test_a_wrong_bit_in_the_structure_of_the_journal_costs_nothing, with_journal),
         TEST(test_a_whole_store_has_no_damage, with_journal_file),
         TEST(test_a_wrong_bit_on_the_way_to_the_file_of_the_journal_costs_nothing, with_journal_file),
+        TEST(test_wrong_bits_in_the_heads_of_all_tables_cost_nothing, with_journal_file),
+        TEST(test_a_wrong_bit_in_the_layout_of_a_branch_leaves_no_gap, without_journal),
         TEST(test_the_file_of_the_journal_is_read_without_its_anchor, with_journal_file),
         TEST(test_a_lost_block_of_the_journal_costs_the_keys_that_it_changed_last, with_journal_file),
         TEST(test_random_damage, with_journal_file),
