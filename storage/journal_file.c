@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 enum { JOURNAL_FILE_BYTES_MAX = 32 << 20 };
@@ -69,9 +70,15 @@ static bool disk_file_write(struct journal_file *base, uint32_t at, const uint8_
     return written == (ssize_t)bytes || disk_file_failed(f);
 }
 
+/* A file that somebody has deleted keeps nothing. fstat() would make the kernel store exact times for it. */
 static bool disk_file_sync(struct journal_file *base)
 {
     const struct disk_file *f = disk_file_of(base);
+    struct statx st;
+    if (statx(f->fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_NLINK, &st) == 0 && !st.stx_nlink) {
+        errno = ENOENT;
+        return disk_file_failed(f);
+    }
     return fdatasync(f->fd) == 0 || disk_file_failed(f);
 }
 

@@ -83,6 +83,9 @@ static enum err file_open(struct lmdb_store *s)
     if (e == OK)
         e = lmdb_verify(s, &info, &why);
     if (e == ERR_NOTFOUND) {
+        if (lmdb_folder_has(s->dir, JOURNAL_FILE_NAME))
+            LOG(s->log, LOG_ERROR,
+                "storage store_missing what=\"only its journal is left; the node begins an empty store\"");
         e = lmdb_env_create(s);
         if (e != OK)
             return open_failed(s, e, mdb_strerror(s->rc));

@@ -42,7 +42,7 @@ bool lmdb_folder_lock(const char *dir, int *fd)
     return *fd >= 0 && flock(*fd, LOCK_EX | LOCK_NB) == 0;
 }
 
-static bool has_file(const char *dir, const char *name)
+bool lmdb_folder_has(const char *dir, const char *name)
 {
     char *path = lmdb_path_in(dir, name);
     const bool has = access(path, F_OK) == 0;
@@ -52,7 +52,7 @@ static bool has_file(const char *dir, const char *name)
 
 bool store_lmdb_exists(const char *dir)
 {
-    return has_file(dir, "store") || has_file(dir, "checkpoint");
+    return lmdb_folder_has(dir, "store") || lmdb_folder_has(dir, "checkpoint");
 }
 
 void store_lmdb_remove(const char *dir)

@@ -123,6 +123,7 @@ enum err lmdb_err(int rc);
 
 /* lmdb_folder.c; the caller frees the path. */
 char *lmdb_path_in(const char *dir, const char *name);
+bool lmdb_folder_has(const char *dir, const char *name);
 /* False: errno says why. */
 bool lmdb_folder_sync(const char *dir);
 /* Locks the folder until *fd is closed, which is the caller's also after a failure. Returns false with errno;

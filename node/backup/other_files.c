@@ -18,7 +18,8 @@ enum { OTHER_FILES_MAX = 20 };
 static const char *const own_files[] = {
     "store", "store-lock", "store-journal", "lock", "compacting", "restoring", "replicated*", SETTING_FILE, "device_switches", "devices-import*",
     "cluster_membership", "cluster_secret", "*_access_awaited", "admin_password", "logins", "revocations", "jwks-cache",
-    "timeline", "journal", "snapshot", "log", "trace", "covey.pid", "left-out*", "backups", "*.backup*", "*.dump", "*.new", "lost+found", ".*", "plugins/*/.*"};
+    "timeline", "journal", "snapshot", "log", "trace", "covey.pid", "left-out*", "backups", "*.backup*", "*.dump", "*.new",
+    "*.partial-*", "lost+found", ".*", "plugins/*/.*"};
 /* clang-format on */
 
 struct file_search {

@@ -18,7 +18,7 @@ void config_libraries_check(const char *user_sources, const char *connectors, li
                       &(struct schema_report){.refuses_from = SCHEMA_FATAL});
     for (const struct source_conf *s = sources.v; s < sources.v + sources.n; s++) {
         struct library *library = driver_find(s->dialect.type)->library;
-        snprintf(path, sizeof path, "user_sources.%s", s->name);
+        snprintf(path, sizeof path, "user_sources.%.200s", s->name);
         if (library && !library_load(library, error))
             on_missing(ctx, LIBRARY_FOR_LOGINS, path, error);
     }

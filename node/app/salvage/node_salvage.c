@@ -82,8 +82,8 @@ static void losses_tell(struct salvage *s, struct text *report)
 {
     const struct salvage_losses *l = salvage_losses(s);
     if (l->commits)
-        text_printf(report, "Journal: %" PRIu64 " commit%s lost.\n", l->commits,
-                    l->commits == 1 ? " is" : "s are");
+        text_printf(report, "Journal: %s%" PRIu64 " commit%s lost.\n",
+                    l->has_unknown_commits ? "at least " : "", l->commits, l->commits == 1 ? " is" : "s are");
     if (l->has_unknown_commits)
         text_add(report,
                  "Commits may be lost whose contents are unknown. Any record may lack its last change: "

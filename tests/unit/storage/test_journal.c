@@ -359,6 +359,22 @@ static void a_store_whose_journal_has_a_gap_does_not_open(void **state)
     assert_non_null(strstr(place.last, "the journal cannot be read"));
 }
 
+static void a_file_that_is_deleted_under_load_costs_nothing(void **state)
+{
+    struct store *s = journaled(place_open(&place));
+    char path[128];
+    (void)state;
+    place_path(&place, JOURNAL_FILE_NAME, path);
+    for (uint32_t i = 0; i < 40; i++) {
+        commit_ten(s, 10 * i, "queued", STORE_UNDER_LOAD);
+        assert_true(i != 10 || unlink(path) == 0);
+    }
+    assert_int_equal(access(path, F_OK), 0);
+    assert_int_equal(store_journal_open(s), OK);
+    assert_int_equal(store_count(s, STORE_QUEUE), 400);
+    store_close(s);
+}
+
 /* ---- readers in other threads ---- */
 
 static atomic_bool is_over;
@@ -417,6 +433,7 @@ int main(void)
     const struct CMUnitTest of_file[] = {
         TEST(commits_return_to_the_file_after_a_crash_and_after_its_failure),
         TEST(a_crash_after_any_commit_brings_back_no_older_value),
+        TEST(a_file_that_is_deleted_under_load_costs_nothing),
         TEST(the_scrub_finds_a_lost_block_and_the_journal_is_flushed),
     };
     format_max = 2;
