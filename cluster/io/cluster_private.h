@@ -13,6 +13,7 @@
 #include "cluster/io/cluster_io.h"
 #include "cluster/io/datagram.h"
 #include "node/mail/mailbox.h"
+#include "node/mail/sockets.h"
 #include "proto/base/list.h"
 
 #include <event2/event.h>
@@ -88,6 +89,7 @@ struct cluster_io {
     struct udp_batch *udp;
     struct replay replay;
 
+    struct sockets sockets; /* of all connections */
     struct list connecting; /* struct cconn by link, each in the order of deadlines */
     struct list shaking;
     struct list open; /* in no order */
@@ -98,7 +100,7 @@ struct cluster_io {
     struct cluster_counters counters;
     struct cluster_joins joins; /* under `lock` */
 
-    struct event mail_event, tick_event, udp_event, accept_event;
+    struct event mail_event, tick_event, udp_event, accept_event, sockets_event;
     struct mailbox mailbox;
     pthread_t thread;
     pthread_mutex_t lock; /* is_running changes under it */

@@ -14,9 +14,6 @@
 
 /* ---- life ------------------------------------------------------------------------------------------ */
 
-static void on_readable(evutil_socket_t fd, short what, void *arg);
-static void on_writable(evutil_socket_t fd, short what, void *arg);
-
 static struct cconn *cconn_new(struct cluster_io *c, int fd, enum wire_side side, const struct net_addr *addr)
 {
     struct cconn *cc = mem_zalloc(sizeof *cc);
@@ -26,8 +23,6 @@ static struct cconn *cconn_new(struct cluster_io *c, int fd, enum wire_side side
     cc->side = side;
     cc->addr = *addr;
     list_init(&cc->link);
-    event_assign(&cc->read_event, c->base, fd, EV_READ | EV_PERSIST, on_readable, cc);
-    event_assign(&cc->write_event, c->base, fd, EV_WRITE | EV_PERSIST, on_writable, cc);
     return cc;
 }
 
@@ -39,18 +34,11 @@ static void move(struct cconn *cc, enum cconn_state state, struct list *to, uint
     list_push(to, &cc->link);
 }
 
-static void watch_write(struct cconn *cc)
+/* A connection that the kernel refuses to watch ends at its timeout. */
+static void watch(struct cconn *cc, uint32_t what)
 {
-    if (!cc->write_watched)
-        event_add(&cc->write_event, NULL);
-    cc->write_watched = true;
-}
-
-static void unwatch_write(struct cconn *cc)
-{
-    if (cc->write_watched)
-        event_del(&cc->write_event);
-    cc->write_watched = false;
+    if (what != cc->watched && sockets_watch(&cc->c->sockets, cc, cc->fd, cc->watched, what))
+        cc->watched = what;
 }
 
 static void wire_end(struct cconn *cc)
@@ -69,8 +57,7 @@ void cconn_cut(struct cconn *cc)
     if (cc->side == WIRE_ACCEPTED && cc->state == CCONN_SHAKING)
         counter_sub(&c->counters.half_open, 1);
     wire_end(cc);
-    event_del(&cc->read_event);
-    event_del(&cc->write_event);
+    watch(cc, 0);
     if (cc->fd >= 0)
         close(cc->fd);
     list_del(&cc->link);
@@ -105,7 +92,7 @@ static void shake_begin(struct cconn *cc)
     uint8_t random[HANDSHAKE_RANDOM_N], hello[HANDSHAKE_HELLO_N];
 
     move(cc, CCONN_SHAKING, &cc->c->shaking, CLUSTER_HANDSHAKE_MS);
-    event_add(&cc->read_event, NULL);
+    watch(cc, SOCKETS_READ);
     randombytes_buf(random, sizeof random);
     if (cc->side == WIRE_ACCEPTED) {
         handshake_accept(&cc->hs, random);
@@ -160,6 +147,7 @@ static bool raft_pass_on(struct cconn *cc)
     if (!conf->take_raft || cc->hs.state != HANDSHAKE_WAIT_HELLO || cc->hs_in_n ||
         recv(fd, &first, 1, MSG_PEEK) != 1 || first != HANDSHAKE_RAFT_PREFIX)
         return false;
+    watch(cc, 0);
     cc->fd = -1;
     cconn_cut(cc);
     conf->take_raft(conf->raft_ctx, fd);
@@ -229,7 +217,7 @@ bool cconn_dial(struct cluster_io *c, const struct net_addr *to)
     }
     cc = cconn_new(c, fd, WIRE_DIALED, to);
     move(cc, CCONN_CONNECTING, &c->connecting, CLUSTER_DIAL_MS);
-    watch_write(cc);
+    watch(cc, SOCKETS_WRITE);
     return true;
 }
 
@@ -239,7 +227,6 @@ static void on_connected(struct cconn *cc)
     socklen_t n = sizeof error;
     char text[NET_ADDR_TEXT_N];
 
-    unwatch_write(cc);
     if (getsockopt(cc->fd, SOL_SOCKET, SO_ERROR, &error, &n) == 0 && error == 0) {
         shake_begin(cc);
         return;
@@ -306,7 +293,7 @@ static void open_read(struct cconn *cc)
     if (used == UINT32_MAX)
         return;
     if (cc->wire.state == WIRE_CLOSING)
-        event_del(&cc->read_event); /* the mesh offers the wire before this turn ends */
+        watch(cc, 0); /* the mesh offers the wire before this turn ends */
     else
         keep_rest(cc, b + used, (uint32_t)n - used);
 }
@@ -320,13 +307,8 @@ static void linger_read(struct cconn *cc)
         cconn_cut(cc);
 }
 
-static void on_readable(evutil_socket_t fd, short what, void *arg)
+static void on_readable(struct cconn *cc)
 {
-    struct cconn *cc = arg;
-
-    (void)fd;
-    (void)what;
-    cluster_enter(cc->c);
     switch (cc->state) {
     case CCONN_CONNECTING:
         break;
@@ -400,19 +382,16 @@ static enum sent pump(struct cconn *cc)
     return sent == SENT_FAILED ? SENT_FAILED : SENT_SOME;
 }
 
-static void cconn_write(struct cconn *cc)
+/* False: the connection has failed, and is gone. */
+static bool cconn_write(struct cconn *cc)
 {
-    switch (pump(cc)) {
-    case SENT_ALL:
-        unwatch_write(cc);
-        break;
-    case SENT_SOME:
-        watch_write(cc);
-        break;
-    case SENT_FAILED:
+    const enum sent sent = pump(cc);
+
+    if (sent == SENT_FAILED)
         cconn_cut(cc);
-        break;
-    }
+    else
+        watch(cc, sent == SENT_ALL ? SOCKETS_READ : SOCKETS_READ | SOCKETS_WRITE);
+    return sent != SENT_FAILED;
 }
 
 void cconn_finish(struct cconn *cc)
@@ -420,13 +399,12 @@ void cconn_finish(struct cconn *cc)
     bool all = pump(cc) == SENT_ALL;
 
     wire_end(cc);
-    unwatch_write(cc);
     move(cc, CCONN_LINGERING, &cc->c->lingering, CLUSTER_LINGER_MS);
     if (!all || shutdown(cc->fd, SHUT_WR) != 0) {
         cconn_cut(cc);
         return;
     }
-    event_add(&cc->read_event, NULL);
+    watch(cc, SOCKETS_READ);
 }
 
 void cconn_on_wire(struct wire *w)
@@ -435,21 +413,27 @@ void cconn_on_wire(struct wire *w)
 
     if (w->state == WIRE_CLOSING)
         cconn_finish(cc);
-    else if (!cc->write_watched)
+    else if (!(cc->watched & SOCKETS_WRITE))
         cconn_write(cc);
 }
 
-static void on_writable(evutil_socket_t fd, short what, void *arg)
+static void on_ready(void *conn, uint32_t what)
 {
-    struct cconn *cc = arg;
+    struct cconn *cc = conn;
 
-    (void)fd;
-    (void)what;
-    cluster_enter(cc->c);
-    if (cc->state == CCONN_CONNECTING)
+    if (cc->state == CCONN_CONNECTING) {
         on_connected(cc);
-    else if (cc->state == CCONN_OPEN)
-        cconn_write(cc);
+        return;
+    }
+    if (cc->state == CCONN_OPEN && (what & cc->watched & SOCKETS_WRITE) && !cconn_write(cc))
+        return;
+    if (what & SOCKETS_READ)
+        on_readable(cc);
+}
+
+void cconns_poll(struct cluster_io *c)
+{
+    sockets_run(&c->sockets, 0, on_ready);
 }
 
 /* ---- time ------------------------------------------------------------------------------------------ */

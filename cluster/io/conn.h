@@ -24,10 +24,9 @@ struct cconn {
     enum wire_side side;
     struct net_addr addr; /* of the other side */
     uint64_t deadline_ms; /* unless OPEN */
-    bool write_watched;
-    bool is_join; /* it has a token in place of the secret, and never gets OPEN: join_serve.h */
+    uint32_t watched;     /* SOCKETS_READ, SOCKETS_WRITE, both or 0 */
+    bool is_join;         /* it has a token in place of the secret, and never gets OPEN: join_serve.h */
     uint8_t key_id[SECRET_ID_N]; /* of the key that has made the token, or that has opened the connection */
-    struct event read_event, write_event;
     struct handshake hs;
     uint8_t hs_in[HANDSHAKE_MESSAGE_MAX];
     uint32_t hs_in_n;
@@ -49,6 +48,8 @@ void cconn_on_wire(struct wire *w);
 void cconn_cut(struct cconn *cc);
 /* OPEN: writes what there is, says that nothing follows and waits a little for the peer. */
 void cconn_finish(struct cconn *cc);
+/* Reads and writes the connections that are ready. Does not wait. */
+void cconns_poll(struct cluster_io *c);
 /* Ends what took too long. */
 void cconns_tick(struct cluster_io *c);
 /* Finishes those that are OPEN, cuts those that are not yet. */

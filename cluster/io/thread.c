@@ -144,6 +144,7 @@ static void thread_end_turn(struct cluster_io *c)
 {
     uint64_t lag_ms;
 
+    cconns_poll(c);
     if (mailbox_has_mail(&c->mailbox))
         thread_mail(c);
     if (c->tick_due)
@@ -181,7 +182,7 @@ static bool has_closed(const struct cluster_io *c)
 
 /* ---- the loop -------------------------------------------------------------------------------------- */
 
-static void on_mail_event(evutil_socket_t fd, short what, void *arg)
+static void on_wake_event(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd;
     (void)what;
@@ -270,14 +271,17 @@ enum err cluster_thread_init(struct cluster_io *c)
 
     if (mailbox_init(&c->mailbox) != OK)
         return ERR_LIMIT;
-    c->base = base_new();
+    c->base = sockets_init(&c->sockets) == OK ? base_new() : NULL;
     if (!c->base) {
+        sockets_fini(&c->sockets);
         mailbox_fini(&c->mailbox);
         return ERR_LIMIT;
     }
     c->scratch = mem_alloc(CLUSTER_SCRATCH);
-    event_assign(&c->mail_event, c->base, c->mailbox.eventfd, EV_READ | EV_PERSIST | EV_ET, on_mail_event, c);
+    event_assign(&c->mail_event, c->base, c->mailbox.eventfd, EV_READ | EV_PERSIST | EV_ET, on_wake_event, c);
     event_assign(&c->tick_event, c->base, -1, EV_PERSIST, on_tick_event, c);
+    event_assign(&c->sockets_event, c->base, c->sockets.set, EV_READ | EV_PERSIST, on_wake_event, c);
+    event_add(&c->sockets_event, NULL);
     event_add(&c->mail_event, NULL);
     event_add(&c->tick_event, &tick);
     udp_open(c);
@@ -299,6 +303,8 @@ void cluster_thread_fini(struct cluster_io *c)
     tcp_close(c);
     event_del(&c->mail_event);
     event_del(&c->tick_event);
+    event_del(&c->sockets_event);
+    sockets_fini(&c->sockets);
     resolver_free(c->resolver);
     c->resolver = NULL;
     mailbox_fini(&c->mailbox);
